@@ -50,7 +50,12 @@ func (p *PoolPolicy) checkRows(rows []TenantPut) []Violation {
 	c := &checker{}
 	ids := make(map[string]bool, len(rows))
 	for i := range rows {
-		c.named("rows["+strconv.Itoa(i)+"].tenant", p, &rows[i].Tenant, ids)
+		before := len(c.found)
+		c.named("", p, &rows[i].Tenant, ids)
+		for j := range c.found[before:] { // paths are made only where something is wrong
+			v := &c.found[before+j]
+			v.Field = "rows[" + strconv.Itoa(i) + "].tenant" + v.Field
+		}
 	}
 	return c.found
 }

@@ -29,10 +29,11 @@ func (e *fieldError) Error() string {
 // that they checked, converted; after a violation the value is of no use and
 // must not be acted upon.
 type checker struct {
-	// path leads from the request to the message at hand, "requests[3]." or
-	// nothing.
-	path  string
-	found *[]admission.Violation
+	// path leads from the request to the message at hand, unless that is an element of a
+	// list: then to the message with the list.
+	path, list string
+	element    int
+	found      *[]admission.Violation
 }
 
 func newChecker() checker { return checker{found: new([]admission.Violation)} }
@@ -40,11 +41,19 @@ func newChecker() checker { return checker{found: new([]admission.Violation)} }
 // in returns a checker of the i-th message in a repeated field, which adds to
 // the same findings.
 func (c checker) in(field string, i int) checker {
-	return checker{path: fmt.Sprintf("%s%s[%d].", c.path, field, i), found: c.found}
+	return checker{path: c.here(), list: field, element: i, found: c.found}
+}
+
+// here leads to the message at hand: "requests[3].", or nothing for the request itself.
+func (c checker) here() string {
+	if c.list == "" {
+		return c.path
+	}
+	return fmt.Sprintf("%s%s[%d].", c.path, c.list, c.element)
 }
 
 func (c checker) fail(field, format string, args ...any) {
-	*c.found = append(*c.found, admission.Violation{Field: c.path + field, Message: fmt.Sprintf(format, args...)})
+	*c.found = append(*c.found, admission.Violation{Field: c.here() + field, Message: fmt.Sprintf(format, args...)})
 }
 
 // err returns all findings as one error, or nil.
