@@ -31,13 +31,13 @@ func (s *Store) open() error {
 	if s.held, err = s.wal.LastIndex(); err != nil {
 		return fmt.Errorf("read the end of the log: %w", err)
 	}
-	s.disk = &failStop{
+	s.disk = &overlap{needsOthers: s.needsOthers, failStop: &failStop{
 		// A disk is slow in real time, whatever s.clk shows: a build for tests may make
 		// both wrong, which is no more than a limit that is a little off.
 		durable: s.wal, clk: clock.System(), limit: s.cfg.WriteLimit, fatal: s.fail,
 		wrote:    func(d time.Duration) { s.metrics.writeSeconds.Observe(d.Seconds()) },
 		appended: s.appended,
-	}
+	}}
 	if s.snapshots, err = openSnapshots(dir, s.disk, s.closing, logger); err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ type transport interface {
 
 func (s *Store) transport() transport {
 	if s.cluster != nil {
-		return s.cluster.port.Raft(transportTimeouts*s.cfg.electionTimeout(), raftLogger(s.log))
+		return overlapTransport{s.cluster.port.Raft(transportTimeouts*s.cfg.electionTimeout(), raftLogger(s.log)), s.disk}
 	}
 	_, t := raft.NewInmemTransport(raft.ServerAddress(s.nodeID))
 	return t

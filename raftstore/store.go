@@ -29,7 +29,7 @@ type Store struct {
 	lock      *os.File
 	wal       *walLog
 	end       *logEnd
-	disk      *failStop
+	disk      *overlap
 	snapshots *snapshots
 	// held is the index of the last entry that the log held when it was opened.
 	held uint64
@@ -212,6 +212,7 @@ func (s *Store) close() error {
 		down := s.shutDownLocked()
 		s.mu.Unlock()
 		err = down.Error()
+		_ = s.disk.flushed(wholeLog) // a write that fails ends the store, and Err tells
 	}
 	close(s.ended)
 	if s.Err() == nil {
