@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
@@ -25,7 +26,7 @@ import (
 // number is put right on the two ways that it takes to the disk: the segment's
 // header (walSegments) and the list of segments (walMeta).
 func openWAL(dir string, log hclog.Logger) (*walLog, error) {
-	segments := &walSegments{SegmentFiler: segment.NewFiler(dir, walfs.New())}
+	segments := &walSegments{SegmentFiler: segment.NewFiler(dir, walfs.New()), dir: dir}
 	w, err := wal.Open(dir,
 		wal.WithCodec(logCodec{}),
 		wal.WithMetaStore(walMeta{&metadb.BoltMetaDB{}}),
@@ -51,6 +52,11 @@ func (l *walLog) StoreLogs(logs []*raft.Log) error {
 		return fmt.Errorf("begin a new segment: %w", *why)
 	}
 	return err
+}
+
+func (l *walLog) Close() error {
+	defer l.segments.freeing.Wait()
+	return l.WAL.Close()
 }
 
 // currentTerm is the key under which raft keeps its term.
@@ -131,6 +137,19 @@ type walSegments struct {
 	types.SegmentFiler
 	// failed is why no segment could be created, last.
 	failed atomic.Pointer[error]
+	dir    string
+	// freeing are the segments whose blocks are being given back.
+	freeing sync.WaitGroup
+}
+
+// Delete keeps the file open until its name is gone, and closes it aside: that is what
+// frees its blocks, which takes long, and raft-wal appends nothing while it deletes.
+func (f *walSegments) Delete(baseIndex, id uint64) error {
+	name := segment.FileName(types.SegmentInfo{BaseIndex: baseIndex, ID: id})
+	if file, err := os.Open(filepath.Join(f.dir, name)); err == nil {
+		defer f.freeing.Go(func() { file.Close() })
+	}
+	return f.SegmentFiler.Delete(baseIndex, id)
 }
 
 func (f *walSegments) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
