@@ -100,7 +100,7 @@ func (s *State) writeEntry(e *entryRow) *entryRow {
 
 // insertEntry adds a row that is not in the index.
 func (s *State) insertEntry(e *entryRow) {
-	s.entries.Set(e.item())
+	s.entries.Load(e.item()) // Set, without a search for what comes last: all of a snapshot does
 	d := e.demand()
 	p := d.tenant.pool
 	p.entries++

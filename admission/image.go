@@ -62,6 +62,20 @@ func (im *Image) Header() Header { return im.header }
 // before it, then pools, put rows, tenants, paused groups, demands, queues, entries, permits, parts of
 // permits, waiters, released permits, requests, jobs done, each sorted by key.
 func (im *Image) Rows() iter.Seq[Row] {
+	return im.rowsWith(func(i entryItem) Row { return i.export() })
+}
+
+// Stream is Rows for who keeps none of them: an entry comes as an *EntryRow that the next
+// one overwrites. Millions of entries would else leave as much garbage as the state has bytes.
+func (im *Image) Stream() iter.Seq[Row] {
+	var row EntryRow
+	return im.rowsWith(func(i entryItem) Row {
+		row = i.export()
+		return &row
+	})
+}
+
+func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 	return func(yield func(Row) bool) {
 		_ = yield(im.policy) &&
 			all(im.past, yield) &&
@@ -71,7 +85,7 @@ func (im *Image) Rows() iter.Seq[Row] {
 			scan(im.pausedGroups, yield, pausedGroup.export) &&
 			scan(im.demands, yield, demandItem.export) &&
 			scan(im.dueQueues, yield, queueItem.export) &&
-			scan(im.entries, yield, entryItem.export) &&
+			scan(im.entries, yield, entry) &&
 			scan(im.permits, yield, permitItem.export) &&
 			scan(im.parts, yield, partItem.export) &&
 			scan(im.waiters, yield, (*waiterRow).export) &&

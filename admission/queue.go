@@ -170,7 +170,7 @@ func (s *State) link(e *entryRow) {
 		s.delayed.Set(spot{q.num, place{e.due, e.seq}, e})
 		return
 	}
-	s.line.Set(spot{q.num, e.place(), e})
+	s.line.Load(spot{q.num, e.place(), e})
 	if q.row != nil && e.place().compare(q.row.ripe) <= 0 {
 		s.countDue(q, 1)
 	}

@@ -81,7 +81,7 @@ func (r *restorer) add(row Row) error {
 	case QueueRow:
 		return r.addQueue(row)
 	case EntryRow:
-		return r.addEntry(row)
+		return r.addEntry(&row)
 	case PermitRow:
 		return r.addPermit(row)
 	case PartRow:
@@ -250,7 +250,7 @@ func (r *restorer) addQueue(row QueueRow) error {
 	return nil
 }
 
-func (r *restorer) addEntry(row EntryRow) error {
+func (r *restorer) addEntry(row *EntryRow) error {
 	d, err := r.known(row.Tenant, row.Lane)
 	if err != nil {
 		return err
@@ -292,14 +292,14 @@ func (r *restorer) named(key queueKey) *queue {
 }
 
 // recurrence returns how the entry comes back.
-func (r *restorer) recurrence(row EntryRow) *recurrence {
+func (r *restorer) recurrence(row *EntryRow) *recurrence {
 	if row.Every == 0 && row.Cadence.Name == "" {
 		return nil
 	}
 	rec := &recurrence{every: row.Every, behind: row.Behind, resume: row.Resume, misses: row.Misses}
 	if row.Cadence.Name != "" {
 		if r.cadences[row.Cadence] == nil {
-			r.cadences[row.Cadence] = &row.Cadence
+			r.cadences[row.Cadence] = new(row.Cadence)
 		}
 		rec.cadence = r.cadences[row.Cadence]
 	}
@@ -310,7 +310,7 @@ func (r *restorer) recurrence(row EntryRow) *recurrence {
 func (r *restorer) retry(p RetryPolicy) *RetryPolicy {
 	p.MaxAttempts = 0 // each entry has its own
 	if r.retries[p] == nil {
-		r.retries[p] = &p
+		r.retries[p] = new(p)
 	}
 	return r.retries[p]
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
 )
@@ -15,6 +17,18 @@ type rowMessage struct {
 	kind  storagev1.Row_Entry
 	entry storagev1.EntryRow
 }
+
+// blank returns a message to decode a row into, which is good until the next call.
+func (m *rowMessage) blank(encoded []byte) *storagev1.Row {
+	*m = rowMessage{}
+	if kind, _, _ := protowire.ConsumeTag(encoded); kind == entryField {
+		m.kind.Entry, m.row.Kind = &m.entry, &m.kind
+	}
+	return &m.row
+}
+
+// entryField is the number of Row.entry.
+var entryField = new(storagev1.Row).ProtoReflect().Descriptor().Fields().ByName("entry").Number()
 
 // of returns the row's message, which is good until the next call.
 func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
@@ -53,7 +67,9 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 			RipeFirst: int64(r.RipeFirst), RipeSeq: r.RipeSeq,
 		}}}, nil
 	case admission.EntryRow:
-		fillEntry(&m.entry, &r)
+		return m.of(&r)
+	case *admission.EntryRow:
+		fillEntry(&m.entry, r)
 		m.kind.Entry, m.row.Kind = &m.entry, &m.kind
 		return &m.row, nil
 	case admission.PermitRow:

@@ -42,7 +42,7 @@ func writeSnapshot(w io.Writer, image *admission.Image, results uint64) error {
 	if err := f.write(headerFrame, header); err != nil {
 		return err
 	}
-	rows, err := writeRows(f, image.Rows())
+	rows, err := writeRows(f, image.Stream())
 	if err != nil {
 		return err
 	}

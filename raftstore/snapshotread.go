@@ -134,17 +134,18 @@ func (f *frameReader) decode(next frame, err error) block {
 
 // decodeRows returns a block's rows.
 func decodeRows(content []byte) (rows []admission.Row, err error) {
+	var own rowMessage
 	for len(content) > 0 {
 		encoded, n := protowire.ConsumeBytes(content)
 		if n < 0 {
 			return nil, fmt.Errorf("%w: a row's length", ErrCorrupt)
 		}
 		content = content[n:]
-		var m storagev1.Row
+		m := own.blank(encoded)
 		if err := m.UnmarshalVT(encoded); err != nil {
 			return nil, fmt.Errorf("%w: decode a row: %w", ErrCorrupt, err)
 		}
-		row, err := rowFromStorage(&m)
+		row, err := rowFromStorage(m)
 		if err != nil {
 			return nil, err
 		}
