@@ -83,23 +83,28 @@ func word(s string) (w uint64) {
 // versions of this program that differ in their fields agree as long as they decide
 // alike.
 func (h *hash) value(v reflect.Value) (shows bool) {
-	switch v.Kind() {
-	case reflect.Invalid: // no result
+	if !v.IsValid() { // no result
 		h.uint(0)
 		return false
-	case reflect.Pointer, reflect.Interface:
-		if v.IsNil() {
-			h.uint(0)
-			return false
+	}
+	return h.part(v, exported(v.Type()))
+}
+
+// part is value where the fields of its type are known.
+func (h *hash) part(v reflect.Value, fields []field) (shows bool) {
+	var n uint64
+	switch v.Kind() {
+	case reflect.Pointer:
+		if !v.IsNil() {
+			h.uint(1)
+			h.part(v.Elem(), fields)
+			return true
 		}
-		h.uint(1)
-		h.value(v.Elem())
-		return true
 	case reflect.Struct:
-		for _, f := range exported(v.Type()) {
-			before := *h
+		for i := range fields {
+			f, before := &fields[i], *h
 			h.uint(f.name)
-			if h.value(v.Field(f.place)) {
+			if h.part(v.Field(f.place), f.fields) {
 				shows = true
 			} else {
 				*h = before
@@ -110,25 +115,26 @@ func (h *hash) value(v reflect.Value) (shows bool) {
 	case reflect.Slice, reflect.Array:
 		h.uint(uint64(v.Len()))
 		for i := range v.Len() {
-			shows = h.value(v.Index(i)) || shows
+			shows = h.part(v.Index(i), fields) || shows
 		}
 		return shows || v.Kind() == reflect.Slice && v.Len() > 0
 	case reflect.String:
-		h.string(v.String())
+		s := v.String()
+		h.string(s)
+		return s != ""
 	case reflect.Bool:
-		b := uint64(0)
 		if v.Bool() {
-			b = 1
+			n = 1
 		}
-		h.uint(b)
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		h.uint(uint64(v.Int()))
+		n = uint64(v.Int())
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		h.uint(v.Uint())
+		n = v.Uint()
 	default:
 		panic(fmt.Sprintf("a result has a %s, which has no digest", v.Type()))
 	}
-	return !v.IsZero()
+	h.uint(n)
+	return n != 0
 }
 
 // field is an exported field of a struct.
@@ -136,25 +142,32 @@ type field struct {
 	place int
 	// name is the hash of its name.
 	name uint64
+	// fields are those of its type.
+	fields []field
 }
 
 // exportedFields keeps what exported returned, by type: the answer never changes.
 var exportedFields sync.Map
 
-// exported returns the exported fields of a struct.
-func exported(of reflect.Type) []field {
+// exported returns the exported fields of the struct that a type is, points to or lists.
+// No result contains its own type.
+func exported(of reflect.Type) (fields []field) {
 	if known, ok := exportedFields.Load(of); ok {
 		return known.([]field)
 	}
-	var fields []field
-	for i := range of.NumField() {
-		if f := of.Field(i); f.IsExported() {
-			var name hash
-			name.string(f.Name)
-			fields = append(fields, field{i, uint64(name)})
+	switch of.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		fields = exported(of.Elem())
+	case reflect.Struct:
+		for i := range of.NumField() {
+			if f := of.Field(i); f.IsExported() {
+				var name hash
+				name.string(f.Name)
+				fields = append(fields, field{i, uint64(name), exported(f.Type)})
+			}
 		}
+		slices.SortFunc(fields, func(a, b field) int { return cmp.Compare(a.name, b.name) })
 	}
-	slices.SortFunc(fields, func(a, b field) int { return cmp.Compare(a.name, b.name) })
 	exportedFields.Store(of, fields)
 	return fields
 }

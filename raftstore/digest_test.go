@@ -39,6 +39,17 @@ func TestDigestsTellResultsApart(t *testing.T) {
 	}
 }
 
+// A member whose version hashed otherwise would be stopped as one that decides otherwise.
+func TestDigestsStayAsTheyAre(t *testing.T) {
+	permit := admission.Permit{Token: admission.Token{Index: 3, Nonce: 9}, Fence: 7, Tenant: "a tenant's long name"}
+	got := digestOf(5, nil,
+		&admission.NextDueResult{Claims: []admission.Claim{{Permit: permit, CatchUp: true}, {}}},
+		&admission.TakeResult{Held: []*admission.Shed{nil, {Reason: admission.PoolRate, RetryAfter: admission.Absent}}})
+	if want := uint64(0x79a401d3b6838268); got != want {
+		t.Errorf("the digest is %#x, and was %#x", got, want)
+	}
+}
+
 // A rolling upgrade may add fields, or put them elsewhere; as long as they say nothing
 // the results are the same.
 func TestDigestsDoNotDependOnTheLayout(t *testing.T) {
