@@ -1,29 +1,26 @@
 package admission
 
-// hear prepares an Acquire for dispatch. It returns nil when the answer needs
+// hear prepares an ask for dispatch. It returns false when the answer needs
 // none: an error, a replay, or a place in line that it has already.
-func (s *State) hear(op *Acquire, now Instant) (*ask, *AcquireResult) {
-	a := &ask{op: op}
+func (s *State) hear(a *ask, now Instant) bool {
+	op := a.op
 	p := s.pools.byName(op.Pool)
 	if p == nil {
 		a.result.Err = poolNotFound(op.Pool)
-		return nil, &a.result
+		return false
 	}
 	if op.IssuedAt != 0 && s.w.Sub(op.IssuedAt) >= memoryWindow {
 		a.result.Err = staleRequest()
-		return nil, &a.result
+		return false
 	}
 	t := p.tenant(op.Tenant)
 	lane, err := t.laneFor(op.Category)
 	if err != nil {
 		a.result.Err = err
-		return nil, &a.result
+		return false
 	}
 	a.demand = t.demand(lane)
-	if s.recall(a, now) {
-		return nil, &a.result
-	}
-	return a, &a.result
+	return !s.recall(a, now)
 }
 
 // recall answers an ask whose request id was granted before or is in line.
@@ -164,26 +161,26 @@ func (a *ask) forgets(now Instant) bool {
 // Decide returns what the Acquire would get at an instant, changing nothing. A
 // refusal is an answer: nothing needs to be logged for it. What would be granted,
 // or would have to wait, is not refused.
-func (s *State) Decide(at Instant, op *Acquire) *AcquireResult {
+func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	at = max(at, s.t)
-	a, res := s.hear(op, at)
-	if a == nil {
-		s.foresee(res, op, at)
-		return res
+	a := &ask{op: op}
+	if !s.hear(a, at) {
+		s.foresee(&a.result, op, at)
+		return a.result
 	}
 	t := a.demand.tenant
 	if t.pool.shadow || t.pool.yieldStale(s.w.Add(at.Sub(s.t))) {
-		return res
+		return a.result
 	}
 	holder, reserved := s.reservation(t.pool, at)
 	reserved = reserved && a.demand.passed(holder)
 	room := t.mayEnter(a.demand.lane, at)
 	if room && !reserved && !a.forgets(at) && !a.jobsFull() && s.fits(a.demand, op.need(), at) {
-		return res
+		return a.result
 	}
 	x := s.explain(a, at, holder, reserved)
 	if op.MaxWait == 0 || x.final {
-		res.Decision.Shed = x.shed()
+		a.result.Decision.Shed = x.shed()
 	}
-	return res
+	return a.result
 }

@@ -133,7 +133,7 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 		now := *op
 		now.MaxWait = 0 // what waits is foretold only that it is not granted
 		told := a.core.Decide(e.T, &now)
-		return func(got []admission.Result) { a.foretold(told, got[0].(*admission.AcquireResult)) }
+		return func(got []admission.Result) { a.foretold(&told, got[0].(*admission.AcquireResult)) }
 	case *admission.Take:
 		p := a.n.pool(op.Pool)
 		later := e.T != a.n.t || e.W != a.n.w

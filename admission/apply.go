@@ -145,12 +145,12 @@ func (s *State) decide(ops []Op, results []Result) {
 	for i, op := range ops {
 		switch op := op.(type) {
 		case *Acquire:
-			a, res := s.hear(op, s.t)
-			results[i] = res
-			if a != nil {
+			a := &ask{op: op}
+			results[i] = &a.result
+			if s.hear(a, s.t) {
 				s.contest(a.demand.tenant.pool).ask(s, a)
-			} else if w := s.waiter(res.Decision.Waiter); w != nil {
-				s.comeBack(w, op, res)
+			} else if w := s.waiter(a.result.Decision.Waiter); w != nil {
+				s.comeBack(w, op, &a.result)
 			}
 		case *NextDue:
 			q, res := s.attend(op)

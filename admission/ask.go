@@ -1,9 +1,6 @@
 package admission
 
-import (
-	"cmp"
-	"container/heap"
-)
+import "container/heap"
 
 // ask is an Acquire that is being decided: demand of this very entry.
 type ask struct {
@@ -149,12 +146,15 @@ func (q askLines) Len() int { return len(q) }
 
 func (q askLines) Less(i, j int) bool {
 	a, b := q[i], q[j]
-	return cmp.Or(
-		cmp.Compare(a.place.class, b.place.class),
-		cmp.Compare(a.place.tag, b.place.tag),
-		cmp.Compare(a.place.seq, b.place.seq),
-		cmp.Compare(a.first.arrival, b.first.arrival),
-	) < 0
+	switch {
+	case a.place.class != b.place.class:
+		return a.place.class < b.place.class
+	case a.place.tag != b.place.tag:
+		return a.place.tag < b.place.tag
+	case a.place.seq != b.place.seq:
+		return a.place.seq < b.place.seq
+	}
+	return a.first.arrival < b.first.arrival
 }
 
 func (q askLines) Swap(i, j int) {

@@ -15,18 +15,21 @@ func queueDueLess(a, b queueDue) bool { return a.at.compare(b.at) < 0 }
 
 // refresh keeps all that depends on the queue's entries true after they changed.
 func (s *State) refresh(q *queue) {
-	if q.row != nil {
-		if first, any := s.firstInLine(q); !any || first.at.first > s.w {
-			s.unready(q)
-			return
-		}
+	inLine, any := s.firstInLine(q)
+	if q.row != nil && (!any || inLine.at.first > s.w) {
+		s.unready(q)
+		return
 	}
-	s.place(q)
+	s.placeBy(q, inLine, any)
 }
 
 // place keeps the queue's head and its key among the dormant or ripening true.
 func (s *State) place(q *queue) {
 	inLine, any := s.firstInLine(q)
+	s.placeBy(q, inLine, any)
+}
+
+func (s *State) placeBy(q *queue, inLine spot, any bool) {
 	if q.row == nil {
 		s.sleep(q, s.headDue(q, inLine, any))
 		return

@@ -91,9 +91,8 @@ type call struct {
 	// traced is nil unless the call is.
 	traced *traced
 
-	// one and buf are the room that most calls need.
+	// one is the room that most calls need.
 	one [1]item
-	buf [192]byte
 }
 
 // item is one operation in the queue, and in an entry.
@@ -107,6 +106,8 @@ type item struct {
 	brings news
 	// op is the operation as the log holds it.
 	op []byte
+	// refusable is the operation, if it may yet be refused without a log entry.
+	refusable admission.Op
 	// place is the answer's place in the call.
 	place    int
 	heldRows int
@@ -149,7 +150,7 @@ func (c *call) init(ctx context.Context, reqs []Request, answers []Answer) error
 	if len(reqs) > 1 {
 		c.items = make([]item, 0, len(reqs))
 	}
-	buf := c.buf[:0]
+	var buf []byte
 	for place, r := range reqs {
 		if answers[place].Result != nil {
 			continue
@@ -218,7 +219,7 @@ func (c *call) addItem(buf []byte, op admission.Op, it item) ([]byte, error) {
 	if it.class, flow, it.rows = classify(op); it.whole == nil {
 		it.flow = flow
 	}
-	it.load, it.brings = loadOf(op, it.rows), newsOf(op)
+	it.load, it.brings, it.refusable = loadOf(op, it.rows), newsOf(op), refusableLate(op)
 	c.items = append(c.items, it)
 	return buf, nil
 }
@@ -307,6 +308,13 @@ func (c *call) seal(now time.Time) bool {
 	}
 	c.sealed++
 	return true
+}
+
+// unseal tells the call that an item that was sealed stays out of the log.
+func (c *call) unseal() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sealed--
 }
 
 // finish tells the call that one of its items has its outcome.

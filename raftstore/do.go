@@ -40,7 +40,8 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 		s.shorten(r, deadline)
 	}
 	answers := make([]Answer, len(reqs))
-	if t.refuse(reqs, answers) == len(reqs) {
+	refused := t.refuse(len(reqs), func(i int) Request { return reqs[i] }, func(i int, a Answer) { answers[i] = a })
+	if refused == len(reqs) {
 		return answers, nil
 	}
 	return t.decide(ctx, reqs, answers)
@@ -73,105 +74,6 @@ func (t *term) decide(ctx context.Context, reqs []Request, answers []Answer) ([]
 func granted(a Answer) bool {
 	r, ok := a.Result.(*admission.AcquireResult)
 	return ok && r.Err == nil && r.Decision.Granted()
-}
-
-// refuse answers what the state would refuse now, and what only asks, and returns how
-// many that are.
-func (t *term) refuse(reqs []Request, answers []Answer) (refused int) {
-	if !slices.ContainsFunc(reqs, mayBeRefused) {
-		return 0
-	}
-	at, w := t.now()
-	sheds := make(map[admission.SheddingQuery]*admission.Shedding, 1)
-	t.s.fsm.read(func(st *admission.State) {
-		for i, r := range reqs {
-			stands := false
-			switch op := r.Op.(type) {
-			case *admission.Take:
-				if answers[i].Result, stands = st.DecideTake(at, op); stands {
-					answers[i].Levels = st.TakeLevels(at, op)
-				}
-			case *admission.LeaseShare:
-				answers[i].Result, stands = st.DecideLease(at, op)
-			case *admission.Acquire:
-				var res *admission.AcquireResult
-				if res, stands = t.refuseAcquire(st, at, op, r.DryRun); stands {
-					q := ifKnown(res.Err, admission.SheddingQuery{Pool: op.Pool, Tenant: op.Tenant})
-					answers[i].Result, answers[i].DryRun = res, r.DryRun
-					answers[i].Shedding = t.showRefused(st, at, w, q, sheds)
-				}
-			}
-			if !stands {
-				answers[i] = Answer{}
-				continue
-			}
-			refused++
-			answers[i].NextDueIn, answers[i].Place = admission.Absent, offLog(st)
-		}
-	})
-	return refused
-}
-
-// shownAgain is how long a pool's picture is shown to all who are refused there, if no
-// log entry comes between: most of what a refusal costs is to draw it.
-const shownAgain = 10 * time.Millisecond
-
-// lastRefused is the picture that was shown last to one of whom nothing is held.
-type lastRefused struct {
-	pool  string
-	shows *admission.Shedding
-}
-
-// showRefused is buildShedding for what is refused without a log entry.
-func (t *term) showRefused(
-	st *admission.State, at admission.Instant, w admission.Wall, q admission.SheddingQuery,
-	built map[admission.SheddingQuery]*admission.Shedding,
-) *admission.Shedding {
-	if q.Pool == "" || st.Wants(q.Pool, q.Tenant) {
-		return buildShedding(st, at, w, q, built)
-	}
-	last := t.lastRefused.Load()
-	if last != nil && last.pool == q.Pool && last.shows.Index == st.Index() && at.Sub(last.shows.At) < shownAgain {
-		return last.shows
-	}
-	shows := buildShedding(st, at, w, q, built)
-	t.lastRefused.Store(&lastRefused{q.Pool, shows})
-	return shows
-}
-
-// refuseAcquire returns what the state says of an Acquire, and whether that is its
-// answer.
-func (t *term) refuseAcquire(st *admission.State, at admission.Instant, a *admission.Acquire, dry bool) (*admission.AcquireResult, bool) {
-	res := st.Decide(at, a)
-	if !dry && t.mustLog(st, at, a, res) {
-		return res, false
-	}
-	if res.Err == nil && res.Decision.Granted() && !res.Decision.Replayed {
-		res.Decision.Permit.Lane, _ = st.LaneOf(a.Pool, a.Tenant, a.Category)
-	}
-	return res, true
-}
-
-// mustLog says whether an Acquire of which the state says res is to be logged. A
-// refusal is not, but for the backlog that it tells.
-func (t *term) mustLog(st *admission.State, at admission.Instant, a *admission.Acquire, res *admission.AcquireResult) bool {
-	if a.Backlog > 0 && res.Err == nil {
-		lane, _ := st.LaneOf(a.Pool, a.Tenant, a.Category)
-		if t.reports.beside(reportKey{a.Pool, a.Tenant, lane}, a.Backlog, at) {
-			return true
-		}
-		a.Backlog = 0
-	}
-	return res.Err == nil && res.Decision.Shed == nil
-}
-
-// mayBeRefused says whether the state alone may answer a request.
-func mayBeRefused(r Request) bool {
-	switch r.Op.(type) {
-	case *admission.Acquire, *admission.Take, *admission.LeaseShare:
-		return true
-	}
-	return false
 }
 
 // emptyPolls is how often a poll is proposed that comes back with nothing,

@@ -14,7 +14,7 @@
 //
 // [Store.Do] encodes the operations in the caller's goroutine and queues them.
 // One proposer goroutine stamps time on what is queued and hands it to raft as
-// one entry; at most two are under way. Raft writes the entry, the fsm decodes
+// one entry; one is under way at a time. Raft writes the entry, the fsm decodes
 // it, applies it, and answers the callers at once. No operation has a goroutine
 // or a timer of its own.
 //

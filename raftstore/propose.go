@@ -30,9 +30,9 @@ func randomID() uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// run proposes what is queued until quit is closed. An entry is sealed as soon
-// as there is something for it and the last one is applied, without waiting for
-// more: meanwhile the next fills, so entries grow with the load alone.
+// run proposes what is queued until quit is closed. An entry is sealed when there is
+// something for it and the last one is applied: meanwhile the next fills, so entries
+// grow with the load.
 func (t *term) run(quit <-chan struct{}) {
 	free := true
 	tick := t.s.clk.NewTimer(t.tickIn(clock.Reading{}))
@@ -47,6 +47,7 @@ func (t *term) run(quit <-chan struct{}) {
 		case p := <-t.returned:
 			free = true
 			t.conclude(p)
+			t.gather(p.items, t.s.clk.Now().Since(p.sealed))
 			tick.Reset(t.tickIn(ticked))
 		case <-t.wake:
 		case <-tick.C():
@@ -96,7 +97,7 @@ func (t *term) tickIn(last clock.Reading) time.Duration {
 
 // sealNext proposes what is queued, if anything is.
 func (t *term) sealNext() bool {
-	items, bytes := t.queue.fill(t.s.clk.Now().Wall)
+	items, bytes := t.fill()
 	for k, load := range t.queue.loads() {
 		t.s.metrics.depth[k].Set(float64(load))
 	}
@@ -105,6 +106,17 @@ func (t *term) sealNext() bool {
 	}
 	t.send(t.polls.attach(items, bytes))
 	return true
+}
+
+// fill returns the items of the next entry: none only if nothing is left in the queue.
+func (t *term) fill() (items []*item, bytes int) {
+	for len(items) == 0 {
+		if items, bytes = t.queue.fill(t.s.clk.Now().Wall); len(items) == 0 {
+			break
+		}
+		items, bytes = t.refuseLate(items, bytes)
+	}
+	return items, bytes
 }
 
 // send proposes an entry: a tick, if there is nothing in it. It comes back through t.returned.

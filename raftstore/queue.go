@@ -95,8 +95,8 @@ type queue struct {
 
 // classQueue gives each flow with items its turn.
 type classQueue struct {
-	load  int
-	flows map[flowKey]*flow
+	load, rows int
+	flows      map[flowKey]*flow
 	// first and last are the ring, in order of turns.
 	first, last *flow
 	// spare are flows to use again.
@@ -226,6 +226,16 @@ func (q *queue) loads() (loads [classes]int) {
 	return loads
 }
 
+// rows returns how many rows all that is queued may touch.
+func (q *queue) rows() (rows int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for k := range q.classes {
+		rows += q.classes[k].rows
+	}
+	return rows
+}
+
 // fits says whether there is room for a call's items of class k, of that load. An empty
 // queue takes anything, lest a large call never fit.
 func (c *classQueue) fits(call *call, k class, load int) bool {
@@ -252,6 +262,7 @@ func (c *classQueue) fits(call *call, k class, load int) bool {
 
 func (c *classQueue) push(it *item) {
 	c.load += it.load
+	c.rows += it.rows
 	f, ok := c.flows[it.flow]
 	if !ok {
 		f = c.newFlow(it.flow)
@@ -277,6 +288,7 @@ func (c *classQueue) pop() *item {
 	f := c.first
 	it := f.first
 	c.load -= it.load
+	c.rows -= it.rows
 	f.load -= it.load
 	f.first, it.next = it.next, nil
 	c.first = f.next

@@ -45,26 +45,25 @@ func (s *Store) Submit(ctx context.Context, subs ...*Submission) {
 // begin answers the submissions that need no log entry, and returns the calls of the
 // others.
 func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
-	reqs, answers := make([]Request, len(subs)), make([]Answer, len(subs))
-	for i, sub := range subs {
+	for _, sub := range subs {
 		t.s.shorten(sub.Request, sub.Deadline)
-		reqs[i] = sub.Request
 	}
-	t.refuse(reqs, answers)
+	t.refuse(len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
 	calls := make([]*call, 0, len(subs))
-	for i, sub := range subs {
-		if answers[i].Result != nil {
-			sub.Done(answers[i], nil)
+	for _, sub := range subs {
+		if sub.own[0].Result != nil {
+			sub.Done(sub.own[0], nil)
 			continue
 		}
+		reqs := []Request{sub.Request}
 		c := &sub.call
 		sub.term, c.until, c.then = t, sub.Deadline, sub.ended
-		if err := c.init(ctx, reqs[i:i+1], sub.own[:]); err != nil {
+		if err := c.init(ctx, reqs, sub.own[:]); err != nil {
 			sub.Done(Answer{}, err)
 			continue
 		}
 		if mayWait(sub.Request) {
-			t.waits.enter(c, reqs[i:i+1])
+			t.waits.enter(c, reqs)
 		}
 		calls = append(calls, c)
 	}

@@ -48,6 +48,8 @@ type term struct {
 	sheds map[admission.SheddingQuery]*admission.Shedding
 	// lastRefused is what showRefused may show again.
 	lastRefused atomic.Pointer[lastRefused]
+	// scarceUntil is the admission.Instant up to which refuseLate looks at items.
+	scarceUntil atomic.Int64
 }
 
 // openTerm makes this node a leader that is ready: all that was committed is

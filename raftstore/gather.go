@@ -1,0 +1,38 @@
+package raftstore
+
+import "time"
+
+const (
+	// crowd is how many calls have to share an entry for the next one to wait for more.
+	crowd = 4
+	// mostGathering bounds that wait.
+	mostGathering = 5 * time.Millisecond
+	// amplyRows make an entry so large that its flushes and messages hardly count.
+	amplyRows = maxEntryRows / 4
+)
+
+// gather holds the next entry back for the callers of the last one, which took so long.
+// Most who are answered ask again at once. An entry that left without them would be small,
+// and cost every member a flush all the same, and they would wait for it and then for
+// their own. So it waits for nine tenths of what was under way, but no longer than an
+// entry takes, and never after one of few callers: an idle cluster adds no wait.
+func (t *term) gather(last []*item, took time.Duration) {
+	calls, rows := 0, t.queue.rows()
+	for i, it := range last {
+		if rows += it.rows; i == 0 || it.call != last[i-1].call {
+			calls++
+		}
+	}
+	if calls < crowd {
+		return
+	}
+	over := time.NewTimer(min(took, mostGathering)) // callers come in real time, whatever the clock
+	defer over.Stop()
+	for t.queue.rows() < min(rows*9/10, amplyRows) {
+		select {
+		case <-t.wake:
+		case <-over.C:
+			return
+		}
+	}
+}

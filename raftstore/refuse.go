@@ -1,0 +1,141 @@
+package raftstore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// looksInTurn is how many requests are looked at under one lock: an entry that is to be
+// applied waits for these, and not for all of a large call.
+const looksInTurn = 64
+
+// refuse shows the state n requests, and tells the answers to those that it would refuse
+// now, or that only ask. It returns how many that are. told runs while the state is locked.
+func (t *term) refuse(n int, request func(i int) Request, told func(i int, a Answer)) (refused int) {
+	for i := 0; i < n; {
+		if !mayBeRefused(request(i)) {
+			i++
+			continue
+		}
+		at, w := t.now()
+		sheds := make(map[admission.SheddingQuery]*admission.Shedding, 1)
+		t.s.fsm.read(func(st *admission.State) {
+			for end := min(i+looksInTurn, n); i < end; i++ {
+				if a, stands := t.refusal(st, at, w, request(i), sheds); stands {
+					refused++
+					t.scarceUntil.Store(int64(at.Add(scarceFor)))
+					told(i, a)
+				}
+			}
+		})
+	}
+	return refused
+}
+
+// refusal returns what the state says of a request, and whether that is its answer.
+func (t *term) refusal(
+	st *admission.State, at admission.Instant, w admission.Wall, r Request,
+	sheds map[admission.SheddingQuery]*admission.Shedding,
+) (a Answer, stands bool) {
+	a.NextDueIn, a.Place = admission.Absent, offLog(st)
+	switch op := r.Op.(type) {
+	case *admission.Take:
+		if a.Result, stands = st.DecideTake(at, op); stands {
+			a.Levels = st.TakeLevels(at, op)
+		}
+	case *admission.LeaseShare:
+		a.Result, stands = st.DecideLease(at, op)
+	case *admission.Acquire:
+		res := st.Decide(at, op)
+		if stands = r.DryRun || !t.mustLog(st, at, op, &res); !stands {
+			break
+		}
+		if res.Err == nil && res.Decision.Granted() && !res.Decision.Replayed {
+			res.Decision.Permit.Lane, _ = st.LaneOf(op.Pool, op.Tenant, op.Category)
+		}
+		a.Result, a.DryRun = new(res), r.DryRun
+		q := ifKnown(res.Err, admission.SheddingQuery{Pool: op.Pool, Tenant: op.Tenant})
+		a.Shedding = t.showRefused(st, at, w, q, sheds)
+	}
+	return a, stands
+}
+
+// scarceFor is how long after a refusal the items of an entry get a second look. Where all
+// is granted that would be work for nothing.
+const scarceFor = time.Second
+
+// refuseLate answers the items that the state refuses by now, and returns the others. The
+// last token of a bucket looks free to all who come while its grant is on its way through
+// the log; each of them would else be logged, only to be shed.
+func (t *term) refuseLate(items []*item, bytes int) ([]*item, int) {
+	if at, _ := t.now(); at >= admission.Instant(t.scarceUntil.Load()) {
+		return items, bytes
+	}
+	t.refuse(len(items), func(i int) Request { return Request{Op: items[i].refusable} }, func(i int, a Answer) {
+		it := items[i]
+		items[i], bytes = nil, bytes-len(it.op)
+		it.call.answers[it.place] = a
+		it.call.unseal()
+		it.call.finish()
+	})
+	return slices.DeleteFunc(items, func(it *item) bool { return it == nil }), bytes
+}
+
+// refusableLate returns an operation if a refusal leaves nothing of it to log, else nil.
+func refusableLate(op admission.Op) admission.Op {
+	if a, ok := op.(*admission.Acquire); ok && (a.MaxWait > 0 || a.Backlog > 0) || !mayBeRefused(Request{Op: op}) {
+		return nil
+	}
+	return op
+}
+
+// shownAgain is how long a pool's picture is shown to all who are refused there, if no
+// log entry comes between: most of what a refusal costs is to draw it.
+const shownAgain = 10 * time.Millisecond
+
+// lastRefused is the picture that was shown last to one of whom nothing is held.
+type lastRefused struct {
+	pool  string
+	shows *admission.Shedding
+}
+
+// showRefused is buildShedding for what is refused without a log entry.
+func (t *term) showRefused(
+	st *admission.State, at admission.Instant, w admission.Wall, q admission.SheddingQuery,
+	built map[admission.SheddingQuery]*admission.Shedding,
+) *admission.Shedding {
+	if q.Pool == "" || st.Wants(q.Pool, q.Tenant) {
+		return buildShedding(st, at, w, q, built)
+	}
+	last := t.lastRefused.Load()
+	if last != nil && last.pool == q.Pool && last.shows.Index == st.Index() && at.Sub(last.shows.At) < shownAgain {
+		return last.shows
+	}
+	shows := buildShedding(st, at, w, q, built)
+	t.lastRefused.Store(&lastRefused{q.Pool, shows})
+	return shows
+}
+
+// mustLog says whether an Acquire of which the state says res is to be logged. A
+// refusal is not, but for the backlog that it tells.
+func (t *term) mustLog(st *admission.State, at admission.Instant, a *admission.Acquire, res *admission.AcquireResult) bool {
+	if a.Backlog > 0 && res.Err == nil {
+		lane, _ := st.LaneOf(a.Pool, a.Tenant, a.Category)
+		if t.reports.beside(reportKey{a.Pool, a.Tenant, lane}, a.Backlog, at) {
+			return true
+		}
+		a.Backlog = 0
+	}
+	return res.Err == nil && res.Decision.Shed == nil
+}
+
+// mayBeRefused says whether the state alone may answer a request.
+func mayBeRefused(r Request) bool {
+	switch r.Op.(type) {
+	case *admission.Acquire, *admission.Take, *admission.LeaseShare:
+		return true
+	}
+	return false
+}
