@@ -53,7 +53,7 @@ func mainError() error {
 	flag.IntVar(&o.rounds, "rounds", 5, "how often each figure is measured: odd")
 	flag.DurationVar(&o.round, "round", 5*time.Second, "how long a round takes")
 	flag.StringVar(&o.only, "only", "", "the groups to measure, or group/row, by commas (all)")
-	flag.IntVar(&o.entries, "entries", 1_000_000, "the most due entries, a power of ten; ten million take 6 GB")
+	flag.IntVar(&o.entries, "entries", 10_000_000, "the most due entries, a power of ten; ten million take 6 GB")
 	flag.BoolVar(&o.report, "report", false, "measure nothing, write the page from the results")
 	flag.StringVar(&o.dir, "dir", "", "where the servers keep their data and logs (a directory that is removed)")
 	flag.StringVar(&o.results, "results", results, "the directory of the results")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/admitd/admit/bench/admitd"
 	"github.com/admitd/admit/bench/calls"
@@ -31,7 +32,7 @@ func shedGroup(a *admitd.Admit) run.Group {
 	return run.Group{
 		ID: "shed", Title: "Being told no",
 		Text: fmt.Sprintf("%d callers ask a pool that has %d permits and grants %d in a second; the echo answers with a refusal of a node's, as\n"+
-			"long. A refusal is decided by the leader and written nowhere.", shedCallers, calls.NarrowActive, calls.NarrowRefill),
+			"long. The leader refuses without the log; only those who contend for a token that is there are written down.", shedCallers, calls.NarrowActive, calls.NarrowRefill),
 		Systems: []system.System{a, e},
 		Rows: []run.Row{{
 			ID: "shed-256", Title: "256 callers", Callers: shedCallers, Want: 0.8,
@@ -44,20 +45,24 @@ func shedGroup(a *admitd.Admit) run.Group {
 				over.Wrong = err.Error()
 			}
 			part := fact("part of the requests that was shed", "", ledger.ShedPart())
-			facts, err := logGrowth(ctx, a, p)
-			return append([]result.Fact{part}, facts...), []result.Check{over}, err
+			all, err := logGrowth(ctx, a, p, calls.Full, "that are all shed")
+			if err != nil {
+				return nil, nil, err
+			}
+			all[0].Most, all[1].Most = bound(0.1), bound(1)
+			most, err := logGrowth(ctx, a, p, calls.Narrow, "of which some are granted and released")
+			return slices.Concat([]result.Fact{part}, all, most), []result.Check{over}, err
 		},
 		Check: a.Check,
 	}
 }
 
-// logGrowth measures what of the log comes of requests that are all shed.
-func logGrowth(ctx context.Context, a *admitd.Admit, p *run.Plan) ([]result.Fact, error) {
-	entries := fact("log entries for 1,000 requests that are all shed", "")
+// logGrowth measures what of the log comes of requests to a pool: entries, and bytes.
+func logGrowth(ctx context.Context, a *admitd.Admit, p *run.Plan, pool, which string) ([]result.Fact, error) {
+	entries := fact("log entries for 1,000 requests "+which, "")
 	written := fact("bytes written to the disk for each of them, by all nodes", "")
-	entries.Most, written.Most = bound(0.1), bound(1)
 	for range p.Rounds {
-		op, err := calls.Contended(a.Target, calls.Full, calls.NewLedger())(ctx, shedCallers)
+		op, err := calls.Contended(a.Target, pool, calls.NewLedger())(ctx, shedCallers)
 		if err != nil {
 			return nil, err
 		}

@@ -34,6 +34,22 @@ func metrics(ctx context.Context, addr string) (map[string]float64, error) {
 	return all, lines.Err()
 }
 
+// longestApplyOf is longestApply for the time that do takes.
+func longestApplyOf(ctx context.Context, n Node, do func() error) (float64, error) {
+	before, err := metrics(ctx, n.Web())
+	if err != nil {
+		return 0, err
+	}
+	if err := do(); err != nil {
+		return 0, err
+	}
+	after, err := metrics(ctx, n.Web())
+	if err != nil {
+		return 0, err
+	}
+	return longestApply(before, after)
+}
+
 // longestApply is the time that no apply of the node took longer than between two looks
 // at its metrics, in milliseconds, as its histogram tells: the bound of the last bucket
 // that has any.

@@ -50,15 +50,6 @@ func Measure(ctx context.Context, p *run.Plan, n Node, entries int) ([]result.Fa
 	if err != nil {
 		return facts, err
 	}
-	applied, err := metrics(ctx, n.Web())
-	if err != nil {
-		return facts, err
-	}
-	longest, err := longestApply(nil, applied)
-	if err != nil {
-		return facts, err
-	}
-	facts = append(facts, most(mostApply, result.Fact{What: "longest apply of all these, at most", Unit: "ms", Rounds: []float64{longest}}))
 	written, err := snapshots(ctx, p, n, entries)
 	return append(facts, written...), err
 }

@@ -14,10 +14,6 @@ import (
 	"github.com/admitd/admit/bench/system"
 )
 
-// snapshotsTime is after how long no further snapshot is waited for: large ones are
-// written for long.
-const snapshotsTime = 2 * time.Minute
-
 // snapshotLimit is how long it may take until a snapshot begins, and until it is there.
 const snapshotLimit = 5 * time.Minute
 
@@ -25,24 +21,19 @@ const snapshotLimit = 5 * time.Minute
 // with what they wait for else, and how long it takes to start from that snapshot. A
 // node leaves time between two snapshots, but not after a start.
 func snapshots(ctx context.Context, p *run.Plan, n Node, entries int) ([]result.Fact, error) {
-	during := most(mostStall, result.Fact{What: "the same while a snapshot is written, by that"})
+	during := most(mostStall, result.Fact{What: "p99 while a snapshot is written, by the usual"})
 	took := result.Fact{What: "a snapshot takes", Unit: "s"}
 	starts := most(mostStart, result.Fact{What: fmt.Sprintf("stop and start with %d entries", entries), Unit: "s"})
-	applies := most(mostApply, result.Fact{What: "longest apply meanwhile, at most", Unit: "ms"})
-	large, began := calls.NewLarge(n.Target), time.Now()
+	applies, large := applyFact(), calls.NewLarge(n.Target)
 	if err := n.Restart(ctx); err != nil {
 		return nil, fmt.Errorf("start again: %w", err)
 	}
-	for round := range p.Rounds {
-		if round > 0 && time.Since(began) > snapshotsTime {
-			p.Say("scale: no more than %d snapshots in %v", round, snapshotsTime)
-			break
-		}
+	for range p.Rounds {
 		o, longest, err := besideSnapshot(ctx, n, large)
 		if err != nil {
 			return nil, fmt.Errorf("while a snapshot is written: %w", err)
 		}
-		usual, err := beside(ctx, n, func(context.Context) error { return nil })
+		usual, _, err := beside(ctx, n, func(context.Context) error { return nil })
 		if err != nil {
 			return nil, err
 		}
@@ -74,10 +65,6 @@ func besideSnapshot(ctx context.Context, n Node, large *calls.Large) (o load.Out
 			return o, 0, err
 		}
 	}
-	before, err := metrics(ctx, n.Web())
-	if err != nil {
-		return o, 0, err
-	}
 	op, err := calls.Work(n.Target, "", 1, patience, &calls.Releases{})(ctx, rate)
 	if err != nil {
 		return o, 0, err
@@ -89,16 +76,11 @@ func besideSnapshot(ctx context.Context, n Node, large *calls.Large) (o load.Out
 		defer written()
 		watched <- awaitEnd(writing, n)
 	}()
-	o = load.Open{Rate: rate, Callers: rate, For: snapshotLimit}.Run(writing, patient{op, ctx})
-	if err := errors.Join(o.Failure, <-watched, op.Close()); err != nil {
-		return o, 0, err
-	}
-	after, err := metrics(ctx, n.Web())
-	if err != nil {
-		return o, 0, err
-	}
-	longest, err = longestApply(before, after)
-	return o, longest, err
+	longest, err = longestApplyOf(ctx, n, func() error {
+		o = load.Open{Rate: rate, Callers: rate, For: snapshotLimit}.Run(writing, patient{op, ctx})
+		return o.Failure
+	})
+	return o, longest, errors.Join(err, <-watched, op.Close())
 }
 
 // writes says whether the node writes a snapshot: it has another name until it is there.

@@ -38,37 +38,47 @@ func stalls(ctx context.Context, p *run.Plan, n Node) ([]result.Fact, error) {
 		{"10,000 permits expire at one instant", func(ctx context.Context) error { return large.Expire(ctx, 10_000) }},
 		{"100,000 tenants are put in calls of 1,000", func(ctx context.Context) error { return large.PutTenants(ctx, 100_000) }},
 	}
-	alone := result.Fact{What: "p99 of Acquire with Release, 200 in a second", Unit: "ms"}
-	during := make([]result.Fact, len(what))
+	alone := result.Fact{What: "the usual p99 of Acquire with Release, 200 in a second", Unit: "ms"}
+	during := make([]result.Fact, 2*len(what))
 	for i, w := range what {
-		during[i] = most(mostStall, result.Fact{What: "the same while " + w.name + ", by that"})
+		during[2*i] = most(mostStall, result.Fact{What: "p99 while " + w.name + ", by the usual"})
+		during[2*i+1] = applyFact()
 	}
 	for range p.Rounds {
-		usual, err := beside(ctx, n, func(context.Context) error { return nil })
+		usual, _, err := beside(ctx, n, func(context.Context) error { return nil })
 		if err != nil {
 			return nil, err
 		}
 		alone.Rounds = append(alone.Rounds, usual.Seconds()*1e3)
 		for i, w := range what {
-			took, err := beside(ctx, n, w.does)
+			took, longest, err := beside(ctx, n, w.does)
 			if err != nil {
 				return nil, fmt.Errorf("while %s: %w", w.name, err)
 			}
 			p.Say("scale: p99 %v, and %v while %s", usual, took, w.name)
-			during[i].Rounds = append(during[i].Rounds, took.Seconds()/usual.Seconds())
+			stall, apply := &during[2*i], &during[2*i+1]
+			stall.Rounds, apply.Rounds = append(stall.Rounds, took.Seconds()/usual.Seconds()), append(apply.Rounds, longest)
 		}
 	}
 	return append([]result.Fact{alone}, during...), nil
 }
 
-// beside returns the 99th percentile of calls while something happens.
-func beside(ctx context.Context, n Node, does func(context.Context) error) (time.Duration, error) {
-	op, err := calls.Work(n.Target, "", 1, patience, &calls.Releases{})(ctx, rate)
-	if err != nil {
-		return 0, err
-	}
-	happened := make(chan error, 1)
-	go func() { happened <- does(ctx) }()
-	o := load.Open{Rate: rate, Callers: rate, For: eventful}.Run(ctx, op)
-	return o.Quantile(0.99), errors.Join(o.Failure, <-happened, op.Close())
+func applyFact() result.Fact {
+	return most(mostApply, result.Fact{What: "longest apply meanwhile, at most", Unit: "ms"})
+}
+
+// beside returns the 99th percentile of calls while something happens, and the longest apply.
+func beside(ctx context.Context, n Node, does func(context.Context) error) (p99 time.Duration, longest float64, err error) {
+	longest, err = longestApplyOf(ctx, n, func() error {
+		op, err := calls.Work(n.Target, "", 1, patience, &calls.Releases{})(ctx, rate)
+		if err != nil {
+			return err
+		}
+		happened := make(chan error, 1)
+		go func() { happened <- does(ctx) }()
+		o := load.Open{Rate: rate, Callers: rate, For: eventful}.Run(ctx, op)
+		p99 = o.Quantile(0.99)
+		return errors.Join(o.Failure, <-happened, op.Close())
+	})
+	return p99, longest, err
 }
