@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"runtime"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -18,9 +17,13 @@ import (
 // snapshotFormat is the version of the frames and rows.
 const snapshotFormat = 1
 
-// rowsInTurn is how many rows are written before others may go first: what answers
-// callers would else wait for as long as the scheduler lets a goroutine run, 10 ms.
-const rowsInTurn = 32
+// The writer rests after each turn of so many rows. To give way would not do: a processor
+// of Go's that has anything to run does not listen to the network, and callers are then
+// heard every 10 ms.
+const (
+	rowsInTurn = 512
+	turnRest   = 500 * time.Microsecond
+)
 
 // deterministic makes equal images equal bytes.
 var deterministic = proto.MarshalOptions{Deterministic: true}
@@ -59,8 +62,8 @@ func writeRows(f *frameWriter, rows iter.Seq[admission.Row]) (count uint64, err 
 		own   rowMessage
 	)
 	for row := range rows {
-		if count%rowsInTurn == 0 {
-			runtime.Gosched()
+		if (count+1)%rowsInTurn == 0 {
+			time.Sleep(turnRest)
 		}
 		m, err := own.of(row)
 		if err != nil {
