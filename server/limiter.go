@@ -38,10 +38,10 @@ type limiter struct {
 	// is. Calls are late from when that is over crowdedTime until it is a quarter of it:
 	// as many as are answered in crowdedTime take about that. Of updates at the same time
 	// some are lost.
-	takes     atomic.Int64
-	lateSince atomic.Pointer[time.Time]
-	refused   prometheus.Counter
-	refusal   error
+	takes   atomic.Int64
+	late    atomic.Bool
+	refused prometheus.Counter
+	refusal error
 }
 
 // callKind says what happens to a method's calls where there are too many.
@@ -166,15 +166,13 @@ func (l *limiter) most(now time.Time) int64 {
 	if long := now.Sub(s.began); long >= crowdedTime {
 		if s.decided.Load() == 0 {
 			l.takes.Store(0)
-			l.lateSince.Store(nil)
+			l.late.Store(false)
 		}
 		next := &span{began: now, most: int64(float64(s.answered.Load()) * float64(crowdedTime) / float64(long))}
 		l.span.CompareAndSwap(s, next)
 		s = l.span.Load()
 	}
-	// One stall, of the disk say, makes all calls late too, and few answered. What the node
-	// can do shows in the span that follows.
-	if since := l.lateSince.Load(); since != nil && now.Sub(*since) >= crowdedTime {
+	if l.late.Load() {
 		return max(s.most, leastOpen)
 	}
 	return max(s.most, alwaysOpen)
@@ -188,9 +186,9 @@ func (l *limiter) took(long time.Duration) {
 	l.takes.Store(mean)
 	switch {
 	case mean > int64(crowdedTime):
-		l.lateSince.CompareAndSwap(nil, new(time.Now()))
+		l.late.Store(true)
 	case mean <= int64(crowdedTime/4):
-		l.lateSince.Store(nil)
+		l.late.Store(false)
 	}
 }
 
