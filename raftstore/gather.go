@@ -7,8 +7,8 @@ const (
 	crowd = 4
 	// mostGathering bounds that wait.
 	mostGathering = 5 * time.Millisecond
-	// amplyRows make an entry so large that its flushes and messages hardly count.
-	amplyRows = maxEntryRows / 4
+	// ampleRows make an entry so large that its flushes and messages hardly count.
+	ampleRows = maxEntryRows / 4
 )
 
 // gather holds the next entry back for the callers of the last one, which took so long.
@@ -28,7 +28,7 @@ func (t *term) gather(last []*item, took time.Duration) {
 	}
 	over := time.NewTimer(min(took, mostGathering)) // callers come in real time, whatever the clock
 	defer over.Stop()
-	for t.queue.rows() < min(rows*9/10, amplyRows) {
+	for t.queue.rows() < min(rows*9/10, ampleRows) {
 		select {
 		case <-t.wake:
 		case <-over.C:

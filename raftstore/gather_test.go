@@ -17,7 +17,7 @@ func TestAnEntryWaitsOnlyForACrowd(t *testing.T) {
 	}{
 		"few callers":        {calls: crowd - 1, inCall: 1, took: took},
 		"one large call":     {calls: 1, inCall: 100, took: took},
-		"plenty is queued":   {calls: 100, inCall: 1, queued: amplyRows, took: took},
+		"plenty is queued":   {calls: 100, inCall: 1, queued: ampleRows, took: took},
 		"most come back":     {calls: 10, inCall: 1, back: 9, took: took, want: soon},
 		"too few come back":  {calls: 10, inCall: 1, back: 8, took: took, want: took},
 		"others were queued": {calls: 10, inCall: 1, queued: 10, back: 8, took: took, want: soon},
