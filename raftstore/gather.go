@@ -1,6 +1,9 @@
 package raftstore
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// crowd is how many calls have to share an entry for the next one to wait for more.
@@ -17,13 +20,13 @@ const (
 // their own. So it waits for nine tenths of what was under way, but no longer than an
 // entry takes, and never after one of few callers: an idle cluster adds no wait.
 func (t *term) gather(last []*item, took time.Duration) {
-	calls, rows := 0, t.queue.rows()
-	for i, it := range last {
-		if rows += it.rows; i == 0 || it.call != last[i-1].call {
-			calls++
+	calls, rows := make([]*call, 0, crowd), t.queue.rows()
+	for _, it := range last {
+		if rows += it.rows; len(calls) < crowd && !slices.Contains(calls, it.call) {
+			calls = append(calls, it.call)
 		}
 	}
-	if calls < crowd {
+	if len(calls) < crowd {
 		return
 	}
 	over := time.NewTimer(min(took, mostGathering)) // callers come in real time, whatever the clock

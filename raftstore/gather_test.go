@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,19 +16,19 @@ func TestAnEntryWaitsOnlyForACrowd(t *testing.T) {
 		calls, inCall, queued, back int
 		took, want                  time.Duration
 	}{
-		"few callers":        {calls: crowd - 1, inCall: 1, took: took},
-		"one large call":     {calls: 1, inCall: 100, took: took},
-		"plenty is queued":   {calls: 100, inCall: 1, queued: ampleRows, took: took},
-		"most come back":     {calls: 10, inCall: 1, back: 9, took: took, want: soon},
-		"too few come back":  {calls: 10, inCall: 1, back: 8, took: took, want: took},
-		"others were queued": {calls: 10, inCall: 1, queued: 10, back: 8, took: took, want: soon},
-		"after a slow entry": {calls: 10, inCall: 1, took: time.Second, want: mostGathering},
+		"few callers":         {calls: crowd - 1, inCall: 1, took: took},
+		"two that take turns": {calls: 2, inCall: 100, took: took},
+		"plenty is queued":    {calls: 100, inCall: 1, queued: ampleRows, took: took},
+		"most come back":      {calls: 10, inCall: 1, back: 9, took: took, want: soon},
+		"too few come back":   {calls: 10, inCall: 1, back: 8, took: took, want: took},
+		"others were queued":  {calls: 10, inCall: 1, queued: 10, back: 8, took: took, want: soon},
+		"after a slow entry":  {calls: 10, inCall: 1, took: time.Second, want: mostGathering},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			term := &term{wake: make(chan struct{}, 1)}
 			ask := func(calls, inCall int) {
-				for range calls {
-					mustPush(t, &term.queue, slices.Repeat([]admission.Op{acquireOp("a")}, inCall)...)
+				for i := range calls {
+					mustPush(t, &term.queue, slices.Repeat([]admission.Op{acquireOp(strconv.Itoa(i))}, inCall)...)
 					notify(term.wake)
 				}
 			}
