@@ -32,6 +32,7 @@ func (s *admissionService) Acquire(ctx context.Context, in *admitv1.AcquireReque
 }
 
 func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
+	weigh(ctx, len(in.GetRequests()))
 	reqs, err := readBatchAcquire(in)
 	if err != nil {
 		return nil, err
@@ -99,6 +100,7 @@ func (s *admissionService) Release(ctx context.Context, in *admitv1.ReleaseReque
 }
 
 func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRequest) (*admitv1.BatchReleaseResponse, error) {
+	weigh(ctx, len(in.GetRequests()))
 	reqs, err := readBatchRelease(in)
 	if err != nil {
 		return nil, err

@@ -39,6 +39,7 @@ func (s *dueWorkService) image(ctx context.Context, stale bool) (im *admission.I
 }
 
 func (s *dueWorkService) Schedule(ctx context.Context, in *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
+	weigh(ctx, len(in.GetEntries()))
 	op, err := readSchedule(in)
 	if err != nil {
 		return nil, err

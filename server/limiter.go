@@ -19,11 +19,14 @@ import (
 )
 
 // limiter refuses calls while more are under way than are answered in crowdedTime, and
-// more than alwaysOpen, or leastOpen once they take longer than crowdedTime. It does so
-// when a call's headers are there, before anything else of it is looked at: who is asked
-// for too much must spend next to nothing on what it can't do, or it does nothing else.
-// What frees room is never refused. Nor is the call of a connection that has less than its
-// equal part under way: who sends little does not pay for who floods.
+// more than alwaysOpen. It does so when a call's headers are there, before anything else
+// of it is looked at: who is asked for too much must spend next to nothing on what it
+// can't do, or it does nothing else. What frees room is never refused. Nor is the call of
+// a connection that has less than its equal part under way: who sends little does not pay
+// for who floods.
+//
+// A batch counts as several calls. How long calls take does not count: a disk that halts
+// for a moment makes all of them late, and is no reason to refuse any.
 //
 // A call that waits, for work or in line, is not under way: it costs nothing meanwhile,
 // and there are other limits to those.
@@ -33,15 +36,8 @@ type limiter struct {
 	// open are the calls under way, busy the connections that have any.
 	open, busy atomic.Int64
 	span       atomic.Pointer[span]
-	// takes is for how long, in nanoseconds, a call was under way lately, of those that
-	// were answered well: what waits for a leader in vain does not say how busy this node
-	// is. Calls are late from when that is over crowdedTime until it is a quarter of it:
-	// as many as are answered in crowdedTime take about that. Of updates at the same time
-	// some are lost.
-	takes   atomic.Int64
-	late    atomic.Bool
-	refused prometheus.Counter
-	refusal error
+	refused    prometheus.Counter
+	refusal    error
 }
 
 // callKind says what happens to a method's calls where there are too many.
@@ -56,22 +52,18 @@ const (
 const (
 	// crowdedTime is about how long a call is under way at most.
 	crowdedTime = 100 * time.Millisecond
-	// alwaysOpen is how many calls may be under way as long as they are answered in time: as
-	// many as a connection can have.
+	// alwaysOpen is how many calls may always be under way: as many as a connection can have.
 	alwaysOpen = maxStreams
-	// leastOpen is how many may be once they are not.
-	leastOpen = 128
-	// lately is how many calls it takes for takes to follow.
-	lately = 8
+	// A batch counts as one call more for each itemsPerCall items, and as heaviest at most:
+	// of larger ones the queue for the log takes fewer than that lets in.
+	itemsPerCall, heaviest = 6, 16
 )
 
 // span is a time of at least crowdedTime.
 type span struct {
 	began    time.Time
 	answered atomic.Int64
-	// decided counts those that were answered well.
-	decided atomic.Int64
-	// most is how many calls may be under way, alwaysOpen or leastOpen aside.
+	// most is how many calls may be under way, alwaysOpen aside.
 	most int64
 }
 
@@ -89,7 +81,7 @@ func newLimiter() *limiter {
 
 func (l *limiter) collectors() []prometheus.Collector {
 	return []prometheus.Collector{l.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "admit_calls_open", Help: "Calls under way, those aside that wait for work or in line.",
+		Name: "admit_calls_open", Help: "Calls under way, a batch as several, those aside that wait for work or in line.",
 	}, func() float64 { return float64(l.open.Load()) })}
 }
 
@@ -126,11 +118,13 @@ func (l *limiter) around(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 		}
 		l.kinds["/"+desc.ServiceName+"/"+m.MethodName] = kind
 		m.Handler = func(srv any, ctx context.Context, dec func(any) error, around grpc.UnaryServerInterceptor) (any, error) {
-			begin(ctx)
-			defer leave(ctx, false)
-			resp, err := handler(srv, ctx, dec, around)
-			leave(ctx, err == nil)
-			return resp, err
+			t, ok := ctx.Value(ticketKey{}).(*ticket)
+			if !ok {
+				return handler(srv, ctx, dec, around)
+			}
+			t.begin()
+			defer t.leave()
+			return handler(srv, ctx, dec, around)
 		}
 	}
 	return &out
@@ -147,88 +141,70 @@ func (l *limiter) enter(ctx context.Context, call *tap.Info) (context.Context, e
 	if !ok {
 		return ctx, nil
 	}
-	if most := l.most(time.Now()); kind == refusable && l.open.Load() >= most && from.open.Load()*max(l.busy.Load(), 1) >= most {
+	if kind == refusable && l.crowded(from) {
 		l.refused.Inc()
 		return nil, l.refusal
 	}
-	l.open.Add(1)
-	if from.open.Add(1) == 1 {
+	t := &ticket{limiter: l, from: from, weight: from.weightOf(call.FullMethodName)}
+	l.open.Add(t.weight)
+	if from.open.Add(t.weight) == t.weight {
 		l.busy.Add(1)
 	}
-	t := &ticket{limiter: l, from: from, since: time.Now()}
-	t.begin = context.AfterFunc(ctx, func() { t.leave(false) })
+	t.begin = context.AfterFunc(ctx, t.leave)
 	return context.WithValue(ctx, ticketKey{}, t), nil
+}
+
+// crowded says whether too many calls are under way, and the origin has its part of them.
+func (l *limiter) crowded(from *origin) bool {
+	most := l.most(time.Now())
+	return l.open.Load() >= most && from.open.Load()*max(l.busy.Load(), 1) >= most
 }
 
 // most is how many calls may be under way now.
 func (l *limiter) most(now time.Time) int64 {
 	s := l.span.Load()
 	if long := now.Sub(s.began); long >= crowdedTime {
-		if s.decided.Load() == 0 {
-			l.takes.Store(0)
-			l.late.Store(false)
-		}
 		next := &span{began: now, most: int64(float64(s.answered.Load()) * float64(crowdedTime) / float64(long))}
 		l.span.CompareAndSwap(s, next)
 		s = l.span.Load()
 	}
-	if l.late.Load() {
-		return max(s.most, leastOpen)
-	}
 	return max(s.most, alwaysOpen)
-}
-
-// took notes for how long a call was under way that was answered well.
-func (l *limiter) took(long time.Duration) {
-	l.span.Load().decided.Add(1)
-	mean := l.takes.Load()
-	mean += (int64(long) - mean) / lately
-	l.takes.Store(mean)
-	switch {
-	case mean > int64(crowdedTime):
-		l.late.Store(true)
-	case mean <= int64(crowdedTime/4):
-		l.late.Store(false)
-	}
 }
 
 // ticket is a call that was let in.
 type ticket struct {
 	limiter *limiter
 	from    *origin
-	since   time.Time
-	left    atomic.Bool
+	// weight is as how many calls it counts.
+	weight int64
+	left   atomic.Bool
 	// begin says that the call has a handler. One that gRPC ends before leaves with that.
 	begin func() bool
 }
 
 type ticketKey struct{}
 
-// begin says that a call's handler begins.
-func begin(ctx context.Context) {
+// weigh says that a call is a batch of so many items.
+func weigh(ctx context.Context, items int) {
 	if t, ok := ctx.Value(ticketKey{}).(*ticket); ok {
-		t.begin()
+		t.from.lastBatch.Store(int64(items))
 	}
 }
 
-// leave says that a call is over, or begins to wait, and whether something was decided
-// for it. It may be said again.
-func leave(ctx context.Context, decided bool) {
+// leave says that a call is over, or begins to wait. It may be said again.
+func leave(ctx context.Context) {
 	if t, ok := ctx.Value(ticketKey{}).(*ticket); ok {
-		t.leave(decided)
+		t.leave()
 	}
 }
 
-func (t *ticket) leave(decided bool) {
+func (t *ticket) leave() {
 	if t.left.Swap(true) {
 		return
 	}
-	t.limiter.open.Add(-1)
-	t.limiter.span.Load().answered.Add(1)
-	if decided {
-		t.limiter.took(time.Since(t.since))
-	}
-	if t.from.open.Add(-1) == 0 {
+	t.limiter.open.Add(-t.weight)
+	t.limiter.span.Load().answered.Add(t.weight)
+	if t.from.open.Add(-t.weight) == 0 {
 		t.limiter.busy.Add(-1)
 	}
 }
@@ -237,6 +213,19 @@ func (t *ticket) leave(decided bool) {
 type origin struct {
 	net.Addr
 	open atomic.Int64
+	// lastBatch is how many items its last batch had.
+	lastBatch atomic.Int64
+}
+
+// weightOf returns as how many calls one of a method counts. Headers don't tell how large
+// a batch is, so it is taken to be like the last one.
+func (o *origin) weightOf(method string) int64 {
+	switch method {
+	case admitv1.AdmissionService_BatchAcquire_FullMethodName, admitv1.AdmissionService_BatchRelease_FullMethodName,
+		admitv1.DueWorkService_Schedule_FullMethodName:
+		return min(1+o.lastBatch.Load()/itemsPerCall, heaviest)
+	}
+	return 1
 }
 
 // countedListener has connections come from origins.

@@ -71,7 +71,7 @@ func TestTooManyCallsAreRefusedThatTakeRoom(t *testing.T) {
 				t.Errorf("%s: %v", method, err)
 			}
 			if err == nil {
-				leave(ctx, true)
+				leave(ctx)
 				continue
 			}
 			if got := tell(t, err); got.code != codes.ResourceExhausted || got.reason != "OVERLOADED" || got.retry != crowdedTime {
@@ -79,9 +79,9 @@ func TestTooManyCallsAreRefusedThatTakeRoom(t *testing.T) {
 			}
 		}
 		d.fill(quiet, 1) // it has less than its part
-		leave(under[0], true)
-		leave(under[0], true) // counts once
-		leave(under[1], true)
+		leave(under[0])
+		leave(under[0]) // counts once
+		leave(under[1])
 		d.fill(flood, 1)
 		if _, err := d.call(flood, admitv1.AdmissionService_Acquire_FullMethodName); err == nil {
 			t.Error("a call more than may be under way was let in")
@@ -94,7 +94,7 @@ func TestMoreCallsAreUnderWayWhereMoreAreAnswered(t *testing.T) {
 		d, from := newDoor(t), aConnection()
 		for range 5 * alwaysOpen {
 			for _, ctx := range d.fill(from, 1) {
-				leave(ctx, true)
+				leave(ctx)
 			}
 		}
 		time.Sleep(2 * crowdedTime) // in the bubble: what is answered in half of it may be under way
@@ -108,41 +108,40 @@ func TestMoreCallsAreUnderWayWhereMoreAreAnswered(t *testing.T) {
 	})
 }
 
-// Batches may take so long that a connection's worth of calls is far too much. What
-// waits for a leader is not late: nothing was decided.
-func TestFewerCallsAreUnderWayWhereTheyAreLate(t *testing.T) {
+func TestAStallRefusesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, from := newDoor(t), aConnection()
-		pass := func(takes time.Duration, calls int, decided bool) int64 {
-			under := d.fill(from, calls)
-			time.Sleep(takes)
+		for range 3 {
+			under := d.fill(from, alwaysOpen)
+			time.Sleep(5 * crowdedTime)
 			for _, ctx := range under {
-				leave(ctx, decided)
-			}
-			time.Sleep(crowdedTime - min(takes, crowdedTime))
-			return d.most(time.Now())
-		}
-		for _, step := range []struct {
-			what    string
-			takes   time.Duration
-			calls   int
-			decided bool
-			want    int64
-		}{
-			{"in time", crowdedTime, 800, true, alwaysOpen},
-			{"in vain", 10 * crowdedTime, 800, false, alwaysOpen},
-			{"late", 5 * crowdedTime, 800, true, 160},
-			{"few, and late", 2 * crowdedTime, 100, true, leastOpen},
-			{"in time again, if not by much", crowdedTime / 2, 100, true, leastOpen},
-			{"not late any more", crowdedTime / 5, 100, true, alwaysOpen},
-			{"late once more", 2 * crowdedTime, 100, true, leastOpen},
-			{"after a quiet time", 0, 0, true, alwaysOpen},
-		} {
-			if got := pass(step.takes, step.calls, step.decided); got != step.want {
-				t.Errorf("%s: %d may be under way, want %d", step.what, got, step.want)
+				leave(ctx)
 			}
 		}
 	})
+}
+
+func TestABatchCountsAsSeveralCalls(t *testing.T) {
+	const batch = admitv1.AdmissionService_BatchAcquire_FullMethodName
+	for items, want := range map[int]int{1: 1024, 64: 94, 1000: 64} {
+		synctest.Test(t, func(t *testing.T) {
+			d, from := newDoor(t), aConnection()
+			first, _ := d.call(from, batch)
+			weigh(first, items)
+			leave(first)
+			var under []context.Context
+			for ctx, err := d.call(from, batch); err == nil; ctx, err = d.call(from, batch) {
+				under = append(under, ctx)
+			}
+			if len(under) != want {
+				t.Errorf("%d batches of %d were let in, want %d", len(under), items, want)
+			}
+			for _, ctx := range under {
+				leave(ctx)
+			}
+			d.fill(from, alwaysOpen) // single calls count once, whatever came before
+		})
+	}
 }
 
 // A poll that is parked is not under way, and no call is that has ended, well or not.
@@ -184,7 +183,7 @@ func TestCallsLeaveThatGetNoHandler(t *testing.T) {
 				t.Fatal(err)
 			}
 			if handled {
-				begin(ctx)
+				ctx.Value(ticketKey{}).(*ticket).begin()
 			}
 			end()
 			synctest.Wait()
