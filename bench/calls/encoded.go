@@ -10,7 +10,7 @@ import (
 // spend his time on encoding what is refused.
 type encoded []byte
 
-// preparing sends what is encoded as it is, and all else as ever.
+// preparing leaves what is encoded as it is, and does all else as ever.
 var preparing encoding.CodecV2 = prepared{encoding.GetCodecV2("proto")}
 
 type prepared struct{ encoding.CodecV2 }
@@ -20,4 +20,12 @@ func (c prepared) Marshal(v any) (mem.BufferSlice, error) {
 		return mem.BufferSlice{mem.SliceBuffer(in)}, nil
 	}
 	return c.CodecV2.Marshal(v)
+}
+
+func (c prepared) Unmarshal(data mem.BufferSlice, v any) error {
+	if out, ok := v.(*encoded); ok {
+		*out = data.Materialize()
+		return nil
+	}
+	return c.CodecV2.Unmarshal(data, v)
 }

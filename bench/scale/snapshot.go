@@ -24,16 +24,16 @@ func snapshots(ctx context.Context, p *run.Plan, n Node, entries int) ([]result.
 	during := most(mostStall, result.Fact{What: "p99 while a snapshot is written, by the usual"})
 	took := result.Fact{What: "a snapshot takes", Unit: "s"}
 	starts := most(mostStart, result.Fact{What: fmt.Sprintf("stop and start with %d entries", entries), Unit: "s"})
-	applies, large := applyFact(), calls.NewLarge(n.Target)
+	applies := applyFact()
 	if err := n.Restart(ctx); err != nil {
 		return nil, fmt.Errorf("start again: %w", err)
 	}
 	for range p.Rounds {
-		o, longest, err := besideSnapshot(ctx, n, large)
+		o, longest, err := besideSnapshot(ctx, n)
 		if err != nil {
 			return nil, fmt.Errorf("while a snapshot is written: %w", err)
 		}
-		usual, _, err := beside(ctx, n, func(context.Context) error { return nil })
+		usual, _, err := beside(ctx, n, calls.Nothing())
 		if err != nil {
 			return nil, err
 		}
@@ -52,18 +52,11 @@ func snapshots(ctx context.Context, p *run.Plan, n Node, entries int) ([]result.
 
 // besideSnapshot has the log grow until a snapshot begins, and then asks for permits
 // until it is there. It tells the longest apply meanwhile, too.
-func besideSnapshot(ctx context.Context, n Node, large *calls.Large) (o load.Outcome, longest float64, err error) {
+func besideSnapshot(ctx context.Context, n Node) (o load.Outcome, longest float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotLimit)
 	defer cancel()
-	for {
-		if writing, err := writes(n); err != nil {
-			return o, 0, err
-		} else if writing {
-			break
-		}
-		if err := large.PutTenants(ctx, 1000); err != nil {
-			return o, 0, err
-		}
+	if err := growLog(ctx, n); err != nil {
+		return o, 0, err
 	}
 	op, err := calls.Work(n.Target, "", 1, patience, &calls.Releases{})(ctx, rate)
 	if err != nil {
@@ -81,6 +74,27 @@ func besideSnapshot(ctx context.Context, n Node, large *calls.Large) (o load.Out
 		return o.Failure
 	})
 	return o, longest, errors.Join(err, <-watched, op.Close())
+}
+
+// growLog returns when a snapshot begins.
+func growLog(ctx context.Context, n Node) error {
+	large, err := calls.NewLarge(n.Target)
+	if err != nil {
+		return err
+	}
+	defer large.Close()
+	put, err := large.PutTenants(1000)
+	if err != nil {
+		return err
+	}
+	for {
+		if writing, err := writes(n); err != nil || writing {
+			return err
+		}
+		if err := put.Happen(ctx); err != nil {
+			return err
+		}
+	}
 }
 
 // writes says whether the node writes a snapshot: it has another name until it is there.

@@ -17,9 +17,9 @@ const (
 	rate = 200
 	// patience is how long that may take.
 	patience = 20 * time.Second
-	// eventful is for how long callers are asked while something large happens: the permits
-	// that expire do so after a second, and as long last the waits.
-	eventful, waits = 3 * time.Second, time.Second
+	// eventful is for how long callers are asked while something large happens; waits and
+	// permits end within it.
+	eventful, waits, expiry = 3 * time.Second, time.Second, 2 * time.Second
 	// mostStall is the most that is wanted of a latency while something large happens,
 	// by what it is else.
 	mostStall = 2
@@ -28,15 +28,19 @@ const (
 // stalls measures what callers wait for while large things happen, by turns with what
 // they wait for else.
 func stalls(ctx context.Context, p *run.Plan, n Node) ([]result.Fact, error) {
-	large := calls.NewLarge(n.Target)
+	large, err := calls.NewLarge(n.Target)
+	if err != nil {
+		return nil, err
+	}
+	defer large.Close()
 	what := []struct {
-		name string
-		does func(context.Context) error
+		name  string
+		ready func() (calls.Event, error)
 	}{
-		{"10,000 requests get in line at once", func(ctx context.Context) error { return large.Wait(ctx, 10, 1000, 0, waits) }},
-		{"10,000 requests get in line in a second", func(ctx context.Context) error { return large.Wait(ctx, 100, 100, time.Second, waits) }},
-		{"10,000 permits expire at one instant", func(ctx context.Context) error { return large.Expire(ctx, 10_000) }},
-		{"100,000 tenants are put in calls of 1,000", func(ctx context.Context) error { return large.PutTenants(ctx, 100_000) }},
+		{"10,000 requests get in line at once", func() (calls.Event, error) { return large.Wait(10, 1000, 0, waits) }},
+		{"10,000 requests get in line in a second", func() (calls.Event, error) { return large.Wait(100, 100, time.Second, waits) }},
+		{"10,000 permits expire at one instant", func() (calls.Event, error) { return large.Expire(ctx, 10_000, expiry) }},
+		{"100,000 tenants are put in calls of 1,000", func() (calls.Event, error) { return large.PutTenants(100_000) }},
 	}
 	alone := result.Fact{What: "the usual p99 of Acquire with Release, 200 in a second", Unit: "ms"}
 	during := make([]result.Fact, 2*len(what))
@@ -45,13 +49,17 @@ func stalls(ctx context.Context, p *run.Plan, n Node) ([]result.Fact, error) {
 		during[2*i+1] = applyFact()
 	}
 	for range p.Rounds {
-		usual, _, err := beside(ctx, n, func(context.Context) error { return nil })
+		usual, _, err := beside(ctx, n, calls.Nothing())
 		if err != nil {
 			return nil, err
 		}
 		alone.Rounds = append(alone.Rounds, usual.Seconds()*1e3)
 		for i, w := range what {
-			took, longest, err := beside(ctx, n, w.does)
+			event, err := w.ready()
+			if err != nil {
+				return nil, fmt.Errorf("before %s: %w", w.name, err)
+			}
+			took, longest, err := beside(ctx, n, event)
 			if err != nil {
 				return nil, fmt.Errorf("while %s: %w", w.name, err)
 			}
@@ -68,17 +76,17 @@ func applyFact() result.Fact {
 }
 
 // beside returns the 99th percentile of calls while something happens, and the longest apply.
-func beside(ctx context.Context, n Node, does func(context.Context) error) (p99 time.Duration, longest float64, err error) {
+func beside(ctx context.Context, n Node, e calls.Event) (p99 time.Duration, longest float64, err error) {
 	longest, err = longestApplyOf(ctx, n, func() error {
 		op, err := calls.Work(n.Target, "", 1, patience, &calls.Releases{})(ctx, rate)
 		if err != nil {
 			return err
 		}
 		happened := make(chan error, 1)
-		go func() { happened <- does(ctx) }()
+		go func() { happened <- e.Happen(ctx) }()
 		o := load.Open{Rate: rate, Callers: rate, For: eventful}.Run(ctx, op)
 		p99 = o.Quantile(0.99)
-		return errors.Join(o.Failure, <-happened, op.Close())
+		return errors.Join(o.Failure, <-happened, e.Check(ctx), op.Close())
 	})
 	return p99, longest, err
 }
