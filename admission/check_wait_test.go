@@ -70,9 +70,24 @@ func (c *census) checkWaiters() {
 				}
 				c.equal("demand "+t.id+" queued", d.queued[0]+d.queued[1], want.queued)
 				c.equal("demand "+t.id+" waits for locks", d.locked, want.locked)
+				c.checkHeads(d)
 			}
 		}
 		c.checkKeys(p, locks, jobs)
+	}
+}
+
+// checkHeads checks whom a demand takes for the first of each of its queues.
+func (c *census) checkHeads(d *demand) {
+	for src := fromWaiters; src <= fromRateWaiters; src++ {
+		var first *waiter
+		c.queues.Ascend(queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
+			if q.demand == d.num && q.source == src {
+				first = q.waiter
+			}
+			return false
+		})
+		c.equal("a demand knows its first waiter", d.headWaiter(src) == first, true)
 	}
 }
 

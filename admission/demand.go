@@ -26,6 +26,8 @@ type demand struct {
 	// those that wait for a lock first.
 	queued [2]int64
 	locked int64
+	// firstQueued is the first of each of the two queues, or nil.
+	firstQueued [2]*waiter
 	// unsettled says whether it is marked to be seated anew.
 	unsettled bool
 	// aside says that it is set aside for the rest of a dispatch.
@@ -52,11 +54,11 @@ func (d *demand) oldestParked() (due Wall, ok bool) {
 }
 
 // headPlace returns the place in line of what the source wants first.
-func (s *State) headPlace(d *demand, src source) place {
+func (d *demand) headPlace(src source) place {
 	if src == fromEntries {
 		return d.ring.front.headed
 	}
-	return s.headWaiter(d, src).place()
+	return d.headWaiter(src).place()
 }
 
 // demandRow is what is replicated of a demand.
@@ -219,7 +221,7 @@ func (s *State) classify(d *demand, src source) (seat, Instant) {
 	}
 	t := d.tenant
 	cost := int64(1)
-	if w := s.headWaiter(d, src); w != nil {
+	if w := d.headWaiter(src); w != nil {
 		cost = w.cost
 	}
 	why, at := t.rateReason(cost, s.t)

@@ -72,7 +72,7 @@ func (d *dispatch) serve(l *lane, k classKind) {
 			a.demand = line.demand
 			d.answer(a)
 			lines.advance()
-		case !l.tokensFree(d.costOf(next), d.t):
+		case !l.tokensFree(next.cost(), d.t):
 			if next.source == fromEntries {
 				short = true // and so do all after it
 			} else {
@@ -132,7 +132,7 @@ func (d *dispatch) nextDue(l *lane, k classKind) (first position, any bool) {
 // serveWaiter grants what the first waiter at the position asked for.
 func (d *dispatch) serveWaiter(at position) {
 	dm := at.demand
-	w := d.headWaiter(dm, at.source)
+	w := dm.headWaiter(at.source)
 	if w == nil { // its lock was taken, or its job, by another grant
 		d.reseat(dm)
 		return

@@ -82,7 +82,7 @@ func (s *State) newExamination(d *demand, n need, now Instant) *examination {
 // examine tests one permit against every limit.
 func (s *State) examine(d *demand, n need, now Instant) *examination {
 	x := s.newExamination(d, n, now)
-	if holder, ok := s.reservation(x.pool, now); ok && s.goesAfter(d, n, holder) {
+	if holder, ok := s.reservation(x.pool, now); ok && d.goesAfter(n, holder) {
 		x.holder = &holder
 	}
 	x.run()
@@ -109,7 +109,7 @@ func (x *examination) run() {
 	after := len(x.blocking)
 	x.fairUse()
 	x.onlyPoolTokens = before == 0 && after > 0 && after == len(x.blocking)
-	if h := x.holder; h != nil && x.reason == ReasonNone && h.demand.lane.tokensFree(x.state.costOf(*h), x.now) {
+	if h := x.holder; h != nil && x.reason == ReasonNone && h.demand.lane.tokensFree(h.cost(), x.now) {
 		x.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, never)
 	}
 }
@@ -117,7 +117,7 @@ func (x *examination) run() {
 // fairUse tests the tenant's own buckets. What came before in its own line and
 // lacks tokens goes first.
 func (x *examination) fairUse() {
-	short := x.state.shortWaiter(x.demand, x.need.seq, x.now)
+	short := x.demand.shortWaiter(x.need.seq, x.now)
 	for i, spec := range x.demand.tenant.share.buckets {
 		if !x.names(spec) {
 			continue

@@ -154,7 +154,7 @@ func (s *State) wholeExamination(e *Explanation, d *demand, n need, src source) 
 		if before {
 			x.holder = &holder
 		}
-		cost := s.costOf(holder)
+		cost := holder.cost()
 		e.Reserved = &Reservation{
 			Tenant: holder.demand.tenant.id, Lane: holder.demand.lane.name, Cost: cost, Before: before,
 			TokensIn: untilMillis(e.At, holder.demand.lane.tokensAt(cost, e.At)),

@@ -45,7 +45,7 @@ func (s *State) fits(d *demand, n need, now Instant) bool {
 		return false
 	}
 	live, done := t.duplicate(n.job, now)
-	return !live && !done && !t.lockBusy(n.lock, n.seq) && s.shortWaiter(d, n.seq, now) == nil
+	return !live && !done && !t.lockBusy(n.lock, n.seq) && d.shortWaiter(n.seq, now) == nil
 }
 
 // capReason returns which cap of its tenant keeps the demand from one more slot.

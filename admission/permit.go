@@ -163,7 +163,7 @@ const fenceBits = 48
 // hold enters a live permit into the state. What is in use is counted here and in
 // drop, nowhere else.
 func (s *State) hold(p *permitRow) {
-	s.permits.Set(permitItem{p.token.key(), p})
+	s.permits.Load(permitItem{p.token.key(), p})
 	s.addExpiry(p)
 	s.lend(p)
 	p.count(1)
@@ -205,13 +205,14 @@ func (p *permitRow) count(n int64) {
 	d.tenant.pool.debt += d.tenant.debt() - debt
 }
 
+// addExpiry uses Load, which is Set without a search for what comes last, as most do.
 func (s *State) addExpiry(p *permitRow) {
-	p.demand.tenant.pool.expiries.Set(p.expiry())
+	p.demand.tenant.pool.expiries.Load(p.expiry())
 	if l := s.lockFor(p.demand.tenant, p.lock); l != nil {
 		l.permits.Set(p.expiry())
 	}
 	if !p.uncounted {
-		p.demand.lane.slots.Set(p.expiry())
+		p.demand.lane.slots.Load(p.expiry())
 		p.slot = &slot{ends: p.expires}
 		heap.Push(&p.demand.slots, p.slot)
 	}

@@ -75,7 +75,12 @@ func firstOf[T comparable](values ...T) T {
 	return zero
 }
 
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[V any](m map[string]V) []string {
+	if len(m) == 0 {
+		return nil // as most are: the iterator alone would allocate
+	}
+	return slices.Sorted(maps.Keys(m))
+}
 
 func (p Policy) equal(q Policy) bool { return slices.EqualFunc(p.Pools, q.Pools, PoolPolicy.equal) }
 

@@ -174,8 +174,15 @@ func (q *poll) count(d *demand) {
 	}
 }
 
+// usualClaims is for how many claims room is made at once.
+const usualClaims = 16
+
 // take books a claim to the poll.
 func (q *poll) take(c Claim) {
+	if q.tokens == nil {
+		room := min(q.op.MaxItems, usualClaims)
+		q.tokens, q.result.Claims = make([]Token, 0, room), make([]Claim, 0, room)
+	}
 	q.tokens = append(q.tokens, c.Permit.Token)
 	q.result.Claims = append(q.result.Claims, c)
 }

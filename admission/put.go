@@ -26,7 +26,7 @@ func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
 	if bad := s.policy.pool(op.Pool).checkRows(op.Rows); len(bad) > 0 {
 		return &PutTenantsResult{Err: &Error{Reason: InvalidField, Field: bad[0].Field, Message: bad[0].Message}}
 	}
-	if n := p.added(op.Rows); n > 0 && int64(len(p.puts)+n) > p.limits.TenantRows {
+	if room := max(p.limits.TenantRows-int64(len(p.puts)), 0); int64(len(op.Rows)) > room && p.added(op.Rows) > room {
 		return &PutTenantsResult{Err: limitReached(p.name, "limits.tenant_rows", p.limits.TenantRows)}
 	}
 	res := &PutTenantsResult{}
@@ -61,8 +61,7 @@ func (p *PoolPolicy) checkRows(rows []TenantPut) []Violation {
 }
 
 // added counts by how many the pool's rows would grow.
-func (p *pool) added(rows []TenantPut) int {
-	n := 0
+func (p *pool) added(rows []TenantPut) (n int64) {
 	for i := range rows {
 		switch has := p.puts[rows[i].Tenant.ID] != nil; {
 		case has && rows[i].Remove:
@@ -95,7 +94,7 @@ func (s *State) putTenant(p *pool, put *TenantPut) bool {
 
 func (s *State) adoptPut(row *putRow) {
 	row.pool.puts[row.tenant.ID] = row
-	s.puts.Set(row)
+	s.puts.SetHint(row, &s.lastPut)
 }
 
 func (s *State) dropPut(row *putRow) {

@@ -15,13 +15,13 @@ func (s *State) reservation(p *pool, now Instant) (holder position, ok bool) {
 	if !waits || s.outdated(first) {
 		return first, false
 	}
-	return first, !first.demand.lane.tokensFree(s.costOf(first), now)
+	return first, !first.demand.lane.tokensFree(first.cost(), now)
 }
 
 // outdated says whether a waiter has just ended, or belongs elsewhere since an operation
 // of this entry: who comes first is known again once all are seated anew.
 func (s *State) outdated(p position) bool {
-	if s.headWaiter(p.demand, p.source) == nil {
+	if p.demand.headWaiter(p.source) == nil {
 		return true
 	}
 	if !p.demand.unsettled {
@@ -60,9 +60,9 @@ func (l *lane) firstWaiter(k classKind) (first position, ok bool) {
 	return first, ok
 }
 
-// costOf returns the cost of what stands at a position.
-func (s *State) costOf(p position) int64 {
-	if w := s.headWaiter(p.demand, p.source); w != nil {
+// cost returns the cost of what stands at a position.
+func (p position) cost() int64 {
+	if w := p.demand.headWaiter(p.source); w != nil {
 		return w.cost
 	}
 	return 1
@@ -75,11 +75,11 @@ func (d *demand) passed(p position) bool {
 
 // goesAfter says whether what the demand needs comes after who stands at a
 // position, which may be a waiter of its own.
-func (s *State) goesAfter(d *demand, n need, p position) bool {
+func (d *demand) goesAfter(n need, p position) bool {
 	if d != p.demand {
 		return d.passed(p)
 	}
-	first := s.headWaiter(d, p.source) // nil where it has just ended
+	first := d.headWaiter(p.source) // nil where it has just ended
 	return first != nil && n.seq > first.seq
 }
 
@@ -99,5 +99,5 @@ func positionAfter(p, o position) bool {
 func (s *State) lacks(p position, bucket int, now Instant) Reason {
 	b := &p.demand.tenant.pool.buckets[bucket]
 	state := b.settled(b.bucketSpec, now)
-	return state.refusal(b.bucketSpec, b.charge(s.costOf(p)), p.demand.lane.leaveTokens[bucket], PoolRate, now)
+	return state.refusal(b.bucketSpec, b.charge(p.cost()), p.demand.lane.leaveTokens[bucket], PoolRate, now)
 }

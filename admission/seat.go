@@ -81,7 +81,7 @@ func (s *State) leaveSeats(d *demand) {
 		to, wakeAt := s.classify(d, src)
 		if to.ordered() && d.row.seats[src].seat != to && src < orderedSources {
 			s.leaveSeat(d, src)
-			s.entering = append(s.entering, entrant{s.headPlace(d, src), src, d})
+			s.entering = append(s.entering, entrant{d.headPlace(src), src, d})
 			continue
 		}
 		s.seatAt(d, src, to, wakeAt)

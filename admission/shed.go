@@ -20,7 +20,7 @@ func (s *State) Shedding(at Instant, w Wall, q SheddingQuery) Shedding {
 	v.call = q.Call
 	out := Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()}
 	if q.Tenant != "" {
-		out.Held = v.tenant(p.tenant(q.Tenant))
+		out.Held = v.appendRows(nil, p.tenant(q.Tenant))
 		return out
 	}
 	out.Held, out.More = v.tenants(q.HeldRows)
@@ -192,15 +192,15 @@ func firstReason(a, b Reason) Reason {
 func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
 	shown := 0
 	visit := func(t *tenant) bool {
-		held := v.tenant(t)
-		if len(held) == 0 {
+		with := v.appendRows(rows, t)
+		if len(with) == len(rows) {
 			return true
 		}
 		if shown++; shown > limit {
 			more = true
 			return false
 		}
-		rows = append(rows, held...)
+		rows = with
 		return true
 	}
 	h := fnv.New32a()
@@ -224,10 +224,13 @@ func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
 // maxUnheld bounds how many tenants that are not held are passed over.
 const maxUnheld = 1000
 
-// tenant returns the rows of one tenant, highest lane first.
-func (v *shedView) tenant(t *tenant) (rows []HeldTenant) {
+// appendRows appends the rows of one tenant, highest lane first.
+func (v *shedView) appendRows(rows []HeldTenant, t *tenant) []HeldTenant {
 	for _, l := range v.pool.lanes {
-		if d := t.demand(l); d.row != nil && d.row.standing.wants {
+		for _, d := range t.demands {
+			if d.lane != l || d.row == nil || !d.row.standing.wants {
+				continue
+			}
 			if row, held := v.row(d); held {
 				rows = append(rows, row)
 			}
@@ -269,7 +272,7 @@ func (v *shedView) retryAfter(d *demand) time.Duration {
 	n := oneEntry
 	if !d.has(fromEntries) {
 		for src := fromWaiters; src <= fromRateWaiters; src++ {
-			if w := v.headWaiter(d, src); w != nil {
+			if w := d.headWaiter(src); w != nil {
 				n = w.need()
 			}
 		}

@@ -143,7 +143,7 @@ func (s *State) oldest(d *demand, src source) (since Wall, ok bool) {
 	if src == fromEntries {
 		return d.oldestDue()
 	}
-	if w := s.headWaiter(d, src); w != nil {
+	if w := d.headWaiter(src); w != nil {
 		return w.askedAt, true
 	}
 	return 0, false

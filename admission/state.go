@@ -45,6 +45,8 @@ type State struct {
 	groupQueues   table[queueKey, *queue]
 	// grouped are the queues of each named group.
 	grouped table[groupKey, []*queue]
+	// lastPut is where in puts the last row went: those of a call are often neighbours.
+	lastPut btree.PathHint
 	// locals gives out numbers to what only this process knows.
 	locals uint64
 	// unsettled are the demands to be seated anew.
@@ -183,7 +185,7 @@ func (s *State) deadline(p *pool) Instant {
 		return s.t
 	}
 	if first, waits := p.firstWaiter(); waits { // what it waited behind may have ended
-		at = min(at, first.demand.lane.tokensAt(s.costOf(first), s.t))
+		at = min(at, first.demand.lane.tokensAt(first.cost(), s.t))
 	}
 	return at
 }

@@ -69,7 +69,7 @@ func (k *taking) examine(part *TakePart) *Shed {
 		cost: max(part.Tokens, 1), slotless: true, single: true, seq: math.MaxUint64,
 	}, k.at)
 	x.taking, x.part = k, part
-	if k.reserved && k.goesAfter(x.demand, x.need, k.holder) {
+	if k.reserved && x.demand.goesAfter(x.need, k.holder) {
 		x.holder = &k.holder
 	}
 	if !known {

@@ -74,32 +74,28 @@ func queueSpotLess(a, b queueSpot) bool {
 func (w *waiter) spot() queueSpot { return queueSpot{w.demand.num, w.source(), w.seq, w} }
 
 // headWaiter returns the first waiter in the source's queue, or nil.
-func (s *State) headWaiter(d *demand, src source) (head *waiter) {
-	if src != fromWaiters && src != fromRateWaiters || d.queued[src-fromWaiters] == 0 {
+func (d *demand) headWaiter(src source) *waiter {
+	if src != fromWaiters && src != fromRateWaiters {
 		return nil
 	}
-	s.queues.Ascend(queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
-		head = q.waiter
-		return false
-	})
-	return head
+	return d.firstQueued[src-fromWaiters]
 }
 
 // shortBefore returns the head of the demand's other queue, if it came before the
 // source's own and lacks tokens of the tenant: both need them.
 func (s *State) shortBefore(d *demand, src source) *waiter {
-	own := s.headWaiter(d, src)
+	own := d.headWaiter(src)
 	if own == nil {
 		return nil
 	}
-	return s.shortWaiter(d, own.seq, s.t)
+	return d.shortWaiter(own.seq, s.t)
 }
 
 // shortWaiter returns a head of the demand's queues that came before a place in
 // line and lacks tokens of the tenant, or nil.
-func (s *State) shortWaiter(d *demand, seq uint64, now Instant) *waiter {
+func (d *demand) shortWaiter(seq uint64, now Instant) *waiter {
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
-		w := s.headWaiter(d, src)
+		w := d.headWaiter(src)
 		if w == nil || w.seq >= seq {
 			continue
 		}
@@ -150,7 +146,7 @@ func (s *State) await(a *ask) {
 // adoptWaiter enters a waiter with its row into the state.
 func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
 	w.row = row
-	s.waiters.Set(row)
+	s.waiters.Load(row)
 	t := w.demand.tenant
 	t.pool.waiting++
 	t.pool.mostWaiting.move(t.waiting, t.waiting+1)
@@ -205,14 +201,25 @@ func (s *State) goOut(w *waiter) {
 func (s *State) queueUp(w *waiter) {
 	w.queued = true
 	s.queues.Set(w.spot())
-	w.demand.queued[w.source()-fromWaiters]++
+	d, k := w.demand, w.source()-fromWaiters
+	if d.queued[k]++; d.queued[k] == 1 || w.seq < d.firstQueued[k].seq {
+		d.firstQueued[k] = w
+	}
 	s.unsettle(w.demand)
 }
 
 func (s *State) unqueue(w *waiter) {
 	w.queued = false
 	s.queues.Delete(w.spot())
-	w.demand.queued[w.source()-fromWaiters]--
+	d, k := w.demand, w.source()-fromWaiters
+	if d.queued[k]--; d.queued[k] == 0 {
+		d.firstQueued[k] = nil
+	} else if d.firstQueued[k] == w {
+		s.queues.Ascend(w.spot(), func(next queueSpot) bool {
+			d.firstQueued[k] = next.waiter
+			return false
+		})
+	}
 	s.unsettle(w.demand)
 }
 
@@ -310,7 +317,7 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 func (s *State) refusalOf(w *waiter) Decision {
 	x := s.examine(w.demand, w.need(), s.t)
 	if p := x.pool; x.reason == ReasonNone && p.reserved &&
-		(s.goesAfter(w.demand, w.need(), p.reserver) || s.headWaiter(p.reserver.demand, p.reserver.source) == w) {
+		(w.demand.goesAfter(w.need(), p.reserver) || p.reserver.demand.headWaiter(p.reserver.source) == w) {
 		x = s.newExamination(w.demand, w.need(), s.t)
 		x.holder = &p.reserver
 		x.run()
