@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/bulk"
 )
 
 // Request is one operation and what its answer is to show beside the result.
@@ -72,6 +73,8 @@ type call struct {
 	ctx     context.Context
 	answers []Answer
 	items   []item
+	// bulk says that it gives way to other calls: see queue.bulkRows.
+	bulk bool
 	// until is when nobody waits for it any more, if that is known before: who waits
 	// in Do has a context for it.
 	until time.Time
@@ -141,6 +144,7 @@ const (
 
 // newCall encodes what is to be proposed: the requests that have no answer yet.
 func newCall(ctx context.Context, reqs []Request, answers []Answer) (*call, error) {
+	defer bulk.Items(len(reqs)).End()
 	c := &call{done: make(chan struct{})}
 	return c, c.init(ctx, reqs, answers)
 }
@@ -164,10 +168,12 @@ func (c *call) init(ctx context.Context, reqs []Request, answers []Answer) error
 			return err
 		}
 	}
+	rows := 0
 	for i := range c.items {
 		c.items[i].call = c
+		rows += c.items[i].rows
 	}
-	c.left = len(c.items)
+	c.left, c.bulk = len(c.items), len(c.items) > 1 && rows > fewRows
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/internal/clock"
 )
 
@@ -40,11 +41,17 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 		s.shorten(r, deadline)
 	}
 	answers := make([]Answer, len(reqs))
-	refused := t.refuse(len(reqs), func(i int) Request { return reqs[i] }, func(i int, a Answer) { answers[i] = a })
-	if refused == len(reqs) {
+	if t.refuseAll(reqs, answers) {
 		return answers, nil
 	}
 	return t.decide(ctx, reqs, answers)
+}
+
+// refuseAll answers the requests that the state refuses, and says whether that is all.
+func (t *term) refuseAll(reqs []Request, answers []Answer) bool {
+	defer bulk.Items(len(reqs)).End()
+	refused := t.refuse(t.now, len(reqs), func(i int) Request { return reqs[i] }, func(i int, a Answer) { answers[i] = a })
+	return refused == len(reqs)
 }
 
 // decide proposes the requests that have no answer yet.

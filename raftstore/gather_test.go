@@ -33,7 +33,7 @@ func TestAnEntryWaitsOnlyForACrowd(t *testing.T) {
 				}
 			}
 			ask(test.calls, test.inCall)
-			last, _ := term.queue.fill(noon)
+			last := term.queue.fill(noon)
 			ask(test.queued, 1)
 			defer time.AfterFunc(soon, func() { ask(test.back, 1) }).Stop()
 			began := time.Now()

@@ -47,6 +47,7 @@ func (t *term) run(quit <-chan struct{}) {
 		case p := <-t.returned:
 			free = true
 			t.conclude(p)
+			t.answerAside(p)
 			t.gather(p.items, t.s.clk.Now().Since(p.sealed))
 			tick.Reset(t.tickIn(ticked))
 		case <-t.wake:
@@ -111,10 +112,13 @@ func (t *term) sealNext() bool {
 // fill returns the items of the next entry: none only if nothing is left in the queue.
 func (t *term) fill() (items []*item, bytes int) {
 	for len(items) == 0 {
-		if items, bytes = t.queue.fill(t.s.clk.Now().Wall); len(items) == 0 {
+		if items = t.queue.fill(t.s.clk.Now().Wall); len(items) == 0 {
 			break
 		}
-		items, bytes = t.refuseLate(items, bytes)
+		items = t.winnow(items)
+	}
+	for _, it := range items {
+		bytes += len(it.op)
 	}
 	return items, bytes
 }
@@ -132,7 +136,7 @@ func (t *term) send(items []*item, bytes int) {
 	t.flight = p
 	t.mu.Unlock()
 	p.beginSpans(t.number)
-	at, w := t.t0.Add(p.sealed.Since(t.start)), wall(p.sealed)
+	at, w := t.at(p.sealed)
 	data, err := encodeCommand(stamp{p.id, at, w, t.nextCheck(at)}, ops, bytes)
 	if err != nil {
 		p.err = err
@@ -186,6 +190,9 @@ func (t *term) drain(free bool) (why error, settled bool) {
 	why = t.s.unavailable()
 	for _, it := range t.queue.close(why) {
 		it.call.fail(why, false)
+	}
+	for _, it := range t.aside {
+		it.call.fail(why, true)
 	}
 	t.polls.close(why)
 	if !free {

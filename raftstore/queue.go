@@ -91,24 +91,20 @@ type queue struct {
 	classes [classes]classQueue
 	// pace is how long the last entry took, for estimates.
 	pace time.Duration
+	// lastSingle is when a call was seen last that is not bulk.
+	lastSingle time.Time
 }
 
-// classQueue gives each flow with items its turn.
-type classQueue struct {
-	load, rows int
-	flows      map[flowKey]*flow
-	// first and last are the ring, in order of turns.
-	first, last *flow
-	// spare are flows to use again.
-	spare *flow
-}
+// classQueue is what waits of one class: the items of bulk calls, and those of all others.
+type classQueue struct{ single, bulk ring }
 
-// flow is one (pool, tenant)'s items, first in first out.
-type flow struct {
-	key         flowKey
-	load        int
-	first, last *item
-	next        *flow
+func (c *classQueue) load() int { return c.single.load + c.bulk.load }
+
+func (c *classQueue) ringOf(call *call) *ring {
+	if call.bulk {
+		return &c.bulk
+	}
+	return &c.single
 }
 
 // push adds all of a call's items, or none.
@@ -146,13 +142,20 @@ func (q *queue) addLocked(c *call) error {
 	}
 	for k, n := range load {
 		if n > 0 && !q.classes[k].fits(c, class(k), n) {
-			return &OverloadedError{Queue: classNames[k], RetryAfter: q.drainTime(q.classes[k].load)}
+			return &OverloadedError{Queue: classNames[k], RetryAfter: q.drainTime(q.classes[k].load())}
 		}
 	}
 	for i := range c.items {
-		q.classes[c.items[i].class].push(&c.items[i])
+		q.classes[c.items[i].class].ringOf(c).push(&c.items[i])
 	}
 	return nil
+}
+
+// putBack adds an item that was taken, whether there is room or not.
+func (q *queue) putBack(it *item) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.classes[it.class].ringOf(it.call).push(it)
 }
 
 // drainTime estimates how long it takes to work off a load. At least 10 ms.
@@ -163,36 +166,75 @@ func (q *queue) drainTime(load int) time.Duration {
 
 // fill takes the items of the next entry, most urgent class first. Those whose
 // callers have gone are dropped on the way.
-func (q *queue) fill(now time.Time) (items []*item, bytes int) {
-	items, bytes, dropped := q.take(now)
-	for _, it := range dropped {
+func (q *queue) fill(now time.Time) []*item {
+	e := q.take(now)
+	for _, it := range e.dropped {
 		it.call.finish()
 	}
-	return items, bytes
+	return e.items
 }
 
-func (q *queue) take(now time.Time) (items []*item, bytes int, dropped []*item) {
+func (q *queue) take(now time.Time) (e draft) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	rows := 0
+	bulk := q.bulkRows(now)
 	for k := range q.classes {
-		c := &q.classes[k]
-		for it := c.peek(); it != nil; it = c.peek() {
-			full := rows+it.rows > maxEntryRows || bytes+len(it.op) > maxEntryBytes
-			if full && len(items) > 0 {
-				return items, bytes, dropped
-			}
-			c.pop()
-			if !it.call.seal(now) {
-				dropped = append(dropped, it)
-				continue
-			}
-			rows += it.rows
-			bytes += len(it.op)
-			items = append(items, it)
+		bulk -= e.take(&q.classes[k].bulk, bulk, now)
+		e.take(&q.classes[k].single, maxEntryRows, now)
+	}
+	return e
+}
+
+const (
+	// A call is bulk that has several items, and more than fewRows in them.
+	fewRows = 32
+	// singlesStay is for how long after a call that is not bulk others are expected.
+	singlesStay = 100 * time.Millisecond
+	// Meanwhile bulk gets a row of an entry for each timePerRow that the last one took,
+	// within these bounds.
+	timePerRow          = 16 * time.Microsecond
+	leastBulk, mostBulk = maxEntryRows / 16, maxEntryRows / 2
+)
+
+// bulkRows returns how many rows of the next entry are for bulk calls. Who asks for one permit
+// waits for the entry under way and then for its own, so both are kept short while there are
+// such callers: the shorter, the less an entry takes anyhow. A slow disk wants large ones.
+func (q *queue) bulkRows(now time.Time) int {
+	for k := range q.classes {
+		if q.classes[k].single.load > 0 {
+			q.lastSingle = now
 		}
 	}
-	return items, bytes, dropped
+	if now.Sub(q.lastSingle).Abs() > singlesStay {
+		return maxEntryRows
+	}
+	return min(max(int(q.pace/timePerRow), leastBulk), mostBulk)
+}
+
+// draft is an entry that is being filled.
+type draft struct {
+	items       []*item
+	rows, bytes int
+	// full says that an item found no room: none passes it.
+	full bool
+	// dropped are the items whose callers have gone.
+	dropped []*item
+}
+
+// take adds items of a ring until they come to so many rows, and returns to how many.
+func (e *draft) take(from *ring, most int, now time.Time) (rows int) {
+	for it := from.peek(); it != nil && rows < most && !e.full; it = from.peek() {
+		switch {
+		case len(e.items) > 0 && (e.rows+it.rows > maxEntryRows || e.bytes+len(it.op) > maxEntryBytes):
+			e.full = true
+		case it.call.seal(now):
+			e.items = append(e.items, from.pop())
+			rows, e.rows, e.bytes = rows+it.rows, e.rows+it.rows, e.bytes+len(it.op)
+		default:
+			e.dropped = append(e.dropped, from.pop())
+		}
+	}
+	return rows
 }
 
 // close refuses what comes and returns what is queued.
@@ -202,8 +244,10 @@ func (q *queue) close(why error) []*item {
 	q.closed = why
 	var items []*item
 	for k := range q.classes {
-		for it := q.classes[k].peek(); it != nil; it = q.classes[k].peek() {
-			items = append(items, q.classes[k].pop())
+		for _, r := range []*ring{&q.classes[k].single, &q.classes[k].bulk} {
+			for r.peek() != nil {
+				items = append(items, r.pop())
+			}
 		}
 	}
 	return items
@@ -221,7 +265,7 @@ func (q *queue) loads() (loads [classes]int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for k := range q.classes {
-		loads[k] = q.classes[k].load
+		loads[k] = q.classes[k].load()
 	}
 	return loads
 }
@@ -231,7 +275,7 @@ func (q *queue) rows() (rows int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for k := range q.classes {
-		rows += q.classes[k].rows
+		rows += q.classes[k].single.rows + q.classes[k].bulk.rows
 	}
 	return rows
 }
@@ -241,93 +285,18 @@ func (q *queue) rows() (rows int) {
 func (c *classQueue) fits(call *call, k class, load int) bool {
 	most := classLoads[k]
 	switch {
-	case c.load == 0 || c.load+load <= most:
+	case c.load() == 0 || c.load()+load <= most:
 		return true
-	case c.load+load > 2*most:
+	case c.load()+load > 2*most:
 		return false
 	}
 	for i := range call.items {
 		if it := &call.items[i]; it.class == k {
-			have := 0
-			if f := c.flows[it.flow]; f != nil {
-				have = f.load
-			}
-			if (have+load)*(len(c.flows)+1) > most {
+			have := c.single.loadOf(it.flow) + c.bulk.loadOf(it.flow)
+			if (have+load)*(len(c.single.flows)+len(c.bulk.flows)+1) > most {
 				return false
 			}
 		}
 	}
 	return true
-}
-
-func (c *classQueue) push(it *item) {
-	c.load += it.load
-	c.rows += it.rows
-	f, ok := c.flows[it.flow]
-	if !ok {
-		f = c.newFlow(it.flow)
-	}
-	f.load += it.load
-	if f.last == nil {
-		f.first = it
-	} else {
-		f.last.next = it
-	}
-	f.last = it
-}
-
-func (c *classQueue) peek() *item {
-	if c.first == nil {
-		return nil
-	}
-	return c.first.first
-}
-
-// pop takes the item that peek shows and passes the turn on.
-func (c *classQueue) pop() *item {
-	f := c.first
-	it := f.first
-	c.load -= it.load
-	c.rows -= it.rows
-	f.load -= it.load
-	f.first, it.next = it.next, nil
-	c.first = f.next
-	if c.first == nil {
-		c.last = nil
-	}
-	if f.first != nil {
-		c.append(f)
-		return it
-	}
-	delete(c.flows, f.key)
-	*f = flow{next: c.spare}
-	c.spare = f
-	return it
-}
-
-func (c *classQueue) newFlow(key flowKey) *flow {
-	if c.flows == nil {
-		c.flows = make(map[flowKey]*flow)
-	}
-	f := c.spare
-	if f == nil {
-		f = new(flow)
-	} else {
-		c.spare = f.next
-	}
-	f.key = key
-	c.flows[key] = f
-	c.append(f)
-	return f
-}
-
-// append puts f at the end of the ring.
-func (c *classQueue) append(f *flow) {
-	f.next = nil
-	if c.last == nil {
-		c.first = f
-	} else {
-		c.last.next = f
-	}
-	c.last = f
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/admission"
 )
@@ -53,7 +55,7 @@ func TestEntriesTakeTheUrgentFirst(t *testing.T) {
 	mustPush(t, &q, acquireOp("a"))
 	mustPush(t, &q, releaseOp())
 	mustPush(t, &q, admission.Pause{Pool: "mail", Kind: admission.TargetTenant, Name: "a"})
-	items, _ := q.fill(noon)
+	items := q.fill(noon)
 	if got, want := order(items), "control: leases: grants:a schedules:a"; got != want {
 		t.Errorf("order %q, want %q", got, want)
 	}
@@ -66,13 +68,13 @@ func TestTenantsTakeTurns(t *testing.T) {
 	}
 	mustPush(t, &q, acquireOp("quiet"))
 	mustPush(t, &q, acquireOp("calm"), acquireOp("calm"))
-	items, _ := q.fill(noon)
+	items := q.fill(noon)
 	want := "grants:noisy grants:quiet grants:calm grants:noisy grants:calm grants:noisy"
 	if got := order(items); got != want {
 		t.Errorf("order %q, want %q", got, want)
 	}
 	mustPush(t, &q, acquireOp("quiet"), acquireOp("quiet"))
-	if items, _ = q.fill(noon); order(items) != "grants:quiet grants:quiet" {
+	if items = q.fill(noon); order(items) != "grants:quiet grants:quiet" {
 		t.Errorf("after all had left: %q", order(items))
 	}
 }
@@ -85,7 +87,8 @@ func TestEntriesAreBounded(t *testing.T) {
 	}
 	taken := 0
 	for taken < ops {
-		items, bytes := q.fill(noon)
+		e := q.take(noon)
+		items, bytes := e.items, e.bytes
 		if len(items) == 0 || len(items) > maxEntryRows || bytes > maxEntryBytes {
 			t.Fatalf("an entry of %d operations and %d bytes", len(items), bytes)
 		}
@@ -100,8 +103,8 @@ func TestAnOperationLargerThanAnEntryGetsItsOwn(t *testing.T) {
 	}}}}
 	mustPush(t, &q, huge)
 	mustPush(t, &q, acquireOp("a"))
-	first, _ := q.fill(noon)
-	second, _ := q.fill(noon)
+	first := q.fill(noon)
+	second := q.fill(noon)
 	if order(first) != "control:" || order(second) != "grants:a" {
 		t.Errorf("entries %q and %q", order(first), order(second))
 	}
@@ -149,7 +152,7 @@ func TestCallersThatHaveGoneAreDroppedBeforeTheLog(t *testing.T) {
 	}
 	mustPush(t, &q, acquireOp("b"))
 	cancel()
-	if items, _ := q.fill(noon); order(items) != "grants:b" {
+	if items := q.fill(noon); order(items) != "grants:b" {
 		t.Errorf("the entry has %q", order(items))
 	}
 	if _, err := late.wait(); err != context.Canceled {
@@ -183,7 +186,7 @@ func TestSchedulesAreSplitInOrder(t *testing.T) {
 	}
 	var q queue
 	c := mustPush(t, &q, s)
-	items, _ := q.fill(noon)
+	items := q.fill(noon)
 	if len(items) < 1000/partEntries {
 		t.Fatalf("%d parts", len(items))
 	}
@@ -235,5 +238,33 @@ func TestErrorsOfScheduleParts(t *testing.T) {
 	r := whole(fine, bad)
 	if r.Err != nil || r.Entries[0].Status != admission.Scheduled || r.Entries[1].Err != gone {
 		t.Errorf("one part failed: %+v", r)
+	}
+}
+
+func TestBulkGivesWayWhileThereAreSingleCalls(t *testing.T) {
+	var q queue
+	mustPush(t, &q, slices.Repeat([]admission.Op{releaseOp()}, 5*maxEntryRows)...)
+	now := noon
+	for _, step := range []struct {
+		what          string
+		after, pace   time.Duration
+		singles, bulk int
+	}{
+		{"alone", 0, 0, 0, maxEntryRows},
+		{"beside a single call, though that is less urgent", 0, 0, 1, leastBulk},
+		{"while another is expected", singlesStay, 0, 0, leastBulk},
+		{"where entries take longer", 0, 200 * timePerRow, 1, 200},
+		{"on a slow disk", 0, time.Second, 1, mostBulk},
+		{"alone again", 2 * singlesStay, 0, 0, maxEntryRows},
+	} {
+		for range step.singles {
+			mustPush(t, &q, acquireOp("quiet"))
+		}
+		now = now.Add(step.after)
+		q.took(step.pace)
+		got := order(q.fill(now))
+		if singles, bulk := strings.Count(got, "quiet"), strings.Count(got, "leases"); singles != step.singles || bulk != step.bulk {
+			t.Errorf("%s: %d single calls and %d rows of bulk, want %d and %d", step.what, singles, bulk, step.singles, step.bulk)
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package raftstore
 
 import (
-	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -11,15 +10,18 @@ import (
 // applied waits for these, and not for all of a large call.
 const looksInTurn = 64
 
+// moment tells a time by both clocks.
+type moment func() (admission.Instant, admission.Wall)
+
 // refuse shows the state n requests, and tells the answers to those that it would refuse
-// now, or that only ask. It returns how many that are. told runs while the state is locked.
-func (t *term) refuse(n int, request func(i int) Request, told func(i int, a Answer)) (refused int) {
+// then, or that only ask. It returns how many that are. told runs while the state is locked.
+func (t *term) refuse(when moment, n int, request func(i int) Request, told func(i int, a Answer)) (refused int) {
 	for i := 0; i < n; {
 		if !mayBeRefused(request(i)) {
 			i++
 			continue
 		}
-		at, w := t.now()
+		at, w := when()
 		sheds := make(map[admission.SheddingQuery]*admission.Shedding, 1)
 		t.s.fsm.read(func(st *admission.State) {
 			for end := min(i+looksInTurn, n); i < end; i++ {
@@ -60,35 +62,6 @@ func (t *term) refusal(
 		a.Shedding = t.showRefused(st, at, w, q, sheds)
 	}
 	return a, stands
-}
-
-// scarceFor is how long after a refusal the items of an entry get a second look. Where all
-// is granted that would be work for nothing.
-const scarceFor = time.Second
-
-// refuseLate answers the items that the state refuses by now, and returns the others. The
-// last token of a bucket looks free to all who come while its grant is on its way through
-// the log; each of them would else be logged, only to be shed.
-func (t *term) refuseLate(items []*item, bytes int) ([]*item, int) {
-	if at, _ := t.now(); at >= admission.Instant(t.scarceUntil.Load()) {
-		return items, bytes
-	}
-	t.refuse(len(items), func(i int) Request { return Request{Op: items[i].refusable} }, func(i int, a Answer) {
-		it := items[i]
-		items[i], bytes = nil, bytes-len(it.op)
-		it.call.answers[it.place] = a
-		it.call.unseal()
-		it.call.finish()
-	})
-	return slices.DeleteFunc(items, func(it *item) bool { return it == nil }), bytes
-}
-
-// refusableLate returns an operation if a refusal leaves nothing of it to log, else nil.
-func refusableLate(op admission.Op) admission.Op {
-	if a, ok := op.(*admission.Acquire); ok && (a.MaxWait > 0 || a.Backlog > 0) || !mayBeRefused(Request{Op: op}) {
-		return nil
-	}
-	return op
 }
 
 // shownAgain is how long a pool's picture is shown to all who are refused there, if no

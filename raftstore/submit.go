@@ -48,7 +48,7 @@ func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
 	for _, sub := range subs {
 		t.s.shorten(sub.Request, sub.Deadline)
 	}
-	t.refuse(len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
+	t.refuse(t.now, len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
 	calls := make([]*call, 0, len(subs))
 	for _, sub := range subs {
 		if sub.own[0].Result != nil {

@@ -241,7 +241,7 @@ func TestSubmissionsDroppedBeforeTheLog(t *testing.T) {
 		if c.withdraw {
 			queued.give()
 		}
-		items, _ := q.fill(noon)
+		items := q.fill(noon)
 		if c.want == nil {
 			if len(items) != 1 {
 				t.Errorf("%s: it was dropped", name)

@@ -48,8 +48,10 @@ type term struct {
 	sheds map[admission.SheddingQuery]*admission.Shedding
 	// lastRefused is what showRefused may show again.
 	lastRefused atomic.Pointer[lastRefused]
-	// scarceUntil is the admission.Instant up to which refuseLate looks at items.
+	// scarceUntil is the admission.Instant up to which entries are winnowed.
 	scarceUntil atomic.Int64
+	// aside are the items that were kept out of the entry in flight; of the proposer.
+	aside []*item
 }
 
 // openTerm makes this node a leader that is ready: all that was committed is
@@ -123,8 +125,9 @@ func outcome(f raft.ApplyFuture) error {
 func wall(r clock.Reading) admission.Wall { return admission.Wall(r.Wall.UnixNano()) }
 
 // now returns the present: T runs on the monotonic clock, W is the wall's.
-func (t *term) now() (admission.Instant, admission.Wall) {
-	r := t.s.clk.Now()
+func (t *term) now() (admission.Instant, admission.Wall) { return t.at(t.s.clk.Now()) }
+
+func (t *term) at(r clock.Reading) (admission.Instant, admission.Wall) {
 	return t.t0.Add(r.Since(t.start)), wall(r)
 }
 

@@ -54,6 +54,7 @@ var layers = []layer{
 	{pkg: "./internal/tokens", why: leafWhy},
 	{pkg: "./internal/localaddr", why: leafWhy},
 	{pkg: "./internal/hangup", why: leafWhy},
+	{pkg: "./internal/bulk", why: leafWhy},
 	{pkg: "./internal/codec", why: leafWhy, tests: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/repeat", why: "it knows the API's requests, and not who answers them",
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
@@ -76,7 +77,7 @@ var layers = []layer{
 	{pkg: "./internal/envoyimport", why: "it turns another's configuration into a policy, without a server",
 		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/descriptor"}},
 	{pkg: "./raftstore/...", why: storeWhy,
-		may: []string{"./admission", "./proto/admit/storage/...", "./internal/clock", "./internal/localaddr", "./internal/certs"},
+		may: []string{"./admission", "./proto/admit/storage/...", "./internal/bulk", "./internal/clock", "./internal/localaddr", "./internal/certs"},
 		never: []ban{
 			{pkg: "google.golang.org/grpc/...", why: "the server speaks gRPC; the store returns Go errors", deep: true},
 			{pkg: "./proto/admit/v1", why: storageWhy, deep: true},
@@ -104,7 +105,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/localaddr", "./internal/hangup", "./internal/codec", "./internal/repeat"}},
+		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/bulk", "./internal/clock", "./internal/localaddr", "./internal/hangup", "./internal/codec", "./internal/repeat"}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
 		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/hangup", "./internal/codec", "./internal/repeat"},

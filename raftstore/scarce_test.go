@@ -43,8 +43,32 @@ func TestWhatARefusalWouldLoseIsLogged(t *testing.T) {
 	mustPush(t, &q, acquireOp("late"), releaseOp(),
 		&admission.Acquire{Pool: "mail", Tenant: "waits", Cost: 1, MaxWait: time.Second},
 		&admission.Acquire{Pool: "mail", Tenant: "reports", Cost: 1, Backlog: 5})
-	items, _ := n.term.Load().refuseLate(q.fill(noon))
+	items := n.term.Load().winnow(q.fill(noon))
 	if got, want := order(items), "leases: grants:waits grants:reports"; got != want {
 		t.Errorf("logged %q, want %q", got, want)
+	}
+}
+
+func TestOfThoseWhoContendOnlyTheWinnerIsLogged(t *testing.T) {
+	n, held := fullNode(t)
+	n.release(held)
+	urgent := &admission.Acquire{Pool: "mail", Tenant: "other", Category: "otp", Cost: 1}
+	for i, got := range n.submit(acquireOp("acme"), acquireOp("acme"), urgent, acquireOp("other")) {
+		wins := i == 2
+		if got.err != nil || got.Decision.Granted() != wins || (got.answer.Position != OffLog) != wins {
+			t.Errorf("request %d: %+v, %v", i, got.answer, got.err)
+		}
+	}
+}
+
+func TestWhoWasSetAsideInVainIsLoggedNext(t *testing.T) {
+	n, held := fullNode(t)
+	n.release(held)
+	once := func() admission.Op {
+		return &admission.Acquire{Pool: "mail", Tenant: "acme", Cost: 1, RequestID: "once"}
+	}
+	got := n.submit(once(), once()) // the second needs no slot after all
+	if again := got[1]; again.err != nil || !again.Decision.Replayed || again.answer.Index != got[0].answer.Index+1 {
+		t.Errorf("%+v, %v", again.answer, again.err)
 	}
 }

@@ -1,0 +1,78 @@
+package raftstore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// The last token of a bucket looks free to all who come before its grant is applied. They
+// would all be logged, and all but one only to be shed. So where there is too little, the
+// proposer looks again at what it is about to log.
+
+// scarceFor is for how long after a refusal it does. Where all is granted that would be work
+// for nothing.
+const scarceFor = time.Second
+
+// winnow returns the items of an entry that are worth logging.
+func (t *term) winnow(items []*item) []*item {
+	if at, _ := t.now(); at >= admission.Instant(t.scarceUntil.Load()) {
+		return items
+	}
+	return t.setAside(t.refuseLate(items, t.now))
+}
+
+// refuseLate answers the sealed items that the state refuses at that time, and returns the others.
+func (t *term) refuseLate(items []*item, when moment) []*item {
+	t.refuse(when, len(items), func(i int) Request { return Request{Op: items[i].refusable} }, func(i int, a Answer) {
+		it := items[i]
+		items[i] = nil
+		it.call.answers[it.place] = a
+		it.call.unseal()
+		it.call.finish()
+	})
+	return slices.DeleteFunc(items, func(it *item) bool { return it == nil })
+}
+
+// refusableLate returns an operation if a refusal leaves nothing of it to log, else nil.
+func refusableLate(op admission.Op) admission.Op {
+	if a, ok := op.(*admission.Acquire); ok && (a.MaxWait > 0 || a.Backlog > 0) || !mayBeRefused(Request{Op: op}) {
+		return nil
+	}
+	return op
+}
+
+// setAside keeps the Acquires out of an entry for which the others will leave nothing, and
+// returns the others.
+func (t *term) setAside(items []*item) []*item {
+	ops, releases := make([]*admission.Acquire, len(items)), 0
+	for i, it := range items {
+		if ops[i], _ = it.refusable.(*admission.Acquire); it.brings == newRoom {
+			releases++
+		}
+	}
+	var surplus []bool
+	at, _ := t.now()
+	t.s.fsm.read(func(st *admission.State) { surplus = st.Surplus(at, ops, releases) })
+	kept := items[:0]
+	for i, it := range items {
+		if surplus[i] {
+			t.aside = append(t.aside, it)
+		} else {
+			kept = append(kept, it)
+		}
+	}
+	return kept
+}
+
+// answerAside refuses what was kept out of an entry, as of the entry's own moment: when and
+// as it would have been in it. Where room is left after all it is queued again, and logged.
+func (t *term) answerAside(p *proposal) {
+	for _, it := range t.refuseLate(t.aside, func() (admission.Instant, admission.Wall) { return t.at(p.sealed) }) {
+		it.refusable = nil
+		it.call.unseal()
+		t.queue.putBack(it)
+	}
+	t.aside = nil
+}
