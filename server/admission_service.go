@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/bulk"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
@@ -44,7 +45,8 @@ func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAc
 	if err != nil {
 		return nil, s.drain.explain(ctx, err)
 	}
-	out := &admitv1.BatchAcquireResponse{}
+	defer bulk.Items(len(answers)).End()
+	out := &admitv1.BatchAcquireResponse{Results: make([]*admitv1.BatchAcquireResult, 0, len(answers))}
 	for i, a := range answers {
 		res, err := result[*admission.AcquireResult](a)
 		if err != nil {
@@ -109,7 +111,8 @@ func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchRe
 	if err != nil {
 		return nil, err
 	}
-	out := &admitv1.BatchReleaseResponse{}
+	defer bulk.Items(len(answers)).End()
+	out := &admitv1.BatchReleaseResponse{Results: make([]*admitv1.BatchReleaseResult, 0, len(answers))}
 	for i, a := range answers {
 		res, err := result[*admission.ReleaseResult](a)
 		if err != nil {

@@ -12,7 +12,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/internal/codec"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // The transport answers bytes that are no message (cut short, text that is not
@@ -34,7 +36,19 @@ func (c markingCodec) Marshal(v any) (mem.BufferSlice, error) {
 	if data, done := v.(encoded); done {
 		return mem.BufferSlice{mem.SliceBuffer(data)}, nil
 	}
+	defer bulk.Items(resultsIn(v)).End()
 	return c.CodecV2.Marshal(v)
+}
+
+// resultsIn counts the results of a batch's answer.
+func resultsIn(answer any) int {
+	switch a := answer.(type) {
+	case *admitv1.BatchAcquireResponse:
+		return len(a.GetResults())
+	case *admitv1.BatchReleaseResponse:
+		return len(a.GetResults())
+	}
+	return 0
 }
 
 func newMarkingCodec() encoding.CodecV2 { return markingCodec{codec.ForServer()} }
@@ -45,6 +59,7 @@ var answered = []string{"admit.", "envoy.service.ratelimit."}
 
 // Unmarshal marks messages instead of failing.
 func (c markingCodec) Unmarshal(data mem.BufferSlice, v any) error {
+	defer bulk.Bytes(data.Len()).End()
 	err := c.CodecV2.Unmarshal(data, v)
 	if err == nil {
 		return nil

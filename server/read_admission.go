@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/bulk"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
@@ -54,6 +55,7 @@ func (c checker) lease(op *admission.Acquire) {
 }
 
 func readBatchAcquire(in *admitv1.BatchAcquireRequest) ([]raftstore.Request, error) {
+	defer bulk.Items(len(in.GetRequests())).End()
 	c := newChecker()
 	if !c.count("requests", len(in.GetRequests()), maxItems) {
 		return nil, c.err()
@@ -98,6 +100,7 @@ func readRelease(in *admitv1.ReleaseRequest) (*admission.Release, error) {
 }
 
 func readBatchRelease(in *admitv1.BatchReleaseRequest) ([]raftstore.Request, error) {
+	defer bulk.Items(len(in.GetRequests())).End()
 	c := newChecker()
 	if !c.count("requests", len(in.GetRequests()), maxItems) {
 		return nil, c.err()
