@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -50,20 +51,19 @@ func decodeCommand(index uint64, b []byte) (admission.Entry, stamp, error) {
 		return admission.Entry{}, stamp{}, err
 	}
 	var c storagev1.Command
-	if err := c.UnmarshalVT(payload); err != nil {
-		return admission.Entry{}, stamp{}, fmt.Errorf("%w: decode a command: %w", ErrCorrupt, err)
-	}
-	if len(c.ProtoReflect().GetUnknown()) > 0 {
-		return admission.Entry{}, stamp{}, fmt.Errorf("%w: a command has unknown fields", ErrUnknownFormat)
+	ops, rest, err := splitFields(payload, opsField)
+	if err := cmp.Or(err, decodeKnown(rest, &c)); err != nil {
+		return admission.Entry{}, stamp{}, err
 	}
 	e := admission.Entry{
 		Index: index,
 		T:     admission.Instant(c.T),
 		W:     admission.Wall(c.W),
-		Ops:   make([]admission.Op, len(c.Ops)),
+		Ops:   make([]admission.Op, len(ops)),
 	}
-	for i, op := range c.Ops {
-		if e.Ops[i], err = opFromStorage(op); err != nil {
+	var d opDecoder
+	for i, op := range ops {
+		if e.Ops[i], err = d.decode(op); err != nil {
 			return admission.Entry{}, stamp{}, fmt.Errorf("operation %d: %w", i, err)
 		}
 	}
@@ -79,24 +79,9 @@ func checkToStorage(c check) *storagev1.Check {
 
 func checkFromStorage(m *storagev1.Check) check { return check{m.GetIndex(), m.GetDigest()} }
 
-// appendOp appends op as the log holds it.
-func appendOp(b []byte, op admission.Op) ([]byte, error) {
-	m, err := opToStorage(op)
-	if err != nil {
-		return nil, err
-	}
-	if b, err = appendMessage(b, m, m.SizeVT()); err != nil {
-		return nil, fmt.Errorf("encode %T: %w", op, err)
-	}
-	return b, nil
-}
-
+// opToStorage is for the operations that appendOp does not encode itself.
 func opToStorage(op admission.Op) (*storagev1.Op, error) {
 	switch op := op.(type) {
-	case *admission.Acquire:
-		return &storagev1.Op{Kind: &storagev1.Op_Acquire{Acquire: acquireToStorage(op)}}, nil
-	case *admission.Release:
-		return &storagev1.Op{Kind: &storagev1.Op_Release{Release: releaseToStorage(op)}}, nil
 	case *admission.Take:
 		return &storagev1.Op{Kind: &storagev1.Op_Take{Take: takeToStorage(op)}}, nil
 	case *admission.LeaseShare:
@@ -127,8 +112,6 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_ApplyPolicy{ApplyPolicy: &storagev1.ApplyPolicy{
 			Policy: policyToStorage(op.Policy), ExpectedRevision: op.ExpectedRevision, Drain: op.Drain,
 		}}}, nil
-	case *admission.PutTenants:
-		return &storagev1.Op{Kind: &storagev1.Op_PutTenants{PutTenants: putTenantsToStorage(op)}}, nil
 	case admission.Pause:
 		return &storagev1.Op{Kind: &storagev1.Op_Pause{Pause: &storagev1.Pause{
 			Pool: op.Pool, Kind: uint32(op.Kind), Name: op.Name, Tenant: op.Tenant, Resume: op.Resume,
@@ -138,14 +121,7 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 }
 
 func opFromStorage(m *storagev1.Op) (admission.Op, error) {
-	if len(m.ProtoReflect().GetUnknown()) > 0 {
-		return nil, fmt.Errorf("%w: an unknown operation", ErrUnknownFormat)
-	}
 	switch k := m.Kind.(type) {
-	case *storagev1.Op_Acquire:
-		return acquireFromStorage(k.Acquire), known(k.Acquire)
-	case *storagev1.Op_Release:
-		return releaseFromStorage(k.Release), known(k.Release)
 	case *storagev1.Op_Take:
 		return takeFromStorage(k.Take)
 	case *storagev1.Op_LeaseShare:
@@ -175,15 +151,13 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 			Policy: policyFromStorage(k.ApplyPolicy.Policy), ExpectedRevision: k.ApplyPolicy.ExpectedRevision,
 			Drain: k.ApplyPolicy.Drain,
 		}, known(k.ApplyPolicy)
-	case *storagev1.Op_PutTenants:
-		return putTenantsFromStorage(k.PutTenants)
 	case *storagev1.Op_Pause:
 		p := k.Pause
 		return admission.Pause{
 			Pool: p.Pool, Kind: admission.TargetKind(p.Kind), Name: p.Name, Tenant: p.Tenant, Resume: p.Resume,
 		}, known(p)
 	}
-	return nil, fmt.Errorf("%w: an operation without a kind", ErrUnknownFormat)
+	return nil, fmt.Errorf("%w: an operation that is not of one kind", ErrUnknownFormat)
 }
 
 // known refuses a message with fields that this version would silently ignore.

@@ -18,8 +18,6 @@ type frequent interface {
 	UnmarshalVT([]byte) error
 }
 
-// server encodes by generated code alone: when it decodes, that lets text pass that is not
-// UTF-8.
 type server struct{ encoding.CodecV2 }
 
 // ForServer returns the codec of who is asked by anybody.
@@ -47,16 +45,26 @@ func (c server) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.NewBuffer(buf, pool)}, nil
 }
 
-func (c client) Unmarshal(data mem.BufferSlice, v any) error {
-	m, ok := v.(frequent)
-	if !ok {
-		return c.server.Unmarshal(data, v)
+func (c server) Unmarshal(data mem.BufferSlice, v any) error {
+	if decodeRequest(v, func(m frequent) error { return decode(data, m) }) {
+		return nil
 	}
+	return c.CodecV2.Unmarshal(data, v) // which also says what is wrong
+}
+
+func (c client) Unmarshal(data mem.BufferSlice, v any) error {
+	if m, ok := v.(frequent); ok {
+		return decode(data, m)
+	}
+	return c.CodecV2.Unmarshal(data, v)
+}
+
+func decode(data mem.BufferSlice, m frequent) error {
 	buf := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer buf.Free()
 	m.Reset()
 	if err := m.UnmarshalVT(buf.ReadOnlyData()); err != nil {
-		return fmt.Errorf("decode %T: %w", v, err)
+		return fmt.Errorf("decode %T: %w", m, err)
 	}
 	return nil
 }
