@@ -32,7 +32,7 @@ func shedGroup(a *admitd.Admit) run.Group {
 	return run.Group{
 		ID: "shed", Title: "Being told no",
 		Text: fmt.Sprintf("%d callers ask a pool that has %d permits and grants %d in a second; the echo answers with a refusal of a node's, as\n"+
-			"long. The leader refuses without the log; only those who contend for a token that is there are written down.", shedCallers, calls.NarrowActive, calls.NarrowRefill),
+			"long. The leader refuses without the log; what grows it is what is granted and released.", shedCallers, calls.NarrowActive, calls.NarrowRefill),
 		Systems: []system.System{a, e},
 		Rows: []run.Row{{
 			ID: "shed-256", Title: "256 callers", Callers: shedCallers, Want: 0.8,
@@ -57,12 +57,15 @@ func shedGroup(a *admitd.Admit) run.Group {
 	}
 }
 
-// logGrowth measures what of the log comes of requests to a pool: entries, and bytes.
+// logGrowth measures what of the log comes of requests to a pool: entries, bytes, and refusals in it.
 func logGrowth(ctx context.Context, a *admitd.Admit, p *run.Plan, pool, which string) ([]result.Fact, error) {
 	entries := fact("log entries for 1,000 requests "+which, "")
 	written := fact("bytes written to the disk for each of them, by all nodes", "")
+	logged := fact("refusals that were logged, of 1,000", "")
+	logged.Most = bound(0.1)
 	for range p.Rounds {
-		op, err := calls.Contended(a.Target, pool, calls.NewLedger())(ctx, shedCallers)
+		ledger := calls.NewLedger()
+		op, err := calls.Contended(a.Target, pool, ledger)(ctx, shedCallers)
 		if err != nil {
 			return nil, err
 		}
@@ -76,8 +79,9 @@ func logGrowth(ctx context.Context, a *admitd.Admit, p *run.Plan, pool, which st
 		}
 		entries.Rounds = append(entries.Rounds, float64(indexAfter-index)*1e3/float64(s.Requests))
 		written.Rounds = append(written.Rounds, float64(bytesAfter-bytes)/float64(s.Requests))
+		logged.Rounds = append(logged.Rounds, ledger.LoggedPart()*1e3)
 	}
-	return []result.Fact{entries, written}, nil
+	return []result.Fact{entries, written, logged}, nil
 }
 
 func fact(what, unit string, rounds ...float64) result.Fact {

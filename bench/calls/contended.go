@@ -16,6 +16,8 @@ import (
 type Ledger struct {
 	began                          time.Time
 	asked, granted, held, mostHeld atomic.Int64
+	// logged counts the refusals that have a place in the log.
+	logged atomic.Int64
 }
 
 // NewLedger returns an empty one. The pool was not asked for anything before.
@@ -23,6 +25,11 @@ func NewLedger() *Ledger { return &Ledger{began: time.Now()} }
 
 // ShedPart is which part of the requests was shed, releases aside.
 func (l *Ledger) ShedPart() float64 { return 1 - float64(l.granted.Load())/float64(l.asked.Load()) }
+
+// LoggedPart is which part of those that were shed went through the log.
+func (l *Ledger) LoggedPart() float64 {
+	return float64(l.logged.Load()) / float64(l.asked.Load()-l.granted.Load())
+}
 
 // Check returns an error if more was granted until now than the bucket gives, or more
 // held at once than the cap. What is held is counted from a grant's answer until its
@@ -77,6 +84,8 @@ func (o *contended) Do(ctx context.Context, caller int) (int, error) {
 	if p := resp.GetDecision().GetPermit(); p != nil {
 		o.ledger.grant()
 		o.held[caller] = p.GetToken()
+	} else if at := resp.GetDecided(); at != nil && at.Position != nil {
+		o.ledger.logged.Add(1)
 	}
 	return 1, nil
 }
