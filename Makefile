@@ -1,6 +1,8 @@
 # The tools are pinned in tools/go.mod and built by the go command: nothing has
 # to be installed but Go itself.
 TOOL := go tool -modfile=tools/go.mod
+# BUF may name a buf of that version that is there already: to build it takes minutes.
+BUF  ?= $(TOOL) buf
 
 FUZZTIME ?= 10s
 FAST     := $$(go list ./... | grep -v /e2e)
@@ -12,17 +14,17 @@ all: generate lint build test ## generate, lint, build and test
 
 .PHONY: generate
 generate: ## write the Go code of proto/ and the schema of policies, and what the API promises from now on if it breaks no promise
-	$(TOOL) buf generate
+	$(BUF) generate
 	go generate ./internal/policy
 	@$(MAKE) --no-print-directory breaking promise
 
 # What the API promises lies beside the tools, so that a clean clone can check it.
 PROMISE := tools/api.binpb
-BUILD_PROMISE = $(TOOL) buf build --exclude-source-info --path proto/admit/v1 --path proto/admit/forward -o
+BUILD_PROMISE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path proto/admit/forward -o
 
 .PHONY: breaking
 breaking: ## fail if the API breaks what it promises
-	$(TOOL) buf breaking --against $(PROMISE)
+	$(BUF) breaking --against $(PROMISE)
 
 .PHONY: promise
 promise: ## write what the API promises, even if that breaks a promise
@@ -31,7 +33,7 @@ promise: ## write what the API promises, even if that breaks a promise
 .PHONY: generate-check
 generate-check: ## fail if the Go code of proto/ and the promise are not what its sources give
 	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && \
-	$(TOOL) buf generate --output "$$out" && \
+	$(BUF) generate --output "$$out" && \
 	diff -r -q --exclude='*.proto' "$$out/proto" proto && \
 	$(BUILD_PROMISE) "$$out/api.binpb" && \
 	cmp "$$out/api.binpb" $(PROMISE)
@@ -106,7 +108,7 @@ lint: ## gofmt, go vet, staticcheck and buf lint
 	@unformatted=$$(gofmt -l .) && test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	go vet ./...
 	$(TOOL) staticcheck ./...
-	$(TOOL) buf lint
+	$(BUF) lint
 
 .PHONY: tidy-check
 tidy-check: ## fail if a go.mod is not tidy
