@@ -93,6 +93,9 @@ type queue struct {
 	pace time.Duration
 	// lastSingle is when a call was seen last that is not bulk.
 	lastSingle time.Time
+	// leftOut is that of the last entry. Its first item leads the next: a large one might
+	// else never find room.
+	leftOut *ring
 }
 
 // classQueue is what waits of one class: the items of bulk calls, and those of all others.
@@ -178,10 +181,14 @@ func (q *queue) take(now time.Time) (e draft) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	bulk := q.bulkRows(now)
+	if q.leftOut != nil {
+		e.take(q.leftOut, 1, now)
+	}
 	for k := range q.classes {
-		bulk -= e.take(&q.classes[k].bulk, bulk, now)
+		e.take(&q.classes[k].bulk, bulk, now)
 		e.take(&q.classes[k].single, maxEntryRows, now)
 	}
+	q.leftOut = e.leftOut
 	return e
 }
 
@@ -193,12 +200,12 @@ const (
 	// Meanwhile bulk gets a row of an entry for each timePerRow that the last one took,
 	// within these bounds.
 	timePerRow          = 16 * time.Microsecond
-	leastBulk, mostBulk = maxEntryRows / 16, maxEntryRows / 2
+	leastBulk, mostBulk = maxEntryRows / 16, maxEntryRows * 3 / 8
 )
 
-// bulkRows returns how many rows of the next entry are for bulk calls. Who asks for one permit
-// waits for the entry under way and then for its own, so both are kept short while there are
-// such callers: the shorter, the less an entry takes anyhow. A slow disk wants large ones.
+// bulkRows returns how many rows of the next entry are for the bulk calls of each class. Who asks
+// for one permit waits for the entry under way and then for its own, so both are kept short while
+// there are such callers: the less an entry takes anyhow, the shorter. A slow disk wants large ones.
 func (q *queue) bulkRows(now time.Time) int {
 	for k := range q.classes {
 		if q.classes[k].single.load > 0 {
@@ -215,26 +222,26 @@ func (q *queue) bulkRows(now time.Time) int {
 type draft struct {
 	items       []*item
 	rows, bytes int
-	// full says that an item found no room: none passes it.
-	full bool
+	// leftOut is the ring whose first item found no room, or nil. None passes it.
+	leftOut *ring
 	// dropped are the items whose callers have gone.
 	dropped []*item
 }
 
-// take adds items of a ring until they come to so many rows, and returns to how many.
-func (e *draft) take(from *ring, most int, now time.Time) (rows int) {
-	for it := from.peek(); it != nil && rows < most && !e.full; it = from.peek() {
+// take adds items of a ring until they come to so many rows.
+func (e *draft) take(from *ring, most int, now time.Time) {
+	most += e.rows
+	for it := from.peek(); it != nil && e.rows < most && e.leftOut == nil; it = from.peek() {
 		switch {
 		case len(e.items) > 0 && (e.rows+it.rows > maxEntryRows || e.bytes+len(it.op) > maxEntryBytes):
-			e.full = true
+			e.leftOut = from
 		case it.call.seal(now):
 			e.items = append(e.items, from.pop())
-			rows, e.rows, e.bytes = rows+it.rows, e.rows+it.rows, e.bytes+len(it.op)
+			e.rows, e.bytes = e.rows+it.rows, e.bytes+len(it.op)
 		default:
 			e.dropped = append(e.dropped, from.pop())
 		}
 	}
-	return rows
 }
 
 // close refuses what comes and returns what is queued.

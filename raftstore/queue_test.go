@@ -268,3 +268,26 @@ func TestBulkGivesWayWhileThereAreSingleCalls(t *testing.T) {
 		}
 	}
 }
+
+func TestALargeOperationIsNotKeptOutByBulk(t *testing.T) {
+	for _, large := range []admission.Op{
+		&admission.Renew{Tokens: make([]admission.Token, 1000)}, &admission.NextDue{MaxItems: 1000}, &admission.Redrive{},
+	} {
+		var q queue
+		mustPush(t, &q, slices.Repeat([]admission.Op{releaseOp()}, 5*maxEntryRows)...)
+		c := mustPush(t, &q, large)
+		if !slices.Contains(append(q.fill(noon), q.fill(noon)...), &c.items[0]) {
+			t.Errorf("%T is in neither of two entries", large)
+		}
+	}
+}
+
+func TestEachClassHasItsRowsForBulk(t *testing.T) {
+	var q queue
+	mustPush(t, &q, slices.Repeat([]admission.Op{releaseOp(), acquireOp("bulk")}, maxEntryRows)...)
+	mustPush(t, &q, acquireOp("quiet"))
+	q.took(time.Second)
+	if got := order(q.fill(noon)); strings.Count(got, "bulk") != mostBulk || !strings.Contains(got, "quiet") {
+		t.Errorf("an entry of %s", got)
+	}
+}
