@@ -9,9 +9,10 @@ import (
 // so many releases, which would find nothing left: those before them in fair order take the
 // slots or tokens that there are. It changes nothing, and passes over nil.
 //
-// It is a forecast that spares the log, not a decision. So that it takes nobody's turn it
-// counts only on who is sure to come before: the first ask of each tenant that stands before,
-// and the earlier ones of the same line.
+// It is a forecast that spares the log, not a decision. It counts only on who is sure to come
+// before: the first ask of each tenant that stands before, and the earlier ones of the same
+// line. It does not know of tokens that the entry gives back, nor of a policy in it: for those
+// the surplus is as if it had come one entry later.
 func (s *State) Surplus(at Instant, ops []*Acquire, releases int) []bool {
 	at = max(at, s.t)
 	surplus := make([]bool, len(ops))
@@ -45,11 +46,16 @@ type contender struct {
 
 // contenders returns the lines that the Acquires would make, those of a pool in fair order.
 func (s *State) contenders(at Instant, ops []*Acquire) (lines []*askLine) {
-	asks, found := make([]ask, len(ops)), map[lineKey]*askLine{}
+	asks, found, ids := make([]ask, len(ops)), map[lineKey]*askLine{}, map[requestKey]bool{}
 	for i, op := range ops {
 		a := &asks[i]
-		if a.op, a.arrival = op, i; op == nil || !s.hear(a, at) || a.demand.tenant.pool.shadow {
+		if a.op, a.arrival = op, i; op == nil || !s.hear(a, at) || !s.foreseeable(a.demand.tenant.pool, at) {
 			continue
+		}
+		if id := (requestKey{a.demand.tenant.pool.num, op.Tenant, op.RequestID}); ids[id] {
+			continue // a retry takes nothing of its own
+		} else if op.RequestID != "" {
+			ids[id] = true
 		}
 		key := lineKey{op.Tenant, a.demand.lane}
 		if line := found[key]; line != nil {
@@ -65,6 +71,12 @@ func (s *State) contenders(at Instant, ops []*Acquire) (lines []*askLine) {
 			cmp.Compare(a.place.tag, b.place.tag), cmp.Compare(a.first.arrival, b.first.arrival))
 	})
 	return lines
+}
+
+// foreseeable says whether a pool sheds at all, and none of its permits is about to expire.
+func (s *State) foreseeable(p *pool, at Instant) bool {
+	first, any := p.expiries.Min()
+	return !p.shadow && (!any || first.at > at.Add(-s.leaseOffset))
 }
 
 // uptake is what some Acquires take together.

@@ -16,8 +16,8 @@ func TestSurplus(t *testing.T) {
 	of := func(tenant string) *Acquire { return &Acquire{Pool: "p", Tenant: tenant, Cost: 1} }
 	a, b, c := of("a"), of("b"), of("c")
 	entitling := PoolPolicy{MaxActive: 2, Overrides: []TenantPolicy{{ID: "b", PreferredActive: new(int64(1))}}}
-	dear, tokens, locking := of("b"), of("b"), of("a")
-	dear.Cost, tokens.RateOnly, locking.LockKey = 2, true, "k"
+	dear, tokens, locking, named := of("b"), of("b"), of("a"), of("a")
+	dear.Cost, tokens.RateOnly, locking.LockKey, named.RequestID = 2, true, "k", "r"
 	bucket := func(scope Scope, n int64) PoolPolicy {
 		return PoolPolicy{Buckets: []BucketPolicy{hourlyBucket(scope, n)}}
 	}
@@ -34,6 +34,8 @@ func TestSurplus(t *testing.T) {
 		{"a slot that is freed", PoolPolicy{MaxActive: 2}, []*Acquire{a, b, c}, 1, "[false false true]"},
 		{"tokens need no slot", PoolPolicy{MaxActive: 2}, []*Acquire{a, tokens}, 0, "[false false]"},
 		{"a lock may be taken", PoolPolicy{MaxActive: 2}, []*Acquire{locking, b}, 0, "[false false]"},
+		{"a retry takes nothing", PoolPolicy{MaxActive: 3}, []*Acquire{named, named, a}, 0, "[false false false]"},
+		{"a slot that expires", PoolPolicy{MaxActive: 2, PermitTTL: time.Second}, []*Acquire{a, b}, 0, "[false false]"},
 		{"a pool that watches", PoolPolicy{MaxActive: 2, Shadow: true}, []*Acquire{a, b}, 0, "[false false]"},
 		{"the pool's tokens", bucket(ScopePool, 3), []*Acquire{a, dear, c}, 0, "[false true false]"},
 		{"the tenant's tokens", bucket(ScopeTenant, 1), []*Acquire{a, a, b}, 0, "[false true false]"},
@@ -41,7 +43,7 @@ func TestSurplus(t *testing.T) {
 	} {
 		s := tell(t, tt.pool)
 		s.granted("holder") // of one slot and one token
-		want(t, tt.name, fmt.Sprint(s.Surplus(s.State.t, tt.ops, tt.releases)), tt.want)
+		want(t, tt.name, fmt.Sprint(s.Surplus(s.State.t.Add(time.Second), tt.ops, tt.releases)), tt.want)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/admitd/admit/internal/clock"
 )
 
-// Do decides each request on its own, in order, and returns an answer for each
+// Do decides each request on its own, and returns an answer for each
 // in the requests' order, or an error if any outcome is not known. It blocks
 // until all are decided and durable, or ctx ends.
 //

@@ -18,8 +18,9 @@
 // it, applies it, and answers the callers at once. No operation has a goroutine
 // or a timer of its own.
 //
-// Two kinds of calls end before the log: Acquires that the state refuses
-// already, and polls that find nothing ([Store.NextDue]), which wait in memory.
+// Two kinds of calls end before the log: Acquires that the state refuses, at once
+// or after the entry that took the last of what they ask for, and polls that find
+// nothing ([Store.NextDue]), which wait in memory.
 //
 // # Members
 //

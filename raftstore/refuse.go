@@ -27,7 +27,7 @@ func (t *term) refuse(when moment, n int, request func(i int) Request, told func
 			for end := min(i+looksInTurn, n); i < end; i++ {
 				if a, stands := t.refusal(st, at, w, request(i), sheds); stands {
 					refused++
-					t.scarceUntil.Store(int64(at.Add(scarceFor)))
+					t.scarceUntil.Store(max(t.scarceUntil.Load(), int64(at.Add(scarceFor))))
 					told(i, a)
 				}
 			}

@@ -64,11 +64,10 @@ func TestOfThoseWhoContendOnlyTheWinnerIsLogged(t *testing.T) {
 func TestWhoWasSetAsideInVainIsLoggedNext(t *testing.T) {
 	n, held := fullNode(t)
 	n.release(held)
-	once := func() admission.Op {
-		return &admission.Acquire{Pool: "mail", Tenant: "acme", Cost: 1, RequestID: "once"}
-	}
-	got := n.submit(once(), once()) // the second needs no slot after all
-	if again := got[1]; again.err != nil || !again.Decision.Replayed || again.answer.Index != got[0].answer.Index+1 {
-		t.Errorf("%+v, %v", again.answer, again.err)
+	wider := testPolicy()
+	wider.Pools[0].MaxActive++
+	got := n.submit(acquireOp("acme"), acquireOp("acme"), admission.ApplyPolicy{Policy: wider, ExpectedRevision: admission.AnyRevision})
+	if second := got[1]; second.err != nil || !second.Decision.Granted() || second.answer.Index != got[0].answer.Index+1 {
+		t.Errorf("%+v, %v", second.answer, second.err)
 	}
 }

@@ -35,7 +35,8 @@ var properties = []property{
 	{"TestPollDelayIsNeverLate", byLaws, 30, "I12"},
 	{"TestRestoredStatesGoOnAlike", byLaws, 40, "I13"},
 	{"TestImagesAreReadBesideApply", byLaws, 10, "I13"},
-	{"TestPollsServeByWeight", byTest, 40, "I10 I11"},
+	{"TestPollsServeByWeight", byTest, 30, "I10 I11"},
+	{"TestNoSurplusWouldHaveBeenGranted", byTest, 10, "I12"},
 	{"TestGridDeliversEachBoundaryOnce", byTest, 20, "I5"},
 	{"TestTokensRoundTrip", byTest, 10, "I4"},
 }
