@@ -59,7 +59,10 @@ var answered = []string{"admit.", "envoy.service.ratelimit."}
 
 // Unmarshal marks messages instead of failing.
 func (c markingCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	defer bulk.Bytes(data.Len()).End()
+	switch v.(type) { // not renewals, nor streams, whose messages carry single calls
+	case *admitv1.BatchAcquireRequest, *admitv1.BatchReleaseRequest, *admitv1.ScheduleRequest, *admitv1.PutTenantsRequest:
+		defer bulk.Bytes(data.Len()).End()
+	}
 	err := c.CodecV2.Unmarshal(data, v)
 	if err == nil {
 		return nil

@@ -52,7 +52,7 @@ const (
 const (
 	// crowdedTime is about how long a call is under way at most.
 	crowdedTime = 100 * time.Millisecond
-	// alwaysOpen is how many calls may always be under way: as many as a connection can have.
+	// alwaysOpen is how many single calls may always be under way: as many as a connection can have.
 	alwaysOpen = maxStreams
 	// A batch counts as one call more for each itemsPerCall items, and as heaviest at most:
 	// of larger ones the queue for the log takes fewer than that lets in.
@@ -145,7 +145,11 @@ func (l *limiter) enter(ctx context.Context, call *tap.Info) (context.Context, e
 		l.refused.Inc()
 		return nil, l.refusal
 	}
-	t := &ticket{limiter: l, from: from, weight: from.weightOf(call.FullMethodName)}
+	t := &ticket{limiter: l, from: from, weight: 1}
+	if i := slices.Index(batchMethods[:], call.FullMethodName); i >= 0 {
+		t.extra = &from.extra[i]
+		t.weight += t.extra.Load()
+	}
 	l.open.Add(t.weight)
 	if from.open.Add(t.weight) == t.weight {
 		l.busy.Add(1)
@@ -177,17 +181,20 @@ type ticket struct {
 	from    *origin
 	// weight is as how many calls it counts.
 	weight int64
-	left   atomic.Bool
+	// extra is the origin's for its method, or nil.
+	extra *atomic.Int64
+	left  atomic.Bool
 	// begin says that the call has a handler. One that gRPC ends before leaves with that.
 	begin func() bool
 }
 
 type ticketKey struct{}
 
-// weigh says that a call is a batch of so many items.
+// weigh says that a call is a batch of so many items. Headers don't tell, so the next one of
+// its connection and method is taken to be as large.
 func weigh(ctx context.Context, items int) {
-	if t, ok := ctx.Value(ticketKey{}).(*ticket); ok {
-		t.from.lastBatch.Store(int64(items))
+	if t, ok := ctx.Value(ticketKey{}).(*ticket); ok && t.extra != nil {
+		t.extra.Store(int64(min(items/itemsPerCall, heaviest-1)))
 	}
 }
 
@@ -213,19 +220,13 @@ func (t *ticket) leave() {
 type origin struct {
 	net.Addr
 	open atomic.Int64
-	// lastBatch is how many items its last batch had.
-	lastBatch atomic.Int64
+	// extra is, for each of batchMethods, as how many calls more than one its last call counted.
+	extra [len(batchMethods)]atomic.Int64
 }
 
-// weightOf returns as how many calls one of a method counts. Headers don't tell how large
-// a batch is, so it is taken to be like the last one.
-func (o *origin) weightOf(method string) int64 {
-	switch method {
-	case admitv1.AdmissionService_BatchAcquire_FullMethodName, admitv1.AdmissionService_BatchRelease_FullMethodName,
-		admitv1.DueWorkService_Schedule_FullMethodName:
-		return min(1+o.lastBatch.Load()/itemsPerCall, heaviest)
-	}
-	return 1
+var batchMethods = [...]string{
+	admitv1.AdmissionService_BatchAcquire_FullMethodName, admitv1.AdmissionService_BatchRelease_FullMethodName,
+	admitv1.DueWorkService_Schedule_FullMethodName,
 }
 
 // countedListener has connections come from origins.

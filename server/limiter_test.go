@@ -129,6 +129,9 @@ func TestABatchCountsAsSeveralCalls(t *testing.T) {
 			first, _ := d.call(from, batch)
 			weigh(first, items)
 			leave(first)
+			other, _ := d.call(from, admitv1.AdmissionService_BatchRelease_FullMethodName)
+			weigh(other, 30)
+			leave(other)
 			var under []context.Context
 			for ctx, err := d.call(from, batch); err == nil; ctx, err = d.call(from, batch) {
 				under = append(under, ctx)

@@ -5,10 +5,7 @@
 // everybody else until the last of them is.
 package bulk
 
-import (
-	"runtime"
-	"sync"
-)
+import "runtime"
 
 // Work is large from so many items, or bytes of a message: a few tenths of a millisecond.
 const (
@@ -16,9 +13,10 @@ const (
 	manyBytes = 16 << 10
 )
 
-var turns = sync.OnceValue(func() chan struct{} { return make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)) })
+var turns = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 
-// Turn is the right to work. Who has it waits for nothing that may take long, nor for another.
+// Turn is the right to work. Who has it may wait for a lock, but not for a disk, the network or
+// another turn.
 type Turn struct{ taken bool }
 
 // Items waits for the turn of work on so many items. Small work does not wait.
@@ -29,7 +27,7 @@ func Bytes(n int) Turn { return take(n >= manyBytes) }
 
 func take(large bool) Turn {
 	if large {
-		turns() <- struct{}{}
+		turns <- struct{}{}
 	}
 	return Turn{large}
 }
@@ -37,6 +35,6 @@ func take(large bool) Turn {
 // End passes the turn on.
 func (t Turn) End() {
 	if t.taken {
-		<-turns()
+		<-turns
 	}
 }

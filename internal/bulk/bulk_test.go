@@ -14,9 +14,9 @@ func TestOnlyLargeWorkTakesATurn(t *testing.T) {
 		size, taken int
 	}{{Items, manyItems - 1, 0}, {Items, manyItems, 1}, {Bytes, manyBytes - 1, 0}, {Bytes, manyBytes, 1}} {
 		turn := tt.take(tt.size)
-		during := len(turns())
+		during := len(turns)
 		turn.End()
-		if after := len(turns()); during != tt.taken || after != 0 {
+		if after := len(turns); during != tt.taken || after != 0 {
 			t.Errorf("work of %d took %d turns and kept %d", tt.size, during, after)
 		}
 	}
