@@ -93,8 +93,9 @@ func (p *Process) Kill() error {
 	return nil
 }
 
-// readyLimit is how long a server may take until it serves.
-const readyLimit = 60 * time.Second
+// readyLimit is how long a server may take until it serves: a node may have to apply the log
+// of ten million entries first.
+const readyLimit = 5 * time.Minute
 
 // Await waits until ready says nil, the server has ended, or it has taken too long.
 func (p *Process) Await(ctx context.Context, ready func(context.Context) error) error {
