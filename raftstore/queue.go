@@ -182,7 +182,7 @@ func (q *queue) take(now time.Time) (e draft) {
 	defer q.mu.Unlock()
 	bulk := q.bulkRows(now)
 	if q.leftOut != nil {
-		e.take(q.leftOut, 1, now)
+		e.takeFirst(q.leftOut, now)
 	}
 	for k := range q.classes {
 		e.take(&q.classes[k].bulk, bulk, now)
@@ -231,16 +231,21 @@ type draft struct {
 // take adds items of a ring until they come to so many rows.
 func (e *draft) take(from *ring, most int, now time.Time) {
 	most += e.rows
-	for it := from.peek(); it != nil && e.rows < most && e.leftOut == nil; it = from.peek() {
-		switch {
-		case len(e.items) > 0 && (e.rows+it.rows > maxEntryRows || e.bytes+len(it.op) > maxEntryBytes):
-			e.leftOut = from
-		case it.call.seal(now):
-			e.items = append(e.items, from.pop())
-			e.rows, e.bytes = e.rows+it.rows, e.bytes+len(it.op)
-		default:
-			e.dropped = append(e.dropped, from.pop())
-		}
+	for from.peek() != nil && e.rows < most && e.leftOut == nil {
+		e.takeFirst(from, now)
+	}
+}
+
+// takeFirst adds the first item of a ring that has one, or drops it, or leaves it out.
+func (e *draft) takeFirst(from *ring, now time.Time) {
+	switch it := from.peek(); {
+	case len(e.items) > 0 && (e.rows+it.rows > maxEntryRows || e.bytes+len(it.op) > maxEntryBytes):
+		e.leftOut = from
+	case it.call.seal(now):
+		e.items = append(e.items, from.pop())
+		e.rows, e.bytes = e.rows+it.rows, e.bytes+len(it.op)
+	default:
+		e.dropped = append(e.dropped, from.pop())
 	}
 }
 
@@ -248,7 +253,7 @@ func (e *draft) take(from *ring, most int, now time.Time) {
 func (q *queue) close(why error) []*item {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.closed = why
+	q.closed, q.leftOut = why, nil
 	var items []*item
 	for k := range q.classes {
 		for _, r := range []*ring{&q.classes[k].single, &q.classes[k].bulk} {

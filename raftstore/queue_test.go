@@ -291,3 +291,17 @@ func TestEachClassHasItsRowsForBulk(t *testing.T) {
 		t.Errorf("an entry of %s", got)
 	}
 }
+
+// Else an Acquire that is sent again could pass the Detach of its first try.
+func TestNobodyInheritsTheLeadOfACallerThatHasGone(t *testing.T) {
+	var q queue
+	mustPush(t, &q, &admission.Renew{Tokens: make([]admission.Token, maxEntryRows)})
+	gone := mustPush(t, &q, acquireOp("gone"))
+	q.fill(noon)
+	gone.give()
+	mustPush(t, &q, admission.Detach{})
+	mustPush(t, &q, acquireOp("again"))
+	if got, want := order(q.fill(noon)), "leases: grants:again"; got != want {
+		t.Errorf("order %q, want %q", got, want)
+	}
+}
