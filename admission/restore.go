@@ -8,7 +8,7 @@ import (
 )
 
 // Restore builds a state from an image's header and rows, in the order of
-// Image.Rows. Rows that do not fit together are an error.
+// Image.Rows or Image.Stream: it keeps no *EntryRow. Rows that do not fit together are an error.
 func Restore(h Header, rows iter.Seq2[Row, error]) (*State, error) {
 	r := &restorer{
 		State:   New(),
@@ -82,6 +82,8 @@ func (r *restorer) add(row Row) error {
 		return r.addQueue(row)
 	case EntryRow:
 		return r.addEntry(&row)
+	case *EntryRow:
+		return r.addEntry(row)
 	case PermitRow:
 		return r.addPermit(row)
 	case PartRow:

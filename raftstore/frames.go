@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -123,9 +124,10 @@ func (f *frameReader) next() (frame, error) {
 	return next, nil
 }
 
-// content decompresses a frame. Any number of goroutines may do so at once.
-func (f *frameReader) content(of frame) ([]byte, error) {
-	content, err := f.dec.DecodeAll(of.stored, make([]byte, 0, of.length))
+// content decompresses a frame, into room if that is enough. Any number of goroutines may do
+// so at once.
+func (f *frameReader) content(of frame, room []byte) ([]byte, error) {
+	content, err := f.dec.DecodeAll(of.stored, slices.Grow(room[:0], int(of.length)))
 	if err != nil || len(content) != int(of.length) {
 		return nil, fmt.Errorf("%w: a snapshot's frame does not decompress to %d bytes: %w", ErrCorrupt, of.length, err)
 	}

@@ -112,12 +112,13 @@ func chargeFromStorage(m *storagev1.ChargeRow) admission.ChargeRow {
 	return admission.ChargeRow{ID: m.GetId(), Flips: m.GetFlips()}
 }
 
-func fillEntry(m *storagev1.EntryRow, r *admission.EntryRow) {
+func fillEntry(m *storagev1.EntryRow, retry *storagev1.RetryPolicy, r *admission.EntryRow) {
+	retry.MaxAttempts, retry.Base, retry.Max = r.Retry.MaxAttempts, int64(r.Retry.Base), int64(r.Retry.Max)
 	*m = storagev1.EntryRow{
 		Tenant: r.Tenant, Key: r.Key, Lane: r.Lane, Route: r.Route, Category: r.Category, Group: r.Group,
 		State: uint32(r.State), Delayed: r.Delayed, Relative: r.Relative,
 		Given: r.Given, GivenAttempts: r.GivenAttempts, Due: int64(r.Due), First: int64(r.First), Seq: r.Seq,
-		Attempts: r.Attempts, Unstarted: uint32(r.Unstarted), Retry: retryToStorage(r.Retry),
+		Attempts: r.Attempts, Unstarted: uint32(r.Unstarted), Retry: retry,
 		ClaimIndex: r.ClaimIndex, ClaimPosition: r.ClaimPosition,
 		History: historyToStorage(r.History), DiedAt: int64(r.DiedAt), BuriedAt: int64(r.BuriedAt),
 		Redriven: r.Redriven, CameDue: int64(r.CameDue),

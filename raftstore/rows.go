@@ -16,13 +16,14 @@ type rowMessage struct {
 	row   storagev1.Row
 	kind  storagev1.Row_Entry
 	entry storagev1.EntryRow
+	retry storagev1.RetryPolicy
 }
 
 // blank returns a message to decode a row into, which is good until the next call.
 func (m *rowMessage) blank(encoded []byte) *storagev1.Row {
 	*m = rowMessage{}
 	if kind, _, _ := protowire.ConsumeTag(encoded); kind == entryField {
-		m.kind.Entry, m.row.Kind = &m.entry, &m.kind
+		m.entry.Retry, m.kind.Entry, m.row.Kind = &m.retry, &m.entry, &m.kind
 	}
 	return &m.row
 }
@@ -69,7 +70,7 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 	case admission.EntryRow:
 		return m.of(&r)
 	case *admission.EntryRow:
-		fillEntry(&m.entry, r)
+		fillEntry(&m.entry, &m.retry, r)
 		m.kind.Entry, m.row.Kind = &m.entry, &m.kind
 		return &m.row, nil
 	case admission.PermitRow:
@@ -92,7 +93,9 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 	return nil, fmt.Errorf("%T is no row that a snapshot can hold", row)
 }
 
-func rowFromStorage(m *storagev1.Row) (admission.Row, error) {
+// rowFromStorage returns the row of a message. An entry is appended to entries, and returned
+// as a pointer there.
+func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.Row, error) {
 	switch k := m.Kind.(type) {
 	case *storagev1.Row_Policy:
 		return admission.PolicyRow{
@@ -131,7 +134,8 @@ func rowFromStorage(m *storagev1.Row) (admission.Row, error) {
 			RipeFirst: admission.Wall(r.RipeFirst), RipeSeq: r.RipeSeq,
 		}, nil
 	case *storagev1.Row_Entry:
-		return entryFromStorage(k.Entry), nil
+		*entries = append(*entries, entryFromStorage(k.Entry))
+		return &(*entries)[len(*entries)-1], nil
 	case *storagev1.Row_Permit:
 		return permitFromStorage(k.Permit), nil
 	case *storagev1.Row_Part:

@@ -33,7 +33,7 @@ func TestSnapshotsAllocateLittleForAnEntry(t *testing.T) {
 		_, _, err := readSnapshot(bytes.NewReader(file.Bytes()))
 		return err
 	})
-	if written != 1 || read != 5 {
-		t.Errorf("%d allocations to write an entry and %d to read it, want 1 and 5", written, read)
+	if written != 0 || read != 3 {
+		t.Errorf("%d allocations to write an entry and %d to read it, want 0 and 3", written, read)
 	}
 }

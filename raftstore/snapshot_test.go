@@ -148,7 +148,10 @@ func TestRowsSurviveStorage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := rowFromStorage(m)
+		got, err := rowFromStorage(m, new([]admission.EntryRow))
+		if entry, ok := got.(*admission.EntryRow); ok {
+			got = *entry
+		}
 		if err != nil {
 			t.Fatal(err)
 		}

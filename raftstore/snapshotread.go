@@ -27,7 +27,7 @@ func readSnapshot(r io.Reader) (_ *admission.State, results uint64, _ error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	content, err := f.content(first)
+	content, err := f.content(first, nil)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -46,9 +46,13 @@ func readSnapshot(r io.Reader) (_ *admission.State, results uint64, _ error) {
 	return st, header.Results, nil
 }
 
-// block is what a frame after the header holds.
+// block is what a frame after the header holds. Its memory is used again for a later one:
+// a start would else leave more garbage than state.
 type block struct {
-	rows []admission.Row
+	content []byte
+	rows    []admission.Row
+	// entries are what the rows of entries point to.
+	entries []admission.EntryRow
 	// footer is set in the last one: how many rows there were.
 	footer *storagev1.SnapshotFooter
 	err    error
@@ -56,11 +60,12 @@ type block struct {
 
 // readRows yields the rows, and last an error unless the footer confirms them. Blocks
 // are decoded ahead, on as many cores as there are: it takes about as long as to build
-// the state of them.
+// the state of them. The row of an entry is good until the next is asked for.
 func readRows(f *frameReader) iter.Seq2[admission.Row, error] {
 	return func(yield func(admission.Row, error) bool) {
 		var count uint64
-		blocks, stop := decodeAhead(f)
+		spare := &sync.Pool{New: func() any { return new(block) }}
+		blocks, stop := decodeAhead(f, spare)
 		defer stop()
 		for next := range blocks {
 			b := <-next
@@ -77,14 +82,15 @@ func readRows(f *frameReader) iter.Seq2[admission.Row, error] {
 				yield(nil, b.err)
 				return
 			}
+			spare.Put(b)
 		}
 	}
 }
 
 // decodeAhead decodes the frames up to the footer or the first that is damaged, and
 // hands them on in their order. Who takes them calls stop in the end.
-func decodeAhead(f *frameReader) (blocks <-chan chan block, stop func()) {
-	ahead, stopped := make(chan chan block, 2*runtime.GOMAXPROCS(0)), make(chan struct{})
+func decodeAhead(f *frameReader, spare *sync.Pool) (blocks <-chan chan *block, stop func()) {
+	ahead, stopped := make(chan chan *block, 2*runtime.GOMAXPROCS(0)), make(chan struct{})
 	var all sync.WaitGroup
 	all.Go(func() {
 		defer close(ahead)
@@ -94,8 +100,15 @@ func decodeAhead(f *frameReader) (blocks <-chan chan block, stop func()) {
 			if err == nil && next.kind == footerFrame {
 				err = f.end()
 			}
-			decoded := make(chan block, 1)
-			all.Go(func() { decoded <- f.decode(next, err) })
+			decoded := make(chan *block, 1)
+			all.Go(func() {
+				b := spare.Get().(*block)
+				*b = block{content: b.content, rows: b.rows[:0], entries: b.entries[:0], err: err}
+				if err == nil {
+					b.err = b.decode(f, next)
+				}
+				decoded <- b
+			})
 			select {
 			case ahead <- decoded:
 			case <-stopped:
@@ -109,47 +122,42 @@ func decodeAhead(f *frameReader) (blocks <-chan chan block, stop func()) {
 	}
 }
 
-// decode returns what a frame holds that was read with err.
-func (f *frameReader) decode(next frame, err error) block {
-	if err != nil {
-		return block{err: err}
+// decode fills an empty block with what a frame holds.
+func (b *block) decode(f *frameReader, of frame) (err error) {
+	if b.content, err = f.content(of, b.content); err != nil {
+		return err
 	}
-	content, err := f.content(next)
-	if err != nil {
-		return block{err: err}
-	}
-	switch next.kind {
+	switch of.kind {
 	case rowsFrame:
-		rows, err := decodeRows(content)
-		return block{rows: rows, err: err}
+		return b.decodeRows()
 	case footerFrame:
 		var footer storagev1.SnapshotFooter
-		if err := proto.Unmarshal(content, &footer); err != nil {
-			return block{err: fmt.Errorf("%w: decode a snapshot's footer: %w", ErrCorrupt, err)}
+		if err := proto.Unmarshal(b.content, &footer); err != nil {
+			return fmt.Errorf("%w: decode a snapshot's footer: %w", ErrCorrupt, err)
 		}
-		return block{footer: &footer}
+		b.footer = &footer
+		return nil
 	}
-	return block{err: fmt.Errorf("%w: a snapshot's frame of kind %d", ErrUnknownFormat, next.kind)}
+	return fmt.Errorf("%w: a snapshot's frame of kind %d", ErrUnknownFormat, of.kind)
 }
 
-// decodeRows returns a block's rows.
-func decodeRows(content []byte) (rows []admission.Row, err error) {
+func (b *block) decodeRows() error {
 	var own rowMessage
-	for len(content) > 0 {
-		encoded, n := protowire.ConsumeBytes(content)
+	for rest := b.content; len(rest) > 0; {
+		encoded, n := protowire.ConsumeBytes(rest)
 		if n < 0 {
-			return nil, fmt.Errorf("%w: a row's length", ErrCorrupt)
+			return fmt.Errorf("%w: a row's length", ErrCorrupt)
 		}
-		content = content[n:]
+		rest = rest[n:]
 		m := own.blank(encoded)
 		if err := m.UnmarshalVT(encoded); err != nil {
-			return nil, fmt.Errorf("%w: decode a row: %w", ErrCorrupt, err)
+			return fmt.Errorf("%w: decode a row: %w", ErrCorrupt, err)
 		}
-		row, err := rowFromStorage(m)
+		row, err := rowFromStorage(m, &b.entries)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		rows = append(rows, row)
+		b.rows = append(b.rows, row)
 	}
-	return rows, nil
+	return nil
 }

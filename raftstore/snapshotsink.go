@@ -13,7 +13,7 @@ const stateFile = "state.bin"
 
 // flushBytes is how much of a snapshot is written before it is flushed. Left to its end,
 // the flush of a large one would hold up those of the log for as long as it takes.
-const flushBytes = 1 << 20
+const flushBytes = 128 << 10
 
 // errClosing ends a snapshot that is being written when the store closes. To finish a large
 // one would take longer than whoever stops the node may wait.
