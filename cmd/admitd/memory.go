@@ -19,6 +19,17 @@ const (
 	garbageShare = 0.25
 )
 
+// A small heap may grow by leastGarbage, and smallGrowth percent at most: however little is
+// in use, each collection goes through the stacks of all calls, and shrinks them.
+const (
+	leastGarbage = 64 << 20
+	smallGrowth  = 1000
+)
+
+// largeHeap takes so long to collect that callers notice. Go collects every two minutes,
+// garbage or not, unless it is told to go by bytes in place of percent.
+const largeHeap = 256 << 20
+
 // manageMemory returns the heap's limit in bytes. Where that can't be found out the
 // heap grows as Go has it grow by itself.
 func manageMemory(lookup func(string) (string, bool)) (limit int64, err error) {
@@ -30,21 +41,52 @@ func manageMemory(lookup func(string) (string, bool)) (limit int64, err error) {
 		return 0, fmt.Errorf("find out how much memory there is: %w", err)
 	}
 	if _, set := lookup("GOGC"); !set {
-		boundGarbage(struct{}{})
+		most := debug.SetMemoryLimit(-1) // which may be GOMEMLIMIT
+		withEachCollection(func() { boundGarbage(most) })
 	}
 	return limit, nil
 }
 
-// boundGarbage sets by how much the heap may grow. Go knows only percent, so it does so
-// anew after each collection: by then nothing is left of an object that nobody holds.
-func boundGarbage(struct{}) {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	most := garbageShare * float64(debug.SetMemoryLimit(-1))
-	debug.SetGCPercent(growth(int64(live[0].Value.Uint64()), int64(most)))
+// withEachCollection calls do now and after each collection: by then nothing is left of an
+// object that nobody holds.
+func withEachCollection(do func()) {
+	do()
 	// A pointer: what is small and has none may share its memory, and the fate, of others.
-	runtime.AddCleanup(new(*byte), boundGarbage, struct{}{})
+	runtime.AddCleanup(new(*byte), withEachCollection, do)
 }
 
-// growth is by how many percent a heap may grow, that it be by no more than most bytes.
-func growth(live, most int64) int { return int(min(heapGrowth, most/max(live/100, 1))) }
+// boundGarbage sets when to collect next.
+func boundGarbage(limit int64) {
+	percent, bytes := readHeap().nextCollection(limit)
+	debug.SetGCPercent(percent)
+	debug.SetMemoryLimit(bytes)
+}
+
+// heap is in bytes what the last collection left, and what else counts for Go's limit:
+// stacks, its own books, the gaps between objects.
+type heap struct{ live, overhead int64 }
+
+func readHeap() heap {
+	samples := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(samples)
+	h := heap{live: int64(samples[0].Value.Uint64()), overhead: int64(samples[1].Value.Uint64())}
+	for _, s := range samples[2:] {
+		h.overhead -= int64(s.Value.Uint64())
+	}
+	return h
+}
+
+// nextCollection returns by how many percent the heap may grow, or -1 for any, and up to
+// how many bytes.
+func (h heap) nextCollection(limit int64) (percent int, bytes int64) {
+	hundredth := max(h.live/100, 1)
+	garbage := min(max(heapGrowth*hundredth, leastGarbage), int64(garbageShare*float64(limit)))
+	if h.live < largeHeap {
+		return int(min(garbage/hundredth, smallGrowth)), limit
+	}
+	return -1, min(h.live+h.overhead+garbage, limit)
+}
