@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,6 +39,10 @@ type limiter struct {
 	span       atomic.Pointer[span]
 	refused    prometheus.Counter
 	refusal    error
+
+	mu sync.Mutex
+	// coming are the calls that were let in since the first that has no handler yet.
+	coming []*ticket
 }
 
 // callKind says what happens to a method's calls where there are too many.
@@ -82,7 +87,10 @@ func newLimiter() *limiter {
 func (l *limiter) collectors() []prometheus.Collector {
 	return []prometheus.Collector{l.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "admit_calls_open", Help: "Calls under way, a batch as several, those aside that wait for work or in line.",
-	}, func() float64 { return float64(l.open.Load()) })}
+	}, func() float64 {
+		l.sweep()
+		return float64(l.open.Load())
+	})}
 }
 
 // kindOf says what happens to a method's calls. What operators need is not counted.
@@ -122,7 +130,7 @@ func (l *limiter) around(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 			if !ok {
 				return handler(srv, ctx, dec, around)
 			}
-			t.begin()
+			t.handled.Store(true)
 			defer t.leave()
 			return handler(srv, ctx, dec, around)
 		}
@@ -141,11 +149,12 @@ func (l *limiter) enter(ctx context.Context, call *tap.Info) (context.Context, e
 	if !ok {
 		return ctx, nil
 	}
+	l.sweep()
 	if kind == refusable && l.crowded(from) {
 		l.refused.Inc()
 		return nil, l.refusal
 	}
-	t := &ticket{limiter: l, from: from, weight: 1}
+	t := &ticket{Context: ctx, limiter: l, from: from, weight: 1}
 	if i := slices.Index(batchMethods[:], call.FullMethodName); i >= 0 {
 		t.extra = &from.extra[i]
 		t.weight += t.extra.Load()
@@ -154,8 +163,26 @@ func (l *limiter) enter(ctx context.Context, call *tap.Info) (context.Context, e
 	if from.open.Add(t.weight) == t.weight {
 		l.busy.Add(1)
 	}
-	t.begin = context.AfterFunc(ctx, t.leave)
-	return context.WithValue(ctx, ticketKey{}, t), nil
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.coming = append(l.coming, t)
+	return t, nil
+}
+
+// sweep has the calls leave that gRPC ended without a handler. It tells nobody of those, and
+// to have each call's context watched costs more than all else here.
+func (l *limiter) sweep() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.coming) > 0 {
+		if t := l.coming[0]; !t.handled.Load() {
+			if t.Err() == nil {
+				return
+			}
+			t.leave()
+		}
+		l.coming[0], l.coming = nil, l.coming[1:]
+	}
 }
 
 // crowded says whether too many calls are under way, and the origin has its part of them.
@@ -175,20 +202,26 @@ func (l *limiter) most(now time.Time) int64 {
 	return max(s.most, alwaysOpen)
 }
 
-// ticket is a call that was let in.
+// ticket is a call that was let in, and its context.
 type ticket struct {
+	context.Context
 	limiter *limiter
 	from    *origin
 	// weight is as how many calls it counts.
 	weight int64
 	// extra is the origin's for its method, or nil.
-	extra *atomic.Int64
-	left  atomic.Bool
-	// begin says that the call has a handler. One that gRPC ends before leaves with that.
-	begin func() bool
+	extra         *atomic.Int64
+	handled, left atomic.Bool
 }
 
 type ticketKey struct{}
+
+func (t *ticket) Value(key any) any {
+	if key == (ticketKey{}) {
+		return t
+	}
+	return t.Context.Value(key)
+}
 
 // weigh says that a call is a batch of so many items. Headers don't tell, so the next one of
 // its connection and method is taken to be as large.

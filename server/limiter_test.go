@@ -177,22 +177,18 @@ func TestCallsLeaveWhenTheyWaitAndWhenTheyEnd(t *testing.T) {
 // A call that gRPC ends before it has a handler leaves with that, one of an unknown
 // compression for example; one that has leaves with its handler.
 func TestCallsLeaveThatGetNoHandler(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	for handled, want := range map[bool]int64{false: 1, true: 2} {
 		d := newDoor(t)
-		for _, handled := range []bool{false, true} {
-			coming, end := context.WithCancel(peer.NewContext(t.Context(), &peer.Peer{Addr: aConnection()}))
-			ctx, err := d.enter(coming, &tap.Info{FullMethodName: admitv1.AdmissionService_Acquire_FullMethodName})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if handled {
-				ctx.Value(ticketKey{}).(*ticket).begin()
-			}
-			end()
-			synctest.Wait()
-			if got := d.open.Load() == 1; got != handled {
-				t.Errorf("still under way after gRPC ended it: %v, with a handler: %v", got, handled)
-			}
+		coming, end := context.WithCancel(peer.NewContext(t.Context(), &peer.Peer{Addr: aConnection()}))
+		ctx, err := d.enter(coming, &tap.Info{FullMethodName: admitv1.AdmissionService_Acquire_FullMethodName})
+		if err != nil {
+			t.Fatal(err)
 		}
-	})
+		ctx.(*ticket).handled.Store(handled)
+		end()
+		d.fill(aConnection(), 1)
+		if got := d.open.Load(); got != want || len(d.coming) != 1 {
+			t.Errorf("with a handler: %v; %d under way with the next call, %d kept; want %d and 1", handled, got, len(d.coming), want)
+		}
+	}
 }
