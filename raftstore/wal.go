@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
-	walfs "github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
@@ -26,7 +25,7 @@ import (
 // number is put right on the two ways that it takes to the disk: the segment's
 // header (walSegments) and the list of segments (walMeta).
 func openWAL(dir string, log hclog.Logger) (*walLog, error) {
-	segments := &walSegments{SegmentFiler: segment.NewFiler(dir, walfs.New()), dir: dir}
+	segments := &walSegments{SegmentFiler: segment.NewFiler(dir, segmentFiles()), dir: dir}
 	w, err := wal.Open(dir,
 		wal.WithCodec(logCodec{}),
 		wal.WithMetaStore(walMeta{&metadb.BoltMetaDB{}}),
