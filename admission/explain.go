@@ -5,13 +5,13 @@ import "time"
 // explain says why the ask is held back: every limit that blocks it, the first
 // reason by precedence, and when a lone retry would succeed. With reserved it
 // comes after the holder of the pool's tokens.
-func (s *State) explain(a *ask, now Instant, holder position, reserved bool) *examination {
+func (s *State) explain(a *ask, now Instant, holder position, reserved bool) examination {
 	x := s.newExamination(a.demand, a.op.need(), now)
 	if reserved {
-		x.holder = &holder
+		x.holder = new(holder)
 	}
 	x.consider(a)
-	return x
+	return *x
 }
 
 // consider tests the ask against every limit, those of the pool's memory too.
@@ -83,7 +83,7 @@ func (s *State) newExamination(d *demand, n need, now Instant) *examination {
 func (s *State) examine(d *demand, n need, now Instant) *examination {
 	x := s.newExamination(d, n, now)
 	if holder, ok := s.reservation(x.pool, now); ok && d.goesAfter(n, holder) {
-		x.holder = &holder
+		x.holder = new(holder)
 	}
 	x.run()
 	return x

@@ -104,7 +104,7 @@ func (s *State) explainShare(op *LeaseShare, d *demand, at Instant) *examination
 		first = next.at
 	}
 	x.held(onlyIf(limit.full(), Cardinality), limit, first)
-	return x
+	return &x
 }
 
 // asked is the number of tokens that it asks for.
