@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -48,6 +49,34 @@ func MeasureFlush(dir string) (Flush, error) {
 	}
 	slices.Sort(took)
 	return Flush{P50: took[flushes/2], P99: took[flushes*99/100]}, nil
+}
+
+// A disk is steady if for steadyFor no flush took as long as a halt.
+const (
+	halt, steadyFor = 20 * time.Millisecond, 2 * time.Second
+	steadyWithin    = time.Minute
+)
+
+// AwaitSteadyDisk returns when the disk of dir is steady, or after a minute: some never are.
+func AwaitSteadyDisk(dir string) error {
+	f, err := os.Create(filepath.Join(dir, "steady"))
+	if err != nil {
+		return fmt.Errorf("watch the disk: %w", err)
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	for began, halted := time.Now(), time.Now(); time.Since(halted) < steadyFor && time.Since(began) < steadyWithin; {
+		start := time.Now()
+		_, err := f.WriteAt([]byte{0}, 0)
+		if err := errors.Join(err, f.Sync()); err != nil {
+			return fmt.Errorf("watch the disk: %w", err)
+		}
+		if time.Since(start) >= halt {
+			halted = time.Now()
+		}
+		time.Sleep(halt / 2)
+	}
+	return nil
 }
 
 var writtenBytes = regexp.MustCompile(`(?m)^write_bytes: (\d+)$`)

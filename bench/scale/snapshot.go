@@ -21,6 +21,7 @@ const snapshotLimit = 5 * time.Minute
 // with what they wait for else, and how long it takes to start from that snapshot. A
 // node leaves time between two snapshots, but not after a start.
 func snapshots(ctx context.Context, p *run.Plan, n Node, entries int) ([]result.Fact, error) {
+	alone := result.Fact{What: "the usual p99, for as long as a snapshot takes", Unit: "ms"}
 	during := most(mostStall, result.Fact{What: "p99 while a snapshot is written, by the usual"})
 	took := result.Fact{What: "a snapshot takes", Unit: "s"}
 	starts := most(mostStart, result.Fact{What: fmt.Sprintf("stop and start with %d entries", entries), Unit: "s"})
@@ -33,7 +34,7 @@ func snapshots(ctx context.Context, p *run.Plan, n Node, entries int) ([]result.
 		if err != nil {
 			return nil, fmt.Errorf("while a snapshot is written: %w", err)
 		}
-		usual, _, err := beside(ctx, n, calls.Nothing())
+		usual, err := usualFor(ctx, n, max(o.Elapsed, eventful))
 		if err != nil {
 			return nil, err
 		}
@@ -42,12 +43,13 @@ func snapshots(ctx context.Context, p *run.Plan, n Node, entries int) ([]result.
 			return nil, fmt.Errorf("start again: %w", err)
 		}
 		starts.Rounds = append(starts.Rounds, time.Since(start).Seconds())
+		alone.Rounds = append(alone.Rounds, usual.Seconds()*1e3)
 		during.Rounds = append(during.Rounds, o.Quantile(0.99).Seconds()/usual.Seconds())
 		took.Rounds = append(took.Rounds, o.Elapsed.Seconds())
 		applies.Rounds = append(applies.Rounds, longest)
 		p.Say("scale: p99 %v, and %v while a snapshot is written for %v; a start takes %v", usual, o.Quantile(0.99), o.Elapsed, time.Since(start))
 	}
-	return []result.Fact{during, applies, took, starts}, nil
+	return []result.Fact{alone, during, applies, took, starts}, nil
 }
 
 // besideSnapshot has the log grow until a snapshot begins, and then asks for permits

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/admitd/admit/bench/calls"
 	"github.com/admitd/admit/bench/load"
+	"github.com/admitd/admit/bench/machine"
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/run"
 )
@@ -49,7 +51,7 @@ func stalls(ctx context.Context, p *run.Plan, n Node) ([]result.Fact, error) {
 		during[2*i+1] = applyFact()
 	}
 	for range p.Rounds {
-		usual, _, err := beside(ctx, n, calls.Nothing())
+		usual, err := usualFor(ctx, n, eventful)
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +61,7 @@ func stalls(ctx context.Context, p *run.Plan, n Node) ([]result.Fact, error) {
 			if err != nil {
 				return nil, fmt.Errorf("before %s: %w", w.name, err)
 			}
-			took, longest, err := beside(ctx, n, event)
+			took, longest, err := beside(ctx, n, event, eventful)
 			if err != nil {
 				return nil, fmt.Errorf("while %s: %w", w.name, err)
 			}
@@ -75,8 +77,18 @@ func applyFact() result.Fact {
 	return most(mostApply, result.Fact{What: "longest apply meanwhile, at most", Unit: "ms"})
 }
 
+// usualFor returns the 99th percentile of calls while nothing happens. It waits for what came
+// before to be over for the disk as well: a halt here would flatter all that is compared to it.
+func usualFor(ctx context.Context, n Node, long time.Duration) (time.Duration, error) {
+	if err := machine.AwaitSteadyDisk(filepath.Dir(n.Data())); err != nil {
+		return 0, err
+	}
+	p99, _, err := beside(ctx, n, calls.Nothing(), long)
+	return p99, err
+}
+
 // beside returns the 99th percentile of calls while something happens, and the longest apply.
-func beside(ctx context.Context, n Node, e calls.Event) (p99 time.Duration, longest float64, err error) {
+func beside(ctx context.Context, n Node, e calls.Event, long time.Duration) (p99 time.Duration, longest float64, err error) {
 	longest, err = longestApplyOf(ctx, n, func() error {
 		op, err := calls.Work(n.Target, "", 1, patience, &calls.Releases{})(ctx, rate)
 		if err != nil {
@@ -84,7 +96,7 @@ func beside(ctx context.Context, n Node, e calls.Event) (p99 time.Duration, long
 		}
 		happened := make(chan error, 1)
 		go func() { happened <- e.Happen(ctx) }()
-		o := load.Open{Rate: rate, Callers: rate, For: eventful}.Run(ctx, op)
+		o := load.Open{Rate: rate, Callers: rate, For: long}.Run(ctx, op)
 		p99 = o.Quantile(0.99)
 		return errors.Join(o.Failure, <-happened, e.Check(ctx), op.Close())
 	})
