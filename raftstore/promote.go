@@ -38,7 +38,7 @@ func (m *membership) promote(ctx context.Context) {
 // tend looks after all members once. Since when each of those without a vote has
 // been healthy is in healthy.
 func (m *membership) tend(ctx context.Context, healthy map[string]time.Time, now time.Time) {
-	others := m.ask(ctx, m.unsettled())
+	others := m.ask(ctx, m.members())
 	for _, server := range m.s.servers() {
 		id := string(server.ID)
 		i := slices.IndexFunc(others, func(in peer.Info) bool { return in.NodeID == id })
@@ -55,20 +55,6 @@ func (m *membership) tend(ctx context.Context, healthy map[string]time.Time, now
 			m.promoteIf(ctx, others[i], healthy, now)
 		}
 	}
-}
-
-// unsettled returns the other members but the voters that answer where the cluster has them:
-// to ask one takes a connection of its own.
-func (m *membership) unsettled() (places []place) {
-	for _, server := range m.s.servers() {
-		p := place{string(server.ID), peer.AddrOf(server.Address)}
-		at, ago, _ := m.port.Book().Find(p.nodeID)
-		settled := server.Suffrage == raft.Voter && at.PeerAddr == p.addr && ago < m.cfg.ElectionTimeout
-		if p.nodeID != m.s.nodeID && !settled {
-			places = append(places, p)
-		}
-	}
-	return places
 }
 
 // promoteIf gives a member its vote if it has been fit for it long enough.
