@@ -12,7 +12,7 @@ import (
 // The heap may grow to five times what is in use before it is collected, which takes
 // memory for processor time, but by no more than a quarter of its limit, so that a node
 // that knows much leaves room for others. The limit is three quarters of what the
-// machine, or the node's cgroup, has. GOGC and GOMEMLIMIT say otherwise.
+// machine, or the node's cgroup, has. GOMEMLIMIT is another limit, GOGC another growth.
 const (
 	heapGrowth   = 400
 	memoryShare  = 0.75
@@ -62,22 +62,19 @@ func boundGarbage(limit int64) {
 	debug.SetMemoryLimit(bytes)
 }
 
-// heap is in bytes what the last collection left, and what else counts for Go's limit:
-// stacks, its own books, the gaps between objects.
-type heap struct{ live, overhead int64 }
+// heap is in bytes what the last collection left; what counts for Go's limit beside objects,
+// as stacks and gaps do; and all that the process holds.
+type heap struct{ live, overhead, held int64 }
 
 func readHeap() heap {
 	samples := []metrics.Sample{
-		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"},
+		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
-		{Name: "/memory/classes/heap/released:bytes"},
 	}
 	metrics.Read(samples)
-	h := heap{live: int64(samples[0].Value.Uint64()), overhead: int64(samples[1].Value.Uint64())}
-	for _, s := range samples[2:] {
-		h.overhead -= int64(s.Value.Uint64())
-	}
-	return h
+	read := func(i int) int64 { return int64(samples[i].Value.Uint64()) }
+	live, total, released, objects, free := read(0), read(1), read(2), read(3), read(4)
+	return heap{live: live, overhead: total - released - objects - free, held: total - released}
 }
 
 // nextCollection returns by how many percent the heap may grow, or -1 for any, and up to
@@ -85,8 +82,11 @@ func readHeap() heap {
 func (h heap) nextCollection(limit int64) (percent int, bytes int64) {
 	hundredth := max(h.live/100, 1)
 	garbage := min(max(heapGrowth*hundredth, leastGarbage), int64(garbageShare*float64(limit)))
-	if h.live < largeHeap {
+	bytes = h.live + h.overhead + garbage
+	// What is held beyond a limit is given back by whoever allocates next, all at once. A heap
+	// that has shrunk goes by percent, until Go has given it back aside.
+	if shrunk := h.held > bytes+bytes/4; shrunk || h.live < largeHeap {
 		return int(min(garbage/hundredth, smallGrowth)), limit
 	}
-	return -1, min(h.live+h.overhead+garbage, limit)
+	return -1, min(max(bytes, h.held), limit)
 }

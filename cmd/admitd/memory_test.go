@@ -24,6 +24,8 @@ func TestHeapsGrowByPercentAndLargeOnesByBytes(t *testing.T) {
 		"large":                          {heap{live: 500 * mb}, 16 * gb, -1, 2500 * mb},
 		"a quarter of the limit at most": {heap{live: 3 * gb}, 16 * gb, -1, 7 * gb},
 		"full of gaps":                   {heap{live: gb, overhead: 8 * gb}, 16 * gb, -1, 13 * gb},
+		"shrunk a little":                {heap{live: gb, held: 6 * gb}, 16 * gb, -1, 6 * gb},
+		"shrunk much":                    {heap{live: 400 * mb, held: 7 * gb}, 16 * gb, 400, 16 * gb},
 		"near the limit":                 {heap{live: 15 * gb}, 16 * gb, -1, 16 * gb},
 	} {
 		if percent, bytes := c.heap.nextCollection(c.limit); percent != c.percent || bytes != c.bytes {
