@@ -41,7 +41,7 @@ type limiter struct {
 	refusal    error
 
 	mu sync.Mutex
-	// coming are the calls that were let in since the first that has no handler yet.
+	// coming are the calls that were let in and not yet seen to have a handler.
 	coming []*ticket
 }
 
@@ -175,13 +175,16 @@ func (l *limiter) sweep() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.coming) > 0 {
-		if t := l.coming[0]; !t.handled.Load() {
-			if t.Err() == nil {
-				return
-			}
-			t.leave()
-		}
+		t := l.coming[0]
 		l.coming[0], l.coming = nil, l.coming[1:]
+		switch {
+		case t.handled.Load():
+		case t.Err() != nil:
+			t.leave()
+		default: // it waits for a handler: the next sweep goes on behind it
+			l.coming = append(l.coming, t)
+			return
+		}
 	}
 }
 

@@ -192,3 +192,14 @@ func TestCallsLeaveThatGetNoHandler(t *testing.T) {
 		}
 	}
 }
+
+func TestACallThatWaitsForAHandlerKeepsNoOthers(t *testing.T) {
+	d := newDoor(t)
+	d.fill(aConnection(), 1)
+	for range 100 {
+		d.fill(aConnection(), 1)[0].(*ticket).handled.Store(true)
+	}
+	if len(d.coming) > 3 {
+		t.Errorf("%d calls are kept, want the one that waits and the last two at most", len(d.coming))
+	}
+}
