@@ -206,10 +206,6 @@ func requestFromStorage(m *storagev1.RequestRow) admission.RequestRow {
 	}
 }
 
-func retryToStorage(r admission.RetryPolicy) *storagev1.RetryPolicy {
-	return &storagev1.RetryPolicy{MaxAttempts: r.MaxAttempts, Base: int64(r.Base), Max: int64(r.Max)}
-}
-
 func retryFromStorage(m *storagev1.RetryPolicy) admission.RetryPolicy {
 	return admission.RetryPolicy{
 		MaxAttempts: m.GetMaxAttempts(), Base: time.Duration(m.GetBase()), Max: time.Duration(m.GetMax()),

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -11,9 +12,12 @@ import (
 // stateFile is the library's name of the file that a snapshot is written to.
 const stateFile = "state.bin"
 
-// flushBytes is how much of a snapshot is written before it is flushed. Left to its end,
-// the flush of a large one would hold up those of the log for as long as it takes.
-const flushBytes = 128 << 10
+// A snapshot is flushed after so many bytes or so much time: a flush holds up those of the log
+// for as long as it takes. One that a leader sends comes fast, and has no log beside it.
+const (
+	flushBytes = 1 << 20
+	flushEvery = 50 * time.Millisecond
+)
 
 // errClosing ends a snapshot that is being written when the store closes. To finish a large
 // one would take longer than whoever stops the node may wait.
@@ -23,9 +27,11 @@ var errClosing = errors.New("the store closes")
 // to.
 type snapshotSink struct {
 	raft.SnapshotSink
-	closing   <-chan struct{}
-	file      *os.File
+	closing <-chan struct{}
+	file    *os.File
+	// unflushed bytes were written since then.
 	unflushed int
+	since     time.Time
 	ended     func()
 }
 
@@ -36,8 +42,11 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 	default:
 	}
 	n, err := s.SnapshotSink.Write(p)
+	if s.unflushed == 0 {
+		s.since = time.Now()
+	}
 	s.unflushed += n
-	if err != nil || s.unflushed < flushBytes {
+	if err != nil || s.unflushed < flushBytes && time.Since(s.since) < flushEvery {
 		return n, err
 	}
 	s.unflushed = 0

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // TestSnapshotsAreFlushedAsTheyGrow has every flush fail: a snapshot fails with the byte
@@ -18,16 +20,21 @@ func TestSnapshotsAreFlushedAsTheyGrow(t *testing.T) {
 	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
-	var written memorySink
-	s := &snapshotSink{SnapshotSink: &written, file: file, ended: func() {}}
-	if n, err := s.Write(make([]byte, flushBytes-1)); n != flushBytes-1 || err != nil {
-		t.Fatalf("a byte less than is flushed at once: %d, %v", n, err)
-	}
-	if n, err := s.Write([]byte{1}); n != 1 || err == nil {
-		t.Fatalf("a flush that fails: %d, %v", n, err)
-	}
-	if written.Len() != flushBytes {
-		t.Errorf("%d bytes written, want %d", written.Len(), flushBytes)
+	for first, wait := range map[int]time.Duration{flushBytes - 1: 0, 1: flushEvery} {
+		synctest.Test(t, func(t *testing.T) {
+			var written memorySink
+			s := &snapshotSink{SnapshotSink: &written, file: file, ended: func() {}}
+			if n, err := s.Write(make([]byte, first)); n != first || err != nil {
+				t.Fatalf("%d bytes are flushed at once: %d, %v", first, n, err)
+			}
+			time.Sleep(wait)
+			if n, err := s.Write([]byte{1}); n != 1 || err == nil {
+				t.Fatalf("a byte more after %v is not flushed: %d, %v", wait, n, err)
+			}
+			if written.Len() != first+1 {
+				t.Errorf("%d bytes written, want %d", written.Len(), first+1)
+			}
+		})
 	}
 }
 
