@@ -39,10 +39,12 @@ func newWALFile(f types.WritableFile, err error) (types.WritableFile, error) {
 }
 
 func (f *walFile) Sync() error {
-	if f.named.Swap(true) {
+	if f.named.Load() {
 		return f.syncData()
 	}
-	return f.WritableFile.Sync()
+	err := f.WritableFile.Sync()
+	f.named.Store(err == nil)
+	return err
 }
 
 func (f *walFile) syncData() error {

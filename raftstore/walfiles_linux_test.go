@@ -15,7 +15,10 @@ func TestEachFlushOfASegmentReachesTheSystem(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	for i, wantDataOnly := range []bool{false, true, true} {
+	for i, wantDataOnly := range []bool{false, false, true} {
+		if wantDataOnly {
+			f.(*walFile).named.Store(true)
+		}
 		err := f.Sync()
 		if _, dataOnly := errors.AsType[*os.SyscallError](err); !errors.Is(err, syscall.EINVAL) || dataOnly != wantDataOnly {
 			t.Errorf("flush %d: %v; want it refused, and of data only: %v", i, err, wantDataOnly)
