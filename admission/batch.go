@@ -34,7 +34,7 @@ func (s *State) part(k permitKey) *partRow {
 // firstPart returns the first part of a batch's permit, or nil if none is left.
 func (s *State) firstPart(p *permitRow) (first *partRow) {
 	key := p.token.key()
-	s.parts.Ascend(partItem{permitKey: key}, func(i partItem) bool {
+	ascend(s.parts, partItem{permitKey: key}, func(i partItem) bool {
 		if i.row.permit == key {
 			first = i.row
 		}

@@ -12,7 +12,7 @@ func (c *census) holds(e *entryRow) bool {
 
 // checkParts checks that every part belongs to a batch, and counts the claims.
 func (c *census) checkParts(fences map[int64]bool) (claimed int) {
-	c.parts.Scan(func(i partItem) bool {
+	scan(c.parts, func(i partItem) bool {
 		part := i.row
 		where := "part " + part.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, part.token.key())
@@ -32,7 +32,7 @@ func (c *census) checkParts(fences map[int64]bool) (claimed int) {
 // checkLingering checks which demands wait for a whole batch, and until when.
 func (c *census) checkLingering() {
 	lingering := map[*pool]int{}
-	c.demands.Scan(func(i demandItem) bool {
+	scan(c.demands, func(i demandItem) bool {
 		row := i.row
 		if row.lingers == 0 {
 			return true

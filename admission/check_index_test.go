@@ -3,8 +3,6 @@ package admission
 import (
 	"fmt"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // checkQueues checks where each queue stands: with its head due among those that
@@ -117,7 +115,7 @@ func (c *census) soonest(q *queue, first spot, any bool) queueDue {
 	if any {
 		at = queueDue{first.at, q}
 	}
-	c.delayed.Scan(func(d spot) bool {
+	scan(c.delayed, func(d spot) bool {
 		if d.queue == q.num && (at.queue == nil || d.at.compare(at.at) < 0) {
 			at = queueDue{d.at, q}
 		}
@@ -129,7 +127,7 @@ func (c *census) soonest(q *queue, first spot, any bool) queueDue {
 func (c *census) checkReady(where string, q *queue, inLine spot, anyInLine bool) {
 	ripe := int64(0)
 	next, anyNext := spot{}, false
-	c.line.Scan(func(s spot) bool {
+	scan(c.line, func(s spot) bool {
 		if s.queue == q.num {
 			if s.at.compare(q.row.ripe) <= 0 {
 				ripe++
@@ -163,7 +161,7 @@ func (c *census) checkGroups() {
 	}
 	c.equal("queues of groups", grouped, c.groupQueues.len())
 	tenants, pools := map[*tenant]int{}, map[*pool]int64{}
-	c.pausedGroups.Scan(func(g pausedGroup) bool {
+	scan(c.pausedGroups, func(g pausedGroup) bool {
 		tenants[g.tenant]++
 		pools[g.tenant.pool]++
 		c.equal("paused group "+g.name+" is of a known tenant", g.tenant.pool.tenants.get(g.tenant.id) == g.tenant, true)
@@ -179,7 +177,7 @@ func (c *census) checkGroups() {
 
 // checkDemands checks each demand's ring, counts and seat.
 func (c *census) checkDemands() {
-	c.demands.Scan(func(i demandItem) bool {
+	scan(c.demands, func(i demandItem) bool {
 		row := i.row
 		d := row.demand
 		where := "demand " + d.tenant.id + "/" + d.lane.name
@@ -372,7 +370,7 @@ func (c *census) checkTenants(p *pool) {
 	}
 	c.equal("pool "+p.name+" named", p.named.Len(), p.tenants.len())
 	puts := 0
-	c.puts.Scan(func(r *putRow) bool {
+	scan(c.puts, func(r *putRow) bool {
 		if r.pool == p {
 			puts++
 			c.equal("pool "+p.name+" row of "+r.tenant.ID, p.puts[r.tenant.ID] == r, true)
@@ -420,7 +418,7 @@ func (c *census) checkPool(p *pool) {
 	}
 }
 
-func (c *census) checkBucket(where string, spec *bucketSpec, b *bucketState, shares *btree.BTreeG[expiry]) {
+func (c *census) checkBucket(where string, spec *bucketSpec, b *bucketState, shares ordered[expiry]) {
 	c.equal(where+" lent what live shares hold of it", b.lent, c.lentOf(spec, shares))
 	c.equal(where+" used what it lent", b.used >= b.lent, true)
 	c.equal(where+" holds no more than its capacity", b.used >= 0, true)
@@ -429,7 +427,7 @@ func (c *census) checkBucket(where string, spec *bucketSpec, b *bucketState, sha
 	c.equal(where+" carries nothing when nothing comes back", b.used > b.lent || b.rem == 0, true)
 }
 
-func (c *census) lentOf(spec *bucketSpec, shares *btree.BTreeG[expiry]) (lent int64) {
+func (c *census) lentOf(spec *bucketSpec, shares ordered[expiry]) (lent int64) {
 	if shares == nil {
 		return 0
 	}
@@ -445,13 +443,13 @@ func (c *census) lentOf(spec *bucketSpec, shares *btree.BTreeG[expiry]) (lent in
 // the order in which it came.
 func (c *census) checkMemory(p *pool) {
 	var ended, requests []uint64
-	c.ended.Scan(func(i endedItem) bool {
+	scan(c.ended, func(i endedItem) bool {
 		if i.row.pool == p {
 			ended = append(ended, i.row.seq)
 		}
 		return true
 	})
-	c.requests.Scan(func(i requestItem) bool {
+	scan(c.requests, func(i requestItem) bool {
 		if i.row.pool == p {
 			requests = append(requests, i.row.seq)
 		}
@@ -474,7 +472,7 @@ func (c *census) checkMemory(p *pool) {
 func (c *census) checkAtRest() {
 	c.equal("demands to be seated", len(c.unsettled), 0)
 	c.equal("classes to be put to rest", len(c.stirred), 0)
-	c.demands.Scan(func(i demandItem) bool {
+	scan(c.demands, func(i demandItem) bool {
 		row := i.row
 		c.equal("demand "+row.tenant.id+"/"+row.lane.name+" is settled", row.unsettled || row.aside, false)
 		return true

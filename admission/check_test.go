@@ -4,8 +4,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // tester is what the checks need of testing.T and rapid.T.
@@ -46,7 +44,7 @@ func checkPrompt(t tester, s *State) {
 		if first, ok := p.expiries.Min(); ok && first.at <= s.lease() {
 			t.Errorf("pool %s: a permit that expired at %d lives at %d", p.name, first.at, s.lease())
 		}
-		for _, tree := range []*btree.BTreeG[wakeup]{p.rates, p.waiterRates} {
+		for _, tree := range []ordered[wakeup]{p.rates, p.waiterRates} {
 			if first, ok := tree.Min(); ok && first.at <= s.t {
 				t.Errorf("pool %s: a demand whose tokens came at %d still waits at %d", p.name, first.at, s.t)
 			}
@@ -88,13 +86,13 @@ func (c *census) equal(what string, got, want any) {
 
 // checkRows checks that the trees hold the rows that are in force.
 func (c *census) checkRows() {
-	c.tenants.Scan(func(i tenantItem) bool {
+	scan(c.tenants, func(i tenantItem) bool {
 		row := i.row
 		c.equal("tenant "+row.id+" has its row", row.tenant.row == row && row.pool.tenants.get(row.id) == row.tenant, true)
 		c.equal("tenant "+row.id+" has a pool", c.pools.byName(row.pool.name) == row.pool, true)
 		return true
 	})
-	c.demands.Scan(func(i demandItem) bool {
+	scan(c.demands, func(i demandItem) bool {
 		row := i.row
 		where := "demand " + row.tenant.id + "/" + row.lane.name
 		c.equal(where+" has its row", row.demand.row == row && slices.Contains(row.tenant.demands, row.demand), true)
@@ -118,7 +116,7 @@ func (c *census) checkEntries() {
 	tenants, lanes := map[*tenant]int64{}, map[*lane]int64{}
 	categories := map[*pool]map[string]int64{}
 	inLine, delayed := 0, 0
-	c.entries.Scan(func(i entryItem) bool {
+	scan(c.entries, func(i entryItem) bool {
 		e, d := i.row, i.row.demand()
 		where := "entry " + d.tenant.id + "/" + e.key
 		c.equal(where+" is keyed by its names", entryItem{i.tenant, i.key, i.letter, e}, e.item())
@@ -188,7 +186,7 @@ func (c *census) checkPermits() {
 	claimed := 0
 	nodes := map[nodeHolding]int64{}
 	fences := map[int64]bool{}
-	c.permits.Scan(func(i permitItem) bool {
+	scan(c.permits, func(i permitItem) bool {
 		p, d := i.row, i.row.demand
 		where := "permit " + p.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, p.token.key())

@@ -9,7 +9,7 @@ func (c *census) checkWaiters() {
 	demands, pools, tenants, lanes := map[*demand]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
 	locks, ids, queued := map[*lock]int64{}, 0, 0
 	jobs := map[*job]int{}
-	c.waiters.Scan(func(row *waiterRow) bool {
+	scan(c.waiters, func(row *waiterRow) bool {
 		w := row.waiter
 		d := w.demand
 		where := "waiter of " + d.tenant.id + "/" + d.lane.name
@@ -81,7 +81,7 @@ func (c *census) checkWaiters() {
 func (c *census) checkHeads(d *demand) {
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
 		var first *waiter
-		c.queues.Ascend(queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
+		ascend(c.queues, queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
 			if q.demand == d.num && q.source == src {
 				first = q.waiter
 			}
@@ -94,7 +94,7 @@ func (c *census) checkHeads(d *demand) {
 // checkKeys checks locks and jobs against the permits that hold them [I4].
 func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) {
 	held, live := map[lockName]int64{}, map[jobName]int64{}
-	c.permits.Scan(func(i permitItem) bool {
+	scan(c.permits, func(i permitItem) bool {
 		if t := i.row.demand.tenant; t.pool == p {
 			if i.row.lock != "" {
 				held[lockName{t, i.row.lock}]++

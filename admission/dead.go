@@ -77,7 +77,7 @@ func (s *State) occurrences(t *tenant, key string) (all []*entryRow) {
 	if !t.known() {
 		return nil
 	}
-	s.entries.Ascend(entryItem{tenant: t.num, key: key}, func(i entryItem) bool {
+	ascend(s.entries, entryItem{tenant: t.num, key: key}, func(i entryItem) bool {
 		same := i.tenant == t.num && i.key == key
 		if same {
 			all = append(all, i.row)
@@ -181,7 +181,7 @@ func (s *State) visit(pool string, f DeadFilter, limit int, from DeadCursor) vis
 	}
 	v, looked := visit{}, 0
 	limit = min(max(limit, 1), MaxRedrive)
-	p.graves.Ascend(grave{seq: from.After + 1}, func(g grave) bool {
+	ascend(p.graves, grave{seq: from.After + 1}, func(g grave) bool {
 		if g.seq > from.Until {
 			return false
 		}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sort"
 	"time"
-
-	"github.com/tidwall/btree"
 )
 
 // An Explanation says why something waits, and what it waits for. It comes from the
@@ -234,8 +232,8 @@ func (s *State) lineOf(d *demand, seq uint64) LineState {
 
 // firstOfOrder returns the first of the n that stand before, the demand itself
 // aside, with tags that are shifted.
-func firstOfOrder(order *btree.BTreeG[position], n, shift int64, own *demand) (first []position) {
-	order.Scan(func(p position) bool {
+func firstOfOrder(order ordered[position], n, shift int64, own *demand) (first []position) {
+	scan(order, func(p position) bool {
 		if n--; n < 0 {
 			return false
 		}
@@ -273,7 +271,7 @@ func (s *State) ownAhead(d *demand, seq uint64) int64 {
 }
 
 // rank counts the items of a tree that are less than one.
-func rank[T any](tree *btree.BTreeG[T], item T, less func(a, b T) bool) int64 {
+func rank[T any](tree ordered[T], item T, less func(a, b T) bool) int64 {
 	return int64(sort.Search(tree.Len(), func(i int) bool {
 		at, _ := tree.GetAt(i)
 		return !less(at, item)

@@ -102,7 +102,7 @@ func (s *State) forgetPausedGroup(g pausedGroup) {
 // forgetPausedGroups forgets those of a tenant that goes with its pool.
 func (s *State) forgetPausedGroups(t *tenant) {
 	var paused []pausedGroup
-	s.pausedGroups.Ascend(pausedGroup{tenant: t}, func(g pausedGroup) bool {
+	ascend(s.pausedGroups, pausedGroup{tenant: t}, func(g pausedGroup) bool {
 		if g.tenant == t {
 			paused = append(paused, g)
 		}

@@ -49,7 +49,7 @@ func TestWhoComesBackLateIsNew(t *testing.T) {
 func TestWhoIsSpareLongestMakesRoom(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Tenants: 3}})
 	known := func() (all string) {
-		s.pools.byName("p").named.Scan(func(t *tenant) bool {
+		scan(s.pools.byName("p").named, func(t *tenant) bool {
 			all += t.id
 			return true
 		})

@@ -5,8 +5,6 @@ import (
 	"hash/fnv"
 	"iter"
 	"time"
-
-	"github.com/tidwall/btree"
 )
 
 // Image is the state at one index, for as long as anybody holds it: copies of
@@ -80,18 +78,18 @@ func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 		_ = yield(im.policy) &&
 			all(im.past, yield) &&
 			all(im.pools, yield) &&
-			scan(im.puts, yield, (*putRow).export) &&
-			scan(im.tenants, yield, tenantItem.export) &&
-			scan(im.pausedGroups, yield, pausedGroup.export) &&
-			scan(im.demands, yield, demandItem.export) &&
-			scan(im.dueQueues, yield, queueItem.export) &&
-			scan(im.entries, yield, entry) &&
-			scan(im.permits, yield, permitItem.export) &&
-			scan(im.parts, yield, partItem.export) &&
-			scan(im.waiters, yield, (*waiterRow).export) &&
-			scan(im.ended, yield, endedItem.export) &&
-			scan(im.requests, yield, requestItem.export) &&
-			scan(im.dones, yield, (*doneRow).export)
+			exportAll(im.puts, yield, (*putRow).export) &&
+			exportAll(im.tenants, yield, tenantItem.export) &&
+			exportAll(im.pausedGroups, yield, pausedGroup.export) &&
+			exportAll(im.demands, yield, demandItem.export) &&
+			exportAll(im.dueQueues, yield, queueItem.export) &&
+			exportAll(im.entries, yield, entry) &&
+			exportAll(im.permits, yield, permitItem.export) &&
+			exportAll(im.parts, yield, partItem.export) &&
+			exportAll(im.waiters, yield, (*waiterRow).export) &&
+			exportAll(im.ended, yield, endedItem.export) &&
+			exportAll(im.requests, yield, requestItem.export) &&
+			exportAll(im.dones, yield, (*doneRow).export)
 	}
 }
 
@@ -104,10 +102,10 @@ func all[R Row](rows []R, yield func(Row) bool) bool {
 	return true
 }
 
-// scan yields every row of a tree, and says whether to go on.
-func scan[T any, R Row](tree *btree.BTreeG[T], yield func(Row) bool, export func(T) R) bool {
+// exportAll yields every row of a tree, and says whether to go on.
+func exportAll[T any, R Row](tree ordered[T], yield func(Row) bool, export func(T) R) bool {
 	more := true
-	tree.Scan(func(item T) bool {
+	scan(tree, func(item T) bool {
 		more = yield(export(item))
 		return more
 	})

@@ -246,7 +246,7 @@ func (l *lives) compare(h *history) {
 		want(h, "skipped by "+p.name, p.skipped, l.skipped[p])
 		want(h, "swept by "+p.name, p.swept, l.swept[p.name])
 	}
-	h.entries.Scan(func(i entryItem) bool {
+	scan(h.entries, func(i entryItem) bool {
 		e := i.row
 		t := e.demand().tenant
 		where := "entry " + t.pool.name + "/" + t.id + "/" + e.key

@@ -12,7 +12,7 @@ type groups map[[3]string]bool
 
 func (g groups) see(h *history, e Entry, results []Result) {
 	paused := groups{}
-	h.pausedGroups.Scan(func(p pausedGroup) bool {
+	scan(h.pausedGroups, func(p pausedGroup) bool {
 		paused[[3]string{p.tenant.pool.name, p.tenant.id, p.name}] = true
 		return true
 	})

@@ -102,7 +102,7 @@ func (g *given) turnless() bool {
 type waits struct{}
 
 func (waits) see(h *history, _ Entry, _ []Result) {
-	h.waiters.Scan(func(row *waiterRow) bool {
+	scan(h.waiters, func(row *waiterRow) bool {
 		want(h, "who waits was told so", h.waits[row.key] != nil, true)
 		return true
 	})
@@ -141,7 +141,7 @@ func (k *exclusive) see(h *history, e Entry, results []Result) {
 	}
 	k.ends(h, e, results)
 	locks := map[[3]string]int64{}
-	h.permits.Scan(func(i permitItem) bool {
+	scan(h.permits, func(i permitItem) bool {
 		t := i.row.demand.tenant
 		locks[[3]string{t.pool.name, t.id, i.row.lock}]++
 		return true

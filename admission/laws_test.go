@@ -26,7 +26,7 @@ func (h *history) poolPolicy(pool string) *PoolPolicy {
 		return nil
 	}
 	var rows []TenantPolicy
-	h.puts.Scan(func(r *putRow) bool {
+	scan(h.puts, func(r *putRow) bool {
 		if r.pool == p {
 			rows = append(rows, r.tenant)
 		}
@@ -108,7 +108,7 @@ type actives map[[3]string]int64
 
 func (h *history) actives() actives {
 	n := actives{}
-	h.permits.Scan(func(i permitItem) bool {
+	scan(h.permits, func(i permitItem) bool {
 		d := i.row.demand
 		if i.row.uncounted {
 			return true
@@ -289,7 +289,7 @@ func (n *NextDue) limits(lane string, taken int64) bool {
 
 // onNode counts a tenant's live permits of a node from the rows.
 func (h *history) onNode(pool, tenant, node string) (n int64) {
-	h.permits.Scan(func(i permitItem) bool {
+	scan(h.permits, func(i permitItem) bool {
 		if t := i.row.demand.tenant; t.pool.name == pool && t.id == tenant && i.row.node == node {
 			n++
 		}

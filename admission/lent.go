@@ -44,7 +44,7 @@ func (s *State) recountLent(p *pool) {
 	for i := range p.buckets {
 		p.buckets[i].lent = 0
 	}
-	p.shares.Scan(func(e expiry) bool {
+	scan(p.shares, func(e expiry) bool {
 		t := s.permit(e.permit).demand.tenant
 		row := s.writeTenant(t)
 		for i := range row.buckets {
@@ -52,7 +52,7 @@ func (s *State) recountLent(p *pool) {
 		}
 		return true
 	})
-	p.shares.Scan(func(e expiry) bool {
+	scan(p.shares, func(e expiry) bool {
 		s.lend(s.permit(e.permit))
 		return true
 	})
@@ -66,7 +66,7 @@ func (s *State) firstShare(t *tenant, spec *bucketSpec) Instant {
 		shares = t.shares
 	}
 	if shares != nil {
-		shares.Scan(func(e expiry) bool {
+		scan(shares, func(e expiry) bool {
 			if s.permit(e.permit).holdsOf(spec) {
 				first = e.at
 			}

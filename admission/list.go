@@ -146,7 +146,7 @@ func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*entryRo
 			from = DeadPlace{Tenant: only}
 		}
 	}
-	im.entries.Ascend(entryItem{tenant: from.Tenant, key: from.Key, letter: from.Letter}, func(i entryItem) bool {
+	ascend(im.entries, entryItem{tenant: from.Tenant, key: from.Key, letter: from.Letter}, func(i entryItem) bool {
 		if only != 0 && i.tenant != only {
 			return false
 		}
@@ -161,7 +161,7 @@ func (im *Image) hasPool(name string) bool {
 
 // tenantNumber returns the number of a pool's tenant, 0 if it is not known.
 func (im *Image) tenantNumber(pool, id string) (num uint64) {
-	im.tenants.Scan(func(i tenantItem) bool {
+	scan(im.tenants, func(i tenantItem) bool {
 		if t := i.row; t.pool.name == pool && t.id == id {
 			num = i.num
 		}

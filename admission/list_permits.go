@@ -62,7 +62,7 @@ func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limi
 	}
 	var rows []ListedPermit
 	from := permitKey{after.Index, after.Position + 1}
-	im.permits.Ascend(permitItem{permitKey: from}, func(i permitItem) bool {
+	ascend(im.permits, permitItem{permitKey: from}, func(i permitItem) bool {
 		if len(rows) < limit && i.row.meantBy(&f) {
 			rows = append(rows, im.listedPermit(i.row, at))
 		}
@@ -76,7 +76,7 @@ func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limi
 func (im *Image) PermitsByAge(at Instant, f PermitFilter) (counts PermitsByAge) {
 	at = max(at, im.header.T)
 	ages := PermitAges()
-	im.permits.Scan(func(i permitItem) bool {
+	scan(im.permits, func(i permitItem) bool {
 		if i.row.meantBy(&f) {
 			class, exact := slices.BinarySearch(ages[:], at.Sub(i.row.granted))
 			if exact {

@@ -1,7 +1,5 @@
 package admission
 
-import "github.com/tidwall/btree"
-
 // A lock is a key of a tenant that only so many permits may hold. Of the waiters
 // that need it the first so many as there is room for stand in their demands'
 // queues; the others wait for the lock and hold up nothing else.
@@ -12,8 +10,8 @@ type lock struct {
 	waiters int64
 	// open are those in their queues, held those that wait for the lock, by place
 	// in line.
-	open, held *btree.BTreeG[*waiter]
-	permits    *btree.BTreeG[expiry] // that hold it, by expiry
+	open, held ordered[*waiter]
+	permits    ordered[expiry] // that hold it, by expiry
 }
 
 type lockName struct {
@@ -113,8 +111,8 @@ func (t *tenant) lockBusy(key string, seq uint64) bool {
 		return false
 	}
 	ahead := int64(0)
-	for _, waiting := range []*btree.BTreeG[*waiter]{l.open, l.held} {
-		waiting.Scan(func(w *waiter) bool {
+	for _, waiting := range []ordered[*waiter]{l.open, l.held} {
+		scan(waiting, func(w *waiter) bool {
 			if w.seq >= seq {
 				return false
 			}

@@ -64,7 +64,7 @@ func (s *State) fullOn(n Node, p *pool, fn func(*tenant)) {
 	if n.ID == "" {
 		return
 	}
-	s.nodes.Ascend(nodeHolding{pool: p.num, node: n.ID, tenant: &tenant{}}, func(h nodeHolding) bool {
+	ascend(s.nodes, nodeHolding{pool: p.num, node: n.ID, tenant: &tenant{}}, func(h nodeHolding) bool {
 		if h.pool != p.num || h.node != n.ID {
 			return false
 		}

@@ -1,7 +1,5 @@
 package admission
 
-import "github.com/tidwall/btree"
-
 // Start-time fair queueing (Goyal, Vin, Cheng 1996), one instance for each lane
 // and class. A grant charges the tenant's tag one unit over its weight; the
 // lowest tag goes next; the floor is the virtual time. Over any interval in
@@ -28,7 +26,7 @@ const unit = int64(1) << 20
 type class struct {
 	// orders are by source: entries are demand only where a poll is present, and
 	// waiters that need a slot only where one is free.
-	orders [orderedSources]*btree.BTreeG[position]
+	orders [orderedSources]ordered[position]
 	// floor never decreases, and no tag in an order is below it.
 	floor int64
 	// shift is how far the tags of entries have moved on with the floor, while

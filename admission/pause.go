@@ -69,7 +69,7 @@ func (s *State) pauseLane(l *lane, on bool) {
 		return
 	}
 	l.paused = on
-	l.pool.wanting.Scan(func(w wish) bool {
+	scan(l.pool.wanting, func(w wish) bool {
 		s.unsettleTenant(w.tenant)
 		return true
 	})

@@ -6,8 +6,6 @@ import (
 	"iter"
 	"slices"
 	"time"
-
-	"github.com/tidwall/btree"
 )
 
 // A Picture is a pool's shedding at one index, for as long as anybody holds it: it
@@ -18,7 +16,7 @@ type Picture struct {
 	Shedding
 	pool    *pool
 	w       Wall
-	demands *btree.BTreeG[demandItem]
+	demands ordered[demandItem]
 	lanes   map[*lane]laneView
 	// oneRate says that tenants have one bucket each at most: when its tokens come,
 	// nothing of the tenant's own holds entries that wait for them.
@@ -50,7 +48,7 @@ func (s *State) Picture(at Instant, w Wall, pool string) (*Picture, *Error) {
 	v := s.shedView(p, at, w)
 	pic := &Picture{
 		Shedding: Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()},
-		pool:     p, w: w, demands: s.demands.Copy(), lanes: map[*lane]laneView{}, oneRate: len(p.fairUse) == 1,
+		pool:     p, w: w, demands: lazyCopy(s.demands), lanes: map[*lane]laneView{}, oneRate: len(p.fairUse) == 1,
 	}
 	s.version++
 	for _, l := range p.lanes {
@@ -86,7 +84,7 @@ func (l *lane) grants(cost int64) bool {
 // than in State.Shedding: of demand that waits in line it is not told.
 func (p *Picture) All(f HeldFilter) iter.Seq[HeldTenant] {
 	return func(yield func(HeldTenant) bool) {
-		p.demands.Scan(func(i demandItem) bool {
+		scan(p.demands, func(i demandItem) bool {
 			r := i.row
 			if r.tenant.pool != p.pool || !r.standing.wants ||
 				f.Tenant != "" && f.Tenant != r.tenant.id || f.Lane != "" && f.Lane != r.lane.name {

@@ -123,9 +123,9 @@ func (q *poll) nextDue(l *lane) (due Wall, any bool) {
 
 // firstDue returns when the first queue of a demand that matters comes due. It may
 // be early.
-func firstDue(queues *queuesDue, matters func(*demand) bool) (due Wall, any bool) {
+func firstDue(queues queuesDue, matters func(*demand) bool) (due Wall, any bool) {
 	looked := 0
-	queues.Scan(func(next queueDue) bool {
+	scan(queues, func(next queueDue) bool {
 		looked++
 		due, any = next.at.first, looked == dormantLook || matters(next.queue.route.demand)
 		return !any

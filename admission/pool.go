@@ -1,10 +1,6 @@
 package admission
 
-import (
-	"time"
-
-	"github.com/tidwall/btree"
-)
+import "time"
 
 // pool is a capacity domain: everything that a decision consults lives in it.
 type pool struct {
@@ -37,8 +33,8 @@ type pool struct {
 	newcomers  *bucketSpec
 
 	tenants table[string, *tenant]
-	named   *btree.BTreeG[*tenant] // the tenants by id
-	puts    map[string]*putRow     // the rows that tenants have of their own
+	named   ordered[*tenant]   // the tenants by id
+	puts    map[string]*putRow // the rows that tenants have of their own
 	// strangers counts the tenants without an override or a row of their own, those
 	// that are spare aside.
 	strangers int64
@@ -62,21 +58,21 @@ type pool struct {
 	// categoryUse counts the entries of each category.
 	categoryUse map[string]int64
 
-	expiries *btree.BTreeG[expiry] // live permits by expiry on the lease clock
-	shares   *btree.BTreeG[expiry] // those of them that are shares of sidecars
-	rates    *btree.BTreeG[wakeup] // entries and reports that wait for tokens, by the instant they come
+	expiries ordered[expiry] // live permits by expiry on the lease clock
+	shares   ordered[expiry] // those of them that are shares of sidecars
+	rates    ordered[wakeup] // entries and reports that wait for tokens, by the instant they come
 	// waiterRates are the same of waiters.
-	waiterRates *btree.BTreeG[wakeup]
-	idle        *btree.BTreeG[idleness] // tenants that want and hold nothing, by when to look at them
-	spare       *btree.BTreeG[idleness] // tenants that are like new ones, by since when
-	graves      *btree.BTreeG[grave]    // dead entries, by the order of their deaths
-	wanting     *btree.BTreeG[wish]     // tenants with due demand, in the order of their hash
+	waiterRates ordered[wakeup]
+	idle        ordered[idleness] // tenants that want and hold nothing, by when to look at them
+	spare       ordered[idleness] // tenants that are like new ones, by since when
+	graves      ordered[grave]    // dead entries, by the order of their deaths
+	wanting     ordered[wish]     // tenants with due demand, in the order of their hash
 	// lingering are the demands whose entries wait for more, by when that ends.
-	lingering *btree.BTreeG[lingerEnd]
+	lingering ordered[lingerEnd]
 	// waiting counts the Acquires in line; deadlines are when they end.
 	waiting   int64
-	deadlines *btree.BTreeG[deadline]
-	reports   *btree.BTreeG[reportEnd] // demands with a report, by when it ends
+	deadlines ordered[deadline]
+	reports   ordered[reportEnd] // demands with a report, by when it ends
 	locks     table[lockName, *lock]
 	jobs      table[jobName, *job]
 	dones     fifo[*doneRow] // jobs done, oldest first
@@ -127,14 +123,14 @@ type lane struct {
 	depth, kept int64
 	// oldest are the demands that could be served, by since when, entitled those of them
 	// that want slots to which they are entitled.
-	oldest, entitled *btree.BTreeG[oldestDemand]
+	oldest, entitled ordered[oldestDemand]
 
 	yield    *YieldPolicy
 	yielding bool
 
-	slots    *btree.BTreeG[expiry] // permits that hold a slot, by expiry
-	dormant  *queuesDue            // queues that are not ready, by the due time of their head
-	ripening *queuesDue            // ready queues with entries not counted as due yet
+	slots    ordered[expiry] // permits that hold a slot, by expiry
+	dormant  queuesDue       // queues that are not ready, by the due time of their head
+	ripening queuesDue       // ready queues with entries not counted as due yet
 }
 
 func newPool(name string, num uint32) *pool {
@@ -168,12 +164,6 @@ func newLane(p *pool, name string) *lane {
 		}
 	}
 	return l
-}
-
-// newTree returns a tree for the one goroutine that applies, and for readers of
-// its copies.
-func newTree[T any](less func(a, b T) bool) *btree.BTreeG[T] {
-	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
 }
 
 // lane returns the pool's lane of that name, or nil.

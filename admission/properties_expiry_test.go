@@ -23,7 +23,7 @@ func TestEarliestExpiryAndPollAfter(t *testing.T) {
 			if l.Holders == 0 && !h.lentAway(op, l) {
 				continue
 			}
-			h.permits.Scan(func(i permitItem) bool {
+			scan(h.permits, func(i permitItem) bool {
 				left := ceilMillis(max(i.row.expires.Sub(h.lease()), 0))
 				if h.holdsLimit(i.row, op, shed.Lane, l) && (at == Absent || left < at) {
 					at = left
@@ -52,7 +52,7 @@ func (h *history) lentAway(op *Acquire, l Limit) bool {
 		return false
 	}
 	lent := int64(0)
-	h.permits.Scan(func(i permitItem) bool {
+	scan(h.permits, func(i permitItem) bool {
 		if t := i.row.demand.tenant; i.row.wanted > 0 && t.pool.name == op.Pool && (spec.scope == ScopePool || t.id == op.Tenant) && i.row.holdsOf(spec) {
 			lent += i.row.cost
 		}

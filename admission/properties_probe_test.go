@@ -166,7 +166,7 @@ func (h *history) lone(op *Acquire) bool {
 // tokens come.
 func (p *pool) quiet() bool {
 	quiet := p.waiting == 0 && !p.yields
-	p.rates.Scan(func(next wakeup) bool {
+	scan(p.rates, func(next wakeup) bool {
 		quiet = quiet && next.source != fromReports
 		return quiet
 	})
@@ -259,7 +259,7 @@ func TestNothingIsStranded(t *testing.T) {
 		e.W = h.highest.Add(100 * time.Hour)
 		s.Apply(e)
 		check(t, s)
-		s.entries.Scan(func(i entryItem) bool {
+		scan(s.entries, func(i entryItem) bool {
 			if i.row.state == entryQueued {
 				t.Errorf("entry %s of %s is still queued", i.row.key, i.row.demand().tenant.id)
 			}

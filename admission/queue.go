@@ -1,7 +1,5 @@
 package admission
 
-import "github.com/tidwall/btree"
-
 // queue is the entries of one group in a route. They stand in State.line by their
 // place in line: the first due time, then the order of arrival. Those that wait
 // for a retry stand in State.delayed by when they come due again and return to
@@ -64,7 +62,7 @@ func queueLess(a, b queueItem) bool {
 }
 
 // spots is queued entries by queue and place.
-type spots = btree.BTreeG[spot]
+type spots = ordered[spot]
 
 // spot is an entry's key in State.line or State.delayed.
 type spot struct {
@@ -124,11 +122,11 @@ func (s *State) dropQueue(q *queue) {
 }
 
 // firstIn returns the first entry of the queue in line or delayed.
-func (q *queue) firstIn(tree *spots) (spot, bool) { return q.firstAfter(tree, place{first: beginning}) }
+func (q *queue) firstIn(tree spots) (spot, bool) { return q.firstAfter(tree, place{first: beginning}) }
 
 // firstAfter returns the first entry of the queue at or after a place.
-func (q *queue) firstAfter(tree *spots, at place) (found spot, ok bool) {
-	tree.Ascend(spot{queue: q.num, at: at}, func(s spot) bool {
+func (q *queue) firstAfter(tree spots, at place) (found spot, ok bool) {
+	ascend(tree, spot{queue: q.num, at: at}, func(s spot) bool {
 		found, ok = s, s.queue == q.num
 		return false
 	})

@@ -1,9 +1,7 @@
 package admission
 
-import "github.com/tidwall/btree"
-
 // queuesDue is queues by when they next have something due.
-type queuesDue = btree.BTreeG[queueDue]
+type queuesDue = ordered[queueDue]
 
 // queueDue is a queue's key in lane.dormant or lane.ripening.
 type queueDue struct {
@@ -179,7 +177,7 @@ func (s *State) ripen(q *queue, budget int) int {
 // how many it did.
 func (s *State) countUp(q *queue, most int) int {
 	counted, at := 0, q.row.ripe
-	s.line.Ascend(spot{queue: q.num, at: place{at.first, at.seq + 1}}, func(next spot) bool {
+	ascend(s.line, spot{queue: q.num, at: place{at.first, at.seq + 1}}, func(next spot) bool {
 		if counted >= most || next.queue != q.num || next.at.first > s.w {
 			return false
 		}

@@ -25,7 +25,7 @@ func (r *recount) plain() bool {
 func (r *recount) due() (n, paused map[[2]string]int64) {
 	n, paused = map[[2]string]int64{}, map[[2]string]int64{}
 	oldest := map[[2]string]Wall{}
-	r.h.entries.Scan(func(i entryItem) bool {
+	scan(r.h.entries, func(i entryItem) bool {
 		e, d := i.row, i.row.demand()
 		if d.tenant.pool == r.pool && e.state == entryQueued && max(e.first, e.due) <= r.h.w {
 			key := [2]string{d.tenant.id, d.lane.name}

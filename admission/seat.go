@@ -1,10 +1,6 @@
 package admission
 
-import (
-	"slices"
-
-	"github.com/tidwall/btree"
-)
+import "slices"
 
 // Seats follow from the state: a source of demand is in an order exactly when its
 // class says so. Whatever changes a demand marks it; the marked are seated
@@ -190,7 +186,7 @@ func wakeupLess(a, b wakeup) bool {
 
 // wakeups are those of the source: what waits for nobody's poll is kept apart,
 // since time must move on for it.
-func (p *pool) wakeups(src source) *btree.BTreeG[wakeup] {
+func (p *pool) wakeups(src source) ordered[wakeup] {
 	if src == fromWaiters || src == fromRateWaiters {
 		return p.waiterRates
 	}
@@ -220,7 +216,7 @@ const wakeLimit = 2000
 
 // wake marks the demands whose tokens have come.
 func (s *State) wake(p *pool) {
-	for _, tree := range []*btree.BTreeG[wakeup]{p.waiterRates, p.rates} {
+	for _, tree := range []ordered[wakeup]{p.waiterRates, p.rates} {
 		for range wakeLimit {
 			next, ok := tree.Min()
 			if !ok || next.at > s.t {

@@ -35,7 +35,7 @@ func (s *State) wantsOf(node string, b *sharedBucket) (own nodeWant, others []no
 		return own, nil
 	}
 	at := map[string]int{}
-	b.shares.Scan(func(e expiry) bool {
+	scan(b.shares, func(e expiry) bool {
 		p := s.permit(e.permit)
 		if !p.holdsOf(b.spec) {
 			return true

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/tidwall/btree"
 )
 
 // Shedding shows who is held back in a pool, and why. It is no part of any result
@@ -102,7 +100,7 @@ func (l *lane) state(w Wall) LaneState {
 }
 
 // oldestAge is how long the first has been there, 0 if there is none.
-func oldestAge(list *btree.BTreeG[oldestDemand], w Wall) time.Duration {
+func oldestAge(list ordered[oldestDemand], w Wall) time.Duration {
 	if first, ok := list.Min(); ok {
 		return max(w.Sub(first.since), 0)
 	}
@@ -214,9 +212,9 @@ func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
 		}
 		return visit(w.tenant)
 	}
-	v.pool.wanting.Ascend(start, bounded)
+	ascend(v.pool.wanting, start, bounded)
 	if !more {
-		v.pool.wanting.Ascend(wish{}, func(w wish) bool { return wishLess(w, start) && bounded(w) })
+		ascend(v.pool.wanting, wish{}, func(w wish) bool { return wishLess(w, start) && bounded(w) })
 	}
 	return rows, more
 }

@@ -37,9 +37,9 @@ type State struct {
 	// version is that of rows that no snapshot holds.
 	version uint32
 
-	line, delayed *spots
-	nodes         *btree.BTreeG[nodeHolding]
-	queues        *btree.BTreeG[queueSpot]
+	line, delayed spots
+	nodes         ordered[nodeHolding]
+	queues        ordered[queueSpot]
 	waitersByID   table[requestKey, *waiter]
 	routes        table[routeKey, *route]
 	groupQueues   table[queueKey, *queue]
@@ -72,19 +72,19 @@ type State struct {
 // part of a key stands beside the row: a search that read each row that it passes would
 // miss the cache each time.
 type rows struct {
-	puts      *btree.BTreeG[*putRow]
-	tenants   *btree.BTreeG[tenantItem]
-	demands   *btree.BTreeG[demandItem]
-	dueQueues *btree.BTreeG[queueItem]
+	puts      ordered[*putRow]
+	tenants   ordered[tenantItem]
+	demands   ordered[demandItem]
+	dueQueues ordered[queueItem]
 	// pausedGroups are rows that never change.
-	pausedGroups *btree.BTreeG[pausedGroup]
-	entries      *btree.BTreeG[entryItem]
-	permits      *btree.BTreeG[permitItem]
-	parts        *btree.BTreeG[partItem]
-	ended        *btree.BTreeG[endedItem]
-	requests     *btree.BTreeG[requestItem]
-	waiters      *btree.BTreeG[*waiterRow]
-	dones        *btree.BTreeG[*doneRow]
+	pausedGroups ordered[pausedGroup]
+	entries      ordered[entryItem]
+	permits      ordered[permitItem]
+	parts        ordered[partItem]
+	ended        ordered[endedItem]
+	requests     ordered[requestItem]
+	waiters      ordered[*waiterRow]
+	dones        ordered[*doneRow]
 }
 
 func newRows() rows {
@@ -107,18 +107,18 @@ func newRows() rows {
 // copy returns the trees as they are, without copying a row.
 func (r *rows) copy() rows {
 	return rows{
-		puts:         r.puts.Copy(),
-		tenants:      r.tenants.Copy(),
-		demands:      r.demands.Copy(),
-		dueQueues:    r.dueQueues.Copy(),
-		pausedGroups: r.pausedGroups.Copy(),
-		entries:      r.entries.Copy(),
-		permits:      r.permits.Copy(),
-		parts:        r.parts.Copy(),
-		ended:        r.ended.Copy(),
-		requests:     r.requests.Copy(),
-		waiters:      r.waiters.Copy(),
-		dones:        r.dones.Copy(),
+		puts:         lazyCopy(r.puts),
+		tenants:      lazyCopy(r.tenants),
+		demands:      lazyCopy(r.demands),
+		dueQueues:    lazyCopy(r.dueQueues),
+		pausedGroups: lazyCopy(r.pausedGroups),
+		entries:      lazyCopy(r.entries),
+		permits:      lazyCopy(r.permits),
+		parts:        lazyCopy(r.parts),
+		ended:        lazyCopy(r.ended),
+		requests:     lazyCopy(r.requests),
+		waiters:      lazyCopy(r.waiters),
+		dones:        lazyCopy(r.dones),
 	}
 }
 
@@ -210,7 +210,7 @@ func (s *State) Due() (w Wall, ok bool) {
 // due yet.
 func (p *pool) comesDue() (w Wall, ok bool) {
 	for _, l := range p.lanes {
-		for _, tree := range []*queuesDue{l.dormant, l.ripening} {
+		for _, tree := range []queuesDue{l.dormant, l.ripening} {
 			if first, any := tree.Min(); any && (!ok || first.at.first < w) {
 				w, ok = first.at.first, true
 			}

@@ -2,8 +2,6 @@ package admission
 
 import (
 	"hash/fnv"
-
-	"github.com/tidwall/btree"
 )
 
 // tenant is a unit of fairness in a pool. Its identity is stable while it is
@@ -26,7 +24,7 @@ type tenant struct {
 	// pausedGroups counts its rows in State.pausedGroups.
 	pausedGroups int
 	// shares are its live permits that are shares of sidecars, nil while there are none.
-	shares *btree.BTreeG[expiry]
+	shares ordered[expiry]
 }
 
 // tenantRow is what is replicated of a tenant.

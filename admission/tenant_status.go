@@ -59,8 +59,8 @@ func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 		}
 		return false
 	}
-	p.named.Ascend(&tenant{id: from}, func(t *tenant) bool { return found(t.id) })
-	s.puts.Ascend(&putRow{pool: p, tenant: TenantPolicy{ID: from}}, func(r *putRow) bool {
+	ascend(p.named, &tenant{id: from}, func(t *tenant) bool { return found(t.id) })
+	ascend(s.puts, &putRow{pool: p, tenant: TenantPolicy{ID: from}}, func(r *putRow) bool {
 		return r.pool == p && found(r.tenant.ID)
 	})
 	if i, _ := slices.BinarySearch(p.overridden, from); i < len(p.overridden) {

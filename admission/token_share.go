@@ -3,8 +3,6 @@ package admission
 import (
 	"math"
 	"time"
-
-	"github.com/tidwall/btree"
 )
 
 // A share is tokens that a sidecar holds, to grant from without asking. It is a permit
@@ -29,7 +27,7 @@ type sharedBucket struct {
 	leave int64
 	rate  Reason // the word for too few tokens
 	// shares are those live ones that may be of it.
-	shares *btree.BTreeG[expiry]
+	shares ordered[expiry]
 }
 
 // appraise decides a LeaseShare, changing nothing, and returns whose it is.

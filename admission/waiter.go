@@ -215,7 +215,7 @@ func (s *State) unqueue(w *waiter) {
 	if d.queued[k]--; d.queued[k] == 0 {
 		d.firstQueued[k] = nil
 	} else if d.firstQueued[k] == w {
-		s.queues.Ascend(w.spot(), func(next queueSpot) bool {
+		ascend(s.queues, w.spot(), func(next queueSpot) bool {
 			d.firstQueued[k] = next.waiter
 			return false
 		})
@@ -270,7 +270,7 @@ func (s *State) setDeadline(w *waiter, until, detached Instant) {
 // detachAll is for a new leader, to whom nobody listens yet.
 func (s *State) detachAll() {
 	var all []*waiter
-	s.waiters.Scan(func(row *waiterRow) bool {
+	scan(s.waiters, func(row *waiterRow) bool {
 		all = append(all, row.waiter)
 		return true
 	})
@@ -332,7 +332,7 @@ func (s *State) reviewWaiters(left int64, whose func(*tenant) bool) {
 		return
 	}
 	var lost []*waiter
-	s.waiters.Scan(func(row *waiterRow) bool {
+	scan(s.waiters, func(row *waiterRow) bool {
 		w := row.waiter
 		if !whose(w.demand.tenant) {
 			return true
@@ -378,7 +378,7 @@ func (s *State) endWaits() {
 // left.
 func (s *State) endWaitsOf(p *pool, budget int) int {
 	var over []*waiter
-	p.deadlines.Scan(func(next deadline) bool {
+	scan(p.deadlines, func(next deadline) bool {
 		if budget == 0 || next.at > s.lease() {
 			return false
 		}
