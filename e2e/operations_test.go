@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/admitd/admit/e2e/harness"
@@ -66,11 +67,15 @@ func newOperator(t *testing.T) *operator {
 	return o
 }
 
+// portTurns keeps tests that run at once from finding the same ports free.
+var portTurns atomic.Int64
+
 // freePorts returns the first two digits of ports of which those that the page uses
 // are free.
 func freePorts(t *testing.T) string {
 	t.Helper()
-	for prefix := 20; prefix < 32; prefix++ {
+	for range 12 {
+		prefix := 20 + portTurns.Add(1)%12
 		free := true
 		for _, last := range []int{20, 21, 22, 24, 30, 31, 32, 40, 41, 42} {
 			l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d%d", prefix, last))

@@ -3,7 +3,6 @@ package harness
 import (
 	"context"
 	"fmt"
-	"net"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -86,17 +85,6 @@ func (c *Cluster) certificates(dir string, members int) string {
 		c.t.Fatalf("make certificates: %v\n%s", err, out)
 	}
 	return certs
-}
-
-// freeAddr returns an address on which nobody listens now.
-func freeAddr(t testing.TB, ip string) string {
-	t.Helper()
-	l, err := net.Listen("tcp", ip+":0")
-	if err != nil {
-		t.Fatalf("find a free port: %v", err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // Leader returns the member that most members which run take for the leader,

@@ -1,0 +1,31 @@
+package harness
+
+import (
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"sync/atomic"
+	"testing"
+)
+
+// Ports are taken in turn from below those that the system hands out by itself: one of
+// those may go to another listener, or to a connection, before a program has it.
+const firstPort, ports = 20_000, 10_000
+
+var (
+	firstTurn = rand.Int64N(ports) // other runs on this machine begin elsewhere
+	turns     atomic.Int64
+)
+
+// freeAddr returns an address at ip that stays free for a program to listen on.
+func freeAddr(t testing.TB, ip string) string {
+	t.Helper()
+	for range ports {
+		addr := net.JoinHostPort(ip, strconv.FormatInt(firstPort+(firstTurn+turns.Add(1))%ports, 10))
+		if l, err := net.Listen("tcp", addr); err == nil && l.Close() == nil {
+			return addr
+		}
+	}
+	t.Fatalf("no port is free at %s", ip)
+	return ""
+}
