@@ -31,10 +31,11 @@ const (
 	DecisionSource_DECISION_SOURCE_UNSPECIFIED DecisionSource = 0
 	// The cluster.
 	DecisionSource_DECISION_SOURCE_CLUSTER DecisionSource = 1
-	// A sidecar, from tokens that the cluster gave it. `shedding` is absent.
+	// A sidecar, from tokens that the cluster gave it. `shedding` is the latest
+	// known, with its `age`.
 	DecisionSource_DECISION_SOURCE_SHARE DecisionSource = 2
 	// A sidecar that can't reach the cluster, as the policy's `on_loss` says.
-	// `shedding` is absent.
+	// `shedding` is the latest known, with its `age`.
 	DecisionSource_DECISION_SOURCE_FALLBACK DecisionSource = 3
 )
 

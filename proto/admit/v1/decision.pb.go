@@ -285,7 +285,10 @@ type Shed struct {
 	// With NEVER_GRANTABLE: the greatest cost that could be granted.
 	MaxGrantable *int64 `protobuf:"varint,6,opt,name=max_grantable,json=maxGrantable,proto3,oneof" json:"max_grantable,omitempty"`
 	// The lane that the request's category means.
-	Lane          string `protobuf:"bytes,7,opt,name=lane,proto3" json:"lane,omitempty"`
+	Lane string `protobuf:"bytes,7,opt,name=lane,proto3" json:"lane,omitempty"`
+	// Limits were removed from `blocking` to keep a batch response within 4 MiB.
+	// The other fields still account for every limit.
+	Truncated     bool `protobuf:"varint,8,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -367,6 +370,13 @@ func (x *Shed) GetLane() string {
 		return x.Lane
 	}
 	return ""
+}
+
+func (x *Shed) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
 }
 
 // Limit is one limit that blocks a request, with its numbers.
@@ -569,7 +579,7 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\aoutcome\" \n" +
 	"\n" +
 	"WouldGrant\x12\x12\n" +
-	"\x04lane\x18\x01 \x01(\tR\x04lane\"\xe7\x02\n" +
+	"\x04lane\x18\x01 \x01(\tR\x04lane\"\x85\x03\n" +
 	"\x04Shed\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12+\n" +
 	"\bblocking\x18\x02 \x03(\v2\x0f.admit.v1.LimitR\bblocking\x12:\n" +
@@ -579,7 +589,8 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"poll_after\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\tpollAfter\x12B\n" +
 	"\x0fearliest_expiry\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x0eearliestExpiry\x12(\n" +
 	"\rmax_grantable\x18\x06 \x01(\x03H\x00R\fmaxGrantable\x88\x01\x01\x12\x12\n" +
-	"\x04lane\x18\a \x01(\tR\x04laneB\x10\n" +
+	"\x04lane\x18\a \x01(\tR\x04lane\x12\x1c\n" +
+	"\ttruncated\x18\b \x01(\bR\ttruncatedB\x10\n" +
 	"\x0e_max_grantable\"\xd0\x02\n" +
 	"\x05Limit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +

@@ -293,8 +293,7 @@ type Permit struct {
 	// permit without noticing can do no harm.
 	Fence int64 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The time until the permit expires unless renewed, at the decision. Count
-	// it from before you sent the request and stop at 85 % of it. After a wait
-	// count it from the answer.
+	// it from the time you sent the request plus `waited`, and stop at 85 % of it.
 	ExpiresIn *durationpb.Duration `protobuf:"bytes,3,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
 	// The pool that granted it.
 	Pool string `protobuf:"bytes,4,opt,name=pool,proto3" json:"pool,omitempty"`
@@ -304,7 +303,13 @@ type Permit struct {
 	// the request's category means now.
 	Lane string `protobuf:"bytes,6,opt,name=lane,proto3" json:"lane,omitempty"`
 	// LIVE, but on a replay the permit's present state.
-	State         PermitState `protobuf:"varint,7,opt,name=state,proto3,enum=admit.v1.PermitState" json:"state,omitempty"`
+	State PermitState `protobuf:"varint,7,opt,name=state,proto3,enum=admit.v1.PermitState" json:"state,omitempty"`
+	// The time from the server receiving this request to the decision, including
+	// any queueing or long polling. Never overstated. Set on LIVE permits from
+	// Acquire, BatchAcquire and NextDue. Older servers omit it: treat it as 0. If a
+	// third of expires_in has passed when the response arrives, call Renew before
+	// starting work.
+	Waited        *durationpb.Duration `protobuf:"bytes,8,opt,name=waited,proto3" json:"waited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -388,11 +393,18 @@ func (x *Permit) GetState() PermitState {
 	return PermitState_PERMIT_STATE_UNSPECIFIED
 }
 
+func (x *Permit) GetWaited() *durationpb.Duration {
+	if x != nil {
+		return x.Waited
+	}
+	return nil
+}
+
 var File_admit_v1_permit_proto protoreflect.FileDescriptor
 
 const file_admit_v1_permit_proto_rawDesc = "" +
 	"\n" +
-	"\x15admit/v1/permit.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xdb\x01\n" +
+	"\x15admit/v1/permit.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\x8e\x02\n" +
 	"\x06Permit\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x128\n" +
@@ -401,7 +413,8 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x04pool\x18\x04 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x06 \x01(\tR\x04lane\x12+\n" +
-	"\x05state\x18\a \x01(\x0e2\x15.admit.v1.PermitStateR\x05state*\xa8\x01\n" +
+	"\x05state\x18\a \x01(\x0e2\x15.admit.v1.PermitStateR\x05state\x121\n" +
+	"\x06waited\x18\b \x01(\v2\x19.google.protobuf.DurationR\x06waited*\xa8\x01\n" +
 	"\vPermitState\x12\x1c\n" +
 	"\x18PERMIT_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11PERMIT_STATE_LIVE\x10\x01\x12\x19\n" +
@@ -454,11 +467,12 @@ var file_admit_v1_permit_proto_goTypes = []any{
 var file_admit_v1_permit_proto_depIdxs = []int32{
 	5, // 0: admit.v1.Permit.expires_in:type_name -> google.protobuf.Duration
 	0, // 1: admit.v1.Permit.state:type_name -> admit.v1.PermitState
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	5, // 2: admit.v1.Permit.waited:type_name -> google.protobuf.Duration
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_permit_proto_init() }

@@ -178,7 +178,14 @@ type Shedding struct {
 	// How many (tenant, lane) pairs are held for each reason. Exact.
 	Totals []*HeldTotal `protobuf:"bytes,6,rep,name=totals,proto3" json:"totals,omitempty"`
 	// There are held tenants beyond those in `held`.
-	More          bool `protobuf:"varint,7,opt,name=more,proto3" json:"more,omitempty"`
+	More bool `protobuf:"varint,7,opt,name=more,proto3" json:"more,omitempty"`
+	// Set when a sidecar returns its cached copy (source SHARE or FALLBACK): an
+	// upper bound on the time since the cluster reported this state. The other
+	// durations are not adjusted for it.
+	Age *durationpb.Duration `protobuf:"bytes,8,opt,name=age,proto3" json:"age,omitempty"`
+	// Rows were removed from `held` to keep the response within 4 MiB. `more` is
+	// also set. `lanes` and `totals` are complete.
+	Truncated     bool `protobuf:"varint,9,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -258,6 +265,20 @@ func (x *Shedding) GetTotals() []*HeldTotal {
 func (x *Shedding) GetMore() bool {
 	if x != nil {
 		return x.More
+	}
+	return false
+}
+
+func (x *Shedding) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
+func (x *Shedding) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
 	}
 	return false
 }
@@ -499,7 +520,7 @@ var File_admit_v1_shedding_proto protoreflect.FileDescriptor
 
 const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\n" +
-	"\x17admit/v1/shedding.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xa4\x02\n" +
+	"\x17admit/v1/shedding.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xef\x02\n" +
 	"\bShedding\x12<\n" +
 	"\fcluster_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12'\n" +
@@ -507,7 +528,9 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x05lanes\x18\x04 \x03(\v2\x13.admit.v1.LaneStateR\x05lanes\x12(\n" +
 	"\x04held\x18\x05 \x03(\v2\x14.admit.v1.HeldTenantR\x04held\x12+\n" +
 	"\x06totals\x18\x06 \x03(\v2\x13.admit.v1.HeldTotalR\x06totals\x12\x12\n" +
-	"\x04more\x18\a \x01(\bR\x04more\"\x8b\x01\n" +
+	"\x04more\x18\a \x01(\bR\x04more\x12+\n" +
+	"\x03age\x18\b \x01(\v2\x19.google.protobuf.DurationR\x03age\x12\x1c\n" +
+	"\ttruncated\x18\t \x01(\bR\ttruncated\"\x8b\x01\n" +
 	"\tLaneState\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x14\n" +
 	"\x05depth\x18\x02 \x01(\x03R\x05depth\x128\n" +
@@ -575,20 +598,21 @@ var file_admit_v1_shedding_proto_goTypes = []any{
 	(*durationpb.Duration)(nil), // 5: google.protobuf.Duration
 }
 var file_admit_v1_shedding_proto_depIdxs = []int32{
-	5, // 0: admit.v1.Shedding.cluster_time:type_name -> google.protobuf.Duration
-	2, // 1: admit.v1.Shedding.lanes:type_name -> admit.v1.LaneState
-	3, // 2: admit.v1.Shedding.held:type_name -> admit.v1.HeldTenant
-	4, // 3: admit.v1.Shedding.totals:type_name -> admit.v1.HeldTotal
-	5, // 4: admit.v1.LaneState.oldest_age:type_name -> google.protobuf.Duration
-	0, // 5: admit.v1.HeldTenant.reason:type_name -> admit.v1.Reason
-	5, // 6: admit.v1.HeldTenant.oldest_age:type_name -> google.protobuf.Duration
-	5, // 7: admit.v1.HeldTenant.retry_after:type_name -> google.protobuf.Duration
-	0, // 8: admit.v1.HeldTotal.reason:type_name -> admit.v1.Reason
-	9, // [9:9] is the sub-list for method output_type
-	9, // [9:9] is the sub-list for method input_type
-	9, // [9:9] is the sub-list for extension type_name
-	9, // [9:9] is the sub-list for extension extendee
-	0, // [0:9] is the sub-list for field type_name
+	5,  // 0: admit.v1.Shedding.cluster_time:type_name -> google.protobuf.Duration
+	2,  // 1: admit.v1.Shedding.lanes:type_name -> admit.v1.LaneState
+	3,  // 2: admit.v1.Shedding.held:type_name -> admit.v1.HeldTenant
+	4,  // 3: admit.v1.Shedding.totals:type_name -> admit.v1.HeldTotal
+	5,  // 4: admit.v1.Shedding.age:type_name -> google.protobuf.Duration
+	5,  // 5: admit.v1.LaneState.oldest_age:type_name -> google.protobuf.Duration
+	0,  // 6: admit.v1.HeldTenant.reason:type_name -> admit.v1.Reason
+	5,  // 7: admit.v1.HeldTenant.oldest_age:type_name -> google.protobuf.Duration
+	5,  // 8: admit.v1.HeldTenant.retry_after:type_name -> google.protobuf.Duration
+	0,  // 9: admit.v1.HeldTotal.reason:type_name -> admit.v1.Reason
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_shedding_proto_init() }

@@ -120,8 +120,11 @@ type LeaseShareResponse struct {
 	// The revision of the policy by which it was decided. A caller that learns of a
 	// new one gives back what it holds, and asks again.
 	PolicyRevision int64 `protobuf:"varint,4,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The state of the lanes and the tenant's held demand. A sidecar returns it with
+	// the grants that it makes locally.
+	Shedding      *v1.Shedding `protobuf:"bytes,5,opt,name=shedding,proto3" json:"shedding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LeaseShareResponse) Reset() {
@@ -191,6 +194,13 @@ func (x *LeaseShareResponse) GetPolicyRevision() int64 {
 		return x.PolicyRevision
 	}
 	return 0
+}
+
+func (x *LeaseShareResponse) GetShedding() *v1.Shedding {
+	if x != nil {
+		return x.Shedding
+	}
+	return nil
 }
 
 type isLeaseShareResponse_Outcome interface {
@@ -327,18 +337,19 @@ var File_admit_v1alpha1_share_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1alpha1_share_service_proto_rawDesc = "" +
 	"\n" +
-	"\"admit/v1alpha1/share_service.proto\x12\x0eadmit.v1alpha1\x1a admit/v1/admission_service.proto\x1a\x17admit/v1/decision.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/policy.proto\x1a\x1egoogle/protobuf/duration.proto\"\x9c\x01\n" +
+	"\"admit/v1alpha1/share_service.proto\x12\x0eadmit.v1alpha1\x1a admit/v1/admission_service.proto\x1a\x17admit/v1/decision.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\"\x9c\x01\n" +
 	"\x11LeaseShareRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x16\n" +
 	"\x06tokens\x18\x04 \x01(\x03R\x06tokens\x12'\n" +
-	"\x04node\x18\x05 \x01(\v2\x13.admit.v1.NodeShareR\x04node\"\xce\x01\n" +
+	"\x04node\x18\x05 \x01(\v2\x13.admit.v1.NodeShareR\x04node\"\xfe\x01\n" +
 	"\x12LeaseShareResponse\x12-\n" +
 	"\x05share\x18\x01 \x01(\v2\x15.admit.v1alpha1.ShareH\x00R\x05share\x12$\n" +
 	"\x04shed\x18\x02 \x01(\v2\x0e.admit.v1.ShedH\x00R\x04shed\x12/\n" +
 	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12'\n" +
-	"\x0fpolicy_revision\x18\x04 \x01(\x03R\x0epolicyRevisionB\t\n" +
+	"\x0fpolicy_revision\x18\x04 \x01(\x03R\x0epolicyRevision\x12.\n" +
+	"\bshedding\x18\x05 \x01(\v2\x12.admit.v1.SheddingR\bsheddingB\t\n" +
 	"\aoutcome\"\xc5\x02\n" +
 	"\x05Share\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
@@ -376,25 +387,27 @@ var file_admit_v1alpha1_share_service_proto_goTypes = []any{
 	(*v1.NodeShare)(nil),        // 3: admit.v1.NodeShare
 	(*v1.Shed)(nil),             // 4: admit.v1.Shed
 	(*v1.LogPosition)(nil),      // 5: admit.v1.LogPosition
-	(*durationpb.Duration)(nil), // 6: google.protobuf.Duration
-	(v1.TokenShare_OnLoss)(0),   // 7: admit.v1.TokenShare.OnLoss
+	(*v1.Shedding)(nil),         // 6: admit.v1.Shedding
+	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
+	(v1.TokenShare_OnLoss)(0),   // 8: admit.v1.TokenShare.OnLoss
 }
 var file_admit_v1alpha1_share_service_proto_depIdxs = []int32{
-	3, // 0: admit.v1alpha1.LeaseShareRequest.node:type_name -> admit.v1.NodeShare
-	2, // 1: admit.v1alpha1.LeaseShareResponse.share:type_name -> admit.v1alpha1.Share
-	4, // 2: admit.v1alpha1.LeaseShareResponse.shed:type_name -> admit.v1.Shed
-	5, // 3: admit.v1alpha1.LeaseShareResponse.decided:type_name -> admit.v1.LogPosition
-	6, // 4: admit.v1alpha1.Share.expires_in:type_name -> google.protobuf.Duration
-	6, // 5: admit.v1alpha1.Share.idle_return:type_name -> google.protobuf.Duration
-	7, // 6: admit.v1alpha1.Share.on_loss:type_name -> admit.v1.TokenShare.OnLoss
-	6, // 7: admit.v1alpha1.Share.safe_period:type_name -> google.protobuf.Duration
-	0, // 8: admit.v1alpha1.ShareService.LeaseShare:input_type -> admit.v1alpha1.LeaseShareRequest
-	1, // 9: admit.v1alpha1.ShareService.LeaseShare:output_type -> admit.v1alpha1.LeaseShareResponse
-	9, // [9:10] is the sub-list for method output_type
-	8, // [8:9] is the sub-list for method input_type
-	8, // [8:8] is the sub-list for extension type_name
-	8, // [8:8] is the sub-list for extension extendee
-	0, // [0:8] is the sub-list for field type_name
+	3,  // 0: admit.v1alpha1.LeaseShareRequest.node:type_name -> admit.v1.NodeShare
+	2,  // 1: admit.v1alpha1.LeaseShareResponse.share:type_name -> admit.v1alpha1.Share
+	4,  // 2: admit.v1alpha1.LeaseShareResponse.shed:type_name -> admit.v1.Shed
+	5,  // 3: admit.v1alpha1.LeaseShareResponse.decided:type_name -> admit.v1.LogPosition
+	6,  // 4: admit.v1alpha1.LeaseShareResponse.shedding:type_name -> admit.v1.Shedding
+	7,  // 5: admit.v1alpha1.Share.expires_in:type_name -> google.protobuf.Duration
+	7,  // 6: admit.v1alpha1.Share.idle_return:type_name -> google.protobuf.Duration
+	8,  // 7: admit.v1alpha1.Share.on_loss:type_name -> admit.v1.TokenShare.OnLoss
+	7,  // 8: admit.v1alpha1.Share.safe_period:type_name -> google.protobuf.Duration
+	0,  // 9: admit.v1alpha1.ShareService.LeaseShare:input_type -> admit.v1alpha1.LeaseShareRequest
+	1,  // 10: admit.v1alpha1.ShareService.LeaseShare:output_type -> admit.v1alpha1.LeaseShareResponse
+	10, // [10:11] is the sub-list for method output_type
+	9,  // [9:10] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1alpha1_share_service_proto_init() }
