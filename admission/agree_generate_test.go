@@ -47,6 +47,7 @@ func newAgreement(rt *rapid.T, seen admission.Tally) *agreement {
 	a.index = 1
 	a.generator.policy = a.drawPolicy()
 	a.step(admission.Entry{Index: a.index, T: a.at, W: a.wall, Ops: []admission.Op{
+		admission.Upgrade{Level: pick(&a.generator, "level", admission.Level2, admission.Level2, admission.Level1)},
 		admission.ApplyPolicy{Policy: a.generator.policy, ExpectedRevision: admission.AnyRevision},
 	}}, 0)
 	return a
@@ -86,6 +87,9 @@ func (g *generator) entry() admission.Entry {
 		e.T -= admission.Instant(g.span())
 	}
 	e.Ops = list(g, "ops", 0, pick(g, "most ops", 2, 1, 3, 8), g.op)
+	if g.chance(40, "upgrade") {
+		e.Ops = append(e.Ops, admission.Upgrade{Level: admission.Level2})
+	}
 	return e
 }
 

@@ -61,6 +61,8 @@ func (s *State) operate(op Op) Result {
 	switch op := op.(type) {
 	case TermStart:
 		s.detachAll()
+	case Upgrade:
+		return s.upgrade(op)
 	case ApplyPolicy:
 		return s.applyPolicy(op)
 	case *PutTenants:

@@ -15,7 +15,7 @@ type bench struct {
 
 func newBench(p PoolPolicy) *bench {
 	p.Name = "p"
-	b := &bench{State: New()}
+	b := &bench{State: NewAt(LatestLevel())}
 	b.w = birth
 	res := b.apply(0, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}, ExpectedRevision: AnyRevision})[0].(*PolicyResult)
 	if res.Err != nil {

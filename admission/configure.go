@@ -69,7 +69,7 @@ func (s *State) configure() {
 		p := old[name]
 		if p == nil {
 			s.pools.nums++
-			p = newPool(name, s.pools.nums)
+			p = newPool(name, s.pools.nums, s.featureLevel)
 		}
 		delete(old, name)
 		s.addPool(p)

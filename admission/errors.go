@@ -22,6 +22,7 @@ const (
 	InUse            ErrorReason = "IN_USE"
 	StaleRequest     ErrorReason = "STALE_REQUEST"
 	NotShared        ErrorReason = "NOT_SHARED"
+	UpgradeRequired  ErrorReason = "UPGRADE_REQUIRED"
 )
 
 // Error is why an operation could not be decided. It changed nothing.

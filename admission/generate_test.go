@@ -72,7 +72,7 @@ type law interface {
 
 // begin starts a history with a policy in force.
 func begin(t *rapid.T, n Tally, policy Policy, laws ...law) *history {
-	h := &history{T: t, State: New(), laws: laws, tally: n}
+	h := &history{T: t, State: NewAt(one(t, "level", Level2, Level2, Level1)), laws: laws, tally: n}
 	h.apply(Entry{Index: 1, T: 1, W: 1_000_000_000_000, Ops: []Op{ApplyPolicy{Policy: policy, ExpectedRevision: AnyRevision}}})
 	return h
 }
@@ -124,6 +124,9 @@ func (h *history) next(t *rapid.T, most int) Entry {
 		}
 		for range number(t, "ops", 0, most) {
 			e.Ops = append(e.Ops, h.drawOp(t, e.W))
+		}
+		if most > 0 && odds(t, "upgrade", 40) {
+			e.Ops = append(e.Ops, Upgrade{Level: Level2})
 		}
 		return step{e}
 	}).Draw(t, "entry").Entry

@@ -32,6 +32,8 @@ type Header struct {
 	// Revision and AppliedAt are those of the policy.
 	Revision  int64
 	AppliedAt Wall
+	// FeatureLevel 0 means Level1.
+	FeatureLevel FeatureLevel
 }
 
 // Snapshot returns the state as it is. Rows that the image shares with the state
@@ -41,6 +43,7 @@ func (s *State) Snapshot() *Image {
 		header: Header{
 			Index: s.index, T: s.t, W: s.w, LeaseOffset: s.leaseOffset, Epoch: s.epoch,
 			Grants: s.grants, Seq: s.seq, Pools: s.pools.nums, Revision: s.revision, AppliedAt: s.appliedAt,
+			FeatureLevel: s.featureLevel,
 		},
 		policy: PolicyRow{s.policy, s.draining},
 		past:   s.past,

@@ -13,6 +13,7 @@ import (
 // worked out. Of admission it knows the words (operations, results, policy) and
 // no code. The naive_*_test.go files are all of it.
 type naive struct {
+	level  admission.FeatureLevel // 0 until the first upgrade
 	index  uint64
 	t      admission.Instant
 	w      admission.Wall
@@ -119,6 +120,10 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		switch op := op.(type) {
 		case admission.TermStart:
 			n.detachAll()
+		case admission.Upgrade:
+			from := max(n.level, admission.Level1)
+			n.level = max(from, op.Level)
+			results[i] = &admission.UpgradeResult{From: from, To: n.level}
 		case admission.ApplyPolicy:
 			results[i] = n.applyPolicy(op)
 		case *admission.PutTenants:

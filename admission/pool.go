@@ -23,6 +23,8 @@ type pool struct {
 	overridden    []string // those with an override, sorted
 	// bucketIDs is the last id given to a bucket of either scope.
 	bucketIDs uint32
+	// featureLevel mirrors the state's, for rules that see only the pool.
+	featureLevel FeatureLevel
 
 	// refuseUnknown says that tenants without a word of their own are refused.
 	refuseUnknown bool
@@ -133,9 +135,9 @@ type lane struct {
 	ripening queuesDue       // ready queues with entries not counted as due yet
 }
 
-func newPool(name string, num uint32) *pool {
+func newPool(name string, num uint32, level FeatureLevel) *pool {
 	return &pool{
-		name: name, num: num,
+		name: name, num: num, featureLevel: level,
 		named:       newTree(nameLess),
 		puts:        map[string]*putRow{},
 		categoryUse: map[string]int64{},

@@ -11,7 +11,7 @@ import (
 // Image.Rows or Image.Stream: it keeps no *EntryRow. Rows that do not fit together are an error.
 func Restore(h Header, rows iter.Seq2[Row, error]) (*State, error) {
 	r := &restorer{
-		State:   New(),
+		State:   NewAt(h.FeatureLevel),
 		tenants: map[uint64]*tenant{},
 		retries: map[RetryPolicy]*RetryPolicy{}, cadences: map[CadencePolicy]*CadencePolicy{},
 		poolOf: map[string]PoolRow{}, names: map[queueKey]*queue{},
@@ -114,7 +114,7 @@ func (r *restorer) buildPools() error {
 		if !ok {
 			return fmt.Errorf("no row for pool %q", name)
 		}
-		p := newPool(name, row.Num)
+		p := newPool(name, row.Num, r.featureLevel)
 		r.addPool(p)
 		r.configurePool(p)
 		if err := p.restore(r.present(p), row); err != nil {

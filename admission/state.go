@@ -20,6 +20,8 @@ type State struct {
 	w           Wall
 	leaseOffset time.Duration
 	epoch       uint16
+
+	featureLevel FeatureLevel
 	// grants counts permits, for fences; positions those of the present entry;
 	// seq gives out places in line.
 	grants    int64
@@ -132,9 +134,11 @@ type registry struct {
 
 func (r *registry) byName(name string) *pool { return r.names[name] }
 
-// New returns an empty state: no policy, no pools, at instant 0.
+// New returns an empty state: no policy, no pools, at instant 0 and feature level 1.
 func New() *State {
 	return &State{
+		featureLevel: Level1,
+
 		pools:   registry{names: map[string]*pool{}},
 		rows:    newRows(),
 		line:    newTree(spotLess),

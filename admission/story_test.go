@@ -18,7 +18,7 @@ const birth = Wall(1_700_000_000_000_000_000)
 
 func tell(t *testing.T, p PoolPolicy) *story {
 	t.Helper()
-	s := &story{T: t, State: New()}
+	s := &story{T: t, State: NewAt(LatestLevel())}
 	s.w = birth
 	s.put(p)
 	return s

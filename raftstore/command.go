@@ -106,6 +106,8 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		}}}, nil
 	case *admission.ReportDemand:
 		return &storagev1.Op{Kind: &storagev1.Op_ReportDemand{ReportDemand: reportToStorage(op)}}, nil
+	case admission.Upgrade:
+		return &storagev1.Op{Kind: &storagev1.Op_Upgrade{Upgrade: &storagev1.Upgrade{Level: uint32(op.Level)}}}, nil
 	case admission.TermStart:
 		return &storagev1.Op{Kind: &storagev1.Op_TermStart{TermStart: &storagev1.TermStart{Gap: int64(op.Gap)}}}, nil
 	case admission.ApplyPolicy:
@@ -144,6 +146,8 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 		return admission.Detach{Waiter: waiterKeyFromStorage(d.GetWaiter())}, known(d)
 	case *storagev1.Op_ReportDemand:
 		return reportFromStorage(k.ReportDemand), known(k.ReportDemand)
+	case *storagev1.Op_Upgrade:
+		return admission.Upgrade{Level: admission.FeatureLevel(k.Upgrade.Level)}, checkLevel(k.Upgrade.Level)
 	case *storagev1.Op_TermStart:
 		return admission.TermStart{Gap: time.Duration(k.TermStart.Gap)}, known(k.TermStart)
 	case *storagev1.Op_ApplyPolicy:
@@ -158,6 +162,14 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 		}, known(p)
 	}
 	return nil, fmt.Errorf("%w: an operation that is not of one kind", ErrUnknownFormat)
+}
+
+// checkLevel rejects stored data whose feature level this version does not support.
+func checkLevel(level uint32) error {
+	if latest := admission.LatestLevel(); level < 1 || level > uint32(latest) {
+		return fmt.Errorf("%w: feature level %d, but this binary supports 1 to %d; run a newer admitd", ErrUnknownFormat, level, latest)
+	}
+	return nil
 }
 
 // known refuses a message with fields that this version would silently ignore.

@@ -3,6 +3,8 @@ package raftstore
 import (
 	"cmp"
 	"time"
+
+	"github.com/admitd/admit/admission"
 )
 
 // Config says where a store keeps its data and how it behaves. A zero field
@@ -27,6 +29,9 @@ type Config struct {
 	// Cluster makes the node a member of a cluster. Without it the node is alone
 	// and talks to nobody.
 	Cluster *Cluster
+
+	// maxLevel is the highest feature level that the node offers. Tests lower it.
+	maxLevel admission.FeatureLevel
 }
 
 func (c Config) withDefaults() Config {
@@ -37,6 +42,7 @@ func (c Config) withDefaults() Config {
 		c.WriteLimit = cmp.Or(c.WriteLimit, 3*cluster.ElectionTimeout)
 	}
 	c.WriteLimit = cmp.Or(c.WriteLimit, 10*time.Second)
+	c.maxLevel = cmp.Or(c.maxLevel, admission.LatestLevel())
 	if c.SnapshotEntries == 0 {
 		c.SnapshotEntries = 16384
 	}

@@ -32,6 +32,9 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.requireLevel(reqs...); err != nil {
+		return nil, err
+	}
 	if _, report := reqs[0].Op.(*admission.ReportDemand); report && len(reqs) == 1 {
 		a, err := t.report(ctx, reqs[0])
 		return []Answer{a}, err
@@ -100,6 +103,9 @@ func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration)
 	}
 	t, err := s.leading()
 	if err != nil {
+		return Answer{}, err
+	}
+	if err := s.requireLevel(req); err != nil {
 		return Answer{}, err
 	}
 	deadline, _ := ctx.Deadline()

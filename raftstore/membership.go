@@ -113,7 +113,7 @@ func (m *membership) info() peer.Info {
 	in := peer.Info{
 		NodeID: id.NodeID, ClusterID: id.ClusterID, PeerAddr: m.cfg.Advertise, GRPCAddr: m.cfg.GRPCAddr,
 		Founded: id.Standing == member, Expect: m.cfg.Expect,
-		Wall: m.s.clk.Now().Wall.UnixNano(),
+		Wall: m.s.clk.Now().Wall.UnixNano(), MaxLevel: int(m.s.cfg.maxLevel),
 	}
 	in.Applied, in.Digest = m.s.fsm.decided()
 	if r := m.s.running(); r != nil {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
-	"github.com/admitd/admit/raftstore/peer"
 )
 
 // snapshotFormat is the version of the frames and rows.
@@ -96,7 +95,7 @@ func writeRows(f *frameWriter, rows iter.Seq[admission.Row]) (count uint64, err 
 
 func headerToStorage(h admission.Header) *storagev1.SnapshotHeader {
 	return &storagev1.SnapshotHeader{
-		FormatVersion: snapshotFormat, FeatureLevel: peer.FeatureLevel,
+		FormatVersion: snapshotFormat, FeatureLevel: uint32(h.FeatureLevel),
 		Index: h.Index, T: int64(h.T), W: int64(h.W), LeaseOffset: int64(h.LeaseOffset), Epoch: uint32(h.Epoch),
 		Grants: h.Grants, Seq: h.Seq, Pools: h.Pools, Revision: h.Revision, AppliedAt: int64(h.AppliedAt),
 	}
@@ -106,6 +105,6 @@ func headerFromStorage(m *storagev1.SnapshotHeader) admission.Header {
 	return admission.Header{
 		Index: m.Index, T: admission.Instant(m.T), W: admission.Wall(m.W), LeaseOffset: time.Duration(m.LeaseOffset),
 		Epoch: uint16(m.Epoch), Grants: m.Grants, Seq: m.Seq, Pools: m.Pools, Revision: m.Revision,
-		AppliedAt: admission.Wall(m.AppliedAt),
+		AppliedAt: admission.Wall(m.AppliedAt), FeatureLevel: admission.FeatureLevel(m.FeatureLevel),
 	}
 }

@@ -191,7 +191,7 @@ func TestDamagedSnapshotsAreRefused(t *testing.T) {
 func TestSnapshotsOfNewerVersionsAreRefused(t *testing.T) {
 	for _, h := range []*storagev1.SnapshotHeader{
 		{FormatVersion: snapshotFormat + 1, FeatureLevel: peer.FeatureLevel},
-		{FormatVersion: snapshotFormat, FeatureLevel: peer.FeatureLevel + 1},
+		{FormatVersion: snapshotFormat, FeatureLevel: uint32(admission.LatestLevel()) + 1},
 	} {
 		var b bytes.Buffer
 		f, err := newFrameWriter(&b)

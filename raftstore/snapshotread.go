@@ -12,7 +12,6 @@ import (
 
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
-	"github.com/admitd/admit/raftstore/peer"
 )
 
 // readSnapshot builds the state that was written, whole or not at all, and returns
@@ -35,9 +34,11 @@ func readSnapshot(r io.Reader) (_ *admission.State, results uint64, _ error) {
 	if err := proto.Unmarshal(content, &header); err != nil || first.kind != headerFrame {
 		return nil, 0, fmt.Errorf("%w: a snapshot without a header: %w", ErrCorrupt, err)
 	}
-	if header.FormatVersion != snapshotFormat || header.FeatureLevel != peer.FeatureLevel {
-		return nil, 0, fmt.Errorf("%w: a snapshot of format %d, feature level %d", ErrUnknownFormat, header.FormatVersion,
-			header.FeatureLevel)
+	if header.FormatVersion != snapshotFormat {
+		return nil, 0, fmt.Errorf("%w: a snapshot of format %d", ErrUnknownFormat, header.FormatVersion)
+	}
+	if err := checkLevel(header.FeatureLevel); err != nil {
+		return nil, 0, err
 	}
 	st, err := admission.Restore(headerFromStorage(&header), readRows(f))
 	if err != nil {

@@ -51,6 +51,10 @@ func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
 	t.refuse(t.now, len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
 	calls := make([]*call, 0, len(subs))
 	for _, sub := range subs {
+		if err := t.s.requireLevel(sub.Request); err != nil {
+			sub.Done(Answer{}, err)
+			continue
+		}
 		if sub.own[0].Result != nil {
 			sub.Done(sub.own[0], nil)
 			continue

@@ -88,10 +88,18 @@ func (t *term) propose(gap time.Duration) error {
 	if err != nil {
 		return err
 	}
+	ops := [][]byte{op}
+	if level := t.s.bootstrapLevel(); level > admission.Level1 {
+		upgrade, err := appendOp(nil, admission.Upgrade{Level: level})
+		if err != nil {
+			return err
+		}
+		ops = append(ops, upgrade)
+	}
 	t.lastID++
 	at := stamp{proposal: t.lastID, w: wall(t.start)}
 	t.s.fsm.read(func(st *admission.State) { at.t, _ = st.Now() })
-	data, err := encodeCommand(at, [][]byte{op}, len(op))
+	data, err := encodeCommand(at, ops, len(op))
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ type fakeStore struct {
 
 func newFakeStore() *fakeStore {
 	return &fakeStore{
-		state:   admission.New(),
+		state:   admission.NewAt(admission.LatestLevel()),
 		wall:    admission.Wall(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixNano()),
 		ready:   true,
 		changed: make(chan struct{}),

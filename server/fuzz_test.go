@@ -67,7 +67,7 @@ type history struct {
 }
 
 func newHistory() *history {
-	h := &history{state: admission.New()}
+	h := &history{state: admission.NewAt(admission.LatestLevel())}
 	h.entry.W = admission.Wall(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixNano())
 	op, err := readApplyPolicy(&admitv1.ApplyPolicyRequest{Policy: testPolicy()})
 	if err != nil {

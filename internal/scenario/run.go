@@ -81,7 +81,7 @@ func (f *File) Run() []Result {
 
 func (f *File) run(t *Test) []Mismatch {
 	r := &run{
-		file: f, test: t, state: admission.New(), permits: map[string]admission.Token{}, grants: map[owner]int64{},
+		file: f, test: t, state: admission.NewAt(admission.LatestLevel()), permits: map[string]admission.Token{}, grants: map[owner]int64{},
 		waits: map[admission.WaiterKey]string{},
 	}
 	op := admission.ApplyPolicy{Policy: t.policy.core, ExpectedRevision: admission.AnyRevision}

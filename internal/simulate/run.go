@@ -73,7 +73,7 @@ func (r *run) fail(s *Stream, why *admission.Error) {
 }
 
 func newRun(w *Workload) *run {
-	r := &run{w: w, state: admission.New(), asks: map[admission.WaiterKey]*job{}}
+	r := &run{w: w, state: admission.NewAt(admission.LatestLevel()), asks: map[admission.WaiterKey]*job{}}
 	for i := range w.policy.Pools {
 		r.ledgers = append(r.ledgers, newLedger(r, &w.policy.Pools[i]))
 	}

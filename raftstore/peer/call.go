@@ -23,6 +23,8 @@ type Info struct {
 	Applied   uint64 `json:"applied"`
 	// Digest is what the results of all entries up to Applied come to, if it is known.
 	Digest *uint64 `json:"digest,omitempty"`
+	// MaxLevel is the highest feature level that its binary supports. Level 1 binaries omit it.
+	MaxLevel int `json:"max_level,omitempty"`
 }
 
 // Address is where a node is.

@@ -9,7 +9,7 @@
 // messages, and a log outlives the binary that wrote it.
 //
 // A field number is never used again, and a change that old nodes would decide
-// differently gets a new command version (the envelope around a Command).
+// differently is gated on the feature level (see Upgrade).
 
 package storagev1
 
@@ -190,6 +190,7 @@ type Op struct {
 	//	*Op_Take
 	//	*Op_LeaseShare
 	//	*Op_PutTenants
+	//	*Op_Upgrade
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -376,6 +377,15 @@ func (x *Op) GetPutTenants() *PutTenants {
 	return nil
 }
 
+func (x *Op) GetUpgrade() *Upgrade {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_Upgrade); ok {
+			return x.Upgrade
+		}
+	}
+	return nil
+}
+
 type isOp_Kind interface {
 	isOp_Kind()
 }
@@ -460,6 +470,11 @@ type Op_PutTenants struct {
 	PutTenants *PutTenants `protobuf:"bytes,20,opt,name=put_tenants,json=putTenants,proto3,oneof"`
 }
 
+type Op_Upgrade struct {
+	// Raises the feature level.
+	Upgrade *Upgrade `protobuf:"bytes,16,opt,name=upgrade,proto3,oneof"`
+}
+
 func (*Op_TermStart) isOp_Kind() {}
 
 func (*Op_ApplyPolicy) isOp_Kind() {}
@@ -492,6 +507,54 @@ func (*Op_LeaseShare) isOp_Kind() {}
 
 func (*Op_PutTenants) isOp_Kind() {}
 
+func (*Op_Upgrade) isOp_Kind() {}
+
+// Upgrade raises the feature level.
+type Upgrade struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new level. A node that does not support it stops.
+	Level         uint32 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Upgrade) Reset() {
+	*x = Upgrade{}
+	mi := &file_admit_storage_v1_command_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Upgrade) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Upgrade) ProtoMessage() {}
+
+func (x *Upgrade) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_command_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Upgrade.ProtoReflect.Descriptor instead.
+func (*Upgrade) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Upgrade) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
 // TermStart opens a leader's term.
 type TermStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -504,7 +567,7 @@ type TermStart struct {
 
 func (x *TermStart) Reset() {
 	*x = TermStart{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -516,7 +579,7 @@ func (x *TermStart) String() string {
 func (*TermStart) ProtoMessage() {}
 
 func (x *TermStart) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -529,7 +592,7 @@ func (x *TermStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermStart.ProtoReflect.Descriptor instead.
 func (*TermStart) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{3}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *TermStart) GetGap() int64 {
@@ -554,7 +617,7 @@ type ApplyPolicy struct {
 
 func (x *ApplyPolicy) Reset() {
 	*x = ApplyPolicy{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -566,7 +629,7 @@ func (x *ApplyPolicy) String() string {
 func (*ApplyPolicy) ProtoMessage() {}
 
 func (x *ApplyPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -579,7 +642,7 @@ func (x *ApplyPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPolicy.ProtoReflect.Descriptor instead.
 func (*ApplyPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{4}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ApplyPolicy) GetPolicy() *Policy {
@@ -616,7 +679,7 @@ type PutTenants struct {
 
 func (x *PutTenants) Reset() {
 	*x = PutTenants{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -628,7 +691,7 @@ func (x *PutTenants) String() string {
 func (*PutTenants) ProtoMessage() {}
 
 func (x *PutTenants) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -641,7 +704,7 @@ func (x *PutTenants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTenants.ProtoReflect.Descriptor instead.
 func (*PutTenants) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PutTenants) GetPool() string {
@@ -671,7 +734,7 @@ type TenantPut struct {
 
 func (x *TenantPut) Reset() {
 	*x = TenantPut{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -683,7 +746,7 @@ func (x *TenantPut) String() string {
 func (*TenantPut) ProtoMessage() {}
 
 func (x *TenantPut) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -696,7 +759,7 @@ func (x *TenantPut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPut.ProtoReflect.Descriptor instead.
 func (*TenantPut) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{6}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TenantPut) GetTenant() *TenantPolicy {
@@ -732,7 +795,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -744,7 +807,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -757,7 +820,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Pause) GetKind() uint32 {
@@ -834,7 +897,7 @@ type Acquire struct {
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -846,7 +909,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -859,7 +922,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Acquire) GetPool() string {
@@ -980,7 +1043,7 @@ type WaiterKey struct {
 
 func (x *WaiterKey) Reset() {
 	*x = WaiterKey{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -992,7 +1055,7 @@ func (x *WaiterKey) String() string {
 func (*WaiterKey) ProtoMessage() {}
 
 func (x *WaiterKey) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1005,7 +1068,7 @@ func (x *WaiterKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaiterKey.ProtoReflect.Descriptor instead.
 func (*WaiterKey) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WaiterKey) GetIndex() uint64 {
@@ -1033,7 +1096,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1045,7 +1108,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1058,7 +1121,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Detach) GetWaiter() *WaiterKey {
@@ -1087,7 +1150,7 @@ type ReportDemand struct {
 
 func (x *ReportDemand) Reset() {
 	*x = ReportDemand{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1099,7 +1162,7 @@ func (x *ReportDemand) String() string {
 func (*ReportDemand) ProtoMessage() {}
 
 func (x *ReportDemand) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1112,7 +1175,7 @@ func (x *ReportDemand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportDemand.ProtoReflect.Descriptor instead.
 func (*ReportDemand) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReportDemand) GetPool() string {
@@ -1181,7 +1244,7 @@ type NextDue struct {
 
 func (x *NextDue) Reset() {
 	*x = NextDue{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1193,7 +1256,7 @@ func (x *NextDue) String() string {
 func (*NextDue) ProtoMessage() {}
 
 func (x *NextDue) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1206,7 +1269,7 @@ func (x *NextDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextDue.ProtoReflect.Descriptor instead.
 func (*NextDue) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *NextDue) GetPool() string {
@@ -1301,7 +1364,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1313,7 +1376,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1326,7 +1389,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Node) GetId() string {
@@ -1363,7 +1426,7 @@ type Renew struct {
 
 func (x *Renew) Reset() {
 	*x = Renew{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1438,7 @@ func (x *Renew) String() string {
 func (*Renew) ProtoMessage() {}
 
 func (x *Renew) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1451,7 @@ func (x *Renew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Renew.ProtoReflect.Descriptor instead.
 func (*Renew) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Renew) GetTokens() []*Token {
@@ -1427,7 +1490,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1502,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1515,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Release) GetToken() *Token {
@@ -1514,7 +1577,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1589,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1602,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Token) GetEpoch() uint32 {
@@ -1583,7 +1646,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1595,7 +1658,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1608,7 +1671,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Schedule) GetPool() string {
@@ -1656,7 +1719,7 @@ type EntrySpec struct {
 
 func (x *EntrySpec) Reset() {
 	*x = EntrySpec{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1731,7 @@ func (x *EntrySpec) String() string {
 func (*EntrySpec) ProtoMessage() {}
 
 func (x *EntrySpec) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1744,7 @@ func (x *EntrySpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntrySpec.ProtoReflect.Descriptor instead.
 func (*EntrySpec) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *EntrySpec) GetTenant() string {
@@ -1776,7 +1839,7 @@ type Unschedule struct {
 
 func (x *Unschedule) Reset() {
 	*x = Unschedule{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1788,7 +1851,7 @@ func (x *Unschedule) String() string {
 func (*Unschedule) ProtoMessage() {}
 
 func (x *Unschedule) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1801,7 +1864,7 @@ func (x *Unschedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unschedule.ProtoReflect.Descriptor instead.
 func (*Unschedule) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Unschedule) GetPool() string {
@@ -1842,7 +1905,7 @@ type DeadFilter struct {
 
 func (x *DeadFilter) Reset() {
 	*x = DeadFilter{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +1917,7 @@ func (x *DeadFilter) String() string {
 func (*DeadFilter) ProtoMessage() {}
 
 func (x *DeadFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +1930,7 @@ func (x *DeadFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadFilter.ProtoReflect.Descriptor instead.
 func (*DeadFilter) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeadFilter) GetTenant() string {
@@ -1913,7 +1976,7 @@ type DeadCursor struct {
 
 func (x *DeadCursor) Reset() {
 	*x = DeadCursor{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1925,7 +1988,7 @@ func (x *DeadCursor) String() string {
 func (*DeadCursor) ProtoMessage() {}
 
 func (x *DeadCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1938,7 +2001,7 @@ func (x *DeadCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadCursor.ProtoReflect.Descriptor instead.
 func (*DeadCursor) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeadCursor) GetAfter() uint64 {
@@ -1981,7 +2044,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2056,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2069,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Redrive) GetPool() string {
@@ -2061,7 +2124,7 @@ type PurgeDead struct {
 
 func (x *PurgeDead) Reset() {
 	*x = PurgeDead{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2073,7 +2136,7 @@ func (x *PurgeDead) String() string {
 func (*PurgeDead) ProtoMessage() {}
 
 func (x *PurgeDead) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2086,7 +2149,7 @@ func (x *PurgeDead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeDead.ProtoReflect.Descriptor instead.
 func (*PurgeDead) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PurgeDead) GetPool() string {
@@ -2130,7 +2193,7 @@ type Take struct {
 
 func (x *Take) Reset() {
 	*x = Take{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2142,7 +2205,7 @@ func (x *Take) String() string {
 func (*Take) ProtoMessage() {}
 
 func (x *Take) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2155,7 +2218,7 @@ func (x *Take) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Take.ProtoReflect.Descriptor instead.
 func (*Take) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Take) GetPool() string {
@@ -2191,7 +2254,7 @@ type TakePart struct {
 
 func (x *TakePart) Reset() {
 	*x = TakePart{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2203,7 +2266,7 @@ func (x *TakePart) String() string {
 func (*TakePart) ProtoMessage() {}
 
 func (x *TakePart) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2216,7 +2279,7 @@ func (x *TakePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakePart.ProtoReflect.Descriptor instead.
 func (*TakePart) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TakePart) GetTenant() string {
@@ -2275,7 +2338,7 @@ type LeaseShare struct {
 
 func (x *LeaseShare) Reset() {
 	*x = LeaseShare{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2287,7 +2350,7 @@ func (x *LeaseShare) String() string {
 func (*LeaseShare) ProtoMessage() {}
 
 func (x *LeaseShare) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2300,7 +2363,7 @@ func (x *LeaseShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseShare.ProtoReflect.Descriptor instead.
 func (*LeaseShare) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{26}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LeaseShare) GetPool() string {
@@ -2358,7 +2421,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05check\x18\x05 \x01(\v2\x17.admit.storage.v1.CheckR\x05check\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xb0\a\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xe7\a\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2382,8 +2445,11 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\vlease_share\x18\x0f \x01(\v2\x1c.admit.storage.v1.LeaseShareH\x00R\n" +
 	"leaseShare\x12?\n" +
 	"\vput_tenants\x18\x14 \x01(\v2\x1c.admit.storage.v1.PutTenantsH\x00R\n" +
-	"putTenantsB\x06\n" +
-	"\x04kind\"\x1d\n" +
+	"putTenants\x125\n" +
+	"\aupgrade\x18\x10 \x01(\v2\x19.admit.storage.v1.UpgradeH\x00R\aupgradeB\x06\n" +
+	"\x04kind\"\x1f\n" +
+	"\aUpgrade\x12\x14\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\"\x1d\n" +
 	"\tTermStart\x12\x10\n" +
 	"\x03gap\x18\x01 \x01(\x03R\x03gap\"\x82\x01\n" +
 	"\vApplyPolicy\x120\n" +
@@ -2547,78 +2613,80 @@ func file_admit_storage_v1_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Command)(nil),      // 0: admit.storage.v1.Command
 	(*Check)(nil),        // 1: admit.storage.v1.Check
 	(*Op)(nil),           // 2: admit.storage.v1.Op
-	(*TermStart)(nil),    // 3: admit.storage.v1.TermStart
-	(*ApplyPolicy)(nil),  // 4: admit.storage.v1.ApplyPolicy
-	(*PutTenants)(nil),   // 5: admit.storage.v1.PutTenants
-	(*TenantPut)(nil),    // 6: admit.storage.v1.TenantPut
-	(*Pause)(nil),        // 7: admit.storage.v1.Pause
-	(*Acquire)(nil),      // 8: admit.storage.v1.Acquire
-	(*WaiterKey)(nil),    // 9: admit.storage.v1.WaiterKey
-	(*Detach)(nil),       // 10: admit.storage.v1.Detach
-	(*ReportDemand)(nil), // 11: admit.storage.v1.ReportDemand
-	(*NextDue)(nil),      // 12: admit.storage.v1.NextDue
-	(*Node)(nil),         // 13: admit.storage.v1.Node
-	(*Renew)(nil),        // 14: admit.storage.v1.Renew
-	(*Release)(nil),      // 15: admit.storage.v1.Release
-	(*Token)(nil),        // 16: admit.storage.v1.Token
-	(*Schedule)(nil),     // 17: admit.storage.v1.Schedule
-	(*EntrySpec)(nil),    // 18: admit.storage.v1.EntrySpec
-	(*Unschedule)(nil),   // 19: admit.storage.v1.Unschedule
-	(*DeadFilter)(nil),   // 20: admit.storage.v1.DeadFilter
-	(*DeadCursor)(nil),   // 21: admit.storage.v1.DeadCursor
-	(*Redrive)(nil),      // 22: admit.storage.v1.Redrive
-	(*PurgeDead)(nil),    // 23: admit.storage.v1.PurgeDead
-	(*Take)(nil),         // 24: admit.storage.v1.Take
-	(*TakePart)(nil),     // 25: admit.storage.v1.TakePart
-	(*LeaseShare)(nil),   // 26: admit.storage.v1.LeaseShare
-	nil,                  // 27: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Policy)(nil),       // 28: admit.storage.v1.Policy
-	(*TenantPolicy)(nil), // 29: admit.storage.v1.TenantPolicy
+	(*Upgrade)(nil),      // 3: admit.storage.v1.Upgrade
+	(*TermStart)(nil),    // 4: admit.storage.v1.TermStart
+	(*ApplyPolicy)(nil),  // 5: admit.storage.v1.ApplyPolicy
+	(*PutTenants)(nil),   // 6: admit.storage.v1.PutTenants
+	(*TenantPut)(nil),    // 7: admit.storage.v1.TenantPut
+	(*Pause)(nil),        // 8: admit.storage.v1.Pause
+	(*Acquire)(nil),      // 9: admit.storage.v1.Acquire
+	(*WaiterKey)(nil),    // 10: admit.storage.v1.WaiterKey
+	(*Detach)(nil),       // 11: admit.storage.v1.Detach
+	(*ReportDemand)(nil), // 12: admit.storage.v1.ReportDemand
+	(*NextDue)(nil),      // 13: admit.storage.v1.NextDue
+	(*Node)(nil),         // 14: admit.storage.v1.Node
+	(*Renew)(nil),        // 15: admit.storage.v1.Renew
+	(*Release)(nil),      // 16: admit.storage.v1.Release
+	(*Token)(nil),        // 17: admit.storage.v1.Token
+	(*Schedule)(nil),     // 18: admit.storage.v1.Schedule
+	(*EntrySpec)(nil),    // 19: admit.storage.v1.EntrySpec
+	(*Unschedule)(nil),   // 20: admit.storage.v1.Unschedule
+	(*DeadFilter)(nil),   // 21: admit.storage.v1.DeadFilter
+	(*DeadCursor)(nil),   // 22: admit.storage.v1.DeadCursor
+	(*Redrive)(nil),      // 23: admit.storage.v1.Redrive
+	(*PurgeDead)(nil),    // 24: admit.storage.v1.PurgeDead
+	(*Take)(nil),         // 25: admit.storage.v1.Take
+	(*TakePart)(nil),     // 26: admit.storage.v1.TakePart
+	(*LeaseShare)(nil),   // 27: admit.storage.v1.LeaseShare
+	nil,                  // 28: admit.storage.v1.NextDue.LaneLimitsEntry
+	(*Policy)(nil),       // 29: admit.storage.v1.Policy
+	(*TenantPolicy)(nil), // 30: admit.storage.v1.TenantPolicy
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
 	1,  // 1: admit.storage.v1.Command.check:type_name -> admit.storage.v1.Check
-	3,  // 2: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
-	4,  // 3: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
-	7,  // 4: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
-	8,  // 5: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
-	12, // 6: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
-	14, // 7: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
-	15, // 8: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
-	17, // 9: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
-	19, // 10: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
-	10, // 11: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
-	11, // 12: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
-	22, // 13: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
-	23, // 14: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
-	24, // 15: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
-	26, // 16: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
-	5,  // 17: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
-	28, // 18: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	6,  // 19: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	29, // 20: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	9,  // 21: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	27, // 22: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	13, // 23: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	16, // 24: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	16, // 25: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	18, // 26: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
-	20, // 27: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
-	21, // 28: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
-	20, // 29: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
-	21, // 30: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
-	25, // 31: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	13, // 32: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	4,  // 2: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
+	5,  // 3: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
+	8,  // 4: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
+	9,  // 5: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
+	13, // 6: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
+	15, // 7: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
+	16, // 8: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
+	18, // 9: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
+	20, // 10: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
+	11, // 11: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
+	12, // 12: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
+	23, // 13: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
+	24, // 14: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
+	25, // 15: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
+	27, // 16: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
+	6,  // 17: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
+	3,  // 18: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
+	29, // 19: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	7,  // 20: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	30, // 21: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	10, // 22: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	28, // 23: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	14, // 24: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	17, // 25: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	17, // 26: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	19, // 27: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
+	21, // 28: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
+	22, // 29: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
+	21, // 30: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
+	22, // 31: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
+	26, // 32: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	14, // 33: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	34, // [34:34] is the sub-list for method output_type
+	34, // [34:34] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -2644,6 +2712,7 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_Take)(nil),
 		(*Op_LeaseShare)(nil),
 		(*Op_PutTenants)(nil),
+		(*Op_Upgrade)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2651,7 +2720,7 @@ func file_admit_storage_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_command_proto_rawDesc), len(file_admit_storage_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

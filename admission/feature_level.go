@@ -1,0 +1,62 @@
+package admission
+
+// FeatureLevel selects the version of the rules. It is replicated state, and every
+// change to a decision is gated on it, so a log always replays to the same results.
+type FeatureLevel uint32
+
+// The feature levels. docs/upgrade.md lists what each one changes.
+const (
+	Level1 FeatureLevel = 1
+	Level2 FeatureLevel = 2
+)
+
+// LatestLevel returns the highest feature level that this version supports.
+func LatestLevel() FeatureLevel { return Level2 }
+
+// Upgrade raises the feature level to Level, which must not exceed LatestLevel. It never
+// lowers it. Its result is an *UpgradeResult.
+type Upgrade struct {
+	Level FeatureLevel
+}
+
+// UpgradeResult holds the feature level before and after an Upgrade.
+type UpgradeResult struct {
+	From, To FeatureLevel
+}
+
+func (Upgrade) isOp() {}
+
+// NewAt returns an empty state at a feature level. Use New to replay a log: every log
+// starts at level 1 and records its own upgrades.
+func NewAt(level FeatureLevel) *State {
+	s := New()
+	s.upgrade(Upgrade{Level: level})
+	return s
+}
+
+// FeatureLevel returns the feature level in force.
+func (s *State) FeatureLevel() FeatureLevel { return s.featureLevel }
+
+func (s *State) upgrade(op Upgrade) *UpgradeResult {
+	from := s.featureLevel
+	s.featureLevel = max(from, op.Level)
+	for _, p := range s.pools.list {
+		p.featureLevel = s.featureLevel
+	}
+	return &UpgradeResult{From: from, To: s.featureLevel}
+}
+
+// gatedOp is an operation that needs more than level 1, always or for some fields.
+type gatedOp interface {
+	requiredLevel() (level FeatureLevel, feature string)
+}
+
+// RequiredLevel returns the lowest feature level at which op may be logged, and the API
+// name of the field or call that needs it. Older binaries cannot decode such an
+// operation, so the caller must reject it below that level.
+func RequiredLevel(op Op) (level FeatureLevel, feature string) {
+	if gated, ok := op.(gatedOp); ok {
+		return gated.requiredLevel()
+	}
+	return Level1, ""
+}
