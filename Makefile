@@ -38,6 +38,17 @@ generate-check: ## fail if the Go code of proto/ and the promise are not what it
 	$(BUILD_PROMISE) "$$out/api.binpb" && \
 	cmp "$$out/api.binpb" $(PROMISE)
 
+# RELEASE is the commit of feature level 1. EXTRACT_RELEASE puts its source in a
+# temporary directory, $release, for the rest of a recipe line.
+RELEASE := d816dfa
+EXTRACT_RELEASE = release=$$(mktemp -d) && trap 'rm -rf "$$release"' EXIT && \
+	{ git cat-file -e $(RELEASE) || { echo "commit $(RELEASE) is missing: run git fetch --unshallow" >&2; exit 1; }; } && \
+	git archive $(RELEASE) | tar -x -C "$$release"
+
+.PHONY: api-check
+api-check: ## fail if the exported Go API is incompatible with the level 1 release
+	@$(EXTRACT_RELEASE) && tools/api-check.sh "$$release"
+
 .PHONY: build
 build: ## build admitd and admitctl into bin/
 	go build -o bin/ ./cmd/...
