@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/bulk"
+	"github.com/admitd/admit/internal/trim"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
@@ -57,6 +58,7 @@ func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAc
 		}
 		out.Results = append(out.Results, writeBatchAcquire(i, a, res))
 	}
+	trim.Response(out)
 	return out, nil
 }
 
@@ -120,6 +122,7 @@ func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchRe
 		}
 		out.Results = append(out.Results, writeBatchRelease(i, a, res))
 	}
+	trim.Response(out)
 	return out, nil
 }
 
@@ -142,7 +145,9 @@ func (s *admissionService) NextDue(ctx context.Context, in *admitv1.NextDueReque
 		return nil, res.Err
 	}
 	s.metrics.claimed(in.GetPool(), res)
-	return writeNextDue(answer, res), nil
+	out := writeNextDue(answer, res)
+	trim.Response(out)
+	return out, nil
 }
 
 // do has one operation decided.

@@ -100,7 +100,7 @@ func (r *router) route(ctx context.Context, req any, method string, handler grpc
 	}
 	// It fails only where nothing can be sent any more, answers neither.
 	_ = grpc.SetTrailer(ctx, metadata.Pairs(leaderTrailer, leader.LeaderAddr))
-	return encoded(answer), nil
+	return trimForwarded(m, answer)
 }
 
 // forward has the leader answer a call.

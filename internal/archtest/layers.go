@@ -59,6 +59,8 @@ var layers = []layer{
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/repeat", why: "it knows the API's requests, and not who answers them",
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
+	{pkg: "./internal/trim", why: "nodes and sidecars share it, so it depends only on the API",
+		may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/logline", why: "it writes the core's entries as text, and no more",
 		may: []string{"./admission"}},
 	{pkg: "./internal/tracing", why: leafWhy},
@@ -106,10 +108,10 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/bulk", "./internal/clock", "./internal/localaddr", "./internal/hangup", "./internal/codec", "./internal/repeat"}},
+		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/bulk", "./internal/clock", "./internal/localaddr", "./internal/hangup", "./internal/codec", "./internal/repeat", "./internal/trim"}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
-		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/hangup", "./internal/codec", "./internal/repeat"},
+		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/hangup", "./internal/codec", "./internal/repeat", "./internal/trim"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/certs", "./internal/tokens", // to run beside a real node
 		},
