@@ -75,6 +75,9 @@ func sheddingQuery(op admission.Op, result admission.Result, it *item) admission
 	case *admission.AcquireResult:
 		a := op.(*admission.Acquire)
 		return ifKnown(r.Err, admission.SheddingQuery{Pool: a.Pool, Tenant: a.Tenant})
+	case *admission.LeaseShareResult:
+		l := op.(*admission.LeaseShare)
+		return ifKnown(r.Err, admission.SheddingQuery{Pool: l.Pool, Tenant: l.Tenant})
 	case *admission.ReportResult:
 		d := op.(*admission.ReportDemand)
 		return ifKnown(r.Err, admission.SheddingQuery{Pool: d.Pool, Tenant: d.Tenant})

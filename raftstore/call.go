@@ -47,8 +47,20 @@ type Answer struct {
 	DryRun bool
 	// Waited is how long an Acquire was in line, 0 if it was not.
 	Waited time.Duration
+	// Elapsed is the time from this call's arrival to its decision, from which a
+	// permit's ExpiresIn counts. Unlike Waited, it excludes earlier attempts and
+	// the commit, so it never overstates.
+	Elapsed time.Duration
 	// Levels are how the buckets of each part of a Take stand.
 	Levels [][]admission.TakeLevel
+}
+
+// setElapsed sets Elapsed for a call that arrived in the term that decided it.
+// Every grant has a Shedding, which carries the time of its log entry.
+func (a *Answer) setElapsed(arrived admission.Instant) {
+	if a.Shedding != nil {
+		a.Elapsed = max(a.Shedding.At.Sub(arrived), 0)
+	}
 }
 
 // Place is where in the log something was decided.

@@ -39,6 +39,7 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 		a, err := t.report(ctx, reqs[0])
 		return []Answer{a}, err
 	}
+	arrived, _ := t.now()
 	deadline, _ := ctx.Deadline()
 	for _, r := range reqs {
 		s.shorten(r, deadline)
@@ -47,7 +48,13 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 	if t.refuseAll(reqs, answers) {
 		return answers, nil
 	}
-	return t.decide(ctx, reqs, answers)
+	if answers, err = t.decide(ctx, reqs, answers); err != nil {
+		return nil, err
+	}
+	for i := range answers {
+		answers[i].setElapsed(arrived)
+	}
+	return answers, nil
 }
 
 // refuseAll answers the requests that the state refuses, and says whether that is all.
@@ -108,6 +115,7 @@ func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration)
 	if err := s.requireLevel(req); err != nil {
 		return Answer{}, err
 	}
+	arrived, _ := t.now()
 	deadline, _ := ctx.Deadline()
 	wait := s.patience(deadline, maxWait)
 	p, err := t.polls.enter(ctx, req, wait > 0)
@@ -131,6 +139,7 @@ func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration)
 		}
 		a, again, err := t.claim(c, p)
 		if !again {
+			a.setElapsed(arrived)
 			return a, err
 		}
 	}

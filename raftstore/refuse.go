@@ -48,7 +48,9 @@ func (t *term) refusal(
 			a.Levels = st.TakeLevels(at, op)
 		}
 	case *admission.LeaseShare:
-		a.Result, stands = st.DecideLease(at, op)
+		if a.Result, stands = st.DecideLease(at, op); stands {
+			a.Shedding = t.showRefused(st, at, w, sheddingQuery(op, a.Result, nil), sheds)
+		}
 	case *admission.Acquire:
 		res := st.Decide(at, op)
 		if stands = r.DryRun || !t.mustLog(st, at, op, &res); !stands {

@@ -21,9 +21,10 @@ type Submission struct {
 	// and while the state is locked: it must not block, nor call the store.
 	Done func(Answer, error)
 
-	term *term
-	call call
-	own  [1]Answer
+	term    *term
+	arrived admission.Instant
+	call    call
+	own     [1]Answer
 }
 
 // Submit is Do for each of many requests, each a call of its own, without waiting:
@@ -45,7 +46,9 @@ func (s *Store) Submit(ctx context.Context, subs ...*Submission) {
 // begin answers the submissions that need no log entry, and returns the calls of the
 // others.
 func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
+	arrived, _ := t.now()
 	for _, sub := range subs {
+		sub.arrived = arrived
 		t.s.shorten(sub.Request, sub.Deadline)
 	}
 	t.refuse(t.now, len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
@@ -97,6 +100,7 @@ func (sub *Submission) ended() {
 		sub.Done(Answer{}, err)
 		return
 	}
+	answers[0].setElapsed(sub.arrived)
 	sub.Done(answers[0], nil)
 }
 

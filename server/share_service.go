@@ -50,7 +50,7 @@ func readLeaseShare(in *admitv1alpha1.LeaseShareRequest) (*admission.LeaseShare,
 }
 
 func writeLeaseShare(a raftstore.Answer, r *admission.LeaseShareResult) *admitv1alpha1.LeaseShareResponse {
-	out := &admitv1alpha1.LeaseShareResponse{Decided: writePlace(a.Place), PolicyRevision: r.Revision}
+	out := &admitv1alpha1.LeaseShareResponse{Decided: writePlace(a.Place), PolicyRevision: r.Revision, Shedding: showShedding(a.Shedding)}
 	if r.Shed != nil {
 		out.Outcome = &admitv1alpha1.LeaseShareResponse_Shed{Shed: writeShed(r.Shed)}
 		return out

@@ -33,9 +33,18 @@ func writePlace(p raftstore.Place) *admitv1.LogPosition {
 }
 
 func writeAcquire(a raftstore.Answer, r *admission.AcquireResult) *admitv1.AcquireResponse {
-	return &admitv1.AcquireResponse{
+	out := &admitv1.AcquireResponse{
 		Decision: writeDecision(r.Decision, a.DryRun), Shedding: showShedding(a.Shedding), Decided: writePlace(a.Place),
 		Source: admitv1.DecisionSource_DECISION_SOURCE_CLUSTER,
+	}
+	setWaited(out.GetDecision().GetPermit(), a.Elapsed)
+	return out
+}
+
+// setWaited tells the holder of a live permit when its time started.
+func setWaited(p *admitv1.Permit, waited time.Duration) {
+	if p.GetState() == admitv1.PermitState_PERMIT_STATE_LIVE && waited > 0 {
+		p.Waited = durationpb.New(waited)
 	}
 }
 
@@ -148,8 +157,10 @@ func writeNextDue(a raftstore.Answer, r *admission.NextDueResult) *admitv1.NextD
 		Decided:   writePlace(a.Place),
 	}
 	for _, c := range r.Claims {
+		permit := writePermit(c.Permit)
+		setWaited(permit, a.Elapsed)
 		out.Claims = append(out.Claims, &admitv1.Claim{
-			Permit:   writePermit(c.Permit),
+			Permit:   permit,
 			Key:      c.Key,
 			Category: c.Category,
 			Route:    c.Route,
