@@ -103,6 +103,9 @@ type Decision struct {
 // Acquire asks for a permit once, and waits for it up to w.MaxWait: being shed is
 // an answer, not an error. Errors are gRPC statuses, retried where that can help;
 // a retry goes on waiting in the same place.
+//
+// A permit that arrives already due for renewal is renewed first. If it has
+// expired by then, the error is ErrPermitLost.
 func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
 	return c.acquire(ctx, w, w.request())
 }
@@ -131,13 +134,17 @@ func (c *Client) acquire(ctx context.Context, w Work, req *admitv1.AcquireReques
 		}
 		return err
 	})
+	d := newDecision(resp, asked)
+	if err == nil && d.Permit.live() && !req.GetDryRun() {
+		err = c.confirm(ctx, d.Replayed, d.Permit)
+	}
 	if err != nil {
 		return Decision{}, fmt.Errorf("acquire a permit of pool %q for tenant %q: %w", w.Pool, w.Tenant, err)
 	}
-	return newDecision(resp, asked, w.MaxWait > 0), nil
+	return d, nil
 }
 
-func newDecision(resp *admitv1.AcquireResponse, asked time.Time, waits bool) Decision {
+func newDecision(resp *admitv1.AcquireResponse, asked time.Time) Decision {
 	in := resp.GetDecision()
 	d := Decision{
 		Shed:       in.GetShed(),
@@ -149,10 +156,7 @@ func newDecision(resp *admitv1.AcquireResponse, asked time.Time, waits bool) Dec
 		Source:     resp.GetSource(),
 	}
 	if p := in.GetPermit(); p != nil {
-		if now := time.Now(); waits && now.Sub(asked) > p.GetExpiresIn().AsDuration()/10 {
-			asked = now // it was in line: its time began when it was granted
-		}
-		d.Permit = newPermit(p, asked)
+		d.Permit = newPermit(p, d.Shedding, asked)
 	}
 	return d
 }
@@ -193,16 +197,27 @@ func (c *Client) ReportDemand(ctx context.Context, d Demand) (*admitv1.Shedding,
 // order of the tokens. A ttl of 0 means each permit's own. Errors are gRPC
 // statuses, retried where that can help.
 func (c *Client) Renew(ctx context.Context, ttl time.Duration, tokens ...string) ([]*admitv1.RenewResult, error) {
-	var resp *admitv1.RenewResponse
-	req := &admitv1.RenewRequest{Tokens: tokens, Ttl: optionalDuration(ttl)}
-	err := c.retry(ctx, func(ctx context.Context) (err error) {
+	results, _, err := c.RenewWithShedding(ctx, ttl, tokens...)
+	return results, err
+}
+
+// RenewWithShedding is Renew that also returns the state of the first token's pool.
+func (c *Client) RenewWithShedding(ctx context.Context, ttl time.Duration, tokens ...string) ([]*admitv1.RenewResult, *admitv1.Shedding, error) {
+	resp, _, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: tokens, Ttl: optionalDuration(ttl)})
+	return resp.GetResults(), resp.GetShedding(), err
+}
+
+// renew retries a Renew and reports when the successful attempt was sent.
+func (c *Client) renew(ctx context.Context, req *admitv1.RenewRequest) (resp *admitv1.RenewResponse, sent time.Time, err error) {
+	err = c.retry(ctx, func(ctx context.Context) (err error) {
+		sent = time.Now()
 		resp, err = c.permits.Renew(ctx, req)
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("renew %d permits: %w", len(tokens), err)
+		return nil, sent, fmt.Errorf("renew %d permits: %w", len(req.GetTokens()), err)
 	}
-	return resp.GetResults(), nil
+	return resp, sent, nil
 }
 
 // Release says how the work under a permit ended.
@@ -226,6 +241,12 @@ type Release struct {
 // are gRPC statuses, retried where that can help; a retry of a release that had
 // arrived says ALREADY_RELEASED.
 func (c *Client) Release(ctx context.Context, token string, r Release) (admitv1.LeaseResult, error) {
+	result, _, err := c.ReleaseWithShedding(ctx, token, r)
+	return result, err
+}
+
+// ReleaseWithShedding is Release that also returns the state of the permit's pool.
+func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Release) (admitv1.LeaseResult, *admitv1.Shedding, error) {
 	var resp *admitv1.ReleaseResponse
 	req := &admitv1.ReleaseRequest{
 		Token: token, Outcome: r.Outcome, ActualCost: r.ActualCost,
@@ -236,9 +257,9 @@ func (c *Client) Release(ctx context.Context, token string, r Release) (admitv1.
 		return err
 	})
 	if err != nil {
-		return admitv1.LeaseResult_LEASE_RESULT_UNSPECIFIED, fmt.Errorf("release a permit: %w", err)
+		return admitv1.LeaseResult_LEASE_RESULT_UNSPECIFIED, nil, fmt.Errorf("release a permit: %w", err)
 	}
-	return resp.GetResult(), nil
+	return resp.GetResult(), resp.GetShedding(), nil
 }
 
 // optionalDuration leaves out a duration of 0.

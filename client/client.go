@@ -36,6 +36,10 @@ const (
 	connectionWindow = 4 << 20
 )
 
+// maxResponseBytes exceeds gRPC's default because older servers do not trim large
+// responses, and rejecting one would lose the permits in it.
+const maxResponseBytes = 64 << 20
+
 // Dial returns a client of the nodes at addr: `host:port`, or several of one cluster
 // parted by commas. Any will do for a start; calls then go to the one that leads, and
 // to another where that is lost. Any other target of gRPC is dialled as it is, such as
@@ -59,7 +63,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 12 * time.Second, Timeout: 3 * time.Second}),
 		grpc.WithStaticStreamWindowSize(streamWindow),
 		grpc.WithStaticConnWindowSize(connectionWindow),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient())),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient()), grpc.MaxCallRecvMsgSize(maxResponseBytes)),
 	}, cfg.dial...)
 	if cfg.traces != nil {
 		dial = append(dial, grpc.WithChainUnaryInterceptor(cfg.traces.unary))

@@ -13,6 +13,10 @@ import (
 // ended. A slot that can't be given back by then is free when it expires.
 const releaseWithin = 20 * time.Second
 
+// maxExpiredRetries limits how often Do replaces a permit that expired in transit.
+// Each one costs tokens, and a TTL below the latency would never succeed.
+const maxExpiredRetries = 3
+
 // errPanicked stands for the error of a function that did not return.
 var errPanicked = errors.New("panicked")
 
@@ -48,10 +52,13 @@ func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p 
 
 // admit asks for a permit until there is one.
 func (c *Client) admit(ctx context.Context, w Work) (*Permit, error) {
-	for {
+	for expired := 0; ; {
 		asked := time.Now()
 		d, err := c.Acquire(ctx, w)
 		switch {
+		case errors.Is(err, errExpiredInTransit) && w.RequestID == "" && expired < maxExpiredRetries:
+			expired++
+			continue
 		case err != nil:
 			return nil, err
 		case d.Permit != nil && mayWork(d.Permit.State):
@@ -61,7 +68,7 @@ func (c *Client) admit(ctx context.Context, w Work) (*Permit, error) {
 		case d.Permit != nil:
 			continue // granted to a try whose answer came too late
 		}
-		shed := &ShedError{Shed: d.Shed}
+		shed := &ShedError{Shed: d.Shed, Shedding: d.Shedding}
 		wait, later := comeBack(d.Shed)
 		if !later {
 			return nil, shed

@@ -17,10 +17,11 @@
 //
 // A permit is a lease. Its holder must have stopped before somebody else may
 // start, whatever the network does in between. So a holder counts the permit's
-// time from before the request that gave or renewed it was sent, and stops at
-// 85 % of it: the context of the function is cancelled with ErrPermitLost as its
-// cause. A function that can't stop at once passes Permit.Fence to the resource
-// that it works on.
+// time from before the request that gave or renewed it was sent, plus any wait that
+// the server reports, and stops at 85 % of it: the context of the function is
+// cancelled with ErrPermitLost as its cause. A permit that arrives with a third of
+// its time gone is renewed before work starts. A function that can't stop at once
+// passes Permit.Fence to the resource that it works on.
 //
 // # What an error means
 //

@@ -26,6 +26,8 @@ var (
 type ShedError struct {
 	// Shed is the last answer: why, and every limit that blocks.
 	Shed *admitv1.Shed
+	// Shedding is the state of the pool that came with it.
+	Shedding *admitv1.Shedding
 }
 
 // Error names the reason and the limits that block.

@@ -13,12 +13,13 @@ import (
 const maxRenew = 1000
 
 // keeper renews the permits that are held. One goroutine, started with the
-// client and ended by close, does so for all of them, many in one call.
+// client and ended by close, batches those that are due. Batches run concurrently,
+// so a hung Renew delays no other; a lease is in at most one at a time.
 type keeper struct {
 	permits PermitCalls
 	stop    context.CancelFunc
 	done    chan struct{}
-	changed chan struct{} // a token, when a lease was added
+	changed chan struct{} // a token, when a lease was added or rescheduled
 
 	mu     sync.Mutex
 	leases map[*lease]struct{}
@@ -26,11 +27,12 @@ type keeper struct {
 
 // lease is a held permit. keeper.mu guards it.
 type lease struct {
-	token   string
-	ttl     time.Duration
-	renewAt time.Time
-	expiry  *time.Timer // cancels at the time by which the holder must stop
-	cancel  context.CancelCauseFunc
+	token    string
+	ttl      time.Duration
+	renewAt  time.Time
+	renewing bool        // a Renew is in flight
+	expiry   *time.Timer // cancels at the time by which the holder must stop
+	cancel   context.CancelCauseFunc
 }
 
 func newKeeper(p PermitCalls) *keeper {
@@ -60,15 +62,19 @@ func (k *keeper) hold(ctx context.Context, p *Permit) (held context.Context, let
 	l.expiry = time.AfterFunc(time.Until(p.StopBy()), func() { cancel(ErrPermitLost) })
 	k.leases[l] = struct{}{}
 	k.mu.Unlock()
-	select {
-	case k.changed <- struct{}{}:
-	default:
-	}
+	k.wake()
 	return held, func() {
 		k.mu.Lock()
 		k.forgetLocked(l)
 		k.mu.Unlock()
 		cancel(nil)
+	}
+}
+
+func (k *keeper) wake() {
+	select {
+	case k.changed <- struct{}{}:
+	default:
 	}
 }
 
@@ -79,10 +85,12 @@ func (k *keeper) forgetLocked(l *lease) {
 
 func (k *keeper) run(ctx context.Context) {
 	defer close(k.done)
+	var calls sync.WaitGroup
+	defer calls.Wait()
 	for {
 		batch, wait := k.due(time.Now())
 		if len(batch) > 0 {
-			k.renew(ctx, batch)
+			calls.Go(func() { k.renew(ctx, batch) })
 			if ctx.Err() == nil {
 				continue
 			}
@@ -99,14 +107,17 @@ func (k *keeper) run(ctx context.Context) {
 	}
 }
 
-// due returns the leases to renew at now, or how long there is none. Those that
-// would follow within a tenth of their time are taken along.
+// due takes the leases to renew at now, or returns how long there is none. Those
+// that would follow within a tenth of their time are taken along.
 func (k *keeper) due(now time.Time) (batch []*lease, wait time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	wait = time.Hour
 	var soon []*lease
 	for l := range k.leases {
+		if l.renewing {
+			continue
+		}
 		left := l.renewAt.Sub(now)
 		switch {
 		case left <= 0:
@@ -119,12 +130,17 @@ func (k *keeper) due(now time.Time) (batch []*lease, wait time.Duration) {
 	if len(batch) > 0 {
 		batch = append(batch, soon...)
 	}
-	return batch[:min(len(batch), maxRenew)], wait
+	batch = batch[:min(len(batch), maxRenew)]
+	for _, l := range batch {
+		l.renewing = true
+	}
+	return batch, wait
 }
 
 // renew sends one Renew. If that fails each lease is tried again a little later,
 // until its holder has to stop.
 func (k *keeper) renew(ctx context.Context, batch []*lease) {
+	defer k.wake()
 	req := &admitv1.RenewRequest{Tokens: make([]string, len(batch))}
 	shortest := time.Hour
 	k.mu.Lock()
@@ -142,6 +158,7 @@ func (k *keeper) renew(ctx context.Context, batch []*lease) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for i, l := range batch {
+		l.renewing = false
 		switch {
 		case err != nil || i >= len(resp.GetResults()):
 			pause := l.ttl / 20

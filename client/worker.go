@@ -185,19 +185,32 @@ func (r *run) ask(ctx context.Context, req *admitv1.NextDueRequest) ([]*Claim, e
 	claims := make([]*Claim, 0, len(resp.GetClaims()))
 	for _, c := range resp.GetClaims() {
 		claims = append(claims, &Claim{
-			Permit: newPermit(c.GetPermit(), asked), Key: c.GetKey(),
+			Permit: newPermit(c.GetPermit(), resp.GetShedding(), asked), Key: c.GetKey(),
 			Category: c.GetCategory(), Route: c.GetRoute(), Group: c.GetGroup(),
 			DueAt: c.GetDueAt().AsTime(), Attempt: int(c.GetAttempt()), CatchUp: c.GetCatchUp(),
 		})
 	}
+	r.refresh(ctx, resp.GetReplayed(), claims)
 	return claims, nil
 }
 
-// work handles one claim and releases it.
+// refresh renews the claims that arrived already due for renewal.
+func (r *run) refresh(ctx context.Context, replayed bool, claims []*Claim) {
+	permits := make([]*Permit, len(claims))
+	for i, c := range claims {
+		permits[i] = c.Permit
+	}
+	if err := r.Client.refresh(ctx, replayed, permits...); err != nil && ctx.Err() == nil {
+		r.log.Warn("renewing new claims failed", "pool", r.Pool, "error", err)
+	}
+}
+
+// work handles one claim and releases it. A claim that may have expired is
+// released as NOT_STARTED.
 func (r *run) work(ctx context.Context, c *Claim) {
 	defer func() { <-r.slots }()
 	err := error(NotStarted{})
-	if ctx.Err() == nil {
+	if ctx.Err() == nil && c.usable() {
 		err = r.handle(c)
 	}
 	if o := releaseOf(err).Outcome; o == admitv1.Outcome_OUTCOME_FAILED || o == admitv1.Outcome_OUTCOME_DEAD {

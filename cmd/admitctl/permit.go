@@ -184,11 +184,11 @@ func (a *app) renewCommand() *cobra.Command {
 		if cmd.Flags().Changed("ttl") && ttl == 0 {
 			return &usageError{"--ttl: expected 1s to 24h, got 0s"}
 		}
-		results, err := c.Renew(ctx, ttl, args...)
+		results, shedding, err := c.RenewWithShedding(ctx, ttl, args...)
 		if err != nil {
 			return err
 		}
-		err = a.print(&admitv1.RenewResponse{Results: results}, func(w io.Writer) {
+		err = a.print(&admitv1.RenewResponse{Results: results, Shedding: shedding}, func(w io.Writer) {
 			for _, r := range results {
 				fmt.Fprintln(w, strings.TrimSpace(apiName(r.GetResult(), "LEASE_RESULT_")+" "+short(r.GetExpiresIn())))
 			}
@@ -245,11 +245,11 @@ with 1 if the permit had expired.`,
 		if miss {
 			r.Result = admitv1.Finding_FINDING_MISS
 		}
-		result, err := c.Release(ctx, args[0], r)
+		result, shedding, err := c.ReleaseWithShedding(ctx, args[0], r)
 		if err != nil {
 			return err
 		}
-		err = a.print(&admitv1.ReleaseResponse{Result: result}, func(w io.Writer) {
+		err = a.print(&admitv1.ReleaseResponse{Result: result, Shedding: shedding}, func(w io.Writer) {
 			fmt.Fprintln(w, apiName(result, "LEASE_RESULT_"))
 		})
 		if err == nil && result == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST {

@@ -1,0 +1,62 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// minRemaining is the least time left with which background renewal is trusted to
+// be in time. A replayed permit can arrive with less.
+const minRemaining = 500 * time.Millisecond
+
+var errExpiredInTransit = fmt.Errorf("expired before the response arrived: %w", ErrPermitLost)
+
+// refresh renews new permits that are already due for renewal, and updates them.
+// Either the response was delayed or an older server did not report its wait;
+// only the cluster knows whether such a permit is still live.
+func (c *Client) refresh(ctx context.Context, replayed bool, permits ...*Permit) error {
+	var due []*Permit
+	var tokens []string
+	for _, p := range permits {
+		if p.live() && (time.Since(p.Asked) > p.TTL/3 || replayed && p.TTL < minRemaining) {
+			due, tokens = append(due, p), append(tokens, p.Token)
+		}
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	resp, sent, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: tokens})
+	if err != nil {
+		return err
+	}
+	for i, r := range resp.GetResults()[:min(len(resp.GetResults()), len(due))] {
+		switch p := due[i]; r.GetResult() {
+		case admitv1.LeaseResult_LEASE_RESULT_RENEWED:
+			p.Asked = sent
+			// A replay reported only what was left of the granted TTL.
+			if ttl := r.GetExpiresIn().AsDuration(); replayed || ttl < p.TTL {
+				p.TTL = ttl
+			}
+		case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
+			p.State = admitv1.PermitState_PERMIT_STATE_CANCELLED
+		default:
+			p.State = admitv1.PermitState_PERMIT_STATE_LOST
+		}
+	}
+	return nil
+}
+
+// confirm returns an error unless work can safely start under a new permit.
+func (c *Client) confirm(ctx context.Context, replayed bool, p *Permit) error {
+	switch err := c.refresh(ctx, replayed, p); {
+	case p.usable():
+		return nil
+	case err != nil:
+		return err
+	default:
+		return errExpiredInTransit
+	}
+}
