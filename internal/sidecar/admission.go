@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/admitd/admit/internal/trim"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -33,17 +34,21 @@ func (a *admission) Acquire(ctx context.Context, in *admitv1.AcquireRequest) (*a
 	asked := time.Now()
 	resp, err := a.up.acquire(ctx, in)
 	if err == nil {
-		places.take(ctx, resp.GetDecision().GetPermit(), since(asked, in.GetMaxWait().AsDuration()), in.GetRequestId() != "")
+		a.rates.book.observeAcquire(in, resp, asked)
+		places.take(ctx, resp.GetDecision().GetPermit(), asked, in.GetRequestId() != "")
 	}
 	return resp, err
 }
 
 // BatchAcquire implements AdmissionServiceServer.
-func (a *admission) BatchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
+func (a *admission) BatchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (resp *admitv1.BatchAcquireResponse, err error) {
 	if len(in.GetRequests()) <= maxItems && slices.ContainsFunc(in.GetRequests(), ofRate) {
-		return a.rates.batch(ctx, in, a.acquireAll)
+		resp, err = a.rates.batch(ctx, in, a.acquireAll)
+	} else {
+		resp, err = a.acquireAll(ctx, in)
 	}
-	return a.acquireAll(ctx, in)
+	trim.Response(resp)
+	return resp, err
 }
 
 // acquireAll has the cluster decide a batch.
@@ -61,8 +66,8 @@ func (a *admission) acquireAll(ctx context.Context, in *admitv1.BatchAcquireRequ
 	for i, r := range resp.GetResults() {
 		if i < len(in.GetRequests()) {
 			req := in.GetRequests()[i]
-			from := since(asked, req.GetMaxWait().AsDuration())
-			places.take(ctx, r.GetResponse().GetDecision().GetPermit(), from, req.GetRequestId() != "")
+			a.rates.book.observeAcquire(req, r.GetResponse(), asked)
+			places.take(ctx, r.GetResponse().GetDecision().GetPermit(), asked, req.GetRequestId() != "")
 		}
 	}
 	return resp, nil
@@ -111,6 +116,7 @@ func (a *admission) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRe
 			a.table.forget(in.GetRequests()[i].GetToken())
 		}
 	}
+	trim.Response(resp)
 	return resp, err
 }
 
@@ -127,8 +133,9 @@ func (a *admission) NextDue(ctx context.Context, in *admitv1.NextDueRequest) (*a
 		return nil, err
 	}
 	for _, c := range resp.GetClaims() {
-		places.take(ctx, c.GetPermit(), since(asked, in.GetMaxWait().AsDuration()), in.GetRequestId() != "")
+		places.take(ctx, c.GetPermit(), asked, in.GetRequestId() != "")
 	}
+	trim.Response(resp)
 	return resp, nil
 }
 
@@ -139,13 +146,4 @@ func (a *admission) ReportDemand(ctx context.Context, in *admitv1.ReportDemandRe
 		return err
 	})
 	return resp, err
-}
-
-// since is from when the time of a permit counts: from before it was asked for, or from
-// now where it may have been in line.
-func since(asked time.Time, wait time.Duration) time.Time {
-	if wait > 0 {
-		return time.Now()
-	}
-	return asked
 }

@@ -35,7 +35,7 @@ func newKeeper(c *client.Client, t *table, m *metrics, log *slog.Logger) *keeper
 }
 
 func (k *keeper) start() {
-	k.running.Go(func() { k.follow(&k.table.renewals, true, k.renew) })
+	k.running.Go(func() { k.follow(&k.table.renewals, true, k.startRenew) })
 	k.running.Go(func() { k.follow(&k.table.ends, false, k.end) })
 }
 
@@ -73,6 +73,11 @@ func (k *keeper) follow(a *agenda[*hold], ahead bool, act func(batch []*hold)) {
 		}
 		timer.Stop()
 	}
+}
+
+// startRenew renews a batch concurrently, so that a hung Renew delays no other.
+func (k *keeper) startRenew(batch []*hold) {
+	k.running.Go(func() { k.renew(batch) })
 }
 
 // renew extends permits, those aside that have lived for long enough.

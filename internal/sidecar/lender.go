@@ -107,6 +107,7 @@ func (l *lender) release(ctx context.Context, batch []*share) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, giveBackWithin)
 	defer cancel()
+	sent := l.book.now()
 	resp, err := l.admission.BatchRelease(ctx, req)
 	if err != nil && l.ctx.Err() == nil {
 		l.log.Debug("giving back shares failed, trying again", "shares", len(batch), "error", err)
@@ -115,6 +116,7 @@ func (l *lender) release(ctx context.Context, batch []*share) bool {
 		result := "failed"
 		if err == nil && i < len(resp.GetResults()) {
 			result = resultOf(resp.GetResults()[i])
+			l.book.observe(s.key, resp.GetResults()[i].GetResponse().GetShedding(), sent)
 		}
 		l.metrics.shareReturns.WithLabelValues(s.cause, result).Inc()
 	}

@@ -53,9 +53,9 @@ func keyOf(r *admitv1.AcquireRequest) shareKey {
 	return shareKey{r.GetPool(), r.GetTenant(), r.GetCategory()}
 }
 
-// passes is the answer to a request that is granted here.
-func passes(k shareKey, lane string, source admitv1.DecisionSource) *admitv1.AcquireResponse {
-	return &admitv1.AcquireResponse{Source: source, Decision: &admitv1.Decision{Outcome: &admitv1.Decision_Permit{Permit: &admitv1.Permit{
+// passes is the answer to a request that is granted here, without source and shedding.
+func passes(k shareKey, lane string) *admitv1.AcquireResponse {
+	return &admitv1.AcquireResponse{Decision: &admitv1.Decision{Outcome: &admitv1.Decision_Permit{Permit: &admitv1.Permit{
 		Pool: k.pool, Tenant: k.tenant, Lane: lane, State: admitv1.PermitState_PERMIT_STATE_SPENT,
 	}}}}
 }
@@ -98,12 +98,12 @@ func (s *rates) fallBack(r *admitv1.AcquireRequest, onLoss admitv1.TokenShare_On
 		return nil, err
 	}
 	s.metrics.fallbacks.WithLabelValues(onLoss.String()).Inc()
-	lane, ok := s.book.pass(keyOf(r), costOf(r))
-	if !ok {
+	resp := s.book.pass(keyOf(r), costOf(r))
+	if resp == nil {
 		return nil, err
 	}
 	s.metrics.fromFallback.Inc()
-	return passes(keyOf(r), lane, admitv1.DecisionSource_DECISION_SOURCE_FALLBACK), nil
+	return resp, nil
 }
 
 func survives(l admitv1.TokenShare_OnLoss) bool {
@@ -123,7 +123,9 @@ func (s *rates) acquire(ctx context.Context, in *admitv1.AcquireRequest) (*admit
 func (s *rates) ask(ctx context.Context, in *admitv1.AcquireRequest, got taken) (resp *admitv1.AcquireResponse, err error) {
 	err = s.reach(ctx, survives(got.onLoss), in.GetMaxWait().AsDuration(), func(ctx context.Context) (err error) {
 		if resp = s.await(ctx, in, got.coming); resp == nil {
+			sent := time.Now()
 			resp, err = s.up.acquireOnce(ctx, in)
+			s.book.observeAcquire(in, resp, sent)
 		}
 		return err
 	})

@@ -90,12 +90,14 @@ func (s *rates) askAll(
 	for i, m := range b.missed {
 		rest.Requests[i] = m.in
 	}
+	sent := time.Now()
 	resp, err := ask(ctx, rest)
 	if err != nil {
 		return err
 	}
 	for i, r := range resp.GetResults()[:min(len(b.missed), len(resp.GetResults()))] {
 		m := b.missed[i]
+		s.book.observeAcquire(m.in, r.GetResponse(), sent)
 		if b.results[m.place] = r; ofRate(m.in) && r.GetResponse().GetDecision().GetPermit() != nil {
 			s.metrics.fromCluster.Inc()
 		}

@@ -30,6 +30,7 @@ func (k shareKey) compare(o shareKey) int {
 
 // share is tokens that the cluster gave, to grant from. 0 <= spent <= tokens.
 type share struct {
+	key           shareKey
 	token         string
 	tokens, spent int64
 	revision      int64
@@ -75,6 +76,8 @@ type account struct {
 	// letThrough is what was let through by SAFE since safeSince.
 	letThrough int64
 	safeSince  time.Time
+
+	shedding sheddingCache
 
 	// dueAt is when it is looked at without a request, its place in the agenda.
 	dueAt time.Time

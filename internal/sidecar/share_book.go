@@ -87,23 +87,26 @@ func (b *shareBook) take(key shareKey, cost int64, noted bool) taken {
 	}
 	switch {
 	case granted:
-		return taken{grant: a.grant, onLoss: a.onLoss}
+		return taken{grant: a.response(admitv1.DecisionSource_DECISION_SOURCE_SHARE, now), onLoss: a.onLoss}
 	case a.grant == nil || a.refused:
 		return taken{onLoss: a.onLoss}
 	}
 	return taken{onLoss: a.onLoss, coming: a.leasing}
 }
 
-// pass says whether a request passes while no node decides, and in which lane.
-func (b *shareBook) pass(key shareKey, cost int64) (lane string, ok bool) {
+// pass returns a fallback grant, or nil if the policy allows none.
+func (b *shareBook) pass(key shareKey, cost int64) *admitv1.AcquireResponse {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	at := b.accounts[key]
 	if at == nil {
-		return "", false
+		return nil
 	}
-	a := at.Value.(*account)
-	return a.grant.GetDecision().GetPermit().GetLane(), a.letPass(cost, b.now())
+	a, now := at.Value.(*account), b.now()
+	if !a.letPass(cost, now) {
+		return nil
+	}
+	return a.response(admitv1.DecisionSource_DECISION_SOURCE_FALLBACK, now)
 }
 
 // account returns that of a key, a new one where there is room: the one asked for least
@@ -159,6 +162,7 @@ func (b *shareBook) leased(a *account, asked time.Time, resp *admitv1alpha1.Leas
 		return b.leaseFailed(a, now, err)
 	}
 	b.learn(resp.GetPolicyRevision())
+	a.shedding.update(resp.GetShedding(), asked)
 	a.refused = false
 	s := resp.GetShare()
 	if s == nil {
@@ -169,12 +173,12 @@ func (b *shareBook) leased(a *account, asked time.Time, resp *admitv1alpha1.Leas
 		a.notBefore = now.Add(b.jitter(min(max(wait.AsDuration(), leastShed), mostShed)))
 		return "shed"
 	}
-	a.grant, a.idle = passes(a.key, s.GetLane(), admitv1.DecisionSource_DECISION_SOURCE_SHARE), s.GetIdleReturn().AsDuration()
+	a.grant, a.idle = passes(a.key, s.GetLane()), s.GetIdleReturn().AsDuration()
 	a.onLoss, a.safe, a.safePeriod = max(s.GetOnLoss(), admitv1.TokenShare_CLOSED), s.GetSafe(), s.GetSafePeriod().AsDuration()
 	a.given, a.plenty = true, s.GetTokens() >= a.want
 	in := s.GetExpiresIn().AsDuration()
 	got := &share{
-		token: s.GetToken(), tokens: s.GetTokens(), revision: resp.GetPolicyRevision(),
+		key: a.key, token: s.GetToken(), tokens: s.GetTokens(), revision: resp.GetPolicyRevision(),
 		end: asked.Add(in - in/expiryMargin), lost: asked.Add(in),
 	}
 	switch {

@@ -90,7 +90,7 @@ func (p *places) leave() {
 }
 
 // take notes a permit that a call was granted, if there is one to hold. Its time counts
-// from asked; own says that the worker can ask for it again by the request_id.
+// from asked plus its wait; own says that the worker can ask for it again by the request_id.
 func (p *places) take(ctx context.Context, permit *admitv1.Permit, asked time.Time, own bool) {
 	if permit.GetToken() == "" || permit.GetState() != admitv1.PermitState_PERMIT_STATE_LIVE {
 		return
@@ -117,7 +117,7 @@ func (p *places) take(ctx context.Context, permit *admitv1.Permit, asked time.Ti
 		h.undelivered = true
 		t.orphan(h, now)
 	}
-	t.extend(h, permit.GetExpiresIn().AsDuration(), asked)
+	t.extend(h, permit.GetExpiresIn().AsDuration(), leaseStart(permit, asked))
 }
 
 // renewed takes in what a worker's Renew came to. A permit that was not known is from

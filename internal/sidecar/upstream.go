@@ -36,13 +36,16 @@ func (u *upstream) acquire(ctx context.Context, in *admitv1.AcquireRequest) (res
 		in = named(in)
 		tell(ctx, in.GetRequestId())
 	}
+	began := time.Now()
 	err = u.send(asking, wait, repeat.Safe(in), func(ctx context.Context, left time.Duration) (err error) {
 		req := in
 		if wait > 0 {
 			req = proto.CloneOf(in) // a try that was given up may still be sent
 			req.MaxWait = durationpb.New(left)
 		}
+		delay := time.Since(began)
 		resp, err = u.client.Permits().Acquire(ctx, req)
+		addWait(resp.GetDecision().GetPermit(), delay)
 		return err
 	})
 	return resp, u.gate.explain(ctx, err)
@@ -60,6 +63,7 @@ func (u *upstream) batchAcquire(ctx context.Context, in *admitv1.BatchAcquireReq
 	}
 	asking, end := u.during(ctx, wait)
 	defer end()
+	began := time.Now()
 	err = u.send(asking, wait, repeat.Safe(all), func(ctx context.Context, left time.Duration) (err error) {
 		req := all
 		if wait > 0 {
@@ -70,7 +74,11 @@ func (u *upstream) batchAcquire(ctx context.Context, in *admitv1.BatchAcquireReq
 				}
 			}
 		}
+		delay := time.Since(began)
 		resp, err = u.client.Admission().BatchAcquire(ctx, req)
+		for _, r := range resp.GetResults() {
+			addWait(r.GetResponse().GetDecision().GetPermit(), delay)
+		}
 		return err
 	})
 	return resp, u.gate.explain(ctx, err)
@@ -124,13 +132,18 @@ func (u *upstream) nextDue(ctx context.Context, in *admitv1.NextDueRequest) (res
 		in.RequestId = client.NewRequestID()
 		tell(ctx, in.GetRequestId())
 	}
+	began := time.Now()
 	err = u.send(asking, wait, true, func(ctx context.Context, left time.Duration) (err error) {
 		req := in
 		if wait > 0 {
 			req = proto.CloneOf(in)
 			req.MaxWait = durationpb.New(left)
 		}
+		delay := time.Since(began)
 		resp, err = u.client.Admission().NextDue(ctx, req)
+		for _, c := range resp.GetClaims() {
+			addWait(c.GetPermit(), delay)
+		}
 		return err
 	})
 	return resp, u.gate.explain(ctx, err)

@@ -1,0 +1,23 @@
+package sidecar
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// leaseStart is the earliest moment at which a permit's time can have started. An
+// older server reports no wait; the permit is then renewed early, never late.
+func leaseStart(p *admitv1.Permit, sent time.Time) time.Time {
+	return sent.Add(min(p.GetWaited().AsDuration(), time.Since(sent)))
+}
+
+// addWait adds time that a request spent here, such as on failed attempts, to the
+// wait that the cluster reported.
+func addWait(p *admitv1.Permit, d time.Duration) {
+	if p.GetState() == admitv1.PermitState_PERMIT_STATE_LIVE && d > 0 {
+		p.Waited = durationpb.New(p.GetWaited().AsDuration() + d)
+	}
+}
