@@ -187,6 +187,9 @@ func (s *State) end(p *permitRow) int {
 			s.finish(h, OutcomeExpired, false, ended)
 		}
 		s.letGo(h, false)
+		if s.featureLevel >= Level2 {
+			s.remember(h, true)
+		}
 		if s.permit(p.token.key()) == nil {
 			return n + 1
 		}

@@ -29,6 +29,8 @@ type entryRow struct {
 	// attempts counts those begun.
 	attempts    int32
 	maxAttempts int32
+	// throttles counts consecutive 429s that doubled its delay.
+	throttles uint8
 	// givenAttempts and given are max_attempts and the due time or delay as
 	// given, by which a repeated Schedule is known.
 	givenAttempts int32
@@ -141,6 +143,9 @@ func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
 	}
 	e = s.writeEntry(e)
 	e.claim = permitKey{}
+	if outcome != OutcomeThrottled {
+		e.throttles = 0
+	}
 	if outcome == OutcomeNotStarted {
 		if e.unstarted < freeReturns {
 			e.unstarted++

@@ -73,6 +73,9 @@ func (l *lives) releases(h *history, e Entry, results []Result) {
 		}
 		if x := l.claims[op.Token]; x != nil {
 			delete(l.claims, op.Token)
+			if op.Outcome == OutcomeThrottled {
+				x.throttled(h)
+			}
 			l.end(h, x, op.Outcome, !op.Miss, h.w)
 		}
 	}

@@ -39,12 +39,12 @@ func (s *State) renewOne(h holding, token Token, ttl time.Duration) Renewal {
 	return Renewal{Result: LeaseRenewed, ExpiresIn: p.expires.Sub(s.lease())}
 }
 
-// whose returns the pool and the tenant of a permit that is live or was released.
+// whose returns the pool and the tenant of a permit that is live or ended recently.
 func (s *State) whose(p *permitRow, token Token) (pool, tenant string) {
 	if p != nil {
 		return p.demand.tenant.pool.name, p.demand.tenant.id
 	}
-	if e := s.released(token); e != nil {
+	if e := s.endedPermit(token); e != nil {
 		return e.pool.name, e.tenant
 	}
 	return "", ""
@@ -64,7 +64,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 		return res
 	}
 	if op.Outcome == OutcomeThrottled {
-		if res.Err = s.throttle(p, op); res.Err != nil {
+		if res.BucketIgnored, res.Err = s.throttle(h, op); res.Err != nil {
 			return res
 		}
 	}
@@ -79,7 +79,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 		s.finish(h, op.Outcome, !op.Miss, s.w)
 	}
 	s.letGo(h, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
-	s.remember(h)
+	s.remember(h, false)
 	return res
 }
 
@@ -113,27 +113,6 @@ func (s *State) settleCost(p *permitRow, actual int64) {
 			b.overspend(spec, actual-p.cost)
 		}
 	})
-}
-
-// throttle pauses the bucket whose provider refused.
-func (s *State) throttle(p *permitRow, op *Release) *Error {
-	found := false
-	pool := p.demand.tenant.pool
-	lone := op.Bucket == "" && len(pool.buckets) == 1
-	s.eachCharged(p, func(spec *bucketSpec, b *bucketState, _ bool) {
-		if spec.name == op.Bucket || lone && spec.scope == ScopePool {
-			b.settle(spec, s.t)
-			b.throttle(spec, s.t, op.RetryAfter, pool.maxPause)
-			found = true
-		}
-	})
-	switch {
-	case found:
-		return nil
-	case op.Bucket == "":
-		return &Error{Reason: InvalidField, Field: "bucket", Message: "must be named: the pool does not have exactly one POOL bucket that the permit charged"}
-	}
-	return &Error{Reason: InvalidField, Field: "bucket", Message: "is not a bucket that the permit charged"}
 }
 
 // eachCharged calls fn for every bucket that charged the permit and still is, with

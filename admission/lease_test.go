@@ -35,11 +35,6 @@ func TestThrottledEntriesStayDue(t *testing.T) {
 	})
 	s.plan(in(0, "a", "k"))
 	token := s.poll(1)[0].Permit.Token
-	wrong := s.release(token, with(OutcomeThrottled))
-	if wrong.Err == nil || wrong.Err.Field != "bucket" {
-		t.Fatalf("no bucket named of two: %+v, want an error", wrong)
-	}
-	want(t, "a wrong call leaves the permit", s.permits.Len(), 1)
 	s.release(token, with(OutcomeThrottled), func(r *Release) { r.Bucket, r.RetryAfter = "two", 3*time.Second })
 	shed := s.shed("b", ProviderPaused)
 	want(t, "blocking limits", len(shed.Blocking), 1)

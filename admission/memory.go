@@ -7,23 +7,24 @@ import (
 	"time"
 )
 
-// memoryWindow is how long request ids and released permits are remembered, in
+// memoryWindow is how long request ids and ended permits are remembered, in
 // cluster time. Both are bounded in number too.
 const memoryWindow = 10 * time.Minute
 
 // forgetBatch bounds what one log entry forgets of each kind.
 const forgetBatch = 2000
 
-// endedRow is a released permit, remembered so that a late call learns of it.
+// endedRow is a released or expired permit, remembered so that a late call learns of it.
 type endedRow struct {
-	token  Token
-	pool   *pool
-	tenant string
-	at     Instant
-	seq    uint64
+	token   Token
+	pool    *pool
+	tenant  string
+	at      Instant
+	seq     uint64
+	expired bool
 }
 
-// endedItem keys a released permit in State.ended.
+// endedItem keys an ended permit in State.ended.
 type endedItem struct {
 	permitKey
 	row *endedRow
@@ -31,12 +32,12 @@ type endedItem struct {
 
 func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
 
-// remember keeps what was just released.
-func (s *State) remember(h holding) {
+// remember keeps a permit that just ended.
+func (s *State) remember(h holding, expired bool) {
 	s.seq++
 	t := h.permit.demand.tenant
 	pool := t.pool
-	s.adoptEnded(&endedRow{token: h.token(), pool: pool, tenant: t.id, at: s.t, seq: s.seq})
+	s.adoptEnded(&endedRow{token: h.token(), pool: pool, tenant: t.id, at: s.t, seq: s.seq, expired: expired})
 	for int64(pool.ended.len()) > pool.limits.EndedPermits {
 		s.forgetEnded(pool)
 	}
@@ -53,6 +54,14 @@ func (s *State) forgetEnded(p *pool) {
 
 // released returns the released permit that the token names, or nil.
 func (s *State) released(t Token) *endedRow {
+	if e := s.endedPermit(t); e != nil && !e.expired {
+		return e
+	}
+	return nil
+}
+
+// endedPermit returns the released or expired permit that the token names, or nil.
+func (s *State) endedPermit(t Token) *endedRow {
 	found, _ := s.ended.Get(endedItem{permitKey: t.key()})
 	if found.row == nil || found.row.token != t {
 		return nil

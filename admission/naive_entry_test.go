@@ -24,6 +24,8 @@ type naiveEntry struct {
 	letter     bool                // an occurrence that died
 	occurrence uint64              // its place in line then
 
+	throttleDelay time.Duration // the last one that doubled
+
 	dead     bool
 	death    uint64 // its place among the dead
 	diedAt   admission.Wall

@@ -51,6 +51,7 @@ type naiveEnded struct {
 	pool   *naivePool
 	tenant string
 	at     admission.Instant
+	result admission.LeaseResult // of a late Renew or Release
 }
 
 func (n *naive) leaseNow() admission.Instant { return n.t.Add(-n.offset) }
@@ -73,11 +74,11 @@ func (n *naive) forgetOld(p *naivePool) {
 	n.done = deleteIf(n.done, func(d naiveDone) bool { return d.pool == p && !slices.Contains(kept, d) })
 }
 
-// remember remembers a permit that was released, and forgets the oldest if that is
+// remember remembers a permit that ended, and forgets the oldest if that is
 // one too many.
-func (n *naive) remember(p *naivePermit) {
+func (n *naive) remember(p *naivePermit, result admission.LeaseResult) {
 	n.permits = deleteIf(n.permits, func(other *naivePermit) bool { return other == p })
-	n.ended = append(n.ended, naiveEnded{p.token, p.pool, p.tenant, n.t})
+	n.ended = append(n.ended, naiveEnded{p.token, p.pool, p.tenant, n.t, result})
 	surplus := -p.pool.policy.Limits.EndedPermits
 	for _, e := range n.ended {
 		if e.pool == p.pool {
@@ -93,7 +94,7 @@ func (n *naive) remember(p *naivePermit) {
 	})
 }
 
-// over finds a permit that was released and is still remembered.
+// over finds a permit that ended and is still remembered.
 func (n *naive) over(token admission.Token) (naiveEnded, bool) {
 	i := slices.IndexFunc(n.ended, func(e naiveEnded) bool { return e.token == token })
 	if i < 0 {
@@ -112,7 +113,7 @@ func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
 			renewal = n.renewOne(p, op.TTL)
 		} else if e, ok := n.over(token); ok {
 			pool, tenant = e.pool.policy.Name, e.tenant
-			renewal.Result = admission.LeaseAlreadyReleased
+			renewal.Result = e.result
 		}
 		if res.Pool == "" {
 			res.Pool, res.Tenant = pool, tenant
@@ -144,15 +145,25 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	if p == nil {
 		if e, ok := n.over(op.Token); ok {
 			return &admission.ReleaseResult{
-				Result: admission.LeaseAlreadyReleased, Pool: e.pool.policy.Name, Tenant: e.tenant,
+				Result: e.result, Pool: e.pool.policy.Name, Tenant: e.tenant,
 			}
 		}
 		return &admission.ReleaseResult{Result: admission.LeaseLost}
 	}
-	throttled := -1
+	var throttled []int
+	ignored := false
 	if op.Outcome == admission.OutcomeThrottled {
 		throttled = p.throttled(op.Bucket)
-		if throttled < 0 {
+		wrongName := op.Bucket != "" && len(throttled) == 0
+		rejected := wrongName && p.entry == nil
+		if n.level < admission.Level2 {
+			shared := deleteIf(p.pool.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Scope != admission.ScopePool })
+			rejected = len(throttled) == 0 || op.Bucket == "" && len(shared) != 1
+		}
+		if wrongName {
+			throttled, ignored = p.throttled(""), true
+		}
+		if rejected {
 			return &admission.ReleaseResult{
 				Pool: p.pool.policy.Name, Tenant: p.tenant,
 				Err: &admission.Error{Reason: admission.InvalidField, Field: "bucket"},
@@ -161,22 +172,27 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	}
 	n.endLoan(p)
 	n.settlePermit(p, op.ActualCost)
-	if throttled >= 0 {
-		terms := p.pool.bucketTerms(throttled, p.tenant)
-		p.bucket(throttled).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
+	for _, i := range throttled {
+		terms := p.pool.bucketTerms(i, p.tenant)
+		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
-	n.remember(p)
+	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {
 		n.endWhole(p)
 	}
 	if op.Outcome == admission.OutcomeDone {
 		n.finish(p)
 	}
-	res := &admission.ReleaseResult{Result: admission.LeaseReleased, Pool: p.pool.policy.Name, Tenant: p.tenant}
+	res := &admission.ReleaseResult{Result: admission.LeaseReleased, Pool: p.pool.policy.Name, Tenant: p.tenant, BucketIgnored: ignored}
 	switch {
 	case p.cancelled:
 		res.Result = admission.LeaseCancelled
 	case p.entry != nil:
+		if op.Outcome != admission.OutcomeThrottled {
+			p.entry.throttleDelay = 0
+		} else if len(throttled) == 0 {
+			n.delay(p.entry, op.RetryAfter, p.pool.policy.MaxPause)
+		}
 		n.report(p.pool, p.entry, op)
 		n.requeued(p.pool, p.entry)
 	}
@@ -192,27 +208,24 @@ func (p *naivePermit) bucket(i int) *naiveBucket {
 	return p.pool.buckets[i]
 }
 
-// throttled finds the bucket that a THROTTLED means, one that the permit
-// charged, or -1.
-func (p *naivePermit) throttled(name string) int {
-	found := -1
+// throttled lists the buckets that a THROTTLED means, among those the permit charged.
+func (p *naivePermit) throttled(name string) (found []int) {
 	for i, b := range p.pool.policy.Buckets {
-		if name == "" && b.Scope == admission.ScopePool || name == b.Name {
-			if found >= 0 {
-				return -1
-			}
-			found = i
+		meant := name == "" && b.Scope == admission.ScopePool || name == b.Name
+		if meant && slices.ContainsFunc(p.charged, func(c naiveCharge) bool { return c.bucket == p.bucket(i) }) {
+			found = append(found, i)
 		}
 	}
-	if found < 0 {
-		return -1
+	return found
+}
+
+// delay makes a throttled entry wait when no bucket pauses.
+func (n *naive) delay(e *naiveEntry, retryAfter, maxPause time.Duration) {
+	if retryAfter == admission.Absent {
+		e.throttleDelay = min(orElse(2*e.throttleDelay, time.Second), 24*time.Hour)
+		retryAfter = e.throttleDelay
 	}
-	for _, c := range p.charged {
-		if c.bucket == p.bucket(found) {
-			return found
-		}
-	}
-	return -1
+	e.due = max(e.due, n.w.Add(time.Second), n.w.Add(min(retryAfter, maxPause)))
 }
 
 // settlePermit replaces the estimated cost by the actual one.
@@ -249,7 +262,11 @@ func (n *naive) expire() {
 		if p.whole == nil {
 			p.pool.expired++
 		}
+		if n.level >= admission.Level2 && !p.batch {
+			n.remember(p, admission.LeaseLost)
+		}
 		if p.entry != nil && !p.cancelled {
+			p.entry.throttleDelay = 0
 			n.fail(p.pool, p.entry, admission.OutcomeExpired, n.w.Add(-now.Sub(p.expires)))
 			n.requeued(p.pool, p.entry)
 		}

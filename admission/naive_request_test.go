@@ -72,7 +72,7 @@ func (n *naive) replay(p *naivePool, op *admission.Acquire, res *admission.Acqui
 		return true
 	}
 	res.Decision.Permit.ExpiresIn, res.Decision.Permit.State = 0, admission.PermitLost
-	if _, ok := n.over(r.permit.Token); ok {
+	if e, ok := n.over(r.permit.Token); ok && e.result == admission.LeaseAlreadyReleased {
 		res.Decision.Permit.State = admission.PermitReleased
 	}
 	return true

@@ -258,7 +258,7 @@ func (r *restorer) addEntry(row *EntryRow) error {
 		return err
 	}
 	e := &entryRow{
-		state: entryState(row.State), delayed: row.Delayed, relative: row.Relative, unstarted: row.Unstarted,
+		state: entryState(row.State), delayed: row.Delayed, relative: row.Relative, unstarted: row.Unstarted, throttles: row.Throttles,
 		attempts: row.Attempts, maxAttempts: row.Retry.MaxAttempts,
 		givenAttempts: row.GivenAttempts, given: row.Given,
 		key: row.Key, category: row.Category,
@@ -373,7 +373,7 @@ func (r *restorer) addDone(row DoneRow) error {
 
 func (r *restorer) addEnded(row EndedRow) error {
 	p, err := r.pool(row.Pool)
-	r.ended = append(r.ended, &endedRow{token: row.Token, pool: p, tenant: row.Tenant, at: row.At, seq: row.Seq})
+	r.ended = append(r.ended, &endedRow{token: row.Token, pool: p, tenant: row.Tenant, at: row.At, seq: row.Seq, expired: row.Expired})
 	return err
 }
 

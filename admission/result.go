@@ -214,6 +214,8 @@ type ReleaseResult struct {
 	// Pool and Tenant are those of the permit, empty if it is not known.
 	Pool, Tenant string
 	Err          *Error
+	// BucketIgnored reports that a throttled claim named a bucket it did not charge.
+	BucketIgnored bool
 }
 
 // TakeResult is the result of Take.

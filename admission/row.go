@@ -138,6 +138,7 @@ type EntryRow struct {
 	Seq           uint64
 	Attempts      int32
 	Unstarted     uint8
+	Throttles     uint8
 	Retry         RetryPolicy // with MaxAttempts the entry's own
 	ClaimIndex    uint64
 	ClaimPosition uint32
@@ -229,13 +230,14 @@ type DoneRow struct {
 	Seq    uint64
 }
 
-// EndedRow is a released permit.
+// EndedRow is a released or expired permit.
 type EndedRow struct {
-	Token  Token
-	Pool   string
-	Tenant string
-	At     Instant
-	Seq    uint64
+	Token   Token
+	Pool    string
+	Tenant  string
+	At      Instant
+	Seq     uint64
+	Expired bool
 }
 
 // RequestRow is a request id with what it was granted.
@@ -340,7 +342,7 @@ func (i entryItem) export() EntryRow {
 		Tenant: e.demand().tenant.num, Key: e.key, Lane: e.demand().lane.name, Route: e.queue.route.name,
 		Category: e.category, Group: e.queue.group, State: uint8(e.state), Delayed: e.delayed,
 		Relative: e.relative, Given: e.given, GivenAttempts: e.givenAttempts,
-		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Retry: retry,
+		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Throttles: e.throttles, Retry: retry,
 		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
 		Letter: e.letter,
 	}
@@ -388,7 +390,7 @@ func (r *doneRow) export() DoneRow {
 
 func (i endedItem) export() EndedRow {
 	e := i.row
-	return EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq}
+	return EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired}
 }
 
 func (i requestItem) export() RequestRow {

@@ -79,7 +79,7 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		return &storagev1.Row{Kind: &storagev1.Row_Part{Part: partToStorage(&r)}}, nil
 	case admission.EndedRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Ended{Ended: &storagev1.EndedRow{
-			Token: tokenToStorage(r.Token), Pool: r.Pool, Tenant: r.Tenant, At: int64(r.At), Seq: r.Seq,
+			Token: tokenToStorage(r.Token), Pool: r.Pool, Tenant: r.Tenant, At: int64(r.At), Seq: r.Seq, Expired: r.Expired,
 		}}}, nil
 	case admission.RequestRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Request{Request: requestToStorage(&r)}}, nil
@@ -143,7 +143,7 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 	case *storagev1.Row_Ended:
 		e := k.Ended
 		return admission.EndedRow{
-			Token: tokenFromStorage(e.Token), Pool: e.Pool, Tenant: e.Tenant, At: admission.Instant(e.At), Seq: e.Seq,
+			Token: tokenFromStorage(e.Token), Pool: e.Pool, Tenant: e.Tenant, At: admission.Instant(e.At), Seq: e.Seq, Expired: e.Expired,
 		}, nil
 	case *storagev1.Row_Request:
 		return requestFromStorage(k.Request), nil

@@ -118,7 +118,7 @@ func TestRowsSurviveStorage(t *testing.T) {
 		admission.QueueRow{Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4},
 		admission.EntryRow{
 			Tenant: 1, Key: "k", Lane: "l", Route: "r", Category: "c", Group: "g", State: 2, Delayed: true,
-			Relative: true, Given: 3, GivenAttempts: 4, Due: 5, First: 6, Seq: 7, Attempts: 8, Unstarted: 9,
+			Relative: true, Given: 3, GivenAttempts: 4, Due: 5, First: 6, Seq: 7, Attempts: 8, Unstarted: 9, Throttles: 3,
 			Retry:      admission.RetryPolicy{MaxAttempts: 1, Base: 2, Max: 3},
 			ClaimIndex: 10, ClaimPosition: 11, DiedAt: 12, BuriedAt: 18, Redriven: true, CameDue: 19,
 			History: []admission.Attempt{{Number: 1, Outcome: admission.OutcomeExpired, EndedAt: 2, WorkerID: "w"}},
@@ -137,7 +137,7 @@ func TestRowsSurviveStorage(t *testing.T) {
 			AskedAt: 7, Until: 8, DetachedUntil: 9,
 		},
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
-		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2},
+		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true},
 		admission.RequestRow{
 			Pool: "p", Tenant: "t", ID: "r", Digest: 1 << 63, Tokens: []admission.Token{token}, Fence: 1, At: 2, Seq: 3,
 		},

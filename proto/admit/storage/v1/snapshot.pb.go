@@ -1592,7 +1592,9 @@ type EntryRow struct {
 	// Whether it was redriven.
 	Redriven bool `protobuf:"varint,29,opt,name=redriven,proto3" json:"redriven,omitempty"`
 	// When it came due before it was redriven, in wall time.
-	CameDue       int64 `protobuf:"varint,30,opt,name=came_due,json=cameDue,proto3" json:"came_due,omitempty"`
+	CameDue int64 `protobuf:"varint,30,opt,name=came_due,json=cameDue,proto3" json:"came_due,omitempty"`
+	// Consecutive 429s that doubled its delay. Feature level 2.
+	Throttles     uint32 `protobuf:"varint,31,opt,name=throttles,proto3" json:"throttles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1833,6 +1835,13 @@ func (x *EntryRow) GetRedriven() bool {
 func (x *EntryRow) GetCameDue() int64 {
 	if x != nil {
 		return x.CameDue
+	}
+	return 0
+}
+
+func (x *EntryRow) GetThrottles() uint32 {
+	if x != nil {
+		return x.Throttles
 	}
 	return 0
 }
@@ -2492,7 +2501,7 @@ func (x *DoneRow) GetSeq() uint64 {
 	return 0
 }
 
-// EndedRow is a released permit.
+// EndedRow is a released or expired permit.
 type EndedRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The token.
@@ -2501,10 +2510,12 @@ type EndedRow struct {
 	Pool string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
 	// The tenant.
 	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// When it was released, in cluster time.
+	// When it ended, in cluster time.
 	At int64 `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
 	// Its place in line.
-	Seq           uint64 `protobuf:"varint,5,opt,name=seq,proto3" json:"seq,omitempty"`
+	Seq uint64 `protobuf:"varint,5,opt,name=seq,proto3" json:"seq,omitempty"`
+	// Whether it expired. Feature level 2.
+	Expired       bool `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2572,6 +2583,13 @@ func (x *EndedRow) GetSeq() uint64 {
 		return x.Seq
 	}
 	return 0
+}
+
+func (x *EndedRow) GetExpired() bool {
+	if x != nil {
+		return x.Expired
+	}
+	return false
 }
 
 // RequestRow is a request id with what it was granted.
@@ -2800,7 +2818,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05group\x18\a \x01(\tR\x05group\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"\xdd\x06\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\xfb\x06\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -2833,7 +2851,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06misses\x18\x1b \x01(\x05R\x06misses\x12\x1b\n" +
 	"\tburied_at\x18\x1c \x01(\x03R\bburiedAt\x12\x1a\n" +
 	"\bredriven\x18\x1d \x01(\bR\bredriven\x12\x19\n" +
-	"\bcame_due\x18\x1e \x01(\x03R\acameDue\"n\n" +
+	"\bcame_due\x18\x1e \x01(\x03R\acameDue\x12\x1c\n" +
+	"\tthrottles\x18\x1f \x01(\rR\tthrottles\"n\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
@@ -2896,13 +2915,14 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x10\n" +
-	"\x03seq\x18\x05 \x01(\x04R\x03seq\"\x87\x01\n" +
+	"\x03seq\x18\x05 \x01(\x04R\x03seq\"\xa1\x01\n" +
 	"\bEndedRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x10\n" +
-	"\x03seq\x18\x05 \x01(\x04R\x03seq\"\xc9\x01\n" +
+	"\x03seq\x18\x05 \x01(\x04R\x03seq\x12\x18\n" +
+	"\aexpired\x18\x06 \x01(\bR\aexpired\"\xc9\x01\n" +
 	"\n" +
 	"RequestRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +

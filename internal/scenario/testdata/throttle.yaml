@@ -1,0 +1,56 @@
+# A provider's 429 never costs an attempt, whatever buckets the pool has.
+policy:
+  pools:
+  - name: two
+    retry: {max_attempts: 1}
+    buckets:
+    - {name: requests, scope: POOL, capacity: 10, refill: 10, period: 1s}
+    - {name: tokens, scope: POOL, capacity: 10, refill: 10, period: 1s}
+  - name: none
+    retry: {max_attempts: 1}
+    max_pause: 3s
+    lanes: [{name: bulk, batch: {size: 10}}]
+tests:
+- name: without a bucket name every POOL bucket pauses
+  steps:
+  - {at: 0s, schedule: {pool: two, tenant: a, key: k}}
+  - {next_due: {pool: two, as: c}, expect: {claims: {a: 1}}}
+  - {release: {permit: c.k, outcome: THROTTLED, retry_after: 60s}, expect: {ok: true}}
+  - {resume: {pool: two, bucket: requests}}
+  - {acquire: {pool: two, tenant: b}, expect: {shed: 1, reason: PROVIDER_PAUSED, retry_after: 60s}}
+  - {at: 60s, next_due: {pool: two, as: d}, expect: {attempts: {k: 1}}}
+  - {release: {permit: d.k, outcome: THROTTLED, retry_after: 60s}, expect: {ok: true}}
+  - {resume: {pool: two, bucket: tokens}}
+  - {acquire: {pool: two, tenant: b}, expect: {shed: 1, reason: PROVIDER_PAUSED, retry_after: 60s}}
+
+- name: a wrong bucket name on a claim counts as no name
+  steps:
+  - {at: 0s, schedule: {pool: two, tenant: a, key: k}}
+  - {next_due: {pool: two, as: c}, expect: {claims: {a: 1}}}
+  - {release: {permit: c.k, outcome: THROTTLED, retry_after: 60s, bucket: typo}, expect: {ok: true}}
+  - {at: 59s, next_due: {pool: two}, expect: {claims: {}}}
+  - {at: 60s, next_due: {pool: two}, expect: {attempts: {k: 1}}}
+
+- name: with nothing to pause the entry backs off up to max_pause
+  steps:
+  - {at: 0s, schedule: {pool: none, tenant: a, key: k}}
+  - {next_due: {pool: none, as: c}, expect: {claims: {a: 1}}}
+  - {release: {permit: c.k, outcome: THROTTLED}, expect: {ok: true}}
+  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 1s}}
+  - {at: 1s, next_due: {pool: none, as: d}, expect: {attempts: {k: 1}}}
+  - {restore: {}}
+  - {release: {permit: d.k, outcome: THROTTLED}, expect: {ok: true}}
+  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 2s}}
+  - {at: 3s, next_due: {pool: none, as: e}, expect: {attempts: {k: 1}}}
+  - {release: {permit: e.k, outcome: THROTTLED}, expect: {ok: true}}
+  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 3s}}
+
+- name: each entry of a batch waits for retry_after, and at least a second
+  steps:
+  - {at: 0s, schedule: {pool: none, tenant: a, key: "k{n}"}, times: 2}
+  - {next_due: {pool: none, max_items: 2, batch: true, as: c}, expect: {claims: {a: 2}}}
+  - {release: {permit: c.k1, outcome: THROTTLED, retry_after: 0s}, expect: {ok: true}}
+  - {release: {permit: c.k2, outcome: THROTTLED, retry_after: 2s}, expect: {ok: true}}
+  - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 1s}}
+  - {at: 1s, next_due: {pool: none, max_items: 2}, expect: {claims: {a: 1}, attempts: {k1: 1}}}
+  - {at: 2s, next_due: {pool: none, max_items: 2}, expect: {claims: {a: 1}, attempts: {k2: 1}}}
