@@ -20,9 +20,9 @@ import (
 //	byte 0-7    index of the last entry that was appended for good, little endian
 //	byte 8-11   CRC32C of bytes 0-7
 //
-// It is written after an append has reached the disk, and itself reaches the
-// disk whenever the system sees fit: it outlives the process, and after a power
-// failure shows less than the log has, never more.
+// It is raised after an append has reached the disk, without a flush, and lowered before
+// the log is truncated, with one. So after a power failure it may show less than the log
+// has, never more. It is 0 for an empty log.
 type logEnd struct {
 	f     *os.File
 	index uint64
@@ -49,6 +49,10 @@ func openLogEnd(dir string) (*logEnd, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the log's end: %w", err)
 	}
+	// A process may have been killed between lowering and flushing it.
+	if err := f.Sync(); err != nil {
+		return nil, errors.Join(fmt.Errorf("flush the log's end: %w", err), f.Close())
+	}
 	return &logEnd{f: f, index: binary.LittleEndian.Uint64(b)}, nil
 }
 
@@ -61,6 +65,11 @@ func appendLogEnd(index uint64) []byte {
 func (e *logEnd) set(index uint64) error {
 	if _, err := e.f.WriteAt(appendLogEnd(index), 0); err != nil {
 		return fmt.Errorf("write the log's end: %w", err)
+	}
+	if index < e.index {
+		if err := e.f.Sync(); err != nil {
+			return fmt.Errorf("flush the log's end: %w", err)
+		}
 	}
 	e.index = index
 	return nil

@@ -64,14 +64,25 @@ func (s *failStop) DeleteRange(first, last uint64) error {
 	if err != nil {
 		return fmt.Errorf("read the end of the log: %w", err)
 	}
-	// Compaction leaves a tail, always; what goes to the end is a conflict.
+	if end == 0 {
+		return nil // raft also compacts a log that an install has emptied
+	}
+	start, err := s.durable.FirstIndex()
+	if err != nil {
+		return fmt.Errorf("read the start of the log: %w", err)
+	}
+	var newEnd uint64
+	if first > start {
+		newEnd = first - 1
+	}
+	// Compaction always leaves a tail; a conflict or an install deletes up to the end.
 	compaction := last < end
 	if compaction {
 		last = min(last, s.oldest())
 	}
 	return s.write("truncate the log", func() error {
 		if !compaction {
-			if err := s.appended(first-1, nil); err != nil {
+			if err := s.appended(newEnd, nil); err != nil {
 				return err
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,9 +30,13 @@ type snapshots struct {
 	// open are the snapshots being written.
 	open int
 	// refused are the snapshots that could not be opened, and why.
-	refused error
+	refused map[string]error
 	// opened is the index of the one that was opened last.
 	opened uint64
+	// latest is the index of the snapshot that raft started from or began last.
+	latest uint64
+	// request asks for a new snapshot. It is nil until raft has started.
+	request func()
 }
 
 func openSnapshots(dir string, log raft.LogStore, closing <-chan struct{}, logger hclog.Logger) (*snapshots, error) {
@@ -42,7 +47,44 @@ func openSnapshots(dir string, log raft.LogStore, closing <-chan struct{}, logge
 	if err != nil {
 		return nil, fmt.Errorf("open the snapshots: %w", err)
 	}
-	return &snapshots{FileSnapshotStore: files, dir: dir, log: log, closing: closing}, nil
+	// A process may have been killed between renaming a snapshot and flushing its name.
+	if err := errors.Join(syncDir(filepath.Join(dir, snapshotsDir)), syncDir(dir)); err != nil {
+		return nil, err
+	}
+	s := &snapshots{FileSnapshotStore: files, dir: dir, log: log, closing: closing, refused: make(map[string]error)}
+	if err := s.finishReap(); err != nil {
+		return nil, fmt.Errorf("remove an old snapshot: %w", err)
+	}
+	return s, nil
+}
+
+// finishReap removes snapshots older than those kept. The library no longer sees one
+// whose removal was interrupted after its metadata was deleted.
+func (s *snapshots) finishReap() error {
+	kept, err := s.whole()
+	if err != nil || len(kept) < keptSnapshots {
+		return err
+	}
+	stored, err := s.stored()
+	for id, index := range stored {
+		if index < kept[len(kept)-1].Index {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, snapshotsDir, id)))
+		}
+	}
+	return err
+}
+
+// stored returns the index of every finished snapshot by its id, readable or not.
+func (s *snapshots) stored() (map[string]uint64, error) {
+	entries, err := os.ReadDir(filepath.Join(s.dir, snapshotsDir))
+	indexes := make(map[string]uint64)
+	for _, e := range entries {
+		var term, index, created uint64
+		if _, err := fmt.Sscanf(e.Name(), "%d-%d-%d\n", &term, &index, &created); err == nil {
+			indexes[e.Name()] = index
+		}
+	}
+	return indexes, err
 }
 
 // Create begins a snapshot, after what is left of failed ones has made room: the
@@ -62,11 +104,17 @@ func (s *snapshots) Create(
 	if err != nil {
 		return nil, err
 	}
-	file, err := os.Open(filepath.Join(s.dir, snapshotsDir, sink.ID()+tmpSuffix, stateFile))
+	// The library flushes the snapshot's files, but not their names.
+	path := filepath.Join(s.dir, snapshotsDir, sink.ID()+tmpSuffix)
+	if err := syncDir(path); err != nil {
+		return nil, errors.Join(err, sink.Cancel())
+	}
+	file, err := os.Open(filepath.Join(path, stateFile))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open an unfinished snapshot: %w", err), sink.Cancel())
 	}
 	s.open++
+	s.latest = index
 	return &snapshotSink{SnapshotSink: sink, closing: s.closing, file: file, ended: sync.OnceFunc(func() {
 		_ = file.Close() // it is only flushed through
 		s.ended()
@@ -79,17 +127,56 @@ func (s *snapshots) ended() {
 	s.open--
 }
 
-// List returns the snapshots that the node can start from, newest first.
+// serve notes that raft has started, and from now on lists snapshots only to send one.
+// request is called when there is none to send, and must not block.
+func (s *snapshots) serve(request func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.latest, s.request = max(s.latest, s.opened), request
+}
+
+// List returns the snapshots that the node can start from or, once it runs, send to a
+// follower, newest first.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	all, err := s.whole()
 	if err != nil {
 		return nil, err
 	}
-	first, err := s.log.FirstIndex()
+	first, err := s.logStart()
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool { return first > 0 && m.Index+1 < first }), nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.request == nil {
+		return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool { return m.Index+1 < first }), nil
+	}
+	maps.DeleteFunc(s.refused, func(id string, _ error) bool {
+		return !slices.ContainsFunc(all, func(m *raft.SnapshotMeta) bool { return m.ID == id })
+	})
+	// To replicate on from any snapshot but its latest, raft needs that snapshot's last
+	// entry in the log. Without it, it would send the snapshot again and again.
+	all = slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool {
+		return s.refused[m.ID] != nil || m.Index < first && m.Index != s.latest
+	})
+	if len(all) == 0 && s.open == 0 {
+		s.request()
+	}
+	return all, nil
+}
+
+// logStart returns the index of the log's first entry. An empty log starts after the
+// newest snapshot, even a damaged one: an older one lacks entries that were acknowledged.
+func (s *snapshots) logStart() (uint64, error) {
+	first, err := s.log.FirstIndex()
+	if err != nil || first > 0 {
+		return first, err
+	}
+	stored, err := s.stored()
+	for _, index := range stored {
+		first = max(first, index+1)
+	}
+	return first, err
 }
 
 // whole returns the snapshots whose description agrees with its name and says
@@ -116,6 +203,12 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, r, nil
 }
 
+// readable reports whether a snapshot matches its checksum.
+func (s *snapshots) readable(id string) bool {
+	_, r, err := s.FileSnapshotStore.Open(id)
+	return err == nil && r.Close() == nil
+}
+
 // lastOpened returns the index of the snapshot that was opened last, which counts
 // entries that the state knows nothing of, too.
 func (s *snapshots) lastOpened() uint64 {
@@ -127,13 +220,13 @@ func (s *snapshots) lastOpened() uint64 {
 func (s *snapshots) refuse(id string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.refused = errors.Join(s.refused, fmt.Errorf("snapshot %s: %w", id, err))
+	s.refused[id] = fmt.Errorf("snapshot %s: %w", id, err)
 }
 
 func (s *snapshots) refusals() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.refused
+	return errors.Join(slices.Collect(maps.Values(s.refused))...)
 }
 
 // oldest returns the index of the oldest snapshot kept, or 0.
@@ -151,7 +244,7 @@ func (s *snapshots) check() error {
 	if err != nil {
 		return fmt.Errorf("list the snapshots: %w", err)
 	}
-	first, err := s.log.FirstIndex()
+	first, err := s.logStart()
 	if err != nil {
 		return fmt.Errorf("read the start of the log: %w", err)
 	}

@@ -3,7 +3,6 @@ package raftstore
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -21,11 +20,8 @@ func (s *Store) open() error {
 	if err := s.identify(); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Join(dir, walDir), 0o755); err != nil {
-		return fmt.Errorf("create the log's directory: %w", err)
-	}
 	var err error
-	if s.wal, err = openWAL(filepath.Join(dir, walDir), logger); err != nil {
+	if s.wal, s.snapshots, err = openLogAndSnapshots(dir, s.end, s.closing, logger); err != nil {
 		return err
 	}
 	if s.held, err = s.wal.LastIndex(); err != nil {
@@ -38,9 +34,6 @@ func (s *Store) open() error {
 		wrote:    func(d time.Duration) { s.metrics.writeSeconds.Observe(d.Seconds()) },
 		appended: s.appended,
 	}}
-	if s.snapshots, err = openSnapshots(dir, s.disk, s.closing, logger); err != nil {
-		return err
-	}
 	s.disk.oldest, s.fsm.opened = s.snapshots.oldest, s.snapshots.lastOpened
 	standing := s.ident.get().Standing
 	if s.cfg.Cluster == nil {
@@ -153,6 +146,7 @@ func (s *Store) newRaft(transport transport, voters []raft.Server) (*raft.Raft, 
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), s.snapshots.refusals(), s.fsm.refused)
 	}
 	s.fsm.live.Store(true)
+	s.snapshots.serve(func() { notify(s.grown) })
 	if err := s.checkVoters(r.GetConfiguration().Configuration().Servers); err != nil {
 		return nil, errors.Join(err, r.Shutdown().Error())
 	}
