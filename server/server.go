@@ -22,6 +22,7 @@ import (
 
 	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/internal/hangup"
+	"github.com/admitd/admit/internal/sockopt"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
@@ -169,6 +170,7 @@ func register(reg prometheus.Registerer, collectors ...prometheus.Collector) err
 // Serve answers calls on l until Stop, which may have come before, and then returns nil. It
 // closes l.
 func (s *Server) Serve(l net.Listener) error {
+	l = sockopt.API().Listener(l)
 	if err := s.grpc.Serve(countedListener{s.connections.Of(l)}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 		return fmt.Errorf("serve gRPC on %s: %w", l.Addr(), err)
 	}

@@ -54,6 +54,7 @@ var layers = []layer{
 	{pkg: "./internal/tokens", why: leafWhy},
 	{pkg: "./internal/localaddr", why: leafWhy},
 	{pkg: "./internal/hangup", why: leafWhy},
+	{pkg: "./internal/sockopt/...", why: leafWhy},
 	{pkg: "./internal/bulk", why: leafWhy},
 	{pkg: "./internal/codec", why: "it knows the API's messages, and not who sends them",
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
@@ -80,7 +81,7 @@ var layers = []layer{
 	{pkg: "./internal/envoyimport", why: "it turns another's configuration into a policy, without a server",
 		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/descriptor"}},
 	{pkg: "./raftstore/...", why: storeWhy,
-		may: []string{"./admission", "./proto/admit/storage/...", "./internal/bulk", "./internal/clock", "./internal/localaddr", "./internal/certs"},
+		may: []string{"./admission", "./proto/admit/storage/...", "./internal/bulk", "./internal/clock", "./internal/localaddr", "./internal/sockopt", "./internal/certs"},
 		never: []ban{
 			{pkg: "google.golang.org/grpc/...", why: "the server speaks gRPC; the store returns Go errors", deep: true},
 			{pkg: "./proto/admit/v1", why: storageWhy, deep: true},
@@ -108,10 +109,10 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/bulk", "./internal/clock", "./internal/localaddr", "./internal/hangup", "./internal/codec", "./internal/repeat", "./internal/trim"}},
+		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/bulk", "./internal/clock", "./internal/localaddr", "./internal/hangup", "./internal/sockopt/...", "./internal/codec", "./internal/repeat", "./internal/trim"}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
-		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/hangup", "./internal/codec", "./internal/repeat", "./internal/trim"},
+		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/hangup", "./internal/sockopt/...", "./internal/codec", "./internal/repeat", "./internal/trim"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/certs", "./internal/tokens", // to run beside a real node
 		},

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/sockopt"
 )
 
 const (
@@ -61,7 +62,11 @@ func (n *Node) listenOn(key, addr string, connections int) (net.Listener, error)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
-	l = netutil.LimitListener(l, connections)
+	options := sockopt.API()
+	if key == "peer_addr" {
+		options = sockopt.Peer()
+	}
+	l = netutil.LimitListener(options.Listener(l), connections)
 	n.onStop(func(context.Context) { _ = l.Close() }) // it is closed already if it was served
 	if key == "peer_addr" || n.cfg.Open() {
 		return l, nil

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/net/netutil"
+
+	"github.com/admitd/admit/internal/sockopt"
 )
 
 // unixScheme begins the address of a Unix socket.
@@ -45,7 +47,7 @@ func listenLoopback(addr string, connections int) (net.Listener, error) {
 	if tcp, ok := l.Addr().(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() {
 		return nil, errors.Join(fmt.Errorf("%s is %s, which is not on the loopback interface", addr, l.Addr()), l.Close())
 	}
-	return netutil.LimitListener(l, connections), nil
+	return netutil.LimitListener(sockopt.API().Listener(l), connections), nil
 }
 
 func listenUnix(path string, mode fs.FileMode) (net.Listener, error) {

@@ -10,10 +10,8 @@ import (
 	"time"
 
 	"github.com/admitd/admit/internal/localaddr"
+	"github.com/admitd/admit/internal/sockopt"
 )
-
-// keepAlive finds connections whose other end is gone, in 11 s.
-var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}
 
 // tlsConn is a connection that the port closes when it closes.
 type tlsConn struct {
@@ -46,21 +44,10 @@ func (c *tlsConn) Close() error {
 // cert returns the certificate that the other end showed.
 func (c *tlsConn) cert() *x509.Certificate { return c.ConnectionState().PeerCertificates[0] }
 
-func tuneInbound(conn net.Conn) {
-	tcp, ok := conn.(*net.TCPConn)
-	if !ok {
-		return
-	}
-	// Without these a dead connection is only noticed later.
-	_ = tcp.SetKeepAliveConfig(keepAlive)
-	if raw, err := tcp.SyscallConn(); err == nil {
-		_ = setUnacked("", "", raw)
-	}
-}
+func tuneInbound(conn net.Conn) { sockopt.Peer().Apply(conn) }
 
 func (p *Port) dialer(addr string) *net.Dialer {
-	from := localaddr.For(p.cfg.Listener.Addr(), addr)
-	return &net.Dialer{LocalAddr: from, KeepAliveConfig: keepAlive, Control: setUnacked}
+	return sockopt.Peer().Dialer(localaddr.For(p.cfg.Listener.Addr(), addr))
 }
 
 // dial opens a connection to the node with id to, or with "" to any, at addr. The
