@@ -1,4 +1,3 @@
-// Package sockopttest checks the socket options of a listener's connections.
 package sockopttest
 
 import (

@@ -1,0 +1,2 @@
+// Package sockopttest checks the socket options of a listener's connections.
+package sockopttest
