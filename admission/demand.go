@@ -32,6 +32,8 @@ type demand struct {
 	unsettled bool
 	// aside says that it is set aside for the rest of a dispatch.
 	aside bool
+	// granting is set while it is out of the order only to be charged for a grant.
+	granting bool
 	// asking is its line in a dispatch, if it has one.
 	asking *askLine
 }

@@ -1,5 +1,7 @@
 package admission
 
+import "slices"
+
 // dispatch is the one algorithm: it answers the asks of an entry, admits who
 // waits in line, and serves the due entries that the polls have room for, in one
 // order. Lanes go by rank; within a lane the entitled before those that borrow;
@@ -46,6 +48,9 @@ func (d *dispatch) serveAll(p *pool) {
 		if l.rank == ordered {
 			p.lines[l.rank].order()
 			ordered++
+		}
+		if p.featureLevel >= Level2 { // a poll for other lanes must not hold this floor back
+			d.polled = slices.ContainsFunc(d.polls, func(q *poll) bool { return q.lanes[l.rank] })
 		}
 		d.overtaken = false
 		d.serve(l, k)

@@ -80,7 +80,7 @@ func (t *tenant) indexIdle() {
 }
 
 // forgetIdle finds tenants that nothing distinguishes from new ones: no permit, no
-// entry, no pause of it or of a group, full buckets, and no tag above the floor. It
+// entry, no pause of it or of a group, full buckets, and no tag that keeps them. It
 // forgets those of which the pool has a word: they are never new. The others would
 // count as new when they come back, and are spare for a while.
 func (s *State) forgetIdle(p *pool) {
@@ -119,8 +119,15 @@ func (s *State) makeRoom(p *pool) {
 	}
 }
 
-// ahead says whether a tag of the tenant is above its floor.
+// ahead reports whether an idle tenant must stay resident because of its tags.
+//
+// At level 1, forgetting a tag above the floor would move the tenant forward. From
+// level 2 it would not, so tags never occupy a place in limits.tenants. Tenants with an
+// override are outside that limit and are never spare, so they stay to keep their turn.
 func (t *tenant) ahead() bool {
+	if t.pool.featureLevel >= Level2 {
+		return !t.strange() && t.awaitsTurn()
+	}
 	for _, d := range t.demands {
 		for c := range d.row.tags {
 			if d.row.tags[c] > d.lane.classes[c].floor {

@@ -100,7 +100,7 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 	}
 	for _, c := range contests {
 		n.yield(c.pool, c.asks)
-		n.polled = len(c.calls) > 0
+		n.polls = c.calls
 		n.line(c)
 		for n.next(c) {
 			n.seat(c.pool)

@@ -126,12 +126,29 @@ func (n *naive) seat(p *naivePool) {
 // tag is with what tag a demand stands in an order, or would. What its entries were
 // moved on by is its own only while nothing else of it waits there.
 func (p *naivePool) tag(d *naiveDemand, class int) int64 {
+	if order := p.lane(d.lane).orders[class]; p.level >= admission.Level2 && p.arrives(d, class) {
+		turn := (naiveUnit-1)/p.terms(d.tenant.id).Weight + 1
+		return max(order.floor, min(order.lastTop, order.lastFloor+turn))
+	}
 	tag := max(d.tags[class], p.lane(d.lane).orders[class].floor)
 	lined := d.places[slotSource].class == class || d.places[rateSource].class == class
 	if place := d.places[dueSource]; place.class == class && !lined {
 		tag = max(tag, place.tag)
 	}
 	return tag
+}
+
+// arrives reports whether a demand has no place in an order: it never had one, or its
+// turn passed in an earlier log entry.
+func (p *naivePool) arrives(d *naiveDemand, class int) bool {
+	return !d.waitsIn(class) && d.tags[class] < max(p.lane(d.lane).orders[class].lastFloor, 1)
+}
+
+// polledFor reports whether the due entries of a lane hold its floor back.
+func (n *naive) polledFor(lane string) bool {
+	return slices.ContainsFunc(n.polls, func(c *naiveCall) bool {
+		return n.level < admission.Level2 || len(c.op.Lanes) == 0 || slices.Contains(c.op.Lanes, lane)
+	})
 }
 
 // waitsIn says whether a source of a demand stands in the order of a class.
@@ -164,7 +181,7 @@ func (n *naive) charge(p *naivePool, turn naiveTurn) {
 				case other == d || other.lane != d.lane || place.class != class:
 				case source != dueSource:
 					lowest = min(lowest, other.tags[class])
-				case n.polled:
+				case n.polledFor(d.lane):
 					lowest = min(lowest, place.tag)
 				default:
 					unpolled = append(unpolled, place)
@@ -219,7 +236,7 @@ func (n *naive) endBusyPeriods(p *naivePool) {
 			if order.touched && !waits {
 				order.floor = max(order.floor, order.top)
 			}
-			order.touched = false
+			order.touched, order.lastFloor, order.lastTop = false, order.floor, order.top
 		}
 	}
 }

@@ -89,7 +89,7 @@ func (n *naive) adopt(before []*naivePool, policy admission.PoolPolicy) *naivePo
 			return p
 		}
 	}
-	p := &naivePool{policy: policy, newcomers: newNaiveBucket()}
+	p := &naivePool{level: n.level, policy: policy, newcomers: newNaiveBucket()}
 	for _, l := range policy.Lanes {
 		p.lanes = append(p.lanes, &naiveLane{name: l.Name})
 	}

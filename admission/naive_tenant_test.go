@@ -132,10 +132,14 @@ func (p *naivePool) makeRoom() {
 	}
 }
 
-// ahead says whether a tag of a tenant is above its floor.
+// ahead reports whether its tags keep an idle tenant resident.
 func (p *naivePool) ahead(t *naiveTenant) bool {
 	return slices.ContainsFunc(t.demands, func(d *naiveDemand) bool {
 		orders := p.lane(d.lane).orders
+		if p.level >= admission.Level2 {
+			placed := func(class int) bool { return orders[class].floor < orders[class].top && !p.arrives(d, class) }
+			return p.named(t.id) && (placed(entitled) || placed(borrowing))
+		}
 		return d.tags[entitled] > orders[entitled].floor || d.tags[borrowing] > orders[borrowing].floor
 	})
 }

@@ -18,7 +18,7 @@ type naive struct {
 	t      admission.Instant
 	w      admission.Wall
 	offset time.Duration // of the gaps in which nobody led
-	polled bool          // whether the present contest has calls to serve
+	polls  []*naiveCall  // of the present contest
 
 	policy    admission.Policy
 	revision  int64
@@ -46,6 +46,7 @@ type naive struct {
 // naivePool is a pool. Its tenants are never dropped; one that the rules would
 // have forgotten is not known.
 type naivePool struct {
+	level   admission.FeatureLevel
 	policy  admission.PoolPolicy // with the defaults filled in
 	puts    []admission.TenantPolicy
 	lanes   []*naiveLane
@@ -77,6 +78,8 @@ type naiveLane struct {
 type naiveOrder struct {
 	floor, top int64
 	touched    bool
+	// lastFloor and lastTop are as the previous log entry left them.
+	lastFloor, lastTop int64
 }
 
 type naiveTenant struct {
@@ -123,6 +126,9 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		case admission.Upgrade:
 			from := max(n.level, admission.Level1)
 			n.level = max(from, op.Level)
+			for _, p := range n.pools {
+				p.level = n.level
+			}
 			results[i] = &admission.UpgradeResult{From: from, To: n.level}
 		case admission.ApplyPolicy:
 			results[i] = n.applyPolicy(op)

@@ -37,6 +37,9 @@ type class struct {
 	top int64
 	// stirred says that it is marked for rest.
 	stirred bool
+	// startFloor and startTop are floor and top as this log entry found them. They are
+	// valid while stirred.
+	startFloor, startTop int64
 }
 
 // position is a demand's place in the order: the lowest tag first, among equals
@@ -92,6 +95,9 @@ func positionLess(a, b position) bool {
 // tagIn returns the demand's tag as of entering the order now.
 func (d *demand) tagIn(k classKind) int64 {
 	c := &d.lane.classes[k]
+	if d.lane.pool.featureLevel >= Level2 && !d.keepsTag(k) {
+		return c.arrivalTag(d.tenant.share.weight)
+	}
 	if d.row == nil {
 		return c.floor
 	}
@@ -121,6 +127,8 @@ func (s *State) raiseTag(d *demand, k classKind) {
 func (s *State) charge(d *demand, k classKind) {
 	c := &d.lane.classes[k]
 	tag := d.tagIn(k)
+	d.granting = false
+	s.stir(c)
 	floor := tag
 	if lowest, ok := c.lowest(s.polled); ok {
 		floor = min(floor, lowest)
@@ -136,13 +144,12 @@ func (s *State) charge(d *demand, k classKind) {
 	row.tags[k] = tag + num/row.weight
 	row.rems[k] = num % row.weight
 	c.top = max(c.top, row.tags[k])
-	s.stir(c)
 }
 
-// stir marks the class for rest.
+// stir marks the class for rest. It must be called before floor or top change.
 func (s *State) stir(c *class) {
 	if !c.stirred {
-		c.stirred = true
+		c.stirred, c.startFloor, c.startTop = true, c.floor, c.top
 		s.stirred = append(s.stirred, c)
 	}
 }

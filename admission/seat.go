@@ -128,6 +128,7 @@ func (s *State) leaveOrders(d *demand) {
 	if d.row == nil {
 		return
 	}
+	d.granting = d.queuedIn(d.kind())
 	for src := range orderedSources {
 		if d.row.seats[src].seat.ordered() {
 			s.leaveSeat(d, src)
