@@ -47,6 +47,9 @@ func encodeCommand(s stamp, ops [][]byte, opBytes int) ([]byte, error) {
 // decodeCommand is the reverse of encodeCommand. The entry keeps nothing of b.
 func decodeCommand(index uint64, b []byte) (admission.Entry, stamp, error) {
 	payload, err := openEnvelope(b)
+	if err == nil {
+		err = commandSchema.check(payload)
+	}
 	if err != nil {
 		return admission.Entry{}, stamp{}, err
 	}

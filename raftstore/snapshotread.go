@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"iter"
@@ -37,7 +38,7 @@ func readSnapshot(r io.Reader) (_ *admission.State, results uint64, _ error) {
 	if header.FormatVersion != snapshotFormat {
 		return nil, 0, fmt.Errorf("%w: a snapshot of format %d", ErrUnknownFormat, header.FormatVersion)
 	}
-	if err := checkLevel(header.FeatureLevel); err != nil {
+	if err := cmp.Or(checkLevel(header.FeatureLevel), headerSchema.check(content)); err != nil {
 		return nil, 0, err
 	}
 	st, err := admission.Restore(headerFromStorage(&header), readRows(f))
@@ -137,7 +138,7 @@ func (b *block) decode(f *frameReader, of frame) (err error) {
 			return fmt.Errorf("%w: decode a snapshot's footer: %w", ErrCorrupt, err)
 		}
 		b.footer = &footer
-		return nil
+		return footerSchema.check(b.content)
 	}
 	return fmt.Errorf("%w: a snapshot's frame of kind %d", ErrUnknownFormat, of.kind)
 }
@@ -150,6 +151,9 @@ func (b *block) decodeRows() error {
 			return fmt.Errorf("%w: a row's length", ErrCorrupt)
 		}
 		rest = rest[n:]
+		if err := rowSchema.check(encoded); err != nil {
+			return err
+		}
 		m := own.blank(encoded)
 		if err := m.UnmarshalVT(encoded); err != nil {
 			return fmt.Errorf("%w: decode a row: %w", ErrCorrupt, err)
