@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -64,6 +65,8 @@ type Member struct {
 	// Digest is what all that it decided up to there comes to, or nil if it did not say.
 	// Members that have applied the same entries have the same, or have diverged.
 	Digest *uint64
+	// MaxLevel is the highest feature level that its binary supports, or 0 if it is unreachable.
+	MaxLevel admission.FeatureLevel
 }
 
 // validate says what is wrong with the settings, if a node is to be a member.

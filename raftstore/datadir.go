@@ -18,6 +18,7 @@ import (
 //	lock        locked by the process that uses it
 //	node.json   the node's identity, and how it stands to its cluster
 //	log-end     how far the log reaches at least
+//	digest      the digest of the last applied results
 //	wal/        the log
 //	snapshots/  the snapshots
 const (
@@ -28,7 +29,8 @@ const (
 	snapshotsDir = "snapshots"
 	tmpSuffix    = ".tmp"
 
-	// dataVersion is the version of this layout.
+	// dataVersion is the version of a new directory. It then follows the feature level,
+	// so that a binary that is too old refuses the directory before reading the log.
 	dataVersion = 1
 )
 
@@ -104,8 +106,13 @@ func readIdentity(dir string) (identity, error) {
 	if err := json.Unmarshal(b, &id); err != nil || id.NodeID == "" {
 		return identity{}, fmt.Errorf("%w: %s names no node", ErrCorrupt, path)
 	}
-	if id.Version != dataVersion {
-		return identity{}, fmt.Errorf("%w: %s has version %d", ErrUnknownFormat, path, id.Version)
+	if err := checkLevel(uint32(id.Version)); err != nil {
+		return identity{}, fmt.Errorf("%s: %w", path, err)
+	}
+	strict := json.NewDecoder(strings.NewReader(string(b)))
+	strict.DisallowUnknownFields()
+	if err := strict.Decode(&id); err != nil {
+		return identity{}, fmt.Errorf("%w: %s: %w; run a newer admitd", ErrUnknownFormat, path, err)
 	}
 	switch id.Standing {
 	case seeking, founding, joining, member:

@@ -24,16 +24,19 @@ import (
 // A ReportDemand comes alone; what is reported of one tenant and lane is logged
 // once in a second, and says meanwhile nothing or waits for its turn.
 //
+// An Upgrade fails with ErrMembership unless every member supports its level. A request
+// above the cluster's level fails the call with an *admission.Error.
+//
 // Errors: *NotLeaderError, ErrNoQuorum, *OverloadedError, ErrShuttingDown, and
 // the context's own mean that nothing was done; ErrOutcomeUnknown that
 // something may have been.
 func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 	t, err := s.leading()
-	if err != nil {
+	if err := s.requireLevel(err, reqs...); err != nil {
 		return nil, err
 	}
-	if err := s.requireLevel(reqs...); err != nil {
-		return nil, err
+	if slices.ContainsFunc(reqs, isUpgrade) {
+		return t.upgrade(ctx, reqs)
 	}
 	if _, report := reqs[0].Op.(*admission.ReportDemand); report && len(reqs) == 1 {
 		a, err := t.report(ctx, reqs[0])
@@ -109,10 +112,7 @@ func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration)
 		return Answer{}, fmt.Errorf("poll: %T is no NextDue", req.Op)
 	}
 	t, err := s.leading()
-	if err != nil {
-		return Answer{}, err
-	}
-	if err := s.requireLevel(req); err != nil {
+	if err := s.requireLevel(err, req); err != nil {
 		return Answer{}, err
 	}
 	arrived, _ := t.now()

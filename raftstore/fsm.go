@@ -34,10 +34,13 @@ type fsm struct {
 
 	mu sync.RWMutex // guards what follows; st.Snapshot needs the write lock too
 	st *admission.State
-	// digests are of the results of all entries; a node that is alone has nobody to
-	// compare them with, and keeps none.
+	// digests are of the results of all entries. A single node does not report them.
 	digests digests
 	alone   bool
+
+	replay *replayGuard
+	// upgraded is called with the state's feature level when it may have risen.
+	upgraded func(admission.FeatureLevel) error
 
 	// live is set once the store has started: snapshots that are restored later come
 	// from a leader.
@@ -90,14 +93,20 @@ func (f *fsm) apply(l *raft.Log) error {
 	began := f.clk.Now()
 	entry, stamp, err := decodeCommand(l.Index, l.Data)
 	if err != nil {
-		f.broken = fmt.Errorf("apply log entry %d: %w", l.Index, err)
-		f.fatal(f.broken)
-		return f.broken
+		return f.stop(l.Index, err)
 	}
+	level := f.st.FeatureLevel()
 	f.mu.Lock()
 	results := f.st.Apply(entry)
 	f.mu.Unlock()
-	f.digest(l.Index, stamp.check, results)
+	if err := f.digest(l.Index, stamp.check, results); err != nil {
+		return f.stop(l.Index, err)
+	}
+	if f.st.FeatureLevel() != level {
+		if err := f.upgraded(f.st.FeatureLevel()); err != nil {
+			return f.stop(l.Index, err)
+		}
+	}
 	f.entries++
 	f.bytes += int64(len(l.Data))
 	f.metrics.entries.Inc()
@@ -110,21 +119,29 @@ func (f *fsm) apply(l *raft.Log) error {
 	return nil
 }
 
+// stop ends the node: no later entry or snapshot may build on this state.
+func (f *fsm) stop(index uint64, err error) error {
+	f.broken = fmt.Errorf("apply log entry %d: %w", index, err)
+	f.fatal(f.broken)
+	return f.broken
+}
+
 // digest notes what an entry came to, and has the leader's digest compared if the entry
 // told one. Others read meanwhile: only this goroutine changes the state, the results
 // and the digests.
-func (f *fsm) digest(index uint64, told check, results []admission.Result) {
-	if f.alone {
-		return
-	}
+func (f *fsm) digest(index uint64, told check, results []admission.Result) error {
 	own, known := f.digests.at(told.index)
 	after := f.digests.after(index, results, f.st.Ended())
 	f.mu.Lock()
 	f.digests.reset(after)
 	f.mu.Unlock()
 	if known {
+		if err := f.replay.logged(index, told, own); err != nil {
+			return err
+		}
 		f.checked(told, own)
 	}
+	return f.replay.applied(after)
 }
 
 // Snapshot takes a picture of the state in no time; Persist does the work.
@@ -143,13 +160,19 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 // Restore replaces the state by a snapshot's, or changes nothing.
 func (f *fsm) Restore(r io.ReadCloser) error {
 	st, results, err := readSnapshot(r)
+	if err == nil {
+		err = f.upgraded(st.FeatureLevel())
+	}
 	if err != nil {
 		f.refused = errors.Join(f.refused, err)
+		if errors.Is(err, ErrUnknownFormat) {
+			f.fatal(err) // neither an older snapshot nor another install can help
+		}
 		return err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.st = st
+	f.st, f.replay.base = st, st.Index()
 	f.digests.reset(check{st.Index(), results})
 	f.entries, f.bytes = 0, 0
 	f.metrics.appliedIndex.Set(float64(st.Index()))

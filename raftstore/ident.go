@@ -42,7 +42,7 @@ func (i *ident) change(by func(*identity)) error {
 func (i *ident) changeLocked(by func(*identity)) error {
 	id := i.id
 	by(&id)
-	id.Version = dataVersion
+	id.Version = max(id.Version, dataVersion)
 	if id == i.id {
 		return nil
 	}

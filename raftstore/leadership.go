@@ -51,6 +51,8 @@ func (s *Store) begin() (end func()) {
 	tending, leaveMembers := context.WithCancel(context.Background())
 	if s.cluster != nil {
 		running.Go(func() { s.cluster.promote(tending) })
+	} else {
+		s.warnPendingUpgrade() // a member does when it has caught up
 	}
 	s.setTerm(t)
 	s.log.Info("became the leader", "node_id", s.nodeID, "term", s.raft.CurrentTerm())

@@ -67,7 +67,7 @@ func (s *Store) describe(server raft.Server, said map[string]peer.Info) Member {
 	m := Member{NodeID: string(server.ID), Voter: server.Suffrage == raft.Voter, LastContact: -1}
 	switch {
 	case m.NodeID == s.nodeID:
-		m.Reachable, m.LastContact = true, 0
+		m.Reachable, m.LastContact, m.MaxLevel = true, 0, s.cfg.maxLevel
 		m.Applied, m.Digest = s.fsm.decided()
 		m.PeerAddr, m.GRPCAddr = s.cfg.peerAddr(), s.cfg.grpcAddr()
 		return m
@@ -80,6 +80,9 @@ func (s *Store) describe(server raft.Server, said map[string]peer.Info) Member {
 	}
 	in, answered := said[m.NodeID]
 	m.Reachable, m.Applied, m.Digest = answered, in.Applied, in.Digest
+	if answered {
+		m.MaxLevel = supportedLevel(in)
+	}
 	return m
 }
 

@@ -56,7 +56,7 @@ func newMembership(s *Store) (*membership, error) {
 // Hello says who this node is.
 func (m *membership) Hello() peer.Hello {
 	id := m.s.ident.get()
-	return peer.Hello{NodeID: id.NodeID, ClusterID: id.ClusterID}
+	return peer.Hello{NodeID: id.NodeID, ClusterID: id.ClusterID, Levels: peer.Levels{Min: id.Version, Max: int(m.s.cfg.maxLevel)}}
 }
 
 // Admit lets a member talk raft to this node. One that means this very node, which
@@ -171,6 +171,7 @@ func (m *membership) meet() {
 		case <-timer.C:
 		}
 	}
+	m.s.warnPendingUpgrade()
 	m.met.Store(true)
 	m.s.noteChange()
 }

@@ -15,6 +15,8 @@ type metrics struct {
 	entries         prometheus.Counter
 	appliedIndex    prometheus.Gauge
 	leader          prometheus.Gauge
+	featureLevel    prometheus.Gauge
+	upgradePending  prometheus.Gauge
 	clockOffset     prometheus.Gauge
 	parked          prometheus.Gauge
 	waiting         prometheus.Gauge
@@ -42,8 +44,10 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		entries: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "admit_raft_entries_total", Help: "Log entries applied, replayed ones included.",
 		}),
-		appliedIndex: gauge("admit_raft_applied_index", "Index of the last log entry applied."),
-		leader:       gauge("admit_raft_leader", "1 while this node leads and is ready, else 0."),
+		appliedIndex:   gauge("admit_raft_applied_index", "Index of the last log entry applied."),
+		leader:         gauge("admit_raft_leader", "1 while this node leads and is ready, else 0."),
+		featureLevel:   gauge("admit_feature_level", "Feature level of this node's data."),
+		upgradePending: gauge("admit_upgrade_pending", "1 while this binary supports a higher feature level than the cluster has, else 0."),
 		clockOffset: gauge("admit_clock_offset_seconds",
 			"How far this node's wall clock was before the leader's when it last applied an entry, the way of the entry included."),
 		parked:  gauge("admit_polls_parked", "NextDue calls that wait for work."),
@@ -63,7 +67,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m.refused.WithLabelValues(pollsQueue)
 	for _, c := range []prometheus.Collector{
 		m.commitSeconds, m.applySeconds, m.batchSize, m.writeSeconds, m.snapshotSeconds, m.entries, m.appliedIndex, m.leader, m.clockOffset,
-		m.parked, m.waiting, m.refused, depth,
+		m.parked, m.waiting, m.refused, depth, m.featureLevel, m.upgradePending,
 	} {
 		if err := reg.Register(c); err != nil {
 			return nil, fmt.Errorf("register the store's metrics: %w", err)

@@ -35,6 +35,10 @@ func (s *Store) open() error {
 		appended: s.appended,
 	}}
 	s.disk.oldest, s.fsm.opened = s.snapshots.oldest, s.snapshots.lastOpened
+	if s.fsm.replay, err = openReplayGuard(dir, s.held); err != nil {
+		return err
+	}
+	s.reportLevel()
 	standing := s.ident.get().Standing
 	if s.cfg.Cluster == nil {
 		return s.startRaft(s.alone(standing))

@@ -119,7 +119,7 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 		changed: make(chan struct{}), changing: make(chan struct{}, 1),
 	}
 	s.fsm = &fsm{clk: clk, metrics: m, st: admission.New(), alone: cfg.Cluster == nil, fatal: s.fail, applied: s.applied, checked: s.compare, grown: s.noteGrowth,
-		restored: func() { s.heard.note(clk.Now()) }}
+		upgraded: s.noteLevel, restored: func() { s.heard.note(clk.Now()) }}
 	if s.lock, err = lockDir(cfg.Dir); err != nil {
 		return nil, err
 	}
@@ -245,6 +245,9 @@ func (s *Store) closeFiles() error {
 	}
 	if s.end != nil {
 		err = errors.Join(err, s.end.close())
+	}
+	if s.fsm.replay != nil {
+		err = errors.Join(err, s.fsm.replay.file.Close())
 	}
 	// Last, as it lets others in.
 	return errors.Join(err, s.lock.Close())

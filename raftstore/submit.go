@@ -34,7 +34,7 @@ func (s *Store) Submit(ctx context.Context, subs ...*Submission) {
 	t, err := s.leading()
 	if err != nil {
 		for _, sub := range subs {
-			sub.Done(Answer{}, err)
+			sub.Done(Answer{}, s.requireLevel(err, sub.Request))
 		}
 		return
 	}
@@ -54,7 +54,11 @@ func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
 	t.refuse(t.now, len(subs), func(i int) Request { return subs[i].Request }, func(i int, a Answer) { subs[i].own[0] = a })
 	calls := make([]*call, 0, len(subs))
 	for _, sub := range subs {
-		if err := t.s.requireLevel(sub.Request); err != nil {
+		if isUpgrade(sub.Request) {
+			sub.Done(Answer{}, fmt.Errorf("%w: an upgrade must go through Do", ErrMembership))
+			continue
+		}
+		if err := t.s.requireLevel(nil, sub.Request); err != nil {
 			sub.Done(Answer{}, err)
 			continue
 		}

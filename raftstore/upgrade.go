@@ -1,7 +1,13 @@
 package raftstore
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/raftstore/peer"
@@ -34,10 +40,12 @@ func (s *Store) bootstrapLevel() admission.FeatureLevel {
 
 // requireLevel keeps operations out of the log that an older binary could not replay.
 // The level never falls, so the check still holds when they are applied.
-func (s *Store) requireLevel(reqs ...Request) error {
+//
+// notLeading is the error of Store.leading, and is returned if no request is rejected.
+func (s *Store) requireLevel(notLeading error, reqs ...Request) error {
 	for _, r := range reqs {
 		required, feature := admission.RequiredLevel(r.Op)
-		if required == admission.Level1 {
+		if required == admission.Level1 || notLeading != nil && !s.leaderBelow(notLeading, required) {
 			continue
 		}
 		if level := s.featureLevel(); level < required {
@@ -49,5 +57,88 @@ func (s *Store) requireLevel(reqs ...Request) error {
 			}
 		}
 	}
+	return notLeading
+}
+
+// leaderBelow reports whether err names a leader whose binary does not support level.
+// A request must not be forwarded to it: it would ignore the fields it does not know.
+func (s *Store) leaderBelow(err error, level admission.FeatureLevel) bool {
+	other, ok := errors.AsType[*NotLeaderError](err)
+	return ok && s.cluster != nil && s.cluster.port.Book().MaxLevel(other.LeaderID) < int(level)
+}
+
+func isUpgrade(r Request) bool {
+	_, ok := r.Op.(admission.Upgrade)
+	return ok
+}
+
+// upgrade decides requests that raise the level. It runs as a membership change, so that
+// no member joins between the check and the log entry.
+func (t *term) upgrade(ctx context.Context, reqs []Request) (answers []Answer, err error) {
+	err = t.s.change(ctx, func(time.Duration) (raft.Future, error) {
+		for _, r := range reqs {
+			if op, ok := r.Op.(admission.Upgrade); ok {
+				if err := t.s.checkSupport(ctx, op.Level); err != nil {
+					return nil, err
+				}
+			}
+		}
+		answers, err = t.decide(ctx, reqs, make([]Answer, len(reqs)))
+		return nil, err
+	})
+	return answers, err
+}
+
+// checkSupport names every member, voter or not, that blocks an upgrade to level.
+func (s *Store) checkSupport(ctx context.Context, level admission.FeatureLevel) error {
+	if err := checkLevel(uint32(level)); err != nil {
+		return fmt.Errorf("%w: there is no feature level %d", ErrMembership, level)
+	}
+	if level <= s.featureLevel() {
+		return nil
+	}
+	members, err := s.Members(ctx)
+	if err != nil {
+		return err
+	}
+	var blockers []string
+	for _, m := range members {
+		switch {
+		case !m.Reachable:
+			blockers = append(blockers, m.NodeID+" is unreachable (start or remove it)")
+		case m.MaxLevel < level:
+			blockers = append(blockers, fmt.Sprintf("%s supports only level %d (restart it with the new admitd)", m.NodeID, m.MaxLevel))
+		}
+	}
+	if len(blockers) > 0 {
+		return fmt.Errorf("%w: cannot upgrade to feature level %d: %s", ErrMembership, level, strings.Join(blockers, "; "))
+	}
 	return nil
+}
+
+// noteLevel marks the data directory with the level, which locks older binaries out.
+func (s *Store) noteLevel(level admission.FeatureLevel) error {
+	if int(level) <= s.ident.get().Version {
+		return nil
+	}
+	if err := s.ident.change(func(id *identity) { id.Version = int(level) }); err != nil {
+		return err
+	}
+	s.log.Info("feature level raised", "feature_level", level)
+	s.reportLevel()
+	return nil
+}
+
+func (s *Store) reportLevel() {
+	level := max(s.ident.get().Version, dataVersion)
+	s.metrics.featureLevel.Set(float64(level))
+	s.metrics.upgradePending.Set(float64(min(int(s.cfg.maxLevel)-level, 1)))
+}
+
+func (s *Store) warnPendingUpgrade() {
+	// Before its first entry a new cluster has no level yet.
+	if s.fsm.index() > 0 && s.featureLevel() < s.cfg.maxLevel {
+		s.log.Warn("upgrade pending: run `admitctl cluster upgrade` once every node runs this version",
+			"feature_level", s.featureLevel(), "max_feature_level", s.cfg.maxLevel)
+	}
 }

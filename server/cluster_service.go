@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
@@ -27,7 +28,7 @@ type Membership interface {
 
 type clusterService struct {
 	admitv1.UnsafeClusterServiceServer
-	members Membership
+	members Store
 	log     *slog.Logger
 }
 
@@ -36,7 +37,21 @@ func (s *clusterService) ListMembers(ctx context.Context, _ *admitv1.ListMembers
 	if err != nil {
 		return nil, err
 	}
-	return writeMembers(s.members.NodeID(), members), nil
+	var level admission.FeatureLevel
+	s.members.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { level = st.FeatureLevel() })
+	return writeMembers(s.members.NodeID(), level, members), nil
+}
+
+func (s *clusterService) Upgrade(ctx context.Context, _ *admitv1.UpgradeRequest) (*admitv1.UpgradeResponse, error) {
+	answers, err := s.members.Do(ctx, raftstore.Request{Op: admission.Upgrade{Level: admission.LatestLevel()}})
+	if err != nil {
+		return nil, err
+	}
+	res, err := result[*admission.UpgradeResult](answers[0])
+	if err != nil {
+		return nil, err
+	}
+	return &admitv1.UpgradeResponse{PreviousFeatureLevel: uint32(res.From), FeatureLevel: uint32(res.To)}, nil
 }
 
 func (s *clusterService) Join(ctx context.Context, in *admitv1.JoinRequest) (*admitv1.JoinResponse, error) {

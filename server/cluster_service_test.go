@@ -23,7 +23,7 @@ func TestMembersAreShownAsTheStoreSeesThem(t *testing.T) {
 		{NodeID: "n3", PeerAddr: "10.0.0.3:7421", LastContact: -1},
 	}
 	got, err := start(t, store).cluster.ListMembers(soon(t), &admitv1.ListMembersRequest{})
-	want := &admitv1.ListMembersResponse{NodeId: "n1", LeaderId: "n2", Members: []*admitv1.Member{
+	want := &admitv1.ListMembersResponse{NodeId: "n1", LeaderId: "n2", FeatureLevel: 2, Members: []*admitv1.Member{
 		{
 			NodeId: "n1", PeerAddr: "10.0.0.1:7421", GrpcAddr: "10.0.0.1:7420", Voter: true, Reachable: true,
 			LastContact: durationpb.New(0), AppliedIndex: 7, DecisionsDigest: new(uint64(11)),

@@ -3,14 +3,16 @@ package server
 import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
 
-func writeMembers(self string, members []raftstore.Member) *admitv1.ListMembersResponse {
-	out := &admitv1.ListMembersResponse{NodeId: self}
+func writeMembers(self string, level admission.FeatureLevel, members []raftstore.Member) *admitv1.ListMembersResponse {
+	out := &admitv1.ListMembersResponse{NodeId: self, FeatureLevel: uint32(level)}
 	for _, m := range members {
 		out.Members = append(out.Members, writeMember(m))
+		out.UpgradePending = out.UpgradePending || m.MaxLevel > level
 		if m.Leader {
 			out.LeaderId = m.NodeID
 		}
@@ -29,6 +31,7 @@ func writeMember(m raftstore.Member) *admitv1.Member {
 		AppliedIndex: m.Applied,
 
 		DecisionsDigest: m.Digest,
+		MaxFeatureLevel: uint32(m.MaxLevel),
 	}
 	if m.LastContact >= 0 {
 		out.LastContact = durationpb.New(m.LastContact)

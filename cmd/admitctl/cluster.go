@@ -45,6 +45,7 @@ It is refused where too few of the other voters are there to go on.`,
 				return c.Remove(ctx, &admitv1.RemoveRequest{NodeId: arg})
 			}),
 		a.clusterTransferCommand(),
+		a.clusterUpgradeCommand(),
 	)
 	return group(cmd)
 }
@@ -65,6 +66,9 @@ which index of the log it has got. Exits with 4 if no node leads.`,
 			}
 			if err := a.print(resp, func(w io.Writer) { membersText(w, resp) }); err != nil {
 				return err
+			}
+			if resp.GetUpgradePending() {
+				a.say("%s", pendingUpgradeText(resp))
 			}
 			if resp.GetLeaderId() == "" {
 				return &codeError{exitUnreachable, fmt.Errorf("no node leads, as far as %s knows", resp.GetNodeId())}

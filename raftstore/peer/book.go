@@ -17,7 +17,8 @@ type Book struct {
 
 type page struct {
 	Address
-	heard time.Time
+	heard    time.Time
+	maxLevel int
 }
 
 // maxPages bounds what ids that were made up can fill.
@@ -32,14 +33,21 @@ func (b *Book) Find(nodeID string) (Address, time.Duration, bool) {
 	return p.Address, time.Since(p.heard), ok
 }
 
+// MaxLevel returns the highest feature level that a node offered in its last handshake, or 0.
+func (b *Book) MaxLevel(nodeID string) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.pages[nodeID].maxLevel
+}
+
 // note notes what a node said of itself.
-func (b *Book) note(a Address) {
+func (b *Book) note(h Hello) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.pages == nil || len(b.pages) >= maxPages {
 		b.pages = make(map[string]page)
 	}
-	b.pages[a.NodeID] = page{a, time.Now()}
+	b.pages[h.NodeID] = page{Address{h.NodeID, h.PeerAddr, h.GRPCAddr}, time.Now(), h.Levels.Max}
 }
 
 // heard notes that a node has answered.

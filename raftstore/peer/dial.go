@@ -65,7 +65,7 @@ func (p *Port) dial(ctx context.Context, want byte, to, addr string) (_ *tlsConn
 	if err != nil {
 		return nil, w, errors.Join(fmt.Errorf("talk to the node at %s: %w", addr, err), c.Close())
 	}
-	p.book.note(Address{w.NodeID, w.PeerAddr, w.GRPCAddr})
+	p.book.note(w.Hello)
 	return c, w, nil
 }
 

@@ -196,7 +196,7 @@ func (p *Port) greet(conn net.Conn) error {
 	if err := writeFrame(c, w); err != nil || refusal != nil {
 		return errors.Join(refusal, err)
 	}
-	p.book.note(Address{from.NodeID, from.PeerAddr, from.GRPCAddr})
+	p.book.note(from)
 	if want == wantCall {
 		return p.answer(ctx, c, from)
 	}
@@ -243,6 +243,9 @@ func (p *Port) answer(ctx context.Context, c *tlsConn, from Hello) error {
 
 func (p *Port) hello() Hello {
 	h := p.cfg.Node.Hello()
-	h.PeerAddr, h.GRPCAddr, h.Levels = p.cfg.Advertise, p.cfg.GRPCAddr, ownLevels
+	h.PeerAddr, h.GRPCAddr = p.cfg.Advertise, p.cfg.GRPCAddr
+	if h.Levels == (Levels{}) {
+		h.Levels = Levels{Min: FeatureLevel, Max: FeatureLevel}
+	}
 	return h
 }

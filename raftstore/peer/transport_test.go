@@ -66,12 +66,12 @@ func TestMembersAreFoundWhereTheySaidLast(t *testing.T) {
 	if err := ask("n2-b"); err == nil {
 		t.Error("found at an address that nobody has")
 	}
-	t1.book.note(Address{NodeID: "n2-b", PeerAddr: p2.addr()})
+	t1.book.note(Hello{NodeID: "n2-b", PeerAddr: p2.addr()})
 	if err := ask("n2-b"); err != nil {
 		t.Errorf("not found where it said: %v", err)
 	}
 	// At the address of one that was there before, another answers for itself alone.
-	t1.book.note(Address{NodeID: "n2-old", PeerAddr: p2.addr()})
+	t1.book.note(Hello{NodeID: "n2-old", PeerAddr: p2.addr()})
 	if err := ask("n2-old"); err == nil {
 		t.Error("another node answered")
 	}
@@ -105,7 +105,7 @@ func TestWhatConfirmsALeader(t *testing.T) {
 	send(raft.AppendEntriesResponse{Term: 8}, at)
 	send(raft.AppendEntriesResponse{Term: 8, Success: true}, at)
 	send(raft.AppendEntriesResponse{Term: 7}, at)
-	t1.book.note(Address{NodeID: "n2-b", PeerAddr: p2.addr()})
+	t1.book.note(Hello{NodeID: "n2-b", PeerAddr: p2.addr()})
 	t1.book.heard("n2-b")
 	if got := confirmed(); !got.IsZero() {
 		t.Errorf("who refused, or called, has confirmed at %v", got)
@@ -116,7 +116,7 @@ func TestWhatConfirmsALeader(t *testing.T) {
 	if first.IsZero() || first.After(arrived) {
 		t.Errorf("confirmed at %v what arrived at %v", first, arrived)
 	}
-	t1.book.note(Address{NodeID: "n2-b", PeerAddr: p2.addr()})
+	t1.book.note(Hello{NodeID: "n2-b", PeerAddr: p2.addr()})
 	send(raft.AppendEntriesResponse{Term: 8}, at)
 	if got := confirmed(); got != first {
 		t.Errorf("what confirms nothing moved it from %v to %v", first, got)

@@ -47,6 +47,8 @@ type Member struct {
 	// applied_index have the same digest, or one of them has diverged. Absent if it did
 	// not say just now, and on a node that is alone.
 	DecisionsDigest *uint64 `protobuf:"fixed64,9,opt,name=decisions_digest,json=decisionsDigest,proto3,oneof" json:"decisions_digest,omitempty"`
+	// The highest feature level that its binary supports. 0 if unknown.
+	MaxFeatureLevel uint32 `protobuf:"varint,10,opt,name=max_feature_level,json=maxFeatureLevel,proto3" json:"max_feature_level,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -144,6 +146,13 @@ func (x *Member) GetDecisionsDigest() uint64 {
 	return 0
 }
 
+func (x *Member) GetMaxFeatureLevel() uint32 {
+	if x != nil {
+		return x.MaxFeatureLevel
+	}
+	return 0
+}
+
 // ListMembersRequest asks for the members.
 type ListMembersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -189,9 +198,13 @@ type ListMembersResponse struct {
 	// The id of the node that answers.
 	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// The id of the member that leads. Empty if none is known to.
-	LeaderId      string `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LeaderId string `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
+	// The cluster's feature level. Binaries that support only level 1 return 0.
+	FeatureLevel uint32 `protobuf:"varint,4,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	// A member supports a higher feature level than the cluster has: see Upgrade.
+	UpgradePending bool `protobuf:"varint,5,opt,name=upgrade_pending,json=upgradePending,proto3" json:"upgrade_pending,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListMembersResponse) Reset() {
@@ -243,6 +256,20 @@ func (x *ListMembersResponse) GetLeaderId() string {
 		return x.LeaderId
 	}
 	return ""
+}
+
+func (x *ListMembersResponse) GetFeatureLevel() uint32 {
+	if x != nil {
+		return x.FeatureLevel
+	}
+	return 0
+}
+
+func (x *ListMembersResponse) GetUpgradePending() bool {
+	if x != nil {
+		return x.UpgradePending
+	}
+	return false
 }
 
 // JoinRequest names a node.
@@ -578,11 +605,103 @@ func (*TransferResponse) Descriptor() ([]byte, []int) {
 	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{10}
 }
 
+// UpgradeRequest asks for the highest supported feature level.
+type UpgradeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpgradeRequest) Reset() {
+	*x = UpgradeRequest{}
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpgradeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpgradeRequest) ProtoMessage() {}
+
+func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
+func (*UpgradeRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{11}
+}
+
+// UpgradeResponse reports the change. The levels are equal if there was nothing to do.
+type UpgradeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The feature level before the call.
+	PreviousFeatureLevel uint32 `protobuf:"varint,1,opt,name=previous_feature_level,json=previousFeatureLevel,proto3" json:"previous_feature_level,omitempty"`
+	// The feature level now.
+	FeatureLevel  uint32 `protobuf:"varint,2,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpgradeResponse) Reset() {
+	*x = UpgradeResponse{}
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpgradeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpgradeResponse) ProtoMessage() {}
+
+func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
+func (*UpgradeResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *UpgradeResponse) GetPreviousFeatureLevel() uint32 {
+	if x != nil {
+		return x.PreviousFeatureLevel
+	}
+	return 0
+}
+
+func (x *UpgradeResponse) GetFeatureLevel() uint32 {
+	if x != nil {
+		return x.FeatureLevel
+	}
+	return 0
+}
+
 var File_admit_v1_cluster_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_cluster_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/v1/cluster_service.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xcf\x02\n" +
+	"\x1eadmit/v1/cluster_service.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xfb\x02\n" +
 	"\x06Member\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1b\n" +
 	"\tpeer_addr\x18\x02 \x01(\tR\bpeerAddr\x12\x1b\n" +
@@ -592,13 +711,17 @@ const file_admit_v1_cluster_service_proto_rawDesc = "" +
 	"\treachable\x18\x06 \x01(\bR\treachable\x12<\n" +
 	"\flast_contact\x18\a \x01(\v2\x19.google.protobuf.DurationR\vlastContact\x12#\n" +
 	"\rapplied_index\x18\b \x01(\x04R\fappliedIndex\x12.\n" +
-	"\x10decisions_digest\x18\t \x01(\x06H\x00R\x0fdecisionsDigest\x88\x01\x01B\x13\n" +
+	"\x10decisions_digest\x18\t \x01(\x06H\x00R\x0fdecisionsDigest\x88\x01\x01\x12*\n" +
+	"\x11max_feature_level\x18\n" +
+	" \x01(\rR\x0fmaxFeatureLevelB\x13\n" +
 	"\x11_decisions_digest\"\x14\n" +
-	"\x12ListMembersRequest\"w\n" +
+	"\x12ListMembersRequest\"\xc5\x01\n" +
 	"\x13ListMembersResponse\x12*\n" +
 	"\amembers\x18\x01 \x03(\v2\x10.admit.v1.MemberR\amembers\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x1b\n" +
-	"\tleader_id\x18\x03 \x01(\tR\bleaderId\"*\n" +
+	"\tleader_id\x18\x03 \x01(\tR\bleaderId\x12#\n" +
+	"\rfeature_level\x18\x04 \x01(\rR\ffeatureLevel\x12'\n" +
+	"\x0fupgrade_pending\x18\x05 \x01(\bR\x0eupgradePending\"*\n" +
 	"\vJoinRequest\x12\x1b\n" +
 	"\tpeer_addr\x18\x01 \x01(\tR\bpeerAddr\"\x0e\n" +
 	"\fJoinResponse\")\n" +
@@ -610,13 +733,18 @@ const file_admit_v1_cluster_service_proto_rawDesc = "" +
 	"\x0eRemoveResponse\"*\n" +
 	"\x0fTransferRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\"\x12\n" +
-	"\x10TransferResponse2\xd3\x02\n" +
+	"\x10TransferResponse\"\x10\n" +
+	"\x0eUpgradeRequest\"l\n" +
+	"\x0fUpgradeResponse\x124\n" +
+	"\x16previous_feature_level\x18\x01 \x01(\rR\x14previousFeatureLevel\x12#\n" +
+	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel2\x93\x03\n" +
 	"\x0eClusterService\x12J\n" +
 	"\vListMembers\x12\x1c.admit.v1.ListMembersRequest\x1a\x1d.admit.v1.ListMembersResponse\x125\n" +
 	"\x04Join\x12\x15.admit.v1.JoinRequest\x1a\x16.admit.v1.JoinResponse\x12>\n" +
 	"\aPromote\x12\x18.admit.v1.PromoteRequest\x1a\x19.admit.v1.PromoteResponse\x12;\n" +
 	"\x06Remove\x12\x17.admit.v1.RemoveRequest\x1a\x18.admit.v1.RemoveResponse\x12A\n" +
-	"\bTransfer\x12\x19.admit.v1.TransferRequest\x1a\x1a.admit.v1.TransferResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\bTransfer\x12\x19.admit.v1.TransferRequest\x1a\x1a.admit.v1.TransferResponse\x12>\n" +
+	"\aUpgrade\x12\x18.admit.v1.UpgradeRequest\x1a\x19.admit.v1.UpgradeResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_cluster_service_proto_rawDescOnce sync.Once
@@ -630,7 +758,7 @@ func file_admit_v1_cluster_service_proto_rawDescGZIP() []byte {
 	return file_admit_v1_cluster_service_proto_rawDescData
 }
 
-var file_admit_v1_cluster_service_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_admit_v1_cluster_service_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_admit_v1_cluster_service_proto_goTypes = []any{
 	(*Member)(nil),              // 0: admit.v1.Member
 	(*ListMembersRequest)(nil),  // 1: admit.v1.ListMembersRequest
@@ -643,23 +771,27 @@ var file_admit_v1_cluster_service_proto_goTypes = []any{
 	(*RemoveResponse)(nil),      // 8: admit.v1.RemoveResponse
 	(*TransferRequest)(nil),     // 9: admit.v1.TransferRequest
 	(*TransferResponse)(nil),    // 10: admit.v1.TransferResponse
-	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
+	(*UpgradeRequest)(nil),      // 11: admit.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),     // 12: admit.v1.UpgradeResponse
+	(*durationpb.Duration)(nil), // 13: google.protobuf.Duration
 }
 var file_admit_v1_cluster_service_proto_depIdxs = []int32{
-	11, // 0: admit.v1.Member.last_contact:type_name -> google.protobuf.Duration
+	13, // 0: admit.v1.Member.last_contact:type_name -> google.protobuf.Duration
 	0,  // 1: admit.v1.ListMembersResponse.members:type_name -> admit.v1.Member
 	1,  // 2: admit.v1.ClusterService.ListMembers:input_type -> admit.v1.ListMembersRequest
 	3,  // 3: admit.v1.ClusterService.Join:input_type -> admit.v1.JoinRequest
 	5,  // 4: admit.v1.ClusterService.Promote:input_type -> admit.v1.PromoteRequest
 	7,  // 5: admit.v1.ClusterService.Remove:input_type -> admit.v1.RemoveRequest
 	9,  // 6: admit.v1.ClusterService.Transfer:input_type -> admit.v1.TransferRequest
-	2,  // 7: admit.v1.ClusterService.ListMembers:output_type -> admit.v1.ListMembersResponse
-	4,  // 8: admit.v1.ClusterService.Join:output_type -> admit.v1.JoinResponse
-	6,  // 9: admit.v1.ClusterService.Promote:output_type -> admit.v1.PromoteResponse
-	8,  // 10: admit.v1.ClusterService.Remove:output_type -> admit.v1.RemoveResponse
-	10, // 11: admit.v1.ClusterService.Transfer:output_type -> admit.v1.TransferResponse
-	7,  // [7:12] is the sub-list for method output_type
-	2,  // [2:7] is the sub-list for method input_type
+	11, // 7: admit.v1.ClusterService.Upgrade:input_type -> admit.v1.UpgradeRequest
+	2,  // 8: admit.v1.ClusterService.ListMembers:output_type -> admit.v1.ListMembersResponse
+	4,  // 9: admit.v1.ClusterService.Join:output_type -> admit.v1.JoinResponse
+	6,  // 10: admit.v1.ClusterService.Promote:output_type -> admit.v1.PromoteResponse
+	8,  // 11: admit.v1.ClusterService.Remove:output_type -> admit.v1.RemoveResponse
+	10, // 12: admit.v1.ClusterService.Transfer:output_type -> admit.v1.TransferResponse
+	12, // 13: admit.v1.ClusterService.Upgrade:output_type -> admit.v1.UpgradeResponse
+	8,  // [8:14] is the sub-list for method output_type
+	2,  // [2:8] is the sub-list for method input_type
 	2,  // [2:2] is the sub-list for extension type_name
 	2,  // [2:2] is the sub-list for extension extendee
 	0,  // [0:2] is the sub-list for field type_name
@@ -677,7 +809,7 @@ func file_admit_v1_cluster_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_cluster_service_proto_rawDesc), len(file_admit_v1_cluster_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

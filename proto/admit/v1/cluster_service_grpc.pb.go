@@ -24,6 +24,7 @@ const (
 	ClusterService_Promote_FullMethodName     = "/admit.v1.ClusterService/Promote"
 	ClusterService_Remove_FullMethodName      = "/admit.v1.ClusterService/Remove"
 	ClusterService_Transfer_FullMethodName    = "/admit.v1.ClusterService/Transfer"
+	ClusterService_Upgrade_FullMethodName     = "/admit.v1.ClusterService/Upgrade"
 )
 
 // ClusterServiceClient is the client API for ClusterService service.
@@ -69,6 +70,12 @@ type ClusterServiceClient interface {
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND); FAILED_PRECONDITION
 	// (MEMBERSHIP) where the member has no vote, or there is no other voter.
 	Transfer(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*TransferResponse, error)
+	// Upgrade raises the cluster to the highest feature level that the leader supports.
+	// It cannot be undone: older binaries no longer open the data or join the cluster.
+	//
+	// Errors: FAILED_PRECONDITION (MEMBERSHIP) if a member is unreachable or does not
+	// support that level.
+	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
 }
 
 type clusterServiceClient struct {
@@ -129,6 +136,16 @@ func (c *clusterServiceClient) Transfer(ctx context.Context, in *TransferRequest
 	return out, nil
 }
 
+func (c *clusterServiceClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpgradeResponse)
+	err := c.cc.Invoke(ctx, ClusterService_Upgrade_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServiceServer is the server API for ClusterService service.
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
@@ -172,6 +189,12 @@ type ClusterServiceServer interface {
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND); FAILED_PRECONDITION
 	// (MEMBERSHIP) where the member has no vote, or there is no other voter.
 	Transfer(context.Context, *TransferRequest) (*TransferResponse, error)
+	// Upgrade raises the cluster to the highest feature level that the leader supports.
+	// It cannot be undone: older binaries no longer open the data or join the cluster.
+	//
+	// Errors: FAILED_PRECONDITION (MEMBERSHIP) if a member is unreachable or does not
+	// support that level.
+	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }
 
@@ -196,6 +219,9 @@ func (UnimplementedClusterServiceServer) Remove(context.Context, *RemoveRequest)
 }
 func (UnimplementedClusterServiceServer) Transfer(context.Context, *TransferRequest) (*TransferResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Transfer not implemented")
+}
+func (UnimplementedClusterServiceServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
 }
 func (UnimplementedClusterServiceServer) mustEmbedUnimplementedClusterServiceServer() {}
 func (UnimplementedClusterServiceServer) testEmbeddedByValue()                        {}
@@ -308,6 +334,24 @@ func _ClusterService_Transfer_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpgradeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).Upgrade(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_Upgrade_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).Upgrade(ctx, req.(*UpgradeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ClusterService_ServiceDesc is the grpc.ServiceDesc for ClusterService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -334,6 +378,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Transfer",
 			Handler:    _ClusterService_Transfer_Handler,
+		},
+		{
+			MethodName: "Upgrade",
+			Handler:    _ClusterService_Upgrade_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -1,0 +1,96 @@
+package raftstore
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
+)
+
+// digestFile holds the digest of the results that this node last applied, little endian:
+//
+//	byte 0-7    index of the snapshot that the process started from, or 0
+//	byte 8-15   index of the last applied entry
+//	byte 16-23  digest of all results up to that entry
+//	byte 24-27  CRC32C of the above
+//
+// It is not flushed. After a power loss an older record is still true, and a torn one
+// is ignored.
+const (
+	digestFile = "digest"
+	digestSize = 28
+)
+
+var errReplay = errors.New("replaying the log gave different results than were acknowledged; " +
+	"start the admitd version that wrote this data")
+
+// replayGuard stops a node whose replay does not reproduce its earlier results. A vote
+// among members cannot see that on a single node, or when all restart with the same bug.
+// Only the fsm's goroutine uses it.
+type replayGuard struct {
+	file *os.File
+	// lastStored is the last log index at startup.
+	lastStored uint64
+	// base is the index of the snapshot that was restored last.
+	base uint64
+	// recorded and recordedBase are what the previous process wrote, or zero.
+	recorded     check
+	recordedBase uint64
+}
+
+func openReplayGuard(dir string, lastStored uint64) (*replayGuard, error) {
+	file, err := os.OpenFile(filepath.Join(dir, digestFile), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("open the result digest: %w", err)
+	}
+	var b [digestSize]byte
+	if _, err := file.ReadAt(b[:], 0); err != nil && !errors.Is(err, io.EOF) {
+		return nil, errors.Join(fmt.Errorf("read the result digest: %w", err), file.Close())
+	}
+	g, le := &replayGuard{file: file, lastStored: lastStored}, binary.LittleEndian
+	recorded := check{le.Uint64(b[8:]), le.Uint64(b[16:])}
+	if le.Uint32(b[24:]) == crc32.Checksum(b[:24], castagnoli) && recorded.index <= lastStored {
+		g.recorded, g.recordedBase = recorded, le.Uint64(b[:])
+	}
+	return g, nil
+}
+
+// applied verifies the digest after a replayed entry, or records it after a new one.
+func (g *replayGuard) applied(own check) error {
+	switch {
+	// A snapshot before recordedBase may have no digest: level 1 binaries kept none on a single node.
+	case own.index == g.recorded.index && g.base >= g.recordedBase:
+		return sameResults(g.recorded, own.digest)
+	case own.index <= g.lastStored:
+		return nil // a replay that may still fail must not vouch for the next one
+	}
+	var b [digestSize]byte
+	le := binary.LittleEndian
+	le.PutUint64(b[:], g.base)
+	le.PutUint64(b[8:], own.index)
+	le.PutUint64(b[16:], own.digest)
+	le.PutUint32(b[24:], crc32.Checksum(b[:24], castagnoli))
+	if _, err := g.file.WriteAt(b[:], 0); err != nil {
+		return fmt.Errorf("record the result digest: %w", err)
+	}
+	return nil
+}
+
+// logged verifies a leader's digest in the entry at index. It matters only for a replay
+// without a record of our own, which is better evidence: that leader may have diverged.
+func (g *replayGuard) logged(index uint64, leader check, own uint64) error {
+	if index > g.lastStored || g.recorded.index > 0 {
+		return nil
+	}
+	return sameResults(leader, own)
+}
+
+func sameResults(want check, got uint64) error {
+	if got == want.digest {
+		return nil
+	}
+	return fmt.Errorf("%w (digest %016x after log entry %d, expected %016x)", errReplay, got, want.index, want.digest)
+}
