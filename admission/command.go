@@ -267,12 +267,20 @@ type EntrySpec struct {
 	// MaxAttempts 0 means the pool's. Recurring entries count them for each
 	// occurrence.
 	MaxAttempts int32
+	// Dedupe skips a key that is running or finished recently. Rerun runs a key that is
+	// running once more afterwards. At most one of Dedupe, Rerun, Every and Cadence is set.
+	Dedupe, Rerun bool
 }
 
 // Schedule upserts entries. Its result is a *ScheduleResult.
 type Schedule struct {
 	Pool    string
 	Entries []EntrySpec
+	// RequestID makes retries idempotent. A request with one has at most 65,536 entries.
+	RequestID string
+	// Offset and Digest tie a part to its request. Split sets them.
+	Offset uint16
+	Digest uint64
 }
 
 // Unschedule removes an entry, and what was redriven of its occurrences. Its result is an *UnscheduleResult.

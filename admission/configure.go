@@ -297,4 +297,6 @@ func (s *State) dropPool(p *pool) {
 	for p.dones.len() > 0 {
 		s.dropDone(p.dones.pop())
 	}
+	s.dropReceipts(p.scheduleIDs, p.scheduleIDs.Len(), anyReceipt)
+	s.dropReceipts(p.doneEntries, p.doneEntries.Len(), anyReceipt)
 }

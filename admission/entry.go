@@ -29,6 +29,8 @@ type entryRow struct {
 	// attempts counts those begun.
 	attempts    int32
 	maxAttempts int32
+	// dedupe means that finishing with DONE leaves a receipt.
+	dedupe bool
 	// throttles counts consecutive 429s that doubled its delay.
 	throttles uint8
 	// givenAttempts and given are max_attempts and the due time or delay as
@@ -48,7 +50,7 @@ type entryRow struct {
 	due, first Wall
 	seq        uint64
 	claim      permitKey
-	// past is what failed attempts left, nil while none has failed.
+	// past is what failed attempts left, and a pending rerun; nil without either.
 	past *past
 }
 
@@ -109,6 +111,9 @@ func (s *State) insertEntry(e *entryRow) {
 	p.mostEntries.move(d.tenant.entries, d.tenant.entries+1)
 	d.tenant.entries++
 	d.lane.entries++
+	if e.dedupe {
+		p.dedupeEntries++
+	}
 	p.categoryUse[e.category]++
 	if e.state == entryDead {
 		p.graves.Set(grave{e.seq, e})
@@ -124,6 +129,9 @@ func (s *State) removeEntry(e *entryRow) {
 	p.mostEntries.move(d.tenant.entries, d.tenant.entries-1)
 	d.tenant.entries--
 	d.lane.entries--
+	if e.dedupe {
+		p.dedupeEntries--
+	}
 	if p.categoryUse[e.category]--; p.categoryUse[e.category] == 0 {
 		delete(p.categoryUse, e.category)
 	}
@@ -137,6 +145,14 @@ func (s *State) removeEntry(e *entryRow) {
 // when the attempt ended.
 func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
 	e := s.claimed(h)
+	if outcome == OutcomeDone && e.dedupe {
+		t := e.demand().tenant
+		s.issueReceipt(&receipt{pool: t.pool, tenant: t.id, key: e.key})
+	}
+	if r := e.pendingRerun(); r != nil {
+		s.startRerun(e, r)
+		return
+	}
 	if outcome == OutcomeDone && e.recur == nil {
 		s.removeEntry(e)
 		return

@@ -29,6 +29,8 @@ type past struct {
 	// then when it first came due.
 	redriven bool
 	cameDue  Wall
+	// rerun is as rare as a failure, and is kept here so that entryRow stays small.
+	rerun *rerun
 }
 
 // noteFailure remembers an attempt that failed. The row must be writable.

@@ -61,7 +61,7 @@ func (im *Image) Header() Header { return im.header }
 
 // Rows returns the image's rows in the order that Restore needs: the policy, those
 // before it, then pools, put rows, tenants, paused groups, demands, queues, entries, permits, parts of
-// permits, waiters, released permits, requests, jobs done, each sorted by key.
+// permits, waiters, released permits, requests, jobs done, receipts, each sorted by key.
 func (im *Image) Rows() iter.Seq[Row] {
 	return im.rowsWith(func(i entryItem) Row { return i.export() })
 }
@@ -92,7 +92,8 @@ func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 			exportAll(im.waiters, yield, (*waiterRow).export) &&
 			exportAll(im.ended, yield, endedItem.export) &&
 			exportAll(im.requests, yield, requestItem.export) &&
-			exportAll(im.dones, yield, (*doneRow).export)
+			exportAll(im.dones, yield, (*doneRow).export) &&
+			exportAll(im.receipts, yield, (*receipt).export)
 	}
 }
 

@@ -5,6 +5,7 @@ type LimitUse struct {
 	// Limit is its name in the policy.
 	Limit string
 	// Used of a limit of each tenant's is what the tenant with the most uses.
+	// Where Schedule has a separate table, it is the size of the fuller one.
 	Used, Capacity int64
 }
 
@@ -22,11 +23,11 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 		{"tenants", p.strangers, p.limits.Tenants},
 		{"new_tenants_per_second", fresh.used, p.limits.NewTenantsPerSecond},
 		{"tenant_rows", int64(len(p.puts)), p.limits.TenantRows},
-		{"request_ids", int64(p.requests.len()), p.limits.RequestIDs},
+		{"request_ids", int64(max(p.requests.len(), p.scheduleIDs.Len())), p.limits.RequestIDs},
 		{"ended_permits", int64(p.ended.len()), p.limits.EndedPermits},
 		{"waiting", p.waiting, p.limits.Waiting},
 		{"waiting_per_tenant", p.mostWaiting.most, p.limits.WaitingPerTenant},
-		{"dedupe_keys", int64(p.jobs.len()), p.limits.DedupeKeys},
+		{"dedupe_keys", max(int64(p.jobs.len()), p.entryDedupeKeys()), p.limits.DedupeKeys},
 		{"paused_groups", p.pausedGroups, p.limits.PausedGroups},
 		{"shares", int64(p.shares.Len()), p.limits.Shares},
 	}

@@ -42,6 +42,8 @@ type ListedEntry struct {
 	DiedAt Wall
 	// Place is that in ListDead.
 	Place DeadPlace
+	// Dedupe is as scheduled. RerunPending means that it runs again after its current claim.
+	Dedupe, RerunPending bool
 }
 
 // DeadPlace is the place of an entry in ListDead. The zero place is before all.
@@ -179,6 +181,7 @@ func (e *entryRow) listed() ListedEntry {
 		Dead:  e.state == entryDead,
 		DueAt: e.due, FirstDueAt: e.cameDue(), Seq: e.seq, Attempts: e.attempts, MaxAttempts: e.maxAttempts,
 		History: e.history(), Place: DeadPlace{e.demand().tenant.num, e.key, e.letter},
+		Dedupe: e.dedupe, RerunPending: e.pendingRerun() != nil,
 	}
 	if row.Dead {
 		row.DiedAt = e.past.diedAt

@@ -141,6 +141,7 @@ func (p *pool) requestsFreeAt(l *lane) Instant {
 
 // forgetOld drops what the window has passed.
 func (s *State) forgetOld(p *pool) {
+	s.expireReceipts(p)
 	past := s.t.Add(-memoryWindow)
 	for n := 0; n < forgetBatch && p.ended.len() > 0 && p.ended.front().at <= past; n++ {
 		s.forgetEnded(p)

@@ -78,6 +78,10 @@ type pool struct {
 	locks     table[lockName, *lock]
 	jobs      table[jobName, *job]
 	dones     fifo[*doneRow] // jobs done, oldest first
+	// scheduleIDs and doneEntries are the two kinds of receipt, oldest first.
+	scheduleIDs, doneEntries ordered[*receipt]
+	// dedupeEntries counts the entries in the index that were scheduled with dedupe.
+	dedupeEntries int64
 	// lockMax is how many permits may hold one lock key.
 	lockMax       int64
 	doneRetention time.Duration
@@ -151,6 +155,8 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		spare:       newTree(idlenessLess),
 		lingering:   newTree(lingerEndLess),
 		graves:      newTree(graveLess),
+		scheduleIDs: newTree(receiptOlder),
+		doneEntries: newTree(receiptOlder),
 		wanting:     newTree(wishLess),
 	}
 }

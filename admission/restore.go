@@ -96,6 +96,8 @@ func (r *restorer) add(row Row) error {
 		return r.addRequest(row)
 	case DoneRow:
 		return r.addDone(row)
+	case ReceiptRow:
+		return r.addReceipt(row)
 	}
 	return fmt.Errorf("unknown row")
 }
@@ -261,15 +263,18 @@ func (r *restorer) addEntry(row *EntryRow) error {
 		state: entryState(row.State), delayed: row.Delayed, relative: row.Relative, unstarted: row.Unstarted, throttles: row.Throttles,
 		attempts: row.Attempts, maxAttempts: row.Retry.MaxAttempts,
 		givenAttempts: row.GivenAttempts, given: row.Given,
-		key: row.Key, category: row.Category,
+		key: row.Key, category: row.Category, dedupe: row.Dedupe,
 		due: row.Due, first: row.First, seq: row.Seq,
 		claim: permitKey{row.ClaimIndex, row.ClaimPosition},
 	}
 	e.letter, e.recur = row.Letter, r.recurrence(row)
 	if len(row.History) > 0 {
-		e.past = &past{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue}
+		e.past = &past{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue, nil}
 	} else if e.state == entryDead {
 		return fmt.Errorf("entry %q is dead without a failed attempt", row.Key)
+	}
+	if row.Rerun.Key != "" {
+		e.setRerun(row.Rerun, row.RerunDue)
 	}
 	e.retry = r.retry(row.Retry)
 	key := queueKey{d, row.Route, row.Group}

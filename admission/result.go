@@ -258,6 +258,8 @@ const (
 	ScheduleReplaced
 	ScheduleShed
 	ScheduleError
+	ScheduleDuplicate
+	ScheduleRerun
 )
 
 // ScheduleResult is the result of Schedule: one row for each entry, or Err for
@@ -274,6 +276,8 @@ type ScheduledEntry struct {
 	Reason Reason
 	// Err is set with ScheduleError.
 	Err *Error
+	// Replayed means that Status comes from an earlier call with the same request ID.
+	Replayed bool
 }
 
 // UnscheduleResult is the result of Unschedule.

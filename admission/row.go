@@ -2,8 +2,8 @@ package admission
 
 import "time"
 
-// Row is one row of an Image. The set is closed: the types of this file and
-// RevisionRow.
+// Row is one row of an Image. The set is closed: the types of this file,
+// RevisionRow and ReceiptRow.
 type Row interface{ isRow() }
 
 // PolicyRow is the policy in force. Draining is what else there is until it is
@@ -155,6 +155,10 @@ type EntryRow struct {
 	Behind   int32
 	Resume   Wall
 	Misses   int32
+	Dedupe   bool
+	// Rerun replaces the entry when its claim ends, due at RerunDue. No key means none.
+	Rerun    EntrySpec
+	RerunDue Wall
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.
@@ -344,7 +348,10 @@ func (i entryItem) export() EntryRow {
 		Relative: e.relative, Given: e.given, GivenAttempts: e.givenAttempts,
 		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Throttles: e.throttles, Retry: retry,
 		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
-		Letter: e.letter,
+		Letter: e.letter, Dedupe: e.dedupe,
+	}
+	if r := e.pendingRerun(); r != nil {
+		row.Rerun, row.RerunDue = r.spec, r.due
 	}
 	if h := e.past; h != nil {
 		row.History, row.DiedAt, row.BuriedAt = h.attempts, h.diedAt, h.buriedAt

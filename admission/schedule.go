@@ -6,6 +6,9 @@ func (s *State) schedule(op *Schedule) *ScheduleResult {
 	if p == nil {
 		return &ScheduleResult{Err: poolNotFound(op.Pool)}
 	}
+	if op.RequestID != "" {
+		return s.scheduleOnce(p, op)
+	}
 	res := &ScheduleResult{Entries: make([]ScheduledEntry, len(op.Entries))}
 	for i := range op.Entries {
 		res.Entries[i] = s.scheduleOne(p, &op.Entries[i])
@@ -16,8 +19,12 @@ func (s *State) schedule(op *Schedule) *ScheduleResult {
 func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	t := p.tenant(spec.Tenant)
 	old := s.entry(t, spec.Key)
-	if old != nil && old.sameAs(spec) {
+	running := old != nil && old.state == entryClaimed
+	switch {
+	case old != nil && old.sameAs(spec) && (!spec.Rerun || old.state == entryQueued):
 		return ScheduledEntry{Status: ScheduleUnchanged}
+	case spec.Dedupe && (running || s.receipt(p, spec.Tenant, spec.Key) != nil):
+		return ScheduledEntry{Status: ScheduleDuplicate}
 	}
 	lane, err := t.laneFor(spec.Category)
 	if err != nil {
@@ -27,6 +34,13 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	if err != nil {
 		return ScheduledEntry{Status: ScheduleError, Err: err}
 	}
+	switch {
+	case spec.Rerun && running:
+		s.writeEntry(old).setRerun(*spec, spec.due(s.w))
+		return ScheduledEntry{Status: ScheduleRerun}
+	case spec.Dedupe && (old == nil || !old.dedupe) && p.entryDedupeKeys() >= lane.partOf(p.limits.DedupeKeys):
+		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
+	}
 	status := Scheduled
 	if old != nil {
 		s.withdraw(old)
@@ -34,23 +48,26 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	} else if why := s.entryRefusal(t, lane); why != ReasonNone {
 		return ScheduledEntry{Status: ScheduleShed, Reason: why}
 	}
-	d := t.demand(lane)
-	s.registerDemand(d)
-	s.setIdle(t, 0, false)
-	e := s.newEntry(d, spec)
-	e.recur = recur
-	s.insertEntry(e)
-	s.enqueue(e)
+	s.queueEntry(t.demand(lane), spec, spec.due(s.w), recur)
 	return ScheduledEntry{Status: status}
 }
 
+// entryDedupeKeys counts unfinished dedupe entries too, so each has room for its receipt.
+func (p *pool) entryDedupeKeys() int64 { return p.dedupeEntries + int64(p.doneEntries.Len()) }
+
+// queueEntry adds a new entry to the index and to its queue.
+func (s *State) queueEntry(d *demand, spec *EntrySpec, due Wall, recur *recurrence) {
+	s.registerDemand(d)
+	s.setIdle(d.tenant, 0, false)
+	e := s.newEntry(d, spec, due)
+	e.recur = recur
+	s.insertEntry(e)
+	s.enqueue(e)
+}
+
 // newEntry resolves a spec. Lane and retry are those of this moment for good.
-func (s *State) newEntry(d *demand, spec *EntrySpec) *entryRow {
+func (s *State) newEntry(d *demand, spec *EntrySpec, due Wall) *entryRow {
 	p := d.tenant.pool
-	due := spec.DueAt
-	if spec.Relative {
-		due = s.w.Add(spec.DueIn)
-	}
 	attempts := spec.MaxAttempts
 	if attempts == 0 {
 		attempts = p.retry.MaxAttempts
@@ -59,11 +76,19 @@ func (s *State) newEntry(d *demand, spec *EntrySpec) *entryRow {
 	return &entryRow{
 		version: s.version, state: entryQueued,
 		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
-		maxAttempts: attempts, retry: p.retry,
+		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe,
 		queue: s.queueOf(queueKey{d, spec.Route, spec.Group}),
 		key:   spec.Key, category: spec.Category,
 		due: due, first: due, seq: s.seq,
 	}
+}
+
+// due returns the due time of a spec that is scheduled now.
+func (spec *EntrySpec) due(now Wall) Wall {
+	if spec.Relative {
+		return now.Add(spec.DueIn)
+	}
+	return spec.DueAt
 }
 
 // given is the due time or the delay as it was given.
@@ -76,7 +101,7 @@ func (spec *EntrySpec) given() int64 {
 
 // sameAs says whether the spec is what the entry was last scheduled with.
 func (e *entryRow) sameAs(spec *EntrySpec) bool {
-	return e.category == spec.Category && e.queue.route.name == spec.Route && e.queue.group == spec.Group &&
+	return e.category == spec.Category && e.queue.route.name == spec.Route && e.queue.group == spec.Group && e.dedupe == spec.Dedupe &&
 		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && e.givenAttempts == spec.MaxAttempts
 }
 

@@ -87,6 +87,7 @@ type rows struct {
 	requests     ordered[requestItem]
 	waiters      ordered[*waiterRow]
 	dones        ordered[*doneRow]
+	receipts     ordered[*receipt]
 }
 
 func newRows() rows {
@@ -103,6 +104,7 @@ func newRows() rows {
 		requests:     newTree(requestLess),
 		waiters:      newTree(waiterLess),
 		dones:        newTree(doneLess),
+		receipts:     newTree(receiptLess),
 	}
 }
 
@@ -121,6 +123,7 @@ func (r *rows) copy() rows {
 		requests:     lazyCopy(r.requests),
 		waiters:      lazyCopy(r.waiters),
 		dones:        lazyCopy(r.dones),
+		receipts:     lazyCopy(r.receipts),
 	}
 }
 

@@ -197,16 +197,15 @@ func (c *call) add(buf []byte, place int, r Request) ([]byte, error) {
 	// All parts stay in one flow, and so in order.
 	_, flow, _ := classify(s)
 	whole := &wholeSchedule{result: admission.ScheduleResult{Entries: make([]admission.ScheduledEntry, len(s.Entries))}}
-	for from := 0; from < len(s.Entries); {
-		to := partEnd(s.Entries, from)
-		part := &admission.Schedule{Pool: s.Pool, Entries: s.Entries[from:to]}
+	from := 0
+	for _, part := range s.Split(partEnd) {
 		var err error
 		if buf, err = c.addItem(buf, part, item{place: place, flow: flow, whole: whole, offset: from}); err != nil {
 			return nil, err
 		}
 		whole.parts++
 		whole.left++
-		from = to
+		from += len(part.Entries)
 	}
 	return buf, nil
 }

@@ -130,31 +130,46 @@ func nextDueFromStorage(m *storagev1.NextDue) *admission.NextDue {
 }
 
 func scheduleToStorage(s *admission.Schedule) *storagev1.Schedule {
-	m := &storagev1.Schedule{Pool: s.Pool, Entries: make([]*storagev1.EntrySpec, len(s.Entries))}
+	m := &storagev1.Schedule{
+		Pool: s.Pool, Entries: make([]*storagev1.EntrySpec, len(s.Entries)),
+		RequestId: s.RequestID, Offset: uint32(s.Offset), Digest: s.Digest,
+	}
 	for i := range s.Entries {
-		e := &s.Entries[i]
-		m.Entries[i] = &storagev1.EntrySpec{
-			Tenant: e.Tenant, Key: e.Key, Category: e.Category, Route: e.Route, Group: e.Group,
-			DueAt: int64(e.DueAt), DueIn: int64(e.DueIn), Relative: e.Relative, MaxAttempts: e.MaxAttempts,
-			Every: int64(e.Every), Cadence: e.Cadence,
-		}
+		m.Entries[i] = specToStorage(&s.Entries[i])
 	}
 	return m
 }
 
 func scheduleFromStorage(m *storagev1.Schedule) (*admission.Schedule, error) {
-	s := &admission.Schedule{Pool: m.GetPool(), Entries: make([]admission.EntrySpec, len(m.GetEntries()))}
+	s := &admission.Schedule{
+		Pool: m.GetPool(), Entries: make([]admission.EntrySpec, len(m.GetEntries())),
+		RequestID: m.GetRequestId(), Offset: uint16(m.GetOffset()), Digest: m.GetDigest(),
+	}
 	for i, e := range m.GetEntries() {
 		if err := known(e); err != nil {
 			return nil, err
 		}
-		s.Entries[i] = admission.EntrySpec{
-			Tenant: e.GetTenant(), Key: e.GetKey(), Category: e.GetCategory(), Route: e.GetRoute(), Group: e.GetGroup(),
-			DueAt: admission.Wall(e.GetDueAt()), DueIn: time.Duration(e.GetDueIn()), Relative: e.GetRelative(),
-			MaxAttempts: e.GetMaxAttempts(), Every: time.Duration(e.GetEvery()), Cadence: e.GetCadence(),
-		}
+		s.Entries[i] = specFromStorage(e)
 	}
 	return s, known(m)
+}
+
+func specToStorage(e *admission.EntrySpec) *storagev1.EntrySpec {
+	return &storagev1.EntrySpec{
+		Tenant: e.Tenant, Key: e.Key, Category: e.Category, Route: e.Route, Group: e.Group,
+		DueAt: int64(e.DueAt), DueIn: int64(e.DueIn), Relative: e.Relative, MaxAttempts: e.MaxAttempts,
+		Every: int64(e.Every), Cadence: e.Cadence,
+		Dedupe: e.Dedupe, Rerun: e.Rerun,
+	}
+}
+
+func specFromStorage(e *storagev1.EntrySpec) admission.EntrySpec {
+	return admission.EntrySpec{
+		Tenant: e.GetTenant(), Key: e.GetKey(), Category: e.GetCategory(), Route: e.GetRoute(), Group: e.GetGroup(),
+		DueAt: admission.Wall(e.GetDueAt()), DueIn: time.Duration(e.GetDueIn()), Relative: e.GetRelative(),
+		MaxAttempts: e.GetMaxAttempts(), Every: time.Duration(e.GetEvery()), Cadence: e.GetCadence(),
+		Dedupe: e.GetDedupe(), Rerun: e.GetRerun(),
+	}
 }
 
 func tokenToStorage(t admission.Token) *storagev1.Token {

@@ -123,6 +123,10 @@ func fillEntry(m *storagev1.EntryRow, retry *storagev1.RetryPolicy, r *admission
 		History: historyToStorage(r.History), DiedAt: int64(r.DiedAt), BuriedAt: int64(r.BuriedAt),
 		Redriven: r.Redriven, CameDue: int64(r.CameDue),
 		Letter: r.Letter, Every: int64(r.Every), Behind: r.Behind, Resume: int64(r.Resume), Misses: r.Misses,
+		Dedupe: r.Dedupe, RerunDue: int64(r.RerunDue),
+	}
+	if r.Rerun.Key != "" {
+		m.Rerun = specToStorage(&r.Rerun)
 	}
 	if r.Cadence.Name != "" {
 		m.Cadence = cadenceToStorage(r.Cadence)
@@ -140,6 +144,7 @@ func entryFromStorage(m *storagev1.EntryRow) admission.EntryRow {
 		Redriven: m.Redriven, CameDue: admission.Wall(m.CameDue),
 		Letter: m.Letter, Every: time.Duration(m.Every), Cadence: cadenceFromStorage(m.Cadence),
 		Behind: m.Behind, Resume: admission.Wall(m.Resume), Misses: m.Misses,
+		Dedupe: m.Dedupe, Rerun: specFromStorage(m.Rerun), RerunDue: admission.Wall(m.RerunDue),
 	}
 }
 

@@ -85,6 +85,10 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		return &storagev1.Row{Kind: &storagev1.Row_Request{Request: requestToStorage(&r)}}, nil
 	case admission.WaiterRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Waiter{Waiter: waiterToStorage(&r)}}, nil
+	case admission.ReceiptRow:
+		return &storagev1.Row{Kind: &storagev1.Row_Receipt{Receipt: &storagev1.ReceiptRow{
+			Pool: r.Pool, Tenant: r.Tenant, Key: r.Key, Digest: r.Digest, Statuses: r.Statuses, At: int64(r.At), Seq: r.Seq,
+		}}}, nil
 	case admission.DoneRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Done{Done: &storagev1.DoneRow{
 			Pool: r.Pool, Tenant: r.Tenant, Key: r.Key, At: int64(r.At), Seq: r.Seq,
@@ -149,6 +153,11 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 		return requestFromStorage(k.Request), nil
 	case *storagev1.Row_Waiter:
 		return waiterFromStorage(k.Waiter), nil
+	case *storagev1.Row_Receipt:
+		r := k.Receipt
+		return admission.ReceiptRow{
+			Pool: r.Pool, Tenant: r.Tenant, Key: r.Key, Digest: r.Digest, Statuses: r.Statuses, At: admission.Instant(r.At), Seq: r.Seq,
+		}, nil
 	case *storagev1.Row_Done:
 		d := k.Done
 		return admission.DoneRow{

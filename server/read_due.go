@@ -7,7 +7,10 @@ import (
 
 func readSchedule(in *admitv1.ScheduleRequest) (*admission.Schedule, error) {
 	c := newChecker()
-	op := &admission.Schedule{Pool: c.name("pool", in.GetPool())}
+	op := &admission.Schedule{
+		Pool:      c.name("pool", in.GetPool()),
+		RequestID: c.text("request_id", in.GetRequestId(), maxRequestID),
+	}
 	if !c.count("entries", len(in.GetEntries()), maxItems) {
 		return nil, c.err()
 	}
@@ -25,6 +28,14 @@ func (c checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 		Category: c.text("category", in.GetCategory(), maxLabelBytes),
 		Route:    c.optional(c.identity, "route", in.GetRoute()),
 		Group:    c.optional(c.identity, "group", in.GetGroup()),
+		Dedupe:   in.GetDedupe(),
+		Rerun:    in.GetRerun(),
+	}
+	switch recurring := in.GetRecurrence() != nil; {
+	case e.Dedupe && (e.Rerun || recurring):
+		c.fail("dedupe", "cannot be combined with rerun, every or cadence; set only one")
+	case e.Rerun && recurring:
+		c.fail("rerun", "cannot be combined with every or cadence; set only one")
 	}
 	switch in.GetRecurrence().(type) {
 	case *admitv1.EntrySpec_Every:

@@ -19,7 +19,7 @@ func writeSchedule(a raftstore.Answer, r *admission.ScheduleResult) *admitv1.Sch
 		out.Decided = append(out.Decided, writePlace(p))
 	}
 	for i, e := range r.Entries {
-		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: reasons[e.Reason]}
+		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: reasons[e.Reason], Replayed: e.Replayed}
 		if e.Err != nil {
 			row.Error = itemError(e.Err, "entries", i)
 		}
@@ -34,6 +34,8 @@ var scheduleStatuses = map[admission.ScheduleStatus]admitv1.ScheduleResult_Statu
 	admission.ScheduleReplaced:  admitv1.ScheduleResult_STATUS_REPLACED,
 	admission.ScheduleShed:      admitv1.ScheduleResult_STATUS_SHED,
 	admission.ScheduleError:     admitv1.ScheduleResult_STATUS_ERROR,
+	admission.ScheduleDuplicate: admitv1.ScheduleResult_STATUS_DUPLICATE,
+	admission.ScheduleRerun:     admitv1.ScheduleResult_STATUS_RERUN,
 }
 
 // itemError is an error of the i-th item of a repeated field.
@@ -62,17 +64,19 @@ func writeEntries(index uint64, l listing, rows []admission.ListedEntry) *admitv
 
 func writeEntry(e admission.ListedEntry) *admitv1.Entry {
 	out := &admitv1.Entry{
-		Tenant:      e.Tenant,
-		Key:         e.Key,
-		Category:    e.Category,
-		Lane:        e.Lane,
-		Route:       e.Route,
-		Group:       e.Group,
-		State:       admitv1.EntryState_ENTRY_STATE_QUEUED,
-		DueAt:       writeWall(e.DueAt),
-		FirstDueAt:  writeWall(e.FirstDueAt),
-		Attempts:    e.Attempts,
-		MaxAttempts: e.MaxAttempts,
+		Tenant:       e.Tenant,
+		Key:          e.Key,
+		Category:     e.Category,
+		Lane:         e.Lane,
+		Route:        e.Route,
+		Group:        e.Group,
+		State:        admitv1.EntryState_ENTRY_STATE_QUEUED,
+		DueAt:        writeWall(e.DueAt),
+		FirstDueAt:   writeWall(e.FirstDueAt),
+		Attempts:     e.Attempts,
+		MaxAttempts:  e.MaxAttempts,
+		Dedupe:       e.Dedupe,
+		RerunPending: e.RerunPending,
 	}
 	switch {
 	case e.Claimed:

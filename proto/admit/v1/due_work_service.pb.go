@@ -39,6 +39,10 @@ const (
 	ScheduleResult_STATUS_SHED ScheduleResult_Status = 4
 	// The entry could not be decided; `error` says why.
 	ScheduleResult_STATUS_ERROR ScheduleResult_Status = 5
+	// With `dedupe`: the key is running or finished recently; nothing changed.
+	ScheduleResult_STATUS_DUPLICATE ScheduleResult_Status = 6
+	// With `rerun`: the key is running, and runs once more when that claim ends.
+	ScheduleResult_STATUS_RERUN ScheduleResult_Status = 7
 )
 
 // Enum value maps for ScheduleResult_Status.
@@ -50,6 +54,8 @@ var (
 		3: "STATUS_REPLACED",
 		4: "STATUS_SHED",
 		5: "STATUS_ERROR",
+		6: "STATUS_DUPLICATE",
+		7: "STATUS_RERUN",
 	}
 	ScheduleResult_Status_value = map[string]int32{
 		"STATUS_UNSPECIFIED": 0,
@@ -58,6 +64,8 @@ var (
 		"STATUS_REPLACED":    3,
 		"STATUS_SHED":        4,
 		"STATUS_ERROR":       5,
+		"STATUS_DUPLICATE":   6,
+		"STATUS_RERUN":       7,
 	}
 )
 
@@ -95,7 +103,12 @@ type ScheduleRequest struct {
 	// NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// 1 to 1000 entries.
-	Entries       []*EntrySpec `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
+	Entries []*EntrySpec `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
+	// Idempotency key, unique within the pool; up to 256 bytes. For 10 minutes, a
+	// retry with the same ID and entries does not apply accepted entries again, even
+	// if they have finished. Entries that were SHED or ERROR are tried again. The same
+	// ID with different entries is REQUEST_MISMATCH. Requires feature level 2.
+	RequestId     string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -142,6 +155,13 @@ func (x *ScheduleRequest) GetEntries() []*EntrySpec {
 		return x.Entries
 	}
 	return nil
+}
+
+func (x *ScheduleRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
 }
 
 // ScheduleResponse answers each entry of a ScheduleRequest.
@@ -217,7 +237,9 @@ type ScheduleResult struct {
 	// With SHED: QUEUE_FULL or CARDINALITY.
 	Reason Reason `protobuf:"varint,2,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
 	// With ERROR: why, for example UNKNOWN_CATEGORY.
-	Error         *ItemError `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	Error *ItemError `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	// The status comes from an earlier call with this request_id; nothing changed.
+	Replayed      bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -271,6 +293,13 @@ func (x *ScheduleResult) GetError() *ItemError {
 		return x.Error
 	}
 	return nil
+}
+
+func (x *ScheduleResult) GetReplayed() bool {
+	if x != nil {
+		return x.Replayed
+	}
+	return false
 }
 
 // UnscheduleRequest names an entry.
@@ -1236,25 +1265,30 @@ var File_admit_v1_due_work_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/v1/due_work_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"T\n" +
+	"\x1fadmit/v1/due_work_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"s\n" +
 	"\x0fScheduleRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12-\n" +
-	"\aentries\x18\x02 \x03(\v2\x13.admit.v1.EntrySpecR\aentries\"\xa7\x01\n" +
+	"\aentries\x18\x02 \x03(\v2\x13.admit.v1.EntrySpecR\aentries\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"\xa7\x01\n" +
 	"\x10ScheduleResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.admit.v1.ScheduleResultR\aresults\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
-	"\adecided\x18\x03 \x03(\v2\x15.admit.v1.LogPositionR\adecided\"\xa5\x02\n" +
+	"\adecided\x18\x03 \x03(\v2\x15.admit.v1.LogPositionR\adecided\"\xe9\x02\n" +
 	"\x0eScheduleResult\x127\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x1f.admit.v1.ScheduleResult.StatusR\x06status\x12(\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12)\n" +
-	"\x05error\x18\x03 \x01(\v2\x13.admit.v1.ItemErrorR\x05error\"\x84\x01\n" +
+	"\x05error\x18\x03 \x01(\v2\x13.admit.v1.ItemErrorR\x05error\x12\x1a\n" +
+	"\breplayed\x18\x04 \x01(\bR\breplayed\"\xac\x01\n" +
 	"\x06Status\x12\x16\n" +
 	"\x12STATUS_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10STATUS_SCHEDULED\x10\x01\x12\x14\n" +
 	"\x10STATUS_UNCHANGED\x10\x02\x12\x13\n" +
 	"\x0fSTATUS_REPLACED\x10\x03\x12\x0f\n" +
 	"\vSTATUS_SHED\x10\x04\x12\x10\n" +
-	"\fSTATUS_ERROR\x10\x05\"Q\n" +
+	"\fSTATUS_ERROR\x10\x05\x12\x14\n" +
+	"\x10STATUS_DUPLICATE\x10\x06\x12\x10\n" +
+	"\fSTATUS_RERUN\x10\a\"Q\n" +
 	"\x11UnscheduleRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +

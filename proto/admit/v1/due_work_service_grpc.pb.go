@@ -42,11 +42,15 @@ type DueWorkServiceClient interface {
 	// if it was claimed, the claim becomes CANCELLED; if it was dead, it is
 	// revived.
 	//
+	// A finished entry leaves the index, so scheduling its key again runs it again.
+	// Set request_id to make retries safe, and see EntrySpec.dedupe and rerun.
+	//
 	// A malformed entry fails the whole call before anything is scheduled; the
 	// error names it (`entries[3].key`).
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE,
-	// RESOURCE_EXHAUSTED (OVERLOADED).
+	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH,
+	// UPGRADE_REQUIRED).
 	Schedule(ctx context.Context, in *ScheduleRequest, opts ...grpc.CallOption) (*ScheduleResponse, error)
 	// Unschedule removes an entry, whatever its state, and what was redriven of its
 	// occurrences; those that are dead stay. If it is claimed the claim becomes
@@ -186,11 +190,15 @@ type DueWorkServiceServer interface {
 	// if it was claimed, the claim becomes CANCELLED; if it was dead, it is
 	// revived.
 	//
+	// A finished entry leaves the index, so scheduling its key again runs it again.
+	// Set request_id to make retries safe, and see EntrySpec.dedupe and rerun.
+	//
 	// A malformed entry fails the whole call before anything is scheduled; the
 	// error names it (`entries[3].key`).
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE,
-	// RESOURCE_EXHAUSTED (OVERLOADED).
+	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH,
+	// UPGRADE_REQUIRED).
 	Schedule(context.Context, *ScheduleRequest) (*ScheduleResponse, error)
 	// Unschedule removes an entry, whatever its state, and what was redriven of its
 	// occurrences; those that are dead stay. If it is claimed the claim becomes

@@ -120,7 +120,16 @@ type EntrySpec struct {
 	//
 	//	*EntrySpec_Every
 	//	*EntrySpec_Cadence
-	Recurrence    isEntrySpec_Recurrence `protobuf_oneof:"recurrence"`
+	Recurrence isEntrySpec_Recurrence `protobuf_oneof:"recurrence"`
+	// Do not run the key again while it is claimed, or within the pool's
+	// done_retention after an entry with `dedupe` finished with DONE. Cannot be
+	// combined with `rerun` or a recurrence. Requires feature level 2.
+	Dedupe bool `protobuf:"varint,11,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
+	// If the key is claimed, let that claim finish and then run once more, whatever
+	// its outcome. Several reruns during one claim merge into the last. A dead entry
+	// is revived. Cannot be combined with `dedupe` or a recurrence. Requires feature
+	// level 2.
+	Rerun         bool `protobuf:"varint,12,opt,name=rerun,proto3" json:"rerun,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -245,6 +254,20 @@ func (x *EntrySpec) GetCadence() string {
 		}
 	}
 	return ""
+}
+
+func (x *EntrySpec) GetDedupe() bool {
+	if x != nil {
+		return x.Dedupe
+	}
+	return false
+}
+
+func (x *EntrySpec) GetRerun() bool {
+	if x != nil {
+		return x.Rerun
+	}
+	return false
 }
 
 type isEntrySpec_Due interface {
@@ -447,7 +470,11 @@ type Entry struct {
 	// leaves it as it is, the next occurrence of a recurring entry begins anew.
 	History []*Attempt `protobuf:"bytes,14,rep,name=history,proto3" json:"history,omitempty"`
 	// When a dead entry died. Unset unless it is dead.
-	DiedAt        *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=died_at,json=diedAt,proto3" json:"died_at,omitempty"`
+	DiedAt *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=died_at,json=diedAt,proto3" json:"died_at,omitempty"`
+	// The entry was scheduled with `dedupe`.
+	Dedupe bool `protobuf:"varint,16,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
+	// The entry runs once more when its current claim ends.
+	RerunPending  bool `protobuf:"varint,17,opt,name=rerun_pending,json=rerunPending,proto3" json:"rerun_pending,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -598,6 +625,20 @@ func (x *Entry) GetDiedAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Entry) GetDedupe() bool {
+	if x != nil {
+		return x.Dedupe
+	}
+	return false
+}
+
+func (x *Entry) GetRerunPending() bool {
+	if x != nil {
+		return x.RerunPending
+	}
+	return false
+}
+
 type isEntry_Recurrence interface {
 	isEntry_Recurrence()
 }
@@ -693,7 +734,7 @@ var File_admit_v1_entry_proto protoreflect.FileDescriptor
 
 const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
-	"\x14admit/v1/entry.proto\x12\badmit.v1\x1a\x15admit/v1/permit.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xed\x02\n" +
+	"\x14admit/v1/entry.proto\x12\badmit.v1\x1a\x15admit/v1/permit.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9b\x03\n" +
 	"\tEntrySpec\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -705,7 +746,9 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\fmax_attempts\x18\b \x01(\x05R\vmaxAttempts\x121\n" +
 	"\x05every\x18\t \x01(\v2\x19.google.protobuf.DurationH\x01R\x05every\x12\x1a\n" +
 	"\acadence\x18\n" +
-	" \x01(\tH\x01R\acadenceB\x05\n" +
+	" \x01(\tH\x01R\acadence\x12\x16\n" +
+	"\x06dedupe\x18\v \x01(\bR\x06dedupe\x12\x14\n" +
+	"\x05rerun\x18\f \x01(\bR\x05rerunB\x05\n" +
 	"\x03dueB\f\n" +
 	"\n" +
 	"recurrence\"\x89\x02\n" +
@@ -718,7 +761,7 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\x06due_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05dueAt\x12\x18\n" +
 	"\aattempt\x18\a \x01(\x05R\aattempt\x12\x19\n" +
 	"\bcatch_up\x18\b \x01(\bR\acatchUp\x12\x14\n" +
-	"\x05batch\x18\t \x01(\x05R\x05batch\"\xa8\x04\n" +
+	"\x05batch\x18\t \x01(\x05R\x05batch\"\xe5\x04\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -736,7 +779,9 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\x05every\x18\f \x01(\v2\x19.google.protobuf.DurationH\x00R\x05every\x12\x1a\n" +
 	"\acadence\x18\r \x01(\tH\x00R\acadence\x12+\n" +
 	"\ahistory\x18\x0e \x03(\v2\x11.admit.v1.AttemptR\ahistory\x123\n" +
-	"\adied_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\x06diedAtB\f\n" +
+	"\adied_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\x06diedAt\x12\x16\n" +
+	"\x06dedupe\x18\x10 \x01(\bR\x06dedupe\x12#\n" +
+	"\rrerun_pending\x18\x11 \x01(\bR\frerunPendingB\f\n" +
 	"\n" +
 	"recurrence\"\xa2\x01\n" +
 	"\aAttempt\x12\x16\n" +

@@ -1560,6 +1560,8 @@ type Limits struct {
 	// Request ids remembered. Absent means 1,000,000. Beyond it calls with a new
 	// id are shed with CARDINALITY. A NextDue counts as asked in the highest of its
 	// lanes.
+	//
+	// Schedule has a separate table of this size, which evicts its oldest ID when full.
 	RequestIds *int64 `protobuf:"varint,4,opt,name=request_ids,json=requestIds,proto3,oneof" json:"request_ids,omitempty"`
 	// Ended permits remembered, so that a late call learns how its permit ended.
 	// Absent means 100,000; the oldest are forgotten first, and are then
@@ -1572,6 +1574,7 @@ type Limits struct {
 	WaitingPerTenant *int64 `protobuf:"varint,7,opt,name=waiting_per_tenant,json=waitingPerTenant,proto3,oneof" json:"waiting_per_tenant,omitempty"`
 	// Dedupe keys of jobs that run, are waited for or are remembered as done. Absent
 	// means 1,000,000. Beyond it requests with a new key are shed with CARDINALITY.
+	// Due entries with `dedupe` have a separate table of this size.
 	DedupeKeys *int64 `protobuf:"varint,8,opt,name=dedupe_keys,json=dedupeKeys,proto3,oneof" json:"dedupe_keys,omitempty"`
 	// Groups of entries that are paused, of all tenants together. Absent means
 	// 10,000. Beyond it Pause answers LIMIT_REACHED.

@@ -1639,7 +1639,13 @@ type Schedule struct {
 	// The pool.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// The entries.
-	Entries       []*EntrySpec `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
+	Entries []*EntrySpec `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
+	// The request ID, or empty. Level 2.
+	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// The index of this part's first entry in a split request with an ID.
+	Offset uint32 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	// The digest of all entries of a split request with an ID.
+	Digest        uint64 `protobuf:"fixed64,5,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1688,6 +1694,27 @@ func (x *Schedule) GetEntries() []*EntrySpec {
 	return nil
 }
 
+func (x *Schedule) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *Schedule) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Schedule) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
 // EntrySpec is a due entry as its producer describes it.
 type EntrySpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1712,7 +1739,11 @@ type EntrySpec struct {
 	// The grid's spacing in nanoseconds, or 0.
 	Every int64 `protobuf:"varint,10,opt,name=every,proto3" json:"every,omitempty"`
 	// The cadence's name, or empty.
-	Cadence       string `protobuf:"bytes,11,opt,name=cadence,proto3" json:"cadence,omitempty"`
+	Cadence string `protobuf:"bytes,11,opt,name=cadence,proto3" json:"cadence,omitempty"`
+	// Whether a running or recently finished key is skipped. Level 2.
+	Dedupe bool `protobuf:"varint,12,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
+	// Whether a running key runs once more afterwards. Level 2.
+	Rerun         bool `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1822,6 +1853,20 @@ func (x *EntrySpec) GetCadence() string {
 		return x.Cadence
 	}
 	return ""
+}
+
+func (x *EntrySpec) GetDedupe() bool {
+	if x != nil {
+		return x.Dedupe
+	}
+	return false
+}
+
+func (x *EntrySpec) GetRerun() bool {
+	if x != nil {
+		return x.Rerun
+	}
+	return false
 }
 
 // Unschedule removes a due entry.
@@ -2537,10 +2582,14 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +
 	"\bposition\x18\x03 \x01(\rR\bposition\x12\x14\n" +
-	"\x05nonce\x18\x04 \x01(\x06R\x05nonce\"U\n" +
+	"\x05nonce\x18\x04 \x01(\x06R\x05nonce\"\xa4\x01\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x125\n" +
-	"\aentries\x18\x02 \x03(\v2\x1b.admit.storage.v1.EntrySpecR\aentries\"\x9a\x02\n" +
+	"\aentries\x18\x02 \x03(\v2\x1b.admit.storage.v1.EntrySpecR\aentries\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\x12\x16\n" +
+	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x16\n" +
+	"\x06digest\x18\x05 \x01(\x06R\x06digest\"\xc8\x02\n" +
 	"\tEntrySpec\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -2553,7 +2602,9 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\fmax_attempts\x18\t \x01(\x05R\vmaxAttempts\x12\x14\n" +
 	"\x05every\x18\n" +
 	" \x01(\x03R\x05every\x12\x18\n" +
-	"\acadence\x18\v \x01(\tR\acadence\"J\n" +
+	"\acadence\x18\v \x01(\tR\acadence\x12\x16\n" +
+	"\x06dedupe\x18\f \x01(\bR\x06dedupe\x12\x14\n" +
+	"\x05rerun\x18\r \x01(\bR\x05rerun\"J\n" +
 	"\n" +
 	"Unschedule\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +

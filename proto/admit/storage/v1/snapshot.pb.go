@@ -246,6 +246,7 @@ type Row struct {
 	//	*Row_Done
 	//	*Row_Part
 	//	*Row_PausedGroup
+	//	*Row_Receipt
 	Kind          isRow_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -423,6 +424,15 @@ func (x *Row) GetPausedGroup() *PausedGroupRow {
 	return nil
 }
 
+func (x *Row) GetReceipt() *ReceiptRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Receipt); ok {
+			return x.Receipt
+		}
+	}
+	return nil
+}
+
 type isRow_Kind interface {
 	isRow_Kind()
 }
@@ -502,6 +512,11 @@ type Row_PausedGroup struct {
 	PausedGroup *PausedGroupRow `protobuf:"bytes,13,opt,name=paused_group,json=pausedGroup,proto3,oneof"`
 }
 
+type Row_Receipt struct {
+	// Something that Schedule must not repeat. Level 2.
+	Receipt *ReceiptRow `protobuf:"bytes,15,opt,name=receipt,proto3,oneof"`
+}
+
 func (*Row_Policy) isRow_Kind() {}
 
 func (*Row_Revision) isRow_Kind() {}
@@ -531,6 +546,8 @@ func (*Row_Done) isRow_Kind() {}
 func (*Row_Part) isRow_Kind() {}
 
 func (*Row_PausedGroup) isRow_Kind() {}
+
+func (*Row_Receipt) isRow_Kind() {}
 
 // PolicyRow is the policy in force.
 type PolicyRow struct {
@@ -1593,6 +1610,12 @@ type EntryRow struct {
 	Redriven bool `protobuf:"varint,29,opt,name=redriven,proto3" json:"redriven,omitempty"`
 	// When it came due before it was redriven, in wall time.
 	CameDue int64 `protobuf:"varint,30,opt,name=came_due,json=cameDue,proto3" json:"came_due,omitempty"`
+	// Whether its key is remembered when it is done. Level 2.
+	Dedupe bool `protobuf:"varint,34,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
+	// What replaces it when its claim ends, if anything. Level 2.
+	Rerun *EntrySpec `protobuf:"bytes,32,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	// When the rerun is due, in wall time.
+	RerunDue int64 `protobuf:"varint,33,opt,name=rerun_due,json=rerunDue,proto3" json:"rerun_due,omitempty"`
 	// Consecutive 429s that doubled its delay. Feature level 2.
 	Throttles     uint32 `protobuf:"varint,31,opt,name=throttles,proto3" json:"throttles,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1835,6 +1858,27 @@ func (x *EntryRow) GetRedriven() bool {
 func (x *EntryRow) GetCameDue() int64 {
 	if x != nil {
 		return x.CameDue
+	}
+	return 0
+}
+
+func (x *EntryRow) GetDedupe() bool {
+	if x != nil {
+		return x.Dedupe
+	}
+	return false
+}
+
+func (x *EntryRow) GetRerun() *EntrySpec {
+	if x != nil {
+		return x.Rerun
+	}
+	return nil
+}
+
+func (x *EntryRow) GetRerunDue() int64 {
+	if x != nil {
+		return x.RerunDue
 	}
 	return 0
 }
@@ -2501,6 +2545,106 @@ func (x *DoneRow) GetSeq() uint64 {
 	return 0
 }
 
+// ReceiptRow is a Schedule request ID, or the key of a finished dedupe entry.
+type ReceiptRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The entry's tenant, or empty for a request ID.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The entry's key or the request ID.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The digest of the request's entries.
+	Digest uint64 `protobuf:"fixed64,4,opt,name=digest,proto3" json:"digest,omitempty"`
+	// One status per entry of the request, 0 if it was not accepted.
+	Statuses []byte `protobuf:"bytes,5,opt,name=statuses,proto3" json:"statuses,omitempty"`
+	// When it was written, in cluster time.
+	At int64 `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`
+	// Orders receipts by age.
+	Seq           uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReceiptRow) Reset() {
+	*x = ReceiptRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReceiptRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReceiptRow) ProtoMessage() {}
+
+func (x *ReceiptRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReceiptRow.ProtoReflect.Descriptor instead.
+func (*ReceiptRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ReceiptRow) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *ReceiptRow) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *ReceiptRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ReceiptRow) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *ReceiptRow) GetStatuses() []byte {
+	if x != nil {
+		return x.Statuses
+	}
+	return nil
+}
+
+func (x *ReceiptRow) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *ReceiptRow) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
 // EndedRow is a released or expired permit.
 type EndedRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2522,7 +2666,7 @@ type EndedRow struct {
 
 func (x *EndedRow) Reset() {
 	*x = EndedRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +2678,7 @@ func (x *EndedRow) String() string {
 func (*EndedRow) ProtoMessage() {}
 
 func (x *EndedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +2691,7 @@ func (x *EndedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRow.ProtoReflect.Descriptor instead.
 func (*EndedRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *EndedRow) GetToken() *Token {
@@ -2617,7 +2761,7 @@ type RequestRow struct {
 
 func (x *RequestRow) Reset() {
 	*x = RequestRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2629,7 +2773,7 @@ func (x *RequestRow) String() string {
 func (*RequestRow) ProtoMessage() {}
 
 func (x *RequestRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2642,7 +2786,7 @@ func (x *RequestRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRow.ProtoReflect.Descriptor instead.
 func (*RequestRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RequestRow) GetPool() string {
@@ -2723,7 +2867,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_at\x18\f \x01(\x03R\tappliedAt\x12\x18\n" +
 	"\aresults\x18\r \x01(\x06R\aresults\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xbb\x06\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xf5\x06\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
@@ -2740,7 +2884,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	" \x01(\v2\x1b.admit.storage.v1.WaiterRowH\x00R\x06waiter\x12/\n" +
 	"\x04done\x18\v \x01(\v2\x19.admit.storage.v1.DoneRowH\x00R\x04done\x12/\n" +
 	"\x04part\x18\f \x01(\v2\x19.admit.storage.v1.PartRowH\x00R\x04part\x12E\n" +
-	"\fpaused_group\x18\r \x01(\v2 .admit.storage.v1.PausedGroupRowH\x00R\vpausedGroupB\x06\n" +
+	"\fpaused_group\x18\r \x01(\v2 .admit.storage.v1.PausedGroupRowH\x00R\vpausedGroup\x128\n" +
+	"\areceipt\x18\x0f \x01(\v2\x1c.admit.storage.v1.ReceiptRowH\x00R\areceiptB\x06\n" +
 	"\x04kind\"s\n" +
 	"\tPolicyRow\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x124\n" +
@@ -2818,7 +2963,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05group\x18\a \x01(\tR\x05group\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"\xfb\x06\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\xe3\a\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -2851,7 +2996,10 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06misses\x18\x1b \x01(\x05R\x06misses\x12\x1b\n" +
 	"\tburied_at\x18\x1c \x01(\x03R\bburiedAt\x12\x1a\n" +
 	"\bredriven\x18\x1d \x01(\bR\bredriven\x12\x19\n" +
-	"\bcame_due\x18\x1e \x01(\x03R\acameDue\x12\x1c\n" +
+	"\bcame_due\x18\x1e \x01(\x03R\acameDue\x12\x16\n" +
+	"\x06dedupe\x18\" \x01(\bR\x06dedupe\x121\n" +
+	"\x05rerun\x18  \x01(\v2\x1b.admit.storage.v1.EntrySpecR\x05rerun\x12\x1b\n" +
+	"\trerun_due\x18! \x01(\x03R\brerunDue\x12\x1c\n" +
 	"\tthrottles\x18\x1f \x01(\rR\tthrottles\"n\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
@@ -2915,7 +3063,16 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x10\n" +
-	"\x03seq\x18\x05 \x01(\x04R\x03seq\"\xa1\x01\n" +
+	"\x03seq\x18\x05 \x01(\x04R\x03seq\"\xa0\x01\n" +
+	"\n" +
+	"ReceiptRow\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x16\n" +
+	"\x06digest\x18\x04 \x01(\x06R\x06digest\x12\x1a\n" +
+	"\bstatuses\x18\x05 \x01(\fR\bstatuses\x12\x0e\n" +
+	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x10\n" +
+	"\x03seq\x18\a \x01(\x04R\x03seq\"\xa1\x01\n" +
 	"\bEndedRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x16\n" +
@@ -2946,7 +3103,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -2969,14 +3126,16 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*PartRow)(nil),        // 18: admit.storage.v1.PartRow
 	(*WaiterRow)(nil),      // 19: admit.storage.v1.WaiterRow
 	(*DoneRow)(nil),        // 20: admit.storage.v1.DoneRow
-	(*EndedRow)(nil),       // 21: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 22: admit.storage.v1.RequestRow
-	(*Policy)(nil),         // 23: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 24: admit.storage.v1.TenantPolicy
-	(*RetryPolicy)(nil),    // 25: admit.storage.v1.RetryPolicy
-	(*CadencePolicy)(nil),  // 26: admit.storage.v1.CadencePolicy
-	(*Token)(nil),          // 27: admit.storage.v1.Token
-	(*WaiterKey)(nil),      // 28: admit.storage.v1.WaiterKey
+	(*ReceiptRow)(nil),     // 21: admit.storage.v1.ReceiptRow
+	(*EndedRow)(nil),       // 22: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 23: admit.storage.v1.RequestRow
+	(*Policy)(nil),         // 24: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 25: admit.storage.v1.TenantPolicy
+	(*RetryPolicy)(nil),    // 26: admit.storage.v1.RetryPolicy
+	(*CadencePolicy)(nil),  // 27: admit.storage.v1.CadencePolicy
+	(*EntrySpec)(nil),      // 28: admit.storage.v1.EntrySpec
+	(*Token)(nil),          // 29: admit.storage.v1.Token
+	(*WaiterKey)(nil),      // 30: admit.storage.v1.WaiterKey
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	3,  // 0: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
@@ -2988,36 +3147,38 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	13, // 6: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
 	15, // 7: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
 	17, // 8: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	21, // 9: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	22, // 10: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	22, // 9: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	23, // 10: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
 	19, // 11: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
 	20, // 12: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
 	18, // 13: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
 	14, // 14: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	23, // 15: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	23, // 16: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	23, // 17: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	24, // 18: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	8,  // 19: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	9,  // 20: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 21: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	9,  // 22: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 23: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	9,  // 24: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	12, // 25: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	25, // 26: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
-	16, // 27: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
-	26, // 28: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
-	27, // 29: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
-	27, // 30: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
-	28, // 31: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
-	27, // 32: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
-	27, // 33: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
-	34, // [34:34] is the sub-list for method output_type
-	34, // [34:34] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	21, // 15: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	24, // 16: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	24, // 17: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	24, // 18: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	25, // 19: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	8,  // 20: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	9,  // 21: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 22: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	9,  // 23: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 24: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	9,  // 25: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	12, // 26: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	26, // 27: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
+	16, // 28: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
+	27, // 29: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
+	28, // 30: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
+	29, // 31: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
+	29, // 32: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
+	30, // 33: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
+	29, // 34: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
+	29, // 35: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3043,6 +3204,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 		(*Row_Done)(nil),
 		(*Row_Part)(nil),
 		(*Row_PausedGroup)(nil),
+		(*Row_Receipt)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3050,7 +3212,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
