@@ -229,8 +229,8 @@ type Release struct {
 	// RetryAfter is, with THROTTLED, how long the provider asked to wait. 0
 	// means that it didn't say.
 	RetryAfter time.Duration
-	// Bucket is, with THROTTLED, the bucket to pause. Empty means the pool's only
-	// POOL bucket.
+	// Bucket is, with THROTTLED, the bucket to pause. Empty means every POOL
+	// bucket that the permit charged.
 	Bucket string
 	// Result is, with DONE on an entry with a cadence, what the work found.
 	// Unspecified means a hit.
@@ -247,6 +247,11 @@ func (c *Client) Release(ctx context.Context, token string, r Release) (admitv1.
 
 // ReleaseWithShedding is Release that also returns the state of the permit's pool.
 func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Release) (admitv1.LeaseResult, *admitv1.Shedding, error) {
+	resp, err := c.release(ctx, token, r)
+	return resp.GetResult(), resp.GetShedding(), err
+}
+
+func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1.ReleaseResponse, error) {
 	var resp *admitv1.ReleaseResponse
 	req := &admitv1.ReleaseRequest{
 		Token: token, Outcome: r.Outcome, ActualCost: r.ActualCost,
@@ -257,9 +262,9 @@ func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Releas
 		return err
 	})
 	if err != nil {
-		return admitv1.LeaseResult_LEASE_RESULT_UNSPECIFIED, nil, fmt.Errorf("release a permit: %w", err)
+		return nil, fmt.Errorf("release a permit: %w", err)
 	}
-	return resp.GetResult(), resp.GetShedding(), nil
+	return resp, nil
 }
 
 // optionalDuration leaves out a duration of 0.

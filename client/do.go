@@ -104,9 +104,12 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	defer cancel()
 	r := releaseOf(err)
 	r.ActualCost = p.actualCost.Load()
-	result, err := c.Release(ctx, p.Token, r)
-	if err == nil && result == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST {
+	resp, err := c.release(ctx, p.Token, r)
+	switch {
+	case resp.GetResult() == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST:
 		return ErrPermitLost
+	case resp.GetBucketIgnored():
+		return errBucketIgnored
 	}
 	return err
 }

@@ -120,6 +120,9 @@ func TestDoReleasesWithTheOutcomeOfTheError(t *testing.T) {
 		"not started":     {client.NotStarted{Err: said}, admitv1.Outcome_OUTCOME_NOT_STARTED, 0, ""},
 		"dead":            {client.Dead{Err: said}, admitv1.Outcome_OUTCOME_DEAD, 0, ""},
 		"dead, wrapped":   {fmt.Errorf("send: %w", client.Dead{}), admitv1.Outcome_OUTCOME_DEAD, 0, ""},
+		"pointer":         {&client.Throttled{Bucket: "resend"}, admitv1.Outcome_OUTCOME_THROTTLED, 0, "resend"},
+		"past date":       {client.Throttled{RetryAfter: -time.Second}, admitv1.Outcome_OUTCOME_THROTTLED, 0, ""},
+		"distant date":    {client.Throttled{RetryAfter: 1 << 62}, admitv1.Outcome_OUTCOME_THROTTLED, 366 * 24 * time.Hour, ""},
 		"throttled alone": {client.Throttled{}, admitv1.Outcome_OUTCOME_THROTTLED, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -44,13 +44,14 @@ func (e *ShedError) Error() string {
 }
 
 // Throttled as a function's error means THROTTLED: the provider refused for its
-// rate limit. The bucket pauses for everybody; a claimed entry stays due and no
-// attempt is spent.
+// rate limit. The bucket pauses for everybody; a claimed entry is queued again and
+// no attempt is spent.
 type Throttled struct {
-	// RetryAfter is how long the provider asked to wait. 0 means that it didn't
-	// say: 1 s, doubling while throttles go on.
+	// RetryAfter is how long the provider asked to wait. 0 or less means that it
+	// didn't say: 1 s, doubling while throttles go on.
 	RetryAfter time.Duration
-	// Bucket is the bucket to pause. Empty means the pool's only POOL bucket.
+	// Bucket is the bucket to pause. Empty means every POOL bucket that the permit
+	// charged; if there is none, a claimed entry is delayed instead.
 	Bucket string
 	// Err is what the provider said; optional.
 	Err error
@@ -99,6 +100,24 @@ func describe(what string, err error) string {
 	return what + ": " + err.Error()
 }
 
+// maxRetryAfter is the longest retry_after that the API accepts. A provider's value can
+// be anything, and must not get the release rejected.
+const maxRetryAfter = 366 * 24 * time.Hour
+
+// asOutcome is errors.As that also matches a pointer, as in "return &Throttled{}".
+func asOutcome[E error, P interface {
+	*E
+	error
+}](err error, target P) bool {
+	if p, _ := errors.AsType[P](err); p != nil {
+		*target = *p
+		return true
+	}
+	e, ok := errors.AsType[E](err)
+	*target = e
+	return ok
+}
+
 // releaseOf turns the error of a function into the outcome that it means.
 func releaseOf(err error) Release {
 	var (
@@ -111,15 +130,15 @@ func releaseOf(err error) Release {
 		return Release{Outcome: admitv1.Outcome_OUTCOME_DONE}
 	case errors.Is(err, ErrNothingFound):
 		return Release{Outcome: admitv1.Outcome_OUTCOME_DONE, Result: admitv1.Finding_FINDING_MISS}
-	case errors.As(err, &throttled):
+	case asOutcome(err, &throttled):
 		return Release{
 			Outcome:    admitv1.Outcome_OUTCOME_THROTTLED,
-			RetryAfter: throttled.RetryAfter,
+			RetryAfter: min(max(throttled.RetryAfter, 0), maxRetryAfter),
 			Bucket:     throttled.Bucket,
 		}
-	case errors.As(err, &notStarted):
+	case asOutcome(err, &notStarted):
 		return Release{Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED}
-	case errors.As(err, &dead):
+	case asOutcome(err, &dead):
 		return Release{Outcome: admitv1.Outcome_OUTCOME_DEAD}
 	default:
 		return Release{Outcome: admitv1.Outcome_OUTCOME_FAILED}

@@ -216,7 +216,7 @@ func (r *run) work(ctx context.Context, c *Claim) {
 	if o := releaseOf(err).Outcome; o == admitv1.Outcome_OUTCOME_FAILED || o == admitv1.Outcome_OUTCOME_DEAD {
 		r.log.Warn("work failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
 	}
-	if err := r.Client.finish(ctx, c.Permit, err); err != nil {
+	if err := r.release(ctx, c, err); err != nil {
 		r.log.Warn("releasing a claim failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
 	}
 }

@@ -138,6 +138,7 @@ func writeRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResp
 func writeRelease(a raftstore.Answer, r *admission.ReleaseResult) *admitv1.ReleaseResponse {
 	return &admitv1.ReleaseResponse{
 		Result: leaseResults[r.Result], Shedding: showShedding(a.Shedding), Decided: writePlace(a.Place),
+		BucketIgnored: r.BucketIgnored,
 	}
 }
 

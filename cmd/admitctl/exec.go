@@ -59,7 +59,7 @@ after --timeout.`,
 	}
 	f.add(cmd)
 	cmd.Flags().DurationVar(&wait, "wait", 0, "how long to wait to be admitted; 0 asks once (default as long as it takes)")
-	cmd.Flags().StringVar(&bucket, "bucket", "", "the bucket that code 75 pauses (default the only POOL bucket)")
+	cmd.Flags().StringVar(&bucket, "bucket", "", "the bucket that code 75 pauses (default: every POOL bucket charged)")
 	cmd.Flags().BoolVar(&keep, "keep", false, "let the command go on if the permit is lost")
 	cmd.RunE = a.does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		work, err := f.read(cmd, args[0])

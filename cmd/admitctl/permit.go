@@ -231,7 +231,7 @@ with 1 if the permit had expired.`,
 	flags.StringVar(&outcome, "outcome", "DONE", "how the work ended: "+strings.Join(names, ", "))
 	flags.Int64Var(&actualCost, "actual-cost", 0, "what the work really cost, 0 to 2^53 (default the cost asked for)")
 	flags.DurationVar(&r.RetryAfter, "retry-after", 0, "with THROTTLED: how long the provider asked to wait")
-	flags.StringVar(&r.Bucket, "bucket", "", "with THROTTLED: the bucket to pause (default the only POOL bucket)")
+	flags.StringVar(&r.Bucket, "bucket", "", "with THROTTLED: the bucket to pause (default: every POOL bucket charged)")
 	flags.BoolVar(&miss, "miss", false, "with DONE: the work found nothing, so that a cadence backs off")
 	complete(cmd, "outcome", names...)
 	cmd.RunE = a.calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {

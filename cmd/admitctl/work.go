@@ -42,7 +42,7 @@ claimed is given to others when its permits expire.`,
 	flags.DurationVar(&w.TTL, "ttl", 0, "how long a claim lives unless renewed, 1s to 24h (default the pool's)")
 	flags.StringVar(&w.ID, "worker-id", "", "shown to operators beside the claims")
 	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "how long commands may go on once it is interrupted (default as long as they take)")
-	flags.StringVar(&c.bucket, "bucket", "", "the bucket that code 75 pauses (default the only POOL bucket)")
+	flags.StringVar(&c.bucket, "bucket", "", "the bucket that code 75 pauses (default: every POOL bucket charged)")
 	cmd.RunE = a.does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		switch {
 		case cmd.ArgsLenAtDash() != 1:

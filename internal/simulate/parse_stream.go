@@ -77,21 +77,10 @@ func (r *parser) checkStream(node, category *yaml.Node, s *Stream) {
 	if category != nil && pool.Categories[s.Category] == "" {
 		r.Fail(category, "%s", unknown("category", s.Category, slices.Sorted(maps.Keys(pool.Categories))))
 	}
-	if s.ThrottleRate > 0 && !throttles(pool, s.Bucket) {
-		r.Fail(node, "expected throttle to name a bucket of the pool, or the pool to have one of scope POOL alone")
+	named := func(b admission.BucketPolicy) bool { return b.Name == s.Bucket }
+	if s.ThrottleRate > 0 && s.Bucket != "" && !slices.ContainsFunc(pool.Buckets, named) {
+		r.Fail(node, "expected throttle to name a bucket of the pool, got %q", s.Bucket)
 	}
-}
-
-// throttles says whether the pool has the bucket; without a name it is the only
-// POOL bucket.
-func throttles(p *admission.PoolPolicy, bucket string) bool {
-	n := 0
-	for _, b := range p.Buckets {
-		if b.Name == bucket || bucket == "" && b.Scope == admission.ScopePool {
-			n++
-		}
-	}
-	return n == 1
 }
 
 func (r *parser) streamNamed(name string) *Stream {

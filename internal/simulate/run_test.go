@@ -195,7 +195,11 @@ func TestStreamsHaveNumbersOfTheirOwn(t *testing.T) {
 
 // What the core can't decide ends the run with its words.
 func TestUndecidable(t *testing.T) {
-	w, err := Parse("w.yaml", []byte(twoPoolsWork), loadPolicy(t, []byte(twoPools)))
+	w, err := Parse("w.yaml", []byte(`
+duration: 10s
+streams: [{name: a, pool: p, tenant: a, arrivals: {burst: {count: 1, at: 0s}}, work: 1s}]
+workers: [{name: callers, kind: acquire, streams: [a]}]
+`), loadPolicy(t, []byte(twoPools)))
 	if err != nil {
 		t.Fatal(err)
 	}

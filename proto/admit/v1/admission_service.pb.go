@@ -724,8 +724,12 @@ type ReleaseRequest struct {
 	// INVALID_ARGUMENT with any other outcome.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	// With THROTTLED: the bucket to pause, one that the permit charged. Empty
-	// means the pool's only POOL bucket; INVALID_ARGUMENT if there is not
-	// exactly one, or with any other outcome.
+	// means every POOL bucket that it charged; if there is none, a claimed entry
+	// is delayed by retry_after instead, at least 1 s. Any other name is ignored
+	// for a claim (see bucket_ignored) and INVALID_ARGUMENT for other permits.
+	// At feature level 1, a wrong name is always INVALID_ARGUMENT, and so is an
+	// empty one unless the pool has exactly one POOL bucket.
+	// INVALID_ARGUMENT with any other outcome.
 	Bucket string `protobuf:"bytes,5,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// With DONE, for an entry with a cadence: what the work found. Unspecified
 	// means HIT. INVALID_ARGUMENT with any other outcome.
@@ -814,10 +818,14 @@ type ReleaseResponse struct {
 	// outcome was not counted.
 	Result LeaseResult `protobuf:"varint,1,opt,name=result,proto3,enum=admit.v1.LeaseResult" json:"result,omitempty"`
 	// The state of the lanes, and what of the permit's tenant is held. Absent if
-	// the token names no known permit.
+	// the token names no known permit. A released or (from feature level 2) expired
+	// permit stays known for 10 minutes, within limits.ended_permits.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
 	// Where in the replicated log it was decided.
-	Decided       *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
+	Decided *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
+	// The claim did not charge the bucket that the request named, and was released
+	// as if it had named none. Correct the name.
+	BucketIgnored bool `protobuf:"varint,4,opt,name=bucket_ignored,json=bucketIgnored,proto3" json:"bucket_ignored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -871,6 +879,13 @@ func (x *ReleaseResponse) GetDecided() *LogPosition {
 		return x.Decided
 	}
 	return nil
+}
+
+func (x *ReleaseResponse) GetBucketIgnored() bool {
+	if x != nil {
+		return x.BucketIgnored
+	}
+	return false
 }
 
 // BatchReleaseRequest gives many permits back, each on its own.
@@ -1555,11 +1570,12 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"retryAfter\x12\x16\n" +
 	"\x06bucket\x18\x05 \x01(\tR\x06bucket\x12)\n" +
 	"\x06result\x18\x06 \x01(\x0e2\x11.admit.v1.FindingR\x06resultB\x0e\n" +
-	"\f_actual_cost\"\xa1\x01\n" +
+	"\f_actual_cost\"\xc8\x01\n" +
 	"\x0fReleaseResponse\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"K\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12%\n" +
+	"\x0ebucket_ignored\x18\x04 \x01(\bR\rbucketIgnored\"K\n" +
 	"\x13BatchReleaseRequest\x124\n" +
 	"\brequests\x18\x01 \x03(\v2\x18.admit.v1.ReleaseRequestR\brequests\"N\n" +
 	"\x14BatchReleaseResponse\x126\n" +

@@ -100,7 +100,8 @@ const (
 	// after a backoff, or is dead after its last attempt.
 	Outcome_OUTCOME_FAILED Outcome = 2
 	// The provider refused for its rate limit. The bucket pauses for everybody;
-	// a claimed entry stays due and no attempt is spent.
+	// a claimed entry is queued again and no attempt is spent. See
+	// ReleaseRequest.bucket for pools with several buckets or none.
 	Outcome_OUTCOME_THROTTLED Outcome = 3
 	// The work was not begun. A claimed entry stays due and the attempt is given
 	// back, three times for each entry; from the fourth on it counts as FAILED.

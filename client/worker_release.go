@@ -1,0 +1,31 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// errBucketIgnored means that a throttled claim was released despite a wrong bucket name.
+var errBucketIgnored = errors.New("the bucket name was ignored")
+
+// release releases a claim with the outcome that the handler's error means. A wrong
+// bucket name is logged and dropped, because a claim left to expire loses an attempt.
+func (r *run) release(ctx context.Context, c *Claim, outcome error) error {
+	throttled := releaseOf(outcome)
+	err := r.Client.finish(ctx, c.Permit, outcome)
+	switch {
+	case errors.Is(err, errBucketIgnored):
+	case throttled.Bucket != "" && status.Code(err) == codes.InvalidArgument: // malformed, or feature level 1
+		if r.Client.finish(ctx, c.Permit, Throttled{RetryAfter: throttled.RetryAfter}) != nil {
+			return err
+		}
+	default:
+		return err
+	}
+	r.log.Warn("ignored a bucket name that the throttled claim did not charge; correct or omit it",
+		"pool", r.Pool, "bucket", throttled.Bucket)
+	return nil
+}
