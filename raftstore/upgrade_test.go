@@ -67,6 +67,17 @@ func TestUpgradeNeedsEveryMember(t *testing.T) {
 		})
 	}
 	wantRefusal("supports only level 1")
+	c.eventually("the old binary leads", func() bool {
+		return c.leader().Transfer(t.Context(), old.NodeID()) == nil && old.leads()
+	})
+	// A follower must not forward to a leader that would ignore the new field.
+	for _, n := range c.running() {
+		c.eventually("a level 2 request is rejected", func() bool {
+			_, err := n.Do(t.Context(), Request{Op: &admission.Schedule{Pool: "mail", Entries: []admission.EntrySpec{{Rerun: true}}}})
+			rejected, ok := errors.AsType[*admission.Error](err)
+			return ok && rejected.Reason == admission.UpgradeRequired
+		})
+	}
 	c.agree()
 	old.kill()
 	wantRefusal("is unreachable")
