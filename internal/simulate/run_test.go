@@ -198,7 +198,7 @@ func TestUndecidable(t *testing.T) {
 	w, err := Parse("w.yaml", []byte(`
 duration: 10s
 streams: [{name: a, pool: p, tenant: a, arrivals: {burst: {count: 1, at: 0s}}, work: 1s}]
-workers: [{name: callers, kind: acquire, streams: [a]}]
+workers: [{name: callers, pool: p, kind: acquire, streams: [a]}]
 `), loadPolicy(t, []byte(twoPools)))
 	if err != nil {
 		t.Fatal(err)
