@@ -67,6 +67,8 @@ func (s *State) operate(op Op) Result {
 		return s.applyPolicy(op)
 	case *PutTenants:
 		return s.putTenants(op)
+	case *UpdateTenant:
+		return s.updateTenant(op)
 	case Pause:
 		return s.pause(op)
 	case Detach:

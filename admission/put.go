@@ -26,17 +26,22 @@ func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
 	if bad := s.policy.pool(op.Pool).checkRows(op.Rows); len(bad) > 0 {
 		return &PutTenantsResult{Err: &Error{Reason: InvalidField, Field: bad[0].Field, Message: bad[0].Message}}
 	}
-	if room := max(p.limits.TenantRows-int64(len(p.puts)), 0); int64(len(op.Rows)) > room && p.added(op.Rows) > room {
+	return s.putRows(p, op.Rows)
+}
+
+// putRows stores validated rows, if the pool has room for them.
+func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
+	if room := max(p.limits.TenantRows-int64(len(p.puts)), 0); int64(len(rows)) > room && p.added(rows) > room {
 		return &PutTenantsResult{Err: limitReached(p.name, "limits.tenant_rows", p.limits.TenantRows)}
 	}
 	res := &PutTenantsResult{}
 	reshared, waiting := map[*tenant]bool{}, int64(0)
-	for i := range op.Rows {
-		if !s.putTenant(p, &op.Rows[i]) {
+	for i := range rows {
+		if !s.putTenant(p, &rows[i]) {
 			continue
 		}
 		res.Changed++
-		if t := p.tenants.get(op.Rows[i].Tenant.ID); t != nil {
+		if t := p.tenants.get(rows[i].Tenant.ID); t != nil {
 			reshared[t] = true
 			waiting += t.waiting
 		}

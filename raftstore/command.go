@@ -117,6 +117,10 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_ApplyPolicy{ApplyPolicy: &storagev1.ApplyPolicy{
 			Policy: policyToStorage(op.Policy), ExpectedRevision: op.ExpectedRevision, Drain: op.Drain,
 		}}}, nil
+	case *admission.UpdateTenant:
+		return &storagev1.Op{Kind: &storagev1.Op_UpdateTenant{UpdateTenant: &storagev1.UpdateTenant{
+			Pool: op.Pool, Tenant: tenantToStorage(&op.Tenant), Clear: op.Clear,
+		}}}, nil
 	case admission.Pause:
 		return &storagev1.Op{Kind: &storagev1.Op_Pause{Pause: &storagev1.Pause{
 			Pool: op.Pool, Kind: uint32(op.Kind), Name: op.Name, Tenant: op.Tenant, Resume: op.Resume,
@@ -140,6 +144,9 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 	case *storagev1.Op_Unschedule:
 		u := k.Unschedule
 		return admission.Unschedule{Pool: u.Pool, Tenant: u.Tenant, Key: u.Key}, known(u)
+	case *storagev1.Op_UpdateTenant:
+		u := k.UpdateTenant
+		return &admission.UpdateTenant{Pool: u.Pool, Tenant: tenantFromStorage(u.Tenant), Clear: u.Clear}, known(u)
 	case *storagev1.Op_Redrive:
 		return redriveFromStorage(k.Redrive)
 	case *storagev1.Op_PurgeDead:

@@ -37,6 +37,8 @@ func describe(op admission.Op, result admission.Result) described {
 		d.pool = op.Pool
 	case *admission.PutTenants:
 		d.pool = op.Pool
+	case *admission.UpdateTenant:
+		d.pool, d.tenant = op.Pool, op.Tenant.ID
 	case admission.Pause:
 		d.pool = op.Pool
 	}

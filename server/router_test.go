@@ -116,6 +116,9 @@ func TestWhatOnlyTheLeaderDecidesGoesThere(t *testing.T) {
 		"PutTenants": func(ctx context.Context) (proto.Message, error) {
 			return p.policy.PutTenants(ctx, &admitv1.PutTenantsRequest{Pool: "email", Rows: []*admitv1.TenantPut{{Tenant: &admitv1.Tenant{Id: "acme"}}}})
 		},
+		"UpdateTenant": func(ctx context.Context) (proto.Message, error) {
+			return p.policy.UpdateTenant(ctx, &admitv1.UpdateTenantRequest{Pool: "email", Tenant: &admitv1.Tenant{Id: "acme"}, Clear: []string{"weight"}})
+		},
 		"Pause": func(ctx context.Context) (proto.Message, error) {
 			return p.policy.Pause(ctx, &admitv1.PauseRequest{Pool: "email", Target: &admitv1.PauseRequest_Tenant{Tenant: "x"}})
 		},

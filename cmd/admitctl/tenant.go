@@ -17,7 +17,7 @@ import (
 func (a *app) tenantCommand() *cobra.Command {
 	cmd := a.pausableCommand("tenant", "TENANT", "acme")
 	cmd.Short = "Show tenants, give them rows of their own, pause and resume them"
-	cmd.AddCommand(a.tenantGetCommand(), a.tenantListCommand(), a.tenantSetCommand(), a.tenantUnsetCommand())
+	cmd.AddCommand(a.tenantGetCommand(), a.tenantListCommand(), a.tenantUpdateCommand(), a.tenantSetCommand(), a.tenantUnsetCommand())
 	return cmd
 }
 

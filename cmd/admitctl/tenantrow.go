@@ -115,6 +115,9 @@ func bucketOverride(numbers string) (*admitv1.BucketOverride, error) {
 		key, value, _ := strings.Cut(part, "=")
 		switch key {
 		case "blocked":
+			if blocked, _ := strconv.ParseBool(value); value != "" && !blocked {
+				return nil, fmt.Errorf(`expected blocked without a value, got %q; to unblock, use "tenant update --clear bucket:NAME"`, part)
+			}
 			own.Blocked = true
 		case "capacity", "refill":
 			n, err := strconv.ParseInt(value, 10, 64)

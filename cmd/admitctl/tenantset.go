@@ -22,28 +22,34 @@ type shareFlags struct {
 	buckets                 []string
 }
 
+func (f *shareFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.Int64Var(&f.weight, "weight", 0, "the tenant's fair-share weight")
+	flags.Int64Var(&f.preferred, "preferred-active", 0, "number of permits the tenant is entitled to")
+	flags.Int64Var(&f.most, "max-active", 0, "maximum number of permits the tenant may hold")
+	flags.StringVar(&f.lane, "lane", "", "lane for the tenant's requests without a category")
+	flags.StringToInt64Var(&f.laneMax, "lane-max-active", nil, "maximum permits in a lane and those below it, as `LANE=N`")
+	flags.StringArrayVar(&f.buckets, "bucket", nil,
+		"limits of a TENANT bucket, as `NAME:capacity=N,refill=N,period=D` or NAME:blocked")
+}
+
 func (a *app) tenantSetCommand() *cobra.Command {
 	var f shareFlags
 	cmd := &cobra.Command{
 		Use:   "set POOL TENANT",
-		Short: "Give a tenant a row of its own",
-		Long: `Give a tenant a row of its own, in place of the one that it had and of the policy's
-override. It acts at once and outlives policies.
+		Short: "Replace all of a tenant's settings",
+		Long: `Replace all of a tenant's settings with a runtime override. It replaces the previous
+runtime override and the policy's override, applies at once and outlives policy changes.
 
-What no flag names is the policy's default, not what it was. The whole row that is in
-force then is told, as flags that make the same one, and what went back to a default.
-Where two give a tenant a row at the same time, the later one holds, whole.`,
+Omitted flags reset to the pool's defaults, which can unblock a blocked tenant. To change
+only some settings, use "admitctl tenant update".
+
+Prints the settings now in force and those that were reset. Of two concurrent calls, the
+later one wins.`,
 		Example: "  admitctl tenant set email acme --weight 4 --max-active 30 --bucket fair-use:capacity=100,refill=50",
 		Args:    cobra.ExactArgs(2),
 	}
-	flags := cmd.Flags()
-	flags.Int64Var(&f.weight, "weight", 0, "its part of what is shared")
-	flags.Int64Var(&f.preferred, "preferred-active", 0, "the permits that it is entitled to")
-	flags.Int64Var(&f.most, "max-active", 0, "the most permits that it may hold")
-	flags.StringVar(&f.lane, "lane", "", "the lane of its requests without a category")
-	flags.StringToInt64Var(&f.laneMax, "lane-max-active", nil, "the most permits in a lane and below, as `LANE=N`")
-	flags.StringArrayVar(&f.buckets, "bucket", nil,
-		"its numbers for a TENANT bucket, as `NAME:capacity=N,refill=N,period=D` or NAME:blocked")
+	f.register(cmd)
 	cmd.RunE = a.calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		row, err := f.tenant(cmd, args[1])
 		if err != nil {

@@ -61,7 +61,7 @@ func nameArguments(cmd *cobra.Command) {
 }
 
 // inRequest leads to the one thing that a command asks for, where requests have lists.
-var inRequest = regexp.MustCompile(`^(rows\[0\]\.tenant|entries\[0\])\.`)
+var inRequest = regexp.MustCompile(`^(rows\[0\]\.tenant|tenant|entries\[0\])\.`)
 
 // typedAs are the flags whose names are not those of the API's fields.
 var typedAs = map[string]string{

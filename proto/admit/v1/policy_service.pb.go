@@ -422,6 +422,130 @@ func (x *PutTenantsResponse) GetDecided() *LogPosition {
 	return nil
 }
 
+// UpdateTenantRequest names at least one setting to change or clear. Up to 256 KiB.
+type UpdateTenantRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant's id (required) and the new values. Absent fields, lanes, buckets
+	// and bucket fields keep their values. Blocking a bucket drops the tenant's
+	// numbers for it; only `clear` unblocks it. The resulting override can name up
+	// to 256 lanes and buckets.
+	Tenant *Tenant `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Settings to reset to the pool's defaults before `tenant` is applied: `weight`,
+	// `preferred_active`, `max_active`, `lane`, `lane_max_active` (all lanes) or
+	// `buckets.NAME`. Up to 256.
+	Clear         []string `protobuf:"bytes,3,rep,name=clear,proto3" json:"clear,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateTenantRequest) Reset() {
+	*x = UpdateTenantRequest{}
+	mi := &file_admit_v1_policy_service_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateTenantRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateTenantRequest) ProtoMessage() {}
+
+func (x *UpdateTenantRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_service_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateTenantRequest.ProtoReflect.Descriptor instead.
+func (*UpdateTenantRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UpdateTenantRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *UpdateTenantRequest) GetTenant() *Tenant {
+	if x != nil {
+		return x.Tenant
+	}
+	return nil
+}
+
+func (x *UpdateTenantRequest) GetClear() []string {
+	if x != nil {
+		return x.Clear
+	}
+	return nil
+}
+
+// UpdateTenantResponse reports the effect of an update.
+type UpdateTenantResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the runtime override was created or changed.
+	Changed bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
+	// Where in the replicated log it was decided.
+	Decided       *LogPosition `protobuf:"bytes,2,opt,name=decided,proto3" json:"decided,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateTenantResponse) Reset() {
+	*x = UpdateTenantResponse{}
+	mi := &file_admit_v1_policy_service_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateTenantResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateTenantResponse) ProtoMessage() {}
+
+func (x *UpdateTenantResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_service_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateTenantResponse.ProtoReflect.Descriptor instead.
+func (*UpdateTenantResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *UpdateTenantResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+func (x *UpdateTenantResponse) GetDecided() *LogPosition {
+	if x != nil {
+		return x.Decided
+	}
+	return nil
+}
+
 // GetPolicyRequest asks for a policy.
 type GetPolicyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -437,7 +561,7 @@ type GetPolicyRequest struct {
 
 func (x *GetPolicyRequest) Reset() {
 	*x = GetPolicyRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[6]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -449,7 +573,7 @@ func (x *GetPolicyRequest) String() string {
 func (*GetPolicyRequest) ProtoMessage() {}
 
 func (x *GetPolicyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[6]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -462,7 +586,7 @@ func (x *GetPolicyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPolicyRequest.ProtoReflect.Descriptor instead.
 func (*GetPolicyRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{6}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetPolicyRequest) GetRevision() int64 {
@@ -500,7 +624,7 @@ type GetPolicyResponse struct {
 
 func (x *GetPolicyResponse) Reset() {
 	*x = GetPolicyResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[7]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -512,7 +636,7 @@ func (x *GetPolicyResponse) String() string {
 func (*GetPolicyResponse) ProtoMessage() {}
 
 func (x *GetPolicyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[7]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -525,7 +649,7 @@ func (x *GetPolicyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPolicyResponse.ProtoReflect.Descriptor instead.
 func (*GetPolicyResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{7}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetPolicyResponse) GetPolicy() *Policy {
@@ -575,7 +699,7 @@ type ListRevisionsRequest struct {
 
 func (x *ListRevisionsRequest) Reset() {
 	*x = ListRevisionsRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[8]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -587,7 +711,7 @@ func (x *ListRevisionsRequest) String() string {
 func (*ListRevisionsRequest) ProtoMessage() {}
 
 func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[8]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -600,7 +724,7 @@ func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{8}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListRevisionsRequest) GetStale() bool {
@@ -627,7 +751,7 @@ type ListRevisionsResponse struct {
 
 func (x *ListRevisionsResponse) Reset() {
 	*x = ListRevisionsResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[9]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -639,7 +763,7 @@ func (x *ListRevisionsResponse) String() string {
 func (*ListRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[9]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -652,7 +776,7 @@ func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{9}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListRevisionsResponse) GetRevisions() []*PolicyRevision {
@@ -692,7 +816,7 @@ type PolicyRevision struct {
 
 func (x *PolicyRevision) Reset() {
 	*x = PolicyRevision{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[10]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -704,7 +828,7 @@ func (x *PolicyRevision) String() string {
 func (*PolicyRevision) ProtoMessage() {}
 
 func (x *PolicyRevision) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[10]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -717,7 +841,7 @@ func (x *PolicyRevision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyRevision.ProtoReflect.Descriptor instead.
 func (*PolicyRevision) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{10}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PolicyRevision) GetRevision() int64 {
@@ -761,7 +885,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[11]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -773,7 +897,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[11]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -786,7 +910,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{11}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PauseRequest) GetPool() string {
@@ -885,7 +1009,7 @@ type GroupTarget struct {
 
 func (x *GroupTarget) Reset() {
 	*x = GroupTarget{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[12]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +1021,7 @@ func (x *GroupTarget) String() string {
 func (*GroupTarget) ProtoMessage() {}
 
 func (x *GroupTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[12]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +1034,7 @@ func (x *GroupTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTarget.ProtoReflect.Descriptor instead.
 func (*GroupTarget) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{12}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GroupTarget) GetTenant() string {
@@ -938,7 +1062,7 @@ type PauseResponse struct {
 
 func (x *PauseResponse) Reset() {
 	*x = PauseResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[13]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -950,7 +1074,7 @@ func (x *PauseResponse) String() string {
 func (*PauseResponse) ProtoMessage() {}
 
 func (x *PauseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[13]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -963,7 +1087,7 @@ func (x *PauseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseResponse.ProtoReflect.Descriptor instead.
 func (*PauseResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{13}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PauseResponse) GetDecided() *LogPosition {
@@ -993,7 +1117,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[14]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1005,7 +1129,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[14]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1018,7 +1142,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{14}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ResumeRequest) GetPool() string {
@@ -1114,7 +1238,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_admit_v1_policy_service_proto_msgTypes[15]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1126,7 +1250,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_service_proto_msgTypes[15]
+	mi := &file_admit_v1_policy_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1139,7 +1263,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{15}
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ResumeResponse) GetDecided() *LogPosition {
@@ -1179,6 +1303,13 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x06remove\x18\x02 \x01(\bR\x06remove\"_\n" +
 	"\x12PutTenantsResponse\x12\x18\n" +
 	"\achanged\x18\x01 \x01(\x03R\achanged\x12/\n" +
+	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"i\n" +
+	"\x13UpdateTenantRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12(\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x10.admit.v1.TenantR\x06tenant\x12\x14\n" +
+	"\x05clear\x18\x03 \x03(\tR\x05clear\"a\n" +
+	"\x14UpdateTenantResponse\x12\x18\n" +
+	"\achanged\x18\x01 \x01(\bR\achanged\x12/\n" +
 	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"D\n" +
 	"\x10GetPolicyRequest\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x14\n" +
@@ -1221,13 +1352,14 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x05group\x18\x05 \x01(\v2\x15.admit.v1.GroupTargetH\x00R\x05groupB\b\n" +
 	"\x06target\"A\n" +
 	"\x0eResumeResponse\x12/\n" +
-	"\adecided\x18\x01 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\xb3\x03\n" +
+	"\adecided\x18\x01 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\x82\x04\n" +
 	"\rPolicyService\x12J\n" +
 	"\vApplyPolicy\x12\x1c.admit.v1.ApplyPolicyRequest\x1a\x1d.admit.v1.ApplyPolicyResponse\x12D\n" +
 	"\tGetPolicy\x12\x1a.admit.v1.GetPolicyRequest\x1a\x1b.admit.v1.GetPolicyResponse\x12P\n" +
 	"\rListRevisions\x12\x1e.admit.v1.ListRevisionsRequest\x1a\x1f.admit.v1.ListRevisionsResponse\x12G\n" +
 	"\n" +
-	"PutTenants\x12\x1b.admit.v1.PutTenantsRequest\x1a\x1c.admit.v1.PutTenantsResponse\x128\n" +
+	"PutTenants\x12\x1b.admit.v1.PutTenantsRequest\x1a\x1c.admit.v1.PutTenantsResponse\x12M\n" +
+	"\fUpdateTenant\x12\x1d.admit.v1.UpdateTenantRequest\x1a\x1e.admit.v1.UpdateTenantResponse\x128\n" +
 	"\x05Pause\x12\x16.admit.v1.PauseRequest\x1a\x17.admit.v1.PauseResponse\x12;\n" +
 	"\x06Resume\x12\x17.admit.v1.ResumeRequest\x1a\x18.admit.v1.ResumeResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
@@ -1243,7 +1375,7 @@ func file_admit_v1_policy_service_proto_rawDescGZIP() []byte {
 	return file_admit_v1_policy_service_proto_rawDescData
 }
 
-var file_admit_v1_policy_service_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_admit_v1_policy_service_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_admit_v1_policy_service_proto_goTypes = []any{
 	(*ApplyPolicyRequest)(nil),    // 0: admit.v1.ApplyPolicyRequest
 	(*ApplyPolicyResponse)(nil),   // 1: admit.v1.ApplyPolicyResponse
@@ -1251,56 +1383,62 @@ var file_admit_v1_policy_service_proto_goTypes = []any{
 	(*PutTenantsRequest)(nil),     // 3: admit.v1.PutTenantsRequest
 	(*TenantPut)(nil),             // 4: admit.v1.TenantPut
 	(*PutTenantsResponse)(nil),    // 5: admit.v1.PutTenantsResponse
-	(*GetPolicyRequest)(nil),      // 6: admit.v1.GetPolicyRequest
-	(*GetPolicyResponse)(nil),     // 7: admit.v1.GetPolicyResponse
-	(*ListRevisionsRequest)(nil),  // 8: admit.v1.ListRevisionsRequest
-	(*ListRevisionsResponse)(nil), // 9: admit.v1.ListRevisionsResponse
-	(*PolicyRevision)(nil),        // 10: admit.v1.PolicyRevision
-	(*PauseRequest)(nil),          // 11: admit.v1.PauseRequest
-	(*GroupTarget)(nil),           // 12: admit.v1.GroupTarget
-	(*PauseResponse)(nil),         // 13: admit.v1.PauseResponse
-	(*ResumeRequest)(nil),         // 14: admit.v1.ResumeRequest
-	(*ResumeResponse)(nil),        // 15: admit.v1.ResumeResponse
-	(*Policy)(nil),                // 16: admit.v1.Policy
-	(*LogPosition)(nil),           // 17: admit.v1.LogPosition
-	(*Tenant)(nil),                // 18: admit.v1.Tenant
-	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 20: google.protobuf.Duration
+	(*UpdateTenantRequest)(nil),   // 6: admit.v1.UpdateTenantRequest
+	(*UpdateTenantResponse)(nil),  // 7: admit.v1.UpdateTenantResponse
+	(*GetPolicyRequest)(nil),      // 8: admit.v1.GetPolicyRequest
+	(*GetPolicyResponse)(nil),     // 9: admit.v1.GetPolicyResponse
+	(*ListRevisionsRequest)(nil),  // 10: admit.v1.ListRevisionsRequest
+	(*ListRevisionsResponse)(nil), // 11: admit.v1.ListRevisionsResponse
+	(*PolicyRevision)(nil),        // 12: admit.v1.PolicyRevision
+	(*PauseRequest)(nil),          // 13: admit.v1.PauseRequest
+	(*GroupTarget)(nil),           // 14: admit.v1.GroupTarget
+	(*PauseResponse)(nil),         // 15: admit.v1.PauseResponse
+	(*ResumeRequest)(nil),         // 16: admit.v1.ResumeRequest
+	(*ResumeResponse)(nil),        // 17: admit.v1.ResumeResponse
+	(*Policy)(nil),                // 18: admit.v1.Policy
+	(*LogPosition)(nil),           // 19: admit.v1.LogPosition
+	(*Tenant)(nil),                // 20: admit.v1.Tenant
+	(*timestamppb.Timestamp)(nil), // 21: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 22: google.protobuf.Duration
 }
 var file_admit_v1_policy_service_proto_depIdxs = []int32{
-	16, // 0: admit.v1.ApplyPolicyRequest.policy:type_name -> admit.v1.Policy
+	18, // 0: admit.v1.ApplyPolicyRequest.policy:type_name -> admit.v1.Policy
 	2,  // 1: admit.v1.ApplyPolicyResponse.draining:type_name -> admit.v1.Draining
-	17, // 2: admit.v1.ApplyPolicyResponse.decided:type_name -> admit.v1.LogPosition
+	19, // 2: admit.v1.ApplyPolicyResponse.decided:type_name -> admit.v1.LogPosition
 	4,  // 3: admit.v1.PutTenantsRequest.rows:type_name -> admit.v1.TenantPut
-	18, // 4: admit.v1.TenantPut.tenant:type_name -> admit.v1.Tenant
-	17, // 5: admit.v1.PutTenantsResponse.decided:type_name -> admit.v1.LogPosition
-	16, // 6: admit.v1.GetPolicyResponse.policy:type_name -> admit.v1.Policy
-	19, // 7: admit.v1.GetPolicyResponse.applied_at:type_name -> google.protobuf.Timestamp
-	20, // 8: admit.v1.GetPolicyResponse.age:type_name -> google.protobuf.Duration
-	10, // 9: admit.v1.ListRevisionsResponse.revisions:type_name -> admit.v1.PolicyRevision
-	20, // 10: admit.v1.ListRevisionsResponse.age:type_name -> google.protobuf.Duration
-	19, // 11: admit.v1.PolicyRevision.applied_at:type_name -> google.protobuf.Timestamp
-	12, // 12: admit.v1.PauseRequest.group:type_name -> admit.v1.GroupTarget
-	17, // 13: admit.v1.PauseResponse.decided:type_name -> admit.v1.LogPosition
-	12, // 14: admit.v1.ResumeRequest.group:type_name -> admit.v1.GroupTarget
-	17, // 15: admit.v1.ResumeResponse.decided:type_name -> admit.v1.LogPosition
-	0,  // 16: admit.v1.PolicyService.ApplyPolicy:input_type -> admit.v1.ApplyPolicyRequest
-	6,  // 17: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
-	8,  // 18: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
-	3,  // 19: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
-	11, // 20: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
-	14, // 21: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
-	1,  // 22: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
-	7,  // 23: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
-	9,  // 24: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
-	5,  // 25: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
-	13, // 26: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
-	15, // 27: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
-	22, // [22:28] is the sub-list for method output_type
-	16, // [16:22] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	20, // 4: admit.v1.TenantPut.tenant:type_name -> admit.v1.Tenant
+	19, // 5: admit.v1.PutTenantsResponse.decided:type_name -> admit.v1.LogPosition
+	20, // 6: admit.v1.UpdateTenantRequest.tenant:type_name -> admit.v1.Tenant
+	19, // 7: admit.v1.UpdateTenantResponse.decided:type_name -> admit.v1.LogPosition
+	18, // 8: admit.v1.GetPolicyResponse.policy:type_name -> admit.v1.Policy
+	21, // 9: admit.v1.GetPolicyResponse.applied_at:type_name -> google.protobuf.Timestamp
+	22, // 10: admit.v1.GetPolicyResponse.age:type_name -> google.protobuf.Duration
+	12, // 11: admit.v1.ListRevisionsResponse.revisions:type_name -> admit.v1.PolicyRevision
+	22, // 12: admit.v1.ListRevisionsResponse.age:type_name -> google.protobuf.Duration
+	21, // 13: admit.v1.PolicyRevision.applied_at:type_name -> google.protobuf.Timestamp
+	14, // 14: admit.v1.PauseRequest.group:type_name -> admit.v1.GroupTarget
+	19, // 15: admit.v1.PauseResponse.decided:type_name -> admit.v1.LogPosition
+	14, // 16: admit.v1.ResumeRequest.group:type_name -> admit.v1.GroupTarget
+	19, // 17: admit.v1.ResumeResponse.decided:type_name -> admit.v1.LogPosition
+	0,  // 18: admit.v1.PolicyService.ApplyPolicy:input_type -> admit.v1.ApplyPolicyRequest
+	8,  // 19: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
+	10, // 20: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
+	3,  // 21: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
+	6,  // 22: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
+	13, // 23: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
+	16, // 24: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
+	1,  // 25: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
+	9,  // 26: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
+	11, // 27: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
+	5,  // 28: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
+	7,  // 29: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
+	15, // 30: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
+	17, // 31: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
+	25, // [25:32] is the sub-list for method output_type
+	18, // [18:25] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_service_proto_init() }
@@ -1311,13 +1449,13 @@ func file_admit_v1_policy_service_proto_init() {
 	file_admit_v1_log_position_proto_init()
 	file_admit_v1_policy_proto_init()
 	file_admit_v1_policy_service_proto_msgTypes[0].OneofWrappers = []any{}
-	file_admit_v1_policy_service_proto_msgTypes[11].OneofWrappers = []any{
+	file_admit_v1_policy_service_proto_msgTypes[13].OneofWrappers = []any{
 		(*PauseRequest_Tenant)(nil),
 		(*PauseRequest_Lane)(nil),
 		(*PauseRequest_Bucket)(nil),
 		(*PauseRequest_Group)(nil),
 	}
-	file_admit_v1_policy_service_proto_msgTypes[14].OneofWrappers = []any{
+	file_admit_v1_policy_service_proto_msgTypes[16].OneofWrappers = []any{
 		(*ResumeRequest_Tenant)(nil),
 		(*ResumeRequest_Lane)(nil),
 		(*ResumeRequest_Bucket)(nil),
@@ -1329,7 +1467,7 @@ func file_admit_v1_policy_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_policy_service_proto_rawDesc), len(file_admit_v1_policy_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

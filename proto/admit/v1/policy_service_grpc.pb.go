@@ -23,6 +23,7 @@ const (
 	PolicyService_GetPolicy_FullMethodName     = "/admit.v1.PolicyService/GetPolicy"
 	PolicyService_ListRevisions_FullMethodName = "/admit.v1.PolicyService/ListRevisions"
 	PolicyService_PutTenants_FullMethodName    = "/admit.v1.PolicyService/PutTenants"
+	PolicyService_UpdateTenant_FullMethodName  = "/admit.v1.PolicyService/UpdateTenant"
 	PolicyService_Pause_FullMethodName         = "/admit.v1.PolicyService/Pause"
 	PolicyService_Resume_FullMethodName        = "/admit.v1.PolicyService/Resume"
 )
@@ -72,6 +73,15 @@ type PolicyServiceClient interface {
 	// NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION (LIMIT_REACHED:
 	// limits.tenant_rows).
 	PutTenants(ctx context.Context, in *PutTenantsRequest, opts ...grpc.CallOption) (*PutTenantsResponse, error)
+	// UpdateTenant atomically changes the settings it names and keeps the others.
+	// It starts from the tenant's runtime override, or else from its override in
+	// the policy, and stores the result as a runtime override, as PutTenants does.
+	// It needs feature level 2.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND; UNKNOWN_TENANT if the
+	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED;
+	// LIMIT_REACHED: limits.tenant_rows).
+	UpdateTenant(ctx context.Context, in *UpdateTenantRequest, opts ...grpc.CallOption) (*UpdateTenantResponse, error)
 	// Pause holds a tenant, a lane, a bucket or a group until it is resumed.
 	// Permits that are out live on; entries stay due and keep their places in
 	// line. Pausing what is paused changes nothing.
@@ -131,6 +141,16 @@ func (c *policyServiceClient) PutTenants(ctx context.Context, in *PutTenantsRequ
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PutTenantsResponse)
 	err := c.cc.Invoke(ctx, PolicyService_PutTenants_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *policyServiceClient) UpdateTenant(ctx context.Context, in *UpdateTenantRequest, opts ...grpc.CallOption) (*UpdateTenantResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateTenantResponse)
+	err := c.cc.Invoke(ctx, PolicyService_UpdateTenant_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -202,6 +222,15 @@ type PolicyServiceServer interface {
 	// NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION (LIMIT_REACHED:
 	// limits.tenant_rows).
 	PutTenants(context.Context, *PutTenantsRequest) (*PutTenantsResponse, error)
+	// UpdateTenant atomically changes the settings it names and keeps the others.
+	// It starts from the tenant's runtime override, or else from its override in
+	// the policy, and stores the result as a runtime override, as PutTenants does.
+	// It needs feature level 2.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND; UNKNOWN_TENANT if the
+	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED;
+	// LIMIT_REACHED: limits.tenant_rows).
+	UpdateTenant(context.Context, *UpdateTenantRequest) (*UpdateTenantResponse, error)
 	// Pause holds a tenant, a lane, a bucket or a group until it is resumed.
 	// Permits that are out live on; entries stay due and keep their places in
 	// line. Pausing what is paused changes nothing.
@@ -238,6 +267,9 @@ func (UnimplementedPolicyServiceServer) ListRevisions(context.Context, *ListRevi
 }
 func (UnimplementedPolicyServiceServer) PutTenants(context.Context, *PutTenantsRequest) (*PutTenantsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutTenants not implemented")
+}
+func (UnimplementedPolicyServiceServer) UpdateTenant(context.Context, *UpdateTenantRequest) (*UpdateTenantResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method UpdateTenant not implemented")
 }
 func (UnimplementedPolicyServiceServer) Pause(context.Context, *PauseRequest) (*PauseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Pause not implemented")
@@ -338,6 +370,24 @@ func _PolicyService_PutTenants_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PolicyService_UpdateTenant_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateTenantRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PolicyServiceServer).UpdateTenant(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PolicyService_UpdateTenant_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PolicyServiceServer).UpdateTenant(ctx, req.(*UpdateTenantRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PolicyService_Pause_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PauseRequest)
 	if err := dec(in); err != nil {
@@ -396,6 +446,10 @@ var PolicyService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PutTenants",
 			Handler:    _PolicyService_PutTenants_Handler,
+		},
+		{
+			MethodName: "UpdateTenant",
+			Handler:    _PolicyService_UpdateTenant_Handler,
 		},
 		{
 			MethodName: "Pause",

@@ -190,6 +190,7 @@ type Op struct {
 	//	*Op_Take
 	//	*Op_LeaseShare
 	//	*Op_PutTenants
+	//	*Op_UpdateTenant
 	//	*Op_Upgrade
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
@@ -377,6 +378,15 @@ func (x *Op) GetPutTenants() *PutTenants {
 	return nil
 }
 
+func (x *Op) GetUpdateTenant() *UpdateTenant {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_UpdateTenant); ok {
+			return x.UpdateTenant
+		}
+	}
+	return nil
+}
+
 func (x *Op) GetUpgrade() *Upgrade {
 	if x != nil {
 		if x, ok := x.Kind.(*Op_Upgrade); ok {
@@ -470,6 +480,11 @@ type Op_PutTenants struct {
 	PutTenants *PutTenants `protobuf:"bytes,20,opt,name=put_tenants,json=putTenants,proto3,oneof"`
 }
 
+type Op_UpdateTenant struct {
+	// Changes some of a tenant's settings. Feature level 2.
+	UpdateTenant *UpdateTenant `protobuf:"bytes,25,opt,name=update_tenant,json=updateTenant,proto3,oneof"`
+}
+
 type Op_Upgrade struct {
 	// Raises the feature level.
 	Upgrade *Upgrade `protobuf:"bytes,16,opt,name=upgrade,proto3,oneof"`
@@ -506,6 +521,8 @@ func (*Op_Take) isOp_Kind() {}
 func (*Op_LeaseShare) isOp_Kind() {}
 
 func (*Op_PutTenants) isOp_Kind() {}
+
+func (*Op_UpdateTenant) isOp_Kind() {}
 
 func (*Op_Upgrade) isOp_Kind() {}
 
@@ -721,6 +738,70 @@ func (x *PutTenants) GetRows() []*TenantPut {
 	return nil
 }
 
+// UpdateTenant changes some of a tenant's settings.
+type UpdateTenant struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant's id and the new values.
+	Tenant *TenantPolicy `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The settings to reset first.
+	Clear         []string `protobuf:"bytes,3,rep,name=clear,proto3" json:"clear,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateTenant) Reset() {
+	*x = UpdateTenant{}
+	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateTenant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateTenant) ProtoMessage() {}
+
+func (x *UpdateTenant) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateTenant.ProtoReflect.Descriptor instead.
+func (*UpdateTenant) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *UpdateTenant) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *UpdateTenant) GetTenant() *TenantPolicy {
+	if x != nil {
+		return x.Tenant
+	}
+	return nil
+}
+
+func (x *UpdateTenant) GetClear() []string {
+	if x != nil {
+		return x.Clear
+	}
+	return nil
+}
+
 // TenantPut is one tenant's row.
 type TenantPut struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -734,7 +815,7 @@ type TenantPut struct {
 
 func (x *TenantPut) Reset() {
 	*x = TenantPut{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -746,7 +827,7 @@ func (x *TenantPut) String() string {
 func (*TenantPut) ProtoMessage() {}
 
 func (x *TenantPut) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -759,7 +840,7 @@ func (x *TenantPut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPut.ProtoReflect.Descriptor instead.
 func (*TenantPut) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TenantPut) GetTenant() *TenantPolicy {
@@ -795,7 +876,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -807,7 +888,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -820,7 +901,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Pause) GetKind() uint32 {
@@ -897,7 +978,7 @@ type Acquire struct {
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +990,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +1003,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Acquire) GetPool() string {
@@ -1043,7 +1124,7 @@ type WaiterKey struct {
 
 func (x *WaiterKey) Reset() {
 	*x = WaiterKey{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1055,7 +1136,7 @@ func (x *WaiterKey) String() string {
 func (*WaiterKey) ProtoMessage() {}
 
 func (x *WaiterKey) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1149,7 @@ func (x *WaiterKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaiterKey.ProtoReflect.Descriptor instead.
 func (*WaiterKey) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WaiterKey) GetIndex() uint64 {
@@ -1096,7 +1177,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1189,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1202,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Detach) GetWaiter() *WaiterKey {
@@ -1150,7 +1231,7 @@ type ReportDemand struct {
 
 func (x *ReportDemand) Reset() {
 	*x = ReportDemand{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1243,7 @@ func (x *ReportDemand) String() string {
 func (*ReportDemand) ProtoMessage() {}
 
 func (x *ReportDemand) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1256,7 @@ func (x *ReportDemand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportDemand.ProtoReflect.Descriptor instead.
 func (*ReportDemand) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReportDemand) GetPool() string {
@@ -1244,7 +1325,7 @@ type NextDue struct {
 
 func (x *NextDue) Reset() {
 	*x = NextDue{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1256,7 +1337,7 @@ func (x *NextDue) String() string {
 func (*NextDue) ProtoMessage() {}
 
 func (x *NextDue) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1269,7 +1350,7 @@ func (x *NextDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextDue.ProtoReflect.Descriptor instead.
 func (*NextDue) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *NextDue) GetPool() string {
@@ -1364,7 +1445,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1376,7 +1457,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1389,7 +1470,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Node) GetId() string {
@@ -1426,7 +1507,7 @@ type Renew struct {
 
 func (x *Renew) Reset() {
 	*x = Renew{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1438,7 +1519,7 @@ func (x *Renew) String() string {
 func (*Renew) ProtoMessage() {}
 
 func (x *Renew) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1451,7 +1532,7 @@ func (x *Renew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Renew.ProtoReflect.Descriptor instead.
 func (*Renew) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Renew) GetTokens() []*Token {
@@ -1490,7 +1571,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1502,7 +1583,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1515,7 +1596,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Release) GetToken() *Token {
@@ -1577,7 +1658,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1589,7 +1670,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1602,7 +1683,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Token) GetEpoch() uint32 {
@@ -1652,7 +1733,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1664,7 +1745,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1677,7 +1758,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Schedule) GetPool() string {
@@ -1750,7 +1831,7 @@ type EntrySpec struct {
 
 func (x *EntrySpec) Reset() {
 	*x = EntrySpec{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1762,7 +1843,7 @@ func (x *EntrySpec) String() string {
 func (*EntrySpec) ProtoMessage() {}
 
 func (x *EntrySpec) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1775,7 +1856,7 @@ func (x *EntrySpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntrySpec.ProtoReflect.Descriptor instead.
 func (*EntrySpec) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *EntrySpec) GetTenant() string {
@@ -1884,7 +1965,7 @@ type Unschedule struct {
 
 func (x *Unschedule) Reset() {
 	*x = Unschedule{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1896,7 +1977,7 @@ func (x *Unschedule) String() string {
 func (*Unschedule) ProtoMessage() {}
 
 func (x *Unschedule) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1909,7 +1990,7 @@ func (x *Unschedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unschedule.ProtoReflect.Descriptor instead.
 func (*Unschedule) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Unschedule) GetPool() string {
@@ -1950,7 +2031,7 @@ type DeadFilter struct {
 
 func (x *DeadFilter) Reset() {
 	*x = DeadFilter{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2043,7 @@ func (x *DeadFilter) String() string {
 func (*DeadFilter) ProtoMessage() {}
 
 func (x *DeadFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2056,7 @@ func (x *DeadFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadFilter.ProtoReflect.Descriptor instead.
 func (*DeadFilter) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeadFilter) GetTenant() string {
@@ -2021,7 +2102,7 @@ type DeadCursor struct {
 
 func (x *DeadCursor) Reset() {
 	*x = DeadCursor{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2033,7 +2114,7 @@ func (x *DeadCursor) String() string {
 func (*DeadCursor) ProtoMessage() {}
 
 func (x *DeadCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2046,7 +2127,7 @@ func (x *DeadCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadCursor.ProtoReflect.Descriptor instead.
 func (*DeadCursor) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeadCursor) GetAfter() uint64 {
@@ -2089,7 +2170,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2101,7 +2182,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2114,7 +2195,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Redrive) GetPool() string {
@@ -2169,7 +2250,7 @@ type PurgeDead struct {
 
 func (x *PurgeDead) Reset() {
 	*x = PurgeDead{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2181,7 +2262,7 @@ func (x *PurgeDead) String() string {
 func (*PurgeDead) ProtoMessage() {}
 
 func (x *PurgeDead) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2194,7 +2275,7 @@ func (x *PurgeDead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeDead.ProtoReflect.Descriptor instead.
 func (*PurgeDead) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PurgeDead) GetPool() string {
@@ -2238,7 +2319,7 @@ type Take struct {
 
 func (x *Take) Reset() {
 	*x = Take{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2250,7 +2331,7 @@ func (x *Take) String() string {
 func (*Take) ProtoMessage() {}
 
 func (x *Take) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2263,7 +2344,7 @@ func (x *Take) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Take.ProtoReflect.Descriptor instead.
 func (*Take) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Take) GetPool() string {
@@ -2299,7 +2380,7 @@ type TakePart struct {
 
 func (x *TakePart) Reset() {
 	*x = TakePart{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2392,7 @@ func (x *TakePart) String() string {
 func (*TakePart) ProtoMessage() {}
 
 func (x *TakePart) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2405,7 @@ func (x *TakePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakePart.ProtoReflect.Descriptor instead.
 func (*TakePart) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{26}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TakePart) GetTenant() string {
@@ -2383,7 +2464,7 @@ type LeaseShare struct {
 
 func (x *LeaseShare) Reset() {
 	*x = LeaseShare{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2395,7 +2476,7 @@ func (x *LeaseShare) String() string {
 func (*LeaseShare) ProtoMessage() {}
 
 func (x *LeaseShare) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2408,7 +2489,7 @@ func (x *LeaseShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseShare.ProtoReflect.Descriptor instead.
 func (*LeaseShare) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{27}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LeaseShare) GetPool() string {
@@ -2466,7 +2547,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05check\x18\x05 \x01(\v2\x17.admit.storage.v1.CheckR\x05check\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xe7\a\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xae\b\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2490,7 +2571,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\vlease_share\x18\x0f \x01(\v2\x1c.admit.storage.v1.LeaseShareH\x00R\n" +
 	"leaseShare\x12?\n" +
 	"\vput_tenants\x18\x14 \x01(\v2\x1c.admit.storage.v1.PutTenantsH\x00R\n" +
-	"putTenants\x125\n" +
+	"putTenants\x12E\n" +
+	"\rupdate_tenant\x18\x19 \x01(\v2\x1e.admit.storage.v1.UpdateTenantH\x00R\fupdateTenant\x125\n" +
 	"\aupgrade\x18\x10 \x01(\v2\x19.admit.storage.v1.UpgradeH\x00R\aupgradeB\x06\n" +
 	"\x04kind\"\x1f\n" +
 	"\aUpgrade\x12\x14\n" +
@@ -2504,7 +2586,11 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
 	"PutTenants\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12/\n" +
-	"\x04rows\x18\x02 \x03(\v2\x1b.admit.storage.v1.TenantPutR\x04rows\"[\n" +
+	"\x04rows\x18\x02 \x03(\v2\x1b.admit.storage.v1.TenantPutR\x04rows\"p\n" +
+	"\fUpdateTenant\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x126\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\x12\x14\n" +
+	"\x05clear\x18\x03 \x03(\tR\x05clear\"[\n" +
 	"\tTenantPut\x126\n" +
 	"\x06tenant\x18\x01 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\x12\x16\n" +
 	"\x06remove\x18\x02 \x01(\bR\x06remove\"s\n" +
@@ -2664,7 +2750,7 @@ func file_admit_storage_v1_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Command)(nil),      // 0: admit.storage.v1.Command
 	(*Check)(nil),        // 1: admit.storage.v1.Check
@@ -2673,71 +2759,74 @@ var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*TermStart)(nil),    // 4: admit.storage.v1.TermStart
 	(*ApplyPolicy)(nil),  // 5: admit.storage.v1.ApplyPolicy
 	(*PutTenants)(nil),   // 6: admit.storage.v1.PutTenants
-	(*TenantPut)(nil),    // 7: admit.storage.v1.TenantPut
-	(*Pause)(nil),        // 8: admit.storage.v1.Pause
-	(*Acquire)(nil),      // 9: admit.storage.v1.Acquire
-	(*WaiterKey)(nil),    // 10: admit.storage.v1.WaiterKey
-	(*Detach)(nil),       // 11: admit.storage.v1.Detach
-	(*ReportDemand)(nil), // 12: admit.storage.v1.ReportDemand
-	(*NextDue)(nil),      // 13: admit.storage.v1.NextDue
-	(*Node)(nil),         // 14: admit.storage.v1.Node
-	(*Renew)(nil),        // 15: admit.storage.v1.Renew
-	(*Release)(nil),      // 16: admit.storage.v1.Release
-	(*Token)(nil),        // 17: admit.storage.v1.Token
-	(*Schedule)(nil),     // 18: admit.storage.v1.Schedule
-	(*EntrySpec)(nil),    // 19: admit.storage.v1.EntrySpec
-	(*Unschedule)(nil),   // 20: admit.storage.v1.Unschedule
-	(*DeadFilter)(nil),   // 21: admit.storage.v1.DeadFilter
-	(*DeadCursor)(nil),   // 22: admit.storage.v1.DeadCursor
-	(*Redrive)(nil),      // 23: admit.storage.v1.Redrive
-	(*PurgeDead)(nil),    // 24: admit.storage.v1.PurgeDead
-	(*Take)(nil),         // 25: admit.storage.v1.Take
-	(*TakePart)(nil),     // 26: admit.storage.v1.TakePart
-	(*LeaseShare)(nil),   // 27: admit.storage.v1.LeaseShare
-	nil,                  // 28: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Policy)(nil),       // 29: admit.storage.v1.Policy
-	(*TenantPolicy)(nil), // 30: admit.storage.v1.TenantPolicy
+	(*UpdateTenant)(nil), // 7: admit.storage.v1.UpdateTenant
+	(*TenantPut)(nil),    // 8: admit.storage.v1.TenantPut
+	(*Pause)(nil),        // 9: admit.storage.v1.Pause
+	(*Acquire)(nil),      // 10: admit.storage.v1.Acquire
+	(*WaiterKey)(nil),    // 11: admit.storage.v1.WaiterKey
+	(*Detach)(nil),       // 12: admit.storage.v1.Detach
+	(*ReportDemand)(nil), // 13: admit.storage.v1.ReportDemand
+	(*NextDue)(nil),      // 14: admit.storage.v1.NextDue
+	(*Node)(nil),         // 15: admit.storage.v1.Node
+	(*Renew)(nil),        // 16: admit.storage.v1.Renew
+	(*Release)(nil),      // 17: admit.storage.v1.Release
+	(*Token)(nil),        // 18: admit.storage.v1.Token
+	(*Schedule)(nil),     // 19: admit.storage.v1.Schedule
+	(*EntrySpec)(nil),    // 20: admit.storage.v1.EntrySpec
+	(*Unschedule)(nil),   // 21: admit.storage.v1.Unschedule
+	(*DeadFilter)(nil),   // 22: admit.storage.v1.DeadFilter
+	(*DeadCursor)(nil),   // 23: admit.storage.v1.DeadCursor
+	(*Redrive)(nil),      // 24: admit.storage.v1.Redrive
+	(*PurgeDead)(nil),    // 25: admit.storage.v1.PurgeDead
+	(*Take)(nil),         // 26: admit.storage.v1.Take
+	(*TakePart)(nil),     // 27: admit.storage.v1.TakePart
+	(*LeaseShare)(nil),   // 28: admit.storage.v1.LeaseShare
+	nil,                  // 29: admit.storage.v1.NextDue.LaneLimitsEntry
+	(*Policy)(nil),       // 30: admit.storage.v1.Policy
+	(*TenantPolicy)(nil), // 31: admit.storage.v1.TenantPolicy
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
 	1,  // 1: admit.storage.v1.Command.check:type_name -> admit.storage.v1.Check
 	4,  // 2: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
 	5,  // 3: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
-	8,  // 4: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
-	9,  // 5: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
-	13, // 6: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
-	15, // 7: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
-	16, // 8: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
-	18, // 9: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
-	20, // 10: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
-	11, // 11: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
-	12, // 12: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
-	23, // 13: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
-	24, // 14: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
-	25, // 15: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
-	27, // 16: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
+	9,  // 4: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
+	10, // 5: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
+	14, // 6: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
+	16, // 7: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
+	17, // 8: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
+	19, // 9: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
+	21, // 10: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
+	12, // 11: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
+	13, // 12: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
+	24, // 13: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
+	25, // 14: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
+	26, // 15: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
+	28, // 16: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
 	6,  // 17: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
-	3,  // 18: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
-	29, // 19: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	7,  // 20: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	30, // 21: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	10, // 22: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	28, // 23: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	14, // 24: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	17, // 25: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	17, // 26: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	19, // 27: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
-	21, // 28: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
-	22, // 29: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
-	21, // 30: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
-	22, // 31: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
-	26, // 32: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	14, // 33: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	34, // [34:34] is the sub-list for method output_type
-	34, // [34:34] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	7,  // 18: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
+	3,  // 19: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
+	30, // 20: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	8,  // 21: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	31, // 22: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	31, // 23: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	11, // 24: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	29, // 25: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	15, // 26: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	18, // 27: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	18, // 28: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	20, // 29: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
+	22, // 30: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
+	23, // 31: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
+	22, // 32: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
+	23, // 33: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
+	27, // 34: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	15, // 35: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -2763,6 +2852,7 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_Take)(nil),
 		(*Op_LeaseShare)(nil),
 		(*Op_PutTenants)(nil),
+		(*Op_UpdateTenant)(nil),
 		(*Op_Upgrade)(nil),
 	}
 	type x struct{}
@@ -2771,7 +2861,7 @@ func file_admit_storage_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_command_proto_rawDesc), len(file_admit_storage_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
