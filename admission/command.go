@@ -244,8 +244,8 @@ type Release struct {
 	ActualCost int64
 	// RetryAfter is what the provider asked for, or Absent.
 	RetryAfter time.Duration
-	// Bucket is the one to pause with OutcomeThrottled. Empty means the pool's
-	// only POOL bucket.
+	// Bucket is the one to pause with OutcomeThrottled. Empty means every POOL
+	// bucket that the permit charged.
 	Bucket string
 }
 
