@@ -17,6 +17,9 @@ func (s *State) Apply(e Entry) []Result {
 	s.finishDrains()
 	s.each(e.Ops, results, s.operate)
 	s.each(e.Ops, results, s.settleLease)
+	for _, p := range s.pools.list {
+		s.endExhausted(p)
+	}
 	s.passTime()
 	s.each(e.Ops, results, s.reindex)
 	s.promoteAll()

@@ -40,6 +40,11 @@ type bucketState struct {
 	// lent are those of the used tokens that sidecars hold. They do not refill: nobody
 	// knows when they are spent. It follows from the live permits.
 	lent int64
+	// layered is the sum of the bucket's layers (deficit.go).
+	layered amount
+	// usedLimit is the highest debtLimit that a one_shot bucket had under earlier
+	// capacities, or 0.
+	usedLimit int64
 	// The bucket gives nothing before pausedUntil, nor while pausedByHand.
 	pausedUntil  Instant
 	pausedByHand bool
@@ -139,7 +144,7 @@ func (b *bucketState) giveBack(n int64) {
 // No more is owed than one capacity, which may have been lowered meanwhile.
 func (b *bucketState) lapse(spec *bucketSpec, n int64) {
 	b.lent -= n
-	if most := max(2*spec.capacity, b.lent); spec.capacity > 0 && b.used > most {
+	if most := max(b.debtLimit(spec), b.lent); spec.capacity > 0 && b.used > most {
 		b.used, b.rem = most, 0
 	}
 }
@@ -147,8 +152,19 @@ func (b *bucketState) lapse(spec *bucketSpec, n int64) {
 // overspend charges n tokens that were spent without asking, down to a debt of
 // one capacity.
 func (b *bucketState) overspend(spec *bucketSpec, n int64) {
-	floor := 2 * spec.capacity
+	floor := b.debtLimit(spec)
 	b.used = max(b.used, min(b.used+n, floor))
+}
+
+// debtLimit returns how high an overspend can raise used.
+func (b *bucketState) debtLimit(spec *bucketSpec) int64 { return max(2*spec.capacity, b.usedLimit) }
+
+// keepUsage runs before reshape, so that lowering or blocking a one_shot bucket forgives
+// neither past usage nor an overspend that is reported later.
+func (b *bucketState) keepUsage(old, next *bucketSpec) {
+	if b.used > 0 && (next.oneShot || old.oneShot && next.capacity == 0) {
+		b.usedLimit = max(b.debtLimit(old), b.used)
+	}
 }
 
 const firstThrottle = time.Second
@@ -192,6 +208,12 @@ func (b *bucketState) pauseByHand() { b.pausedByHand = true }
 func (b *bucketState) reshape(old, next *bucketSpec, now Instant) {
 	b.settle(old, now)
 	lowered := next.capacity < old.capacity || old.capacity == 0
+	if next.refill > 0 {
+		lowered = lowered || 2*next.capacity < b.usedLimit
+		b.usedLimit = 0
+	} else if b.usedLimit > 0 { // see keepUsage
+		lowered = false
+	}
 	if most := max(next.capacity, b.lent); lowered && next.capacity > 0 && b.used > most {
 		b.used, b.rem = most, 0
 	}

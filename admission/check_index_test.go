@@ -422,7 +422,8 @@ func (c *census) checkBucket(where string, spec *bucketSpec, b *bucketState, sha
 	c.equal(where+" lent what live shares hold of it", b.lent, c.lentOf(spec, shares))
 	c.equal(where+" used what it lent", b.used >= b.lent, true)
 	c.equal(where+" holds no more than its capacity", b.used >= 0, true)
-	c.equal(where+" owes at most one capacity", spec.blocked || b.used <= max(2*spec.capacity, b.lent), true)
+	c.equal(where+" owes at most one capacity", spec.blocked || b.used <= max(b.debtLimit(spec), b.lent), true)
+	c.equal(where+" keeps no older debt limit if it refills", spec.refill == 0 || b.usedLimit == 0, true)
 	c.equal(where+" carries less than a token", b.rem >= 0 && b.rem < max(int64(spec.period), 1), true)
 	c.equal(where+" carries nothing when nothing comes back", b.used > b.lent || b.rem == 0, true)
 }

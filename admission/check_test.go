@@ -22,6 +22,7 @@ func check(t tester, s *State) {
 	c.checkRows()
 	c.checkEntries()
 	c.checkPermits()
+	c.checkLayers()
 	c.checkQueues()
 	c.checkGroups()
 	c.checkDemands()

@@ -58,6 +58,10 @@ func (c *census) checkWaiters() {
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" waiting", p.waiting, pools[p])
 		c.equal("pool "+p.name+" deadlines", int64(p.deadlines.Len()), pools[p])
+		c.equal("pool "+p.name+" unchecked charges", len(p.charged), 0)
+		if p.waiterCosts != nil {
+			c.equal("pool "+p.name+" waiter costs", int64(p.waiterCosts.Len()), 2*pools[p])
+		}
 		for _, l := range p.lanes {
 			c.equal("lane "+l.name+" waiters", l.waiters, lanes[l])
 		}

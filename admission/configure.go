@@ -125,10 +125,12 @@ func (s *State) configurePool(p *pool) {
 	p.configureShares(cfg)
 	s.reconfigureTenants(p, oldFairUse)
 	s.recountLent(p)
+	s.indexWaiterCosts(p)
 	//unordered: each lock lets in its own
 	for _, l := range p.locks.rows {
 		s.relock(l)
 	}
+	s.endExhausted(p)
 	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p })
 }
 
@@ -178,11 +180,16 @@ func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
 		for j := range oldPool {
 			if oldPool[j].name == spec.name {
 				was, b.bucketState = oldPool[j].bucketSpec, oldPool[j].bucketState
-				b.reshape(was, spec, s.t)
+				s.poolDeficit(p, was, &b.bucketState).reshape(spec, s.t, s.featureLevel)
 			}
 		}
 		spec.charging = p.charging(spec, was)
 		p.buckets = append(p.buckets, b)
+	}
+	for _, old := range oldPool {
+		if p.bucket(old.name) == nil {
+			s.poolDeficit(p, old.bucketSpec, &old.bucketState).clear()
+		}
 	}
 }
 
@@ -250,11 +257,17 @@ func (s *State) reshare(t *tenant, oldFairUse []*bucketSpec) {
 		for j := range oldFairUse {
 			if oldFairUse[j].name == spec.name {
 				states[i] = row.buckets[j]
-				states[i].reshape(was.buckets[j], spec, s.t)
+				s.deficit(t, was.buckets[j], &states[i]).reshape(spec, s.t, s.featureLevel)
 			}
 		}
 	}
+	for j, old := range was.buckets {
+		if specNamed(t.share.buckets, old.name) == nil {
+			s.deficit(t, old, &row.buckets[j]).clear()
+		}
+	}
 	row.buckets = states
+	t.markCharged()
 	s.unsettleTenant(t)
 	s.noteIdle(t)
 }

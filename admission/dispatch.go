@@ -90,6 +90,7 @@ func (d *dispatch) serve(l *lane, k classKind) {
 		default:
 			d.serveWaiter(next)
 		}
+		d.shedExhausted(l.pool)
 	}
 }
 

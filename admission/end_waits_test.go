@@ -62,8 +62,10 @@ func TestWaitersAreServedInParts(t *testing.T) {
 }
 
 // What a permit did not use of a bucket that never refills serves who waits for it.
+// From level 2 the wait ends before that: see TestOneShotWaitersCanBeServed.
 func TestSettlementServesWhoWaitsForOneShotTokens(t *testing.T) {
-	s := tell(t, PoolPolicy{MaxActive: 2, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 10, OneShot: true}}})
+	s := &story{T: t, State: NewAt(Level1)}
+	s.put(PoolPolicy{MaxActive: 2, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 10, OneShot: true}}})
 	first := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 6}).Permit
 	second := s.granted("b")
 	s.acquire(&Acquire{Pool: "p", Tenant: "c", Cost: 3, MaxWait: time.Minute})

@@ -43,6 +43,13 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 	for _, p := range s.pools.list {
 		p.featureLevel = s.featureLevel
 	}
+	if from < Level2 && s.featureLevel >= Level2 {
+		s.seedLayers()
+		for _, p := range s.pools.list {
+			s.indexWaiterCosts(p)
+			s.endExhausted(p)
+		}
+	}
 	return &UpgradeResult{From: from, To: s.featureLevel}
 }
 

@@ -61,7 +61,7 @@ func (im *Image) Header() Header { return im.header }
 
 // Rows returns the image's rows in the order that Restore needs: the policy, those
 // before it, then pools, put rows, tenants, paused groups, demands, queues, entries, permits, parts of
-// permits, waiters, released permits, requests, jobs done, receipts, each sorted by key.
+// permits, layers, waiters, released permits, requests, jobs done, receipts, each sorted by key.
 func (im *Image) Rows() iter.Seq[Row] {
 	return im.rowsWith(func(i entryItem) Row { return i.export() })
 }
@@ -89,6 +89,7 @@ func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 			exportAll(im.entries, yield, entry) &&
 			exportAll(im.permits, yield, permitItem.export) &&
 			exportAll(im.parts, yield, partItem.export) &&
+			exportAll(im.layers, yield, layer.export) &&
 			exportAll(im.waiters, yield, (*waiterRow).export) &&
 			exportAll(im.ended, yield, endedItem.export) &&
 			exportAll(im.requests, yield, requestItem.export) &&

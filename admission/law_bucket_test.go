@@ -10,7 +10,8 @@ import (
 // rates is the law that in any span any bucket grants at most its capacity and
 // what is refilled in the span [I1]. It keeps every grant and adds up all spans.
 //
-// Unspent tokens that are given back are taken off; overspending comes on top,
+// Unspent tokens are taken off the grant itself (at level 1, off the moment of the
+// release, which hides late refunds); overspending comes on top,
 // for nobody granted it. Where an operator changes the bucket, a span has the
 // greatest capacity and the greatest rate that held in it; lowering a capacity
 // forgives what was used above it, so a new history begins there.
@@ -34,6 +35,8 @@ type paid struct {
 type bucketHistory struct {
 	spec   BucketPolicy // with the greatest capacity and rate so far
 	events []bucketEvent
+	// grants finds the event of a permit granted at level 2.
+	grants map[Token]int
 	loans
 }
 
@@ -100,7 +103,7 @@ func (r *rates) see(h *history, e Entry, results []Result) {
 					b.grant(h, name, g.cost)
 					r.lend(h, op, r.permits[g.Token], name, b)
 				} else {
-					b.add(h, name, g.cost)
+					b.addEstimate(h, name, g)
 				}
 			}
 		}
@@ -201,12 +204,27 @@ func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 	}
 	for name, b := range r.charged(h, g.given) {
 		if g.byCost[name] {
-			b.events = append(b.events, bucketEvent{h.t, op.ActualCost - g.cost})
+			if i, ok := b.grants[op.Token]; ok {
+				b.events[i].tokens = op.ActualCost
+			} else {
+				b.events = append(b.events, bucketEvent{h.t, op.ActualCost - g.cost})
+			}
 			if _, share := g.op.(*LeaseShare); !share {
 				b.spend(h.t, op.ActualCost-g.cost)
 			}
 		}
 	}
+}
+
+// addEstimate books a grant whose cost may be settled later.
+func (b *bucketHistory) addEstimate(h *history, name string, g given) {
+	if b.grants == nil {
+		b.grants = map[Token]int{}
+	}
+	if h.FeatureLevel() >= Level2 {
+		b.grants[g.Token] = len(b.events)
+	}
+	b.add(h, name, g.cost)
 }
 
 // add books a grant of what is spent at once.

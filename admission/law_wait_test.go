@@ -107,6 +107,11 @@ func (waits) see(h *history, _ Entry, _ []Result) {
 		return true
 	})
 	want(h, "waiters", h.waiters.Len(), len(h.waits))
+	for key, w := range h.waits {
+		if h.FeatureLevel() >= Level2 {
+			h.checkServable(w.op, key)
+		}
+	}
 	for _, end := range h.Ended() {
 		d, w := end.Result.Decision, h.ends[end.Waiter]
 		want(h, "the end of a wait is no wait", d.Waiter, WaiterKey{})

@@ -100,21 +100,6 @@ func (s *State) expire(p *pool, budget int) int {
 	return budget
 }
 
-// settleCost corrects an estimate in the COST buckets that charged it.
-func (s *State) settleCost(p *permitRow, actual int64) {
-	s.eachCharged(p, func(spec *bucketSpec, b *bucketState, perPermit bool) {
-		if perPermit {
-			return
-		}
-		b.settle(spec, s.t)
-		if actual <= p.cost {
-			b.giveBack(p.cost - actual)
-		} else {
-			b.overspend(spec, actual-p.cost)
-		}
-	})
-}
-
 // eachCharged calls fn for every bucket that charged the permit and still is, with
 // whether that charged 1 whatever the cost.
 func (s *State) eachCharged(p *permitRow, fn func(spec *bucketSpec, b *bucketState, perPermit bool)) {

@@ -12,7 +12,7 @@ func (s *State) lend(p *permitRow) {
 // spent.
 func (s *State) lapse(p *permitRow) {
 	s.eachLent(p, func(spec *bucketSpec, b *bucketState) {
-		b.settle(spec, s.t)
+		s.deficit(p.demand.tenant, spec, b).settle(s.t)
 		b.lapse(spec, p.cost)
 	})
 }

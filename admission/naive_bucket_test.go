@@ -14,13 +14,19 @@ type naiveBucket struct {
 	at      admission.Instant
 	// lent is what sidecars hold beside that.
 	lent int64
+	// lows are the lowest that missing has been since each grant, by fence.
+	lows map[int64]*big.Rat
+	// mostUsed is how high earlier capacities of a one_shot bucket let usage go.
+	mostUsed int64
 
 	pausedUntil admission.Instant
 	byHand      bool
 	throttles   uint
 }
 
-func newNaiveBucket() *naiveBucket { return &naiveBucket{missing: new(big.Rat)} }
+func newNaiveBucket() *naiveBucket {
+	return &naiveBucket{missing: new(big.Rat), lows: map[int64]*big.Rat{}}
+}
 
 // naiveTerms is a bucket's policy as it holds for one tenant.
 type naiveTerms struct {
@@ -85,6 +91,9 @@ func (b *naiveBucket) used(terms naiveTerms, at admission.Instant) int64 {
 
 func (b *naiveBucket) settle(terms naiveTerms, at admission.Instant) {
 	b.missing, b.at = b.missingAt(terms, at), at
+	for fence, low := range b.lows {
+		b.lows[fence] = lesser(low, b.missing)
+	}
 }
 
 // take takes tokens out, or with a negative amount puts them back.
@@ -96,7 +105,7 @@ func (b *naiveBucket) take(terms naiveTerms, at admission.Instant, amount int64)
 // overspend takes out what was not asked for: no more whole tokens than make a
 // debt of one capacity.
 func (b *naiveBucket) overspend(terms naiveTerms, at admission.Instant, amount int64) {
-	room := 2*terms.capacity - b.used(terms, at)
+	room := max(2*terms.capacity, b.mostUsed) - b.used(terms, at)
 	b.take(terms, at, min(amount, max(room, 0)))
 }
 
@@ -104,7 +113,7 @@ func (b *naiveBucket) overspend(terms naiveTerms, at admission.Instant, amount i
 func (b *naiveBucket) endLoan(terms naiveTerms, at admission.Instant, amount int64) {
 	b.lent -= amount
 	b.take(terms, at, amount)
-	if most := rat(max(2*terms.capacity-b.lent, 0)); terms.capacity > 0 && b.missing.Cmp(most) > 0 {
+	if most := rat(max(max(2*terms.capacity, b.mostUsed)-b.lent, 0)); terms.capacity > 0 && b.missing.Cmp(most) > 0 {
 		b.missing = most
 	}
 }
@@ -112,13 +121,25 @@ func (b *naiveBucket) endLoan(terms naiveTerms, at admission.Instant, amount int
 // change goes on under new terms: what was used stays used, but no more than
 // fits where the capacity was lowered; a part of a token is rounded down to what
 // the new period can express.
-func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant) {
+func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant, level admission.FeatureLevel) {
 	b.settle(old, at)
+	if now.period != old.period {
+		for fence, low := range b.lows {
+			b.lows[fence] = new(big.Rat).SetInt(new(big.Int).Quo(low.Num(), low.Denom()))
+		}
+	}
+	keeps := level >= admission.Level2 && (now.oneShot || old.oneShot && now.capacity == 0)
+	if used := b.used(old, at); keeps && used > 0 {
+		b.mostUsed = max(b.mostUsed, 2*old.capacity, used)
+	}
 	if now.capacity == 0 { // blocked, without numbers
 		b.missing = rat(ceil(b.missing))
 		return
 	}
-	lowered := now.capacity < old.capacity || old.capacity == 0
+	lowered := !keeps && (2*now.capacity < max(2*old.capacity, b.mostUsed) || old.capacity == 0)
+	if !keeps {
+		b.mostUsed = 0
+	}
 	if limit := rat(max(now.capacity-b.lent, 0)); lowered && b.missing.Cmp(limit) > 0 {
 		b.missing = limit
 		return

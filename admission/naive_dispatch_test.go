@@ -104,6 +104,9 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 		n.line(c)
 		for n.next(c) {
 			n.seat(c.pool)
+			if n.endExhausted(c.pool) {
+				n.seat(c.pool)
+			}
 		}
 		c.pool.by = c.by
 		c.pool.endAside()
@@ -449,6 +452,7 @@ func (n *naive) grant(p *naivePool, turn naiveTurn, cost int64) *naivePermit {
 		}
 		b := permit.bucket(i)
 		b.take(p.bucketTerms(i, permit.tenant), n.t, amount)
+		b.lows[permit.fence] = b.missing
 		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit})
 	}
 	n.charge(p, turn)

@@ -239,10 +239,13 @@ func (n *naive) settlePermit(p *naivePermit, actual int64) {
 				continue
 			}
 			terms := p.pool.bucketTerms(i, p.tenant)
-			if actual <= c.amount {
-				c.bucket.take(terms, n.t, actual-c.amount)
-			} else {
+			switch {
+			case actual > c.amount:
 				c.bucket.overspend(terms, n.t, actual-c.amount)
+			case n.level < admission.Level2 || p.asked > 0:
+				c.bucket.take(terms, n.t, actual-c.amount)
+			default:
+				c.bucket.refund(terms, n.t, p.grantFence(), c.amount-actual)
 			}
 		}
 	}

@@ -113,7 +113,7 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 	for i, b := range policy.Buckets {
 		p.buckets = append(p.buckets, n.changeBucket(old.buckets, &old, p, b, i, ""))
 	}
-	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t)
+	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t, n.level)
 	for _, t := range p.tenants {
 		kept := t.demands[:0]
 		for _, d := range t.demands {
@@ -143,7 +143,7 @@ func (n *naive) changeBucket(
 ) *naiveBucket {
 	for j, was := range old.policy.Buckets {
 		if was.Name == b.Name && was.Scope == b.Scope {
-			had[j].change(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t)
+			had[j].change(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t, n.level)
 			return had[j]
 		}
 	}

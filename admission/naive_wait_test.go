@@ -165,6 +165,7 @@ func (n *naive) waiterHolds(p *naivePool, d *naiveDemand, source int, at admissi
 // review ends the waits of those whose policy has changed and that are refused by it
 // however long they wait.
 func (n *naive) review(p *naivePool, whose func(*naiveWaiter) bool) {
+	n.endExhausted(p)
 	lost := n.waitersOf(p, func(w *naiveWaiter) bool { // whoever it waits behind
 		if !whose(w) {
 			return false

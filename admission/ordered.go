@@ -34,5 +34,14 @@ func ascend[T any](tree ordered[T], from T, visit func(T) bool) {
 	tree.(*btree.BTreeG[T]).Ascend(from, visit)
 }
 
+// atOrBefore returns the last item that is not greater than key.
+func atOrBefore[T any](tree ordered[T], key T) (last T, ok bool) {
+	tree.(*btree.BTreeG[T]).Descend(key, func(item T) bool {
+		last, ok = item, true
+		return false
+	})
+	return last, ok
+}
+
 // lazyCopy takes no time: the two share their nodes until either is changed.
 func lazyCopy[T any](tree ordered[T]) ordered[T] { return tree.(*btree.BTreeG[T]).Copy() }

@@ -138,6 +138,7 @@ func (s *State) grant(d *demand, o order) *permitRow {
 		return p
 	}
 	s.hold(p)
+	s.pushLayers(p)
 	return p
 }
 
@@ -178,6 +179,7 @@ func (s *State) hold(p *permitRow) {
 func (s *State) drop(p *permitRow, done bool) {
 	s.permits.Delete(permitItem{permitKey: p.token.key()})
 	s.removeExpiry(p)
+	s.mergeLayers(p)
 	p.count(-1)
 	s.countOnNode(p, -1)
 	t := p.demand.tenant
@@ -237,9 +239,10 @@ func (s *State) removeExpiry(p *permitRow) {
 
 // takeTokens charges every bucket of the pool and of the tenant.
 func (s *State) takeTokens(t *tenant, cost int64) {
+	t.markCharged()
 	for i := range t.pool.buckets {
 		b := &t.pool.buckets[i]
-		b.settle(b.bucketSpec, s.t)
+		s.deficit(t, b.bucketSpec, &b.bucketState).settle(s.t)
 		b.take(b.charge(cost))
 	}
 	if len(t.share.buckets) == 0 {
@@ -247,7 +250,7 @@ func (s *State) takeTokens(t *tenant, cost int64) {
 	}
 	row := s.writeTenant(t)
 	for i, spec := range t.share.buckets {
-		row.buckets[i].settle(spec, s.t)
+		s.deficit(t, spec, &row.buckets[i]).settle(s.t)
 		row.buckets[i].take(spec.charge(cost))
 	}
 }

@@ -82,6 +82,10 @@ type pool struct {
 	scheduleIDs, doneEntries ordered[*receipt]
 	// dedupeEntries counts the entries in the index that were scheduled with dedupe.
 	dedupeEntries int64
+	// waiterCosts indexes the waiters by cost; nil without a one_shot bucket. charged are
+	// the tenants that endExhausted has yet to check.
+	waiterCosts ordered[waiterCost]
+	charged     []*tenant
 	// lockMax is how many permits may hold one lock key.
 	lockMax       int64
 	doneRetention time.Duration

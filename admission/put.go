@@ -46,6 +46,7 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 			waiting += t.waiting
 		}
 	}
+	s.endExhausted(p)
 	s.reviewWaiters(waiting, func(t *tenant) bool { return reshared[t] })
 	return res
 }

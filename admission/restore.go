@@ -88,6 +88,8 @@ func (r *restorer) add(row Row) error {
 		return r.addPermit(row)
 	case PartRow:
 		return r.addPart(row)
+	case LayerRow:
+		return r.addLayer(row)
 	case WaiterRow:
 		return r.addWaiter(row)
 	case EndedRow:

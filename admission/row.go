@@ -3,7 +3,7 @@ package admission
 import "time"
 
 // Row is one row of an Image. The set is closed: the types of this file,
-// RevisionRow and ReceiptRow.
+// LayerRow, RevisionRow and ReceiptRow.
 type Row interface{ isRow() }
 
 // PolicyRow is the policy in force. Draining is what else there is until it is
@@ -57,6 +57,8 @@ type BucketRow struct {
 	PausedUntil  Instant
 	PausedByHand bool
 	Throttles    uint32
+	// UsedLimit is how high earlier capacities of a one_shot bucket let Used go, or 0.
+	UsedLimit int64
 }
 
 // TenantRow is a tenant of a pool.
@@ -295,14 +297,14 @@ func (p *pool) row() PoolRow {
 
 func (b bucketState) row() BucketRow {
 	return BucketRow{
-		Used: b.used, Rem: b.rem, At: b.at,
+		Used: b.used, Rem: b.rem, At: b.at, UsedLimit: b.usedLimit,
 		PausedUntil: b.pausedUntil, PausedByHand: b.pausedByHand, Throttles: b.throttles,
 	}
 }
 
 func (r BucketRow) state() bucketState {
 	return bucketState{
-		used: r.Used, rem: r.Rem, at: r.At,
+		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit,
 		pausedUntil: r.PausedUntil, pausedByHand: r.PausedByHand, throttles: r.Throttles,
 	}
 }

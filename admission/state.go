@@ -83,6 +83,7 @@ type rows struct {
 	entries      ordered[entryItem]
 	permits      ordered[permitItem]
 	parts        ordered[partItem]
+	layers       ordered[layer]
 	ended        ordered[endedItem]
 	requests     ordered[requestItem]
 	waiters      ordered[*waiterRow]
@@ -100,6 +101,7 @@ func newRows() rows {
 		entries:      newTree(entryLess),
 		permits:      newTree(permitLess),
 		parts:        newTree(partLess),
+		layers:       newTree(layerLess),
 		ended:        newTree(endedLess),
 		requests:     newTree(requestLess),
 		waiters:      newTree(waiterLess),
@@ -119,6 +121,7 @@ func (r *rows) copy() rows {
 		entries:      lazyCopy(r.entries),
 		permits:      lazyCopy(r.permits),
 		parts:        lazyCopy(r.parts),
+		layers:       lazyCopy(r.layers),
 		ended:        lazyCopy(r.ended),
 		requests:     lazyCopy(r.requests),
 		waiters:      lazyCopy(r.waiters),

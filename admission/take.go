@@ -179,6 +179,9 @@ func (s *State) take(op *Take) *TakeResult {
 			k.charge(part)
 		}
 	}
+	if len(s.endExhausted(k.pool)) > 0 {
+		s.settleSeats()
+	}
 	return k.result
 }
 
@@ -188,6 +191,7 @@ func (k *taking) charge(part *TakePart) {
 		k.register(t)
 	}
 	k.eachBucket(t, part, func(spec *bucketSpec, b *bucketState) { b.take(spec.charge(part.Tokens)) })
+	t.markCharged()
 	if t.charged(part) {
 		k.noteIdle(t)
 		k.reseatTenant(t)
@@ -199,7 +203,7 @@ func (k *taking) charge(part *TakePart) {
 func (s *State) eachBucket(t *tenant, part *TakePart, fn func(*bucketSpec, *bucketState)) {
 	for i := range t.pool.buckets {
 		if b := &t.pool.buckets[i]; part.takes(b.bucketSpec) {
-			b.settle(b.bucketSpec, s.t)
+			s.deficit(t, b.bucketSpec, &b.bucketState).settle(s.t)
 			fn(b.bucketSpec, &b.bucketState)
 		}
 	}
@@ -209,7 +213,7 @@ func (s *State) eachBucket(t *tenant, part *TakePart, fn func(*bucketSpec, *buck
 	row := s.writeTenant(t)
 	for i, spec := range t.share.buckets {
 		if part.takes(spec) {
-			row.buckets[i].settle(spec, s.t)
+			s.deficit(t, spec, &row.buckets[i]).settle(s.t)
 			fn(spec, &row.buckets[i])
 		}
 	}

@@ -152,6 +152,7 @@ func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
 	t.pool.mostWaiting.move(t.waiting, t.waiting+1)
 	t.waiting++
 	w.demand.lane.waiters++
+	w.indexCost(true)
 	t.pool.deadlines.Set(deadline{w.ends(), w})
 	if w.requestID != "" {
 		s.waitersByID.set(requestKey{t.pool.num, t.id, w.requestID}, w)
@@ -299,6 +300,7 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	t.pool.mostWaiting.move(t.waiting, t.waiting-1)
 	t.waiting--
 	w.demand.lane.waiters--
+	w.indexCost(false)
 	t.pool.deadlines.Delete(deadline{w.ends(), w})
 	if w.requestID != "" {
 		s.waitersByID.drop(requestKey{t.pool.num, t.id, w.requestID})

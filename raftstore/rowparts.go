@@ -81,7 +81,7 @@ func bucketsToStorage(rows []admission.BucketRow) []*storagev1.BucketRow {
 func bucketToStorage(r admission.BucketRow) *storagev1.BucketRow {
 	return &storagev1.BucketRow{
 		Charge: chargeToStorage(r.Charge), Used: r.Used, Rem: r.Rem, At: int64(r.At),
-		PausedUntil: int64(r.PausedUntil), PausedByHand: r.PausedByHand, Throttles: r.Throttles,
+		PausedUntil: int64(r.PausedUntil), PausedByHand: r.PausedByHand, Throttles: r.Throttles, UsedLimit: r.UsedLimit,
 	}
 }
 
@@ -97,6 +97,7 @@ func bucketFromStorage(m *storagev1.BucketRow) admission.BucketRow {
 	return admission.BucketRow{
 		Charge: chargeFromStorage(m.GetCharge()), Used: m.GetUsed(), Rem: m.GetRem(), At: admission.Instant(m.GetAt()),
 		PausedUntil: admission.Instant(m.GetPausedUntil()), PausedByHand: m.GetPausedByHand(), Throttles: m.GetThrottles(),
+		UsedLimit: m.GetUsedLimit(),
 	}
 }
 

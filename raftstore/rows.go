@@ -77,6 +77,10 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		return &storagev1.Row{Kind: &storagev1.Row_Permit{Permit: permitToStorage(&r)}}, nil
 	case admission.PartRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Part{Part: partToStorage(&r)}}, nil
+	case admission.LayerRow:
+		return &storagev1.Row{Kind: &storagev1.Row_Layer{Layer: &storagev1.LayerRow{
+			Pool: r.Pool, Tenant: r.Tenant, Bucket: r.Bucket, Fence: r.Fence, Tokens: r.Tokens, Fraction: r.Fraction,
+		}}}, nil
 	case admission.EndedRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Ended{Ended: &storagev1.EndedRow{
 			Token: tokenToStorage(r.Token), Pool: r.Pool, Tenant: r.Tenant, At: int64(r.At), Seq: r.Seq, Expired: r.Expired,
@@ -144,6 +148,11 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 		return permitFromStorage(k.Permit), nil
 	case *storagev1.Row_Part:
 		return partFromStorage(k.Part), nil
+	case *storagev1.Row_Layer:
+		l := k.Layer
+		return admission.LayerRow{
+			Pool: l.Pool, Tenant: l.Tenant, Bucket: l.Bucket, Fence: l.Fence, Tokens: l.Tokens, Fraction: l.Fraction,
+		}, nil
 	case *storagev1.Row_Ended:
 		e := k.Ended
 		return admission.EndedRow{

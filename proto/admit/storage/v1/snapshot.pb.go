@@ -246,6 +246,7 @@ type Row struct {
 	//	*Row_Done
 	//	*Row_Part
 	//	*Row_PausedGroup
+	//	*Row_Layer
 	//	*Row_Receipt
 	Kind          isRow_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
@@ -424,6 +425,15 @@ func (x *Row) GetPausedGroup() *PausedGroupRow {
 	return nil
 }
 
+func (x *Row) GetLayer() *LayerRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Layer); ok {
+			return x.Layer
+		}
+	}
+	return nil
+}
+
 func (x *Row) GetReceipt() *ReceiptRow {
 	if x != nil {
 		if x, ok := x.Kind.(*Row_Receipt); ok {
@@ -512,6 +522,11 @@ type Row_PausedGroup struct {
 	PausedGroup *PausedGroupRow `protobuf:"bytes,13,opt,name=paused_group,json=pausedGroup,proto3,oneof"`
 }
 
+type Row_Layer struct {
+	// A layer of a bucket's deficit. Feature level 2.
+	Layer *LayerRow `protobuf:"bytes,18,opt,name=layer,proto3,oneof"`
+}
+
 type Row_Receipt struct {
 	// Something that Schedule must not repeat. Level 2.
 	Receipt *ReceiptRow `protobuf:"bytes,15,opt,name=receipt,proto3,oneof"`
@@ -546,6 +561,8 @@ func (*Row_Done) isRow_Kind() {}
 func (*Row_Part) isRow_Kind() {}
 
 func (*Row_PausedGroup) isRow_Kind() {}
+
+func (*Row_Layer) isRow_Kind() {}
 
 func (*Row_Receipt) isRow_Kind() {}
 
@@ -1013,7 +1030,9 @@ type BucketRow struct {
 	// Whether an operator paused it.
 	PausedByHand bool `protobuf:"varint,6,opt,name=paused_by_hand,json=pausedByHand,proto3" json:"paused_by_hand,omitempty"`
 	// How many refusals came in a row.
-	Throttles     uint32 `protobuf:"varint,7,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	Throttles uint32 `protobuf:"varint,7,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	// How high earlier capacities of a one_shot bucket let `used` go. Feature level 2.
+	UsedLimit     int64 `protobuf:"varint,8,opt,name=used_limit,json=usedLimit,proto3" json:"used_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1097,6 +1116,104 @@ func (x *BucketRow) GetThrottles() uint32 {
 	return 0
 }
 
+func (x *BucketRow) GetUsedLimit() int64 {
+	if x != nil {
+		return x.UsedLimit
+	}
+	return 0
+}
+
+// LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
+type LayerRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool's name.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant's number, or 0 for a POOL bucket.
+	Tenant uint64 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The bucket's name.
+	Bucket string `protobuf:"bytes,3,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// The permit's fence.
+	Fence int64 `protobuf:"varint,4,opt,name=fence,proto3" json:"fence,omitempty"`
+	// Whole tokens.
+	Tokens int64 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
+	// A fraction of a token, over the bucket's period in nanoseconds.
+	Fraction      int64 `protobuf:"varint,6,opt,name=fraction,proto3" json:"fraction,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LayerRow) Reset() {
+	*x = LayerRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LayerRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LayerRow) ProtoMessage() {}
+
+func (x *LayerRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LayerRow.ProtoReflect.Descriptor instead.
+func (*LayerRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *LayerRow) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *LayerRow) GetTenant() uint64 {
+	if x != nil {
+		return x.Tenant
+	}
+	return 0
+}
+
+func (x *LayerRow) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *LayerRow) GetFence() int64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
+func (x *LayerRow) GetTokens() int64 {
+	if x != nil {
+		return x.Tokens
+	}
+	return 0
+}
+
+func (x *LayerRow) GetFraction() int64 {
+	if x != nil {
+		return x.Fraction
+	}
+	return 0
+}
+
 // TenantRow is a tenant of a pool.
 type TenantRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1120,7 +1237,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1249,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1262,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -1226,7 +1343,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1238,7 +1355,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1251,7 +1368,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -1335,7 +1452,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1464,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1477,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -1415,7 +1532,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1427,7 +1544,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1440,7 +1557,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -1505,7 +1622,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1517,7 +1634,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1530,7 +1647,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -1624,7 +1741,7 @@ type EntryRow struct {
 
 func (x *EntryRow) Reset() {
 	*x = EntryRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +1753,7 @@ func (x *EntryRow) String() string {
 func (*EntryRow) ProtoMessage() {}
 
 func (x *EntryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +1766,7 @@ func (x *EntryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntryRow.ProtoReflect.Descriptor instead.
 func (*EntryRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *EntryRow) GetTenant() uint64 {
@@ -1907,7 +2024,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1919,7 +2036,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1932,7 +2049,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Attempt) GetNumber() int32 {
@@ -2013,7 +2130,7 @@ type PermitRow struct {
 
 func (x *PermitRow) Reset() {
 	*x = PermitRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2142,7 @@ func (x *PermitRow) String() string {
 func (*PermitRow) ProtoMessage() {}
 
 func (x *PermitRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2155,7 @@ func (x *PermitRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PermitRow.ProtoReflect.Descriptor instead.
 func (*PermitRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PermitRow) GetToken() *Token {
@@ -2202,7 +2319,7 @@ type PartRow struct {
 
 func (x *PartRow) Reset() {
 	*x = PartRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2214,7 +2331,7 @@ func (x *PartRow) String() string {
 func (*PartRow) ProtoMessage() {}
 
 func (x *PartRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2227,7 +2344,7 @@ func (x *PartRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartRow.ProtoReflect.Descriptor instead.
 func (*PartRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PartRow) GetToken() *Token {
@@ -2316,7 +2433,7 @@ type WaiterRow struct {
 
 func (x *WaiterRow) Reset() {
 	*x = WaiterRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2328,7 +2445,7 @@ func (x *WaiterRow) String() string {
 func (*WaiterRow) ProtoMessage() {}
 
 func (x *WaiterRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2341,7 +2458,7 @@ func (x *WaiterRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaiterRow.ProtoReflect.Descriptor instead.
 func (*WaiterRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WaiterRow) GetKey() *WaiterKey {
@@ -2482,7 +2599,7 @@ type DoneRow struct {
 
 func (x *DoneRow) Reset() {
 	*x = DoneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2494,7 +2611,7 @@ func (x *DoneRow) String() string {
 func (*DoneRow) ProtoMessage() {}
 
 func (x *DoneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2507,7 +2624,7 @@ func (x *DoneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoneRow.ProtoReflect.Descriptor instead.
 func (*DoneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DoneRow) GetPool() string {
@@ -2568,7 +2685,7 @@ type ReceiptRow struct {
 
 func (x *ReceiptRow) Reset() {
 	*x = ReceiptRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2580,7 +2697,7 @@ func (x *ReceiptRow) String() string {
 func (*ReceiptRow) ProtoMessage() {}
 
 func (x *ReceiptRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2593,7 +2710,7 @@ func (x *ReceiptRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiptRow.ProtoReflect.Descriptor instead.
 func (*ReceiptRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReceiptRow) GetPool() string {
@@ -2666,7 +2783,7 @@ type EndedRow struct {
 
 func (x *EndedRow) Reset() {
 	*x = EndedRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2678,7 +2795,7 @@ func (x *EndedRow) String() string {
 func (*EndedRow) ProtoMessage() {}
 
 func (x *EndedRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2691,7 +2808,7 @@ func (x *EndedRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRow.ProtoReflect.Descriptor instead.
 func (*EndedRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *EndedRow) GetToken() *Token {
@@ -2761,7 +2878,7 @@ type RequestRow struct {
 
 func (x *RequestRow) Reset() {
 	*x = RequestRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2773,7 +2890,7 @@ func (x *RequestRow) String() string {
 func (*RequestRow) ProtoMessage() {}
 
 func (x *RequestRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2786,7 +2903,7 @@ func (x *RequestRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRow.ProtoReflect.Descriptor instead.
 func (*RequestRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{23}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RequestRow) GetPool() string {
@@ -2867,7 +2984,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_at\x18\f \x01(\x03R\tappliedAt\x12\x18\n" +
 	"\aresults\x18\r \x01(\x06R\aresults\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xf5\x06\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xa9\a\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
@@ -2884,7 +3001,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	" \x01(\v2\x1b.admit.storage.v1.WaiterRowH\x00R\x06waiter\x12/\n" +
 	"\x04done\x18\v \x01(\v2\x19.admit.storage.v1.DoneRowH\x00R\x04done\x12/\n" +
 	"\x04part\x18\f \x01(\v2\x19.admit.storage.v1.PartRowH\x00R\x04part\x12E\n" +
-	"\fpaused_group\x18\r \x01(\v2 .admit.storage.v1.PausedGroupRowH\x00R\vpausedGroup\x128\n" +
+	"\fpaused_group\x18\r \x01(\v2 .admit.storage.v1.PausedGroupRowH\x00R\vpausedGroup\x122\n" +
+	"\x05layer\x18\x12 \x01(\v2\x1a.admit.storage.v1.LayerRowH\x00R\x05layer\x128\n" +
 	"\areceipt\x18\x0f \x01(\v2\x1c.admit.storage.v1.ReceiptRowH\x00R\areceiptB\x06\n" +
 	"\x04kind\"s\n" +
 	"\tPolicyRow\x120\n" +
@@ -2920,7 +3038,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06floors\x18\x03 \x03(\x03R\x06floors\x12\x12\n" +
 	"\x04tops\x18\x04 \x03(\x03R\x04tops\x12\x1a\n" +
 	"\byielding\x18\x05 \x01(\bR\byielding\x12\x16\n" +
-	"\x06shifts\x18\x06 \x03(\x03R\x06shifts\"\xdd\x01\n" +
+	"\x06shifts\x18\x06 \x03(\x03R\x06shifts\"\xfc\x01\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -2928,7 +3046,16 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12!\n" +
 	"\fpaused_until\x18\x05 \x01(\x03R\vpausedUntil\x12$\n" +
 	"\x0epaused_by_hand\x18\x06 \x01(\bR\fpausedByHand\x12\x1c\n" +
-	"\tthrottles\x18\a \x01(\rR\tthrottles\"\xbf\x01\n" +
+	"\tthrottles\x18\a \x01(\rR\tthrottles\x12\x1d\n" +
+	"\n" +
+	"used_limit\x18\b \x01(\x03R\tusedLimit\"\x98\x01\n" +
+	"\bLayerRow\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +
+	"\x06bucket\x18\x03 \x01(\tR\x06bucket\x12\x14\n" +
+	"\x05fence\x18\x04 \x01(\x03R\x05fence\x12\x16\n" +
+	"\x06tokens\x18\x05 \x01(\x03R\x06tokens\x12\x1a\n" +
+	"\bfraction\x18\x06 \x01(\x03R\bfraction\"\xbf\x01\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -3103,7 +3230,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -3115,70 +3242,72 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*PoolRow)(nil),        // 7: admit.storage.v1.PoolRow
 	(*LaneRow)(nil),        // 8: admit.storage.v1.LaneRow
 	(*BucketRow)(nil),      // 9: admit.storage.v1.BucketRow
-	(*TenantRow)(nil),      // 10: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 11: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 12: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 13: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 14: admit.storage.v1.PausedGroupRow
-	(*EntryRow)(nil),       // 15: admit.storage.v1.EntryRow
-	(*Attempt)(nil),        // 16: admit.storage.v1.Attempt
-	(*PermitRow)(nil),      // 17: admit.storage.v1.PermitRow
-	(*PartRow)(nil),        // 18: admit.storage.v1.PartRow
-	(*WaiterRow)(nil),      // 19: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 20: admit.storage.v1.DoneRow
-	(*ReceiptRow)(nil),     // 21: admit.storage.v1.ReceiptRow
-	(*EndedRow)(nil),       // 22: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 23: admit.storage.v1.RequestRow
-	(*Policy)(nil),         // 24: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 25: admit.storage.v1.TenantPolicy
-	(*RetryPolicy)(nil),    // 26: admit.storage.v1.RetryPolicy
-	(*CadencePolicy)(nil),  // 27: admit.storage.v1.CadencePolicy
-	(*EntrySpec)(nil),      // 28: admit.storage.v1.EntrySpec
-	(*Token)(nil),          // 29: admit.storage.v1.Token
-	(*WaiterKey)(nil),      // 30: admit.storage.v1.WaiterKey
+	(*LayerRow)(nil),       // 10: admit.storage.v1.LayerRow
+	(*TenantRow)(nil),      // 11: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 12: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 13: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 14: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 15: admit.storage.v1.PausedGroupRow
+	(*EntryRow)(nil),       // 16: admit.storage.v1.EntryRow
+	(*Attempt)(nil),        // 17: admit.storage.v1.Attempt
+	(*PermitRow)(nil),      // 18: admit.storage.v1.PermitRow
+	(*PartRow)(nil),        // 19: admit.storage.v1.PartRow
+	(*WaiterRow)(nil),      // 20: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 21: admit.storage.v1.DoneRow
+	(*ReceiptRow)(nil),     // 22: admit.storage.v1.ReceiptRow
+	(*EndedRow)(nil),       // 23: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 24: admit.storage.v1.RequestRow
+	(*Policy)(nil),         // 25: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 26: admit.storage.v1.TenantPolicy
+	(*RetryPolicy)(nil),    // 27: admit.storage.v1.RetryPolicy
+	(*CadencePolicy)(nil),  // 28: admit.storage.v1.CadencePolicy
+	(*EntrySpec)(nil),      // 29: admit.storage.v1.EntrySpec
+	(*Token)(nil),          // 30: admit.storage.v1.Token
+	(*WaiterKey)(nil),      // 31: admit.storage.v1.WaiterKey
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	3,  // 0: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	4,  // 1: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	7,  // 2: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	5,  // 3: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	10, // 4: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	11, // 5: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	13, // 6: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	15, // 7: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	17, // 8: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	22, // 9: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	23, // 10: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	19, // 11: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	20, // 12: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	18, // 13: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	14, // 14: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	21, // 15: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	24, // 16: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	24, // 17: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	24, // 18: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	25, // 19: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	8,  // 20: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	9,  // 21: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 22: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	9,  // 23: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 24: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	9,  // 25: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	12, // 26: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	26, // 27: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
-	16, // 28: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
-	27, // 29: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
-	28, // 30: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
-	29, // 31: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
-	29, // 32: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
-	30, // 33: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
-	29, // 34: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
-	29, // 35: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	11, // 4: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	12, // 5: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	14, // 6: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	16, // 7: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	18, // 8: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	23, // 9: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	24, // 10: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	20, // 11: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	21, // 12: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	19, // 13: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	15, // 14: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	10, // 15: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	22, // 16: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	25, // 17: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	25, // 18: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	25, // 19: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	26, // 20: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	8,  // 21: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	9,  // 22: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 23: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	9,  // 24: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 25: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	9,  // 26: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	13, // 27: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	27, // 28: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
+	17, // 29: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
+	28, // 30: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
+	29, // 31: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
+	30, // 32: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
+	30, // 33: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
+	31, // 34: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
+	30, // 35: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
+	30, // 36: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3204,6 +3333,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 		(*Row_Done)(nil),
 		(*Row_Part)(nil),
 		(*Row_PausedGroup)(nil),
+		(*Row_Layer)(nil),
 		(*Row_Receipt)(nil),
 	}
 	type x struct{}
@@ -3212,7 +3342,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
