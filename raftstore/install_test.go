@@ -81,6 +81,9 @@ func TestAMemberRestartsRightAfterAnInstall(t *testing.T) {
 	if err := behind.Close(); err != nil {
 		t.Fatal(err)
 	}
+	if last, err := lastIndex(filepath.Join(behind.cfg.Dir, walDir)); err != nil || behind.end.index > last {
+		t.Errorf("log-end is %d and the log ends at %d (%v): earlier versions refuse that", behind.end.index, last, err)
+	}
 	behind.comeBack()
 	c.replicates(behind)
 }
@@ -92,6 +95,12 @@ func TestAMemberRestartsInTheMiddleOfAnInstall(t *testing.T) {
 	if err := os.CopyFS(filepath.Join(behind.cfg.Dir, snapshotsDir, filepath.Base(sent)), os.DirFS(sent)); err != nil {
 		t.Fatal(err)
 	}
+	// The same leader would send the snapshot again. A new one continues after it.
+	next := c.follower()
+	if err := c.leader().Transfer(t.Context(), next.NodeID()); err != nil {
+		t.Fatal(err)
+	}
+	c.eventually("another member leads", next.leads)
 	behind.comeBack()
 	c.replicates(behind)
 }
