@@ -29,6 +29,7 @@ type generator struct {
 	live   []admission.Token
 	lined  []admission.WaiterKey // now
 	asked  []admission.Op
+	model  *naive // as of the last entry
 	policy admission.Policy
 	// graves are the pools with dead entries, left where redrives and purges may go on.
 	graves []string
@@ -106,6 +107,7 @@ func list[V any](g *generator, label string, least, most int, f func() V) []V {
 // note remembers what an entry gave out.
 func (g *generator) note(e admission.Entry, results []admission.Result, n *naive) {
 	g.asked = append(g.asked, e.Ops...)
+	g.model = n
 	g.live, g.lined, g.lingers = nil, nil, n.mayLinger()
 	for _, p := range n.permits {
 		g.live = append(g.live, p.token)
@@ -331,7 +333,7 @@ func (g *generator) schedule() *admission.Schedule {
 			op.Entries[i].Tenant, op.Entries[i].Category = op.Entries[0].Tenant, op.Entries[0].Category
 		}
 	}
-	return op
+	return g.withOptions(op)
 }
 
 func (g *generator) spec() admission.EntrySpec {

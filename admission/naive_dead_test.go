@@ -21,6 +21,9 @@ const (
 // fail notes an attempt that failed: the entry comes due again after a backoff
 // counted from a time, or is dead.
 func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, from admission.Wall) {
+	if n.startRerun(p, e) {
+		return
+	}
 	e.history = append(slices.Clone(e.history), admission.Attempt{
 		Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker,
 	})

@@ -20,6 +20,7 @@ type naiveEntry struct {
 	attempts   int32
 	unstarted  int
 	claim      *naivePermit
+	rerun      *naiveEntry         // replaces it when the claim ends
 	history    []admission.Attempt // the latest that failed
 	letter     bool                // an occurrence that died
 	occurrence uint64              // its place in line then
@@ -64,6 +65,9 @@ func (n *naive) schedule(op *admission.Schedule) *admission.ScheduleResult {
 	if p == nil {
 		return &admission.ScheduleResult{Err: noPool(op.Pool)}
 	}
+	if op.RequestID != "" {
+		return n.scheduleOnce(p, op)
+	}
 	res := &admission.ScheduleResult{}
 	for _, spec := range op.Entries {
 		res.Entries = append(res.Entries, n.scheduleOne(p, spec))
@@ -73,8 +77,13 @@ func (n *naive) schedule(op *admission.Schedule) *admission.ScheduleResult {
 
 func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.ScheduledEntry {
 	old := p.entry(spec.Tenant, spec.Key)
-	if old != nil && sameSpec(old.spec, spec) {
+	rerun, running := spec.Rerun, old != nil && old.claim != nil
+	spec.Rerun = false // an option of the call, not a field of the entry
+	if old != nil && sameSpec(old.spec, spec) && (old.queued() || !rerun) {
 		return admission.ScheduledEntry{Status: admission.ScheduleUnchanged}
+	}
+	if spec.Dedupe && (running || p.hasFinished(spec)) {
+		return admission.ScheduledEntry{Status: admission.ScheduleDuplicate}
 	}
 	lane, err := p.laneOf(spec.Tenant, spec.Category)
 	if err != nil {
@@ -85,6 +94,9 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 		return admission.ScheduledEntry{
 			Status: admission.ScheduleError, Err: noCadence(p.policy.Name, spec.Cadence),
 		}
+	}
+	if spec.Dedupe && (old == nil || !old.spec.Dedupe) && p.entryDedupeKeys() >= p.part(lane, p.policy.Limits.DedupeKeys) {
+		return admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: admission.Cardinality}
 	}
 	if old == nil {
 		if reason := n.noRoom(p, spec.Tenant, lane); reason != admission.ReasonNone {
@@ -97,6 +109,10 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 		e.due = n.w.Add(spec.DueIn)
 	}
 	e.first = e.due
+	if rerun && running {
+		old.rerun = e
+		return admission.ScheduledEntry{Status: admission.ScheduleRerun}
+	}
 	n.seq++
 	e.seq = n.seq
 	status := admission.Scheduled
@@ -180,6 +196,12 @@ func (n *naive) unschedule(op admission.Unschedule) *admission.UnscheduleResult 
 
 // report ends a claim as its holder says.
 func (n *naive) report(p *naivePool, e *naiveEntry, op *admission.Release) {
+	if e.spec.Dedupe && op.Outcome == admission.OutcomeDone {
+		p.finished = append(p.finished, naiveDone{p, e.tenant, e.spec.Key, n.t})
+	}
+	if n.startRerun(p, e) {
+		return
+	}
 	switch op.Outcome {
 	case admission.OutcomeThrottled:
 		e.claim, e.waits = nil, e.due > e.first

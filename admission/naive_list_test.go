@@ -80,7 +80,7 @@ func listed(entries []*naiveEntry) (list []admission.ListedEntry) {
 			Tenant: e.tenant, Key: e.spec.Key, Category: e.spec.Category, Lane: e.lane,
 			Route: e.spec.Route, Group: e.spec.Group, Claimed: e.claim != nil, Dead: e.dead,
 			DueAt: e.due, FirstDueAt: e.dueAt(), Attempts: e.attempts, MaxAttempts: e.retry.MaxAttempts,
-			History: e.history, DiedAt: e.diedAt,
+			History: e.history, DiedAt: e.diedAt, Dedupe: e.spec.Dedupe, RerunPending: e.rerun != nil,
 		}
 		if e.recurs() {
 			row.Every, row.Cadence = e.spec.Every, e.spec.Cadence

@@ -63,6 +63,8 @@ type naivePool struct {
 	by *naiveTurn
 
 	pausedGroups []naiveGroup
+	schedules    []naiveSchedule // oldest first
+	finished     []naiveDone     // dedupe entries
 }
 
 type naiveLane struct {
@@ -155,6 +157,7 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		n.endReports(p)
 		n.sweepOld(p)
 		n.forgetOld(p)
+		n.forgetSchedules(p)
 		n.forgetIdle(p)
 	}
 	for i, op := range e.Ops {

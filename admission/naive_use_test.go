@@ -17,11 +17,11 @@ func (n *naive) limitUse(p *naivePool, at admission.Instant) []admission.LimitUs
 		{Limit: "tenants", Used: p.strangers(), Capacity: limits.Tenants},
 		{Limit: "new_tenants_per_second", Used: p.newcomers.used(p.newcomerTerms(), at), Capacity: limits.NewTenantsPerSecond},
 		{Limit: "tenant_rows", Used: int64(len(p.puts)), Capacity: limits.TenantRows},
-		{Limit: "request_ids", Used: int64(len(n.requestsOf(p))), Capacity: limits.RequestIDs},
+		{Limit: "request_ids", Used: int64(max(len(n.requestsOf(p)), len(p.schedules))), Capacity: limits.RequestIDs},
 		{Limit: "ended_permits", Used: int64(len(ended)), Capacity: limits.EndedPermits},
 		{Limit: "waiting", Used: n.use(p, "").Waiting, Capacity: limits.Waiting},
 		{Limit: "waiting_per_tenant", Used: waiting, Capacity: limits.WaitingPerTenant},
-		{Limit: "dedupe_keys", Used: int64(len(n.jobs(p))), Capacity: limits.DedupeKeys},
+		{Limit: "dedupe_keys", Used: max(int64(len(n.jobs(p))), p.entryDedupeKeys()), Capacity: limits.DedupeKeys},
 		{Limit: "paused_groups", Used: int64(len(p.pausedGroups)), Capacity: limits.PausedGroups},
 		{Limit: "shares", Used: int64(len(n.sharesOf(p))), Capacity: limits.Shares},
 	}

@@ -31,6 +31,10 @@ func (s *State) startRerun(old *entryRow, r *rerun) {
 	if lane, err := d.tenant.laneFor(r.spec.Category); err == nil {
 		d = d.tenant.demand(lane)
 	}
+	due := r.due
+	if old.due > s.w { // THROTTLED delayed the entry
+		due = max(due, old.due)
+	}
 	s.removeEntry(old)
-	s.queueEntry(d, &r.spec, r.due, nil)
+	s.queueEntry(d, &r.spec, due, nil)
 }

@@ -75,6 +75,11 @@ func snapshotBytes(t testing.TB, st *admission.State) []byte {
 
 func TestSnapshotsRestoreTheState(t *testing.T) {
 	st := busyState(t)
+	at, wall := st.Now()
+	st.Apply(admission.Entry{Index: st.Index() + 1, T: at, W: wall, Ops: []admission.Op{
+		admission.Upgrade{Level: admission.Level2},
+		&admission.Schedule{Pool: "mail", RequestID: "r", Entries: []admission.EntrySpec{{Tenant: "t0", Key: "k0", Rerun: true}}},
+	}})
 	kinds := map[string]int{}
 	for row := range st.Snapshot().Rows() {
 		kinds[fmt.Sprintf("%T", row)]++
@@ -123,7 +128,7 @@ func TestRowsSurviveStorage(t *testing.T) {
 			ClaimIndex: 10, ClaimPosition: 11, DiedAt: 12, BuriedAt: 18, Redriven: true, CameDue: 19,
 			History: []admission.Attempt{{Number: 1, Outcome: admission.OutcomeExpired, EndedAt: 2, WorkerID: "w"}},
 			Letter:  13, Every: 14, Cadence: admission.CadencePolicy{Name: "c", Base: 1, Factor: 2, Max: 3},
-			Behind: 15, Resume: 16, Misses: 17,
+			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Entries[0], RerunDue: 20,
 		},
 		admission.PermitRow{
 			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,
@@ -136,6 +141,7 @@ func TestRowsSurviveStorage(t *testing.T) {
 			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, Worker: "w", Nonce: 1 << 63,
 			AskedAt: 7, Until: 8, DetachedUntil: 9,
 		},
+		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2},
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
 		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true},
 		admission.RequestRow{

@@ -2,6 +2,8 @@
 package repeat
 
 import (
+	"slices"
+
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -28,6 +30,10 @@ func Safe(req any) bool {
 		return true
 	case *admitv1.NextDueRequest:
 		return r.GetRequestId() != ""
+	case *admitv1.ScheduleRequest:
+		// A second rerun adds a run. Other entries repeat only if they finished in between,
+		// and existing clients without a request_id rely on those being retried.
+		return r.GetRequestId() != "" || !slices.ContainsFunc(r.GetEntries(), (*admitv1.EntrySpec).GetRerun)
 	case *admitv1.RedriveRequest, *admitv1.PurgeDeadRequest, *ratelimitv3.RateLimitRequest, *admitv1alpha1.LeaseShareRequest:
 		return false
 	case *admitv1.ApplyPolicyRequest:

@@ -27,6 +27,8 @@ func TestSafe(t *testing.T) {
 		{&admitv1.RenewRequest{}, true},
 		{&admitv1.ReleaseRequest{}, true},
 		{&admitv1.ScheduleRequest{}, true},
+		{&admitv1.ScheduleRequest{Entries: []*admitv1.EntrySpec{{}, {Rerun: true}}}, false},
+		{&admitv1.ScheduleRequest{Entries: []*admitv1.EntrySpec{{Rerun: true}}, RequestId: "r"}, true},
 		{&admitv1.UnscheduleRequest{}, true},
 		{&admitv1.RedriveRequest{}, false},
 		{&admitv1.PurgeDeadRequest{}, false},

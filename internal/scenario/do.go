@@ -97,9 +97,12 @@ func (r *run) schedule(c *call, s scope, o *outcome) {
 		Every:       c.durations["every"],
 		Cadence:     s.expand(c.texts["cadence"]),
 		MaxAttempts: int32(c.number("max_attempts", 0)),
+		Dedupe:      c.flags["dedupe"],
+		Rerun:       c.flags["rerun"],
 	}
 	o.pool = s.expand(c.texts["pool"])
-	res := r.apply(&admission.Schedule{Pool: o.pool, Entries: []admission.EntrySpec{spec}}).(*admission.ScheduleResult)
+	op := &admission.Schedule{Pool: o.pool, Entries: []admission.EntrySpec{spec}, RequestID: s.expand(c.texts["request_id"])}
+	res := r.apply(op).(*admission.ScheduleResult)
 	if o.refuse(res.Err) || o.refuse(res.Entries[0].Err) {
 		return
 	}

@@ -79,6 +79,7 @@ var verbs = []verb{
 			must("pool", asText), must("tenant", asID), must("key", asID), may("category", asText), may("route", asID), may("group", asID),
 			may("due_in", asDuration(0, maxDue)), may("max_attempts", asNumber(1, 1000)),
 			may("every", asDuration(admission.MinEvery, admission.MaxPeriod)), may("cadence", asText),
+			may("request_id", asText), may("dedupe", asFlag), may("rerun", asFlag),
 		},
 		expects: []string{"error"},
 		check:   checkSchedule,
@@ -247,8 +248,12 @@ func asFinding(r *reader, c *call, name string, node *yaml.Node) {
 
 func checkSchedule(r *reader, c *call, node *yaml.Node) {
 	_, every := c.durations["every"]
-	if _, cadence := c.texts["cadence"]; every && cadence {
+	_, cadence := c.texts["cadence"]
+	if every && cadence {
 		r.Fail(node, "every and cadence exclude each other")
+	}
+	if dedupe, rerun := c.flags["dedupe"], c.flags["rerun"]; dedupe && rerun || (dedupe || rerun) && (every || cadence) {
+		r.Fail(node, "set only one of dedupe, rerun, every and cadence")
 	}
 }
 

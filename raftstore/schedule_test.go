@@ -1,0 +1,48 @@
+package raftstore
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/clock"
+)
+
+// fullSchedule has every field set, including those of level 2.
+func fullSchedule() *admission.Schedule {
+	return &admission.Schedule{Pool: "mail", RequestID: "r", Offset: 128, Digest: 1 << 63, Entries: []admission.EntrySpec{{
+		Tenant: "acme", Key: "k", Category: "otp", Route: "r", Group: "g", DueAt: -5, DueIn: 6,
+		Relative: true, MaxAttempts: 3, Every: 7, Cadence: "c", Dedupe: true, Rerun: true,
+	}}}
+}
+
+func TestSplitScheduleIsAppliedOnce(t *testing.T) {
+	request := func(entries int) *admission.Schedule {
+		op := &admission.Schedule{Pool: "mail", RequestID: "load"}
+		for i := range entries {
+			op.Entries = append(op.Entries, admission.EntrySpec{Tenant: "a", Key: strconv.Itoa(i)})
+		}
+		return op
+	}
+	n := startNode(t, Config{Dir: t.TempDir()}, clock.NewFake(noon))
+	n.applyPolicy(testPolicy())
+	for _, replayed := range []bool{false, true} {
+		res := n.do(request(3 * partEntries)).Result.(*admission.ScheduleResult)
+		if res.Err != nil {
+			t.Fatal(res.Err)
+		}
+		for i, e := range res.Entries {
+			if e.Status != admission.Scheduled || e.Replayed != replayed {
+				t.Fatalf("entry %d: %+v, want it scheduled with Replayed %t", i, e, replayed)
+			}
+		}
+		n.restart()
+	}
+	// These requests start with the same parts as the original.
+	for _, entries := range []int{1, partEntries, 4 * partEntries} {
+		res := n.do(request(entries)).Result.(*admission.ScheduleResult)
+		if res.Err == nil || res.Err.Reason != admission.RequestMismatch {
+			t.Errorf("%d entries: error %v, want REQUEST_MISMATCH", entries, res.Err)
+		}
+	}
+}
