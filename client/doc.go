@@ -10,6 +10,7 @@
 //     is admitted, renews while the function runs, and releases with the outcome
 //     that the function's error means.
 //   - WithTLS and WithToken reach a cluster that wants to know who calls.
+//   - Schedule adds due entries, and retries under a request_id.
 //   - A Worker claims due entries and runs a handler for each.
 //   - WithSession carries the calls of many goroutines on one stream.
 //
