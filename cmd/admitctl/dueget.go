@@ -41,6 +41,12 @@ func nameEntry(cmd *cobra.Command, tenant, key *string) {
 
 func entryText(w io.Writer, e *admitv1.Entry) {
 	entryTable(w, []*admitv1.Entry{e})
+	if e.GetDedupe() {
+		fmt.Fprintln(w, "\nscheduled with dedupe")
+	}
+	if e.GetRerunPending() {
+		fmt.Fprintln(w, "\nrerun pending: runs once more when the current claim ends")
+	}
 	if e.GetDiedAt() != nil {
 		fmt.Fprintf(w, "\ndied at %s\n", moment(e.GetDiedAt()))
 	}

@@ -24,9 +24,10 @@ type scheduleFlags struct {
 	dueIn time.Duration
 	dueAt string
 	// every and cadence say how the entry comes back.
-	every   time.Duration
-	cadence string
-	file    string
+	every     time.Duration
+	cadence   string
+	file      string
+	requestID string
 }
 
 func (a *app) dueScheduleCommand() *cobra.Command {
@@ -41,8 +42,11 @@ JSON object on each line, "-" for stdin:
 
 The fields are those of the API's EntrySpec. With a file the flags --tenant,
 --category, --route, --group and --max-attempts stand in where a line says
-nothing. Entries are sent by the thousand, in order; scheduling the same thing
-again changes nothing, so a file can be sent again after a failure.`,
+nothing; --dedupe and --rerun apply to every line. Entries are sent in order, in
+batches of 1000.
+
+Running the command again leaves queued entries unchanged, but schedules finished
+ones again. To prevent that, pass --dedupe or the same --request-id both times.`,
 		Example: `  admitctl due schedule email --tenant acme --key welcome-1 --category newsletter --in 10m
   admitctl due schedule email --tenant acme --key nightly-digest --every 24h
   admitctl due schedule email -f campaign.jsonl`,
@@ -60,6 +64,10 @@ again changes nothing, so a file can be sent again after a failure.`,
 	flags.DurationVar(&f.every, "every", 0, "come back on a fixed grid from the due time on, 1s to 8784h")
 	flags.StringVar(&f.cadence, "cadence", "", "come back at this cadence of the pool")
 	flags.StringVarP(&f.file, "file", "f", "", "read entries from this file, a JSON object on each line")
+	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")
+	flags.BoolVar(&f.spec.Rerun, "rerun", false, "if the key is running, let it finish and then run it once more")
+	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes schedules nothing twice")
+	cmd.MarkFlagsMutuallyExclusive("dedupe", "rerun", "every", "cadence")
 	cmd.MarkFlagsMutuallyExclusive("in", "at", "file")
 	cmd.MarkFlagsMutuallyExclusive("every", "cadence", "file")
 	cmd.MarkFlagsMutuallyExclusive("key", "file")
@@ -69,9 +77,17 @@ again changes nothing, so a file can be sent again after a failure.`,
 		if err != nil {
 			return err
 		}
-		return a.schedule(ctx, args[0], entries)
+		return a.schedule(ctx, args[0], entries, f.batchID)
 	})
 	return cmd
+}
+
+// batchID returns the request ID of the batch that starts at offset, or "" to generate one.
+func (f *scheduleFlags) batchID(offset int) string {
+	if f.requestID == "" || f.file == "" {
+		return f.requestID
+	}
+	return fmt.Sprintf("%s/%d", f.requestID, offset)
 }
 
 // source returns where the entries come from.
@@ -104,11 +120,12 @@ func (f *scheduleFlags) source(a *app, cmd *cobra.Command) (entrySource, error) 
 // scheduled counts what became of the entries.
 type scheduled struct {
 	byStatus map[admitv1.ScheduleResult_Status]int
+	replayed int
 	all      admitv1.ScheduleResponse
 }
 
 // schedule sends the entries in batches.
-func (a *app) schedule(ctx context.Context, pool string, entries entrySource) error {
+func (a *app) schedule(ctx context.Context, pool string, entries entrySource, batchID func(offset int) string) error {
 	defer entries.close()
 	done := scheduled{byStatus: map[admitv1.ScheduleResult_Status]int{}}
 	c, err := a.dial(client.WithRetryFor(retryFor))
@@ -121,7 +138,7 @@ func (a *app) schedule(ctx context.Context, pool string, entries entrySource) er
 	for {
 		batch, err := entries.next(scheduleBatch)
 		if err == nil && len(batch) > 0 {
-			err = a.sendBatch(ctx, c, pool, batch, &done)
+			err = a.sendBatch(ctx, c, pool, batchID(len(done.all.GetResults())), batch, &done)
 		}
 		if err != nil {
 			if n := len(done.all.GetResults()); n > 0 {
@@ -137,19 +154,22 @@ func (a *app) schedule(ctx context.Context, pool string, entries entrySource) er
 	}
 }
 
-func (a *app) sendBatch(ctx context.Context, c *client.Client, pool string, batch []namedEntry, done *scheduled) error {
+func (a *app) sendBatch(ctx context.Context, c *client.Client, pool, id string, batch []namedEntry, done *scheduled) error {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	req := &admitv1.ScheduleRequest{Pool: pool, Entries: make([]*admitv1.EntrySpec, len(batch))}
+	req := &admitv1.ScheduleRequest{Pool: pool, RequestId: id, Entries: make([]*admitv1.EntrySpec, len(batch))}
 	for i, e := range batch {
 		req.Entries[i] = e.spec
 	}
-	resp, err := c.DueWork().Schedule(ctx, req)
+	resp, err := c.Schedule(ctx, req)
 	if err != nil {
 		return inFile(err, batch)
 	}
 	for i, r := range resp.GetResults() {
 		done.byStatus[r.GetStatus()]++
+		if r.GetReplayed() {
+			done.replayed++
+		}
 		switch r.GetStatus() {
 		case admitv1.ScheduleResult_STATUS_SHED:
 			a.say("%sshed: %s", batch[i].where, apiName(r.GetReason(), "REASON_"))
@@ -165,7 +185,7 @@ func (a *app) sendBatch(ctx context.Context, c *client.Client, pool string, batc
 func (a *app) printScheduled(done *scheduled) error {
 	err := a.print(&done.all, func(w io.Writer) {
 		var parts []string
-		for status := admitv1.ScheduleResult_STATUS_SCHEDULED; status <= admitv1.ScheduleResult_STATUS_ERROR; status++ {
+		for status := admitv1.ScheduleResult_STATUS_SCHEDULED; status <= admitv1.ScheduleResult_STATUS_RERUN; status++ {
 			if n := done.byStatus[status]; n > 0 {
 				parts = append(parts, fmt.Sprintf("%d %s", n, strings.ToLower(apiName(status, "STATUS_"))))
 			}
@@ -173,7 +193,11 @@ func (a *app) printScheduled(done *scheduled) error {
 		if len(parts) == 0 {
 			parts = []string{"no entries"}
 		}
-		fmt.Fprintln(w, strings.Join(parts, ", "))
+		summary := strings.Join(parts, ", ")
+		if done.replayed > 0 {
+			summary += fmt.Sprintf(" (%d replayed)", done.replayed)
+		}
+		fmt.Fprintln(w, summary)
 	})
 	switch {
 	case err != nil:

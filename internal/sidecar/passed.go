@@ -12,7 +12,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/repeat"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // pass returns a service whose calls are passed on as they are. Those that only read, or
@@ -62,16 +64,36 @@ func (m *passedMethod) unary(srv any, ctx context.Context, decode func(any) erro
 		return nil, err
 	}
 	return around(ctx, in, &grpc.UnaryServerInfo{Server: srv, FullMethod: m.full}, func(ctx context.Context, in any) (any, error) {
-		out := m.out.New().Interface()
-		call := func(ctx context.Context, _ time.Duration) error {
-			proto.Reset(out) // of a try before
-			return m.up.client.Conn().Invoke(ctx, m.full, in, out)
+		if req, ok := in.(*admitv1.ScheduleRequest); ok && req.GetRequestId() == "" {
+			return m.scheduleWithID(ctx, req)
 		}
-		if !repeat.Safe(in) {
-			return out, call(ctx, 0)
-		}
-		return out, m.up.send(ctx, 0, true, call)
+		return m.invoke(ctx, in)
 	})
+}
+
+// scheduleWithID adds a request ID, if the cluster supports it, so that the sidecar's
+// retries do not repeat a finished job.
+func (m *passedMethod) scheduleWithID(ctx context.Context, in *admitv1.ScheduleRequest) (any, error) {
+	withID := proto.CloneOf(in)
+	withID.RequestId = client.NewRequestID()
+	out, err := m.invoke(ctx, withID)
+	if reasonOf(err) == reasonUpgradeRequired {
+		return m.invoke(ctx, in)
+	}
+	tell(ctx, withID.RequestId)
+	return out, err
+}
+
+func (m *passedMethod) invoke(ctx context.Context, in any) (any, error) {
+	out := m.out.New().Interface()
+	call := func(ctx context.Context, _ time.Duration) error {
+		proto.Reset(out) // of a try before
+		return m.up.client.Conn().Invoke(ctx, m.full, in, out)
+	}
+	if !repeat.Safe(in) {
+		return out, call(ctx, 0)
+	}
+	return out, m.up.send(ctx, 0, true, call)
 }
 
 func (m *passedMethod) stream(_ any, worker grpc.ServerStream) error {

@@ -15,11 +15,12 @@ import (
 
 // The reasons of admit.v1.ErrorReason that mean something here.
 const (
-	reasonNotLeader      = "NOT_LEADER"
-	reasonOutcomeUnknown = "OUTCOME_UNKNOWN"
-	reasonOverloaded     = "OVERLOADED"
-	reasonShuttingDown   = "SHUTTING_DOWN"
-	reasonNotShared      = "NOT_SHARED"
+	reasonNotLeader       = "NOT_LEADER"
+	reasonOutcomeUnknown  = "OUTCOME_UNKNOWN"
+	reasonOverloaded      = "OVERLOADED"
+	reasonShuttingDown    = "SHUTTING_DOWN"
+	reasonNotShared       = "NOT_SHARED"
+	reasonUpgradeRequired = "UPGRADE_REQUIRED"
 )
 
 // comeBack is when to try again what the sidecar itself refused.

@@ -1,0 +1,43 @@
+package client
+
+import (
+	"context"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// Schedule adds or updates up to 1000 due entries and retries transient failures. It
+// generates a request ID if req has none, so a retry does not repeat a finished job. Check
+// the status of each result: an entry can be shed or fail while the call succeeds.
+//
+// If a cluster at feature level 1 rejects the generated ID, Schedule sends the request
+// once without it. An ID that the caller set is never dropped.
+func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (resp *admitv1.ScheduleResponse, err error) {
+	withID := req
+	if req.GetRequestId() == "" {
+		withID = &admitv1.ScheduleRequest{RequestId: NewRequestID()}
+		proto.Merge(withID, req)
+	}
+	// No per-try timeout: a busy cluster serves large batches last.
+	err = c.retry(ctx, func(context.Context) (err error) {
+		resp, err = c.dueWork.Schedule(ctx, withID)
+		return err
+	})
+	if withID != req && upgradeRequired(err) {
+		return c.dueWork.Schedule(ctx, req)
+	}
+	return resp, err
+}
+
+func upgradeRequired(err error) bool {
+	for _, d := range status.Convert(err).Details() {
+		if info, ok := d.(*errdetails.ErrorInfo); ok {
+			return info.GetReason() == "UPGRADE_REQUIRED"
+		}
+	}
+	return false
+}

@@ -1,0 +1,74 @@
+package client_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// fakeScheduler records request IDs, and returns its errors before it succeeds.
+type fakeScheduler struct {
+	admitv1.UnimplementedDueWorkServiceServer
+	errs  []error
+	delay time.Duration
+	ids   []string
+}
+
+func (f *fakeScheduler) Schedule(ctx context.Context, r *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
+	f.ids = append(f.ids, r.GetRequestId())
+	hold(ctx, f.delay)
+	if n := len(f.ids); n <= len(f.errs) {
+		return nil, f.errs[n-1]
+	}
+	return &admitv1.ScheduleResponse{}, nil
+}
+
+func TestScheduleRetries(t *testing.T) {
+	lost := refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0)
+	level1 := refusal(codes.FailedPrecondition, "UPGRADE_REQUIRED", 0)
+	for name, tc := range map[string]struct {
+		id    string
+		errs  []error
+		delay time.Duration
+		sent  []string
+		code  codes.Code
+	}{
+		"generated ID":           {errs: []error{lost}, sent: []string{"generated", "generated"}},
+		"caller's ID":            {id: "mine", errs: []error{lost}, sent: []string{"mine", "mine"}},
+		"slow cluster":           {delay: 8 * time.Second, sent: []string{"generated"}},
+		"level 1":                {errs: []error{level1}, sent: []string{"generated", ""}},
+		"level 1, lost response": {errs: []error{level1, lost}, sent: []string{"generated", ""}, code: codes.Unavailable},
+		"level 1, caller's ID":   {id: "mine", errs: []error{level1}, sent: []string{"mine"}, code: codes.FailedPrecondition},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, n := &fakeScheduler{errs: tc.errs, delay: tc.delay}, newNode()
+				admitv1.RegisterDueWorkServiceServer(n.server, f)
+				n.start()
+				defer n.stop()
+				c := dialled(t, "passthrough:///fake", map[string]*fakeNode{"fake": n})
+				defer c.Close()
+
+				req := &admitv1.ScheduleRequest{Pool: "email", RequestId: tc.id}
+				if _, err := c.Schedule(t.Context(), req); status.Code(err) != tc.code {
+					t.Errorf("got %v, want %v", err, tc.code)
+				}
+				if !slices.EqualFunc(f.ids, tc.sent, func(got, want string) bool {
+					return got == want || want == "generated" && got != "" && got == f.ids[0]
+				}) {
+					t.Errorf("sent IDs %q, want %q", f.ids, tc.sent)
+				}
+				if req.RequestId != tc.id {
+					t.Errorf("the caller's request now has ID %q", req.RequestId)
+				}
+			})
+		})
+	}
+}
