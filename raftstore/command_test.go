@@ -16,6 +16,17 @@ import (
 
 // everyOp is one of each operation, with every field set.
 func everyOp() []admission.Op {
+	ops := level1Ops()
+	for i, op := range ops {
+		if _, ok := op.(*admission.Schedule); ok {
+			ops[i] = fullSchedule()
+		}
+	}
+	return ops
+}
+
+// level1Ops is one of each level 1 operation, as the golden command holds them.
+func level1Ops() []admission.Op {
 	token := admission.Token{Epoch: 3, Index: 1 << 40, Position: 7, Nonce: 1<<63 + 5}
 	filter := admission.DeadFilter{Tenant: "acme", Lane: "l", KeyPrefix: "k", Outcome: admission.OutcomeDead}
 	return []admission.Op{

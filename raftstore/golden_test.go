@@ -30,12 +30,12 @@ func golden(t *testing.T, name string, present []byte) []byte {
 }
 
 func TestGoldenCommand(t *testing.T) {
-	b := golden(t, "command-v1.bin", encode(t, stamp{proposal: 1, t: 2, w: 3, check: check{4, 5}}, everyOp()...))
+	b := golden(t, "command-v1.bin", encode(t, stamp{proposal: 1, t: 2, w: 3, check: check{4, 5}}, level1Ops()...))
 	e, stamped, err := decodeCommand(9, b)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := admission.Entry{Index: 9, T: 2, W: 3, Ops: everyOp()}
+	want := admission.Entry{Index: 9, T: 2, W: 3, Ops: level1Ops()}
 	if !reflect.DeepEqual(e, want) || stamped.proposal != 1 || stamped.check != (check{4, 5}) {
 		t.Errorf("got %+v, want %+v", e, want)
 	}

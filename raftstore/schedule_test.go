@@ -24,7 +24,7 @@ func TestSplitScheduleIsAppliedOnce(t *testing.T) {
 		}
 		return op
 	}
-	n := startNode(t, Config{Dir: t.TempDir()}, clock.NewFake(noon))
+	n := startNode(t, Config{Dir: t.TempDir()}, clock.NewManual(noon))
 	n.applyPolicy(testPolicy())
 	for _, replayed := range []bool{false, true} {
 		res := n.do(request(3 * partEntries)).Result.(*admission.ScheduleResult)
