@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -79,9 +80,17 @@ func TestLinesReadAsWritten(t *testing.T) {
 
 // Every operation of the core has a name here.
 func TestEveryOperationHasAName(t *testing.T) {
-	source, err := os.ReadFile("../../admission/command.go")
+	files, err := filepath.Glob("../../admission/*.go")
 	if err != nil {
 		t.Fatal(err)
+	}
+	var source []byte
+	for _, file := range files {
+		b, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		source = append(source, b...)
 	}
 	var want []string
 	for _, m := range regexp.MustCompile(`func \(\*?(\w+)\) +isOp\(\)`).FindAllSubmatch(source, -1) {

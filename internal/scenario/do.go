@@ -188,6 +188,17 @@ func (r *run) applyPolicy(c *call, _ scope, o *outcome) {
 	o.refuse(r.apply(op).(*admission.PolicyResult).Err)
 }
 
+func (r *run) updateTenant(c *call, s scope, o *outcome) {
+	o.pool = s.expand(c.texts["pool"])
+	op := &admission.UpdateTenant{Pool: o.pool, Clear: c.lists["clear"], Tenant: admission.TenantPolicy{
+		ID: s.expand(c.texts["tenant"]), Weight: c.numbers["weight"], MaxActive: c.numbers["max_active"], Lane: s.expand(c.texts["lane"]),
+	}}
+	if n, given := c.numbers["preferred_active"]; given {
+		op.Tenant.PreferredActive = &n
+	}
+	o.refuse(r.apply(op).(*admission.PutTenantsResult).Err)
+}
+
 func (r *run) tick(*call, scope, *outcome) { r.apply() }
 
 func (r *run) newLeader(c *call, _ scope, _ *outcome) {

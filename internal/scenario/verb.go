@@ -118,6 +118,16 @@ var verbs = []verb{
 	},
 	{name: "pause", fields: pauseFields, check: checkTarget, do: (*run).pause},
 	{name: "resume", fields: pauseFields, check: checkTarget, do: (*run).resume},
+	{
+		name: "update_tenant",
+		fields: []field{
+			must("pool", asText), must("tenant", asID), may("weight", asNumber(1, admission.MaxWeight)),
+			may("preferred_active", asNumber(0, admission.MaxSlots)), may("max_active", asNumber(1, admission.MaxSlots)),
+			may("lane", asText), may("clear", asTexts),
+		},
+		expects: []string{"error"},
+		do:      (*run).updateTenant,
+	},
 	{name: "policy", expects: []string{"error"}, do: (*run).applyPolicy},
 	{name: "tick", do: (*run).tick},
 	{name: "new_leader", fields: []field{must("gap", asDuration(0, maxSpan))}, do: (*run).newLeader},
