@@ -169,7 +169,7 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 		return a.result
 	}
 	t := a.demand.tenant
-	if t.pool.shadow || t.pool.yieldStale(s.w.Add(at.Sub(s.t))) {
+	if t.pool.shadow || t.pool.yieldStale(at, s.w.Add(at.Sub(s.t))) {
 		return a.result
 	}
 	holder, reserved := s.reservation(t.pool, at)

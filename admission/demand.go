@@ -78,6 +78,9 @@ type demandRow struct {
 	standing standing
 	// lingers is until when its entries wait for a whole batch, else 0.
 	lingers Wall
+	// uncappedAt is when a limit of its tenant last stopped holding it, or 0. It is
+	// recorded from level 2, in pools with a yield.
+	uncappedAt Wall
 }
 
 // seating is where one source of a demand stands.

@@ -148,7 +148,7 @@ func TestSharesAreForetold(t *testing.T) {
 		op := h.drawLease(t)
 		h.apply(h.later(0)) // nothing is left for the entry to free
 		p := h.pools.byName(op.Pool)
-		if p != nil && p.yieldStale(h.w) {
+		if p != nil && p.yieldStale(h.t, h.w) {
 			return
 		}
 		decided, stands := h.DecideLease(h.t, op)

@@ -71,7 +71,7 @@ func TestTakesAreForetold(t *testing.T) {
 		op := h.drawTake(t)
 		h.apply(h.later(0)) // nothing is left for the entry to free
 		p := h.pools.byName(op.Pool)
-		if p != nil && p.yieldStale(h.w) {
+		if p != nil && p.yieldStale(h.t, h.w) {
 			return
 		}
 		decided, stands := h.DecideTake(h.t, op)

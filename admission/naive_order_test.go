@@ -100,6 +100,7 @@ func (n *naive) seat(p *naivePool) {
 		for _, d := range t.demands {
 			for source := range d.places {
 				class, place := n.classOf(p, d, source), &d.places[source]
+				n.noteCapped(p, d, source, class)
 				if class == place.class {
 					continue
 				}

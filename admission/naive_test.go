@@ -108,6 +108,10 @@ type naiveDemand struct {
 	ring   []string
 	ready  []naiveReady
 	report naiveReport
+	// capped marks the sources that a limit of the tenant holds; uncappedAt is when that
+	// last ended.
+	capped     [sources]bool
+	uncappedAt admission.Wall
 }
 
 // apply decides an entry, in the order of the rules.

@@ -90,6 +90,9 @@ func (n *naive) yields(p *naivePool, asks []*naiveAsk, at admission.Instant, w a
 		var oldest time.Duration
 		for _, above := range p.lanes[:rank] {
 			more, old := n.depth(p, above.name, asks, at, w)
+			if n.level >= admission.Level2 {
+				more, old = n.pressure(p, above.name, asks, at, w)
+			}
 			depth, oldest = depth+more, max(oldest, old)
 		}
 		byDepth, byAge := terms.Above != admission.Absent, terms.AboveAge > 0
@@ -98,4 +101,87 @@ func (n *naive) yields(p *naivePool, asks []*naiveAsk, at admission.Instant, w a
 		all[rank] = above || l.yielding && !low
 	}
 	return all
+}
+
+// pressure is depth without the backlog and the time that tenants' own limits account for.
+func (n *naive) pressure(
+	p *naivePool, lane string, asks []*naiveAsk, at admission.Instant, w admission.Wall,
+) (depth int64, oldest time.Duration) {
+	for _, t := range p.tenants {
+		for _, d := range t.demands {
+			if d.lane != lane {
+				continue
+			}
+			own := n.admissible(p, d, at, w)
+			for _, ask := range asks {
+				if ask.d == d && n.willWait(p, ask) && own < n.headroom(p, d, wantOf(ask.op), 1, at) {
+					own++
+				}
+			}
+			_, age := n.servable(p, d, at, w)
+			if d.uncappedAt != 0 {
+				age = min(age, w.Sub(d.uncappedAt))
+			}
+			depth, oldest = depth+own, max(oldest, age)
+		}
+	}
+	return depth, oldest
+}
+
+// admissible is how much of a demand fits its tenant's own limits.
+func (n *naive) admissible(p *naivePool, d *naiveDemand, at admission.Instant, w admission.Wall) int64 {
+	var sum, most int64
+	add := func(size int64, want naiveWant, batch int64) {
+		if size > 0 {
+			room := n.headroom(p, d, want, batch, at)
+			sum, most = sum+min(size, room), max(most, room)
+		}
+	}
+	one := naiveWant{cost: 1}
+	if !p.lingers(d, w) && !ownLimit(n.ownLimits(p, d.tenant.id, d.lane, one, at)) {
+		add(int64(len(p.ripeOf(d))), one, max(p.batch(d.lane).Size, 1))
+	}
+	for _, source := range []int{slotSource, rateSource} {
+		if queue := n.queue(d, source); len(queue) > 0 && len(n.waiterHolds(p, d, source, at)) == 0 {
+			add(int64(len(queue)), wantOf(queue[0].op), 1)
+		}
+	}
+	add(n.reported(p, d, at), one, 1)
+	return min(sum, most)
+}
+
+// headroom is how many items fit a tenant's own limits, with batch items to a permit.
+func (n *naive) headroom(p *naivePool, d *naiveDemand, want naiveWant, batch int64, at admission.Instant) int64 {
+	room, id := int64(admission.MaxSlots), d.tenant.id
+	limit := func(most int64, top int) {
+		if most > 0 && !want.rateOnly {
+			held := n.active(p, func(tenant string, rank int) bool { return tenant == id && rank >= top })
+			room = min(room, (most-held)*batch)
+		}
+	}
+	limit(p.terms(id).MaxActive, 0)
+	for rank, l := range p.policy.Lanes[:p.rank(d.lane)+1] {
+		limit(p.terms(id).LaneMaxActive[l.Name], rank)
+	}
+	for i, policy := range p.policy.Buckets {
+		if policy.Scope != admission.ScopeTenant {
+			continue
+		}
+		terms := p.bucketTerms(i, id)
+		if tokens := terms.capacity - d.tenant.buckets[i].used(terms, at); policy.PerPermit {
+			room = min(room, tokens*batch)
+		} else if want.cost > 0 {
+			room = min(room, tokens/want.cost)
+		}
+	}
+	return room
+}
+
+// noteCapped tracks when a limit of the tenant stops holding a source, now of that class.
+func (n *naive) noteCapped(p *naivePool, d *naiveDemand, source, class int) {
+	if d.capped[source] && class != noClass && n.level >= admission.Level2 && p.yields() {
+		d.uncappedAt = n.w
+	}
+	excused := d.tenant.paused || p.lane(d.lane).paused || source == dueSource && d.aside
+	d.capped[source] = class == noClass && !excused && n.headOf(p, d, source) != nil
 }

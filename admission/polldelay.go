@@ -36,7 +36,7 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 		soonest = min(soonest, woken)
 	}
 	holder, reserved := s.reservation(q.pool, at)
-	stale := q.pool.yieldStale(w)
+	stale := q.pool.yieldStale(at, w)
 	for _, l := range q.pool.lanes {
 		if due, any := q.nextDue(l); any && q.wants(l) {
 			soonest = min(soonest, at.Add(max(due.Sub(w), 0)))

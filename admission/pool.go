@@ -137,6 +137,8 @@ type lane struct {
 
 	yield    *YieldPolicy
 	yielding bool
+	// pressing are the demands that lower lanes may yield to, by the start of their age.
+	pressing ordered[oldestDemand]
 
 	slots    ordered[expiry] // permits that hold a slot, by expiry
 	dormant  queuesDue       // queues that are not ready, by the due time of their head
@@ -169,6 +171,7 @@ func newLane(p *pool, name string) *lane {
 	l := &lane{
 		pool: p, name: name, oldest: newTree(oldestDemandLess), entitled: newTree(oldestDemandLess),
 		slots: newTree(expiryLess), dormant: newTree(queueDueLess), ripening: newTree(queueDueLess),
+		pressing: newTree(oldestDemandLess),
 	}
 	for c := range l.classes {
 		for src := range l.classes[c].orders {

@@ -141,7 +141,7 @@ func TestDecideAgreesWithApply(t *testing.T) {
 			t.Fatalf("decided a grant, applied %s", shed.Reason)
 		}
 		h.apply(h.later(ahead)) // time passes first, so that nothing is left for the entry to free
-		if p := h.pools.byName(op.Pool); p != nil && p.yieldStale(h.w) {
+		if p := h.pools.byName(op.Pool); p != nil && p.yieldStale(h.t, h.w) {
 			return // only an entry can tell
 		}
 		decided = h.Decide(h.t, op)

@@ -215,7 +215,7 @@ func (r *restorer) addDemand(row DemandRow) error {
 	}
 	own := &demandRow{
 		demand: d, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reported: row.Reported,
-		lingers: row.Lingers,
+		lingers: row.Lingers, uncappedAt: row.UncappedAt,
 	}
 	for src, at := range row.Seats {
 		own.seats[src] = seating{seat(at.Seat), at.Key, at.Seq, at.WakeAt}

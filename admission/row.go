@@ -88,6 +88,8 @@ type DemandRow struct {
 	// Lingers is until when its due entries wait for a whole batch, 0 if they do
 	// not.
 	Lingers Wall
+	// UncappedAt is when a limit of its tenant last stopped holding it, or 0.
+	UncappedAt Wall
 	// Seats are by source: due entries, waiters, rate_only waiters, and what is
 	// reported.
 	Seats [4]SeatRow
@@ -322,7 +324,7 @@ func (i demandItem) export() DemandRow {
 	d := i.row
 	r := DemandRow{
 		Tenant: d.tenant.num, Lane: d.lane.name, Tags: d.tags, Rems: d.rems, Weight: d.weight, Lingers: d.lingers,
-		Backlog: d.backlog, Reported: d.reported,
+		Backlog: d.backlog, Reported: d.reported, UncappedAt: d.uncappedAt,
 	}
 	for src, at := range d.seats {
 		r.Seats[src] = SeatRow{uint8(at.seat), at.key, at.seq, at.wakeAt}

@@ -76,6 +76,7 @@ func (s *State) leaveSeats(d *demand) {
 		}
 		to, wakeAt := s.classify(d, src)
 		if to.ordered() && d.row.seats[src].seat != to && src < orderedSources {
+			s.noteUncapped(d, src)
 			s.leaveSeat(d, src)
 			s.entering = append(s.entering, entrant{d.headPlace(src), src, d})
 			continue

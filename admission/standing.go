@@ -23,6 +23,8 @@ type standing struct {
 	oldest       Wall
 	// listed is its key in lane.oldest while a part of it could be served.
 	listed oldestDemand
+	// pressing is its key in lane.pressing, if it is there.
+	pressing oldestDemand
 }
 
 // stand counts the demand as it stands now.
@@ -38,6 +40,7 @@ func (s *State) stand(d *demand) {
 	l.count(&was, -1)
 	l.count(&now, 1)
 	relist(l.oldest, was.listed, now.listed)
+	relist(l.pressing, was.pressing, now.pressing)
 	relist(l.entitled, was.entitled(), now.entitled())
 	s.noteWant(d, was.wants, now.wants)
 }
@@ -112,6 +115,9 @@ func (s *State) standingOf(d *demand) (now standing) {
 		if since, ok := s.oldest(d, src); ok && (now.listed.demand == nil || since < now.listed.since) {
 			now.listed = oldestDemand{since, d.tenant.num, d}
 		}
+	}
+	if now.open && d.lane.pool.yields {
+		now.pressing = d.pressingKey(now.listed)
 	}
 	if d.row.seats[fromReports].seat == seatEntitled {
 		now.kept = min(d.tenant.share.preferred-d.tenant.activeUpTo(d.lane.rank), d.row.backlog)

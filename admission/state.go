@@ -191,7 +191,7 @@ func (s *State) deadline(p *pool) Instant {
 	if first, any := p.waiterRates.Min(); any {
 		at = min(at, first.at)
 	}
-	if p.waiting > 0 && p.yieldStale(s.w) {
+	if p.waiting > 0 && p.yieldStale(s.t, s.w) {
 		return s.t
 	}
 	if first, waits := p.firstWaiter(); waits { // what it waited behind may have ended

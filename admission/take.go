@@ -249,7 +249,7 @@ func (s *State) DecideTake(at Instant, op *Take) (r *TakeResult, stands bool) {
 	switch {
 	case k.result.Err != nil:
 		return k.result, true
-	case k.pool.yieldStale(s.w.Add(at.Sub(s.t))):
+	case k.pool.yieldStale(at, s.w.Add(at.Sub(s.t))):
 		return k.result, false // only an entry can tell
 	}
 	changes := false

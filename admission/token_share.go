@@ -168,7 +168,7 @@ func (s *State) DecideLease(at Instant, op *LeaseShare) (r *LeaseShareResult, st
 	switch {
 	case res.Err != nil:
 		return res, true
-	case res.Shed == nil, d.tenant.pool.yieldStale(s.w.Add(at.Sub(s.t))):
+	case res.Shed == nil, d.tenant.pool.yieldStale(at, s.w.Add(at.Sub(s.t))):
 		return res, false
 	case res.Shed.Reason == Cardinality && d.tenant.pool.idleBy(at):
 		return res, false // an entry would find room first

@@ -9,41 +9,65 @@ func (s *State) updateYields(p *pool, asks []*ask) {
 	if !p.yields {
 		return
 	}
-	fresh := make([]int64, len(p.lanes))
-	for _, a := range asks {
-		if a.op.MaxWait > 0 && s.serviceable(a) {
-			fresh[a.demand.lane.rank]++
-		}
-	}
-	depth, age := int64(0), time.Duration(0)
+	fresh, above := s.freshDepths(p, asks), int64(0)
 	for _, l := range p.lanes {
 		if l.yield != nil {
-			l.yielding = l.yield.next(l.yielding, depth, age)
+			l.yielding = l.shouldYield(above, s.t, s.w)
 		}
-		depth += l.depth + fresh[l.rank]
-		if first, ok := l.oldest.Min(); ok {
-			age = max(age, s.w.Sub(first.since))
-		}
+		above += fresh[l.rank]
 	}
 }
 
 // yieldStale says whether an entry of that moment would decide otherwise on some
 // lane: what was above it may be gone since the last one, or have come.
-func (p *pool) yieldStale(w Wall) bool {
+func (p *pool) yieldStale(now Instant, w Wall) bool {
 	if !p.yields {
 		return false
 	}
-	depth, age := int64(0), time.Duration(0)
 	for _, l := range p.lanes {
-		if l.yield != nil && l.yield.next(l.yielding, depth, age) != l.yielding {
+		if l.yield != nil && l.shouldYield(0, now, w) != l.yielding {
 			return true
-		}
-		depth += l.depth
-		if first, ok := l.oldest.Min(); ok {
-			age = max(age, w.Sub(first.since))
 		}
 	}
 	return false
+}
+
+// shouldYield reports whether the lane yields to the backlog of the lanes above it and
+// to fresh more requests for them.
+func (l *lane) shouldYield(fresh int64, now Instant, w Wall) bool {
+	above := l.pool.lanes[:l.rank]
+	depth, age := fresh, time.Duration(0)
+	for _, up := range above {
+		depth, age = depth+up.depth, max(age, oldestAge(up.oldest, w))
+	}
+	// Tenant limits only lower these totals, so most calls need not look at tenants.
+	if yields := l.yield.next(l.yielding, depth, age); !yields || l.pool.featureLevel < Level2 {
+		return yields
+	}
+	depth, age = fresh, 0
+	for _, up := range above {
+		depth += up.admissibleDepth(l.yield.Above-depth, now)
+		age = max(age, up.uncappedAge(w))
+	}
+	return l.yield.next(l.yielding, depth, age)
+}
+
+// freshDepths returns, by lane rank, how many of the asks count as waiting.
+func (s *State) freshDepths(p *pool, asks []*ask) []int64 {
+	fresh := make([]int64, len(p.lanes))
+	counted := map[lineKey]int64{}
+	for _, a := range asks {
+		if a.op.MaxWait <= 0 || !s.serviceable(a) {
+			continue
+		}
+		d := a.demand
+		key := lineKey{d.tenant.id, d.lane}
+		if p.featureLevel < Level2 || d.admissible(s.t)+counted[key] < d.headroom(a.op.need(), s.t) {
+			counted[key]++
+			fresh[d.lane.rank]++
+		}
+	}
+	return fresh
 }
 
 // setYield gives the lane its marks. One that has none does not yield.

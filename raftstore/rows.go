@@ -57,6 +57,7 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		return &storagev1.Row{Kind: &storagev1.Row_Demand{Demand: &storagev1.DemandRow{
 			Tenant: r.Tenant, Lane: r.Lane, Tags: r.Tags[:], Rems: r.Rems[:], Weight: r.Weight,
 			Seats: seatsToStorage(r.Seats[:]), Backlog: r.Backlog, Reported: int64(r.Reported), Lingers: int64(r.Lingers),
+			UncappedAt: int64(r.UncappedAt),
 		}}}, nil
 	case admission.PausedGroupRow:
 		return &storagev1.Row{Kind: &storagev1.Row_PausedGroup{PausedGroup: &storagev1.PausedGroupRow{
@@ -127,7 +128,7 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 		d := k.Demand
 		r := admission.DemandRow{
 			Tenant: d.Tenant, Lane: d.Lane, Weight: d.Weight, Backlog: d.Backlog, Reported: admission.Instant(d.Reported),
-			Lingers: admission.Wall(d.Lingers),
+			Lingers: admission.Wall(d.Lingers), UncappedAt: admission.Wall(d.UncappedAt),
 		}
 		if err := errors.Join(byClass(&r.Tags, d.Tags), byClass(&r.Rems, d.Rems), seatsFromStorage(r.Seats[:], d.Seats)); err != nil {
 			return nil, err

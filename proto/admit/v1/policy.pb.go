@@ -1075,6 +1075,9 @@ func (x *Batch) GetLinger() *durationpb.Duration {
 // above it exceeds `above`, or their oldest age exceeds `above_age`, until both
 // are at or under the low marks. Work in hand finishes. Needs at least one of
 // the two.
+//
+// From feature level 2, a tenant's backlog counts only as far as its own caps
+// and buckets would admit it now, and ages only since they last held it.
 type Yield struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What may wait in the lanes above, as in LaneState.depth, 0 to 1,000,000,000.

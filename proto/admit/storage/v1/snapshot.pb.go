@@ -1336,7 +1336,10 @@ type DemandRow struct {
 	Reported int64 `protobuf:"varint,8,opt,name=reported,proto3" json:"reported,omitempty"`
 	// Until when its due entries wait for a whole batch, in wall time; 0 if they do
 	// not.
-	Lingers       int64 `protobuf:"varint,9,opt,name=lingers,proto3" json:"lingers,omitempty"`
+	Lingers int64 `protobuf:"varint,9,opt,name=lingers,proto3" json:"lingers,omitempty"`
+	// When a limit of its tenant last stopped holding it, in wall time, or 0.
+	// Feature level 2.
+	UncappedAt    int64 `protobuf:"varint,10,opt,name=uncapped_at,json=uncappedAt,proto3" json:"uncapped_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1430,6 +1433,13 @@ func (x *DemandRow) GetReported() int64 {
 func (x *DemandRow) GetLingers() int64 {
 	if x != nil {
 		return x.Lingers
+	}
+	return 0
+}
+
+func (x *DemandRow) GetUncappedAt() int64 {
+	if x != nil {
+		return x.UncappedAt
 	}
 	return 0
 }
@@ -3063,7 +3073,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\bR\x06paused\x125\n" +
 	"\abuckets\x18\x05 \x03(\v2\x1b.admit.storage.v1.BucketRowR\abuckets\x12\x17\n" +
 	"\aidle_at\x18\x06 \x01(\x03R\x06idleAt\x12\x14\n" +
-	"\x05spare\x18\a \x01(\bR\x05spare\"\xf8\x01\n" +
+	"\x05spare\x18\a \x01(\bR\x05spare\"\x99\x02\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -3073,7 +3083,10 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05seats\x18\x06 \x03(\v2\x19.admit.storage.v1.SeatRowR\x05seats\x12\x18\n" +
 	"\abacklog\x18\a \x01(\x03R\abacklog\x12\x1a\n" +
 	"\breported\x18\b \x01(\x03R\breported\x12\x18\n" +
-	"\alingers\x18\t \x01(\x03R\alingers\"Z\n" +
+	"\alingers\x18\t \x01(\x03R\alingers\x12\x1f\n" +
+	"\vuncapped_at\x18\n" +
+	" \x01(\x03R\n" +
+	"uncappedAt\"Z\n" +
 	"\aSeatRow\x12\x12\n" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +

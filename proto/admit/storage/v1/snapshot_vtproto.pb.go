@@ -1320,6 +1320,11 @@ func (m *DemandRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.UncappedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.UncappedAt))
+		i--
+		dAtA[i] = 0x50
+	}
 	if m.Lingers != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Lingers))
 		i--
@@ -3264,6 +3269,9 @@ func (m *DemandRow) SizeVT() (n int) {
 	}
 	if m.Lingers != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Lingers))
+	}
+	if m.UncappedAt != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.UncappedAt))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -7060,6 +7068,25 @@ func (m *DemandRow) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Lingers |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UncappedAt", wireType)
+			}
+			m.UncappedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.UncappedAt |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
