@@ -132,6 +132,9 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		case admission.Upgrade:
 			from := max(n.level, admission.Level1)
 			n.level = max(from, op.Level)
+			if from < n.level {
+				n.upgradeBuckets()
+			}
 			for _, p := range n.pools {
 				p.level = n.level
 			}
@@ -155,6 +158,9 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		case *admission.Take:
 			n.giveBack(op)
 		}
+	}
+	for _, p := range n.pools {
+		n.endExhausted(p)
 	}
 	n.expire()
 	for _, p := range n.pools {
@@ -185,6 +191,9 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		switch op := op.(type) {
 		case *admission.Take:
 			results[i] = n.take(op)
+			if p := n.pool(op.Pool); p != nil && n.endExhausted(p) {
+				n.seat(p)
+			}
 		case *admission.LeaseShare:
 			results[i] = n.leaseShare(op)
 		}
