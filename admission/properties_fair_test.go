@@ -90,7 +90,7 @@ func (f *shares) checkFloor(t *rapid.T, before, after []bool, claims []Claim) {
 // Conditions: one lane and class, no cycle limit, weights that stay, and polls
 // alone: an Acquire is demand only in its own entry, so one that is granted while
 // nobody polls is no turn that the waiting have lost. Tags are whole 2^-20 parts of
-// a turn: the bound is exact where the product of two weights is below 2^20, and
+// a turn: the bound is exact where the product of two weights is below 2^18, and
 // equal parts are where the weight divides 2^20 (with others, one who enters at the
 // floor may be ahead by less than such a part, and so by one turn, once).
 func TestPollsServeByWeight(t *testing.T) {
