@@ -108,6 +108,11 @@ bench-peers: ## measure admit beside others, as ARGS say, and write it into docs
 e2e: ## run the real binaries against real workers (needs Python and nginx)
 	go test -count=1 -v ./e2e/...
 
+.PHONY: upgrade-test
+upgrade-test: ## upgrade a cluster from the level 1 release and roll it back, under load (needs Python, nginx and curl)
+	$(EXTRACT_RELEASE) && go build -C "$$release" -o bin/ ./cmd/... && \
+	CI=true ADMIT_E2E_RELEASE="$$release/bin" go test -count=1 -v -timeout 30m ./e2e/upgrade
+
 KILLS ?= 200
 
 .PHONY: faults

@@ -1,0 +1,118 @@
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func (c *cluster) command(v version, args ...string) *exec.Cmd {
+	return exec.Command(v.admitctl, append([]string{"--addr", c.addrs, "--timeout", timeout.String()}, args...)...)
+}
+
+func (c *cluster) admitctl(v version, args ...string) (stdout string, err error) {
+	var stderr strings.Builder
+	cmd := c.command(v, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s admitctl %s: %w: %s", v.name, strings.Join(args, " "), err, &stderr)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+func (c *cluster) mustAdmitctl(v version, args ...string) string {
+	c.t.Helper()
+	out, err := c.admitctl(v, args...)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return out
+}
+
+// checkCLI runs commands that the release has. They must work at every step.
+func (c *cluster) checkCLI(v version) {
+	c.t.Helper()
+	token, key := c.mustAdmitctl(v, "acquire", "calls", "--tenant", "acme"), client.NewRequestID()
+	for _, step := range []struct{ args, want string }{
+		{"renew " + token, ""},
+		{"permit list calls", "acme"},
+		{"release " + token, ""},
+		{"exec calls --tenant acme --lock l --dedupe " + key + " -- echo admitted", "admitted"},
+		{"due schedule calls --tenant acme --in 1h --key " + key, ""},
+		{"due list calls", key},
+		{"due cancel calls --tenant acme --key " + key, ""},
+		{"dead list calls", ""},
+		{"tenant set calls beta --max-active 5", ""},
+		{"tenant pause calls beta", ""},
+		{"explain calls --tenant beta", "PAUSED"},
+		{"tenant resume calls beta", ""},
+		{"tenant list calls", "beta"},
+		{"demand report calls --tenant beta --backlog 3", ""},
+		{"policy apply testdata/policy.yaml", ""},
+		{"health", "email"},
+		{"cluster status", "node-3"},
+	} {
+		if out := c.mustAdmitctl(v, strings.Fields(step.args)...); !strings.Contains(out, step.want) {
+			c.t.Errorf("%s admitctl %s: output lacks %q:\n%s", v.name, step.args, step.want, out)
+		}
+	}
+}
+
+// checkGoClient makes calls that the release has, with and without a session.
+func (c *cluster) checkGoClient() {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), timeout)
+	defer cancel()
+	work := client.Work{Pool: "calls", Tenant: "acme"}
+	for _, api := range []*client.Client{c.api, c.Dial(client.WithSession(), client.WithRetryFor(timeout))} {
+		if d, err := api.DryRun(ctx, work); err != nil || d.Shed != nil {
+			c.t.Errorf("DryRun: %+v, %v", d, err)
+		}
+		ran := false
+		if err := api.Do(ctx, work, func(context.Context, *client.Permit) error { ran = true; return nil }); err != nil || !ran {
+			c.t.Errorf("Do: ran %t, error %v", ran, err)
+		}
+		if _, err := api.ReportDemand(ctx, client.Demand{Pool: "calls", Tenant: "beta", Backlog: 1}); err != nil {
+			c.t.Errorf("ReportDemand: %v", err)
+		}
+	}
+}
+
+// level2Request sends the node a request that needs feature level 2.
+func (c *cluster) level2Request(node int) error {
+	_, err := admitv1.NewDueWorkServiceClient(c.conns[node]).Schedule(c.t.Context(), &admitv1.ScheduleRequest{
+		Pool: "calls", Entries: []*admitv1.EntrySpec{{Tenant: "gamma", Key: "once", Dedupe: true}},
+	})
+	return err
+}
+
+func (c *cluster) checkLevel2Refused(nodes ...int) {
+	c.t.Helper()
+	for _, node := range nodes {
+		var got *status.Status
+		harness.WaitFor(c.t, timeout, "a response to a level 2 request", func() bool {
+			got = status.Convert(c.level2Request(node))
+			return got.Code() != codes.Unavailable
+		})
+		var reason string
+		for _, detail := range got.Details() {
+			if info, ok := detail.(*errdetails.ErrorInfo); ok {
+				reason = info.GetReason()
+			}
+		}
+		if got.Code() != codes.FailedPrecondition || reason != "UPGRADE_REQUIRED" {
+			c.t.Errorf("level 2 request to node-%d (leader node-%d): %v, reason %q; want FailedPrecondition, UPGRADE_REQUIRED",
+				node+1, c.Leader()+1, got, reason)
+		}
+	}
+}

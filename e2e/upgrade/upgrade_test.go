@@ -1,0 +1,128 @@
+// Package upgrade tests a rolling upgrade from the level 1 release with real
+// binaries. Run it with `make upgrade-test`.
+package upgrade
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+// releaseEnv names the directory with the release's admitd and admitctl.
+const releaseEnv = "ADMIT_E2E_RELEASE"
+
+// timeout bounds every wait. It is long enough for a busy machine, and for a claim
+// whose response was lost to expire.
+const timeout = 3 * time.Minute
+
+// version is one build of the programs.
+type version struct{ name, admitd, admitctl string }
+
+// TestRollingUpgrade upgrades, rolls back and upgrades again as docs/upgrade.md
+// describes, while workers send through nginx.
+func TestRollingUpgrade(t *testing.T) {
+	bin := os.Getenv(releaseEnv)
+	if bin == "" {
+		t.Skipf("%s is not set: run make upgrade-test", releaseEnv)
+	}
+	t.Cleanup(harness.RemoveBinaries)
+	release := version{"release", filepath.Join(bin, "admitd"), filepath.Join(bin, "admitctl")}
+	current := version{"current", harness.Binary(t, "admitd"), harness.Binary(t, "admitctl")}
+
+	dir := harness.Folder(t)
+	c := startCluster(t, dir, release)
+	checkStored := c.storeData()
+	load := startLoad(c, dir, release)
+	checkHealthy := func() {
+		t.Helper()
+		load.awaitProgress()
+		c.checkDigests()
+		checkStored()
+	}
+	checkClients := func() {
+		t.Helper()
+		c.checkCLI(release)
+		c.checkCLI(current)
+		c.checkGoClient()
+	}
+	roll := func(v version, nodes ...int) {
+		t.Helper()
+		for _, i := range nodes {
+			c.restart(i, v)
+			checkHealthy()
+		}
+	}
+	checkClients()
+	c.forceSnapshots()
+
+	t.Log("rolling upgrade, with each version leading the other")
+	roll(current, 0, 1)
+	for _, leader := range []int{2, 0} {
+		c.transferTo(leader)
+		c.checkUpgradeRefused(current, 0, 2)
+		c.checkLevel2Refused(0, 1)
+		checkClients()
+		checkHealthy()
+	}
+	roll(current, 2)
+	c.checkLevel(1, true)
+	c.forceSnapshots()
+	checkClients() // leaves log entries after the snapshots for the release to replay
+
+	t.Log("rollback")
+	roll(release, 0, 1, 2)
+
+	t.Log("second rolling upgrade")
+	roll(current, 0, 1, 2)
+	c.checkLevel(1, true)
+	c.checkLevel2Refused(0, 1, 2)
+
+	t.Log("cluster upgrade")
+	c.retry("cluster upgrade", func() error {
+		_, err := c.admitctl(current, "cluster", "upgrade")
+		return err
+	})
+	c.checkLevel(2, false)
+	c.retry("a level 2 request", func() error { return c.level2Request(0) })
+	checkClients()
+	checkHealthy()
+
+	t.Log("the release refuses level 2 data, and leaves it usable")
+	c.checkRefusesData(0, release)
+	roll(current, 0)
+
+	load.finish()
+	c.checkDigests()
+}
+
+// checkUpgradeRefused expects cluster upgrade to fail, and a new leader to name the
+// old member.
+func (c *cluster) checkUpgradeRefused(v version, newNode, oldNode int) {
+	c.t.Helper()
+	id := c.status(oldNode).GetNodeId()
+	_, err := c.admitctl(v, "cluster", "upgrade", "--addr", c.Nodes[newNode].Addr())
+	if err == nil {
+		c.t.Fatalf("cluster upgrade succeeded while %s runs the release", id)
+	}
+	c.t.Log(err)
+	if c.Leader() != oldNode && !strings.Contains(err.Error(), id) {
+		c.t.Errorf("the refusal does not name %s: %v", id, err)
+	}
+}
+
+// checkRefusesData expects the version to exit on the node's data and say why.
+func (c *cluster) checkRefusesData(node int, v version) {
+	c.t.Helper()
+	n := c.Nodes[node]
+	n.Stop()
+	n.UseBinary(v.admitd)
+	n.Launch()
+	code, out := n.AwaitExit(timeout), n.Output()
+	if code != 1 || !strings.Contains(out, "a format that this version does not know") {
+		c.t.Errorf("exit code %d, want 1 and an unknown format error:\n%s", code, out)
+	}
+}
