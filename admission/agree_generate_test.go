@@ -176,6 +176,9 @@ func (g *generator) op() admission.Op {
 		}
 		return g.redrive()
 	case "put":
+		if g.chance(2, "update") {
+			return g.updateTenant()
+		}
 		return g.putTenants()
 	case "report":
 		return &admission.ReportDemand{

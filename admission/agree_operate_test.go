@@ -21,6 +21,19 @@ func (g *generator) putTenants() *admission.PutTenants {
 	return op
 }
 
+func (g *generator) updateTenant() *admission.UpdateTenant {
+	put := g.putTenants()
+	op := &admission.UpdateTenant{Pool: put.Pool, Tenant: put.Rows[0].Tenant}
+	settings := []string{"weight", "preferred_active", "max_active", "lane", "lane_max_active"}
+	for _, p := range g.policy.Pools {
+		for _, b := range p.Buckets {
+			settings = append(settings, "buckets."+b.Name)
+		}
+	}
+	op.Clear = list(g, "clear", 0, 2, func() string { return pick(g, "setting", settings...) })
+	return op
+}
+
 func (g *generator) redrive() *admission.Redrive {
 	return &admission.Redrive{
 		Pool: g.graveyard(), Filter: g.deadFilter(), Limit: g.deadLimit(), From: g.cursor(),

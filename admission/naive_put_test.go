@@ -31,10 +31,14 @@ func (n *naive) putTenants(op *admission.PutTenants) *admission.PutTenantsResult
 	if field := p.fault(op.Rows); field != "" {
 		return &admission.PutTenantsResult{Err: &admission.Error{Reason: admission.InvalidField, Field: field}}
 	}
+	return n.putRows(p, op.Rows)
+}
+
+func (n *naive) putRows(p *naivePool, rows []admission.TenantPut) *admission.PutTenantsResult {
 	old := *p
 	var changed []string
 	puts := slices.Clone(p.puts)
-	for _, put := range op.Rows {
+	for _, put := range rows {
 		same := func(row admission.TenantPolicy) bool { return row.ID == put.Tenant.ID }
 		before := slices.IndexFunc(puts, same)
 		if put.Remove && before < 0 || !put.Remove && before >= 0 && sameRow(puts[before], put.Tenant) {

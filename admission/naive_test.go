@@ -143,6 +143,8 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 			results[i] = n.applyPolicy(op)
 		case *admission.PutTenants:
 			results[i] = n.putTenants(op)
+		case *admission.UpdateTenant:
+			results[i] = n.updateTenant(op)
 		case admission.Pause:
 			results[i] = n.pause(op)
 		case admission.Detach:

@@ -32,7 +32,7 @@ func NewTally() Tally {
 	n := Tally{}
 	for _, op := range []Op{
 		TermStart{}, ApplyPolicy{}, &PutTenants{}, Pause{}, &Acquire{}, Detach{}, &ReportDemand{}, &NextDue{},
-		&Renew{}, &Release{}, &Take{}, &LeaseShare{}, &Schedule{}, Unschedule{}, &Redrive{}, &PurgeDead{},
+		&Renew{}, &Release{}, &Take{}, &LeaseShare{}, &Schedule{}, Unschedule{}, &Redrive{}, &PurgeDead{}, &UpdateTenant{},
 	} {
 		n[opName(op)] = 0
 	}
