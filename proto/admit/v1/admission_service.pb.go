@@ -716,8 +716,8 @@ type ReleaseRequest struct {
 	// How the work ended. Unspecified means DONE.
 	Outcome Outcome `protobuf:"varint,2,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
 	// What the work really cost, where `cost` was an estimate: 0 to 2^53. Unspent
-	// tokens return to the buckets that charged COST; an overspend becomes debt
-	// of at most one capacity. Absent leaves the estimate.
+	// tokens return to the buckets that charged COST, unless they have already
+	// refilled; an overspend becomes debt of at most one capacity. Absent leaves the estimate.
 	ActualCost *int64 `protobuf:"varint,3,opt,name=actual_cost,json=actualCost,proto3,oneof" json:"actual_cost,omitempty"`
 	// With THROTTLED: how long the provider asked to wait, 0 to 366 d, cut to
 	// the pool's max_pause. Absent means 1 s, doubling while throttles go on.
