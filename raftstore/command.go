@@ -55,7 +55,7 @@ func decodeCommand(index uint64, b []byte) (admission.Entry, stamp, error) {
 	}
 	var c storagev1.Command
 	ops, rest, err := splitFields(payload, opsField)
-	if err := cmp.Or(err, decodeKnown(rest, &c)); err != nil {
+	if err := cmp.Or(err, decodeInto(rest, &c)); err != nil {
 		return admission.Entry{}, stamp{}, err
 	}
 	e := admission.Entry{
@@ -70,7 +70,7 @@ func decodeCommand(index uint64, b []byte) (admission.Entry, stamp, error) {
 			return admission.Entry{}, stamp{}, fmt.Errorf("operation %d: %w", i, err)
 		}
 	}
-	return e, stamp{c.Proposal, e.T, e.W, checkFromStorage(c.Check)}, known(c.Check)
+	return e, stamp{c.Proposal, e.T, e.W, checkFromStorage(c.Check)}, nil
 }
 
 func checkToStorage(c check) *storagev1.Check {
@@ -132,44 +132,44 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 	switch k := m.Kind.(type) {
 	case *storagev1.Op_Take:
-		return takeFromStorage(k.Take)
+		return takeFromStorage(k.Take), nil
 	case *storagev1.Op_LeaseShare:
-		return leaseShareFromStorage(k.LeaseShare), known(k.LeaseShare)
+		return leaseShareFromStorage(k.LeaseShare), nil
 	case *storagev1.Op_Renew:
-		return renewFromStorage(k.Renew), known(k.Renew)
+		return renewFromStorage(k.Renew), nil
 	case *storagev1.Op_NextDue:
-		return nextDueFromStorage(k.NextDue), known(k.NextDue)
+		return nextDueFromStorage(k.NextDue), nil
 	case *storagev1.Op_Schedule:
-		return scheduleFromStorage(k.Schedule)
+		return scheduleFromStorage(k.Schedule), nil
 	case *storagev1.Op_Unschedule:
 		u := k.Unschedule
-		return admission.Unschedule{Pool: u.Pool, Tenant: u.Tenant, Key: u.Key}, known(u)
+		return admission.Unschedule{Pool: u.Pool, Tenant: u.Tenant, Key: u.Key}, nil
 	case *storagev1.Op_UpdateTenant:
 		u := k.UpdateTenant
-		return &admission.UpdateTenant{Pool: u.Pool, Tenant: tenantFromStorage(u.Tenant), Clear: u.Clear}, known(u)
+		return &admission.UpdateTenant{Pool: u.Pool, Tenant: tenantFromStorage(u.Tenant), Clear: u.Clear}, nil
 	case *storagev1.Op_Redrive:
-		return redriveFromStorage(k.Redrive)
+		return redriveFromStorage(k.Redrive), nil
 	case *storagev1.Op_PurgeDead:
-		return purgeFromStorage(k.PurgeDead)
+		return purgeFromStorage(k.PurgeDead), nil
 	case *storagev1.Op_Detach:
 		d := k.Detach
-		return admission.Detach{Waiter: waiterKeyFromStorage(d.GetWaiter())}, known(d)
+		return admission.Detach{Waiter: waiterKeyFromStorage(d.GetWaiter())}, nil
 	case *storagev1.Op_ReportDemand:
-		return reportFromStorage(k.ReportDemand), known(k.ReportDemand)
+		return reportFromStorage(k.ReportDemand), nil
 	case *storagev1.Op_Upgrade:
 		return admission.Upgrade{Level: admission.FeatureLevel(k.Upgrade.Level)}, checkLevel(k.Upgrade.Level)
 	case *storagev1.Op_TermStart:
-		return admission.TermStart{Gap: time.Duration(k.TermStart.Gap)}, known(k.TermStart)
+		return admission.TermStart{Gap: time.Duration(k.TermStart.Gap)}, nil
 	case *storagev1.Op_ApplyPolicy:
 		return admission.ApplyPolicy{
 			Policy: policyFromStorage(k.ApplyPolicy.Policy), ExpectedRevision: k.ApplyPolicy.ExpectedRevision,
 			Drain: k.ApplyPolicy.Drain,
-		}, known(k.ApplyPolicy)
+		}, nil
 	case *storagev1.Op_Pause:
 		p := k.Pause
 		return admission.Pause{
 			Pool: p.Pool, Kind: admission.TargetKind(p.Kind), Name: p.Name, Tenant: p.Tenant, Resume: p.Resume,
-		}, known(p)
+		}, nil
 	}
 	return nil, fmt.Errorf("%w: an operation that is not of one kind", ErrUnknownFormat)
 }
@@ -178,15 +178,6 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 func checkLevel(level uint32) error {
 	if latest := admission.LatestLevel(); level < 1 || level > uint32(latest) {
 		return fmt.Errorf("%w: feature level %d, but this binary supports 1 to %d; run a newer admitd", ErrUnknownFormat, level, latest)
-	}
-	return nil
-}
-
-// known refuses a message with fields that this version would silently ignore.
-func known(m proto.Message) error {
-	r := m.ProtoReflect()
-	if len(r.GetUnknown()) > 0 {
-		return fmt.Errorf("%w: %s has unknown fields", ErrUnknownFormat, r.Descriptor().Name())
 	}
 	return nil
 }

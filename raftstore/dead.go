@@ -1,8 +1,6 @@
 package raftstore
 
 import (
-	"errors"
-
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
 )
@@ -14,11 +12,11 @@ func redriveToStorage(r *admission.Redrive) *storagev1.Redrive {
 	}
 }
 
-func redriveFromStorage(m *storagev1.Redrive) (*admission.Redrive, error) {
+func redriveFromStorage(m *storagev1.Redrive) *admission.Redrive {
 	return &admission.Redrive{
 		Pool: m.GetPool(), Filter: filterFromStorage(m.GetFilter()), Limit: int(m.GetLimit()), PerSecond: m.GetPerSecond(),
 		From: cursorFromStorage(m.GetFrom()),
-	}, errors.Join(known(m), known(m.GetFilter()), known(m.GetFrom()))
+	}
 }
 
 func purgeToStorage(p *admission.PurgeDead) *storagev1.PurgeDead {
@@ -27,11 +25,11 @@ func purgeToStorage(p *admission.PurgeDead) *storagev1.PurgeDead {
 	}
 }
 
-func purgeFromStorage(m *storagev1.PurgeDead) (*admission.PurgeDead, error) {
+func purgeFromStorage(m *storagev1.PurgeDead) *admission.PurgeDead {
 	return &admission.PurgeDead{
 		Pool: m.GetPool(), Filter: filterFromStorage(m.GetFilter()), Limit: int(m.GetLimit()),
 		From: cursorFromStorage(m.GetFrom()),
-	}, errors.Join(known(m), known(m.GetFilter()), known(m.GetFrom()))
+	}
 }
 
 func filterToStorage(f admission.DeadFilter) *storagev1.DeadFilter {

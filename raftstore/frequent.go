@@ -66,17 +66,17 @@ func (d *opDecoder) decode(b []byte) (admission.Op, error) {
 	switch kind, field := onlyField(b); kind {
 	case acquireField:
 		d.acquire.Reset()
-		err := decodeKnown(field, &d.acquire)
+		err := decodeInto(field, &d.acquire)
 		return acquireFromStorage(&d.acquire), err
 	case releaseField:
 		d.release.Reset()
-		err := decodeKnown(field, &d.release)
+		err := decodeInto(field, &d.release)
 		return releaseFromStorage(&d.release), err
 	case putTenantsField:
 		return decodePutTenants(field)
 	}
 	var m storagev1.Op
-	if err := decodeKnown(b, &m); err != nil {
+	if err := decodeInto(b, &m); err != nil {
 		return nil, err
 	}
 	return opFromStorage(&m)
@@ -89,14 +89,14 @@ func decodePutTenants(b []byte) (admission.Op, error) {
 		tenant storagev1.TenantPolicy
 	)
 	rows, rest, err := splitFields(b, rowsField)
-	if err := cmp.Or(err, decodeKnown(rest, &head)); err != nil {
+	if err := cmp.Or(err, decodeInto(rest, &head)); err != nil {
 		return nil, err
 	}
 	op := &admission.PutTenants{Pool: head.Pool, Rows: make([]admission.TenantPut, len(rows))}
 	for i, field := range rows {
 		tenant.Reset()
 		row.Tenant, row.Remove = &tenant, false
-		if err := decodeKnown(field, &row); err != nil {
+		if err := decodeInto(field, &row); err != nil {
 			return nil, err
 		}
 		op.Rows[i] = admission.TenantPut{Tenant: tenantFromStorage(&tenant), Remove: row.Remove}
@@ -104,13 +104,13 @@ func decodePutTenants(b []byte) (admission.Op, error) {
 	return op, nil
 }
 
-// decodeKnown decodes into a message that is empty, and refuses unknown fields.
-func decodeKnown(b []byte, m interface {
+// decodeInto decodes into a message that is empty.
+func decodeInto(b []byte, m interface {
 	proto.Message
 	UnmarshalVT([]byte) error
 }) error {
 	if err := m.UnmarshalVT(b); err != nil {
 		return fmt.Errorf("%w: decode %T: %w", ErrCorrupt, m, err)
 	}
-	return known(m)
+	return nil
 }

@@ -19,7 +19,7 @@ func TestOpsAreWrittenAsTheSchemaHasThem(t *testing.T) {
 		}
 		r := m.ProtoReflect()
 		kind := r.Get(r.WhichOneof(r.Descriptor().Oneofs().Get(0))).Message()
-		if want := reflect.Indirect(reflect.ValueOf(op)).Type().Name(); string(kind.Descriptor().Name()) != want || known(kind.Interface()) != nil {
+		if want := reflect.Indirect(reflect.ValueOf(op)).Type().Name(); string(kind.Descriptor().Name()) != want || len(kind.GetUnknown()) > 0 {
 			t.Errorf("%s is written as %v", want, &m)
 		}
 	}

@@ -21,7 +21,7 @@ func TestALoneNodeIsItsOnlyMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Member{NodeID: n.NodeID(), Voter: true, Leader: true, Reachable: true, Applied: n.index()}
+	want := Member{NodeID: n.NodeID(), Voter: true, Leader: true, Reachable: true, MaxLevel: 2, Applied: n.index()}
 	if len(members) != 1 || members[0] != want {
 		t.Errorf("the members are %+v, want %+v", members, want)
 	}

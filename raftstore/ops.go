@@ -73,17 +73,14 @@ func takeToStorage(t *admission.Take) *storagev1.Take {
 	return m
 }
 
-func takeFromStorage(m *storagev1.Take) (*admission.Take, error) {
+func takeFromStorage(m *storagev1.Take) *admission.Take {
 	t := &admission.Take{Pool: m.GetPool(), Parts: make([]admission.TakePart, len(m.GetParts()))}
 	for i, p := range m.GetParts() {
-		if err := known(p); err != nil {
-			return nil, err
-		}
 		t.Parts[i] = admission.TakePart{
 			Tenant: p.GetTenant(), Category: p.GetCategory(), Buckets: p.GetBuckets(), Tokens: p.GetTokens(), Shadow: p.GetShadow(),
 		}
 	}
-	return t, known(m)
+	return t
 }
 
 func leaseShareToStorage(l *admission.LeaseShare) *storagev1.LeaseShare {
@@ -140,18 +137,15 @@ func scheduleToStorage(s *admission.Schedule) *storagev1.Schedule {
 	return m
 }
 
-func scheduleFromStorage(m *storagev1.Schedule) (*admission.Schedule, error) {
+func scheduleFromStorage(m *storagev1.Schedule) *admission.Schedule {
 	s := &admission.Schedule{
 		Pool: m.GetPool(), Entries: make([]admission.EntrySpec, len(m.GetEntries())),
 		RequestID: m.GetRequestId(), Offset: uint16(m.GetOffset()), Digest: m.GetDigest(),
 	}
 	for i, e := range m.GetEntries() {
-		if err := known(e); err != nil {
-			return nil, err
-		}
 		s.Entries[i] = specFromStorage(e)
 	}
-	return s, known(m)
+	return s
 }
 
 func specToStorage(e *admission.EntrySpec) *storagev1.EntrySpec {

@@ -170,7 +170,7 @@ func TestRowsSurviveStorage(t *testing.T) {
 
 func TestHeadersSurviveStorage(t *testing.T) {
 	want := admission.Header{
-		Index: 1, T: 2, W: 3, LeaseOffset: 4, Epoch: 5, Grants: 6, Seq: 7, Pools: 8, Revision: 9, AppliedAt: 10,
+		Index: 1, T: 2, W: 3, LeaseOffset: 4, Epoch: 5, Grants: 6, Seq: 7, Pools: 8, Revision: 9, AppliedAt: 10, FeatureLevel: 2,
 	}
 	checkFilled(t, reflect.ValueOf(want), "Header")
 	if got := headerFromStorage(headerToStorage(want)); got != want {

@@ -51,7 +51,7 @@ func (s *Store) requireLevel(notLeading error, reqs ...Request) error {
 		if level := s.featureLevel(); level < required {
 			return &admission.Error{
 				Reason: admission.UpgradeRequired,
-				Message: fmt.Sprintf("%s needs feature level %d, but the cluster is at level %d; run `admitctl cluster upgrade`",
+				Message: fmt.Sprintf("%s needs feature level %d, but the cluster is at level %d; update every node, then run `admitctl cluster upgrade`",
 					feature, required, level),
 				Meta: []string{"feature", feature, "required_level", fmt.Sprint(required), "feature_level", fmt.Sprint(level)},
 			}

@@ -49,7 +49,7 @@ func pendingUpgradeText(resp *admitv1.ListMembersResponse) string {
 			behind = append(behind, m.GetNodeId())
 		}
 	}
-	next := "run `admitctl cluster upgrade`"
+	next := "run `admitctl cluster upgrade` (it cannot be rolled back)"
 	if len(behind) > 0 {
 		next = "start the new admitd on " + strings.Join(behind, ", ") + ", then " + next
 	}
