@@ -72,11 +72,11 @@ HISTORIES ?= 100000
 
 .PHONY: nightly
 nightly: ## run the heavy tests, and the core's properties in HISTORIES (100000) random histories
-	go run ./internal/nightly -histories $(HISTORIES)
+	go run ./internal/dev/nightly -histories $(HISTORIES)
 
 .PHONY: mutants
 mutants: ## break the core one line at a time: some test must mind each
-	go run ./internal/mutants
+	go run ./internal/dev/mutants
 
 .PHONY: fuzz
 fuzz: ## run each fuzz test for FUZZTIME (10s)
@@ -94,11 +94,11 @@ bench: ## run the benchmarks, those of benchmarks aside
 
 .PHONY: bench-check
 bench-check: ## fail if the core's allocations or instructions (by valgrind) are not those of its baseline
-	go run ./internal/benchcheck
+	go run ./internal/dev/benchcheck
 
 .PHONY: benchmarks
 benchmarks: ## measure what the core costs and write it into docs/benchmarks.md (wants an idle machine)
-	go run ./internal/benchmarks
+	go run ./internal/dev/benchmarks
 
 .PHONY: bench-peers
 bench-peers: ## measure admit beside others, as ARGS say, and write it into docs/benchmarks.md (wants an idle machine)

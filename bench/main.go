@@ -28,7 +28,7 @@ import (
 	"github.com/admitd/admit/bench/report"
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/run"
-	"github.com/admitd/admit/internal/pagepart"
+	"github.com/admitd/admit/internal/dev/pagepart"
 )
 
 // servers are what this program also is, in processes of their own.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/bench/result"
-	"github.com/admitd/admit/internal/pagepart"
+	"github.com/admitd/admit/internal/dev/pagepart"
 )
 
 // page is what is written.

@@ -2,7 +2,7 @@
 // docs/benchmarks.md from the figures. It wants an idle machine, and 6 GB of free memory for the
 // largest backlog; with less it leaves that out and says so.
 //
-//	go run ./internal/benchmarks
+//	go run ./internal/dev/benchmarks
 package main
 
 import (
@@ -17,7 +17,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/admitd/admit/internal/pagepart"
+	"github.com/admitd/admit/internal/dev/pagepart"
 )
 
 // wantedMemory is what a backlog of ten million takes, in kB, with room to spare.

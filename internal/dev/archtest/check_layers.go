@@ -13,7 +13,7 @@ func checkLayers(table []layer, all []ban, pkgs []goPackage) []string {
 		name, _ := ours(p.ImportPath)
 		row := rowOf(table, name)
 		if row == nil {
-			wrong = append(wrong, fmt.Sprintf("%s is in no row of the table in internal/archtest/layers.go: "+
+			wrong = append(wrong, fmt.Sprintf("%s is in no row of the table in internal/dev/archtest/layers.go: "+
 				"give it one that says what it may import", name))
 			continue
 		}

@@ -4,8 +4,8 @@
 // instructions, which valgrind counts and which are nearly the same each time with the
 // same Go on the same processor (see tolerance).
 //
-//	go run ./internal/benchcheck
-//	go run ./internal/benchcheck -update
+//	go run ./internal/dev/benchcheck
+//	go run ./internal/dev/benchcheck -update
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 	"os/exec"
 )
 
-const baselineFile = "internal/benchcheck/baseline.txt"
+const baselineFile = "internal/dev/benchcheck/baseline.txt"
 
 func main() {
 	update := flag.Bool("update", false, "write the baseline")
@@ -56,7 +56,7 @@ func run(update bool) error {
 		fmt.Println("instructions were not compared:", why)
 	}
 	if err := compare(then, now); err != nil {
-		return fmt.Errorf("%w\nif that is meant: go run ./internal/benchcheck -update", err)
+		return fmt.Errorf("%w\nif that is meant: go run ./internal/dev/benchcheck -update", err)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func TestListFitsTheCore(t *testing.T) {
 			t.Errorf("two mutants are named %q", m.name)
 		}
 		seen[m.name] = true
-		source, err := os.ReadFile(filepath.Join("../..", m.file))
+		source, err := os.ReadFile(filepath.Join("../../..", m.file))
 		if err != nil {
 			t.Error(err)
 			continue

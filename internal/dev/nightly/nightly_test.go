@@ -13,7 +13,7 @@ import (
 
 // Every test of the core that runs random histories is in the table.
 func TestEveryPropertyRunsNightly(t *testing.T) {
-	files, err := filepath.Glob("../../admission/*_test.go")
+	files, err := filepath.Glob("../../../admission/*_test.go")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found %v, %v", files, err)
 	}

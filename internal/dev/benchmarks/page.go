@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/admitd/admit/internal/pagepart"
+	"github.com/admitd/admit/internal/dev/pagepart"
 )
 
 // The loads of admission/cost_bench_test.go, in the order of their tables.

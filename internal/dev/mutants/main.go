@@ -2,8 +2,8 @@
 // test minds. It fails if a broken core passes every test, or if the list names a
 // line that is not there any more.
 //
-//	go run ./internal/mutants
-//	go run ./internal/mutants -only cap
+//	go run ./internal/dev/mutants
+//	go run ./internal/dev/mutants -only cap
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-const list = "internal/mutants/mutants.txt"
+const list = "internal/dev/mutants/mutants.txt"
 
 func main() {
 	only := flag.String("only", "", "run only the mutants whose name matches this")

@@ -47,7 +47,7 @@ func checkImports(p *pass) {
 			if err != nil || pureImports[path] {
 				continue
 			}
-			why := "it is not among the packages known to be pure; pureImports in internal/archtest lists them"
+			why := "it is not among the packages known to be pure; pureImports in internal/dev/archtest lists them"
 			for _, b := range impureImports {
 				if matches(b.pkg, path) {
 					why = b.why

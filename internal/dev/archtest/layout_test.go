@@ -10,7 +10,7 @@ import (
 // and does not see what a go list inside it reads.
 func moduleRoot(t *testing.T) string {
 	t.Helper()
-	const root = "../.."
+	const root = "../../.."
 	if _, err := readSources(root); err != nil {
 		t.Fatal(err)
 	}
@@ -18,7 +18,7 @@ func moduleRoot(t *testing.T) string {
 }
 
 func TestLayout(t *testing.T) {
-	files, err := readSources("../..")
+	files, err := readSources("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@
 // It fails if a test does, or if an operation or a reason occurred so seldom that
 // the histories show little of it.
 //
-//	go run ./internal/nightly -histories 100000
+//	go run ./internal/dev/nightly -histories 100000
 package main
 
 import (
