@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/admitd/admit/internal/codec"
+	"github.com/admitd/admit/internal/rpc/codec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

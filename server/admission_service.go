@@ -6,7 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/bulk"
-	"github.com/admitd/admit/internal/trim"
+	"github.com/admitd/admit/internal/rpc/trim"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/bulk"
-	"github.com/admitd/admit/internal/codec"
+	"github.com/admitd/admit/internal/rpc/codec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

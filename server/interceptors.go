@@ -10,7 +10,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
 
-	"github.com/admitd/admit/internal/repeat"
+	"github.com/admitd/admit/internal/rpc/repeat"
 )
 
 // around goes round each handler: metrics and the log see every call as its caller

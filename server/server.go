@@ -21,8 +21,8 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/admitd/admit/internal/bulk"
-	"github.com/admitd/admit/internal/hangup"
-	"github.com/admitd/admit/internal/sockopt"
+	"github.com/admitd/admit/internal/rpc/hangup"
+	"github.com/admitd/admit/internal/rpc/sockopt"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/bench/system"
-	"github.com/admitd/admit/internal/codec"
+	"github.com/admitd/admit/internal/rpc/codec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )

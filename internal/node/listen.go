@@ -10,7 +10,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/sockopt"
+	"github.com/admitd/admit/internal/rpc/sockopt"
 )
 
 const (

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"github.com/admitd/admit/internal/sockopt/sockopttest"
+	"github.com/admitd/admit/internal/rpc/sockopt/sockopttest"
 )
 
 func TestEveryListenerSetsSocketOptions(t *testing.T) {

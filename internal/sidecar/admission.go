@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/admitd/admit/internal/trim"
+	"github.com/admitd/admit/internal/rpc/trim"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

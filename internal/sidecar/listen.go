@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"github.com/admitd/admit/internal/sockopt"
+	"github.com/admitd/admit/internal/rpc/sockopt"
 )
 
 // unixScheme begins the address of a Unix socket.

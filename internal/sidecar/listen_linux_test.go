@@ -3,7 +3,7 @@ package sidecar
 import (
 	"testing"
 
-	"github.com/admitd/admit/internal/sockopt/sockopttest"
+	"github.com/admitd/admit/internal/rpc/sockopt/sockopttest"
 )
 
 func TestTCPListenersSetSocketOptions(t *testing.T) {

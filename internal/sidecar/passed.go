@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/repeat"
+	"github.com/admitd/admit/internal/rpc/repeat"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

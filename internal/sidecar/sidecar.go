@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/codec"
-	"github.com/admitd/admit/internal/hangup"
+	"github.com/admitd/admit/internal/rpc/codec"
+	"github.com/admitd/admit/internal/rpc/hangup"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )

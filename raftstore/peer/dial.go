@@ -9,8 +9,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/admitd/admit/internal/localaddr"
-	"github.com/admitd/admit/internal/sockopt"
+	"github.com/admitd/admit/internal/rpc/localaddr"
+	"github.com/admitd/admit/internal/rpc/sockopt"
 )
 
 // tlsConn is a connection that the port closes when it closes.

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
-	"github.com/admitd/admit/internal/localaddr"
+	"github.com/admitd/admit/internal/rpc/localaddr"
 )
 
 var (

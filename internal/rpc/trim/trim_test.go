@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/admitd/admit/internal/trim"
+	"github.com/admitd/admit/internal/rpc/trim"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
