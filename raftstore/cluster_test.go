@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/clock"
 )
 

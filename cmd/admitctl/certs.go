@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
 )
 
 func (a *app) certsCommand() *cobra.Command {

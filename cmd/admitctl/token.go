@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/internal/tokens"
+	"github.com/admitd/admit/internal/auth/tokens"
 )
 
 func (a *app) tokenCommand() *cobra.Command {

@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
+	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/tokens"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/config"
 )
 

@@ -15,9 +15,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
+	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/tokens"
 )
 
 // followed is a member whose files change. It is not a whole node.

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
+	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/tokens"
 	"github.com/admitd/admit/server"
 )
 

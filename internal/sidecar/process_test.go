@@ -21,10 +21,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
+	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/node"
-	"github.com/admitd/admit/internal/tokens"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 

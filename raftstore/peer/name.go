@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
 )
 
 // OwnName returns the name that a node's own certificate gives it.

@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/admitd/admit/internal/certs"
+	"github.com/admitd/admit/internal/auth/certs"
 )
 
 // alpn keeps what is meant for another port from being taken for a member.

@@ -50,8 +50,8 @@ var layers = []layer{
 	{pkg: "./internal/clock", why: leafWhy},
 	{pkg: "./internal/logging", why: leafWhy},
 	{pkg: "./internal/buildinfo", why: leafWhy},
-	{pkg: "./internal/certs", why: leafWhy},
-	{pkg: "./internal/tokens", why: leafWhy},
+	{pkg: "./internal/auth/certs", why: leafWhy},
+	{pkg: "./internal/auth/tokens", why: leafWhy},
 	{pkg: "./internal/rpc/localaddr", why: leafWhy},
 	{pkg: "./internal/rpc/hangup", why: leafWhy},
 	{pkg: "./internal/rpc/sockopt/...", why: leafWhy},
@@ -81,7 +81,7 @@ var layers = []layer{
 	{pkg: "./internal/envoyimport", why: "it turns another's configuration into a policy, without a server",
 		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/descriptor"}},
 	{pkg: "./raftstore/...", why: storeWhy,
-		may: []string{"./admission", "./proto/admit/storage/...", "./internal/bulk", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/certs"},
+		may: []string{"./admission", "./proto/admit/storage/...", "./internal/bulk", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs"},
 		never: []ban{
 			{pkg: "google.golang.org/grpc/...", why: "the server speaks gRPC; the store returns Go errors", deep: true},
 			{pkg: "./proto/admit/v1", why: storageWhy, deep: true},
@@ -114,7 +114,7 @@ var layers = []layer{
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
 		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},
 		tests: []string{
-			"./internal/node", "./internal/config", "./internal/certs", "./internal/tokens", // to run beside a real node
+			"./internal/node", "./internal/config", "./internal/auth/certs", "./internal/auth/tokens", // to run beside a real node
 		},
 		never: []ban{
 			{pkg: "./server/...", why: "it asks nodes, it is none"},
@@ -126,12 +126,12 @@ var layers = []layer{
 
 	{pkg: "./cmd/admitd/...", why: "a main package turns flags into a config and runs a node or a sidecar",
 		may:   []string{"./internal/node", "./internal/sidecar", "./internal/config", "./internal/logging", "./internal/buildinfo"},
-		tests: []string{"./internal/certs"},
+		tests: []string{"./internal/auth/certs"},
 		never: []ban{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/certs", "./internal/tokens"},
+		may: []string{"./client", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/certs", "./internal/auth/tokens"},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 		},
