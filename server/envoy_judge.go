@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/descriptor"
+	"github.com/admitd/admit/internal/envoy/descriptor"
 )
 
 // judgedDescriptor is what became of one descriptor.

@@ -7,7 +7,7 @@ import (
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/descriptor"
+	"github.com/admitd/admit/internal/envoy/descriptor"
 )
 
 // The limits of a request of Envoy's.

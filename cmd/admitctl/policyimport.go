@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/admitd/admit/internal/envoyimport"
+	"github.com/admitd/admit/internal/envoy/envoyimport"
 	"github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )

@@ -76,10 +76,10 @@ var layers = []layer{
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
 		may: []string{"./admission", "./proto/admit/v1"}},
-	{pkg: "./internal/descriptor", why: "it turns descriptors into the core's words, and no more",
+	{pkg: "./internal/envoy/descriptor", why: "it turns descriptors into the core's words, and no more",
 		may: []string{"./admission"}},
-	{pkg: "./internal/envoyimport", why: "it turns another's configuration into a policy, without a server",
-		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/descriptor"}},
+	{pkg: "./internal/envoy/envoyimport", why: "it turns another's configuration into a policy, without a server",
+		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/envoy/descriptor"}},
 	{pkg: "./raftstore/...", why: storeWhy,
 		may: []string{"./admission", "./proto/admit/storage/...", "./internal/bulk", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs"},
 		never: []ban{
@@ -109,7 +109,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/bulk", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
+		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/bulk", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
 		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},
@@ -131,7 +131,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/certs", "./internal/auth/tokens"},
+		may: []string{"./client", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/certs", "./internal/auth/tokens"},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 		},

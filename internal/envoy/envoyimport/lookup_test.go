@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/descriptor"
+	"github.com/admitd/admit/internal/envoy/descriptor"
 )
 
 // given is a descriptor of a generated configuration. limit is how much it allows, by

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/descriptor"
-	"github.com/admitd/admit/internal/envoyimport"
+	"github.com/admitd/admit/internal/envoy/descriptor"
+	"github.com/admitd/admit/internal/envoy/envoyimport"
 	"github.com/admitd/admit/internal/policy"
 )
 

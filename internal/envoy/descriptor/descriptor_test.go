@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/descriptor"
+	"github.com/admitd/admit/internal/envoy/descriptor"
 )
 
 type match = map[string]string
