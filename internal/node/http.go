@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/admitd/admit/internal/page"
+	"github.com/admitd/admit/internal/node/page"
 	"github.com/admitd/admit/server"
 )
 

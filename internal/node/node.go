@@ -24,7 +24,7 @@ import (
 	"github.com/admitd/admit/internal/buildinfo"
 	"github.com/admitd/admit/internal/clock"
 	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/tracing"
+	"github.com/admitd/admit/internal/node/tracing"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/admitd/admit/internal/buildinfo"
-	"github.com/admitd/admit/internal/tracing"
+	"github.com/admitd/admit/internal/node/tracing"
 )
 
 // sendTraces makes what traces calls, where that is wanted. It ends after the server, so
