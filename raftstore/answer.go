@@ -1,8 +1,6 @@
 package raftstore
 
-import (
-	"github.com/admitd/admit/admission"
-)
+import "github.com/admitd/admit/admission"
 
 // answer gives the callers of an entry of this term their answers, right after
 // it was applied. The caller holds the read lock.

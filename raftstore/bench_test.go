@@ -1,12 +1,9 @@
 package raftstore
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
@@ -86,70 +83,4 @@ func BenchmarkRefuse(b *testing.B) {
 			}
 		}
 	})
-}
-
-// BenchmarkDigest measures what it costs to note the results of an entry of 64 Acquires,
-// half of them granted.
-func BenchmarkDigest(b *testing.B) {
-	var results []admission.Result
-	for i := range 32 {
-		tenant := fmt.Sprintf("tenant-%d", i)
-		results = append(results, &admission.AcquireResult{Decision: admission.Decision{Permit: admission.Permit{
-			Token: admission.Token{Index: uint64(i)}, Fence: 7, ExpiresIn: time.Minute, Pool: "mail", Tenant: tenant, Lane: "high",
-			State: admission.PermitLive,
-		}}}, &admission.AcquireResult{Decision: admission.Decision{Shed: &admission.Shed{Reason: admission.PoolCap}}})
-	}
-	var d digests
-	b.ReportAllocs()
-	for i := range b.N {
-		d.reset(d.after(uint64(i+1), results, nil))
-	}
-}
-
-// BenchmarkRestore measures what a start takes for each entry that a snapshot has, of a
-// million that are due.
-func BenchmarkRestore(b *testing.B) {
-	written := snapshotBytes(b, backlog(1_000_000))
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, _, err := readSnapshot(bytes.NewReader(written)); err != nil {
-			b.Fatal(err)
-		}
-	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1e6, "ns/entry")
-}
-
-// BenchmarkPersist measures what a snapshot takes for each entry, of a million.
-func BenchmarkPersist(b *testing.B) {
-	image := backlog(1_000_000).Snapshot()
-	b.ReportAllocs()
-	for b.Loop() {
-		if err := writeSnapshot(io.Discard, image, 0); err != nil {
-			b.Fatal(err)
-		}
-	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1e6, "ns/entry")
-}
-
-// backlog is a state with so many entries that are due, of a hundred tenants.
-func backlog(entries int) *admission.State {
-	st := admission.New()
-	index := uint64(0)
-	apply := func(op admission.Op) {
-		index++
-		st.Apply(admission.Entry{Index: index, T: admission.Instant(index * 1e6), W: admission.Wall(noon.UnixNano()), Ops: []admission.Op{op}})
-	}
-	p := testPolicy()
-	p.Pools[0].Limits = admission.LimitsPolicy{Entries: int64(entries), EntriesPerTenant: int64(entries)}
-	apply(admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision})
-	for from := 0; from < entries; from += 1000 {
-		due := &admission.Schedule{Pool: "mail"}
-		for i := from; i < from+1000; i++ {
-			due.Entries = append(due.Entries, admission.EntrySpec{
-				Tenant: fmt.Sprintf("tenant-%06d", i%100), Key: fmt.Sprintf("entry-%09d", i), Relative: true,
-			})
-		}
-		apply(due)
-	}
-	return st
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/bulk"
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // Request is one operation and what its answer is to show beside the result.
@@ -227,7 +228,7 @@ func partEnd(entries []admission.EntrySpec, from int) int {
 func (c *call) addItem(buf []byte, op admission.Op, it item) ([]byte, error) {
 	setNonce(op)
 	start := len(buf)
-	buf, err := appendOp(buf, op)
+	buf, err := format.AppendOp(buf, op)
 	if err != nil {
 		return nil, fmt.Errorf("propose: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -177,10 +178,10 @@ func TestWhoWasLeftOutIsTakenIn(t *testing.T) {
 	if err := os.MkdirAll(out.cfg.Dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	promised := identity{
-		Version: dataVersion, NodeID: newNodeID("n2"), ClusterID: first.ident.get().ClusterID, Standing: joining,
+	promised := disk.Identity{
+		Version: disk.DataVersion, NodeID: disk.NewNodeID("n2"), ClusterID: first.ident.Get().ClusterID, Standing: disk.Joining,
 	}
-	if err := writeIdentity(out.cfg.Dir, promised); err != nil {
+	if err := disk.WriteIdentity(out.cfg.Dir, promised); err != nil {
 		t.Fatal(err)
 	}
 	out.begin()

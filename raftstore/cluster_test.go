@@ -12,6 +12,7 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
 // testElectionTimeout is short for tests, and long for a machine that does much
@@ -217,9 +218,9 @@ func TestThreeNodesFoundACluster(t *testing.T) {
 	c.agree()
 	ids := make(map[string]bool)
 	for _, n := range c.nodes {
-		id := n.ident.get()
+		id := n.ident.Get()
 		ids[id.ClusterID] = true
-		if id.Standing != member {
+		if id.Standing != disk.Member {
 			t.Errorf("%s is %s", id.NodeID, id.Standing)
 		}
 		c.eventually("all know the leader", func() bool {
@@ -277,4 +278,15 @@ func TestGrantsSurviveTheLeader(t *testing.T) {
 	}
 	leader.comeBack()
 	c.agree()
+}
+
+func TestOnlyALeaderOfSeveralVotersNeedsOthers(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	if leader, follower := c.leader().needsOthers(), c.follower().needsOthers(); !leader || follower {
+		t.Errorf("the leader: %t, a follower: %t", leader, follower)
+	}
+	if startCluster(t, 1).leader().needsOthers() {
+		t.Error("the only voter needs others")
+	}
 }

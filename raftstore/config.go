@@ -91,8 +91,6 @@ const (
 	// that a member that was away for a while needs no snapshot.
 	trailingLogs       = 1024
 	memberTrailingLogs = 20_000
-	// keptSnapshots are how many snapshots are kept, the newest ones.
-	keptSnapshots = 2
 	// logCacheEntries bounds the newest entries kept in memory. An entry has up
 	// to maxEntryBytes, so they take 32 MiB at most.
 	logCacheEntries = 128

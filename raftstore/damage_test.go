@@ -5,18 +5,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	wal "github.com/hashicorp/raft-wal"
-	walfs "github.com/hashicorp/raft-wal/fs"
-	"github.com/hashicorp/raft-wal/segment"
-	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
 // closedNode returns a directory in which a node left a policy and a permit.
@@ -46,7 +42,7 @@ func refuses(t *testing.T, cfg Config) {
 // onlySegment returns the path of the only segment, and where what was written ends.
 func onlySegment(t *testing.T, cfg Config) (path string, end int64) {
 	t.Helper()
-	found, err := filepath.Glob(filepath.Join(cfg.Dir, walDir, "*.wal"))
+	found, err := filepath.Glob(filepath.Join(cfg.Dir, disk.WALDir, "*.wal"))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("segments %v, %v", found, err)
 	}
@@ -100,7 +96,7 @@ func TestAListOfSegmentsThatIsDamagedIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg, _ := closedNode(t)
 			path, _ := onlySegment(t, cfg)
-			if err := damage(filepath.Join(cfg.Dir, walDir, "wal-meta.db")); err != nil {
+			if err := damage(filepath.Join(cfg.Dir, disk.WALDir, "wal-meta.db")); err != nil {
 				t.Fatal(err)
 			}
 			refuses(t, cfg)
@@ -116,7 +112,7 @@ func TestAListOfSegmentsThatIsDamagedIsRefused(t *testing.T) {
 func TestAListOfSegmentsThatCannotBeWrittenIsRefused(t *testing.T) {
 	const page, flags, freelist, first = 4096, 8, 0x10, 16
 	cfg, _ := closedNode(t)
-	path := filepath.Join(cfg.Dir, walDir, "wal-meta.db")
+	path := filepath.Join(cfg.Dir, disk.WALDir, "wal-meta.db")
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -139,7 +135,7 @@ func TestAListOfSegmentsThatCannotBeWrittenIsRefused(t *testing.T) {
 // A node that the log does not know would wait for ever.
 func TestAnIdentityThatIsAnotherNodesIsRefused(t *testing.T) {
 	cfg, _ := closedNode(t)
-	if err := writeIdentity(cfg.Dir, identity{Version: dataVersion, NodeID: newNodeID(""), ClusterID: "c", Standing: member}); err != nil {
+	if err := disk.WriteIdentity(cfg.Dir, disk.Identity{Version: disk.DataVersion, NodeID: disk.NewNodeID(""), ClusterID: "c", Standing: disk.Member}); err != nil {
 		t.Fatal(err)
 	}
 	refuses(t, cfg)
@@ -147,13 +143,13 @@ func TestAnIdentityThatIsAnotherNodesIsRefused(t *testing.T) {
 
 func TestALogsEndThatIsDamagedIsRefused(t *testing.T) {
 	cfg, _ := closedNode(t)
-	flipByte(t, filepath.Join(cfg.Dir, logEndFile), 3)
+	flipByte(t, filepath.Join(cfg.Dir, disk.LogEndFile), 3)
 	refuses(t, cfg)
 }
 
 func TestDataIsNotFoundedAnewForLackOfItsIdentity(t *testing.T) {
 	cfg, _ := closedNode(t)
-	for _, name := range []string{identityFile, walDir} {
+	for _, name := range []string{disk.IdentityFile, disk.WALDir} {
 		if err := os.RemoveAll(filepath.Join(cfg.Dir, name)); err != nil {
 			t.Fatal(err)
 		}
@@ -165,7 +161,7 @@ func TestDataIsNotFoundedAnewForLackOfItsIdentity(t *testing.T) {
 // and a log's end that a power failure set back.
 func TestAWriteCutShortIsDropped(t *testing.T) {
 	cfg, token := closedNode(t)
-	w, err := openWAL(filepath.Join(cfg.Dir, walDir), hclog.NewNullLogger())
+	w, err := disk.OpenWAL(filepath.Join(cfg.Dir, disk.WALDir), hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,41 +177,16 @@ func TestAWriteCutShortIsDropped(t *testing.T) {
 	}
 	path, end := onlySegment(t, cfg)
 	overwrite(t, path, end-24, make([]byte, 24))
-	overwrite(t, filepath.Join(cfg.Dir, logEndFile), 0, appendLogEnd(last-1))
+	overwrite(t, filepath.Join(cfg.Dir, disk.LogEndFile), 0, disk.AppendLogEnd(last-1))
 	n := startNode(t, cfg, clock.System())
 	if got := n.release(token); got != admission.LeaseReleased {
 		t.Errorf("release: %v", got)
 	}
 }
 
-// fullDisk has no room for another segment.
-type fullDisk struct{ types.SegmentFiler }
-
-func (fullDisk) Create(types.SegmentInfo) (types.SegmentWriter, error) { return nil, syscall.ENOSPC }
-
-func TestAFullDiskIsNamed(t *testing.T) {
-	const size = 64 << 10
-	dir := t.TempDir()
-	segments := &walSegments{SegmentFiler: segment.NewFiler(dir, walfs.New())}
-	w, err := wal.Open(dir, wal.WithCodec(logCodec{}), wal.WithSegmentFiler(segments), wal.WithSegmentSize(size),
-		wal.WithLogger(hclog.NewNullLogger()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { w.Close() })
-	segments.SegmentFiler = fullDisk{segments.SegmentFiler}
-	log := &walLog{w, segments}
-	for i := uint64(1); err == nil && i < 5; i++ {
-		err = log.StoreLogs([]*raft.Log{{Index: i, Term: 1, Data: make([]byte, size/2)}})
-	}
-	if !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestALogsEndThatIsMissingIsMade(t *testing.T) {
 	cfg, token := closedNode(t)
-	path := filepath.Join(cfg.Dir, logEndFile)
+	path := filepath.Join(cfg.Dir, disk.LogEndFile)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/disk"
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // A transfer that hangs makes a leader that takes nothing (hashicorp/raft#696).
@@ -54,7 +56,7 @@ func TestSnapshotsThatDoNotHelpEndTheStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	var b bytes.Buffer
-	if err := writeSnapshot(&b, n.fsm.image(), 0); err != nil {
+	if err := format.WriteSnapshot(&b, n.fsm.image(), 0); err != nil {
 		t.Fatal(err)
 	}
 	install := func() {
@@ -89,7 +91,7 @@ func TestSnapshotsThatDoNotHelpEndTheStore(t *testing.T) {
 func TestUnfinishedSnapshotsMakeRoom(t *testing.T) {
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
-	left := filepath.Join(n.cfg.Dir, snapshotsDir, "1-1-1"+tmpSuffix)
+	left := filepath.Join(n.cfg.Dir, disk.SnapshotsDir, "1-1-1"+disk.TmpSuffix)
 	leave := func() {
 		if err := os.Mkdir(left, 0o755); err != nil {
 			t.Fatal(err)

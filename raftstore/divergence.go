@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/raftstore/internal/format"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -19,20 +20,20 @@ var errDiverged = errors.New("this node has decided otherwise than most of the c
 	"join anew, with an empty data directory")
 
 // nextCheck returns what an entry at a time is to tell, or zero.
-func (t *term) nextCheck(at admission.Instant) (c check) {
+func (t *term) nextCheck(at admission.Instant) (c format.Check) {
 	if t.s.cluster == nil || at.Sub(t.checked) < checkEvery {
-		return check{}
+		return format.Check{}
 	}
 	t.checked = at
-	t.s.fsm.read(func(*admission.State) { c = t.s.fsm.digests.last })
+	t.s.fsm.read(func(*admission.State) { c = t.s.fsm.digests.Last })
 	return c
 }
 
 // compare is called by the fsm with a digest of the leader's and this node's own. A
 // node that follows has nothing to do where they are equal. One that leads has the
 // others' to look at: it may be the one that is wrong.
-func (s *Store) compare(theirs check, own uint64) {
-	if s.cluster == nil || own == theirs.digest && s.ending.Load() == nil {
+func (s *Store) compare(theirs format.Check, own uint64) {
+	if s.cluster == nil || own == theirs.Digest && s.ending.Load() == nil {
 		return
 	}
 	select {
@@ -42,7 +43,7 @@ func (s *Store) compare(theirs check, own uint64) {
 	}
 	s.waiters.Go(func() {
 		defer func() { <-s.cluster.comparing }()
-		if err := s.cluster.sideWithMost(check{theirs.index, own}, theirs.digest); err != nil {
+		if err := s.cluster.sideWithMost(format.Check{theirs.Index, own}, theirs.Digest); err != nil {
 			s.fail(err)
 		}
 	})
@@ -52,7 +53,7 @@ func (s *Store) compare(theirs check, own uint64) {
 // returns an error if it is not with this node. Where all have told theirs and nobody
 // has most behind him, the leader is right; where some have not in time, nobody is,
 // and the next check tells.
-func (m *membership) sideWithMost(own check, leaders uint64) error {
+func (m *membership) sideWithMost(own format.Check, leaders uint64) error {
 	ctx, cancel := context.WithTimeout(m.ctx, transportTimeouts*m.cfg.ElectionTimeout)
 	defer cancel()
 	timer := time.NewTimer(0)
@@ -79,17 +80,17 @@ func (m *membership) sideWithMost(own check, leaders uint64) error {
 }
 
 // judge returns an error if this node's digest is not the one that is right.
-func (m *membership) judge(own check, right uint64, votes map[uint64]int) error {
-	if own.digest == right || m.ctx.Err() != nil {
+func (m *membership) judge(own format.Check, right uint64, votes map[uint64]int) error {
+	if own.Digest == right || m.ctx.Err() != nil {
 		return nil
 	}
 	return fmt.Errorf("%w: after entry %d its results come to %016x, and others' to %016x (voters by digest: %v)",
-		errDiverged, own.index, own.digest, right, votes)
+		errDiverged, own.Index, own.Digest, right, votes)
 }
 
 // digestsAt asks the voters, all at once and for an election timeout at most, and
 // returns how many have which digest, and how many voters there are.
-func (m *membership) digestsAt(ctx context.Context, own check) (votes map[uint64]int, all int) {
+func (m *membership) digestsAt(ctx context.Context, own format.Check) (votes map[uint64]int, all int) {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.ElectionTimeout)
 	defer cancel()
 	voters := m.s.voters()
@@ -97,11 +98,11 @@ func (m *membership) digestsAt(ctx context.Context, own check) (votes map[uint64
 	var asking sync.WaitGroup
 	for i, v := range voters {
 		if string(v.ID) == m.s.nodeID {
-			told[i] = &own.digest
+			told[i] = &own.Digest
 			continue
 		}
 		asking.Go(func() {
-			r, err := m.port.CallMember(ctx, string(v.ID), peer.AddrOf(v.Address), peer.Request{DigestAt: own.index})
+			r, err := m.port.CallMember(ctx, string(v.ID), peer.AddrOf(v.Address), peer.Request{DigestAt: own.Index})
 			if err == nil {
 				told[i] = r.Digest
 			}

@@ -35,5 +35,6 @@
 // process, loudly; nothing here does. One process at a time uses a data
 // directory; a second is refused with [ErrInUse].
 //
+// Package internal/format encodes commands and snapshots, and internal/disk stores them.
 // DESIGN.md, beside this file, gives reasons.
 package raftstore

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/admitd/admit/raftstore/internal/disk"
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // NotLeaderError says that another node leads. Nothing was done.
@@ -43,6 +46,14 @@ var (
 	ErrOutcomeUnknown = errors.New("it is not known whether the operation was done")
 	// ErrShuttingDown says that the store is closing. Nothing was done.
 	ErrShuttingDown = errors.New("the store is shutting down")
+
+	// ErrCorrupt reports damaged data in the log or a snapshot. The node stops.
+	ErrCorrupt = format.ErrCorrupt
+	// ErrUnknownFormat reports data written by a newer version. The node stops, because
+	// skipping what other nodes apply would make it diverge.
+	ErrUnknownFormat = format.ErrUnknownFormat
+	// ErrInUse reports that another process holds the data directory.
+	ErrInUse = disk.ErrInUse
 )
 
 // proposalError turns what raft says of a proposal into what is known about it.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
 func (n *node) waitFailed() {
@@ -74,11 +75,11 @@ func TestOneProcessAtATimeUsesADataDirectory(t *testing.T) {
 
 func TestAnUnfinishedFoundingIsRepeated(t *testing.T) {
 	dir := t.TempDir()
-	path := filepath.Join(dir, walDir)
+	path := filepath.Join(dir, disk.WALDir)
 	if err := os.Mkdir(path, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	w, err := openWAL(path, hclog.NewNullLogger())
+	w, err := disk.OpenWAL(path, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +94,7 @@ func TestAnUnfinishedFoundingIsRepeated(t *testing.T) {
 }
 
 func TestDataThatDoesNotBelongTogetherIsRefused(t *testing.T) {
-	for name, lose := range map[string]string{"the identity is lost": identityFile, "the log is lost": walDir} {
+	for name, lose := range map[string]string{"the identity is lost": disk.IdentityFile, "the log is lost": disk.WALDir} {
 		n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 		n.applyPolicy(testPolicy())
 		if err := n.Close(); err != nil {
@@ -121,7 +122,7 @@ func TestADamagedLogIsFound(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	segments, err := filepath.Glob(filepath.Join(n.cfg.Dir, walDir, "*.wal"))
+	segments, err := filepath.Glob(filepath.Join(n.cfg.Dir, disk.WALDir, "*.wal"))
 	if err != nil || len(segments) != 1 {
 		t.Fatalf("segments %v, %v", segments, err)
 	}
@@ -227,4 +228,22 @@ func TestCallsEndWithTheirContext(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Its followers may have the entry, so that the leader can tell neither yes nor no.
+func TestALeaderWhoseFlushFailsGrantsNothing(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	leader := c.leader()
+	leader.applyPolicy(testPolicy())
+	if err := leader.end.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := leader.Do(t.Context(), Request{Op: acquireOp("acme")}); !errors.Is(err, ErrOutcomeUnknown) {
+		t.Errorf("the caller is told %v", err)
+	}
+	leader.waitFailed()
+	leader.Close()
+	c.leader().mustAcquire("acme")
+	c.agree()
 }

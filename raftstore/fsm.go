@@ -12,6 +12,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // fsm feeds the log to the core. All methods of raft.BatchingFSM run on one
@@ -28,14 +29,14 @@ type fsm struct {
 	// applied is called after each entry, before the next one is.
 	applied func(e admission.Entry, proposal uint64, results []admission.Result)
 	// checked is told of each digest of the leader's, and this node's own.
-	checked func(theirs check, own uint64)
+	checked func(theirs format.Check, own uint64)
 	// grown is called when the log holds so much that no snapshot does.
 	grown func(entries uint64, bytes int64)
 
 	mu sync.RWMutex // guards what follows; st.Snapshot needs the write lock too
 	st *admission.State
 	// digests are of the results of all entries. A single node does not report them.
-	digests digests
+	digests format.Digests
 	alone   bool
 
 	replay *replayGuard
@@ -91,7 +92,7 @@ func (f *fsm) apply(l *raft.Log) error {
 		return f.broken
 	}
 	began := f.clk.Now()
-	entry, stamp, err := decodeCommand(l.Index, l.Data)
+	entry, stamp, err := format.DecodeCommand(l.Index, l.Data)
 	if err != nil {
 		return f.stop(l.Index, err)
 	}
@@ -99,7 +100,7 @@ func (f *fsm) apply(l *raft.Log) error {
 	f.mu.Lock()
 	results := f.st.Apply(entry)
 	f.mu.Unlock()
-	if err := f.digest(l.Index, stamp.check, results); err != nil {
+	if err := f.digest(l.Index, stamp.Check, results); err != nil {
 		return f.stop(l.Index, err)
 	}
 	if f.st.FeatureLevel() != level {
@@ -114,7 +115,7 @@ func (f *fsm) apply(l *raft.Log) error {
 	if f.live.Load() {
 		f.metrics.clockOffset.Set(f.clk.Now().Wall.Sub(time.Unix(0, int64(entry.W))).Seconds())
 	}
-	f.applied(entry, stamp.proposal, results)
+	f.applied(entry, stamp.Proposal, results)
 	f.metrics.applySeconds.Observe(f.clk.Now().Since(began).Seconds())
 	return nil
 }
@@ -129,11 +130,11 @@ func (f *fsm) stop(index uint64, err error) error {
 // digest notes what an entry came to, and has the leader's digest compared if the entry
 // told one. Others read meanwhile: only this goroutine changes the state, the results
 // and the digests.
-func (f *fsm) digest(index uint64, told check, results []admission.Result) error {
-	own, known := f.digests.at(told.index)
-	after := f.digests.after(index, results, f.st.Ended())
+func (f *fsm) digest(index uint64, told format.Check, results []admission.Result) error {
+	own, known := f.digests.At(told.Index)
+	after := f.digests.After(index, results, f.st.Ended())
 	f.mu.Lock()
-	f.digests.reset(after)
+	f.digests.Reset(after)
 	f.mu.Unlock()
 	if known {
 		if err := f.replay.logged(index, told, own); err != nil {
@@ -153,13 +154,13 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	defer f.mu.Unlock()
 	f.entries, f.bytes = 0, 0
 	return &imageSnapshot{
-		image: f.st.Snapshot(), results: f.digests.last.digest, clk: f.clk, took: f.metrics.snapshotSeconds.Observe,
+		image: f.st.Snapshot(), results: f.digests.Last.Digest, clk: f.clk, took: f.metrics.snapshotSeconds.Observe,
 	}, nil
 }
 
 // Restore replaces the state by a snapshot's, or changes nothing.
 func (f *fsm) Restore(r io.ReadCloser) error {
-	st, results, err := readSnapshot(r)
+	st, results, err := format.ReadSnapshot(r)
 	if err == nil {
 		err = f.upgraded(st.FeatureLevel())
 	}
@@ -173,7 +174,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.st, f.replay.base = st, st.Index()
-	f.digests.reset(check{st.Index(), results})
+	f.digests.Reset(format.Check{st.Index(), results})
 	f.entries, f.bytes = 0, 0
 	f.metrics.appliedIndex.Set(float64(st.Index()))
 	f.seen.Store(f.opened())
@@ -213,7 +214,7 @@ func (f *fsm) index() (index uint64) {
 func (f *fsm) decided() (index uint64, digest *uint64) {
 	f.read(func(st *admission.State) {
 		index = st.Index()
-		if d, known := f.digests.at(index); known && !f.alone {
+		if d, known := f.digests.At(index); known && !f.alone {
 			digest = &d
 		}
 	})
@@ -237,7 +238,7 @@ type imageSnapshot struct {
 // Persist writes the picture; raft cancels the sink if it fails.
 func (s *imageSnapshot) Persist(sink raft.SnapshotSink) error {
 	start := s.clk.Now()
-	if err := writeSnapshot(sink, s.image, s.results); err != nil {
+	if err := format.WriteSnapshot(sink, s.image, s.results); err != nil {
 		return err
 	}
 	s.took(s.clk.Now().Since(start).Seconds())

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
 // compact has n take snapshots and drop the log before the older one that it keeps.
@@ -14,7 +16,7 @@ func (c *testCluster) compact(n *node) {
 	if err := n.raft.ReloadConfig(reload); err != nil {
 		c.t.Fatal(err)
 	}
-	for range keptSnapshots + 1 {
+	for range disk.KeptSnapshots + 1 {
 		c.leader().applyPolicy(testPolicy())
 		c.agree()
 		n.snapshot()
@@ -50,7 +52,7 @@ func (c *testCluster) install(n *node) {
 	n.comeBack()
 	c.agree()
 	c.eventually("it is ready", n.Ready)
-	if got := n.snapshots.lastOpened(); got <= n.held {
+	if got := n.snapshots.LastOpened(); got <= n.held {
 		c.t.Fatalf("no snapshot was installed: the last one restored ends at %d, the old log at %d", got, n.held)
 	}
 }
@@ -81,8 +83,8 @@ func TestAMemberRestartsRightAfterAnInstall(t *testing.T) {
 	if err := behind.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if last, err := lastIndex(filepath.Join(behind.cfg.Dir, walDir)); err != nil || behind.end.index > last {
-		t.Errorf("log-end is %d and the log ends at %d (%v): earlier versions refuse that", behind.end.index, last, err)
+	if last, err := disk.LastIndex(filepath.Join(behind.cfg.Dir, disk.WALDir)); err != nil || behind.end.Index > last {
+		t.Errorf("log-end is %d and the log ends at %d (%v): earlier versions refuse that", behind.end.Index, last, err)
 	}
 	behind.comeBack()
 	c.replicates(behind)
@@ -91,8 +93,8 @@ func TestAMemberRestartsRightAfterAnInstall(t *testing.T) {
 func TestAMemberRestartsInTheMiddleOfAnInstall(t *testing.T) {
 	t.Parallel()
 	c, behind := farBehind(t)
-	sent := filepath.Dir(newestSnapshot(t, c.leader().cfg.Dir, stateFile))
-	if err := os.CopyFS(filepath.Join(behind.cfg.Dir, snapshotsDir, filepath.Base(sent)), os.DirFS(sent)); err != nil {
+	sent := filepath.Dir(newestSnapshot(t, c.leader().cfg.Dir, disk.StateFile))
+	if err := os.CopyFS(filepath.Join(behind.cfg.Dir, disk.SnapshotsDir, filepath.Base(sent)), os.DirFS(sent)); err != nil {
 		t.Fatal(err)
 	}
 	// The same leader would send the snapshot again. A new one continues after it.
@@ -112,10 +114,10 @@ func TestALeaderWithDamagedSnapshotsCatchesAMemberUp(t *testing.T) {
 		snapshots int
 		compacted bool
 	}{
-		"newest":                         {stateFile, 1, false},
-		"newest, log compacted":          {stateFile, 1, true},
+		"newest":                         {disk.StateFile, 1, false},
+		"newest, log compacted":          {disk.StateFile, 1, true},
 		"newest metadata, log compacted": {"meta.json", 1, true},
-		"all":                            {stateFile, keptSnapshots, false},
+		"all":                            {disk.StateFile, disk.KeptSnapshots, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -130,12 +132,12 @@ func TestALeaderWithDamagedSnapshotsCatchesAMemberUp(t *testing.T) {
 				}
 				leader = c.leader()
 			}
-			all, err := leader.snapshots.whole()
+			all, err := leader.snapshots.Whole()
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, m := range all[:tc.snapshots] {
-				flipByte(t, filepath.Join(leader.cfg.Dir, snapshotsDir, m.ID, tc.file), 0)
+				flipByte(t, filepath.Join(leader.cfg.Dir, disk.SnapshotsDir, m.ID, tc.file), 0)
 			}
 			c.install(behind)
 			c.replicates(behind)

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -55,7 +56,7 @@ func newMembership(s *Store) (*membership, error) {
 
 // Hello says who this node is.
 func (m *membership) Hello() peer.Hello {
-	id := m.s.ident.get()
+	id := m.s.ident.Get()
 	return peer.Hello{NodeID: id.NodeID, ClusterID: id.ClusterID, Levels: peer.Levels{Min: id.Version, Max: int(m.s.cfg.maxLevel)}}
 }
 
@@ -66,14 +67,14 @@ func (m *membership) Admit(from peer.Hello) error {
 	switch {
 	case from.ClusterID == "" || from.To != m.s.nodeID:
 		return errors.New("raft is for members")
-	case from.ClusterID == m.s.ident.get().ClusterID:
+	case from.ClusterID == m.s.ident.Get().ClusterID:
 		return nil
 	}
 	return m.enter(from.ClusterID)
 }
 
 func (m *membership) enter(clusterID string) error {
-	if err := m.s.ident.enter(clusterID); err != nil {
+	if err := m.s.ident.Enter(clusterID); err != nil {
 		return err
 	}
 	m.left.Do(func() {
@@ -96,7 +97,7 @@ func (m *membership) Answer(ctx context.Context, from peer.Hello, r peer.Request
 		err = m.s.addMember(ctx, from.NodeID, from.PeerAddr)
 	case r.DigestAt > 0:
 		m.s.fsm.read(func(*admission.State) {
-			if digest, known := m.s.fsm.digests.at(r.DigestAt); known {
+			if digest, known := m.s.fsm.digests.At(r.DigestAt); known {
 				reply.Digest = &digest
 			}
 		})
@@ -109,10 +110,10 @@ func (m *membership) Answer(ctx context.Context, from peer.Hello, r peer.Request
 }
 
 func (m *membership) info() peer.Info {
-	id := m.s.ident.get()
+	id := m.s.ident.Get()
 	in := peer.Info{
 		NodeID: id.NodeID, ClusterID: id.ClusterID, PeerAddr: m.cfg.Advertise, GRPCAddr: m.cfg.GRPCAddr,
-		Founded: id.Standing == member, Expect: m.cfg.Expect,
+		Founded: id.Standing == disk.Member, Expect: m.cfg.Expect,
 		Wall: m.s.clk.Now().Wall.UnixNano(), MaxLevel: int(m.s.cfg.maxLevel),
 	}
 	in.Applied, in.Digest = m.s.fsm.decided()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // proposal is an entry on its way through the log.
@@ -137,7 +138,7 @@ func (t *term) send(items []*item, bytes int) {
 	t.mu.Unlock()
 	p.beginSpans(t.number)
 	at, w := t.at(p.sealed)
-	data, err := encodeCommand(stamp{p.id, at, w, t.nextCheck(at)}, ops, bytes)
+	data, err := format.EncodeCommand(format.Stamp{p.id, at, w, t.nextCheck(at)}, ops, bytes)
 	if err != nil {
 		p.err = err
 		t.returned <- p

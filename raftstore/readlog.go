@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/raftstore/internal/disk"
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // ReadLog calls each with the commands of the log in dir from an index on, in
@@ -16,19 +18,19 @@ import (
 // What was compacted is not there any more; the last entries may be some that were
 // never committed.
 func ReadLog(dir string, from uint64, each func(term uint64, e admission.Entry) error) (err error) {
-	if _, err := readIdentity(dir); err != nil {
+	if _, err := disk.ReadIdentity(dir); err != nil {
 		return err // before anything is made there
 	}
-	lock, err := lockDir(dir)
+	lock, err := disk.LockDir(dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	path := filepath.Join(dir, walDir)
-	if err := checkWAL(path); err != nil {
+	path := filepath.Join(dir, disk.WALDir)
+	if err := disk.CheckWAL(path); err != nil {
 		return err
 	}
-	log, err := openWAL(path, hclog.NewNullLogger())
+	log, err := disk.OpenWAL(path, hclog.NewNullLogger())
 	if err != nil {
 		return err
 	}
@@ -57,7 +59,7 @@ func readCommand(log raft.LogStore, index uint64, each func(term uint64, e admis
 	if l.Type != raft.LogCommand {
 		return nil
 	}
-	e, _, err := decodeCommand(l.Index, l.Data)
+	e, _, err := format.DecodeCommand(l.Index, l.Data)
 	if err != nil {
 		return fmt.Errorf("read log entry %d: %w", index, err)
 	}

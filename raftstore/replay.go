@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // digestFile holds the digest of the results that this node last applied, little endian:
@@ -37,7 +39,7 @@ type replayGuard struct {
 	// base is the index of the snapshot that was restored last.
 	base uint64
 	// recorded and recordedBase are what the previous process wrote, or zero.
-	recorded     check
+	recorded     format.Check
 	recordedBase uint64
 }
 
@@ -51,28 +53,28 @@ func openReplayGuard(dir string, lastStored uint64) (*replayGuard, error) {
 		return nil, errors.Join(fmt.Errorf("read the result digest: %w", err), file.Close())
 	}
 	g, le := &replayGuard{file: file, lastStored: lastStored}, binary.LittleEndian
-	recorded := check{le.Uint64(b[8:]), le.Uint64(b[16:])}
-	if le.Uint32(b[24:]) == crc32.Checksum(b[:24], castagnoli) && recorded.index <= lastStored {
+	recorded := format.Check{le.Uint64(b[8:]), le.Uint64(b[16:])}
+	if le.Uint32(b[24:]) == crc32.Checksum(b[:24], format.Castagnoli) && recorded.Index <= lastStored {
 		g.recorded, g.recordedBase = recorded, le.Uint64(b[:])
 	}
 	return g, nil
 }
 
 // applied verifies the digest after a replayed entry, or records it after a new one.
-func (g *replayGuard) applied(own check) error {
+func (g *replayGuard) applied(own format.Check) error {
 	switch {
 	// A snapshot before recordedBase may have no digest: level 1 binaries kept none on a single node.
-	case own.index == g.recorded.index && g.base >= g.recordedBase:
-		return sameResults(g.recorded, own.digest)
-	case own.index <= g.lastStored:
+	case own.Index == g.recorded.Index && g.base >= g.recordedBase:
+		return sameResults(g.recorded, own.Digest)
+	case own.Index <= g.lastStored:
 		return nil // a replay that may still fail must not vouch for the next one
 	}
 	var b [digestSize]byte
 	le := binary.LittleEndian
 	le.PutUint64(b[:], g.base)
-	le.PutUint64(b[8:], own.index)
-	le.PutUint64(b[16:], own.digest)
-	le.PutUint32(b[24:], crc32.Checksum(b[:24], castagnoli))
+	le.PutUint64(b[8:], own.Index)
+	le.PutUint64(b[16:], own.Digest)
+	le.PutUint32(b[24:], crc32.Checksum(b[:24], format.Castagnoli))
 	if _, err := g.file.WriteAt(b[:], 0); err != nil {
 		return fmt.Errorf("record the result digest: %w", err)
 	}
@@ -81,16 +83,16 @@ func (g *replayGuard) applied(own check) error {
 
 // logged verifies a leader's digest in the entry at index. It matters only for a replay
 // without a record of our own, which is better evidence: that leader may have diverged.
-func (g *replayGuard) logged(index uint64, leader check, own uint64) error {
-	if index > g.lastStored || g.recorded.index > 0 {
+func (g *replayGuard) logged(index uint64, leader format.Check, own uint64) error {
+	if index > g.lastStored || g.recorded.Index > 0 {
 		return nil
 	}
 	return sameResults(leader, own)
 }
 
-func sameResults(want check, got uint64) error {
-	if got == want.digest {
+func sameResults(want format.Check, got uint64) error {
+	if got == want.Digest {
 		return nil
 	}
-	return fmt.Errorf("%w (digest %016x after log entry %d, expected %016x)", errReplay, got, want.index, want.digest)
+	return fmt.Errorf("%w (digest %016x after log entry %d, expected %016x)", errReplay, got, want.Index, want.Digest)
 }

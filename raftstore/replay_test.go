@@ -9,6 +9,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // decideOffLog changes the state behind the log's back, so that later results differ
@@ -62,7 +63,7 @@ func TestReplayWithoutARecordUsesLoggedDigests(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
-	data, err := encodeCommand(stamp{check: check{index: n.index(), digest: 1}}, nil, 0)
+	data, err := format.EncodeCommand(format.Stamp{Check: format.Check{Index: n.index(), Digest: 1}}, nil, 0)
 	if err := errors.Join(err, outcome(n.raft.Apply(data, 0))); err != nil {
 		t.Fatal(err)
 	}

@@ -8,14 +8,6 @@ import (
 	"github.com/admitd/admit/internal/clock"
 )
 
-// fullSchedule has every field set, including those of level 2.
-func fullSchedule() *admission.Schedule {
-	return &admission.Schedule{Pool: "mail", RequestID: "r", Offset: 128, Digest: 1 << 63, Entries: []admission.EntrySpec{{
-		Tenant: "acme", Key: "k", Category: "otp", Route: "r", Group: "g", DueAt: -5, DueIn: 6,
-		Relative: true, MaxAttempts: 3, Every: 7, Cadence: "c", Dedupe: true, Rerun: true,
-	}}}
-}
-
 func TestSplitScheduleIsAppliedOnce(t *testing.T) {
 	request := func(entries int) *admission.Schedule {
 		op := &admission.Schedule{Pool: "mail", RequestID: "load"}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -113,13 +114,13 @@ func seesAll(a peer.Info, set []peer.Info) bool {
 // found has the others promise to be of the cluster, and returns its voters when
 // all have.
 func (m *membership) found(set []peer.Info) ([]raft.Server, error) {
-	if err := m.s.ident.found(); err != nil {
-		if m.s.ident.get().Standing == joining {
+	if err := m.s.ident.Found(); err != nil {
+		if m.s.ident.Get().Standing == disk.Joining {
 			return nil, nil // another was faster
 		}
 		return nil, err
 	}
-	clusterID := m.s.ident.get().ClusterID
+	clusterID := m.s.ident.Get().ClusterID
 	var voters []raft.Server
 	for _, in := range set {
 		voters = append(voters, raft.Server{ID: raft.ServerID(in.NodeID), Address: peer.Target(in.NodeID, in.PeerAddr)})
@@ -139,8 +140,8 @@ func (m *membership) found(set []peer.Info) ([]raft.Server, error) {
 // without: it asks to be. One that is a member already is told so by its leader's first
 // call.
 func (m *membership) rejoin() {
-	id := m.s.ident.get()
-	if id.Standing != joining {
+	id := m.s.ident.Get()
+	if id.Standing != disk.Joining {
 		return
 	}
 	others := m.ask(m.ctx, m.seeds())

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -21,29 +22,30 @@ func (s *Store) open() error {
 		return err
 	}
 	var err error
-	if s.wal, s.snapshots, err = openLogAndSnapshots(dir, s.end, s.closing, logger); err != nil {
+	if s.wal, s.snapshots, err = disk.OpenLogAndSnapshots(dir, s.end, s.closing, logger); err != nil {
 		return err
 	}
 	if s.held, err = s.wal.LastIndex(); err != nil {
 		return fmt.Errorf("read the end of the log: %w", err)
 	}
-	s.disk = &overlap{needsOthers: s.needsOthers, failStop: &failStop{
-		// A disk is slow in real time, whatever s.clk shows: a build for tests may make
-		// both wrong, which is no more than a limit that is a little off.
-		durable: s.wal, clk: clock.System(), limit: s.cfg.WriteLimit, fatal: s.fail,
-		wrote:    func(d time.Duration) { s.metrics.writeSeconds.Observe(d.Seconds()) },
-		appended: s.appended,
-	}}
-	s.disk.oldest, s.fsm.opened = s.snapshots.oldest, s.snapshots.lastOpened
+	// A disk is slow in real time, whatever s.clk shows: a build for tests may make
+	// both wrong, which is no more than a limit that is a little off.
+	log := disk.NewFailStop(s.wal, clock.System(), s.cfg.WriteLimit, disk.Hooks{
+		Fatal:    s.fail,
+		Wrote:    func(d time.Duration) { s.metrics.writeSeconds.Observe(d.Seconds()) },
+		Appended: s.appended,
+		Oldest:   s.snapshots.Oldest,
+	})
+	s.disk, s.fsm.opened = disk.NewOverlap(log, s.needsOthers), s.snapshots.LastOpened
 	if s.fsm.replay, err = openReplayGuard(dir, s.held); err != nil {
 		return err
 	}
 	s.reportLevel()
-	standing := s.ident.get().Standing
+	standing := s.ident.Get().Standing
 	if s.cfg.Cluster == nil {
 		return s.startRaft(s.alone(standing))
 	}
-	if s.cluster, err = newMembership(s); err != nil || standing == seeking || standing == founding {
+	if s.cluster, err = newMembership(s); err != nil || standing == disk.Seeking || standing == disk.Founding {
 		return err
 	}
 	return s.startRaft(nil)
@@ -53,13 +55,13 @@ func (s *Store) open() error {
 // holds none.
 func (s *Store) identify() (err error) {
 	var known bool
-	if s.ident, known, err = readIdent(s.cfg.Dir); err != nil {
+	if s.ident, known, err = disk.ReadIdent(s.cfg.Dir); err != nil {
 		return err
 	}
-	if s.end, err = openLogEnd(s.cfg.Dir); err != nil {
+	if s.end, err = disk.OpenLogEnd(s.cfg.Dir); err != nil {
 		return err
 	}
-	id := s.ident.get()
+	id := s.ident.Get()
 	name := ""
 	if s.cfg.Cluster != nil {
 		if name, err = s.cfg.Cluster.name(); err != nil {
@@ -67,32 +69,32 @@ func (s *Store) identify() (err error) {
 		}
 	}
 	switch {
-	case known && id.Standing == member:
-		err = checkWAL(filepath.Join(s.cfg.Dir, walDir))
+	case known && id.Standing == disk.Member:
+		err = disk.CheckWAL(filepath.Join(s.cfg.Dir, disk.WALDir))
 	case known && s.cfg.Cluster == nil:
 		err = fmt.Errorf("%s belongs to node %s, which is to be of a cluster, and can't be opened alone", s.cfg.Dir, id.NodeID)
-	case known && id.Standing == joining:
+	case known && id.Standing == disk.Joining:
 	default:
-		err = sweepUnfounded(s.cfg.Dir, s.end)
+		err = disk.SweepUnfounded(s.cfg.Dir, s.end)
 	}
 	switch {
 	case err != nil:
 		return err
 	case !known && s.cfg.Cluster == nil:
 		// Written when it has founded its log.
-		s.ident.id = identity{NodeID: newNodeID(""), ClusterID: randomHex(8), Standing: founding}
+		s.ident.Stage(disk.Identity{NodeID: disk.NewNodeID(""), ClusterID: disk.RandomHex(8), Standing: disk.Founding})
 	case !known:
-		err = s.ident.change(func(id *identity) { id.NodeID, id.Standing = newNodeID(name), seeking })
+		err = s.ident.Change(func(id *disk.Identity) { id.NodeID, id.Standing = disk.NewNodeID(name), disk.Seeking })
 	case name != "" && !peer.Owns(name, id.NodeID):
 		err = fmt.Errorf("%s belongs to node %s, and the certificate is of node %s", s.cfg.Dir, id.NodeID, name)
 	}
-	s.nodeID = s.ident.get().NodeID
+	s.nodeID = s.ident.Get().NodeID
 	return err
 }
 
 // alone returns the only voter, where a lone node is to be founded.
 func (s *Store) alone(standing string) []raft.Server {
-	if standing == member {
+	if standing == disk.Member {
 		return nil
 	}
 	return []raft.Server{{ID: raft.ServerID(s.nodeID), Address: raft.ServerAddress(s.nodeID)}}
@@ -126,19 +128,19 @@ func (s *Store) isOnlyVoter(r *raft.Raft) bool {
 	return mine && !others
 }
 
-func (s *Store) newRaft(transport transport, voters []raft.Server) (*raft.Raft, error) {
+func (s *Store) newRaft(transport disk.Transport, voters []raft.Server) (*raft.Raft, error) {
 	cache, err := raft.NewLogCache(logCacheEntries, s.disk)
 	if err != nil {
 		return nil, fmt.Errorf("set up the log's cache: %w", err)
 	}
-	stable := &oneVote{StableStore: s.disk}
+	stable := &disk.OneVote{StableStore: s.disk}
 	cfg := s.raftConfig()
 	if voters != nil {
 		servers := raft.Configuration{Servers: voters}
 		if err := raft.BootstrapCluster(cfg, cache, stable, s.snapshots, transport, servers); err != nil {
 			return nil, fmt.Errorf("found the cluster: %w", err)
 		}
-		if err := s.ident.settle(); err != nil {
+		if err := s.ident.Settle(); err != nil {
 			return nil, err
 		}
 	}
@@ -147,25 +149,19 @@ func (s *Store) newRaft(transport transport, voters []raft.Server) (*raft.Raft, 
 	}
 	r, err := raft.NewRaft(cfg, s.fsm, cache, stable, s.snapshots, transport)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("start raft: %w", err), s.snapshots.refusals(), s.fsm.refused)
+		return nil, errors.Join(fmt.Errorf("start raft: %w", err), s.snapshots.Refusals(), s.fsm.refused)
 	}
 	s.fsm.live.Store(true)
-	s.snapshots.serve(func() { notify(s.grown) })
+	s.snapshots.Serve(func() { notify(s.grown) })
 	if err := s.checkVoters(r.GetConfiguration().Configuration().Servers); err != nil {
 		return nil, errors.Join(err, r.Shutdown().Error())
 	}
 	return r, nil
 }
 
-// transport is how raft talks to the others.
-type transport interface {
-	raft.Transport
-	raft.WithClose
-}
-
-func (s *Store) transport() transport {
+func (s *Store) transport() disk.Transport {
 	if s.cluster != nil {
-		return overlapTransport{s.cluster.port.Raft(transportTimeouts*s.cfg.electionTimeout(), raftLogger(s.log)), s.disk}
+		return s.disk.Transport(s.cluster.port.Raft(transportTimeouts*s.cfg.electionTimeout(), raftLogger(s.log)))
 	}
 	_, t := raft.NewInmemTransport(raft.ServerAddress(s.nodeID))
 	return t
@@ -176,32 +172,32 @@ func (s *Store) appended(index uint64, added []*raft.Log) error {
 	if slices.ContainsFunc(added, func(l *raft.Log) bool { return l.Type == raft.LogCommand }) {
 		s.heard.note(s.clk.Now())
 	}
-	if err := s.end.set(index); err != nil {
+	if err := s.end.Set(index); err != nil {
 		return err
 	}
 	if len(added) > 0 { // a snapshot that is installed cuts the log
 		s.fsm.installs.Store(0)
 	}
-	return s.ident.settle()
+	return s.ident.Settle()
 }
 
 // checkFounded refuses a directory whose log is not what the node once had:
 // raft would panic, or wait for ever.
 func (s *Store) checkFounded(log raft.LogStore, stable raft.StableStore) error {
-	if err := errors.Join(s.end.check(log), s.wal.checkTerm()); err != nil {
+	if err := errors.Join(s.end.Check(log), s.wal.CheckTerm()); err != nil {
 		return err
 	}
-	if err := s.snapshots.check(); err != nil {
+	if err := s.snapshots.Check(); err != nil {
 		return err
 	}
 	has, err := raft.HasExistingState(log, stable, s.snapshots)
 	if err != nil {
 		return fmt.Errorf("look at the log: %w", err)
 	}
-	if !has && s.ident.get().Standing == member {
+	if !has && s.ident.Get().Standing == disk.Member {
 		return fmt.Errorf("%w: %s has an identity but no log", ErrCorrupt, s.cfg.Dir)
 	}
-	return checkLog(log)
+	return disk.CheckLog(log)
 }
 
 // checkVoters refuses a lone node that has no vote, or not the only one: it would
@@ -213,31 +209,9 @@ func (s *Store) checkVoters(servers []raft.Server) error {
 	mine := slices.ContainsFunc(servers, func(v raft.Server) bool { return string(v.ID) == s.nodeID && v.Suffrage == raft.Voter })
 	switch {
 	case !mine:
-		return fmt.Errorf("%w: %s names node %s, which has no vote in this log", ErrCorrupt, identityFile, s.nodeID)
+		return fmt.Errorf("%w: %s names node %s, which has no vote in this log", ErrCorrupt, disk.IdentityFile, s.nodeID)
 	case len(servers) > 1:
 		return fmt.Errorf("%s belongs to one of %d members, and can't be opened alone", s.cfg.Dir, len(servers))
-	}
-	return nil
-}
-
-// checkLog reads the whole log.
-func checkLog(log raft.LogStore) error {
-	first, err := log.FirstIndex()
-	if err != nil {
-		return fmt.Errorf("read the start of the log: %w", err)
-	}
-	last, err := log.LastIndex()
-	if err != nil {
-		return fmt.Errorf("read the end of the log: %w", err)
-	}
-	var l raft.Log
-	for i := first; i <= last && i > 0; i++ {
-		if err := log.GetLog(i, &l); err != nil {
-			return fmt.Errorf("read log entry %d: %w", i, err)
-		}
-		if l.Index != i {
-			return fmt.Errorf("%w: entry %d stands in the place of log entry %d", ErrCorrupt, l.Index, i)
-		}
 	}
 	return nil
 }
@@ -261,4 +235,10 @@ func (s *Store) raftConfig() *raft.Config {
 	cfg.Logger = raftLogger(s.log)
 	cfg.NoLegacyTelemetry = true
 	return cfg
+}
+
+// needsOthers says whether this node leads and is no quorum by itself.
+func (s *Store) needsOthers() bool {
+	r := s.running()
+	return r != nil && r.State() == raft.Leader && !s.isOnlyVoter(r)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
 // Store is a durable node of admit, alone or a member of a cluster. Its methods may
@@ -24,13 +25,13 @@ type Store struct {
 	clk     clock.Clock
 	metrics *metrics
 	nodeID  string
-	ident   *ident
+	ident   *disk.Ident
 
 	lock      *os.File
-	wal       *walLog
-	end       *logEnd
-	disk      *overlap
-	snapshots *snapshots
+	wal       *disk.WALLog
+	end       *disk.LogEnd
+	disk      *disk.Overlap
+	snapshots *disk.Snapshots
 	// held is the index of the last entry that the log held when it was opened.
 	held uint64
 	// cluster is nil where the node is alone.
@@ -120,7 +121,7 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 	}
 	s.fsm = &fsm{clk: clk, metrics: m, st: admission.New(), alone: cfg.Cluster == nil, fatal: s.fail, applied: s.applied, checked: s.compare, grown: s.noteGrowth,
 		upgraded: s.noteLevel, restored: func() { s.heard.note(clk.Now()) }}
-	if s.lock, err = lockDir(cfg.Dir); err != nil {
+	if s.lock, err = disk.LockDir(cfg.Dir); err != nil {
 		return nil, err
 	}
 	if err := s.open(); err != nil {
@@ -202,7 +203,7 @@ func (s *Store) close() error {
 		s.cluster.cancel()
 	}
 	s.loops.Wait()
-	if errors.Is(s.Err(), errStalled) {
+	if errors.Is(s.Err(), disk.ErrStalled) {
 		return errors.Join(fmt.Errorf("close the store: %w", s.Err()), s.closePort())
 	}
 	var err error
@@ -212,7 +213,7 @@ func (s *Store) close() error {
 		down := s.shutDownLocked()
 		s.mu.Unlock()
 		err = down.Error()
-		_ = s.disk.flushed(wholeLog) // a write that fails ends the store, and Err tells
+		_ = s.disk.Flushed(disk.WholeLog) // a write that fails ends the store, and Err tells
 	}
 	close(s.ended)
 	if s.Err() == nil {
@@ -244,7 +245,7 @@ func (s *Store) closeFiles() error {
 		err = s.wal.Close()
 	}
 	if s.end != nil {
-		err = errors.Join(err, s.end.close())
+		err = errors.Join(err, s.end.Close())
 	}
 	if s.fsm.replay != nil {
 		err = errors.Join(err, s.fsm.replay.file.Close())

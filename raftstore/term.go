@@ -10,6 +10,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/format"
 )
 
 // term is a leader's time in office: it alone stamps time on entries and
@@ -84,22 +85,22 @@ func openTerm(s *Store) (*term, error) {
 
 // propose proposes the entry that opens the term, and waits for it.
 func (t *term) propose(gap time.Duration) error {
-	op, err := appendOp(nil, admission.TermStart{Gap: gap})
+	op, err := format.AppendOp(nil, admission.TermStart{Gap: gap})
 	if err != nil {
 		return err
 	}
 	ops := [][]byte{op}
 	if level := t.s.bootstrapLevel(); level > admission.Level1 {
-		upgrade, err := appendOp(nil, admission.Upgrade{Level: level})
+		upgrade, err := format.AppendOp(nil, admission.Upgrade{Level: level})
 		if err != nil {
 			return err
 		}
 		ops = append(ops, upgrade)
 	}
 	t.lastID++
-	at := stamp{proposal: t.lastID, w: wall(t.start)}
-	t.s.fsm.read(func(st *admission.State) { at.t, _ = st.Now() })
-	data, err := encodeCommand(at, ops, len(op))
+	at := format.Stamp{Proposal: t.lastID, W: wall(t.start)}
+	t.s.fsm.read(func(st *admission.State) { at.T, _ = st.Now() })
+	data, err := format.EncodeCommand(at, ops, len(op))
 	if err != nil {
 		return err
 	}

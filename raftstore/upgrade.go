@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/raftstore/internal/disk"
+	"github.com/admitd/admit/raftstore/internal/format"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -91,7 +93,7 @@ func (t *term) upgrade(ctx context.Context, reqs []Request) (answers []Answer, e
 
 // checkSupport names every member, voter or not, that blocks an upgrade to level.
 func (s *Store) checkSupport(ctx context.Context, level admission.FeatureLevel) error {
-	if err := checkLevel(uint32(level)); err != nil {
+	if err := format.CheckLevel(uint32(level)); err != nil {
 		return fmt.Errorf("%w: there is no feature level %d", ErrMembership, level)
 	}
 	if level <= s.featureLevel() {
@@ -118,10 +120,10 @@ func (s *Store) checkSupport(ctx context.Context, level admission.FeatureLevel) 
 
 // noteLevel marks the data directory with the level, which locks older binaries out.
 func (s *Store) noteLevel(level admission.FeatureLevel) error {
-	if int(level) <= s.ident.get().Version {
+	if int(level) <= s.ident.Get().Version {
 		return nil
 	}
-	if err := s.ident.change(func(id *identity) { id.Version = int(level) }); err != nil {
+	if err := s.ident.Change(func(id *disk.Identity) { id.Version = int(level) }); err != nil {
 		return err
 	}
 	s.log.Info("feature level raised", "feature_level", level)
@@ -130,7 +132,7 @@ func (s *Store) noteLevel(level admission.FeatureLevel) error {
 }
 
 func (s *Store) reportLevel() {
-	level := max(s.ident.get().Version, dataVersion)
+	level := max(s.ident.Get().Version, disk.DataVersion)
 	s.metrics.featureLevel.Set(float64(level))
 	s.metrics.upgradePending.Set(float64(min(int(s.cfg.maxLevel)-level, 1)))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
+	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -23,7 +24,7 @@ func TestExistingDataKeepsItsLevelUntilUpgraded(t *testing.T) {
 	wantLevel := func(want admission.FeatureLevel) {
 		t.Helper()
 		n.restart()
-		id, err := readIdentity(n.cfg.Dir)
+		id, err := disk.ReadIdentity(n.cfg.Dir)
 		if got := n.featureLevel(); got != want || id.Version != int(want) {
 			t.Fatalf("level %d, directory version %d (%v), want %d", got, id.Version, err, want)
 		}

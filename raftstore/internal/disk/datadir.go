@@ -1,0 +1,229 @@
+package disk
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/admitd/admit/raftstore/internal/format"
+)
+
+// A data directory holds
+//
+//	lock        locked by the process that uses it
+//	node.json   the node's identity, and how it stands to its cluster
+//	log-end     how far the log reaches at least
+//	digest      the digest of the last applied results
+//	wal/        the log
+//	snapshots/  the snapshots
+const (
+	lockFile     = "lock"
+	IdentityFile = "node.json"
+	LogEndFile   = "log-end"
+	WALDir       = "wal"
+	SnapshotsDir = "snapshots"
+	TmpSuffix    = ".tmp"
+
+	// DataVersion is the version of a new directory. It then follows the feature level,
+	// so that a binary that is too old refuses the directory before reading the log.
+	DataVersion = 1
+)
+
+// ErrInUse says that another process uses the data directory.
+var ErrInUse = errors.New("the data directory is in use by another process")
+
+// LockDir makes dir if need be and keeps other processes out of it until the
+// file is closed.
+func LockDir(dir string) (*os.File, error) {
+	if err := makeDir(dir); err != nil {
+		return nil, fmt.Errorf("create the data directory: %w", err)
+	}
+	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return nil, fmt.Errorf("open the data directory's lock: %w", err)
+	}
+	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	if err == nil {
+		return f, nil
+	}
+	f.Close()
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil, fmt.Errorf("%w: %s", ErrInUse, dir)
+	}
+	return nil, fmt.Errorf("lock the data directory %s: %w", dir, err)
+}
+
+// identity is the content of IdentityFile.
+type Identity struct {
+	Version int    `json:"version"`
+	NodeID  string `json:"node_id"`
+	// ClusterID is "" while the node is of no cluster.
+	ClusterID string `json:"cluster_id"`
+	Standing  string `json:"standing"`
+}
+
+// How a node stands to its cluster.
+const (
+	// Seeking has none.
+	Seeking = "seeking"
+	// Founding is about to found one; it may have asked others to be of it.
+	Founding = "founding"
+	// Joining is of one, but nothing in its log yet.
+	Joining = "joining"
+	// Member has a log, without which it is nobody.
+	Member = "member"
+)
+
+// NewNodeID makes up a node. An id is never used for two sets of data: a node
+// that came back with its old id and an empty log could vote away what it once
+// confirmed. In a cluster it begins with the name in the node's certificate.
+func NewNodeID(name string) string {
+	if name == "" {
+		return RandomHex(8)
+	}
+	return name + "-" + RandomHex(6)
+}
+
+func RandomHex(bytes int) string {
+	b := make([]byte, bytes)
+	rand.Read(b)
+	return hex.EncodeToString(b)
+}
+
+// ReadIdentity returns fs.ErrNotExist where the directory has none.
+func ReadIdentity(dir string) (Identity, error) {
+	path := filepath.Join(dir, IdentityFile)
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return Identity{}, fmt.Errorf("read the node's identity: %w", err)
+	}
+	var id Identity
+	if err := json.Unmarshal(b, &id); err != nil || id.NodeID == "" {
+		return Identity{}, fmt.Errorf("%w: %s names no node", format.ErrCorrupt, path)
+	}
+	if err := format.CheckLevel(uint32(id.Version)); err != nil {
+		return Identity{}, fmt.Errorf("%s: %w", path, err)
+	}
+	strict := json.NewDecoder(strings.NewReader(string(b)))
+	strict.DisallowUnknownFields()
+	if err := strict.Decode(&id); err != nil {
+		return Identity{}, fmt.Errorf("%w: %s: %w; run a newer admitd", format.ErrUnknownFormat, path, err)
+	}
+	switch id.Standing {
+	case Seeking, Founding, Joining, Member:
+		return id, nil
+	}
+	return Identity{}, fmt.Errorf("%w: in %s the node is %q", format.ErrUnknownFormat, path, id.Standing)
+}
+
+func WriteIdentity(dir string, id Identity) error {
+	b, err := json.Marshal(id)
+	if err != nil {
+		return fmt.Errorf("encode the node's identity: %w", err)
+	}
+	if err := replaceFile(dir, IdentityFile, append(b, '\n')); err != nil {
+		return fmt.Errorf("write the node's identity: %w", err)
+	}
+	return nil
+}
+
+// replaceFile writes the whole file or none of it.
+func replaceFile(dir, name string, b []byte) error {
+	path := filepath.Join(dir, name)
+	if err := writeSynced(path+TmpSuffix, b); err != nil {
+		return err
+	}
+	if err := os.Rename(path+TmpSuffix, path); err != nil {
+		return err
+	}
+	return syncDir(dir)
+}
+
+func writeSynced(path string, b []byte) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(b)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// makeDir creates dir and its missing parents, durably.
+func makeDir(dir string) error {
+	dir = filepath.Clean(dir)
+	parent := filepath.Dir(dir)
+	if _, err := os.Stat(parent); errors.Is(err, fs.ErrNotExist) && parent != dir {
+		if err := makeDir(parent); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return syncDir(parent)
+}
+
+// syncDir flushes the names in a directory.
+func syncDir(dir string) error { return syncFile(dir) }
+
+func syncFile(path string) error {
+	f, err := os.Open(path)
+	if err == nil {
+		err = errors.Join(f.Sync(), f.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("sync %s: %w", path, err)
+	}
+	return nil
+}
+
+// sweepSnapshots removes what snapshots left behind that were not finished. The
+// library keeps them for good, and a full disk would never empty.
+func sweepSnapshots(dir string) error {
+	list, err := os.ReadDir(filepath.Join(dir, SnapshotsDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("look for unfinished snapshots: %w", err)
+	}
+	for _, entry := range list {
+		if !strings.HasSuffix(entry.Name(), TmpSuffix) {
+			continue
+		}
+		if err := os.RemoveAll(filepath.Join(dir, SnapshotsDir, entry.Name())); err != nil {
+			return fmt.Errorf("remove an unfinished snapshot: %w", err)
+		}
+	}
+	return nil
+}
+
+// SweepUnfounded removes what is left of a founding that did not come to its
+// end, which raft can neither use nor repeat. More than that is somebody's data.
+func SweepUnfounded(dir string, end *LogEnd) error {
+	snaps, err := filepath.Glob(filepath.Join(dir, SnapshotsDir, "*", "*"))
+	if err != nil {
+		return fmt.Errorf("look for snapshots: %w", err)
+	}
+	last := end.Index
+	path := filepath.Join(dir, WALDir)
+	if _, err := os.Stat(path); err == nil && last <= 1 {
+		if last, err = LastIndex(path); err != nil {
+			return err
+		}
+	}
+	if last > 1 || len(snaps) > 0 {
+		return fmt.Errorf("%w: %s has data, and no %s that says whose", format.ErrCorrupt, dir, IdentityFile)
+	}
+	if err := os.RemoveAll(path); err != nil {
+		return fmt.Errorf("remove an unfinished log: %w", err)
+	}
+	return end.Set(0)
+}

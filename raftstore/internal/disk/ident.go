@@ -1,0 +1,90 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync"
+)
+
+// ident is who a node is, in memory and in its data directory. Its methods may be
+// called by several goroutines at once.
+type Ident struct {
+	dir string
+
+	mu sync.Mutex
+	id Identity
+}
+
+// ReadIdent returns whom dir belongs to; known is false if to nobody yet.
+func ReadIdent(dir string) (i *Ident, known bool, err error) {
+	i = &Ident{dir: dir}
+	i.id, err = ReadIdentity(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return i, false, nil
+	}
+	return i, true, err
+}
+
+func (i *Ident) Get() Identity {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.id
+}
+
+// change writes a changed identity; if that fails nothing is changed.
+func (i *Ident) Change(by func(*Identity)) error {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.changeLocked(by)
+}
+
+func (i *Ident) changeLocked(by func(*Identity)) error {
+	id := i.id
+	by(&id)
+	id.Version = max(id.Version, DataVersion)
+	if id == i.id {
+		return nil
+	}
+	if err := WriteIdentity(i.dir, id); err != nil {
+		return err
+	}
+	i.id = id
+	return nil
+}
+
+// enter makes a node that seeks a cluster one of a certain one. Entering that same
+// one again changes nothing.
+func (i *Ident) Enter(clusterID string) error {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.id.ClusterID == clusterID {
+		return nil
+	}
+	if i.id.Standing != Seeking {
+		return fmt.Errorf("this node is of cluster %s", i.id.ClusterID)
+	}
+	return i.changeLocked(func(id *Identity) { id.ClusterID, id.Standing = clusterID, Joining })
+}
+
+// found makes up a cluster for a node that is about to found one, and has not
+// begun to yet. It fails if the node is of another by now.
+func (i *Ident) Found() error {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	switch i.id.Standing {
+	case Founding:
+		return nil
+	case Seeking:
+		return i.changeLocked(func(id *Identity) { id.ClusterID, id.Standing = RandomHex(8), Founding })
+	}
+	return fmt.Errorf("this node is of cluster %s", i.id.ClusterID)
+}
+
+// settle notes that a node has a log, once it has one.
+func (i *Ident) Settle() error {
+	return i.Change(func(id *Identity) { id.Standing = Member })
+}
+
+// Stage sets the identity in memory only. Call it before the Ident is shared.
+func (i *Ident) Stage(id Identity) { i.id = id }

@@ -1,0 +1,135 @@
+package disk
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+)
+
+// overlap has a leader's disk take an entry while its followers' do, so that a commit
+// waits for one flush and not for two in a row (Ongaro, "Consensus: Bridging Theory and
+// Practice", 10.2.1).
+//
+// Raft sends an entry once StoreLogs has returned, and counts the leader as having it from
+// then on. So StoreLogs returns early, and overlapTransport keeps every follower's answer
+// from raft until that is true: nothing is committed without such an answer. Whatever
+// else may depend on the write waits for it, a new term or a vote above all.
+type Overlap struct {
+	*failStop
+	// needsOthers says whether this node leads and is no quorum by itself. Raft's main loop
+	// asks, which alone changes either.
+	needsOthers func() bool
+	last        atomic.Pointer[earlyWrite]
+}
+
+// NewOverlap wraps log. Appends return early only while needsOthers reports true.
+func NewOverlap(log *failStop, needsOthers func() bool) *Overlap {
+	return &Overlap{failStop: log, needsOthers: needsOthers}
+}
+
+// earlyWrite is an append that raft did not wait for.
+type earlyWrite struct {
+	first uint64
+	done  chan struct{}
+	err   error
+}
+
+// WholeLog is an index beyond all entries.
+const WholeLog = 1<<64 - 1
+
+// flushed waits until the disk has the entries up to index.
+func (o *Overlap) Flushed(index uint64) error {
+	w := o.last.Load()
+	if w == nil || index < w.first {
+		return nil
+	}
+	<-w.done
+	return w.err
+}
+
+// then runs do once the disk has the entries up to index.
+func (o *Overlap) then(index uint64, do func() error) error {
+	if err := o.Flushed(index); err != nil {
+		return err
+	}
+	return do()
+}
+
+func (o *Overlap) StoreLog(l *raft.Log) error { return o.StoreLogs([]*raft.Log{l}) }
+
+func (o *Overlap) StoreLogs(logs []*raft.Log) error {
+	if err := o.Flushed(WholeLog); err != nil {
+		return err
+	}
+	// An entry of raft's own may change what a quorum is.
+	if !o.needsOthers() || slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type != raft.LogCommand }) {
+		return o.failStop.StoreLogs(logs)
+	}
+	w := &earlyWrite{first: logs[0].Index, done: make(chan struct{})}
+	o.last.Store(w)
+	go func() { // the store waits for it before it closes the log
+		defer close(w.done)
+		w.err = o.failStop.StoreLogs(logs)
+	}()
+	return nil
+}
+
+// GetLog is asked only for what the cache before it lacks.
+func (o *Overlap) GetLog(index uint64, to *raft.Log) error {
+	return o.then(index, func() error { return o.failStop.GetLog(index, to) })
+}
+
+func (o *Overlap) LastIndex() (uint64, error) {
+	if err := o.Flushed(WholeLog); err != nil {
+		return 0, err
+	}
+	return o.failStop.LastIndex()
+}
+
+func (o *Overlap) DeleteRange(first, last uint64) error {
+	return o.then(WholeLog, func() error { return o.failStop.DeleteRange(first, last) })
+}
+
+func (o *Overlap) Set(key, value []byte) error {
+	return o.then(WholeLog, func() error { return o.failStop.Set(key, value) })
+}
+
+func (o *Overlap) SetUint64(key []byte, value uint64) error {
+	return o.then(WholeLog, func() error { return o.failStop.SetUint64(key, value) })
+}
+
+// peerTransport is all that raft looks for in a transport between members.
+type peerTransport interface {
+	Transport
+	raft.WithPreVote
+}
+
+// overlapTransport tells raft that a follower has entries only once the leader has them.
+type overlapTransport struct {
+	peerTransport
+	disk *Overlap
+}
+
+// Transport wraps t so that followers' responses wait for this node's flush.
+func (o *Overlap) Transport(t peerTransport) Transport { return overlapTransport{t, o} }
+
+func (t overlapTransport) AppendEntries(
+	id raft.ServerID, addr raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	if err := t.peerTransport.AppendEntries(id, addr, args, resp); err != nil || len(args.Entries) == 0 {
+		return err
+	}
+	return t.disk.Flushed(args.Entries[len(args.Entries)-1].Index)
+}
+
+// AppendEntriesPipeline refuses: a pipeline's answers would not wait.
+func (overlapTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
+}
+
+// transport is how raft talks to the others.
+type Transport interface {
+	raft.Transport
+	raft.WithClose
+}

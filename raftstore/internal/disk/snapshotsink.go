@@ -1,0 +1,69 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// StateFile is the library's name of the file that a snapshot is written to.
+const StateFile = "state.bin"
+
+// A snapshot is flushed after so many bytes or so much time: a flush holds up those of the log
+// for as long as it takes. One that a leader sends comes fast, and has no log beside it.
+const (
+	flushBytes = 1 << 20
+	flushEvery = 50 * time.Millisecond
+)
+
+// errClosing ends a snapshot that is being written when the store closes. To finish a large
+// one would take longer than whoever stops the node may wait.
+var errClosing = errors.New("the store closes")
+
+// snapshotSink flushes what is written as it goes, and tells when it is no longer written
+// to.
+type snapshotSink struct {
+	raft.SnapshotSink
+	closing <-chan struct{}
+	file    *os.File
+	// unflushed bytes were written since then.
+	unflushed int
+	since     time.Time
+	ended     func()
+}
+
+func (s *snapshotSink) Write(p []byte) (int, error) {
+	select {
+	case <-s.closing:
+		return 0, errClosing
+	default:
+	}
+	n, err := s.SnapshotSink.Write(p)
+	if s.unflushed == 0 {
+		s.since = time.Now()
+	}
+	s.unflushed += n
+	if err != nil || s.unflushed < flushBytes && time.Since(s.since) < flushEvery {
+		return n, err
+	}
+	s.unflushed = 0
+	if err := s.file.Sync(); err != nil {
+		return n, fmt.Errorf("flush an unfinished snapshot: %w", err)
+	}
+	return n, nil
+}
+
+// Close ends the snapshot.
+func (s *snapshotSink) Close() error {
+	defer s.ended()
+	return s.SnapshotSink.Close()
+}
+
+// Cancel gives it up.
+func (s *snapshotSink) Cancel() error {
+	defer s.ended()
+	return s.SnapshotSink.Cancel()
+}

@@ -1,0 +1,61 @@
+package disk
+
+import (
+	"errors"
+	"os"
+	"sync/atomic"
+	"syscall"
+
+	walfs "github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/types"
+)
+
+func segmentFiles() types.VFS { return walFiles{walfs.New()} }
+
+// walFiles are the library's, but flushed without the time of their last change, which
+// would be a second write to the disk for each entry.
+type walFiles struct{ types.VFS }
+
+func (v walFiles) Create(dir, name string, size uint64) (types.WritableFile, error) {
+	return newWALFile(v.VFS.Create(dir, name, size))
+}
+
+func (v walFiles) OpenWriter(dir, name string) (types.WritableFile, error) {
+	return newWALFile(v.VFS.OpenWriter(dir, name))
+}
+
+type walFile struct {
+	types.WritableFile
+	conn syscall.Conn
+	// named says that the library has flushed it once, and with a new one its directory.
+	named atomic.Bool
+}
+
+func newWALFile(f types.WritableFile, err error) (types.WritableFile, error) {
+	if conn, ok := f.(syscall.Conn); ok && err == nil {
+		return &walFile{WritableFile: f, conn: conn}, nil
+	}
+	return f, err
+}
+
+func (f *walFile) Sync() error {
+	if f.named.Load() {
+		return f.syncData()
+	}
+	err := f.WritableFile.Sync()
+	f.named.Store(err == nil)
+	return err
+}
+
+func (f *walFile) syncData() error {
+	raw, err := f.conn.SyscallConn()
+	if err != nil {
+		return err
+	}
+	closed := raw.Control(func(fd uintptr) {
+		for err = syscall.EINTR; err == syscall.EINTR; {
+			err = syscall.Fdatasync(int(fd))
+		}
+	})
+	return errors.Join(closed, os.NewSyscallError("fdatasync", err))
+}

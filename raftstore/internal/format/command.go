@@ -1,0 +1,183 @@
+package format
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/admitd/admit/admission"
+	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+)
+
+// opsField is the number of Command.ops.
+const opsField = 4
+
+// stamp is what the proposer adds to the operations of an entry.
+type Stamp struct {
+	Proposal uint64
+	T        admission.Instant
+	W        admission.Wall
+	// Check is zero but now and then.
+	Check Check
+}
+
+// EncodeCommand returns an entry's bytes. Each op is given as AppendOp wrote
+// it: whoever asks has encoded it already, so the proposer, of which there is
+// only one, need but copy.
+func EncodeCommand(s Stamp, ops [][]byte, opBytes int) ([]byte, error) {
+	const perOp, head = 1 + 3, envelopeSize + 9 + 2*11 + 22
+	b := make([]byte, envelopeSize, head+opBytes+perOp*len(ops))
+	b, err := proto.MarshalOptions{}.MarshalAppend(b, &storagev1.Command{
+		Proposal: s.Proposal, T: int64(s.T), W: int64(s.W), Check: checkToStorage(s.Check),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("encode a command's stamp: %w", err)
+	}
+	for _, op := range ops {
+		b = protowire.AppendTag(b, opsField, protowire.BytesType)
+		b = protowire.AppendBytes(b, op)
+	}
+	sealEnvelope(b)
+	return b, nil
+}
+
+// DecodeCommand is the reverse of EncodeCommand. The entry keeps nothing of b.
+func DecodeCommand(index uint64, b []byte) (admission.Entry, Stamp, error) {
+	payload, err := openEnvelope(b)
+	if err == nil {
+		err = commandSchema.check(payload)
+	}
+	if err != nil {
+		return admission.Entry{}, Stamp{}, err
+	}
+	var c storagev1.Command
+	ops, rest, err := splitFields(payload, opsField)
+	if err := cmp.Or(err, decodeInto(rest, &c)); err != nil {
+		return admission.Entry{}, Stamp{}, err
+	}
+	e := admission.Entry{
+		Index: index,
+		T:     admission.Instant(c.T),
+		W:     admission.Wall(c.W),
+		Ops:   make([]admission.Op, len(ops)),
+	}
+	var d opDecoder
+	for i, op := range ops {
+		if e.Ops[i], err = d.decode(op); err != nil {
+			return admission.Entry{}, Stamp{}, fmt.Errorf("operation %d: %w", i, err)
+		}
+	}
+	return e, Stamp{c.Proposal, e.T, e.W, checkFromStorage(c.Check)}, nil
+}
+
+func checkToStorage(c Check) *storagev1.Check {
+	if c == (Check{}) {
+		return nil
+	}
+	return &storagev1.Check{Index: c.Index, Digest: c.Digest}
+}
+
+func checkFromStorage(m *storagev1.Check) Check { return Check{m.GetIndex(), m.GetDigest()} }
+
+// opToStorage is for the operations that AppendOp does not encode itself.
+func opToStorage(op admission.Op) (*storagev1.Op, error) {
+	switch op := op.(type) {
+	case *admission.Take:
+		return &storagev1.Op{Kind: &storagev1.Op_Take{Take: takeToStorage(op)}}, nil
+	case *admission.LeaseShare:
+		return &storagev1.Op{Kind: &storagev1.Op_LeaseShare{LeaseShare: leaseShareToStorage(op)}}, nil
+	case *admission.Renew:
+		return &storagev1.Op{Kind: &storagev1.Op_Renew{Renew: renewToStorage(op)}}, nil
+	case *admission.NextDue:
+		return &storagev1.Op{Kind: &storagev1.Op_NextDue{NextDue: nextDueToStorage(op)}}, nil
+	case *admission.Schedule:
+		return &storagev1.Op{Kind: &storagev1.Op_Schedule{Schedule: scheduleToStorage(op)}}, nil
+	case admission.Unschedule:
+		return &storagev1.Op{Kind: &storagev1.Op_Unschedule{Unschedule: &storagev1.Unschedule{
+			Pool: op.Pool, Tenant: op.Tenant, Key: op.Key,
+		}}}, nil
+	case *admission.Redrive:
+		return &storagev1.Op{Kind: &storagev1.Op_Redrive{Redrive: redriveToStorage(op)}}, nil
+	case *admission.PurgeDead:
+		return &storagev1.Op{Kind: &storagev1.Op_PurgeDead{PurgeDead: purgeToStorage(op)}}, nil
+	case admission.Detach:
+		return &storagev1.Op{Kind: &storagev1.Op_Detach{Detach: &storagev1.Detach{
+			Waiter: waiterKeyToStorage(op.Waiter),
+		}}}, nil
+	case *admission.ReportDemand:
+		return &storagev1.Op{Kind: &storagev1.Op_ReportDemand{ReportDemand: reportToStorage(op)}}, nil
+	case admission.Upgrade:
+		return &storagev1.Op{Kind: &storagev1.Op_Upgrade{Upgrade: &storagev1.Upgrade{Level: uint32(op.Level)}}}, nil
+	case admission.TermStart:
+		return &storagev1.Op{Kind: &storagev1.Op_TermStart{TermStart: &storagev1.TermStart{Gap: int64(op.Gap)}}}, nil
+	case admission.ApplyPolicy:
+		return &storagev1.Op{Kind: &storagev1.Op_ApplyPolicy{ApplyPolicy: &storagev1.ApplyPolicy{
+			Policy: policyToStorage(op.Policy), ExpectedRevision: op.ExpectedRevision, Drain: op.Drain,
+		}}}, nil
+	case *admission.UpdateTenant:
+		return &storagev1.Op{Kind: &storagev1.Op_UpdateTenant{UpdateTenant: &storagev1.UpdateTenant{
+			Pool: op.Pool, Tenant: tenantToStorage(&op.Tenant), Clear: op.Clear,
+		}}}, nil
+	case admission.Pause:
+		return &storagev1.Op{Kind: &storagev1.Op_Pause{Pause: &storagev1.Pause{
+			Pool: op.Pool, Kind: uint32(op.Kind), Name: op.Name, Tenant: op.Tenant, Resume: op.Resume,
+		}}}, nil
+	}
+	return nil, fmt.Errorf("%T is no operation that the log can hold", op)
+}
+
+func opFromStorage(m *storagev1.Op) (admission.Op, error) {
+	switch k := m.Kind.(type) {
+	case *storagev1.Op_Take:
+		return takeFromStorage(k.Take), nil
+	case *storagev1.Op_LeaseShare:
+		return leaseShareFromStorage(k.LeaseShare), nil
+	case *storagev1.Op_Renew:
+		return renewFromStorage(k.Renew), nil
+	case *storagev1.Op_NextDue:
+		return nextDueFromStorage(k.NextDue), nil
+	case *storagev1.Op_Schedule:
+		return scheduleFromStorage(k.Schedule), nil
+	case *storagev1.Op_Unschedule:
+		u := k.Unschedule
+		return admission.Unschedule{Pool: u.Pool, Tenant: u.Tenant, Key: u.Key}, nil
+	case *storagev1.Op_UpdateTenant:
+		u := k.UpdateTenant
+		return &admission.UpdateTenant{Pool: u.Pool, Tenant: tenantFromStorage(u.Tenant), Clear: u.Clear}, nil
+	case *storagev1.Op_Redrive:
+		return redriveFromStorage(k.Redrive), nil
+	case *storagev1.Op_PurgeDead:
+		return purgeFromStorage(k.PurgeDead), nil
+	case *storagev1.Op_Detach:
+		d := k.Detach
+		return admission.Detach{Waiter: waiterKeyFromStorage(d.GetWaiter())}, nil
+	case *storagev1.Op_ReportDemand:
+		return reportFromStorage(k.ReportDemand), nil
+	case *storagev1.Op_Upgrade:
+		return admission.Upgrade{Level: admission.FeatureLevel(k.Upgrade.Level)}, CheckLevel(k.Upgrade.Level)
+	case *storagev1.Op_TermStart:
+		return admission.TermStart{Gap: time.Duration(k.TermStart.Gap)}, nil
+	case *storagev1.Op_ApplyPolicy:
+		return admission.ApplyPolicy{
+			Policy: policyFromStorage(k.ApplyPolicy.Policy), ExpectedRevision: k.ApplyPolicy.ExpectedRevision,
+			Drain: k.ApplyPolicy.Drain,
+		}, nil
+	case *storagev1.Op_Pause:
+		p := k.Pause
+		return admission.Pause{
+			Pool: p.Pool, Kind: admission.TargetKind(p.Kind), Name: p.Name, Tenant: p.Tenant, Resume: p.Resume,
+		}, nil
+	}
+	return nil, fmt.Errorf("%w: an operation that is not of one kind", ErrUnknownFormat)
+}
+
+// CheckLevel rejects stored data whose feature level this version does not support.
+func CheckLevel(level uint32) error {
+	if latest := admission.LatestLevel(); level < 1 || level > uint32(latest) {
+		return fmt.Errorf("%w: feature level %d, but this binary supports 1 to %d; run a newer admitd", ErrUnknownFormat, level, latest)
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+package format
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/admitd/admit/admission"
+)
+
+// check is what the results of all entries up to index come to.
+type Check struct {
+	Index, Digest uint64
+}
+
+// digests are the rolling digest of what a node decided, after each of the last
+// entries. Nodes that decide alike have the same after the same entry.
+type Digests struct {
+	Last Check
+	// recent holds those of the last entries, each at its index modulo the length.
+	recent [recentDigests]Check
+}
+
+// recentDigests is far more than the entries that a leader has under way when it
+// tells its digest.
+const recentDigests = 1024
+
+// after returns the digest after an entry, of what it came to and what came of those
+// who waited.
+func (d *Digests) After(index uint64, results []admission.Result, ended []admission.WaitEnd) Check {
+	h := hash(d.Last.Digest)
+	h.uint(index)
+	for _, r := range results {
+		h.value(reflect.ValueOf(r))
+	}
+	for _, e := range ended {
+		h.value(reflect.ValueOf(e))
+	}
+	return Check{index, uint64(h)}
+}
+
+// reset notes the digest after an entry.
+func (d *Digests) Reset(to Check) {
+	d.Last = to
+	d.recent[to.Index%recentDigests] = to
+}
+
+// at returns the digest after an entry; false if it is not known any more, or yet.
+func (d *Digests) At(index uint64) (uint64, bool) {
+	c := d.recent[index%recentDigests]
+	return c.Digest, index > 0 && c.Index == index
+}
+
+// hash is FNV-1a by words of eight bytes, whose upper half is mixed into the lower:
+// with words, what differs in the last byte would stay there.
+type hash uint64
+
+func (h *hash) uint(v uint64) {
+	*h = (*h ^ hash(v)) * 1099511628211
+	*h ^= *h >> 32
+}
+
+func (h *hash) string(s string) {
+	h.uint(uint64(len(s)))
+	for ; len(s) >= 8; s = s[8:] {
+		h.uint(word(s[:8]))
+	}
+	h.uint(word(s))
+}
+
+func word(s string) (w uint64) {
+	for i := range len(s) {
+		w = w<<8 | uint64(s[i])
+	}
+	return w
+}
+
+// value adds all that callers can see of a value, and says whether that is anything:
+// what is zero, or empty, is not. What is not exported is the core's own affair. Of a
+// struct it adds the names of fields and what is in them, unless that is nothing: so
+// versions of this program that differ in their fields agree as long as they decide
+// alike.
+func (h *hash) value(v reflect.Value) (shows bool) {
+	if !v.IsValid() { // no result
+		h.uint(0)
+		return false
+	}
+	return h.part(v, exported(v.Type()))
+}
+
+// part is value where the fields of its type are known.
+func (h *hash) part(v reflect.Value, fields []field) (shows bool) {
+	var n uint64
+	switch v.Kind() {
+	case reflect.Pointer:
+		if !v.IsNil() {
+			h.uint(1)
+			h.part(v.Elem(), fields)
+			return true
+		}
+	case reflect.Struct:
+		for i := range fields {
+			f, before := &fields[i], *h
+			h.uint(f.name)
+			if h.part(v.Field(f.place), f.fields) {
+				shows = true
+			} else {
+				*h = before
+			}
+		}
+		h.uint(0) // no name: the next struct begins
+		return shows
+	case reflect.Slice, reflect.Array:
+		h.uint(uint64(v.Len()))
+		for i := range v.Len() {
+			shows = h.part(v.Index(i), fields) || shows
+		}
+		return shows || v.Kind() == reflect.Slice && v.Len() > 0
+	case reflect.String:
+		s := v.String()
+		h.string(s)
+		return s != ""
+	case reflect.Bool:
+		if v.Bool() {
+			n = 1
+		}
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		n = uint64(v.Int())
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		n = v.Uint()
+	default:
+		panic(fmt.Sprintf("a result has a %s, which has no digest", v.Type()))
+	}
+	h.uint(n)
+	return n != 0
+}
+
+// field is an exported field of a struct.
+type field struct {
+	place int
+	// name is the hash of its name.
+	name uint64
+	// fields are those of its type.
+	fields []field
+}
+
+// exportedFields keeps what exported returned, by type: the answer never changes.
+var exportedFields sync.Map
+
+// exported returns the exported fields of the struct that a type is, points to or lists.
+// No result contains its own type.
+func exported(of reflect.Type) (fields []field) {
+	if known, ok := exportedFields.Load(of); ok {
+		return known.([]field)
+	}
+	switch of.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		fields = exported(of.Elem())
+	case reflect.Struct:
+		for i := range of.NumField() {
+			if f := of.Field(i); f.IsExported() {
+				var name hash
+				name.string(f.Name)
+				fields = append(fields, field{i, uint64(name), exported(f.Type)})
+			}
+		}
+		slices.SortFunc(fields, func(a, b field) int { return cmp.Compare(a.name, b.name) })
+	}
+	exportedFields.Store(of, fields)
+	return fields
+}

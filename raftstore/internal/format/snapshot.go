@@ -1,0 +1,110 @@
+package format
+
+import (
+	"fmt"
+	"io"
+	"iter"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/admitd/admit/admission"
+	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+)
+
+// snapshotFormat is the version of the frames and rows.
+const snapshotFormat = 1
+
+// The writer rests after each turn of so many rows. To give way would not do: a processor
+// of Go's that has anything to run does not listen to the network, and callers are then
+// heard every 10 ms.
+const (
+	rowsInTurn = 512
+	turnRest   = 500 * time.Microsecond
+)
+
+// deterministic makes equal images equal bytes.
+var deterministic = proto.MarshalOptions{Deterministic: true}
+
+// WriteSnapshot writes an image, and the digest of the results that led to it. Each
+// row in a block has its length before it.
+func WriteSnapshot(w io.Writer, image *admission.Image, results uint64) error {
+	f, err := newFrameWriter(w)
+	if err != nil {
+		return err
+	}
+	defer f.close()
+	h := headerToStorage(image.Header())
+	h.Results = results
+	header, err := deterministic.Marshal(h)
+	if err != nil {
+		return fmt.Errorf("encode a snapshot's header: %w", err)
+	}
+	if err := f.write(headerFrame, header); err != nil {
+		return err
+	}
+	rows, err := writeRows(f, image.Stream())
+	if err != nil {
+		return err
+	}
+	footer, err := deterministic.Marshal(&storagev1.SnapshotFooter{Rows: rows})
+	if err != nil {
+		return fmt.Errorf("encode a snapshot's footer: %w", err)
+	}
+	return f.write(footerFrame, footer)
+}
+
+func writeRows(f *frameWriter, rows iter.Seq[admission.Row]) (count uint64, err error) {
+	var (
+		block []byte
+		own   rowMessage
+	)
+	for row := range rows {
+		if (count+1)%rowsInTurn == 0 {
+			time.Sleep(turnRest)
+		}
+		m, err := own.of(row)
+		if err != nil {
+			return 0, err
+		}
+		size := m.SizeVT()
+		if len(block) > 0 && len(block)+size > blockSize {
+			if err := f.write(rowsFrame, block); err != nil {
+				return 0, err
+			}
+			block = block[:0]
+		}
+		block = protowire.AppendVarint(block, uint64(size))
+		switch row.(type) {
+		case admission.PolicyRow, admission.RevisionRow, admission.PutRow: // maps
+			block, err = deterministic.MarshalAppend(block, m)
+		default:
+			block, err = appendMessage(block, m, size)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("encode %T: %w", row, err)
+		}
+		count++
+	}
+	if len(block) == 0 {
+		return count, nil
+	}
+	return count, f.write(rowsFrame, block)
+}
+
+func headerToStorage(h admission.Header) *storagev1.SnapshotHeader {
+	return &storagev1.SnapshotHeader{
+		FormatVersion: snapshotFormat, FeatureLevel: uint32(h.FeatureLevel),
+		Index: h.Index, T: int64(h.T), W: int64(h.W), LeaseOffset: int64(h.LeaseOffset), Epoch: uint32(h.Epoch),
+		Grants: h.Grants, Seq: h.Seq, Pools: h.Pools, Revision: h.Revision, AppliedAt: int64(h.AppliedAt),
+	}
+}
+
+func headerFromStorage(m *storagev1.SnapshotHeader) admission.Header {
+	return admission.Header{
+		Index: m.Index, T: admission.Instant(m.T), W: admission.Wall(m.W), LeaseOffset: time.Duration(m.LeaseOffset),
+		Epoch: uint16(m.Epoch), Grants: m.Grants, Seq: m.Seq, Pools: m.Pools, Revision: m.Revision,
+		AppliedAt: admission.Wall(m.AppliedAt), FeatureLevel: admission.FeatureLevel(m.FeatureLevel),
+	}
+}

@@ -1,0 +1,241 @@
+package format
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/admission"
+	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+	"github.com/admitd/admit/raftstore/peer"
+)
+
+// busyState is a state with rows of every kind.
+func busyState(t testing.TB) *admission.State {
+	t.Helper()
+	st := admission.New()
+	index := uint64(0)
+	apply := func(ops ...admission.Op) []admission.Result {
+		index++
+		return st.Apply(admission.Entry{
+			Index: index, T: admission.Instant(index * 1e6), W: admission.Wall(noon.UnixNano() + int64(index)), Ops: ops,
+		})
+	}
+	apply(admission.ApplyPolicy{Policy: testPolicy(), ExpectedRevision: admission.AnyRevision})
+	p := testPolicy()
+	p.Pools[0].MaxActive = 0
+	p.Pools[0].Buckets = []admission.BucketPolicy{
+		{Name: "provider", Scope: admission.ScopePool, Capacity: 1000, Refill: 1, Period: time.Second},
+		{Name: "fair", Scope: admission.ScopeTenant, Capacity: 100, Refill: 1, Period: time.Second},
+	}
+	for i := range p.Pools[0].Lanes {
+		p.Pools[0].Lanes[i].Batch.Size = 3
+	}
+	apply(admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision})
+	apply(&admission.PutTenants{Pool: "mail", Rows: []admission.TenantPut{{Tenant: admission.TenantPolicy{ID: "t1", Weight: 3}}}})
+	var due admission.Schedule
+	due.Pool = "mail"
+	for i := range 500 {
+		due.Entries = append(due.Entries, admission.EntrySpec{
+			Tenant: fmt.Sprintf("t%d", i%5), Key: fmt.Sprintf("k%d", i), Category: "news", Route: fmt.Sprint(i % 3),
+			Relative: true, DueIn: time.Duration(i%2) * time.Hour,
+		})
+	}
+	due.Entries[7].Group = "run"
+	apply(&due)
+	apply(admission.Pause{Pool: "mail", Kind: admission.TargetGroup, Tenant: "t2", Name: "run"})
+	apply(&admission.NextDue{Pool: "mail", MaxItems: 20, RequestID: "poll", Nonce: 3, Batch: true})
+	got := apply(&admission.Acquire{Pool: "mail", Tenant: "t1", Category: "otp", Cost: 2, RequestID: "r", Nonce: 9})
+	token := got[0].(*admission.AcquireResult).Decision.Permit.Token
+	apply(&admission.Release{Token: token, Outcome: admission.OutcomeDone, ActualCost: 1, RetryAfter: admission.Absent})
+	got = apply(&admission.Acquire{Pool: "mail", Tenant: "jobs", Cost: 1, DedupeKey: "job", Nonce: 10})
+	token = got[0].(*admission.AcquireResult).Decision.Permit.Token
+	apply(&admission.Release{Token: token, Outcome: admission.OutcomeDone, ActualCost: 100, RetryAfter: admission.Absent})
+	apply(&admission.Acquire{Pool: "mail", Tenant: "jobs", Cost: 1, LockKey: "l", MaxWait: time.Minute, RequestID: "w", Nonce: 11})
+	return st
+}
+
+func snapshotBytes(t testing.TB, st *admission.State) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	if err := WriteSnapshot(&b, st.Snapshot(), 0); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+func TestSnapshotsRestoreTheState(t *testing.T) {
+	st := busyState(t)
+	at, wall := st.Now()
+	st.Apply(admission.Entry{Index: st.Index() + 1, T: at, W: wall, Ops: []admission.Op{
+		admission.Upgrade{Level: admission.Level2},
+		&admission.Schedule{Pool: "mail", RequestID: "r", Entries: []admission.EntrySpec{{Tenant: "t0", Key: "k0", Rerun: true}}},
+	}})
+	kinds := map[string]int{}
+	for row := range st.Snapshot().Rows() {
+		kinds[fmt.Sprintf("%T", row)]++
+	}
+	if want := (&storagev1.Row{}).ProtoReflect().Descriptor().Oneofs().Get(0).Fields().Len(); len(kinds) != want {
+		t.Errorf("the state has rows of %d kinds, not %d: %v", len(kinds), want, kinds)
+	}
+	b := snapshotBytes(t, st)
+	restored, _, err := ReadSnapshot(bytes.NewReader(b))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := restored.Snapshot().Digest(), st.Snapshot().Digest(); got != want {
+		t.Errorf("digest %x, want %x", got, want)
+	}
+	if again := snapshotBytes(t, restored); !bytes.Equal(again, b) {
+		t.Errorf("a snapshot of the restored state has other bytes")
+	}
+}
+
+func TestRowsSurviveStorage(t *testing.T) {
+	token := admission.Token{Epoch: 1, Index: 2, Position: 3, Nonce: 4}
+	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}}
+	bucket := admission.BucketRow{Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7}
+	pair := [2]int64{1, -2}
+	rows := []admission.Row{
+		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy()},
+		admission.RevisionRow{Revision: 1, AppliedAt: 2, Policy: fullPolicy()},
+		admission.PoolRow{
+			Name: "p", Num: 1, BucketIDs: 2, Skipped: 9, Swept: 10, Expired: 11, Fair: []admission.ChargeRow{charge}, NewTenants: bucket,
+			Buckets: []admission.BucketRow{bucket},
+			Lanes:   []admission.LaneRow{{Name: "l", Paused: true, Yielding: true, Floors: pair, Tops: pair, Shifts: pair}},
+		},
+		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
+		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},
+		admission.DemandRow{
+			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,
+			Seats: [4]admission.SeatRow{{Seat: 4, Key: 3, Seq: 5, WakeAt: 6}, {Seat: 7, Key: 1, Seq: 8, WakeAt: 9}, {Seat: 1, Key: 9, Seq: 2, WakeAt: 3}, {Seat: 4, Key: 2, Seq: 5, WakeAt: 6}},
+		},
+		admission.PausedGroupRow{Tenant: 1, Group: "g"},
+		admission.QueueRow{Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4},
+		admission.EntryRow{
+			Tenant: 1, Key: "k", Lane: "l", Route: "r", Category: "c", Group: "g", State: 2, Delayed: true,
+			Relative: true, Given: 3, GivenAttempts: 4, Due: 5, First: 6, Seq: 7, Attempts: 8, Unstarted: 9, Throttles: 3,
+			Retry:      admission.RetryPolicy{MaxAttempts: 1, Base: 2, Max: 3},
+			ClaimIndex: 10, ClaimPosition: 11, DiedAt: 12, BuriedAt: 18, Redriven: true, CameDue: 19,
+			History: []admission.Attempt{{Number: 1, Outcome: admission.OutcomeExpired, EndedAt: 2, WorkerID: "w"}},
+			Letter:  13, Every: 14, Cadence: admission.CadencePolicy{Name: "c", Base: 1, Factor: 2, Max: 3},
+			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Entries[0], RerunDue: 20,
+		},
+		admission.PermitRow{
+			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,
+			Entry: "k", Letter: 7, Worker: "w", Node: "n", Batch: true, LockKey: "l", DedupeKey: "d", Uncounted: true, Borrowed: true,
+			Wanted: 9,
+		},
+		admission.PartRow{Token: token, Fence: 1, Permit: 2, Entry: "k", Letter: 8, Cancelled: true},
+		admission.LayerRow{Pool: "p", Tenant: 1, Bucket: "b", Fence: 2, Tokens: 3, Fraction: 4},
+		admission.WaiterRow{
+			Key: admission.WaiterKey{Index: 1, Position: 2}, Seq: 3, Tenant: 4, Lane: "l", Cost: 5, TTL: 6, LockKey: "k",
+			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, Worker: "w", Nonce: 1 << 63,
+			AskedAt: 7, Until: 8, DetachedUntil: 9,
+		},
+		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2},
+		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
+		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true},
+		admission.RequestRow{
+			Pool: "p", Tenant: "t", ID: "r", Digest: 1 << 63, Tokens: []admission.Token{token}, Fence: 1, At: 2, Seq: 3,
+		},
+	}
+	for _, want := range rows {
+		checkFilled(t, reflect.ValueOf(want), fmt.Sprintf("%T", want))
+		m, err := new(rowMessage).of(want)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := rowFromStorage(m, new([]admission.EntryRow))
+		if entry, ok := got.(*admission.EntryRow); ok {
+			got = *entry
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%+v became %+v", want, got)
+		}
+	}
+}
+
+func TestHeadersSurviveStorage(t *testing.T) {
+	want := admission.Header{
+		Index: 1, T: 2, W: 3, LeaseOffset: 4, Epoch: 5, Grants: 6, Seq: 7, Pools: 8, Revision: 9, AppliedAt: 10, FeatureLevel: 2,
+	}
+	checkFilled(t, reflect.ValueOf(want), "Header")
+	if got := headerFromStorage(headerToStorage(want)); got != want {
+		t.Errorf("%+v became %+v", want, got)
+	}
+}
+
+func TestDamagedSnapshotsAreRefused(t *testing.T) {
+	good := snapshotBytes(t, busyState(t))
+	for i := range good {
+		bad := bytes.Clone(good)
+		bad[i] ^= 4
+		if _, _, err := ReadSnapshot(bytes.NewReader(bad)); !errors.Is(err, ErrCorrupt) {
+			t.Fatalf("byte %d of %d flipped: %v", i, len(good), err)
+		}
+		if _, _, err := ReadSnapshot(bytes.NewReader(good[:i])); !errors.Is(err, ErrCorrupt) {
+			t.Fatalf("cut to %d bytes of %d: %v", i, len(good), err)
+		}
+	}
+	if _, _, err := ReadSnapshot(bytes.NewReader(append(bytes.Clone(good), 0))); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("with a byte more: %v", err)
+	}
+}
+
+func TestSnapshotsOfNewerVersionsAreRefused(t *testing.T) {
+	for _, h := range []*storagev1.SnapshotHeader{
+		{FormatVersion: snapshotFormat + 1, FeatureLevel: peer.FeatureLevel},
+		{FormatVersion: snapshotFormat, FeatureLevel: uint32(admission.LatestLevel()) + 1},
+	} {
+		var b bytes.Buffer
+		f, err := newFrameWriter(&b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		header, err := deterministic.Marshal(h)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := f.write(headerFrame, header); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := ReadSnapshot(&b); !errors.Is(err, ErrUnknownFormat) {
+			t.Errorf("%v: %v", h, err)
+		}
+	}
+}
+
+func FuzzReadSnapshot(f *testing.F) {
+	good := snapshotBytes(f, busyState(f))
+	f.Add(good, uint(0), byte(0))
+	f.Add(good[:len(good)/2], uint(9), byte(1))
+	f.Fuzz(func(t *testing.T, b []byte, at uint, flip byte) {
+		if len(b) > 0 {
+			b = bytes.Clone(b)
+			b[at%uint(len(b))] ^= flip
+		}
+		st, _, err := ReadSnapshot(bytes.NewReader(b))
+		if err == nil && st == nil {
+			t.Error("neither a state nor an error")
+		}
+	})
+}
+
+// noon is when tests with a manual clock begin.
+var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// testPolicy has one pool, `mail`, with 4 slots and lanes `high` and `low`.
+func testPolicy() admission.Policy {
+	return admission.Policy{Pools: []admission.PoolPolicy{{
+		Name: "mail", MaxActive: 4, PermitTTL: 30 * time.Second,
+		Lanes:      []admission.LanePolicy{{Name: "high"}, {Name: "low"}},
+		Categories: map[string]string{"otp": "high", "news": "low"},
+	}}}
+}

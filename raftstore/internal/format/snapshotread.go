@@ -1,0 +1,168 @@
+package format
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"iter"
+	"runtime"
+	"sync"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/admitd/admit/admission"
+	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+)
+
+// ReadSnapshot builds the state that was written, whole or not at all, and returns
+// the digest with it.
+func ReadSnapshot(r io.Reader) (_ *admission.State, results uint64, _ error) {
+	f, err := newFrameReader(r)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer f.close()
+	first, err := f.next()
+	if err != nil {
+		return nil, 0, err
+	}
+	content, err := f.content(first, nil)
+	if err != nil {
+		return nil, 0, err
+	}
+	var header storagev1.SnapshotHeader
+	if err := proto.Unmarshal(content, &header); err != nil || first.kind != headerFrame {
+		return nil, 0, fmt.Errorf("%w: a snapshot without a header: %w", ErrCorrupt, err)
+	}
+	if header.FormatVersion != snapshotFormat {
+		return nil, 0, fmt.Errorf("%w: a snapshot of format %d", ErrUnknownFormat, header.FormatVersion)
+	}
+	if err := cmp.Or(CheckLevel(header.FeatureLevel), headerSchema.check(content)); err != nil {
+		return nil, 0, err
+	}
+	st, err := admission.Restore(headerFromStorage(&header), readRows(f))
+	if err != nil {
+		return nil, 0, fmt.Errorf("restore a snapshot: %w", err)
+	}
+	return st, header.Results, nil
+}
+
+// block is what a frame after the header holds. Its memory is used again for a later one:
+// a start would else leave more garbage than state.
+type block struct {
+	content []byte
+	rows    []admission.Row
+	// entries are what the rows of entries point to.
+	entries []admission.EntryRow
+	// footer is set in the last one: how many rows there were.
+	footer *storagev1.SnapshotFooter
+	err    error
+}
+
+// readRows yields the rows, and last an error unless the footer confirms them. Blocks
+// are decoded ahead, on as many cores as there are: it takes about as long as to build
+// the state of them. The row of an entry is good until the next is asked for.
+func readRows(f *frameReader) iter.Seq2[admission.Row, error] {
+	return func(yield func(admission.Row, error) bool) {
+		var count uint64
+		spare := &sync.Pool{New: func() any { return new(block) }}
+		blocks, stop := decodeAhead(f, spare)
+		defer stop()
+		for next := range blocks {
+			b := <-next
+			for _, row := range b.rows {
+				if !yield(row, nil) {
+					return
+				}
+			}
+			count += uint64(len(b.rows))
+			if b.footer != nil && b.footer.Rows != count {
+				b.err = fmt.Errorf("%w: a snapshot has %d rows of %d", ErrCorrupt, count, b.footer.Rows)
+			}
+			if b.err != nil {
+				yield(nil, b.err)
+				return
+			}
+			spare.Put(b)
+		}
+	}
+}
+
+// decodeAhead decodes the frames up to the footer or the first that is damaged, and
+// hands them on in their order. Who takes them calls stop in the end.
+func decodeAhead(f *frameReader, spare *sync.Pool) (blocks <-chan chan *block, stop func()) {
+	ahead, stopped := make(chan chan *block, 2*runtime.GOMAXPROCS(0)), make(chan struct{})
+	var all sync.WaitGroup
+	all.Go(func() {
+		defer close(ahead)
+		for more := true; more; {
+			next, err := f.next()
+			more = err == nil && next.kind == rowsFrame
+			if err == nil && next.kind == footerFrame {
+				err = f.end()
+			}
+			decoded := make(chan *block, 1)
+			all.Go(func() {
+				b := spare.Get().(*block)
+				*b = block{content: b.content, rows: b.rows[:0], entries: b.entries[:0], err: err}
+				if err == nil {
+					b.err = b.decode(f, next)
+				}
+				decoded <- b
+			})
+			select {
+			case ahead <- decoded:
+			case <-stopped:
+				return
+			}
+		}
+	})
+	return ahead, func() {
+		close(stopped)
+		all.Wait()
+	}
+}
+
+// decode fills an empty block with what a frame holds.
+func (b *block) decode(f *frameReader, of frame) (err error) {
+	if b.content, err = f.content(of, b.content); err != nil {
+		return err
+	}
+	switch of.kind {
+	case rowsFrame:
+		return b.decodeRows()
+	case footerFrame:
+		var footer storagev1.SnapshotFooter
+		if err := proto.Unmarshal(b.content, &footer); err != nil {
+			return fmt.Errorf("%w: decode a snapshot's footer: %w", ErrCorrupt, err)
+		}
+		b.footer = &footer
+		return footerSchema.check(b.content)
+	}
+	return fmt.Errorf("%w: a snapshot's frame of kind %d", ErrUnknownFormat, of.kind)
+}
+
+func (b *block) decodeRows() error {
+	var own rowMessage
+	for rest := b.content; len(rest) > 0; {
+		encoded, n := protowire.ConsumeBytes(rest)
+		if n < 0 {
+			return fmt.Errorf("%w: a row's length", ErrCorrupt)
+		}
+		rest = rest[n:]
+		if err := rowSchema.check(encoded); err != nil {
+			return err
+		}
+		m := own.blank(encoded)
+		if err := m.UnmarshalVT(encoded); err != nil {
+			return fmt.Errorf("%w: decode a row: %w", ErrCorrupt, err)
+		}
+		row, err := rowFromStorage(m, &b.entries)
+		if err != nil {
+			return err
+		}
+		b.rows = append(b.rows, row)
+	}
+	return nil
+}
