@@ -25,8 +25,9 @@ func (tr *trial) bothCores(log []logline.Line) {
 	if err := writeLog(path, first); err != nil {
 		tr.t.Fatalf("write the log: %v", err)
 	}
-	cmd := exec.Command(harness.TestBinary(tr.t, "admission"), "-test.v", "-test.run", "^TestAgreeOnALog$")
-	cmd.Dir = filepath.Join(harness.Root(tr.t), "admission")
+	const pkg = "admission/internal/reference"
+	cmd := exec.Command(harness.TestBinary(tr.t, pkg), "-test.v", "-test.run", "^TestAgreeOnALog$")
+	cmd.Dir = filepath.Join(harness.Root(tr.t), pkg)
 	cmd.Env = append(os.Environ(), "ADMIT_LOG="+path)
 	began := time.Now()
 	out, err := cmd.CombinedOutput()

@@ -39,7 +39,9 @@ const (
 // layers is the table, bottom first. A package that no row names fails the
 // test: give it a row, or better, put its code where it belongs.
 var layers = []layer{
-	{pkg: "./admission", why: coreWhy, tests: []string{"./internal/logline"}, never: []ban{
+	{pkg: "./admission/internal/reference", why: "the reference model is tested against the engine only",
+		tests: []string{"./admission", "./internal/logline"}},
+	{pkg: "./admission", why: coreWhy, never: []ban{
 		{pkg: "./proto/...", why: "API, storage and core evolve apart; whoever stands between converts", deep: true},
 		{pkg: "google.golang.org/...", why: coreWhy, deep: true},
 		{pkg: "github.com/hashicorp/...", why: coreWhy, deep: true},
@@ -158,6 +160,7 @@ var everywhere = []ban{
 	{pkg: "go.opentelemetry.io/otel/exporters/...", except: "./internal/node/tracing",
 		why: "internal/node/tracing alone sends spans"},
 	{pkg: "go.opentelemetry.io/otel", why: "it is what is global of OpenTelemetry; a provider is passed on like a logger"},
+	{pkg: "./internal/dev/...", except: "./internal/dev/...", tests: true, why: "development tools must not ship"},
 	{pkg: "./cmd/...", except: "./cmd/...", why: "main packages are the top"},
 	{pkg: "gopkg.in/yaml.v3", why: "go.yaml.in/yaml/v3 is the one that is maintained"},
 }

@@ -29,7 +29,9 @@ type stage struct {
 var stages = []stage{
 	{"internal/scenario", ""},
 	{"admission", "20"},
+	{"admission/internal/reference", "20"},
 	{"admission", "150"},
+	{"admission/internal/reference", "150"},
 }
 
 // run returns the test that failed first, or "" if none did.

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 )
@@ -40,11 +39,10 @@ func run(histories, least int, heavy bool) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	binary := filepath.Join(dir, "admission.test")
-	if out, err := exec.Command("go", "test", "-c", "-o", binary, "./admission").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-c", "-o", dir+"/", "./"+enginePkg, "./"+referencePkg).CombinedOutput(); err != nil {
 		return fmt.Errorf("building the tests: %w\n%s", err, out)
 	}
-	r := &runner{binary: binary, total: histories, began: time.Now()}
+	r := &runner{binDir: dir, total: histories, began: time.Now()}
 	r.runAll(split(histories))
 	seldom := r.report(os.Stdout, least)
 	fmt.Printf("%d histories in %s\n", r.done, time.Since(r.began).Round(time.Second))

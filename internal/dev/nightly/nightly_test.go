@@ -13,9 +13,13 @@ import (
 
 // Every test of the core that runs random histories is in the table.
 func TestEveryPropertyRunsNightly(t *testing.T) {
-	files, err := filepath.Glob("../../../admission/*_test.go")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("found %v, %v", files, err)
+	var files []string
+	for _, pkg := range []string{enginePkg, referencePkg} {
+		tests, err := filepath.Glob("../../../" + pkg + "/*_test.go")
+		if err != nil || len(tests) == 0 {
+			t.Fatalf("%s: found %v, %v", pkg, tests, err)
+		}
+		files = append(files, tests...)
 	}
 	var found []string
 	for _, name := range files {
@@ -86,5 +90,9 @@ func TestSeldomIsSeen(t *testing.T) {
 	r.addTally(byLaws, out)
 	if got := r.report(io.Discard, 1000); got != 1 {
 		t.Errorf("%d are seldom, want 1", got)
+	}
+	r.addTally(byLaws, "tally 1000  op Renew")
+	if got := r.report(io.Discard, 1000); got != 2 {
+		t.Errorf("%d are seldom, want 2: the reference model never saw Renew", got)
 	}
 }

@@ -18,9 +18,22 @@ const (
 	byTest  = "its own"
 )
 
+const (
+	enginePkg    = "admission"
+	referencePkg = "admission/internal/reference"
+)
+
+// pkg returns the directory of the property's test.
+func (p property) pkg() string {
+	if p.generator == byNaive {
+		return referencePkg
+	}
+	return enginePkg
+}
+
 // properties are the tests, with the invariants that each holds.
 var properties = []property{
-	{"TestHistories", byLaws, 280, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
+	{"TestHistories", byLaws, 210, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
 	{"TestAgree", byNaive, 250, "all, by a second implementation"},
 	{"TestRefusalsLeaveNoTrace", byLaws, 50, "I6"},
 	{"TestNothingIsStranded", byLaws, 50, "I5"},
@@ -39,4 +52,11 @@ var properties = []property{
 	{"TestNoSurplusWouldHaveBeenGranted", byTest, 10, "I12"},
 	{"TestGridDeliversEachBoundaryOnce", byTest, 20, "I5"},
 	{"TestTokensRoundTrip", byTest, 10, "I4"},
+	{"TestCappedBacklogStopsNoLane", byTest, 10, "yielding"},
+	{"TestIdleTenantsFreeTheirPlaces", byTest, 10, "the tenant limit"},
+	{"TestOneShotUsageIsNeverForgiven", byTest, 10, "one_shot budgets"},
+	{"TestOneShotWaitersCanBeServed", byTest, 10, "one_shot waiters"},
+	{"TestRefundsAreExact", byTest, 10, "refunds"},
+	{"TestUpdateChangesOnlyWhatItNames", byTest, 10, "partial updates"},
+	{"TestWaitIsBounded", byTest, 10, "no starvation"},
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -48,7 +49,7 @@ func split(histories int) []job {
 
 // runner runs jobs, each in a process of its own, and adds up what they tell.
 type runner struct {
-	binary string
+	binDir string
 	total  int
 	began  time.Time
 
@@ -86,9 +87,10 @@ func (r *runner) run(j job) {
 	if hopeless {
 		return
 	}
-	cmd := exec.Command(r.binary, "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$",
+	binary := filepath.Join(r.binDir, filepath.Base(j.pkg())+".test")
+	cmd := exec.Command(binary, "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$",
 		"-rapid.nofailfile", "-rapid.checks="+strconv.Itoa(j.histories))
-	cmd.Dir = "admission"
+	cmd.Dir = j.pkg()
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
 	out, err := cmd.CombinedOutput()
 	r.mu.Lock()
@@ -146,6 +148,12 @@ func (r *runner) report(w io.Writer, least int) (seldom int) {
 		tally := r.tallies[generator]
 		if len(tally) == 0 {
 			continue
+		}
+		// The engine's tally lists every operation and reason, even at zero.
+		for what := range r.tallies[byLaws] {
+			if _, counted := tally[what]; wanted(what) && !counted {
+				tally[what] = 0
+			}
 		}
 		fmt.Fprintf(w, "histories made for: %s\n", generator)
 		for _, what := range slices.Sorted(maps.Keys(tally)) {

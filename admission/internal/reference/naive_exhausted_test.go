@@ -1,0 +1,22 @@
+package reference
+
+import "github.com/admitd/admit/admission"
+
+// endExhausted ends the waits for more than a one_shot bucket has left, and reports
+// whether there were any.
+func (n *naive) endExhausted(p *naivePool) bool {
+	if n.level < admission.Level2 {
+		return false
+	}
+	lost := n.waitersOf(p, func(w *naiveWaiter) bool {
+		for i, b := range p.policy.Buckets {
+			terms := p.bucketTerms(i, w.op.Tenant)
+			if b.OneShot && p.bucketOf(i, w.op.Tenant).used(terms, n.t)+costIn(b, w.op.Cost)+p.leave(w.d.lane, b.Name) > terms.capacity {
+				return true
+			}
+		}
+		return false
+	})
+	n.endTogether(lost)
+	return len(lost) > 0
+}

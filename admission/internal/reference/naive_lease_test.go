@@ -1,0 +1,278 @@
+package reference
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// What is remembered of calls and permits that are over is remembered so long.
+const naiveWindow = 10 * time.Minute
+
+// naivePermit is a live permit. It expires on the lease clock, which stands
+// still while nobody leads.
+type naivePermit struct {
+	token     admission.Token
+	fence     int64
+	pool      *naivePool
+	tenant    string
+	lane      string
+	granted   admission.Instant
+	expires   admission.Instant
+	ttl       time.Duration
+	cost      int64
+	charged   []naiveCharge
+	entry     *naiveEntry // nil with Acquire
+	cancelled bool
+	worker    string
+
+	batch     bool         // for several entries; nobody has its token
+	whole     *naivePermit // the batch that it is a part of, or nil
+	lockKey   string
+	dedupeKey string
+	uncounted bool // holds no slot
+	borrowed  bool
+	node      string
+	asked     int64 // of a share that the worker holds: how many tokens it wanted
+}
+
+// naiveCharge is what a permit took from a bucket. Only an estimated cost is
+// settled.
+type naiveCharge struct {
+	bucket    *naiveBucket
+	name      string
+	amount    int64
+	estimated bool
+}
+
+type naiveEnded struct {
+	token  admission.Token
+	pool   *naivePool
+	tenant string
+	at     admission.Instant
+	result admission.LeaseResult // of a late Renew or Release
+}
+
+func (n *naive) leaseNow() admission.Instant { return n.t.Add(-n.offset) }
+
+func (n *naive) live(token admission.Token) *naivePermit {
+	for _, p := range n.permits {
+		if p.token == token && !p.batch {
+			return p
+		}
+	}
+	return nil
+}
+
+// forgetOld forgets what is over for too long.
+func (n *naive) forgetOld(p *naivePool) {
+	old := func(at admission.Instant) bool { return n.t.Sub(at) >= naiveWindow }
+	n.ended = deleteIf(n.ended, func(e naiveEnded) bool { return e.pool == p && old(e.at) })
+	n.requests = deleteIf(n.requests, func(r naiveRequest) bool { return r.pool == p && old(r.at) })
+	kept := n.doneOf(p, n.t)
+	n.done = deleteIf(n.done, func(d naiveDone) bool { return d.pool == p && !slices.Contains(kept, d) })
+}
+
+// remember remembers a permit that ended, and forgets the oldest if that is
+// one too many.
+func (n *naive) remember(p *naivePermit, result admission.LeaseResult) {
+	n.permits = deleteIf(n.permits, func(other *naivePermit) bool { return other == p })
+	n.ended = append(n.ended, naiveEnded{p.token, p.pool, p.tenant, n.t, result})
+	surplus := -p.pool.policy.Limits.EndedPermits
+	for _, e := range n.ended {
+		if e.pool == p.pool {
+			surplus++
+		}
+	}
+	n.ended = deleteIf(n.ended, func(e naiveEnded) bool {
+		if e.pool != p.pool || surplus <= 0 {
+			return false
+		}
+		surplus--
+		return true
+	})
+}
+
+// over finds a permit that ended and is still remembered.
+func (n *naive) over(token admission.Token) (naiveEnded, bool) {
+	i := slices.IndexFunc(n.ended, func(e naiveEnded) bool { return e.token == token })
+	if i < 0 {
+		return naiveEnded{}, false
+	}
+	return n.ended[i], true
+}
+
+func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
+	res := &admission.RenewResult{}
+	for _, token := range op.Tokens {
+		renewal := admission.Renewal{Result: admission.LeaseLost}
+		pool, tenant := "", ""
+		if p := n.live(token); p != nil {
+			pool, tenant = p.pool.policy.Name, p.tenant
+			renewal = n.renewOne(p, op.TTL)
+		} else if e, ok := n.over(token); ok {
+			pool, tenant = e.pool.policy.Name, e.tenant
+			renewal.Result = e.result
+		}
+		if res.Pool == "" {
+			res.Pool, res.Tenant = pool, tenant
+		}
+		res.Renewals = append(res.Renewals, renewal)
+	}
+	return res
+}
+
+func (n *naive) renewOne(p *naivePermit, ttl time.Duration) admission.Renewal {
+	now := n.leaseNow()
+	if now >= p.expires {
+		return admission.Renewal{Result: admission.LeaseLost}
+	}
+	if p.cancelled || p.asked > 0 {
+		return admission.Renewal{Result: admission.LeaseCancelled}
+	}
+	until := max(p.expires, now.Add(orElse(ttl, p.ttl)))
+	for _, other := range n.permits {
+		if other == p || p.whole != nil && (other == p.whole || other.whole == p.whole) {
+			other.expires = until
+		}
+	}
+	return admission.Renewal{Result: admission.LeaseRenewed, ExpiresIn: p.expires.Sub(now)}
+}
+
+func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
+	p := n.live(op.Token)
+	if p == nil {
+		if e, ok := n.over(op.Token); ok {
+			return &admission.ReleaseResult{
+				Result: e.result, Pool: e.pool.policy.Name, Tenant: e.tenant,
+			}
+		}
+		return &admission.ReleaseResult{Result: admission.LeaseLost}
+	}
+	var throttled []int
+	ignored := false
+	if op.Outcome == admission.OutcomeThrottled {
+		throttled = p.throttled(op.Bucket)
+		wrongName := op.Bucket != "" && len(throttled) == 0
+		rejected := wrongName && p.entry == nil
+		if n.level < admission.Level2 {
+			shared := deleteIf(p.pool.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Scope != admission.ScopePool })
+			rejected = len(throttled) == 0 || op.Bucket == "" && len(shared) != 1
+		}
+		if wrongName {
+			throttled, ignored = p.throttled(""), true
+		}
+		if rejected {
+			return &admission.ReleaseResult{
+				Pool: p.pool.policy.Name, Tenant: p.tenant,
+				Err: &admission.Error{Reason: admission.InvalidField, Field: "bucket"},
+			}
+		}
+	}
+	n.endLoan(p)
+	n.settlePermit(p, op.ActualCost)
+	for _, i := range throttled {
+		terms := p.pool.bucketTerms(i, p.tenant)
+		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
+	}
+	n.remember(p, admission.LeaseAlreadyReleased)
+	if p.whole != nil {
+		n.endWhole(p)
+	}
+	if op.Outcome == admission.OutcomeDone {
+		n.finish(p)
+	}
+	res := &admission.ReleaseResult{Result: admission.LeaseReleased, Pool: p.pool.policy.Name, Tenant: p.tenant, BucketIgnored: ignored}
+	switch {
+	case p.cancelled:
+		res.Result = admission.LeaseCancelled
+	case p.entry != nil:
+		if op.Outcome != admission.OutcomeThrottled {
+			p.entry.throttleDelay = 0
+		} else if len(throttled) == 0 {
+			n.delay(p.entry, op.RetryAfter, p.pool.policy.MaxPause)
+		}
+		n.report(p.pool, p.entry, op)
+		n.requeued(p.pool, p.entry)
+	}
+	n.touch(p.pool, p.pool.tenant(p.tenant))
+	return res
+}
+
+// bucket is the pool's i-th bucket, that of the permit's tenant if each has one.
+func (p *naivePermit) bucket(i int) *naiveBucket {
+	if p.pool.policy.Buckets[i].Scope == admission.ScopeTenant {
+		return p.pool.tenant(p.tenant).buckets[i]
+	}
+	return p.pool.buckets[i]
+}
+
+// throttled lists the buckets that a THROTTLED means, among those the permit charged.
+func (p *naivePermit) throttled(name string) (found []int) {
+	for i, b := range p.pool.policy.Buckets {
+		meant := name == "" && b.Scope == admission.ScopePool || name == b.Name
+		if meant && slices.ContainsFunc(p.charged, func(c naiveCharge) bool { return c.bucket == p.bucket(i) }) {
+			found = append(found, i)
+		}
+	}
+	return found
+}
+
+// delay makes a throttled entry wait when no bucket pauses.
+func (n *naive) delay(e *naiveEntry, retryAfter, maxPause time.Duration) {
+	if retryAfter == admission.Absent {
+		e.throttleDelay = min(orElse(2*e.throttleDelay, time.Second), 24*time.Hour)
+		retryAfter = e.throttleDelay
+	}
+	e.due = max(e.due, n.w.Add(time.Second), n.w.Add(min(retryAfter, maxPause)))
+}
+
+// settlePermit replaces the estimated cost by the actual one.
+func (n *naive) settlePermit(p *naivePermit, actual int64) {
+	if actual == admission.Absent {
+		return
+	}
+	for _, c := range p.charged {
+		for i := range p.pool.policy.Buckets {
+			if !c.estimated || p.bucket(i) != c.bucket {
+				continue
+			}
+			terms := p.pool.bucketTerms(i, p.tenant)
+			switch {
+			case actual > c.amount:
+				c.bucket.overspend(terms, n.t, actual-c.amount)
+			case n.level < admission.Level2 || p.asked > 0:
+				c.bucket.take(terms, n.t, actual-c.amount)
+			default:
+				c.bucket.refund(terms, n.t, p.grantFence(), c.amount-actual)
+			}
+		}
+	}
+}
+
+// The most permits that one entry expires.
+const naiveSweep = 1000
+
+func (n *naive) expire() {
+	now := n.leaseNow()
+	due := deleteIf(n.permits, func(p *naivePermit) bool { return p.expires > now })
+	slices.SortStableFunc(due, func(a, b *naivePermit) int { return int(a.expires.Sub(b.expires)) })
+	due = due[:min(len(due), naiveSweep)]
+	n.permits = deleteIf(n.permits, func(p *naivePermit) bool { return slices.Contains(due, p) })
+	for _, p := range due {
+		n.endLoan(p)
+		if p.whole == nil {
+			p.pool.expired++
+		}
+		if n.level >= admission.Level2 && !p.batch {
+			n.remember(p, admission.LeaseLost)
+		}
+		if p.entry != nil && !p.cancelled {
+			p.entry.throttleDelay = 0
+			n.fail(p.pool, p.entry, admission.OutcomeExpired, n.w.Add(-now.Sub(p.expires)))
+			n.requeued(p.pool, p.entry)
+		}
+		n.touch(p.pool, p.pool.tenant(p.tenant))
+	}
+}

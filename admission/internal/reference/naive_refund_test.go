@@ -1,0 +1,66 @@
+package reference
+
+import (
+	"math/big"
+	"slices"
+
+	"github.com/admitd/admit/admission"
+)
+
+func lesser(a, b *big.Rat) *big.Rat {
+	if a.Cmp(b) < 0 {
+		return a
+	}
+	return b
+}
+
+// refund returns unspent tokens, at most the lowest deficit since their grant, and
+// corrects the other permits' lows as if those tokens had never been charged.
+func (b *naiveBucket) refund(terms naiveTerms, at admission.Instant, fence, unspent int64) {
+	b.settle(terms, at)
+	back := lesser(rat(unspent), b.lows[fence])
+	rest := new(big.Rat).Sub(b.lows[fence], back)
+	b.missing = new(big.Rat).Sub(b.missing, back)
+	for other, low := range b.lows {
+		if other < fence {
+			b.lows[other] = lesser(low, rest)
+		} else {
+			b.lows[other] = new(big.Rat).Sub(low, back)
+		}
+	}
+}
+
+// grantFence is the fence of the grant that charged the permit.
+func (p *naivePermit) grantFence() int64 {
+	if p.whole != nil {
+		return p.whole.fence
+	}
+	return p.fence
+}
+
+// upgradeBuckets replaces the lows, which level 1 does not record, by those that the live
+// permits alone would have left.
+func (n *naive) upgradeBuckets() {
+	replays := map[*naiveBucket]*naiveBucket{}
+	terms := map[*naiveBucket]naiveTerms{}
+	for _, p := range n.permits {
+		for i := range p.pool.policy.Buckets {
+			b := p.bucket(i)
+			if p.batch || p.asked > 0 || !slices.ContainsFunc(p.charged, func(c naiveCharge) bool { return c.bucket == b && c.estimated }) {
+				continue
+			}
+			if replays[b] == nil {
+				replays[b], terms[b] = newNaiveBucket(), p.pool.bucketTerms(i, p.tenant)
+			}
+			replays[b].take(terms[b], p.granted, p.cost)
+			replays[b].lows[p.grantFence()] = replays[b].missing
+		}
+	}
+	for b, replay := range replays {
+		replay.settle(terms[b], n.t)
+		b.lows = replay.lows
+	}
+	for _, p := range n.pools {
+		n.endExhausted(p)
+	}
+}

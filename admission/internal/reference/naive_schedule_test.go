@@ -1,0 +1,72 @@
+package reference
+
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission"
+)
+
+// naiveSchedule is a Schedule with a request ID, and the statuses of its accepted entries.
+type naiveSchedule struct {
+	op       *admission.Schedule
+	accepted map[int]admission.ScheduleStatus
+	at       admission.Instant
+}
+
+func (n *naive) scheduleOnce(p *naivePool, op *admission.Schedule) *admission.ScheduleResult {
+	sameID := func(r naiveSchedule) bool { return r.op.RequestID == op.RequestID }
+	accepted := map[int]admission.ScheduleStatus{}
+	if i := slices.IndexFunc(p.schedules, sameID); i >= 0 {
+		if !slices.EqualFunc(p.schedules[i].op.Entries, op.Entries, sameSpec) {
+			return &admission.ScheduleResult{Err: mismatch()}
+		}
+		accepted = p.schedules[i].accepted
+	}
+	res, before := &admission.ScheduleResult{}, len(accepted)
+	for i, spec := range op.Entries {
+		var row admission.ScheduledEntry
+		if row.Status, row.Replayed = accepted[i]; !row.Replayed {
+			row = n.scheduleOne(p, spec)
+		}
+		if row.Err == nil && row.Reason == admission.ReasonNone {
+			accepted[i] = row.Status
+		}
+		res.Entries = append(res.Entries, row)
+	}
+	if len(accepted) > before {
+		p.schedules = append(deleteIf(p.schedules, sameID), naiveSchedule{op, accepted, n.t})
+		p.schedules = p.schedules[max(0, len(p.schedules)-int(p.policy.Limits.RequestIDs)):]
+	}
+	return res
+}
+
+func (n *naive) forgetSchedules(p *naivePool) {
+	p.schedules = deleteIf(p.schedules, func(r naiveSchedule) bool { return n.t.Sub(r.at) >= naiveWindow })
+	p.finished = deleteIf(p.finished, func(d naiveDone) bool { return n.t.Sub(d.at) >= p.policy.DoneRetention })
+}
+
+func (p *naivePool) hasFinished(spec admission.EntrySpec) bool {
+	return slices.ContainsFunc(p.finished, func(d naiveDone) bool { return d.tenant == spec.Tenant && d.key == spec.Key })
+}
+
+func (p *naivePool) entryDedupeKeys() int64 {
+	return int64(len(p.finished) + len(deleteIf(p.entries, func(e *naiveEntry) bool { return !e.spec.Dedupe })))
+}
+
+// startRerun turns an entry whose claim ended into its rerun, and reports whether it had one.
+func (n *naive) startRerun(p *naivePool, e *naiveEntry) bool {
+	next := e.rerun
+	if next == nil {
+		return false
+	}
+	lane, _ := p.laneOf(e.tenant, next.spec.Category)
+	next.lane, next.retry = orElse(lane, e.lane), p.policy.Retry
+	next.retry.MaxAttempts = orElse(next.spec.MaxAttempts, next.retry.MaxAttempts)
+	if e.due > max(n.w, next.due) {
+		next.due, next.first = e.due, e.due
+	}
+	n.seq++
+	next.seq = n.seq
+	*e = *next
+	return true
+}

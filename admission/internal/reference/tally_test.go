@@ -1,0 +1,53 @@
+package reference
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/admitd/admit/admission"
+)
+
+// tally counts the operations and shed reasons in random histories. The nightly run
+// fails if any is rare or missing.
+type tally map[string]int
+
+func (n tally) Count(op admission.Op, r admission.Result) {
+	n["op "+reflect.Indirect(reflect.ValueOf(op)).Type().Name()]++
+	switch r := r.(type) {
+	case *admission.AcquireResult:
+		n.shed(r.Decision.Shed)
+	case *admission.ScheduleResult:
+		for _, row := range r.Entries {
+			n.reason(row.Reason)
+		}
+	}
+}
+
+func (n tally) Ended(end admission.WaitEnd) { n.shed(end.Result.Decision.Shed) }
+
+func (n tally) Held(rows []admission.HeldTenant) {
+	for _, row := range rows {
+		n.reason(row.Reason)
+	}
+}
+
+func (n tally) shed(s *admission.Shed) {
+	if s != nil {
+		n.reason(s.Reason)
+	}
+}
+
+func (n tally) reason(r admission.Reason) {
+	if r != admission.ReasonNone {
+		n["reason "+r.String()]++
+	}
+}
+
+// Report logs the counts in the format that internal/dev/nightly parses.
+func (n tally) Report(t *testing.T) {
+	for _, what := range slices.Sorted(maps.Keys(n)) {
+		t.Logf("tally %8d  %s", n[what], what)
+	}
+}
