@@ -28,11 +28,11 @@ func WithToken(token string) Option {
 func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 	authorities, err := os.ReadFile(caFile)
 	if err != nil {
-		return nil, fmt.Errorf("read the authorities: %w", err)
+		return nil, fmt.Errorf("read the CA certificates: %w", err)
 	}
 	cfg := &tls.Config{RootCAs: x509.NewCertPool()}
 	if !cfg.RootCAs.AppendCertsFromPEM(authorities) {
-		return nil, fmt.Errorf("%s has no certificate in PEM", caFile)
+		return nil, fmt.Errorf("%s contains no PEM certificate", caFile)
 	}
 	if certFile == "" && keyFile == "" {
 		return cfg, nil

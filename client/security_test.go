@@ -82,7 +82,7 @@ func TestLoadTLSSaysWhichFileIsWrong(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ ca, cert, key, want string }{
-		{"none", "", "", "read the authorities: open none"},
+		{"none", "", "", "read the CA certificates: open none"},
 		{empty, "", "", "empty has no certificate"},
 		{caFile, caFile, "none", "open none"},
 		{caFile, caFile, "", "read the certificate and its key"},

@@ -183,7 +183,7 @@ func (ss *sessions) enter(p *sessionCall) *session {
 
 var (
 	errClosed = status.Error(codes.Canceled, "the client is closed")
-	errEnded  = status.Error(codes.Unavailable, "the session ended before the call was begun")
+	errEnded  = status.Error(codes.Unavailable, "the session ended before the call started")
 	// errNoOutcome is for an answer that a later version knows of.
-	errNoOutcome = status.Error(codes.Internal, "the call was answered with nothing that is known here")
+	errNoOutcome = status.Error(codes.Internal, "unknown response type")
 )

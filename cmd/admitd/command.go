@@ -31,13 +31,13 @@ func exitCode(err error) int {
 	return exitFailure
 }
 
-const about = `admitd runs one admit node: the gRPC API, metrics and health. Without settings it is
-alone, on loopback; docs/operations.md tells of three that are a cluster.
+const about = `admitd runs an admit node, serving the gRPC API, web UI, metrics and health checks.
+By default it runs as a single node on loopback. See docs/operations.md for clusters.
 
-Each setting comes from its flag, else from its environment variable, else from
-the configuration file (drain_delay for --drain-delay), else it has its default.
+Settings take precedence in this order: flag, environment variable, configuration
+file (drain_delay for --drain-delay), default.
 
-Exit codes: 0 stopped in order, 1 failed, 2 called or configured wrongly.`
+Exit codes: 0 clean shutdown, 1 failure, 2 invalid usage or configuration.`
 
 // newCommand returns the command. lookup reads the environment.
 func newCommand(lookup func(string) (string, bool)) *cobra.Command {
@@ -45,7 +45,7 @@ func newCommand(lookup func(string) (string, bool)) *cobra.Command {
 	var check bool
 	cmd := &cobra.Command{
 		Use:           "admitd",
-		Short:         "Runs one admit node",
+		Short:         "Run an admit node",
 		Long:          about,
 		Args:          noArgs,
 		Version:       buildinfo.String(),
@@ -66,7 +66,7 @@ func newCommand(lookup func(string) (string, bool)) *cobra.Command {
 		return run(cmd.Context(), cfg, lookup, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	}
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
-	cmd.Flags().StringVar(&file, "config", "", "configuration file, in YAML")
+	cmd.Flags().StringVar(&file, "config", "", "YAML configuration file")
 	cmd.Flags().BoolVar(&check, "check-config", false, "check the configuration and the policy file, and exit")
 	config.AddFlags(cmd.Flags())
 	cmd.AddCommand(newLogCommand(), newSidecarCommand(lookup))
@@ -89,9 +89,9 @@ func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bo
 	}
 	manageProcessors(lookup)
 	if limit, err := manageMemory(lookup); err != nil {
-		log.Warn("collects garbage as usual", "error", err)
+		log.Warn("could not set the memory limit", "error", err)
 	} else {
-		log.Debug("manages memory", "limit_bytes", limit)
+		log.Debug("set the memory limit", "limit_bytes", limit)
 	}
 	return node.Run(ctx, cfg, log, func(n *node.Node) {
 		_, _ = io.WriteString(stdout, welcome(ctx, n, cfg)) // a closed stdout is no reason to stop

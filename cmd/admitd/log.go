@@ -7,12 +7,12 @@ import (
 	"github.com/admitd/admit/internal/node"
 )
 
-const aboutLog = `Print the log of a node that is stopped, as lines of JSON: one for each entry, with
-its index, the raft term, cluster time t and wall time w in nanoseconds, and the
-operations that were decided together at that moment, in order, each under its name.
+const aboutLog = `Print the Raft log of a stopped node as JSON lines. Each line is one log entry: its
+index, its Raft term, the cluster time t and wall time w in nanoseconds, and its
+operations in order, keyed by name.
 
-What snapshots have replaced is not in the log any more. In a cluster the last entries
-may be some that were never committed: those that no other member has.`
+Entries compacted into a snapshot are not printed. In a cluster, the last entries may
+be uncommitted if they were never replicated.`
 
 func newLogCommand() *cobra.Command {
 	var dir string
@@ -24,8 +24,8 @@ func newLogCommand() *cobra.Command {
 		Example: `  admitd log --data /var/lib/admit --from 1000 | jq -c 'select(.ops[].Release)'`,
 		Args:    noArgs,
 	}
-	cmd.Flags().StringVar(&dir, "data", config.DefaultConfig().Data, "`directory` of the log")
-	cmd.Flags().Uint64Var(&from, "from", 0, "the first `index` to print")
+	cmd.Flags().StringVar(&dir, "data", config.DefaultConfig().Data, "data `directory` of the stopped node")
+	cmd.Flags().Uint64Var(&from, "from", 0, "first log `index` to print")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return node.WriteLog(cmd.OutOrStdout(), dir, from)
 	}

@@ -13,27 +13,27 @@ import (
 	"github.com/admitd/admit/internal/sidecar"
 )
 
-const aboutSidecar = `Serve the API to the workers of this machine, on a Unix socket or a loopback port, and
-ask the cluster for them: over one stream to the node that leads, again where that
-helps. Permits are renewed while their workers' connections are there, and given back
-when these have gone. Where the policy lets it, tokens are granted from a share of them
-that the cluster lends. docs/sidecar.md tells more.
+const aboutSidecar = `Serve the API to local workers on a Unix socket or a loopback port. The sidecar
+forwards calls to the leader over one stream and retries them when that is safe.
+It renews a worker's permits while the worker is connected and releases them after it
+disconnects. If the policy allows, it grants rate-only requests locally from bucket
+tokens leased from the cluster. See docs/sidecar.md.
 
-Each setting comes from its flag, else from its environment variable, else from
-the configuration file (max_lifetime for --max-lifetime), else it has its default.`
+Settings take precedence in this order: flag, environment variable, configuration
+file (max_lifetime for --max-lifetime), default.`
 
 func newSidecarCommand(lookup func(string) (string, bool)) *cobra.Command {
 	var file string
 	var check bool
 	cmd := &cobra.Command{
 		Use:     "sidecar",
-		Short:   "Serve the workers of one machine",
+		Short:   "Run a local proxy for the workers on this machine",
 		Long:    aboutSidecar,
 		Example: `  admitd sidecar --listen unix:/run/admit/sidecar.sock --upstream 10.0.0.1:7420,10.0.0.2:7420`,
 		Args:    noArgs,
 	}
-	cmd.Flags().StringVar(&file, "config", "", "configuration file, in YAML")
-	cmd.Flags().BoolVar(&check, "check-config", false, "check the configuration and the files that it names, and exit")
+	cmd.Flags().StringVar(&file, "config", "", "YAML configuration file")
+	cmd.Flags().BoolVar(&check, "check-config", false, "check the configuration and the files it refers to, and exit")
 	config.AddSidecarFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cfg, err := config.LoadSidecar(file, lookup, cmd.Flags())
@@ -63,7 +63,7 @@ func runSidecar(ctx context.Context, cfg config.Sidecar, lookup func(string) (st
 	}
 	manageProcessors(lookup)
 	if _, err := manageMemory(lookup); err != nil {
-		log.Warn("collects garbage as usual", "error", err)
+		log.Warn("could not set the memory limit", "error", err)
 	}
 	return sidecar.Run(ctx, sidecarConfig(cfg), log, func(p *sidecar.Process) {
 		_, _ = fmt.Fprintf(stdout, "\nthe sidecar takes calls on %s\n", p.Addr()) // a closed stdout is no reason to stop

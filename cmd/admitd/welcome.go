@@ -41,7 +41,7 @@ func welcome(ctx context.Context, n *node.Node, cfg config.Config) string {
 	if cfg.TLSCert == "" {
 		fmt.Fprintf(&b, "  grpcurl -plaintext -d '{\"pool\":%q,\"tenant\":\"acme\"}' %s admit.v1.AdmissionService/Acquire\n", pool, n.GRPCAddr())
 	}
-	fmt.Fprintf(&b, "\nWho is held, why, and what frees it: %s://%s/\n\n", scheme, n.HTTPAddr())
+	fmt.Fprintf(&b, "\nWeb UI: %s://%s/\n\n", scheme, n.HTTPAddr())
 	return b.String()
 }
 

@@ -17,7 +17,7 @@ func splitAddr(addr string) (host, port string, err error) {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil {
 		return "", "", fmt.Errorf("%q is not a port from 0 to 65535", port)
 	} else if strconv.FormatUint(n, 10) != port {
-		return "", "", fmt.Errorf("%q is not a port in plain digits", port)
+		return "", "", fmt.Errorf("port %q must not have leading zeros", port)
 	}
 	return host, port, nil
 }

@@ -24,7 +24,7 @@ func (c Config) checkCluster(wrong *problems) {
 	}
 	for _, f := range []struct{ key, file string }{{"peer_ca", c.PeerCA}, {"peer_cert", c.PeerCert}, {"peer_key", c.PeerKey}} {
 		if f.file == "" {
-			wrong.add(f.key, "is required with peer_addr: members prove themselves to one another; admitctl certs init makes the files")
+			wrong.add(f.key, "is required with peer_addr: nodes always use mutual TLS; create the files with admitctl certs init")
 		}
 	}
 	c.checkAdvertised(wrong)
@@ -58,7 +58,7 @@ func (c Config) checkAdvertised(wrong *problems) {
 	peer := c.checkCallable(wrong, "peer_addr", WithPeerPort(c.PeerAddr), "peer_advertise", WithPeerPort(c.PeerAdvertise))
 	grpc := c.checkCallable(wrong, "grpc_addr", c.GRPCAddr, "grpc_advertise", c.GRPCAdvertise)
 	if peer != "" && grpc != "" && !isLoopback(peer) && isLoopback(grpc) {
-		wrong.add("grpc_addr", "%s is out of reach for members that call %s: they forward calls to it; set grpc_addr or grpc_advertise", grpc, peer)
+		wrong.add("grpc_addr", "%s is unreachable for nodes that connect to %s and forward calls here; set grpc_addr or grpc_advertise", grpc, peer)
 	}
 }
 
@@ -79,13 +79,13 @@ func (c Config) checkCallable(wrong *problems, boundKey, bound, toldKey, told st
 			return ""
 		}
 		if port == "0" || isEverywhere(host) {
-			wrong.add(toldKey, "%q is no address that other members can call", told)
+			wrong.add(toldKey, "%q is not dialable by other nodes; use a specific host and port", told)
 			return ""
 		}
 		return host
 	}
 	if isEverywhere(host) {
-		wrong.add(toldKey, "is required, because %s is %q, which other members can't call", boundKey, bound)
+		wrong.add(toldKey, "is required, because %s is %q, which other nodes cannot dial", boundKey, bound)
 		return ""
 	}
 	return host
@@ -93,7 +93,7 @@ func (c Config) checkCallable(wrong *problems, boundKey, bound, toldKey, told st
 
 func (c Config) checkJoin(wrong *problems) {
 	if len(c.Join) > mostJoins {
-		wrong.add("join", "has %d addresses, at most %d are needed", len(c.Join), mostJoins)
+		wrong.add("join", "has %d addresses, the limit is %d", len(c.Join), mostJoins)
 	}
 	for _, addr := range c.Join {
 		host, port, err := splitAddr(WithPeerPort(addr))
@@ -101,19 +101,19 @@ func (c Config) checkJoin(wrong *problems) {
 		case err != nil:
 			wrong.add("join", "%w", err)
 		case port == "0" || isEverywhere(host):
-			wrong.add("join", "%q is no address that can be called", addr)
+			wrong.add("join", "%q is not dialable; use a specific host and port", addr)
 		}
 	}
 	if len(slices.Compact(slices.Sorted(slices.Values(c.Join)))) != len(c.Join) {
-		wrong.add("join", "has an address twice")
+		wrong.add("join", "contains a duplicate address")
 	}
 	switch {
 	case c.BootstrapExpect < 0 || c.BootstrapExpect > mostMembers:
 		wrong.add("bootstrap_expect", "is %d, must be from 0 to %d", c.BootstrapExpect, mostMembers)
 	case c.BootstrapExpect > 1 && len(c.Join) == 0:
-		wrong.add("bootstrap_expect", "is %d, and join does not say where the others are", c.BootstrapExpect)
+		wrong.add("bootstrap_expect", "is %d, but join is empty; list the other nodes in join", c.BootstrapExpect)
 	case c.BootstrapExpect > 1 && len(c.Join) >= 2*c.BootstrapExpect:
-		wrong.add("bootstrap_expect", "is %d, and of the %d nodes at join so many could found a cluster each",
+		wrong.add("bootstrap_expect", "is %d, must be a majority of the %d nodes in join, or they could bootstrap separate clusters",
 			c.BootstrapExpect, len(c.Join))
 	}
 }

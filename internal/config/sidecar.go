@@ -89,24 +89,24 @@ func DefaultSidecar() Sidecar {
 // sidecarForm has all keys, in the order of Sidecar.
 var sidecarForm = form[Sidecar]{
 	settings: []setting[Sidecar]{
-		text("listen", "where workers call: unix:PATH, or host:port on loopback", func(c *Sidecar) *string { return &c.Listen }),
-		text("socket_mode", "who may use a Unix socket, in octal", func(c *Sidecar) *string { return &c.SocketMode }),
-		list("upstream", "nodes of the cluster, host:port, parted by commas", func(c *Sidecar) *[]string { return &c.Upstream }),
-		text("ca_cert", "authorities of the nodes' certificates (default plain text)", func(c *Sidecar) *string { return &c.CACert }),
-		text("cert", "certificate to show the nodes", func(c *Sidecar) *string { return &c.Cert }),
-		text("key", "its key", func(c *Sidecar) *string { return &c.Key }),
-		text("token_file", "token to send the nodes", func(c *Sidecar) *string { return &c.TokenFile }),
-		text("http_addr", "where /metrics, /healthz and /readyz are served; empty for nowhere", func(c *Sidecar) *string { return &c.HTTPAddr }),
-		span("grace", "how long a worker may be without a connection", func(c *Sidecar) *time.Duration { return &c.Grace }),
-		span("max_lifetime", "for how long a permit is renewed, 0s without end", func(c *Sidecar) *time.Duration { return &c.MaxLifetime }),
-		number("max_permits", "how many permits are kept", func(c *Sidecar) *int { return &c.MaxPermits }),
-		number("max_shares", "for how many keys tokens are held, 0 for none", func(c *Sidecar) *int { return &c.MaxShares }),
-		text("node", "name among the sidecars that share tokens (default the host's and chance)", func(c *Sidecar) *string { return &c.Node }),
-		number("node_owned", "for how many parts of the fleet it stands", func(c *Sidecar) *int { return &c.NodeOwned }),
-		number("node_total", "how many parts there are", func(c *Sidecar) *int { return &c.NodeTotal }),
-		text("log_level", "debug, info, warn or error", func(c *Sidecar) *string { return &c.LogLevel }),
-		text("log_format", "text or json", func(c *Sidecar) *string { return &c.LogFormat }),
-		span("shutdown_timeout", "time that calls under way get to end", func(c *Sidecar) *time.Duration { return &c.ShutdownTimeout }),
+		text("listen", "listen address for workers: unix:PATH, or a loopback host:port", func(c *Sidecar) *string { return &c.Listen }),
+		text("socket_mode", "file permissions of the Unix socket, in octal", func(c *Sidecar) *string { return &c.SocketMode }),
+		list("upstream", "comma-separated node addresses (host:port)", func(c *Sidecar) *[]string { return &c.Upstream }),
+		text("ca_cert", "CA file for verifying node certificates (default: plaintext)", func(c *Sidecar) *string { return &c.CACert }),
+		text("cert", "client certificate file to present to the nodes (mTLS)", func(c *Sidecar) *string { return &c.Cert }),
+		text("key", "private key file for --cert", func(c *Sidecar) *string { return &c.Key }),
+		text("token_file", "file with the bearer token to send to the nodes", func(c *Sidecar) *string { return &c.TokenFile }),
+		text("http_addr", "listen address of /metrics, /healthz and /readyz; empty disables them", func(c *Sidecar) *string { return &c.HTTPAddr }),
+		span("grace", "time a worker may stay disconnected before its permits are released", func(c *Sidecar) *time.Duration { return &c.Grace }),
+		span("max_lifetime", "time after which a permit is no longer renewed; 0s means no limit", func(c *Sidecar) *time.Duration { return &c.MaxLifetime }),
+		number("max_permits", "maximum number of permits to track", func(c *Sidecar) *int { return &c.MaxPermits }),
+		number("max_shares", "maximum number of (pool, tenant, category) keys to lease bucket tokens for; 0 disables leasing", func(c *Sidecar) *int { return &c.MaxShares }),
+		text("node", "name of this sidecar when leasing bucket tokens (default: hostname plus a random suffix)", func(c *Sidecar) *string { return &c.Node }),
+		number("node_owned", "partitions this sidecar owns, out of --node-total", func(c *Sidecar) *int { return &c.NodeOwned }),
+		number("node_total", "total number of partitions in the fleet", func(c *Sidecar) *int { return &c.NodeTotal }),
+		text("log_level", "log level: debug, info, warn or error", func(c *Sidecar) *string { return &c.LogLevel }),
+		text("log_format", "log format: text or json", func(c *Sidecar) *string { return &c.LogFormat }),
+		span("shutdown_timeout", "on shutdown, time allowed for in-flight calls to finish", func(c *Sidecar) *time.Duration { return &c.ShutdownTimeout }),
 	},
 	prefix:   "ADMIT_SIDECAR_",
 	defaults: DefaultSidecar,
@@ -153,7 +153,7 @@ func (c Sidecar) checkShares(wrong *problems) {
 		wrong.add("max_shares", "is %d, must be from 0 to %d", c.MaxShares, maxMaxShares)
 	}
 	if len(c.Node) > maxNodeBytes {
-		wrong.add("node", "has %d bytes, may have %d", len(c.Node), maxNodeBytes)
+		wrong.add("node", "has %d bytes, the limit is %d", len(c.Node), maxNodeBytes)
 	}
 	if c.NodeTotal < 1 || c.NodeTotal > maxNodeTotal {
 		wrong.add("node_total", "is %d, must be from 1 to %d", c.NodeTotal, maxNodeTotal)
@@ -169,19 +169,19 @@ func (c Sidecar) checkListeners(wrong *problems) {
 	case !isSocket:
 		checkLoopback(wrong, "listen", c.Listen)
 	case strings.TrimPrefix(path, "//") == "":
-		wrong.add("listen", "names no path; unix:/run/admit/sidecar.sock does")
+		wrong.add("listen", "has no socket path; use a value such as unix:/run/admit/sidecar.sock")
 	case len(strings.TrimPrefix(path, "//")) > maxSocketPath:
-		wrong.add("listen", "the path of a socket has at most %d bytes, this one has %d", maxSocketPath, len(strings.TrimPrefix(path, "//")))
+		wrong.add("listen", "a socket path is limited to %d bytes, got %d", maxSocketPath, len(strings.TrimPrefix(path, "//")))
 	}
 	if _, ok := c.Mode(); !ok {
-		wrong.add("socket_mode", "%q is no mode from 0000 to 0777", c.SocketMode)
+		wrong.add("socket_mode", "%q is not an octal mode from 0000 to 0777", c.SocketMode)
 	}
 	if c.HTTPAddr == "" {
 		return
 	}
 	checkLoopback(wrong, "http_addr", c.HTTPAddr)
 	if c.HTTPAddr == c.Listen && !strings.HasSuffix(c.Listen, ":0") {
-		wrong.add("http_addr", "%s is taken by listen already", c.HTTPAddr)
+		wrong.add("http_addr", "%s is already used by listen", c.HTTPAddr)
 	}
 }
 
@@ -191,7 +191,7 @@ func checkLoopback(wrong *problems, key, addr string) {
 	case err != nil:
 		wrong.add(key, "%w", err)
 	case !isLoopback(host):
-		wrong.add(key, "%q is refused: a sidecar serves its own machine alone, as on 127.0.0.1:%s; a node serves others", addr, port)
+		wrong.add(key, "%q is not a loopback address; use 127.0.0.1:%s, and connect remote clients to a node", addr, port)
 	}
 }
 
@@ -204,16 +204,16 @@ func (c Sidecar) checkUpstream(wrong *problems) {
 		if host, port, err := splitAddr(addr); err != nil {
 			wrong.add("upstream", "%w", err)
 		} else if host == "" || port == "0" {
-			wrong.add("upstream", "%q can't be called", addr)
+			wrong.add("upstream", "%q is not dialable; use a specific host and port", addr)
 		}
 	}
 	if slices.Contains(c.Upstream, c.Listen) {
 		wrong.add("upstream", "%s is the sidecar itself", c.Listen)
 	}
 	if (c.Cert == "") != (c.Key == "") {
-		wrong.add("cert", "goes with key")
+		wrong.add("cert", "must be set together with key")
 	}
 	if c.CACert == "" && (c.Cert != "" || c.TokenFile != "") {
-		wrong.add("ca_cert", "is required with cert and with token_file: without it nothing is encrypted")
+		wrong.add("ca_cert", "is required with cert or token_file: without it the connection is not encrypted")
 	}
 }

@@ -49,10 +49,10 @@ func (c Config) Validate() error {
 // checkLog wants a level and a format that there are.
 func checkLog(wrong *problems, level, format string) {
 	if err := new(slog.Level).UnmarshalText([]byte(level)); err != nil {
-		wrong.add("log_level", "%q is none of debug, info, warn, error", level)
+		wrong.add("log_level", "%q is not one of debug, info, warn, error", level)
 	}
 	if !slices.Contains(logging.Formats, format) {
-		wrong.add("log_format", "%q is none of %s", format, strings.Join(logging.Formats, ", "))
+		wrong.add("log_format", "%q is not one of %s", format, strings.Join(logging.Formats, ", "))
 	}
 }
 
@@ -76,14 +76,14 @@ func (c Config) checkTraces(wrong *problems) {
 		u.Path != "" && u.Path != "/", u.RawQuery != "", u.Fragment != "":
 		wrong.add("traces_endpoint", "is not of the form http://host:port or https://host:port")
 	case u.Port() == "":
-		wrong.add("traces_endpoint", "%q has no port; collectors listen on 4317", c.TracesEndpoint)
+		wrong.add("traces_endpoint", "%q has no port; the standard OTLP/gRPC port is 4317", c.TracesEndpoint)
 	}
 }
 
 // checkTLS wants what belongs together together.
 func (c Config) checkTLS(wrong *problems) {
 	if (c.TLSCert == "") != (c.TLSKey == "") {
-		wrong.add("tls_cert", "goes with tls_key")
+		wrong.add("tls_cert", "must be set together with tls_key")
 	}
 	if c.TLSCert != "" {
 		return
@@ -92,7 +92,7 @@ func (c Config) checkTLS(wrong *problems) {
 		wrong.add("tls_client_ca", "needs tls_cert and tls_key")
 	}
 	if c.TokensFile != "" {
-		wrong.add("tokens_file", "needs tls_cert and tls_key: a token must not travel in plain text")
+		wrong.add("tokens_file", "needs tls_cert and tls_key: bearer tokens must not be sent in plaintext")
 	}
 }
 
@@ -109,10 +109,10 @@ func (c Config) checkPorts(wrong *problems) {
 		case err != nil:
 			wrong.add(a.key, "%w", err)
 		case !c.Open() && !isLoopback(host):
-			wrong.add(a.key, "%q is refused: beyond loopback a port needs tls_cert and tls_key, and tokens_file or tls_client_ca; 127.0.0.1:%s needs neither", a.addr, port)
+			wrong.add(a.key, "%q is not a loopback address: set tls_cert, tls_key and either tokens_file or tls_client_ca, or use 127.0.0.1:%s", a.addr, port)
 		}
 	}
 	if c.HTTPAddr == c.GRPCAddr && !strings.HasSuffix(c.GRPCAddr, ":0") {
-		wrong.add("http_addr", "%s is taken by grpc_addr already", c.HTTPAddr)
+		wrong.add("http_addr", "%s is already used by grpc_addr", c.HTTPAddr)
 	}
 }

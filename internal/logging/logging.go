@@ -20,7 +20,7 @@ var Formats = []string{"text", "json"}
 func New(w io.Writer, level, format string) (*slog.Logger, error) {
 	var threshold slog.Level
 	if err := threshold.UnmarshalText([]byte(level)); err != nil {
-		return nil, fmt.Errorf("choose the log level: %w", err)
+		return nil, fmt.Errorf("invalid log level: %w", err)
 	}
 	opts := &slog.HandlerOptions{Level: threshold, ReplaceAttr: readable}
 	switch format {
@@ -29,7 +29,7 @@ func New(w io.Writer, level, format string) (*slog.Logger, error) {
 	case "json":
 		return slog.New(slog.NewJSONHandler(w, opts)), nil
 	}
-	return nil, fmt.Errorf("choose the log format: %q is none of %s", format, strings.Join(Formats, ", "))
+	return nil, fmt.Errorf("invalid log format: %q is not one of %s", format, strings.Join(Formats, ", "))
 }
 
 // readable writes durations as people do; in JSON they would be nanoseconds.

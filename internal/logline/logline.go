@@ -110,5 +110,5 @@ func readOp(object map[string]json.RawMessage) (admission.Op, error) {
 		err := json.Unmarshal(fields, op.Interface())
 		return op.Elem().Interface().(admission.Op), err
 	}
-	return nil, fmt.Errorf("%v is no operation", object)
+	return nil, fmt.Errorf("%v is not an operation", object)
 }

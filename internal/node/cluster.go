@@ -53,7 +53,7 @@ func (n *Node) leads() bool { return n.store.Leader().NodeID == n.store.NodeID()
 func (n *Node) Members(ctx context.Context) ([]raftstore.Member, error) {
 	members, err := n.store.Members(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("ask for the members: %w", err)
+		return nil, fmt.Errorf("list the cluster members: %w", err)
 	}
 	return members, nil
 }

@@ -80,7 +80,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	case n.draining.Load():
 		say(w, http.StatusServiceUnavailable, "draining")
 	case !n.opened.Load() || !n.store.Ready():
-		say(w, http.StatusServiceUnavailable, "no node leads, as far as this one knows")
+		say(w, http.StatusServiceUnavailable, "this node knows of no leader")
 	default:
 		say(w, http.StatusOK, "ready")
 	}
@@ -104,7 +104,7 @@ func (n *Node) guarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, ok := n.security.watchers.Identify(r.TLS, server.BearerToken(r.Header.Get("Authorization"))); !ok {
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			say(w, http.StatusUnauthorized, "a token or a certificate that this node knows is needed")
+			say(w, http.StatusUnauthorized, "a valid bearer token or client certificate is required")
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -41,7 +41,7 @@ func grpcConnections(files, elsewhere uint64) int {
 func (n *Node) listen(context.Context) (err error) {
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return fmt.Errorf("ask how many files may be open: %w", err)
+		return fmt.Errorf("read the open file limit: %w", err)
 	}
 	elsewhere := uint64(httpConnections)
 	if n.cfg.Clustered() {

@@ -18,10 +18,10 @@ type machineCollector struct {
 func newMachineCollector(dir string, s *security) *machineCollector {
 	return &machineCollector{
 		dir: dir, security: s,
-		free: prometheus.NewDesc("admit_data_free_bytes", "Bytes that the node may still write on the disk of its data.", nil, nil),
-		size: prometheus.NewDesc("admit_data_size_bytes", "Size of the disk of its data.", nil, nil),
+		free: prometheus.NewDesc("admit_data_free_bytes", "Bytes available to the node on the data directory's file system.", nil, nil),
+		size: prometheus.NewDesc("admit_data_size_bytes", "Total size of the data directory's file system, in bytes.", nil, nil),
 		expiry: prometheus.NewDesc("admit_certificate_expiry_timestamp_seconds",
-			"When the node's certificate expires, since the Unix epoch. side is callers or members.", []string{"side"}, nil),
+			"Expiry time of the node's certificate, in Unix seconds. side is callers or members.", []string{"side"}, nil),
 	}
 }
 

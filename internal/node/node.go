@@ -81,7 +81,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(*N
 		n.Stop()
 		return nil
 	case err = <-n.failures:
-		log.Error("the node can't go on", "error", err)
+		log.Error("the node failed and is shutting down", "error", err)
 		n.stop(time.After(0)) // there is nothing left to drain
 		return err
 	}

@@ -30,7 +30,7 @@ func (n *Node) applyFirstPolicy(ctx context.Context) error {
 	for applied := false; ; {
 		if _, revision := n.Policy(); revision > 0 {
 			if n.cfg.PolicyFile != "" && !applied {
-				n.log.Info("policy_file is not applied, there is a policy already", "policy_file", n.cfg.PolicyFile, "policy", revision)
+				n.log.Info("ignoring policy_file: a policy already exists", "policy_file", n.cfg.PolicyFile, "policy", revision)
 			}
 			return nil
 		}

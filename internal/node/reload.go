@@ -42,10 +42,10 @@ func (n *Node) followOnce() {
 	}
 	n.security.seen = found
 	if err := n.security.reload(); err != nil {
-		n.log.Error("certificates or tokens were replaced by bad ones; those from before go on", "error", err)
+		n.log.Error("reloading certificates or tokens failed; keeping the previous ones", "error", err)
 		return
 	}
-	n.log.Info("read certificates and tokens anew")
+	n.log.Info("reloaded certificates and tokens")
 }
 
 // reload takes what the files say from now on, if all of it is good. A member stays who
@@ -59,7 +59,7 @@ func (s *security) reload() error {
 		was, _ := certs.NodeName(s.peerTLS().Certificates[0].Leaf)
 		is, _ := certs.NodeName(next.peers.Certificates[0].Leaf)
 		if was != is {
-			return fmt.Errorf("peer_cert: it is that of %s, and this node is %s", is, was)
+			return fmt.Errorf("peer_cert: the certificate is for %s, but this node is %s", is, was)
 		}
 	}
 	s.now.Store(next)

@@ -167,7 +167,7 @@ func TestAMemberStaysWhoItIs(t *testing.T) {
 	f.renew(t, dir, "node-3")
 	f.take(t, filepath.Join(dir, "node-3.key"), "node-1.key")
 	f.take(t, filepath.Join(dir, "node-3.crt"), "node-1.crt")
-	if said := f.look(); !strings.Contains(said, "peer_cert: it is that of node-3, and this node is node-1") {
+	if said := f.look(); !strings.Contains(said, "peer_cert: the certificate is for node-3, but this node is node-1") {
 		t.Errorf("it says %q", said)
 	}
 	if name, _ := certs.NodeName(f.security.peerTLS().Certificates[0].Leaf); name != "node-1" {

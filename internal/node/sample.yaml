@@ -1,13 +1,13 @@
-# What a node without any policy starts with, so that there is something to try.
+# Sample policy, applied on the first start unless --policy-file is set.
 # Replace it: admitctl policy apply FILE
 pools:
 - name: email
   max_active: 40
   permit_ttl: 30s
   buckets:
-  # The provider takes 10 calls a second, bursts of 10.
+  # The provider allows 10 calls per second, with bursts of 10.
   - {name: provider, scope: POOL, capacity: 10, refill: 10, period: 1s, charge: PERMIT}
-  # No tenant gets more than 5 a second for long.
+  # By default, each tenant gets a sustained 5 per second.
   - {name: fair-use, scope: TENANT, capacity: 20, refill: 5, period: 1s}
   lanes:
   - name: transactional
@@ -20,5 +20,5 @@ pools:
     defaults: {weight: 1, max_active: 20}
     overrides:
     - {id: acme, weight: 4, max_active: 30, buckets: {fair-use: {capacity: 100, refill: 50}}}
-    # One permit at a time, to see what a shed answer looks like.
+    # One permit at a time, to demonstrate a shed response.
     - {id: trial, max_active: 1}

@@ -63,9 +63,9 @@ func (e *effects) add(tenant, format string, args ...any) {
 func (e *effects) pool() {
 	if e.was.Shadow != e.is.Shadow {
 		if e.is.Shadow {
-			e.add("", "refuses nobody any more: it only watches")
+			e.add("", "switches to shadow mode: limits are no longer enforced")
 		} else {
-			e.add("", "begins to refuse: it only watched")
+			e.add("", "leaves shadow mode: limits are now enforced")
 		}
 	}
 	e.cap("", "max_active", e.was.MaxActive, e.is.MaxActive, e.live.Active)
@@ -90,7 +90,7 @@ func (e *effects) buckets() {
 	}
 	for _, b := range e.was.Buckets {
 		if _, ok := bucketNamed(e.is, b.Name, b.Scope); !ok {
-			e.add("", "bucket %s is gone: what it limited is free", b.Name)
+			e.add("", "bucket %s is removed: its limit no longer applies", b.Name)
 		}
 	}
 }
@@ -108,7 +108,7 @@ func bucketNamed(p *admission.PoolPolicy, name string, scope admission.Scope) (a
 func (e *effects) slows(tenant string, was, is admission.BucketPolicy) bool {
 	switch {
 	case is.Blocked && !was.Blocked:
-		e.add(tenant, "bucket %s is blocked: nothing that it charges is granted", is.Name)
+		e.add(tenant, "bucket %s is blocked: all requests that charge it are denied", is.Name)
 	case was.Blocked:
 		return false
 	case rate(is).Cmp(rate(was)) < 0:
@@ -147,7 +147,7 @@ func (e *effects) tenants() {
 		was, is := shareOf(e.was, t.ID), shareOf(e.is, t.ID)
 		e.cap(t.ID, "max_active", was.MaxActive, is.MaxActive, t.Active)
 		if a, b := preferred(was), preferred(is); b < a {
-			e.add(t.ID, "is entitled to %d permits, was to %d", b, a)
+			e.add(t.ID, "is entitled to %d permits, was %d", b, a)
 		}
 		e.ownBuckets(t.ID, was, is)
 	}
@@ -175,13 +175,13 @@ func (e *effects) weights() {
 		id := e.is.Overrides[i].ID
 		was, is := shareOf(e.was, id), shareOf(e.is, id)
 		if was.Weight != is.Weight {
-			e.add(id, "weighs %d, was %d", is.Weight, was.Weight)
+			e.add(id, "has weight %d, was %d", is.Weight, was.Weight)
 		}
 	}
 	for i := range e.was.Overrides {
 		id := e.was.Overrides[i].ID
 		if !overridden(e.is, id) && shareOf(e.was, id).Weight != shareOf(e.is, id).Weight {
-			e.add(id, "weighs %d, was %d", shareOf(e.is, id).Weight, shareOf(e.was, id).Weight)
+			e.add(id, "has weight %d, was %d", shareOf(e.is, id).Weight, shareOf(e.was, id).Weight)
 		}
 	}
 }

@@ -62,13 +62,13 @@ func (l *linter) scoped(scope admission.Scope) (names []string) {
 
 func (l *linter) limits() {
 	if l.pool.MaxActive == 0 && len(l.scoped(admission.ScopePool)) == 0 && len(l.pool.Envoy) == 0 {
-		l.say(l.at, "nothing limits the pool: it has neither max_active nor a bucket of scope POOL")
+		l.say(l.at, "the pool is unlimited: it has neither max_active nor a bucket of scope POOL")
 	}
 	if l.pool.Shadow {
-		l.say(l.at+".enforcement", "the pool only watches: who would be refused is let through")
+		l.say(l.at+".enforcement", "the pool is in shadow mode: requests over a limit are admitted")
 	}
 	if l.pool.MaxActive > 0 && l.pool.Defaults.MaxActive == 0 && len(l.scoped(admission.ScopeTenant)) == 0 {
-		l.say(l.at+".tenants.defaults", "nothing limits a tenant: one alone may hold every slot, and the others wait until it releases some")
+		l.say(l.at+".tenants.defaults", "no per-tenant limit: one tenant can hold every slot while the others wait")
 	}
 }
 
@@ -80,9 +80,9 @@ func (l *linter) lent() {
 		at := fmt.Sprintf("%s.buckets[%d]", l.at, i)
 		switch {
 		case some && b.Share.Max == 0:
-			l.say(at, fmt.Sprintf("bucket %q has no share: sidecars hold no tokens of the others either", b.Name))
+			l.say(at, fmt.Sprintf("bucket %q has no share, so sidecars cannot lease tokens from the other buckets either", b.Name))
 		case b.Share.Max > b.Capacity/2:
-			l.say(at+".share.max", "more than half of capacity: what sidecars hold does not refill, and who asks the cluster waits for it")
+			l.say(at+".share.max", "more than half of capacity: tokens leased to sidecars do not refill, so direct callers may have to wait")
 		}
 	}
 }
@@ -93,7 +93,7 @@ func (l *linter) lanes() {
 		lane := &l.pool.Lanes[i]
 		at := fmt.Sprintf("%s.lanes[%d]", l.at, i)
 		if !l.led(lane.Name) {
-			l.say(at, fmt.Sprintf("no category and no tenant leads to lane %q: it stays empty", lane.Name))
+			l.say(at, fmt.Sprintf("lane %q is unused: no category or tenant maps to it", lane.Name))
 		}
 		slots = max(slots, lane.LeaveSlots)
 		for name, n := range lane.LeaveTokens {
@@ -121,13 +121,13 @@ func (l *linter) leaves(at, lane string, slots int64, tokens map[string]int64) {
 		}
 	}
 	if len(all) > 0 {
-		l.say(at, fmt.Sprintf("lane %q leaves nothing to the lanes above: it may take all %s", lane, strings.Join(all, " and all ")))
+		l.say(at, fmt.Sprintf("lane %q reserves nothing for higher lanes: it may take all %s", lane, strings.Join(all, " and all ")))
 	}
 }
 
 func (l *linter) yields(at string, rank int, y *admission.YieldPolicy) {
 	if !slices.ContainsFunc(l.pool.Lanes[:rank], func(above admission.LanePolicy) bool { return l.led(above.Name) }) {
-		l.say(at, "never holds: no category and no tenant leads to a lane above")
+		l.say(at, "has no effect: no category or tenant maps to a higher lane")
 		return
 	}
 	entries, waiting := l.pool.Limits.Entries, l.pool.Limits.Waiting
@@ -138,7 +138,7 @@ func (l *linter) yields(at string, rank int, y *admission.YieldPolicy) {
 		waiting = defaultWaiting
 	}
 	if y.Above >= entries+waiting {
-		l.say(at+".above", fmt.Sprintf("never reached by what waits: the pool holds at most %d entries and %d waiting requests", entries, waiting))
+		l.say(at+".above", fmt.Sprintf("never reached: the pool holds at most %d entries and %d waiting requests", entries, waiting))
 	}
 }
 
@@ -172,7 +172,7 @@ func (l *linter) shares() {
 	}
 	l.caps(l.at+".tenants.defaults", &l.pool.Defaults)
 	if l.pool.MaxActive > 0 && sum > l.pool.MaxActive {
-		l.say(l.at+".tenants.overrides", fmt.Sprintf("preferred_active adds up to %d, and max_active is %d: not all can have what they are entitled to", sum, l.pool.MaxActive))
+		l.say(l.at+".tenants.overrides", fmt.Sprintf("preferred_active adds up to %d, but max_active is %d: not every entitlement can be met", sum, l.pool.MaxActive))
 	}
 }
 
@@ -181,7 +181,7 @@ func (l *linter) caps(at string, t *admission.TenantPolicy) {
 		l.say(at+".max_active", fmt.Sprintf("never reached: the pool's max_active is %d", l.pool.MaxActive))
 	}
 	if p := t.PreferredActive; p != nil && l.pool.MaxActive > 0 && *p > l.pool.MaxActive {
-		l.say(at+".preferred_active", fmt.Sprintf("beyond the pool's max_active, %d", l.pool.MaxActive))
+		l.say(at+".preferred_active", fmt.Sprintf("exceeds the pool's max_active of %d", l.pool.MaxActive))
 	}
 	for lane, n := range t.LaneMaxActive {
 		if most := t.MaxActive; most > 0 && n > most {

@@ -15,15 +15,15 @@ func (l *linter) envoy() {
 		at := fmt.Sprintf("%s.envoy.rules[%d]", l.at, i)
 		for j := range l.pool.Envoy[:i] {
 			if Covers(l.pool.Envoy[j].Match, r.Match) {
-				l.say(at, fmt.Sprintf("never reached: rule %q before it matches all that it does", l.pool.Envoy[j].Name))
+				l.say(at, fmt.Sprintf("never reached: the earlier rule %q matches everything this one does", l.pool.Envoy[j].Name))
 				break
 			}
 		}
 		if r.Shadow {
-			l.say(at+".shadow", "the rule only watches: what it would refuse is let through")
+			l.say(at+".shadow", "the rule is in shadow mode: requests over its limit are admitted")
 		}
 		if r.Tenant != "" && !strings.Contains(r.Tenant, "{") && matchesMany(r) && l.ofTenant(r) {
-			l.say(at+".tenant", "all values that match share the buckets of one tenant")
+			l.say(at+".tenant", "all matching values share one tenant's buckets")
 		}
 	}
 }

@@ -24,9 +24,9 @@ func TestEnvoysRulesAreLinted(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []policy.Problem{
-		{Line: 7, Column: 7, Field: "pools[0].envoy.rules[1]", Message: `never reached: rule "some" before it matches all that it does`},
-		{Line: 8, Column: 74, Field: "pools[0].envoy.rules[2].shadow", Message: "the rule only watches: what it would refuse is let through"},
-		{Line: 9, Column: 67, Field: "pools[0].envoy.rules[3].tenant", Message: "all values that match share the buckets of one tenant"},
+		{Line: 7, Column: 7, Field: "pools[0].envoy.rules[1]", Message: `never reached: the earlier rule "some" matches everything this one does`},
+		{Line: 8, Column: 74, Field: "pools[0].envoy.rules[2].shadow", Message: "the rule is in shadow mode: requests over its limit are admitted"},
+		{Line: 9, Column: 67, Field: "pools[0].envoy.rules[3].tenant", Message: "all matching values share one tenant's buckets"},
 	}
 	if len(advice) != len(want) {
 		t.Fatalf("advice %+v", advice)

@@ -77,7 +77,7 @@ func (r *Reader) Items(node *yaml.Node, what string) []*yaml.Node {
 // Text returns a scalar as it stands.
 func (r *Reader) Text(node *yaml.Node) string {
 	if node.Kind != yaml.ScalarNode || node.Tag == "!!null" {
-		r.Fail(node, "expected a text, got %s", Found(node))
+		r.Fail(node, "expected a string, got %s", Found(node))
 		return ""
 	}
 	return node.Value

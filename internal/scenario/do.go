@@ -181,7 +181,7 @@ func (r *run) setPause(c *call, s scope, o *outcome, resume bool) {
 
 func (r *run) applyPolicy(c *call, _ scope, o *outcome) {
 	if c.policy.invalid {
-		o.refusal, o.message = string(admission.PolicyInvalid), "the policy breaks a rule"
+		o.refusal, o.message = string(admission.PolicyInvalid), "the policy is invalid"
 		return
 	}
 	op := admission.ApplyPolicy{Policy: c.policy.core, ExpectedRevision: admission.AnyRevision}

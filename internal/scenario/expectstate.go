@@ -48,9 +48,9 @@ func (r *run) due(pool string) int64 {
 // perName reads a check of numbers for each of several names: tenants, lanes.
 func perName(r *reader, s *step, node *yaml.Node, known []string, have func(o *outcome, name string) map[string]int64) check {
 	wanted := map[string]bounds{}
-	for _, p := range r.Pairs(node, "what is wanted by name") {
+	for _, p := range r.Pairs(node, "expected values by name") {
 		b := bounds{}
-		for _, f := range r.Known(p.Value, "what is wanted of "+p.Key.Value, "key", known) {
+		for _, f := range r.Known(p.Value, "expected values for "+p.Key.Value, "key", known) {
 			b[f.Key.Value] = r.boundOrFlag(f.Value)
 		}
 		wanted[p.Key.Value] = b

@@ -76,7 +76,7 @@ func (r *reader) step(node *yaml.Node, label string) *step {
 		case v == nil:
 			own[p.Key.Value] = p.Value
 		case s.verb != nil:
-			r.Fail(p.Key, "a step has one verb, and this one has %s already", s.verb.name)
+			r.Fail(p.Key, "a step takes one verb, and this one already has %s", s.verb.name)
 		default:
 			s.verb, verbKey, verbNode = v, p.Key, p.Value
 		}
@@ -120,11 +120,11 @@ func (r *reader) moment(node *yaml.Node) *moment {
 
 func (r *reader) group(s *step, node *yaml.Node, own map[string]*yaml.Node, verbKey *yaml.Node) {
 	if verbKey != nil {
-		r.Fail(verbKey, "a group of steps has no verb of its own")
+		r.Fail(verbKey, "a group of steps cannot have a verb")
 	}
 	for _, key := range []string{"times", "every", "expect"} {
 		if own[key] != nil {
-			r.Fail(own[key], "a group of steps has no %s of its own", key)
+			r.Fail(own[key], "a group of steps cannot have %s", key)
 		}
 	}
 	if own["steps"] == nil || own["repeat"] == nil {

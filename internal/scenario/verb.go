@@ -260,7 +260,7 @@ func checkSchedule(r *reader, c *call, node *yaml.Node) {
 	_, every := c.durations["every"]
 	_, cadence := c.texts["cadence"]
 	if every && cadence {
-		r.Fail(node, "every and cadence exclude each other")
+		r.Fail(node, "every and cadence are mutually exclusive")
 	}
 	if dedupe, rerun := c.flags["dedupe"], c.flags["rerun"]; dedupe && rerun || (dedupe || rerun) && (every || cadence) {
 		r.Fail(node, "set only one of dedupe, rerun, every and cadence")
@@ -270,16 +270,16 @@ func checkSchedule(r *reader, c *call, node *yaml.Node) {
 func checkRelease(r *reader, c *call, node *yaml.Node) {
 	outcome, given := c.texts["outcome"]
 	if _, found := c.texts["result"]; found && given && outcome != "DONE" {
-		r.Fail(node, "result is for outcome DONE")
+		r.Fail(node, "result requires outcome DONE")
 	}
 	if c.texts["outcome"] == "THROTTLED" {
 		return
 	}
 	if _, given := c.durations["retry_after"]; given {
-		r.Fail(node, "retry_after is for outcome THROTTLED")
+		r.Fail(node, "retry_after requires outcome THROTTLED")
 	}
 	if _, given := c.texts["bucket"]; given {
-		r.Fail(node, "bucket is for outcome THROTTLED")
+		r.Fail(node, "bucket requires outcome THROTTLED")
 	}
 }
 
@@ -302,7 +302,7 @@ func checkTarget(r *reader, c *call, node *yaml.Node) {
 	_, group := c.texts["group"]
 	_, tenant := c.texts["tenant"]
 	if group && !tenant {
-		r.Fail(node, "a group is named together with its tenant")
+		r.Fail(node, "group requires tenant")
 	} else if given != 1 {
 		r.Fail(node, "expected one of tenant, lane, bucket, got %d of them", given)
 	}

@@ -29,7 +29,7 @@ func (p *Process) serveHTTP(reg *prometheus.Registry) {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if !p.server.Serving() {
-			answer(w, http.StatusServiceUnavailable, "no node is reached that says that the cluster decides")
+			answer(w, http.StatusServiceUnavailable, "no healthy upstream node is reachable")
 			return
 		}
 		answer(w, http.StatusOK, "ready")

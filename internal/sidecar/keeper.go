@@ -49,7 +49,7 @@ func (k *keeper) close(ctx context.Context) {
 			return
 		}
 		if !k.giveBack(ctx, left) {
-			k.log.Warn("what gone workers held is left to expire", "permits", len(left))
+			k.log.Warn("leaving the permits of disconnected workers to expire", "permits", len(left))
 			return
 		}
 	}
@@ -117,7 +117,7 @@ func (k *keeper) giveBack(ctx context.Context, left []*hold) bool {
 	defer cancel()
 	resp, err := k.client.Admission().BatchRelease(ctx, req)
 	if err != nil && k.ctx.Err() == nil {
-		k.log.Debug("giving back what gone workers held failed, trying again", "permits", len(left), "error", err)
+		k.log.Debug("releasing the permits of disconnected workers failed, trying again", "permits", len(left), "error", err)
 	}
 	for i, h := range left {
 		result := "failed"

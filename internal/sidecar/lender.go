@@ -110,7 +110,7 @@ func (l *lender) release(ctx context.Context, batch []*share) bool {
 	sent := l.book.now()
 	resp, err := l.admission.BatchRelease(ctx, req)
 	if err != nil && l.ctx.Err() == nil {
-		l.log.Debug("giving back shares failed, trying again", "shares", len(batch), "error", err)
+		l.log.Debug("returning leased tokens failed, trying again", "shares", len(batch), "error", err)
 	}
 	for i, s := range batch {
 		result := "failed"
@@ -134,7 +134,7 @@ func (l *lender) close(ctx context.Context) {
 			return
 		}
 		if !l.release(ctx, left) {
-			l.log.Warn("what is held of shares is left to expire as spent", "shares", len(left))
+			l.log.Warn("leaving leased tokens to expire; they count as spent", "shares", len(left))
 			return
 		}
 	}

@@ -76,14 +76,14 @@ func removeStale(path string) error {
 	case err != nil:
 		return err
 	case info.Mode().Type() != fs.ModeSocket:
-		return fmt.Errorf("%s is there and is no socket", path)
+		return fmt.Errorf("%s exists and is not a socket", path)
 	}
 	conn, err := net.DialTimeout("unix", path, time.Second)
 	if err == nil {
 		return errors.Join(fmt.Errorf("%s is in use by another process", path), conn.Close())
 	}
 	if !errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("find out whether %s is in use: %w", path, err)
+		return fmt.Errorf("check whether %s is in use: %w", path, err)
 	}
 	return os.Remove(path)
 }

@@ -36,51 +36,51 @@ type metrics struct {
 func newMetrics() *metrics {
 	m := &metrics{
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "admit_sidecar_calls_total", Help: "Calls of workers that have ended.",
+			Name: "admit_sidecar_calls_total", Help: "Completed worker calls.",
 		}, []string{"call", "grpc_code"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "admit_sidecar_call_seconds", Help: "How long calls of workers took, their waits included.",
+			Name: "admit_sidecar_call_seconds", Help: "Latency of worker calls, including time spent queued.",
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 10, 60},
 		}, []string{"call"}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_sidecar_refused_total",
-			Help: "What was refused for a limit of the sidecar. limit is calls or permits; of a permit that a worker renewed, it was not kept; or shares, where the cluster was asked instead.",
+			Help: "Rejections caused by a sidecar limit. limit is calls, permits (a permit that a worker renewed is not tracked), or shares (the request went to the cluster instead).",
 		}, []string{"limit"}),
 		retries: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "admit_sidecar_retries_total", Help: "Tries of calls after the first.",
+			Name: "admit_sidecar_retries_total", Help: "Retries of upstream calls.",
 		}),
 		orphans: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "admit_sidecar_permits_orphaned", Help: "Permits that are kept whose workers have gone, until they are given back.",
+			Name: "admit_sidecar_permits_orphaned", Help: "Permits of disconnected workers that are not yet released.",
 		}),
 		renewals: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_sidecar_renewals_total",
-			Help: "Permits that the sidecar renewed by itself. result is renewed, lost, cancelled, released meanwhile, or failed, which is tried again.",
+			Help: "Automatic permit renewals. result is renewed, lost, cancelled, released (during the renewal), or failed (will be retried).",
 		}, []string{"result"}),
 		lapsed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "admit_sidecar_lapsed_total", Help: "Permits that are not renewed any more because they have reached the maximum lifetime.",
+			Name: "admit_sidecar_lapsed_total", Help: "Permits no longer renewed because they reached the maximum lifetime.",
 		}),
 		returns: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_sidecar_returns_total",
-			Help: "Permits of gone workers that the sidecar gave back. outcome is FAILED or NOT_STARTED; result is what the cluster said, or failed, which is tried again.",
+			Help: "Permits released on behalf of disconnected workers. outcome is FAILED or NOT_STARTED; result is the cluster's response, or failed (will be retried).",
 		}, []string{"outcome", "result"}),
 		serving: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "admit_sidecar_upstream_serving", Help: "1 while a node is reached that says that the cluster decides.",
+			Name: "admit_sidecar_upstream_serving", Help: "1 if a healthy upstream node is reachable, otherwise 0.",
 		}),
 		grants: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_sidecar_token_grants_total",
-			Help: "Requests for tokens alone that were granted. source is SHARE, CLUSTER, or FALLBACK where no node decided.",
+			Help: "Granted rate-only requests. source is SHARE, CLUSTER, or FALLBACK (the cluster was unavailable).",
 		}, []string{"source"}),
 		fallbacks: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_sidecar_fallback_total",
-			Help: "Requests for tokens of shared buckets that no node decided. on_loss is the policy's: CLOSED, OPEN or SAFE.",
+			Help: "Requests for shared buckets while the cluster was unavailable. on_loss is the policy setting: CLOSED, OPEN or SAFE.",
 		}, []string{"on_loss"}),
 		leases: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_sidecar_leases_total",
-			Help: "Shares that were asked for. result is share, shed, not_shared, refused for another reason, or failed.",
+			Help: "Requests to lease a token share. result is share, shed, not_shared, refused (any other reason), or failed.",
 		}, []string{"result"}),
 		shareReturns: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_sidecar_share_returns_total",
-			Help: "Shares that were given back. cause is spent, idle, ending, policy, crowded or stopping; result is what the cluster said, failed, which is tried again, or expired, which needs none.",
+			Help: "Token shares returned. cause is spent, idle, ending, policy, crowded or stopping; result is the cluster's response, failed (will be retried), or expired (no return needed).",
 		}, []string{"cause", "result"}),
 	}
 	m.fromShare, m.fromCluster = m.grants.WithLabelValues("SHARE"), m.grants.WithLabelValues("CLUSTER")
@@ -124,10 +124,10 @@ func (m *metrics) granted(n int, began time.Time) {
 
 var (
 	usedDesc = prometheus.NewDesc("admit_sidecar_limit_used",
-		"How much of a limit is used: calls under way, connections, permits that are kept or that calls under way may be granted, and keys for which tokens are held or were.", []string{"limit"}, nil)
-	capacityDesc = prometheus.NewDesc("admit_sidecar_limit_capacity", "The most that a limit of the sidecar allows.", []string{"limit"}, nil)
-	sharesDesc   = prometheus.NewDesc("admit_sidecar_shares", "Shares that are held.", nil, nil)
-	tokensDesc   = prometheus.NewDesc("admit_sidecar_share_tokens", "Tokens of shares that are held and not spent.", nil, nil)
+		"Usage of each sidecar limit: in-flight calls, connections, permits (tracked or reserved for in-flight calls), and keys with current or past token shares.", []string{"limit"}, nil)
+	capacityDesc = prometheus.NewDesc("admit_sidecar_limit_capacity", "Capacity of each sidecar limit.", []string{"limit"}, nil)
+	sharesDesc   = prometheus.NewDesc("admit_sidecar_shares", "Token shares currently leased.", nil, nil)
+	tokensDesc   = prometheus.NewDesc("admit_sidecar_share_tokens", "Unspent tokens in leased shares.", nil, nil)
 )
 
 // limits shows how much of the sidecar's limits is used.

@@ -32,7 +32,7 @@ func (u *upstream) pass(desc *grpc.ServiceDesc) (*grpc.ServiceDesc, error) {
 		case err != nil:
 			return nil, notPassed(desc.ServiceName, err)
 		case methods.Get(i).IsStreamingClient():
-			return nil, notPassed(desc.ServiceName, errors.New("a worker would send a stream"))
+			return nil, notPassed(desc.ServiceName, errors.New("client-streaming methods are not supported"))
 		case methods.Get(i).IsStreamingServer():
 			out.Streams = append(out.Streams, grpc.StreamDesc{StreamName: m.name, Handler: m.stream, ServerStreams: true})
 		default:

@@ -75,7 +75,7 @@ func Run(ctx context.Context, cfg Config, log *slog.Logger, ready func(*Process)
 	case <-ctx.Done():
 		log.Info("stopping")
 	case failure = <-p.failures:
-		log.Error("the sidecar can't go on", "error", failure)
+		log.Error("the sidecar failed and is shutting down", "error", failure)
 	}
 	began := time.Now()
 	err := p.stop()

@@ -72,7 +72,7 @@ func (t *token) load(found os.FileInfo) error {
 	}
 	text := strings.TrimSpace(string(data))
 	if text == "" || strings.ContainsAny(text, " \t\r\n") {
-		return fmt.Errorf("%s does not hold one token", t.path)
+		return fmt.Errorf("%s must contain exactly one bearer token", t.path)
 	}
 	t.read, t.header = found, map[string]string{"authorization": "Bearer " + text}
 	return nil

@@ -128,14 +128,14 @@ func (s *session) check(req *admitv1alpha1.SessionRequest) error {
 	}
 	in := req.GetCalls()
 	if n := len(in) + len(req.GetAbandoned()); n == 0 || len(in) > maxItems || len(req.GetAbandoned()) > maxSessionCalls {
-		return status.Errorf(codes.InvalidArgument, "a message has %d calls and gives up %d; from 1 to %d and %d are allowed",
+		return status.Errorf(codes.InvalidArgument, "a message has %d calls and %d cancellations; it must not be empty, and the limits are %d and %d",
 			len(in), len(req.GetAbandoned()), maxItems, maxSessionCalls)
 	}
 	clear(s.seen)
 	for i, c := range in {
 		s.seen[c.GetId()] = struct{}{}
 		if id := c.GetId(); id == 0 || len(s.seen) == i || s.open[id] != nil {
-			return status.Errorf(codes.InvalidArgument, "calls[%d].id is %d, must not be 0 nor that of a call that is open", i, id)
+			return status.Errorf(codes.InvalidArgument, "calls[%d].id is %d, must be non-zero and not used by an open call", i, id)
 		}
 	}
 	return nil
@@ -264,7 +264,7 @@ func (s *session) answer(ctx context.Context, c *admitv1alpha1.SessionCall, acqu
 		a.Release, err = through(ctx, s.gate, admitv1.AdmissionService_Release_FullMethodName, in.Release, s.admission.Release)
 		out.Outcome = a
 	default:
-		err = status.Error(codes.InvalidArgument, "a call asks for nothing that is known here")
+		err = status.Error(codes.InvalidArgument, "unknown request type")
 	}
 	if err != nil {
 		p := status.Convert(err).Proto()

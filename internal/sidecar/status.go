@@ -28,13 +28,13 @@ const comeBack = 100 * time.Millisecond
 
 var (
 	errManyCalls = build(codes.ResourceExhausted, reasonOverloaded,
-		"the sidecar has too many calls under way; nothing was asked", comeBack)
+		"the sidecar has too many calls in flight; the request was not sent", comeBack)
 	errManyPermits = build(codes.ResourceExhausted, reasonOverloaded,
-		"the sidecar keeps as many permits as it may; nothing was asked", comeBack)
+		"the sidecar has reached max_permits; the request was not sent", comeBack)
 	// errNoLeader and errNoAnswer are of calls that were not made, or given up, because no
 	// node decides.
-	errNoLeader = build(codes.Unavailable, reasonNotLeader, "no node is reached that says that the cluster decides", comeBack)
-	errNoAnswer = build(codes.Unavailable, reasonOutcomeUnknown, "the cluster was lost before it answered", comeBack)
+	errNoLeader = build(codes.Unavailable, reasonNotLeader, "no healthy upstream node is reachable", comeBack)
+	errNoAnswer = build(codes.Unavailable, reasonOutcomeUnknown, "the connection to the cluster was lost before it responded", comeBack)
 	errStopping = build(codes.Unavailable, reasonShuttingDown, "the sidecar is stopping", comeBack)
 )
 
@@ -58,13 +58,13 @@ func told(ctx context.Context, err error, repeatable bool) error {
 	st, reason := status.Convert(err), reasonOf(err)
 	switch {
 	case reason == reasonNotLeader, unreached(err):
-		return build(codes.Unavailable, reasonNotLeader, "no node that leads was found", comeBack)
+		return build(codes.Unavailable, reasonNotLeader, "no leader was found", comeBack)
 	case mayHaveEffect(err) && (st.Code() != codes.DeadlineExceeded || hasTime(ctx)):
 		if repeatable {
 			return build(codes.Unavailable, reasonOutcomeUnknown,
-				"the call may or may not have had effect; send the same call again", comeBack)
+				"the call may or may not have taken effect; retry the same call", comeBack)
 		}
-		return build(codes.Aborted, reasonOutcomeUnknown, "the call may or may not have had effect", 0)
+		return build(codes.Aborted, reasonOutcomeUnknown, "the call may or may not have taken effect", 0)
 	}
 	return err
 }
@@ -118,5 +118,5 @@ func codeOf(err error) string {
 
 // notPassed says that a service can't be passed on, which is a mistake in the program.
 func notPassed(service string, err error) error {
-	return fmt.Errorf("pass on %s: %w", service, err)
+	return fmt.Errorf("forward %s: %w", service, err)
 }

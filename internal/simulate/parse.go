@@ -93,20 +93,20 @@ func (r *parser) match() {
 				continue
 			}
 			if s.by != nil || g.Pool != s.Pool {
-				r.Fail(s.node, "expected one group of workers to name stream %s, of its own pool", s.Name)
+				r.Fail(s.node, "expected exactly one worker group in the same pool to list stream %s", s.Name)
 			}
 			s.by = g
 		}
 		polled := slices.ContainsFunc(r.w.Workers, func(g *Workers) bool { return g.kind.due() && g.Pool == s.Pool })
 		if s.by == nil && !polled {
-			r.Fail(s.node, "expected workers for stream %s: some that poll pool %s, or that name it", s.Name, s.Pool)
+			r.Fail(s.node, "expected workers for stream %s: add a group that polls pool %s or lists the stream", s.Name, s.Pool)
 		}
 		if s.by == nil && s.Cost != 1 {
 			r.Fail(s.node, "expected cost 1 in stream %s: due work costs 1", s.Name)
 		}
 	}
 	if jobs > maxJobs {
-		r.Fail(r.w.Streams[0].node, "expected at most %d jobs in all, got about %.0f", int64(maxJobs), jobs)
+		r.Fail(r.w.Streams[0].node, "expected at most %d jobs in total, got about %.0f", int64(maxJobs), jobs)
 	}
 }
 
@@ -169,7 +169,7 @@ func lanesOf(p *admission.PoolPolicy) []string {
 
 func unknown(kind, name string, known []string) string {
 	if len(known) == 0 {
-		return fmt.Sprintf("unknown %s %q, there is none", kind, name)
+		return fmt.Sprintf("unknown %s %q, none is defined", kind, name)
 	}
 	message, _ := policy.Unknown(kind, name, known)
 	return message

@@ -51,7 +51,7 @@ func (r *parser) bounds(key, node *yaml.Node, e *expectation) {
 		case "between":
 			ends := r.Items(p.Value, "two values")
 			if len(ends) != 2 {
-				r.Fail(p.Value, "expected two values, the least and the most")
+				r.Fail(p.Value, "expected two values, minimum and maximum")
 				continue
 			}
 			e.lo, e.hi = r.value(ends[0], e.kind.unit), r.value(ends[1], e.kind.unit)

@@ -175,7 +175,7 @@ func (r *parser) spread(node *yaml.Node) spread {
 		}
 		ends := r.Items(p.Value, "two durations")
 		if len(ends) != 2 {
-			r.Fail(p.Value, "expected two durations, the least and the most")
+			r.Fail(p.Value, "expected two durations, minimum and maximum")
 			continue
 		}
 		s.lo = r.Duration(ends[0], 0, maxSpan)

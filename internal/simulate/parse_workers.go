@@ -84,17 +84,17 @@ func (r *parser) checkWorkers(node *yaml.Node, g *Workers) {
 	}
 	switch {
 	case g.kind.due() && g.Count == 0:
-		r.Fail(node, "expected count: how many workers poll")
+		r.Fail(node, "expected count: the number of polling workers")
 	case g.kind == workSidecar && g.Count == 0:
-		r.Fail(node, "expected count: how many sidecars there are")
+		r.Fail(node, "expected count: the number of sidecars")
 	case g.kind == workSidecar && g.CrashRate != 0:
-		r.Fail(node, "expected crash with at: sidecars have no jobs at whose end they vanish")
+		r.Fail(node, "expected crash with at: sidecars run no jobs, so a crash rate does not apply")
 	case g.kind == workPoll && g.Interval == 0:
-		r.Fail(node, "expected interval: how often they poll")
+		r.Fail(node, "expected interval: the time between polls")
 	case g.kind == workWait && g.MaxWait == 0:
-		r.Fail(node, "expected max_wait: how long they wait")
+		r.Fail(node, "expected max_wait: the maximum time a request is queued")
 	case !g.kind.due() && len(g.Streams) == 0:
-		r.Fail(node, "expected streams: whose work they ask for")
+		r.Fail(node, "expected streams: the streams these workers serve")
 	}
 	if pool := r.poolNamed(g.Pool); pool != nil {
 		for _, l := range g.Lanes {

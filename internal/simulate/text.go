@@ -36,10 +36,10 @@ func (p *PoolReport) write(w io.Writer) {
 	}
 	fmt.Fprintln(w)
 	if len(p.Held) > 0 {
-		fmt.Fprintf(w, "held at most: %s\n", list(p.Held))
+		fmt.Fprintf(w, "peak permits: %s\n", list(p.Held))
 	}
 	for _, b := range p.Buckets {
-		fmt.Fprintf(w, "bucket %s: %d tokens taken, %.4f of what it could give\n", b.Bucket, b.Taken, b.Use)
+		fmt.Fprintf(w, "bucket %s: %d tokens taken, %.4f of those available\n", b.Bucket, b.Taken, b.Use)
 	}
 	fmt.Fprintln(w, "\nLANE\tGRANTS\tWAIT P50\tP99\tMAX\tYIELD SWITCHES")
 	for _, l := range p.Lanes {

@@ -43,7 +43,7 @@ func newKey() (*ecdsa.PrivateKey, error) {
 	// Every TLS library in use knows P-256.
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make a key: %w", err)
+		return nil, fmt.Errorf("generate a key: %w", err)
 	}
 	return key, nil
 }
@@ -63,7 +63,7 @@ func newAuthority(now time.Time) (*authority, error) {
 	}
 	cert, err := sign(template, template, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make the authority's certificate: %w", err)
+		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	return &authority{cert, key}, nil
 }
@@ -80,7 +80,7 @@ func (a *authority) issue(s Subject, now time.Time) (*pair, error) {
 	}
 	cert, err := sign(template, a.cert, key.Public(), a.key)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate of %s: %w", s.Name, err)
+		return nil, fmt.Errorf("create the certificate for %s: %w", s.Name, err)
 	}
 	return &pair{cert, key}, nil
 }
@@ -90,7 +90,7 @@ func (a *authority) template(s Subject, now time.Time) (*x509.Certificate, error
 		return nil, err
 	}
 	if !now.Before(a.cert.NotAfter) {
-		return nil, fmt.Errorf("the authority expired on %s", a.cert.NotAfter.Format(time.DateOnly))
+		return nil, fmt.Errorf("the CA certificate expired on %s", a.cert.NotAfter.Format(time.DateOnly))
 	}
 	path, usage := nodePath, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	if s.Client {
@@ -116,7 +116,7 @@ func (a *authority) template(s Subject, now time.Time) (*x509.Certificate, error
 func addHosts(t *x509.Certificate, s Subject) error {
 	if s.Client {
 		if len(s.Hosts) > 0 {
-			return fmt.Errorf("client %s can't have hosts: nobody calls it", s.Name)
+			return fmt.Errorf("client %s cannot have hosts: only node certificates do", s.Name)
 		}
 		return nil
 	}
@@ -124,14 +124,14 @@ func addHosts(t *x509.Certificate, s Subject) error {
 	for _, host := range s.Hosts {
 		switch ip := net.ParseIP(host); {
 		case ip != nil && ip.IsUnspecified():
-			return fmt.Errorf("node %s: %s is no address that one can call", s.Name, host)
+			return fmt.Errorf("node %s: %s is not a dialable address", s.Name, host)
 		case slices.ContainsFunc(t.IPAddresses, ip.Equal) || host == "localhost": // it is there already
 		case ip != nil:
 			t.IPAddresses = append(t.IPAddresses, ip)
 		case validHost.MatchString(host):
 			t.DNSNames = append(t.DNSNames, host)
 		default:
-			return fmt.Errorf("node %s: %q is neither the name of a host nor an address", s.Name, host)
+			return fmt.Errorf("node %s: %q is not a hostname or an IP address", s.Name, host)
 		}
 	}
 	return nil
@@ -157,14 +157,14 @@ func sign(template, parent *x509.Certificate, public crypto.PublicKey, key crypt
 func newAuthorityOf(cert *x509.Certificate, key crypto.PrivateKey) (*authority, error) {
 	signer, ok := key.(crypto.Signer)
 	if !ok {
-		return nil, errors.New("the authority's key can't sign")
+		return nil, errors.New("the CA key is not a signing key")
 	}
 	if !cert.IsCA {
-		return nil, errors.New("the certificate is not an authority's")
+		return nil, errors.New("the certificate is not a CA certificate")
 	}
 	public, ok := cert.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(signer.Public()) {
-		return nil, errors.New("the authority's key is not that of its certificate")
+		return nil, errors.New("the CA key does not match the CA certificate")
 	}
 	return &authority{cert, signer}, nil
 }

@@ -44,10 +44,10 @@ var validName = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$`)
 // CheckName says what is wrong with the name of a node or client, if anything.
 func CheckName(name string) error {
 	if !validName.MatchString(name) {
-		return fmt.Errorf("%q is no name: lower-case letters, digits, dots and dashes, 63 at most", name)
+		return fmt.Errorf("invalid name %q: use up to 63 lower-case letters, digits, dots and dashes", name)
 	}
 	if name == authorityName {
-		return fmt.Errorf("%q names the authority", name)
+		return fmt.Errorf("the name %q is reserved for the CA", name)
 	}
 	return nil
 }

@@ -194,7 +194,7 @@ func TestStrangersAreTurnedAway(t *testing.T) {
 				t.Error("it was let in")
 			}
 			if len(c.stranger.Certificates) == 0 {
-				return // it can't be called
+				return // it is not dialable; use a specific host and port
 			}
 			if err := shake(t, good, c.stranger); err == nil {
 				t.Error("it was spoken to")

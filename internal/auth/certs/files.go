@@ -68,7 +68,7 @@ func (a *authority) issueAll(subjects []Subject, now time.Time) ([]file, error) 
 	seen := map[string]bool{}
 	for _, s := range subjects {
 		if seen[s.Name] {
-			return nil, fmt.Errorf("%s is named twice", s.Name)
+			return nil, fmt.Errorf("%s is listed twice", s.Name)
 		}
 		seen[s.Name] = true
 		p, err := a.issue(s, now)
@@ -97,11 +97,11 @@ func encode(name string, p *pair) ([]file, error) {
 
 func writeFiles(dir string, files []file) (written []string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the directory: %w", err)
+		return nil, fmt.Errorf("create the directory: %w", err)
 	}
 	for _, f := range files {
 		if _, err := os.Lstat(filepath.Join(dir, f.name)); !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("%s is there already, nothing was written", filepath.Join(dir, f.name))
+			return nil, fmt.Errorf("%s already exists; nothing was written", filepath.Join(dir, f.name))
 		}
 	}
 	for _, f := range files {
@@ -162,7 +162,7 @@ func readCerts(path string) ([]*x509.Certificate, error) {
 		certs = append(certs, cert)
 	}
 	if len(certs) == 0 {
-		return nil, fmt.Errorf("%s has no certificate in PEM", path)
+		return nil, fmt.Errorf("%s contains no PEM certificate", path)
 	}
 	return certs, nil
 }
@@ -174,7 +174,7 @@ func readKey(path string) (crypto.PrivateKey, error) {
 	}
 	block, rest := pem.Decode(data)
 	if block == nil || block.Type != "PRIVATE KEY" || len(bytes.TrimSpace(rest)) > 0 {
-		return nil, fmt.Errorf("%s is not one private key in PEM (PKCS #8)", path)
+		return nil, fmt.Errorf("%s must contain exactly one PEM private key (PKCS #8)", path)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {

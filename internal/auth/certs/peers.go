@@ -28,7 +28,7 @@ func Peers(caFile, certFile, keyFile string) (*tls.Config, error) {
 		return nil, err
 	}
 	if err := CheckNode(roots, []*x509.Certificate{own.Leaf}); err != nil {
-		return nil, fmt.Errorf("%s can't be used between nodes with %s: %w", certFile, caFile, err)
+		return nil, fmt.Errorf("%s is not a valid peer certificate for the CA in %s: %w", certFile, caFile, err)
 	}
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS13,
@@ -50,7 +50,7 @@ func Peers(caFile, certFile, keyFile string) (*tls.Config, error) {
 // checks beside, that the other end has the key, it knows nothing.
 func CheckNode(roots *x509.CertPool, chain []*x509.Certificate) error {
 	if len(chain) == 0 {
-		return errors.New("no certificate was shown")
+		return errors.New("no certificate was presented")
 	}
 	between := x509.NewCertPool()
 	for _, c := range chain[1:] {
@@ -58,13 +58,13 @@ func CheckNode(roots *x509.CertPool, chain []*x509.Certificate) error {
 	}
 	leaf := chain[0]
 	if _, ok := NodeName(leaf); !ok {
-		return fmt.Errorf("the certificate of %q is not a node's: it has no URI spiffe://DOMAIN%sNAME", leaf.Subject.CommonName, nodePath)
+		return fmt.Errorf("the certificate of %q is not a node certificate: it has no URI spiffe://DOMAIN%sNAME", leaf.Subject.CommonName, nodePath)
 	}
 	for _, side := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		if _, err := leaf.Verify(x509.VerifyOptions{
 			Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{side},
 		}); err != nil {
-			return fmt.Errorf("the certificate of %q can't serve members, which are both servers and clients: %w", leaf.Subject.CommonName, err)
+			return fmt.Errorf("the certificate of %q must be valid for both server and client authentication: %w", leaf.Subject.CommonName, err)
 		}
 	}
 	return nil

@@ -33,7 +33,7 @@ var validName = regexp.MustCompile(`^[A-Za-z0-9._@/-]{1,128}$`)
 // CheckName says what is wrong with a name in a file, if anything.
 func CheckName(name string) error {
 	if !validName.MatchString(name) {
-		return fmt.Errorf("%q is no name: letters, digits and ._@/-, 128 at most", name)
+		return fmt.Errorf("invalid name %q: use up to 128 letters, digits and ._@/-", name)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func parse(line string) (e entry, err error) {
 	sum, err := hex.DecodeString(text)
 	if !ok || err != nil || len(sum) != len(e.sum) {
 		// What stands there may be a token, so it is not repeated.
-		return e, fmt.Errorf("the second word is not %s and %d hex digits", hashPrefix, 2*len(e.sum))
+		return e, fmt.Errorf("the second field must be %s followed by %d hex digits", hashPrefix, 2*len(e.sum))
 	}
 	return entry{fields[0], [sha256.Size]byte(sum)}, nil
 }

@@ -42,7 +42,7 @@ func Read(name string, data []byte) (*Imported, error) {
 	m.out.Policy = &admitv1.Policy{Pools: []*admitv1.Pool{m.pool}}
 	core, violations := policy.FromProto(m.out.Policy)
 	for _, v := range append(violations, core.Validate()...) {
-		r.Fail(domain, "has no equal in a policy: %s: %s", v.Field, v.Message)
+		r.Fail(domain, "cannot be expressed in a policy: %s: %s", v.Field, v.Message)
 	}
 	return &m.out, policy.NewFileError(name, r.Problems)
 }
@@ -160,7 +160,7 @@ func matchOf(path []*configured) map[string]string {
 func (m *importer) rule(path []*configured, d *configured) {
 	match := matchOf(path)
 	if len(match) < len(path) {
-		tell(&m.out.Lost, d.node, "a descriptor with a key twice has no equal: it is let pass")
+		tell(&m.out.Lost, d.node, "a descriptor with a repeated key is not supported: it will not be limited")
 		return
 	}
 	name := d.limit.name
@@ -171,13 +171,13 @@ func (m *importer) rule(path []*configured, d *configured) {
 	if !rule.Unlimited {
 		bucket, ok := m.bucket(d.limit)
 		if !ok {
-			tell(&m.out.Lost, d.node, "a pool has at most %d different limits: this one is let pass", admission.MaxBuckets)
+			tell(&m.out.Lost, d.node, "a pool has at most %d different limits: this one will not be enforced", admission.MaxBuckets)
 			return
 		}
 		rule.Buckets, rule.Shadow, rule.Tenant = []string{bucket}, d.shadow, tenantOf(rule.Name, path)
 	}
 	if m.crossed(path) {
-		tell(&m.out.Lost, d.node, "the keys stand in another order above: one limit holds for both, the first that matches")
+		tell(&m.out.Lost, d.node, "the same keys appear above in another order: the first matching limit applies to both")
 	}
 	m.paths = append(m.paths, path)
 	m.pool.Envoy.Rules = append(m.pool.Envoy.Rules, rule)
@@ -238,19 +238,19 @@ func (m *importer) bucket(l *limit) (name string, ok bool) {
 // unequal tells what of a descriptor has no equal.
 func (m *importer) unequal(d *configured) {
 	if d.replaces != nil {
-		tell(&m.out.Lost, d.replaces, "replaces has no equal: all limits that a request's descriptors match hold together")
+		tell(&m.out.Lost, d.replaces, "replaces is not supported: every limit that matches a request's descriptors applies")
 	}
 	if d.metric != nil {
-		tell(&m.out.Notes, d.metric, "%s has no equal: metrics are by rule; `admitctl tenant list` shows who uses how much", d.metric.Value)
+		tell(&m.out.Notes, d.metric, "%s is not supported: metrics are per rule; `admitctl tenant list` shows usage per tenant", d.metric.Value)
 	}
 	if d.quota != nil {
-		tell(&m.out.Lost, d.quota, "quota_mode has no equal")
+		tell(&m.out.Lost, d.quota, "quota_mode is not supported")
 	}
 	if d.value == "" && strings.HasSuffix(d.key, "*") {
-		tell(&m.out.Lost, d.node, "a key with a * at its end has no equal: it is taken as it stands")
+		tell(&m.out.Lost, d.node, "a key ending in * is not supported as a wildcard: it is matched literally")
 	}
 	if d.shared && d.breadth() != 1 {
-		tell(&m.out.Notes, d.node, "share_threshold says nothing where the value has no * at its end")
+		tell(&m.out.Notes, d.node, "share_threshold has no effect unless the value ends in *")
 	}
 }
 

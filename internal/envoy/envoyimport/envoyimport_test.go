@@ -306,7 +306,7 @@ func TestWhatIsWrongIsTold(t *testing.T) {
 		"domain: d\ndescriptors: [{key: k, rat_limit: {}}]": `config.yaml:2:24: unknown key "rat_limit", did you mean "rate_limit"?`,
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: fortnight, requests_per_unit: 1}}]":                       `config.yaml:2:43: unknown unit "fortnight"`,
 		"domain: d\ndescriptors: [{key: k}, {key: k}]":                                                                  "config.yaml:2:25: key \"k\" with value \"\" is given twice",
-		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: day, unlimited: true}}]":                                  "config.yaml:2:36: expected no unit beside unlimited",
+		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: day, unlimited: true}}]":                                  "config.yaml:2:36: unit cannot be combined with unlimited",
 		"domain: my domain\ndescriptors: []":                                                                            "config.yaml:1:9: has no equal in a policy: pools[0].name",
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: -1}, descriptors: 1, value: {}}]": "config.yaml:2:67: expected a whole number",
 	} {

@@ -141,7 +141,7 @@ func (r *reader) limit(node *yaml.Node, d *configured) *limit {
 	}
 	switch {
 	case l.unlimited && l.unit != "":
-		r.Fail(node, "expected no unit beside unlimited")
+		r.Fail(node, "unit cannot be combined with unlimited")
 	case !l.unlimited && l.unit == "":
 		r.Fail(node, "expected a unit")
 	}

@@ -23,7 +23,7 @@ type Metrics struct {
 func NewMetrics() *Metrics {
 	spans := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "admit_trace_spans_total",
-		Help: "Spans of traced calls that have ended: exported to the collector, failed to be, or dropped because too many waited for that.",
+		Help: "Finished spans, by result: exported, failed to export, or dropped because the export queue was full.",
 	}, []string{"outcome"})
 	return &Metrics{
 		spans: spans, exported: spans.WithLabelValues("exported"),

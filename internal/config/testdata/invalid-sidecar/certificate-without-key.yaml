@@ -1,2 +1,2 @@
-# cert: goes with key
+# cert: must be set together with key
 cert: c.pem

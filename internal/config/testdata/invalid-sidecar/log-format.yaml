@@ -1,2 +1,2 @@
-# log_format: "xml" is none of text, json
+# log_format: "xml" is not one of text, json
 log_format: xml

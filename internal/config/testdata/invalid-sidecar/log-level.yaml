@@ -1,2 +1,2 @@
-# log_level: "loud" is none of debug, info, warn, error
+# log_level: "loud" is not one of debug, info, warn, error
 log_level: loud

@@ -1,2 +1,2 @@
-# upstream: ":7420" can't be called
+# upstream: ":7420" is not dialable; use a specific host and port
 upstream: [":7420"]

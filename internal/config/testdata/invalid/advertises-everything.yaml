@@ -1,4 +1,4 @@
-# peer_advertise: "[::]:7421" is no address that other members can call
+# peer_advertise: "[::]:7421" is not dialable by other nodes; use a specific host and port
 peer_addr: 127.0.0.1
 peer_advertise: "::"
 peer_ca: ca.crt

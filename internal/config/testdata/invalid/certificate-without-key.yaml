@@ -1,2 +1,2 @@
-# tls_cert: goes with tls_key
+# tls_cert: must be set together with tls_key
 tls_cert: node-1.crt

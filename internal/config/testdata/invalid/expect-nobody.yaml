@@ -1,4 +1,4 @@
-# bootstrap_expect: is 3, and join does not say where the others are
+# bootstrap_expect: is 3, but join is empty; list the other nodes in join
 peer_addr: 127.0.0.1
 bootstrap_expect: 3
 peer_ca: ca.crt

@@ -1,4 +1,4 @@
-# join: "0.0.0.0" is no address that can be called
+# join: "0.0.0.0" is not dialable; use a specific host and port
 peer_addr: 127.0.0.1
 join: [0.0.0.0]
 peer_ca: ca.crt

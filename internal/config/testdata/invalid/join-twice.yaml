@@ -1,4 +1,4 @@
-# join: has an address twice
+# join: contains a duplicate address
 peer_addr: 127.0.0.1
 join: [127.0.0.1, 127.0.0.1]
 peer_ca: ca.crt

@@ -1,2 +1,2 @@
-# log_level: "chatty" is none of debug, info, warn, error
+# log_level: "chatty" is not one of debug, info, warn, error
 log_level: chatty

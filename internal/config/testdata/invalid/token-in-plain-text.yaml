@@ -1,2 +1,2 @@
-# tokens_file: needs tls_cert and tls_key: a token must not travel in plain text
+# tokens_file: needs tls_cert and tls_key: bearer tokens must not be sent in plaintext
 tokens_file: tokens

@@ -28,7 +28,7 @@ async function post(method, request) {
       method: "POST", headers, body: JSON.stringify(request), signal: AbortSignal.timeout(8000), cache: "no-store",
     });
   } catch {
-    throw new Failure(0, "this node does not answer");
+    throw new Failure(0, "This node is not responding");
   }
   const answer = await response.json().catch(() => ({}));
   if (response.ok) return answer;

@@ -13,8 +13,8 @@ export function chart(lane, past) {
   const at = (s, of, top) => `${x(s)},${(high - 2 - s[of] / top * (high - 6)).toFixed(1)}`;
   const line = (of, top) => "M" + past.map((s) => at(s, of, top)).join("L");
   const last = past[past.length - 1];
-  const told = last ? `${lane}: ${count(last.depth)} wait now, ${count(Math.max(...past.map((s) => s.depth)))} at most; ` +
-    `${count(last.active)} permits now, ${count(Math.max(...past.map((s) => s.active)))} at most` : lane;
+  const told = last ? `${lane}: ${count(last.depth)} ready now, ${count(Math.max(...past.map((s) => s.depth)))} at peak; ` +
+    `${count(last.active)} permits now, ${count(Math.max(...past.map((s) => s.active)))} at peak` : lane;
   return h("svg", { class: "chart", role: "img", "aria-label": told, "data-goes-back": Math.round(past[0]?.ago ?? 0), viewBox: `0 0 ${wide} ${high}`, preserveAspectRatio: "none" },
     h("title", {}, told),
     h("line", { class: "base", x1: 0, x2: wide, y1: high - 2, y2: high - 2 }),

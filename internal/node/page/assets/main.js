@@ -79,8 +79,8 @@ const actions = {
 function show() {
   const alert = document.getElementById("trouble");
   const old = seen.health?.age;
-  const told = failing ? `${seen.trouble}, for ${span((Date.now() - failing) / 1000)} now. What you see is older than that; the page goes on asking.`
-    : isStale() ? `No node leads at present. What you see is what this node knows${old === undefined ? "" : ", heard " + span(old) + " ago"}.` : "";
+  const told = failing ? `${seen.trouble} (failing for ${span((Date.now() - failing) / 1000)}). Showing stale data while retrying.`
+    : isStale() ? `The cluster has no leader. Showing this node’s local state${old === undefined ? "" : ", last updated " + span(old) + " ago"}.` : "";
   alert.hidden = !told;
   if (alert.textContent !== told) alert.textContent = told;
   document.getElementById("now").replaceChildren(...now());
@@ -94,7 +94,7 @@ function now() {
   const leader = seen.members?.leader_id, self = seen.members?.node_id;
   return [
     h("span", { class: "live " + (live ? "on" : "off") }, live ? "live" : "waiting"),
-    self && h("span", {}, `node ${self}`, leader === self ? " leads" : ""),
+    self && h("span", {}, `node ${self}`, leader === self ? " (leader)" : ""),
     h("span", {}, `policy ${count(health.policy_revision)}`),
     h("span", { id: "index", "data-index": number(health.log_index) }, `log ${count(health.log_index)}`),
   ].filter(Boolean);
@@ -105,7 +105,7 @@ document.querySelector("#login form").onsubmit = () => {
   setToken(field.value);
   field.value = "";
   locked = false;
-  document.getElementById("login-error").textContent = "The token before was not known.";
+  document.getElementById("login-error").textContent = "The previous token was rejected.";
   look();
 };
 document.getElementById("login").oncancel = (event) => event.preventDefault();

@@ -56,7 +56,7 @@ function show() {
 }
 
 function standing(t) {
-  const s = t.share, source = { DEFAULT: "the policy’s defaults", POLICY: "the policy’s override", PUT: "its own row" };
+  const s = t.share, source = { DEFAULT: "the policy’s defaults", POLICY: "the policy’s override", PUT: "a runtime override" };
   const cap = s.max_active === undefined ? "no cap" : "of " + count(s.max_active);
   return h("div", { "data-key": "standing", class: "standing" },
     h("dl", {},
@@ -64,8 +64,8 @@ function standing(t) {
       h("div", {}, h("dt", {}, "entitled to"), h("dd", {}, count(s.preferred_active))),
       h("div", {}, h("dt", {}, "weight"), h("dd", {}, count(s.weight))),
       h("div", {}, h("dt", {}, "entries"), h("dd", {}, count(t.entries))),
-      number(t.debt) > 0 && h("div", {}, h("dt", {}, "above its cap by"), h("dd", { class: "bad" }, count(t.debt)))),
-    h("p", {}, t.paused && h("span", { class: "tag bad" }, "paused"), "Its numbers are from ", source[short(t.source, "SOURCE_")] ?? "nowhere", "."),
+      number(t.debt) > 0 && h("div", {}, h("dt", {}, "over cap by"), h("dd", { class: "bad" }, count(t.debt)))),
+    h("p", {}, t.paused && h("span", { class: "tag bad" }, "paused"), "Settings come from ", source[short(t.source, "SOURCE_")] ?? "an unknown source", "."),
     (t.buckets ?? []).length > 0 && h("ul", { class: "gauges" }, t.buckets.map((b) => h("li", {}, h("span", {}, b.bucket),
       h("span", { class: "n" }, count(b.level), h("small", {}, " of " + count(b.capacity))),
       bar(number(b.level), number(b.capacity), `${count(b.level)} of ${count(b.capacity)} tokens`, undefined, number(b.level) <= 0 ? "bad" : "")))));
@@ -76,25 +76,25 @@ function explained(lane, e) {
   const shed = e.shed;
   const limits = (e.limits ?? []).map((l) => ({ ...l.limit, blocks: reason(l.reason) !== "" && reason(l.reason) !== "UNSPECIFIED" }));
   return h("section", { "data-key": "why " + lane, "data-why": lane, class: "why" },
-    h("h3", {}, "Lane ", lane, shed ? h("span", { class: "tag warn" }, reason(shed.reason)) : h("span", { class: "tag good" }, "free")),
-    h("p", {}, shed ? because(shed.reason) + " " + when(shed) : "One more would be admitted now.", " ", line(e)),
-    table("Limits in lane " + lane, [{ name: "limit" }, { name: "used", class: "n" }, { name: "of", class: "n" }, { name: "kept", class: "n" }, { name: "what frees it" }],
+    h("h3", {}, "Lane ", lane, shed ? h("span", { class: "tag warn" }, reason(shed.reason)) : h("span", { class: "tag good" }, "available")),
+    h("p", {}, shed ? because(shed.reason) + " " + when(shed) : "The next request would be admitted now.", " ", line(e)),
+    table("Limits in lane " + lane, [{ name: "limit" }, { name: "used", class: "n" }, { name: "capacity", class: "n" }, { name: "reserved", class: "n" }, { name: "cleared by" }],
       limits.map((l) => ({
         key: l.name + l.scope, class: l.blocks ? "blocks" : "",
         cells: [h("span", {}, l.blocks && h("span", { class: "dot", "aria-label": "blocks: " }), l.name, h("small", {}, " " + short(l.scope, "SCOPE_").toLowerCase())),
           count(l.used), count(l.capacity), number(l.reserve) ? count(l.reserve) : "–", frees(l, l.blocks)],
-      })), "No limit was consulted."));
+      })), "No limits apply."));
 }
 
 function when(shed) {
-  if (shed.retry_after !== undefined) return `Free in ${span(shed.retry_after)}, if nobody takes it.`;
-  if (shed.earliest_expiry !== undefined) return `A release frees it, or the first expiry, in ${span(shed.earliest_expiry)}.`;
-  return shed.poll_after === undefined ? "Time alone does not free it." : "A release or an operator frees it.";
+  if (shed.retry_after !== undefined) return `Available in ${span(shed.retry_after)}, unless another request comes first.`;
+  if (shed.earliest_expiry !== undefined) return `Clears on a release, or when the first permit expires in ${span(shed.earliest_expiry)}.`;
+  return shed.poll_after === undefined ? "Waiting will not clear it." : "Clears on a release or an operator action.";
 }
 
 function line(e) {
   const ahead = number(e.line?.waiting) + number(e.line?.due);
   if (!ahead) return "";
   const first = (e.line.first ?? []).map((t) => t.tenant).join(", ");
-  return `${count(ahead)} ${ahead === 1 ? "stands" : "stand"} before it in the fair order${first ? ": " + first : ""}.`;
+  return `${count(ahead)} ahead in the fair queue${first ? ": " + first : ""}.`;
 }

@@ -26,26 +26,26 @@ export const short = (name, prefix) => (name ?? "").replace(prefix, "");
 export const reason = (name) => short(name, "REASON_");
 
 const why = {
-  NEVER_GRANTABLE: "The cost is above what the lane may ever take.",
-  DUPLICATE: "The same job runs already, or is done.",
+  NEVER_GRANTABLE: "The cost exceeds the most this lane can ever be granted.",
+  DUPLICATE: "The same job is already running or done.",
   PAUSED: "Paused by an operator, until resumed.",
   BLOCKED: "A bucket is blocked by the policy.",
   EXHAUSTED: "A one-shot bucket is used up.",
-  QUEUE_FULL: "As much waits already as the limit allows.",
-  CARDINALITY: "The pool knows as many names as its limit allows.",
+  QUEUE_FULL: "The queue is full.",
+  CARDINALITY: "The pool has reached its limit on distinct names.",
   BATCH_ONLY: "The lane takes whole batches only.",
-  TENANT_CAP: "The tenant holds as many permits as it may.",
-  LANE_CAP: "The tenant holds as many permits of this lane as it may.",
-  NODE_CAP: "The node holds its part of the tenant’s permits.",
+  TENANT_CAP: "The tenant has reached its concurrency limit.",
+  LANE_CAP: "The tenant has reached its concurrency limit for this lane.",
+  NODE_CAP: "The node has reached its part of the tenant’s concurrency limit.",
   LOCK_BUSY: "The lock is held.",
-  TENANT_RATE: "The tenant’s own bucket lacks tokens.",
-  LANE_YIELD: "The lane yields to those above it.",
-  PROVIDER_PAUSED: "The provider said 429, or an operator paused the bucket.",
-  POOL_CAP: "The pool’s slots are taken, or kept for higher lanes.",
-  POOL_RATE: "The pool’s bucket lacks tokens.",
-  RECLAIM_WAIT: "What is free is kept for tenants who are entitled to it.",
-  CYCLE_CAP: "The limit of one call was reached.",
-  BATCH_FULL: "The call asked for no more.",
+  TENANT_RATE: "The tenant’s bucket has too few tokens.",
+  LANE_YIELD: "The lane is yielding to higher lanes.",
+  PROVIDER_PAUSED: "The provider returned 429, or an operator paused the bucket.",
+  POOL_CAP: "The pool’s slots are in use or reserved for higher lanes.",
+  POOL_RATE: "The pool’s bucket has too few tokens.",
+  RECLAIM_WAIT: "Free slots are reserved for tenants below their entitlement.",
+  CYCLE_CAP: "The per-call limit was reached.",
+  BATCH_FULL: "The requested batch size was reached.",
 };
 export const because = (name) => why[reason(name)] ?? "";
 
@@ -54,23 +54,23 @@ export function freedBy(held) {
   if (held.retry_after !== undefined) return span(held.retry_after);
   switch (reason(held.reason)) {
     case "PAUSED": return "when resumed";
-    case "LANE_YIELD": return "when others are served";
-    case "BLOCKED": case "EXHAUSTED": case "BATCH_ONLY": return "by another policy";
-    case "TENANT_RATE": case "POOL_RATE": return "when it is its turn";
+    case "LANE_YIELD": return "after higher lanes";
+    case "BLOCKED": case "EXHAUSTED": case "BATCH_ONLY": return "on a policy change";
+    case "TENANT_RATE": case "POOL_RATE": return "in fair order";
   }
   return "on a release";
 }
 
 // frees says what lets a limit's demand through, and when.
 export function frees(limit, blocks) {
-  if (!blocks) return "does not hold it";
-  if (limit.retry_after !== undefined) return "time: in " + span(limit.retry_after);
+  if (!blocks) return "not blocking";
+  if (limit.retry_after !== undefined) return "waiting " + span(limit.retry_after);
   switch (limit.name) {
-    case "paused": case "paused_group": return "an operator who resumes it";
-    case "yield": return "the lanes above catching up";
-    case "dedupe_key": return number(limit.holders) > 0 ? "the job’s end" : "nothing: the job is done";
+    case "paused": case "paused_group": return "an operator resuming it";
+    case "yield": return "higher lanes catching up";
+    case "dedupe_key": return number(limit.holders) > 0 ? "the job finishing" : "nothing: the job is done";
   }
   if (number(limit.holders) === 1) return "a release by its holder";
   if (number(limit.holders) > 0) return `a release by one of its ${count(limit.holders)} holders`;
-  return "a change of the policy, or others going first";
+  return "a policy change, or earlier requests being served";
 }

@@ -1,4 +1,4 @@
-# 8:9: pools[0].name: expected a text, got a list
+# 8:9: pools[0].name: expected a string, got a list
 # 9:12: pools[0].buckets: expected a list, got a mapping
 # 10:11: pools[0].lanes[0]: expected a mapping with name, leave_slots, leave_tokens, tenant_cycle_limit, yield, batch, got "transactional"
 # 11:15: pools[0].categories: expected a mapping, got a list

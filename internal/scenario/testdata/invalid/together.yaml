@@ -1,8 +1,8 @@
 # 11:13: expected one of tenant, lane, bucket, got 0 of them
 # 12:14: expected one of tenant, lane, bucket, got 2 of them
-# 13:13: a group is named together with its tenant
-# 14:15: retry_after is for outcome THROTTLED
-# 15:15: bucket is for outcome THROTTLED
+# 13:13: group requires tenant
+# 14:15: retry_after requires outcome THROTTLED
+# 15:15: bucket requires outcome THROTTLED
 # 16:55: expected a number or {between: [lo, hi]}, got nothing
 policy: {pools: [{name: p}]}
 tests:
