@@ -12,44 +12,46 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// Work says what is to be admitted.
+// Work describes a request for admission.
 type Work struct {
 	// Pool is the capacity domain. Required.
 	Pool string
-	// Tenant is on whose behalf. Required.
+	// Tenant is the tenant that the work is done for. Required.
 	Tenant string
-	// Category is what the work is. Empty means the tenant's own lane.
+	// Category is the kind of work, which the policy maps to a lane. Empty selects the
+	// tenant's default lane.
 	Category string
-	// Cost is the tokens to take, 1 to 2^53. 0 means 1.
+	// Cost is the number of bucket tokens to take, 1 to 2^53. 0 means 1.
 	Cost int64
 	// TTL is how long the permit lives unless renewed, 1 s to 24 h. 0 means the
 	// pool's permit_ttl.
 	TTL time.Duration
-	// MaxWait is how long to wait in line where it can't be granted at once, up
-	// to 60 s. 0 means not at all.
+	// MaxWait is how long the request may be queued if it cannot be granted immediately,
+	// up to 60 s. 0 means no waiting.
 	MaxWait time.Duration
-	// LockKey names what only so many permits of the tenant may hold at once, as
-	// the pool's lock_max_active says. Empty means no lock.
+	// LockKey limits concurrency: at most lock_max_active (a pool setting) of the tenant's
+	// permits can hold the same key. Empty means no lock.
 	LockKey string
-	// DedupeKey names the job, whoever sends it: it runs once at a time, and not
-	// again when it is done. Empty means that this is a job of its own.
+	// DedupeKey identifies the job across callers. Requests with the same key are denied
+	// while the job runs, and for the pool's done_retention after it is done. Empty
+	// disables deduplication.
 	DedupeKey string
-	// RequestID names this call across processes. Empty means one made for it. There is
-	// none for RateOnly without Settle or MaxWait, so that a sidecar may grant it by
-	// itself; a retry may take the tokens once more.
+	// RequestID is the idempotency key of this call. If it is empty, the client generates
+	// one, except for RateOnly work without Settle or MaxWait. That lets a sidecar grant
+	// such work locally, but a retry may take the tokens again.
 	RequestID string
-	// IssuedAt is when a call with this RequestID was first sent, by any process.
-	// With it, one that is too old to be known is refused and not done again. The
-	// zero time means that this is not checked.
+	// IssuedAt is when any process first sent a call with this RequestID. A call that is
+	// too old to be deduplicated is then rejected rather than repeated. The zero time
+	// disables the check.
 	IssuedAt time.Time
-	// RateOnly takes tokens and no slot. The permit is PERMIT_STATE_SPENT and
-	// needs no release, unless Settle is set: then it lives to tell its actual
-	// cost by.
+	// RateOnly takes bucket tokens but no slot. The permit is PERMIT_STATE_SPENT and needs
+	// no release. With Settle, it stays live so that its release can report the actual
+	// cost.
 	RateOnly, Settle bool
-	// Backlog is how much waits behind this in the caller's own queue. 0 means
-	// not told.
+	// Backlog is the number of jobs behind this one in the caller's own queue. 0 reports
+	// nothing.
 	Backlog int64
-	// WorkerID is shown to operators beside the permit; optional.
+	// WorkerID identifies the permit's holder to operators. Optional.
 	WorkerID string
 }
 
@@ -76,41 +78,42 @@ func (w Work) request() *admitv1.AcquireRequest {
 // given one, so that a sidecar may grant it by itself.
 func (w *Work) spends() bool { return w.RateOnly && !w.Settle && w.MaxWait == 0 }
 
-// Decision is the answer to an Acquire: one of Permit and Shed is set, or after a
-// DryRun WouldGrant.
+// Decision is the result of Acquire or DryRun. Exactly one of Permit, Shed and
+// WouldGrant is set.
 type Decision struct {
-	// Permit is the right to work. Release it, or it holds its slot until it
+	// Permit is set if the request was granted. It holds its slot until it is released or
 	// expires.
 	Permit *Permit
-	// Shed is why there is none, and when to come back.
+	// Shed is set if the request was denied. It gives the reason and when to retry.
 	Shed *admitv1.Shed
-	// WouldGrant is what a dry run found where nothing stands in the way.
+	// WouldGrant is set by DryRun if the request would be granted.
 	WouldGrant *admitv1.WouldGrant
-	// Borrowed says that the permit is beyond what the tenant is entitled to.
+	// Borrowed reports whether the permit exceeds the tenant's entitlement.
 	Borrowed bool
-	// WouldShed is, beside a permit of a pool that only watches, why there would
-	// have been none.
+	// WouldShed accompanies Permit if the pool is in shadow mode and would otherwise have
+	// denied the request.
 	WouldShed *admitv1.Shed
-	// Shedding is the state of the lanes and what of the tenant is held.
+	// Shedding is the state of the pool's lanes and of the tenant's held work.
 	Shedding *admitv1.Shedding
-	// Replayed says that the permit is that of an earlier call with the same
+	// Replayed reports whether the permit comes from an earlier call with the same
 	// RequestID.
 	Replayed bool
-	// Source is who decided: the cluster, or a sidecar by itself.
+	// Source reports whether the cluster or a sidecar made the decision.
 	Source admitv1.DecisionSource
 }
 
-// Acquire asks for a permit once, and waits for it up to w.MaxWait: being shed is
-// an answer, not an error. Errors are gRPC statuses, retried where that can help;
-// a retry goes on waiting in the same place.
+// Acquire requests a permit and waits up to w.MaxWait for it. A denial is returned in
+// Decision.Shed, not as an error. Errors are gRPC statuses. Transient failures are
+// retried, and a retry keeps its place in the queue.
 //
-// A permit that arrives already due for renewal is renewed first. If it has
-// expired by then, the error is ErrPermitLost.
+// A permit that arrives already due for renewal is renewed first. If it has expired by
+// then, the error is [ErrPermitLost].
 func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
 	return c.acquire(ctx, w, w.request())
 }
 
-// DryRun asks what Acquire would get now, without waiting. It changes nothing.
+// DryRun returns the decision that Acquire would get now. It does not wait or change
+// any state.
 func (c *Client) DryRun(ctx context.Context, w Work) (Decision, error) {
 	req := w.request()
 	req.DryRun = true
@@ -161,23 +164,24 @@ func newDecision(resp *admitv1.AcquireResponse, asked time.Time) Decision {
 	return d
 }
 
-// Demand is what waits in a queue that admit does not own.
+// Demand describes the backlog of an external queue.
 type Demand struct {
-	// Pool is what it waits for. Required.
+	// Pool is the pool that the jobs need permits from. Required.
 	Pool string
-	// Tenant is whose it is. Required.
+	// Tenant is the owner of the jobs. Required.
 	Tenant string
-	// Category is what the work is. Empty means the tenant's own lane.
+	// Category is the kind of work, which the policy maps to a lane. Empty selects the
+	// tenant's default lane.
 	Category string
-	// Backlog is how much waits, 0 to 2^53.
+	// Backlog is the number of queued jobs, 0 to 2^53.
 	Backlog int64
-	// TTL is how long the report holds, up to 60 s. 0 means 5 s.
+	// TTL is how long the report is valid, up to 60 s. 0 means 5 s.
 	TTL time.Duration
 }
 
-// ReportDemand reports demand and returns the state of the lanes. Of one tenant
-// and lane a report in a second is noted; a newer one may have to wait for its
-// turn. Errors are gRPC statuses, retried where that can help.
+// ReportDemand reports a backlog and returns the state of the lanes. The cluster
+// records one report per second for each tenant and lane, so a newer one may be
+// delayed. Errors are gRPC statuses; transient failures are retried.
 func (c *Client) ReportDemand(ctx context.Context, d Demand) (*admitv1.Shedding, error) {
 	var resp *admitv1.ReportDemandResponse
 	req := &admitv1.ReportDemandRequest{
@@ -193,15 +197,16 @@ func (c *Client) ReportDemand(ctx context.Context, d Demand) (*admitv1.Shedding,
 	return resp.GetShedding(), nil
 }
 
-// Renew extends permits by their tokens, at most 1000; the results are in the
-// order of the tokens. A ttl of 0 means each permit's own. Errors are gRPC
-// statuses, retried where that can help.
+// Renew extends up to 1000 permits and returns one result per permit token, in order. A
+// ttl of 0 keeps each permit's TTL. Errors are gRPC statuses; transient failures are
+// retried.
 func (c *Client) Renew(ctx context.Context, ttl time.Duration, tokens ...string) ([]*admitv1.RenewResult, error) {
 	results, _, err := c.RenewWithShedding(ctx, ttl, tokens...)
 	return results, err
 }
 
-// RenewWithShedding is Renew that also returns the state of the first token's pool.
+// RenewWithShedding is like [Client.Renew], but also returns the state of the first
+// permit's pool.
 func (c *Client) RenewWithShedding(ctx context.Context, ttl time.Duration, tokens ...string) ([]*admitv1.RenewResult, *admitv1.Shedding, error) {
 	resp, _, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: tokens, Ttl: optionalDuration(ttl)})
 	return resp.GetResults(), resp.GetShedding(), err
@@ -220,32 +225,33 @@ func (c *Client) renew(ctx context.Context, req *admitv1.RenewRequest) (resp *ad
 	return resp, sent, nil
 }
 
-// Release says how the work under a permit ended.
+// Release describes how the work under a permit ended.
 type Release struct {
 	// Outcome is how the work ended. Unspecified means DONE.
 	Outcome admitv1.Outcome
 	// ActualCost settles an estimated cost, 0 to 2^53. nil leaves the estimate.
 	ActualCost *int64
-	// RetryAfter is, with THROTTLED, how long the provider asked to wait. 0
-	// means that it didn't say.
+	// RetryAfter is the delay that the provider requested, for outcome THROTTLED. 0 means
+	// unknown.
 	RetryAfter time.Duration
-	// Bucket is, with THROTTLED, the bucket to pause. Empty means every POOL
-	// bucket that the permit charged.
+	// Bucket is the bucket to pause, for outcome THROTTLED. Empty means every POOL bucket
+	// that the permit charged.
 	Bucket string
-	// Result is, with DONE on an entry with a cadence, what the work found.
+	// Result reports a hit or a miss, for outcome DONE on a due entry with a cadence.
 	// Unspecified means a hit.
 	Result admitv1.Finding
 }
 
-// Release gives a permit back by its token and returns what became of it. Errors
-// are gRPC statuses, retried where that can help; a retry of a release that had
-// arrived says ALREADY_RELEASED.
+// Release releases the permit with the given token and returns the result. Errors are
+// gRPC statuses; transient failures are retried. If an earlier attempt had already
+// succeeded, the result is ALREADY_RELEASED.
 func (c *Client) Release(ctx context.Context, token string, r Release) (admitv1.LeaseResult, error) {
 	result, _, err := c.ReleaseWithShedding(ctx, token, r)
 	return result, err
 }
 
-// ReleaseWithShedding is Release that also returns the state of the permit's pool.
+// ReleaseWithShedding is like [Client.Release], but also returns the state of the
+// permit's pool.
 func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Release) (admitv1.LeaseResult, *admitv1.Shedding, error) {
 	resp, err := c.release(ctx, token, r)
 	return resp.GetResult(), resp.GetShedding(), err

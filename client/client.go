@@ -40,11 +40,12 @@ const (
 // responses, and rejecting one would lose the permits in it.
 const maxResponseBytes = 64 << 20
 
-// Dial returns a client of the nodes at addr: `host:port`, or several of one cluster
-// parted by commas. Any will do for a start; calls then go to the one that leads, and
-// to another where that is lost. Any other target of gRPC is dialled as it is, such as
-// unix:PATH, where a sidecar may be. Dial does not wait for a connection: calls do.
-// Close the client when done.
+// Dial returns a client for addr, which is host:port or a comma-separated list of nodes
+// in one cluster. The client finds the leader through any of them and fails over
+// automatically. Other gRPC targets, such as a sidecar's unix:PATH, are dialled
+// unchanged.
+//
+// Dial does not wait for a connection; calls do. Close the client when done.
 func Dial(addr string, opts ...Option) (*Client, error) {
 	cfg := config{retryFor: defaultRetryFor}
 	for _, o := range opts {
@@ -95,8 +96,8 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	return c, nil
 }
 
-// Close closes the connection. Permits held at that moment are no longer
-// renewed, so let every Do and Worker end before.
+// Close closes the connection. Permits that are still held are no longer renewed, so
+// wait for every Do and Worker.Run to return first.
 func (c *Client) Close() error {
 	c.keeper.close()
 	if c.sessions != nil {
@@ -108,21 +109,21 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Admission returns the generated stub. Its calls are sent once, as they are.
+// Admission returns the generated stub. Its calls are not retried.
 func (c *Client) Admission() admitv1.AdmissionServiceClient { return c.admission }
 
-// DueWork returns the generated stub. Its calls are sent once, as they are.
+// DueWork returns the generated stub. Its calls are not retried.
 func (c *Client) DueWork() admitv1.DueWorkServiceClient { return c.dueWork }
 
-// Policy returns the generated stub. Its calls are sent once, as they are.
+// Policy returns the generated stub. Its calls are not retried.
 func (c *Client) Policy() admitv1.PolicyServiceClient { return c.policy }
 
-// Status returns the generated stub. Its calls are sent once, as they are.
+// Status returns the generated stub. Its calls are not retried.
 func (c *Client) Status() admitv1.StatusServiceClient { return c.status }
 
-// Cluster returns the generated stub. Its calls are sent once, as they are.
+// Cluster returns the generated stub. Its calls are not retried.
 func (c *Client) Cluster() admitv1.ClusterServiceClient { return c.cluster }
 
-// Conn returns the connection, for the services that have no method here, such
-// as gRPC's own health service.
+// Conn returns the underlying connection, for other services such as gRPC health
+// checking.
 func (c *Client) Conn() grpc.ClientConnInterface { return c.conn }

@@ -20,19 +20,18 @@ const maxExpiredRetries = 3
 // errPanicked stands for the error of a function that did not return.
 var errPanicked = errors.New("panicked")
 
-// Do runs fn under a permit.
+// Do acquires a permit, runs fn and releases the permit.
 //
-// It asks until it is admitted, each time waiting in line for up to w.MaxWait, and
-// coming back no earlier than it was told to. It gives up when waiting can't help (a ShedError), on an error that a retry can't
-// help, and when ctx ends (the context's cause; if it was being shed, a
-// ShedError too).
+// Do retries until the work is admitted. Each attempt is queued for up to w.MaxWait,
+// and Do honours the server's retry delay between attempts. It returns early with a
+// [ShedError] if waiting cannot help, with any non-retryable error, or with the
+// context's cause if ctx ends (plus a ShedError if the work was being shed).
 //
-// While fn runs the permit is renewed. fn's context is cancelled when the permit
-// is lost, with ErrPermitLost as its cause: fn must stop. Afterwards the permit is
-// released with the outcome that fn's error means. Do returns fn's error, joined
-// with ErrPermitLost if the permit was gone before the work had ended, or with
-// the error of a release that failed. Work that is RateOnly without Settle has no
-// permit to renew or release: fn is just run.
+// The permit is renewed while fn runs. If it is lost, fn's context is cancelled with
+// cause [ErrPermitLost] and fn must stop. The error from fn sets the outcome of the
+// release. Do returns that error, joined with ErrPermitLost if the permit was lost
+// before fn returned, or with the error of a failed release. RateOnly work without
+// Settle needs no renewal or release.
 func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p *Permit) error) (err error) {
 	p, err := c.admit(ctx, w)
 	if err != nil {

@@ -1,32 +1,26 @@
-// Package client makes admit comfortable from Go. Plain gRPC works as well: the
-// generated stubs stay reachable on a Client, and nothing here does what they
-// can't.
+// Package client is the Go client for admit. It adds retries, failover and permit
+// renewal to the generated gRPC stubs, which remain available on a [Client].
 //
-// What the package adds:
+//   - [Client.Do] waits for a permit, renews it while a function runs, and releases it.
+//   - [Client.Acquire], [Client.Renew] and [Client.Release] manage a permit by hand and
+//     retry transient failures. See the RequestID field of [Work] for idempotency.
+//   - [Client.Schedule] adds due entries, and a [Worker] claims and handles them.
+//   - [WithTLS] and [WithToken] configure encryption and authentication.
+//   - [WithSession] multiplexes concurrent calls over one stream.
 //
-//   - Acquire, Renew and Release retry what may be retried. Each request that is more
-//     than tokens carries a request_id, so a retry has the effect of one call.
-//   - Do runs a function under a permit: it waits in line or comes back until it
-//     is admitted, renews while the function runs, and releases with the outcome
-//     that the function's error means.
-//   - WithTLS and WithToken reach a cluster that wants to know who calls.
-//   - Schedule adds due entries, and retries under a request_id.
-//   - A Worker claims due entries and runs a handler for each.
-//   - WithSession carries the calls of many goroutines on one stream.
+// # Permit lifetime
 //
-// # Holding a permit
+// A permit is a lease: its holder must stop before it expires, even during a network
+// partition. The client measures the TTL from when it sent the request that acquired or
+// renewed the permit, plus any wait that the server reports. At 85% of the TTL it cancels
+// the handler's context with cause [ErrPermitLost]. A permit that arrives with a third of
+// its TTL gone is renewed before work starts. A handler that cannot stop promptly should
+// pass Permit.Fence to the protected resource as a fencing token.
 //
-// A permit is a lease. Its holder must have stopped before somebody else may
-// start, whatever the network does in between. So a holder counts the permit's
-// time from before the request that gave or renewed it was sent, plus any wait that
-// the server reports, and stops at 85 % of it: the context of the function is
-// cancelled with ErrPermitLost as its cause. A permit that arrives with a third of
-// its time gone is renewed before work starts. A function that can't stop at once
-// passes Permit.Fence to the resource that it works on.
+// # Handler errors
 //
-// # What an error means
-//
-// The error of a function or handler is the outcome of its work: nil is DONE, a
-// Throttled is THROTTLED, a NotStarted is NOT_STARTED, a Dead is DEAD, anything
-// else is FAILED. They may be wrapped.
+// The error returned by a Worker's handler, or by the function passed to Do, sets the
+// outcome of the release: nil is DONE, [ErrNothingFound] is DONE with a miss, [Throttled]
+// is THROTTLED, [NotStarted] is NOT_STARTED, [Dead] is DEAD, and any other error is
+// FAILED. These errors may be wrapped.
 package client

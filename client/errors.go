@@ -10,27 +10,26 @@ import (
 )
 
 var (
-	// ErrPermitLost is the cause of a context that was cancelled because its
-	// permit expired, or may have by now.
+	// ErrPermitLost is the cancellation cause when a permit has expired or may have
+	// expired.
 	ErrPermitLost = errors.New("permit lost")
-	// ErrCancelled is the cause of a context that was cancelled because the
-	// claimed entry had been unscheduled or replaced.
+	// ErrCancelled is the cancellation cause when the claimed entry was unscheduled or
+	// replaced.
 	ErrCancelled = errors.New("entry unscheduled or replaced")
-	// ErrDrained is the cause of a context that was cancelled because the
-	// worker's DrainTimeout was over.
+	// ErrDrained is the cancellation cause when the worker's DrainTimeout has elapsed.
 	ErrDrained = errors.New("worker drained")
 )
 
-// ShedError says that work was not admitted. Do returns it when waiting can't
-// help, or beside the context's error when the context ended first.
+// ShedError reports that work was not admitted. Do returns it if waiting cannot help,
+// or together with the context's error if the context ended first.
 type ShedError struct {
-	// Shed is the last answer: why, and every limit that blocks.
+	// Shed is the last denial, with its reason and all blocking limits.
 	Shed *admitv1.Shed
-	// Shedding is the state of the pool that came with it.
+	// Shedding is the state of the pool at the last denial.
 	Shedding *admitv1.Shedding
 }
 
-// Error names the reason and the limits that block.
+// Error returns the reason and the blocking limits.
 func (e *ShedError) Error() string {
 	reason := strings.TrimPrefix(e.Shed.GetReason().String(), "REASON_")
 	names := make([]string, 0, len(e.Shed.GetBlocking()))
@@ -43,54 +42,55 @@ func (e *ShedError) Error() string {
 	return fmt.Sprintf("not admitted: %s (%s)", reason, strings.Join(names, ", "))
 }
 
-// Throttled as a function's error means THROTTLED: the provider refused for its
-// rate limit. The bucket pauses for everybody; a claimed entry is queued again and
-// no attempt is spent.
+// Throttled is the error a handler returns when the provider rate-limited it (outcome
+// THROTTLED). The bucket pauses for all callers. A claimed entry is requeued without
+// using an attempt.
 type Throttled struct {
-	// RetryAfter is how long the provider asked to wait. 0 or less means that it
-	// didn't say: 1 s, doubling while throttles go on.
+	// RetryAfter is the delay that the provider requested. If it is 0 or less, the delay
+	// starts at 1 s and doubles while throttling continues.
 	RetryAfter time.Duration
 	// Bucket is the bucket to pause. Empty means every POOL bucket that the permit
 	// charged; if there is none, a claimed entry is delayed instead.
 	Bucket string
-	// Err is what the provider said; optional.
+	// Err is the underlying error. Optional.
 	Err error
 }
 
-// Error says that the provider refused.
+// Error implements the error interface.
 func (e Throttled) Error() string { return describe("throttled", e.Err) }
 
-// Unwrap returns what the provider said.
+// Unwrap returns e.Err.
 func (e Throttled) Unwrap() error { return e.Err }
 
-// NotStarted as a function's error means NOT_STARTED: the work was not begun. A
-// claimed entry stays due and its attempt is given back, three times at most.
+// NotStarted is the error a handler returns when it did not start the work (outcome
+// NOT_STARTED). A claimed entry stays due, and the attempt is refunded up to three
+// times.
 type NotStarted struct {
-	// Err is why; optional.
+	// Err is the underlying error. Optional.
 	Err error
 }
 
-// Error says that the work was not begun.
+// Error implements the error interface.
 func (e NotStarted) Error() string { return describe("not started", e.Err) }
 
-// Unwrap returns why.
+// Unwrap returns e.Err.
 func (e NotStarted) Unwrap() error { return e.Err }
 
-// Dead as a function's error means DEAD: the work can never succeed. A claimed
-// entry is dead at once.
+// Dead is the error a handler returns for a permanent failure (outcome DEAD). A claimed
+// entry is dead-lettered immediately.
 type Dead struct {
-	// Err is why; optional.
+	// Err is the underlying error. Optional.
 	Err error
 }
 
-// Error says that the work can't succeed.
+// Error implements the error interface.
 func (e Dead) Error() string { return describe("dead", e.Err) }
 
-// Unwrap returns why.
+// Unwrap returns e.Err.
 func (e Dead) Unwrap() error { return e.Err }
 
-// ErrNothingFound as a function's error means DONE with a miss: an entry with a
-// cadence backs off. For other work it is a plain DONE.
+// ErrNothingFound is the error a handler returns to report DONE with a miss, which
+// makes a due entry with a cadence back off. For other work it means DONE.
 var ErrNothingFound = errors.New("nothing was found")
 
 func describe(what string, err error) string {

@@ -15,7 +15,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// send stands for a call of a provider with a rate limit.
+// send calls a rate-limited provider.
 func send(ctx context.Context, key string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://mail.example/send/"+key, nil)
 	if err != nil {
@@ -24,8 +24,7 @@ func send(ctx context.Context, key string) (*http.Response, error) {
 	return http.DefaultClient.Do(req)
 }
 
-// A function that runs under a permit: when it is admitted, for as long as it
-// takes, and with its error as the outcome.
+// Run a function under a permit. Its error sets the outcome of the release.
 func ExampleClient_Do() {
 	c, err := client.Dial("127.0.0.1:7420")
 	if err != nil {
@@ -52,7 +51,7 @@ func ExampleClient_Do() {
 	}
 }
 
-// A worker that handles what is due until the process is told to end.
+// Handle due entries until the process is interrupted.
 func ExampleWorker() {
 	c, err := client.Dial("127.0.0.1:7420")
 	if err != nil {
@@ -84,7 +83,7 @@ func ExampleWorker() {
 	}
 }
 
-// Asking once: a refusal is an answer that says when to come back.
+// Request a permit once. A denial is not an error, and reports when to retry.
 func ExampleClient_Acquire() {
 	c, err := client.Dial("127.0.0.1:7420")
 	if err != nil {
@@ -107,8 +106,7 @@ func ExampleClient_Acquire() {
 	}
 }
 
-// A gateway asks for each request that it passes on: all of its goroutines share one
-// stream.
+// A gateway checks every request it forwards. All its goroutines share one stream.
 func ExampleWithSession() {
 	c, err := client.Dial("127.0.0.1:7420", client.WithSession())
 	if err != nil {

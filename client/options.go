@@ -16,19 +16,19 @@ type config struct {
 	traces   *traces
 }
 
-// Option changes how Dial sets a client up.
+// Option configures a client in [Dial].
 type Option func(*config)
 
-// WithDialOptions passes options to gRPC: transport credentials, interceptors, a
-// dialer. They win over the client's own. Without credentials among them the
-// connection is in plain text.
+// WithDialOptions adds gRPC dial options, such as transport credentials, interceptors
+// or a dialer. They override the client's own. The connection is plaintext unless they
+// include credentials or [WithTLS] is used.
 func WithDialOptions(opts ...grpc.DialOption) Option {
 	return func(c *config) { c.dial = append(c.dial, opts...) }
 }
 
-// WithRetryFor says for how long after its first try, the time in line aside, a
-// call may be tried again. 0 means that a call that does not wait is sent once.
-// The default is 15 s.
+// WithRetryFor sets how long after its first attempt a call may be retried, excluding
+// time spent queued. With 0, a call that does not wait is sent once. The default is 15
+// s.
 func WithRetryFor(d time.Duration) Option {
 	return func(c *config) { c.retryFor = d }
 }

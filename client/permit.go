@@ -7,16 +7,17 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// Permit is the right to work for some time.
+// Permit is a time-limited lease to do work.
 type Permit struct {
-	// Token names the permit in Renew and Release. It is secret.
+	// Token identifies the permit in Renew and Release. Keep it secret.
 	Token string
-	// Fence only grows from grant to grant. Pass it to the resource that you
-	// work on and let it refuse lower ones.
+	// Fence is a fencing token that increases with each grant. Pass it to the protected
+	// resource, which should reject lower values than it has seen.
 	Fence int64
-	// Pool, Tenant and Lane are what the permit counts in.
+	// Pool, Tenant and Lane identify the limits that the permit counts against.
 	Pool, Tenant, Lane string
-	// State is PERMIT_STATE_LIVE, but on a replay what has become of the permit.
+	// State is the permit's state: PERMIT_STATE_LIVE for a new lease, PERMIT_STATE_SPENT
+	// for RateOnly work without Settle, or the current state on a replay.
 	State admitv1.PermitState
 	// TTL is the time to live that was granted, counted from Asked.
 	TTL time.Duration
@@ -39,7 +40,7 @@ func newPermit(p *admitv1.Permit, shedding *admitv1.Shedding, asked time.Time) *
 	}
 }
 
-// StopBy is when the holder must have stopped, unless it renewed the permit.
+// StopBy returns the time by which work must stop unless the permit is renewed.
 func (p *Permit) StopBy() time.Time { return stopBy(p.Asked, p.TTL) }
 
 func (p *Permit) live() bool { return p != nil && p.State == admitv1.PermitState_PERMIT_STATE_LIVE }
@@ -47,8 +48,8 @@ func (p *Permit) live() bool { return p != nil && p.State == admitv1.PermitState
 // usable reports whether work can start under the permit now.
 func (p *Permit) usable() bool { return p.live() && !time.Now().After(p.StopBy()) }
 
-// SetActualCost states what the work really cost, where the cost that was asked
-// for was an estimate: 0 to 2^53. Do and Worker pass it on with the release.
+// SetActualCost replaces an estimated cost with the actual one, 0 to 2^53. Do and
+// Worker send it with the release.
 func (p *Permit) SetActualCost(tokens int64) { p.actualCost.Store(&tokens) }
 
 // stopBy leaves the last 15 % of a lease unused, so that its holder has stopped

@@ -11,20 +11,21 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// WithTLS encrypts the connection. Without it, and without credentials in
-// WithDialOptions, it is in plain text.
+// WithTLS enables TLS. The connection is plaintext without it, unless [WithDialOptions]
+// supplies credentials.
 func WithTLS(cfg *tls.Config) Option {
 	return WithDialOptions(grpc.WithTransportCredentials(credentials.NewTLS(cfg)))
 }
 
-// WithToken sends a bearer token with every call. Dial refuses it on a connection
-// in plain text.
+// WithToken sends a bearer token with every call. Dial fails if the connection is
+// plaintext.
 func WithToken(token string) Option {
 	return WithDialOptions(grpc.WithPerRPCCredentials(bearer(token)))
 }
 
-// LoadTLS returns how to reach a cluster whose authorities are in caFile, in PEM.
-// With certFile and keyFile it shows a certificate of its own; both may be empty.
+// LoadTLS returns a TLS configuration that trusts the PEM-encoded CA certificates in
+// caFile. certFile and keyFile add a client certificate for mutual TLS; leave both
+// empty to omit it.
 func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 	authorities, err := os.ReadFile(caFile)
 	if err != nil {

@@ -26,15 +26,14 @@ const (
 	maxCallBytes    = 128 << 10
 )
 
-// WithSession has the client carry Acquire, Renew and Release, those of Do and of a
-// Worker too, on one stream instead of a call of gRPC for each: calls that are made
-// while others are sent share the next message. It is for many callers at once, and
-// none of them notices: calls are retried, follow the leader, and end with their
-// contexts as they do otherwise. A session goes by admit.v1alpha1, which all nodes have
-// to know. Interceptors of gRPC see one stream and no calls.
+// WithSession multiplexes Acquire, Renew and Release, including those made by Do and
+// Worker, over one stream, and batches concurrent calls into one message. Use it to
+// raise throughput with many concurrent callers. Retries, failover and cancellation
+// work as they do for unary calls. All nodes must support admit.v1alpha1. gRPC
+// interceptors see the stream, not the individual calls.
 //
-// At most 4096 calls of the client are under way on it, 3072 of them with MaxWait; a
-// further one waits until one ends.
+// Up to 4096 calls can be in flight, 3072 of them with MaxWait. Further calls block
+// until one finishes.
 func WithSession() Option {
 	return func(c *config) { c.session = true }
 }

@@ -16,10 +16,10 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
-// WithTracing makes a span of each call, tries again each of their own, below the span in
-// the call's context, and tells the node where it is: what nodes do for a call that is
-// sampled is then in the same trace. Calls on a session are spans as others are. The
-// spans say which call it was and how it ended.
+// WithTracing records an OpenTelemetry span for each attempt of each call, including
+// session calls, as a child of the span in the call's context. Spans carry the method
+// and its status. The trace context is propagated, so the nodes' spans for a sampled
+// call join the same trace.
 func WithTracing(p trace.TracerProvider) Option {
 	return func(c *config) { c.traces = &traces{p.Tracer("github.com/admitd/admit/client")} }
 }

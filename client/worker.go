@@ -26,15 +26,15 @@ const (
 // Claim is a due entry and the permit to work on it.
 type Claim struct {
 	*Permit
-	// Key names the entry within its pool and tenant.
+	// Key identifies the entry within its pool and tenant.
 	Key string
 	// Category, Route and Group are as scheduled.
 	Category, Route, Group string
 	// DueAt is when the entry, or this occurrence of it, first came due.
 	DueAt time.Time
-	// Attempt is which attempt this is, from 1.
+	// Attempt is the attempt number, starting at 1.
 	Attempt int
-	// CatchUp says that later boundaries of the entry's grid are due as well.
+	// CatchUp reports whether later occurrences of this recurring entry are already due.
 	CatchUp bool
 }
 
@@ -43,32 +43,32 @@ type Claim struct {
 type Worker struct {
 	// Client is the connection. Required.
 	Client *Client
-	// Pool is whose entries to claim. Required.
+	// Pool is the pool to claim due entries from. Required.
 	Pool string
-	// Handler does the work on one claim; its error is the outcome. It must stop
-	// when its context ends: context.Cause says why. Required; called
-	// concurrently.
+	// Handler processes one claim, and its error sets the outcome. It is called
+	// concurrently and must return when its context ends; context.Cause gives the reason.
+	// Required.
 	Handler func(ctx context.Context, c *Claim) error
-	// Concurrency is the most claims held at a time. 0 means 1.
+	// Concurrency is the maximum number of claims held at once. 0 means 1.
 	Concurrency int
-	// Lanes restricts the worker to these lanes. None means all.
+	// Lanes restricts the worker to these lanes. Empty means all lanes.
 	Lanes []string
 	// TTL is how long a claim lives unless renewed, 1 s to 24 h. 0 means the
 	// pool's permit_ttl.
 	TTL time.Duration
-	// ID is shown to operators beside the claims; optional.
+	// ID identifies the worker to operators. Optional.
 	ID string
-	// DrainTimeout is how long handlers may go on once Run's context has ended;
-	// then theirs end as well, with ErrDrained. 0 means as long as they take.
+	// DrainTimeout is how long handlers may keep running after Run's context ends. Their
+	// contexts are then cancelled with cause ErrDrained. 0 means no limit.
 	DrainTimeout time.Duration
-	// Log is told what went wrong. nil means nobody.
+	// Log receives warnings and errors. nil disables logging.
 	Log *slog.Logger
 }
 
-// Run works until ctx ends, then drains: it claims nothing more, gives back as
-// NOT_STARTED what it has claimed but not begun, and returns nil when the last
-// handler has ended and its claim is released. Before that it returns only with
-// an error that asking again can't mend, such as an unknown pool.
+// Run claims and handles due entries until ctx ends. It then drains: it stops claiming,
+// releases unstarted claims as NOT_STARTED, and returns nil once all handlers have
+// returned and their claims are released. It returns earlier only on a non-retryable
+// error, such as an unknown pool.
 func (w *Worker) Run(ctx context.Context) error {
 	handlers, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
