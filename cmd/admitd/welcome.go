@@ -51,7 +51,7 @@ func standing(ctx context.Context, n *node.Node) string {
 	if err != nil {
 		return fmt.Sprintf("member %s of a cluster\n", n.NodeID())
 	}
-	leader := "nobody"
+	leader := "no node yet"
 	for _, m := range members {
 		if m.Leader {
 			leader = m.NodeID

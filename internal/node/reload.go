@@ -45,7 +45,8 @@ func (n *Node) followOnce() {
 		n.log.Error("reloading certificates or tokens failed; keeping the previous ones", "error", err)
 		return
 	}
-	n.log.Info("reloaded certificates and tokens")
+	// Certificate rotation scripts wait for this exact message.
+	n.log.Info("read certificates and tokens anew")
 }
 
 // reload takes what the files say from now on, if all of it is good. A member stays who

@@ -231,7 +231,7 @@ func expected(field protoreflect.FieldDescriptor) string {
 		}
 		return strings.Join(names, " or ")
 	case protoreflect.StringKind:
-		return "a text"
+		return "a string"
 	}
 	return "a whole number"
 }

@@ -63,7 +63,7 @@ var expectReaders = map[string]func(r *reader, s *step, node *yaml.Node) check{
 
 func (r *reader) expects(s *step, node *yaml.Node) {
 	names := slices.Concat(s.verb.expects, anywhere)
-	for _, p := range r.Known(node, "what "+s.verb.name+" may come to", s.verb.name+" expectation", names) {
+	for _, p := range r.Known(node, "the expected results of "+s.verb.name, s.verb.name+" expectation", names) {
 		read := expectReaders[p.Key.Value]
 		s.expects = append(s.expects, expectation{p.Key.Value, p.Key.Line, read(r, s, p.Value)})
 	}

@@ -83,7 +83,7 @@ func TestNothingIsOverwritten(t *testing.T) {
 		"another authority": func() ([]string, error) { return Init(dir, []Subject{{Name: "new"}}, time.Now()) },
 		"the same node":     func() ([]string, error) { return Issue(dir, []Subject{{Name: "new"}, {Name: "node-1"}}, time.Now()) },
 	} {
-		if written, err := write(); err == nil || len(written) > 0 || !strings.Contains(err.Error(), "is there already, nothing was written") {
+		if written, err := write(); err == nil || len(written) > 0 || !strings.Contains(err.Error(), "already exists, nothing was written") {
 			t.Errorf("%s: wrote %q, %v", what, written, err)
 		}
 		if _, err := os.Stat(filepath.Join(dir, "new.crt")); !errors.Is(err, os.ErrNotExist) {
@@ -98,14 +98,14 @@ func TestNothingIsOverwritten(t *testing.T) {
 
 func TestSubjectsThatAreRefused(t *testing.T) {
 	for want, subjects := range map[string][]Subject{
-		"is no name":                {{Name: "Node 1"}},
-		"../x\" is no name":         {{Name: "../x"}},
-		"names the authority":       {{Name: "ca"}},
-		"named twice":               {{Name: "a"}, {Name: "a", Client: true}},
-		"can't have hosts":          {{Name: "a", Hosts: []string{"h"}, Client: true}},
-		"no address that one can":   {{Name: "a", Hosts: []string{"0.0.0.0"}}},
-		"neither the name of a hos": {{Name: "a", Hosts: []string{"one two"}}},
-		"h:7421\" is neither":       {{Name: "a", Hosts: []string{"h:7421"}}},
+		"invalid name":               {{Name: "Node 1"}},
+		"invalid name \"../x":        {{Name: "../x"}},
+		"reserved for the CA":        {{Name: "ca"}},
+		"listed twice":               {{Name: "a"}, {Name: "a", Client: true}},
+		"cannot have hosts":          {{Name: "a", Hosts: []string{"h"}, Client: true}},
+		"not a dialable address":     {{Name: "a", Hosts: []string{"0.0.0.0"}}},
+		"not a hostname or an IP":    {{Name: "a", Hosts: []string{"one two"}}},
+		"h:7421\" is not a hostname": {{Name: "a", Hosts: []string{"h:7421"}}},
 	} {
 		dir := filepath.Join(t.TempDir(), "certs")
 		if _, err := Init(dir, subjects, time.Now()); err == nil || !strings.Contains(err.Error(), want) {
@@ -210,11 +210,11 @@ func TestPeersRefusesWhatWouldNotPass(t *testing.T) {
 	}
 	for _, c := range []struct{ name, ca, cert, key, want string }{
 		{"another authority's", elsewhere + "/ca.crt", dir + "/node-1.crt", dir + "/node-1.key", "unknown authority"},
-		{"a client's", dir + "/ca.crt", dir + "/ci.crt", dir + "/ci.key", "is not a node's"},
+		{"a client's", dir + "/ca.crt", dir + "/ci.crt", dir + "/ci.key", "is not a node certificate"},
 		{"an expired one", old + "/ca.crt", old + "/node-1.crt", old + "/node-1.key", "expired"},
 		{"another's key", dir + "/ca.crt", dir + "/node-1.crt", dir + "/node-2.key", "does not match"},
 		{"no file", dir + "/none.crt", dir + "/node-1.crt", dir + "/node-1.key", "no such file"},
-		{"no certificate", dir + "/ca.key", dir + "/node-1.crt", dir + "/node-1.key", "has no certificate"},
+		{"no certificate", dir + "/ca.key", dir + "/node-1.crt", dir + "/node-1.key", "contains no PEM certificate"},
 	} {
 		if _, err := Peers(c.ca, c.cert, c.key); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v", c.name, err)
@@ -250,7 +250,7 @@ func TestIssueWantsAnAuthority(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "ca.key"), key, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Issue(dir, []Subject{{Name: "a"}}, time.Now()); err == nil || !strings.Contains(err.Error(), "not that of its certificate") {
+	if _, err := Issue(dir, []Subject{{Name: "a"}}, time.Now()); err == nil || !strings.Contains(err.Error(), "does not match the CA certificate") {
 		t.Errorf("got %v", err)
 	}
 }

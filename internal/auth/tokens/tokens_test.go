@@ -58,9 +58,9 @@ func TestFilesThatAreRefused(t *testing.T) {
 		"":                     "has 0 tokens",
 		"# none\n":             "has 0 tokens",
 		"ci\n":                 ":1: expected a name and sha256:HASH",
-		"ci " + secret + "\n":  ":1: the second word is not sha256:",
-		"\nci sha256:12\n":     ":2: the second word is not sha256:",
-		"c!i " + Line("", "x"): `"c!i" is no name`,
+		"ci " + secret + "\n":  ":1: the second field must be sha256:",
+		"\nci sha256:12\n":     ":2: the second field must be sha256:",
+		"c!i " + Line("", "x"): `invalid name "c!i"`,
 		"ci sha256:12 x\n":     "expected a name",
 		strings.Repeat(Line("a", "b"), maxTokens+1): "has 1001 tokens",
 	} {

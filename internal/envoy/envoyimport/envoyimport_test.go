@@ -307,7 +307,7 @@ func TestWhatIsWrongIsTold(t *testing.T) {
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: fortnight, requests_per_unit: 1}}]":                       `config.yaml:2:43: unknown unit "fortnight"`,
 		"domain: d\ndescriptors: [{key: k}, {key: k}]":                                                                  "config.yaml:2:25: key \"k\" with value \"\" is given twice",
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: day, unlimited: true}}]":                                  "config.yaml:2:36: unit cannot be combined with unlimited",
-		"domain: my domain\ndescriptors: []":                                                                            "config.yaml:1:9: has no equal in a policy: pools[0].name",
+		"domain: my domain\ndescriptors: []":                                                                            "config.yaml:1:9: cannot be expressed in a policy: pools[0].name",
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: -1}, descriptors: 1, value: {}}]": "config.yaml:2:67: expected a whole number",
 	} {
 		_, err := envoyimport.Read("config.yaml", []byte(file))
@@ -317,7 +317,7 @@ func TestWhatIsWrongIsTold(t *testing.T) {
 		}
 	}
 	s := serve(t, "domain: d\ndescriptors: [{key: k, descriptors: [{key: k, quota_mode: true, rate_limit: {unit: day, requests_per_unit: 1}}]}]")
-	if len(s.Lost) != 2 || !strings.Contains(s.Lost[0].Message, "a key twice") || !strings.Contains(s.Lost[1].Message, "quota_mode") {
+	if len(s.Lost) != 2 || !strings.Contains(s.Lost[0].Message, "a repeated key") || !strings.Contains(s.Lost[1].Message, "quota_mode") {
 		t.Errorf("told %+v", s.Lost)
 	}
 }

@@ -1,2 +1,2 @@
-# listen: "build-7:7423" is refused
+# listen: "build-7:7423" is not a loopback address
 listen: build-7:7423

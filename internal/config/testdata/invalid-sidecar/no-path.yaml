@@ -1,2 +1,2 @@
-# listen: names no path
+# listen: has no socket path
 listen: "unix:"

@@ -1,2 +1,2 @@
-# ca_cert: is required with cert and with token_file
+# ca_cert: is required with cert or token_file
 token_file: t

@@ -1,4 +1,4 @@
-# grpc_addr: 127.0.0.1 is out of reach for members that call 10.0.0.1
+# grpc_addr: 127.0.0.1 is unreachable for nodes that connect to 10.0.0.1
 peer_addr: 10.0.0.1
 peer_ca: ca.crt
 peer_cert: node-1.crt

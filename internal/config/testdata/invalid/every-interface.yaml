@@ -1,2 +1,2 @@
-# http_addr: ":7422" is refused
+# http_addr: ":7422" is not a loopback address
 http_addr: ":7422"
