@@ -9,6 +9,7 @@ import (
 	"github.com/admitd/admit/internal/rpc/trim"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 type admissionService struct {
@@ -19,7 +20,7 @@ type admissionService struct {
 }
 
 func (s *admissionService) Acquire(ctx context.Context, in *admitv1.AcquireRequest) (*admitv1.AcquireResponse, error) {
-	req, err := readAcquire(in)
+	req, err := convert.ReadAcquire(in)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +36,7 @@ func (s *admissionService) Acquire(ctx context.Context, in *admitv1.AcquireReque
 
 func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
 	weigh(ctx, len(in.GetRequests()))
-	reqs, err := readBatchAcquire(in)
+	reqs, err := convert.ReadBatchAcquire(in)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAc
 func waits(in *admitv1.AcquireRequest) bool { return in.GetMaxWait() != nil }
 
 func (s *admissionService) ReportDemand(ctx context.Context, in *admitv1.ReportDemandRequest) (*admitv1.ReportDemandResponse, error) {
-	op, err := readReportDemand(in)
+	op, err := convert.ReadReportDemand(in)
 	if err != nil {
 		return nil, err
 	}
@@ -76,11 +77,11 @@ func (s *admissionService) ReportDemand(ctx context.Context, in *admitv1.ReportD
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	return &admitv1.ReportDemandResponse{Shedding: showShedding(answer.Shedding), Decided: writePlace(answer.Place)}, nil
+	return &admitv1.ReportDemandResponse{Shedding: convert.ShowShedding(answer.Shedding), Decided: convert.WritePlace(answer.Place)}, nil
 }
 
 func (s *admissionService) Renew(ctx context.Context, in *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
-	op, err := readRenew(in)
+	op, err := convert.ReadRenew(in)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +93,7 @@ func (s *admissionService) Renew(ctx context.Context, in *admitv1.RenewRequest) 
 }
 
 func (s *admissionService) Release(ctx context.Context, in *admitv1.ReleaseRequest) (*admitv1.ReleaseResponse, error) {
-	op, err := readRelease(in)
+	op, err := convert.ReadRelease(in)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func (s *admissionService) Release(ctx context.Context, in *admitv1.ReleaseReque
 
 func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRequest) (*admitv1.BatchReleaseResponse, error) {
 	weigh(ctx, len(in.GetRequests()))
-	reqs, err := readBatchRelease(in)
+	reqs, err := convert.ReadBatchRelease(in)
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +128,7 @@ func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchRe
 }
 
 func (s *admissionService) NextDue(ctx context.Context, in *admitv1.NextDueRequest) (*admitv1.NextDueResponse, error) {
-	req, wait, err := readNextDue(in)
+	req, wait, err := convert.ReadNextDue(in)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +146,7 @@ func (s *admissionService) NextDue(ctx context.Context, in *admitv1.NextDueReque
 		return nil, res.Err
 	}
 	s.metrics.claimed(in.GetPool(), res)
-	out := writeNextDue(answer, res)
+	out := convert.WriteNextDue(answer, res)
 	trim.Response(out)
 	return out, nil
 }

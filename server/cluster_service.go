@@ -7,6 +7,7 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // Membership is the cluster's members and the changes of them. The changes block
@@ -39,7 +40,7 @@ func (s *clusterService) ListMembers(ctx context.Context, _ *admitv1.ListMembers
 	}
 	var level admission.FeatureLevel
 	s.members.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) { level = st.FeatureLevel() })
-	return writeMembers(s.members.NodeID(), level, members), nil
+	return convert.WriteMembers(s.members.NodeID(), level, members), nil
 }
 
 func (s *clusterService) Upgrade(ctx context.Context, _ *admitv1.UpgradeRequest) (*admitv1.UpgradeResponse, error) {
@@ -55,7 +56,7 @@ func (s *clusterService) Upgrade(ctx context.Context, _ *admitv1.UpgradeRequest)
 }
 
 func (s *clusterService) Join(ctx context.Context, in *admitv1.JoinRequest) (*admitv1.JoinResponse, error) {
-	addr, err := readJoin(in)
+	addr, err := convert.ReadJoin(in)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func (s *clusterService) Join(ctx context.Context, in *admitv1.JoinRequest) (*ad
 }
 
 func (s *clusterService) Promote(ctx context.Context, in *admitv1.PromoteRequest) (*admitv1.PromoteResponse, error) {
-	id, err := readMember(in)
+	id, err := convert.ReadMember(in)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +72,7 @@ func (s *clusterService) Promote(ctx context.Context, in *admitv1.PromoteRequest
 }
 
 func (s *clusterService) Remove(ctx context.Context, in *admitv1.RemoveRequest) (*admitv1.RemoveResponse, error) {
-	id, err := readMember(in)
+	id, err := convert.ReadMember(in)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +80,7 @@ func (s *clusterService) Remove(ctx context.Context, in *admitv1.RemoveRequest) 
 }
 
 func (s *clusterService) Transfer(ctx context.Context, in *admitv1.TransferRequest) (*admitv1.TransferResponse, error) {
-	id, err := readTransfer(in)
+	id, err := convert.ReadTransfer(in)
 	if err != nil {
 		return nil, err
 	}

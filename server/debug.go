@@ -16,9 +16,7 @@ import (
 
 // The limits that the proto states.
 const (
-	maxDebugged      = 16
-	maxDebugTime     = time.Hour
-	defaultDebugTime = 5 * time.Minute
+	maxDebugged = 16
 	// maxDebugLines is for one second, all pools together.
 	maxDebugLines = 100
 )

@@ -7,6 +7,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // described is an operation as a line of the log names it.
@@ -161,7 +162,7 @@ func shareLine(r *admission.LeaseShareResult) []slog.Attr {
 }
 
 func leaseName(r admission.LeaseResult) string {
-	return strings.TrimPrefix(leaseResults[r].String(), "LEASE_RESULT_")
+	return strings.TrimPrefix(convert.LeaseResults[r].String(), "LEASE_RESULT_")
 }
 
 // undecided is why an operation could not be decided, if it could not.

@@ -15,6 +15,7 @@ import (
 	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/internal/rpc/codec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // The transport answers bytes that are no message (cut short, text that is not
@@ -102,9 +103,9 @@ func checkDecoded(req any) error {
 		return nil
 	}
 	why, _ := protowire.ConsumeString(unknown[n:])
-	return fmt.Errorf("decode the request (%s): %w", why, &fieldError{
-		reason: admission.InvalidField,
-		violations: []admission.Violation{{
+	return fmt.Errorf("decode the request (%s): %w", why, &convert.FieldError{
+		Reason: admission.InvalidField,
+		Violations: []admission.Violation{{
 			Message: "the request is no " + string(m.ProtoReflect().Descriptor().FullName()) + ", or has text that is not UTF-8",
 		}},
 	})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 type dueWorkService struct {
@@ -24,7 +25,7 @@ func newDueWorkService(store Store, reads reads) *dueWorkService {
 
 // image returns the picture to make a list of, once it is the list's turn. The
 // caller calls done after that.
-func (s *dueWorkService) image(ctx context.Context, stale bool) (im *admission.Image, old age, done func(), err error) {
+func (s *dueWorkService) image(ctx context.Context, stale bool) (im *admission.Image, old convert.Age, done func(), err error) {
 	select {
 	case s.listing <- struct{}{}:
 	case <-ctx.Done():
@@ -40,7 +41,7 @@ func (s *dueWorkService) image(ctx context.Context, stale bool) (im *admission.I
 
 func (s *dueWorkService) Schedule(ctx context.Context, in *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
 	weigh(ctx, len(in.GetEntries()))
-	op, err := readSchedule(in)
+	op, err := convert.ReadSchedule(in)
 	if err != nil {
 		return nil, err
 	}
@@ -51,11 +52,11 @@ func (s *dueWorkService) Schedule(ctx context.Context, in *admitv1.ScheduleReque
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	return writeSchedule(answer, res), nil
+	return convert.WriteSchedule(answer, res), nil
 }
 
 func (s *dueWorkService) Unschedule(ctx context.Context, in *admitv1.UnscheduleRequest) (*admitv1.UnscheduleResponse, error) {
-	op, err := readUnschedule(in)
+	op, err := convert.ReadUnschedule(in)
 	if err != nil {
 		return nil, err
 	}
@@ -66,11 +67,11 @@ func (s *dueWorkService) Unschedule(ctx context.Context, in *admitv1.UnscheduleR
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	return &admitv1.UnscheduleResponse{WasClaimed: res.WasClaimed, Decided: writePlace(answer.Place)}, nil
+	return &admitv1.UnscheduleResponse{WasClaimed: res.WasClaimed, Decided: convert.WritePlace(answer.Place)}, nil
 }
 
 func (s *dueWorkService) ListEntries(ctx context.Context, in *admitv1.ListEntriesRequest) (*admitv1.ListEntriesResponse, error) {
-	l, err := readListEntries(in)
+	l, err := convert.ReadListEntries(in)
 	if err != nil {
 		return nil, err
 	}
@@ -79,17 +80,17 @@ func (s *dueWorkService) ListEntries(ctx context.Context, in *admitv1.ListEntrie
 		return nil, err
 	}
 	defer done()
-	rows, failed := image.ListEntries(l.filter, l.after.due, l.after.seq, l.size+1)
+	rows, failed := image.ListEntries(l.Filter, l.After.Due, l.After.Seq, l.Size+1)
 	if failed != nil {
 		return nil, failed
 	}
-	out := writeEntries(image.Header().Index, l, rows)
+	out := convert.WriteEntries(image.Header().Index, l, rows)
 	out.Age = old
 	return out, nil
 }
 
 func (s *dueWorkService) ListDead(ctx context.Context, in *admitv1.ListDeadRequest) (*admitv1.ListDeadResponse, error) {
-	l, err := readListDead(in)
+	l, err := convert.ReadListDead(in)
 	if err != nil {
 		return nil, err
 	}
@@ -98,17 +99,17 @@ func (s *dueWorkService) ListDead(ctx context.Context, in *admitv1.ListDeadReque
 		return nil, err
 	}
 	defer done()
-	rows, failed := image.ListDead(l.pool, l.filter, l.after, l.size+1)
+	rows, failed := image.ListDead(l.Pool, l.Filter, l.After, l.Size+1)
 	if failed != nil {
 		return nil, failed
 	}
-	out := writeDead(image.Header().Index, l, rows)
+	out := convert.WriteDead(image.Header().Index, l, rows)
 	out.Age = old
 	return out, nil
 }
 
 func (s *dueWorkService) GetEntry(ctx context.Context, in *admitv1.GetEntryRequest) (*admitv1.GetEntryResponse, error) {
-	pool, tenant, key, err := readGetEntry(in)
+	pool, tenant, key, err := convert.ReadGetEntry(in)
 	if err != nil {
 		return nil, err
 	}
@@ -125,11 +126,11 @@ func (s *dueWorkService) GetEntry(ctx context.Context, in *admitv1.GetEntryReque
 	if failed != nil {
 		return nil, failed
 	}
-	return &admitv1.GetEntryResponse{Entry: writeEntry(e), LogIndex: index, Age: old}, nil
+	return &admitv1.GetEntryResponse{Entry: convert.WriteEntry(e), LogIndex: index, Age: old}, nil
 }
 
 func (s *dueWorkService) Redrive(ctx context.Context, in *admitv1.RedriveRequest) (*admitv1.RedriveResponse, error) {
-	op, err := readRedrive(in)
+	op, err := convert.ReadRedrive(in)
 	if err != nil {
 		return nil, err
 	}
@@ -141,12 +142,12 @@ func (s *dueWorkService) Redrive(ctx context.Context, in *admitv1.RedriveRequest
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	next := cursorToken(redriveKind, pool, filter, res.Next)
-	return &admitv1.RedriveResponse{Redriven: int32(res.Count), NextPageToken: next, Decided: writePlace(answer.Place)}, nil
+	next := convert.CursorToken(convert.RedriveKind, pool, filter, res.Next)
+	return &admitv1.RedriveResponse{Redriven: int32(res.Count), NextPageToken: next, Decided: convert.WritePlace(answer.Place)}, nil
 }
 
 func (s *dueWorkService) PurgeDead(ctx context.Context, in *admitv1.PurgeDeadRequest) (*admitv1.PurgeDeadResponse, error) {
-	op, err := readPurgeDead(in)
+	op, err := convert.ReadPurgeDead(in)
 	if err != nil {
 		return nil, err
 	}
@@ -158,6 +159,6 @@ func (s *dueWorkService) PurgeDead(ctx context.Context, in *admitv1.PurgeDeadReq
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	next := cursorToken(purgeKind, pool, filter, res.Next)
-	return &admitv1.PurgeDeadResponse{Purged: int32(res.Count), NextPageToken: next, Decided: writePlace(answer.Place)}, nil
+	next := convert.CursorToken(convert.PurgeKind, pool, filter, res.Next)
+	return &admitv1.PurgeDeadResponse{Purged: int32(res.Count), NextPageToken: next, Decided: convert.WritePlace(answer.Place)}, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/envoy/descriptor"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // The limits of a request of Envoy's.
@@ -33,35 +34,35 @@ type askedDescriptor struct {
 }
 
 func readRateLimit(in *ratelimitv3.RateLimitRequest) (*rateLimitRequest, error) {
-	c := newChecker()
+	c := convert.NewChecker()
 	if in.GetDomain() == "" {
-		c.fail("domain", "is required")
+		c.Fail("domain", "is required")
 	}
-	if c.count("descriptors", len(in.GetDescriptors()), maxDescriptors); c.err() != nil {
-		return nil, c.err()
+	if c.Count("descriptors", len(in.GetDescriptors()), maxDescriptors); c.Err() != nil {
+		return nil, c.Err()
 	}
 	r := &rateLimitRequest{domain: in.GetDomain(), descriptors: make([]askedDescriptor, len(in.GetDescriptors()))}
 	for i, d := range in.GetDescriptors() {
-		r.descriptors[i] = c.in("descriptors", i).descriptor(d, in.GetHitsAddend())
+		r.descriptors[i] = readDescriptor(c.In("descriptors", i), d, in.GetHitsAddend())
 	}
-	return r, c.err()
+	return r, c.Err()
 }
 
-// descriptor reads one; addend is what the request says for those that say nothing.
-func (c checker) descriptor(d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) askedDescriptor {
+// readDescriptor reads one; addend is what the request says for those that say nothing.
+func readDescriptor(c convert.Checker, d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) askedDescriptor {
 	a := askedDescriptor{hits: max(int64(addend), 1), overridden: d.GetLimit() != nil}
 	if own := d.GetHitsAddend(); own != nil {
-		a.hits = int64(min(own.GetValue(), maxCost))
+		a.hits = int64(min(own.GetValue(), convert.MaxCost))
 	}
 	if d.GetIsNegativeHits() {
 		a.hits, a.idle = -a.hits, a.hits == 0
 	}
-	if !c.count("entries", len(d.GetEntries()), maxEntries) {
+	if !c.Count("entries", len(d.GetEntries()), maxEntries) {
 		return a
 	}
 	for i, e := range d.GetEntries() {
 		if e.GetKey() == "" {
-			c.fail("entries["+strconv.Itoa(i)+"].key", "is required")
+			c.Fail("entries["+strconv.Itoa(i)+"].key", "is required")
 		}
 		a.entries = append(a.entries, descriptor.Entry{Key: e.GetKey(), Value: e.GetValue()})
 	}

@@ -12,6 +12,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // A history is a sequence of steps: a kind, the length of what follows, and that:
@@ -69,7 +70,7 @@ type history struct {
 func newHistory() *history {
 	h := &history{state: admission.NewAt(admission.LatestLevel())}
 	h.entry.W = admission.Wall(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC).UnixNano())
-	op, err := readApplyPolicy(&admitv1.ApplyPolicyRequest{Policy: testPolicy()})
+	op, err := convert.ReadApplyPolicy(&admitv1.ApplyPolicyRequest{Policy: testPolicy()})
 	if err != nil {
 		panic(err)
 	}
@@ -129,7 +130,7 @@ func (h *history) keepToken(r admission.Result) {
 
 // look reads the state in every way that an answer does.
 func (h *history) look(op admission.Op, r admission.Result) {
-	q := admission.SheddingQuery{HeldRows: defaultHeld}
+	q := admission.SheddingQuery{HeldRows: convert.DefaultHeld}
 	switch op := op.(type) {
 	case *admission.Acquire:
 		q.Pool, q.Tenant = op.Pool, op.Tenant
@@ -139,21 +140,21 @@ func (h *history) look(op admission.Op, r admission.Result) {
 		q.Pool = "email"
 	}
 	s := h.state.Shedding(h.entry.T, h.entry.W, q)
-	writeShedding(&s)
+	convert.WriteShedding(&s)
 	h.lookAround(q.Pool)
 	h.state.NextDueIn(q.Pool, h.entry.W)
 	h.state.Deadline()
-	writeQueueHealth(picture{pools: h.state.Health(h.entry.T, h.entry.W, "")})
+	convert.WriteQueueHealth(convert.Picture{Pools: h.state.Health(h.entry.T, h.entry.W, "")})
 	if now, failed := h.state.RevisionOf(0); failed == nil {
-		writePolicy(now)
+		convert.WritePolicy(now)
 	}
-	writeRevisions(h.state.Revisions())
+	convert.WriteRevisions(h.state.Revisions())
 	image := h.state.Snapshot()
 	if rows, failed := image.ListEntries(admission.ListFilter{Pool: q.Pool}, 0, 0, 3); failed == nil {
-		writeEntries(h.entry.Index, listing{size: 2}, rows)
+		convert.WriteEntries(h.entry.Index, convert.Listing{Size: 2}, rows)
 	}
 	if rows, failed := image.ListDead(q.Pool, admission.DeadFilter{}, admission.DeadPlace{}, 3); failed == nil {
-		writeDead(h.entry.Index, deadListing{size: 2}, rows)
+		convert.WriteDead(h.entry.Index, convert.DeadListing{Size: 2}, rows)
 	}
 }
 
@@ -161,21 +162,21 @@ func (h *history) look(op admission.Op, r admission.Result) {
 func (h *history) lookAround(pool string) {
 	h.state.Limits(h.entry.T, pool)
 	if list, failed := h.state.ListTenants(h.entry.T, pool, "", 3); failed == nil {
-		writeTenants(h.entry.Index, tenantListing{pool: pool, size: 2}, list)
+		convert.WriteTenants(h.entry.Index, convert.TenantListing{Pool: pool, Size: 2}, list)
 	}
 	shot, failed := h.state.Picture(h.entry.T, h.entry.W, pool)
 	if failed != nil {
 		return
 	}
 	for row := range shot.All(admission.HeldFilter{}) {
-		writeHeld(row)
+		convert.WriteHeld(row)
 	}
 	shot.Top(3, admission.HeldFilter{})
 }
 
 func (h *history) explain(q *admission.ExplainQuery) {
 	if e, failed := h.state.Explain(h.entry.T, h.entry.W, q); failed == nil {
-		writeExplanation(e)
+		convert.WriteExplanation(e)
 	}
 }
 
@@ -211,46 +212,46 @@ func (h *history) readOps(kind byte, data []byte) []admission.Op {
 	in := source{choices: kind&made != 0, data: data, token: h.token}
 	switch (kind &^ made) % kinds {
 	case kindAcquire:
-		return logged(readAcquire(from(in, &admitv1.AcquireRequest{})))
+		return logged(convert.ReadAcquire(from(in, &admitv1.AcquireRequest{})))
 	case kindBatchAcquire:
 		var ops []admission.Op
-		reqs, err := readBatchAcquire(from(in, &admitv1.BatchAcquireRequest{}))
+		reqs, err := convert.ReadBatchAcquire(from(in, &admitv1.BatchAcquireRequest{}))
 		for _, r := range reqs {
 			ops = append(ops, logged(r, err)...)
 		}
 		return ops
 	case kindNextDue:
-		req, _, err := readNextDue(from(in, &admitv1.NextDueRequest{}))
+		req, _, err := convert.ReadNextDue(from(in, &admitv1.NextDueRequest{}))
 		return one(req.Op, err)
 	case kindRenew:
-		return one(readRenew(from(in, &admitv1.RenewRequest{})))
+		return one(convert.ReadRenew(from(in, &admitv1.RenewRequest{})))
 	case kindRelease:
-		return one(readRelease(from(in, &admitv1.ReleaseRequest{})))
+		return one(convert.ReadRelease(from(in, &admitv1.ReleaseRequest{})))
 	case kindSchedule:
-		return one(readSchedule(from(in, &admitv1.ScheduleRequest{})))
+		return one(convert.ReadSchedule(from(in, &admitv1.ScheduleRequest{})))
 	case kindUnschedule:
-		return one(readUnschedule(from(in, &admitv1.UnscheduleRequest{})))
+		return one(convert.ReadUnschedule(from(in, &admitv1.UnscheduleRequest{})))
 	case kindRedrive:
-		return one(readRedrive(from(in, &admitv1.RedriveRequest{})))
+		return one(convert.ReadRedrive(from(in, &admitv1.RedriveRequest{})))
 	case kindPurgeDead:
-		return one(readPurgeDead(from(in, &admitv1.PurgeDeadRequest{})))
+		return one(convert.ReadPurgeDead(from(in, &admitv1.PurgeDeadRequest{})))
 	case kindPutTenants:
-		return one(readPutTenants(from(in, &admitv1.PutTenantsRequest{})))
+		return one(convert.ReadPutTenants(from(in, &admitv1.PutTenantsRequest{})))
 	case kindExplain:
-		if q, err := readExplain(from(in, &admitv1.ExplainRequest{})); err == nil {
+		if q, err := convert.ReadExplain(from(in, &admitv1.ExplainRequest{})); err == nil {
 			h.explain(q)
 		}
 		return nil
 	case kindApplyPolicy:
-		return one(readApplyPolicy(from(in, &admitv1.ApplyPolicyRequest{})))
+		return one(convert.ReadApplyPolicy(from(in, &admitv1.ApplyPolicyRequest{})))
 	case kindPause:
-		return one(readPause(from(in, &admitv1.PauseRequest{})))
+		return one(convert.ReadPause(from(in, &admitv1.PauseRequest{})))
 	case kindLeaseShare:
-		return one(readLeaseShare(from(in, &admitv1alpha1.LeaseShareRequest{})))
+		return one(convert.ReadLeaseShare(from(in, &admitv1alpha1.LeaseShareRequest{})))
 	case kindReportDemand:
-		return one(readReportDemand(from(in, &admitv1.ReportDemandRequest{})))
+		return one(convert.ReadReportDemand(from(in, &admitv1.ReportDemandRequest{})))
 	default:
-		return one(readResume(from(in, &admitv1.ResumeRequest{})))
+		return one(convert.ReadResume(from(in, &admitv1.ResumeRequest{})))
 	}
 }
 

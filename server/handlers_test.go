@@ -15,6 +15,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // testPolicy is one pool of the kind that the product is for.
@@ -405,12 +406,12 @@ func TestTheScrapeShowsTheState(t *testing.T) {
 
 func TestEveryReasonOfTheCoreHasOneInTheAPI(t *testing.T) {
 	for r := admission.NeverGrantable; r.String() != "UNKNOWN"; r++ {
-		if got := reasons[r].String(); got != "REASON_"+r.String() {
+		if got := convert.Reasons[r].String(); got != "REASON_"+r.String() {
 			t.Errorf("%s is %s", r, got)
 		}
 	}
-	if len(reasons)+1 != len(admitv1.Reason_name) {
-		t.Errorf("%d of %d reasons are told", len(reasons), len(admitv1.Reason_name)-1)
+	if len(convert.Reasons)+1 != len(admitv1.Reason_name) {
+		t.Errorf("%d of %d reasons are told", len(convert.Reasons), len(admitv1.Reason_name)-1)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -145,4 +146,14 @@ func tell(t *testing.T, err error) told {
 	}
 	out.fields = strings.Join(fields, " ")
 	return out
+}
+
+var goodToken = admission.Token{Index: 7, Nonce: 9}.String()
+
+func acquire(change func(*admitv1.AcquireRequest)) *admitv1.AcquireRequest {
+	r := &admitv1.AcquireRequest{Pool: "email", Tenant: "acme"}
+	if change != nil {
+		change(r)
+	}
+	return r
 }

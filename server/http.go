@@ -25,6 +25,7 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 const (
@@ -159,7 +160,7 @@ func decodeJSON(body []byte, into any) error {
 	if err == nil {
 		return nil
 	}
-	return &fieldError{reason: admission.InvalidField, violations: []admission.Violation{{
+	return &convert.FieldError{Reason: admission.InvalidField, Violations: []admission.Violation{{
 		Message: fmt.Sprintf("the request is no JSON of %s: %v", into.(proto.Message).ProtoReflect().Descriptor().FullName(), err),
 	}}}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // How much a node remembers of how the lanes stood. A sample of a lane is 56 bytes, so
@@ -148,6 +149,6 @@ func (h *laneHistory) of(pool string, now time.Time) []*admitv1.PoolSample {
 
 func (l laneSample) write() *admitv1.LaneSample {
 	return &admitv1.LaneSample{
-		Lane: l.lane, Depth: l.depth, Active: l.active, OldestAge: oldestAge(admission.LaneState{Depth: l.depth, OldestAge: l.oldest}),
+		Lane: l.lane, Depth: l.depth, Active: l.active, OldestAge: convert.OldestAge(admission.LaneState{Depth: l.depth, OldestAge: l.oldest}),
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/bulk"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 type policyService struct {
@@ -20,7 +21,7 @@ type policyService struct {
 }
 
 func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicyRequest) (*admitv1.ApplyPolicyResponse, error) {
-	op, err := readApplyPolicy(in)
+	op, err := convert.ReadApplyPolicy(in)
 	if err != nil {
 		return nil, err
 	}
@@ -37,8 +38,8 @@ func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicy
 	if res.Changed {
 		s.log.InfoContext(ctx, "applied a policy", "policy", res.Revision)
 	}
-	out := writeApplied(res)
-	out.Decided = writePlace(answer.Place)
+	out := convert.WriteApplied(res)
+	out.Decided = convert.WritePlace(answer.Place)
 	return out, nil
 }
 
@@ -52,11 +53,11 @@ func (s *policyService) checkPolicy(ctx context.Context, op admission.ApplyPolic
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	return writeApplied(res), nil
+	return convert.WriteApplied(res), nil
 }
 
 func (s *policyService) PutTenants(ctx context.Context, in *admitv1.PutTenantsRequest) (*admitv1.PutTenantsResponse, error) {
-	op, err := readPutTenants(in)
+	op, err := convert.ReadPutTenants(in)
 	if err != nil {
 		return nil, err
 	}
@@ -75,13 +76,13 @@ func (s *policyService) PutTenants(ctx context.Context, in *admitv1.PutTenantsRe
 	if res.Changed > 0 {
 		s.log.InfoContext(ctx, "put tenants", "pool", op.Pool, "changed", res.Changed)
 	}
-	return &admitv1.PutTenantsResponse{Changed: int64(res.Changed), Decided: writePlace(answer.Place)}, nil
+	return &admitv1.PutTenantsResponse{Changed: int64(res.Changed), Decided: convert.WritePlace(answer.Place)}, nil
 }
 
 func (s *policyService) GetPolicy(ctx context.Context, in *admitv1.GetPolicyRequest) (*admitv1.GetPolicyResponse, error) {
-	c := newChecker()
-	c.between("revision", in.GetRevision(), 0, math.MaxInt64)
-	if err := c.err(); err != nil {
+	c := convert.NewChecker()
+	c.Between("revision", in.GetRevision(), 0, math.MaxInt64)
+	if err := c.Err(); err != nil {
 		return nil, err
 	}
 	var found admission.RevisionRow
@@ -98,7 +99,7 @@ func (s *policyService) GetPolicy(ctx context.Context, in *admitv1.GetPolicyRequ
 	if missing != nil {
 		return nil, missing
 	}
-	out := writePolicy(found)
+	out := convert.WritePolicy(found)
 	out.LogIndex, out.Age = index, old
 	return out, nil
 }
@@ -112,13 +113,13 @@ func (s *policyService) ListRevisions(ctx context.Context, in *admitv1.ListRevis
 	if err != nil {
 		return nil, err
 	}
-	out := writeRevisions(all)
+	out := convert.WriteRevisions(all)
 	out.LogIndex, out.Age = index, old
 	return out, nil
 }
 
 func (s *policyService) Pause(ctx context.Context, in *admitv1.PauseRequest) (*admitv1.PauseResponse, error) {
-	op, err := readPause(in)
+	op, err := convert.ReadPause(in)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +131,7 @@ func (s *policyService) Pause(ctx context.Context, in *admitv1.PauseRequest) (*a
 }
 
 func (s *policyService) Resume(ctx context.Context, in *admitv1.ResumeRequest) (*admitv1.ResumeResponse, error) {
-	op, err := readResume(in)
+	op, err := convert.ReadResume(in)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +155,7 @@ func (s *policyService) setPause(ctx context.Context, op admission.Pause, done s
 		target = append(target, "tenant", op.Tenant)
 	}
 	s.log.InfoContext(ctx, done, target...)
-	return writePlace(answer.Place), nil
+	return convert.WritePlace(answer.Place), nil
 }
 
 var targetNames = map[admission.TargetKind]string{

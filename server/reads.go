@@ -3,10 +3,9 @@ package server
 import (
 	"context"
 
-	"google.golang.org/protobuf/types/known/durationpb"
-
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // reads show the state: all that was decided before the call began, or where the
@@ -18,15 +17,11 @@ type reads struct {
 	router  *router
 }
 
-// age is how old a stale answer may be; nil for one that misses nothing, and where
-// it is not known.
-type age = *durationpb.Duration
-
 // reach returns a point that this node has reached: the present, or with stale what
 // it has.
-func (r reads) reach(ctx context.Context, stale bool) (p raftstore.ReadPoint, old age, err error) {
+func (r reads) reach(ctx context.Context, stale bool) (p raftstore.ReadPoint, old convert.Age, err error) {
 	if stale {
-		return p, given(r.replica.Age()), nil
+		return p, convert.Given(r.replica.Age()), nil
 	}
 	p, err = r.replica.ReadPoint(ctx)
 	if leader, elsewhere := r.router.elsewhere(ctx, err); elsewhere {
@@ -38,7 +33,7 @@ func (r reads) reach(ctx context.Context, stale bool) (p raftstore.ReadPoint, ol
 }
 
 // view runs fn on the state.
-func (r reads) view(ctx context.Context, stale bool, fn func(*admission.State, admission.Instant, admission.Wall)) (age, error) {
+func (r reads) view(ctx context.Context, stale bool, fn func(*admission.State, admission.Instant, admission.Wall)) (convert.Age, error) {
 	p, old, err := r.reach(ctx, stale)
 	if err != nil {
 		return nil, err
@@ -48,7 +43,7 @@ func (r reads) view(ctx context.Context, stale bool, fn func(*admission.State, a
 }
 
 // image returns the state, to be read for as long as it takes.
-func (r reads) image(ctx context.Context, stale bool) (*admission.Image, age, error) {
+func (r reads) image(ctx context.Context, stale bool) (*admission.Image, convert.Age, error) {
 	_, old, err := r.reach(ctx, stale)
 	if err != nil {
 		return nil, nil, err
@@ -57,7 +52,7 @@ func (r reads) image(ctx context.Context, stale bool) (*admission.Image, age, er
 }
 
 // imageAt is image, and the time at which to look at it.
-func (r reads) imageAt(ctx context.Context, stale bool) (im *admission.Image, at admission.Instant, old age, err error) {
+func (r reads) imageAt(ctx context.Context, stale bool) (im *admission.Image, at admission.Instant, old convert.Age, err error) {
 	p, old, err := r.reach(ctx, stale)
 	if err != nil {
 		return nil, 0, nil, err
@@ -67,7 +62,7 @@ func (r reads) imageAt(ctx context.Context, stale bool) (im *admission.Image, at
 }
 
 // picture returns who is held back in a pool, to be read for as long as it takes.
-func (r reads) picture(ctx context.Context, stale bool, pool string) (*admission.Picture, age, error) {
+func (r reads) picture(ctx context.Context, stale bool, pool string) (*admission.Picture, convert.Age, error) {
 	p, old, err := r.reach(ctx, stale)
 	if err != nil {
 		return nil, nil, err

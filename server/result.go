@@ -6,6 +6,7 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // result is an answer's result as the type that its operation has. Another type
@@ -28,7 +29,7 @@ func answerAcquire(t timer, pool string, a raftstore.Answer) (*admitv1.AcquireRe
 		return nil, res.Err
 	}
 	t.acquired(a, pool, res.Decision)
-	return writeAcquire(a, res), nil
+	return convert.WriteAcquire(a, res), nil
 }
 
 func answerRenew(a raftstore.Answer) (*admitv1.RenewResponse, error) {
@@ -36,7 +37,7 @@ func answerRenew(a raftstore.Answer) (*admitv1.RenewResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	return writeRenew(a, res), nil
+	return convert.WriteRenew(a, res), nil
 }
 
 func answerRelease(a raftstore.Answer) (*admitv1.ReleaseResponse, error) {
@@ -47,27 +48,27 @@ func answerRelease(a raftstore.Answer) (*admitv1.ReleaseResponse, error) {
 	case res.Err != nil:
 		return nil, res.Err
 	}
-	return writeRelease(a, res), nil
+	return convert.WriteRelease(a, res), nil
 }
 
 func writeBatchAcquire(i int, a raftstore.Answer, r *admission.AcquireResult) *admitv1.BatchAcquireResult {
 	if r.Err != nil {
 		return &admitv1.BatchAcquireResult{
-			Result: &admitv1.BatchAcquireResult_Error{Error: itemError(r.Err, "requests", i)},
+			Result: &admitv1.BatchAcquireResult_Error{Error: convert.ItemError(r.Err, "requests", i)},
 		}
 	}
 	return &admitv1.BatchAcquireResult{
-		Result: &admitv1.BatchAcquireResult_Response{Response: writeAcquire(a, r)},
+		Result: &admitv1.BatchAcquireResult_Response{Response: convert.WriteAcquire(a, r)},
 	}
 }
 
 func writeBatchRelease(i int, a raftstore.Answer, r *admission.ReleaseResult) *admitv1.BatchReleaseResult {
 	if r.Err != nil {
 		return &admitv1.BatchReleaseResult{
-			Result: &admitv1.BatchReleaseResult_Error{Error: itemError(r.Err, "requests", i)},
+			Result: &admitv1.BatchReleaseResult_Error{Error: convert.ItemError(r.Err, "requests", i)},
 		}
 	}
 	return &admitv1.BatchReleaseResult{
-		Result: &admitv1.BatchReleaseResult_Response{Response: writeRelease(a, r)},
+		Result: &admitv1.BatchReleaseResult_Response{Response: convert.WriteRelease(a, r)},
 	}
 }

@@ -25,6 +25,7 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 var inPlain = Options{Peers: insecure.NewCredentials()}
@@ -51,7 +52,7 @@ type pair struct {
 func startPair(t *testing.T, opts Options) *pair {
 	t.Helper()
 	p := &pair{lead: newFakeStore(), follow: newFakeStore()}
-	op, err := readApplyPolicy(&admitv1.ApplyPolicyRequest{Policy: testPolicy()})
+	op, err := convert.ReadApplyPolicy(&admitv1.ApplyPolicyRequest{Policy: testPolicy()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // seed writes a history for the fuzzer. goodToken in it stands for the last
@@ -41,7 +42,7 @@ func (s *seed) release(r *admitv1.ReleaseRequest) {
 }
 
 func (s *seed) poll(items int32) {
-	s.send(kindNextDue, &admitv1.NextDueRequest{Pool: "email", MaxItems: items, Ttl: durationpb.New(minTTL)})
+	s.send(kindNextDue, &admitv1.NextDueRequest{Pool: "email", MaxItems: items, Ttl: durationpb.New(convert.MinTTL)})
 }
 
 func (s *seed) sleep(d time.Duration) {
@@ -62,7 +63,7 @@ func seedHistories() [][]byte {
 func seedPermits(s *seed) {
 	named := &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", Category: "otp", RequestId: "r"}
 	s.send(kindAcquire, named)
-	s.send(kindRenew, &admitv1.RenewRequest{Tokens: []string{goodToken}, Ttl: durationpb.New(maxTTL)})
+	s.send(kindRenew, &admitv1.RenewRequest{Tokens: []string{goodToken}, Ttl: durationpb.New(convert.MaxTTL)})
 	s.release(&admitv1.ReleaseRequest{})
 	s.release(&admitv1.ReleaseRequest{})
 	s.send(kindAcquire, named)
@@ -81,9 +82,9 @@ func seedPermits(s *seed) {
 	s.sleep(48 * time.Hour)
 	s.acquire(1)
 	s.release(&admitv1.ReleaseRequest{
-		Outcome: admitv1.Outcome_OUTCOME_THROTTLED, RetryAfter: durationpb.New(maxDelay), Bucket: "provider",
+		Outcome: admitv1.Outcome_OUTCOME_THROTTLED, RetryAfter: durationpb.New(convert.MaxDelay), Bucket: "provider",
 	})
-	s.send(kindAcquire, &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", Ttl: durationpb.New(minTTL)})
+	s.send(kindAcquire, &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", Ttl: durationpb.New(convert.MinTTL)})
 	s.sleep(time.Minute)
 	s.send(kindRenew, &admitv1.RenewRequest{Tokens: []string{goodToken}})
 }
@@ -101,10 +102,10 @@ func seedShares(s *seed) {
 	lease("n", 1, 1, 1)
 	apply()
 	lease("n", 2, 1, 1)
-	lease("m", 1<<53, 1, maxNodeParts)
+	lease("m", 1<<53, 1, convert.MaxNodeParts)
 	s.send(kindRenew, &admitv1.RenewRequest{Tokens: []string{goodToken}})
 	s.release(&admitv1.ReleaseRequest{ActualCost: proto.Int64(0)})
-	lease("m", 1<<53, maxNodeParts, maxNodeParts)
+	lease("m", 1<<53, convert.MaxNodeParts, convert.MaxNodeParts)
 	policy.Pools[0].Buckets[0].Capacity = proto.Int64(1)
 	policy.Pools[0].Buckets[0].Share.Max = proto.Int64(1)
 	apply()
@@ -120,7 +121,7 @@ func seedDueWork(s *seed) {
 	entries := []*admitv1.EntrySpec{
 		{Tenant: "acme", Key: "a", Category: "otp", Route: "r", Group: "g", MaxAttempts: 1},
 		{Tenant: "acme", Key: "b", Category: "otp", Route: "s"},
-		{Tenant: "trial", Key: "b", Due: &admitv1.EntrySpec_DueIn{DueIn: durationpb.New(maxDelay)}},
+		{Tenant: "trial", Key: "b", Due: &admitv1.EntrySpec_DueIn{DueIn: durationpb.New(convert.MaxDelay)}},
 		{Tenant: "trial", Key: "c", Category: "unmapped"},
 	}
 	s.send(kindSchedule, &admitv1.ScheduleRequest{Pool: "email", Entries: entries})
@@ -152,8 +153,8 @@ func seedDead(s *seed) {
 	s.send(kindRedrive, &admitv1.RedriveRequest{Pool: "email", Limit: 1, PerSecond: 1_000_000, Filter: &admitv1.DeadFilter{
 		Tenant: "acme", Lane: "transactional", KeyPrefix: "g", Outcome: admitv1.Outcome_OUTCOME_DEAD,
 	}})
-	s.send(kindRedrive, &admitv1.RedriveRequest{Pool: "email", Limit: 1, PerSecond: 1, PageToken: cursorToken(
-		redriveKind, "email", admission.DeadFilter{}, admission.DeadCursor{After: math.MaxUint64, Until: math.MaxUint64, Due: math.MaxInt64},
+	s.send(kindRedrive, &admitv1.RedriveRequest{Pool: "email", Limit: 1, PerSecond: 1, PageToken: convert.CursorToken(
+		convert.RedriveKind, "email", admission.DeadFilter{}, admission.DeadCursor{After: math.MaxUint64, Until: math.MaxUint64, Due: math.MaxInt64},
 	)})
 	s.poll(1000)
 	s.release(&admitv1.ReleaseRequest{Outcome: admitv1.Outcome_OUTCOME_FAILED})

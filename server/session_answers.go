@@ -5,6 +5,7 @@ import (
 
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // write answers calls until all are answered that there will be, or nobody is there
@@ -38,7 +39,7 @@ func (s *session) write() error {
 func (s *session) take() (calls []*sessionCall, over bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := min(len(s.decided), maxItems)
+	n := min(len(s.decided), convert.MaxItems)
 	calls, s.decided = s.decided[:n:n], s.decided[n:]
 	return calls, n == 0 && len(s.open) == 0 && (s.closed || s.refusing != nil)
 }

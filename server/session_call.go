@@ -13,6 +13,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // sessionCall is one call of a session. What the interceptors see to for calls that
@@ -48,15 +49,15 @@ func (c *sessionCall) prepare() (err error) {
 	}
 	switch in := c.in.GetRequest().(type) {
 	case *admitv1alpha1.SessionCall_Acquire:
-		c.Request, err = readAcquire(in.Acquire)
+		c.Request, err = convert.ReadAcquire(in.Acquire)
 	case *admitv1alpha1.SessionCall_Renew:
-		c.Op, err = readRenew(in.Renew)
+		c.Op, err = convert.ReadRenew(in.Renew)
 	case *admitv1alpha1.SessionCall_Release:
-		c.Op, err = readRelease(in.Release)
+		c.Op, err = convert.ReadRelease(in.Release)
 	default:
-		check := newChecker()
-		check.fail("request", "is required")
-		return check.err()
+		check := convert.NewChecker()
+		check.Fail("request", "is required")
+		return check.Err()
 	}
 	if told := c.in.GetTraceparent(); told != "" {
 		method, req := c.request()

@@ -9,6 +9,7 @@ import (
 
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // The limits of a session that its proto states, and how much one message of answers
@@ -111,15 +112,15 @@ func (s *session) close(why error) {
 
 // admit opens the calls of a message, or refuses one that breaks a limit.
 func (s *session) admit(req *admitv1alpha1.SessionRequest) ([]*sessionCall, error) {
-	check := newChecker()
+	check := convert.NewChecker()
 	in, abandoned := req.GetCalls(), req.GetAbandoned()
 	switch {
-	case len(in) > maxItems, len(in)+len(abandoned) == 0:
-		check.count("calls", len(in), maxItems)
+	case len(in) > convert.MaxItems, len(in)+len(abandoned) == 0:
+		check.Count("calls", len(in), convert.MaxItems)
 	case len(abandoned) > maxSessionCalls:
-		check.count("abandoned", len(abandoned), maxSessionCalls)
+		check.Count("abandoned", len(abandoned), maxSessionCalls)
 	}
-	if err := check.err(); err != nil {
+	if err := check.Err(); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
@@ -130,14 +131,14 @@ func (s *session) admit(req *admitv1alpha1.SessionRequest) ([]*sessionCall, erro
 	calls, timer := make([]*sessionCall, 0, len(in)), s.metrics.start()
 	for i, m := range in {
 		if id := m.GetId(); id == 0 || s.open[id] != nil {
-			check.in("calls", i).fail("id", "is %d, must not be 0 nor that of a call that is open", id)
+			check.In("calls", i).Fail("id", "is %d, must not be 0 nor that of a call that is open", id)
 			continue
 		}
 		c := &sessionCall{session: s, in: m, timer: timer}
 		s.open[m.GetId()] = c
 		calls = append(calls, c)
 	}
-	if err := check.err(); err != nil {
+	if err := check.Err(); err != nil {
 		for _, c := range calls {
 			delete(s.open, c.in.GetId())
 		}

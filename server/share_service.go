@@ -4,12 +4,10 @@ import (
 	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/admission"
-	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
-	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 type shareService struct {
@@ -19,7 +17,7 @@ type shareService struct {
 }
 
 func (s *shareService) LeaseShare(ctx context.Context, in *admitv1alpha1.LeaseShareRequest) (*admitv1alpha1.LeaseShareResponse, error) {
-	op, err := readLeaseShare(in)
+	op, err := convert.ReadLeaseShare(in)
 	if err != nil {
 		return nil, err
 	}
@@ -31,50 +29,7 @@ func (s *shareService) LeaseShare(ctx context.Context, in *admitv1alpha1.LeaseSh
 		return nil, res.Err
 	}
 	s.metrics.leased(in.GetPool(), res)
-	return writeLeaseShare(answer, res), nil
-}
-
-func readLeaseShare(in *admitv1alpha1.LeaseShareRequest) (*admission.LeaseShare, error) {
-	c := newChecker()
-	op := &admission.LeaseShare{
-		Pool:     c.name("pool", in.GetPool()),
-		Tenant:   c.identity("tenant", in.GetTenant()),
-		Category: c.text("category", in.GetCategory(), maxLabelBytes),
-		Tokens:   c.between("tokens", in.GetTokens(), 1, maxCost),
-		Node:     c.node("node", in.GetNode()),
-	}
-	if in.GetNode() == nil {
-		c.fail("node", "is required")
-	}
-	return op, c.err()
-}
-
-func writeLeaseShare(a raftstore.Answer, r *admission.LeaseShareResult) *admitv1alpha1.LeaseShareResponse {
-	out := &admitv1alpha1.LeaseShareResponse{Decided: writePlace(a.Place), PolicyRevision: r.Revision, Shedding: showShedding(a.Shedding)}
-	if r.Shed != nil {
-		out.Outcome = &admitv1alpha1.LeaseShareResponse_Shed{Shed: writeShed(r.Shed)}
-		return out
-	}
-	share := &admitv1alpha1.Share{
-		Token:      r.Permit.Token.String(),
-		Tokens:     r.Tokens,
-		ExpiresIn:  durationpb.New(r.Permit.ExpiresIn),
-		IdleReturn: durationpb.New(r.IdleReturn),
-		OnLoss:     onLosses[r.OnLoss],
-		Safe:       r.Safe,
-		Lane:       r.Permit.Lane,
-	}
-	if r.Safe > 0 {
-		share.SafePeriod = durationpb.New(r.SafePeriod)
-	}
-	out.Outcome = &admitv1alpha1.LeaseShareResponse_Share{Share: share}
-	return out
-}
-
-var onLosses = map[admission.OnLoss]admitv1.TokenShare_OnLoss{
-	admission.OnLossClosed: admitv1.TokenShare_CLOSED,
-	admission.OnLossOpen:   admitv1.TokenShare_OPEN,
-	admission.OnLossSafe:   admitv1.TokenShare_SAFE,
+	return convert.WriteLeaseShare(answer, res), nil
 }
 
 // shareMetrics counts what was leased to sidecars.

@@ -11,6 +11,7 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // sheddingChunk is how many rows go into one answer of GetShedding.
@@ -29,7 +30,7 @@ func (s *statusService) begin() (done func(), err error) {
 
 // picture takes a picture of a pool, or refuses while too many are read. The caller
 // calls done.
-func (s *statusService) picture(ctx context.Context, stale bool, pool string) (p *admission.Picture, old age, done func(), err error) {
+func (s *statusService) picture(ctx context.Context, stale bool, pool string) (p *admission.Picture, old convert.Age, done func(), err error) {
 	if done, err = s.begin(); err != nil {
 		return nil, nil, nil, err
 	}
@@ -41,17 +42,17 @@ func (s *statusService) picture(ctx context.Context, stale bool, pool string) (p
 }
 
 func (s *statusService) GetShedding(in *admitv1.GetSheddingRequest, stream grpc.ServerStreamingServer[admitv1.GetSheddingResponse]) error {
-	q, err := readGetShedding(in)
+	q, err := convert.ReadGetShedding(in)
 	if err != nil {
 		return err
 	}
-	p, old, done, err := s.picture(stream.Context(), in.GetStale(), q.pool)
+	p, old, done, err := s.picture(stream.Context(), in.GetStale(), q.Pool)
 	if err != nil {
 		return err
 	}
 	defer done()
-	out := &admitv1.GetSheddingResponse{Shedding: writeShedding(&p.Shedding), Age: old}
-	for row := range p.All(q.filter) {
+	out := &admitv1.GetSheddingResponse{Shedding: convert.WriteShedding(&p.Shedding), Age: old}
+	for row := range p.All(q.Filter) {
 		if len(out.Shedding.Held) == sheddingChunk {
 			out.Shedding.More = true
 			if err := stream.Send(out); err != nil {
@@ -59,26 +60,26 @@ func (s *statusService) GetShedding(in *admitv1.GetSheddingRequest, stream grpc.
 			}
 			out = &admitv1.GetSheddingResponse{Shedding: &admitv1.Shedding{}}
 		}
-		out.Shedding.Held = append(out.Shedding.Held, writeHeld(row))
+		out.Shedding.Held = append(out.Shedding.Held, convert.WriteHeld(row))
 	}
 	return stream.Send(out)
 }
 
 func (s *statusService) TopShed(ctx context.Context, in *admitv1.TopShedRequest) (*admitv1.TopShedResponse, error) {
-	q, n, err := readTopShed(in)
+	q, n, err := convert.ReadTopShed(in)
 	if err != nil {
 		return nil, err
 	}
-	p, old, done, err := s.picture(ctx, in.GetStale(), q.pool)
+	p, old, done, err := s.picture(ctx, in.GetStale(), q.Pool)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	out := &admitv1.TopShedResponse{ClusterTime: durationpb.New(time.Duration(p.At)), LogIndex: p.Index, Age: old}
-	for _, t := range p.Top(n, q.filter) {
+	for _, t := range p.Top(n, q.Filter) {
 		row := &admitv1.TopTenant{Tenant: t.Tenant, Total: t.Due + t.Waiting}
 		for _, h := range t.Held {
-			row.Held = append(row.Held, writeHeld(h))
+			row.Held = append(row.Held, convert.WriteHeld(h))
 		}
 		out.Tenants = append(out.Tenants, row)
 	}
@@ -86,7 +87,7 @@ func (s *statusService) TopShed(ctx context.Context, in *admitv1.TopShedRequest)
 }
 
 func (s *statusService) WatchShedding(in *admitv1.WatchSheddingRequest, stream grpc.ServerStreamingServer[admitv1.WatchSheddingResponse]) error {
-	q, interval, err := readWatchShedding(in)
+	q, interval, err := convert.ReadWatchShedding(in)
 	if err != nil {
 		return err
 	}
@@ -113,13 +114,13 @@ func (s *statusService) WatchShedding(in *admitv1.WatchSheddingRequest, stream g
 }
 
 // shedding returns a pool's shedding as it is now.
-func (s *statusService) shedding(ctx context.Context, stale bool, q admission.SheddingQuery) (now *admitv1.Shedding, old age, err error) {
+func (s *statusService) shedding(ctx context.Context, stale bool, q admission.SheddingQuery) (now *admitv1.Shedding, old convert.Age, err error) {
 	old, err = s.reads.view(ctx, stale, func(st *admission.State, at admission.Instant, w admission.Wall) {
 		if !st.HasPool(q.Pool) {
 			return
 		}
 		shedding := st.Shedding(at, w, q)
-		now = writeShedding(&shedding)
+		now = convert.WriteShedding(&shedding)
 	})
 	if err == nil && now == nil {
 		err = unknownPool(q.Pool)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // crowd is a server whose pool has so many held tenants, each with one entry.
@@ -79,7 +80,7 @@ func TestPicturesAreBounded(t *testing.T) {
 // A watch tells at once, then only what has changed.
 func TestWatchShedding(t *testing.T) {
 	h, store := crowd(t, 2)
-	stream, err := h.status.WatchShedding(soon(t), &admitv1.WatchSheddingRequest{Pool: "p", Interval: durationpb.New(minWatch)})
+	stream, err := h.status.WatchShedding(soon(t), &admitv1.WatchSheddingRequest{Pool: "p", Interval: durationpb.New(convert.MinWatch)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 const errorDomain = "admit"
@@ -57,7 +58,7 @@ func writeStatus(err error) *admitv1alpha1.CallStatus {
 
 func newStatus(err error, retrySafe bool) *status.Status {
 	var (
-		fields     *fieldError
+		fields     *convert.FieldError
 		undecided  *admission.Error
 		notLeader  *raftstore.NotLeaderError
 		overloaded *raftstore.OverloadedError
@@ -147,16 +148,16 @@ func coreStatus(e *admission.Error) *status.Status {
 	if code != codes.InvalidArgument || e.Field == "" {
 		return build(code, reason, e.Message, meta(e.Meta...))
 	}
-	found := &fieldError{violations: []admission.Violation{{Field: e.Field, Message: e.Message}}}
-	return build(code, reason, found.Error(), meta(e.Meta...), badRequest(found.violations))
+	found := &convert.FieldError{Violations: []admission.Violation{{Field: e.Field, Message: e.Message}}}
+	return build(code, reason, found.Error(), meta(e.Meta...), badRequest(found.Violations))
 }
 
-func fieldStatus(e *fieldError) *status.Status {
-	reason := admitv1.ErrorReason(admitv1.ErrorReason_value["ERROR_REASON_"+string(e.reason)])
-	details := badRequest(e.violations)
+func fieldStatus(e *convert.FieldError) *status.Status {
+	reason := admitv1.ErrorReason(admitv1.ErrorReason_value["ERROR_REASON_"+string(e.Reason)])
+	details := badRequest(e.Violations)
 	message := e.Error()
-	if told := len(details.GetFieldViolations()); told < len(e.violations) {
-		message = strconv.Itoa(len(e.violations)) + " fields are at fault, the first " + strconv.Itoa(told) + " are listed; " + message
+	if told := len(details.GetFieldViolations()); told < len(e.Violations) {
+		message = strconv.Itoa(len(e.Violations)) + " fields are at fault, the first " + strconv.Itoa(told) + " are listed; " + message
 	}
 	return build(codes.InvalidArgument, reason, message, nil, details)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 type statusService struct {
@@ -29,30 +30,30 @@ func newStatusService(reads reads, past *laneHistory, debug *debugger) *statusSe
 }
 
 func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealthRequest) (*admitv1.QueueHealthResponse, error) {
-	pool, err := readQueueHealth(in)
+	pool, err := convert.ReadQueueHealth(in)
 	if err != nil {
 		return nil, err
 	}
-	p := picture{limits: map[string][]admission.LimitUse{}}
-	p.age, err = s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, w admission.Wall) {
-		p.at, p.index = at, st.Index()
-		_, p.revision, _ = st.Policy()
-		p.pools = st.Health(at, w, pool)
-		for _, h := range p.pools {
-			p.limits[h.Pool] = st.Limits(at, h.Pool)
+	p := convert.Picture{Limits: map[string][]admission.LimitUse{}}
+	p.Age, err = s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, w admission.Wall) {
+		p.At, p.Index = at, st.Index()
+		_, p.Revision, _ = st.Policy()
+		p.Pools = st.Health(at, w, pool)
+		for _, h := range p.Pools {
+			p.Limits[h.Pool] = st.Limits(at, h.Pool)
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
-	if pool != "" && len(p.pools) == 0 {
+	if pool != "" && len(p.Pools) == 0 {
 		return nil, unknownPool(pool)
 	}
-	return writeQueueHealth(p), nil
+	return convert.WriteQueueHealth(p), nil
 }
 
 func (s *statusService) LaneHistory(ctx context.Context, in *admitv1.LaneHistoryRequest) (*admitv1.LaneHistoryResponse, error) {
-	pool, err := readLaneHistory(in)
+	pool, err := convert.ReadLaneHistory(in)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +70,7 @@ func (s *statusService) LaneHistory(ctx context.Context, in *admitv1.LaneHistory
 }
 
 func (s *statusService) GetTenant(ctx context.Context, in *admitv1.GetTenantRequest) (*admitv1.GetTenantResponse, error) {
-	pool, tenant, err := readGetTenant(in)
+	pool, tenant, err := convert.ReadGetTenant(in)
 	if err != nil {
 		return nil, err
 	}
@@ -86,11 +87,11 @@ func (s *statusService) GetTenant(ctx context.Context, in *admitv1.GetTenantRequ
 	if failed != nil {
 		return nil, failed
 	}
-	return &admitv1.GetTenantResponse{Tenant: writeTenant(found), LogIndex: index, Age: old}, nil
+	return &admitv1.GetTenantResponse{Tenant: convert.WriteTenant(found), LogIndex: index, Age: old}, nil
 }
 
 func (s *statusService) ListTenants(ctx context.Context, in *admitv1.ListTenantsRequest) (*admitv1.ListTenantsResponse, error) {
-	l, err := readListTenants(in)
+	l, err := convert.ReadListTenants(in)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +100,7 @@ func (s *statusService) ListTenants(ctx context.Context, in *admitv1.ListTenants
 	var index uint64
 	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, at admission.Instant, _ admission.Wall) {
 		index = st.Index()
-		rows, failed = st.ListTenants(at, l.pool, l.after, l.size+1)
+		rows, failed = st.ListTenants(at, l.Pool, l.After, l.Size+1)
 	})
 	if err != nil {
 		return nil, err
@@ -107,14 +108,14 @@ func (s *statusService) ListTenants(ctx context.Context, in *admitv1.ListTenants
 	if failed != nil {
 		return nil, failed
 	}
-	out := writeTenants(index, l, rows)
+	out := convert.WriteTenants(index, l, rows)
 	out.Age = old
 	return out, nil
 }
 
 // DebugPool is for the leader alone: it has to lead now to answer.
 func (s *statusService) DebugPool(ctx context.Context, in *admitv1.DebugPoolRequest) (*admitv1.DebugPoolResponse, error) {
-	pool, span, err := readDebugPool(in)
+	pool, span, err := convert.ReadDebugPool(in)
 	if err != nil {
 		return nil, err
 	}

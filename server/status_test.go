@@ -16,6 +16,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 func coreError(r admission.ErrorReason, field string, meta ...string) error {
@@ -29,9 +30,9 @@ var errorTable = []struct {
 	safe bool
 	want told
 }{
-	{name: "a field", err: &fieldError{admission.InvalidField, []admission.Violation{{Field: "cost", Message: "is -1"}, {Field: "ttl"}}},
+	{name: "a field", err: &convert.FieldError{admission.InvalidField, []admission.Violation{{Field: "cost", Message: "is -1"}, {Field: "ttl"}}},
 		want: told{code: codes.InvalidArgument, reason: "INVALID_FIELD", fields: "cost ttl"}},
-	{name: "a policy", err: &fieldError{admission.PolicyInvalid, []admission.Violation{{Field: "pools[0].name", Message: "twice"}}},
+	{name: "a policy", err: &convert.FieldError{admission.PolicyInvalid, []admission.Violation{{Field: "pools[0].name", Message: "twice"}}},
 		want: told{code: codes.InvalidArgument, reason: "POLICY_INVALID", fields: "pools[0].name"}},
 	{name: "a field by the core", err: coreError(admission.InvalidField, "lanes[0]"),
 		want: told{code: codes.InvalidArgument, reason: "INVALID_FIELD", fields: "lanes[0]"}},
@@ -123,7 +124,7 @@ func TestErrorsBecomeStatuses(t *testing.T) {
 // Many clients show the text alone.
 func TestTheTextNamesTheField(t *testing.T) {
 	for _, err := range []error{
-		&fieldError{admission.InvalidField, []admission.Violation{{Field: "bucket", Message: "no good"}}},
+		&convert.FieldError{admission.InvalidField, []admission.Violation{{Field: "bucket", Message: "no good"}}},
 		coreError(admission.InvalidField, "bucket"),
 	} {
 		if got := tell(t, statusError(err, false)); got.text != "bucket: no good" {
@@ -142,11 +143,11 @@ func TestTheCauseStaysForTheLog(t *testing.T) {
 
 // Clients of other languages refuse trailers beyond 8 KiB.
 func TestManyViolationsAreCutToAHeader(t *testing.T) {
-	c := newChecker()
+	c := convert.NewChecker()
 	for i := range 10_000 {
-		c.in("pools", i).fail("name", "%s", strings.Repeat("ü", 1000))
+		c.In("pools", i).Fail("name", "%s", strings.Repeat("ü", 1000))
 	}
-	err := statusError(c.err(), false)
+	err := statusError(c.Err(), false)
 	if n := proto.Size(newStatus(err, false).Proto()); n > 6<<10 {
 		t.Errorf("the status has %d bytes", n)
 	}

@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"maps"
@@ -12,16 +12,16 @@ import (
 	"github.com/admitd/admit/raftstore"
 )
 
-func readAcquire(in *admitv1.AcquireRequest) (raftstore.Request, error) {
-	c := newChecker()
-	return c.acquireRequest(in), c.err()
+func ReadAcquire(in *admitv1.AcquireRequest) (raftstore.Request, error) {
+	c := NewChecker()
+	return c.acquireRequest(in), c.Err()
 }
 
-func (c checker) acquireRequest(in *admitv1.AcquireRequest) raftstore.Request {
+func (c Checker) acquireRequest(in *admitv1.AcquireRequest) raftstore.Request {
 	return raftstore.Request{Op: c.acquire(in), DryRun: in.GetDryRun()}
 }
 
-func (c checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
+func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 	op := &admission.Acquire{
 		Pool:      c.name("pool", in.GetPool()),
 		Tenant:    c.identity("tenant", in.GetTenant()),
@@ -35,7 +35,7 @@ func (c checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 		IssuedAt:  c.issued("issued_at", in.GetIssuedAt()),
 		RateOnly:  in.GetRateOnly(),
 		Settle:    in.GetSettle(),
-		Backlog:   c.between("backlog", in.GetBacklog(), 0, maxCost),
+		Backlog:   c.Between("backlog", in.GetBacklog(), 0, MaxCost),
 		WorkerID:  c.text("worker_id", in.GetWorkerId(), maxLabelBytes),
 	}
 	c.lease(op)
@@ -43,46 +43,46 @@ func (c checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 }
 
 // lease checks that there is a lease for what needs one.
-func (c checker) lease(op *admission.Acquire) {
+func (c Checker) lease(op *admission.Acquire) {
 	switch {
 	case op.Settle && !op.RateOnly:
-		c.fail("settle", "goes with rate_only only")
+		c.Fail("settle", "goes with rate_only only")
 	case op.RateOnly && !op.Settle && op.LockKey != "":
-		c.fail("lock_key", "needs settle beside rate_only: nothing would hold the lock")
+		c.Fail("lock_key", "needs settle beside rate_only: nothing would hold the lock")
 	case op.RateOnly && !op.Settle && op.DedupeKey != "":
-		c.fail("dedupe_key", "needs settle beside rate_only: nothing would say that the job is done")
+		c.Fail("dedupe_key", "needs settle beside rate_only: nothing would say that the job is done")
 	}
 }
 
-func readBatchAcquire(in *admitv1.BatchAcquireRequest) ([]raftstore.Request, error) {
+func ReadBatchAcquire(in *admitv1.BatchAcquireRequest) ([]raftstore.Request, error) {
 	defer bulk.Items(len(in.GetRequests())).End()
-	c := newChecker()
-	if !c.count("requests", len(in.GetRequests()), maxItems) {
-		return nil, c.err()
+	c := NewChecker()
+	if !c.Count("requests", len(in.GetRequests()), MaxItems) {
+		return nil, c.Err()
 	}
 	reqs := make([]raftstore.Request, len(in.GetRequests()))
 	for i, r := range in.GetRequests() {
-		reqs[i] = c.in("requests", i).acquireRequest(r)
+		reqs[i] = c.In("requests", i).acquireRequest(r)
 	}
-	return reqs, c.err()
+	return reqs, c.Err()
 }
 
-func readReportDemand(in *admitv1.ReportDemandRequest) (*admission.ReportDemand, error) {
-	c := newChecker()
+func ReadReportDemand(in *admitv1.ReportDemandRequest) (*admission.ReportDemand, error) {
+	c := NewChecker()
 	op := &admission.ReportDemand{
 		Pool:     c.name("pool", in.GetPool()),
 		Tenant:   c.identity("tenant", in.GetTenant()),
 		Category: c.text("category", in.GetCategory(), maxLabelBytes),
-		Backlog:  c.between("backlog", in.GetBacklog(), 0, maxCost),
+		Backlog:  c.Between("backlog", in.GetBacklog(), 0, MaxCost),
 		TTL:      c.duration("ttl", in.GetTtl(), minReport, maxReport, 0),
 	}
-	return op, c.err()
+	return op, c.Err()
 }
 
-func readRenew(in *admitv1.RenewRequest) (*admission.Renew, error) {
-	c := newChecker()
-	if !c.count("tokens", len(in.GetTokens()), maxItems) {
-		return nil, c.err()
+func ReadRenew(in *admitv1.RenewRequest) (*admission.Renew, error) {
+	c := NewChecker()
+	if !c.Count("tokens", len(in.GetTokens()), MaxItems) {
+		return nil, c.Err()
 	}
 	op := &admission.Renew{
 		Tokens: make([]admission.Token, len(in.GetTokens())),
@@ -91,64 +91,64 @@ func readRenew(in *admitv1.RenewRequest) (*admission.Renew, error) {
 	for i, t := range in.GetTokens() {
 		op.Tokens[i] = c.token("tokens["+strconv.Itoa(i)+"]", t)
 	}
-	return op, c.err()
+	return op, c.Err()
 }
 
-func readRelease(in *admitv1.ReleaseRequest) (*admission.Release, error) {
-	c := newChecker()
-	return c.release(in), c.err()
+func ReadRelease(in *admitv1.ReleaseRequest) (*admission.Release, error) {
+	c := NewChecker()
+	return c.release(in), c.Err()
 }
 
-func readBatchRelease(in *admitv1.BatchReleaseRequest) ([]raftstore.Request, error) {
+func ReadBatchRelease(in *admitv1.BatchReleaseRequest) ([]raftstore.Request, error) {
 	defer bulk.Items(len(in.GetRequests())).End()
-	c := newChecker()
-	if !c.count("requests", len(in.GetRequests()), maxItems) {
-		return nil, c.err()
+	c := NewChecker()
+	if !c.Count("requests", len(in.GetRequests()), MaxItems) {
+		return nil, c.Err()
 	}
 	reqs := make([]raftstore.Request, len(in.GetRequests()))
 	for i, r := range in.GetRequests() {
-		reqs[i].Op = c.in("requests", i).release(r)
+		reqs[i].Op = c.In("requests", i).release(r)
 	}
-	return reqs, c.err()
+	return reqs, c.Err()
 }
 
-func (c checker) release(in *admitv1.ReleaseRequest) *admission.Release {
+func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 	op := &admission.Release{
 		Token:      c.token("token", in.GetToken()),
 		Outcome:    c.outcome("outcome", in.GetOutcome()),
 		ActualCost: admission.Absent,
-		RetryAfter: c.duration("retry_after", in.GetRetryAfter(), 0, maxDelay, admission.Absent),
+		RetryAfter: c.duration("retry_after", in.GetRetryAfter(), 0, MaxDelay, admission.Absent),
 		Bucket:     c.optional(c.name, "bucket", in.GetBucket()),
 	}
 	if in.ActualCost != nil {
-		op.ActualCost = c.between("actual_cost", in.GetActualCost(), 0, maxCost)
+		op.ActualCost = c.Between("actual_cost", in.GetActualCost(), 0, MaxCost)
 	}
 	op.Miss = c.finding("result", in.GetResult())
 	if in.GetResult() != admitv1.Finding_FINDING_UNSPECIFIED && op.Outcome != admission.OutcomeDone {
-		c.fail("result", "goes with outcome DONE only")
+		c.Fail("result", "goes with outcome DONE only")
 	}
 	if op.Outcome != admission.OutcomeThrottled {
 		if in.GetRetryAfter() != nil {
-			c.fail("retry_after", "goes with outcome THROTTLED only")
+			c.Fail("retry_after", "goes with outcome THROTTLED only")
 		}
 		if in.GetBucket() != "" {
-			c.fail("bucket", "goes with outcome THROTTLED only")
+			c.Fail("bucket", "goes with outcome THROTTLED only")
 		}
 	}
 	return op
 }
 
 // finding says whether the work found nothing.
-func (c checker) finding(field string, f admitv1.Finding) (miss bool) {
+func (c Checker) finding(field string, f admitv1.Finding) (miss bool) {
 	switch f {
 	case admitv1.Finding_FINDING_UNSPECIFIED, admitv1.Finding_FINDING_HIT, admitv1.Finding_FINDING_MISS:
 		return f == admitv1.Finding_FINDING_MISS
 	}
-	c.fail(field, "is %d, which is not a Finding", int32(f))
+	c.Fail(field, "is %d, which is not a Finding", int32(f))
 	return false
 }
 
-func (c checker) outcome(field string, o admitv1.Outcome) admission.Outcome {
+func (c Checker) outcome(field string, o admitv1.Outcome) admission.Outcome {
 	switch o {
 	case admitv1.Outcome_OUTCOME_UNSPECIFIED, admitv1.Outcome_OUTCOME_DONE:
 		return admission.OutcomeDone
@@ -161,18 +161,18 @@ func (c checker) outcome(field string, o admitv1.Outcome) admission.Outcome {
 	case admitv1.Outcome_OUTCOME_DEAD:
 		return admission.OutcomeDead
 	default:
-		c.fail(field, "is %d, which is not an Outcome", int32(o))
+		c.Fail(field, "is %d, which is not an Outcome", int32(o))
 		return admission.OutcomeDone
 	}
 }
 
-// readNextDue returns the poll and how long it may be held open. That this ends
+// ReadNextDue returns the poll and how long it may be held open. That this ends
 // before the deadline of the call is the business of the store.
-func readNextDue(in *admitv1.NextDueRequest) (raftstore.Request, time.Duration, error) {
-	c := newChecker()
+func ReadNextDue(in *admitv1.NextDueRequest) (raftstore.Request, time.Duration, error) {
+	c := NewChecker()
 	op := &admission.NextDue{
 		Pool:      c.name("pool", in.GetPool()),
-		MaxItems:  c.orDefault("max_items", in.GetMaxItems(), maxItems, 1),
+		MaxItems:  c.orDefault("max_items", in.GetMaxItems(), MaxItems, 1),
 		TTL:       c.ttl("ttl", in.GetTtl()),
 		WorkerID:  c.text("worker_id", in.GetWorkerId(), maxLabelBytes),
 		RequestID: c.text("request_id", in.GetRequestId(), maxRequestID),
@@ -183,13 +183,13 @@ func readNextDue(in *admitv1.NextDueRequest) (raftstore.Request, time.Duration, 
 	op.Batch = in.GetBatch()
 	op.Node = c.node("node", in.GetNode())
 	wait := c.duration("max_wait", in.GetMaxWait(), 0, maxWait, 0)
-	held := c.orDefault("held_rows", in.GetHeldRows(), maxItems, defaultHeld)
-	return raftstore.Request{Op: op, HeldRows: held}, wait, c.err()
+	held := c.orDefault("held_rows", in.GetHeldRows(), MaxItems, DefaultHeld)
+	return raftstore.Request{Op: op, HeldRows: held}, wait, c.Err()
 }
 
-func (c checker) lanes(field string, lanes []string) []string {
+func (c Checker) lanes(field string, lanes []string) []string {
 	if len(lanes) > maxLanes {
-		c.fail(field, "has %d items, a pool has at most %d lanes", len(lanes), maxLanes)
+		c.Fail(field, "has %d items, a pool has at most %d lanes", len(lanes), maxLanes)
 		return nil
 	}
 	for i, l := range lanes {
@@ -198,29 +198,29 @@ func (c checker) lanes(field string, lanes []string) []string {
 	return lanes
 }
 
-func (c checker) laneLimits(field string, limits map[string]int64) map[string]int64 {
+func (c Checker) laneLimits(field string, limits map[string]int64) map[string]int64 {
 	if len(limits) > maxLanes {
-		c.fail(field, "has %d items, a pool has at most %d lanes", len(limits), maxLanes)
+		c.Fail(field, "has %d items, a pool has at most %d lanes", len(limits), maxLanes)
 		return nil
 	}
 	for _, lane := range slices.Sorted(maps.Keys(limits)) {
 		at := field + "[" + c.name(field, lane) + "]"
-		c.between(at, limits[lane], 0, maxItems)
+		c.Between(at, limits[lane], 0, MaxItems)
 	}
 	return limits
 }
 
 // node is a machine's part of a fleet's work.
-func (c checker) node(field string, n *admitv1.NodeShare) admission.Node {
+func (c Checker) node(field string, n *admitv1.NodeShare) admission.Node {
 	if n == nil {
 		return admission.Node{}
 	}
 	if n.GetId() == "" {
-		c.fail(field+".id", "is required")
+		c.Fail(field+".id", "is required")
 	}
 	return admission.Node{
 		ID:    c.text(field+".id", n.GetId(), maxLabelBytes),
-		Owned: c.between(field+".owned", n.GetOwned(), 1, max(n.GetTotal(), 1)),
-		Total: c.between(field+".total", n.GetTotal(), 1, maxNodeParts),
+		Owned: c.Between(field+".owned", n.GetOwned(), 1, max(n.GetTotal(), 1)),
+		Total: c.Between(field+".total", n.GetTotal(), 1, MaxNodeParts),
 	}
 }

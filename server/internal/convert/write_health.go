@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"time"
@@ -10,26 +10,26 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// picture is what QueueHealth shows, taken at one moment.
-type picture struct {
-	at       admission.Instant
-	index    uint64
-	age      age
-	revision int64
-	pools    []admission.PoolHealth
-	// limits are those of each pool.
-	limits map[string][]admission.LimitUse
+// Picture is what QueueHealth shows, taken at one moment.
+type Picture struct {
+	At       admission.Instant
+	Index    uint64
+	Age      Age
+	Revision int64
+	Pools    []admission.PoolHealth
+	// Limits are those of each pool.
+	Limits map[string][]admission.LimitUse
 }
 
-func writeQueueHealth(p picture) *admitv1.QueueHealthResponse {
+func WriteQueueHealth(p Picture) *admitv1.QueueHealthResponse {
 	out := &admitv1.QueueHealthResponse{
-		ClusterTime:    durationpb.New(time.Duration(p.at)),
-		LogIndex:       p.index,
-		PolicyRevision: p.revision,
-		Age:            p.age,
+		ClusterTime:    durationpb.New(time.Duration(p.At)),
+		LogIndex:       p.Index,
+		PolicyRevision: p.Revision,
+		Age:            p.Age,
 	}
-	for _, h := range p.pools {
-		out.Pools = append(out.Pools, writePoolHealth(h, p.limits[h.Pool]))
+	for _, h := range p.Pools {
+		out.Pools = append(out.Pools, writePoolHealth(h, p.Limits[h.Pool]))
 	}
 	return out
 }
@@ -56,7 +56,7 @@ func writePoolHealth(h admission.PoolHealth, limits []admission.LimitUse) *admit
 	}
 	for _, l := range h.Lanes {
 		out.Lanes = append(out.Lanes, &admitv1.LaneHealth{
-			Lane: l.Lane, Depth: l.Depth, OldestAge: oldestAge(l.LaneState), Active: l.Active, Paused: l.Paused,
+			Lane: l.Lane, Depth: l.Depth, OldestAge: OldestAge(l.LaneState), Active: l.Active, Paused: l.Paused,
 			Yielding: l.Yielding, Waiting: l.Waiting, Borrowed: l.Borrowed, ReclaimWait: l.ReclaimWait,
 			ReclaimAge: reclaimAge(l), Draining: l.Draining,
 		})
@@ -79,11 +79,11 @@ func reclaimAge(l admission.LaneHealth) *durationpb.Duration {
 
 func writeBucketHealth(b admission.BucketHealth) *admitv1.BucketHealth {
 	return &admitv1.BucketHealth{
-		Bucket: b.Bucket, Level: b.Level, Capacity: b.Capacity, Lent: b.Lent, Paused: b.Paused, PausedFor: given(b.PausedFor),
+		Bucket: b.Bucket, Level: b.Level, Capacity: b.Capacity, Lent: b.Lent, Paused: b.Paused, PausedFor: Given(b.PausedFor),
 	}
 }
 
-func writeTenant(t admission.TenantStatus) *admitv1.TenantStatus {
+func WriteTenant(t admission.TenantStatus) *admitv1.TenantStatus {
 	out := &admitv1.TenantStatus{
 		Share: policy.TenantToProto(t.Share), Source: shareSources[t.Source], Paused: t.Paused,
 		Active: t.Active, Debt: t.Debt, Entries: t.Entries, Unknown: t.Unknown,
@@ -100,16 +100,20 @@ var shareSources = map[admission.ShareSource]admitv1.TenantStatus_Source{
 	admission.FromPut:     admitv1.TenantStatus_SOURCE_PUT,
 }
 
-// writeTenants makes a page of up to size rows; one more row says that there is
+// WriteTenants makes a page of up to size rows; one more row says that there is
 // another page.
-func writeTenants(index uint64, l tenantListing, rows []admission.TenantStatus) *admitv1.ListTenantsResponse {
+func WriteTenants(index uint64, l TenantListing, rows []admission.TenantStatus) *admitv1.ListTenantsResponse {
 	out := &admitv1.ListTenantsResponse{LogIndex: index}
-	if len(rows) > l.size {
-		rows = rows[:l.size]
-		out.NextPageToken = tenantToken(l.pool, rows[l.size-1].Share.ID)
+	if len(rows) > l.Size {
+		rows = rows[:l.Size]
+		out.NextPageToken = tenantToken(l.Pool, rows[l.Size-1].Share.ID)
 	}
 	for _, t := range rows {
-		out.Tenants = append(out.Tenants, writeTenant(t))
+		out.Tenants = append(out.Tenants, WriteTenant(t))
 	}
 	return out
 }
+
+// Age is how old a stale answer may be; nil for one that misses nothing, and where
+// it is not known.
+type Age = *durationpb.Duration

@@ -1,27 +1,27 @@
-package server
+package convert
 
 import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func readSchedule(in *admitv1.ScheduleRequest) (*admission.Schedule, error) {
-	c := newChecker()
+func ReadSchedule(in *admitv1.ScheduleRequest) (*admission.Schedule, error) {
+	c := NewChecker()
 	op := &admission.Schedule{
 		Pool:      c.name("pool", in.GetPool()),
 		RequestID: c.text("request_id", in.GetRequestId(), maxRequestID),
 	}
-	if !c.count("entries", len(in.GetEntries()), maxItems) {
-		return nil, c.err()
+	if !c.Count("entries", len(in.GetEntries()), MaxItems) {
+		return nil, c.Err()
 	}
 	op.Entries = make([]admission.EntrySpec, len(in.GetEntries()))
 	for i, e := range in.GetEntries() {
-		op.Entries[i] = c.in("entries", i).entry(e)
+		op.Entries[i] = c.In("entries", i).entry(e)
 	}
-	return op, c.err()
+	return op, c.Err()
 }
 
-func (c checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
+func (c Checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 	e := admission.EntrySpec{
 		Tenant:   c.identity("tenant", in.GetTenant()),
 		Key:      c.identity("key", in.GetKey()),
@@ -33,9 +33,9 @@ func (c checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 	}
 	switch recurring := in.GetRecurrence() != nil; {
 	case e.Dedupe && (e.Rerun || recurring):
-		c.fail("dedupe", "cannot be combined with rerun, every or cadence; set only one")
+		c.Fail("dedupe", "cannot be combined with rerun, every or cadence; set only one")
 	case e.Rerun && recurring:
-		c.fail("rerun", "cannot be combined with every or cadence; set only one")
+		c.Fail("rerun", "cannot be combined with every or cadence; set only one")
 	}
 	switch in.GetRecurrence().(type) {
 	case *admitv1.EntrySpec_Every:
@@ -50,43 +50,43 @@ func (c checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 	}
 	// Unset means now, which is a delay of nothing.
 	e.Relative = true
-	e.DueIn = c.duration("due_in", in.GetDueIn(), 0, maxDelay, 0)
+	e.DueIn = c.duration("due_in", in.GetDueIn(), 0, MaxDelay, 0)
 	return e
 }
 
-func readUnschedule(in *admitv1.UnscheduleRequest) (admission.Unschedule, error) {
-	c := newChecker()
+func ReadUnschedule(in *admitv1.UnscheduleRequest) (admission.Unschedule, error) {
+	c := NewChecker()
 	op := admission.Unschedule{
 		Pool:   c.name("pool", in.GetPool()),
 		Tenant: c.identity("tenant", in.GetTenant()),
 		Key:    c.identity("key", in.GetKey()),
 	}
-	return op, c.err()
+	return op, c.Err()
 }
 
-// listing is a page of entries that was asked for.
-type listing struct {
-	filter admission.ListFilter
-	after  entryKey
-	size   int
+// Listing is a page of entries that was asked for.
+type Listing struct {
+	Filter admission.ListFilter
+	After  entryKey
+	Size   int
 }
 
-func readListEntries(in *admitv1.ListEntriesRequest) (listing, error) {
-	c := newChecker()
-	l := listing{
-		filter: admission.ListFilter{
+func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
+	c := NewChecker()
+	l := Listing{
+		Filter: admission.ListFilter{
 			Pool:   c.name("pool", in.GetPool()),
 			Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
 			Lane:   c.optional(c.name, "lane", in.GetLane()),
 		},
-		size: c.orDefault("page_size", in.GetPageSize(), maxItems, defaultPage),
+		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
 	}
 	if at := in.GetDueBefore(); at != nil {
-		l.filter.DueBefore = c.wall("due_before", at)
+		l.Filter.DueBefore = c.wall("due_before", at)
 		if at.GetSeconds() == 0 && at.GetNanos() == 0 {
-			c.fail("due_before", "must be after the start of 1970")
+			c.Fail("due_before", "must be after the start of 1970")
 		}
 	}
-	l.after = c.entryPage("page_token", in.GetPageToken(), l.filter)
-	return l, c.err()
+	l.After = c.entryPage("page_token", in.GetPageToken(), l.Filter)
+	return l, c.Err()
 }

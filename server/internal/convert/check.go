@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"fmt"
@@ -6,29 +6,29 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// fieldError is a request that breaks rules: all of them, not only the first.
-type fieldError struct {
-	reason     admission.ErrorReason
-	violations []admission.Violation
+// FieldError is a request that breaks rules: all of them, not only the first.
+type FieldError struct {
+	Reason     admission.ErrorReason
+	Violations []admission.Violation
 }
 
 // Error names the first violation and how many there are.
-func (e *fieldError) Error() string {
-	first := e.violations[0]
+func (e *FieldError) Error() string {
+	first := e.Violations[0]
 	text := first.Message
 	if first.Field != "" {
 		text = first.Field + ": " + text
 	}
-	if more := len(e.violations) - 1; more > 0 {
+	if more := len(e.Violations) - 1; more > 0 {
 		text += fmt.Sprintf(" (and %d more)", more)
 	}
 	return text
 }
 
-// checker collects what is wrong with a request. Its rules return the value
+// Checker collects what is wrong with a request. Its rules return the value
 // that they checked, converted; after a violation the value is of no use and
 // must not be acted upon.
-type checker struct {
+type Checker struct {
 	// path leads from the request to the message at hand, unless that is an element of a
 	// list: then to the message with the list.
 	path, list string
@@ -36,30 +36,30 @@ type checker struct {
 	found      *[]admission.Violation
 }
 
-func newChecker() checker { return checker{found: new([]admission.Violation)} }
+func NewChecker() Checker { return Checker{found: new([]admission.Violation)} }
 
-// in returns a checker of the i-th message in a repeated field, which adds to
+// In returns a checker of the i-th message in a repeated field, which adds to
 // the same findings.
-func (c checker) in(field string, i int) checker {
-	return checker{path: c.here(), list: field, element: i, found: c.found}
+func (c Checker) In(field string, i int) Checker {
+	return Checker{path: c.here(), list: field, element: i, found: c.found}
 }
 
 // here leads to the message at hand: "requests[3].", or nothing for the request itself.
-func (c checker) here() string {
+func (c Checker) here() string {
 	if c.list == "" {
 		return c.path
 	}
 	return fmt.Sprintf("%s%s[%d].", c.path, c.list, c.element)
 }
 
-func (c checker) fail(field, format string, args ...any) {
+func (c Checker) Fail(field, format string, args ...any) {
 	*c.found = append(*c.found, admission.Violation{Field: c.here() + field, Message: fmt.Sprintf(format, args...)})
 }
 
-// err returns all findings as one error, or nil.
-func (c checker) err() error {
+// Err returns all findings as one error, or nil.
+func (c Checker) Err() error {
 	if len(*c.found) == 0 {
 		return nil
 	}
-	return &fieldError{reason: admission.InvalidField, violations: *c.found}
+	return &FieldError{Reason: admission.InvalidField, Violations: *c.found}
 }

@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func writeApplied(r *admission.PolicyResult) *admitv1.ApplyPolicyResponse {
+func WriteApplied(r *admission.PolicyResult) *admitv1.ApplyPolicyResponse {
 	out := &admitv1.ApplyPolicyResponse{Revision: r.Revision, Changed: r.Changed}
 	for _, d := range r.Draining {
 		out.Draining = append(out.Draining, &admitv1.Draining{Pool: d.Pool, Lane: d.Lane, Permits: d.Permits, Entries: d.Entries, Waiting: d.Waiting})
@@ -16,7 +16,7 @@ func writeApplied(r *admission.PolicyResult) *admitv1.ApplyPolicyResponse {
 	return out
 }
 
-func writePolicy(r admission.RevisionRow) *admitv1.GetPolicyResponse {
+func WritePolicy(r admission.RevisionRow) *admitv1.GetPolicyResponse {
 	out := &admitv1.GetPolicyResponse{Policy: policy.ToProto(r.Policy), Revision: r.Revision}
 	if r.Revision > 0 {
 		out.AppliedAt = writeWall(r.AppliedAt)
@@ -24,8 +24,8 @@ func writePolicy(r admission.RevisionRow) *admitv1.GetPolicyResponse {
 	return out
 }
 
-// writeRevisions lists policies, given oldest first, the other way round.
-func writeRevisions(all []admission.RevisionRow) *admitv1.ListRevisionsResponse {
+// WriteRevisions lists policies, given oldest first, the other way round.
+func WriteRevisions(all []admission.RevisionRow) *admitv1.ListRevisionsResponse {
 	out := &admitv1.ListRevisionsResponse{}
 	for i, r := range slices.Backward(all) {
 		var before admission.Policy

@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"sync/atomic"
@@ -10,7 +10,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-var reasons = map[admission.Reason]admitv1.Reason{
+var Reasons = map[admission.Reason]admitv1.Reason{
 	admission.NeverGrantable: admitv1.Reason_REASON_NEVER_GRANTABLE,
 	admission.Duplicate:      admitv1.Reason_REASON_DUPLICATE,
 	admission.Paused:         admitv1.Reason_REASON_PAUSED,
@@ -43,18 +43,18 @@ type written struct {
 // most of them, and are written one after the other.
 var lastShown atomic.Pointer[written]
 
-// showShedding writes what an answer shows. Others may show it too: it must not be
+// ShowShedding writes what an answer shows. Others may show it too: it must not be
 // changed.
-func showShedding(s *admission.Shedding) *admitv1.Shedding {
+func ShowShedding(s *admission.Shedding) *admitv1.Shedding {
 	if last := lastShown.Load(); last != nil && last.of == s {
 		return last.as
 	}
-	out := writeShedding(s)
+	out := WriteShedding(s)
 	lastShown.Store(&written{s, out})
 	return out
 }
 
-func writeShedding(s *admission.Shedding) *admitv1.Shedding {
+func WriteShedding(s *admission.Shedding) *admitv1.Shedding {
 	if s == nil {
 		return nil
 	}
@@ -67,29 +67,29 @@ func writeShedding(s *admission.Shedding) *admitv1.Shedding {
 	}
 	for _, l := range s.Lanes {
 		out.Lanes = append(out.Lanes, &admitv1.LaneState{
-			Lane: l.Lane, Depth: l.Depth, OldestAge: oldestAge(l), Yielding: l.Yielding,
+			Lane: l.Lane, Depth: l.Depth, OldestAge: OldestAge(l), Yielding: l.Yielding,
 		})
 	}
 	for _, h := range s.Held {
-		out.Held = append(out.Held, writeHeld(h))
+		out.Held = append(out.Held, WriteHeld(h))
 	}
 	return out
 }
 
-func writeHeld(h admission.HeldTenant) *admitv1.HeldTenant {
+func WriteHeld(h admission.HeldTenant) *admitv1.HeldTenant {
 	return &admitv1.HeldTenant{
 		Tenant:     h.Tenant,
 		Lane:       h.Lane,
-		Reason:     reasons[h.Reason],
+		Reason:     Reasons[h.Reason],
 		Due:        h.Due,
 		Waiting:    h.Waiting,
 		OldestAge:  durationpb.New(h.OldestAge),
-		RetryAfter: given(h.RetryAfter),
+		RetryAfter: Given(h.RetryAfter),
 	}
 }
 
-// oldestAge is absent from a lane without depth.
-func oldestAge(l admission.LaneState) *durationpb.Duration {
+// OldestAge is absent from a lane without depth.
+func OldestAge(l admission.LaneState) *durationpb.Duration {
 	if l.Depth == 0 {
 		return nil
 	}
@@ -99,7 +99,7 @@ func oldestAge(l admission.LaneState) *durationpb.Duration {
 func writeTotals(totals []admission.HeldTotal) []*admitv1.HeldTotal {
 	out := make([]*admitv1.HeldTotal, 0, len(totals))
 	for _, t := range totals {
-		out = append(out, &admitv1.HeldTotal{Reason: reasons[t.Reason], Tenants: t.Tenants})
+		out = append(out, &admitv1.HeldTotal{Reason: Reasons[t.Reason], Tenants: t.Tenants})
 	}
 	return out
 }

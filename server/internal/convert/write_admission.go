@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"time"
@@ -12,8 +12,8 @@ import (
 	"github.com/admitd/admit/raftstore"
 )
 
-// given converts a span of which admission.Absent means none.
-func given(d time.Duration) *durationpb.Duration {
+// Given converts a span of which admission.Absent means none.
+func Given(d time.Duration) *durationpb.Duration {
 	if d == admission.Absent {
 		return nil
 	}
@@ -24,7 +24,7 @@ func writeWall(w admission.Wall) *timestamppb.Timestamp {
 	return timestamppb.New(time.Unix(0, int64(w)))
 }
 
-func writePlace(p raftstore.Place) *admitv1.LogPosition {
+func WritePlace(p raftstore.Place) *admitv1.LogPosition {
 	out := &admitv1.LogPosition{Index: p.Index, WaitEnd: p.WaitEnd}
 	if p.Position != raftstore.OffLog {
 		out.Position = proto.Uint32(uint32(p.Position))
@@ -32,9 +32,9 @@ func writePlace(p raftstore.Place) *admitv1.LogPosition {
 	return out
 }
 
-func writeAcquire(a raftstore.Answer, r *admission.AcquireResult) *admitv1.AcquireResponse {
+func WriteAcquire(a raftstore.Answer, r *admission.AcquireResult) *admitv1.AcquireResponse {
 	out := &admitv1.AcquireResponse{
-		Decision: writeDecision(r.Decision, a.DryRun), Shedding: showShedding(a.Shedding), Decided: writePlace(a.Place),
+		Decision: writeDecision(r.Decision, a.DryRun), Shedding: ShowShedding(a.Shedding), Decided: WritePlace(a.Place),
 		Source: admitv1.DecisionSource_DECISION_SOURCE_CLUSTER,
 	}
 	setWaited(out.GetDecision().GetPermit(), a.Elapsed)
@@ -89,10 +89,10 @@ var permitStates = map[admission.PermitState]admitv1.PermitState{
 
 func writeShed(s *admission.Shed) *admitv1.Shed {
 	out := &admitv1.Shed{
-		Reason:         reasons[s.Reason],
-		RetryAfter:     given(s.RetryAfter),
-		PollAfter:      given(s.PollAfter),
-		EarliestExpiry: given(s.EarliestExpiry),
+		Reason:         Reasons[s.Reason],
+		RetryAfter:     Given(s.RetryAfter),
+		PollAfter:      Given(s.PollAfter),
+		EarliestExpiry: Given(s.EarliestExpiry),
 		Lane:           s.Lane,
 	}
 	if s.MaxGrantable != admission.Absent {
@@ -112,7 +112,7 @@ func writeLimit(l admission.Limit) *admitv1.Limit {
 		Used:       l.Used,
 		Asked:      l.Asked,
 		Reserve:    l.Reserve,
-		RetryAfter: given(l.RetryAfter),
+		RetryAfter: Given(l.RetryAfter),
 		Holders:    l.Holders,
 	}
 }
@@ -123,10 +123,10 @@ var scopes = map[admission.Scope]admitv1.Limit_Scope{
 	admission.ScopeLane:   admitv1.Limit_SCOPE_LANE,
 }
 
-func writeRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResponse {
-	out := &admitv1.RenewResponse{Shedding: showShedding(a.Shedding), Decided: writePlace(a.Place)}
+func WriteRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResponse {
+	out := &admitv1.RenewResponse{Shedding: ShowShedding(a.Shedding), Decided: WritePlace(a.Place)}
 	for _, n := range r.Renewals {
-		row := &admitv1.RenewResult{Result: leaseResults[n.Result]}
+		row := &admitv1.RenewResult{Result: LeaseResults[n.Result]}
 		if n.Result == admission.LeaseRenewed {
 			row.ExpiresIn = durationpb.New(n.ExpiresIn)
 		}
@@ -135,14 +135,14 @@ func writeRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResp
 	return out
 }
 
-func writeRelease(a raftstore.Answer, r *admission.ReleaseResult) *admitv1.ReleaseResponse {
+func WriteRelease(a raftstore.Answer, r *admission.ReleaseResult) *admitv1.ReleaseResponse {
 	return &admitv1.ReleaseResponse{
-		Result: leaseResults[r.Result], Shedding: showShedding(a.Shedding), Decided: writePlace(a.Place),
+		Result: LeaseResults[r.Result], Shedding: ShowShedding(a.Shedding), Decided: WritePlace(a.Place),
 		BucketIgnored: r.BucketIgnored,
 	}
 }
 
-var leaseResults = map[admission.LeaseResult]admitv1.LeaseResult{
+var LeaseResults = map[admission.LeaseResult]admitv1.LeaseResult{
 	admission.LeaseRenewed:         admitv1.LeaseResult_LEASE_RESULT_RENEWED,
 	admission.LeaseReleased:        admitv1.LeaseResult_LEASE_RESULT_RELEASED,
 	admission.LeaseAlreadyReleased: admitv1.LeaseResult_LEASE_RESULT_ALREADY_RELEASED,
@@ -150,12 +150,12 @@ var leaseResults = map[admission.LeaseResult]admitv1.LeaseResult{
 	admission.LeaseCancelled:       admitv1.LeaseResult_LEASE_RESULT_CANCELLED,
 }
 
-func writeNextDue(a raftstore.Answer, r *admission.NextDueResult) *admitv1.NextDueResponse {
+func WriteNextDue(a raftstore.Answer, r *admission.NextDueResult) *admitv1.NextDueResponse {
 	out := &admitv1.NextDueResponse{
-		Shedding:  showShedding(a.Shedding),
-		NextDueIn: given(a.NextDueIn),
+		Shedding:  ShowShedding(a.Shedding),
+		NextDueIn: Given(a.NextDueIn),
 		Replayed:  r.Replayed,
-		Decided:   writePlace(a.Place),
+		Decided:   WritePlace(a.Place),
 	}
 	for _, c := range r.Claims {
 		permit := writePermit(c.Permit)

@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"errors"
@@ -22,45 +22,45 @@ func read(req proto.Message) error {
 	var err error
 	switch r := req.(type) {
 	case *admitv1.AcquireRequest:
-		_, err = readAcquire(r)
+		_, err = ReadAcquire(r)
 	case *admitv1.BatchAcquireRequest:
-		_, err = readBatchAcquire(r)
+		_, err = ReadBatchAcquire(r)
 	case *admitv1.ReportDemandRequest:
-		_, err = readReportDemand(r)
+		_, err = ReadReportDemand(r)
 	case *admitv1alpha1.LeaseShareRequest:
-		_, err = readLeaseShare(r)
+		_, err = ReadLeaseShare(r)
 	case *admitv1.RenewRequest:
-		_, err = readRenew(r)
+		_, err = ReadRenew(r)
 	case *admitv1.ReleaseRequest:
-		_, err = readRelease(r)
+		_, err = ReadRelease(r)
 	case *admitv1.BatchReleaseRequest:
-		_, err = readBatchRelease(r)
+		_, err = ReadBatchRelease(r)
 	case *admitv1.NextDueRequest:
-		_, _, err = readNextDue(r)
+		_, _, err = ReadNextDue(r)
 	case *admitv1.ScheduleRequest:
-		_, err = readSchedule(r)
+		_, err = ReadSchedule(r)
 	case *admitv1.UnscheduleRequest:
-		_, err = readUnschedule(r)
+		_, err = ReadUnschedule(r)
 	case *admitv1.GetEntryRequest:
-		_, _, _, err = readGetEntry(r)
+		_, _, _, err = ReadGetEntry(r)
 	case *admitv1.RedriveRequest:
-		_, err = readRedrive(r)
+		_, err = ReadRedrive(r)
 	case *admitv1.PurgeDeadRequest:
-		_, err = readPurgeDead(r)
+		_, err = ReadPurgeDead(r)
 	case *admitv1.ListEntriesRequest:
-		_, err = readListEntries(r)
+		_, err = ReadListEntries(r)
 	case *admitv1.ListDeadRequest:
-		_, err = readListDead(r)
+		_, err = ReadListDead(r)
 	case *admitv1.PauseRequest:
-		_, err = readPause(r)
+		_, err = ReadPause(r)
 	case *admitv1.ResumeRequest:
-		_, err = readResume(r)
+		_, err = ReadResume(r)
 	case *admitv1.ApplyPolicyRequest:
-		_, err = readApplyPolicy(r)
+		_, err = ReadApplyPolicy(r)
 	case *admitv1.QueueHealthRequest:
-		_, err = readQueueHealth(r)
+		_, err = ReadQueueHealth(r)
 	case *admitv1.LaneHistoryRequest:
-		_, err = readLaneHistory(r)
+		_, err = ReadLaneHistory(r)
 	default:
 		err = errors.New("no such request")
 	}
@@ -68,12 +68,12 @@ func read(req proto.Message) error {
 }
 
 func fieldsOf(err error) string {
-	var f *fieldError
+	var f *FieldError
 	if !errors.As(err, &f) {
 		return ""
 	}
 	var names []string
-	for _, v := range f.violations {
+	for _, v := range f.Violations {
 		names = append(names, v.Field)
 	}
 	return strings.Join(names, " ")
@@ -183,7 +183,7 @@ func TestWhatIsRefused(t *testing.T) {
 		{"retry_after without throttle", &admitv1.ReleaseRequest{Token: goodToken, RetryAfter: durationpb.New(time.Second)}, "retry_after"},
 		{"bucket without throttle", &admitv1.ReleaseRequest{Token: goodToken, Outcome: admitv1.Outcome_OUTCOME_FAILED, Bucket: "b"}, "bucket"},
 		{"throttle into the past", &admitv1.ReleaseRequest{Token: goodToken, Outcome: admitv1.Outcome_OUTCOME_THROTTLED, RetryAfter: durationpb.New(-1)}, "retry_after"},
-		{"throttle for 367 d", &admitv1.ReleaseRequest{Token: goodToken, Outcome: admitv1.Outcome_OUTCOME_THROTTLED, RetryAfter: durationpb.New(maxDelay + 1)}, "retry_after"},
+		{"throttle for 367 d", &admitv1.ReleaseRequest{Token: goodToken, Outcome: admitv1.Outcome_OUTCOME_THROTTLED, RetryAfter: durationpb.New(MaxDelay + 1)}, "retry_after"},
 
 		{"negative max_items", &admitv1.NextDueRequest{Pool: "p", MaxItems: -1}, "max_items"},
 		{"1,001 items", &admitv1.NextDueRequest{Pool: "p", MaxItems: 1001}, "max_items"},
@@ -232,11 +232,11 @@ func TestWhatIsRefused(t *testing.T) {
 			Tenant: "a b", Lane: "a b", KeyPrefix: "a b", Outcome: admitv1.Outcome_OUTCOME_DONE,
 		}}, "filter.tenant filter.lane filter.key_prefix filter.outcome"},
 		{"garbage to go on redriving from", &admitv1.RedriveRequest{Pool: "p", PageToken: goodToken}, "page_token"},
-		{"a purge's token to go on redriving from", &admitv1.RedriveRequest{Pool: "p", PageToken: cursorToken(
-			purgeKind, "p", admission.DeadFilter{}, admission.DeadCursor{After: 1, Until: 2},
+		{"a purge's token to go on redriving from", &admitv1.RedriveRequest{Pool: "p", PageToken: CursorToken(
+			PurgeKind, "p", admission.DeadFilter{}, admission.DeadCursor{After: 1, Until: 2},
 		)}, "page_token"},
-		{"another filter's token", &admitv1.PurgeDeadRequest{Pool: "p", PageToken: cursorToken(
-			purgeKind, "p", admission.DeadFilter{Tenant: "a"}, admission.DeadCursor{After: 1, Until: 2},
+		{"another filter's token", &admitv1.PurgeDeadRequest{Pool: "p", PageToken: CursorToken(
+			PurgeKind, "p", admission.DeadFilter{Tenant: "a"}, admission.DeadCursor{After: 1, Until: 2},
 		)}, "page_token"},
 		{"purge -1", &admitv1.PurgeDeadRequest{Pool: "p", Limit: -1}, "limit"},
 		{"release with EXPIRED", &admitv1.ReleaseRequest{Token: goodToken, Outcome: admitv1.Outcome_OUTCOME_EXPIRED}, "outcome"},
@@ -289,7 +289,7 @@ func TestWhatIsJustAllowed(t *testing.T) {
 		schedule(func(e *admitv1.EntrySpec) {
 			e.Due = &admitv1.EntrySpec_DueAt{DueAt: &timestamppb.Timestamp{Seconds: 253402300799}}
 		}),
-		schedule(func(e *admitv1.EntrySpec) { e.Due = &admitv1.EntrySpec_DueIn{DueIn: durationpb.New(maxDelay)} }),
+		schedule(func(e *admitv1.EntrySpec) { e.Due = &admitv1.EntrySpec_DueIn{DueIn: durationpb.New(MaxDelay)} }),
 		&admitv1.ListEntriesRequest{Pool: "p", PageSize: 1000},
 		&admitv1.PauseRequest{Pool: "p", Target: &admitv1.PauseRequest_Bucket{Bucket: "b"}},
 		&admitv1.QueueHealthRequest{},
@@ -301,24 +301,24 @@ func TestWhatIsJustAllowed(t *testing.T) {
 }
 
 func TestDefaults(t *testing.T) {
-	ask, err := readAcquire(acquire(nil))
+	ask, err := ReadAcquire(acquire(nil))
 	want := admission.Acquire{Pool: "email", Tenant: "acme", Cost: 1}
 	if op := ask.Op.(*admission.Acquire); err != nil || *op != want || ask.DryRun {
 		t.Errorf("got %+v, %v", op, err)
 	}
-	req, wait, err := readNextDue(&admitv1.NextDueRequest{Pool: "p"})
+	req, wait, err := ReadNextDue(&admitv1.NextDueRequest{Pool: "p"})
 	if poll := req.Op.(*admission.NextDue); err != nil || wait != 0 || req.HeldRows != 16 || poll.MaxItems != 1 {
 		t.Errorf("got %+v, %v, %v, %v", poll, req.HeldRows, wait, err)
 	}
-	release, err := readRelease(&admitv1.ReleaseRequest{Token: goodToken})
+	release, err := ReadRelease(&admitv1.ReleaseRequest{Token: goodToken})
 	if err != nil || release.Outcome != admission.OutcomeDone || release.ActualCost != admission.Absent || release.RetryAfter != admission.Absent {
 		t.Errorf("got %+v, %v", release, err)
 	}
-	entry := newChecker().entry(&admitv1.EntrySpec{Tenant: "t", Key: "k"})
+	entry := NewChecker().entry(&admitv1.EntrySpec{Tenant: "t", Key: "k"})
 	if want := (admission.EntrySpec{Tenant: "t", Key: "k", Relative: true}); entry != want {
 		t.Errorf("got %+v", entry)
 	}
-	apply, err := readApplyPolicy(&admitv1.ApplyPolicyRequest{Policy: &admitv1.Policy{}})
+	apply, err := ReadApplyPolicy(&admitv1.ApplyPolicyRequest{Policy: &admitv1.Policy{}})
 	if err != nil || apply.ExpectedRevision != admission.AnyRevision {
 		t.Errorf("got %+v, %v", apply, err)
 	}
@@ -326,42 +326,42 @@ func TestDefaults(t *testing.T) {
 
 // Nanoseconds since 1970 end in 2262; the API's times do not.
 func TestFarTimesCountAsTheLast(t *testing.T) {
-	c := newChecker()
+	c := NewChecker()
 	far := c.wall("due_at", timestamppb.New(time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)))
-	if got := time.Unix(0, int64(far)).UTC(); got != lastWall || c.err() != nil {
-		t.Errorf("got %s, %v", got, c.err())
+	if got := time.Unix(0, int64(far)).UTC(); got != lastWall || c.Err() != nil {
+		t.Errorf("got %s, %v", got, c.Err())
 	}
 }
 
 func TestPageTokens(t *testing.T) {
 	filter := admission.ListFilter{Pool: "p", Lane: "l"}
-	token := entryToken(filter, entryKey{due: -5, seq: math.MaxUint64})
-	c := newChecker()
-	if got := c.entryPage("page_token", token, filter); got != (entryKey{due: -5, seq: math.MaxUint64}) || c.err() != nil {
-		t.Errorf("got %+v, %v", got, c.err())
+	token := entryToken(filter, entryKey{Due: -5, Seq: math.MaxUint64})
+	c := NewChecker()
+	if got := c.entryPage("page_token", token, filter); got != (entryKey{Due: -5, Seq: math.MaxUint64}) || c.Err() != nil {
+		t.Errorf("got %+v, %v", got, c.Err())
 	}
 	none, place := admission.DeadFilter{}, admission.DeadPlace{Tenant: 7, Key: "k", Letter: math.MaxUint64}
 	dead := deadToken("p", none, place)
-	if got := c.deadPage("page_token", dead, "p", none); got != place || c.err() != nil {
-		t.Errorf("got %+v, %v", got, c.err())
+	if got := c.deadPage("page_token", dead, "p", none); got != place || c.Err() != nil {
+		t.Errorf("got %+v, %v", got, c.Err())
 	}
 	at := admission.DeadCursor{After: 1, Until: math.MaxUint64, Due: -3}
-	redrive := cursorToken(redriveKind, "p", none, at)
-	if got := c.cursor(redriveKind, "page_token", redrive, "p", none); got != at || c.err() != nil {
-		t.Errorf("got %+v, %v", got, c.err())
+	redrive := CursorToken(RedriveKind, "p", none, at)
+	if got := c.cursor(RedriveKind, "page_token", redrive, "p", none); got != at || c.Err() != nil {
+		t.Errorf("got %+v, %v", got, c.Err())
 	}
-	for _, bad := range []func(checker){
-		func(c checker) { c.entryPage("t", token, admission.ListFilter{Pool: "p"}) },
-		func(c checker) { c.entryPage("t", dead, filter) },
-		func(c checker) { c.entryPage("t", token+"A", filter) },
-		func(c checker) { c.entryPage("t", strings.Repeat("A", 4096), filter) },
-		func(c checker) { c.deadPage("t", token, "p", none) },
-		func(c checker) { c.deadPage("t", dead, "q", none) },
-		func(c checker) { c.deadPage("t", dead, "p", admission.DeadFilter{Outcome: admission.OutcomeDead}) },
-		func(c checker) { c.cursor(purgeKind, "t", redrive, "p", none) },
+	for _, bad := range []func(Checker){
+		func(c Checker) { c.entryPage("t", token, admission.ListFilter{Pool: "p"}) },
+		func(c Checker) { c.entryPage("t", dead, filter) },
+		func(c Checker) { c.entryPage("t", token+"A", filter) },
+		func(c Checker) { c.entryPage("t", strings.Repeat("A", 4096), filter) },
+		func(c Checker) { c.deadPage("t", token, "p", none) },
+		func(c Checker) { c.deadPage("t", dead, "q", none) },
+		func(c Checker) { c.deadPage("t", dead, "p", admission.DeadFilter{Outcome: admission.OutcomeDead}) },
+		func(c Checker) { c.cursor(PurgeKind, "t", redrive, "p", none) },
 	} {
-		c := newChecker()
-		if bad(c); c.err() == nil {
+		c := NewChecker()
+		if bad(c); c.Err() == nil {
 			t.Error("a token of another list is taken")
 		}
 	}

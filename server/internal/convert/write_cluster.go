@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -8,7 +8,7 @@ import (
 	"github.com/admitd/admit/raftstore"
 )
 
-func writeMembers(self string, level admission.FeatureLevel, members []raftstore.Member) *admitv1.ListMembersResponse {
+func WriteMembers(self string, level admission.FeatureLevel, members []raftstore.Member) *admitv1.ListMembersResponse {
 	out := &admitv1.ListMembersResponse{NodeId: self, FeatureLevel: uint32(level)}
 	for _, m := range members {
 		out.Members = append(out.Members, writeMember(m))

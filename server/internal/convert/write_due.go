@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"strconv"
@@ -10,18 +10,18 @@ import (
 	"github.com/admitd/admit/raftstore"
 )
 
-func writeSchedule(a raftstore.Answer, r *admission.ScheduleResult) *admitv1.ScheduleResponse {
-	out := &admitv1.ScheduleResponse{Shedding: showShedding(a.Shedding)}
+func WriteSchedule(a raftstore.Answer, r *admission.ScheduleResult) *admitv1.ScheduleResponse {
+	out := &admitv1.ScheduleResponse{Shedding: ShowShedding(a.Shedding)}
 	if len(a.Parts) == 0 {
-		out.Decided = append(out.Decided, writePlace(a.Place))
+		out.Decided = append(out.Decided, WritePlace(a.Place))
 	}
 	for _, p := range a.Parts {
-		out.Decided = append(out.Decided, writePlace(p))
+		out.Decided = append(out.Decided, WritePlace(p))
 	}
 	for i, e := range r.Entries {
-		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: reasons[e.Reason], Replayed: e.Replayed}
+		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: Reasons[e.Reason], Replayed: e.Replayed}
 		if e.Err != nil {
-			row.Error = itemError(e.Err, "entries", i)
+			row.Error = ItemError(e.Err, "entries", i)
 		}
 		out.Results = append(out.Results, row)
 	}
@@ -38,8 +38,8 @@ var scheduleStatuses = map[admission.ScheduleStatus]admitv1.ScheduleResult_Statu
 	admission.ScheduleRerun:     admitv1.ScheduleResult_STATUS_RERUN,
 }
 
-// itemError is an error of the i-th item of a repeated field.
-func itemError(err *admission.Error, field string, i int) *admitv1.ItemError {
+// ItemError is an error of the i-th item of a repeated field.
+func ItemError(err *admission.Error, field string, i int) *admitv1.ItemError {
 	out := &admitv1.ItemError{Reason: string(err.Reason), Message: err.Message}
 	if err.Field != "" {
 		out.Field = field + "[" + strconv.Itoa(i) + "]." + err.Field
@@ -47,22 +47,22 @@ func itemError(err *admission.Error, field string, i int) *admitv1.ItemError {
 	return out
 }
 
-// writeEntries makes a page of up to size rows; one more row says that there is
+// WriteEntries makes a page of up to size rows; one more row says that there is
 // another page.
-func writeEntries(index uint64, l listing, rows []admission.ListedEntry) *admitv1.ListEntriesResponse {
+func WriteEntries(index uint64, l Listing, rows []admission.ListedEntry) *admitv1.ListEntriesResponse {
 	out := &admitv1.ListEntriesResponse{LogIndex: index}
-	if len(rows) > l.size {
-		rows = rows[:l.size]
-		last := rows[l.size-1]
-		out.NextPageToken = entryToken(l.filter, entryKey{due: last.DueAt, seq: last.Seq})
+	if len(rows) > l.Size {
+		rows = rows[:l.Size]
+		last := rows[l.Size-1]
+		out.NextPageToken = entryToken(l.Filter, entryKey{Due: last.DueAt, Seq: last.Seq})
 	}
 	for _, e := range rows {
-		out.Entries = append(out.Entries, writeEntry(e))
+		out.Entries = append(out.Entries, WriteEntry(e))
 	}
 	return out
 }
 
-func writeEntry(e admission.ListedEntry) *admitv1.Entry {
+func WriteEntry(e admission.ListedEntry) *admitv1.Entry {
 	out := &admitv1.Entry{
 		Tenant:       e.Tenant,
 		Key:          e.Key,
@@ -105,15 +105,15 @@ var failures = map[admission.Outcome]admitv1.Outcome{
 	admission.OutcomeExpired: admitv1.Outcome_OUTCOME_EXPIRED,
 }
 
-// writeDead makes a page as writeEntries does.
-func writeDead(index uint64, l deadListing, rows []admission.ListedEntry) *admitv1.ListDeadResponse {
+// WriteDead makes a page as writeEntries does.
+func WriteDead(index uint64, l DeadListing, rows []admission.ListedEntry) *admitv1.ListDeadResponse {
 	out := &admitv1.ListDeadResponse{LogIndex: index}
-	if len(rows) > l.size {
-		rows = rows[:l.size]
-		out.NextPageToken = deadToken(l.pool, l.filter, rows[l.size-1].Place)
+	if len(rows) > l.Size {
+		rows = rows[:l.Size]
+		out.NextPageToken = deadToken(l.Pool, l.Filter, rows[l.Size-1].Place)
 	}
 	for _, e := range rows {
-		out.Entries = append(out.Entries, writeEntry(e))
+		out.Entries = append(out.Entries, WriteEntry(e))
 	}
 	return out
 }

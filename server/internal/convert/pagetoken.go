@@ -1,4 +1,4 @@
-package server
+package convert
 
 import (
 	"encoding/base64"
@@ -16,8 +16,8 @@ import (
 const (
 	entryKind   = 'e'
 	deadKind    = 'd'
-	redriveKind = 'r'
-	purgeKind   = 'p'
+	RedriveKind = 'r'
+	PurgeKind   = 'p'
 	tenantKind  = 't'
 	permitKind  = 'l'
 	sumBytes    = 8
@@ -25,28 +25,28 @@ const (
 
 // entryKey is the place of an entry in ListEntries. The zero key is before all.
 type entryKey struct {
-	due admission.Wall
-	seq uint64
+	Due admission.Wall
+	Seq uint64
 }
 
 func entryToken(f admission.ListFilter, k entryKey) string {
-	key := binary.BigEndian.AppendUint64(nil, uint64(k.due))
-	key = binary.BigEndian.AppendUint64(key, k.seq)
+	key := binary.BigEndian.AppendUint64(nil, uint64(k.Due))
+	key = binary.BigEndian.AppendUint64(key, k.Seq)
 	return sealPage(entryKind, entryScope(f), key)
 }
 
-func (c checker) entryPage(field, token string, f admission.ListFilter) entryKey {
+func (c Checker) entryPage(field, token string, f admission.ListFilter) entryKey {
 	if token == "" {
 		return entryKey{}
 	}
 	key, ok := openPage(entryKind, entryScope(f), token)
 	if !ok || len(key) != 16 {
-		c.fail(field, "is not a next_page_token of this list")
+		c.Fail(field, "is not a next_page_token of this list")
 		return entryKey{}
 	}
 	return entryKey{
-		due: admission.Wall(binary.BigEndian.Uint64(key)),
-		seq: binary.BigEndian.Uint64(key[8:]),
+		Due: admission.Wall(binary.BigEndian.Uint64(key)),
+		Seq: binary.BigEndian.Uint64(key[8:]),
 	}
 }
 
@@ -56,13 +56,13 @@ func deadToken(pool string, f admission.DeadFilter, at admission.DeadPlace) stri
 	return sealPage(deadKind, deadScope(pool, f), append(key, at.Key...))
 }
 
-func (c checker) deadPage(field, token, pool string, f admission.DeadFilter) admission.DeadPlace {
+func (c Checker) deadPage(field, token, pool string, f admission.DeadFilter) admission.DeadPlace {
 	if token == "" {
 		return admission.DeadPlace{}
 	}
 	key, ok := openPage(deadKind, deadScope(pool, f), token)
 	if !ok || len(key) < 16 {
-		c.fail(field, "is not a next_page_token of this list")
+		c.Fail(field, "is not a next_page_token of this list")
 		return admission.DeadPlace{}
 	}
 	return admission.DeadPlace{
@@ -72,8 +72,8 @@ func (c checker) deadPage(field, token, pool string, f admission.DeadFilter) adm
 	}
 }
 
-// cursorToken says where a redrive or a purge goes on; empty when it is through.
-func cursorToken(kind byte, pool string, f admission.DeadFilter, at admission.DeadCursor) string {
+// CursorToken says where a redrive or a purge goes on; empty when it is through.
+func CursorToken(kind byte, pool string, f admission.DeadFilter, at admission.DeadCursor) string {
 	if at == (admission.DeadCursor{}) {
 		return ""
 	}
@@ -83,13 +83,13 @@ func cursorToken(kind byte, pool string, f admission.DeadFilter, at admission.De
 	return sealPage(kind, deadScope(pool, f), key)
 }
 
-func (c checker) cursor(kind byte, field, token, pool string, f admission.DeadFilter) admission.DeadCursor {
+func (c Checker) cursor(kind byte, field, token, pool string, f admission.DeadFilter) admission.DeadCursor {
 	if token == "" {
 		return admission.DeadCursor{}
 	}
 	key, ok := openPage(kind, deadScope(pool, f), token)
 	if !ok || len(key) != 24 {
-		c.fail(field, "is not a next_page_token of such a call")
+		c.Fail(field, "is not a next_page_token of such a call")
 		return admission.DeadCursor{}
 	}
 	return admission.DeadCursor{
@@ -102,13 +102,13 @@ func (c checker) cursor(kind byte, field, token, pool string, f admission.DeadFi
 func tenantToken(pool, id string) string { return sealPage(tenantKind, []byte(pool), []byte(id)) }
 
 // tenantPage returns the id of the last tenant of the page before.
-func (c checker) tenantPage(field, token, pool string) string {
+func (c Checker) tenantPage(field, token, pool string) string {
 	if token == "" {
 		return ""
 	}
 	id, ok := openPage(tenantKind, []byte(pool), token)
 	if !ok {
-		c.fail(field, "is not a next_page_token of this list")
+		c.Fail(field, "is not a next_page_token of this list")
 	}
 	return string(id)
 }
@@ -118,13 +118,13 @@ func permitToken(f admission.PermitFilter, at admission.PermitPlace) string {
 	return sealPage(permitKind, permitScope(f), binary.BigEndian.AppendUint32(key, at.Position))
 }
 
-func (c checker) permitPage(field, token string, f admission.PermitFilter) admission.PermitPlace {
+func (c Checker) permitPage(field, token string, f admission.PermitFilter) admission.PermitPlace {
 	if token == "" {
 		return admission.PermitPlace{}
 	}
 	key, ok := openPage(permitKind, permitScope(f), token)
 	if !ok || len(key) != 12 {
-		c.fail(field, "is not a next_page_token of this list")
+		c.Fail(field, "is not a next_page_token of this list")
 		return admission.PermitPlace{}
 	}
 	return admission.PermitPlace{Index: binary.BigEndian.Uint64(key), Position: binary.BigEndian.Uint32(key[8:])}

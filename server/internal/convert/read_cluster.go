@@ -1,0 +1,47 @@
+package convert
+
+import (
+	"net"
+	"strconv"
+	"strings"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// maxAddr holds the longest name of a host, a port and brackets.
+const maxAddr = 300
+
+func ReadJoin(in *admitv1.JoinRequest) (addr string, err error) {
+	c := NewChecker()
+	return c.address("peer_addr", in.GetPeerAddr()), c.Err()
+}
+
+func ReadMember(in interface{ GetNodeId() string }) (id string, err error) {
+	c := NewChecker()
+	return c.identity("node_id", in.GetNodeId()), c.Err()
+}
+
+func ReadTransfer(in *admitv1.TransferRequest) (id string, err error) {
+	c := NewChecker()
+	return c.optional(c.identity, "node_id", in.GetNodeId()), c.Err()
+}
+
+// address is a host:port that can be called.
+func (c Checker) address(field, v string) string {
+	if len(v) > maxAddr {
+		c.Fail(field, "has %d bytes, at most %d are allowed", len(v), maxAddr)
+		return ""
+	}
+	host, port, err := net.SplitHostPort(v)
+	if err != nil || host == "" || strings.ContainsFunc(host, notInHost) {
+		c.Fail(field, "is not host:port")
+		return ""
+	}
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		c.Fail(field, "has no port from 1 to 65535")
+	}
+	return v
+}
+
+// notInHost says which characters neither a name nor an address has.
+func notInHost(r rune) bool { return !isAlphanumeric(r) && !contains("._-:%", r) }

@@ -1,0 +1,172 @@
+package convert
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/policy"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// maxPolicyBytes bounds a policy as a message; a file has the same limit.
+const maxPolicyBytes = 256 << 10
+
+func ReadApplyPolicy(in *admitv1.ApplyPolicyRequest) (admission.ApplyPolicy, error) {
+	c := NewChecker()
+	op := admission.ApplyPolicy{
+		ExpectedRevision: c.revision("expected_revision", in.ExpectedRevision),
+		Drain:            in.GetDrain(),
+	}
+	if in.GetPolicy() == nil {
+		c.Fail("policy", "is required")
+	}
+	if n := proto.Size(in.GetPolicy()); n > maxPolicyBytes {
+		c.Fail("policy", "has %d bytes, at most %d are allowed", n, maxPolicyBytes)
+	}
+	if err := c.Err(); err != nil {
+		return op, err
+	}
+	p, violations := policy.FromProto(in.GetPolicy())
+	violations = append(violations, p.Validate()...)
+	if len(violations) > 0 {
+		return op, &FieldError{Reason: admission.PolicyInvalid, Violations: violations}
+	}
+	op.Policy = p
+	return op, nil
+}
+
+// ReadPutTenants leaves to the core what depends on the policy in force: almost
+// all of it.
+func ReadPutTenants(in *admitv1.PutTenantsRequest) (*admission.PutTenants, error) {
+	c := NewChecker()
+	op := &admission.PutTenants{Pool: c.name("pool", in.GetPool())}
+	if n := proto.Size(in); n > maxPolicyBytes {
+		c.Fail("rows", "have %d bytes, at most %d are allowed", n, maxPolicyBytes)
+	}
+	if !c.Count("rows", len(in.GetRows()), admission.MaxTenantRows) {
+		return nil, c.Err()
+	}
+	op.Rows = make([]admission.TenantPut, len(in.GetRows()))
+	for i, row := range in.GetRows() {
+		put := &op.Rows[i]
+		put.Remove = row.GetRemove()
+		put.Tenant.ID = c.In("rows", i).identity("tenant.id", row.GetTenant().GetId())
+		if !put.Remove {
+			put.Tenant = policy.TenantFromProto(row.GetTenant())
+		}
+	}
+	return op, c.Err()
+}
+
+// target is what Pause and Resume have in common.
+type target interface {
+	GetPool() string
+	GetTenant() string
+	GetLane() string
+	GetBucket() string
+	GetGroup() *admitv1.GroupTarget
+}
+
+func ReadPause(in *admitv1.PauseRequest) (admission.Pause, error) {
+	var kind admission.TargetKind
+	switch in.GetTarget().(type) {
+	case *admitv1.PauseRequest_Tenant:
+		kind = admission.TargetTenant
+	case *admitv1.PauseRequest_Lane:
+		kind = admission.TargetLane
+	case *admitv1.PauseRequest_Bucket:
+		kind = admission.TargetBucket
+	case *admitv1.PauseRequest_Group:
+		kind = admission.TargetGroup
+	}
+	return readTarget(in, kind)
+}
+
+func ReadResume(in *admitv1.ResumeRequest) (admission.Pause, error) {
+	var kind admission.TargetKind
+	switch in.GetTarget().(type) {
+	case *admitv1.ResumeRequest_Tenant:
+		kind = admission.TargetTenant
+	case *admitv1.ResumeRequest_Lane:
+		kind = admission.TargetLane
+	case *admitv1.ResumeRequest_Bucket:
+		kind = admission.TargetBucket
+	case *admitv1.ResumeRequest_Group:
+		kind = admission.TargetGroup
+	}
+	op, err := readTarget(in, kind)
+	op.Resume = true
+	return op, err
+}
+
+func readTarget(in target, kind admission.TargetKind) (admission.Pause, error) {
+	c := NewChecker()
+	op := admission.Pause{Pool: c.name("pool", in.GetPool()), Kind: kind}
+	switch kind {
+	case admission.TargetTenant:
+		op.Name = c.identity("tenant", in.GetTenant())
+	case admission.TargetLane:
+		op.Name = c.name("lane", in.GetLane())
+	case admission.TargetBucket:
+		op.Name = c.name("bucket", in.GetBucket())
+	case admission.TargetGroup:
+		op.Tenant = c.identity("group.tenant", in.GetGroup().GetTenant())
+		op.Name = c.identity("group.group", in.GetGroup().GetGroup())
+	default:
+		c.Fail("target", "is required: a tenant, a lane, a bucket or a group")
+	}
+	return op, c.Err()
+}
+
+func ReadGetTenant(in *admitv1.GetTenantRequest) (pool, tenant string, err error) {
+	c := NewChecker()
+	return c.name("pool", in.GetPool()), c.identity("tenant", in.GetTenant()), c.Err()
+}
+
+// TenantListing is a page of tenants that was asked for.
+type TenantListing struct {
+	Pool, After string
+	Size        int
+}
+
+func ReadListTenants(in *admitv1.ListTenantsRequest) (TenantListing, error) {
+	c := NewChecker()
+	l := TenantListing{
+		Pool: c.name("pool", in.GetPool()),
+		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
+	}
+	l.After = c.tenantPage("page_token", in.GetPageToken(), l.Pool)
+	return l, c.Err()
+}
+
+func ReadLaneHistory(in *admitv1.LaneHistoryRequest) (pool string, err error) {
+	c := NewChecker()
+	return c.name("pool", in.GetPool()), c.Err()
+}
+
+func ReadQueueHealth(in *admitv1.QueueHealthRequest) (pool string, err error) {
+	c := NewChecker()
+	return c.optional(c.name, "pool", in.GetPool()), c.Err()
+}
+
+// ReadUpdateTenant leaves the values to the core, because they depend on the policy.
+func ReadUpdateTenant(in *admitv1.UpdateTenantRequest) (*admission.UpdateTenant, error) {
+	c := NewChecker()
+	pool, id := c.name("pool", in.GetPool()), c.identity("tenant.id", in.GetTenant().GetId())
+	if n := proto.Size(in); n > maxPolicyBytes {
+		c.Fail("tenant", "has %d bytes, at most %d are allowed", n, maxPolicyBytes)
+	}
+	if len(in.GetClear()) == 0 {
+		if proto.Equal(in.GetTenant(), &admitv1.Tenant{Id: id}) {
+			c.Fail("tenant", "names no setting; set or clear at least one")
+		}
+	} else if c.Count("clear", len(in.GetClear()), admission.MaxTenantKeys) {
+		for _, setting := range in.GetClear() {
+			c.identity("clear", setting)
+		}
+	}
+	if err := c.Err(); err != nil {
+		return nil, err
+	}
+	return &admission.UpdateTenant{Pool: pool, Tenant: policy.TenantFromProto(in.GetTenant()), Clear: in.GetClear()}, nil
+}
