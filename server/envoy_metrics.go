@@ -1,6 +1,10 @@
 package server
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/admitd/admit/server/internal/envoy"
+)
 
 // envoyMetrics count the descriptors of Envoy's requests. Labels come from the policy
 // and from fixed lists.
@@ -45,27 +49,27 @@ func (m *envoyMetrics) collectors() []prometheus.Collector {
 }
 
 // decided counts the descriptors of a request that was answered.
-func (m *envoyMetrics) decided(q *rateLimitQuery, rows []judgedDescriptor) {
+func (m *envoyMetrics) decided(q *envoy.RateLimitQuery, rows []envoy.JudgedDescriptor) {
 	for i := range rows {
 		d := &rows[i]
-		if q.descriptors[i].overridden {
+		if q.Descriptors[i].Overridden {
 			m.overrides.Inc()
 		}
 		decision := "ok"
 		switch {
-		case d.rule == nil && !q.known:
+		case d.Rule == nil && !q.Known:
 			m.unmatched.WithLabelValues("domain").Inc()
 			continue
-		case d.rule == nil:
+		case d.Rule == nil:
 			m.unmatched.WithLabelValues("descriptor").Inc()
 			continue
-		case d.rule.Unlimited:
+		case d.Rule.Unlimited:
 			decision = "unlimited"
-		case d.over():
+		case d.Over():
 			decision = "over_limit"
-		case d.held != nil:
+		case d.Held != nil:
 			decision = "shadow_over_limit"
 		}
-		m.known.of(descriptorKind{q.domain, d.rule.Name, decision}).Inc()
+		m.known.of(descriptorKind{q.Domain, d.Rule.Name, decision}).Inc()
 	}
 }

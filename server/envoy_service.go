@@ -9,6 +9,7 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/envoy/descriptor"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/envoy"
 )
 
 // envoyService answers Envoy's rate limit filter: the descriptors of a request become
@@ -23,24 +24,24 @@ type envoyService struct {
 }
 
 func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.RateLimitRequest) (*ratelimitv3.RateLimitResponse, error) {
-	asked, err := readRateLimit(in)
+	asked, err := envoy.ReadRateLimit(in)
 	if err != nil {
 		return nil, err
 	}
-	q := asked.by(s.rules.of(s.store, in.GetDomain()))
-	answer, res, err := do[*admission.TakeResult](ctx, s.store, q.op)
+	q := asked.By(s.rules.of(s.store, in.GetDomain()))
+	answer, res, err := do[*admission.TakeResult](ctx, s.store, q.Op)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case res.Err != nil && res.Err.Reason == admission.PoolNotFound:
-		q = asked.by(nil)
+		q = asked.By(nil)
 	case res.Err != nil:
 		return nil, res.Err
 	}
-	rows := q.judged(res, answer.Levels)
+	rows := q.Judged(res, answer.Levels)
 	s.metrics.decided(q, rows)
-	return writeRateLimit(rows), nil
+	return envoy.WriteRateLimit(rows), nil
 }
 
 // envoyRules keeps the rules of the policy in force, ready to be asked.
@@ -50,18 +51,11 @@ type envoyRules struct{ last atomic.Pointer[compiledRules] }
 type compiledRules struct {
 	revision int64
 	applied  admission.Wall
-	pools    map[string]*envoyDomain
-}
-
-// envoyDomain is a pool as Envoy's requests see it.
-type envoyDomain struct {
-	*descriptor.Rules
-	// shadow says that the pool only watches.
-	shadow bool
+	pools    map[string]*envoy.Domain
 }
 
 // of returns the rules of a domain, nil if it is no pool.
-func (r *envoyRules) of(store Replica, domain string) *envoyDomain {
+func (r *envoyRules) of(store Replica, domain string) *envoy.Domain {
 	var policy admission.Policy
 	var now compiledRules
 	store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) {
@@ -69,10 +63,10 @@ func (r *envoyRules) of(store Replica, domain string) *envoyDomain {
 	})
 	last := r.last.Load()
 	if last == nil || last.revision != now.revision || last.applied != now.applied {
-		now.pools = make(map[string]*envoyDomain, len(policy.Pools))
+		now.pools = make(map[string]*envoy.Domain, len(policy.Pools))
 		for i := range policy.Pools {
 			p := &policy.Pools[i]
-			now.pools[p.Name] = &envoyDomain{descriptor.Compile(p), p.Shadow}
+			now.pools[p.Name] = &envoy.Domain{Rules: descriptor.Compile(p), Shadow: p.Shadow}
 		}
 		last = &now
 		r.last.Store(last)

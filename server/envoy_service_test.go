@@ -18,6 +18,7 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/policy"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/envoy"
 )
 
 const edgePolicy = `
@@ -229,7 +230,7 @@ func TestEnvoysRequestsThatAreNone(t *testing.T) {
 		"no descriptors": {Domain: "edge"},
 		"no entries":     {Domain: "edge", Descriptors: []*rlDescriptor{{}}},
 		"no key":         {Domain: "edge", Descriptors: []*rlDescriptor{entries("", "x")}},
-		"too many":       {Domain: "edge", Descriptors: make([]*rlDescriptor, maxDescriptors+1)},
+		"too many":       {Domain: "edge", Descriptors: make([]*rlDescriptor, envoy.MaxDescriptors+1)},
 	} {
 		if _, err := e.ShouldRateLimit(soon(t), in); status.Code(err) != codes.InvalidArgument {
 			t.Errorf("%s: %v", name, err)

@@ -1,4 +1,4 @@
-package server
+package envoy
 
 import (
 	"math"
@@ -14,11 +14,11 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-func writeRateLimit(rows []judgedDescriptor) *ratelimitv3.RateLimitResponse {
+func WriteRateLimit(rows []JudgedDescriptor) *ratelimitv3.RateLimitResponse {
 	out := &ratelimitv3.RateLimitResponse{OverallCode: ratelimitv3.RateLimitResponse_OK}
 	for i := range rows {
 		out.Statuses = append(out.Statuses, writeDescriptorStatus(&rows[i]))
-		if rows[i].over() {
+		if rows[i].Over() {
 			out.OverallCode = ratelimitv3.RateLimitResponse_OVER_LIMIT
 		}
 	}
@@ -29,19 +29,19 @@ func writeRateLimit(rows []judgedDescriptor) *ratelimitv3.RateLimitResponse {
 
 // writeDescriptorStatus tells of no limit where a rule only watches: the headers that
 // Envoy makes of the statuses would show it in place of one that holds.
-func writeDescriptorStatus(d *judgedDescriptor) *ratelimitv3.RateLimitResponse_DescriptorStatus {
+func writeDescriptorStatus(d *JudgedDescriptor) *ratelimitv3.RateLimitResponse_DescriptorStatus {
 	out := &ratelimitv3.RateLimitResponse_DescriptorStatus{Code: ratelimitv3.RateLimitResponse_OK}
 	switch {
-	case d.rule == nil || d.shadow:
+	case d.Rule == nil || d.shadow:
 		return out
-	case d.rule.Unlimited:
+	case d.Rule.Unlimited:
 		out.LimitRemaining = math.MaxUint32
 		return out
-	case d.over():
+	case d.Over():
 		out.Code = ratelimitv3.RateLimitResponse_OVER_LIMIT
 	}
 	if d.level != nil {
-		out.CurrentLimit = writeCurrentLimit(d.rule.Name, d.level)
+		out.CurrentLimit = writeCurrentLimit(d.Rule.Name, d.level)
 	}
 	out.LimitRemaining = clamp(d.left)
 	if d.reset > 0 {
@@ -87,18 +87,18 @@ func writeCurrentLimit(name string, l *admission.TakeLevel) *ratelimitv3.RateLim
 // rateLimitHeaders are those that the client of Envoy's is shown: what limits there are
 // and how they stand, as the IETF's draft-ietf-httpapi-ratelimit-headers-10 has them,
 // and when to come back.
-func rateLimitHeaders(rows []judgedDescriptor) []*corev3.HeaderValue {
-	var tightest []*judgedDescriptor // of each rule
+func rateLimitHeaders(rows []JudgedDescriptor) []*corev3.HeaderValue {
+	var tightest []*JudgedDescriptor // of each rule
 	for i := range rows {
 		d := &rows[i]
-		if d.rule == nil || d.shadow || d.level == nil {
+		if d.Rule == nil || d.shadow || d.level == nil {
 			continue
 		}
-		j := slices.IndexFunc(tightest, func(t *judgedDescriptor) bool { return t.rule.Name == d.rule.Name })
+		j := slices.IndexFunc(tightest, func(t *JudgedDescriptor) bool { return t.Rule.Name == d.Rule.Name })
 		switch {
 		case j < 0:
 			tightest = append(tightest, d)
-		case d.over() && !tightest[j].over() || d.over() == tightest[j].over() && d.left < tightest[j].left:
+		case d.Over() && !tightest[j].Over() || d.Over() == tightest[j].Over() && d.left < tightest[j].left:
 			tightest[j] = d
 		}
 	}
@@ -126,8 +126,8 @@ const maxHeaderInteger = 999_999_999_999_999
 
 // appendLimitPolicy says what limit there is. The window is the time in which an empty
 // bucket fills.
-func appendLimitPolicy(b []byte, d *judgedDescriptor) []byte {
-	b = append(strconv.AppendQuote(b, d.rule.Name), ";q="...)
+func appendLimitPolicy(b []byte, d *JudgedDescriptor) []byte {
+	b = append(strconv.AppendQuote(b, d.Rule.Name), ";q="...)
 	b = strconv.AppendInt(b, min(d.level.Capacity, maxHeaderInteger), 10)
 	if w := fillTime(d.level); w > 0 {
 		b = strconv.AppendInt(append(b, ";w="...), w, 10)
@@ -136,8 +136,8 @@ func appendLimitPolicy(b []byte, d *judgedDescriptor) []byte {
 }
 
 // appendLimit says how it stands.
-func appendLimit(b []byte, d *judgedDescriptor) []byte {
-	b = append(strconv.AppendQuote(b, d.rule.Name), ";r="...)
+func appendLimit(b []byte, d *JudgedDescriptor) []byte {
+	b = append(strconv.AppendQuote(b, d.Rule.Name), ";r="...)
 	b = strconv.AppendInt(b, min(d.left, maxHeaderInteger), 10)
 	if d.reset > 0 {
 		b = strconv.AppendInt(append(b, ";t="...), int64(d.reset/time.Second), 10)
@@ -156,13 +156,13 @@ func fillTime(l *admission.TakeLevel) int64 {
 }
 
 // retryAfterAll is when the whole request may pass, if time alone brings that.
-func retryAfterAll(rows []judgedDescriptor) (after time.Duration, ok bool) {
+func retryAfterAll(rows []JudgedDescriptor) (after time.Duration, ok bool) {
 	for i := range rows {
 		d := &rows[i]
-		if !d.over() {
+		if !d.Over() {
 			continue
 		}
-		if d.held.RetryAfter == admission.Absent {
+		if d.Held.RetryAfter == admission.Absent {
 			return 0, false
 		}
 		after, ok = max(after, d.reset), true
@@ -172,12 +172,12 @@ func retryAfterAll(rows []judgedDescriptor) (after time.Duration, ok bool) {
 
 // rateLimitMetadata tells Envoy's logs why descriptors are refused, and which would be
 // if their rules did more than watch.
-func rateLimitMetadata(rows []judgedDescriptor) *structpb.Struct {
+func rateLimitMetadata(rows []JudgedDescriptor) *structpb.Struct {
 	fields := map[string]*structpb.Value{}
 	for _, watched := range []bool{false, true} {
 		var list []*structpb.Value
 		for i := range rows {
-			if d := &rows[i]; d.held != nil && d.shadow == watched {
+			if d := &rows[i]; d.Held != nil && d.shadow == watched {
 				list = append(list, structpb.NewStructValue(heldMetadata(i, d)))
 			}
 		}
@@ -192,14 +192,14 @@ func rateLimitMetadata(rows []judgedDescriptor) *structpb.Struct {
 	return &structpb.Struct{Fields: fields}
 }
 
-func heldMetadata(place int, d *judgedDescriptor) *structpb.Struct {
+func heldMetadata(place int, d *JudgedDescriptor) *structpb.Struct {
 	fields := map[string]*structpb.Value{
 		"descriptor": structpb.NewNumberValue(float64(place)),
-		"rule":       structpb.NewStringValue(d.rule.Name),
-		"reason":     structpb.NewStringValue(d.held.Reason.String()),
+		"rule":       structpb.NewStringValue(d.Rule.Name),
+		"reason":     structpb.NewStringValue(d.Held.Reason.String()),
 	}
-	if d.held.RetryAfter != admission.Absent {
-		fields["retry_after_ms"] = structpb.NewNumberValue(float64(d.held.RetryAfter.Milliseconds()))
+	if d.Held.RetryAfter != admission.Absent {
+		fields["retry_after_ms"] = structpb.NewNumberValue(float64(d.Held.RetryAfter.Milliseconds()))
 	}
 	return &structpb.Struct{Fields: fields}
 }

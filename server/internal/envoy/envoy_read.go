@@ -1,4 +1,4 @@
-package server
+package envoy
 
 import (
 	"strconv"
@@ -13,14 +13,14 @@ import (
 
 // The limits of a request of Envoy's.
 const (
-	maxDescriptors = 100
+	MaxDescriptors = 100
 	maxEntries     = 32
 )
 
 // rateLimitRequest is what a request asks for.
 type rateLimitRequest struct {
-	domain      string
-	descriptors []askedDescriptor
+	Domain      string
+	Descriptors []askedDescriptor
 }
 
 // askedDescriptor is one descriptor. Hits 0 only asks, negative ones give back.
@@ -29,28 +29,28 @@ type askedDescriptor struct {
 	hits    int64
 	// idle says that nothing is given back: there is nothing to decide.
 	idle bool
-	// overridden says that it brings a limit of its own.
-	overridden bool
+	// Overridden says that it brings a limit of its own.
+	Overridden bool
 }
 
-func readRateLimit(in *ratelimitv3.RateLimitRequest) (*rateLimitRequest, error) {
+func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (*rateLimitRequest, error) {
 	c := convert.NewChecker()
 	if in.GetDomain() == "" {
 		c.Fail("domain", "is required")
 	}
-	if c.Count("descriptors", len(in.GetDescriptors()), maxDescriptors); c.Err() != nil {
+	if c.Count("descriptors", len(in.GetDescriptors()), MaxDescriptors); c.Err() != nil {
 		return nil, c.Err()
 	}
-	r := &rateLimitRequest{domain: in.GetDomain(), descriptors: make([]askedDescriptor, len(in.GetDescriptors()))}
+	r := &rateLimitRequest{Domain: in.GetDomain(), Descriptors: make([]askedDescriptor, len(in.GetDescriptors()))}
 	for i, d := range in.GetDescriptors() {
-		r.descriptors[i] = readDescriptor(c.In("descriptors", i), d, in.GetHitsAddend())
+		r.Descriptors[i] = readDescriptor(c.In("descriptors", i), d, in.GetHitsAddend())
 	}
 	return r, c.Err()
 }
 
 // readDescriptor reads one; addend is what the request says for those that say nothing.
 func readDescriptor(c convert.Checker, d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) askedDescriptor {
-	a := askedDescriptor{hits: max(int64(addend), 1), overridden: d.GetLimit() != nil}
+	a := askedDescriptor{hits: max(int64(addend), 1), Overridden: d.GetLimit() != nil}
 	if own := d.GetHitsAddend(); own != nil {
 		a.hits = int64(min(own.GetValue(), convert.MaxCost))
 	}
@@ -69,28 +69,28 @@ func readDescriptor(c convert.Checker, d *ratelimitcommonv3.RateLimitDescriptor,
 	return a
 }
 
-// rateLimitQuery is a request with the rules that its descriptors match.
-type rateLimitQuery struct {
+// RateLimitQuery is a request with the rules that its descriptors match.
+type RateLimitQuery struct {
 	*rateLimitRequest
-	// known says that the domain is a pool, shadow that it only watches.
-	known, shadow bool
+	// Known says that the domain is a pool, shadow that it only watches.
+	Known, shadow bool
 	// rules are by descriptor; nil is none.
 	rules []*descriptor.Rule
-	// op is what they take together. A request that takes nothing has an empty one: a
+	// Op is what they take together. A request that takes nothing has an empty one: a
 	// node that does not lead does not know that.
-	op *admission.Take
+	Op *admission.Take
 	// parts are the places in op by descriptor, -1 for none.
 	parts []int
 }
 
-// by returns the request as the rules of its domain have it.
-func (r *rateLimitRequest) by(domain *envoyDomain) *rateLimitQuery {
-	n := len(r.descriptors)
-	q := &rateLimitQuery{rateLimitRequest: r, rules: make([]*descriptor.Rule, n), parts: make([]int, n), op: &admission.Take{Pool: r.domain}}
+// By returns the request as the rules of its domain have it.
+func (r *rateLimitRequest) By(domain *Domain) *RateLimitQuery {
+	n := len(r.Descriptors)
+	q := &RateLimitQuery{rateLimitRequest: r, rules: make([]*descriptor.Rule, n), parts: make([]int, n), Op: &admission.Take{Pool: r.Domain}}
 	if domain != nil {
-		q.known, q.shadow = true, domain.shadow
+		q.Known, q.shadow = true, domain.Shadow
 	}
-	for i, d := range r.descriptors {
+	for i, d := range r.Descriptors {
 		if q.parts[i] = -1; domain == nil {
 			continue
 		}
@@ -98,8 +98,15 @@ func (r *rateLimitRequest) by(domain *envoyDomain) *rateLimitQuery {
 		if q.rules[i] = rule; rule == nil || rule.Unlimited || d.idle {
 			continue
 		}
-		q.parts[i] = len(q.op.Parts)
-		q.op.Parts = append(q.op.Parts, rule.Part(d.entries, d.hits))
+		q.parts[i] = len(q.Op.Parts)
+		q.Op.Parts = append(q.Op.Parts, rule.Part(d.entries, d.hits))
 	}
 	return q
+}
+
+// Domain is a pool as Envoy's requests see it.
+type Domain struct {
+	*descriptor.Rules
+	// Shadow says that the pool only watches.
+	Shadow bool
 }

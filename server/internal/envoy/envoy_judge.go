@@ -1,4 +1,4 @@
-package server
+package envoy
 
 import (
 	"math"
@@ -8,13 +8,13 @@ import (
 	"github.com/admitd/admit/internal/envoy/descriptor"
 )
 
-// judgedDescriptor is what became of one descriptor.
-type judgedDescriptor struct {
-	// rule is nil where none matches.
-	rule *descriptor.Rule
+// JudgedDescriptor is what became of one descriptor.
+type JudgedDescriptor struct {
+	// Rule is nil where none matches.
+	Rule *descriptor.Rule
 	// shadow says that it only watches: held is then why it would be refused.
 	shadow bool
-	held   *admission.Shed
+	Held   *admission.Shed
 	// level is how the bucket stands that decides: the one that holds it, else the one
 	// with the least left. It is nil where nothing limits.
 	level *admission.TakeLevel
@@ -25,24 +25,24 @@ type judgedDescriptor struct {
 	reset time.Duration
 }
 
-// over says whether the descriptor is refused.
-func (d *judgedDescriptor) over() bool { return d.held != nil && !d.shadow }
+// Over says whether the descriptor is refused.
+func (d *JudgedDescriptor) Over() bool { return d.Held != nil && !d.shadow }
 
-// judged puts what was decided beside the descriptors.
-func (q *rateLimitQuery) judged(res *admission.TakeResult, levels [][]admission.TakeLevel) []judgedDescriptor {
-	rows := make([]judgedDescriptor, len(q.rules))
+// Judged puts what was decided beside the descriptors.
+func (q *RateLimitQuery) Judged(res *admission.TakeResult, levels [][]admission.TakeLevel) []JudgedDescriptor {
+	rows := make([]JudgedDescriptor, len(q.rules))
 	for i, rule := range q.rules {
 		d := &rows[i]
-		if d.rule = rule; q.parts[i] < 0 {
+		if d.Rule = rule; q.parts[i] < 0 {
 			continue
 		}
 		part := q.parts[i]
 		d.shadow = q.shadow || rule.Shadow
-		d.held = res.Held[part]
+		d.Held = res.Held[part]
 		if part < len(levels) {
-			d.level = decisive(levels[part], d.held)
+			d.level = decisive(levels[part], d.Held)
 		}
-		d.measure(q.descriptors[i].hits)
+		d.measure(q.Descriptors[i].hits)
 	}
 	return rows
 }
@@ -62,20 +62,20 @@ func decisive(levels []admission.TakeLevel, held *admission.Shed) (least *admiss
 }
 
 // measure says what is left and for how long.
-func (d *judgedDescriptor) measure(hits int64) {
+func (d *JudgedDescriptor) measure(hits int64) {
 	if d.level != nil {
 		d.left, d.reset = d.level.Left, wholeSeconds(d.level.FullIn)
 	}
-	if d.held == nil {
+	if d.Held == nil {
 		return
 	}
 	// What holds it may be more than tokens: there is less than it asks for.
 	d.left = max(min(d.left, max(hits, 1)-1), 0)
 	switch full := d.reset; {
-	case d.held.RetryAfter != admission.Absent:
-		d.reset = wholeSeconds(d.held.RetryAfter)
-	case d.held.PollAfter != admission.Absent:
-		d.reset = max(wholeSeconds(d.held.PollAfter), time.Second)
+	case d.Held.RetryAfter != admission.Absent:
+		d.reset = wholeSeconds(d.Held.RetryAfter)
+	case d.Held.PollAfter != admission.Absent:
+		d.reset = max(wholeSeconds(d.Held.PollAfter), time.Second)
 	default:
 		d.reset = max(full, time.Second)
 	}
