@@ -10,6 +10,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 type admissionService struct {
@@ -35,7 +36,7 @@ func (s *admissionService) Acquire(ctx context.Context, in *admitv1.AcquireReque
 }
 
 func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
-	weigh(ctx, len(in.GetRequests()))
+	limiter.Weigh(ctx, len(in.GetRequests()))
 	reqs, err := convert.ReadBatchAcquire(in)
 	if err != nil {
 		return nil, err
@@ -105,7 +106,7 @@ func (s *admissionService) Release(ctx context.Context, in *admitv1.ReleaseReque
 }
 
 func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRequest) (*admitv1.BatchReleaseResponse, error) {
-	weigh(ctx, len(in.GetRequests()))
+	limiter.Weigh(ctx, len(in.GetRequests()))
 	reqs, err := convert.ReadBatchRelease(in)
 	if err != nil {
 		return nil, err

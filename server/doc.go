@@ -10,9 +10,9 @@
 //   - *_service.go hold the handlers, one file for each service.
 //   - session_*.go carry many calls on one stream: session_service.go reads and
 //     begins them, session_answers.go answers, session_call.go is one of them.
-//   - check.go and rules.go are the limits that the protos state, each named
-//     once; read_*.go apply them to the requests and convert; write_*.go
-//     convert the answers.
+//   - internal/convert validates requests and builds responses; internal/envoy does
+//     the same for Envoy's protocol.
+//   - internal/limiter rejects calls when too many are in flight.
 //   - status.go alone turns errors into statuses. A refusal is not an error: it
 //     is a decision in an answer. What an error's cause looked like inside is
 //     logged and never sent.

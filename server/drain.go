@@ -9,6 +9,7 @@ import (
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 // drain ends the calls that wait and the streams that are held open when the
@@ -30,7 +31,7 @@ func (d *drain) wait(ctx context.Context, waits bool) (waiting context.Context, 
 	if !waits {
 		return ctx, func() {}
 	}
-	leave(ctx)
+	limiter.Leave(ctx)
 	waiting, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(d.ctx, cancel)
 	return waiting, func() { stop(); cancel() }

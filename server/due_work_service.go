@@ -7,6 +7,7 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 type dueWorkService struct {
@@ -40,7 +41,7 @@ func (s *dueWorkService) image(ctx context.Context, stale bool) (im *admission.I
 }
 
 func (s *dueWorkService) Schedule(ctx context.Context, in *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
-	weigh(ctx, len(in.GetEntries()))
+	limiter.Weigh(ctx, len(in.GetEntries()))
 	op, err := convert.ReadSchedule(in)
 	if err != nil {
 		return nil, err

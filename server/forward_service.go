@@ -18,6 +18,7 @@ import (
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 // forwardService answers what other nodes were asked. It passes on to the handlers
@@ -92,7 +93,7 @@ func (r *router) readPoint(ctx context.Context, leader *raftstore.NotLeaderError
 // are, as a server of gRPC is, and passes that on to one.
 type dispatcher struct {
 	server  *grpc.Server
-	limiter *limiter
+	limiter *limiter.Limiter
 	// around goes round each handler.
 	around  grpc.UnaryServerInterceptor
 	traces  *traces
@@ -105,7 +106,7 @@ type boundMethod struct {
 	grpc.MethodDesc
 }
 
-func newDispatcher(g *grpc.Server, limiter *limiter, log *slog.Logger, traces *traces) *dispatcher {
+func newDispatcher(g *grpc.Server, limiter *limiter.Limiter, log *slog.Logger, traces *traces) *dispatcher {
 	return &dispatcher{
 		server: g, limiter: limiter, around: aroundForwarded(log, traces), traces: traces, codec: newMarkingCodec(), methods: make(map[string]boundMethod),
 	}
@@ -116,7 +117,7 @@ func (d *dispatcher) RegisterService(desc *grpc.ServiceDesc, service any) {
 	for _, m := range desc.Methods {
 		d.methods["/"+desc.ServiceName+"/"+m.MethodName] = boundMethod{service, m}
 	}
-	d.server.RegisterService(d.limiter.around(desc), service)
+	d.server.RegisterService(d.limiter.Around(desc), service)
 }
 
 type forwardedKey struct{}

@@ -26,6 +26,7 @@ import (
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
 	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 var inPlain = Options{Peers: insecure.NewCredentials()}
@@ -363,7 +364,7 @@ func TestOnlyNodesForward(t *testing.T) {
 // Who calls is known at the leader by name, and is no node there.
 func TestThePrincipalIsCarried(t *testing.T) {
 	seen := make(chan Identity, 1)
-	d := newDispatcher(grpc.NewServer(), newLimiter(), discard(), nil)
+	d := newDispatcher(grpc.NewServer(), limiter.New(errTooManyCalls), discard(), nil)
 	admitv1.RegisterAdmissionServiceServer(d, &identified{seen: seen})
 	call := forward.Call{Method: admitv1.AdmissionService_Acquire_FullMethodName}
 	call.Principal = "acme"

@@ -26,7 +26,9 @@ import (
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 // Limits of the transport. A caller that sends or asks for more is refused
@@ -34,9 +36,6 @@ import (
 const (
 	maxReceiveBytes = 4 << 20
 	maxHeaderBytes  = 16 << 10
-	// maxStreams is for one connection. A poll that is held open takes one, so
-	// it allows many workers behind one connection.
-	maxStreams = 1024
 	// streamWorkers are goroutines that take calls one after the other: each call would
 	// else begin with a stack that is too small for it. Calls beyond them, as of polls that
 	// are held open, get a goroutine each.
@@ -52,6 +51,9 @@ const (
 	// minPing is how often a client may ping.
 	minPing = 10 * time.Second
 )
+
+// errTooManyCalls is built once, so that rejecting a call is cheap.
+var errTooManyCalls = statusError(&raftstore.OverloadedError{Queue: "calls", RetryAfter: limiter.CrowdedTime}, true)
 
 // Server serves the API. It is made by New and used once: Serve, then Drain,
 // then Stop.
@@ -87,11 +89,11 @@ type Options struct {
 // New returns a server over a store. Its metrics go to reg; it is an error if
 // reg has them already.
 func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
-	drain, gate, limiter := newDrain(), checkpoint{opts.Guard}, newLimiter()
+	drain, gate, overload := newDrain(), checkpoint{opts.Guard}, limiter.New(errTooManyCalls)
 	calls, decisions, sessions := newCallMetrics(), newMetrics(), newSessionMetrics()
 	forwards, overHTTP := forward.NewMetrics(), newHTTPCounter()
 	past, envoy, shares := newLaneHistory(store), newEnvoyMetrics(), newShareMetrics()
-	collectors := slices.Concat(calls.collectors(), decisions.collectors(), sessions.collectors(), forwards.Collectors(), limiter.collectors(),
+	collectors := slices.Concat(calls.collectors(), decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
 		past.collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{overHTTP, newStateCollector(store)})
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
@@ -105,8 +107,8 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	router := &router{store: store, drain: drain, traces: traces, debug: debug}
 	around := &around{log: callLog{log}, calls: calls, drain: drain, gate: gate, router: router, traces: traces}
 	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), around.options(),
-		[]grpc.ServerOption{grpc.InTapHandle(limiter.enter)})...)
-	api, reads := newDispatcher(g, limiter, log, traces), reads{store, router}
+		[]grpc.ServerOption{grpc.InTapHandle(overload.Enter)})...)
+	api, reads := newDispatcher(g, overload, log, traces), reads{store, router}
 	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, around: around, httpCalls: overHTTP}
 	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain})
 	admitv1alpha1.RegisterSessionServiceServer(api, &sessionService{
@@ -141,7 +143,7 @@ func transportLimits() []grpc.ServerOption {
 		grpc.ForceServerCodecV2(newMarkingCodec()),
 		grpc.MaxRecvMsgSize(maxReceiveBytes),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
-		grpc.MaxConcurrentStreams(maxStreams),
+		grpc.MaxConcurrentStreams(limiter.MaxStreams),
 		grpc.StaticStreamWindowSize(streamWindow),
 		grpc.StaticConnWindowSize(connectionWindow),
 		grpc.NumStreamWorkers(streamWorkers),
@@ -171,7 +173,7 @@ func register(reg prometheus.Registerer, collectors ...prometheus.Collector) err
 // closes l.
 func (s *Server) Serve(l net.Listener) error {
 	l = sockopt.API().Listener(l)
-	if err := s.grpc.Serve(countedListener{s.connections.Of(l)}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+	if err := s.grpc.Serve(limiter.CountedListener{Listener: s.connections.Of(l)}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 		return fmt.Errorf("serve gRPC on %s: %w", l.Addr(), err)
 	}
 	return nil

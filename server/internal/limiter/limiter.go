@@ -1,4 +1,5 @@
-package server
+// Package limiter protects a node from overload by limiting the calls in flight.
+package limiter
 
 import (
 	"context"
@@ -16,10 +17,9 @@ import (
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
-	"github.com/admitd/admit/raftstore"
 )
 
-// limiter refuses calls while more are under way than are answered in crowdedTime, and
+// Limiter refuses calls while more are under way than are answered in crowdedTime, and
 // more than alwaysOpen. It does so when a call's headers are there, before anything else
 // of it is looked at: who is asked for too much must spend next to nothing on what it
 // can't do, or it does nothing else. What frees room is never refused. Nor is the call of
@@ -31,7 +31,7 @@ import (
 //
 // A call that waits, for work or in line, is not under way: it costs nothing meanwhile,
 // and there are other limits to those.
-type limiter struct {
+type Limiter struct {
 	// kinds are the methods that are counted, by full name; of Serve on read only.
 	kinds map[string]callKind
 	// open are the calls under way, busy the connections that have any.
@@ -55,10 +55,13 @@ const (
 )
 
 const (
-	// crowdedTime is about how long a call is under way at most.
-	crowdedTime = 100 * time.Millisecond
+	// MaxStreams is for one connection. A poll that is held open takes one, so
+	// it allows many workers behind one connection.
+	MaxStreams = 1024
+	// CrowdedTime is about how long a call is under way at most.
+	CrowdedTime = 100 * time.Millisecond
 	// alwaysOpen is how many single calls may always be under way: as many as a connection can have.
-	alwaysOpen = maxStreams
+	alwaysOpen = MaxStreams
 	// A batch counts as one call more for each itemsPerCall items, and as heaviest at most:
 	// of larger ones the queue for the log takes fewer than that lets in.
 	itemsPerCall, heaviest = 6, 16
@@ -72,19 +75,20 @@ type span struct {
 	most int64
 }
 
-func newLimiter() *limiter {
-	l := &limiter{
+// New returns a limiter that rejects calls with refusal.
+func New(refusal error) *Limiter {
+	l := &Limiter{
 		kinds: make(map[string]callKind),
 		refused: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "admit_calls_refused_total", Help: "Calls refused because too many were under way.",
 		}),
-		refusal: statusError(&raftstore.OverloadedError{Queue: "calls", RetryAfter: crowdedTime}, true),
+		refusal: refusal,
 	}
 	l.span.Store(&span{began: time.Now()})
 	return l
 }
 
-func (l *limiter) collectors() []prometheus.Collector {
+func (l *Limiter) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{l.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "admit_calls_open", Help: "Calls under way, a batch as several, those aside that wait for work or in line.",
 	}, func() float64 {
@@ -114,8 +118,8 @@ func kindOf(service, method string) callKind {
 	return uncounted
 }
 
-// around returns the service with its calls leaving the limiter when they end.
-func (l *limiter) around(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
+// Around returns the service with its calls leaving the limiter when they end.
+func (l *Limiter) Around(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 	out := *desc
 	out.Methods = slices.Clone(desc.Methods)
 	for i := range out.Methods {
@@ -138,8 +142,8 @@ func (l *limiter) around(desc *grpc.ServiceDesc) *grpc.ServiceDesc {
 	return &out
 }
 
-// enter lets a call in whose headers have come, or refuses it.
-func (l *limiter) enter(ctx context.Context, call *tap.Info) (context.Context, error) {
+// Enter lets a call in whose headers have come, or refuses it.
+func (l *Limiter) Enter(ctx context.Context, call *tap.Info) (context.Context, error) {
 	kind := l.kinds[call.FullMethodName]
 	if kind == uncounted || ctx.Err() != nil { // what has ended already gets no handler
 		return ctx, nil
@@ -171,7 +175,7 @@ func (l *limiter) enter(ctx context.Context, call *tap.Info) (context.Context, e
 
 // sweep has the calls leave that gRPC ended without a handler. It tells nobody of those, and
 // to have each call's context watched costs more than all else here.
-func (l *limiter) sweep() {
+func (l *Limiter) sweep() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.coming) > 0 {
@@ -189,16 +193,16 @@ func (l *limiter) sweep() {
 }
 
 // crowded says whether too many calls are under way, and the origin has its part of them.
-func (l *limiter) crowded(from *origin) bool {
+func (l *Limiter) crowded(from *origin) bool {
 	most := l.most(time.Now())
 	return l.open.Load() >= most && from.open.Load()*max(l.busy.Load(), 1) >= most
 }
 
 // most is how many calls may be under way now.
-func (l *limiter) most(now time.Time) int64 {
+func (l *Limiter) most(now time.Time) int64 {
 	s := l.span.Load()
-	if long := now.Sub(s.began); long >= crowdedTime {
-		next := &span{began: now, most: int64(float64(s.answered.Load()) * float64(crowdedTime) / float64(long))}
+	if long := now.Sub(s.began); long >= CrowdedTime {
+		next := &span{began: now, most: int64(float64(s.answered.Load()) * float64(CrowdedTime) / float64(long))}
 		l.span.CompareAndSwap(s, next)
 		s = l.span.Load()
 	}
@@ -208,7 +212,7 @@ func (l *limiter) most(now time.Time) int64 {
 // ticket is a call that was let in, and its context.
 type ticket struct {
 	context.Context
-	limiter *limiter
+	limiter *Limiter
 	from    *origin
 	// weight is as how many calls it counts.
 	weight int64
@@ -226,16 +230,16 @@ func (t *ticket) Value(key any) any {
 	return t.Context.Value(key)
 }
 
-// weigh says that a call is a batch of so many items. Headers don't tell, so the next one of
+// Weigh says that a call is a batch of so many items. Headers don't tell, so the next one of
 // its connection and method is taken to be as large.
-func weigh(ctx context.Context, items int) {
+func Weigh(ctx context.Context, items int) {
 	if t, ok := ctx.Value(ticketKey{}).(*ticket); ok && t.extra != nil {
 		t.extra.Store(int64(min(items/itemsPerCall, heaviest-1)))
 	}
 }
 
-// leave says that a call is over, or begins to wait. It may be said again.
-func leave(ctx context.Context) {
+// Leave says that a call is over, or begins to wait. It may be said again.
+func Leave(ctx context.Context) {
 	if t, ok := ctx.Value(ticketKey{}).(*ticket); ok {
 		t.leave()
 	}
@@ -265,10 +269,10 @@ var batchMethods = [...]string{
 	admitv1.DueWorkService_Schedule_FullMethodName,
 }
 
-// countedListener has connections come from origins.
-type countedListener struct{ net.Listener }
+// CountedListener has connections come from origins.
+type CountedListener struct{ net.Listener }
 
-func (l countedListener) Accept() (net.Conn, error) {
+func (l CountedListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err

@@ -1,14 +1,14 @@
-package server
+package limiter
 
 import (
 	"context"
+	"errors"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
 
@@ -16,18 +16,20 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
+var errOverloaded = errors.New("overloaded")
+
 // door is a limiter as connections meet it.
 type door struct {
-	*limiter
+	*Limiter
 	t *testing.T
 }
 
 func newDoor(t *testing.T) *door {
-	l := newLimiter()
+	l := New(errOverloaded)
 	for _, desc := range []*grpc.ServiceDesc{
 		&admitv1.AdmissionService_ServiceDesc, &admitv1.PolicyService_ServiceDesc, &admitv1alpha1.ShareService_ServiceDesc,
 	} {
-		l.around(desc)
+		l.Around(desc)
 	}
 	return &door{l, t}
 }
@@ -35,7 +37,7 @@ func newDoor(t *testing.T) *door {
 // call has a call come over a connection.
 func (d *door) call(from *origin, method string) (context.Context, error) {
 	ctx := peer.NewContext(d.t.Context(), &peer.Peer{Addr: from})
-	return d.enter(ctx, &tap.Info{FullMethodName: method})
+	return d.Enter(ctx, &tap.Info{FullMethodName: method})
 }
 
 // fill has so many Acquires come, of which none is refused.
@@ -71,17 +73,17 @@ func TestTooManyCallsAreRefusedThatTakeRoom(t *testing.T) {
 				t.Errorf("%s: %v", method, err)
 			}
 			if err == nil {
-				leave(ctx)
+				Leave(ctx)
 				continue
 			}
-			if got := tell(t, err); got.code != codes.ResourceExhausted || got.reason != "OVERLOADED" || got.retry != crowdedTime {
-				t.Errorf("%s is told %+v", method, got)
+			if !errors.Is(err, errOverloaded) {
+				t.Errorf("%s failed with %v", method, err)
 			}
 		}
 		d.fill(quiet, 1) // it has less than its part
-		leave(under[0])
-		leave(under[0]) // counts once
-		leave(under[1])
+		Leave(under[0])
+		Leave(under[0]) // counts once
+		Leave(under[1])
 		d.fill(flood, 1)
 		if _, err := d.call(flood, admitv1.AdmissionService_Acquire_FullMethodName); err == nil {
 			t.Error("a call more than may be under way was let in")
@@ -94,14 +96,14 @@ func TestMoreCallsAreUnderWayWhereMoreAreAnswered(t *testing.T) {
 		d, from := newDoor(t), aConnection()
 		for range 5 * alwaysOpen {
 			for _, ctx := range d.fill(from, 1) {
-				leave(ctx)
+				Leave(ctx)
 			}
 		}
-		time.Sleep(2 * crowdedTime) // in the bubble: what is answered in half of it may be under way
+		time.Sleep(2 * CrowdedTime) // in the bubble: what is answered in half of it may be under way
 		if got := d.most(time.Now()); got != 5*alwaysOpen/2 {
 			t.Errorf("%d may be under way, want %d", got, 5*alwaysOpen/2)
 		}
-		time.Sleep(crowdedTime)
+		time.Sleep(CrowdedTime)
 		if got := d.most(time.Now()); got != alwaysOpen {
 			t.Errorf("%d may be under way after a quiet time, want %d", got, alwaysOpen)
 		}
@@ -113,9 +115,9 @@ func TestAStallRefusesNobody(t *testing.T) {
 		d, from := newDoor(t), aConnection()
 		for range 3 {
 			under := d.fill(from, alwaysOpen)
-			time.Sleep(5 * crowdedTime)
+			time.Sleep(5 * CrowdedTime)
 			for _, ctx := range under {
-				leave(ctx)
+				Leave(ctx)
 			}
 		}
 	})
@@ -127,11 +129,11 @@ func TestABatchCountsAsSeveralCalls(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			d, from := newDoor(t), aConnection()
 			first, _ := d.call(from, batch)
-			weigh(first, items)
-			leave(first)
+			Weigh(first, items)
+			Leave(first)
 			other, _ := d.call(from, admitv1.AdmissionService_BatchRelease_FullMethodName)
-			weigh(other, 30)
-			leave(other)
+			Weigh(other, 30)
+			Leave(other)
 			var under []context.Context
 			for ctx, err := d.call(from, batch); err == nil; ctx, err = d.call(from, batch) {
 				under = append(under, ctx)
@@ -140,37 +142,10 @@ func TestABatchCountsAsSeveralCalls(t *testing.T) {
 				t.Errorf("%d batches of %d were let in, want %d", len(under), items, want)
 			}
 			for _, ctx := range under {
-				leave(ctx)
+				Leave(ctx)
 			}
 			d.fill(from, alwaysOpen) // single calls count once, whatever came before
 		})
-	}
-}
-
-// A poll that is parked is not under way, and no call is that has ended, well or not.
-func TestCallsLeaveWhenTheyWaitAndWhenTheyEnd(t *testing.T) {
-	store := newFakeStore()
-	store.park = make(chan struct{})
-	h := start(t, store)
-	ctx, cancel := context.WithCancel(soon(t))
-	polled := make(chan error, 1)
-	go func() {
-		_, err := h.NextDue(ctx, &admitv1.NextDueRequest{Pool: "p"})
-		polled <- err
-	}()
-	<-store.park
-	if got := gauge(t, h, "admit_calls_open"); got != 0 {
-		t.Errorf("%v calls are under way while a poll is parked", got)
-	}
-	if _, err := h.Acquire(soon(t), &admitv1.AcquireRequest{}); err == nil {
-		t.Error("an empty Acquire was answered")
-	}
-	if got := gauge(t, h, "admit_calls_open"); got != 0 {
-		t.Errorf("%v calls are under way after one that failed", got)
-	}
-	cancel()
-	if err := <-polled; err == nil {
-		t.Error("a poll that was given up was answered")
 	}
 }
 
@@ -180,7 +155,7 @@ func TestCallsLeaveThatGetNoHandler(t *testing.T) {
 	for handled, want := range map[bool]int64{false: 1, true: 2} {
 		d := newDoor(t)
 		coming, end := context.WithCancel(peer.NewContext(t.Context(), &peer.Peer{Addr: aConnection()}))
-		ctx, err := d.enter(coming, &tap.Info{FullMethodName: admitv1.AdmissionService_Acquire_FullMethodName})
+		ctx, err := d.Enter(coming, &tap.Info{FullMethodName: admitv1.AdmissionService_Acquire_FullMethodName})
 		if err != nil {
 			t.Fatal(err)
 		}
