@@ -61,7 +61,7 @@ var layers = []layer{
 	{pkg: "./internal/rpc/codec", why: "it knows the API's messages, and not who sends them",
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/rpc/repeat", why: "it knows the API's requests, and not who answers them",
-		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
+		may: []string{"./proto/admit/forward/v1", "./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/rpc/trim", why: "nodes and sidecars share it, so it depends only on the API",
 		may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/logline", why: "it writes the core's entries as text, and no more",

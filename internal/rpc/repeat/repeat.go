@@ -4,19 +4,14 @@ package repeat
 import (
 	"slices"
 
-	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc/health/grpc_health_v1"
 
+	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
-// Safe says whether sending a request again has the effect of sending it once. Acquire
-// and NextDue need a request_id for it. Renew and Release name their permit; Schedule and
-// Unschedule their keys; Pause and Resume a state that is the same twice, and so does
-// ReportDemand. A policy may be applied again only over the revision that it was meant to
-// replace, else it could undo another's in between. Members come and go by their ids.
-// Redrive and PurgeDead take up to a limit each time, Envoy's requests their hits, and
-// LeaseShare tokens. All others only read, and so does a dry run.
+// Safe reports whether sending a request twice has the same effect as sending it once.
+// A request type that is not listed is unsafe.
 func Safe(req any) bool {
 	switch r := req.(type) {
 	case *admitv1.AcquireRequest:
@@ -34,11 +29,22 @@ func Safe(req any) bool {
 		// A second rerun adds a run. Other entries repeat only if they finished in between,
 		// and existing clients without a request_id rely on those being retried.
 		return r.GetRequestId() != "" || !slices.ContainsFunc(r.GetEntries(), (*admitv1.EntrySpec).GetRerun)
-	case *admitv1.RedriveRequest, *admitv1.PurgeDeadRequest, *ratelimitv3.RateLimitRequest, *admitv1alpha1.LeaseShareRequest:
-		return false
 	case *admitv1.ApplyPolicyRequest:
+		// Without a revision, a retry could undo a change that was applied in between.
 		return r.ExpectedRevision != nil || r.GetDryRun()
+	case *admitv1.RenewRequest, *admitv1.ReleaseRequest, *admitv1.BatchReleaseRequest, *admitv1.UnscheduleRequest,
+		*admitv1.JoinRequest, *admitv1.PromoteRequest, *admitv1.RemoveRequest, *admitv1.TransferRequest:
+		return true // these name the permit, key or member that they change
+	case *admitv1.ReportDemandRequest, *admitv1.PutTenantsRequest, *admitv1.UpdateTenantRequest,
+		*admitv1.PauseRequest, *admitv1.ResumeRequest, *admitv1.DebugPoolRequest, *admitv1.UpgradeRequest:
+		return true // these set a state
+	case *admitv1.ListMembersRequest, *admitv1.ListEntriesRequest, *admitv1.GetEntryRequest, *admitv1.ListDeadRequest,
+		*admitv1.GetPolicyRequest, *admitv1.ListRevisionsRequest, *admitv1.QueueHealthRequest, *admitv1.LaneHistoryRequest,
+		*admitv1.GetTenantRequest, *admitv1.ListTenantsRequest, *admitv1.ListPermitsRequest, *admitv1.GetSheddingRequest,
+		*admitv1.WatchSheddingRequest, *admitv1.TopShedRequest, *admitv1.ExplainRequest, *forwardv1.ReadPointRequest,
+		*grpc_health_v1.HealthCheckRequest, *grpc_health_v1.HealthListRequest:
+		return true // reads
 	default:
-		return true
+		return false
 	}
 }

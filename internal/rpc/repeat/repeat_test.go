@@ -1,10 +1,14 @@
 package repeat
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
@@ -16,6 +20,7 @@ func TestSafe(t *testing.T) {
 		req  proto.Message
 		want bool
 	}{
+		{&admitv1.Permit{}, false}, // not a known request
 		{&admitv1.AcquireRequest{}, false},
 		{&admitv1.AcquireRequest{RequestId: "r"}, true},
 		{&admitv1.AcquireRequest{DryRun: true}, true},
@@ -40,6 +45,39 @@ func TestSafe(t *testing.T) {
 	} {
 		if got := Safe(c.req); got != c.want {
 			t.Errorf("%T{%v}: got %v", c.req, c.req, got)
+		}
+	}
+}
+
+// A new RPC fails this test until it is listed in Safe or here.
+func TestEveryRPCIsClassified(t *testing.T) {
+	unsafeWhenEmpty := []protoreflect.Name{
+		"Acquire", "NextDue", "ApplyPolicy", // need a request ID or a revision
+		"Redrive", "PurgeDead", "LeaseShare", "ShouldRateLimit", // take more on every call
+		"Session", "Forward", // carry other calls
+	}
+	var methods []protoreflect.MethodDescriptor
+	for file := range protoregistry.GlobalFiles.RangeFiles {
+		if pkg := string(file.Package()); !strings.HasPrefix(pkg, "admit.") && pkg != "envoy.service.ratelimit.v3" {
+			continue
+		}
+		for i := range file.Services().Len() {
+			list := file.Services().Get(i).Methods()
+			for j := range list.Len() {
+				methods = append(methods, list.Get(j))
+			}
+		}
+	}
+	if len(methods) <= len(unsafeWhenEmpty) {
+		t.Fatalf("found only %d RPCs", len(methods))
+	}
+	for _, m := range methods {
+		request, err := protoregistry.GlobalTypes.FindMessageByName(m.Input().FullName())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := Safe(request.New().Interface()); got == slices.Contains(unsafeWhenEmpty, m.Name()) {
+			t.Errorf("%s: Safe = %v; list the RPC either in Safe or in unsafeWhenEmpty", m.FullName(), got)
 		}
 	}
 }
