@@ -35,7 +35,7 @@ var alertDelay = regexp.MustCompile(`(?m)^    for: .*$`)
 // A real Prometheus that scrapes a real node fires an alert, and takes it back. Only
 // the rules' delays are shorter.
 func TestAnAlertFires(t *testing.T) {
-	t.Parallel() // with the others that bound no time
+	t.Parallel()
 	rules, err := os.ReadFile(filepath.Join(harness.Root(t), "docs", "alerts", "admit.rules.yaml"))
 	if err != nil {
 		t.Fatal(err)

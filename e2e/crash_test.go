@@ -21,14 +21,20 @@ import (
 const seedEnv = "ADMIT_E2E_SEED"
 
 const (
-	kills       = 30
-	firstStarts = 10
 	// answersBeforeKill keeps a kill from hitting an idle node: so many answers
 	// there were since the last one.
 	answersBeforeKill = 20
 	// crashTTL is far above any outage here, so a lost permit is a fault.
 	crashTTL = 2 * time.Minute
 )
+
+// size returns full under `make faults`, and otherwise short.
+func size(short, full int) int {
+	if os.Getenv("ADMIT_NIGHTLY") != "" {
+		return full
+	}
+	return short
+}
 
 var crashLimits = judge.Limits{PoolActive: 12, TenantActive: 4, Capacity: 40, Refill: 400, Period: time.Second}
 
@@ -48,18 +54,19 @@ func crashPolicy(l judge.Limits) *admitv1.Policy {
 // TestKill9 kills the node at random moments under load, again and again on one
 // data directory. What the clients were told must still hold afterwards.
 func TestKill9(t *testing.T) {
-	t.Parallel() // with the others that bound no time
+	t.Parallel()
 	seed := crashSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	dir := harness.Folder(t)
 	node := harness.StartNode(t, dir)
 	l := startLoad(t, node.Dial(), seed)
 
+	kills := size(6, 30)
 	var slowest time.Duration
 	for range kills {
 		before := l.rec.Acknowledged()
 		began := time.Now()
-		harness.WaitFor(t, 15*time.Second, "answers after a restart", func() bool {
+		harness.WaitFor(t, answerLimit, "answers after a restart", func() bool {
 			return l.rec.Acknowledged() >= before+answersBeforeKill
 		})
 		slowest = max(slowest, time.Since(began))
@@ -94,9 +101,10 @@ func TestKill9(t *testing.T) {
 // TestKill9AtTheFirstStart kills nodes while they lay out their data directory.
 // They must come up on what is there.
 func TestKill9AtTheFirstStart(t *testing.T) {
+	t.Parallel()
 	rng := rand.New(rand.NewPCG(crashSeed(t), 0))
 	dir := harness.Folder(t)
-	for i := range firstStarts {
+	for i := range size(4, 10) {
 		node := harness.NewNode(t, filepath.Join(dir, strconv.Itoa(i)))
 		node.Launch()
 		pause(upTo(rng, 200*time.Millisecond))
@@ -111,7 +119,7 @@ func TestKill9AtTheFirstStart(t *testing.T) {
 }
 
 // keepHistory writes down what the clients saw, beside the node's log.
-func keepHistory(t *testing.T, path string, h judge.History) {
+func keepHistory(t testing.TB, path string, h judge.History) {
 	t.Helper()
 	data, err := json.MarshalIndent(h, "", " ")
 	if err == nil {
@@ -123,7 +131,7 @@ func keepHistory(t *testing.T, path string, h judge.History) {
 }
 
 // crashSeed is the run's seed: the one that was asked for, or a new one.
-func crashSeed(t *testing.T) uint64 {
+func crashSeed(t testing.TB) uint64 {
 	t.Helper()
 	seed := rand.Uint64()
 	if text := os.Getenv(seedEnv); text != "" {

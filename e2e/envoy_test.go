@@ -148,6 +148,7 @@ func (tr *edgeTrial) crowd(listener, limit string, more func(sent int, counts ma
 // TestEnvoy runs a real Envoy before an upstream that counts, with its rate limit
 // filter asking a cluster.
 func TestEnvoy(t *testing.T) {
+	t.Parallel()
 	tr := startEdgeTrial(t, false)
 	tr.exact()
 	tr.comeBack()
@@ -158,6 +159,7 @@ func TestEnvoy(t *testing.T) {
 // TestEnvoyThroughASidecar has it ask a sidecar on a port of the machine: the limit is as
 // exact, and what it tells as true.
 func TestEnvoyThroughASidecar(t *testing.T) {
+	t.Parallel()
 	tr := startEdgeTrial(t, true)
 	tr.exact()
 	tr.comeBack()
@@ -187,15 +189,14 @@ func (tr *edgeTrial) comeBack() {
 			tr.Errorf("within the limit: %d, %v", status, h)
 		}
 	}
-	// A token comes each second: the two took less than that.
-	began := time.Now()
-	status, h := ask()
-	after, err := strconv.Atoi(h.Get("Retry-After"))
-	if status == http.StatusOK && time.Since(began) < time.Second {
-		tr.Logf("a token came meanwhile")
+	// A token comes each second, so on a slow machine more requests may pass.
+	var status int
+	var h http.Header
+	harness.WaitFor(tr, answerLimit, "the bucket to run out", func() bool {
 		status, h = ask()
-		after, err = strconv.Atoi(h.Get("Retry-After"))
-	}
+		return status != http.StatusOK
+	})
+	after, err := strconv.Atoi(h.Get("Retry-After"))
 	if status != http.StatusTooManyRequests || err != nil || after != 1 || h.Get("X-Ratelimit-Remaining") != "0" {
 		tr.Fatalf("beyond the limit: %d, %v", status, h)
 	}
@@ -231,7 +232,7 @@ func (tr *edgeTrial) noQuorum() {
 	leader := tr.cluster.Leader()
 	tr.cluster.Nodes[leader].Kill()
 	for listener, want := range map[string]int{tr.envoy.Open: http.StatusOK, tr.envoy.Shut: http.StatusInternalServerError} {
-		harness.WaitFor(tr, 10*time.Second, "an answer without a quorum", func() bool {
+		harness.WaitFor(tr, answerLimit, "an answer without a quorum", func() bool {
 			status, _ := tr.get(listener, "/", "x-limit", "few")
 			return status == want
 		})
@@ -245,6 +246,7 @@ func (tr *edgeTrial) noQuorum() {
 
 // The configuration of Envoy that docs/envoy.md shows is one.
 func TestTheEnvoyPageIsTrue(t *testing.T) {
+	t.Parallel()
 	program, dir := harness.FindEnvoy(t), t.TempDir()
 	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs", "envoy.md"))
 	if err != nil {

@@ -13,38 +13,83 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// TestFaults puts a cluster under load through one fault after the other. What the
-// clients were told must hold afterwards.
-func TestFaults(t *testing.T) {
-	tr := startTrial(t)
-	c := tr.cluster
+// faults are the fault scenarios. Each leaves the cluster healthy.
+var faults = []struct {
+	name   string
+	inject func(*trial)
+}{
+	{"crashes", (*trial).crashes},
+	{"partitions", (*trial).partitions},
+	{"bad links", (*trial).badLinks},
+}
 
-	leader := c.Leader()
-	tr.fault("kill -9 of the leader", c.Nodes[leader].Kill)
+// TestFaults injects faults into clusters under load. Every response that the clients
+// got must still hold afterwards.
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	for _, f := range faults {
+		t.Run(f.name, func(t *testing.T) {
+			t.Parallel()
+			tr := startTrial(t)
+			f.inject(tr)
+			tr.storm()
+			tr.finish()
+		})
+	}
+}
+
+func (tr *trial) killLeader() {
+	leader := tr.cluster.Leader()
+	tr.fault("kill -9 of the leader", tr.cluster.Nodes[leader].Kill)
+	tr.collect(tr.cluster.Nodes[leader])
 	tr.restart(leader)
+}
+
+func (tr *trial) crashes() {
+	c := tr.cluster
+	tr.killLeader()
 
 	follower := c.Follower()
 	tr.fault("kill -9 of a follower", c.Nodes[follower].Kill)
 	tr.restart(follower)
 
-	leader = c.Leader()
+	leader := c.Leader()
 	tr.fault("SIGSTOP of the leader", c.Nodes[leader].Freeze)
 	tr.work() // its lease has ended: others lead
 	tr.fault("SIGCONT of the old leader", c.Nodes[leader].Thaw)
 	tr.work()
 
-	leader = c.Leader()
+	tr.fault("kill -9 of all", func() {
+		for _, n := range c.Nodes {
+			n.Kill()
+		}
+		for _, n := range c.Nodes {
+			n.Launch()
+		}
+	})
+	for _, n := range c.Nodes {
+		n.AwaitReady(answerLimit)
+	}
+	tr.work()
+}
+
+func (tr *trial) partitions() {
+	c := tr.cluster
+	leader := c.Leader()
 	tr.fault("a partition with the leader in the minority", func() { c.Net.Isolate(leader) })
 	tr.work()
 	tr.fault("its end", c.Net.Heal)
 
-	follower = c.Follower()
+	follower := c.Follower()
 	tr.fault("a partition with a follower in the minority", func() { c.Net.Isolate(follower) })
 	tr.notAnsweredBy(follower)
 	tr.work()
 	tr.fault("its end", c.Net.Heal)
+}
 
-	leader = c.Leader()
+func (tr *trial) badLinks() {
+	c := tr.cluster
+	leader := c.Leader()
 	tr.fault("a leader who is not heard", func() { tr.oneWay(leader, c.Net.Hold) })
 	tr.work()
 	tr.fault("its end", c.Net.Heal)
@@ -63,29 +108,7 @@ func TestFaults(t *testing.T) {
 	})
 	tr.work()
 	tr.fault("its end", c.Net.Heal)
-
-	tr.storm()
-
-	began := time.Now()
-	for _, n := range c.Nodes {
-		n.Kill()
-	}
-	tr.fault("kill -9 of all", func() {
-		for _, n := range c.Nodes {
-			n.Launch()
-		}
-	})
-	for _, n := range c.Nodes {
-		n.AwaitReady(allReadyLimit)
-	}
-	harness.Figure(t, "all were ready %v after the kill", time.Since(began).Round(time.Millisecond))
-	tr.work()
-	tr.finish()
 }
-
-// allReadyLimit is how long all members may take until they serve when all were
-// killed.
-const allReadyLimit = 10 * time.Second
 
 // unheard is how long a member that nobody hears is asked.
 const unheard = 500 * time.Millisecond

@@ -33,7 +33,7 @@ const (
 // load is clients at work that write down what they are told. They use the
 // generated stubs, so that every try is their own.
 type load struct {
-	t *testing.T
+	t testing.TB
 	// clients are those of the nodes: each try goes to any of them.
 	clients []*client.Client
 	// tryLimit is how long a try may take before the next.
@@ -48,7 +48,7 @@ type load struct {
 }
 
 // startLoad applies the policy and starts all clients.
-func startLoad(t *testing.T, c *client.Client, seed uint64) *load {
+func startLoad(t testing.TB, c *client.Client, seed uint64) *load {
 	t.Helper()
 	l := &load{t: t, clients: []*client.Client{c}, tryLimit: answerLimit, rec: judge.NewRecorder(time.Now())}
 	l.start(seed)

@@ -2,10 +2,15 @@
 // the concepts. harness starts and kills processes and disturbs the network between
 // them, judge decides from what clients and providers wrote down, oracle from the log
 // too, python is a worker in another language.
+//
+// Tests assert counts and order, so they hold on a busy machine; their timeouts only
+// catch hangs. Latency and throughput limits are in bench_test.go.
 package e2e
 
 import (
 	"context"
+	"flag"
+	"log"
 	"os"
 	"testing"
 	"time"
@@ -25,6 +30,11 @@ func ptr[T any](v T) *T { return &v }
 func pause(d time.Duration) { <-time.After(d) }
 
 func TestMain(m *testing.M) {
+	// The tests mostly wait for elections and timers, so one per core is too few on a
+	// small machine. An explicit -parallel is parsed later and wins.
+	if err := flag.Set("test.parallel", "6"); err != nil {
+		log.Fatal(err)
+	}
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
 		harness.RemoveBinaries()
 		os.Exit(code)

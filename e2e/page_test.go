@@ -28,7 +28,7 @@ func TestPage(t *testing.T) {
 	node := cluster.Nodes[(leader+1)%len(cluster.Nodes)]
 	holdSomeBack(t, cluster.Dial())
 
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	look := exec.CommandContext(ctx, python, filepath.Join(harness.Root(t), "e2e", "python", "page.py"),
 		chromium, harness.Binary(t, "admitctl"), node.Addr(), "http://"+node.HTTPAddr()+"/", dir)

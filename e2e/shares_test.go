@@ -78,6 +78,7 @@ func (n *tally) spend(ctx context.Context, api admitv1.AdmissionServiceClient, p
 // than a bucket had; where there is plenty most is out of shares, and it goes on. Then too few nodes are
 // left, and it is as the policy says.
 func TestShares(t *testing.T) {
+	t.Parallel()
 	dir := harness.Folder(t)
 	cluster := harness.StartCluster(t, dir, members)
 	if _, err := cluster.Dial().Policy().ApplyPolicy(background, &admitv1.ApplyPolicyRequest{Policy: sharedPolicy()}); err != nil {
@@ -121,6 +122,7 @@ func TestShares(t *testing.T) {
 	more("with another leader")
 	sidecars[1].Kill()
 	more("with one sidecar")
+	harness.WaitFor(t, answerLimit, "grants of scarce tokens", func() bool { return scarce.all() >= scarceCapacity/2 })
 	cancel()
 	workers.Wait()
 	took := time.Since(began).Seconds()
@@ -130,8 +132,8 @@ func TestShares(t *testing.T) {
 	if plenty.all() > mostPlenty || scarce.all() > mostScarce {
 		t.Error("more was granted than there was")
 	}
-	if 2*share.Load() < plenty.all() || scarce.all() < scarceCapacity/2 {
-		t.Error("too little was granted, or too little of it from shares")
+	if 2*share.Load() < plenty.all() {
+		t.Error("fewer than half of the grants came from leased tokens")
 	}
 	withoutQuorum(t, cluster, apis[0].Admission())
 }

@@ -26,7 +26,7 @@ const (
 // is killed: all that is due is sent, nothing twice. What a worker holds that dies is free
 // soon after, though its time has hardly begun.
 func TestWorkersBehindASidecar(t *testing.T) {
-	t.Parallel() // with the others that bound no time
+	t.Parallel()
 	dir := harness.Folder(t)
 	python := harness.NewPython(t, filepath.Join(dir, "python"))
 	provider := harness.StartNGINX(t, filepath.Join(dir, "nginx"), 10*refill, 10*burst)

@@ -47,19 +47,18 @@ func policy(withBucket bool) *admitv1.Policy {
 
 // stage is admitd, nginx and Python workers, set up alike for every run.
 type stage struct {
-	t        *testing.T
+	t        testing.TB
 	node     *harness.Node
 	client   *client.Client
 	provider *harness.NGINX
 	python   *harness.Python
-	others   *harness.Neighbours
 
 	mu  sync.Mutex
 	due map[string]time.Time // by the path at the provider
 }
 
 // startStage starts everything and warms it up.
-func startStage(t *testing.T, dir string, python *harness.Python, p *admitv1.Policy, workerArgs ...string) *stage {
+func startStage(t testing.TB, dir string, python *harness.Python, p *admitv1.Policy, workerArgs ...string) *stage {
 	t.Helper()
 	s := &stage{
 		t: t, python: python, due: map[string]time.Time{},
@@ -77,8 +76,7 @@ func startStage(t *testing.T, dir string, python *harness.Python, p *admitv1.Pol
 		}, workerArgs...)...)
 	}
 	s.schedule(warmup, "newsletter", keys("w", 5*workers*threads))
-	s.drain(30 * time.Second)
-	s.others = harness.WatchNeighbours(t, dir)
+	s.drain()
 	return s
 }
 
@@ -152,9 +150,9 @@ func (s *stage) health() *admitv1.PoolHealth {
 }
 
 // drain waits until everything that is due was sent.
-func (s *stage) drain(limit time.Duration) {
+func (s *stage) drain() {
 	s.t.Helper()
-	harness.WaitFor(s.t, limit, "the queue to be empty", func() bool {
+	harness.WaitFor(s.t, answerLimit, "the queue to be empty", func() bool {
 		h := s.health()
 		return h.GetEntries() == 0 && h.GetActive() == 0
 	})
@@ -163,11 +161,10 @@ func (s *stage) drain(limit time.Duration) {
 // end stops everything and returns what the run came to.
 func (s *stage) end() outcome {
 	s.t.Helper()
-	others := s.others.Stop()
 	s.python.Stop()
 	s.provider.Stop()
 	s.node.Stop()
-	o := outcome{sends: judge.TallySends(s.provider.Requests(), s.due), others: others}
+	o := outcome{sends: judge.TallySends(s.provider.Requests(), s.due)}
 	for path, at := range o.sends.Sent {
 		switch {
 		case strings.HasPrefix(path, "/"+bank+"/"):

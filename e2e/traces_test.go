@@ -97,7 +97,7 @@ func (c *collector) below(t *testing.T, trace, parent, name string, kind tracev1
 // the log entry, through real processes; a sidecar before them, which goes to the leader
 // itself as soon as it knows who leads, is no break in it.
 func TestACallIsOneTrace(t *testing.T) {
-	t.Parallel() // with the others that bound no time
+	t.Parallel()
 	dir, spans := harness.Folder(t), startCollector(t)
 	cluster := harness.StartCluster(t, dir, members, harness.With("--traces-endpoint", "http://"+spans.addr))
 	operator := cluster.Dial()

@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/e2e/harness"
 )
@@ -10,6 +11,12 @@ import (
 // TestWrongClock steps the leader's wall clock an hour either way. No permit is lost
 // by it, and no limit broken.
 func TestWrongClock(t *testing.T) {
+	t.Parallel()
+	runWrongClock(t)
+}
+
+// runWrongClock returns the recovery time of each fault.
+func runWrongClock(t testing.TB) []time.Duration {
 	files := map[*harness.Node]string{}
 	tr := startTrial(t, func(n *harness.Node) { files[n] = n.WrongClock() })
 	set := func(leader int, text string) func() {
@@ -36,4 +43,5 @@ func TestWrongClock(t *testing.T) {
 		set(member, "3600")()
 	}
 	tr.finish()
+	return tr.gaps
 }

@@ -95,7 +95,7 @@ def wait_for_a_past():
     ask = urllib.request.Request(url + "api/admit.v1.StatusService/LaneHistory", b'{"pool": "email"}', {"Content-Type": "application/json"})
     until = time.monotonic() + 30
     while time.monotonic() < until:
-        samples = json.load(urllib.request.urlopen(ask, timeout=5)).get("samples", [])
+        samples = json.load(urllib.request.urlopen(ask, timeout=30)).get("samples", [])
         if samples and float(samples[0]["ago"].removesuffix("s")) > 2:
             return
         time.sleep(0.2)
@@ -136,13 +136,13 @@ def look(browser):
     print("kill", flush=True)
     sys.stdin.readline()
     goes_on_by_itself(page, "second", patience=20)
-    expect(page.locator(".members .gone")).to_have_count(1, timeout=10000)
-    expect(page.locator(".live")).to_have_class("live on", timeout=10000)
+    expect(page.locator(".members .gone")).to_have_count(1)
+    expect(page.locator(".live")).to_have_class("live on")
     assert not wrong, wrong
 
 
 with sync_playwright() as playwright:
     chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
-    expect.set_options(timeout=5000)
+    expect.set_options(timeout=30000)
     look(chrome)
     chrome.close()
