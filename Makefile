@@ -1,42 +1,18 @@
-# The tools are pinned in tools/go.mod and built by the go command: nothing has
-# to be installed but Go itself.
+# Tools are pinned in tools/go.mod and built on first use, so Go is the only requirement.
 TOOL := go tool -modfile=tools/go.mod
-# BUF may name a buf of that version that is there already: to build it takes minutes.
+# Building buf takes minutes. Set BUF to an installed buf of the pinned version to skip that.
 BUF  ?= $(TOOL) buf
 
-FUZZTIME ?= 10s
-FAST     := $$(go list ./... | grep -v /e2e)
+FUZZTIME  ?= 10s
+HISTORIES ?= 100000
+KILLS     ?= 200
 
-.DEFAULT_GOAL := help
+# FAST is every package outside e2e/.
+FAST := $$(go list ./... | grep -v /e2e)
 
-.PHONY: all
-all: generate lint build test ## generate, lint, build and test
-
-.PHONY: generate
-generate: ## write the Go code of proto/ and the schema of policies, and what the API promises from now on if it breaks no promise
-	$(BUF) generate
-	go generate ./internal/policy
-	@$(MAKE) --no-print-directory breaking promise
-
-# What the API promises lies beside the tools, so that a clean clone can check it.
+# PROMISE is the protobuf API baseline. It is committed so that a clean clone can check it.
 PROMISE := tools/api.binpb
 BUILD_PROMISE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path proto/admit/forward -o
-
-.PHONY: breaking
-breaking: ## fail if the API breaks what it promises
-	$(BUF) breaking --against $(PROMISE)
-
-.PHONY: promise
-promise: ## write what the API promises, even if that breaks a promise
-	$(BUILD_PROMISE) $(PROMISE)
-
-.PHONY: generate-check
-generate-check: ## fail if the Go code of proto/ and the promise are not what its sources give
-	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && \
-	$(BUF) generate --output "$$out" && \
-	diff -r -q --exclude='*.proto' "$$out/proto" proto && \
-	$(BUILD_PROMISE) "$$out/api.binpb" && \
-	cmp "$$out/api.binpb" $(PROMISE)
 
 # RELEASE is the commit of feature level 1. EXTRACT_RELEASE puts its source in a
 # temporary directory, $release, for the rest of a recipe line.
@@ -45,41 +21,131 @@ EXTRACT_RELEASE = release=$$(mktemp -d) && trap 'rm -rf "$$release"' EXIT && \
 	{ git cat-file -e $(RELEASE) || { echo "commit $(RELEASE) is missing: run git fetch --unshallow" >&2; exit 1; }; } && \
 	git archive $(RELEASE) | tar -x -C "$$release"
 
-.PHONY: api-check
-api-check: ## fail if the exported Go API is incompatible with the level 1 release
-	@$(EXTRACT_RELEASE) && tools/api-check.sh "$$release"
+.DEFAULT_GOAL := help
+
+##@ Development
+
+.PHONY: help
+help: ## list the targets
+	@awk -F ':.*## ' '/^##@/ {print substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-16s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+.PHONY: all
+all: generate lint build test ## generate, lint, build and test
 
 .PHONY: build
 build: ## build admitd and admitctl into bin/
 	go build -o bin/ ./cmd/...
 
-.PHONY: test
-test: ## run all tests but those of e2e/
-	go test $(FAST)
-	go test -tags admit_clock ./internal/clock
+.PHONY: generate
+generate: ## regenerate the protobuf code, the policy schema and the API baseline
+	$(BUF) generate
+	go generate ./internal/policy
+	@$(MAKE) --no-print-directory breaking promise
 
-# RACED are the packages of the programs that start goroutines. Of the scripts of
-# admitctl, which take long, those are raced in which it starts some itself.
+.PHONY: promise
+promise: ## overwrite the protobuf API baseline, accepting breaking changes
+	$(BUILD_PROMISE) $(PROMISE)
+
+.PHONY: e2e
+e2e: ## run only the end-to-end tests, showing their results and skips
+	go test -count=1 -v ./e2e/...
+
+##@ Checks for every change (.ci/run)
+
+# -count=1 because the test cache does not track the binaries that tests build.
+.PHONY: test
+test: ## run all tests; one that needs a missing program is skipped, or fails if CI=true
+	go test -count=1 -timeout 20m ./...
+	go test -count=1 -tags admit_clock ./internal/clock
+	@[ "$$CI" = true ] || echo "Tests that need a missing program, such as nginx, are skipped: go test -v names them, .ci/run installs the programs."
+
+# RACED lists the packages that start goroutines. The admitctl scripts are slow, so only
+# those for its concurrent commands run with the race detector.
 RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/policy ./internal/sidecar ./raftstore/... ./server/...
 
 .PHONY: race
-race: ## test with the race detector what starts goroutines in the programs
+race: ## test the concurrent packages with the race detector
 	go test -race $(RACED)
 	go test -race -run '^TestScripts$$/^(exec|progress|signal|wait|work)' ./cmd/admitctl
 	go test -race -run '^TestImagesAreReadBesideApply$$' ./admission
 
-HISTORIES ?= 100000
+.PHONY: lint
+lint: ## run gofmt, go vet, staticcheck and buf lint
+	@unformatted=$$(gofmt -l .) && test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
+	go vet ./...
+	$(TOOL) staticcheck ./...
+	$(BUF) lint
+
+.PHONY: breaking
+breaking: ## check the protobuf API for breaking changes
+	$(BUF) breaking --against $(PROMISE)
+
+.PHONY: api-check
+api-check: ## check that the exported Go API is compatible with the level 1 release
+	@$(EXTRACT_RELEASE) && tools/api-check.sh "$$release"
+
+.PHONY: generate-check
+generate-check: ## check that the protobuf code and the API baseline are up to date
+	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && \
+	$(BUF) generate --output "$$out" && \
+	diff -r -q --exclude='*.proto' "$$out/proto" proto && \
+	$(BUILD_PROMISE) "$$out/api.binpb" && \
+	cmp "$$out/api.binpb" $(PROMISE)
+
+.PHONY: tidy-check
+tidy-check: ## check that go.mod and tools/go.mod are tidy
+	go mod tidy -diff
+	cd tools && go mod tidy -diff
+
+##@ Nightly checks (need an idle machine)
 
 .PHONY: nightly
-nightly: ## run the heavy tests, and the core's properties in HISTORIES (100000) random histories
+nightly: ## run every target in this group, continuing after a failure
+	$(MAKE) -j1 --keep-going blast faults upgrade-test bench bench-check bench-test properties
+
+E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
+
+.PHONY: blast
+blast: ## check login code latency and provider throughput during a 10,000-message blast
+	$(E2E_BENCH) -run '^$$' -bench BlastVsOTP
+
+.PHONY: faults
+faults: ## run the fault scenarios at full size (KILLS=200 leader kills) and check recovery times
+	$(E2E_BENCH) -run '^TestKill9' -bench . -skip BlastVsOTP -kills $(KILLS)
+
+.PHONY: upgrade-test
+upgrade-test: ## upgrade from the level 1 release and roll back, under load (needs Python, nginx, curl)
+	$(EXTRACT_RELEASE) && go build -C "$$release" -o bin/ ./cmd/... && \
+	CI=true ADMIT_E2E_RELEASE="$$release/bin" go test -count=1 -v -timeout 30m ./e2e/upgrade
+
+.PHONY: bench
+bench: ## run the Go benchmarks, except those of the blast, faults and benchmarks targets
+	go test -run '^$$' -bench . -skip '^BenchmarkCost|^BenchmarkLongest' -benchmem $(FAST)
+
+.PHONY: bench-check
+bench-check: ## compare the core's allocations and instruction counts (needs valgrind) with the baseline
+	go run ./internal/dev/benchcheck
+
+.PHONY: bench-test
+bench-test: ## vet and test the bench/ module, and check that it and its peer modules are tidy
+	cd bench && go vet ./... && go test -count=1 ./...
+	cd bench && go mod tidy -diff
+	cd bench/etcd/server && go mod tidy -diff
+	cd bench/gubernator/server && go mod tidy -diff
+	cd bench/ratelimit/server && go mod tidy -diff
+
+.PHONY: properties
+properties: ## run the large unit tests, and the property tests on HISTORIES=100000 random histories
 	go run ./internal/dev/nightly -histories $(HISTORIES)
 
+##@ On demand
+
 .PHONY: mutants
-mutants: ## break the core one line at a time: some test must mind each
+mutants: ## mutation-test the core: every one-line change must fail a test
 	go run ./internal/dev/mutants
 
 .PHONY: fuzz
-fuzz: ## run each fuzz test for FUZZTIME (10s)
+fuzz: ## run each fuzz test for FUZZTIME=10s
 	@for pkg in $(FAST); do \
 		listed=$$(go test -list '^Fuzz' $$pkg) || exit 1; \
 		for name in $$(echo "$$listed" | grep '^Fuzz'); do \
@@ -88,53 +154,10 @@ fuzz: ## run each fuzz test for FUZZTIME (10s)
 		done; \
 	done
 
-.PHONY: bench
-bench: ## run the benchmarks, those of benchmarks aside
-	go test -run '^$$' -bench . -skip '^BenchmarkCost|^BenchmarkLongest' -benchmem $(FAST)
-
-.PHONY: bench-check
-bench-check: ## fail if the core's allocations or instructions (by valgrind) are not those of its baseline
-	go run ./internal/dev/benchcheck
-
 .PHONY: benchmarks
-benchmarks: ## measure what the core costs and write it into docs/benchmarks.md (wants an idle machine)
+benchmarks: ## benchmark the core and update docs/benchmarks.md (needs an idle machine)
 	go run ./internal/dev/benchmarks
 
 .PHONY: bench-peers
-bench-peers: ## measure admit beside others, as ARGS say, and write it into docs/benchmarks.md (wants an idle machine)
+bench-peers: ## compare admit with other systems and update docs/benchmarks.md (flags in ARGS)
 	cd bench && go run . $(ARGS)
-
-.PHONY: e2e
-e2e: ## run the real binaries against real workers (needs Python and nginx)
-	go test -count=1 -v ./e2e/...
-
-.PHONY: upgrade-test
-upgrade-test: ## upgrade a cluster from the level 1 release and roll it back, under load (needs Python, nginx and curl)
-	$(EXTRACT_RELEASE) && go build -C "$$release" -o bin/ ./cmd/... && \
-	CI=true ADMIT_E2E_RELEASE="$$release/bin" go test -count=1 -v -timeout 30m ./e2e/upgrade
-
-KILLS ?= 200
-
-.PHONY: faults
-faults: ## the tests of clusters under faults at full size: KILLS (200) leader kills, transfers, rolling restart, a million entries
-	ADMIT_E2E_KILLS=$(KILLS) go test -count=1 -v -timeout 2h -run '^(TestLeaderKills|TestTransfers|TestRollingRestart|TestReadyWithManyEntries|TestFaults|TestWrongClock)$$' ./e2e
-
-.PHONY: lint
-lint: ## gofmt, go vet, staticcheck and buf lint
-	@unformatted=$$(gofmt -l .) && test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
-	go vet ./...
-	$(TOOL) staticcheck ./...
-	$(BUF) lint
-
-.PHONY: tidy-check
-tidy-check: ## fail if a go.mod is not tidy
-	go mod tidy -diff
-	cd tools && go mod tidy -diff
-	cd bench && go mod tidy -diff
-	cd bench/etcd/server && go mod tidy -diff
-	cd bench/gubernator/server && go mod tidy -diff
-	cd bench/ratelimit/server && go mod tidy -diff
-
-.PHONY: help
-help: ## print this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "%-16s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
