@@ -23,19 +23,18 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// DecisionSource is who decided.
+// DecisionSource is the component that made a decision.
 type DecisionSource int32
 
 const (
-	// Not told: the cluster.
+	// Unset; treat as DECISION_SOURCE_CLUSTER.
 	DecisionSource_DECISION_SOURCE_UNSPECIFIED DecisionSource = 0
 	// The cluster.
 	DecisionSource_DECISION_SOURCE_CLUSTER DecisionSource = 1
-	// A sidecar, from tokens that the cluster gave it. `shedding` is the latest
-	// known, with its `age`.
+	// A sidecar, using leased tokens. `shedding` is a cached copy; see its `age`.
 	DecisionSource_DECISION_SOURCE_SHARE DecisionSource = 2
-	// A sidecar that can't reach the cluster, as the policy's `on_loss` says.
-	// `shedding` is the latest known, with its `age`.
+	// A sidecar that cannot reach the cluster, following the policy's `on_loss`.
+	// `shedding` is a cached copy; see its `age`.
 	DecisionSource_DECISION_SOURCE_FALLBACK DecisionSource = 3
 )
 
@@ -85,59 +84,53 @@ func (DecisionSource) EnumDescriptor() ([]byte, []int) {
 // AcquireRequest asks for one permit.
 type AcquireRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The capacity domain to be admitted to. Required; 1 to 64 of
-	// `A-Z a-z 0-9 . _ -`, unknown pools are NOT_FOUND.
+	// The pool. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`. An unknown pool is
+	// NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// On whose behalf. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
+	// The tenant. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// What the work is, up to 128 of the characters of `tenant`; the policy maps
-	// it to a lane. Empty means the tenant's own lane. A category that the pool
-	// does not map is INVALID_ARGUMENT with UNKNOWN_CATEGORY.
+	// The type of work, which the policy maps to a lane. Up to 128 characters as
+	// in `tenant`. Empty means the tenant's default lane. An unmapped category is
+	// INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// Tokens to take from each bucket that charges COST. Absent means 1. From 1
-	// to 2^53, with dry_run also 0; anything else is INVALID_ARGUMENT.
+	// Tokens to take from each bucket that charges COST. Defaults to 1. From 1 to
+	// 2^53, with dry_run also 0; anything else is INVALID_ARGUMENT.
 	Cost *int64 `protobuf:"varint,4,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
-	// How long the permit lives unless renewed, 1 s to 24 h. Absent means the
-	// pool's permit_ttl.
+	// Time to live of the permit, 1 s to 24 h. Defaults to the pool's permit_ttl.
 	Ttl *durationpb.Duration `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// How long to wait in line where it can't be granted at once, 0 to 60 s.
-	// Absent means 0: answer at once. The wait ends 200 ms before the call's own
-	// deadline.
+	// How long to queue if the request cannot be granted now, 0 to 60 s. Defaults
+	// to 0 (no wait). The wait ends 200 ms before the call's deadline.
 	MaxWait *durationpb.Duration `protobuf:"bytes,6,opt,name=max_wait,json=maxWait,proto3" json:"max_wait,omitempty"`
-	// Names what only so many permits of the tenant may hold at once, as many as
-	// the pool's lock_max_active. Up to 128 of the characters of `tenant`. Empty
-	// means no lock.
+	// A lock that at most lock_max_active of the tenant's permits can hold
+	// concurrently. Up to 128 characters as in `tenant`. Empty means no lock.
 	LockKey string `protobuf:"bytes,7,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
-	// Names the job, whoever sends it: the tenant has at most one live permit for
-	// it, and none after a Release with DONE for the pool's done_retention. Up to
-	// 128 of the characters of `tenant`. Empty means that every request is a job
-	// of its own.
+	// Identifies the job across callers. The tenant gets at most one live permit
+	// for it, and none for the pool's done_retention after a Release with DONE.
+	// Up to 128 characters as in `tenant`. Empty disables deduplication.
 	DedupeKey string `protobuf:"bytes,8,opt,name=dedupe_key,json=dedupeKey,proto3" json:"dedupe_key,omitempty"`
-	// Names this call, so that a retry has the effect of one call. Up to 256
-	// bytes, unique within the tenant for 10 minutes of cluster time. Empty
-	// means that a retry is a new call. The same id with another body,
-	// max_wait, issued_at and backlog aside, is FAILED_PRECONDITION with
-	// REQUEST_MISMATCH.
+	// Idempotency key. Up to 256 bytes, unique within the tenant for 10 minutes
+	// of cluster time. If empty, a retry is a new call. Reusing the ID with
+	// different fields (other than max_wait, issued_at and backlog) is
+	// FAILED_PRECONDITION (REQUEST_MISMATCH).
 	RequestId string `protobuf:"bytes,9,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// When the call was first sent, by the caller's clock; the same in each retry.
-	// A request_id is known for 10 minutes: what was issued before that is
-	// FAILED_PRECONDITION with STALE_REQUEST, and not a new call by mistake.
-	// Absent means that nothing of the kind is checked.
+	// When the call was first sent, by the caller's clock; keep it across
+	// retries. Request IDs are retained for 10 minutes, so an older request is
+	// FAILED_PRECONDITION (STALE_REQUEST) instead of being granted twice. Unset
+	// skips this check.
 	IssuedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=issued_at,json=issuedAt,proto3" json:"issued_at,omitempty"`
-	// Take tokens and no slot. The permit is SPENT: there is nothing to release,
-	// unless `settle` is set. lock_key and dedupe_key need `settle` then, else
-	// they are INVALID_ARGUMENT.
+	// Take bucket tokens but no slot. Unless `settle` is set, the permit is SPENT
+	// and needs no Release, and lock_key and dedupe_key are INVALID_ARGUMENT.
 	RateOnly bool `protobuf:"varint,11,opt,name=rate_only,json=rateOnly,proto3" json:"rate_only,omitempty"`
-	// With rate_only: grant a permit that lives for the ttl all the same, to tell
-	// the actual_cost by. It holds no slot. INVALID_ARGUMENT without rate_only.
+	// Keep a rate_only permit live for its ttl, so that Release can report
+	// actual_cost. It holds no slot. INVALID_ARGUMENT without rate_only.
 	Settle bool `protobuf:"varint,12,opt,name=settle,proto3" json:"settle,omitempty"`
-	// How much waits behind this in the caller's own queue, up to 2^53: counts as a
-	// ReportDemand, whatever the decision. 0 means not told.
+	// The backlog behind this request in the caller's queue, up to 2^53. Acts as
+	// a ReportDemand regardless of the decision. 0 means not reported.
 	Backlog int64 `protobuf:"varint,13,opt,name=backlog,proto3" json:"backlog,omitempty"`
-	// Who asks, shown to operators beside the permit. Up to 128 bytes; optional.
+	// Identifies the worker to operators. Optional; up to 128 bytes.
 	WorkerId string `protobuf:"bytes,14,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// Decide and explain, but change nothing and don't wait. What would be granted
-	// is `would_grant`.
+	// Evaluate the request without changing state or waiting. A grant is returned
+	// as `would_grant`.
 	DryRun        bool `protobuf:"varint,15,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -278,16 +271,16 @@ func (x *AcquireRequest) GetDryRun() bool {
 	return false
 }
 
-// AcquireResponse is the answer to one AcquireRequest.
+// AcquireResponse is the result of one AcquireRequest.
 type AcquireResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Granted with a permit, or shed with a reason.
 	Decision *Decision `protobuf:"bytes,1,opt,name=decision,proto3" json:"decision,omitempty"`
-	// The state of the lanes, and what of the caller's tenant is held.
+	// Lane status and the held demand of the caller's tenant.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// Where in the replicated log it was decided. Absent where a sidecar decided.
+	// The log position of the decision. Unset if a sidecar decided.
 	Decided *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
-	// Who decided.
+	// The component that made the decision.
 	Source        DecisionSource `protobuf:"varint,4,opt,name=source,proto3,enum=admit.v1.DecisionSource" json:"source,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -351,7 +344,7 @@ func (x *AcquireResponse) GetSource() DecisionSource {
 	return DecisionSource_DECISION_SOURCE_UNSPECIFIED
 }
 
-// BatchAcquireRequest asks for many permits, each on its own.
+// BatchAcquireRequest holds independent Acquire requests.
 type BatchAcquireRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 1000 requests; they may name different pools and tenants.
@@ -397,10 +390,10 @@ func (x *BatchAcquireRequest) GetRequests() []*AcquireRequest {
 	return nil
 }
 
-// BatchAcquireResponse answers each request of a batch, in order.
+// BatchAcquireResponse has a result for each request of a batch, in order.
 type BatchAcquireResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One result for each request, in the order of the requests.
+	// One result for each request, in request order.
 	Results       []*BatchAcquireResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -443,7 +436,7 @@ func (x *BatchAcquireResponse) GetResults() []*BatchAcquireResult {
 	return nil
 }
 
-// BatchAcquireResult is the answer to one request of a batch.
+// BatchAcquireResult is the result of one request of a batch.
 type BatchAcquireResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Exactly one is set.
@@ -517,7 +510,7 @@ type isBatchAcquireResult_Result interface {
 }
 
 type BatchAcquireResult_Response struct {
-	// What Acquire would have answered.
+	// The Acquire response.
 	Response *AcquireResponse `protobuf:"bytes,1,opt,name=response,proto3,oneof"`
 }
 
@@ -534,10 +527,10 @@ func (*BatchAcquireResult_Error) isBatchAcquireResult_Result() {}
 // RenewRequest extends permits.
 type RenewRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1000 tokens, as given with the permits. One that was never given out
-	// is LEASE_LOST; one that can't be read is INVALID_ARGUMENT.
+	// 1 to 1000 permit tokens. An unknown token returns LEASE_LOST; a malformed
+	// one is INVALID_ARGUMENT.
 	Tokens []string `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
-	// New time to live from now, 1 s to 24 h. Absent means each permit's own.
+	// New time to live from now, 1 s to 24 h. Defaults to each permit's ttl.
 	Ttl           *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -587,15 +580,15 @@ func (x *RenewRequest) GetTtl() *durationpb.Duration {
 	return nil
 }
 
-// RenewResponse answers each token of a RenewRequest, in order.
+// RenewResponse has a result for each token of a RenewRequest, in order.
 type RenewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One result for each token, in the order of the tokens.
+	// One result for each token, in token order.
 	Results []*RenewResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
-	// The state of the lanes of the first token's pool, and what of that
-	// permit's tenant is held. Absent if no token names a known permit.
+	// Lane status and held demand for the first permit's pool and tenant. Unset
+	// if no token matches a known permit.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -652,13 +645,13 @@ func (x *RenewResponse) GetDecided() *LogPosition {
 	return nil
 }
 
-// RenewResult says what became of one token.
+// RenewResult is the result for one permit token.
 type RenewResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// RENEWED, ALREADY_RELEASED, LEASE_LOST or CANCELLED. A CANCELLED claim
 	// keeps its slot, but its entry is gone: the work may stop.
 	Result LeaseResult `protobuf:"varint,1,opt,name=result,proto3,enum=admit.v1.LeaseResult" json:"result,omitempty"`
-	// With RENEWED: the time until the permit expires. Absent otherwise.
+	// With RENEWED: the time until the permit expires. Unset otherwise.
 	ExpiresIn     *durationpb.Duration `protobuf:"bytes,2,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -708,19 +701,20 @@ func (x *RenewResult) GetExpiresIn() *durationpb.Duration {
 	return nil
 }
 
-// ReleaseRequest gives a permit back.
+// ReleaseRequest releases a permit.
 type ReleaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The permit's token. Required; one that can't be read is INVALID_ARGUMENT.
+	// The permit token. Required; a malformed token is INVALID_ARGUMENT.
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	// How the work ended. Unspecified means DONE.
 	Outcome Outcome `protobuf:"varint,2,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
-	// What the work really cost, where `cost` was an estimate: 0 to 2^53. Unspent
-	// tokens return to the buckets that charged COST, unless they have already
-	// refilled; an overspend becomes debt of at most one capacity. Absent leaves the estimate.
+	// The actual cost if `cost` was an estimate, 0 to 2^53. Unspent tokens are
+	// refunded to the buckets that charged COST, unless they have already
+	// refilled. Overspending becomes debt of at most one capacity. Unset keeps
+	// the estimate.
 	ActualCost *int64 `protobuf:"varint,3,opt,name=actual_cost,json=actualCost,proto3,oneof" json:"actual_cost,omitempty"`
-	// With THROTTLED: how long the provider asked to wait, 0 to 366 d, cut to
-	// the pool's max_pause. Absent means 1 s, doubling while throttles go on.
+	// With THROTTLED: the delay the provider requested, 0 to 366 d, capped at the
+	// pool's max_pause. Defaults to 1 s, doubling while throttling continues.
 	// INVALID_ARGUMENT with any other outcome.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	// With THROTTLED: the bucket to pause, one that the permit charged. Empty
@@ -810,18 +804,18 @@ func (x *ReleaseRequest) GetResult() Finding {
 	return Finding_FINDING_UNSPECIFIED
 }
 
-// ReleaseResponse says what became of the permit.
+// ReleaseResponse is the result of a Release.
 type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// RELEASED, ALREADY_RELEASED, LEASE_LOST or CANCELLED. With CANCELLED the
 	// entry had been unscheduled or replaced: the slot is free now, and the
 	// outcome was not counted.
 	Result LeaseResult `protobuf:"varint,1,opt,name=result,proto3,enum=admit.v1.LeaseResult" json:"result,omitempty"`
-	// The state of the lanes, and what of the permit's tenant is held. Absent if
-	// the token names no known permit. A released or (from feature level 2) expired
-	// permit stays known for 10 minutes, within limits.ended_permits.
+	// Lane status and the held demand of the permit's tenant. Unset if the token
+	// names no known permit. A released or (from feature level 2) expired permit
+	// stays known for 10 minutes, within limits.ended_permits.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
 	// The claim did not charge the bucket that the request named, and was released
 	// as if it had named none. Correct the name.
@@ -888,10 +882,10 @@ func (x *ReleaseResponse) GetBucketIgnored() bool {
 	return false
 }
 
-// BatchReleaseRequest gives many permits back, each on its own.
+// BatchReleaseRequest holds independent Release requests.
 type BatchReleaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 1000 requests; their permits may be of different pools and tenants.
+	// 1 to 1000 requests; the permits may belong to different pools and tenants.
 	Requests      []*ReleaseRequest `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -934,10 +928,10 @@ func (x *BatchReleaseRequest) GetRequests() []*ReleaseRequest {
 	return nil
 }
 
-// BatchReleaseResponse answers each request of a batch, in order.
+// BatchReleaseResponse has a result for each request of a batch, in order.
 type BatchReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One result for each request, in the order of the requests.
+	// One result for each request, in request order.
 	Results       []*BatchReleaseResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -980,7 +974,7 @@ func (x *BatchReleaseResponse) GetResults() []*BatchReleaseResult {
 	return nil
 }
 
-// BatchReleaseResult is the answer to one request of a batch.
+// BatchReleaseResult is the result of one request of a batch.
 type BatchReleaseResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Exactly one is set.
@@ -1054,13 +1048,13 @@ type isBatchReleaseResult_Result interface {
 }
 
 type BatchReleaseResult_Response struct {
-	// What Release would have answered.
+	// The Release response.
 	Response *ReleaseResponse `protobuf:"bytes,1,opt,name=response,proto3,oneof"`
 }
 
 type BatchReleaseResult_Error struct {
-	// The permit could not be given back as asked, for example because it did not
-	// charge the bucket to pause. The other requests of the batch are not affected.
+	// The release failed, for example because the permit did not charge the
+	// bucket to pause. Other requests in the batch are not affected.
 	Error *ItemError `protobuf:"bytes,2,opt,name=error,proto3,oneof"`
 }
 
@@ -1073,37 +1067,36 @@ type NextDueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool whose entries to claim. Required; unknown pools are NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The most entries to claim, 1 to 1000. 0 means 1.
+	// Maximum entries to claim, 1 to 1000. 0 means 1.
 	MaxItems int32 `protobuf:"varint,2,opt,name=max_items,json=maxItems,proto3" json:"max_items,omitempty"`
-	// How long to hold the call open while nothing can be claimed, 0 to 60 s.
-	// Absent means 0: answer at once. The wait ends 200 ms before the call's
-	// own deadline.
+	// How long to long-poll while nothing can be claimed, 0 to 60 s. Defaults to
+	// 0 (no wait). The wait ends 200 ms before the call's deadline.
 	MaxWait *durationpb.Duration `protobuf:"bytes,3,opt,name=max_wait,json=maxWait,proto3" json:"max_wait,omitempty"`
-	// How long each claim lives unless renewed, 1 s to 24 h. Absent means the
-	// pool's permit_ttl.
+	// Time to live of each claim, 1 s to 24 h. Defaults to the pool's permit_ttl.
 	Ttl *durationpb.Duration `protobuf:"bytes,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// Who asks, shown to operators beside the claims. Up to 128 bytes; optional.
+	// Identifies the worker to operators. Optional; up to 128 bytes.
 	WorkerId string `protobuf:"bytes,5,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// Claim from these lanes only, at most 16. Empty means all. A lane that the
 	// pool does not have is INVALID_ARGUMENT.
 	Lanes []string `protobuf:"bytes,6,rep,name=lanes,proto3" json:"lanes,omitempty"`
-	// Names this call, as in AcquireRequest, unique within the pool.
+	// Idempotency key as in AcquireRequest, unique within the pool.
 	RequestId string `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How many held tenants `shedding` may list, 1 to 1000. 0 means 16.
 	HeldRows int32 `protobuf:"varint,8,opt,name=held_rows,json=heldRows,proto3" json:"held_rows,omitempty"`
-	// Claim this tenant's entries only, 1 to 128 of `A-Z a-z 0-9 . _ : / -`. Empty
-	// means anybody's. A tenant that is not known has no entries, which is no error.
+	// Claim only this tenant's entries; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
+	// Empty means all tenants. An unknown tenant has no entries and is not an
+	// error.
 	Tenant string `protobuf:"bytes,9,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// From the name of a lane to the most permits that this call takes in it, 0 to
-	// 1000: what the worker can do with just now, such as room in a queue of its
-	// own. At most 16; a lane that the pool does not have is INVALID_ARGUMENT. A lane
-	// that is not named has no such limit. What is left is told as CYCLE_CAP.
+	// Maximum permits this call takes per lane, 0 to 1000, for example the free
+	// space in the worker's queue. At most 16 lanes; an unknown lane is
+	// INVALID_ARGUMENT. Omitted lanes are unlimited. Remaining entries are
+	// reported as CYCLE_CAP.
 	LaneLimits map[string]int64 `protobuf:"bytes,10,rep,name=lane_limits,json=laneLimits,proto3" json:"lane_limits,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// Who polls of a fleet that divides the work among its machines. Absent means
-	// that only the tenants' own limits hold.
+	// The polling node and its share of a partitioned fleet. Unset means no
+	// per-node limit.
 	Node *NodeShare `protobuf:"bytes,11,opt,name=node,proto3" json:"node,omitempty"`
-	// Take batches where the lane has them (Lane.batch): several claims under one
-	// permit, see Claim.batch. Without it a lane that has batches only gives nothing
+	// Accept batches (several claims under one permit) from lanes that set
+	// Lane.batch; see Claim.batch. If false, batch-only lanes return nothing
 	// (BATCH_ONLY).
 	Batch         bool `protobuf:"varint,12,opt,name=batch,proto3" json:"batch,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1224,18 +1217,17 @@ func (x *NextDueRequest) GetBatch() bool {
 	return false
 }
 
-// NodeShare is a machine's part of a fleet's work. Of each tenant the machine may
-// hold at most ceil(max_active * owned / total) live permits that were claimed
-// under its id; the rest is held with NODE_CAP. A tenant without max_active has no
-// such limit. Permits keep the id that they were claimed under, whatever later
-// calls say.
+// NodeShare is one machine's share of a partitioned fleet. Per tenant, at most
+// ceil(max_active * owned / total) live permits can be claimed under its ID;
+// further entries are held with NODE_CAP. Tenants without max_active are not
+// limited. A permit keeps the ID it was claimed under.
 type NodeShare struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the machine. Required; up to 128 bytes, unique in the fleet.
+	// The machine ID. Required; up to 128 bytes, unique in the fleet.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// How many parts it owns, 1 to total.
+	// Partitions this machine owns, 1 to total.
 	Owned int64 `protobuf:"varint,2,opt,name=owned,proto3" json:"owned,omitempty"`
-	// How many parts there are, 1 to 10,000.
+	// Total partitions, 1 to 10,000.
 	Total         int64 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1295,16 +1287,16 @@ func (x *NodeShare) GetTotal() int64 {
 // NextDueResponse holds the claims.
 type NextDueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What was claimed, in the order of dispatch. Empty if nothing could be.
+	// The claims, in dispatch order. May be empty.
 	Claims []*Claim `protobuf:"bytes,1,rep,name=claims,proto3" json:"claims,omitempty"`
-	// The state of the lanes, and who was held back and why.
+	// Lane status, and the held tenants with their reasons.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// The time until the earliest entry that is not due yet. Absent if there is
+	// The time until the earliest entry that is not due yet. Unset if there is
 	// none.
 	NextDueIn *durationpb.Duration `protobuf:"bytes,3,opt,name=next_due_in,json=nextDueIn,proto3" json:"next_due_in,omitempty"`
 	// The claims are those of an earlier call with this request_id.
 	Replayed bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,5,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1375,18 +1367,18 @@ func (x *NextDueResponse) GetDecided() *LogPosition {
 	return nil
 }
 
-// ReportDemandRequest says what waits elsewhere.
+// ReportDemandRequest reports an external backlog.
 type ReportDemandRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool that the work is for. Required; unknown pools are NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Whose work it is. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
+	// The tenant. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// What the work is, as in AcquireRequest.
+	// The type of work, as in AcquireRequest.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// How much waits, 0 to 2^53. 0 takes an earlier report back.
+	// The backlog size, 0 to 2^53. 0 withdraws an earlier report.
 	Backlog int64 `protobuf:"varint,4,opt,name=backlog,proto3" json:"backlog,omitempty"`
-	// How long the report holds, 1 ms to 60 s. Absent means 5 s.
+	// How long the report is valid, 1 ms to 60 s. Defaults to 5 s.
 	Ttl           *durationpb.Duration `protobuf:"bytes,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1457,12 +1449,12 @@ func (x *ReportDemandRequest) GetTtl() *durationpb.Duration {
 	return nil
 }
 
-// ReportDemandResponse says how the pool stands.
+// ReportDemandResponse returns the pool's status.
 type ReportDemandResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The state of the lanes, and what of the caller's tenant is held.
+	// Lane status and the held demand of the caller's tenant.
 	Shedding *Shedding `protobuf:"bytes,1,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,2,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -32,69 +32,68 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// AdmissionService is what workers call before, during and after a piece of
-// work. Any node takes any call; no client library is needed.
+// AdmissionService grants, renews and releases permits. Any node accepts any
+// call, and no client library is required.
 //
-// A refusal is not an error: Acquire and NextDue answer OK with a reason, a
-// time to come back and the state of the lanes. A gRPC error means that the
-// request could not be decided at all; every one carries an ErrorInfo whose
-// reason is a name of ErrorReason without its prefix.
+// A denial is not an error: Acquire and NextDue return OK with a reason, a
+// retry delay and the lane status. A gRPC error means the request could not be
+// decided. Every error carries an ErrorInfo whose reason is an ErrorReason name
+// without its prefix.
 type AdmissionServiceClient interface {
-	// Acquire asks for one permit. Headroom, buckets, lane and fairness are
-	// checked and charged together or not at all: a refusal changes nothing.
+	// Acquire requests one permit. Concurrency limits, buckets, lane rules and
+	// fairness are checked and charged atomically; a denial changes nothing.
 	//
-	// With max_wait a request that can't be granted now waits in fair order, and
-	// the call is held open until it is granted or the wait is over; the answer is
-	// then a refusal for the reason of that moment. NEVER_GRANTABLE, DUPLICATE,
-	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY are told at once:
-	// waiting would not help.
+	// With max_wait, a request that cannot be granted now is queued in fair
+	// order. The call blocks until the grant, or until the wait ends and it is
+	// denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE,
+	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return
+	// immediately.
 	//
-	// Idempotent with a request_id: the retried call returns the first call's
-	// permit with `replayed` set, or goes on waiting in the first call's place. A
-	// refusal is not remembered. A waiter whose caller is lost keeps its place for
-	// 5 s for a retry with the same request_id; without one it ends at once.
+	// Idempotent with a request_id: a retry returns the original permit with
+	// `replayed` set, or resumes the original queue position. Denials are not
+	// remembered. If the caller disconnects, a queued request with a request_id
+	// keeps its position for 5 s; one without is removed immediately.
 	//
-	// Errors: INVALID_ARGUMENT (a field, UNKNOWN_CATEGORY), NOT_FOUND
+	// Errors: INVALID_ARGUMENT (INVALID_FIELD, UNKNOWN_CATEGORY), NOT_FOUND
 	// (POOL_NOT_FOUND), FAILED_PRECONDITION (REQUEST_MISMATCH, STALE_REQUEST),
-	// UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED: the server, not your limits).
+	// UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED: server load, not a policy
+	// limit).
 	Acquire(ctx context.Context, in *AcquireRequest, opts ...grpc.CallOption) (*AcquireResponse, error)
-	// BatchAcquire decides up to 1000 requests, each on its own: some may be
-	// granted while others are shed or refused. Results keep the order of the
-	// requests. A malformed request fails the whole call before anything is
-	// decided; the error names it (`requests[3].cost`). Where some wait, the call
-	// waits for all of them.
+	// BatchAcquire decides up to 1000 requests independently and returns results
+	// in request order. A malformed request fails the whole call before anything
+	// is decided, and the error names it (`requests[3].cost`). If any requests
+	// are queued, the call waits for all of them.
 	BatchAcquire(ctx context.Context, in *BatchAcquireRequest, opts ...grpc.CallOption) (*BatchAcquireResponse, error)
-	// Renew extends live permits: a permit expires at the later of its present
-	// expiry and now + ttl. A permit that has expired is LEASE_LOST and never
-	// comes back. Renewing twice is harmless.
+	// Renew extends live permits to the later of their current expiry and now +
+	// ttl. An expired permit returns LEASE_LOST and cannot be revived. Safe to
+	// retry.
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
-	// Release gives a permit back and says how the work ended. Idempotent: a
-	// second Release says ALREADY_RELEASED and changes nothing.
+	// Release ends a permit and reports the outcome of the work. Idempotent: a
+	// second Release returns ALREADY_RELEASED and changes nothing.
 	Release(ctx context.Context, in *ReleaseRequest, opts ...grpc.CallOption) (*ReleaseResponse, error)
-	// BatchRelease gives back up to 1000 permits, each on its own: Release for each
-	// request, in order. Results keep the order of the requests. A malformed request
-	// fails the whole call before anything is given back; the error names it
-	// (`requests[3].token`). Sending it again is as harmless as with Release.
+	// BatchRelease releases up to 1000 permits independently, in order, and
+	// returns results in request order. A malformed request fails the whole call
+	// before anything is released, and the error names it (`requests[3].token`).
+	// Safe to retry.
 	BatchRelease(ctx context.Context, in *BatchReleaseRequest, opts ...grpc.CallOption) (*BatchReleaseResponse, error)
-	// NextDue claims up to max_items entries that are due, in fair order: lanes
-	// first, then tenants by weight, then each tenant's routes in turn. Each
-	// claim holds its own permit. With max_wait the call is held open until
-	// something can be claimed; an idle poll costs the cluster nothing.
+	// NextDue claims up to max_items due entries in fair order: by lane, then by
+	// tenant weight, then round-robin over each tenant's routes. Each claim holds
+	// its own permit. With max_wait the call long-polls until an entry can be
+	// claimed; an idle poll writes nothing to the log.
 	//
-	// Idempotent with a request_id: the retried call returns those of its claims
-	// that are still live, with `replayed` set.
+	// Idempotent with a request_id: a retry returns the original claims that are
+	// still live, with `replayed` set.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
 	// (REQUEST_MISMATCH), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
 	NextDue(ctx context.Context, in *NextDueRequest, opts ...grpc.CallOption) (*NextDueResponse, error)
-	// ReportDemand says what waits in a queue that admit does not own, so that
-	// its tenant is reckoned with: an entitled tenant's free slots are kept for
-	// it, and lower lanes yield to it. The report holds until its ttl is over or
-	// the next one of the same tenant and lane. One report in a second is enough:
-	// a further one within it is answered when its turn comes, or at once where it
-	// says what the last one said or a newer one takes its place.
+	// ReportDemand reports the backlog of an external queue, so that free slots
+	// are reserved for an entitled tenant and lower lanes yield to it. A report
+	// lasts until its ttl or the next report for the same tenant and lane. One
+	// report per second is enough. Additional reports are delayed until their
+	// turn, unless they repeat the last report or a newer one supersedes them.
 	//
-	// Errors: as Acquire, REQUEST_MISMATCH and STALE_REQUEST aside.
+	// Errors: as for Acquire, except REQUEST_MISMATCH and STALE_REQUEST.
 	ReportDemand(ctx context.Context, in *ReportDemandRequest, opts ...grpc.CallOption) (*ReportDemandResponse, error)
 }
 
@@ -180,69 +179,68 @@ func (c *admissionServiceClient) ReportDemand(ctx context.Context, in *ReportDem
 // All implementations must embed UnimplementedAdmissionServiceServer
 // for forward compatibility.
 //
-// AdmissionService is what workers call before, during and after a piece of
-// work. Any node takes any call; no client library is needed.
+// AdmissionService grants, renews and releases permits. Any node accepts any
+// call, and no client library is required.
 //
-// A refusal is not an error: Acquire and NextDue answer OK with a reason, a
-// time to come back and the state of the lanes. A gRPC error means that the
-// request could not be decided at all; every one carries an ErrorInfo whose
-// reason is a name of ErrorReason without its prefix.
+// A denial is not an error: Acquire and NextDue return OK with a reason, a
+// retry delay and the lane status. A gRPC error means the request could not be
+// decided. Every error carries an ErrorInfo whose reason is an ErrorReason name
+// without its prefix.
 type AdmissionServiceServer interface {
-	// Acquire asks for one permit. Headroom, buckets, lane and fairness are
-	// checked and charged together or not at all: a refusal changes nothing.
+	// Acquire requests one permit. Concurrency limits, buckets, lane rules and
+	// fairness are checked and charged atomically; a denial changes nothing.
 	//
-	// With max_wait a request that can't be granted now waits in fair order, and
-	// the call is held open until it is granted or the wait is over; the answer is
-	// then a refusal for the reason of that moment. NEVER_GRANTABLE, DUPLICATE,
-	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY are told at once:
-	// waiting would not help.
+	// With max_wait, a request that cannot be granted now is queued in fair
+	// order. The call blocks until the grant, or until the wait ends and it is
+	// denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE,
+	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return
+	// immediately.
 	//
-	// Idempotent with a request_id: the retried call returns the first call's
-	// permit with `replayed` set, or goes on waiting in the first call's place. A
-	// refusal is not remembered. A waiter whose caller is lost keeps its place for
-	// 5 s for a retry with the same request_id; without one it ends at once.
+	// Idempotent with a request_id: a retry returns the original permit with
+	// `replayed` set, or resumes the original queue position. Denials are not
+	// remembered. If the caller disconnects, a queued request with a request_id
+	// keeps its position for 5 s; one without is removed immediately.
 	//
-	// Errors: INVALID_ARGUMENT (a field, UNKNOWN_CATEGORY), NOT_FOUND
+	// Errors: INVALID_ARGUMENT (INVALID_FIELD, UNKNOWN_CATEGORY), NOT_FOUND
 	// (POOL_NOT_FOUND), FAILED_PRECONDITION (REQUEST_MISMATCH, STALE_REQUEST),
-	// UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED: the server, not your limits).
+	// UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED: server load, not a policy
+	// limit).
 	Acquire(context.Context, *AcquireRequest) (*AcquireResponse, error)
-	// BatchAcquire decides up to 1000 requests, each on its own: some may be
-	// granted while others are shed or refused. Results keep the order of the
-	// requests. A malformed request fails the whole call before anything is
-	// decided; the error names it (`requests[3].cost`). Where some wait, the call
-	// waits for all of them.
+	// BatchAcquire decides up to 1000 requests independently and returns results
+	// in request order. A malformed request fails the whole call before anything
+	// is decided, and the error names it (`requests[3].cost`). If any requests
+	// are queued, the call waits for all of them.
 	BatchAcquire(context.Context, *BatchAcquireRequest) (*BatchAcquireResponse, error)
-	// Renew extends live permits: a permit expires at the later of its present
-	// expiry and now + ttl. A permit that has expired is LEASE_LOST and never
-	// comes back. Renewing twice is harmless.
+	// Renew extends live permits to the later of their current expiry and now +
+	// ttl. An expired permit returns LEASE_LOST and cannot be revived. Safe to
+	// retry.
 	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
-	// Release gives a permit back and says how the work ended. Idempotent: a
-	// second Release says ALREADY_RELEASED and changes nothing.
+	// Release ends a permit and reports the outcome of the work. Idempotent: a
+	// second Release returns ALREADY_RELEASED and changes nothing.
 	Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error)
-	// BatchRelease gives back up to 1000 permits, each on its own: Release for each
-	// request, in order. Results keep the order of the requests. A malformed request
-	// fails the whole call before anything is given back; the error names it
-	// (`requests[3].token`). Sending it again is as harmless as with Release.
+	// BatchRelease releases up to 1000 permits independently, in order, and
+	// returns results in request order. A malformed request fails the whole call
+	// before anything is released, and the error names it (`requests[3].token`).
+	// Safe to retry.
 	BatchRelease(context.Context, *BatchReleaseRequest) (*BatchReleaseResponse, error)
-	// NextDue claims up to max_items entries that are due, in fair order: lanes
-	// first, then tenants by weight, then each tenant's routes in turn. Each
-	// claim holds its own permit. With max_wait the call is held open until
-	// something can be claimed; an idle poll costs the cluster nothing.
+	// NextDue claims up to max_items due entries in fair order: by lane, then by
+	// tenant weight, then round-robin over each tenant's routes. Each claim holds
+	// its own permit. With max_wait the call long-polls until an entry can be
+	// claimed; an idle poll writes nothing to the log.
 	//
-	// Idempotent with a request_id: the retried call returns those of its claims
-	// that are still live, with `replayed` set.
+	// Idempotent with a request_id: a retry returns the original claims that are
+	// still live, with `replayed` set.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
 	// (REQUEST_MISMATCH), UNAVAILABLE, RESOURCE_EXHAUSTED (OVERLOADED).
 	NextDue(context.Context, *NextDueRequest) (*NextDueResponse, error)
-	// ReportDemand says what waits in a queue that admit does not own, so that
-	// its tenant is reckoned with: an entitled tenant's free slots are kept for
-	// it, and lower lanes yield to it. The report holds until its ttl is over or
-	// the next one of the same tenant and lane. One report in a second is enough:
-	// a further one within it is answered when its turn comes, or at once where it
-	// says what the last one said or a newer one takes its place.
+	// ReportDemand reports the backlog of an external queue, so that free slots
+	// are reserved for an entitled tenant and lower lanes yield to it. A report
+	// lasts until its ttl or the next report for the same tenant and lane. One
+	// report per second is enough. Additional reports are delayed until their
+	// turn, unless they repeat the last report or a newer one supersedes them.
 	//
-	// Errors: as Acquire, REQUEST_MISMATCH and STALE_REQUEST aside.
+	// Errors: as for Acquire, except REQUEST_MISMATCH and STALE_REQUEST.
 	ReportDemand(context.Context, *ReportDemandRequest) (*ReportDemandResponse, error)
 	mustEmbedUnimplementedAdmissionServiceServer()
 }

@@ -25,27 +25,26 @@ const (
 // Member is a node of the cluster.
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Identifies the node and its data: the name in its certificate, where it has one,
-	// and what was made up when its data directory was. 1 to 128 characters.
+	// Identifies the node and its data: the certificate name, if any, plus an ID
+	// generated with the data directory. 1 to 128 characters.
 	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// Where it listens for other members, as host:port. Empty for a node that is alone.
+	// The peer address, as host:port. Empty in single-node mode.
 	PeerAddr string `protobuf:"bytes,2,opt,name=peer_addr,json=peerAddr,proto3" json:"peer_addr,omitempty"`
-	// Where its API is, as host:port. Empty if that is not known.
+	// The API address, as host:port. Empty if unknown.
 	GrpcAddr string `protobuf:"bytes,3,opt,name=grpc_addr,json=grpcAddr,proto3" json:"grpc_addr,omitempty"`
-	// It counts for a quorum. A member that has not caught up yet does not.
+	// Whether the member counts toward quorum. False until it has caught up.
 	Voter bool `protobuf:"varint,4,opt,name=voter,proto3" json:"voter,omitempty"`
-	// It leads, as far as the node that answers knows.
+	// Whether the responding node considers this member the leader.
 	Leader bool `protobuf:"varint,5,opt,name=leader,proto3" json:"leader,omitempty"`
-	// It answered just now.
+	// Whether the member responded to this call's probe.
 	Reachable bool `protobuf:"varint,6,opt,name=reachable,proto3" json:"reachable,omitempty"`
-	// How long ago the node that answers last heard of it. Absent if it never has.
+	// Time since the responding node last heard from the member. Unset if never.
 	LastContact *durationpb.Duration `protobuf:"bytes,7,opt,name=last_contact,json=lastContact,proto3" json:"last_contact,omitempty"`
-	// The index in the replicated log up to which it had applied when it last said
-	// so. 0 if it never did.
+	// The last applied log index the member reported, or 0 if none.
 	AppliedIndex uint64 `protobuf:"varint,8,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// What all that it decided up to applied_index comes to. Members with the same
-	// applied_index have the same digest, or one of them has diverged. Absent if it did
-	// not say just now, and on a node that is alone.
+	// Digest of all decisions up to applied_index. Different digests at the same
+	// index mean a member has diverged. Unset if the probe did not return one,
+	// and in single-node mode.
 	DecisionsDigest *uint64 `protobuf:"fixed64,9,opt,name=decisions_digest,json=decisionsDigest,proto3,oneof" json:"decisions_digest,omitempty"`
 	// The highest feature level that its binary supports. 0 if unknown.
 	MaxFeatureLevel uint32 `protobuf:"varint,10,opt,name=max_feature_level,json=maxFeatureLevel,proto3" json:"max_feature_level,omitempty"`
@@ -193,11 +192,11 @@ func (*ListMembersRequest) Descriptor() ([]byte, []int) {
 // ListMembersResponse is the cluster as one node sees it.
 type ListMembersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The members, by id.
+	// The members, by ID.
 	Members []*Member `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
-	// The id of the node that answers.
+	// The responding node's ID.
 	NodeId string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// The id of the member that leads. Empty if none is known to.
+	// The leader's ID. Empty if no leader is known.
 	LeaderId string `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	// The cluster's feature level. Binaries that support only level 1 return 0.
 	FeatureLevel uint32 `protobuf:"varint,4,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
@@ -272,11 +271,11 @@ func (x *ListMembersResponse) GetUpgradePending() bool {
 	return false
 }
 
-// JoinRequest names a node.
+// JoinRequest identifies a node.
 type JoinRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where the node listens for other members, as host:port with a port from 1 to
-	// 65535. At most 300 bytes. Required.
+	// The node's peer address, as host:port with a port from 1 to 65535.
+	// Required; up to 300 bytes.
 	PeerAddr      string `protobuf:"bytes,1,opt,name=peer_addr,json=peerAddr,proto3" json:"peer_addr,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -319,7 +318,7 @@ func (x *JoinRequest) GetPeerAddr() string {
 	return ""
 }
 
-// JoinResponse says that the node is a member.
+// JoinResponse confirms that the node is a member.
 type JoinResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -356,10 +355,10 @@ func (*JoinResponse) Descriptor() ([]byte, []int) {
 	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{4}
 }
 
-// PromoteRequest names a member.
+// PromoteRequest identifies a member.
 type PromoteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The member's id. Required.
+	// The member's ID. Required.
 	NodeId        string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -402,7 +401,7 @@ func (x *PromoteRequest) GetNodeId() string {
 	return ""
 }
 
-// PromoteResponse says that the member has a vote.
+// PromoteResponse confirms that the member is a voter.
 type PromoteResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -439,10 +438,10 @@ func (*PromoteResponse) Descriptor() ([]byte, []int) {
 	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{6}
 }
 
-// RemoveRequest names a member.
+// RemoveRequest identifies a member.
 type RemoveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The member's id. Required.
+	// The member's ID. Required.
 	NodeId        string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -485,7 +484,7 @@ func (x *RemoveRequest) GetNodeId() string {
 	return ""
 }
 
-// RemoveResponse says that the node is no member any more.
+// RemoveResponse confirms the removal.
 type RemoveResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -522,10 +521,10 @@ func (*RemoveResponse) Descriptor() ([]byte, []int) {
 	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{8}
 }
 
-// TransferRequest says who is to lead.
+// TransferRequest selects the new leader.
 type TransferRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The member's id. Empty means the one that is furthest in the log.
+	// The member's ID. Empty selects the most up-to-date member.
 	NodeId        string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -568,7 +567,7 @@ func (x *TransferRequest) GetNodeId() string {
 	return ""
 }
 
-// TransferResponse says that another member leads, or the one that was named.
+// TransferResponse confirms the leadership transfer.
 type TransferResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields

@@ -31,44 +31,43 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ClusterService shows the nodes of the cluster and changes which they are. It is
-// for operators.
+// ClusterService lets operators inspect and change cluster membership.
 //
-// The changes are the leader's to make; any other node passes them on to it. One is
-// made at a time, and each answers when it holds. Sending one again is harmless.
+// Followers forward changes to the leader. Changes run one at a time, return
+// once they are in effect, and are safe to retry.
 //
-// Errors of all changes: UNAVAILABLE with RetryInfo (NOT_LEADER, NO_QUORUM; and
-// OUTCOME_UNKNOWN where the change may hold or not: ListMembers tells).
+// Any change can fail with UNAVAILABLE and RetryInfo (NOT_LEADER, NO_QUORUM,
+// OUTCOME_UNKNOWN). After OUTCOME_UNKNOWN, check the result with ListMembers.
 type ClusterServiceClient interface {
-	// ListMembers shows the members as the node that is asked sees them, with or
-	// without a leader. It asks each of them first how it is, which takes up to an
-	// election timeout where one does not answer.
+	// ListMembers returns this node's view of the members and works without a
+	// leader. It probes each member first, which takes up to an election timeout
+	// if one is unreachable.
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
-	// Join takes a node without data into the cluster. It has no vote until it has
-	// caught up with the log, and then is given one without being asked for. A node
-	// that is a member already stays what it is.
+	// Join adds an empty node as a non-voter, and promotes it automatically once
+	// it has caught up. Adding an existing member changes nothing.
 	//
-	// Errors: INVALID_ARGUMENT; FAILED_PRECONDITION (MEMBERSHIP) where no node of the
-	// same authority answers at the address, or it belongs to another cluster.
+	// Errors: INVALID_ARGUMENT; FAILED_PRECONDITION (MEMBERSHIP) if no node with
+	// a certificate from the same CA responds at the address, or the node belongs
+	// to another cluster.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
-	// Promote gives a member its vote at once, however far it is behind: meanwhile the
-	// cluster may wait for it. A voter stays what it is.
+	// Promote makes a member a voter immediately. Commits may stall while it
+	// catches up. Promoting a voter changes nothing.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND).
 	Promote(ctx context.Context, in *PromoteRequest, opts ...grpc.CallOption) (*PromoteResponse, error)
-	// Remove takes a member out, for good: its data can't come back under its id. Its
-	// process ends or goes on without deciding anything; stop it. The leader can be
-	// removed, and another takes over.
+	// Remove permanently removes a member; its data cannot rejoin under the same
+	// ID. Stop its process if it does not exit. If the leader is removed, another
+	// member takes over.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND); FAILED_PRECONDITION
-	// (MEMBERSHIP) where too few of the other voters are there to go on.
+	// (MEMBERSHIP) if too few other voters are reachable to form a quorum.
 	Remove(ctx context.Context, in *RemoveRequest, opts ...grpc.CallOption) (*RemoveResponse, error)
-	// Transfer hands the lead to another voter, once that has all of the log. Calls
-	// under way are answered; new ones are refused with NO_QUORUM or NOT_LEADER, without
-	// effect, until the new leader is there.
+	// Transfer moves leadership to another voter once it has the full log.
+	// In-flight calls complete. Until the new leader is ready, new calls fail
+	// without effect with NO_QUORUM or NOT_LEADER.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND); FAILED_PRECONDITION
-	// (MEMBERSHIP) where the member has no vote, or there is no other voter.
+	// (MEMBERSHIP) if the member is not a voter or there is no other voter.
 	Transfer(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*TransferResponse, error)
 	// Upgrade raises the cluster to the highest feature level that the leader supports.
 	// It cannot be undone: older binaries no longer open the data or join the cluster.
@@ -150,44 +149,43 @@ func (c *clusterServiceClient) Upgrade(ctx context.Context, in *UpgradeRequest, 
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
 //
-// ClusterService shows the nodes of the cluster and changes which they are. It is
-// for operators.
+// ClusterService lets operators inspect and change cluster membership.
 //
-// The changes are the leader's to make; any other node passes them on to it. One is
-// made at a time, and each answers when it holds. Sending one again is harmless.
+// Followers forward changes to the leader. Changes run one at a time, return
+// once they are in effect, and are safe to retry.
 //
-// Errors of all changes: UNAVAILABLE with RetryInfo (NOT_LEADER, NO_QUORUM; and
-// OUTCOME_UNKNOWN where the change may hold or not: ListMembers tells).
+// Any change can fail with UNAVAILABLE and RetryInfo (NOT_LEADER, NO_QUORUM,
+// OUTCOME_UNKNOWN). After OUTCOME_UNKNOWN, check the result with ListMembers.
 type ClusterServiceServer interface {
-	// ListMembers shows the members as the node that is asked sees them, with or
-	// without a leader. It asks each of them first how it is, which takes up to an
-	// election timeout where one does not answer.
+	// ListMembers returns this node's view of the members and works without a
+	// leader. It probes each member first, which takes up to an election timeout
+	// if one is unreachable.
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
-	// Join takes a node without data into the cluster. It has no vote until it has
-	// caught up with the log, and then is given one without being asked for. A node
-	// that is a member already stays what it is.
+	// Join adds an empty node as a non-voter, and promotes it automatically once
+	// it has caught up. Adding an existing member changes nothing.
 	//
-	// Errors: INVALID_ARGUMENT; FAILED_PRECONDITION (MEMBERSHIP) where no node of the
-	// same authority answers at the address, or it belongs to another cluster.
+	// Errors: INVALID_ARGUMENT; FAILED_PRECONDITION (MEMBERSHIP) if no node with
+	// a certificate from the same CA responds at the address, or the node belongs
+	// to another cluster.
 	Join(context.Context, *JoinRequest) (*JoinResponse, error)
-	// Promote gives a member its vote at once, however far it is behind: meanwhile the
-	// cluster may wait for it. A voter stays what it is.
+	// Promote makes a member a voter immediately. Commits may stall while it
+	// catches up. Promoting a voter changes nothing.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND).
 	Promote(context.Context, *PromoteRequest) (*PromoteResponse, error)
-	// Remove takes a member out, for good: its data can't come back under its id. Its
-	// process ends or goes on without deciding anything; stop it. The leader can be
-	// removed, and another takes over.
+	// Remove permanently removes a member; its data cannot rejoin under the same
+	// ID. Stop its process if it does not exit. If the leader is removed, another
+	// member takes over.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND); FAILED_PRECONDITION
-	// (MEMBERSHIP) where too few of the other voters are there to go on.
+	// (MEMBERSHIP) if too few other voters are reachable to form a quorum.
 	Remove(context.Context, *RemoveRequest) (*RemoveResponse, error)
-	// Transfer hands the lead to another voter, once that has all of the log. Calls
-	// under way are answered; new ones are refused with NO_QUORUM or NOT_LEADER, without
-	// effect, until the new leader is there.
+	// Transfer moves leadership to another voter once it has the full log.
+	// In-flight calls complete. Until the new leader is ready, new calls fail
+	// without effect with NO_QUORUM or NOT_LEADER.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (MEMBER_NOT_FOUND); FAILED_PRECONDITION
-	// (MEMBERSHIP) where the member has no vote, or there is no other voter.
+	// (MEMBERSHIP) if the member is not a voter or there is no other voter.
 	Transfer(context.Context, *TransferRequest) (*TransferResponse, error)
 	// Upgrade raises the cluster to the highest feature level that the leader supports.
 	// It cannot be undone: older binaries no longer open the data or join the cluster.

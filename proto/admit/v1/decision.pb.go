@@ -22,7 +22,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// What a limit belongs to.
+// The scope of the limit.
 type Limit_Scope int32
 
 const (
@@ -79,8 +79,8 @@ func (Limit_Scope) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_decision_proto_rawDescGZIP(), []int{3, 0}
 }
 
-// Decision is the answer to one Acquire: granted or shed. One that was to wait
-// comes when the wait has ended.
+// Decision is the result of one Acquire: granted or shed (denied). A queued
+// request gets its decision when the wait ends.
 type Decision struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Exactly one is set.
@@ -91,14 +91,14 @@ type Decision struct {
 	//	*Decision_Shed
 	//	*Decision_WouldGrant
 	Outcome isDecision_Outcome `protobuf_oneof:"outcome"`
-	// The permit is that of an earlier call with the same request_id, in its
-	// present state: it may have been released or lost since.
+	// The permit comes from an earlier call with the same request_id. Check its
+	// state: it may have been released or lost since.
 	Replayed bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
-	// The permit is beyond what the tenant is entitled to: its slot goes to
-	// entitled demand when it is released.
+	// The permit exceeds the tenant's entitlement. When released, its slot goes
+	// to entitled demand first.
 	Borrowed bool `protobuf:"varint,5,opt,name=borrowed,proto3" json:"borrowed,omitempty"`
-	// Beside a permit of a pool whose enforcement is SHADOW: why it would have
-	// been shed. The permit was charged nothing and counts in no cap.
+	// In a SHADOW pool: why the request would have been shed. The accompanying
+	// permit was not charged and counts toward no cap.
 	WouldShed     *Shed `protobuf:"bytes,6,opt,name=would_shed,json=wouldShed,proto3" json:"would_shed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -199,7 +199,7 @@ type Decision_Permit struct {
 }
 
 type Decision_Shed struct {
-	// The caller may not work now.
+	// The request was denied.
 	Shed *Shed `protobuf:"bytes,2,opt,name=shed,proto3,oneof"`
 }
 
@@ -214,12 +214,11 @@ func (*Decision_Shed) isDecision_Outcome() {}
 
 func (*Decision_WouldGrant) isDecision_Outcome() {}
 
-// WouldGrant is what a dry run finds where nothing stands in the way. A pool whose
-// enforcement is SHADOW lets everything through, and does not say in a dry run
-// what it would have shed.
+// WouldGrant is the result of a dry run that no limit blocks. A SHADOW pool
+// allows everything, and its dry runs do not report what would be shed.
 type WouldGrant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The lane that the request's category means.
+	// The lane that the request's category maps to.
 	Lane          string `protobuf:"bytes,1,opt,name=lane,proto3" json:"lane,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -262,29 +261,29 @@ func (x *WouldGrant) GetLane() string {
 	return ""
 }
 
-// Shed says why a request was held back and when to come back. Nothing was
-// changed by it.
+// Shed explains why a request was denied and when to retry. A denial changes no
+// state.
 type Shed struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The first reason that applies, in the order of Reason.
 	Reason Reason `protobuf:"varint,1,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
 	// Every limit that blocks the request, not only the first.
 	Blocking []*Limit `protobuf:"bytes,2,rep,name=blocking,proto3" json:"blocking,omitempty"`
-	// The least time after which a lone retry succeeds, rounded up to 1 ms.
-	// Absent where time alone frees nothing.
+	// The minimum delay after which a retry succeeds if nothing competes with it,
+	// rounded up to 1 ms. Unset if waiting alone is not enough.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,3,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
-	// Advice: when to ask again, if nothing wakes the caller before; 1 ms to 1 s, and
-	// within that no later than earliest_expiry. Present exactly where retry_after is absent and a
-	// release, an operator or others who go first can let the request pass: absent
-	// where it is NEVER_GRANTABLE, its job is done, or only another policy helps
-	// (BLOCKED, EXHAUSTED, BATCH_ONLY).
+	// Suggested polling delay, 1 ms to 1 s and, within that range, no later than
+	// earliest_expiry. Set when retry_after is unset and a release, an operator
+	// or queue progress can unblock the request. Unset for NEVER_GRANTABLE, a
+	// completed job, or reasons that need a policy change (BLOCKED, EXHAUSTED,
+	// BATCH_ONLY).
 	PollAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=poll_after,json=pollAfter,proto3" json:"poll_after,omitempty"`
-	// Where a release is needed: the time until the earliest expiry among the
-	// permits that hold a blocking limit. Absent if none is held.
+	// If a release is needed: time until the first permit holding a blocking
+	// limit expires. Unset if there is none.
 	EarliestExpiry *durationpb.Duration `protobuf:"bytes,5,opt,name=earliest_expiry,json=earliestExpiry,proto3" json:"earliest_expiry,omitempty"`
 	// With NEVER_GRANTABLE: the greatest cost that could be granted.
 	MaxGrantable *int64 `protobuf:"varint,6,opt,name=max_grantable,json=maxGrantable,proto3,oneof" json:"max_grantable,omitempty"`
-	// The lane that the request's category means.
+	// The lane that the request's category maps to.
 	Lane string `protobuf:"bytes,7,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Limits were removed from `blocking` to keep a batch response within 4 MiB.
 	// The other fields still account for every limit.
@@ -379,31 +378,34 @@ func (x *Shed) GetTruncated() bool {
 	return false
 }
 
-// Limit is one limit that blocks a request, with its numbers.
+// Limit describes a limit that blocks a request.
 type Limit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A bucket's name, or `max_active`, `leave_slots`, `preferred_active` (free
-	// slots that are kept for entitled tenants), `paused`, `paused_group` (of an entry
-	// that is explained), `yield`, `lock_key`, `dedupe_key`, `limits.tenants`,
-	// `limits.request_ids`, `limits.waiting`, `limits.waiting_per_tenant`, `limits.dedupe_keys`,
-	// `waiting` (requests in line that are served before it, so many at a time). Of a
-	// `dedupe_key` 1 is used, and `holders` says whether the job runs (1) or is
-	// done (0).
+	// A bucket name or one of:
+	//   - `max_active`, `leave_slots`, `paused`, `yield`, `lock_key`
+	//   - `preferred_active`: free slots reserved for entitled tenants
+	//   - `paused_group`: the group of an explained entry
+	//   - `dedupe_key`: `used` is 1; `holders` is 1 if the job is running, 0 if
+	//     done
+	//   - `waiting`: queued requests that are served first, a bounded number at a
+	//     time
+	//   - `limits.tenants`, `limits.request_ids`, `limits.waiting`,
+	//     `limits.waiting_per_tenant`, `limits.dedupe_keys`
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// What the limit belongs to.
+	// The scope of the limit.
 	Scope Limit_Scope `protobuf:"varint,2,opt,name=scope,proto3,enum=admit.v1.Limit_Scope" json:"scope,omitempty"`
-	// The most that may be used: slots, or tokens of a bucket.
+	// The capacity, in slots or bucket tokens.
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
-	// What is used now: live permits, or tokens missing from a bucket. May be
-	// above capacity where a cap was lowered or a cost was underestimated.
+	// Current usage: live permits or consumed tokens. Can exceed capacity if a
+	// cap was lowered or a cost was underestimated.
 	Used int64 `protobuf:"varint,4,opt,name=used,proto3" json:"used,omitempty"`
-	// What the request asks for: 1 slot, or tokens.
+	// The amount requested: 1 slot, or bucket tokens.
 	Asked int64 `protobuf:"varint,5,opt,name=asked,proto3" json:"asked,omitempty"`
-	// What the request must leave of the capacity: to higher lanes, or with
-	// `preferred_active` to entitled tenants whose demand was reported.
+	// Capacity reserved for higher lanes or, for `preferred_active`, for entitled
+	// tenants with reported demand.
 	Reserve int64 `protobuf:"varint,6,opt,name=reserve,proto3" json:"reserve,omitempty"`
-	// The time until this limit alone would let the request pass. Absent where
-	// a release or an operator is needed.
+	// Time until this limit allows the request. Unset if a release or operator
+	// action is needed.
 	RetryAfter *durationpb.Duration `protobuf:"bytes,7,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	// How many live permits hold this limit. 0 for buckets.
 	Holders       int64 `protobuf:"varint,8,opt,name=holders,proto3" json:"holders,omitempty"`
@@ -497,15 +499,14 @@ func (x *Limit) GetHolders() int64 {
 	return 0
 }
 
-// ItemError is why one item of a batch could not be decided, in place of a
-// gRPC status.
+// ItemError is the error for one batch item, in place of a gRPC status.
 type ItemError struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A name of ErrorReason without its prefix, for example `POOL_NOT_FOUND`.
 	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
-	// What is wrong, in words, for people.
+	// A human-readable error message.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// The field at fault, for example `requests[3].pool`. Empty if none is.
+	// The invalid field, if any, for example `requests[3].pool`.
 	Field         string `protobuf:"bytes,3,opt,name=field,proto3" json:"field,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

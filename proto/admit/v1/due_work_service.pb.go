@@ -33,9 +33,9 @@ const (
 	ScheduleResult_STATUS_SCHEDULED ScheduleResult_Status = 1
 	// The same entry was there already; nothing changed.
 	ScheduleResult_STATUS_UNCHANGED ScheduleResult_Status = 2
-	// The entry replaced one with other fields.
+	// The entry replaced one with different fields.
 	ScheduleResult_STATUS_REPLACED ScheduleResult_Status = 3
-	// The index is full; the entry was not taken. `reason` says which limit.
+	// The index is full and the entry was rejected; see `reason`.
 	ScheduleResult_STATUS_SHED ScheduleResult_Status = 4
 	// The entry could not be decided; `error` says why.
 	ScheduleResult_STATUS_ERROR ScheduleResult_Status = 5
@@ -164,15 +164,15 @@ func (x *ScheduleRequest) GetRequestId() string {
 	return ""
 }
 
-// ScheduleResponse answers each entry of a ScheduleRequest.
+// ScheduleResponse has a result for each entry of a ScheduleRequest.
 type ScheduleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One result for each entry, in the order of the entries.
 	Results []*ScheduleResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
-	// The state of the lanes, and what of the first entry's tenant is held.
+	// Lane status and the held demand of the first entry's tenant.
 	Shedding *Shedding `protobuf:"bytes,2,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// Where in the replicated log it was decided. A large call has several places, each
-	// with a part of the entries, in the order of the entries.
+	// The log positions of the decisions. A large call is split over several
+	// positions, in entry order.
 	Decided       []*LogPosition `protobuf:"bytes,3,rep,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -229,10 +229,10 @@ func (x *ScheduleResponse) GetDecided() []*LogPosition {
 	return nil
 }
 
-// ScheduleResult says what became of one entry.
+// ScheduleResult is the result for one entry.
 type ScheduleResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What became of the entry.
+	// The result.
 	Status ScheduleResult_Status `protobuf:"varint,1,opt,name=status,proto3,enum=admit.v1.ScheduleResult_Status" json:"status,omitempty"`
 	// With SHED: QUEUE_FULL or CARDINALITY.
 	Reason Reason `protobuf:"varint,2,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
@@ -302,7 +302,7 @@ func (x *ScheduleResult) GetReplayed() bool {
 	return false
 }
 
-// UnscheduleRequest names an entry.
+// UnscheduleRequest identifies an entry.
 type UnscheduleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entry's pool. Required.
@@ -366,12 +366,12 @@ func (x *UnscheduleRequest) GetKey() string {
 	return ""
 }
 
-// UnscheduleResponse says that the entry is gone.
+// UnscheduleResponse confirms that the entry is gone.
 type UnscheduleResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A worker held a claim on the entry; that claim is now CANCELLED.
 	WasClaimed bool `protobuf:"varint,1,opt,name=was_claimed,json=wasClaimed,proto3" json:"was_claimed,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,2,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -426,20 +426,19 @@ type ListEntriesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Only this tenant's. Empty means every tenant's.
+	// Filter by tenant. Empty means all.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Only this lane's. Empty means every lane's. One that the pool does not have
-	// is INVALID_ARGUMENT.
+	// Filter by lane. Empty means all. An unknown lane is INVALID_ARGUMENT.
 	Lane string `protobuf:"bytes,3,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Only what is due before this time. Absent means all.
+	// Return only entries due before this time. Unset means all.
 	DueBefore *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=due_before,json=dueBefore,proto3" json:"due_before,omitempty"`
-	// Rows on a page, 1 to 1000. 0 means 100.
+	// Entries per page, 1 to 1000. 0 means 100.
 	PageSize int32 `protobuf:"varint,5,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// The next_page_token of the page before. Empty means the first page. One
-	// that was not given out is INVALID_ARGUMENT.
+	// The previous next_page_token, or empty for the first page. An invalid token
+	// is INVALID_ARGUMENT.
 	PageToken string `protobuf:"bytes,6,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -529,13 +528,12 @@ type ListEntriesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The page.
 	Entries []*Entry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
-	// Where the next page starts. Empty on the last page.
+	// The token for the next page. Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// The index in the replicated log that the page shows.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -599,7 +597,7 @@ func (x *ListEntriesResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
-// GetEntryRequest names an entry.
+// GetEntryRequest identifies an entry.
 type GetEntryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entry's pool. Required.
@@ -608,8 +606,8 @@ type GetEntryRequest struct {
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The entry's key. Required.
 	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -678,11 +676,10 @@ type GetEntryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entry.
 	Entry *Entry `protobuf:"bytes,1,opt,name=entry,proto3" json:"entry,omitempty"`
-	// The index in the replicated log that the answer shows.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,3,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -739,18 +736,16 @@ func (x *GetEntryResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
-// DeadFilter selects dead entries: those for which every field that is set holds.
+// DeadFilter selects the dead entries that match every field that is set.
 type DeadFilter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only this tenant's. Empty means every tenant's.
+	// Filter by tenant. Empty means all.
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Only this lane's. Empty means every lane's. One that the pool does not have
-	// is INVALID_ARGUMENT.
+	// Filter by lane. Empty means all. An unknown lane is INVALID_ARGUMENT.
 	Lane string `protobuf:"bytes,2,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Only those whose key begins so; as a key, up to 128 characters. Empty means
-	// all.
+	// Filter by key prefix, up to 128 characters as in a key. Empty means all.
 	KeyPrefix string `protobuf:"bytes,3,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
-	// Only those whose last attempt ended so: FAILED, DEAD or EXPIRED. Unset means
+	// Filter by the last attempt's outcome: FAILED, DEAD or EXPIRED. Unset means
 	// all.
 	Outcome       Outcome `protobuf:"varint,4,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -820,15 +815,15 @@ type ListDeadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Which. Absent means all.
+	// The entries to select. Unset means all.
 	Filter *DeadFilter `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
-	// Rows on a page, 1 to 1000. 0 means 100.
+	// Entries per page, 1 to 1000. 0 means 100.
 	PageSize int32 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// The next_page_token of the page before. Empty means the first page. One
-	// that was not given out for this filter is INVALID_ARGUMENT.
+	// The previous next_page_token, or empty to start. A token that was not
+	// issued for this filter is INVALID_ARGUMENT.
 	PageToken string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -904,13 +899,12 @@ type ListDeadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The page.
 	Entries []*Entry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
-	// Where the next page starts. Empty on the last page.
+	// The token for the next page. Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// The index in the replicated log that the page shows.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -974,21 +968,21 @@ func (x *ListDeadResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
-// RedriveRequest selects dead entries to be done after all.
+// RedriveRequest selects dead entries to requeue.
 type RedriveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Which. Absent means all.
+	// The entries to select. Unset means all.
 	Filter *DeadFilter `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
-	// The most to redrive in this call, 1 to 1000. 0 means 100.
+	// Maximum entries to redrive in this call, 1 to 1000. 0 means 100.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// How many come due in each second, 1 to 1,000,000, so that a provider that
-	// just recovered is not flooded: the n-th comes due (n - 1) / per_second after
-	// now, or after where the call before this one left off. 0 means all now.
+	// Entries that become due per second, 1 to 1,000,000, to avoid flooding a
+	// recovering provider. The n-th is due (n - 1) / per_second after now, or
+	// after the previous call left off. 0 makes all due now.
 	PerSecond int32 `protobuf:"varint,4,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"`
-	// The next_page_token of the call before. Empty means to begin. One that was not
-	// given out for this filter is INVALID_ARGUMENT.
+	// The previous next_page_token, or empty to start. A token that was not
+	// issued for this filter is INVALID_ARGUMENT.
 	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1059,14 +1053,14 @@ func (x *RedriveRequest) GetPageToken() string {
 	return ""
 }
 
-// RedriveResponse says what was redriven.
+// RedriveResponse reports the progress of a redrive.
 type RedriveResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How many entries this call redrove.
 	Redriven int32 `protobuf:"varint,1,opt,name=redriven,proto3" json:"redriven,omitempty"`
-	// Where to go on. Empty when no dead entry is left to look at.
+	// The token for the next call. Empty when the scan is complete.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1128,12 +1122,12 @@ type PurgeDeadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Which. Absent means all.
+	// The entries to select. Unset means all.
 	Filter *DeadFilter `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
-	// The most to drop in this call, 1 to 1000. 0 means 100.
+	// Maximum entries to drop in this call, 1 to 1000. 0 means 100.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// The next_page_token of the call before. Empty means to begin. One that was not
-	// given out for this filter is INVALID_ARGUMENT.
+	// The previous next_page_token, or empty to start. A token that was not
+	// issued for this filter is INVALID_ARGUMENT.
 	PageToken     string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1197,14 +1191,14 @@ func (x *PurgeDeadRequest) GetPageToken() string {
 	return ""
 }
 
-// PurgeDeadResponse says what was dropped.
+// PurgeDeadResponse reports the progress of a purge.
 type PurgeDeadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How many entries this call dropped.
 	Purged int32 `protobuf:"varint,1,opt,name=purged,proto3" json:"purged,omitempty"`
-	// Where to go on. Empty when no dead entry is left to look at.
+	// The token for the next call. Empty when the scan is complete.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -32,69 +32,66 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// DueWorkService keeps the index of due work: what is to be done when, and for
-// whom. Workers claim from it with AdmissionService.NextDue.
+// DueWorkService manages the index of scheduled work. Workers claim due entries
+// with AdmissionService.NextDue.
 type DueWorkServiceClient interface {
-	// Schedule upserts up to 1000 entries, each on its own, in order.
+	// Schedule upserts up to 1000 entries independently, in order.
 	//
-	// Idempotent by key: an entry whose fields equal those last given, due_in as
-	// given and not as resolved, is UNCHANGED. A changed one takes over at once:
-	// if it was claimed, the claim becomes CANCELLED; if it was dead, it is
-	// revived.
+	// Idempotent by key: an entry with the same fields as last submitted is
+	// UNCHANGED (due_in is compared as a duration). A changed entry replaces the
+	// old one immediately: an existing claim becomes CANCELLED, and a dead entry
+	// is revived.
 	//
-	// A finished entry leaves the index, so scheduling its key again runs it again.
-	// Set request_id to make retries safe, and see EntrySpec.dedupe and rerun.
+	// A finished entry leaves the index, so scheduling its key again runs it
+	// again. Set request_id to make retries safe, and see EntrySpec.dedupe and
+	// rerun.
 	//
-	// A malformed entry fails the whole call before anything is scheduled; the
-	// error names it (`entries[3].key`).
+	// A malformed entry fails the whole call before anything is scheduled, and
+	// the error names it (`entries[3].key`).
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE,
 	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH,
 	// UPGRADE_REQUIRED).
 	Schedule(ctx context.Context, in *ScheduleRequest, opts ...grpc.CallOption) (*ScheduleResponse, error)
-	// Unschedule removes an entry, whatever its state, and what was redriven of its
-	// occurrences; those that are dead stay. If it is claimed the claim becomes
-	// CANCELLED and keeps its slot until released or expired.
+	// Unschedule removes an entry in any state, along with its redriven
+	// occurrences. Dead occurrences remain. An existing claim becomes CANCELLED
+	// and keeps its slot until it is released or expires.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it
 	// may be gone already), UNAVAILABLE.
 	Unschedule(ctx context.Context, in *UnscheduleRequest, opts ...grpc.CallOption) (*UnscheduleResponse, error)
-	// ListEntries pages through queued and claimed entries by (due_at, age in
-	// the index). Each page is one consistent picture; between pages the index
-	// may change.
+	// ListEntries lists queued and claimed entries by due_at, then insertion
+	// order. Each page is a consistent view; the index may change between pages.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListEntries(ctx context.Context, in *ListEntriesRequest, opts ...grpc.CallOption) (*ListEntriesResponse, error)
-	// GetEntry shows one entry, whatever its state. Dead occurrences of a recurring
+	// GetEntry returns one entry in any state. Dead occurrences of a recurring
 	// entry are in ListDead.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND),
 	// UNAVAILABLE.
 	GetEntry(ctx context.Context, in *GetEntryRequest, opts ...grpc.CallOption) (*GetEntryResponse, error)
-	// ListDead pages through dead entries by tenant, then key. An entry that stays
-	// dead is on exactly one page, whatever else changes between them.
+	// ListDead lists dead-lettered entries by tenant, then key. An entry that
+	// stays dead appears on exactly one page, regardless of concurrent changes.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListDead(ctx context.Context, in *ListDeadRequest, opts ...grpc.CallOption) (*ListDeadResponse, error)
-	// Redrive puts dead entries back into line, those first that have been dead for
-	// longest. Each keeps what it was scheduled with (lane, retry, category), has all
-	// its attempts again, and takes its fair turn as one does that is scheduled now.
-	// An occurrence of a recurring entry runs once more beside the entry: under the
-	// same key, with the due_at of that occurrence.
+	// Redrive requeues dead entries, longest dead first. Each keeps its lane,
+	// retry settings and category, has its attempts reset, and queues as if
+	// scheduled now. An occurrence of a recurring entry runs once more in
+	// addition to the entry, with the same key and that occurrence's due_at.
 	//
-	// A call redrives at most `limit` and looks at a bounded number of dead entries,
-	// so it may find none and still not be through: go on with next_page_token until
-	// there is none. What dies after the first call is not redriven by the ones that
-	// follow. To send a call again that had no answer may redrive up to `limit` more;
-	// nothing that is in line or claimed is touched by it.
+	// A call redrives at most `limit` entries and scans a bounded number, so it
+	// can match none before the end. Continue until next_page_token is empty.
+	// Entries that die after the first call are skipped. Retrying after a lost
+	// response may redrive up to `limit` more, but never affects queued or
+	// claimed entries.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE,
 	// RESOURCE_EXHAUSTED (OVERLOADED).
 	Redrive(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
-	// PurgeDead drops dead entries for good, in the order and within the bounds of
-	// Redrive.
-	//
-	// Errors: as Redrive.
+	// PurgeDead permanently deletes dead entries, with the same order, limits and
+	// errors as Redrive.
 	PurgeDead(ctx context.Context, in *PurgeDeadRequest, opts ...grpc.CallOption) (*PurgeDeadResponse, error)
 }
 
@@ -180,69 +177,66 @@ func (c *dueWorkServiceClient) PurgeDead(ctx context.Context, in *PurgeDeadReque
 // All implementations must embed UnimplementedDueWorkServiceServer
 // for forward compatibility.
 //
-// DueWorkService keeps the index of due work: what is to be done when, and for
-// whom. Workers claim from it with AdmissionService.NextDue.
+// DueWorkService manages the index of scheduled work. Workers claim due entries
+// with AdmissionService.NextDue.
 type DueWorkServiceServer interface {
-	// Schedule upserts up to 1000 entries, each on its own, in order.
+	// Schedule upserts up to 1000 entries independently, in order.
 	//
-	// Idempotent by key: an entry whose fields equal those last given, due_in as
-	// given and not as resolved, is UNCHANGED. A changed one takes over at once:
-	// if it was claimed, the claim becomes CANCELLED; if it was dead, it is
-	// revived.
+	// Idempotent by key: an entry with the same fields as last submitted is
+	// UNCHANGED (due_in is compared as a duration). A changed entry replaces the
+	// old one immediately: an existing claim becomes CANCELLED, and a dead entry
+	// is revived.
 	//
-	// A finished entry leaves the index, so scheduling its key again runs it again.
-	// Set request_id to make retries safe, and see EntrySpec.dedupe and rerun.
+	// A finished entry leaves the index, so scheduling its key again runs it
+	// again. Set request_id to make retries safe, and see EntrySpec.dedupe and
+	// rerun.
 	//
-	// A malformed entry fails the whole call before anything is scheduled; the
-	// error names it (`entries[3].key`).
+	// A malformed entry fails the whole call before anything is scheduled, and
+	// the error names it (`entries[3].key`).
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE,
 	// RESOURCE_EXHAUSTED (OVERLOADED), FAILED_PRECONDITION (REQUEST_MISMATCH,
 	// UPGRADE_REQUIRED).
 	Schedule(context.Context, *ScheduleRequest) (*ScheduleResponse, error)
-	// Unschedule removes an entry, whatever its state, and what was redriven of its
-	// occurrences; those that are dead stay. If it is claimed the claim becomes
-	// CANCELLED and keeps its slot until released or expired.
+	// Unschedule removes an entry in any state, along with its redriven
+	// occurrences. Dead occurrences remain. An existing claim becomes CANCELLED
+	// and keeps its slot until it is released or expires.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND: it
 	// may be gone already), UNAVAILABLE.
 	Unschedule(context.Context, *UnscheduleRequest) (*UnscheduleResponse, error)
-	// ListEntries pages through queued and claimed entries by (due_at, age in
-	// the index). Each page is one consistent picture; between pages the index
-	// may change.
+	// ListEntries lists queued and claimed entries by due_at, then insertion
+	// order. Each page is a consistent view; the index may change between pages.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListEntries(context.Context, *ListEntriesRequest) (*ListEntriesResponse, error)
-	// GetEntry shows one entry, whatever its state. Dead occurrences of a recurring
+	// GetEntry returns one entry in any state. Dead occurrences of a recurring
 	// entry are in ListDead.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND),
 	// UNAVAILABLE.
 	GetEntry(context.Context, *GetEntryRequest) (*GetEntryResponse, error)
-	// ListDead pages through dead entries by tenant, then key. An entry that stays
-	// dead is on exactly one page, whatever else changes between them.
+	// ListDead lists dead-lettered entries by tenant, then key. An entry that
+	// stays dead appears on exactly one page, regardless of concurrent changes.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListDead(context.Context, *ListDeadRequest) (*ListDeadResponse, error)
-	// Redrive puts dead entries back into line, those first that have been dead for
-	// longest. Each keeps what it was scheduled with (lane, retry, category), has all
-	// its attempts again, and takes its fair turn as one does that is scheduled now.
-	// An occurrence of a recurring entry runs once more beside the entry: under the
-	// same key, with the due_at of that occurrence.
+	// Redrive requeues dead entries, longest dead first. Each keeps its lane,
+	// retry settings and category, has its attempts reset, and queues as if
+	// scheduled now. An occurrence of a recurring entry runs once more in
+	// addition to the entry, with the same key and that occurrence's due_at.
 	//
-	// A call redrives at most `limit` and looks at a bounded number of dead entries,
-	// so it may find none and still not be through: go on with next_page_token until
-	// there is none. What dies after the first call is not redriven by the ones that
-	// follow. To send a call again that had no answer may redrive up to `limit` more;
-	// nothing that is in line or claimed is touched by it.
+	// A call redrives at most `limit` entries and scans a bounded number, so it
+	// can match none before the end. Continue until next_page_token is empty.
+	// Entries that die after the first call are skipped. Retrying after a lost
+	// response may redrive up to `limit` more, but never affects queued or
+	// claimed entries.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE,
 	// RESOURCE_EXHAUSTED (OVERLOADED).
 	Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error)
-	// PurgeDead drops dead entries for good, in the order and within the bounds of
-	// Redrive.
-	//
-	// Errors: as Redrive.
+	// PurgeDead permanently deletes dead entries, with the same order, limits and
+	// errors as Redrive.
 	PurgeDead(context.Context, *PurgeDeadRequest) (*PurgeDeadResponse, error)
 	mustEmbedUnimplementedDueWorkServiceServer()
 }

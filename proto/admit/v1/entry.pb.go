@@ -23,17 +23,17 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// EntryState is where an entry is. It is in exactly one of these.
+// EntryState is the lifecycle state of an entry.
 type EntryState int32
 
 const (
 	// Not set.
 	EntryState_ENTRY_STATE_UNSPECIFIED EntryState = 0
-	// Waiting to come due or to be claimed.
+	// Waiting to become due or to be claimed.
 	EntryState_ENTRY_STATE_QUEUED EntryState = 1
 	// A worker holds a claim on it.
 	EntryState_ENTRY_STATE_CLAIMED EntryState = 2
-	// It failed for good and waits for an operator.
+	// Dead-lettered: it failed permanently and needs operator action.
 	EntryState_ENTRY_STATE_DEAD EntryState = 3
 )
 
@@ -80,19 +80,18 @@ func (EntryState) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_entry_proto_rawDescGZIP(), []int{0}
 }
 
-// EntrySpec is a piece of due work as its producer describes it. It is
-// scheduling metadata only: keep payload, credentials and settings in your own
-// store under the key.
+// EntrySpec describes work to schedule. It holds scheduling metadata only: keep
+// payloads, credentials and settings in your own store, under the key.
 type EntrySpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// On whose behalf. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
+	// The tenant. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Names the entry within its pool and tenant. Required; 1 to 128 of
-	// `A-Z a-z 0-9 . _ : / -`.
+	// Identifies the entry within its pool and tenant. Required; 1 to 128 of `A-Z
+	// a-z 0-9 . _ : / -`.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// What the work is, up to 128 characters as in `key`; the policy maps it to a
-	// lane when it is scheduled. Empty means the tenant's own lane. Unmapped ones
-	// are UNKNOWN_CATEGORY.
+	// The type of work, mapped to a lane when the entry is scheduled. Up to 128
+	// characters as in `key`. Empty means the tenant's default lane. An unmapped
+	// category is UNKNOWN_CATEGORY.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
 	// The tenant's sub-queue; a tenant's routes take turns within a lane. Up to
 	// 128 characters as in `key`. Empty is a route as well.
@@ -100,7 +99,7 @@ type EntrySpec struct {
 	// The run or campaign that the entry belongs to. Up to 128 characters as in
 	// `key`; optional.
 	Group string `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`
-	// When the entry comes due. Unset means now.
+	// When the entry becomes due. Unset means now.
 	//
 	// Types that are valid to be assigned to Due:
 	//
@@ -110,11 +109,10 @@ type EntrySpec struct {
 	// Attempts before the entry is dead, 1 to 1000. 0 means the pool's
 	// retry.max_attempts. A recurring entry counts them for each occurrence.
 	MaxAttempts int32 `protobuf:"varint,8,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// How the entry comes back. Unset means that it does not: it is finished with
-	// DONE. A recurring entry goes on until it is unscheduled; an occurrence that
-	// fails for good leaves a dead entry of the same key beside it. Each key keeps 64
-	// of these, redriven ones included; a further one drops the one that has been
-	// dead for longest.
+	// How the entry recurs. If unset, DONE finishes it. A recurring entry
+	// continues until unscheduled. An occurrence that fails permanently leaves a
+	// separate dead entry with the same key. Each key retains 64 of these,
+	// including redriven ones; beyond that, the longest dead is dropped.
 	//
 	// Types that are valid to be assigned to Recurrence:
 	//
@@ -275,8 +273,8 @@ type isEntrySpec_Due interface {
 }
 
 type EntrySpec_DueAt struct {
-	// A wall-clock time, from 1970 to 9999. One in the past is due now and
-	// keeps its place in line by that time; one after 2261 counts as 2261.
+	// A wall-clock time from 1970 to 9999. A past time is due now and still
+	// determines the queue position. Times after 2261 are clamped to 2261.
 	DueAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=due_at,json=dueAt,proto3,oneof"`
 }
 
@@ -294,15 +292,16 @@ type isEntrySpec_Recurrence interface {
 }
 
 type EntrySpec_Every struct {
-	// On a fixed grid from the due time on, 1 s to 366 d: each boundary at least
-	// once and never twice. When a claim finds the grid behind, the oldest 64
-	// boundaries are delivered, the rest are skipped and counted.
+	// A fixed interval from the due time, 1 s to 366 d. Each tick creates one
+	// occurrence, delivered at least once. If a claim finds the schedule
+	// behind, the oldest 64 ticks are delivered and the rest are skipped and
+	// counted.
 	Every *durationpb.Duration `protobuf:"bytes,9,opt,name=every,proto3,oneof"`
 }
 
 type EntrySpec_Cadence struct {
-	// At one of the pool's cadences: a delay after each report, which grows
-	// while nothing is found. Unknown ones are INVALID_ARGUMENT.
+	// The name of one of the pool's cadences: a delay after each run that grows
+	// while runs find nothing. An unknown name is INVALID_ARGUMENT.
 	Cadence string `protobuf:"bytes,10,opt,name=cadence,proto3,oneof"`
 }
 
@@ -310,7 +309,7 @@ func (*EntrySpec_Every) isEntrySpec_Recurrence() {}
 
 func (*EntrySpec_Cadence) isEntrySpec_Recurrence() {}
 
-// Claim is an entry under a permit.
+// Claim is a due entry and the permit to work on it.
 type Claim struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The right to work on the entry.
@@ -323,17 +322,16 @@ type Claim struct {
 	Route string `protobuf:"bytes,4,opt,name=route,proto3" json:"route,omitempty"`
 	// The entry's group.
 	Group string `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`
-	// When the entry, or this occurrence of it, first came due. With `every` it is
-	// the boundary of the grid.
+	// When the entry or occurrence first became due. With `every`, the tick.
 	DueAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`
 	// Which attempt this is, from 1.
 	Attempt int32 `protobuf:"varint,7,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// Later boundaries of the grid are due as well: this one is being caught up.
+	// This occurrence is a catch-up run: later ticks are also due.
 	CatchUp bool `protobuf:"varint,8,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"`
-	// Claims of one answer with the same number, from 1, share one permit: one slot,
-	// one provider call. Each has its own token and outcome; renewing any of them
-	// renews all, and the slot is free when the last is released. 0 for a claim with
-	// a permit of its own.
+	// Claims in one response with the same number, from 1, share one permit: one
+	// slot, one provider call. Each has its own token and outcome; renewing any
+	// of them renews all, and the slot is free when the last is released. 0 for a
+	// claim with a permit of its own.
 	Batch         int32 `protobuf:"varint,9,opt,name=batch,proto3" json:"batch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -432,7 +430,7 @@ func (x *Claim) GetBatch() int32 {
 	return 0
 }
 
-// Entry is a piece of due work as the cluster knows it.
+// Entry is a stored due entry.
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The tenant.
@@ -441,33 +439,33 @@ type Entry struct {
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// The category as scheduled.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// The lane that the category meant when the entry was scheduled.
+	// The lane that the category mapped to when the entry was scheduled.
 	Lane string `protobuf:"bytes,4,opt,name=lane,proto3" json:"lane,omitempty"`
 	// The route.
 	Route string `protobuf:"bytes,5,opt,name=route,proto3" json:"route,omitempty"`
 	// The group.
 	Group string `protobuf:"bytes,6,opt,name=group,proto3" json:"group,omitempty"`
-	// Where the entry is.
+	// The entry's state.
 	State EntryState `protobuf:"varint,7,opt,name=state,proto3,enum=admit.v1.EntryState" json:"state,omitempty"`
-	// When it may be claimed next; of a claimed or dead one, when it last could.
+	// When the entry can next be claimed or, if claimed or dead, last could be.
 	DueAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`
-	// When it, or this occurrence of it, first came due. It is its place in line,
-	// until it is redriven: then that is the time of the redrive.
+	// When the entry or occurrence first became due. This determines its queue
+	// position; after a redrive, the redrive time does.
 	FirstDueAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=first_due_at,json=firstDueAt,proto3" json:"first_due_at,omitempty"`
-	// Attempts begun.
+	// Attempts started.
 	Attempts int32 `protobuf:"varint,10,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	// Attempts before it is dead.
 	MaxAttempts int32 `protobuf:"varint,11,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// How it comes back, as scheduled. Unset means that it does not.
+	// The recurrence, as scheduled. Unset for a one-time entry.
 	//
 	// Types that are valid to be assigned to Recurrence:
 	//
 	//	*Entry_Every
 	//	*Entry_Cadence
 	Recurrence isEntry_Recurrence `protobuf_oneof:"recurrence"`
-	// The latest attempts that failed, at most 8, oldest first: the last one of a
-	// dead entry says why it died. Work that was given back is not in it. A redrive
-	// leaves it as it is, the next occurrence of a recurring entry begins anew.
+	// The last 8 failed attempts at most, oldest first. For a dead entry, the
+	// last is the cause. Work returned without spending an attempt is not listed.
+	// A redrive keeps the history; a new occurrence resets it.
 	History []*Attempt `protobuf:"bytes,14,rep,name=history,proto3" json:"history,omitempty"`
 	// When a dead entry died. Unset unless it is dead.
 	DiedAt *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=died_at,json=diedAt,proto3" json:"died_at,omitempty"`
@@ -644,7 +642,7 @@ type isEntry_Recurrence interface {
 }
 
 type Entry_Every struct {
-	// The grid's spacing.
+	// The fixed interval.
 	Every *durationpb.Duration `protobuf:"bytes,12,opt,name=every,proto3,oneof"`
 }
 
@@ -657,16 +655,16 @@ func (*Entry_Every) isEntry_Recurrence() {}
 
 func (*Entry_Cadence) isEntry_Recurrence() {}
 
-// Attempt is an attempt at an entry that failed.
+// Attempt is a failed attempt at an entry.
 type Attempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Which attempt it was, from 1.
 	Number int32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
 	// How it ended: FAILED, DEAD or EXPIRED.
 	Outcome Outcome `protobuf:"varint,2,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
-	// When it ended; with EXPIRED, when its time was up.
+	// When the attempt ended; with EXPIRED, the permit's expiry time.
 	EndedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
-	// The worker_id of who held the claim.
+	// The claim holder's worker_id.
 	WorkerId      string `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

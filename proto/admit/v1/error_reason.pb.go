@@ -21,21 +21,21 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ErrorReason is the machine-readable reason of every gRPC error: its name
-// without the prefix stands in google.rpc.ErrorInfo.reason, with the domain
-// `admit`. What each carries beside it is said here.
+// ErrorReason is the machine-readable reason for a gRPC error. The name without
+// its prefix is returned in google.rpc.ErrorInfo.reason, with the domain
+// `admit`. Each value lists its status code and details.
 type ErrorReason int32
 
 const (
 	// Not set.
 	ErrorReason_ERROR_REASON_UNSPECIFIED ErrorReason = 0
-	// INVALID_ARGUMENT. BadRequest names each field at fault.
+	// INVALID_ARGUMENT. BadRequest lists the invalid fields.
 	ErrorReason_ERROR_REASON_INVALID_FIELD ErrorReason = 1
 	// INVALID_ARGUMENT. The pool maps no such category. BadRequest names the
 	// field; metadata: `pool`, `category`.
 	ErrorReason_ERROR_REASON_UNKNOWN_CATEGORY ErrorReason = 2
-	// INVALID_ARGUMENT. The policy breaks a rule. BadRequest names each field of
-	// the policy at fault.
+	// INVALID_ARGUMENT. The policy failed validation. BadRequest lists the
+	// invalid fields.
 	ErrorReason_ERROR_REASON_POLICY_INVALID ErrorReason = 3
 	// NOT_FOUND. There is no such pool. Metadata: `pool`.
 	ErrorReason_ERROR_REASON_POOL_NOT_FOUND ErrorReason = 4
@@ -44,8 +44,8 @@ const (
 	// NOT_FOUND. The pool has no such lane or bucket to pause or resume.
 	// Metadata: `pool`, `target`.
 	ErrorReason_ERROR_REASON_TARGET_NOT_FOUND ErrorReason = 6
-	// FAILED_PRECONDITION. The policy is at another revision than expected.
-	// Metadata: `expected`, `actual`.
+	// FAILED_PRECONDITION. The policy is not at the expected revision. Metadata:
+	// `expected`, `actual`.
 	ErrorReason_ERROR_REASON_REVISION_CONFLICT ErrorReason = 7
 	// FAILED_PRECONDITION. The request_id was used for another request within
 	// the last 10 minutes.
@@ -54,42 +54,40 @@ const (
 	// is in use. BadRequest-like detail in metadata: `pool`, `lane` or
 	// `category`, `permits`, `entries`.
 	ErrorReason_ERROR_REASON_IN_USE ErrorReason = 9
-	// NOT_FOUND. The pool refuses tenants of which it has no word. Metadata:
+	// NOT_FOUND. The pool rejects tenants that have no override. Metadata:
 	// `pool`, `tenant`.
 	ErrorReason_ERROR_REASON_UNKNOWN_TENANT ErrorReason = 20
-	// FAILED_PRECONDITION. One of the pool's limits is reached, or as many pools are
-	// logged as may be. Metadata: `pool`, `limit`, `capacity`.
+	// FAILED_PRECONDITION. A pool limit, or the limit on pools with debug
+	// logging, was reached. Metadata: `pool`, `limit`, `capacity`.
 	ErrorReason_ERROR_REASON_LIMIT_REACHED ErrorReason = 21
-	// UNAVAILABLE with RetryInfo. This node does not lead, and could not pass the call
-	// on. Metadata: `leader_id`, and where known `leader_addr`.
+	// UNAVAILABLE with RetryInfo. This node is not the leader and could not
+	// forward the call. Metadata: `leader_id` and, if known, `leader_addr`.
 	ErrorReason_ERROR_REASON_NOT_LEADER ErrorReason = 10
-	// UNAVAILABLE with RetryInfo. No node leads.
+	// UNAVAILABLE with RetryInfo. The cluster has no leader.
 	ErrorReason_ERROR_REASON_NO_QUORUM ErrorReason = 11
-	// UNAVAILABLE with RetryInfo where a request_id was sent: retry with the
-	// same id. ABORTED where none was: the call may or may not have had effect.
+	// The call may or may not have taken effect. UNAVAILABLE with RetryInfo if it
+	// had a request_id: retry with the same ID. Otherwise ABORTED.
 	ErrorReason_ERROR_REASON_OUTCOME_UNKNOWN ErrorReason = 12
-	// RESOURCE_EXHAUSTED with RetryInfo. The server has more calls queued than
-	// it may; nothing was decided.
+	// RESOURCE_EXHAUSTED with RetryInfo. The server's queue is full; nothing was
+	// decided.
 	ErrorReason_ERROR_REASON_OVERLOADED ErrorReason = 13
 	// UNAVAILABLE with RetryInfo. The node is shutting down.
 	ErrorReason_ERROR_REASON_SHUTTING_DOWN ErrorReason = 14
-	// INTERNAL. A fault of ours; the log of the node has more.
+	// INTERNAL. A server error; see the node's log.
 	ErrorReason_ERROR_REASON_INTERNAL ErrorReason = 15
-	// FAILED_PRECONDITION. The request was issued so long ago that its request_id
-	// may have been forgotten: whether it was granted is not known any more.
+	// FAILED_PRECONDITION. The request is too old for its request_id to be
+	// checked, so it is unknown whether it was granted.
 	ErrorReason_ERROR_REASON_STALE_REQUEST ErrorReason = 16
-	// UNAUTHENTICATED. The call came with no token and over no certificate that the
-	// node knows.
+	// UNAUTHENTICATED. The call has no valid bearer token or client certificate.
 	ErrorReason_ERROR_REASON_UNAUTHENTICATED ErrorReason = 22
 	// NOT_FOUND. The cluster has no such member.
 	ErrorReason_ERROR_REASON_MEMBER_NOT_FOUND ErrorReason = 23
 	// NOT_FOUND. The policy's revision is not kept. Metadata: `revision`.
 	ErrorReason_ERROR_REASON_REVISION_NOT_FOUND ErrorReason = 25
-	// FAILED_PRECONDITION. The cluster's members don't allow the change: the message
-	// says why.
+	// FAILED_PRECONDITION. The membership change is not allowed; see the message.
 	ErrorReason_ERROR_REASON_MEMBERSHIP ErrorReason = 24
-	// Sidecars may hold no tokens for this: some bucket has no `share`, there is none,
-	// or the pool is a shadow.
+	// FAILED_PRECONDITION. Tokens cannot be leased: a bucket has no `share`,
+	// there are no buckets, or the pool is in shadow mode.
 	ErrorReason_ERROR_REASON_NOT_SHARED ErrorReason = 26
 	// FAILED_PRECONDITION. The request needs a higher feature level than the cluster
 	// has: run `admitctl cluster upgrade`. Metadata: `feature`, `required_level`,

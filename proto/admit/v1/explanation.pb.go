@@ -22,18 +22,18 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ExplainRequest names what to explain: a request, as in a dry run of Acquire, or
-// with `key` an entry, or with `permit` a permit.
+// ExplainRequest selects what to explain: a request (as in an Acquire dry run),
+// an entry (`key`) or a permit (`permit`).
 type ExplainRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool. Required, but for a permit.
+	// The pool. Required unless `permit` is set.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant. Required, but for a permit.
+	// The tenant. Required unless `permit` is set.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// What the work is, as in AcquireRequest. Empty means the tenant's own lane. For a
-	// request only.
+	// The type of work, as in AcquireRequest. Empty means the tenant's default
+	// lane. For a request only.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// Tokens asked for, 0 to 2^53. Absent means 1. For a request only.
+	// Tokens asked for, 0 to 2^53. Defaults to 1. For a request only.
 	Cost *int64 `protobuf:"varint,4,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
 	// As in AcquireRequest. For a request only.
 	LockKey string `protobuf:"bytes,5,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
@@ -41,16 +41,16 @@ type ExplainRequest struct {
 	DedupeKey string `protobuf:"bytes,6,opt,name=dedupe_key,json=dedupeKey,proto3" json:"dedupe_key,omitempty"`
 	// As in AcquireRequest. For a request only.
 	RateOnly bool `protobuf:"varint,7,opt,name=rate_only,json=rateOnly,proto3" json:"rate_only,omitempty"`
-	// The request_id of an Acquire that waits in line: it is explained where it stands,
-	// whatever else is set. One that does not wait is explained as if it were new. For
-	// a request only.
+	// The request_id of a queued Acquire, to explain it at its queue position
+	// regardless of the other fields. A request that is not queued is explained
+	// as new. For a request only.
 	RequestId string `protobuf:"bytes,8,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// An entry's key. Empty means none.
 	Key string `protobuf:"bytes,9,opt,name=key,proto3" json:"key,omitempty"`
-	// A permit's token. Empty means none; goes with neither `key` nor a request.
+	// A permit token. Optional; cannot be combined with `key` or request fields.
 	Permit string `protobuf:"bytes,10,opt,name=permit,proto3" json:"permit,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,11,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -163,12 +163,12 @@ func (x *ExplainRequest) GetStale() bool {
 	return false
 }
 
-// Explanation says why something waits, and what for. Nothing was changed by it.
+// Explanation describes why work is waiting and what would unblock it.
 type Explanation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Time since the cluster was born.
+	// Time since cluster creation.
 	ClusterTime *durationpb.Duration `protobuf:"bytes,1,opt,name=cluster_time,json=clusterTime,proto3" json:"cluster_time,omitempty"`
-	// The index in the replicated log up to which the state is known here.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// The policy's revision.
 	PolicyRevision int64 `protobuf:"varint,3,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
@@ -178,17 +178,17 @@ type Explanation struct {
 	Tenant string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The lane.
 	Lane string `protobuf:"bytes,6,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Why it would not be admitted now, and what frees it. Absent if nothing holds it:
-	// a request would be granted, a due entry waits for a NextDue.
+	// Why the work is blocked. Unset if a request would be granted, or a due
+	// entry is only waiting for a NextDue call.
 	Shed *Shed `protobuf:"bytes,7,opt,name=shed,proto3" json:"shed,omitempty"`
-	// Every limit that was consulted. None for a permit, nor for an entry that is
-	// claimed or dead.
+	// Every limit that was checked. Empty for a permit or a claimed or dead
+	// entry.
 	Limits []*ConsultedLimit `protobuf:"bytes,8,rep,name=limits,proto3" json:"limits,omitempty"`
-	// What the tenant may have, and has.
+	// The tenant's entitlement and usage.
 	Share *TenantShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
-	// Who stands before it in its lane.
+	// The queue position within the lane.
 	Line *LinePosition `protobuf:"bytes,10,opt,name=line,proto3" json:"line,omitempty"`
-	// Who reserves the pool's tokens. Absent if nobody does.
+	// The request reserving the pool's tokens, if any.
 	Reservation *TokenReservation `protobuf:"bytes,11,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// The entry that was asked about.
 	Entry *EntryStanding `protobuf:"bytes,12,opt,name=entry,proto3" json:"entry,omitempty"`
@@ -319,12 +319,12 @@ func (x *Explanation) GetPermit() *PermitStanding {
 	return nil
 }
 
-// ConsultedLimit is a limit that was consulted.
+// ConsultedLimit is a limit that was checked.
 type ConsultedLimit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The limit. Its retry_after is absent where it does not block.
+	// The limit. Its retry_after is unset if it does not block.
 	Limit *Limit `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Why it blocks. Absent, REASON_UNSPECIFIED, where it does not.
+	// Why the limit blocks, or REASON_UNSPECIFIED if it does not.
 	Reason        Reason `protobuf:"varint,2,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -374,21 +374,21 @@ func (x *ConsultedLimit) GetReason() Reason {
 	return Reason_REASON_UNSPECIFIED
 }
 
-// TenantShare is what a tenant may have in a pool, and has.
+// TenantShare is a tenant's entitlement and usage in a pool.
 type TenantShare struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// It is served as entitled: `counted` is below `preferred_active`. Otherwise it
+	// True if `counted` is below `preferred_active`. Otherwise the tenant
 	// borrows.
 	Entitled bool `protobuf:"varint,1,opt,name=entitled,proto3" json:"entitled,omitempty"`
 	// The tenant's weight.
 	Weight int64 `protobuf:"varint,2,opt,name=weight,proto3" json:"weight,omitempty"`
-	// What it is entitled to.
+	// The number of permits the tenant is entitled to.
 	PreferredActive int64 `protobuf:"varint,3,opt,name=preferred_active,json=preferredActive,proto3" json:"preferred_active,omitempty"`
-	// The live permits that count against that: those of this lane and those above.
+	// Live permits counted against the entitlement: this lane and higher lanes.
 	Counted int64 `protobuf:"varint,4,opt,name=counted,proto3" json:"counted,omitempty"`
 	// All live permits of the tenant.
 	Active int64 `protobuf:"varint,5,opt,name=active,proto3" json:"active,omitempty"`
-	// The tenant's cap. Absent means none.
+	// The tenant's cap. Unset means none.
 	MaxActive *int64 `protobuf:"varint,6,opt,name=max_active,json=maxActive,proto3,oneof" json:"max_active,omitempty"`
 	// An operator paused the tenant.
 	Paused        bool `protobuf:"varint,7,opt,name=paused,proto3" json:"paused,omitempty"`
@@ -475,21 +475,21 @@ func (x *TenantShare) GetPaused() bool {
 	return false
 }
 
-// LinePosition is who stands before something in its lane.
+// LinePosition is a queue position within a lane.
 type LinePosition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where it stands in the fair order of its class: the lowest tag goes next.
+	// The fair-queueing tag within its class. The lowest tag is served next.
 	Tag int64 `protobuf:"varint,1,opt,name=tag,proto3" json:"tag,omitempty"`
-	// The order's virtual time: nobody's tag counts as less.
+	// The queue's virtual time. Lower tags are treated as this value.
 	Floor int64 `protobuf:"varint,2,opt,name=floor,proto3" json:"floor,omitempty"`
-	// The tenant's own requests in line that came before.
+	// The tenant's earlier queued requests.
 	Own int64 `protobuf:"varint,3,opt,name=own,proto3" json:"own,omitempty"`
-	// Other tenants whose requests in line go before.
+	// Other tenants with queued requests ahead.
 	Waiting int64 `protobuf:"varint,4,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// Other tenants whose due entries go before, where a NextDue asks for them.
+	// Other tenants with due entries ahead, if a NextDue asks for them.
 	Due int64 `protobuf:"varint,5,opt,name=due,proto3" json:"due,omitempty"`
-	// The first few of those tenants, in order. One that stands there with both is
-	// named twice.
+	// The first few of those tenants, in order. A tenant with both requests and
+	// entries ahead is listed twice.
 	First         []*TenantAhead `protobuf:"bytes,6,rep,name=first,proto3" json:"first,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -567,16 +567,16 @@ func (x *LinePosition) GetFirst() []*TenantAhead {
 	return nil
 }
 
-// TenantAhead is a tenant that goes before.
+// TenantAhead is a tenant ahead in the queue.
 type TenantAhead struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The tenant.
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// It is entitled; otherwise it borrows.
+	// True if the tenant is entitled, false if it borrows.
 	Entitled bool `protobuf:"varint,2,opt,name=entitled,proto3" json:"entitled,omitempty"`
 	// Its entries that are due in the lane.
 	Due int64 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`
-	// Its requests that wait in the lane.
+	// Queued requests in this lane.
 	Waiting       int64 `protobuf:"varint,4,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -640,20 +640,20 @@ func (x *TenantAhead) GetWaiting() int64 {
 	return 0
 }
 
-// TokenReservation is a request that lacks nothing but the pool's tokens: what comes
-// after it takes none of them.
+// TokenReservation is a request blocked only by pool tokens. Requests behind it
+// cannot take those tokens.
 type TokenReservation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Whose it is.
+	// The tenant.
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Its lane.
 	Lane string `protobuf:"bytes,2,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Its cost.
 	Cost int64 `protobuf:"varint,3,opt,name=cost,proto3" json:"cost,omitempty"`
-	// The time until it has the tokens, if nothing takes any. Absent where time alone
-	// does not bring them.
+	// Time until enough tokens are available, if no others are taken. Unset if
+	// waiting alone is not enough.
 	TokensIn *durationpb.Duration `protobuf:"bytes,4,opt,name=tokens_in,json=tokensIn,proto3" json:"tokens_in,omitempty"`
-	// It goes before what is explained.
+	// Whether the reservation is ahead of the explained work.
 	Before        bool `protobuf:"varint,5,opt,name=before,proto3" json:"before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -724,18 +724,18 @@ func (x *TokenReservation) GetBefore() bool {
 	return false
 }
 
-// EntryStanding is how an entry stands.
+// EntryStanding is the current status of an entry.
 type EntryStanding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entry.
 	Entry *Entry `protobuf:"bytes,1,opt,name=entry,proto3" json:"entry,omitempty"`
-	// The time until it comes due. Absent once it is.
+	// Time until the entry is due. Unset once it is due.
 	DueIn *durationpb.Duration `protobuf:"bytes,2,opt,name=due_in,json=dueIn,proto3" json:"due_in,omitempty"`
-	// Entries of its route that go before it, once it is due: those of 1000 groups at
-	// most. 0 while its own group is paused.
+	// Once due, the entries ahead in its route, counted over at most 1000 groups.
+	// 0 while its group is paused.
 	Ahead int64 `protobuf:"varint,3,opt,name=ahead,proto3" json:"ahead,omitempty"`
-	// Routes of its tenant in its lane whose turn is before its own's, once it is due:
-	// 1000 are counted at most. 0 while its group is paused.
+	// Once due, the tenant's routes ahead in its lane, counted up to 1000. 0
+	// while its group is paused.
 	RoutesAhead   int64 `protobuf:"varint,4,opt,name=routes_ahead,json=routesAhead,proto3" json:"routes_ahead,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -799,20 +799,20 @@ func (x *EntryStanding) GetRoutesAhead() int64 {
 	return 0
 }
 
-// PermitStanding is how a permit stands.
+// PermitStanding is the current status of a permit.
 type PermitStanding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The permit, in its present state.
+	// The permit, in its current state.
 	Permit *Permit `protobuf:"bytes,1,opt,name=permit,proto3" json:"permit,omitempty"`
 	// The entry that it claims. Empty for none.
 	Entry string `protobuf:"bytes,2,opt,name=entry,proto3" json:"entry,omitempty"`
-	// Who holds it, as told by the worker. May be empty.
+	// The holder's self-reported ID. May be empty.
 	WorkerId string `protobuf:"bytes,3,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// What it was charged.
+	// The cost charged.
 	Cost int64 `protobuf:"varint,4,opt,name=cost,proto3" json:"cost,omitempty"`
-	// It is beyond what the tenant is entitled to.
+	// Whether the permit exceeded the tenant's entitlement.
 	Borrowed bool `protobuf:"varint,5,opt,name=borrowed,proto3" json:"borrowed,omitempty"`
-	// It holds no slot.
+	// True if the permit holds no slot.
 	Uncounted     bool `protobuf:"varint,6,opt,name=uncounted,proto3" json:"uncounted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -22,10 +22,10 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// PoolSample is how the lanes of a pool stood at one moment.
+// PoolSample is a point-in-time sample of a pool's lanes.
 type PoolSample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The time since then, by the clock of the node.
+	// The sample's age, by the node's clock.
 	Ago *durationpb.Duration `protobuf:"bytes,1,opt,name=ago,proto3" json:"ago,omitempty"`
 	// The lanes that the pool had, highest first.
 	Lanes         []*LaneSample `protobuf:"bytes,2,rep,name=lanes,proto3" json:"lanes,omitempty"`
@@ -77,7 +77,7 @@ func (x *PoolSample) GetLanes() []*LaneSample {
 	return nil
 }
 
-// LaneSample is how one lane stood.
+// LaneSample is a sample of one lane.
 type LaneSample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The lane's name.

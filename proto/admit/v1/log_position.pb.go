@@ -21,19 +21,17 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// LogPosition is where in the replicated log something was decided. Decisions at
-// greater indexes came later, and within an entry all its operations are decided
-// together.
+// LogPosition locates a decision in the replicated log. Higher indexes are
+// later. All operations in one log entry are decided together.
 type LogPosition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The index of the entry. Where none was written, of a refusal, a dry run, a poll
-	// that found nothing or a report that says nothing new, the index of the state that
-	// decided.
+	// The log entry's index. If nothing was written (a denial, dry run, empty
+	// poll or unchanged report), the index of the state used for the decision.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// The operation's place in the entry, from 0; absent where none was written. With
-	// `wait_end` the place among the waits that ended with the entry.
+	// The operation's zero-based position in the log entry; unset if nothing was
+	// written. With `wait_end`, the position among the waits that entry ended.
 	Position *uint32 `protobuf:"varint,2,opt,name=position,proto3,oneof" json:"position,omitempty"`
-	// The call was in line, and this is where its wait ended.
+	// The call was queued, and its wait ended at this position.
 	WaitEnd       bool `protobuf:"varint,3,opt,name=wait_end,json=waitEnd,proto3" json:"wait_end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -22,13 +22,13 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// PermitState is what has become of a permit.
+// PermitState is the lifecycle state of a permit.
 type PermitState int32
 
 const (
 	// Not set.
 	PermitState_PERMIT_STATE_UNSPECIFIED PermitState = 0
-	// In force: its holder may work.
+	// Valid: the holder may work.
 	PermitState_PERMIT_STATE_LIVE PermitState = 1
 	// Its holder released it.
 	PermitState_PERMIT_STATE_RELEASED PermitState = 2
@@ -36,7 +36,7 @@ const (
 	PermitState_PERMIT_STATE_LOST PermitState = 3
 	// Its entry is gone; it holds its slot until released or expired.
 	PermitState_PERMIT_STATE_CANCELLED PermitState = 4
-	// Tokens were taken for it and no slot: there is nothing to give back.
+	// It took bucket tokens but no slot, and needs no Release.
 	PermitState_PERMIT_STATE_SPENT PermitState = 5
 )
 
@@ -91,25 +91,25 @@ func (PermitState) EnumDescriptor() ([]byte, []int) {
 type Outcome int32
 
 const (
-	// Means DONE.
+	// Unset; treated as DONE.
 	Outcome_OUTCOME_UNSPECIFIED Outcome = 0
 	// The work is done. A claimed entry is finished and forgotten, or waits for
 	// its next occurrence.
 	Outcome_OUTCOME_DONE Outcome = 1
-	// The work failed. The attempt is spent; a claimed entry comes due again
+	// The work failed. The attempt is spent; a claimed entry becomes due again
 	// after a backoff, or is dead after its last attempt.
 	Outcome_OUTCOME_FAILED Outcome = 2
-	// The provider refused for its rate limit. The bucket pauses for everybody;
-	// a claimed entry is queued again and no attempt is spent. See
+	// The provider rate-limited the call. The bucket pauses for all callers; a
+	// claimed entry is queued again and no attempt is spent. See
 	// ReleaseRequest.bucket for pools with several buckets or none.
 	Outcome_OUTCOME_THROTTLED Outcome = 3
-	// The work was not begun. A claimed entry stays due and the attempt is given
-	// back, three times for each entry; from the fourth on it counts as FAILED.
+	// The work was not started. A claimed entry stays due and the attempt is
+	// refunded, up to three times per entry; after that it counts as FAILED.
 	Outcome_OUTCOME_NOT_STARTED Outcome = 4
-	// The work can never succeed. A claimed entry is dead at once.
+	// The work can never succeed. A claimed entry is dead immediately.
 	Outcome_OUTCOME_DEAD Outcome = 5
-	// The holder vanished: the permit expired. The cluster notes it in an entry's
-	// history; to release with it is INVALID_ARGUMENT.
+	// The permit expired. Appears only in entry history; in a Release it is
+	// INVALID_ARGUMENT.
 	Outcome_OUTCOME_EXPIRED Outcome = 6
 )
 
@@ -162,11 +162,11 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_permit_proto_rawDescGZIP(), []int{1}
 }
 
-// Finding is what the work on an entry with a cadence found.
+// Finding is the result of one run of an entry with a cadence.
 type Finding int32
 
 const (
-	// Means HIT.
+	// Unset; treated as HIT.
 	Finding_FINDING_UNSPECIFIED Finding = 0
 	// There was something to do: the cadence goes back to its base.
 	Finding_FINDING_HIT Finding = 1
@@ -215,7 +215,7 @@ func (Finding) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_permit_proto_rawDescGZIP(), []int{2}
 }
 
-// LeaseResult is what Renew or Release did.
+// LeaseResult is the result of Renew or Release.
 type LeaseResult int32
 
 const (
@@ -225,10 +225,10 @@ const (
 	LeaseResult_LEASE_RESULT_RENEWED LeaseResult = 1
 	// Released.
 	LeaseResult_LEASE_RESULT_RELEASED LeaseResult = 2
-	// It had been released before; nothing changed.
+	// The permit was already released; nothing changed.
 	LeaseResult_LEASE_RESULT_ALREADY_RELEASED LeaseResult = 3
-	// It had expired before, or is not known; nothing changed. Somebody else may
-	// be at work: stop.
+	// The permit has expired or is unknown; nothing changed. Stop working,
+	// because another worker may have taken over.
 	LeaseResult_LEASE_RESULT_LEASE_LOST LeaseResult = 4
 	// Its entry had been unscheduled or replaced.
 	LeaseResult_LEASE_RESULT_CANCELLED LeaseResult = 5
@@ -281,29 +281,30 @@ func (LeaseResult) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_permit_proto_rawDescGZIP(), []int{3}
 }
 
-// Permit is a time-limited right to work. It holds one slot of its pool until
-// it is released or expires; one for tokens only (rate_only), or from a pool that
-// only watches, holds none.
+// Permit is a time-limited right to work. It holds one pool slot until it is
+// released or expires. Permits for rate_only requests and for requests that a
+// SHADOW pool would have shed hold no slot.
 type Permit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the permit in Renew and Release. Printable, opaque, secret: whoever
-	// has it can release the permit. Empty where there is nothing to release.
+	// The permit token for Renew and Release. Printable, opaque and secret:
+	// anyone with it can release the permit. Empty if there is nothing to
+	// release.
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	// A number that only grows from grant to grant. Pass it to the resource that
-	// you protect and let it refuse lower ones, so that a holder that lost its
-	// permit without noticing can do no harm.
+	// A fencing token that increases with every grant. Have the protected
+	// resource reject lower values, to stop a holder that lost its permit without
+	// noticing.
 	Fence int64 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
-	// The time until the permit expires unless renewed, at the decision. Count
-	// it from the time you sent the request plus `waited`, and stop at 85 % of it.
+	// Time from the decision until the permit expires unless renewed. Measure it
+	// from when you sent the request plus `waited`, and stop work at 85% of it.
 	ExpiresIn *durationpb.Duration `protobuf:"bytes,3,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
 	// The pool that granted it.
 	Pool string `protobuf:"bytes,4,opt,name=pool,proto3" json:"pool,omitempty"`
 	// The tenant it was granted to.
 	Tenant string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The lane it counts in. On a replay of a permit that has ended, the lane that
-	// the request's category means now.
+	// The permit's lane. When an ended permit is replayed, the lane that the
+	// request's category maps to now.
 	Lane string `protobuf:"bytes,6,opt,name=lane,proto3" json:"lane,omitempty"`
-	// LIVE, but on a replay the permit's present state.
+	// LIVE, but on a replay the permit's current state.
 	State PermitState `protobuf:"varint,7,opt,name=state,proto3,enum=admit.v1.PermitState" json:"state,omitempty"`
 	// The time from the server receiving this request to the decision, including
 	// any queueing or long polling. Never overstated. Set on LIVE permits from

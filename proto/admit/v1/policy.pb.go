@@ -22,16 +22,16 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// What a refusal means.
+// Whether limits are enforced.
 type Pool_Enforcement int32
 
 const (
-	// Means ENFORCE.
+	// Unset; treated as ENFORCE.
 	Pool_ENFORCEMENT_UNSPECIFIED Pool_Enforcement = 0
-	// Who is refused may not work.
+	// Requests over a limit are denied.
 	Pool_ENFORCE Pool_Enforcement = 1
-	// Who would be refused is let through all the same, charged nothing and told
-	// so: to try a policy before it holds.
+	// Requests over a limit are allowed without charge and flagged. Use this to
+	// test a policy before enforcing it.
 	Pool_SHADOW Pool_Enforcement = 2
 )
 
@@ -76,15 +76,15 @@ func (Pool_Enforcement) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_policy_proto_rawDescGZIP(), []int{1, 0}
 }
 
-// Whom a bucket is for.
+// The scope of a bucket.
 type Bucket_Scope int32
 
 const (
-	// Not set: refused, say which.
+	// Invalid: a scope is required.
 	Bucket_SCOPE_UNSPECIFIED Bucket_Scope = 0
-	// One for the pool: the provider's real limit.
+	// One bucket for the pool, such as a provider's limit.
 	Bucket_POOL Bucket_Scope = 1
-	// One for each tenant: fair use.
+	// One bucket per tenant, for fair use.
 	Bucket_TENANT Bucket_Scope = 2
 )
 
@@ -129,11 +129,11 @@ func (Bucket_Scope) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 0}
 }
 
-// What a permit costs here.
+// How a permit is charged.
 type Bucket_Charge int32
 
 const (
-	// Means COST.
+	// Unset; treated as COST.
 	Bucket_CHARGE_UNSPECIFIED Bucket_Charge = 0
 	// The cost that the request states; 1 for an entry.
 	Bucket_COST Bucket_Charge = 1
@@ -182,18 +182,17 @@ func (Bucket_Charge) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 1}
 }
 
-// What a sidecar does with requests for which it holds nothing while it can't
-// reach a node that decides.
+// What a sidecar does when it has no leased tokens and cannot reach a leader.
 type TokenShare_OnLoss int32
 
 const (
-	// Means CLOSED.
+	// Unset; treated as CLOSED.
 	TokenShare_ON_LOSS_UNSPECIFIED TokenShare_OnLoss = 0
-	// Answers what the cluster would: UNAVAILABLE.
+	// Fail closed: return UNAVAILABLE.
 	TokenShare_CLOSED TokenShare_OnLoss = 1
-	// Lets all through.
+	// Fail open: allow every request.
 	TokenShare_OPEN TokenShare_OnLoss = 2
-	// Lets `safe` tokens through in each period of the bucket.
+	// Allow `safe` tokens per bucket period.
 	TokenShare_SAFE TokenShare_OnLoss = 3
 )
 
@@ -240,15 +239,16 @@ func (TokenShare_OnLoss) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_policy_proto_rawDescGZIP(), []int{5, 0}
 }
 
-// What becomes of a tenant without an override or a row.
+// How to treat a tenant with no policy or runtime override.
 type Tenants_Unknown int32
 
 const (
-	// Means ADMIT.
+	// Unset; treated as ADMIT.
 	Tenants_UNKNOWN_UNSPECIFIED Tenants_Unknown = 0
-	// It has the defaults.
+	// Use the defaults.
 	Tenants_ADMIT Tenants_Unknown = 1
-	// Its requests are NOT_FOUND (UNKNOWN_TENANT). What it has already goes on.
+	// Reject its requests with NOT_FOUND (UNKNOWN_TENANT). Existing work
+	// continues.
 	Tenants_REFUSE Tenants_Unknown = 2
 )
 
@@ -293,12 +293,12 @@ func (Tenants_Unknown) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_policy_proto_rawDescGZIP(), []int{9, 0}
 }
 
-// Policy is the whole of what operators decide, as a file in YAML or JSON or as
-// a message. A field that is absent has the default that its comment gives.
-// Durations are written as in Go: `30s`, `1h30m`. A file has at most 256 KiB.
+// Policy is the complete admission configuration, as a message or a YAML or
+// JSON file of up to 256 KiB. Omitted fields take their documented defaults.
+// Files use Go duration syntax: `30s`, `1h30m`.
 type Policy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pools, at most 1000, each with its own name.
+	// The pools, at most 1000, with unique names.
 	Pools         []*Pool `protobuf:"bytes,1,rep,name=pools,proto3" json:"pools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -341,50 +341,50 @@ func (x *Policy) GetPools() []*Pool {
 	return nil
 }
 
-// Pool is a capacity domain: one provider, or one set of like workers.
+// Pool is a unit of shared capacity, such as a provider or a group of
+// equivalent workers.
 type Pool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the pool. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`.
+	// The pool name. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The most live permits, 1 to 2^31. Absent means no cap.
+	// Maximum live permits, 1 to 2^31. Unset means no cap.
 	MaxActive *int64 `protobuf:"varint,2,opt,name=max_active,json=maxActive,proto3,oneof" json:"max_active,omitempty"`
-	// How long a permit lives where the caller doesn't say, 1 s to 24 h. Absent
-	// means 30 s.
+	// The permit TTL if the caller sets none, 1 s to 24 h. Defaults to 30 s.
 	PermitTtl *durationpb.Duration `protobuf:"bytes,3,opt,name=permit_ttl,json=permitTtl,proto3" json:"permit_ttl,omitempty"`
-	// The token buckets, at most 32, each with its own name. Every permit is
-	// charged to all of them together, or not granted.
+	// The token buckets, at most 32, with unique names. A permit is charged to
+	// all of them atomically, or denied.
 	Buckets []*Bucket `protobuf:"bytes,4,rep,name=buckets,proto3" json:"buckets,omitempty"`
-	// The lanes, highest priority first, at most 16, each with its own name.
-	// Absent means one, `default`.
+	// The lanes, highest priority first, at most 16, with unique names. Defaults
+	// to one, `default`.
 	Lanes []*Lane `protobuf:"bytes,5,rep,name=lanes,proto3" json:"lanes,omitempty"`
-	// From category to lane, at most 1000. Callers name what the work is, never
-	// a lane.
+	// Maps categories to lanes, at most 1000. Callers specify a category, never a
+	// lane.
 	Categories map[string]string `protobuf:"bytes,6,rep,name=categories,proto3" json:"categories,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The tenants' shares and limits. Absent means the defaults.
+	// Tenant weights and limits. Optional.
 	Tenants *Tenants `protobuf:"bytes,7,opt,name=tenants,proto3" json:"tenants,omitempty"`
-	// What happens to an entry whose attempt fails. Absent means the defaults.
+	// Retry settings for failed entries. Optional.
 	Retry *Retry `protobuf:"bytes,8,opt,name=retry,proto3" json:"retry,omitempty"`
-	// The longest that a provider's 429 may pause a bucket, 1 s to 24 h. Absent
-	// means 15 min.
+	// The longest that a provider's 429 may pause a bucket, 1 s to 24 h. Defaults
+	// to 15 min.
 	MaxPause *durationpb.Duration `protobuf:"bytes,9,opt,name=max_pause,json=maxPause,proto3" json:"max_pause,omitempty"`
-	// How much the pool may hold. Absent means the defaults.
+	// Limits on the pool's stored state. Optional.
 	Limits *Limits `protobuf:"bytes,10,opt,name=limits,proto3" json:"limits,omitempty"`
-	// Rhythms for recurring entries, at most 100, each with its own name.
+	// Adaptive intervals for recurring entries, at most 100, with unique names.
 	Cadences []*Cadence `protobuf:"bytes,11,rep,name=cadences,proto3" json:"cadences,omitempty"`
-	// The most live permits of one tenant with the same lock_key, 1 to 2^31.
-	// Absent means 1.
+	// Maximum live permits per tenant with the same lock_key, 1 to 2^31. Defaults
+	// to 1.
 	LockMaxActive *int64 `protobuf:"varint,12,opt,name=lock_max_active,json=lockMaxActive,proto3,oneof" json:"lock_max_active,omitempty"`
-	// How long a dedupe_key whose job is done is remembered, 1 s to 366 d. Absent
-	// means 24 h.
+	// How long a completed job's dedupe_key is retained, 1 s to 366 d. Defaults
+	// to 24 h.
 	DoneRetention *durationpb.Duration `protobuf:"bytes,13,opt,name=done_retention,json=doneRetention,proto3" json:"done_retention,omitempty"`
-	// What a refusal means. Absent means ENFORCE.
+	// Whether limits are enforced. Defaults to ENFORCE.
 	Enforcement Pool_Enforcement `protobuf:"varint,14,opt,name=enforcement,proto3,enum=admit.v1.Pool_Enforcement" json:"enforcement,omitempty"`
-	// How long a dead entry is kept, 1 min to 366 d of cluster time, which no step
-	// of a wall clock moves. Absent means 7 d. A change holds for those that are
-	// dead already.
+	// How long a dead entry is retained, 1 min to 366 d of cluster time
+	// (unaffected by wall-clock jumps). Defaults to 7 d. Changes also apply to
+	// existing dead entries.
 	DeadRetention *durationpb.Duration `protobuf:"bytes,15,opt,name=dead_retention,json=deadRetention,proto3" json:"dead_retention,omitempty"`
-	// How the rate limit requests of Envoy's are decided whose domain is this pool's
-	// name. Absent means that none of their descriptors matches.
+	// Rules for Envoy rate limit requests whose domain is this pool's name. If
+	// unset, no descriptor matches.
 	Envoy         *Envoy `protobuf:"bytes,16,opt,name=envoy,proto3" json:"envoy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -532,12 +532,12 @@ func (x *Pool) GetEnvoy() *Envoy {
 	return nil
 }
 
-// Envoy maps the descriptors of Envoy's rate limit requests to buckets. All that the
-// descriptors of a request take is taken together, or nothing.
+// Envoy maps rate limit descriptors to buckets. All descriptors in a request
+// are charged atomically.
 type Envoy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The rules, at most 1000, each with its own name. The first that matches a
-	// descriptor decides it; one that none matches is let pass.
+	// The rules, at most 1000, with unique names. The first matching rule
+	// applies. Unmatched descriptors are allowed.
 	Rules         []*EnvoyRule `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -580,33 +580,32 @@ func (x *Envoy) GetRules() []*EnvoyRule {
 	return nil
 }
 
-// EnvoyRule says what a descriptor takes: tokens of some of the pool's buckets, and of
-// no others.
+// EnvoyRule selects the buckets that a matching descriptor is charged to.
 type EnvoyRule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the rule, and the limit in answers. Required; 1 to 64 of
-	// `A-Z a-z 0-9 . _ -`.
+	// The rule name, also used as the limit name in responses. Required; 1 to 64
+	// of `A-Z a-z 0-9 . _ -`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The keys that the descriptor's entries have, no more and no fewer, in any order,
-	// 1 to 16, and of each the value: as it is, at most 512 bytes, `*` for any, or the
-	// beginning of it and a `*`. A descriptor that has a key twice matches no rule.
+	// The descriptor's exact set of keys, 1 to 16, in any order. Each value is a
+	// literal of up to 512 bytes, `*` for any value, or a prefix followed by `*`.
+	// A descriptor with a duplicate key matches no rule.
 	Match map[string]string `protobuf:"bytes,2,rep,name=match,proto3" json:"match,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The buckets of this pool to take of, 1 to 8. A bucket of scope POOL is one for all
-	// that the rule matches; of one of scope TENANT each tenant has its own. Required
-	// unless `unlimited`.
+	// The buckets to charge, 1 to 8. All matches share a POOL bucket; a TENANT
+	// bucket is per tenant. Required unless `unlimited`.
 	Buckets []string `protobuf:"bytes,3,rep,name=buckets,proto3" json:"buckets,omitempty"`
-	// Whose buckets of scope TENANT are meant: a tenant's id in which `{key}` stands for
-	// the value of that key, with a `/` between two. Absent means the rule's name and,
-	// each after a `/`, in the order of their keys, the values for which `match` has a
-	// `*`: each distinct value has its own bucket. A value that an id can't hold, or one
-	// with a `/` where there are several, stands as `sha256:` and a part of its hash.
+	// The tenant ID template for TENANT buckets. `{key}` expands to that key's
+	// value; separate placeholders with `/`. Defaults to the rule name and the
+	// wildcard values in key order, joined by `/`, so each distinct value gets
+	// its own bucket. A value that is not valid in an ID, or is one of several
+	// and contains `/`, becomes `sha256:` plus a truncated hash.
 	Tenant string `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// What the work is: it says which lane's rules hold. Absent means the tenant's own
+	// The category, which selects the lane. Unset means the tenant's default
 	// lane.
 	Category string `protobuf:"bytes,5,opt,name=category,proto3" json:"category,omitempty"`
-	// Let it pass, and say so. Takes no buckets.
+	// Always allow, and report the descriptor as unlimited. Takes no buckets.
 	Unlimited bool `protobuf:"varint,6,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
-	// Only say what would be refused: let it pass, and take only what is there.
+	// Report denials without enforcing them. Tokens are charged only if
+	// available.
 	Shadow        bool `protobuf:"varint,7,opt,name=shadow,proto3" json:"shadow,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -695,29 +694,29 @@ func (x *EnvoyRule) GetShadow() bool {
 // capacity + refill * T / period.
 type Bucket struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the bucket. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`; not one of
-	// `max_active`, `leave_slots`, `lane_max_active`, `paused`, `paused_group`, `yield`,
-	// `lock_key`, `dedupe_key`.
+	// The bucket name. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`; not one of
+	// `max_active`, `leave_slots`, `lane_max_active`, `paused`, `paused_group`,
+	// `yield`, `lock_key`, `dedupe_key`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Whom the bucket is for. Required.
+	// The bucket's scope. Required.
 	Scope Bucket_Scope `protobuf:"varint,2,opt,name=scope,proto3,enum=admit.v1.Bucket_Scope" json:"scope,omitempty"`
-	// The most tokens it holds, 1 to 2^53. Required unless `blocked`.
+	// The burst size in tokens, 1 to 2^53. Required unless `blocked`.
 	Capacity *int64 `protobuf:"varint,3,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
-	// Tokens that come back in each period, 1 to 2^53. Required unless `blocked`
-	// or `one_shot`.
+	// Tokens added per period, 1 to 2^53. Required unless `blocked` or
+	// `one_shot`.
 	Refill *int64 `protobuf:"varint,4,opt,name=refill,proto3,oneof" json:"refill,omitempty"`
-	// The time in which `refill` tokens come back, 1 ms to 366 d. Required with
-	// refill.
+	// The refill period, 1 ms to 366 d. Required with refill.
 	Period *durationpb.Duration `protobuf:"bytes,5,opt,name=period,proto3" json:"period,omitempty"`
-	// What a permit costs here. Absent means COST. Permits that are out when this
-	// changes are settled by what each was charged, through the last 16 changes.
+	// How a permit is charged. Defaults to COST. After a change, outstanding
+	// permits settle by their original charge, for up to 16 changes.
 	Charge Bucket_Charge `protobuf:"varint,6,opt,name=charge,proto3,enum=admit.v1.Bucket_Charge" json:"charge,omitempty"`
-	// It grants nothing. Takes no capacity, refill or period.
+	// Deny all requests. Cannot be combined with capacity, refill or period.
 	Blocked bool `protobuf:"varint,7,opt,name=blocked,proto3" json:"blocked,omitempty"`
-	// It grants its capacity once and never refills. Takes no refill or period.
+	// Grant the capacity once and never refill. Cannot be combined with refill or
+	// period.
 	OneShot bool `protobuf:"varint,8,opt,name=one_shot,json=oneShot,proto3" json:"one_shot,omitempty"`
-	// Lets sidecars hold tokens of it. Absent means that only the cluster grants.
-	// Refused where it is `blocked` or `one_shot`, or charges PERMIT.
+	// Lets sidecars lease tokens. If unset, only the cluster grants. Not allowed
+	// with `blocked`, `one_shot` or a PERMIT charge.
 	Share         *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -816,26 +815,25 @@ func (x *Bucket) GetShare() *TokenShare {
 	return nil
 }
 
-// TokenShare lets a sidecar hold tokens of a bucket for one tenant, and grant
-// requests that are rate_only from them without asking the cluster. What is held is
-// taken from the bucket at once and does not refill before it is spent or given
-// back: what was spent and what is held together never exceed the capacity. All
-// buckets that a request takes tokens of have to allow it.
+// TokenShare lets a sidecar lease bucket tokens for one tenant and grant
+// rate_only requests locally. Leased tokens are deducted immediately and do not
+// refill until spent or returned, so spent and leased tokens together never
+// exceed the capacity. Every bucket that a request charges must allow sharing.
 type TokenShare struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The most tokens that sidecars hold together, 1 to the bucket's capacity.
+	// Maximum tokens leased across all sidecars, 1 to the bucket's capacity.
 	// Required.
 	Max *int64 `protobuf:"varint,1,opt,name=max,proto3,oneof" json:"max,omitempty"`
-	// How long a sidecar may hold tokens, 1 s to 1 h. What it has not given back by
-	// then counts as spent. Absent means 10 s.
+	// The lease duration, 1 s to 1 h. Tokens not returned by then count as spent.
+	// Defaults to 10 s.
 	Ttl *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// After how long without a request for them a sidecar gives tokens back, 100 ms
-	// to ttl. Absent means 2 s, or ttl if that is shorter.
+	// Idle time after which a sidecar returns its tokens, 100 ms to ttl. Defaults
+	// to 2 s, or ttl if shorter.
 	IdleReturn *durationpb.Duration `protobuf:"bytes,3,opt,name=idle_return,json=idleReturn,proto3" json:"idle_return,omitempty"`
-	// Absent means CLOSED. Of several buckets the strictest counts.
+	// Defaults to CLOSED. With several buckets, the strictest setting applies.
 	OnLoss TokenShare_OnLoss `protobuf:"varint,4,opt,name=on_loss,json=onLoss,proto3,enum=admit.v1.TokenShare_OnLoss" json:"on_loss,omitempty"`
-	// With SAFE, and only then: tokens in each period, for each sidecar and tenant, 1
-	// to capacity.
+	// Only with SAFE: tokens per period for each sidecar and tenant, 1 to
+	// capacity.
 	Safe          *int64 `protobuf:"varint,5,opt,name=safe,proto3,oneof" json:"safe,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -909,22 +907,22 @@ func (x *TokenShare) GetSafe() int64 {
 // Lane is a strict priority class.
 type Lane struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the lane. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`.
+	// The lane name. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Slots that this lane and those below leave free together for the lanes
-	// above, 0 to max_active - 1. Needs the pool's max_active.
+	// Slots that this lane and lower lanes together leave free for higher lanes,
+	// 0 to max_active - 1. Requires the pool's max_active.
 	LeaveSlots int64 `protobuf:"varint,2,opt,name=leave_slots,json=leaveSlots,proto3" json:"leave_slots,omitempty"`
-	// From the name of a POOL bucket to the tokens that this lane and those below
-	// leave in it for the lanes above, 0 to capacity - 1.
+	// Per POOL bucket, the tokens that this lane and lower lanes leave for higher
+	// lanes, 0 to capacity - 1.
 	LeaveTokens map[string]int64 `protobuf:"bytes,3,rep,name=leave_tokens,json=leaveTokens,proto3" json:"leave_tokens,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// The most claims of one tenant in one NextDue call, 1 to 1000. Absent means
-	// no limit.
+	// Maximum claims per tenant in one NextDue call, 1 to 1000. Unset means no
+	// limit.
 	TenantCycleLimit *int64 `protobuf:"varint,4,opt,name=tenant_cycle_limit,json=tenantCycleLimit,proto3,oneof" json:"tenant_cycle_limit,omitempty"`
-	// When the lane takes nothing new for the sake of the lanes above. Absent
-	// means never; refused in the highest lane.
+	// When the lane stops admitting work so that higher lanes can catch up. Unset
+	// means never. Not allowed on the highest lane.
 	Yield *Yield `protobuf:"bytes,5,opt,name=yield,proto3" json:"yield,omitempty"`
-	// How many entries of one tenant may share a permit, for calls that ask for
-	// batches. Absent means that each has its own.
+	// Lets one tenant's entries share a permit, in calls that request batches.
+	// Unset means one permit per entry.
 	Batch         *Batch `protobuf:"bytes,6,opt,name=batch,proto3" json:"batch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1002,19 +1000,19 @@ func (x *Lane) GetBatch() *Batch {
 	return nil
 }
 
-// Batch lets several due entries of one tenant be one permit: one slot, one token
-// of each PERMIT bucket, one turn of the tenant, counted once by every limit on
-// permits. COST buckets take a token for each entry; a batch is cut to the tokens
-// there are.
+// Batch groups a tenant's due entries under one permit. A batch uses one slot,
+// one token per PERMIT bucket and one fair turn, and counts once toward permit
+// limits. COST buckets charge one token per entry, and the batch shrinks to fit
+// the available tokens.
 type Batch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The most entries in a batch, 2 to 1000. Required.
+	// Maximum entries in a batch, 2 to 1000. Required.
 	Size *int64 `protobuf:"varint,1,opt,name=size,proto3,oneof" json:"size,omitempty"`
 	// Refuse permits for single requests and entries in this lane (BATCH_ONLY).
 	Only bool `protobuf:"varint,2,opt,name=only,proto3" json:"only,omitempty"`
-	// How long due entries wait for a whole batch, 0 to 1 h: a tenant's entries in
-	// the lane are no demand until `size` of them are due or the oldest has been due
-	// for this long. Absent means 0.
+	// How long to wait for a full batch, 0 to 1 h. A tenant's entries in the lane
+	// do not count as demand until `size` are due or the oldest has been due this
+	// long. Defaults to 0.
 	Linger        *durationpb.Duration `protobuf:"bytes,3,opt,name=linger,proto3" json:"linger,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1071,26 +1069,26 @@ func (x *Batch) GetLinger() *durationpb.Duration {
 	return nil
 }
 
-// Yield says when a lane takes nothing new: from when the depth of the lanes
-// above it exceeds `above`, or their oldest age exceeds `above_age`, until both
-// are at or under the low marks. Work in hand finishes. Needs at least one of
-// the two.
+// Yield stops a lane from admitting work when the depth of higher lanes exceeds
+// `above` or their oldest age exceeds `above_age`. At least one is required.
+// The lane resumes when both are at or below their resume thresholds. Running
+// work is not affected.
 //
 // From feature level 2, a tenant's backlog counts only as far as its own caps
 // and buckets would admit it now, and ages only since they last held it.
 type Yield struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What may wait in the lanes above, as in LaneState.depth, 0 to 1,000,000,000.
-	// Absent means that depth does not matter.
+	// The depth threshold for higher lanes (see LaneState.depth), 0 to
+	// 1,000,000,000. If unset, depth is ignored.
 	Above *int64 `protobuf:"varint,1,opt,name=above,proto3,oneof" json:"above,omitempty"`
-	// The depth at which the lane goes on, 0 to above. Absent means half of above.
-	// Needs above.
+	// The depth at which the lane resumes, 0 to `above`. Requires `above` and
+	// defaults to half of it.
 	Resume *int64 `protobuf:"varint,2,opt,name=resume,proto3,oneof" json:"resume,omitempty"`
-	// How long the oldest of it may wait, 1 ms to 366 d. Absent means that age
-	// does not matter.
+	// The oldest-age threshold for higher lanes, 1 ms to 366 d. If unset, age is
+	// ignored.
 	AboveAge *durationpb.Duration `protobuf:"bytes,3,opt,name=above_age,json=aboveAge,proto3" json:"above_age,omitempty"`
-	// The age at which the lane goes on, 1 ms to above_age. Absent means half of
-	// above_age. Needs above_age.
+	// The age at which the lane resumes, 1 ms to above_age. Requires above_age
+	// and defaults to half of it.
 	ResumeAge     *durationpb.Duration `protobuf:"bytes,4,opt,name=resume_age,json=resumeAge,proto3" json:"resume_age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1154,16 +1152,16 @@ func (x *Yield) GetResumeAge() *durationpb.Duration {
 	return nil
 }
 
-// Tenants says what each tenant may use.
+// Tenants configures per-tenant weights and limits.
 type Tenants struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What holds for a tenant without an override, and for what an override
-	// leaves open.
+	// Settings for tenants without an override, and for fields an override omits.
 	Defaults *Tenant `protobuf:"bytes,1,opt,name=defaults,proto3" json:"defaults,omitempty"`
-	// Tenants with their own values, at most 10,000, each id once. A tenant's row
-	// (PutTenants) stands in place of its override.
+	// Per-tenant overrides, at most 10,000, with unique IDs. A runtime override
+	// (PutTenants) replaces the one here.
 	Overrides []*Tenant `protobuf:"bytes,2,rep,name=overrides,proto3" json:"overrides,omitempty"`
-	// What becomes of a tenant without an override or a row. Absent means ADMIT.
+	// How to treat a tenant with no policy or runtime override. Defaults to
+	// ADMIT.
 	Unknown       Tenants_Unknown `protobuf:"varint,3,opt,name=unknown,proto3,enum=admit.v1.Tenants_Unknown" json:"unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1223,26 +1221,24 @@ func (x *Tenants) GetUnknown() Tenants_Unknown {
 // Tenant is one tenant's share and limits.
 type Tenant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant. Required in overrides, refused in defaults; 1 to 128 of
+	// The tenant. Required in overrides, not allowed in defaults; 1 to 128 of
 	// `A-Z a-z 0-9 . _ : / -`.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Its part of what is shared, against the others' weights, 1 to 1,000,000.
-	// Absent means 1.
+	// The tenant's relative fair-share weight, 1 to 1,000,000. Defaults to 1.
 	Weight *int64 `protobuf:"varint,2,opt,name=weight,proto3,oneof" json:"weight,omitempty"`
-	// The permits it is entitled to: up to here it goes before those that only
-	// borrow. 0 to max_active. Absent means 0. In a pool with max_active, free slots
-	// up to here are kept for demand that it reports.
+	// Permits the tenant is entitled to, 0 to max_active. Defaults to 0. Below
+	// this number it is served before borrowers and, if the pool has max_active,
+	// free slots are reserved for its reported demand.
 	PreferredActive *int64 `protobuf:"varint,3,opt,name=preferred_active,json=preferredActive,proto3,oneof" json:"preferred_active,omitempty"`
-	// The most permits it may hold, 1 to 2^31. Absent means no cap.
+	// Maximum permits it may hold, 1 to 2^31. Unset means no cap.
 	MaxActive *int64 `protobuf:"varint,4,opt,name=max_active,json=maxActive,proto3,oneof" json:"max_active,omitempty"`
-	// The lane of its requests without a category. Absent means the lowest.
+	// The lane for requests without a category. Defaults to the lowest.
 	Lane string `protobuf:"bytes,5,opt,name=lane,proto3" json:"lane,omitempty"`
-	// From the name of a TENANT bucket to this tenant's own numbers. Refused in
-	// defaults: those are the bucket's.
+	// Overrides for TENANT buckets, by name. Not allowed in defaults; configure
+	// the bucket instead.
 	Buckets map[string]*BucketOverride `protobuf:"bytes,6,rep,name=buckets,proto3" json:"buckets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// From the name of a lane to the most permits that the tenant may hold in that
-	// lane and those below together, 1 to 2^31. A lane that is not named has no
-	// cap.
+	// Per lane, the maximum permits the tenant may hold in that lane and lower
+	// lanes combined, 1 to 2^31. Omitted lanes have no cap.
 	LaneMaxActive map[string]int64 `protobuf:"bytes,7,rep,name=lane_max_active,json=laneMaxActive,proto3" json:"lane_max_active,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1327,16 +1323,17 @@ func (x *Tenant) GetLaneMaxActive() map[string]int64 {
 	return nil
 }
 
-// BucketOverride is one tenant's own numbers for a TENANT bucket.
+// BucketOverride overrides a TENANT bucket's settings for one tenant.
 type BucketOverride struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in Bucket. Absent means the bucket's.
+	// As in Bucket. Defaults to the bucket's value.
 	Capacity *int64 `protobuf:"varint,1,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
-	// As in Bucket. Absent means the bucket's.
+	// As in Bucket. Defaults to the bucket's value.
 	Refill *int64 `protobuf:"varint,2,opt,name=refill,proto3,oneof" json:"refill,omitempty"`
-	// As in Bucket. Absent means the bucket's.
+	// As in Bucket. Defaults to the bucket's value.
 	Period *durationpb.Duration `protobuf:"bytes,3,opt,name=period,proto3" json:"period,omitempty"`
-	// It grants this tenant nothing. Takes no numbers.
+	// Deny all of this tenant's requests. Cannot be combined with the other
+	// fields.
 	Blocked       bool `protobuf:"varint,4,opt,name=blocked,proto3" json:"blocked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1400,16 +1397,16 @@ func (x *BucketOverride) GetBlocked() bool {
 	return false
 }
 
-// Retry says what happens to an entry whose attempt fails or whose holder
-// vanishes. The n-th failure waits base * 2^(n-1), at most max: half of it
-// fixed, half spread by a hash of the key and the attempt.
+// Retry configures backoff for entries whose attempt fails or expires. The
+// delay after the n-th failure is base * 2^(n-1), capped at max. Half is fixed;
+// half is jitter derived from the key and attempt number.
 type Retry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Attempts before the entry is dead, 1 to 1000. Absent means 5.
+	// Attempts before the entry is dead, 1 to 1000. Defaults to 5.
 	MaxAttempts *int32 `protobuf:"varint,1,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"`
-	// The first wait, 1 ms to 24 h. Absent means 1 s.
+	// The first wait, 1 ms to 24 h. Defaults to 1 s.
 	Base *durationpb.Duration `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
-	// The longest wait, base to 30 d. Absent means 1 h.
+	// The longest wait, base to 30 d. Defaults to 1 h.
 	Max           *durationpb.Duration `protobuf:"bytes,3,opt,name=max,proto3" json:"max,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1466,19 +1463,17 @@ func (x *Retry) GetMax() *durationpb.Duration {
 	return nil
 }
 
-// Cadence is a rhythm for recurring entries: after a report that found something
-// the next is due after base, after the n-th in a row that found nothing after
-// base * factor^n, at most max.
+// Cadence is an adaptive interval for recurring entries. The delay is base
+// after a hit, and base * factor^n after n consecutive misses, capped at max.
 type Cadence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the cadence. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`.
+	// The cadence name. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The delay after a hit, 1 s to 366 d. Required.
 	Base *durationpb.Duration `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
-	// By how much each miss in a row lengthens the delay, 1 to 1000. Absent means
-	// 2.
+	// The delay multiplier per consecutive miss, 1 to 1000. Defaults to 2.
 	Factor *int64 `protobuf:"varint,3,opt,name=factor,proto3,oneof" json:"factor,omitempty"`
-	// The longest delay, base to 366 d. Absent means 1 h, or base if that is
+	// The longest delay, base to 366 d. Defaults to 1 h, or base if that is
 	// longer.
 	Max           *durationpb.Duration `protobuf:"bytes,4,opt,name=max,proto3" json:"max,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1543,53 +1538,52 @@ func (x *Cadence) GetMax() *durationpb.Duration {
 	return nil
 }
 
-// Limits bounds what a pool holds in memory. A tenth of each is kept for the top
-// lane: what is asked in the lanes below sees 90 % of the limit, rounded up. Of
-// ended permits, paused groups and rows none is kept: they are of no lane.
+// Limits bounds a pool's in-memory state. A tenth of each limit is reserved for
+// the top lane; lower lanes can use 90%, rounded up. Ended permits, paused
+// groups and runtime overrides have no lane and no reserve.
 type Limits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Entries, dead ones included. Absent means 10,000,000. Beyond it Schedule
-	// sheds with QUEUE_FULL, and of occurrences that die the oldest of the key goes.
+	// Entries, including dead ones. Defaults to 10,000,000. At the limit,
+	// Schedule sheds with QUEUE_FULL, and a newly dead occurrence evicts its
+	// key's oldest.
 	Entries *int64 `protobuf:"varint,1,opt,name=entries,proto3,oneof" json:"entries,omitempty"`
-	// Entries of one tenant, dead ones included. Absent means a tenth of
-	// `entries`.
+	// Entries per tenant, including dead ones. Defaults to a tenth of `entries`.
 	EntriesPerTenant *int64 `protobuf:"varint,2,opt,name=entries_per_tenant,json=entriesPerTenant,proto3,oneof" json:"entries_per_tenant,omitempty"`
-	// Tenants known at a time beyond those with an override or a row. Absent means
-	// 100,000. Beyond it requests of new tenants are shed with CARDINALITY, and
-	// Pause of one is LIMIT_REACHED. A tenant that holds nothing, wants nothing, is
-	// not paused and whose buckets are full leaves its place to whoever needs it; as
-	// long as nobody does, it is known for 100 s more.
+	// Tracked tenants, excluding those with an override. Defaults to 100,000. At
+	// the limit, new tenants are shed with CARDINALITY, and pausing one is
+	// LIMIT_REACHED. An idle tenant (no work or demand, not paused, full buckets)
+	// is evicted after 100 s, or sooner if its place is needed.
 	Tenants *int64 `protobuf:"varint,3,opt,name=tenants,proto3,oneof" json:"tenants,omitempty"`
-	// Request ids remembered. Absent means 1,000,000. Beyond it calls with a new
-	// id are shed with CARDINALITY. A NextDue counts as asked in the highest of its
-	// lanes.
+	// Retained request IDs. Defaults to 1,000,000. At the limit, calls with a new
+	// ID are shed with CARDINALITY. A NextDue counts toward its highest lane.
 	//
-	// Schedule has a separate table of this size, which evicts its oldest ID when full.
+	// Schedule has a separate table of this size, which evicts its oldest ID when
+	// full.
 	RequestIds *int64 `protobuf:"varint,4,opt,name=request_ids,json=requestIds,proto3,oneof" json:"request_ids,omitempty"`
-	// Ended permits remembered, so that a late call learns how its permit ended.
-	// Absent means 100,000; the oldest are forgotten first, and are then
-	// LEASE_LOST.
+	// Ended permits retained for late calls. Defaults to 100,000. The oldest are
+	// evicted first and then return LEASE_LOST.
 	EndedPermits *int64 `protobuf:"varint,5,opt,name=ended_permits,json=endedPermits,proto3,oneof" json:"ended_permits,omitempty"`
-	// Requests that wait in line. Absent means 10,000. Beyond it requests that
-	// would wait are shed with QUEUE_FULL.
+	// Queued requests. Defaults to 10,000. At the limit, requests that would wait
+	// are shed with QUEUE_FULL.
 	Waiting *int64 `protobuf:"varint,6,opt,name=waiting,proto3,oneof" json:"waiting,omitempty"`
-	// Waiting requests of one tenant. Absent means 1,000. Beyond it as above.
+	// Queued requests per tenant. Defaults to 1,000. At the limit, requests that
+	// would wait are shed with QUEUE_FULL.
 	WaitingPerTenant *int64 `protobuf:"varint,7,opt,name=waiting_per_tenant,json=waitingPerTenant,proto3,oneof" json:"waiting_per_tenant,omitempty"`
-	// Dedupe keys of jobs that run, are waited for or are remembered as done. Absent
-	// means 1,000,000. Beyond it requests with a new key are shed with CARDINALITY.
-	// Due entries with `dedupe` have a separate table of this size.
+	// Dedupe keys of running, queued or completed jobs. Defaults to 1,000,000. At
+	// the limit, new keys are shed with CARDINALITY. Due entries with `dedupe`
+	// have a separate table of this size.
 	DedupeKeys *int64 `protobuf:"varint,8,opt,name=dedupe_keys,json=dedupeKeys,proto3,oneof" json:"dedupe_keys,omitempty"`
-	// Groups of entries that are paused, of all tenants together. Absent means
-	// 10,000. Beyond it Pause answers LIMIT_REACHED.
+	// Paused groups across all tenants. Defaults to 10,000. At the limit, Pause
+	// returns LIMIT_REACHED.
 	PausedGroups *int64 `protobuf:"varint,9,opt,name=paused_groups,json=pausedGroups,proto3,oneof" json:"paused_groups,omitempty"`
-	// Shares of tokens that sidecars hold at a time. Absent means 10,000. Beyond it
+	// Concurrent sidecar token leases. Defaults to 10,000. At the limit,
 	// LeaseShare is shed with CARDINALITY.
 	Shares *int64 `protobuf:"varint,10,opt,name=shares,proto3,oneof" json:"shares,omitempty"`
-	// Tenants that may become known in a second, beyond those with an override or
-	// a row; as many at once. Who comes back while he is known is not new. Absent means 1,000. Beyond it requests of new
-	// tenants are shed with CARDINALITY and the time to wait.
+	// The rate and burst of new tenants, excluding those with an override or
+	// still tracked. Defaults to 1,000. At the limit, new tenants are shed with
+	// CARDINALITY and a retry delay.
 	NewTenantsPerSecond *int64 `protobuf:"varint,20,opt,name=new_tenants_per_second,json=newTenantsPerSecond,proto3,oneof" json:"new_tenants_per_second,omitempty"`
-	// Rows that PutTenants keeps. Absent means 100,000. Beyond it PutTenants is
+	// Runtime overrides. Defaults to 100,000. At the limit, PutTenants returns
 	// LIMIT_REACHED.
 	TenantRows    *int64 `protobuf:"varint,21,opt,name=tenant_rows,json=tenantRows,proto3,oneof" json:"tenant_rows,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -28,12 +28,12 @@ type ApplyPolicyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The whole policy. Required; up to 256 KiB.
 	Policy *Policy `protobuf:"bytes,1,opt,name=policy,proto3" json:"policy,omitempty"`
-	// Apply only if this is the revision in force, 0 before the first. Absent
-	// means whatever is in force.
+	// Apply only if this is the current revision (0 before the first policy).
+	// Unset applies unconditionally.
 	ExpectedRevision *int64 `protobuf:"varint,2,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
-	// Say what would come of it and change nothing.
+	// Return the result without applying the policy.
 	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// Let pools, lanes and categories go that are in use: they drain.
+	// Drain removed pools, lanes and categories that are still in use.
 	Drain         bool `protobuf:"varint,4,opt,name=drain,proto3" json:"drain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -97,18 +97,16 @@ func (x *ApplyPolicyRequest) GetDrain() bool {
 	return false
 }
 
-// ApplyPolicyResponse names the revision in force, or with dry_run the one that
-// would be.
+// ApplyPolicyResponse is the result, or with dry_run the predicted result.
 type ApplyPolicyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The revision of the policy now in force, from 1.
+	// The current policy revision, from 1.
 	Revision int64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	// False if the policy equalled the one in force.
+	// False if the policy was identical to the current one.
 	Changed bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	// What the policy has no more and that goes when it is empty. Empty if the
-	// policy equalled the one in force.
+	// Removed pools and lanes that are draining. Empty if `changed` is false.
 	Draining []*Draining `protobuf:"bytes,3,rep,name=draining,proto3" json:"draining,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,4,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -172,18 +170,19 @@ func (x *ApplyPolicyResponse) GetDecided() *LogPosition {
 	return nil
 }
 
-// Draining is a pool or a lane that takes nothing new and goes when it is empty.
+// Draining is a pool or lane that accepts no new work and is deleted when
+// empty.
 type Draining struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The lane. Empty if the whole pool goes.
+	// The lane. Empty if the whole pool is draining.
 	Lane string `protobuf:"bytes,2,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Its live permits.
 	Permits int64 `protobuf:"varint,3,opt,name=permits,proto3" json:"permits,omitempty"`
-	// Its entries, dead ones included.
+	// Its entries, including dead ones.
 	Entries int64 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
-	// Its requests that wait in line.
+	// Queued requests.
 	Waiting       int64 `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -254,12 +253,12 @@ func (x *Draining) GetWaiting() int64 {
 	return 0
 }
 
-// PutTenantsRequest carries rows of one pool.
+// PutTenantsRequest sets runtime overrides in one pool.
 type PutTenantsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The rows, 1 to 1000, each tenant once; up to 256 KiB.
+	// 1 to 1000 overrides with unique tenant IDs; up to 256 KiB.
 	Rows          []*TenantPut `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -309,15 +308,14 @@ func (x *PutTenantsRequest) GetRows() []*TenantPut {
 	return nil
 }
 
-// TenantPut is one tenant's row.
+// TenantPut sets or removes one runtime override.
 type TenantPut struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The row, with the fields that an override has. Required; with `remove` only
-	// the id counts. A row with no more than the id is one: its tenant is known to
-	// the pool, with the defaults.
+	// The override. Required; with `remove`, only the ID is used. An override
+	// with only an ID registers the tenant with the defaults.
 	Tenant *Tenant `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The tenant is to have no row: the policy's override holds again, or else the
-	// defaults. Removing what is not there changes nothing.
+	// Remove the runtime override, restoring the policy override or the defaults.
+	// Idempotent.
 	Remove        bool `protobuf:"varint,2,opt,name=remove,proto3" json:"remove,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -367,12 +365,12 @@ func (x *TenantPut) GetRemove() bool {
 	return false
 }
 
-// PutTenantsResponse says what changed.
+// PutTenantsResponse reports the changes.
 type PutTenantsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The rows that are not as before.
+	// The number of overrides that changed.
 	Changed int64 `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,2,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -427,10 +425,10 @@ type UpdateTenantRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant's id (required) and the new values. Absent fields, lanes, buckets
+	// The tenant's ID (required) and the new values. Unset fields, lanes, buckets
 	// and bucket fields keep their values. Blocking a bucket drops the tenant's
-	// numbers for it; only `clear` unblocks it. The resulting override can name up
-	// to 256 lanes and buckets.
+	// numbers for it; only `clear` unblocks it. The resulting override can name
+	// up to 256 lanes and buckets.
 	Tenant *Tenant `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Settings to reset to the pool's defaults before `tenant` is applied: `weight`,
 	// `preferred_active`, `max_active`, `lane`, `lane_max_active` (all lanes) or
@@ -496,7 +494,7 @@ type UpdateTenantResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Whether the runtime override was created or changed.
 	Changed bool `protobuf:"varint,1,opt,name=changed,proto3" json:"changed,omitempty"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,2,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -549,11 +547,11 @@ func (x *UpdateTenantResponse) GetDecided() *LogPosition {
 // GetPolicyRequest asks for a policy.
 type GetPolicyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Which revision. 0 means the one in force; one that is not kept is
+	// The revision, or 0 for the current one. A revision that is not retained is
 	// REVISION_NOT_FOUND.
 	Revision int64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -610,13 +608,12 @@ type GetPolicyResponse struct {
 	Policy *Policy `protobuf:"bytes,1,opt,name=policy,proto3" json:"policy,omitempty"`
 	// Its revision. 0 before the first.
 	Revision int64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// When it was applied. Absent before the first.
+	// When it was applied. Unset before the first.
 	AppliedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=applied_at,json=appliedAt,proto3" json:"applied_at,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
-	// The index in the replicated log that the answer shows.
+	// The log index that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,5,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -687,11 +684,11 @@ func (x *GetPolicyResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// ListRevisionsRequest asks for the policies that are kept.
+// ListRevisionsRequest asks for the retained revisions.
 type ListRevisionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -734,16 +731,15 @@ func (x *ListRevisionsRequest) GetStale() bool {
 	return false
 }
 
-// ListRevisionsResponse names the policies that are kept.
+// ListRevisionsResponse lists the retained revisions.
 type ListRevisionsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The revisions, the one in force first. Empty before the first policy.
+	// The revisions, newest first. Empty before the first policy.
 	Revisions []*PolicyRevision `protobuf:"bytes,1,rep,name=revisions,proto3" json:"revisions,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
-	// The index in the replicated log that the answer shows.
+	// The log index that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -800,15 +796,15 @@ func (x *ListRevisionsResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// PolicyRevision is a policy that is or was in force.
+// PolicyRevision is a current or earlier policy revision.
 type PolicyRevision struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its revision, from 1.
 	Revision int64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	// When it was applied.
 	AppliedAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=applied_at,json=appliedAt,proto3" json:"applied_at,omitempty"`
-	// The pools that it added, removed or changed, as against the revision before; of
-	// the oldest that is kept all that it has.
+	// Pools added, removed or changed since the previous revision. For the oldest
+	// retained revision, all its pools.
 	ChangedPools  []string `protobuf:"bytes,3,rep,name=changed_pools,json=changedPools,proto3" json:"changed_pools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -865,12 +861,12 @@ func (x *PolicyRevision) GetChangedPools() []string {
 	return nil
 }
 
-// PauseRequest names what to hold.
+// PauseRequest selects the target to pause.
 type PauseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// What to hold. Exactly one is required.
+	// The target. Exactly one is required.
 	//
 	// Types that are valid to be assigned to Target:
 	//
@@ -983,7 +979,7 @@ type PauseRequest_Bucket struct {
 }
 
 type PauseRequest_Group struct {
-	// The entries of a group: those that are there and those to come.
+	// A group's current and future entries.
 	Group *GroupTarget `protobuf:"bytes,5,opt,name=group,proto3,oneof"`
 }
 
@@ -995,11 +991,10 @@ func (*PauseRequest_Bucket) isPauseRequest_Target() {}
 
 func (*PauseRequest_Group) isPauseRequest_Target() {}
 
-// GroupTarget names a group of entries, with entries or without.
+// GroupTarget identifies a group of entries, which may be empty.
 type GroupTarget struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant, known or not. Required. One that is not known becomes so when
-	// the group is paused.
+	// The tenant. Required. Pausing the group starts tracking a new tenant.
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The group, as on Schedule. Required.
 	Group         string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
@@ -1051,10 +1046,10 @@ func (x *GroupTarget) GetGroup() string {
 	return ""
 }
 
-// PauseResponse says that the target is paused.
+// PauseResponse confirms that the target is paused.
 type PauseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,1,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1097,12 +1092,12 @@ func (x *PauseResponse) GetDecided() *LogPosition {
 	return nil
 }
 
-// ResumeRequest names what to let go.
+// ResumeRequest selects the target to resume.
 type ResumeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// What to let go. Exactly one is required.
+	// The target. Exactly one is required.
 	//
 	// Types that are valid to be assigned to Target:
 	//
@@ -1227,10 +1222,10 @@ func (*ResumeRequest_Bucket) isResumeRequest_Target() {}
 
 func (*ResumeRequest_Group) isResumeRequest_Target() {}
 
-// ResumeResponse says that the target is not paused.
+// ResumeResponse confirms that the target is not paused.
 type ResumeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided       *LogPosition `protobuf:"bytes,1,opt,name=decided,proto3" json:"decided,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

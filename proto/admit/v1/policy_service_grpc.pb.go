@@ -32,44 +32,44 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// PolicyService is how operators say what may run, and hold it up by hand.
+// PolicyService manages the policy, runtime overrides and pauses.
 type PolicyServiceClient interface {
-	// ApplyPolicy replaces the whole policy, in force from the next decision on.
-	// Buckets keep what was used of them; permits live on, above a lowered cap
-	// too; entries stay. A policy equal to the present one changes nothing.
+	// ApplyPolicy replaces the whole policy, effective from the next decision.
+	// Bucket usage, entries and live permits are preserved, even above a lowered
+	// cap. An identical policy changes nothing.
 	//
-	// A pool, lane or category that is to go and still has permits or entries is
-	// refused as IN_USE, unless `drain` is set. A pool that drains takes nothing
-	// new: Acquire, Schedule, ReportDemand and PutTenants say POOL_NOT_FOUND. What
-	// it has goes on as under the policy before: its permits are renewed and
-	// released, its entries are claimed and retried, and it is gone when it has
-	// neither. A lane that drains is the same: no category leads to it, it comes
-	// below all others, and NextDue serves it until it is empty. Entries of a
-	// category that is gone keep the lane that it meant. To stop what is left, pause
-	// it or unschedule it; to move it, schedule it again. A recurring entry goes on
-	// until it is unscheduled or moved, and dead entries count until they are
-	// purged. A policy that has the pool or the lane again ends the drain.
+	// Removing a pool, lane or category that has permits or entries fails with
+	// IN_USE unless `drain` is set:
+	//   - A draining pool returns POOL_NOT_FOUND for Acquire, Schedule,
+	//     ReportDemand and PutTenants. Its permits and entries continue under the
+	//     previous policy, and it is deleted when none remain.
+	//   - A draining lane has no categories and the lowest priority. NextDue serves
+	//     it until it is empty.
+	//   - Entries of a removed category keep their lane.
+	//
+	// Pause or unschedule remaining work to stop it, or schedule it again to move
+	// it. Recurring entries block the drain until unscheduled or moved, and dead
+	// entries until purged. Restoring the pool or lane cancels the drain.
 	//
 	// Errors: INVALID_ARGUMENT (POLICY_INVALID, every violation at once),
 	// FAILED_PRECONDITION (REVISION_CONFLICT, IN_USE), UNAVAILABLE.
 	ApplyPolicy(ctx context.Context, in *ApplyPolicyRequest, opts ...grpc.CallOption) (*ApplyPolicyResponse, error)
-	// GetPolicy returns the policy in force as it was applied, or one before it.
+	// GetPolicy returns the current or an earlier policy, as it was applied.
 	//
 	// Errors: NOT_FOUND (REVISION_NOT_FOUND).
 	GetPolicy(ctx context.Context, in *GetPolicyRequest, opts ...grpc.CallOption) (*GetPolicyResponse, error)
-	// ListRevisions shows the policies that are kept: the one in force and up to 20
-	// before it. To go back to one, get it and apply it: that is a new revision.
+	// ListRevisions lists the current policy revision and up to 20 earlier ones.
+	// To roll back, get a revision and apply it, which creates a new revision.
 	ListRevisions(ctx context.Context, in *ListRevisionsRequest, opts ...grpc.CallOption) (*ListRevisionsResponse, error)
-	// PutTenants gives tenants of a pool rows of their own. A row stands in place
-	// of the policy's override and acts at once: what it leaves open is the
-	// default's. Either all rows are put or none; to put the same again changes
-	// nothing.
+	// PutTenants sets runtime overrides. Each replaces the tenant's policy
+	// override immediately, and omitted fields take the defaults. The call is
+	// atomic and idempotent.
 	//
-	// Rows outlive policies. A part that the policy in force has no place for (a
-	// lane or bucket that is gone, numbers that do not fit the bucket) is as if it
-	// were left open, until it fits again. Rows go with their pool.
+	// Runtime overrides survive policy changes and are deleted with their pool. A
+	// setting that does not fit the current policy (a removed lane or bucket, or
+	// values invalid for the bucket) is ignored until it fits again.
 	//
-	// Errors: INVALID_ARGUMENT (a row that does not fit the policy in force),
+	// Errors: INVALID_ARGUMENT (an override does not fit the current policy),
 	// NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION (LIMIT_REACHED:
 	// limits.tenant_rows).
 	PutTenants(ctx context.Context, in *PutTenantsRequest, opts ...grpc.CallOption) (*PutTenantsResponse, error)
@@ -82,18 +82,16 @@ type PolicyServiceClient interface {
 	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED;
 	// LIMIT_REACHED: limits.tenant_rows).
 	UpdateTenant(ctx context.Context, in *UpdateTenantRequest, opts ...grpc.CallOption) (*UpdateTenantResponse, error)
-	// Pause holds a tenant, a lane, a bucket or a group until it is resumed.
-	// Permits that are out live on; entries stay due and keep their places in
-	// line. Pausing what is paused changes nothing.
+	// Pause stops grants for a tenant, lane, bucket or group until it is resumed.
+	// Live permits stay valid, and due entries keep their queue positions.
+	// Idempotent.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND,
-	// UNKNOWN_TENANT), FAILED_PRECONDITION (LIMIT_REACHED: a tenant that is not
-	// known becomes so, within limits.tenants and limits.new_tenants_per_second;
-	// limits.paused_groups).
+	// UNKNOWN_TENANT), FAILED_PRECONDITION (LIMIT_REACHED: limits.paused_groups,
+	// or for a new tenant limits.tenants or limits.new_tenants_per_second).
 	Pause(ctx context.Context, in *PauseRequest, opts ...grpc.CallOption) (*PauseResponse, error)
-	// Resume lifts a pause, of a bucket also one that a provider's 429 set, of a
-	// tenant also those of its own buckets.
-	// Resuming what is not paused changes nothing.
+	// Resume ends a pause. Resuming a bucket also ends a pause caused by a
+	// provider's 429; resuming a tenant also resumes its buckets. Idempotent.
 	//
 	// Errors: as for Pause.
 	Resume(ctx context.Context, in *ResumeRequest, opts ...grpc.CallOption) (*ResumeResponse, error)
@@ -181,44 +179,44 @@ func (c *policyServiceClient) Resume(ctx context.Context, in *ResumeRequest, opt
 // All implementations must embed UnimplementedPolicyServiceServer
 // for forward compatibility.
 //
-// PolicyService is how operators say what may run, and hold it up by hand.
+// PolicyService manages the policy, runtime overrides and pauses.
 type PolicyServiceServer interface {
-	// ApplyPolicy replaces the whole policy, in force from the next decision on.
-	// Buckets keep what was used of them; permits live on, above a lowered cap
-	// too; entries stay. A policy equal to the present one changes nothing.
+	// ApplyPolicy replaces the whole policy, effective from the next decision.
+	// Bucket usage, entries and live permits are preserved, even above a lowered
+	// cap. An identical policy changes nothing.
 	//
-	// A pool, lane or category that is to go and still has permits or entries is
-	// refused as IN_USE, unless `drain` is set. A pool that drains takes nothing
-	// new: Acquire, Schedule, ReportDemand and PutTenants say POOL_NOT_FOUND. What
-	// it has goes on as under the policy before: its permits are renewed and
-	// released, its entries are claimed and retried, and it is gone when it has
-	// neither. A lane that drains is the same: no category leads to it, it comes
-	// below all others, and NextDue serves it until it is empty. Entries of a
-	// category that is gone keep the lane that it meant. To stop what is left, pause
-	// it or unschedule it; to move it, schedule it again. A recurring entry goes on
-	// until it is unscheduled or moved, and dead entries count until they are
-	// purged. A policy that has the pool or the lane again ends the drain.
+	// Removing a pool, lane or category that has permits or entries fails with
+	// IN_USE unless `drain` is set:
+	//   - A draining pool returns POOL_NOT_FOUND for Acquire, Schedule,
+	//     ReportDemand and PutTenants. Its permits and entries continue under the
+	//     previous policy, and it is deleted when none remain.
+	//   - A draining lane has no categories and the lowest priority. NextDue serves
+	//     it until it is empty.
+	//   - Entries of a removed category keep their lane.
+	//
+	// Pause or unschedule remaining work to stop it, or schedule it again to move
+	// it. Recurring entries block the drain until unscheduled or moved, and dead
+	// entries until purged. Restoring the pool or lane cancels the drain.
 	//
 	// Errors: INVALID_ARGUMENT (POLICY_INVALID, every violation at once),
 	// FAILED_PRECONDITION (REVISION_CONFLICT, IN_USE), UNAVAILABLE.
 	ApplyPolicy(context.Context, *ApplyPolicyRequest) (*ApplyPolicyResponse, error)
-	// GetPolicy returns the policy in force as it was applied, or one before it.
+	// GetPolicy returns the current or an earlier policy, as it was applied.
 	//
 	// Errors: NOT_FOUND (REVISION_NOT_FOUND).
 	GetPolicy(context.Context, *GetPolicyRequest) (*GetPolicyResponse, error)
-	// ListRevisions shows the policies that are kept: the one in force and up to 20
-	// before it. To go back to one, get it and apply it: that is a new revision.
+	// ListRevisions lists the current policy revision and up to 20 earlier ones.
+	// To roll back, get a revision and apply it, which creates a new revision.
 	ListRevisions(context.Context, *ListRevisionsRequest) (*ListRevisionsResponse, error)
-	// PutTenants gives tenants of a pool rows of their own. A row stands in place
-	// of the policy's override and acts at once: what it leaves open is the
-	// default's. Either all rows are put or none; to put the same again changes
-	// nothing.
+	// PutTenants sets runtime overrides. Each replaces the tenant's policy
+	// override immediately, and omitted fields take the defaults. The call is
+	// atomic and idempotent.
 	//
-	// Rows outlive policies. A part that the policy in force has no place for (a
-	// lane or bucket that is gone, numbers that do not fit the bucket) is as if it
-	// were left open, until it fits again. Rows go with their pool.
+	// Runtime overrides survive policy changes and are deleted with their pool. A
+	// setting that does not fit the current policy (a removed lane or bucket, or
+	// values invalid for the bucket) is ignored until it fits again.
 	//
-	// Errors: INVALID_ARGUMENT (a row that does not fit the policy in force),
+	// Errors: INVALID_ARGUMENT (an override does not fit the current policy),
 	// NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION (LIMIT_REACHED:
 	// limits.tenant_rows).
 	PutTenants(context.Context, *PutTenantsRequest) (*PutTenantsResponse, error)
@@ -231,18 +229,16 @@ type PolicyServiceServer interface {
 	// pool refuses this tenant), FAILED_PRECONDITION (UPGRADE_REQUIRED;
 	// LIMIT_REACHED: limits.tenant_rows).
 	UpdateTenant(context.Context, *UpdateTenantRequest) (*UpdateTenantResponse, error)
-	// Pause holds a tenant, a lane, a bucket or a group until it is resumed.
-	// Permits that are out live on; entries stay due and keep their places in
-	// line. Pausing what is paused changes nothing.
+	// Pause stops grants for a tenant, lane, bucket or group until it is resumed.
+	// Live permits stay valid, and due entries keep their queue positions.
+	// Idempotent.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, TARGET_NOT_FOUND,
-	// UNKNOWN_TENANT), FAILED_PRECONDITION (LIMIT_REACHED: a tenant that is not
-	// known becomes so, within limits.tenants and limits.new_tenants_per_second;
-	// limits.paused_groups).
+	// UNKNOWN_TENANT), FAILED_PRECONDITION (LIMIT_REACHED: limits.paused_groups,
+	// or for a new tenant limits.tenants or limits.new_tenants_per_second).
 	Pause(context.Context, *PauseRequest) (*PauseResponse, error)
-	// Resume lifts a pause, of a bucket also one that a provider's 429 set, of a
-	// tenant also those of its own buckets.
-	// Resuming what is not paused changes nothing.
+	// Resume ends a pause. Resuming a bucket also ends a pause caused by a
+	// provider's 429; resuming a tenant also resumes its buckets. Idempotent.
 	//
 	// Errors: as for Pause.
 	Resume(context.Context, *ResumeRequest) (*ResumeResponse, error)

@@ -22,18 +22,18 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Reason is why demand is held back. Where several apply, the first in this
-// order is told.
+// Reason is why demand is denied or held. If several apply, the first in this
+// order is returned.
 type Reason int32
 
 const (
 	// Not set.
 	Reason_REASON_UNSPECIFIED Reason = 0
-	// The cost exceeds what the lane may ever take from a bucket. Never retry;
-	// `max_grantable` says what would fit.
+	// The cost exceeds the most this lane can ever take from a bucket. Do not
+	// retry; see `max_grantable`.
 	Reason_REASON_NEVER_GRANTABLE Reason = 1
-	// The job that the dedupe_key names runs already, or is done. The blocking
-	// limit `dedupe_key` says which.
+	// The job with this dedupe_key is running or done; see the blocking limit
+	// `dedupe_key`.
 	Reason_REASON_DUPLICATE Reason = 2
 	// An operator paused the tenant, the lane, or the groups of all entries that
 	// are due. Until resumed.
@@ -42,42 +42,39 @@ const (
 	Reason_REASON_BLOCKED Reason = 4
 	// A `one_shot` bucket is used up; it never refills.
 	Reason_REASON_EXHAUSTED Reason = 5
-	// The pool or the tenant has as many entries, or as many requests waiting, as
-	// its limit allows. Ask again when some are done.
+	// The pool or tenant has reached its limit on entries or queued requests.
+	// Retry when some have finished.
 	Reason_REASON_QUEUE_FULL Reason = 6
-	// The pool knows as many tenants, request ids or dedupe keys as its limit
-	// allows.
+	// The pool has reached its limit on tenants, request IDs or dedupe keys.
 	Reason_REASON_CARDINALITY Reason = 7
 	// The lane takes whole batches only.
 	Reason_REASON_BATCH_ONLY Reason = 8
-	// The tenant holds as many permits as its max_active allows.
+	// The tenant has reached its max_active.
 	Reason_REASON_TENANT_CAP Reason = 9
-	// The tenant holds as many permits of this lane and those below as it may.
+	// The tenant has reached its lane_max_active for this lane and lower lanes.
 	Reason_REASON_LANE_CAP Reason = 10
-	// The node holds its part of the tenant's permits.
+	// The node has reached its share of the tenant's permits.
 	Reason_REASON_NODE_CAP Reason = 11
-	// The lock_key is held by as many permits as the pool's lock_max_active
-	// allows.
+	// The lock_key has reached the pool's lock_max_active.
 	Reason_REASON_LOCK_BUSY Reason = 12
 	// One of the tenant's own buckets lacks tokens.
 	Reason_REASON_TENANT_RATE Reason = 13
-	// The lane yields to those above it: it takes nothing new until they have
-	// caught up.
+	// The lane is yielding until higher lanes catch up.
 	Reason_REASON_LANE_YIELD Reason = 14
-	// The provider said 429, or an operator paused a bucket.
+	// The provider returned 429, or an operator paused a bucket.
 	Reason_REASON_PROVIDER_PAUSED Reason = 15
-	// The pool's slots are taken, or those that the lane must leave free.
+	// The pool has no free slots, apart from those reserved for higher lanes.
 	Reason_REASON_POOL_CAP Reason = 16
-	// One of the pool's buckets lacks tokens, or only those remain that the
-	// lane must leave, or that are reserved for demand ahead of this.
+	// A pool bucket has too few tokens, apart from those reserved for higher
+	// lanes or for demand ahead in the queue.
 	Reason_REASON_POOL_RATE Reason = 17
-	// What is free is kept for reported demand of entitled tenants in higher lanes,
-	// or in this one where the permit would be borrowed.
+	// Free slots are reserved for the reported demand of entitled tenants in
+	// higher lanes or, if the permit would be borrowed, in this lane.
 	Reason_REASON_RECLAIM_WAIT Reason = 18
-	// The lane's tenant_cycle_limit, or the call's own lane_limits, was reached in
-	// this call. Ask again.
+	// The lane's tenant_cycle_limit, or the call's own lane_limits, was reached
+	// in this call. Call again.
 	Reason_REASON_CYCLE_CAP Reason = 19
-	// The call's max_items was reached. Ask again.
+	// The call's max_items was reached. Call again.
 	Reason_REASON_BATCH_FULL Reason = 20
 )
 
@@ -158,22 +155,22 @@ func (Reason) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_shedding_proto_rawDescGZIP(), []int{0}
 }
 
-// Shedding is the state of a pool beside every answer: who is held back, why,
-// and when to come back. It is built from the state right after the decision.
+// Shedding is a pool's backpressure status immediately after a decision: which
+// tenants are held, why, and when to retry.
 type Shedding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Time since the cluster was born, monotone across leaders. Leases, refill and
-	// waits are measured on it; ages of what is due go by the wall clock.
+	// Time since cluster creation, monotonic across leaders. Leases, refills and
+	// waits use this clock; the age of due entries uses the wall clock.
 	ClusterTime *durationpb.Duration `protobuf:"bytes,1,opt,name=cluster_time,json=clusterTime,proto3" json:"cluster_time,omitempty"`
-	// The index in the replicated log up to which the state is known here.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// The policy's revision.
 	PolicyRevision int64 `protobuf:"varint,3,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
 	// Every lane of the pool, highest first.
 	Lanes []*LaneState `protobuf:"bytes,4,rep,name=lanes,proto3" json:"lanes,omitempty"`
-	// Held tenants, one row for each (tenant, lane): on NextDue up to
-	// `held_rows` tenants, starting at another one each second, so that all are
-	// seen in turn; on other calls the caller's own tenant only.
+	// One row per held (tenant, lane). NextDue returns up to `held_rows` tenants,
+	// rotating every second so that all appear. Other calls return only the
+	// caller's tenant.
 	Held []*HeldTenant `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty"`
 	// How many (tenant, lane) pairs are held for each reason. Exact.
 	Totals []*HeldTotal `protobuf:"bytes,6,rep,name=totals,proto3" json:"totals,omitempty"`
@@ -283,18 +280,18 @@ func (x *Shedding) GetTruncated() bool {
 	return false
 }
 
-// LaneState is how one lane stands.
+// LaneState is the status of one lane.
 type LaneState struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The lane's name.
 	Lane string `protobuf:"bytes,1,opt,name=lane,proto3" json:"lane,omitempty"`
-	// What could be served but for the pool's own limits: entries that are due and
-	// unclaimed, waiting requests and reported demand, of tenants that are neither
-	// paused nor at a limit of theirs.
+	// Demand blocked only by pool-level limits: unclaimed due entries, queued
+	// requests and reported demand of tenants that are not paused or at their own
+	// limit.
 	Depth int64 `protobuf:"varint,2,opt,name=depth,proto3" json:"depth,omitempty"`
-	// How long the oldest of them has been due or waiting. Absent if depth is 0.
+	// How long the oldest of them has been due or waiting. Unset if depth is 0.
 	OldestAge *durationpb.Duration `protobuf:"bytes,3,opt,name=oldest_age,json=oldestAge,proto3" json:"oldest_age,omitempty"`
-	// It takes nothing new for the sake of the lanes above.
+	// Whether the lane is yielding to higher lanes.
 	Yielding      bool `protobuf:"varint,4,opt,name=yielding,proto3" json:"yielding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -358,25 +355,24 @@ func (x *LaneState) GetYielding() bool {
 	return false
 }
 
-// HeldTenant is what one tenant has held back in one lane.
+// HeldTenant is one tenant's blocked demand in one lane.
 type HeldTenant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The tenant.
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The lane.
 	Lane string `protobuf:"bytes,2,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Why; the first reason that applies, in the order of Reason.
+	// The first reason that applies, in the order of Reason.
 	Reason Reason `protobuf:"varint,3,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
-	// Entries that are due and unclaimed. Those of paused groups are counted with
-	// reason PAUSED only: while something else of the tenant is due in the lane,
-	// the row speaks of that alone.
+	// Unclaimed due entries. Paused groups count only with reason PAUSED; if the
+	// tenant has other due entries in the lane, the row covers only those.
 	Due int64 `protobuf:"varint,4,opt,name=due,proto3" json:"due,omitempty"`
-	// Requests that wait in line.
+	// Queued requests.
 	Waiting int64 `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	// How long the oldest of the due entries has been due. 0 if none is.
 	OldestAge *durationpb.Duration `protobuf:"bytes,6,opt,name=oldest_age,json=oldestAge,proto3" json:"oldest_age,omitempty"`
-	// The least time after which one more could be served, if nothing else
-	// takes it. Absent where time alone frees nothing.
+	// The minimum delay until one more could be served, without competition.
+	// Unset if waiting alone is not enough.
 	RetryAfter    *durationpb.Duration `protobuf:"bytes,7,opt,name=retry_after,json=retryAfter,proto3" json:"retry_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -461,7 +457,7 @@ func (x *HeldTenant) GetRetryAfter() *durationpb.Duration {
 	return nil
 }
 
-// HeldTotal counts the held for one reason.
+// HeldTotal counts held demand for one reason.
 type HeldTotal struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The reason.

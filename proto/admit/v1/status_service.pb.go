@@ -22,7 +22,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Where a tenant's numbers come from.
+// The source of the tenant's settings.
 type TenantStatus_Source int32
 
 const (
@@ -32,7 +32,7 @@ const (
 	TenantStatus_SOURCE_DEFAULT TenantStatus_Source = 1
 	// The policy's override.
 	TenantStatus_SOURCE_POLICY TenantStatus_Source = 2
-	// Its row, see PutTenants.
+	// A runtime override; see PutTenants.
 	TenantStatus_SOURCE_PUT TenantStatus_Source = 3
 )
 
@@ -79,12 +79,12 @@ func (TenantStatus_Source) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{6, 0}
 }
 
-// DebugPoolRequest says which pool, and for how long.
+// DebugPoolRequest selects the pool and duration.
 type DebugPoolRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// For how long from now on, up to 1 h. 0 ends it. Absent means 5 minutes.
+	// How long to log, up to 1 h. 0 stops logging. Defaults to 5 minutes.
 	Duration      *durationpb.Duration `protobuf:"bytes,2,opt,name=duration,proto3" json:"duration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -134,12 +134,12 @@ func (x *DebugPoolRequest) GetDuration() *durationpb.Duration {
 	return nil
 }
 
-// DebugPoolResponse says where to look.
+// DebugPoolResponse identifies the node that is logging.
 type DebugPoolResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The node whose log has the lines: the leader.
+	// The leader, whose log has the lines.
 	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// For how long it logs from now on. 0 where it logs the pool no longer.
+	// The remaining duration. 0 if logging has stopped.
 	Duration      *durationpb.Duration `protobuf:"bytes,2,opt,name=duration,proto3" json:"duration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -189,15 +189,15 @@ func (x *DebugPoolResponse) GetDuration() *durationpb.Duration {
 	return nil
 }
 
-// GetTenantRequest names a tenant.
+// GetTenantRequest identifies a tenant.
 type GetTenantRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// The tenant. Required.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -259,11 +259,10 @@ type GetTenantResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The tenant.
 	Tenant *TenantStatus `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The index in the replicated log that the picture shows.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,2,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,3,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -325,12 +324,12 @@ type ListTenantsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The most tenants to return, 1 to 1000. 0 means 100.
+	// Maximum tenants to return, 1 to 1000. 0 means 100.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// The next_page_token of the page before. Empty means the first page.
+	// The previous next_page_token, or empty for the first page.
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -397,15 +396,14 @@ func (x *ListTenantsRequest) GetStale() bool {
 // ListTenantsResponse is a page of tenants.
 type ListTenantsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenants, by id.
+	// The tenants, by ID.
 	Tenants []*TenantStatus `protobuf:"bytes,1,rep,name=tenants,proto3" json:"tenants,omitempty"`
-	// Asks for the next page. Empty if this is the last.
+	// The token for the next page. Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// The index in the replicated log that the page shows.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -469,27 +467,25 @@ func (x *ListTenantsResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
-// TenantStatus is how one tenant of a pool stands.
+// TenantStatus is the status per tenant of a pool.
 type TenantStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What holds for it, nothing left open but caps that it does not have. Buckets
-	// have the numbers that hold, those of the bucket itself included.
+	// The effective settings, including bucket defaults. Only caps that do not
+	// apply are unset.
 	Share *Tenant `protobuf:"bytes,1,opt,name=share,proto3" json:"share,omitempty"`
-	// Where the share comes from.
+	// The source of the tenant's settings.
 	Source TenantStatus_Source `protobuf:"varint,2,opt,name=source,proto3,enum=admit.v1.TenantStatus_Source" json:"source,omitempty"`
 	// An operator paused it.
 	Paused bool `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`
 	// Live permits.
 	Active int64 `protobuf:"varint,4,opt,name=active,proto3" json:"active,omitempty"`
-	// By how many the permits exceed max_active: it is granted none until they are
-	// back.
+	// Live permits above max_active. Grants stop until they end.
 	Debt int64 `protobuf:"varint,5,opt,name=debt,proto3" json:"debt,omitempty"`
-	// Entries, dead ones included.
+	// Entries, including dead ones.
 	Entries int64 `protobuf:"varint,6,opt,name=entries,proto3" json:"entries,omitempty"`
-	// Its own buckets, in the order of the policy.
+	// Its own buckets, in policy order.
 	Buckets []*BucketHealth `protobuf:"bytes,7,rep,name=buckets,proto3" json:"buckets,omitempty"`
-	// The pool does not know it at present, and neither the policy nor a row names it:
-	// it is shown as it would begin.
+	// The tenant is untracked and has no override; this is its initial state.
 	Unknown       bool `protobuf:"varint,8,opt,name=unknown,proto3" json:"unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -586,14 +582,14 @@ type ListPermitsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Only this tenant's. Empty means all.
+	// Filter by tenant. Empty means all.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The most permits to return, 1 to 1000. 0 means 100.
+	// Maximum permits to return, 1 to 1000. 0 means 100.
 	PageSize int32 `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// The next_page_token of the page before. Empty means the first page.
+	// The previous next_page_token, or empty for the first page.
 	PageToken string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -669,16 +665,14 @@ type ListPermitsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The permits, the oldest first.
 	Permits []*ListedPermit `protobuf:"bytes,1,rep,name=permits,proto3" json:"permits,omitempty"`
-	// Asks for the next page. Empty if this is the last.
+	// The token for the next page. Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// On the first page: how many of all that were selected are how old, the youngest
-	// first.
+	// First page only: an age histogram of all matching permits, youngest first.
 	Ages []*PermitAges `protobuf:"bytes,3,rep,name=ages,proto3" json:"ages,omitempty"`
-	// The index in the replicated log that the page shows.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,4,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,5,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -749,11 +743,10 @@ func (x *ListPermitsResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
-// ListedPermit is a live permit as those see it who look. Its token is for its holder
-// alone.
+// ListedPermit describes a live permit, without its secret token.
 type ListedPermit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The permit's fence, which names it.
+	// The fencing token, which identifies the permit.
 	Fence int64 `protobuf:"varint,1,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The tenant it was granted to.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
@@ -761,11 +754,11 @@ type ListedPermit struct {
 	Lane string `protobuf:"bytes,3,opt,name=lane,proto3" json:"lane,omitempty"`
 	// The time since it was granted.
 	HeldFor *durationpb.Duration `protobuf:"bytes,4,opt,name=held_for,json=heldFor,proto3" json:"held_for,omitempty"`
-	// The time until it expires unless renewed. 0 for one that is about to go.
+	// Time until the permit expires unless renewed. 0 if expiry is pending.
 	ExpiresIn *durationpb.Duration `protobuf:"bytes,5,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
-	// What it was charged.
+	// The cost charged.
 	Cost int64 `protobuf:"varint,6,opt,name=cost,proto3" json:"cost,omitempty"`
-	// Who holds it, as told by the worker. May be empty.
+	// The holder's self-reported ID. May be empty.
 	WorkerId string `protobuf:"bytes,7,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// The entry that it claims. Empty for none, and for a batch.
 	Entry string `protobuf:"bytes,8,opt,name=entry,proto3" json:"entry,omitempty"`
@@ -773,14 +766,13 @@ type ListedPermit struct {
 	LockKey string `protobuf:"bytes,9,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
 	// LIVE, or CANCELLED.
 	State PermitState `protobuf:"varint,10,opt,name=state,proto3,enum=admit.v1.PermitState" json:"state,omitempty"`
-	// It is beyond what the tenant was entitled to.
+	// Whether the permit exceeded the tenant's entitlement.
 	Borrowed bool `protobuf:"varint,11,opt,name=borrowed,proto3" json:"borrowed,omitempty"`
-	// It holds no slot.
+	// True if the permit holds no slot.
 	Uncounted bool `protobuf:"varint,12,opt,name=uncounted,proto3" json:"uncounted,omitempty"`
-	// It is of several entries.
+	// Whether the permit covers several entries.
 	Batch bool `protobuf:"varint,13,opt,name=batch,proto3" json:"batch,omitempty"`
-	// It is tokens for a sidecar to grant from: `worker_id` is the sidecar, `cost` is how
-	// many.
+	// A sidecar token lease: `worker_id` is the sidecar, `cost` the token count.
 	Share         bool `protobuf:"varint,14,opt,name=share,proto3" json:"share,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -914,12 +906,12 @@ func (x *ListedPermit) GetShare() bool {
 	return false
 }
 
-// PermitAges counts permits of like age.
+// PermitAges is one bucket of a permit age histogram.
 type PermitAges struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// They are younger than this. Absent means any age.
+	// The exclusive upper age bound. Unset means unbounded.
 	Under *durationpb.Duration `protobuf:"bytes,1,opt,name=under,proto3" json:"under,omitempty"`
-	// How many, without those that an entry before counts.
+	// The number of permits, excluding earlier histogram buckets.
 	Permits       int64 `protobuf:"varint,2,opt,name=permits,proto3" json:"permits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -969,19 +961,19 @@ func (x *PermitAges) GetPermits() int64 {
 	return 0
 }
 
-// GetSheddingRequest selects a pool and what is held in it.
+// GetSheddingRequest selects a pool and filters its held demand.
 type GetSheddingRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Only this tenant's rows. Empty means all.
+	// Filter by tenant. Empty means all.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Only rows of this lane. Empty means all; a lane that is not there has none.
+	// Filter by lane. Empty means all; an unknown lane matches nothing.
 	Lane string `protobuf:"bytes,3,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Only rows held for this reason. Absent means all.
+	// Filter by reason. Unset means all.
 	Reason Reason `protobuf:"varint,4,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1052,16 +1044,15 @@ func (x *GetSheddingRequest) GetStale() bool {
 	return false
 }
 
-// GetSheddingResponse is a chunk of the picture.
+// GetSheddingResponse is one chunk of the view.
 type GetSheddingResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 1000 rows. In the first chunk cluster_time, log_index, policy_revision,
-	// lanes and totals are set as well, those of the whole pool; `more` says that
-	// another chunk follows. retry_after is absent from rows with waiting requests.
+	// Up to 1000 rows. The first chunk also has the pool-wide cluster_time,
+	// log_index, policy_revision, lanes and totals. `more` means another chunk
+	// follows. Rows with queued requests omit retry_after.
 	Shedding *Shedding `protobuf:"bytes,1,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1116,13 +1107,13 @@ type WatchSheddingRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The least time between two answers, 100 ms to 60 s. Absent means 1 s.
+	// Minimum time between responses, 100 ms to 60 s. Defaults to 1 s.
 	Interval *durationpb.Duration `protobuf:"bytes,2,opt,name=interval,proto3" json:"interval,omitempty"`
-	// How many held tenants to show, 0 to 1000. Absent means 16. Where there are more,
-	// others are shown each second, so that all are seen in turn.
+	// Held tenants to return, 0 to 1000. Defaults to 16. If there are more, the
+	// selection rotates every second.
 	HeldRows *int32 `protobuf:"varint,3,opt,name=held_rows,json=heldRows,proto3,oneof" json:"held_rows,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1186,14 +1177,13 @@ func (x *WatchSheddingRequest) GetStale() bool {
 	return false
 }
 
-// WatchSheddingResponse is the shedding as it is now.
+// WatchSheddingResponse is the current shedding status.
 type WatchSheddingResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool's shedding.
 	Shedding *Shedding `protobuf:"bytes,1,opt,name=shedding,proto3" json:"shedding,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1250,12 +1240,12 @@ type TopShedRequest struct {
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// How many tenants, 1 to 100. 0 means 10.
 	N int32 `protobuf:"varint,2,opt,name=n,proto3" json:"n,omitempty"`
-	// Only what is held in this lane. Empty means all.
+	// Filter by lane. Empty means all.
 	Lane string `protobuf:"bytes,3,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Only what is held for this reason. Absent means all.
+	// Filter by reason. Unset means all.
 	Reason Reason `protobuf:"varint,4,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1326,18 +1316,17 @@ func (x *TopShedRequest) GetStale() bool {
 	return false
 }
 
-// TopShedResponse names the tenants with the most held.
+// TopShedResponse lists the tenants with the most held demand.
 type TopShedResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenants, the one with the most first.
+	// The tenants, by descending total.
 	Tenants []*TopTenant `protobuf:"bytes,1,rep,name=tenants,proto3" json:"tenants,omitempty"`
-	// Time since the cluster was born.
+	// Time since cluster creation.
 	ClusterTime *durationpb.Duration `protobuf:"bytes,2,opt,name=cluster_time,json=clusterTime,proto3" json:"cluster_time,omitempty"`
-	// The index in the replicated log that the picture shows.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1401,7 +1390,7 @@ func (x *TopShedResponse) GetAge() *durationpb.Duration {
 	return nil
 }
 
-// TopTenant is what one tenant has held.
+// TopTenant is one tenant's held demand.
 type TopTenant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The tenant.
@@ -1470,9 +1459,8 @@ type ExplainResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The explanation.
 	Explanation *Explanation `protobuf:"bytes,1,opt,name=explanation,proto3" json:"explanation,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,2,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1527,8 +1515,8 @@ type QueueHealthRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool to show. Empty means all.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Answer from what the node has seen so far, without asking the leader whether there
-	// is more: also while none leads. `age` then says how old that is.
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
 	Stale         bool `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1578,20 +1566,19 @@ func (x *QueueHealthRequest) GetStale() bool {
 	return false
 }
 
-// QueueHealthResponse is one consistent picture of the selected pools.
+// QueueHealthResponse is one consistent view of the selected pools.
 type QueueHealthResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pools, in the order of the policy.
+	// The pools, in policy order.
 	Pools []*PoolHealth `protobuf:"bytes,1,rep,name=pools,proto3" json:"pools,omitempty"`
-	// Time since the cluster was born.
+	// Time since cluster creation.
 	ClusterTime *durationpb.Duration `protobuf:"bytes,2,opt,name=cluster_time,json=clusterTime,proto3" json:"cluster_time,omitempty"`
-	// The index in the replicated log that the picture shows.
+	// The log index that this response reflects.
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// The policy's revision.
 	PolicyRevision int64 `protobuf:"varint,4,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
-	// With `stale`: how long ago the node last heard from the leader how far the log is;
-	// 0 where it leads itself, absent where it never has. Else absent: the answer shows
-	// all that was decided before the call began.
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
 	Age           *durationpb.Duration `protobuf:"bytes,5,opt,name=age,proto3" json:"age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1708,7 +1695,7 @@ func (x *LaneHistoryRequest) GetPool() string {
 	return ""
 }
 
-// LaneHistoryResponse is what the node remembers of the pool.
+// LaneHistoryResponse holds the node's samples for the pool.
 type LaneHistoryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The samples, the oldest first, 180 at most.
@@ -1754,42 +1741,40 @@ func (x *LaneHistoryResponse) GetSamples() []*PoolSample {
 	return nil
 }
 
-// PoolHealth is how one pool stands.
+// PoolHealth is the status of one pool.
 type PoolHealth struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool's name.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// Live permits.
 	Active int64 `protobuf:"varint,2,opt,name=active,proto3" json:"active,omitempty"`
-	// The pool's max_active. Absent means no cap.
+	// The pool's max_active. Unset means no cap.
 	MaxActive *int64 `protobuf:"varint,3,opt,name=max_active,json=maxActive,proto3,oneof" json:"max_active,omitempty"`
 	// The lanes, highest first.
 	Lanes []*LaneHealth `protobuf:"bytes,4,rep,name=lanes,proto3" json:"lanes,omitempty"`
 	// The buckets of scope POOL.
 	Buckets []*BucketHealth `protobuf:"bytes,5,rep,name=buckets,proto3" json:"buckets,omitempty"`
-	// Tenants that the pool knows at present, with those that are idle.
+	// Tracked tenants, including idle ones.
 	Tenants int64 `protobuf:"varint,6,opt,name=tenants,proto3" json:"tenants,omitempty"`
-	// Entries in the index, dead ones aside.
+	// Entries in the index, excluding dead ones.
 	Entries int64 `protobuf:"varint,7,opt,name=entries,proto3" json:"entries,omitempty"`
 	// Dead entries.
 	Dead int64 `protobuf:"varint,8,opt,name=dead,proto3" json:"dead,omitempty"`
 	// Held (tenant, lane) pairs for each reason.
 	Held []*HeldTotal `protobuf:"bytes,9,rep,name=held,proto3" json:"held,omitempty"`
-	// Boundaries of fixed grids that were missed for good, since the pool exists.
+	// Fixed-interval ticks skipped since the pool was created.
 	Skipped int64 `protobuf:"varint,10,opt,name=skipped,proto3" json:"skipped,omitempty"`
-	// Requests that wait in line.
+	// Queued requests.
 	Waiting int64 `protobuf:"varint,11,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// Dead entries that were dropped since the pool exists: for their age, or since
-	// their key had too many.
+	// Dead entries dropped by retention or the per-key limit since pool creation.
 	Swept int64 `protobuf:"varint,12,opt,name=swept,proto3" json:"swept,omitempty"`
-	// Permits that ended by themselves since the pool exists.
+	// Permits that expired since the pool was created.
 	Expired int64 `protobuf:"varint,13,opt,name=expired,proto3" json:"expired,omitempty"`
-	// By how much the live permits exceed max_active: none is granted until they are
-	// back.
+	// Live permits above max_active. Grants stop until they end.
 	Debt int64 `protobuf:"varint,14,opt,name=debt,proto3" json:"debt,omitempty"`
-	// By how much they exceed the caps of their tenants, all together.
+	// Live permits above tenant caps, summed over tenants.
 	TenantDebt int64 `protobuf:"varint,15,opt,name=tenant_debt,json=tenantDebt,proto3" json:"tenant_debt,omitempty"`
-	// Whether the policy has the pool no more: it goes when it is empty.
+	// The pool was removed from the policy and is deleted when empty.
 	Draining bool `protobuf:"varint,20,opt,name=draining,proto3" json:"draining,omitempty"`
 	// How much of each limit is used.
 	Limits        []*LimitHealth `protobuf:"bytes,21,rep,name=limits,proto3" json:"limits,omitempty"`
@@ -1946,14 +1931,14 @@ func (x *PoolHealth) GetLimits() []*LimitHealth {
 	return nil
 }
 
-// LimitHealth is how full one of the pool's limits is.
+// LimitHealth is the usage of one pool limit.
 type LimitHealth struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The limit, as in the policy's Limits.
 	Limit string `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
-	// What is used of it; of a limit for each tenant, by the tenant that uses most.
+	// Current usage. For a per-tenant limit, the highest tenant's usage.
 	Used int64 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
-	// The most.
+	// The limit's value.
 	Capacity      int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2010,7 +1995,7 @@ func (x *LimitHealth) GetCapacity() int64 {
 	return 0
 }
 
-// LaneHealth is how one lane stands.
+// LaneHealth is the status of one lane.
 type LaneHealth struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The lane's name.
@@ -2025,17 +2010,16 @@ type LaneHealth struct {
 	Paused bool `protobuf:"varint,5,opt,name=paused,proto3" json:"paused,omitempty"`
 	// As in LaneState.
 	Yielding bool `protobuf:"varint,6,opt,name=yielding,proto3" json:"yielding,omitempty"`
-	// Requests that wait in line for this lane.
+	// Queued requests in this lane.
 	Waiting int64 `protobuf:"varint,7,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// Those of `active` that were beyond what their tenants are entitled to when they
-	// were granted.
+	// Active permits that exceeded their tenant's entitlement when granted.
 	Borrowed int64 `protobuf:"varint,8,opt,name=borrowed,proto3" json:"borrowed,omitempty"`
-	// Tenants that wait for a slot to which they are entitled: none is free.
+	// Tenants waiting for an entitled slot because none is free.
 	ReclaimWait int64 `protobuf:"varint,9,opt,name=reclaim_wait,json=reclaimWait,proto3" json:"reclaim_wait,omitempty"`
-	// How long the oldest of what these want has been due or waiting; what is only
-	// reported has no age. Absent if none wait.
+	// The age of those tenants' oldest due entry or queued request. Reported
+	// demand has no age. Unset if none are waiting.
 	ReclaimAge *durationpb.Duration `protobuf:"bytes,10,opt,name=reclaim_age,json=reclaimAge,proto3" json:"reclaim_age,omitempty"`
-	// Whether the policy has the lane no more: it goes when it is empty.
+	// The lane was removed from the policy and is deleted when empty.
 	Draining      bool `protobuf:"varint,20,opt,name=draining,proto3" json:"draining,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2148,21 +2132,22 @@ func (x *LaneHealth) GetDraining() bool {
 	return false
 }
 
-// BucketHealth is how one bucket stands.
+// BucketHealth is the status of one bucket.
 type BucketHealth struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The bucket's name.
 	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// Tokens in it now. Below 0 where a cost was underestimated.
+	// Available tokens. Negative if a cost was underestimated.
 	Level int64 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
-	// The most it holds.
+	// The capacity in tokens.
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
-	// It gives nothing at present.
+	// Whether the bucket is paused.
 	Paused bool `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"`
-	// The time until a provider's pause ends. Absent if there is none, or if an
+	// The time until a provider's pause ends. Unset if there is none, or if an
 	// operator paused it.
 	PausedFor *durationpb.Duration `protobuf:"bytes,5,opt,name=paused_for,json=pausedFor,proto3" json:"paused_for,omitempty"`
-	// Tokens that sidecars hold. They are not among those in it, and do not refill.
+	// Tokens leased to sidecars. They are excluded from `level` and do not
+	// refill.
 	Lent          int64 `protobuf:"varint,6,opt,name=lent,proto3" json:"lent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

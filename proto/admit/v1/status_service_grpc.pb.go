@@ -35,70 +35,68 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// StatusService shows what is going on. An answer comes from the node that is asked
-// and shows all that was decided before the call began: the node asks the leader how
-// far that is, and where it can't the call is UNAVAILABLE. With `stale` it answers
-// from what it has; `log_index` and `age` say how much that is.
+// StatusService reports the state of pools, tenants and permits. Reads are
+// linearizable: the node confirms the log index with the leader, or returns
+// UNAVAILABLE. With `stale` it uses local state, and `log_index` and `age` show
+// how fresh that is.
 type StatusServiceClient interface {
-	// QueueHealth shows the pools: lanes, buckets, permits and who is held.
+	// QueueHealth returns each pool's lanes, buckets, permits and held demand.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND).
 	QueueHealth(ctx context.Context, in *QueueHealthRequest, opts ...grpc.CallOption) (*QueueHealthResponse, error)
-	// LaneHistory shows how the lanes of a pool stood in the last 15 minutes, as the node
-	// that is asked saw them every 5 s while it could answer reads: it asks no other, and
-	// remembers nothing from before its start. It remembers the first 1000 lanes of the
-	// policy.
+	// LaneHistory returns the last 15 minutes of lane samples. Each node samples
+	// the policy's first 1000 lanes every 5 s while it can serve reads. History
+	// is local to the node and lost on restart.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	LaneHistory(ctx context.Context, in *LaneHistoryRequest, opts ...grpc.CallOption) (*LaneHistoryResponse, error)
-	// GetTenant shows one tenant of a pool. One that the pool does not know, and
-	// does not refuse, is shown as it would begin.
+	// GetTenant returns a tenant's status. An untracked tenant that the pool
+	// would accept is shown in its initial state.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, UNKNOWN_TENANT).
 	GetTenant(ctx context.Context, in *GetTenantRequest, opts ...grpc.CallOption) (*GetTenantResponse, error)
-	// ListTenants shows the tenants that the pool knows at present, and those with
-	// an override or a row, by id. Each page is true at its own log_index.
+	// ListTenants lists tracked tenants and those with an override, by ID. Each
+	// page is consistent at its own log_index.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListTenants(ctx context.Context, in *ListTenantsRequest, opts ...grpc.CallOption) (*ListTenantsResponse, error)
-	// ListPermits shows the live permits of a pool, the oldest first. Each page is true
-	// at its own log_index.
+	// ListPermits lists a pool's live permits, oldest first. Each page is
+	// consistent at its own log_index.
 	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with
-	// RetryInfo (OVERLOADED) where 8 such lists are being made at this node already.
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED
+	// with RetryInfo (OVERLOADED) if the node is already serving 8 such reads.
 	ListPermits(ctx context.Context, in *ListPermitsRequest, opts ...grpc.CallOption) (*ListPermitsResponse, error)
-	// GetShedding shows every held tenant of a pool at one index, in chunks of up to
-	// 1000 rows: tenants in the order in which the pool came to know them. However many
-	// there are and however slowly the caller reads, all are of the same moment.
+	// GetShedding streams a point-in-time view of every held tenant in a pool, in
+	// chunks of up to 1000 rows, in the order the tenants were first seen.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with RetryInfo
-	// (OVERLOADED) where 8 such pictures are being read from this node already.
+	// (OVERLOADED) if the node is already serving 8 such reads.
 	GetShedding(ctx context.Context, in *GetSheddingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[GetSheddingResponse], error)
-	// WatchShedding shows a pool's shedding at once, and again whenever it has changed
-	// but for ages and times, at most once in each interval. It goes on until the
-	// caller ends it.
+	// WatchShedding streams a pool's shedding status until cancelled:
+	// immediately, then on each change (ignoring ages and times), at most once
+	// per interval.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND), also when the pool is removed.
 	WatchShedding(ctx context.Context, in *WatchSheddingRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchSheddingResponse], error)
-	// TopShed shows the tenants of a pool with the most held, due entries and waiting
-	// requests together.
+	// TopShed returns the tenants with the most held due entries and queued
+	// requests combined.
 	//
-	// Errors: as of GetShedding.
+	// Errors: as for GetShedding.
 	TopShed(ctx context.Context, in *TopShedRequest, opts ...grpc.CallOption) (*TopShedResponse, error)
-	// Explain says why a request would not be granted now, why an entry is not
-	// claimed, or how a permit stands. It changes nothing.
+	// Explain returns why a request would be denied, why an entry is unclaimed,
+	// or a permit's status. It changes nothing.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT
 	// (UNKNOWN_CATEGORY).
 	Explain(ctx context.Context, in *ExplainRequest, opts ...grpc.CallOption) (*ExplainResponse, error)
-	// DebugPool has the leader log each decision about a pool for a while: a line at level
-	// info for each operation of each call, with the limit that stood in the way. Nothing is
-	// replicated: it ends with the node's lead, or when its time is up, with a line that
-	// says so. At most 100 such lines are written in a second; the rest are counted in a
-	// line of their own. For a pool that is logged already the time begins anew.
+	// DebugPool makes the leader temporarily log every decision for a pool: one
+	// info line per operation, with the blocking limit. Lines beyond 100 per
+	// second are only counted. The setting is not replicated. Logging ends, with
+	// a final line, on timeout or loss of leadership. Calling again restarts the
+	// timer.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (POOL_NOT_FOUND); FAILED_PRECONDITION
-	// (LIMIT_REACHED) where 16 other pools are being logged.
+	// (LIMIT_REACHED) if 16 other pools are being logged.
 	DebugPool(ctx context.Context, in *DebugPoolRequest, opts ...grpc.CallOption) (*DebugPoolResponse, error)
 }
 
@@ -232,70 +230,68 @@ func (c *statusServiceClient) DebugPool(ctx context.Context, in *DebugPoolReques
 // All implementations must embed UnimplementedStatusServiceServer
 // for forward compatibility.
 //
-// StatusService shows what is going on. An answer comes from the node that is asked
-// and shows all that was decided before the call began: the node asks the leader how
-// far that is, and where it can't the call is UNAVAILABLE. With `stale` it answers
-// from what it has; `log_index` and `age` say how much that is.
+// StatusService reports the state of pools, tenants and permits. Reads are
+// linearizable: the node confirms the log index with the leader, or returns
+// UNAVAILABLE. With `stale` it uses local state, and `log_index` and `age` show
+// how fresh that is.
 type StatusServiceServer interface {
-	// QueueHealth shows the pools: lanes, buckets, permits and who is held.
+	// QueueHealth returns each pool's lanes, buckets, permits and held demand.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND).
 	QueueHealth(context.Context, *QueueHealthRequest) (*QueueHealthResponse, error)
-	// LaneHistory shows how the lanes of a pool stood in the last 15 minutes, as the node
-	// that is asked saw them every 5 s while it could answer reads: it asks no other, and
-	// remembers nothing from before its start. It remembers the first 1000 lanes of the
-	// policy.
+	// LaneHistory returns the last 15 minutes of lane samples. Each node samples
+	// the policy's first 1000 lanes every 5 s while it can serve reads. History
+	// is local to the node and lost on restart.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	LaneHistory(context.Context, *LaneHistoryRequest) (*LaneHistoryResponse, error)
-	// GetTenant shows one tenant of a pool. One that the pool does not know, and
-	// does not refuse, is shown as it would begin.
+	// GetTenant returns a tenant's status. An untracked tenant that the pool
+	// would accept is shown in its initial state.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND, UNKNOWN_TENANT).
 	GetTenant(context.Context, *GetTenantRequest) (*GetTenantResponse, error)
-	// ListTenants shows the tenants that the pool knows at present, and those with
-	// an override or a row, by id. Each page is true at its own log_index.
+	// ListTenants lists tracked tenants and those with an override, by ID. Each
+	// page is consistent at its own log_index.
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListTenants(context.Context, *ListTenantsRequest) (*ListTenantsResponse, error)
-	// ListPermits shows the live permits of a pool, the oldest first. Each page is true
-	// at its own log_index.
+	// ListPermits lists a pool's live permits, oldest first. Each page is
+	// consistent at its own log_index.
 	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with
-	// RetryInfo (OVERLOADED) where 8 such lists are being made at this node already.
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED
+	// with RetryInfo (OVERLOADED) if the node is already serving 8 such reads.
 	ListPermits(context.Context, *ListPermitsRequest) (*ListPermitsResponse, error)
-	// GetShedding shows every held tenant of a pool at one index, in chunks of up to
-	// 1000 rows: tenants in the order in which the pool came to know them. However many
-	// there are and however slowly the caller reads, all are of the same moment.
+	// GetShedding streams a point-in-time view of every held tenant in a pool, in
+	// chunks of up to 1000 rows, in the order the tenants were first seen.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND); RESOURCE_EXHAUSTED with RetryInfo
-	// (OVERLOADED) where 8 such pictures are being read from this node already.
+	// (OVERLOADED) if the node is already serving 8 such reads.
 	GetShedding(*GetSheddingRequest, grpc.ServerStreamingServer[GetSheddingResponse]) error
-	// WatchShedding shows a pool's shedding at once, and again whenever it has changed
-	// but for ages and times, at most once in each interval. It goes on until the
-	// caller ends it.
+	// WatchShedding streams a pool's shedding status until cancelled:
+	// immediately, then on each change (ignoring ages and times), at most once
+	// per interval.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND), also when the pool is removed.
 	WatchShedding(*WatchSheddingRequest, grpc.ServerStreamingServer[WatchSheddingResponse]) error
-	// TopShed shows the tenants of a pool with the most held, due entries and waiting
-	// requests together.
+	// TopShed returns the tenants with the most held due entries and queued
+	// requests combined.
 	//
-	// Errors: as of GetShedding.
+	// Errors: as for GetShedding.
 	TopShed(context.Context, *TopShedRequest) (*TopShedResponse, error)
-	// Explain says why a request would not be granted now, why an entry is not
-	// claimed, or how a permit stands. It changes nothing.
+	// Explain returns why a request would be denied, why an entry is unclaimed,
+	// or a permit's status. It changes nothing.
 	//
 	// Errors: NOT_FOUND (POOL_NOT_FOUND, ENTRY_NOT_FOUND); INVALID_ARGUMENT
 	// (UNKNOWN_CATEGORY).
 	Explain(context.Context, *ExplainRequest) (*ExplainResponse, error)
-	// DebugPool has the leader log each decision about a pool for a while: a line at level
-	// info for each operation of each call, with the limit that stood in the way. Nothing is
-	// replicated: it ends with the node's lead, or when its time is up, with a line that
-	// says so. At most 100 such lines are written in a second; the rest are counted in a
-	// line of their own. For a pool that is logged already the time begins anew.
+	// DebugPool makes the leader temporarily log every decision for a pool: one
+	// info line per operation, with the blocking limit. Lines beyond 100 per
+	// second are only counted. The setting is not replicated. Logging ends, with
+	// a final line, on timeout or loss of leadership. Calling again restarts the
+	// timer.
 	//
 	// Errors: INVALID_ARGUMENT; NOT_FOUND (POOL_NOT_FOUND); FAILED_PRECONDITION
-	// (LIMIT_REACHED) where 16 other pools are being logged.
+	// (LIMIT_REACHED) if 16 other pools are being logged.
 	DebugPool(context.Context, *DebugPoolRequest) (*DebugPoolResponse, error)
 	mustEmbedUnimplementedStatusServiceServer()
 }

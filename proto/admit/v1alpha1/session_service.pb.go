@@ -24,15 +24,15 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// SessionRequest begins calls, and gives others up.
+// SessionRequest starts and cancels calls.
 type SessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The calls that begin, at most 1000. They are queued together; what a Release
-	// among them frees may be granted to an Acquire among them, whatever their order.
+	// New calls, at most 1000. They are submitted together, so capacity freed by
+	// a Release can go to an Acquire in the same message, regardless of order.
 	Calls []*SessionCall `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
-	// Calls whose answers nobody waits for any more, by their ids, at most 4096: an
-	// Acquire in line leaves it, as when its caller is lost. Each is answered all the
-	// same. Ids of calls that are not open are passed over.
+	// IDs of calls to cancel, at most 4096. A queued Acquire is treated as if its
+	// caller disconnected. Each call still gets a response. IDs that are not in
+	// flight are ignored.
 	Abandoned     []uint64 `protobuf:"varint,2,rep,packed,name=abandoned,proto3" json:"abandoned,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -85,15 +85,13 @@ func (x *SessionRequest) GetAbandoned() []uint64 {
 // SessionCall is one call.
 type SessionCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the call in its answer. Not 0; the caller chooses it, and may use it
-	// again once the call is answered.
+	// A non-zero ID chosen by the caller. Reusable after the response arrives.
 	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// How long the caller waits for the answer, counted from when the server reads
-	// the call; it takes the place of a call's deadline. What has not begun to be
-	// decided by then is not, and answered with DEADLINE_EXCEEDED; a wait in line
-	// ends 200 ms before. Absent means that the caller waits for as long as it takes.
+	// The call's deadline, measured from when the server reads it. A call not
+	// started by then returns DEADLINE_EXCEEDED without effect; queueing ends 200
+	// ms earlier. Unset means no deadline.
 	Timeout *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
-	// What is asked; exactly one is set.
+	// The request. Exactly one is set.
 	//
 	// Types that are valid to be assigned to Request:
 	//
@@ -101,9 +99,9 @@ type SessionCall struct {
 	//	*SessionCall_Renew
 	//	*SessionCall_Release
 	Request isSessionCall_Request `protobuf_oneof:"request"`
-	// The caller's place in a trace, as the `traceparent` of W3C's Trace Context, at most
-	// 128 bytes: what is done for the call is traced below it, if the caller samples and
-	// the node sends traces. Anything else is passed over. Empty means not traced.
+	// A W3C Trace Context `traceparent`, up to 128 bytes. The call is traced
+	// under it if it is sampled and the node exports traces. Invalid values are
+	// ignored. Empty means not traced.
 	Traceparent   string `protobuf:"bytes,6,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -219,13 +217,12 @@ func (*SessionCall_Renew) isSessionCall_Request() {}
 
 func (*SessionCall_Release) isSessionCall_Request() {}
 
-// SessionResponse answers calls.
+// SessionResponse carries call results.
 type SessionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The answers that there were, in any order, at most 1000.
+	// Up to 1000 results, in any order.
 	Answers []*SessionAnswer `protobuf:"bytes,1,rep,name=answers,proto3" json:"answers,omitempty"`
-	// Where the leader is, `host:port`, if this node had it answer some of these.
-	// Empty otherwise.
+	// The leader's `host:port` if any of these calls were forwarded; else empty.
 	LeaderAddr    string `protobuf:"bytes,2,opt,name=leader_addr,json=leaderAddr,proto3" json:"leader_addr,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -278,10 +275,9 @@ func (x *SessionResponse) GetLeaderAddr() string {
 // SessionAnswer is the outcome of one call.
 type SessionAnswer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The call's id.
+	// The call's ID.
 	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Exactly one is set: the response of the call that was asked, or why there is
-	// none.
+	// The response or error. Exactly one is set.
 	//
 	// Types that are valid to be assigned to Outcome:
 	//
@@ -379,17 +375,17 @@ type isSessionAnswer_Outcome interface {
 }
 
 type SessionAnswer_Acquire struct {
-	// The answer to an Acquire.
+	// The Acquire response.
 	Acquire *v1.AcquireResponse `protobuf:"bytes,2,opt,name=acquire,proto3,oneof"`
 }
 
 type SessionAnswer_Renew struct {
-	// The answer to a Renew.
+	// The Renew response.
 	Renew *v1.RenewResponse `protobuf:"bytes,3,opt,name=renew,proto3,oneof"`
 }
 
 type SessionAnswer_Release struct {
-	// The answer to a Release.
+	// The Release response.
 	Release *v1.ReleaseResponse `protobuf:"bytes,4,opt,name=release,proto3,oneof"`
 }
 
@@ -406,16 +402,15 @@ func (*SessionAnswer_Release) isSessionAnswer_Outcome() {}
 
 func (*SessionAnswer_Failure) isSessionAnswer_Outcome() {}
 
-// CallStatus is the status of a call that failed, the same as the call by itself
-// would have. It is a google.rpc.Status in all but its name, which is not used so
-// that stubs need no further include.
+// CallStatus is the status the equivalent unary call would return. It mirrors
+// google.rpc.Status so that stubs need no extra import.
 type CallStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A code of gRPC, not OK.
+	// A gRPC status code other than OK.
 	Code int32 `protobuf:"varint,1,opt,name=code,proto3" json:"code,omitempty"`
-	// What is wrong, in words.
+	// A human-readable error message.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// What is wrong, in messages: an ErrorInfo, and what else the reason has.
+	// An ErrorInfo and any other details for the reason.
 	Details       []*anypb.Any `protobuf:"bytes,3,rep,name=details,proto3" json:"details,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -26,37 +26,33 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// SessionService is for callers with many calls at once, such as a gateway or a
-// sidecar: one stream carries them all, many in each message, and costs both sides
-// far less than a gRPC call for each. What is decided is the same. It makes no
-// promise yet: it may change from version to version.
+// SessionService multiplexes many calls over one stream, for high-throughput
+// callers such as gateways and sidecars. Decisions are the same as for unary
+// calls, with less overhead. This API is alpha and may change between versions.
 type SessionServiceClient interface {
-	// Session carries calls of AdmissionService: Acquire, Renew and Release, each
-	// decided as if it had come by itself, and on its own. Calls are answered in any
-	// order, each once, by the response that the call has elsewhere or the status
-	// that it would have failed with. A call that can't be decided harms no other.
-	// Any node takes a session; who calls is asked once, when it is opened.
+	// Session carries independent Acquire, Renew and Release calls. Each gets
+	// exactly one response or error status, in any order; a failed call does not
+	// affect others. Any node accepts a session. The caller is authenticated
+	// once, when the stream opens.
 	//
-	// Limits: a message has at most 1000 calls and 4 MiB. A session has at most 4096
-	// calls without an answer; at that the server reads no further message until it
-	// has answered enough, so nothing is lost and the sender is held back. Calls that
-	// may wait in line count as all others do: a caller keeps room for its Releases.
+	// Limits: 1000 calls and 4 MiB per message, and 4096 in-flight calls per
+	// session. At that limit the server applies backpressure by not reading
+	// further messages. Queued Acquires count, so leave room for Releases.
 	//
-	// The caller ends a session by closing its side: what is open is answered, then
-	// the stream ends with OK. A stream that breaks is as if each of its callers had
-	// gone: what is in line keeps its place for 5 s with a request_id, else it leaves
-	// the line; of all else without an answer it is not known whether it had effect.
+	// To end a session, close the send side: in-flight calls complete and the
+	// stream ends with OK. If the stream breaks, queued requests keep their
+	// position for 5 s if they have a request_id and are removed otherwise. The
+	// outcome of other in-flight calls is unknown.
 	//
-	// A node that stops answers what it has begun, as for calls that came by
-	// themselves, and refuses each further call with UNAVAILABLE (SHUTTING_DOWN). It
-	// ends the stream with that too, and has done nothing then of what it has not
-	// answered. When the lead changes, calls fail each with a status of its own
-	// (NOT_LEADER, NO_QUORUM, OUTCOME_UNKNOWN), or go to the new leader by way of
-	// this node, which says so in leader_addr: a session there saves the detour.
+	// A node that is shutting down completes the calls it has started, then
+	// rejects new calls and ends the stream with UNAVAILABLE (SHUTTING_DOWN). In
+	// that case, calls without a response had no effect. On a leader change,
+	// calls fail individually (NOT_LEADER, NO_QUORUM, OUTCOME_UNKNOWN) or are
+	// forwarded. Reconnect to leader_addr to avoid the extra hop.
 	//
-	// Errors: INVALID_ARGUMENT where a message breaks a limit, is empty, or uses an
-	// id that is 0 or taken: nothing of that message was done, and what was open
-	// before is answered first; RESOURCE_EXHAUSTED where a message is too large;
+	// Errors: INVALID_ARGUMENT if a message exceeds a limit, is empty, or uses an
+	// ID that is 0 or in use (the message has no effect, and earlier calls
+	// complete first); RESOURCE_EXHAUSTED if a message is too large;
 	// UNAUTHENTICATED; UNAVAILABLE (SHUTTING_DOWN).
 	Session(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[SessionRequest, SessionResponse], error)
 }
@@ -86,37 +82,33 @@ type SessionService_SessionClient = grpc.BidiStreamingClient[SessionRequest, Ses
 // All implementations must embed UnimplementedSessionServiceServer
 // for forward compatibility.
 //
-// SessionService is for callers with many calls at once, such as a gateway or a
-// sidecar: one stream carries them all, many in each message, and costs both sides
-// far less than a gRPC call for each. What is decided is the same. It makes no
-// promise yet: it may change from version to version.
+// SessionService multiplexes many calls over one stream, for high-throughput
+// callers such as gateways and sidecars. Decisions are the same as for unary
+// calls, with less overhead. This API is alpha and may change between versions.
 type SessionServiceServer interface {
-	// Session carries calls of AdmissionService: Acquire, Renew and Release, each
-	// decided as if it had come by itself, and on its own. Calls are answered in any
-	// order, each once, by the response that the call has elsewhere or the status
-	// that it would have failed with. A call that can't be decided harms no other.
-	// Any node takes a session; who calls is asked once, when it is opened.
+	// Session carries independent Acquire, Renew and Release calls. Each gets
+	// exactly one response or error status, in any order; a failed call does not
+	// affect others. Any node accepts a session. The caller is authenticated
+	// once, when the stream opens.
 	//
-	// Limits: a message has at most 1000 calls and 4 MiB. A session has at most 4096
-	// calls without an answer; at that the server reads no further message until it
-	// has answered enough, so nothing is lost and the sender is held back. Calls that
-	// may wait in line count as all others do: a caller keeps room for its Releases.
+	// Limits: 1000 calls and 4 MiB per message, and 4096 in-flight calls per
+	// session. At that limit the server applies backpressure by not reading
+	// further messages. Queued Acquires count, so leave room for Releases.
 	//
-	// The caller ends a session by closing its side: what is open is answered, then
-	// the stream ends with OK. A stream that breaks is as if each of its callers had
-	// gone: what is in line keeps its place for 5 s with a request_id, else it leaves
-	// the line; of all else without an answer it is not known whether it had effect.
+	// To end a session, close the send side: in-flight calls complete and the
+	// stream ends with OK. If the stream breaks, queued requests keep their
+	// position for 5 s if they have a request_id and are removed otherwise. The
+	// outcome of other in-flight calls is unknown.
 	//
-	// A node that stops answers what it has begun, as for calls that came by
-	// themselves, and refuses each further call with UNAVAILABLE (SHUTTING_DOWN). It
-	// ends the stream with that too, and has done nothing then of what it has not
-	// answered. When the lead changes, calls fail each with a status of its own
-	// (NOT_LEADER, NO_QUORUM, OUTCOME_UNKNOWN), or go to the new leader by way of
-	// this node, which says so in leader_addr: a session there saves the detour.
+	// A node that is shutting down completes the calls it has started, then
+	// rejects new calls and ends the stream with UNAVAILABLE (SHUTTING_DOWN). In
+	// that case, calls without a response had no effect. On a leader change,
+	// calls fail individually (NOT_LEADER, NO_QUORUM, OUTCOME_UNKNOWN) or are
+	// forwarded. Reconnect to leader_addr to avoid the extra hop.
 	//
-	// Errors: INVALID_ARGUMENT where a message breaks a limit, is empty, or uses an
-	// id that is 0 or taken: nothing of that message was done, and what was open
-	// before is answered first; RESOURCE_EXHAUSTED where a message is too large;
+	// Errors: INVALID_ARGUMENT if a message exceeds a limit, is empty, or uses an
+	// ID that is 0 or in use (the message has no effect, and earlier calls
+	// complete first); RESOURCE_EXHAUSTED if a message is too large;
 	// UNAUTHENTICATED; UNAVAILABLE (SHUTTING_DOWN).
 	Session(grpc.BidiStreamingServer[SessionRequest, SessionResponse]) error
 	mustEmbedUnimplementedSessionServiceServer()

@@ -32,9 +32,9 @@ type LeaseShareRequest struct {
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// As in AcquireRequest.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// How many tokens the caller would use beside what it holds, 1 to 2^53.
+	// Tokens wanted in addition to those already held, 1 to 2^53.
 	Tokens int64 `protobuf:"varint,4,opt,name=tokens,proto3" json:"tokens,omitempty"`
-	// Who asks, and how many parts of the fleet it stands for. Required.
+	// The sidecar and its share of the fleet. Required.
 	Node          *v1.NodeShare `protobuf:"bytes,5,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -105,7 +105,7 @@ func (x *LeaseShareRequest) GetNode() *v1.NodeShare {
 	return nil
 }
 
-// LeaseShareResponse is a share, or why there is none.
+// LeaseShareResponse is a lease or a denial.
 type LeaseShareResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Exactly one is set.
@@ -115,10 +115,10 @@ type LeaseShareResponse struct {
 	//	*LeaseShareResponse_Share
 	//	*LeaseShareResponse_Shed
 	Outcome isLeaseShareResponse_Outcome `protobuf_oneof:"outcome"`
-	// Where in the replicated log it was decided.
+	// The log position of the decision.
 	Decided *v1.LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
-	// The revision of the policy by which it was decided. A caller that learns of a
-	// new one gives back what it holds, and asks again.
+	// The policy revision used. On seeing a newer revision, release held tokens
+	// and lease again.
 	PolicyRevision int64 `protobuf:"varint,4,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
 	// The state of the lanes and the tenant's held demand. A sidecar returns it with
 	// the grants that it makes locally.
@@ -208,15 +208,15 @@ type isLeaseShareResponse_Outcome interface {
 }
 
 type LeaseShareResponse_Share struct {
-	// The caller may grant from it.
+	// The leased tokens.
 	Share *Share `protobuf:"bytes,1,opt,name=share,proto3,oneof"`
 }
 
 type LeaseShareResponse_Shed struct {
-	// A request would be held back just now. With no limit among `blocking`: sidecars
-	// hold all that they may, or this one its part. The reason is then POOL_RATE or
-	// TENANT_RATE by the bucket's scope, retry_after absent, and earliest_expiry when
-	// the first share of it ends; a request may pass all the same.
+	// The lease was denied. If `blocking` is empty, share.max or this sidecar's
+	// part of it is used up, and a direct Acquire may still succeed. The reason
+	// is then POOL_RATE or TENANT_RATE by bucket scope, retry_after is unset,
+	// and earliest_expiry is when the bucket's first lease ends.
 	Shed *v1.Shed `protobuf:"bytes,2,opt,name=shed,proto3,oneof"`
 }
 
@@ -224,24 +224,24 @@ func (*LeaseShareResponse_Share) isLeaseShareResponse_Outcome() {}
 
 func (*LeaseShareResponse_Shed) isLeaseShareResponse_Outcome() {}
 
-// Share is tokens to grant from.
+// Share is a lease of bucket tokens.
 type Share struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The token for its Release.
+	// The permit token to pass to Release.
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	// How many it is, at least 1.
+	// The number of bucket tokens, at least 1.
 	Tokens int64 `protobuf:"varint,2,opt,name=tokens,proto3" json:"tokens,omitempty"`
-	// For how long, from when it was asked for: less is safe, more is not.
+	// The maximum lease duration, measured from when the request was sent.
 	ExpiresIn *durationpb.Duration `protobuf:"bytes,3,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
-	// After how long without a request it is to be given back.
+	// Idle time after which to release the lease.
 	IdleReturn *durationpb.Duration `protobuf:"bytes,4,opt,name=idle_return,json=idleReturn,proto3" json:"idle_return,omitempty"`
-	// What to do with requests when it is used up and no node that decides is reached.
+	// The fallback when the lease is used up and no leader is reachable.
 	OnLoss v1.TokenShare_OnLoss `protobuf:"varint,5,opt,name=on_loss,json=onLoss,proto3,enum=admit.v1.TokenShare_OnLoss" json:"on_loss,omitempty"`
-	// With SAFE: how many tokens may be let through,
+	// With SAFE: tokens allowed per safe_period.
 	Safe int64 `protobuf:"varint,6,opt,name=safe,proto3" json:"safe,omitempty"`
-	// in each of this.
+	// With SAFE: the period for `safe`.
 	SafePeriod *durationpb.Duration `protobuf:"bytes,7,opt,name=safe_period,json=safePeriod,proto3" json:"safe_period,omitempty"`
-	// The lane that grants are in.
+	// The lane for local grants.
 	Lane          string `protobuf:"bytes,8,opt,name=lane,proto3" json:"lane,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

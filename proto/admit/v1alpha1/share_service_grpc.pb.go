@@ -26,33 +26,30 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ShareService gives sidecars tokens to grant from. It makes no promise yet: it may
-// change from version to version.
+// ShareService leases bucket tokens to sidecars. This API is alpha and may
+// change between versions.
 type ShareServiceClient interface {
-	// LeaseShare takes tokens from every bucket that a rate_only Acquire of that pool,
-	// tenant and category takes them of, as many as the policy and other sidecars
-	// leave, and gives them to the caller for the shortest `ttl` of those buckets. It
-	// is decided as an Acquire that would take a single token: where that would be
-	// shed, so is this.
+	// LeaseShare leases tokens from every bucket that a rate_only Acquire with
+	// the same pool, tenant and category would charge, for the shortest `ttl` of
+	// those buckets. It is shed whenever an Acquire for one token would be.
 	//
-	// A share ends by AdmissionService.Release of its token, whose actual_cost says
-	// how many of its tokens were spent: the others return. What is not released ends
-	// at expires_in as spent. Renew of it is CANCELLED. To hold on to tokens a caller
-	// leases again, some time before it runs out.
+	// End a lease with AdmissionService.Release, with actual_cost set to the
+	// tokens spent; the rest are refunded. An expired lease counts as fully
+	// spent. Renew returns CANCELLED, so take a new lease before the old one runs
+	// out.
 	//
-	// How many it gives: sidecars that want more than there is get equal parts, and
-	// those that want less what they want (max-min fairness; Bertsekas and Gallager,
-	// Data Networks, 1992, section 6.5.2), of each bucket's share.max, and no sidecar
-	// more of that than ceil(max * owned / total). Nothing is taken from a sidecar
-	// that holds more than its part: it is given no more.
+	// Each bucket's share.max is divided by max-min fairness (Bertsekas and
+	// Gallager, Data Networks, 1992, section 6.5.2), with at most ceil(max *
+	// owned / total) per sidecar. A sidecar above its fair share keeps its tokens
+	// but gets no more.
 	//
-	// A call that is sent again is a new one; what its lost answer gave counts as
-	// spent when it expires.
+	// Not idempotent: a lease whose response is lost counts as spent at expiry.
 	//
 	// Errors: INVALID_ARGUMENT (INVALID_FIELD, UNKNOWN_CATEGORY); NOT_FOUND
-	// (POOL_NOT_FOUND, UNKNOWN_TENANT); FAILED_PRECONDITION (NOT_SHARED: some bucket has
-	// no `share` or is blocked for the tenant, or the pool is a shadow, or there is no
-	// bucket); UNAVAILABLE; RESOURCE_EXHAUSTED (OVERLOADED); ABORTED (OUTCOME_UNKNOWN).
+	// (POOL_NOT_FOUND, UNKNOWN_TENANT); FAILED_PRECONDITION (NOT_SHARED: a bucket
+	// has no `share` or is blocked for the tenant, the pool is in shadow mode, or
+	// there are no buckets); UNAVAILABLE; RESOURCE_EXHAUSTED (OVERLOADED);
+	// ABORTED (OUTCOME_UNKNOWN).
 	LeaseShare(ctx context.Context, in *LeaseShareRequest, opts ...grpc.CallOption) (*LeaseShareResponse, error)
 }
 
@@ -78,33 +75,30 @@ func (c *shareServiceClient) LeaseShare(ctx context.Context, in *LeaseShareReque
 // All implementations must embed UnimplementedShareServiceServer
 // for forward compatibility.
 //
-// ShareService gives sidecars tokens to grant from. It makes no promise yet: it may
-// change from version to version.
+// ShareService leases bucket tokens to sidecars. This API is alpha and may
+// change between versions.
 type ShareServiceServer interface {
-	// LeaseShare takes tokens from every bucket that a rate_only Acquire of that pool,
-	// tenant and category takes them of, as many as the policy and other sidecars
-	// leave, and gives them to the caller for the shortest `ttl` of those buckets. It
-	// is decided as an Acquire that would take a single token: where that would be
-	// shed, so is this.
+	// LeaseShare leases tokens from every bucket that a rate_only Acquire with
+	// the same pool, tenant and category would charge, for the shortest `ttl` of
+	// those buckets. It is shed whenever an Acquire for one token would be.
 	//
-	// A share ends by AdmissionService.Release of its token, whose actual_cost says
-	// how many of its tokens were spent: the others return. What is not released ends
-	// at expires_in as spent. Renew of it is CANCELLED. To hold on to tokens a caller
-	// leases again, some time before it runs out.
+	// End a lease with AdmissionService.Release, with actual_cost set to the
+	// tokens spent; the rest are refunded. An expired lease counts as fully
+	// spent. Renew returns CANCELLED, so take a new lease before the old one runs
+	// out.
 	//
-	// How many it gives: sidecars that want more than there is get equal parts, and
-	// those that want less what they want (max-min fairness; Bertsekas and Gallager,
-	// Data Networks, 1992, section 6.5.2), of each bucket's share.max, and no sidecar
-	// more of that than ceil(max * owned / total). Nothing is taken from a sidecar
-	// that holds more than its part: it is given no more.
+	// Each bucket's share.max is divided by max-min fairness (Bertsekas and
+	// Gallager, Data Networks, 1992, section 6.5.2), with at most ceil(max *
+	// owned / total) per sidecar. A sidecar above its fair share keeps its tokens
+	// but gets no more.
 	//
-	// A call that is sent again is a new one; what its lost answer gave counts as
-	// spent when it expires.
+	// Not idempotent: a lease whose response is lost counts as spent at expiry.
 	//
 	// Errors: INVALID_ARGUMENT (INVALID_FIELD, UNKNOWN_CATEGORY); NOT_FOUND
-	// (POOL_NOT_FOUND, UNKNOWN_TENANT); FAILED_PRECONDITION (NOT_SHARED: some bucket has
-	// no `share` or is blocked for the tenant, or the pool is a shadow, or there is no
-	// bucket); UNAVAILABLE; RESOURCE_EXHAUSTED (OVERLOADED); ABORTED (OUTCOME_UNKNOWN).
+	// (POOL_NOT_FOUND, UNKNOWN_TENANT); FAILED_PRECONDITION (NOT_SHARED: a bucket
+	// has no `share` or is blocked for the tenant, the pool is in shadow mode, or
+	// there are no buckets); UNAVAILABLE; RESOURCE_EXHAUSTED (OVERLOADED);
+	// ABORTED (OUTCOME_UNKNOWN).
 	LeaseShare(context.Context, *LeaseShareRequest) (*LeaseShareResponse, error)
 	mustEmbedUnimplementedShareServiceServer()
 }
