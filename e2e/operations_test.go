@@ -13,22 +13,22 @@ import (
 	"github.com/admitd/admit/e2e/harness"
 )
 
-// docs/operations.md is true: its files are written and its commands typed, in
-// their order, into one shell, and print what the page shows. Ports are free ones,
-// and the machines are folders of this one with an address of their own.
-func TestTheOperationsPageIsTrue(t *testing.T) {
-	t.Parallel() // with the others that bound no time: it mostly waits
-	root := harness.Root(t)
-	text, err := os.ReadFile(filepath.Join(root, "docs", "operations.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := newOperator(t)
-	for _, b := range blocks(string(text)) {
-		if !t.Run(fmt.Sprintf("line-%d", b.line), func(t *testing.T) { o.follow(t, b) }) {
-			o.showLogs(t)
-			return // what comes after builds on it
-		}
+// TestDocsCluster runs the guides that start their own cluster. The pages of one
+// group share a shell. Each machine is a local directory with its own loopback address.
+func TestDocsCluster(t *testing.T) {
+	t.Parallel()
+	for _, pages := range [][]string{{"operations.md"}, {"deployment.md", "security.md"}} {
+		t.Run(pages[0], func(t *testing.T) {
+			t.Parallel()
+			o := newOperator(t)
+			for _, page := range pages {
+				o.page = page
+				if !followPage(t, "docs/"+page, o.follow) {
+					o.showLogs(t)
+					return
+				}
+			}
+		})
 	}
 }
 
@@ -44,7 +44,7 @@ type operator struct {
 func newOperator(t *testing.T) *operator {
 	t.Helper()
 	dir := harness.Folder(t)
-	o := &operator{page: "operations.md", dir: filepath.Join(dir, "here"), machines: filepath.Join(dir, "machines"), ports: freePorts(t)}
+	o := &operator{dir: filepath.Join(dir, "here"), machines: filepath.Join(dir, "machines"), ports: freePorts(t)}
 	tools := filepath.Join(dir, "tools")
 	for _, d := range []string{o.dir, o.machines, tools} {
 		if err := os.Mkdir(d, 0o700); err != nil {

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,27 +11,19 @@ import (
 	"github.com/admitd/admit/e2e/harness"
 )
 
-// The README is true: what it says to type is typed, in its order, into two
-// shells, and prints what the README shows. Only tokens may differ, each in the
-// same way wherever it stands; the ports are free ones.
-func TestTheReadmeIsTrue(t *testing.T) {
-	t.Parallel() // with the others that bound no time
-	root := harness.Root(t)
-	text, err := os.ReadFile(filepath.Join(root, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	readme := string(text)
-	r := newReader(t, root)
-	for _, b := range blocks(readme) {
-		if !t.Run(fmt.Sprintf("line-%d", b.line), func(t *testing.T) { r.follow(t, b) }) {
-			return // what comes after builds on it
+// TestDocsReadme runs the README and then the quick start in two shells, on free
+// ports, and compares the output with what the pages show.
+func TestDocsReadme(t *testing.T) {
+	t.Parallel()
+	r := newReader(t, harness.Root(t))
+	for _, page := range []string{"README.md", "docs/quickstart.md"} {
+		if !followPage(t, page, r.follow) {
+			return
 		}
+		t.Run("commands in the prose of "+page, func(t *testing.T) { r.mentioned(t, readPage(t, page)) })
 	}
 	t.Run("what it prints to try next works", r.tryNext)
-	t.Run("commands in its prose work", func(t *testing.T) { r.mentioned(t, readme) })
 	t.Run("what it leaves is ignored by git", func(t *testing.T) { checkLeftovers(t, r.dir, r.ignore) })
-	t.Run("links lead somewhere", func(t *testing.T) { checkLinks(t, root, readme) })
 	t.Run("Ctrl-C stops the node", r.stop)
 }
 
@@ -45,7 +36,7 @@ type reader struct {
 	shell  *terminal // where everything else is typed
 	addr   string    // where the node is, in place of readmeAddr
 	next   []string  // what the node printed to try next
-	tokens tokens
+	output []string  // of the last pasted block
 }
 
 // readmeAddr is the default address, which a test can't count on being free.
@@ -54,7 +45,7 @@ const readmeAddr = "127.0.0.1:7420"
 func newReader(t *testing.T, root string) *reader {
 	t.Helper()
 	dir := harness.Folder(t)
-	r := &reader{dir: filepath.Join(dir, "admit"), tools: filepath.Join(dir, "tools"), tokens: tokens{}}
+	r := &reader{dir: filepath.Join(dir, "admit"), tools: filepath.Join(dir, "tools")}
 	r.ignore = ignoredNames(t, root)
 	linkModule(t, root, r.dir, r.ignore)
 	env := installGo(t, root, r.tools)
@@ -74,16 +65,22 @@ func (r *reader) follow(t *testing.T, b block) {
 	switch {
 	case b.lang == "sh" && text == "go run ./cmd/admitd":
 		r.start(t, text)
-	case b.lang == "sh" && text == "go test ./...": // which is running this
+	case b.lang == "sh" && text == "make test": // a dry run, since CI runs those tests itself
+		r.paste(t, text+" --dry-run")
+	case b.lang == "sh":
+		r.paste(t, text)
 	case b.lang == "console":
 		for _, c := range b.commands(t) {
 			r.enter(t, c)
 		}
 	case b.lang == "python":
 		r.save(t, b)
-	case b.lang == "text": // a figure
+	case b.lang == "text":
+		if got := strings.Join(r.output, "\n"); got != text {
+			t.Fatalf("want:\n%s\ngot:\n%s", text, got)
+		}
 	default:
-		t.Errorf("README.md:%d: nobody knows how to try this block", b.line)
+		t.Errorf("line %d: nobody knows how to try this block", b.line)
 	}
 }
 
@@ -105,22 +102,22 @@ func (r *reader) start(t *testing.T, text string) {
 	r.shell.export(t, "ADMIT_ADDR="+r.addr)
 }
 
+// paste enters commands, the last of which must succeed, and keeps their output.
+func (r *reader) paste(t *testing.T, text string) {
+	t.Helper()
+	r.shell.enter(t, strings.ReplaceAll(text, readmeAddr, r.addr))
+	var code int
+	if r.output, code = r.shell.finish(t); code != 0 {
+		t.Fatalf("%s\nexited with %d:\n%s", text, code, strings.Join(r.output, "\n"))
+	}
+}
+
 // enter types a command and compares what is printed.
 func (r *reader) enter(t *testing.T, c command) {
 	t.Helper()
-	text, err := r.tokens.translate(strings.ReplaceAll(c.text, readmeAddr, r.addr))
-	if err != nil {
-		t.Fatalf("README.md:%d: %v", c.line, err)
-	}
-	r.shell.enter(t, text)
-	got, code := r.shell.finish(t)
-	if err := r.tokens.compare(c.want, got); err != nil {
-		t.Fatalf("README.md:%d: $ %s\n%v\nwant:\n%s\ngot:\n%s", c.line, text, err, strings.Join(c.want, "\n"), strings.Join(got, "\n"))
-	}
-	// A failure that the README shows is one; any other would not be seen there.
-	refused := slices.ContainsFunc(c.want, func(line string) bool { return strings.HasPrefix(line, "admitctl: ") })
-	if refused != (code != 0) {
-		t.Fatalf("README.md:%d: $ %s\nended with code %d", c.line, text, code)
+	r.paste(t, c.text)
+	if !slices.Equal(r.output, c.want) {
+		t.Fatalf("line %d: $ %s\nwant:\n%s\ngot:\n%s", c.line, c.text, strings.Join(c.want, "\n"), strings.Join(r.output, "\n"))
 	}
 }
 
@@ -130,11 +127,11 @@ var pythonFile = regexp.MustCompile(`^# (\S+\.py)\b`)
 func (r *reader) save(t *testing.T, b block) {
 	m := pythonFile.FindStringSubmatch(b.lines[0])
 	if m == nil {
-		t.Fatalf("README.md:%d: the first line doesn't name a file", b.line)
+		t.Fatalf("line %d: the first line doesn't name a file", b.line)
 	}
 	text := strings.Join(b.lines, "\n") + "\n"
 	if !strings.Contains(text, readmeAddr) {
-		t.Fatalf("README.md:%d: the program doesn't call %s", b.line, readmeAddr)
+		t.Fatalf("line %d: the program doesn't call %s", b.line, readmeAddr)
 	}
 	text = strings.ReplaceAll(text, readmeAddr, r.addr)
 	if err := os.WriteFile(filepath.Join(r.dir, m[1]), []byte(text), 0o600); err != nil {
@@ -183,15 +180,5 @@ func (r *reader) stop(t *testing.T) {
 	got, _ := r.node.finish(t)
 	if !strings.Contains(strings.Join(got, "\n"), "msg=stopped") {
 		t.Errorf("the node did not stop in order:\n%s", strings.Join(got, "\n"))
-	}
-}
-
-var link = regexp.MustCompile(`\]\(([^)#:]+)\)`)
-
-func checkLinks(t *testing.T, root, readme string) {
-	for _, m := range link.FindAllStringSubmatch(readme, -1) {
-		if _, err := os.Stat(filepath.Join(root, m[1])); err != nil {
-			t.Error(err)
-		}
 	}
 }

@@ -2,9 +2,12 @@ package e2e
 
 import (
 	"fmt"
-	"regexp"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/admitd/admit/e2e/harness"
 )
 
 // block is a fenced block of the README.
@@ -48,7 +51,7 @@ func (b block) commands(t *testing.T) []command {
 			continue
 		}
 		if len(all) == 0 {
-			t.Fatalf("README.md:%d: output without a command", b.line+i)
+			t.Fatalf("line %d: output without a command", b.line+i)
 		}
 		last := &all[len(all)-1]
 		last.want = append(last.want, line)
@@ -56,57 +59,23 @@ func (b block) commands(t *testing.T) []command {
 	return all
 }
 
-// tokens maps the README's tokens to those of this run.
-type tokens map[string]string
-
-var word = regexp.MustCompile(`[A-Za-z0-9_-]+`)
-
-// tokenLength is how long permit tokens are.
-const tokenLength = 31
-
-// mask takes the tokens out of a line.
-func mask(line string) (masked string, found []string) {
-	masked = word.ReplaceAllStringFunc(line, func(w string) string {
-		if len(w) != tokenLength {
-			return w
-		}
-		found = append(found, w)
-		return "TOKEN"
-	})
-	return masked, found
+func readPage(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(harness.Root(t), page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
-// translate puts this run's tokens into a command.
-func (m tokens) translate(command string) (string, error) {
-	_, found := mask(command)
-	for _, token := range found {
-		mine, ok := m[token]
-		if !ok {
-			return "", fmt.Errorf("the token %s was not printed before", token)
-		}
-		command = strings.ReplaceAll(command, token, mine)
-	}
-	return command, nil
-}
-
-// compare wants the same lines but for the tokens, of which it learns those that
-// are new.
-func (m tokens) compare(want, got []string) error {
-	if len(want) != len(got) {
-		return fmt.Errorf("%d lines are printed, not %d", len(got), len(want))
-	}
-	for i := range want {
-		wantLine, theirs := mask(want[i])
-		gotLine, mine := mask(got[i])
-		if wantLine != gotLine {
-			return fmt.Errorf("line %d is %q", i+1, got[i])
-		}
-		for j, token := range theirs {
-			if known, ok := m[token]; ok && known != mine[j] {
-				return fmt.Errorf("line %d has another token than before", i+1)
-			}
-			m[token] = mine[j]
+// followPage runs each block of a page as a subtest. It stops at the first failure,
+// because later blocks build on earlier ones.
+func followPage(t *testing.T, page string, follow func(*testing.T, block)) (ok bool) {
+	t.Helper()
+	for _, b := range blocks(readPage(t, page)) {
+		if !t.Run(fmt.Sprintf("%s:%d", filepath.Base(page), b.line), func(t *testing.T) { follow(t, b) }) {
+			return false
 		}
 	}
-	return nil
+	return true
 }
