@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/policy"
 )
 
@@ -21,7 +22,7 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 		switch text := string(block[1]); {
 		case strings.HasPrefix(text, "domain:"):
 			var out, errs bytes.Buffer
-			if code := run([]string{"policy", "import", "envoy-ratelimit", "-"}, strings.NewReader(text), &out, &errs); code != exitOK {
+			if code := run([]string{"policy", "import", "envoy-ratelimit", "-"}, strings.NewReader(text), &out, &errs); code != cli.ExitOK {
 				t.Fatalf("it is not imported: %d, %s", code, errs.String())
 			}
 			imported = out.String()

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 )
 
 // Every command that does something has an example of its own, which the script
@@ -26,5 +28,5 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 			t.Errorf("%s does not say what it does", cmd.CommandPath())
 		}
 	}
-	walk((&app{}).root())
+	walk(root(&cli.App{}))
 }

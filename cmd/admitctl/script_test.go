@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -218,7 +219,7 @@ func writeExamples(ts *testscript.TestScript, neg bool, args []string) {
 			add(sub)
 		}
 	}
-	add((&app{}).root())
+	add(root(&cli.App{}))
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(all.String()), 0o600))
 }
 

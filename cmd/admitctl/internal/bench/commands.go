@@ -1,0 +1,18 @@
+// Package bench has the commands that load-test a cluster.
+package bench
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+)
+
+type app struct{ *cli.App }
+
+// Commands returns the top-level commands of this package.
+func Commands(shared *cli.App) []*cobra.Command {
+	a := &app{shared}
+	return []*cobra.Command{
+		a.benchCommand(),
+	}
+}

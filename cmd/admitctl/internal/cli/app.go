@@ -1,0 +1,81 @@
+// Package cli has what all admitctl commands share: the connection, output formats,
+// shell completion, error messages and exit codes.
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/client"
+)
+
+const (
+	defaultAddr     = "127.0.0.1:7420"
+	DefaultPeerPort = "7421"
+	DefaultTimeout  = 10 * time.Second
+	// RetryFor outlasts the restart of a node, and still says soon that there is
+	// none.
+	RetryFor = 3 * time.Second
+)
+
+// App is what the commands share.
+type App struct {
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+
+	connection
+	Timeout time.Duration
+	Output  string
+
+	// Started says that a command was run: flags and arguments were right.
+	Started bool
+}
+
+// Group makes a command that only has commands below say so when it is called
+// without one, or with one that there is not.
+func Group(cmd *cobra.Command) *cobra.Command {
+	cmd.SuggestionsMinimumDistance = 2
+	cmd.Args = cobra.ArbitraryArgs
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return cmd.Help()
+		}
+		problem := fmt.Sprintf("unknown command %q", args[0])
+		if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+			problem += fmt.Sprintf(", did you mean %q?", near[0])
+		}
+		return &UsageError{problem}
+	}
+	return cmd
+}
+
+// Does wraps what a command does once its flags and arguments are right.
+func (a *App) Does(f func(ctx context.Context, cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		a.Started = true
+		return f(cmd.Context(), cmd, args)
+	}
+}
+
+// Calls is Does for a command that talks to the node, within the timeout.
+func (a *App) Calls(f func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error) func(*cobra.Command, []string) error {
+	return a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
+		ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+		defer cancel()
+		c, err := a.Dial(client.WithRetryFor(RetryFor))
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return f(ctx, c, cmd, args)
+	})
+}
+
+// Say tells the user something that is not data.
+func (a *App) Say(format string, args ...any) {
+	fmt.Fprintf(a.Stderr, format+"\n", args...)
+}

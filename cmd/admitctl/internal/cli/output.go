@@ -1,0 +1,212 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+)
+
+const (
+	OutputText = "text"
+	OutputJSON = "json"
+	OutputYAML = "yaml"
+)
+
+var OutputFormats = []string{OutputText, OutputJSON, OutputYAML}
+
+// OutputFlag is --output: one of the formats.
+type OutputFlag struct{ Format *string }
+
+func (f *OutputFlag) String() string { return *f.Format }
+
+func (f *OutputFlag) Type() string { return "format" }
+
+func (f *OutputFlag) Set(s string) error {
+	if !slices.Contains(OutputFormats, s) {
+		return fmt.Errorf("expected one of %s", strings.Join(OutputFormats, ", "))
+	}
+	*f.Format = s
+	return nil
+}
+
+// Complete offers values for a flag.
+func Complete(cmd *cobra.Command, flag string, values ...string) {
+	offer := cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)
+	if err := cmd.RegisterFlagCompletionFunc(flag, offer); err != nil {
+		panic(err) // the flag does not exist: a slip in this program
+	}
+}
+
+// Print writes a message in the format asked for; text writes it as text.
+func (a *App) Print(m proto.Message, text func(w io.Writer)) error {
+	switch a.Output {
+	case OutputJSON:
+		data, err := toJSON(m)
+		if err != nil {
+			return err
+		}
+		_, err = a.Stdout.Write(data)
+		return err
+	case OutputYAML:
+		data, err := ToYAML(m)
+		if err != nil {
+			return err
+		}
+		_, err = a.Stdout.Write(data)
+		return err
+	}
+	text(a.Stdout)
+	return nil
+}
+
+// toJSON writes a message by its API names, laid out the same each time;
+// protojson alone varies its spaces.
+func toJSON(m proto.Message) ([]byte, error) {
+	data, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
+	if err != nil {
+		return nil, fmt.Errorf("writing JSON: %w", err)
+	}
+	var out bytes.Buffer
+	if err := json.Indent(&out, data, "", "  "); err != nil {
+		return nil, fmt.Errorf("writing JSON: %w", err)
+	}
+	out.WriteByte('\n')
+	return out.Bytes(), nil
+}
+
+// ToYAML writes a message as toJSON does, but for whole numbers of 64 bits,
+// which JSON needs quotes for.
+func ToYAML(m proto.Message) ([]byte, error) {
+	data, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
+	if err != nil {
+		return nil, fmt.Errorf("writing YAML: %w", err)
+	}
+	var doc yaml.Node
+	if err := yaml.Unmarshal(data, &doc); err != nil {
+		return nil, fmt.Errorf("writing YAML: %w", err)
+	}
+	plain(doc.Content[0], m.ProtoReflect().Descriptor())
+	var out bytes.Buffer
+	enc := yaml.NewEncoder(&out)
+	enc.SetIndent(2)
+	if err := enc.Encode(doc.Content[0]); err != nil {
+		return nil, fmt.Errorf("writing YAML: %w", err)
+	}
+	return out.Bytes(), nil
+}
+
+// plain takes JSON's brackets and quotes from the fields of a message.
+func plain(node *yaml.Node, desc protoreflect.MessageDescriptor) {
+	node.Style = 0
+	for i := 0; i+1 < len(node.Content); i += 2 {
+		node.Content[i].Style = 0
+		if desc == nil {
+			plainValue(node.Content[i+1], nil)
+		} else {
+			plainValue(node.Content[i+1], desc.Fields().ByName(protoreflect.Name(node.Content[i].Value)))
+		}
+	}
+}
+
+func plainValue(node *yaml.Node, field protoreflect.FieldDescriptor) {
+	node.Style = 0
+	if field != nil && field.IsMap() {
+		for i := 0; i+1 < len(node.Content); i += 2 {
+			node.Content[i].Style = 0
+			plainValue(node.Content[i+1], field.MapValue())
+		}
+		return
+	}
+	switch node.Kind {
+	case yaml.SequenceNode:
+		for _, item := range node.Content {
+			plainValue(item, field)
+		}
+	case yaml.MappingNode:
+		if field != nil {
+			plain(node, field.Message())
+		}
+	case yaml.ScalarNode:
+		if field != nil && isInt64(field.Kind()) {
+			node.Tag = "!!int"
+		}
+	}
+}
+
+func isInt64(k protoreflect.Kind) bool {
+	return k == protoreflect.Int64Kind || k == protoreflect.Uint64Kind
+}
+
+// Table writes rows under a head, in columns.
+func Table(w io.Writer, head string, rows func(row func(cells ...any))) {
+	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(tw, strings.ReplaceAll(head, " ", "\t"))
+	rows(func(cells ...any) {
+		texts := make([]string, len(cells))
+		for i, c := range cells {
+			texts[i] = fmt.Sprint(c)
+			if texts[i] == "" {
+				texts[i] = "-"
+			}
+		}
+		fmt.Fprintln(tw, strings.Join(texts, "\t"))
+	})
+	// Errors are those of w, which the caller's next write meets as well.
+	_ = tw.Flush()
+}
+
+// Short writes a duration without the zero units at its end; absent is empty.
+func Short(d *durationpb.Duration) string {
+	if d == nil {
+		return ""
+	}
+	s := d.AsDuration().String()
+	if strings.HasSuffix(s, "m0s") {
+		s = strings.TrimSuffix(s, "0s")
+	}
+	if strings.HasSuffix(s, "h0m") {
+		s = strings.TrimSuffix(s, "0m")
+	}
+	return s
+}
+
+// Rough writes a duration that was measured, with three digits and rounded up, so that
+// who waits for as long has waited enough; absent is empty.
+func Rough(d *durationpb.Duration) string {
+	if d == nil {
+		return ""
+	}
+	left, unit := d.AsDuration(), time.Duration(1)
+	if left >= time.Minute {
+		unit = time.Second
+	} else {
+		for left >= 1000*unit {
+			unit *= 10
+		}
+	}
+	if rest := left % unit; rest > 0 {
+		left += unit - rest
+	}
+	return Short(durationpb.New(left))
+}
+
+// Moment writes a time; absent is empty.
+func Moment(t *timestamppb.Timestamp) string {
+	if t == nil {
+		return ""
+	}
+	return t.AsTime().Format(time.RFC3339Nano)
+}

@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// barWidth is that of a bar, in characters.
+	barWidth = 30
+	// BarEvery is how often a bar is drawn anew, lineEvery how often a line is written
+	// where nobody looks at a terminal.
+	BarEvery  = 100 * time.Millisecond
+	lineEvery = 2 * time.Second
+)
+
+// Progress tells how far long work has got: with a bar on a terminal, else in a plain
+// line now and then.
+type Progress struct {
+	*App
+	terminal bool
+	told     time.Time
+	drawn    int
+}
+
+func (a *App) NewProgress() *Progress {
+	return &Progress{App: a, told: time.Now(), terminal: IsTerminal(a.Stderr)}
+}
+
+// IsTerminal says whether somebody looks at what is written to w.
+func IsTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	return err == nil
+}
+
+// At tells that a part of the work, 0 to 1, is done, in words; below 0 means that
+// nobody knows which.
+func (p *Progress) At(part float64, text string) {
+	every := lineEvery
+	if p.terminal {
+		every = BarEvery
+	}
+	if time.Since(p.told) < every {
+		return
+	}
+	p.told = time.Now()
+	if !p.terminal {
+		if part >= 0 {
+			text = fmt.Sprintf("%s, %d%%", text, int(part*100))
+		}
+		p.Say("%s so far", text)
+		return
+	}
+	line := text
+	if part >= 0 {
+		full := int(min(part, 1) * barWidth)
+		line = fmt.Sprintf("[%s%s] %3d%% %s", strings.Repeat("#", full), strings.Repeat(".", barWidth-full), int(part*100), text)
+	}
+	p.draw(line)
+}
+
+// End takes the bar away.
+func (p *Progress) End() {
+	if p.drawn > 0 {
+		p.draw("")
+		fmt.Fprint(p.Stderr, "\r")
+	}
+}
+
+func (p *Progress) draw(line string) {
+	fmt.Fprintf(p.Stderr, "\r%s%s", line, strings.Repeat(" ", max(p.drawn-len(line), 0)))
+	p.drawn = len(line)
+}

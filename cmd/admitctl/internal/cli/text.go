@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func BucketTable(w io.Writer, buckets []*admitv1.BucketHealth) {
+	Table(w, "BUCKET LEVEL CAPACITY STATE", func(row func(...any)) {
+		for _, b := range buckets {
+			row(b.GetBucket(), b.GetLevel(), b.GetCapacity(), PausedText(b.GetPaused(), Rough(b.GetPausedFor())))
+		}
+	})
+}
+
+func PausedText(paused bool, rest string) string {
+	switch {
+	case !paused:
+		return ""
+	case rest == "":
+		return "paused"
+	}
+	return "paused for " + rest
+}
+
+// ShedText says why a request was held back and when to come back.
+func ShedText(s *admitv1.Shed) string {
+	var b strings.Builder
+	b.WriteString(APIName(s.GetReason(), "REASON_"))
+	for i, l := range s.GetBlocking() {
+		sep := ", "
+		if i == 0 {
+			sep = " by "
+		}
+		fmt.Fprintf(&b, "%s%s (%d of %d used", sep, l.GetName(), l.GetUsed(), l.GetCapacity())
+		if l.GetReserve() > 0 {
+			fmt.Fprintf(&b, ", %d kept for higher lanes", l.GetReserve())
+		}
+		b.WriteString(")")
+	}
+	switch {
+	case s.MaxGrantable != nil:
+		fmt.Fprintf(&b, "; the most that can be granted is %d", s.GetMaxGrantable())
+	case s.GetRetryAfter() != nil:
+		fmt.Fprintf(&b, "; retry in %s", Rough(s.GetRetryAfter()))
+	case s.GetPollAfter() != nil:
+		fmt.Fprintf(&b, "; needs a release, ask again in %s", Rough(s.GetPollAfter()))
+	}
+	return b.String()
+}
+
+// APIName is an enum's value as the API's texts call it.
+func APIName(v fmt.Stringer, prefix string) string { return strings.TrimPrefix(v.String(), prefix) }
+
+func ShownName(name string) string {
+	if name == "-" {
+		return "stdin"
+	}
+	return name
+}

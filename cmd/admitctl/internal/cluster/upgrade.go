@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/client"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func (a *app) clusterUpgradeCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "upgrade",
+		Short: "Raise the cluster to the latest feature level",
+		Long: `Raise the cluster to the latest feature level, after every node has been restarted
+with the new admitd. It is refused while a member is unreachable or runs an older
+version. It cannot be undone: older versions no longer open the data.`,
+		Example: "  admitctl cluster upgrade",
+		Args:    cobra.NoArgs,
+		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
+			resp, err := c.Cluster().Upgrade(ctx, &admitv1.UpgradeRequest{})
+			switch {
+			case status.Code(err) == codes.Unimplemented:
+				return errors.New("cannot upgrade: this node or the leader supports only feature level 1; restart every node with the new admitd first")
+			case err != nil:
+				return err
+			case resp.GetPreviousFeatureLevel() == resp.GetFeatureLevel():
+				a.Say("already at feature level %d", resp.GetFeatureLevel())
+			default:
+				a.Say("upgraded from feature level %d to %d", resp.GetPreviousFeatureLevel(), resp.GetFeatureLevel())
+			}
+			return a.Print(resp, func(io.Writer) {})
+		}),
+	}
+}
+
+// pendingUpgradeText gives the next step of an upgrade.
+func pendingUpgradeText(resp *admitv1.ListMembersResponse) string {
+	var behind []string
+	for _, m := range resp.GetMembers() {
+		if m.GetMaxFeatureLevel() <= resp.GetFeatureLevel() {
+			behind = append(behind, m.GetNodeId())
+		}
+	}
+	next := "run `admitctl cluster upgrade` (it cannot be rolled back)"
+	if len(behind) > 0 {
+		next = "start the new admitd on " + strings.Join(behind, ", ") + ", then " + next
+	}
+	return fmt.Sprintf("upgrade pending: the cluster is at feature level %d; %s", resp.GetFeatureLevel(), next)
+}

@@ -1,0 +1,99 @@
+package due
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func (a *app) dueCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "due",
+		Short:   "Schedule, show, list and cancel due work",
+		Example: "  admitctl due schedule email --tenant acme --key welcome-1 --in 10m",
+	}
+	cmd.AddCommand(a.dueScheduleCommand(), a.dueListCommand(), a.dueGetCommand(), a.dueCancelCommand())
+	return cli.Group(cmd)
+}
+
+func (a *app) dueListCommand() *cobra.Command {
+	var f cli.ListFlags
+	cmd := &cobra.Command{
+		Use:     "list POOL",
+		Short:   "List queued and claimed entries",
+		Long:    "List queued and claimed entries, those that come due first at the top.",
+		Example: "  admitctl due list email --tenant acme --before 2030-01-01T00:00:00Z",
+		Args:    cobra.ExactArgs(1),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.Tenant, "tenant", "", "only this tenant's")
+	flags.StringVar(&f.Lane, "lane", "", "only this lane's")
+	flags.StringVar(&f.Before, "before", "", "only what is due before this time, as in 2030-01-31T12:00:00Z")
+	flags.IntVar(&f.Limit, "limit", 100, "the most to list; 0 for all")
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+		if err := f.Check(); err != nil {
+			return err
+		}
+		req := &admitv1.ListEntriesRequest{Pool: args[0], Tenant: f.Tenant, Lane: f.Lane}
+		if f.Before != "" {
+			t, err := time.Parse(time.RFC3339Nano, f.Before)
+			if err != nil {
+				return &cli.UsageError{Problem: fmt.Sprintf("--before: expected a time such as 2030-01-31T12:00:00Z, got %q", f.Before)}
+			}
+			req.DueBefore = timestamppb.New(t)
+		}
+		all, err := listEntries(ctx, c, req, &f)
+		if err != nil {
+			return err
+		}
+		return a.Print(all, func(w io.Writer) { entryTable(w, all.GetEntries()) })
+	})
+	return cmd
+}
+
+// listEntries turns the pages into one answer.
+func listEntries(ctx context.Context, c *client.Client, req *admitv1.ListEntriesRequest, f *cli.ListFlags) (*admitv1.ListEntriesResponse, error) {
+	all := &admitv1.ListEntriesResponse{}
+	for {
+		req.PageSize = f.Page(len(all.GetEntries()))
+		resp, err := c.DueWork().ListEntries(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		all.Entries = append(all.Entries, resp.GetEntries()...)
+		all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
+		if all.NextPageToken == "" || len(all.Entries) == f.Limit {
+			return all, nil
+		}
+		req.PageToken = all.NextPageToken
+	}
+}
+
+func entryTable(w io.Writer, entries []*admitv1.Entry) {
+	cli.Table(w, "DUE TENANT KEY LANE ROUTE STATE ATTEMPTS RECURS", func(row func(...any)) {
+		for _, e := range entries {
+			row(cli.Moment(e.GetDueAt()), e.GetTenant(), e.GetKey(), e.GetLane(), e.GetRoute(),
+				cli.APIName(e.GetState(), "ENTRY_STATE_"), attempts(e), recurs(e))
+		}
+	})
+}
+
+// recurs says how the entry comes back.
+func recurs(e *admitv1.Entry) string {
+	if e.GetEvery() != nil {
+		return "every " + cli.Short(e.GetEvery())
+	}
+	return e.GetCadence()
+}
+
+func attempts(e *admitv1.Entry) string {
+	return fmt.Sprintf("%d/%d", e.GetAttempts(), e.GetMaxAttempts())
+}

@@ -1,0 +1,63 @@
+package due
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func (a *app) dueGetCommand() *cobra.Command {
+	var tenant, key string
+	cmd := &cobra.Command{
+		Use:     "get POOL --tenant TENANT --key KEY",
+		Short:   "Show an entry and its failed attempts, also one that is dead",
+		Example: "  admitctl due get email --tenant acme --key welcome-1",
+		Args:    cobra.ExactArgs(1),
+	}
+	nameEntry(cmd, &tenant, &key)
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+		resp, err := c.DueWork().GetEntry(ctx, &admitv1.GetEntryRequest{Pool: args[0], Tenant: tenant, Key: key})
+		if err != nil {
+			return err
+		}
+		return a.Print(resp, func(w io.Writer) { entryText(w, resp.GetEntry()) })
+	})
+	return cmd
+}
+
+// nameEntry adds the flags that say which entry of a pool is meant.
+func nameEntry(cmd *cobra.Command, tenant, key *string) {
+	cmd.Flags().StringVar(tenant, "tenant", "", "whose")
+	cmd.Flags().StringVar(key, "key", "", "which")
+	for _, flag := range []string{"tenant", "key"} {
+		_ = cmd.MarkFlagRequired(flag) // it is there
+	}
+}
+
+func entryText(w io.Writer, e *admitv1.Entry) {
+	entryTable(w, []*admitv1.Entry{e})
+	if e.GetDedupe() {
+		fmt.Fprintln(w, "\nscheduled with dedupe")
+	}
+	if e.GetRerunPending() {
+		fmt.Fprintln(w, "\nrerun pending: runs once more when the current claim ends")
+	}
+	if e.GetDiedAt() != nil {
+		fmt.Fprintf(w, "\ndied at %s\n", cli.Moment(e.GetDiedAt()))
+	}
+	if len(e.GetHistory()) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	cli.Table(w, "ENDED ATTEMPT OUTCOME WORKER", func(row func(...any)) {
+		for _, h := range e.GetHistory() {
+			row(cli.Moment(h.GetEndedAt()), h.GetNumber(), cli.APIName(h.GetOutcome(), "OUTCOME_"), h.GetWorkerId())
+		}
+	})
+}

@@ -1,0 +1,25 @@
+// Package permit has the commands that acquire, renew, release and list permits,
+// run programs under them, and report demand.
+package permit
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+)
+
+type app struct{ *cli.App }
+
+// Commands returns the top-level commands of this package.
+func Commands(shared *cli.App) []*cobra.Command {
+	a := &app{shared}
+	return []*cobra.Command{
+		a.acquireCommand(),
+		a.renewCommand(),
+		a.releaseCommand(),
+		a.execCommand(),
+		a.workCommand(),
+		a.permitCommand(),
+		a.demandCommand(),
+	}
+}

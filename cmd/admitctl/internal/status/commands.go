@@ -1,0 +1,23 @@
+// Package status has the commands that report the status of pools.
+package status
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+)
+
+type app struct{ *cli.App }
+
+// Commands returns the top-level commands of this package.
+func Commands(shared *cli.App) []*cobra.Command {
+	a := &app{shared}
+	return []*cobra.Command{
+		a.healthCommand(),
+		a.topCommand(),
+		a.shedCommand(),
+		a.explainCommand(),
+		a.debugCommand(),
+		a.versionCommand(),
+	}
+}

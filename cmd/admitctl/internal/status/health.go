@@ -1,0 +1,99 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/buildinfo"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func (a *app) healthCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "health [POOL]",
+		Short:   "Show how the pools stand",
+		Long:    "Show how the pools stand: permits, lanes, buckets, and what is held and why.",
+		Example: "  admitctl health email",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+			req := &admitv1.QueueHealthRequest{}
+			if len(args) > 0 {
+				req.Pool = args[0]
+			}
+			resp, err := c.Status().QueueHealth(ctx, req)
+			if err != nil {
+				return err
+			}
+			return a.Print(resp, func(w io.Writer) { healthText(w, resp) })
+		}),
+	}
+}
+
+func healthText(w io.Writer, h *admitv1.QueueHealthResponse) {
+	fmt.Fprintf(w, "policy revision %d, log index %d, cluster time %s\n",
+		h.GetPolicyRevision(), h.GetLogIndex(), h.GetClusterTime().AsDuration().Round(time.Second))
+	for _, p := range h.GetPools() {
+		draining := ""
+		if p.GetDraining() {
+			draining = ", draining"
+		}
+		fmt.Fprintf(w, "\npool %s: %s, %d tenants, %d entries, %d dead%s\n",
+			p.GetPool(), permits(p), p.GetTenants(), p.GetEntries(), p.GetDead(), draining)
+		cli.Table(w, "LANE DEPTH OLDEST WAITING ACTIVE STATE", func(row func(...any)) {
+			for _, l := range p.GetLanes() {
+				row(l.GetLane(), l.GetDepth(), cli.Rough(l.GetOldestAge()), l.GetWaiting(), l.GetActive(), laneText(l))
+			}
+		})
+		if len(p.GetBuckets()) > 0 {
+			cli.BucketTable(w, p.GetBuckets())
+		}
+		for _, l := range p.GetLimits() {
+			if l.GetUsed() > l.GetCapacity()/2 {
+				fmt.Fprintf(w, "limit %s: %d of %d\n", l.GetLimit(), l.GetUsed(), l.GetCapacity())
+			}
+		}
+		for _, held := range p.GetHeld() {
+			fmt.Fprintf(w, "held: %d for %s\n", held.GetTenants(), cli.APIName(held.GetReason(), "REASON_"))
+		}
+	}
+}
+
+func laneText(l *admitv1.LaneHealth) string {
+	var states []string
+	if l.GetPaused() {
+		states = append(states, "paused")
+	} else if l.GetYielding() {
+		states = append(states, "yields")
+	}
+	if l.GetDraining() {
+		states = append(states, "draining")
+	}
+	return strings.Join(states, ", ")
+}
+
+func permits(p *admitv1.PoolHealth) string {
+	if p.MaxActive == nil {
+		return fmt.Sprintf("%d permits", p.GetActive())
+	}
+	return fmt.Sprintf("%d of %d permits", p.GetActive(), p.GetMaxActive())
+}
+
+func (a *app) versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "version",
+		Short:   "Show which build this is",
+		Example: "  admitctl version",
+		Args:    cobra.NoArgs,
+		RunE: a.Does(func(context.Context, *cobra.Command, []string) error {
+			fmt.Fprintln(a.Stdout, "admitctl", buildinfo.String())
+			return nil
+		}),
+	}
+}

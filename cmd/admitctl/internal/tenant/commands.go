@@ -1,0 +1,22 @@
+// Package tenant has the commands that manage tenants, and that pause and resume
+// tenants, lanes, buckets and groups.
+package tenant
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+)
+
+type app struct{ *cli.App }
+
+// Commands returns the top-level commands of this package.
+func Commands(shared *cli.App) []*cobra.Command {
+	a := &app{shared}
+	return []*cobra.Command{
+		a.tenantCommand(),
+		a.pausableCommand("lane", "LANE", "marketing"),
+		a.pausableCommand("bucket", "BUCKET", "provider"),
+		a.pausableCommand("group", "TENANT GROUP", "acme run-1"),
+	}
+}

@@ -1,0 +1,144 @@
+package tenant
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// shareFlags are a tenant's own numbers.
+type shareFlags struct {
+	weight, preferred, most int64
+	lane                    string
+	laneMax                 map[string]int64
+	buckets                 []string
+}
+
+func (f *shareFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.Int64Var(&f.weight, "weight", 0, "the tenant's fair-share weight")
+	flags.Int64Var(&f.preferred, "preferred-active", 0, "number of permits the tenant is entitled to")
+	flags.Int64Var(&f.most, "max-active", 0, "maximum number of permits the tenant may hold")
+	flags.StringVar(&f.lane, "lane", "", "lane for the tenant's requests without a category")
+	flags.StringToInt64Var(&f.laneMax, "lane-max-active", nil, "maximum permits in a lane and those below it, as `LANE=N`")
+	flags.StringArrayVar(&f.buckets, "bucket", nil,
+		"limits of a TENANT bucket, as `NAME:capacity=N,refill=N,period=D` or NAME:blocked")
+}
+
+func (a *app) tenantSetCommand() *cobra.Command {
+	var f shareFlags
+	cmd := &cobra.Command{
+		Use:   "set POOL TENANT",
+		Short: "Replace all of a tenant's settings",
+		Long: `Replace all of a tenant's settings with a runtime override. It replaces the previous
+runtime override and the policy's override, applies at once and outlives policy changes.
+
+Omitted flags reset to the pool's defaults, which can unblock a blocked tenant. To change
+only some settings, use "admitctl tenant update".
+
+Prints the settings now in force and those that were reset. Of two concurrent calls, the
+later one wins.`,
+		Example: "  admitctl tenant set email acme --weight 4 --max-active 30 --bucket fair-use:capacity=100,refill=50",
+		Args:    cobra.ExactArgs(2),
+	}
+	f.register(cmd)
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
+		row, err := f.tenant(cmd, args[1])
+		if err != nil {
+			return err
+		}
+		return a.setTenant(ctx, c, args[0], row)
+	})
+	return cmd
+}
+
+// setTenant puts a row, and tells what is in force with it and was not before.
+func (a *app) setTenant(ctx context.Context, c *client.Client, pool string, row *admitv1.Tenant) error {
+	which := &admitv1.GetTenantRequest{Pool: pool, Tenant: row.GetId()}
+	before, err := c.Status().GetTenant(ctx, which)
+	refused := status.Code(err) == codes.NotFound // the tenant, or the pool, as the put says
+	if err != nil && !refused {
+		return err
+	}
+	resp, err := c.Policy().PutTenants(ctx, &admitv1.PutTenantsRequest{Pool: pool, Rows: []*admitv1.TenantPut{{Tenant: row}}})
+	if err != nil {
+		return err
+	}
+	after, err := c.Status().GetTenant(ctx, which)
+	if err != nil {
+		return fmt.Errorf("the row is set, but reading it failed: %w", err)
+	}
+	unchanged := ""
+	if resp.GetChanged() == 0 {
+		unchanged = ", unchanged"
+	}
+	now := after.GetTenant().GetShare()
+	a.Say("tenant %s of pool %s has a row of its own%s: %s", row.GetId(), pool, unchanged, rowText(now))
+	if refused || before.GetTenant().GetUnknown() {
+		a.Say("tenant %s is new: the pool did not know it", row.GetId())
+	} else if lost := resetText(before.GetTenant().GetShare(), now, row); lost != "" {
+		a.Say("not named, and so a default again: %s", lost)
+	}
+	return a.Print(resp, func(io.Writer) {})
+}
+
+func (a *app) tenantUnsetCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:     "unset POOL TENANT",
+		Short:   "Take a tenant's own row away",
+		Long:    "Take a tenant's own row away: the policy's override holds again, or else the\ndefaults.",
+		Example: "  admitctl tenant unset email acme",
+		Args:    cobra.ExactArgs(2),
+		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+			put := &admitv1.TenantPut{Tenant: &admitv1.Tenant{Id: args[1]}, Remove: true}
+			resp, err := c.Policy().PutTenants(ctx, &admitv1.PutTenantsRequest{Pool: args[0], Rows: []*admitv1.TenantPut{put}})
+			if err != nil {
+				return err
+			}
+			unchanged := ""
+			if resp.GetChanged() == 0 {
+				unchanged = ", unchanged"
+			}
+			a.Say("tenant %s of pool %s has no row of its own%s", args[1], args[0], unchanged)
+			return a.Print(resp, func(io.Writer) {})
+		}),
+	}
+}
+
+// tenant returns the row that the flags describe.
+func (f *shareFlags) tenant(cmd *cobra.Command, id string) (*admitv1.Tenant, error) {
+	t := &admitv1.Tenant{Id: id, Lane: f.lane, LaneMaxActive: f.laneMax}
+	for flag, set := range map[string]func(){
+		"weight":           func() { t.Weight = &f.weight },
+		"preferred-active": func() { t.PreferredActive = &f.preferred },
+		"max-active":       func() { t.MaxActive = &f.most },
+	} {
+		if cmd.Flags().Changed(flag) {
+			set()
+		}
+	}
+	for _, text := range f.buckets {
+		name, numbers, _ := strings.Cut(text, ":")
+		if t.Buckets == nil {
+			t.Buckets = map[string]*admitv1.BucketOverride{}
+		}
+		if t.Buckets[name] != nil {
+			return nil, &cli.UsageError{Problem: fmt.Sprintf("--bucket: %s is named twice", name)}
+		}
+		own, err := bucketOverride(numbers)
+		if err != nil {
+			return nil, &cli.UsageError{Problem: fmt.Sprintf("--bucket %q: %v", text, err)}
+		}
+		t.Buckets[name] = own
+	}
+	return t, nil
+}

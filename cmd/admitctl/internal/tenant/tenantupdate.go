@@ -1,0 +1,95 @@
+package tenant
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const clearableSettings = "weight, preferred-active, max-active, lane, lane-max-active or bucket:NAME"
+
+func (a *app) tenantUpdateCommand() *cobra.Command {
+	var f shareFlags
+	var cleared []string
+	cmd := &cobra.Command{
+		Use:   "update POOL TENANT",
+		Short: "Change some of a tenant's settings and keep the others",
+		Long: `Atomically change the settings that the flags name and keep the others, including those
+from the tenant's override in the policy. Prints the settings now in force.
+
+The result is a runtime override: later edits to the tenant's override in the policy
+have no effect until "admitctl tenant unset".
+
+Blocking a bucket drops the tenant's numbers for it; --clear bucket:NAME unblocks it.
+Needs feature level 2.`,
+		Example: "  admitctl tenant update email acme --max-active 50\n  admitctl tenant update email acme --clear max-active",
+		Args:    cobra.ExactArgs(2),
+	}
+	f.register(cmd)
+	cmd.Flags().StringSliceVar(&cleared, "clear", nil, "reset a `SETTING` to the pool's default first: "+clearableSettings)
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) (err error) {
+		req := &admitv1.UpdateTenantRequest{Pool: args[0]}
+		if req.Tenant, err = f.tenant(cmd, args[1]); err != nil {
+			return err
+		}
+		if req.Clear, err = settingFields(cleared); err != nil {
+			return err
+		}
+		if cmd.Flags().Changed("lane") && f.lane == "" {
+			return &cli.UsageError{Problem: "--lane: expected a lane name; to reset the lane, use --clear lane"}
+		}
+		if len(rowParts(req.Tenant))+len(req.Clear) == 0 {
+			return &cli.UsageError{Problem: "expected at least one setting to change, such as --max-active N"}
+		}
+		return a.updateTenant(ctx, c, req)
+	})
+	return cmd
+}
+
+// settingFields translates the values of --clear to the API's field names.
+func settingFields(settings []string) (fields []string, err error) {
+	for _, setting := range settings {
+		switch setting {
+		case "weight", "preferred-active", "max-active", "lane", "lane-max-active":
+			fields = append(fields, strings.ReplaceAll(setting, "-", "_"))
+		default:
+			name, ok := strings.CutPrefix(setting, "bucket:")
+			if !ok {
+				return nil, &cli.UsageError{Problem: fmt.Sprintf("--clear: expected %s, got %q", clearableSettings, setting)}
+			}
+			fields = append(fields, "buckets."+name)
+		}
+	}
+	return fields, nil
+}
+
+func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.UpdateTenantRequest) error {
+	resp, err := c.Policy().UpdateTenant(ctx, req)
+	if status.Code(err) == codes.Unimplemented {
+		return errors.New(`the server does not support "tenant update" and changed nothing: connect to a node, not a sidecar, of a cluster upgraded to feature level 2`)
+	}
+	if err != nil {
+		return err
+	}
+	id := req.GetTenant().GetId()
+	after, err := c.Status().GetTenant(ctx, &admitv1.GetTenantRequest{Pool: req.GetPool(), Tenant: id})
+	if err != nil {
+		return fmt.Errorf("the tenant was updated, but reading it failed: %w", err)
+	}
+	state := "unchanged"
+	if resp.GetChanged() {
+		state = "updated"
+	}
+	a.Say("tenant %s of pool %s %s: %s", id, req.GetPool(), state, rowText(after.GetTenant().GetShare()))
+	return a.Print(resp, func(io.Writer) {})
+}
