@@ -30,30 +30,29 @@ func (a *app) benchCommand() *cobra.Command {
 	var f benchFlags
 	cmd := &cobra.Command{
 		Use:   "bench POOL --tenant TENANT",
-		Short: "Put load on a cluster, and tell how it bears it",
-		Long: `Put load on a cluster, and tell how it bears it: how many requests for permits were
-granted, shed and failed in a second, and how long the answers took.
+		Short: "Load-test a cluster",
+		Long: `Load-test a cluster. Reports latency, and requests granted, shed and failed per
+second.
 
-Each of --callers asks, gives back at once what it is granted, and asks again. With
---rate the requests come due at that rate instead, however long answers take, and the
-callers only bound how many are out at a time: the time of an answer is then counted
-from when its request was due, and those that no caller came to are told as unsent.
+Each caller acquires a permit, releases it immediately and repeats. With --rate,
+requests follow a fixed schedule and --callers only limits how many are in
+flight. Latency is then measured from each request's scheduled time, and
+requests for which no caller was free are reported as unsent.
 
-It is real work to the cluster: it takes tokens and slots of the pool that others then
-lack, in the tenant's name. A tenant that the pool does not know becomes known. Nothing
-is tried again. What could not be given back expires by itself. An interrupt ends it
-early, with what was measured until then.`,
+The load is real: it uses the pool's tokens and slots, and creates the tenant if
+needed. Requests are not retried, and permits that cannot be released expire. An
+interrupt stops the test and prints the results so far.`,
 		Example: "  admitctl bench email --tenant acme --rate 2 --for 1s",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.work.Tenant, "tenant", "", "in whose name (required)")
-	flags.StringVar(&f.work.Category, "category", "", "what the work is; the policy maps it to a lane")
-	flags.Int64Var(&f.work.Cost, "cost", 1, "tokens to take each time, 1 to 2^53")
-	flags.BoolVar(&f.work.RateOnly, "rate-only", false, "take tokens and no slot")
-	flags.IntVar(&f.callers, "callers", 8, "how many requests are out at a time, 1 to 10000")
-	flags.DurationVar(&f.span, "for", 10*time.Second, "how long, up to 1h")
-	flags.Int64Var(&f.rate, "rate", 0, "how many requests come due in a second, up to 1000000 (default as many as are answered)")
+	flags.StringVar(&f.work.Tenant, "tenant", "", "tenant ID (required)")
+	flags.StringVar(&f.work.Category, "category", "", "work category, which the policy maps to a lane")
+	flags.Int64Var(&f.work.Cost, "cost", 1, "bucket tokens per request, 1 to 2^53")
+	flags.BoolVar(&f.work.RateOnly, "rate-only", false, "take bucket tokens but no concurrency slot")
+	flags.IntVar(&f.callers, "callers", 8, "number of concurrent callers, 1 to 10000")
+	flags.DurationVar(&f.span, "for", 10*time.Second, "test duration, up to 1h")
+	flags.Int64Var(&f.rate, "rate", 0, "requests per second, up to 1000000 (default: as fast as possible)")
 	cli.Required(cmd, "tenant")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		f.work.Pool = args[0]
@@ -96,7 +95,7 @@ func (a *app) bench(ctx context.Context, f *benchFlags) error {
 	l := &load{flags: f, client: c, timeout: a.Timeout, tally: newTally()}
 	bar := a.NewProgress()
 	l.run(ctx, func(passed time.Duration) {
-		bar.At(float64(passed)/float64(f.span), fmt.Sprintf("%d answers", l.tally.latency.count()))
+		bar.At(float64(passed)/float64(f.span), fmt.Sprintf("%d responses", l.tally.responses()))
 	})
 	bar.End()
 	report := l.report()
@@ -104,9 +103,9 @@ func (a *app) bench(ctx context.Context, f *benchFlags) error {
 		return err
 	}
 	if report.Unreleased > 0 {
-		a.Say("%d permits could not be given back and expire by themselves", report.Unreleased)
+		a.Say("%d permits could not be released and will expire", report.Unreleased)
 	}
-	if l.tally.latency.count() == 0 {
+	if l.tally.responses() == 0 {
 		return l.tally.last // nothing was answered: it says why
 	}
 	return nil

@@ -1,46 +1,26 @@
 package bench
 
 import (
-	"math"
+	"context"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/client"
 )
 
-// A quantile is never below what it stands for, and hardly above.
-func TestLatencies(t *testing.T) {
-	var l latencies
+func TestReportedPercentiles(t *testing.T) {
+	counts := newTally()
+	counts.count(client.Decision{}, context.DeadlineExceeded, time.Hour)
+	if got := counts.report(time.Second).Latency; got != (benchLatency{}) {
+		t.Errorf("latency with only errors: %+v", got)
+	}
 	for i := 1; i <= 1000; i++ {
-		l.add(time.Duration(i) * time.Millisecond)
+		counts.count(client.Decision{}, nil, time.Duration(i)*time.Second)
 	}
-	for perMille, want := range map[int64]time.Duration{500: 500 * time.Millisecond, 990: 990 * time.Millisecond, 999: 999 * time.Millisecond} {
-		if got := l.quantile(perMille); got < want || got > want+want/32 {
-			t.Errorf("of %d in a thousand: %s, want %s", perMille, got, want)
+	l := counts.report(time.Second).Latency
+	for want, got := range map[float64]float64{500: l.P50, 990: l.P99, 999: l.P999, 1000: l.Max} {
+		if got < want || got > want*1.001 {
+			t.Errorf("got %vs, want %vs to within 0.1%%", got, want)
 		}
 	}
-	if got := l.quantile(1000); got != time.Second {
-		t.Errorf("the longest is %s", got)
-	}
-	if got := new(latencies).quantile(500); got != 0 {
-		t.Errorf("of none: %s", got)
-	}
-}
-
-// Every duration has a bucket, which ends where the next begins.
-func TestLatencyBuckets(t *testing.T) {
-	for i := range len(latencies{}.buckets) {
-		end := bucketEnd(i)
-		if got := latencyBucket(end); got != i {
-			t.Fatalf("%d, the end of bucket %d, is in %d", end, i, got)
-		}
-		if end == math.MaxInt64 {
-			if i != len(latencies{}.buckets)-1 {
-				t.Fatalf("bucket %d is the last of %d", i, len(latencies{}.buckets))
-			}
-			return
-		}
-		if got := latencyBucket(end + 1); got != i+1 {
-			t.Fatalf("%d, after bucket %d, is in %d", end+1, i, got)
-		}
-	}
-	t.Error("no bucket has the longest duration")
 }

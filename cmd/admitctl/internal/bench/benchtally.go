@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math/bits"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
 	"go.yaml.in/yaml/v3"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -22,77 +23,38 @@ import (
 // tally counts answers. It is as large however many there are.
 type tally struct {
 	asked, granted, unreleased atomic.Int64
-	latency                    latencies
 
 	mu           sync.Mutex
-	shed, failed map[string]int64 // by reason, and by code
+	latency      *hdrhistogram.Histogram // nanoseconds, to three significant digits
+	shed, failed map[string]int64        // by reason, and by code
 	last         error
 }
 
-func newTally() *tally { return &tally{shed: map[string]int64{}, failed: map[string]int64{}} }
+func newTally() *tally {
+	return &tally{latency: hdrhistogram.New(1, math.MaxInt64, 3), shed: map[string]int64{}, failed: map[string]int64{}}
+}
 
 func (t *tally) count(d client.Decision, err error, took time.Duration) {
-	if err == nil {
-		t.latency.add(took)
-		if d.Permit != nil {
-			t.granted.Add(1)
-			return
-		}
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err == nil {
-		t.shed[cli.APIName(d.Shed.GetReason(), "REASON_")]++
+	if err != nil {
+		t.failed[status.Code(err).String()]++
+		t.last = err
 		return
 	}
-	t.failed[status.Code(err).String()]++
-	t.last = err
-}
-
-// latencyBits are those of a duration that are kept: it is known to a 32nd.
-const latencyBits = 5
-
-// latencies count durations in buckets whose width grows with them.
-type latencies struct {
-	buckets [(64 - latencyBits) << latencyBits]atomic.Int64
-	longest atomic.Int64
-}
-
-func (l *latencies) add(d time.Duration) {
-	n := max(int64(d), 0)
-	for seen := l.longest.Load(); n > seen && !l.longest.CompareAndSwap(seen, n); seen = l.longest.Load() {
+	_ = t.latency.RecordValue(max(int64(took), 0)) // the histogram covers every duration
+	if d.Permit != nil {
+		t.granted.Add(1)
+	} else {
+		t.shed[cli.APIName(d.Shed.GetReason(), "REASON_")]++
 	}
-	l.buckets[latencyBucket(n)].Add(1)
 }
 
-// latencyBucket is where a duration is counted: each power of two has 32 buckets.
-func latencyBucket(n int64) int {
-	shift := max(bits.Len64(uint64(n))-latencyBits-1, 0)
-	return shift<<latencyBits + int(n>>shift)
-}
-
-// bucketEnd is the longest duration of a bucket.
-func bucketEnd(i int) int64 {
-	shift := max(i>>latencyBits-1, 0)
-	return (int64(i-shift<<latencyBits)+1)<<shift - 1
-}
-
-func (l *latencies) count() (n int64) {
-	for i := range l.buckets {
-		n += l.buckets[i].Load()
-	}
-	return n
-}
-
-// quantile is how long so many of a thousand took at most; no more than 3% are added.
-func (l *latencies) quantile(perMille int64) time.Duration {
-	rank := (l.count()*perMille + 999) / 1000
-	for i := range l.buckets {
-		if rank -= l.buckets[i].Load(); rank <= 0 {
-			return time.Duration(min(bucketEnd(i), l.longest.Load()))
-		}
-	}
-	return 0
+// responses returns the number of requests granted or shed so far.
+func (t *tally) responses() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.latency.TotalCount()
 }
 
 // benchReport is what a bench measured. Times are seconds.
@@ -124,12 +86,10 @@ type benchLatency struct {
 
 // report is what was counted in a time; all callers have ended.
 func (t *tally) report(took time.Duration) *benchReport {
+	percentile := func(p float64) float64 { return time.Duration(t.latency.ValueAtPercentile(p)).Seconds() }
 	r := &benchReport{
 		Seconds: took.Seconds(), Asked: t.asked.Load(), Unreleased: t.unreleased.Load(),
-		Latency: benchLatency{
-			P50: t.latency.quantile(500).Seconds(), P99: t.latency.quantile(990).Seconds(),
-			P999: t.latency.quantile(999).Seconds(), Max: time.Duration(t.latency.longest.Load()).Seconds(),
-		},
+		Latency: benchLatency{P50: percentile(50), P99: percentile(99), P999: percentile(99.9), Max: percentile(100)},
 	}
 	add := func(outcome, why string, n int64) {
 		r.Outcomes = append(r.Outcomes, benchCount{outcome, why, n, float64(n) / took.Seconds()})
