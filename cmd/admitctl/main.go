@@ -1,7 +1,7 @@
 // Command admitctl talks to admit from a shell: it applies and tests policies,
 // asks for permits, runs commands under them, and schedules and lists due work.
 //
-// Data goes to stdout, talk to stderr; what the exit codes mean is told by
+// Results go to stdout, diagnostics to stderr. For exit codes, see
 // `admitctl help exit-codes`.
 package main
 
@@ -53,19 +53,20 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 func root(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "admitctl",
-		Short: "Talk to admit: policies, permits, due work",
-		Long: `admitctl talks to an admit node: it applies and tests policies, asks for
-permits, runs commands under them, and schedules and lists due work.
+		Short: "Command-line client for admit",
+		Long: `admitctl is the command-line client for admit. It applies and tests policies,
+acquires permits, runs commands under them, schedules due work and manages
+clusters.
 
-Data goes to stdout and talk to stderr.`,
+Results go to stdout, diagnostics to stderr.`,
 		Example:       "  admitctl exec email --tenant acme -- ./send-newsletter",
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
 	flags := root.PersistentFlags()
 	a.AddFlags(root)
-	flags.DurationVar(&a.Timeout, "timeout", cli.DefaultTimeout, "how long to wait for an answer")
-	flags.VarP(&cli.OutputFlag{Format: &a.Output}, "output", "o", "how to print data: text, json or yaml")
+	flags.DurationVar(&a.Timeout, "timeout", cli.DefaultTimeout, "maximum wait for a response")
+	flags.VarP(&cli.OutputFlag{Format: &a.Output}, "output", "o", "output format: text, json or yaml")
 	a.Output = cli.OutputText
 	cli.Complete(root, "output", cli.OutputFormats...)
 	root.AddCommand(bench.Commands(a)...)

@@ -21,7 +21,7 @@ func TestNoAnswer(t *testing.T) {
 	if code := run(args, strings.NewReader(""), &stdout, &stderr); code != cli.ExitDeadline {
 		t.Errorf("exit code %d, want %d", code, cli.ExitDeadline)
 	}
-	want := "admitctl: no answer from " + silent.Addr().String() + " within the timeout (DeadlineExceeded)\n"
+	want := "admitctl: no response from " + silent.Addr().String() + " within the timeout (DeadlineExceeded)\n"
 	if stderr.String() != want || stdout.Len() != 0 {
 		t.Errorf("stderr %q, want %q; stdout %q", stderr.String(), want, stdout.String())
 	}

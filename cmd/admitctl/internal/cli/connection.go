@@ -23,21 +23,17 @@ func (c *connection) AddFlags(cmd *cobra.Command) {
 		at                         *string
 		name, env, otherwise, help string
 	}{
-		{&c.Addr, "addr", "ADMIT_ADDR", defaultAddr, "the node's `host:port`, or several of one cluster parted by commas"},
-		{&c.caCert, "ca-cert", "ADMIT_CA_CERT", "", "the `file` of the authority of the node's certificate; encrypts"},
-		{&c.cert, "cert", "ADMIT_CERT", "", "the `file` of a client's certificate, to show the node"},
-		{&c.key, "cert-key", "ADMIT_CERT_KEY", "", "the `file` of the key of --cert"},
-		{&c.tokenAt, "token-file", "ADMIT_TOKEN_FILE", "", "the `file` of a token, to show the node; or the token as ADMIT_TOKEN"},
+		{&c.Addr, "addr", "ADMIT_ADDR", defaultAddr, "comma-separated node addresses of one cluster, each as `host:port`"},
+		{&c.caCert, "ca-cert", "ADMIT_CA_CERT", "", "CA certificate `file` for verifying the server; enables TLS"},
+		{&c.cert, "cert", "ADMIT_CERT", "", "client certificate `file` for mutual TLS"},
+		{&c.key, "cert-key", "ADMIT_CERT_KEY", "", "private key `file` for --cert"},
+		{&c.tokenAt, "token-file", "ADMIT_TOKEN_FILE", "", "bearer token `file`; overrides a token in ADMIT_TOKEN"},
 	} {
 		value := f.otherwise
 		if v := os.Getenv(f.env); v != "" {
 			value = v
 		}
-		help := f.help
-		if f.name != "token-file" {
-			help += "; also " + f.env
-		}
-		flags.StringVar(f.at, f.name, value, help)
+		flags.StringVar(f.at, f.name, value, f.help+" (env "+f.env+")")
 	}
 }
 
@@ -64,12 +60,12 @@ func (c *connection) security() (opts []client.Option, err error) {
 		case c.cert != "" || c.key != "":
 			return nil, &UsageError{"--cert and --cert-key need --ca-cert: without it nothing is encrypted"}
 		case token != "":
-			return nil, &UsageError{"a token needs --ca-cert: without it the token would travel in plain text"}
+			return nil, &UsageError{"a token needs --ca-cert: without it the token would be sent in plain text"}
 		}
 		return nil, nil
 	}
 	if (c.cert == "") != (c.key == "") {
-		return nil, &UsageError{"--cert and --cert-key go together"}
+		return nil, &UsageError{"--cert and --cert-key must be set together"}
 	}
 	cfg, err := client.LoadTLS(c.caCert, c.cert, c.key)
 	if err != nil {
@@ -94,7 +90,7 @@ func (c *connection) token() (string, error) {
 	}
 	token := strings.TrimSpace(string(data))
 	if token == "" || strings.ContainsAny(token, " \t\r\n") {
-		return "", fmt.Errorf("%s does not hold one token", c.tokenAt)
+		return "", fmt.Errorf("%s must contain exactly one bearer token", c.tokenAt)
 	}
 	return token, nil
 }

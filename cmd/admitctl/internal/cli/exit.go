@@ -30,18 +30,18 @@ const (
 func ExitCodesTopic() *cobra.Command {
 	return &cobra.Command{
 		Use:   "exit-codes",
-		Short: "What the exit codes mean",
+		Short: "Exit codes of admitctl",
 		Long: `Exit codes of admitctl:
 
-  0  it worked
-  1  it failed: the node refused, a test or a file is wrong
-  2  the command line is wrong
-  3  shed: not admitted now; stderr says why and when to come back
-  4  the node can't be reached, or no node leads
-  5  there was no answer within --timeout
+  0  success
+  1  failure: the request was rejected, a test failed or a file is invalid
+  2  invalid command line
+  3  shed: not admitted now; the reason and retry delay are on stderr
+  4  the node is unreachable, or the cluster has no leader
+  5  no response within --timeout
 
-"admitctl exec" exits with the code of the command that it ran, and with 128 + n
-if signal n ended it.`,
+"admitctl exec" exits with its command's exit code, or with 128 + n if signal n
+killed the command.`,
 	}
 }
 
@@ -136,7 +136,7 @@ func statusLine(cmd *cobra.Command, st *status.Status, addr string) string {
 	case st.Code() == codes.Unavailable && d.reason == "":
 		line = fmt.Sprintf("can't reach %s: %s", addr, innermost(st.Message()))
 	case st.Code() == codes.DeadlineExceeded && d.reason == "":
-		line = fmt.Sprintf("no answer from %s within the timeout", addr)
+		line = fmt.Sprintf("no response from %s within the timeout", addr)
 	}
 	if d.reason == "" {
 		d.reason = st.Code().String()

@@ -111,7 +111,7 @@ func TestErrors(t *testing.T) {
 		},
 		"deadline": {
 			status.Error(codes.DeadlineExceeded, "context deadline exceeded"),
-			"admitctl: no answer from n:1 within the timeout (DeadlineExceeded)", ExitDeadline,
+			"admitctl: no response from n:1 within the timeout (DeadlineExceeded)", ExitDeadline,
 		},
 		"a wrapped status says it once": {
 			errors.Join(errors.New("acquire"), status.Error(codes.Internal, "oops")), "admitctl: oops (Internal)", ExitFailure,

@@ -56,7 +56,7 @@ func NameArguments(cmd *cobra.Command) {
 			return err
 		}
 		example, _, _ := strings.Cut(strings.TrimSpace(cmd.Example), "\n")
-		return &UsageError{fmt.Sprintf("%s is missing, as in: %s", words[len(args)], example)}
+		return &UsageError{fmt.Sprintf("%s is missing; example: %s", words[len(args)], example)}
 	}
 }
 

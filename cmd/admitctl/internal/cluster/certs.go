@@ -15,21 +15,22 @@ import (
 func (a *app) certsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "certs",
-		Short: "Make the certificates of a cluster",
+		Short: "Create TLS certificates for a cluster",
 	}
 	cmd.AddCommand(
-		a.certsFor("init", "Make an authority, and certificates for nodes and clients",
-			`Make an authority, and certificates for nodes and clients that it issued, as files of
---dir: ca.crt, ca.key, and NAME.crt and NAME.key for each. They are made here,
-without a node.
+		a.certsFor("init", "Create a certificate authority (CA) and node and client certificates",
+			`Create a certificate authority (CA) and use it to issue node and client
+certificates. Writes ca.crt, ca.key, and NAME.crt and NAME.key for each name, to
+--dir. Works offline.
 
-HOSTs are the addresses under which clients reach a node; localhost comes on top.
-A node needs ca.crt and its own two files. Who has ca.key can make itself a member:
-keep it off the nodes.`,
+Each HOST is an address that clients use to reach the node; localhost is always
+included. A node needs ca.crt and its own certificate and key. Anyone with
+ca.key can issue node certificates and join the cluster, so do not store it on
+the nodes.`,
 			"admitctl certs init node-1=10.0.0.1 node-2=10.0.0.2,two.example.org --client ci", certs.Init),
-		a.certsFor("issue", "Make certificates for more nodes and clients",
-			`Make certificates for more nodes and clients, from the authority in --dir. To renew
-one, move its files away first; nothing is overwritten.`,
+		a.certsFor("issue", "Issue more node and client certificates",
+			`Issue more node and client certificates from the CA in --dir. Existing files are
+never overwritten: to renew a certificate, move its files away first.`,
 			"admitctl certs issue node-4=10.0.0.4", certs.Issue),
 	)
 	return cli.Group(cmd)
@@ -46,8 +47,8 @@ func (a *app) certsFor(verb, short, long, example string,
 		Use:   verb + " [NODE[=HOST,...]...]",
 		Short: short, Long: long, Example: "  " + example,
 	}
-	cmd.Flags().StringVar(&dir, "dir", "certs", "the `directory` of the files")
-	cmd.Flags().StringSliceVar(&clients, "client", nil, "the `name` of a client, who calls the API; can be repeated")
+	cmd.Flags().StringVar(&dir, "dir", "certs", "`directory` for certificates and keys")
+	cmd.Flags().StringSliceVar(&clients, "client", nil, "issue a client certificate with this `name` (repeatable)")
 	cmd.RunE = a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
 		subjects, err := certSubjects(args, clients)
 		if err != nil {

@@ -18,30 +18,30 @@ import (
 func (a *app) clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Show the nodes of the cluster and change which they are",
+		Short: "Manage cluster membership, leadership and upgrades",
 	}
-	join := a.clusterChange("join PEER_ADDR", "Take a node in",
-		`Take the node that listens for members at PEER_ADDR into the cluster. It has no vote
-until it has caught up with the log; then it is given one.`,
-		"admitctl cluster join 10.0.0.4:7421", "is a member",
+	join := a.clusterChange("join PEER_ADDR", "Add a node to the cluster",
+		`Add the node with peer address PEER_ADDR to the cluster. It joins as a learner
+and becomes a voter once it has caught up with the log.`,
+		"admitctl cluster join 10.0.0.4:7421", "joined the cluster",
 		func(ctx context.Context, c admitv1.ClusterServiceClient, arg string) (proto.Message, error) {
 			return c.Join(ctx, &admitv1.JoinRequest{PeerAddr: withPeerPort(arg)})
 		})
 	cmd.AddCommand(
 		a.clusterStatusCommand(),
 		join,
-		a.clusterChange("promote NODE_ID", "Give a member its vote at once",
-			`Give a member its vote at once, however far it is behind: meanwhile the cluster may
-wait for it. A node that was taken in is given its vote by itself once it has
-caught up.`,
-			"admitctl cluster promote node-4-5f1d0b7c2a9e", "has a vote",
+		a.clusterChange("promote NODE_ID", "Promote a learner to voter immediately",
+			`Promote a learner to voter immediately, even if it is behind. Writes may stall
+until it catches up. Learners that have caught up are promoted automatically.`,
+			"admitctl cluster promote node-4-5f1d0b7c2a9e", "is now a voter",
 			func(ctx context.Context, c admitv1.ClusterServiceClient, arg string) (proto.Message, error) {
 				return c.Promote(ctx, &admitv1.PromoteRequest{NodeId: arg})
 			}),
-		a.clusterChange("remove NODE_ID", "Take a member out, for good",
-			`Take a member out, for good: its data can't come back. Stop its process afterwards.
-It is refused where too few of the other voters are there to go on.`,
-			"admitctl cluster remove node-3-5f1d0b7c2a9e", "is no member any more",
+		a.clusterChange("remove NODE_ID", "Permanently remove a node from the cluster",
+			`Permanently remove a node from the cluster. It cannot rejoin with its existing
+data. Stop its process afterwards. Fails if too few other voters are reachable
+to form a quorum.`,
+			"admitctl cluster remove node-3-5f1d0b7c2a9e", "was removed from the cluster",
 			func(ctx context.Context, c admitv1.ClusterServiceClient, arg string) (proto.Message, error) {
 				return c.Remove(ctx, &admitv1.RemoveRequest{NodeId: arg})
 			}),
@@ -54,10 +54,10 @@ It is refused where too few of the other voters are there to go on.`,
 func (a *app) clusterStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show the nodes of the cluster",
-		Long: `Show the nodes of the cluster as the node that is asked sees them: what each is
-(leader, voter, or learner while it catches up), whether it answers, and up to
-which index of the log it has got. Exits with 4 if no node leads.`,
+		Short: "Show the cluster's nodes and feature level",
+		Long: `Show each node's role (leader, voter or learner), reachability and applied log
+index, as seen by the contacted node. Prints the feature level to stderr. Exits
+with 4 if the cluster has no leader.`,
 		Example: "  admitctl cluster status",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
@@ -68,11 +68,9 @@ which index of the log it has got. Exits with 4 if no node leads.`,
 			if err := a.Print(resp, func(w io.Writer) { membersText(w, resp) }); err != nil {
 				return err
 			}
-			if resp.GetUpgradePending() {
-				a.Say("%s", pendingUpgradeText(resp))
-			}
+			a.Say("%s", featureLevelText(resp))
 			if resp.GetLeaderId() == "" {
-				return &cli.CodeError{Code: cli.ExitUnreachable, Err: fmt.Errorf("no node leads, as far as %s knows", resp.GetNodeId())}
+				return &cli.CodeError{Code: cli.ExitUnreachable, Err: fmt.Errorf("the cluster has no leader, according to %s", resp.GetNodeId())}
 			}
 			return nil
 		}),
@@ -137,9 +135,9 @@ func (a *app) clusterChange(use, short, long, example, done string,
 func (a *app) clusterTransferCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "transfer [NODE_ID]",
-		Short: "Hand the lead to another member",
-		Long: `Hand the lead to a member with a vote, or to the one that is furthest in the log. A
-leader that is stopped in order does so by itself.`,
+		Short: "Transfer leadership to another node",
+		Long: `Transfer leadership to the given voter, or by default to the most up-to-date
+one. A leader does this automatically during a graceful shutdown.`,
 		Example: "  admitctl cluster transfer node-2-5f1d0b7c2a9e",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -151,7 +149,7 @@ leader that is stopped in order does so by itself.`,
 			if err != nil {
 				return err
 			}
-			a.Say("the lead was handed over")
+			a.Say("leadership transferred")
 			return a.Print(resp, func(io.Writer) {})
 		}),
 	}

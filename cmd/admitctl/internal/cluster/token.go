@@ -15,7 +15,7 @@ import (
 func (a *app) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Make the tokens with which callers prove who they are",
+		Short: "Create bearer tokens for client authentication",
 	}
 	cmd.AddCommand(a.tokenNewCommand())
 	return cli.Group(cmd)
@@ -25,15 +25,15 @@ func (a *app) tokenNewCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Make a token",
-		Long: `Make a token and print it: it is shown this once. What the nodes need to know it by,
-its holder's name and its SHA-256, is added to a file for their tokens_file, made if
-need be. A line that is taken out of the file ends its token when the node starts
-anew.`,
+		Short: "Create a bearer token",
+		Long: `Create a bearer token and print it. It cannot be shown again. Its name and
+SHA-256 hash are appended to --file, which is created if needed; use that file
+as each node's tokens_file. To revoke a token, delete its line and restart the
+nodes.`,
 		Example: "  admitctl token new mailer --file tokens",
 		Args:    cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&file, "file", "tokens", "the nodes' `file`")
+	cmd.Flags().StringVar(&file, "file", "tokens", "`file` to append the token's hash to (the nodes' tokens_file)")
 	cmd.RunE = a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
 		if err := tokens.CheckName(args[0]); err != nil {
 			return &cli.UsageError{Problem: err.Error()}

@@ -41,6 +41,15 @@ version. It cannot be undone: older versions no longer open the data.`,
 	}
 }
 
+// featureLevelText reports the cluster's feature level and any pending upgrade.
+func featureLevelText(resp *admitv1.ListMembersResponse) string {
+	if resp.GetUpgradePending() {
+		return pendingUpgradeText(resp)
+	}
+	// Servers that support only level 1 leave the field unset.
+	return fmt.Sprintf("feature level %d", max(resp.GetFeatureLevel(), 1))
+}
+
 // pendingUpgradeText gives the next step of an upgrade.
 func pendingUpgradeText(resp *admitv1.ListMembersResponse) string {
 	var behind []string

@@ -18,7 +18,7 @@ import (
 func (a *app) deadCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dead",
-		Short: "Look at entries that failed for good, and do or drop them",
+		Short: "List, redrive or purge dead-lettered entries",
 		Example: `  admitctl dead list email
   admitctl dead redrive email --tenant acme --per-second 10`,
 	}
@@ -41,10 +41,10 @@ var deadReasons = map[string]admitv1.Outcome{
 
 func (f *deadFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.filter.Tenant, "tenant", "", "only this tenant's")
-	flags.StringVar(&f.filter.Lane, "lane", "", "only this lane's")
-	flags.StringVar(&f.filter.KeyPrefix, "key-prefix", "", "only those whose key begins so")
-	flags.StringVar(&f.reason, "reason", "", "only those whose last attempt ended FAILED, DEAD or EXPIRED")
+	flags.StringVar(&f.filter.Tenant, "tenant", "", "filter by tenant")
+	flags.StringVar(&f.filter.Lane, "lane", "", "filter by lane")
+	flags.StringVar(&f.filter.KeyPrefix, "key-prefix", "", "filter by key prefix")
+	flags.StringVar(&f.reason, "reason", "", "filter by the last attempt's outcome: FAILED, DEAD or EXPIRED")
 	reasons := slices.Sorted(maps.Keys(deadReasons))
 	_ = cmd.RegisterFlagCompletionFunc("reason", cobra.FixedCompletions(reasons, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
@@ -66,16 +66,16 @@ func (a *app) deadListCommand() *cobra.Command {
 	var f cli.ListFlags
 	cmd := &cobra.Command{
 		Use:   "list POOL",
-		Short: "List entries that failed for good",
-		Long: `List entries that failed for good, by tenant and key. "dead redrive" does them
-after all, scheduling one again with other fields revives it as well; those that
-nobody cares for are dropped after the pool's dead_retention. The attempts that
-failed are in the JSON, and in "due get".`,
+		Short: "List dead-lettered entries",
+		Long: `List dead-lettered entries by tenant and key. To retry an entry, use "dead
+redrive" or schedule it again with different fields. Otherwise it is deleted
+after the pool's dead_retention. To see its failed attempts, use "due get" or -o
+json.`,
 		Example: "  admitctl dead list email --tenant acme --reason EXPIRED -o json",
 		Args:    cobra.ExactArgs(1),
 	}
 	which.register(cmd)
-	cmd.Flags().IntVar(&f.Limit, "limit", 100, "the most to list; 0 for all")
+	cmd.Flags().IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		if err := f.Check(); err != nil {
 			return err

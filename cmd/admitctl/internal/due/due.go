@@ -29,15 +29,15 @@ func (a *app) dueListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list POOL",
 		Short:   "List queued and claimed entries",
-		Long:    "List queued and claimed entries, those that come due first at the top.",
+		Long:    `List queued and claimed entries, earliest due time first.`,
 		Example: "  admitctl due list email --tenant acme --before 2030-01-01T00:00:00Z",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.Tenant, "tenant", "", "only this tenant's")
-	flags.StringVar(&f.Lane, "lane", "", "only this lane's")
-	flags.StringVar(&f.Before, "before", "", "only what is due before this time, as in 2030-01-31T12:00:00Z")
-	flags.IntVar(&f.Limit, "limit", 100, "the most to list; 0 for all")
+	flags.StringVar(&f.Tenant, "tenant", "", "filter by tenant")
+	flags.StringVar(&f.Lane, "lane", "", "filter by lane")
+	flags.StringVar(&f.Before, "before", "", "only entries due before this time, such as 2030-01-31T12:00:00Z")
+	flags.IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		if err := f.Check(); err != nil {
 			return err

@@ -15,10 +15,9 @@ func (a *app) dueCancelCommand() *cobra.Command {
 	var tenant, key string
 	cmd := &cobra.Command{
 		Use:   "cancel POOL --tenant TENANT --key KEY",
-		Short: "Take an entry out of the index, whatever its state",
-		Long: `Take an entry out of the index: it is not done any more, nor does it come back. A
-worker that has claimed it learns of that when it renews or releases, and keeps its
-slot until then.`,
+		Short: "Cancel an entry in any state",
+		Long: `Cancel an entry and its future occurrences. A worker that has claimed it finds
+out when it next renews or releases, and keeps its slot until then.`,
 		Example: "  admitctl due cancel email --tenant acme --key welcome-2",
 		Args:    cobra.ExactArgs(1),
 	}

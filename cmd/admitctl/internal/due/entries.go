@@ -109,7 +109,7 @@ func (f *entryFile) next(most int) ([]namedEntry, error) {
 	}
 	err := f.lines.Err()
 	if errors.Is(err, bufio.ErrTooLong) {
-		err = fmt.Errorf("the line has more than %d bytes, which no entry needs", maxEntryLine)
+		err = fmt.Errorf("the line exceeds the limit of %d bytes", maxEntryLine)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s:%d: %w", f.name, f.line+1, err)

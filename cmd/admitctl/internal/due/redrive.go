@@ -18,17 +18,16 @@ func (a *app) deadRedriveCommand() *cobra.Command {
 	var perSecond int32
 	cmd := &cobra.Command{
 		Use:   "redrive POOL",
-		Short: "Do dead entries after all",
-		Long: `Put dead entries back into line, those first that have been dead for longest. Each
-keeps what it was scheduled with and has all its attempts again. With --per-second
-they come due one after the other, so that a provider that just recovered is not
-flooded. What dies while this goes on is left dead.`,
+		Short: "Retry dead-lettered entries",
+		Long: `Requeue dead-lettered entries, oldest first. Each keeps its fields, and its
+attempt count is reset. Use --per-second to avoid flooding a provider that has
+just recovered. Entries dead-lettered while the command runs are skipped.`,
 		Example: "  admitctl dead redrive email --tenant acme --reason EXPIRED --per-second 10",
 		Args:    cobra.ExactArgs(1),
 	}
 	which.register(cmd)
-	cmd.Flags().IntVar(&f.Limit, "limit", 0, "the most to redrive; 0 for all")
-	cmd.Flags().Int32Var(&perSecond, "per-second", 0, "how many come due in each second; 0 for all at once")
+	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to redrive; 0 for all")
+	cmd.Flags().Int32Var(&perSecond, "per-second", 0, "entries to make due per second; 0 for all at once")
 	cmd.RunE = a.Does(func(ctx context.Context, _ *cobra.Command, args []string) error {
 		if err := which.check(); err != nil {
 			return err
@@ -54,15 +53,16 @@ func (a *app) deadPurgeCommand() *cobra.Command {
 	var f cli.ListFlags
 	var everything bool
 	cmd := &cobra.Command{
-		Use:     "purge POOL {--tenant T | --lane L | --key-prefix P | --reason R | --all}",
-		Short:   "Drop dead entries for good",
-		Long:    "Drop dead entries for good, those first that have been dead for longest. What dies\nwhile this goes on is left.",
+		Use:   "purge POOL {--tenant T | --lane L | --key-prefix P | --reason R | --all}",
+		Short: "Permanently delete dead-lettered entries",
+		Long: `Permanently delete dead-lettered entries, oldest first. Entries dead-lettered
+while the command runs are kept.`,
 		Example: "  admitctl dead purge email --tenant acme --key-prefix welcome-",
 		Args:    cobra.ExactArgs(1),
 	}
 	which.register(cmd)
-	cmd.Flags().IntVar(&f.Limit, "limit", 0, "the most to drop; 0 for all")
-	cmd.Flags().BoolVar(&everything, "all", false, "drop whatever is dead in the pool")
+	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to delete; 0 for all")
+	cmd.Flags().BoolVar(&everything, "all", false, "delete all dead-lettered entries in the pool")
 	cmd.MarkFlagsOneRequired("tenant", "lane", "key-prefix", "reason", "all")
 	cmd.RunE = a.Does(func(ctx context.Context, _ *cobra.Command, args []string) error {
 		if err := which.check(); err != nil {
@@ -108,7 +108,7 @@ func (a *app) eachDead(
 		cancel()
 		if err != nil {
 			if before > 0 {
-				a.Say("%d were %s before this", before, done)
+				a.Say("%d entries were %s before the error", before, done)
 			}
 			return err
 		}

@@ -35,36 +35,35 @@ func (a *app) dueScheduleCommand() *cobra.Command {
 	var f scheduleFlags
 	cmd := &cobra.Command{
 		Use:   "schedule POOL {--tenant TENANT --key KEY | -f FILE}",
-		Short: "Put entries into the index of due work",
-		Long: `Put entries into the index of due work: one from flags, or many from a file with a
-JSON object on each line, "-" for stdin:
+		Short: "Schedule due work",
+		Long: `Schedule one entry from flags, or many from a JSON Lines file ("-" for stdin):
 
   {"tenant": "acme", "key": "welcome-1", "category": "newsletter", "due_in": "600s"}
 
-The fields are those of the API's EntrySpec. With a file the flags --tenant,
---category, --route, --group and --max-attempts stand in where a line says
-nothing; --dedupe and --rerun apply to every line. Entries are sent in order, in
-batches of 1000.
+Each line is an EntrySpec of the API. With a file, --tenant, --category,
+--route, --group and --max-attempts set defaults; --dedupe and --rerun apply to
+every line. Entries are sent in order, in batches of 1000.
 
-Running the command again leaves queued entries unchanged, but schedules finished
-ones again. To prevent that, pass --dedupe or the same --request-id both times.`,
+Running the command again leaves queued entries unchanged, but schedules
+finished ones again. To prevent that, pass --dedupe or the same --request-id
+both times.`,
 		Example: `  admitctl due schedule email --tenant acme --key welcome-1 --category newsletter --in 10m
   admitctl due schedule email --tenant acme --key nightly-digest --every 24h
   admitctl due schedule email -f campaign.jsonl`,
 		Args: cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.spec.Tenant, "tenant", "", "on whose behalf")
-	flags.StringVar(&f.spec.Key, "key", "", "names the entry within its pool and tenant")
-	flags.StringVar(&f.spec.Category, "category", "", "what the work is; the policy maps it to a lane")
+	flags.StringVar(&f.spec.Tenant, "tenant", "", "tenant ID (required with --key)")
+	flags.StringVar(&f.spec.Key, "key", "", "entry key, unique within the pool and tenant")
+	flags.StringVar(&f.spec.Category, "category", "", "work category, which the policy maps to a lane")
 	flags.StringVar(&f.spec.Route, "route", "", "the tenant's sub-queue")
 	flags.StringVar(&f.spec.Group, "group", "", "the run or campaign that the entry belongs to")
-	flags.Int32Var(&f.spec.MaxAttempts, "max-attempts", 0, "attempts before the entry is dead (default the pool's)")
-	flags.DurationVar(&f.dueIn, "in", 0, "come due after this time (default now)")
-	flags.StringVar(&f.dueAt, "at", "", "come due at this time, as in 2030-01-31T12:00:00Z")
-	flags.DurationVar(&f.every, "every", 0, "come back on a fixed grid from the due time on, 1s to 8784h")
-	flags.StringVar(&f.cadence, "cadence", "", "come back at this cadence of the pool")
-	flags.StringVarP(&f.file, "file", "f", "", "read entries from this file, a JSON object on each line")
+	flags.Int32Var(&f.spec.MaxAttempts, "max-attempts", 0, "attempts before the entry is dead-lettered (default: the pool's setting)")
+	flags.DurationVar(&f.dueIn, "in", 0, "delay until the entry is due (default: due now)")
+	flags.StringVar(&f.dueAt, "at", "", "due time, such as 2030-01-31T12:00:00Z")
+	flags.DurationVar(&f.every, "every", 0, "repeat at this fixed interval from the due time, 1s to 8784h")
+	flags.StringVar(&f.cadence, "cadence", "", "repeat using the pool's cadence with this name")
+	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines file of entries, or - for stdin")
 	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")
 	flags.BoolVar(&f.spec.Rerun, "rerun", false, "if the key is running, let it finish and then run it once more")
 	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes schedules nothing twice")
@@ -143,7 +142,7 @@ func (a *app) schedule(ctx context.Context, pool string, entries entrySource, ba
 		}
 		if err != nil {
 			if n := len(done.all.GetResults()); n > 0 {
-				a.Say("%d entries were sent before this", n)
+				a.Say("%d entries were sent before the error", n)
 			}
 			return err
 		}

@@ -73,5 +73,5 @@ func (c *child) outcome(state *os.ProcessState, err error) (int, error) {
 	case exitNotRun, exitNotFound:
 		return code, client.NotStarted{Err: err}
 	}
-	return code, fmt.Errorf("command ended with %d: %w", code, err)
+	return code, fmt.Errorf("command exited with code %d: %w", code, err)
 }

@@ -14,7 +14,7 @@ import (
 func (a *app) demandCommand() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:     "demand",
-		Short:   "Tell of work that waits elsewhere",
+		Short:   "Report the backlog of an external queue",
 		Example: "  admitctl demand report email --tenant acme --backlog 12",
 	})
 	cmd.AddCommand(a.reportCommand())
@@ -25,17 +25,18 @@ func (a *app) reportCommand() *cobra.Command {
 	var d client.Demand
 	cmd := &cobra.Command{
 		Use:   "report POOL --tenant TENANT --backlog COUNT",
-		Short: "Report what waits in a queue that admit does not own",
-		Long: `Report what waits in a queue that admit does not own. While the report holds, an
-entitled tenant's free slots are kept for it, and lower lanes yield to it.`,
+		Short: "Report a tenant's backlog in an external queue",
+		Long: `Report a tenant's backlog in an external queue. Until the report expires, free
+slots that the tenant is entitled to are reserved for it, and lower lanes yield
+to it.`,
 		Example: "  admitctl demand report email --tenant acme --category otp --backlog 12 --ttl 30s",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&d.Tenant, "tenant", "", "whose work it is (required)")
-	flags.StringVar(&d.Category, "category", "", "what the work is; the policy maps it to a lane")
-	flags.Int64Var(&d.Backlog, "backlog", 0, "how much waits; 0 takes an earlier report back (required)")
-	flags.DurationVar(&d.TTL, "ttl", 0, "how long the report holds, up to 60s (default 5s)")
+	flags.StringVar(&d.Tenant, "tenant", "", "tenant ID (required)")
+	flags.StringVar(&d.Category, "category", "", "work category, which the policy maps to a lane")
+	flags.Int64Var(&d.Backlog, "backlog", 0, "number of queued jobs; 0 clears an earlier report (required)")
+	flags.DurationVar(&d.TTL, "ttl", 0, "time until the report expires, up to 60s (default 5s)")
 	cli.Required(cmd, "tenant", "backlog")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		d.Pool = args[0]

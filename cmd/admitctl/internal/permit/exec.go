@@ -29,7 +29,7 @@ const (
 )
 
 var (
-	errWaited      = errors.New("not admitted within the time that --wait gives")
+	errWaited      = errors.New("not admitted before --wait elapsed")
 	errInterrupted = errors.New("interrupted")
 )
 
@@ -41,27 +41,25 @@ func (a *app) execCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "exec POOL --tenant TENANT -- COMMAND [ARGUMENT...]",
 		Short: "Run a command under a permit",
-		Long: `Run a command under a permit: wait in line to be admitted, run the command, renew
-the permit while it runs, release it, and exit with the command's code. The code
-says how the work ended:
+		Long: `Wait for a permit, run the command while renewing the permit, then release it
+and exit with the command's exit code. The exit code sets the outcome:
 
   0         DONE
-  75        THROTTLED: the provider refused for its rate limit; the bucket pauses
-  126, 127  NOT_STARTED: the command can't be run, or is not there
+  75        THROTTLED: rate-limited by the provider; pauses the bucket
+  126, 127  NOT_STARTED: the command is not executable or was not found
   others    FAILED
 
-SIGINT and SIGTERM are passed on to the command. If the permit is lost, the
-command is killed: somebody else may be at work. With --keep it goes on, for work
-that harms nobody if it is done twice. ADMIT_FENCE tells the command the permit's
-fence, for resources that refuse lower ones. Where no node answers, it gives up
-after --timeout.`,
+SIGINT and SIGTERM are forwarded to the command. If the permit is lost, the
+command is killed, because another worker may have taken over. Use --keep for
+work that is safe to run twice. ADMIT_FENCE is set to the permit's fencing
+token. If no node responds, admitctl gives up after --timeout.`,
 		Example: "  admitctl exec email --tenant acme --category newsletter --wait 5m -- ./send-newsletter june",
 		Args:    cobra.MinimumNArgs(2),
 	}
 	f.add(cmd)
-	cmd.Flags().DurationVar(&wait, "wait", 0, "how long to wait to be admitted; 0 asks once (default as long as it takes)")
-	cmd.Flags().StringVar(&bucket, "bucket", "", "the bucket that code 75 pauses (default: every POOL bucket charged)")
-	cmd.Flags().BoolVar(&keep, "keep", false, "let the command go on if the permit is lost")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "maximum wait for a permit; 0 tries once (default: no limit)")
+	cmd.Flags().StringVar(&bucket, "bucket", "", "bucket to pause on exit code 75 (default: every POOL bucket charged)")
+	cmd.Flags().BoolVar(&keep, "keep", false, "keep the command running if the permit is lost")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		work, err := f.read(cmd, args[0])
 		if err != nil {
@@ -184,7 +182,7 @@ func (e *execution) ended(ctx context.Context, err error) error {
 	case !e.ran:
 		return err
 	case errors.Is(err, client.ErrPermitLost):
-		e.Say("admitctl: the permit was lost before the work had ended")
+		e.Say("admitctl: the permit was lost before the command finished")
 	default:
 		e.tellRelease(err)
 	}
@@ -199,6 +197,6 @@ func (e *execution) tellRelease(err error) {
 	}
 	errs := joined.Unwrap()
 	if last := errs[len(errs)-1]; cli.StatusOf(last) != nil {
-		e.Say("%s; the permit expires by itself", cli.ErrorText(nil, last, e.Addr))
+		e.Say("%s; the permit was not released and will expire", cli.ErrorText(nil, last, e.Addr))
 	}
 }

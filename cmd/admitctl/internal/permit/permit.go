@@ -22,13 +22,13 @@ type workFlags struct{ work client.Work }
 
 func (f *workFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.work.Tenant, "tenant", "", "on whose behalf (required)")
-	flags.StringVar(&f.work.Category, "category", "", "what the work is; the policy maps it to a lane")
+	flags.StringVar(&f.work.Tenant, "tenant", "", "tenant ID (required)")
+	flags.StringVar(&f.work.Category, "category", "", "work category, which the policy maps to a lane")
 	flags.Int64Var(&f.work.Cost, "cost", 1, "tokens to take from each bucket that charges COST, 1 to 2^53")
-	flags.DurationVar(&f.work.TTL, "ttl", 0, "how long the permit lives unless renewed, 1s to 24h (default the pool's)")
-	flags.StringVar(&f.work.LockKey, "lock", "", "what only so many permits of the tenant may hold, by the pool's lock_max_active")
-	flags.StringVar(&f.work.DedupeKey, "dedupe", "", "names the job: it is shed while it runs, and when it is done")
-	flags.StringVar(&f.work.WorkerID, "worker-id", "", "shown to operators beside the permit")
+	flags.DurationVar(&f.work.TTL, "ttl", 0, "permit lifetime unless renewed, 1s to 24h (default: the pool's permit_ttl)")
+	flags.StringVar(&f.work.LockKey, "lock", "", "lock key; at most lock_max_active of the tenant's permits can hold it")
+	flags.StringVar(&f.work.DedupeKey, "dedupe", "", "deduplication key; the request is shed if this job is running or done")
+	flags.StringVar(&f.work.WorkerID, "worker-id", "", "worker ID to show in permit listings")
 	cli.Required(cmd, "tenant")
 }
 
@@ -50,21 +50,22 @@ func (a *app) acquireCommand() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "acquire POOL --tenant TENANT",
-		Short: "Ask for a permit, once",
-		Long: `Ask for a permit, once, and with --wait stand in line for it. Prints the permit's
-token: pass it to "admitctl release" when the work is done; with --rate-only alone
-there is none. Exits with 3 if the request was shed, or with --dry-run would be.`,
+		Short: "Acquire a permit",
+		Long: `Acquire a permit, queueing for up to --wait. Prints the permit token: pass it to
+"admitctl release" when the work is done. With --rate-only there is no token
+unless --settle is set. Exits with 3 if the request is shed, or would be with
+--dry-run.`,
 		Example: "  token=$(admitctl acquire email --tenant acme --category otp)",
 		Args:    cobra.ExactArgs(1),
 	}
 	f.add(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&f.work.RequestID, "request-id", "", "names this call, so that a retry has the effect of one call")
-	flags.DurationVar(&f.work.MaxWait, "wait", 0, "how long to wait in line, up to 60s (default not at all)")
-	flags.BoolVar(&f.work.RateOnly, "rate-only", false, "take tokens and no slot")
-	flags.BoolVar(&f.work.Settle, "settle", false, "with --rate-only: print a token, to tell the actual cost by")
-	flags.Int64Var(&f.work.Backlog, "backlog", 0, "how much waits behind this in your own queue")
-	flags.BoolVar(&dryRun, "dry-run", false, "only ask what would be decided now")
+	flags.StringVar(&f.work.RequestID, "request-id", "", "idempotency key: retries with the same ID count as one request")
+	flags.DurationVar(&f.work.MaxWait, "wait", 0, "maximum wait for a permit, up to 60s (default: do not wait)")
+	flags.BoolVar(&f.work.RateOnly, "rate-only", false, "take bucket tokens but no concurrency slot")
+	flags.BoolVar(&f.work.Settle, "settle", false, "with --rate-only: print a permit token for release --actual-cost")
+	flags.Int64Var(&f.work.Backlog, "backlog", 0, "number of jobs behind this one in your own queue")
+	flags.BoolVar(&dryRun, "dry-run", false, "show the decision without acquiring anything")
 	waits := a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		work, err := f.read(cmd, args[0])
 		if err != nil {
@@ -143,7 +144,7 @@ func (a *app) renewCommand() *cobra.Command {
 		Example: "  admitctl renew --ttl 5m \"$token\"",
 		Args:    cobra.MinimumNArgs(1),
 	}
-	cmd.Flags().DurationVar(&ttl, "ttl", 0, "new time to live from now, 1s to 24h (default each permit's own)")
+	cmd.Flags().DurationVar(&ttl, "ttl", 0, "new lifetime from now, 1s to 24h (default: each permit's own TTL)")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("ttl") && ttl == 0 {
 			return &cli.UsageError{Problem: "--ttl: expected 1s to 24h, got 0s"}
@@ -184,19 +185,19 @@ func (a *app) releaseCommand() *cobra.Command {
 	var r client.Release
 	cmd := &cobra.Command{
 		Use:   "release TOKEN",
-		Short: "Give a permit back",
-		Long: `Give a permit back and say how the work ended. Releasing twice is harmless. Exits
-with 1 if the permit had expired.`,
+		Short: "Release a permit",
+		Long: `Release a permit and report the outcome of the work. Releasing twice is safe.
+Exits with 1 if the permit has expired.`,
 		Example: "  admitctl release \"$token\" --outcome THROTTLED --retry-after 30s --bucket provider",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
 	names := slices.Sorted(maps.Keys(outcomeNames))
-	flags.StringVar(&outcome, "outcome", "DONE", "how the work ended: "+strings.Join(names, ", "))
-	flags.Int64Var(&actualCost, "actual-cost", 0, "what the work really cost, 0 to 2^53 (default the cost asked for)")
-	flags.DurationVar(&r.RetryAfter, "retry-after", 0, "with THROTTLED: how long the provider asked to wait")
-	flags.StringVar(&r.Bucket, "bucket", "", "with THROTTLED: the bucket to pause (default: every POOL bucket charged)")
-	flags.BoolVar(&miss, "miss", false, "with DONE: the work found nothing, so that a cadence backs off")
+	flags.StringVar(&outcome, "outcome", "DONE", "outcome of the work: "+strings.Join(names, ", "))
+	flags.Int64Var(&actualCost, "actual-cost", 0, "actual cost in bucket tokens, 0 to 2^53 (default: the requested cost)")
+	flags.DurationVar(&r.RetryAfter, "retry-after", 0, "with --outcome THROTTLED: the provider's retry delay")
+	flags.StringVar(&r.Bucket, "bucket", "", "with --outcome THROTTLED: bucket to pause (default: every POOL bucket charged)")
+	flags.BoolVar(&miss, "miss", false, "with --outcome DONE: the job found nothing to do, so its cadence backs off")
 	cli.Complete(cmd, "outcome", names...)
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		var ok bool

@@ -16,7 +16,7 @@ import (
 func (a *app) permitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "permit",
-		Short:   "Show who holds permits, and since when",
+		Short:   "Inspect active permits",
 		Example: "  admitctl permit list email",
 	}
 	cmd.AddCommand(a.permitListCommand())
@@ -28,15 +28,15 @@ func (a *app) permitListCommand() *cobra.Command {
 	var tenant string
 	cmd := &cobra.Command{
 		Use:   "list POOL",
-		Short: "List live permits, the oldest first",
-		Long: `List the live permits of a pool, the oldest first: who holds them, for how long
-already, and when they expire unless renewed. A permit's token is for its holder
-alone; its fence names it here.`,
+		Short: "List active permits, oldest first",
+		Long: `List a pool's active permits, oldest first, with their holder, age and time
+until expiry. Permit tokens are not shown; JSON and YAML output identify each
+permit by its fence.`,
 		Example: "  admitctl permit list email --tenant acme",
 		Args:    cobra.ExactArgs(1),
 	}
-	cmd.Flags().IntVar(&f.Limit, "limit", 100, "the most to list; 0 for all")
-	cmd.Flags().StringVar(&tenant, "tenant", "", "only this tenant's")
+	cmd.Flags().IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
+	cmd.Flags().StringVar(&tenant, "tenant", "", "filter by tenant")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		if err := f.Check(); err != nil {
 			return err

@@ -18,32 +18,32 @@ func (a *app) workCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "work POOL -- COMMAND [ARGUMENT...]",
 		Short: "Claim due work and run a command for each claim",
-		Long: `Claim due work and run a command for each claim, --concurrency at a time, until
-interrupted. The claims are renewed while their commands run, and released with
-what the exit code says, as for "admitctl exec"; what fails is retried as the
-policy says. The command learns what it is to do from its environment:
+		Long: `Claim due work and run a command for each claim until interrupted. Each claim is
+renewed while its command runs. The exit code sets the outcome, as for "admitctl
+exec", and failures are retried according to the policy. The command receives
+these environment variables:
 
-  ADMIT_POOL, ADMIT_TENANT, ADMIT_LANE   whose work it is
-  ADMIT_KEY, ADMIT_CATEGORY              as scheduled, and so
-  ADMIT_ROUTE, ADMIT_GROUP               these two, which may be empty
-  ADMIT_DUE_AT                           when it came due, as in 2030-01-31T12:00:00Z
-  ADMIT_ATTEMPT                          which attempt this is, from 1
-  ADMIT_CATCH_UP                         true if later occurrences are due as well
-  ADMIT_FENCE                            the permit's fence, for resources that refuse lower ones
+  ADMIT_POOL, ADMIT_TENANT, ADMIT_LANE   the entry's pool, tenant and lane
+  ADMIT_KEY, ADMIT_CATEGORY              its key and category
+  ADMIT_ROUTE, ADMIT_GROUP               its route and group; may be empty
+  ADMIT_DUE_AT                           due time, such as 2030-01-31T12:00:00Z
+  ADMIT_ATTEMPT                          attempt number, starting at 1
+  ADMIT_CATCH_UP                         true if later occurrences are also due
+  ADMIT_FENCE                            the permit's fencing token
 
-SIGINT and SIGTERM end the claiming: commands that run go on to their end, for up to
---drain-timeout, and are killed then. A second signal ends it all at once; what was
-claimed is given to others when its permits expire.`,
+On SIGINT or SIGTERM, admitctl stops claiming, waits up to --drain-timeout for
+running commands and then kills them. On a second signal it exits immediately;
+other workers can claim its entries when their permits expire.`,
 		Example: "  admitctl work email --concurrency 4 -- ./send-claimed",
 		Args:    cobra.MinimumNArgs(2),
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&w.Concurrency, "concurrency", 1, "how many commands run at a time")
-	flags.StringSliceVar(&w.Lanes, "lane", nil, "only work of this lane; can be repeated")
-	flags.DurationVar(&w.TTL, "ttl", 0, "how long a claim lives unless renewed, 1s to 24h (default the pool's)")
-	flags.StringVar(&w.ID, "worker-id", "", "shown to operators beside the claims")
-	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "how long commands may go on once it is interrupted (default as long as they take)")
-	flags.StringVar(&c.bucket, "bucket", "", "the bucket that code 75 pauses (default: every POOL bucket charged)")
+	flags.IntVar(&w.Concurrency, "concurrency", 1, "maximum number of concurrent commands")
+	flags.StringSliceVar(&w.Lanes, "lane", nil, "claim only from this lane (repeatable)")
+	flags.DurationVar(&w.TTL, "ttl", 0, "claim lifetime unless renewed, 1s to 24h (default: the pool's permit_ttl)")
+	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in permit listings")
+	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "maximum wait for running commands on shutdown (default: no limit)")
+	flags.StringVar(&c.bucket, "bucket", "", "bucket to pause on exit code 75 (default: every POOL bucket charged)")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		switch {
 		case cmd.ArgsLenAtDash() != 1:

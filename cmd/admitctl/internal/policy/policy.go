@@ -32,13 +32,14 @@ func (a *app) policyApplyCommand() *cobra.Command {
 	var f applyFlags
 	cmd := &cobra.Command{
 		Use:   "apply FILE",
-		Short: "Put a policy in force",
-		Long: `Put a policy in force from the next decision on: YAML or JSON, "-" for stdin. What
-is wrong with it is told with line and column, before anything is sent.`,
+		Short: "Apply a policy",
+		Long: `Apply a YAML or JSON policy file, or "-" for stdin. It takes effect from the
+next decision. The file is validated first, and errors are reported with line
+and column.`,
 		Example: "  admitctl policy apply policy.yaml --expected-revision 1",
 		Args:    cobra.ExactArgs(1),
 	}
-	cmd.Flags().Int64Var(&expected, "expected-revision", 0, "apply only if this revision is in force, 0 before the first")
+	cmd.Flags().Int64Var(&expected, "expected-revision", 0, "apply only if this is the current revision; 0 means no policy yet")
 	f.add(cmd)
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		p, err := a.loadPolicy(args[0])
@@ -58,8 +59,8 @@ is wrong with it is told with line and column, before anything is sent.`,
 type applyFlags struct{ dryRun, drain bool }
 
 func (f *applyFlags) add(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "say what would come of it and change nothing")
-	cmd.Flags().BoolVar(&f.drain, "drain", false, "let pools, lanes and categories go that are in use, once they are empty")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the result without applying the policy")
+	cmd.Flags().BoolVar(&f.drain, "drain", false, "allow removing pools, lanes and categories that are in use; they drain first")
 }
 
 func (a *app) applyPolicy(ctx context.Context, c *client.Client, req *admitv1.ApplyPolicyRequest) error {
@@ -94,8 +95,8 @@ func (a *app) policyGetCommand() *cobra.Command {
 	req := &admitv1.GetPolicyRequest{}
 	cmd := &cobra.Command{
 		Use:     "get",
-		Short:   "Show the policy in force",
-		Long:    "Show the policy in force, or one before it, as text in the form of a policy file.",
+		Short:   "Show the current policy",
+		Long:    `Print the current policy, or an earlier revision, as a policy file.`,
 		Example: "  admitctl policy get > policy.yaml",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
@@ -104,7 +105,7 @@ func (a *app) policyGetCommand() *cobra.Command {
 				return err
 			}
 			if resp.GetRevision() == 0 && a.Output == cli.OutputText {
-				a.Say("no policy was ever applied")
+				a.Say("no policy has been applied")
 				return nil
 			}
 			file, err := cli.ToYAML(resp.GetPolicy())
@@ -117,15 +118,15 @@ func (a *app) policyGetCommand() *cobra.Command {
 			})
 		}),
 	}
-	cmd.Flags().Int64Var(&req.Revision, "revision", 0, "show the policy of this revision (default the one in force)")
+	cmd.Flags().Int64Var(&req.Revision, "revision", 0, "policy revision to show (default: the current one)")
 	return cmd
 }
 
 func (a *app) policyValidateCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "validate FILE...",
-		Short:   "Check policy files, without a node",
-		Long:    `Check policy files, without a node: every error is told, with line and column.`,
+		Short:   "Validate policy files offline",
+		Long:    `Validate policy files offline. Reports every error with its line and column.`,
 		Example: "  admitctl policy validate policy.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {

@@ -22,11 +22,11 @@ import (
 func (a *app) policyHistoryCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "history",
-		Short: "List the policies that were in force",
-		Long: `List the policies that were in force, the one that is first: their revisions, when
-they were applied, and the pools that they changed. The last 20 before the present
-one are kept; "admitctl policy get --revision N" shows one, "admitctl policy
-rollback N" applies it again.`,
+		Short: "List policy revisions",
+		Long: `List policy revisions, newest first, with the time applied and the pools
+changed. The current revision and the 20 before it are kept. Show one with
+"admitctl policy get --revision N", or restore it with "admitctl policy rollback
+N".`,
 		Example: "  admitctl policy history",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
@@ -49,9 +49,9 @@ func (a *app) policyRollbackCommand() *cobra.Command {
 	var f applyFlags
 	cmd := &cobra.Command{
 		Use:   "rollback REVISION",
-		Short: "Apply a policy that was in force again",
-		Long: `Apply a policy that was in force again, as a new revision. It is refused if another
-policy is applied meanwhile.`,
+		Short: "Roll back to an earlier policy revision",
+		Long: `Apply an earlier policy as a new revision. Fails if another policy is applied
+concurrently.`,
 		Example: "  admitctl policy rollback 1 --dry-run",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -59,7 +59,7 @@ policy is applied meanwhile.`,
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		revision, err := strconv.ParseInt(args[0], 10, 64)
 		if err != nil || revision < 1 {
-			return &cli.UsageError{Problem: fmt.Sprintf("expected a revision, a number from 1, got %q", args[0])}
+			return &cli.UsageError{Problem: fmt.Sprintf("expected a revision number of 1 or more, got %q", args[0])}
 		}
 		now, err := c.Policy().GetPolicy(ctx, &admitv1.GetPolicyRequest{})
 		if err != nil {
@@ -87,10 +87,10 @@ type policyDiff struct {
 func (a *app) policyDiffCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "diff FILE",
-		Short: "Show what a policy would change, and for whom",
-		Long: `Show what a policy would change: each field that it has otherwise than the policy in
-force, and what comes of it for the pools as they stand: whose cap falls below what
-they hold, which buckets slow down, what drains. Changes nothing.`,
+		Short: "Compare a policy file with the current policy",
+		Long: `Compare a policy file with the current policy. Shows each changed field and its
+effect: limits that fall below current usage, buckets that slow down, and pools
+and lanes that drain. Changes nothing.`,
 		Example: "  admitctl policy diff policy.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -189,10 +189,10 @@ func (d *policyDiff) text(w io.Writer) {
 func (a *app) policyLintCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "lint FILE...",
-		Short: "Advise on policy files, without a node",
-		Long: `Advise on policy files that are valid, without a node: what is allowed and is seldom
-meant, such as a lower lane that leaves nothing, entitlements beyond what there is,
-or a mark that is never reached. Exits with 1 if there is any advice.`,
+		Short: "Check policy files for likely mistakes, offline",
+		Long: `Check valid policy files for likely mistakes, such as a lower lane that leaves
+no capacity for higher ones, entitlements that exceed capacity, or an
+unreachable threshold. Works offline. Exits with 1 if there are warnings.`,
 		Example: "  admitctl policy lint policy.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
@@ -235,8 +235,8 @@ func (a *app) policySchemaCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print the JSON Schema of policy files, for editors",
-		Long: `Print the JSON Schema of policy files. Editors that know YAML complete and check keys
-by it; the yaml-language-server finds it by a comment in the file:
+		Long: `Print the JSON Schema of policy files, for completion and validation in editors.
+To use it with yaml-language-server, add this comment to the policy file:
 
   # yaml-language-server: $schema=policy.schema.json`,
 		Example: "  admitctl policy schema > policy.schema.json",

@@ -17,7 +17,7 @@ import (
 func (a *app) policyImportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "import",
-		Short:   "Turn another service's configuration into a policy",
+		Short:   "Convert another service's configuration to a policy",
 		Example: "  admitctl policy import envoy-ratelimit ratelimit.yaml > imported.yaml",
 	}
 	cmd.AddCommand(a.policyImportEnvoyCommand())
@@ -27,11 +27,11 @@ func (a *app) policyImportCommand() *cobra.Command {
 func (a *app) policyImportEnvoyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "envoy-ratelimit FILE...",
-		Short: "Turn a configuration of Envoy's reference rate limit service into a policy",
-		Long: `Turn a configuration of Envoy's reference rate limit service into a policy with a
-pool for each file, named like its domain, and print it: "-" reads stdin. What has no
-equal is told on stderr, with line and column. Where that is a limit which now holds
-otherwise, the exit code is 1, and the policy is printed all the same.`,
+		Short: "Convert an envoyproxy/ratelimit configuration to a policy",
+		Long: `Convert envoyproxy/ratelimit configuration files ("-" for stdin) to a policy and
+print it. Each file becomes a pool named after its domain. Unsupported settings
+are reported on stderr with line and column. If a limit would behave
+differently, the policy is still printed but the exit code is 1.`,
 		Example: "  admitctl policy import envoy-ratelimit config/*.yaml > imported.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
@@ -44,7 +44,7 @@ otherwise, the exit code is 1, and the policy is printed all the same.`,
 				lost = lost || len(got.Lost) > 0
 				for _, p := range got.Policy.GetPools() {
 					if slices.ContainsFunc(all.GetPools(), func(o *admitv1.Pool) bool { return o.GetName() == p.GetName() }) {
-						return fmt.Errorf("%s: domain %s is that of a file before it, too: make one of both", cli.ShownName(file), p.GetName())
+						return fmt.Errorf("%s: domain %s also appears in an earlier file; merge the two files", cli.ShownName(file), p.GetName())
 					}
 					all.Pools = append(all.Pools, p)
 				}

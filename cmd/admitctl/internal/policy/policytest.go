@@ -17,10 +17,10 @@ import (
 func (a *app) policyTestCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "test FILE...",
-		Short: "Run scenario files, without a node",
-		Long: `Run scenario files on the core, in virtual time and without a node. Prints a line
-for each expectation that did not hold: file, line, test, step, want, got. Exits
-with 1 if there is one.
+		Short: "Test a policy with scenario files, offline",
+		Long: `Run scenario files offline, in virtual time. Prints the file, line, test, step,
+and expected and actual values of each failed expectation. Exits with 1 if any
+fail.
 
   policy: {pools: [{name: email, max_active: 1}]}
   tests:

@@ -22,12 +22,11 @@ func (a *app) simulateCommand() *cobra.Command {
 	var top int
 	cmd := &cobra.Command{
 		Use:   "simulate -f POLICY -w WORKLOAD",
-		Short: "Replay a workload against a policy, in virtual time and without a node",
-		Long: `Replay a workload against a policy in virtual time, on the core that decides in
-production and without a node. Prints what each tenant got against its weight, how
-long it waited, what was shed and why, and how long slots stood idle. Where the
-workload says what must hold, prints a line to stderr for each thing that does
-not, and exits with 1 if there is one.
+		Short: "Simulate a workload against a policy, offline",
+		Long: `Simulate a workload against a policy, offline and in virtual time, using the
+production decision engine. Reports each tenant's share compared with its
+weight, wait times, shed requests by reason, and idle slot time. Prints failed
+expectations to stderr and exits with 1 if there are any.
 
   duration: 10s
   seed: 1

@@ -17,11 +17,11 @@ func (a *app) debugCommand() *cobra.Command {
 	var span time.Duration
 	cmd := &cobra.Command{
 		Use:   "debug POOL",
-		Short: "Have the leader log what it decides about a pool",
-		Long: `Have the leader log each decision about a pool for a while, at level info: what was
-asked, what was decided, and the limit that stood in the way. At most 100 lines are
-written in a second; the rest are counted. It ends by itself, with --for 0, or when
-another node leads.`,
+		Short: "Temporarily log every decision for a pool",
+		Long: `Make the leader log every decision for a pool at info level: the request, the
+result and the blocking limit. It logs at most 100 lines per second and counts
+the rest. Logging stops when --for elapses or the leader changes. Use --for 0 to
+stop it early.`,
 		Example: "  admitctl debug email --for 5m",
 		Args:    cobra.ExactArgs(1),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -32,14 +32,14 @@ another node leads.`,
 			return a.Print(resp, func(w io.Writer) { debugText(w, args[0], resp) })
 		}),
 	}
-	cmd.Flags().DurationVar(&span, "for", 5*time.Minute, "how long, up to 1h; 0 ends it")
+	cmd.Flags().DurationVar(&span, "for", 5*time.Minute, "logging duration, up to 1h; 0 stops logging")
 	return cmd
 }
 
 func debugText(w io.Writer, pool string, d *admitv1.DebugPoolResponse) {
 	if span := d.GetDuration().AsDuration(); span > 0 {
-		fmt.Fprintf(w, "%s logs what is decided about pool %s for %s\n", d.GetNodeId(), pool, span)
+		fmt.Fprintf(w, "%s is logging decisions for pool %s for %s\n", d.GetNodeId(), pool, span)
 		return
 	}
-	fmt.Fprintf(w, "%s does not log what is decided about pool %s\n", d.GetNodeId(), pool)
+	fmt.Fprintf(w, "%s is not logging decisions for pool %s\n", d.GetNodeId(), pool)
 }

@@ -18,24 +18,24 @@ func (a *app) explainCommand() *cobra.Command {
 	var cost int64
 	cmd := &cobra.Command{
 		Use:   "explain POOL",
-		Short: "Say why something waits",
-		Long: `Say why a request would be held back, why an entry is not claimed, or how a permit
-stands: every limit that was consulted, with its numbers, who stands ahead, and what
-frees it. With --tenant alone it says how the tenant stands: what it may have and has,
-and what of its work is held in which lane. Changes nothing.`,
+		Short: "Explain why a request or entry is waiting",
+		Long: `Explain why a request would be shed or an entry is not claimed, or show a
+permit's status. Lists every limit checked, what is queued ahead and what would
+unblock the work. With only --tenant, also shows the tenant's limits, usage and
+held work by lane. Changes nothing.`,
 		Example: "  admitctl explain email --tenant acme --category newsletter",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&req.Tenant, "tenant", "", "on whose behalf; required but with --permit")
-	flags.StringVar(&req.Category, "category", "", "what the work is; the policy maps it to a lane")
-	flags.Int64Var(&cost, "cost", 1, "tokens to ask for, 0 to 2^53")
+	flags.StringVar(&req.Tenant, "tenant", "", "tenant ID (required unless --permit is set)")
+	flags.StringVar(&req.Category, "category", "", "work category, which the policy maps to a lane")
+	flags.Int64Var(&cost, "cost", 1, "cost of the request in bucket tokens, 0 to 2^53")
 	flags.StringVar(&req.LockKey, "lock", "", "the lock key of the request")
 	flags.StringVar(&req.DedupeKey, "dedupe", "", "the dedupe key of the request")
-	flags.BoolVar(&req.RateOnly, "rate-only", false, "of a request for tokens and no slot")
-	flags.StringVar(&req.RequestId, "request-id", "", "of a request that waits: explain it where it stands")
-	flags.StringVar(&req.Key, "key", "", "explain this entry instead")
-	flags.StringVar(&req.Permit, "permit", "", "explain this permit instead")
+	flags.BoolVar(&req.RateOnly, "rate-only", false, "explain a request that takes bucket tokens but no concurrency slot")
+	flags.StringVar(&req.RequestId, "request-id", "", "explain the queued request with this ID")
+	flags.StringVar(&req.Key, "key", "", "explain the due entry with this key")
+	flags.StringVar(&req.Permit, "permit", "", "explain the permit with this token")
 	cmd.MarkFlagsMutuallyExclusive("key", "permit")
 	cmd.MarkFlagsOneRequired("tenant", "permit")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {

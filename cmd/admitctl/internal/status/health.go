@@ -18,8 +18,8 @@ import (
 func (a *app) healthCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "health [POOL]",
-		Short:   "Show how the pools stand",
-		Long:    "Show how the pools stand: permits, lanes, buckets, and what is held and why.",
+		Short:   "Show the status of pools",
+		Long:    `Show each pool's permits, lanes and buckets, and why work is held back.`,
 		Example: "  admitctl health email",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -88,7 +88,7 @@ func permits(p *admitv1.PoolHealth) string {
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
-		Short:   "Show which build this is",
+		Short:   "Print the version of admitctl",
 		Example: "  admitctl version",
 		Args:    cobra.NoArgs,
 		RunE: a.Does(func(context.Context, *cobra.Command, []string) error {

@@ -29,22 +29,21 @@ func (a *app) shedCommand() *cobra.Command {
 	var f shedFlags
 	cmd := &cobra.Command{
 		Use:   "shed POOL",
-		Short: "Show who is held back, and why",
-		Long: `Show who is held back in a pool, and why: the lanes, how many are held for each
-reason, and the tenants with the most held. With --all every held tenant, all as of
-one index of the log; with --watch the shedding whenever it changes, until
-interrupted.`,
+		Short: "Show which tenants are held back, and why",
+		Long: `Show the tenants with the most held work in a pool, and why it is held. --all
+shows lanes, totals by reason and every held tenant at one point in time.
+--watch prints updates until interrupted.`,
 		Example: "  admitctl shed email --top 5",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.all, "all", false, "show every held tenant")
-	flags.BoolVar(&f.watch, "watch", false, "show it again whenever it changes")
-	flags.Int32Var(&f.top, "top", 0, "show so many tenants with the most held, 1 to 100 (default 10)")
-	flags.DurationVar(&f.interval, "interval", time.Second, "with --watch: at most once in this time, 100ms to 60s")
-	flags.StringVar(&f.tenant, "tenant", "", "with --all: only this tenant")
-	flags.StringVar(&f.lane, "lane", "", "only this lane")
-	flags.StringVar(&f.reason, "reason", "", "only what is held for this reason, as in POOL_CAP")
+	flags.BoolVar(&f.watch, "watch", false, "print updates until interrupted")
+	flags.Int32Var(&f.top, "top", 0, "number of tenants to show, most held work first, 1 to 100 (default 10)")
+	flags.DurationVar(&f.interval, "interval", time.Second, "with --watch: minimum time between updates, 100ms to 60s")
+	flags.StringVar(&f.tenant, "tenant", "", "filter by tenant; implies --all")
+	flags.StringVar(&f.lane, "lane", "", "filter by lane")
+	flags.StringVar(&f.reason, "reason", "", "filter by shed reason, such as POOL_CAP")
 	cmd.MarkFlagsMutuallyExclusive("all", "watch", "top")
 	cli.Complete(cmd, "reason", reasonNames()...)
 	short := a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {

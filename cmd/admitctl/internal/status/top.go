@@ -32,16 +32,15 @@ func (a *app) topCommand() *cobra.Command {
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use:   "top [POOL]",
-		Short: "Watch the pools, and who is held in one of them",
-		Long: `Watch the pools, and closely one of them, the first unless another is named: its
-lanes and buckets, and the tenants with the most held. It is what the page shows that
-each node serves, in 80 columns and 24 lines, until interrupted. Where the output is no
-terminal the frames come one below the other, an empty line between them.`,
+		Short: "Show a live dashboard of pools and held tenants",
+		Long: `Show a live 80x24 version of the web UI until interrupted: a summary of the
+pools, and the lanes, buckets and most-held tenants of POOL (default: the first
+pool). If stdout is not a terminal, frames are separated by blank lines.`,
 		Example: "  admitctl top email --once",
 		Args:    cobra.MaximumNArgs(1),
 	}
-	cmd.Flags().BoolVar(&once, "once", false, "show one frame and end")
-	cmd.Flags().DurationVar(&interval, "interval", time.Second, "the time between frames, 100ms to 60s")
+	cmd.Flags().BoolVar(&once, "once", false, "print one frame and exit")
+	cmd.Flags().DurationVar(&interval, "interval", time.Second, "refresh interval, 100ms to 60s")
 	cmd.RunE = a.Does(func(ctx context.Context, _ *cobra.Command, args []string) error {
 		if interval < 100*time.Millisecond || interval > time.Minute {
 			return &cli.UsageError{Problem: fmt.Sprintf("--interval: expected 100ms to 60s, got %s", interval)}

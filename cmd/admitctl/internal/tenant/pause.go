@@ -24,9 +24,9 @@ func (a *app) pausableCommand(kind, argument, example string) *cobra.Command {
 	}
 	pause := &cobra.Command{
 		Use:   "pause POOL " + argument,
-		Short: fmt.Sprintf("Hold a %s until it is resumed", kind),
-		Long: fmt.Sprintf(`Hold a %s until it is resumed. Permits that are out live on; entries stay due.
-Pausing what is paused changes nothing.`, kind),
+		Short: fmt.Sprintf("Pause a %s until it is resumed", kind),
+		Long: fmt.Sprintf(`Pause a %s until it is resumed. Existing permits stay valid and entries stay
+due. Has no effect if it is already paused.`, kind),
 		Example: fmt.Sprintf("  admitctl %s pause email %s", kind, example),
 		Args:    cobra.ExactArgs(named),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -40,13 +40,14 @@ Pausing what is paused changes nothing.`, kind),
 	}
 	lifted := ""
 	if kind == "bucket" {
-		lifted = ", also one that a provider's 429 paused"
+		lifted = ", including one paused after a provider's 429"
 	}
 	resume := &cobra.Command{
 		Use:   "resume POOL " + argument,
-		Short: fmt.Sprintf("Let a paused %s go on", kind),
-		Long: fmt.Sprintf(`Let a paused %s go on%s. Resuming what is not
-paused changes nothing.`, kind, lifted),
+		Short: fmt.Sprintf("Resume a paused %s", kind),
+		Long: fmt.Sprintf(`Resume a paused %s%s.
+
+Has no effect if it is not paused.`, kind, lifted),
 		Example: fmt.Sprintf("  admitctl %s resume email %s", kind, example),
 		Args:    cobra.ExactArgs(named),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -54,7 +55,7 @@ paused changes nothing.`, kind, lifted),
 			if err != nil {
 				return err
 			}
-			a.Say("%s %s of pool %s is not paused", kind, strings.Join(args[1:], " "), args[0])
+			a.Say("%s %s of pool %s resumed", kind, strings.Join(args[1:], " "), args[0])
 			return a.Print(resp, func(io.Writer) {})
 		}),
 	}

@@ -17,7 +17,7 @@ import (
 
 func (a *app) tenantCommand() *cobra.Command {
 	cmd := a.pausableCommand("tenant", "TENANT", "acme")
-	cmd.Short = "Show tenants, give them rows of their own, pause and resume them"
+	cmd.Short = "Show, pause and resume tenants, and set runtime overrides"
 	cmd.AddCommand(a.tenantGetCommand(), a.tenantListCommand(), a.tenantUpdateCommand(), a.tenantSetCommand(), a.tenantUnsetCommand())
 	return cmd
 }
@@ -26,7 +26,7 @@ func (a *app) tenantGetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "get POOL TENANT",
 		Short:   "Show one tenant",
-		Long:    "Show one tenant: what it uses, what holds for it, and where that comes from.",
+		Long:    `Show a tenant's usage, its effective settings and their source.`,
 		Example: "  admitctl tenant get email acme",
 		Args:    cobra.ExactArgs(2),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -47,12 +47,12 @@ func (a *app) tenantListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list POOL",
 		Short: "List tenants",
-		Long: `List the tenants that the pool knows at present, and those with an override or a
-row of their own, by id.`,
+		Long: `List the tenants that the pool currently tracks, and those with a policy or
+runtime override, sorted by ID.`,
 		Example: "  admitctl tenant list email --limit 0",
 		Args:    cobra.ExactArgs(1),
 	}
-	cmd.Flags().IntVar(&f.Limit, "limit", 100, "the most to list; 0 for all")
+	cmd.Flags().IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		if err := f.Check(); err != nil {
 			return err
@@ -101,7 +101,7 @@ func TenantTable(w io.Writer, tenants []*admitv1.TenantStatus) {
 
 // UnknownTenant says that there is no tenant behind what is shown.
 func UnknownTenant(id string) string {
-	return fmt.Sprintf("the pool does not know tenant %s: this is how it would begin", id)
+	return fmt.Sprintf("unknown tenant %s: showing its initial settings", id)
 }
 
 // TenantParts writes what has no place in the table.

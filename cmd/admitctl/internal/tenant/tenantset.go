@@ -45,7 +45,7 @@ runtime override and the policy's override, applies at once and outlives policy 
 Omitted flags reset to the pool's defaults, which can unblock a blocked tenant. To change
 only some settings, use "admitctl tenant update".
 
-Prints the settings now in force and those that were reset. Of two concurrent calls, the
+Prints the effective settings and those that were reset. Of two concurrent calls, the
 later one wins.`,
 		Example: "  admitctl tenant set email acme --weight 4 --max-active 30 --bucket fair-use:capacity=100,refill=50",
 		Args:    cobra.ExactArgs(2),
@@ -75,27 +75,28 @@ func (a *app) setTenant(ctx context.Context, c *client.Client, pool string, row 
 	}
 	after, err := c.Status().GetTenant(ctx, which)
 	if err != nil {
-		return fmt.Errorf("the row is set, but reading it failed: %w", err)
+		return fmt.Errorf("the override was set, but reading it failed: %w", err)
 	}
 	unchanged := ""
 	if resp.GetChanged() == 0 {
 		unchanged = ", unchanged"
 	}
 	now := after.GetTenant().GetShare()
-	a.Say("tenant %s of pool %s has a row of its own%s: %s", row.GetId(), pool, unchanged, rowText(now))
+	a.Say("tenant %s of pool %s has a runtime override%s: %s", row.GetId(), pool, unchanged, rowText(now))
 	if refused || before.GetTenant().GetUnknown() {
-		a.Say("tenant %s is new: the pool did not know it", row.GetId())
+		a.Say("tenant %s is new to the pool", row.GetId())
 	} else if lost := resetText(before.GetTenant().GetShare(), now, row); lost != "" {
-		a.Say("not named, and so a default again: %s", lost)
+		a.Say("omitted settings were reset to defaults: %s", lost)
 	}
 	return a.Print(resp, func(io.Writer) {})
 }
 
 func (a *app) tenantUnsetCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "unset POOL TENANT",
-		Short:   "Take a tenant's own row away",
-		Long:    "Take a tenant's own row away: the policy's override holds again, or else the\ndefaults.",
+		Use:   "unset POOL TENANT",
+		Short: "Remove a tenant's runtime override",
+		Long: `Remove a tenant's runtime override. The tenant reverts to its override in the
+policy, or to the pool's defaults.`,
 		Example: "  admitctl tenant unset email acme",
 		Args:    cobra.ExactArgs(2),
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
@@ -108,7 +109,7 @@ func (a *app) tenantUnsetCommand() *cobra.Command {
 			if resp.GetChanged() == 0 {
 				unchanged = ", unchanged"
 			}
-			a.Say("tenant %s of pool %s has no row of its own%s", args[1], args[0], unchanged)
+			a.Say("tenant %s of pool %s has no runtime override%s", args[1], args[0], unchanged)
 			return a.Print(resp, func(io.Writer) {})
 		}),
 	}
@@ -132,7 +133,7 @@ func (f *shareFlags) tenant(cmd *cobra.Command, id string) (*admitv1.Tenant, err
 			t.Buckets = map[string]*admitv1.BucketOverride{}
 		}
 		if t.Buckets[name] != nil {
-			return nil, &cli.UsageError{Problem: fmt.Sprintf("--bucket: %s is named twice", name)}
+			return nil, &cli.UsageError{Problem: fmt.Sprintf("--bucket: %s is specified twice", name)}
 		}
 		own, err := bucketOverride(numbers)
 		if err != nil {

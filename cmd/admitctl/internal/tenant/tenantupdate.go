@@ -25,7 +25,7 @@ func (a *app) tenantUpdateCommand() *cobra.Command {
 		Use:   "update POOL TENANT",
 		Short: "Change some of a tenant's settings and keep the others",
 		Long: `Atomically change the settings that the flags name and keep the others, including those
-from the tenant's override in the policy. Prints the settings now in force.
+from the tenant's override in the policy. Prints the effective settings.
 
 The result is a runtime override: later edits to the tenant's override in the policy
 have no effect until "admitctl tenant unset".
@@ -76,7 +76,7 @@ func settingFields(settings []string) (fields []string, err error) {
 func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.UpdateTenantRequest) error {
 	resp, err := c.Policy().UpdateTenant(ctx, req)
 	if status.Code(err) == codes.Unimplemented {
-		return errors.New(`the server does not support "tenant update" and changed nothing: connect to a node, not a sidecar, of a cluster upgraded to feature level 2`)
+		return updateUnsupported(ctx, c)
 	}
 	if err != nil {
 		return err
@@ -92,4 +92,14 @@ func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.U
 	}
 	a.Say("tenant %s of pool %s %s: %s", id, req.GetPool(), state, rowText(after.GetTenant().GetShare()))
 	return a.Print(resp, func(io.Writer) {})
+}
+
+// updateUnsupported explains an unimplemented UpdateTenant. Nodes of every version
+// serve ListMembers; sidecars do not.
+func updateUnsupported(ctx context.Context, c *client.Client) error {
+	_, err := c.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
+	if status.Code(err) == codes.Unimplemented {
+		return errors.New(`the server does not support "tenant update" and changed nothing: set --addr to a node, not a sidecar`)
+	}
+	return errors.New(`"tenant update" needs feature level 2 and changed nothing: restart every node with the new admitd, then run "admitctl cluster upgrade"`)
 }
