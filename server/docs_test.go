@@ -44,7 +44,7 @@ func TestEveryReasonOfWhatIsHeldIsDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(data), "## Why something is held")
+	_, table, _ := strings.Cut(string(data), "## Shed reasons")
 	last := -1
 	for r := admission.NeverGrantable; r.String() != "UNKNOWN"; r++ {
 		at := strings.Index(table, "\n| `"+r.String()+"` |")

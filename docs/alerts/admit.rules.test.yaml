@@ -2,7 +2,7 @@
 rule_files: [admit.rules.yaml]
 evaluation_interval: 1m
 tests:
-- name: a cluster that is well fires nothing
+- name: a healthy cluster fires no alerts
   interval: 1m
   input_series:
   - {series: 'admit_raft_leader{job="admit", instance="a"}', values: '1x120'}
@@ -37,7 +37,7 @@ tests:
   - {eval_time: 100m, alertname: AdmitDiskFull}
   - {eval_time: 100m, alertname: AdmitClockOffset}
   - {eval_time: 100m, alertname: AdmitCertificateExpires}
-- name: one that is not fires all
+- name: an unhealthy cluster fires every alert
   interval: 1m
   input_series:
   - {series: 'admit_raft_leader{job="admit", instance="a"}', values: '0x120'}
@@ -57,7 +57,7 @@ tests:
   - {series: 'admit_data_size_bytes{job="admit", instance="a"}', values: '100x120'}
   - {series: 'admit_clock_offset_seconds{job="admit", instance="a"}', values: '-2x120'}
   - {series: 'admit_certificate_expiry_timestamp_seconds{job="admit", instance="a", side="callers"}', values: '86400x120'}
-  # Not before its time.
+  # An alert fires only after its "for" duration.
   promql_expr_test:
   - {expr: 'count(ALERTS{alertname="AdmitProviderPaused", alertstate="firing"})', eval_time: 14m}
   - {expr: 'count(ALERTS{alertname="AdmitProviderPaused", alertstate="firing"})', eval_time: 16m, exp_samples: [{value: 1}]}

@@ -1,6 +1,6 @@
-# Alert rules for Prometheus. Each node exports what it knows of the whole cluster, so
-# rules take the highest of all nodes of a job. Thresholds are where to start: change
-# them to what you promise. Tested by admit.rules.test.yaml.
+# Prometheus alerting rules. Every node exports cluster-wide state, so rules take
+# the maximum across a job's nodes. Adjust the thresholds to your SLOs.
+# Tested by admit.rules.test.yaml.
 groups:
 - name: admit
   rules:
@@ -9,8 +9,8 @@ groups:
     for: 30s
     labels: {severity: page}
     annotations:
-      summary: No node leads. Nothing is decided.
-      cure: "admitctl cluster status: two of three nodes have to be up and to reach each other."
+      summary: The cluster has no leader and cannot decide requests.
+      cure: "Run admitctl cluster status. A majority of voters must be up and able to reach each other."
   - alert: AdmitTopLaneGrowing
     expr: |
       max by (job, pool, lane) (admit_lane_depth and on (job, instance, pool, lane) admit_lane_rank == 0) > 10
@@ -18,15 +18,15 @@ groups:
     for: 10m
     labels: {severity: page}
     annotations:
-      summary: "What waits in the highest lane, {{ $labels.lane }} of pool {{ $labels.pool }}, keeps growing: {{ $value }} now."
-      cure: "admitctl shed {{ $labels.pool }} --lane {{ $labels.lane }} says why; more workers, or more room for the lane (leave_slots, leave_tokens)."
+      summary: "The backlog in top lane {{ $labels.lane }} of pool {{ $labels.pool }} is {{ $value }} and growing."
+      cure: "Run admitctl shed {{ $labels.pool }} --lane {{ $labels.lane }} for the reason. Add workers, or raise leave_slots or leave_tokens on lower lanes."
   - alert: AdmitTopLaneLate
     expr: max by (job, pool, lane) (admit_lane_oldest_due_seconds and on (job, instance, pool, lane) admit_lane_rank == 0) > 60
     for: 5m
     labels: {severity: page}
     annotations:
-      summary: "The oldest work of the highest lane, {{ $labels.lane }} of pool {{ $labels.pool }}, has waited for {{ $value | humanizeDuration }}."
-      cure: "admitctl health {{ $labels.pool }}: if nothing holds it, no worker asks for it."
+      summary: "The oldest work in top lane {{ $labels.lane }} of pool {{ $labels.pool }} has waited {{ $value | humanizeDuration }}."
+      cure: "Run admitctl health {{ $labels.pool }}. If no limit blocks the work, check that workers are polling."
   - alert: AdmitShedRatio
     expr: |
       sum by (job, pool, reason) (rate(admit_decisions_total{decision="shed"}[10m]))
@@ -34,53 +34,53 @@ groups:
     for: 10m
     labels: {severity: ticket}
     annotations:
-      summary: "{{ $value | humanizePercentage }} of what is asked of pool {{ $labels.pool }} is shed for {{ $labels.reason }}."
-      cure: "docs/errors.md has what frees each reason; admitctl shed {{ $labels.pool }} --reason {{ $labels.reason }} has whom it hits."
+      summary: "{{ $value | humanizePercentage }} of requests to pool {{ $labels.pool }} are shed with {{ $labels.reason }}."
+      cure: "Run admitctl shed {{ $labels.pool }} --reason {{ $labels.reason }} to list affected tenants. See docs/errors.md for fixes."
   - alert: AdmitProviderPaused
     expr: max by (job, pool, bucket) (admit_bucket_paused) == 1
     for: 15m
     labels: {severity: ticket}
     annotations:
       summary: "Bucket {{ $labels.bucket }} of pool {{ $labels.pool }} has been paused for 15 minutes."
-      cure: "The provider refuses, or an operator paused it: admitctl bucket resume {{ $labels.pool }} {{ $labels.bucket }}."
+      cure: "Check for provider throttling or a manual pause. To resume, run admitctl bucket resume {{ $labels.pool }} {{ $labels.bucket }}."
   - alert: AdmitCapDebt
     expr: max by (job, pool, cap) (admit_cap_debt) > 0
     for: 15m
     labels: {severity: ticket}
     annotations:
-      summary: "Pool {{ $labels.pool }}: {{ $value }} permits above a cap ({{ $labels.cap }}) that was lowered. Nothing is granted under it."
-      cure: "Wait for them to end, or raise the cap: admitctl policy history shows what changed."
+      summary: "Pool {{ $labels.pool }} has {{ $value }} permits above a lowered {{ $labels.cap }} cap, which blocks new grants."
+      cure: "Wait for the permits to end, or raise the cap. Run admitctl policy history to see recent changes."
   - alert: AdmitDeadLetters
     expr: max by (job, pool) (delta(admit_entries_dead[1h])) > 0
     labels: {severity: ticket}
     annotations:
-      summary: "{{ $value }} entries of pool {{ $labels.pool }} died within an hour."
-      cure: "admitctl dead list {{ $labels.pool }} has what and why, admitctl dead redrive {{ $labels.pool }} does them after all."
+      summary: "{{ $value }} entries in pool {{ $labels.pool }} were dead-lettered in the last hour."
+      cure: "Inspect them with admitctl dead list {{ $labels.pool }} and retry them with admitctl dead redrive {{ $labels.pool }}."
   - alert: AdmitSlowCommits
     expr: histogram_quantile(0.99, sum by (job, le) (rate(admit_commit_seconds_bucket[5m]))) > 0.25
     for: 10m
     labels: {severity: ticket}
     annotations:
-      summary: "One in a hundred decisions takes more than {{ $value | humanizeDuration }} to be durable."
-      cure: "admit_raft_write_seconds says whether it is the disk; else it is the network between the nodes."
+      summary: "Commit latency (p99) is {{ $value | humanizeDuration }}."
+      cure: "Check disk latency in admit_raft_write_seconds, then the network between nodes."
   - alert: AdmitDiskFull
     expr: admit_data_free_bytes / admit_data_size_bytes < 0.1
     for: 5m
     labels: {severity: page}
     annotations:
-      summary: "The disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} left. A node that can't write ends itself."
-      cure: "Make room: the data directory holds the log and the latest snapshots."
+      summary: "The data disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free. The node exits if a write fails."
+      cure: "Free or add disk space. Do not delete the log or snapshots in the data directory."
   - alert: AdmitClockOffset
     expr: abs(admit_clock_offset_seconds) > 1
     for: 5m
     labels: {severity: ticket}
     annotations:
-      summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} from the leader's. Work would come due at another time if it led."
-      cure: "Look after the time service of both."
+      summary: "The clock of {{ $labels.instance }} differs from the leader's by {{ $value | humanizeDuration }}. Due times will shift if it becomes leader."
+      cure: "Check time synchronization (NTP) on both nodes."
   - alert: AdmitCertificateExpires
     expr: admit_certificate_expiry_timestamp_seconds - time() < 14 * 86400
     for: 10m
     labels: {severity: ticket}
     annotations:
       summary: "The certificate of {{ $labels.instance }} for {{ $labels.side }} expires in {{ $value | humanizeDuration }}."
-      cure: "admitctl certs issue makes another; a node takes it as soon as it has the files."
+      cure: "Issue a new certificate with admitctl certs issue. The node reloads the files automatically."

@@ -1,5 +1,5 @@
-# One provider for logins and newsletters. What marketing leaves of slots and
-# tokens is for logins alone.
+# Login codes and newsletters share one provider. The marketing lane leaves
+# slots and tokens in reserve for login codes.
 pools:
 - name: email
   max_active: 40

@@ -9,9 +9,9 @@ streams:
 workers:
 - {name: senders, kind: long_poll, count: 20, max_items: 2}
 expect:
-- wait_p99: {lane: transactional, at_most: 10ms} # no login waits for the blast,
-- wait_p99: {stream: own-logins, at_most: 10ms}  # nor the blaster's own
-- left: {lane: transactional, at_most: 20}       # none is lost: those in hand at the end
-- bucket_use: {bucket: provider, at_least: 0.97} # and marketing uses all that is left
+- wait_p99: {lane: transactional, at_most: 10ms} # newsletters delay no login codes
+- wait_p99: {stream: own-logins, at_most: 10ms}  # including the shop's own
+- left: {lane: transactional, at_most: 20}       # only in-flight jobs remain
+- bucket_use: {bucket: provider, at_least: 0.97} # marketing uses the spare tokens
 - grants: {lane: marketing, at_least: 4200}
 - idle_slot_time: {at_most: 0s}

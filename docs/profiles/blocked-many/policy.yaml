@@ -1,4 +1,4 @@
-# 990 tenants may have one job at a time; the provider's rate is what there is.
+# 990 tenants are capped at one job each. The provider's rate is the bottleneck.
 pools:
 - name: jobs
   buckets:

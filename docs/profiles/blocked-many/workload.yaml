@@ -1,5 +1,5 @@
 # 990 tenants hold their one permit throughout and have work waiting behind it.
-# Ten others start at 10s and are to get what they would get alone.
+# Ten others start at 10s and must lose no throughput to them.
 duration: 40s
 seed: 1
 streams:

@@ -1,4 +1,4 @@
-# A fleet has 10,000 jobs in hand when all of it vanishes. Another takes its place.
+# A fleet crashes with 10,000 jobs in flight and is replaced.
 duration: 70s
 seed: 1
 streams:
@@ -8,5 +8,5 @@ workers:
 expect:
 - lost: {between: [10000, 10000]}
 - recovery_max: {at_most: 31100ms} # TTL, one backoff, and the sweeps
-- left: {at_most: 0}               # all of it is done in the end
+- left: {at_most: 0}               # every job completes
 - idle_slot_time: {at_most: 0s}

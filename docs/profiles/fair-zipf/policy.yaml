@@ -1,4 +1,4 @@
-# 1000 tenants of weights 1 to 10, none of them entitled to more than another.
+# 1000 tenants with weights 1 to 10 and equal entitlements.
 pools:
 - name: jobs
   max_active: 50

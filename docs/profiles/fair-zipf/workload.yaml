@@ -1,5 +1,5 @@
-# 1000 tenants ask for more than there is, the first of them for most: by Zipf's
-# law. Some have work throughout, most come and go.
+# 1000 tenants overload the pool with Zipf-distributed demand. A few are always
+# backlogged; most are intermittent.
 duration: 20s
 seed: 1
 streams:

@@ -1,5 +1,5 @@
-# Workers that can't wait poll every second. Shares are as fair as with waiting;
-# what it costs is the time in which slots are free and nobody asks.
+# Workers poll once a second. Fairness matches long polling, but slots are
+# unused between polls.
 duration: 60s
 seed: 1
 streams:

@@ -1,5 +1,5 @@
-# Each owner is entitled to ten of the hundred slots; what none of them uses is
-# lent.
+# Each owner is entitled to 10 of the 100 slots. Other tenants can borrow
+# unused slots.
 pools:
 - name: jobs
   max_active: 100

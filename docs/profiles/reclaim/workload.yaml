@@ -1,5 +1,5 @@
 # A borrower holds every slot when the owners come back, one every five seconds.
-# Nothing is taken away: each slot that is released goes to who is owed it.
+# There is no preemption: released slots go to entitled tenants first.
 duration: 60s
 seed: 1
 streams:

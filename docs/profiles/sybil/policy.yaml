@@ -1,4 +1,4 @@
-# No weights and no caps: whoever has more queues is to get no more.
+# Equal weights and no tenant caps. Extra routes must not increase a tenant's share.
 pools:
 - name: jobs
   max_active: 20

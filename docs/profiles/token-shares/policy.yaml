@@ -1,4 +1,4 @@
-# Two pools with the same bucket. Of the one sidecars may hold tokens.
+# Two pools with identical buckets. Only one lets sidecars lease tokens.
 pools:
 - name: direct
   buckets:

@@ -1,5 +1,5 @@
-# Four tenants want more than the bucket gives. One pool is asked for each request;
-# before the other stand eight sidecars, which all vanish with what they hold.
+# Four tenants exceed the rate limit. One pool decides every request; the other
+# uses eight sidecars, which crash while holding leased tokens.
 duration: 30s
 seed: 1
 streams:
