@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/admitd/admit/internal/config"
 )
 
 func main() { os.Exit(mainCode()) }
@@ -18,6 +20,7 @@ func mainCode() int {
 	defer stop()
 	context.AfterFunc(ctx, stop)
 	cmd := newCommand(os.LookupEnv)
+	cmd.SetArgs(config.NormalizeArgs(cmd.Flags(), os.Args[1:]))
 	if err := cmd.ExecuteContext(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "admitd:", err)
 		return exitCode(err)

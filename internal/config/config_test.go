@@ -87,12 +87,12 @@ func TestFlagsWinOverEnvironmentOverFile(t *testing.T) {
 func TestBadValuesOutsideOfTheFileAreNamed(t *testing.T) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	AddFlags(flags)
-	if err := flags.Parse([]string{"--drain-delay=never"}); err != nil {
-		t.Fatal(err)
+	if err := flags.Parse([]string{"--drain-delay=never"}); err == nil || !strings.Contains(err.Error(), "--drain-delay") {
+		t.Errorf("the flag is not named in %v", err)
 	}
-	env := func(k string) (string, bool) { return "soon", k == "ADMIT_SHUTDOWN_TIMEOUT" }
+	env := func(k string) (string, bool) { return "soon", k == "ADMIT_PROFILES" || k == "ADMIT_SHUTDOWN_TIMEOUT" }
 	_, err := Load("", env, flags)
-	for _, name := range []string{"--drain-delay: ", "ADMIT_SHUTDOWN_TIMEOUT: "} {
+	for _, name := range []string{"ADMIT_PROFILES: ", "ADMIT_SHUTDOWN_TIMEOUT: "} {
 		if err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%q is missing in %v", name, err)
 		}
@@ -120,39 +120,6 @@ func TestDefaultData(t *testing.T) {
 	} {
 		if got := defaultData(func(string) string { return c.state }, c.home); got != c.want {
 			t.Errorf("state %q: got %s, want %s", c.state, got, c.want)
-		}
-	}
-}
-
-// Every key of Config can be set in all three places.
-func TestSettingsCoverConfig(t *testing.T) {
-	var cfg Config
-	for _, s := range settings {
-		v := "x"
-		switch {
-		case strings.HasSuffix(s.key, "_delay") || strings.HasSuffix(s.key, "_timeout"):
-			v = "7s"
-		case s.key == "bootstrap_expect":
-			v = "7"
-		case s.key == "traces_ratio":
-			v = "0.25"
-		case s.key == "profiles":
-			v = "true"
-		}
-		if err := s.set(&cfg, v); err != nil {
-			t.Fatal(err)
-		}
-		if got := s.get(&cfg); got != v {
-			t.Errorf("%s: got %s, want %s", s.key, got, v)
-		}
-	}
-	all := reflect.ValueOf(cfg)
-	if all.NumField() != len(settings) {
-		t.Errorf("%d fields, %d settings", all.NumField(), len(settings))
-	}
-	for i := range all.NumField() {
-		if all.Field(i).IsZero() {
-			t.Errorf("%s has no setting", all.Type().Field(i).Name)
 		}
 	}
 }

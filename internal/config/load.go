@@ -7,115 +7,52 @@ import (
 	"io"
 	"os"
 	"regexp"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 )
 
-// setting is one key of a configuration as text, for the environment and for flags.
-type setting[C any] struct {
-	key   string
-	usage string
-	set   func(*C, string) error
-	get   func(*C) string
+// bindNode defines a flag for each field of c, with its current value as the default.
+func bindNode(f *pflag.FlagSet, c *Config) {
+	f.StringVar(&c.Data, "data", c.Data, "data directory for the Raft log and snapshots")
+	f.StringVar(&c.GRPCAddr, "grpc-addr", c.GRPCAddr, "listen address of the gRPC API")
+	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of the web UI, /metrics, /healthz and /readyz")
+	f.BoolVar(&c.Profiles, "profiles", c.Profiles, "serve pprof profiles at /debug/pprof on --http-addr")
+	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "policy file to apply on the first start (default: a sample policy)")
+
+	f.StringVar(&c.TLSCert, "tls-cert", c.TLSCert, "TLS certificate file for the gRPC and HTTP ports (default: plaintext)")
+	f.StringVar(&c.TLSKey, "tls-key", c.TLSKey, "private key file for --tls-cert")
+	f.StringVar(&c.TLSClientCA, "tls-client-ca", c.TLSClientCA, "CA file for verifying client certificates (mTLS)")
+	f.StringVar(&c.TokensFile, "tokens-file", c.TokensFile, "file with the hashes of accepted bearer tokens")
+
+	f.StringVar(&c.PeerAddr, "peer-addr", c.PeerAddr, "listen address for Raft traffic (default: single-node mode)")
+	f.StringVar(&c.PeerAdvertise, "peer-advertise", c.PeerAdvertise, "peer address advertised to other nodes (default: --peer-addr)")
+	f.StringVar(&c.GRPCAdvertise, "grpc-advertise", c.GRPCAdvertise, "gRPC address advertised to other nodes (default: --grpc-addr)")
+	f.Var((*addresses)(&c.Join), "join", "comma-separated peer addresses of the cluster to join or bootstrap")
+	f.Var((*decimal)(&c.BootstrapExpect), "bootstrap-expect", "number of nodes required to bootstrap a cluster; 0 waits to be added")
+	f.StringVar(&c.PeerCA, "peer-ca", c.PeerCA, "CA file for verifying the certificates of other nodes")
+	f.StringVar(&c.PeerCert, "peer-cert", c.PeerCert, "certificate file this node presents to other nodes")
+	f.StringVar(&c.PeerKey, "peer-key", c.PeerKey, "private key file for --peer-cert")
+	f.DurationVar(&c.ElectionTimeout, "election-timeout", c.ElectionTimeout, "time without contact from the leader before an election starts")
+
+	f.StringVar(&c.LogLevel, "log-level", c.LogLevel, "log level: debug, info, warn or error")
+	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "log format: text or json")
+	f.StringVar(&c.TracesEndpoint, "traces-endpoint", c.TracesEndpoint, "OTLP/gRPC trace collector, http://host:port or https://host:port (default: no tracing)")
+	f.Float64Var(&c.TracesRatio, "traces-ratio", c.TracesRatio, "fraction of calls to trace when the caller made no sampling decision, 0 to 1")
+	f.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "on shutdown, time between reporting unhealthy and rejecting calls")
+	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for in-flight calls to finish")
 }
-
-// settings are all keys, in the order of Config.
-var settings = []setting[Config]{
-	text("data", "data directory for the Raft log and snapshots", func(c *Config) *string { return &c.Data }),
-	text("grpc_addr", "listen address of the gRPC API", func(c *Config) *string { return &c.GRPCAddr }),
-	text("http_addr", "listen address of the web UI, /metrics, /healthz and /readyz", func(c *Config) *string { return &c.HTTPAddr }),
-	choice("profiles", "serve pprof profiles at /debug/pprof on --http-addr", func(c *Config) *bool { return &c.Profiles }),
-	text("policy_file", "policy file to apply on the first start (default: a sample policy)", func(c *Config) *string { return &c.PolicyFile }),
-
-	text("tls_cert", "TLS certificate file for the gRPC and HTTP ports (default: plaintext)", func(c *Config) *string { return &c.TLSCert }),
-	text("tls_key", "private key file for --tls-cert", func(c *Config) *string { return &c.TLSKey }),
-	text("tls_client_ca", "CA file for verifying client certificates (mTLS)", func(c *Config) *string { return &c.TLSClientCA }),
-	text("tokens_file", "file with the hashes of accepted bearer tokens", func(c *Config) *string { return &c.TokensFile }),
-
-	text("peer_addr", "listen address for Raft traffic (default: single-node mode)", func(c *Config) *string { return &c.PeerAddr }),
-	text("peer_advertise", "peer address advertised to other nodes (default: --peer-addr)", func(c *Config) *string { return &c.PeerAdvertise }),
-	text("grpc_advertise", "gRPC address advertised to other nodes (default: --grpc-addr)", func(c *Config) *string { return &c.GRPCAdvertise }),
-	list("join", "comma-separated peer addresses of the cluster to join or bootstrap", func(c *Config) *[]string { return &c.Join }),
-	number("bootstrap_expect", "number of nodes required to bootstrap a cluster; 0 waits to be added", func(c *Config) *int { return &c.BootstrapExpect }),
-	text("peer_ca", "CA file for verifying the certificates of other nodes", func(c *Config) *string { return &c.PeerCA }),
-	text("peer_cert", "certificate file this node presents to other nodes", func(c *Config) *string { return &c.PeerCert }),
-	text("peer_key", "private key file for --peer-cert", func(c *Config) *string { return &c.PeerKey }),
-	span("election_timeout", "time without contact from the leader before an election starts", func(c *Config) *time.Duration { return &c.ElectionTimeout }),
-
-	text("log_level", "log level: debug, info, warn or error", func(c *Config) *string { return &c.LogLevel }),
-	text("log_format", "log format: text or json", func(c *Config) *string { return &c.LogFormat }),
-	text("traces_endpoint", "OTLP/gRPC trace collector, http://host:port or https://host:port (default: no tracing)", func(c *Config) *string { return &c.TracesEndpoint }),
-	ratio("traces_ratio", "fraction of calls to trace when the caller made no sampling decision, 0 to 1", func(c *Config) *float64 { return &c.TracesRatio }),
-	span("drain_delay", "on shutdown, time between reporting unhealthy and rejecting calls", func(c *Config) *time.Duration { return &c.DrainDelay }),
-	span("shutdown_timeout", "on shutdown, time allowed for in-flight calls to finish", func(c *Config) *time.Duration { return &c.ShutdownTimeout }),
-}
-
-func text[C any](key, usage string, at func(*C) *string) setting[C] {
-	return setting[C]{
-		key: key, usage: usage,
-		set: func(c *C, v string) error { *at(c) = v; return nil },
-		get: func(c *C) string { return *at(c) },
-	}
-}
-
-func span[C any](key, usage string, at func(*C) *time.Duration) setting[C] {
-	return setting[C]{
-		key: key, usage: usage,
-		set: func(c *C, v string) (err error) { *at(c), err = time.ParseDuration(v); return err },
-		get: func(c *C) string { return at(c).String() },
-	}
-}
-
-func number[C any](key, usage string, at func(*C) *int) setting[C] {
-	return setting[C]{
-		key: key, usage: usage,
-		set: func(c *C, v string) (err error) { *at(c), err = strconv.Atoi(v); return err },
-		get: func(c *C) string { return strconv.Itoa(*at(c)) },
-	}
-}
-
-func ratio[C any](key, usage string, at func(*C) *float64) setting[C] {
-	return setting[C]{
-		key: key, usage: usage,
-		set: func(c *C, v string) (err error) { *at(c), err = strconv.ParseFloat(v, 64); return err },
-		get: func(c *C) string { return strconv.FormatFloat(*at(c), 'g', -1, 64) },
-	}
-}
-
-func choice[C any](key, usage string, at func(*C) *bool) setting[C] {
-	return setting[C]{
-		key: key, usage: usage,
-		set: func(c *C, v string) (err error) { *at(c), err = strconv.ParseBool(v); return err },
-		get: func(c *C) string { return strconv.FormatBool(*at(c)) },
-	}
-}
-
-func list[C any](key, usage string, at func(*C) *[]string) setting[C] {
-	return setting[C]{
-		key: key, usage: usage,
-		set: func(c *C, v string) error {
-			*at(c) = strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == ' ' })
-			return nil
-		},
-		get: func(c *C) string { return strings.Join(*at(c), ",") },
-	}
-}
-
-func (s setting[C]) flag() string { return strings.ReplaceAll(s.key, "_", "-") }
 
 // form is how a program is configured.
 type form[C any] struct {
-	settings []setting[C]
+	bind func(*pflag.FlagSet, *C)
 	// prefix begins the names of its environment variables.
 	prefix   string
 	defaults func() C
 }
 
-var nodeForm = form[Config]{settings, "ADMIT_", DefaultConfig}
+var nodeForm = form[Config]{bindNode, "ADMIT_", DefaultConfig}
 
 // AddFlags defines one flag for each setting of a node.
 func AddFlags(flags *pflag.FlagSet) { nodeForm.addFlags(flags) }
@@ -126,13 +63,23 @@ func Load(file string, lookup func(string) (string, bool), flags *pflag.FlagSet)
 	return nodeForm.load(file, lookup, flags)
 }
 
-func (f form[C]) env(s setting[C]) string { return f.prefix + strings.ToUpper(s.key) }
+func (f form[C]) env(flag *pflag.Flag) string {
+	return f.prefix + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
+}
+
+// flags returns flags that write to cfg.
+func (f form[C]) flags(cfg *C) *pflag.FlagSet {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.bind(flags, cfg)
+	return flags
+}
 
 func (f form[C]) addFlags(flags *pflag.FlagSet) {
 	defaults := f.defaults()
-	for _, s := range f.settings {
-		flags.String(s.flag(), s.get(&defaults), s.usage+" ["+f.env(s)+"]")
-	}
+	f.flags(&defaults).VisitAll(func(flag *pflag.Flag) {
+		flag.Usage += " [" + f.env(flag) + "]"
+		flags.AddFlag(flag)
+	})
 }
 
 func (f form[C]) load(file string, lookup func(string) (string, bool), flags *pflag.FlagSet) (C, error) {
@@ -147,14 +94,14 @@ func (f form[C]) load(file string, lookup func(string) (string, bool), flags *pf
 		}
 	}
 	var wrong []error
-	for _, s := range f.settings {
+	f.flags(&cfg).VisitAll(func(s *pflag.Flag) {
 		if v, ok := lookup(f.env(s)); ok {
-			wrong = append(wrong, explain(f.env(s), s.set(&cfg, v)))
+			wrong = append(wrong, explain(f.env(s), s.Value.Set(v)))
 		}
-		if given := flags.Lookup(s.flag()); given != nil && given.Changed {
-			wrong = append(wrong, explain("--"+s.flag(), s.set(&cfg, given.Value.String())))
+		if given := flags.Lookup(s.Name); given != nil && given.Changed {
+			wrong = append(wrong, explain("--"+s.Name, s.Value.Set(given.Value.String())))
 		}
-	}
+	})
 	return cfg, errors.Join(wrong...)
 }
 

@@ -86,30 +86,28 @@ func DefaultSidecar() Sidecar {
 	}
 }
 
-// sidecarForm has all keys, in the order of Sidecar.
-var sidecarForm = form[Sidecar]{
-	settings: []setting[Sidecar]{
-		text("listen", "listen address for workers: unix:PATH, or a loopback host:port", func(c *Sidecar) *string { return &c.Listen }),
-		text("socket_mode", "file permissions of the Unix socket, in octal", func(c *Sidecar) *string { return &c.SocketMode }),
-		list("upstream", "comma-separated node addresses (host:port)", func(c *Sidecar) *[]string { return &c.Upstream }),
-		text("ca_cert", "CA file for verifying node certificates (default: plaintext)", func(c *Sidecar) *string { return &c.CACert }),
-		text("cert", "client certificate file to present to the nodes (mTLS)", func(c *Sidecar) *string { return &c.Cert }),
-		text("key", "private key file for --cert", func(c *Sidecar) *string { return &c.Key }),
-		text("token_file", "file with the bearer token to send to the nodes", func(c *Sidecar) *string { return &c.TokenFile }),
-		text("http_addr", "listen address of /metrics, /healthz and /readyz; empty disables them", func(c *Sidecar) *string { return &c.HTTPAddr }),
-		span("grace", "time a worker may stay disconnected before its permits are released", func(c *Sidecar) *time.Duration { return &c.Grace }),
-		span("max_lifetime", "time after which a permit is no longer renewed; 0s means no limit", func(c *Sidecar) *time.Duration { return &c.MaxLifetime }),
-		number("max_permits", "maximum number of permits to track", func(c *Sidecar) *int { return &c.MaxPermits }),
-		number("max_shares", "maximum number of (pool, tenant, category) keys to lease bucket tokens for; 0 disables leasing", func(c *Sidecar) *int { return &c.MaxShares }),
-		text("node", "name of this sidecar when leasing bucket tokens (default: hostname plus a random suffix)", func(c *Sidecar) *string { return &c.Node }),
-		number("node_owned", "partitions this sidecar owns, out of --node-total", func(c *Sidecar) *int { return &c.NodeOwned }),
-		number("node_total", "total number of partitions in the fleet", func(c *Sidecar) *int { return &c.NodeTotal }),
-		text("log_level", "log level: debug, info, warn or error", func(c *Sidecar) *string { return &c.LogLevel }),
-		text("log_format", "log format: text or json", func(c *Sidecar) *string { return &c.LogFormat }),
-		span("shutdown_timeout", "on shutdown, time allowed for in-flight calls to finish", func(c *Sidecar) *time.Duration { return &c.ShutdownTimeout }),
-	},
-	prefix:   "ADMIT_SIDECAR_",
-	defaults: DefaultSidecar,
+var sidecarForm = form[Sidecar]{bindSidecar, "ADMIT_SIDECAR_", DefaultSidecar}
+
+// bindSidecar is like bindNode, for a sidecar.
+func bindSidecar(f *pflag.FlagSet, c *Sidecar) {
+	f.StringVar(&c.Listen, "listen", c.Listen, "listen address for workers: unix:PATH, or a loopback host:port")
+	f.StringVar(&c.SocketMode, "socket-mode", c.SocketMode, "file permissions of the Unix socket, in octal")
+	f.Var((*addresses)(&c.Upstream), "upstream", "comma-separated node addresses (host:port)")
+	f.StringVar(&c.CACert, "ca-cert", c.CACert, "CA file for verifying node certificates (default: plaintext)")
+	f.StringVar(&c.Cert, "cert", c.Cert, "client certificate file to present to the nodes (mTLS)")
+	f.StringVar(&c.Key, "key", c.Key, "private key file for --cert")
+	f.StringVar(&c.TokenFile, "token-file", c.TokenFile, "file with the bearer token to send to the nodes")
+	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of /metrics, /healthz and /readyz; empty disables them")
+	f.DurationVar(&c.Grace, "grace", c.Grace, "time a worker may stay disconnected before its permits are released")
+	f.DurationVar(&c.MaxLifetime, "max-lifetime", c.MaxLifetime, "time after which a permit is no longer renewed; 0s means no limit")
+	f.Var((*decimal)(&c.MaxPermits), "max-permits", "maximum number of permits to track")
+	f.Var((*decimal)(&c.MaxShares), "max-shares", "maximum number of (pool, tenant, category) keys to lease bucket tokens for; 0 disables leasing")
+	f.StringVar(&c.Node, "node", c.Node, "name of this sidecar when leasing bucket tokens (default: hostname plus a random suffix)")
+	f.Var((*decimal)(&c.NodeOwned), "node-owned", "partitions this sidecar owns, out of --node-total")
+	f.Var((*decimal)(&c.NodeTotal), "node-total", "total number of partitions in the fleet")
+	f.StringVar(&c.LogLevel, "log-level", c.LogLevel, "log level: debug, info, warn or error")
+	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "log format: text or json")
+	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for in-flight calls to finish")
 }
 
 // AddSidecarFlags defines one flag for each setting of a sidecar.

@@ -84,9 +84,6 @@ func TestSidecarSettings(t *testing.T) {
 		t.Errorf("the mode is %v", mode)
 	}
 	all := reflect.ValueOf(want)
-	if all.NumField() != len(sidecarForm.settings) {
-		t.Errorf("%d fields, %d settings", all.NumField(), len(sidecarForm.settings))
-	}
 	for i := range all.NumField() {
 		if all.Field(i).IsZero() {
 			t.Errorf("%s has not been tried", all.Type().Field(i).Name)
