@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +22,9 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// hostsUsed keeps parallel tests on separate loopback hosts.
+var hostsUsed atomic.Int32
+
 // freeAddrs are addresses that stay free until they are used: members have to know
 // one another's before they start. Each has a host of its own, from which nobody
 // dials until then, so that no connection takes the port.
@@ -29,7 +33,7 @@ func freeAddrs(t *testing.T, n int) []string {
 	addrs := make([]string, n)
 	for i := range addrs {
 		pid := os.Getpid()
-		l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 43+i, pid>>8&0xff, pid&0xff))
+		l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 43+hostsUsed.Add(1)%200, pid>>8&0xff, pid&0xff))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -106,6 +110,7 @@ func leaderOf(nodes []*Node) int {
 // Any of three nodes is ready, has the policy, shows the same members and takes
 // calls, over its own certificate and for the cluster's callers alone.
 func TestThreeNodesAreOneCluster(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t)
 	nodes := c.start(t)
 	tokens := map[string]bool{}
@@ -134,6 +139,7 @@ func TestThreeNodesAreOneCluster(t *testing.T) {
 // A leader that stops hands its lead over first: the others need no election, and
 // go on with what was decided.
 func TestALeaderThatStopsHandsItsLeadOver(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t)
 	for i := range c.cfgs {
 		c.cfgs[i].ElectionTimeout = 4 * time.Second

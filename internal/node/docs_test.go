@@ -20,6 +20,7 @@ var (
 
 // docs/metrics.md names the metrics that a node has, and no other but a sidecar's.
 func TestEveryMetricIsDocumented(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, testConfig(t))
 	descs := make(chan *prometheus.Desc)
 	go func() {

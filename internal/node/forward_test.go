@@ -68,6 +68,7 @@ func (c trio) client(t *testing.T, nodes []*Node, opts ...client.Option) *client
 
 // What is decided by way of one node is seen by way of every other, at once.
 func TestReadsMissNothingOnAnyNode(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t)
 	nodes := c.start(t)
 	ctx := bearing(soon(t), c.token)
@@ -107,6 +108,7 @@ func TestReadsMissNothingOnAnyNode(t *testing.T) {
 // Callers, some of them in line and some waiting for work, don't notice that the lead
 // is handed on.
 func TestNobodyNoticesThatTheLeadIsHandedOn(t *testing.T) {
+	t.Parallel()
 	for way, opts := range ways {
 		t.Run(way, func(t *testing.T) { handOnUnnoticed(t, opts...) })
 	}

@@ -16,6 +16,7 @@ import (
 // One slot passes from call to call as its permit expires. A holder that counts
 // from its send time plus waited must never believe in more time than it has.
 func TestPermitsReportTheServerSideWait(t *testing.T) {
+	t.Parallel()
 	c, err := client.Dial(startNode(t, withPolicy(t, wide(1))).GRPCAddr(), client.WithSession())
 	if err != nil {
 		t.Fatal(err)
@@ -57,6 +58,7 @@ func TestPermitsReportTheServerSideWait(t *testing.T) {
 }
 
 func TestALargeBatchFitsADefaultClient(t *testing.T) {
+	t.Parallel()
 	policy := "pools:\n- name: p\n  buckets:\n"
 	for i := range 32 {
 		policy += fmt.Sprintf("  - {name: b%063d, scope: POOL, capacity: 10000000, refill: 1, period: 1h}\n", i)
@@ -85,6 +87,7 @@ func TestALargeBatchFitsADefaultClient(t *testing.T) {
 }
 
 func TestSharesAndClientCallsReturnShedding(t *testing.T) {
+	t.Parallel()
 	policy := "pools:\n- name: p\n  buckets:\n  - {name: b, scope: POOL, capacity: 100, refill: 1, period: 1h, share: {max: 10}}\n"
 	c, err := client.Dial(startNode(t, withPolicy(t, policy)).GRPCAddr())
 	if err != nil {

@@ -44,6 +44,7 @@ func withPolicy(t testing.TB, policy string) config.Config {
 // Each way many callers share few slots: nobody is left out, no slot is given twice, and
 // all are free in the end.
 func TestManyCallersEachWay(t *testing.T) {
+	t.Parallel()
 	const slots, callers = 4, 300
 	n := startNode(t, withPolicy(t, wide(slots)))
 	for way, opts := range ways {
@@ -87,6 +88,7 @@ func TestManyCallersEachWay(t *testing.T) {
 
 // Any node takes a session, and says where the leader is.
 func TestEachNodeTakesSessions(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t)
 	nodes := c.start(t)
 	leader := nodes[leaderOf(nodes)]

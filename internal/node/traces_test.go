@@ -103,6 +103,7 @@ func (s *tracesSink) chain(id, parent string) (chain []collected) {
 // A caller's span, the node that takes the call, its way to the leader, the leader and the
 // log are one trace, however the call travels. What the caller does not sample is none.
 func TestOneTraceFromTheCallerToTheLog(t *testing.T) {
+	t.Parallel()
 	sink, c := startSink(t), newTrio(t)
 	for i := range c.cfgs {
 		c.cfgs[i].TracesEndpoint, c.cfgs[i].TracesRatio = "http://"+sink.addr, 0

@@ -58,8 +58,12 @@ func play(t *testing.T, w *Workload) *run {
 
 // What each profile states holds, and what it printed stands in the docs.
 func TestProfiles(t *testing.T) {
+	t.Parallel()
 	for _, name := range profileNames(t) {
 		t.Run(name, func(t *testing.T) {
+			if !*update { // updates rewrite one shared file
+				t.Parallel()
+			}
 			w := profile(t, name, change{})
 			r := play(t, w)
 			report := r.report(5)
@@ -138,6 +142,7 @@ func checkBounds(t *testing.T, r *run) {
 // Each profile fails where what it is about is taken away, and says so in the
 // check that is about it.
 func TestPerturbedProfiles(t *testing.T) {
+	t.Parallel()
 	tests := map[string]struct {
 		change
 		breach string
@@ -153,6 +158,7 @@ func TestPerturbedProfiles(t *testing.T) {
 	}
 	for _, name := range profileNames(t) {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			test, ok := tests[name]
 			if !ok {
 				t.Fatal("say what breaks this profile")
