@@ -83,7 +83,7 @@ func TestLoadTLSSaysWhichFileIsWrong(t *testing.T) {
 	}
 	for _, c := range []struct{ ca, cert, key, want string }{
 		{"none", "", "", "read the CA certificates: open none"},
-		{empty, "", "", "empty has no certificate"},
+		{empty, "", "", "empty contains no PEM certificate"},
 		{caFile, caFile, "none", "open none"},
 		{caFile, caFile, "", "read the certificate and its key"},
 	} {

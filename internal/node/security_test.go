@@ -325,7 +325,7 @@ func TestCheckReadsTheFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := Check(cfg)
-	for _, want := range []string{"peer_cert: ", "is not a node's", "tokens_file: ", "has 0 tokens"} {
+	for _, want := range []string{"peer_cert: ", "is not a node certificate", "tokens_file: ", "has 0 tokens"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is missing in %v", want, err)
 		}

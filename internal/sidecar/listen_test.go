@@ -54,7 +54,7 @@ func TestAStaleSocketIsReplaced(t *testing.T) {
 	if err := os.WriteFile(path, []byte("precious"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := listen("unix:"+path, 0o600); err == nil || !strings.Contains(err.Error(), "is no socket") {
+	if _, err := listen("unix:"+path, 0o600); err == nil || !strings.Contains(err.Error(), "is not a socket") {
 		t.Errorf("one in place of a file was told %v", err)
 	}
 	if text, err := os.ReadFile(path); err != nil || string(text) != "precious" {
@@ -70,7 +70,7 @@ func TestASocketOfAnotherKindStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	if _, err := listen("unix:"+path, 0o600); err == nil || !strings.Contains(err.Error(), "find out whether") {
+	if _, err := listen("unix:"+path, 0o600); err == nil || !strings.Contains(err.Error(), "check whether") {
 		t.Errorf("one in its place was told %v", err)
 	}
 	if _, err := os.Lstat(path); err != nil {
