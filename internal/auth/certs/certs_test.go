@@ -83,7 +83,7 @@ func TestNothingIsOverwritten(t *testing.T) {
 		"another authority": func() ([]string, error) { return Init(dir, []Subject{{Name: "new"}}, time.Now()) },
 		"the same node":     func() ([]string, error) { return Issue(dir, []Subject{{Name: "new"}, {Name: "node-1"}}, time.Now()) },
 	} {
-		if written, err := write(); err == nil || len(written) > 0 || !strings.Contains(err.Error(), "already exists, nothing was written") {
+		if written, err := write(); err == nil || len(written) > 0 || !strings.Contains(err.Error(), "already exists; nothing was written") {
 			t.Errorf("%s: wrote %q, %v", what, written, err)
 		}
 		if _, err := os.Stat(filepath.Join(dir, "new.crt")); !errors.Is(err, os.ErrNotExist) {
