@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
@@ -34,15 +35,17 @@ var errUnauthenticated = errors.New("the caller is not known")
 // checkpoint asks a guard who calls; without one it lets everybody in.
 type checkpoint struct{ guard Guard }
 
-// pass returns the context of a call whose caller is known. Health is for
-// everybody: a balancer has no token.
-func (c checkpoint) pass(ctx context.Context, method string) (context.Context, error) {
-	if c.guard == nil || strings.HasPrefix(method, "/"+grpc_health_v1.Health_ServiceDesc.ServiceName+"/") {
-		return ctx, nil
-	}
+// Match selects the calls to authenticate. Health checks are exempt because load
+// balancers have no credentials.
+func (c checkpoint) Match(_ context.Context, call interceptors.CallMeta) bool {
+	return c.guard != nil && call.Service != grpc_health_v1.Health_ServiceDesc.ServiceName
+}
+
+// authenticate adds the caller's identity to the context.
+func (c checkpoint) authenticate(ctx context.Context) (context.Context, error) {
 	id, ok := c.guard.Identify(connection(ctx), bearer(ctx))
 	if !ok {
-		return nil, errUnauthenticated
+		return nil, statusError(errUnauthenticated, true)
 	}
 	return context.WithValue(ctx, identityKey{}, id), nil
 }

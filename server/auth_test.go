@@ -92,7 +92,7 @@ func TestHealthIsForEverybody(t *testing.T) {
 
 func TestAHandlerCanSeeWhoCalls(t *testing.T) {
 	gate := checkpoint{fakeGuard("")} // what comes without a token is ann's
-	ctx, err := gate.pass(context.Background(), "/admit.v1.AdmissionService/Acquire")
+	ctx, err := gate.authenticate(context.Background())
 	if err != nil || identityOf(ctx).Name != "ann" {
 		t.Errorf("got %+v, %v", identityOf(ctx), err)
 	}

@@ -6,26 +6,40 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/logging"
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc/peer"
 )
 
-// callLog writes one line for each call when it has ended, failed ones with the
-// cause that the caller isn't told, and panics with their stack. Most calls end
-// well, which is told only at debug: nothing is gathered for a line that nobody
-// sees, as a ready-made interceptor does.
-type callLog struct{ log *slog.Logger }
+var logOptions = []logging.Option{
+	logging.WithLogOnEvents(logging.FinishCall),
+	logging.WithLevels(logLevel),
+	logging.WithDurationField(func(d time.Duration) logging.Fields { return logging.Fields{"duration", d} }),
+}
 
-// ended tells how a call ended, and returns the code.
-func (l callLog) ended(ctx context.Context, method string, began time.Time, err error) (code string) {
-	code, level := ending(err)
-	if !l.log.Enabled(ctx, level) {
-		return code
+// logKeys maps the middleware's fields to admit's log keys. Other fields are dropped.
+var logKeys = map[string]string{
+	"grpc.service": "grpc_service",
+	"grpc.method":  "grpc_method",
+	"grpc.code":    "grpc_code",
+	"grpc.error":   "error",
+	"duration":     "duration",
+	"trace_id":     "trace_id",
+}
+
+// callLogger adapts slog to the logging middleware.
+type callLogger struct{ log *slog.Logger }
+
+// Log implements logging.Logger.
+func (l callLogger) Log(ctx context.Context, level logging.Level, msg string, fields ...any) {
+	if !l.log.Enabled(ctx, slog.Level(level)) {
+		return
 	}
-	service, name, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
-	line := []slog.Attr{
-		slog.String("grpc_service", service), slog.String("grpc_method", name), slog.String("grpc_code", code),
-		slog.Duration("duration", time.Since(began)),
+	var line []slog.Attr
+	for i := logging.Fields(fields).Iterator(); i.Next(); {
+		if field, value := i.At(); logKeys[field] != "" {
+			line = append(line, slog.Any(logKeys[field], value))
+		}
 	}
 	if p, ok := peer.FromContext(ctx); ok {
 		line = append(line, slog.String("peer_address", p.Addr.String()))
@@ -33,12 +47,26 @@ func (l callLog) ended(ctx context.Context, method string, began time.Time, err 
 	if deadline, ok := ctx.Deadline(); ok {
 		line = append(line, slog.Time("deadline", deadline))
 	}
-	if call := trace.SpanContextFromContext(ctx); call.IsSampled() {
-		line = append(line, slog.String("trace_id", call.TraceID().String()))
+	l.log.LogAttrs(ctx, slog.Level(level), msg, line...)
+}
+
+// sessionCall logs a call inside a session, which no interceptor sees, and returns its code.
+func (l callLogger) sessionCall(ctx context.Context, method string, began time.Time, err error) string {
+	code, level := ending(err)
+	if l.log.Enabled(ctx, slog.Level(level)) {
+		service, name, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
+		fields := logging.Fields{"grpc.service", service, "grpc.method", name, "grpc.code", code, "duration", time.Since(began)}
+		if err != nil {
+			fields = append(fields, "grpc.error", err.Error())
+		}
+		l.Log(ctx, level, "finished call", append(fields, traceFields(ctx)...)...)
 	}
-	if err != nil {
-		line = append(line, slog.String("error", err.Error()))
-	}
-	l.log.LogAttrs(ctx, level, "finished call", line...)
 	return code
+}
+
+func traceFields(ctx context.Context) logging.Fields {
+	if span := trace.SpanContextFromContext(ctx); span.IsSampled() {
+		return logging.Fields{"trace_id", span.TraceID().String()}
+	}
+	return nil
 }

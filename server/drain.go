@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	grpcmiddleware "github.com/grpc-ecosystem/go-grpc-middleware/v2"
 	"google.golang.org/grpc"
 
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
@@ -45,24 +46,16 @@ func (d *drain) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// contextStream is a stream with another context.
-type contextStream struct {
-	grpc.ServerStream
-	ctx context.Context
-}
-
-func (s *contextStream) Context() context.Context { return s.ctx }
-
 // stream runs a handler, and ends it with the drain. Streams that carry calls end by
 // themselves when these have.
-func (d *drain) stream(stream grpc.ServerStream, method string, handler func(grpc.ServerStream) error) error {
-	switch method {
+func (d *drain) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+	switch info.FullMethod {
 	case forwardv1.ForwardService_Forward_FullMethodName, admitv1alpha1.SessionService_Session_FullMethodName:
-		return handler(stream)
+		return handler(srv, stream)
 	}
 	ctx, end := d.wait(stream.Context(), true)
 	defer end()
-	err := handler(&contextStream{stream, ctx})
+	err := handler(srv, &grpcmiddleware.WrappedServerStream{ServerStream: stream, WrappedContext: ctx})
 	if err != nil && stream.Context().Err() == nil && d.ctx.Err() != nil {
 		return raftstore.ErrShuttingDown
 	}

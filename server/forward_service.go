@@ -108,7 +108,7 @@ type boundMethod struct {
 
 func newDispatcher(g *grpc.Server, limiter *limiter.Limiter, log *slog.Logger, traces *traces) *dispatcher {
 	return &dispatcher{
-		server: g, limiter: limiter, around: aroundForwarded(log, traces), traces: traces, codec: newMarkingCodec(), methods: make(map[string]boundMethod),
+		server: g, limiter: limiter, around: forwardedChain(log, traces), traces: traces, codec: newMarkingCodec(), methods: make(map[string]boundMethod),
 	}
 }
 

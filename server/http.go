@@ -72,9 +72,7 @@ func newHTTPCounter() *prometheus.CounterVec {
 // HTTP returns a handler of reads over HTTP, for callers whom the guard of that side
 // knows; with nil for everybody.
 func (s *Server) HTTP(guard Guard) http.Handler {
-	around := *s.around
-	around.gate = checkpoint{guard}
-	return &httpCalls{api: s.api, around: around.unary, places: make(chan struct{}, maxHTTPCalls), counted: s.httpCalls}
+	return &httpCalls{api: s.api, around: s.chains.unary(checkpoint{guard}), places: make(chan struct{}, maxHTTPCalls), counted: s.httpCalls}
 }
 
 func (h *httpCalls) ServeHTTP(w http.ResponseWriter, r *http.Request) {

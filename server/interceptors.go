@@ -5,115 +5,115 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
-	"time"
+	"slices"
 
+	grpcprom "github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus"
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/auth"
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/logging"
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/recovery"
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/selector"
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/internal/rpc/repeat"
 )
 
-// around goes round each handler: metrics and the log see every call as its caller
-// does; errors become statuses; some calls are traced; who is not known comes no
-// further; and a panic becomes an error like others. It is one interceptor, not a chain
-// of them: what comes after what is read in one place, and a call pays for no more than
-// that.
-type around struct {
-	log    callLog
-	calls  *callMetrics
+// middleware builds the interceptor chains, outermost first. Metrics and logging come
+// first so that they record the status that the client receives.
+type middleware struct {
+	log    *slog.Logger
+	calls  *grpcprom.ServerMetrics
 	drain  *drain
-	gate   checkpoint
 	router *router
 	traces *traces
 }
 
-func (a *around) options() []grpc.ServerOption {
-	return []grpc.ServerOption{grpc.UnaryInterceptor(a.unary), grpc.StreamInterceptor(a.stream)}
-}
-
-func (a *around) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-	began, counts := time.Now(), a.calls.began(info.FullMethod)
-	var (
-		resp any
-		span trace.Span
+// unary is the chain for unary calls over gRPC and HTTP.
+func (m *middleware) unary(gate checkpoint) grpc.UnaryServerInterceptor {
+	return chain(
+		m.calls.UnaryServerInterceptor(),
+		logging.UnaryServerInterceptor(callLogger{m.log}, logOptions...),
+		selector.UnaryServerInterceptor(auth.UnaryServerInterceptor(gate.authenticate), gate),
+		rejectMalformed,
+		traceCalls(m.traces.taken),
+		toStatus,
+		recovery.UnaryServerInterceptor(recovery.WithRecoveryHandler(panicError)),
+		m.router.route,
 	)
-	admitted, err := a.admit(ctx, req, info.FullMethod)
-	if err == nil {
-		ctx, span = a.traces.taken(admitted, info.FullMethod, req)
-		resp, err = a.router.route(ctx, req, info.FullMethod, handler)
-	}
-	if err != nil {
-		resp, err = nil, statusError(err, repeat.Safe(req))
-	}
-	endCall(span, resp, err)
-	counts.ended(began, a.log.ended(ctx, info.FullMethod, began, err))
-	return resp, err
 }
 
-// admit returns the context of a call if it is known whose it is and what it wants.
-func (a *around) admit(ctx context.Context, req any, method string) (context.Context, error) {
-	ctx, err := a.gate.pass(ctx, method)
-	if err == nil {
-		err = checkDecoded(req)
-	}
-	return ctx, err
+func (m *middleware) options(gate checkpoint) []grpc.ServerOption {
+	return []grpc.ServerOption{grpc.UnaryInterceptor(m.unary(gate)), grpc.ChainStreamInterceptor(
+		m.calls.StreamServerInterceptor(),
+		logging.StreamServerInterceptor(callLogger{m.log}, logOptions...),
+		selector.StreamServerInterceptor(auth.StreamServerInterceptor(gate.authenticate), gate),
+		rejectMalformedStream,
+		toStatusStream,
+		m.drain.stream,
+		recovery.StreamServerInterceptor(recovery.WithRecoveryHandler(panicError)),
+	)}
 }
 
-func (a *around) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-	began, counts := time.Now(), a.calls.began(info.FullMethod)
-	ctx := stream.Context()
-	err := a.drain.stream(stream, info.FullMethod, func(stream grpc.ServerStream) error {
-		ctx, err := a.gate.pass(stream.Context(), info.FullMethod)
-		if err != nil {
-			return err
-		}
-		return answerStream(srv, &decodingStream{&contextStream{stream, ctx}}, handler)
-	})
-	if err != nil {
-		err = statusError(err, true) // streams only read, or carry calls that have a status each
-	}
-	counts.ended(began, a.log.ended(ctx, info.FullMethod, began, err))
-	return err
+// forwardedChain is the chain for calls that a follower has already authenticated and counted.
+func forwardedChain(log *slog.Logger, traces *traces) grpc.UnaryServerInterceptor {
+	return chain(
+		logging.UnaryServerInterceptor(callLogger{log.With("forwarded", true)}, logOptions...),
+		traceCalls(traces.forwarded),
+		rejectMalformed,
+		toStatus,
+		recovery.UnaryServerInterceptor(recovery.WithRecoveryHandler(panicError)),
+	)
 }
 
-// aroundForwarded goes round the handlers of calls that another node took: it has asked
-// who calls and counted them.
-func aroundForwarded(log *slog.Logger, traces *traces) grpc.UnaryServerInterceptor {
-	calls := callLog{log.With("forwarded", true)}
-	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (resp any, err error) {
-		began := time.Now()
-		ctx, span := traces.forwarded(ctx, info.FullMethod, req)
-		if err = checkDecoded(req); err == nil {
-			resp, err = answer(ctx, req, handler)
+// chain joins interceptors. gRPC's own chaining is a server option, which HTTP and
+// forwarded calls cannot use.
+func chain(all ...grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+		for _, intercept := range slices.Backward(all) {
+			next := handler
+			handler = func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, next) }
 		}
-		if err != nil {
-			resp, err = nil, statusError(err, repeat.Safe(req))
+		return handler(ctx, req)
+	}
+}
+
+func rejectMalformed(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	if err := checkDecoded(req); err != nil {
+		return nil, statusError(err, true)
+	}
+	return handler(ctx, req)
+}
+
+func rejectMalformedStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+	return handler(srv, &decodingStream{stream})
+}
+
+func traceCalls(start func(ctx context.Context, method string, req any) (context.Context, trace.Span)) grpc.UnaryServerInterceptor {
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+		ctx, span := start(ctx, info.FullMethod, req)
+		if fields := traceFields(ctx); fields != nil {
+			logging.AddFields(ctx, fields)
 		}
+		resp, err := handler(ctx, req)
 		endCall(span, resp, err)
-		calls.ended(ctx, info.FullMethod, began, err)
 		return resp, err
 	}
 }
 
-// answer runs a handler, whose panic is its own call's failure alone.
-func answer(ctx context.Context, req any, handler grpc.UnaryHandler) (resp any, err error) {
-	defer recovered(&err)
-	return handler(ctx, req)
-}
-
-func answerStream(srv any, stream grpc.ServerStream, handler grpc.StreamHandler) (err error) {
-	defer recovered(&err)
-	return handler(srv, stream)
-}
-
-// recovered makes a panic the failure of one call. The process lives on: the state is
-// behind the Store, which a handler can't harm.
-func recovered(err *error) {
-	if p := recover(); p != nil {
-		*err = panicError(p)
+func toStatus(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	resp, err := handler(ctx, req)
+	if err != nil {
+		return nil, statusError(err, repeat.Safe(req))
 	}
+	return resp, nil
 }
 
+func toStatusStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+	return statusError(handler(srv, stream), true) // streams only read, or carry calls that have a status each
+}
+
+// panicError fails one call. The process can continue because handlers reach the state
+// only through the Store.
 func panicError(p any) error {
 	return statusError(fmt.Errorf("panic: %v\n%s", p, debug.Stack()), false)
 }

@@ -82,9 +82,9 @@ func (r *router) elsewhere(ctx context.Context, err error) (*raftstore.NotLeader
 }
 
 // route forwards the calls that the handler finds to be the leader's.
-func (r *router) route(ctx context.Context, req any, method string, handler grpc.UnaryHandler) (any, error) {
+func (r *router) route(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	began := time.Now()
-	resp, err := answer(ctx, req, handler)
+	resp, err := handler(ctx, req)
 	leader, elsewhere := r.elsewhere(ctx, err)
 	m, isMessage := req.(proto.Message)
 	if !elsewhere || !isMessage {
@@ -94,7 +94,7 @@ func (r *router) route(ctx context.Context, req any, method string, handler grpc
 	if shorten(m, time.Since(began)) {
 		stop = r.drain.ctx.Done()
 	}
-	answer, err := r.forward(ctx, leader, method, m, stop)
+	answer, err := r.forward(ctx, leader, info.FullMethod, m, stop)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	grpcprom "github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
@@ -67,7 +68,7 @@ type Server struct {
 
 	// For calls over HTTP.
 	api       *dispatcher
-	around    *around
+	chains    *middleware
 	httpCalls *prometheus.CounterVec
 }
 
@@ -90,11 +91,12 @@ type Options struct {
 // reg has them already.
 func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
 	drain, gate, overload := newDrain(), checkpoint{opts.Guard}, limiter.New(errTooManyCalls)
-	calls, decisions, sessions := newCallMetrics(), newMetrics(), newSessionMetrics()
+	calls := grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
+	decisions, sessions := newMetrics(), newSessionMetrics()
 	forwards, overHTTP := forward.NewMetrics(), newHTTPCounter()
 	past, envoy, shares := newLaneHistory(store), newEnvoyMetrics(), newShareMetrics()
-	collectors := slices.Concat(calls.collectors(), decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
-		past.collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{overHTTP, newStateCollector(store)})
+	collectors := slices.Concat(decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
+		past.collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{calls, overHTTP, newStateCollector(store)})
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
 	}
@@ -105,11 +107,11 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 		store = tracedStore{store}
 	}
 	router := &router{store: store, drain: drain, traces: traces, debug: debug}
-	around := &around{log: callLog{log}, calls: calls, drain: drain, gate: gate, router: router, traces: traces}
-	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), around.options(),
+	chains := &middleware{log: log, calls: calls, drain: drain, router: router, traces: traces}
+	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), chains.options(gate),
 		[]grpc.ServerOption{grpc.InTapHandle(overload.Enter)})...)
 	api, reads := newDispatcher(g, overload, log, traces), reads{store, router}
-	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, around: around, httpCalls: overHTTP}
+	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, chains: chains, httpCalls: overHTTP}
 	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain})
 	admitv1alpha1.RegisterSessionServiceServer(api, &sessionService{
 		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug,
@@ -127,7 +129,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	s.health = newHealthReporter(store, slices.Collect(maps.Keys(g.GetServiceInfo())))
 	grpc_health_v1.RegisterHealthServer(g, s.health.server)
 	reflection.Register(g)
-	calls.know(g.GetServiceInfo())
+	calls.InitializeMetrics(g)
 	s.health.start()
 	s.router.start()
 	s.past.start()

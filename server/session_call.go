@@ -157,7 +157,7 @@ func (c *sessionCall) answer() *admitv1alpha1.SessionAnswer {
 		out.Outcome = &admitv1alpha1.SessionAnswer_Failure{Failure: writeStatus(err)}
 	}
 	endCall(c.span, payload(out), err)
-	c.session.counts.ended(method, callLog{c.session.log}.ended(c.traced(), method, c.timer.began, err))
+	c.session.counts.ended(method, callLogger{c.session.log}.sessionCall(c.traced(), method, c.timer.began, err))
 	return out
 }
 
@@ -212,4 +212,12 @@ func (c *sessionCall) forwarded(out *admitv1alpha1.SessionAnswer) error {
 		return fmt.Errorf("decode the leader's answer: %w", err)
 	}
 	return nil
+}
+
+// recovered confines a panic to one call of a session. The recovery interceptor sees
+// only the whole stream.
+func recovered(err *error) {
+	if p := recover(); p != nil {
+		*err = panicError(p)
+	}
 }

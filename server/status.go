@@ -3,12 +3,13 @@ package server
 import (
 	"context"
 	"errors"
-	"log/slog"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/logging"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -38,7 +39,13 @@ func (e *callError) GRPCStatus() *status.Status { return e.sent }
 // Error is for the log.
 func (e *callError) Error() string { return e.cause.Error() }
 
-func (e *callError) Unwrap() error { return e.cause }
+// Unwrap hides io.EOF, which the logging middleware would report as success.
+func (e *callError) Unwrap() error {
+	if errors.Is(e.cause, io.EOF) {
+		return nil
+	}
+	return e.cause
+}
 
 // statusError turns what went wrong with a call into what its caller is told;
 // what is a status already stays. retrySafe says that the call may be sent again
@@ -208,7 +215,7 @@ func httpCode(code codes.Code) int {
 }
 
 // ending is what the log says of how a call ended, and how loudly.
-func ending(err error) (code string, level slog.Level) {
+func ending(err error) (code string, level logging.Level) {
 	c := status.Code(err)
 	if c > codes.Unauthenticated {
 		c = codes.Unknown
@@ -227,27 +234,17 @@ func spanStatus(err error) (code int, fault bool) {
 	return int(c), fault
 }
 
-// codeNames are those of all codes that a call can end with: ending maps any other to
-// Unknown.
-func codeNames() []string {
-	var names []string
-	for c := codes.OK; c <= codes.Unauthenticated; c++ {
-		names = append(names, c.String())
-	}
-	return names
-}
-
 // logLevel is how loudly a call's end is told. A change of leader is a line of the
 // node's, and metrics count the calls that were refused over it: not one line each.
-func logLevel(code codes.Code) slog.Level {
+func logLevel(code codes.Code) logging.Level {
 	switch code {
 	case codes.OK, codes.Canceled, codes.Unavailable:
-		return slog.LevelDebug
+		return logging.LevelDebug
 	case codes.Internal, codes.Unknown, codes.DataLoss:
-		return slog.LevelError
+		return logging.LevelError
 	case codes.Aborted, codes.ResourceExhausted:
-		return slog.LevelWarn
+		return logging.LevelWarn
 	default:
-		return slog.LevelInfo
+		return logging.LevelInfo
 	}
 }

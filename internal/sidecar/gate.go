@@ -4,8 +4,9 @@ import (
 	"context"
 	"strings"
 	"sync/atomic"
-	"time"
 
+	grpcmiddleware "github.com/grpc-ecosystem/go-grpc-middleware/v2"
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors"
 	"go.opentelemetry.io/otel/propagation"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -41,8 +42,14 @@ func newGate(m *metrics) *gate {
 	return g
 }
 
-func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (resp any, err error) {
-	began := time.Now()
+// unary counts and serves a call, whether it came alone or in a session.
+func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	return interceptors.UnaryServerInterceptor(g.metrics)(ctx, req, info, func(ctx context.Context, req any) (any, error) {
+		return g.serve(ctx, req, info, handler)
+	})
+}
+
+func (g *gate) serve(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (resp any, err error) {
 	leave, err := g.enter(info.FullMethod)
 	if err == nil {
 		resp, err = handler(placed(ctx), req)
@@ -51,12 +58,10 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 	if err != nil {
 		resp, err = nil, told(ctx, err, repeat.Safe(req))
 	}
-	g.metrics.ended(info.FullMethod, began, err)
 	return resp, err
 }
 
 func (g *gate) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-	began := time.Now()
 	leave, err := g.enter(info.FullMethod)
 	switch {
 	case err != nil:
@@ -65,14 +70,13 @@ func (g *gate) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServer
 		leave()
 	default:
 		ctx, end := g.hold(stream.Context())
-		err = handler(srv, &contextStream{stream, ctx})
+		err = handler(srv, &grpcmiddleware.WrappedServerStream{ServerStream: stream, WrappedContext: ctx})
 		end()
 		leave()
 	}
 	if err != nil {
 		err = told(stream.Context(), g.explain(stream.Context(), err), true) // streams only read, or carry calls that have a status each
 	}
-	g.metrics.ended(info.FullMethod, began, err)
 	return err
 }
 
@@ -135,11 +139,3 @@ func placed(ctx context.Context) context.Context {
 	}
 	return ctx
 }
-
-// contextStream is a stream with another context.
-type contextStream struct {
-	grpc.ServerStream
-	ctx context.Context
-}
-
-func (s *contextStream) Context() context.Context { return s.ctx }

@@ -106,13 +106,6 @@ func (m *metrics) register(reg prometheus.Registerer, l *limits) error {
 	return nil
 }
 
-// ended counts a call.
-func (m *metrics) ended(method string, began time.Time, err error) {
-	call := method[strings.LastIndexByte(method, '/')+1:]
-	m.calls.WithLabelValues(call, codeOf(err)).Inc()
-	m.seconds.WithLabelValues(call).Observe(time.Since(began).Seconds())
-}
-
 // granted counts Acquires that were granted at once.
 func (m *metrics) granted(n int, began time.Time) {
 	m.acquired.Add(float64(n))

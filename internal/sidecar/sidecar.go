@@ -12,6 +12,7 @@ import (
 	"time"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -101,7 +102,8 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPing, PermitWithoutStream: true}),
 		grpc.StatsHandler(workers),
-		grpc.UnaryInterceptor(s.gate.unary), grpc.StreamInterceptor(s.gate.stream),
+		grpc.UnaryInterceptor(s.gate.unary),
+		grpc.ChainStreamInterceptor(interceptors.StreamServerInterceptor(m), s.gate.stream),
 	)
 	calls := &upstream{client: up, gate: s.gate, retries: m.retries}
 	s.health = newHealthReporter(up, m)
