@@ -11,7 +11,7 @@ import (
 
 const (
 	profiles = "../../docs/profiles"
-	docsFile = "../../docs/simulate.md"
+	docsFile = "../../docs/simulation-profiles.md"
 )
 
 // profileNames returns the profiles that there are.
