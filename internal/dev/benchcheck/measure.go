@@ -27,7 +27,7 @@ var hot = []benchmark{
 	{"admission", "BenchmarkAcquireExpire/tenants=100", 2000},
 	{"admission", "BenchmarkDecideShed/tenants=100", 10_000},
 	{"admission", "BenchmarkNextDue10/tenants=10/entries=1000", 150},
-	{"raftstore", "BenchmarkDigest", 150},
+	{"format", "BenchmarkDigest", 150},
 }
 
 // measure runs the hot benchmarks, all at a time: neither figure minds company.
@@ -37,7 +37,7 @@ func measure(valgrind bool) (costs, error) {
 		return costs{}, fmt.Errorf("make room for the benchmarks: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	if out, err := exec.Command("go", "test", "-c", "-o", dir+"/", "./admission", "./raftstore").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-c", "-o", dir+"/", "./admission", "./raftstore/internal/format").CombinedOutput(); err != nil {
 		return costs{}, fmt.Errorf("build the benchmarks: %w\n%s", err, out)
 	}
 	var (
