@@ -92,37 +92,6 @@ func TestDigestsDoNotDependOnTheLayout(t *testing.T) {
 	}
 }
 
-// Whatever the core may answer has a digest: what has none would end each node.
-func TestEveryResultHasADigest(t *testing.T) {
-	for _, r := range []admission.Result{
-		&admission.PolicyResult{}, &admission.PutTenantsResult{}, &admission.PauseResult{}, &admission.ReportResult{},
-		&admission.AcquireResult{}, &admission.NextDueResult{}, &admission.RenewResult{}, &admission.ReleaseResult{},
-		&admission.ScheduleResult{}, &admission.UnscheduleResult{}, &admission.DeadResult{}, &admission.TakeResult{}, &admission.LeaseShareResult{}, &admission.WaitEnd{},
-	} {
-		var h hash
-		h.value(filled(reflect.TypeOf(r).Elem()))
-	}
-}
-
-// filled returns a value of a type in which no pointer is nil and no list empty.
-func filled(of reflect.Type) reflect.Value {
-	v := reflect.New(of).Elem()
-	switch of.Kind() {
-	case reflect.Pointer:
-		v.Set(reflect.New(of.Elem()))
-		v.Elem().Set(filled(of.Elem()))
-	case reflect.Slice:
-		v.Set(reflect.Append(v, filled(of.Elem())))
-	case reflect.Struct:
-		for i := range of.NumField() {
-			if of.Field(i).IsExported() {
-				v.Field(i).Set(filled(of.Field(i).Type))
-			}
-		}
-	}
-	return v
-}
-
 func TestDigestsAreKeptForAWhile(t *testing.T) {
 	var d Digests
 	if _, known := d.At(0); known {

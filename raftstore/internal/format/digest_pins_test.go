@@ -1,0 +1,95 @@
+package format
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/admitd/admit/admission"
+)
+
+// pinnedDigests has the digest of each result type with every field set.
+var pinnedDigests = map[reflect.Type]uint64{
+	reflect.TypeFor[admission.AcquireResult]():    0x75573150501ef804,
+	reflect.TypeFor[admission.DeadResult]():       0x624b5ba9fb4cc43a,
+	reflect.TypeFor[admission.LeaseShareResult](): 0xbe6259fe9cf77e82,
+	reflect.TypeFor[admission.NextDueResult]():    0x107fa8a9a2f05be5,
+	reflect.TypeFor[admission.PauseResult]():      0x588ba801b27afe36,
+	reflect.TypeFor[admission.PolicyResult]():     0x497adc5a9c879174,
+	reflect.TypeFor[admission.PutTenantsResult](): 0x469d70ab6fe89085,
+	reflect.TypeFor[admission.ReleaseResult]():    0xcf1ee1e8cb6d9506,
+	reflect.TypeFor[admission.RenewResult]():      0xbc44b904c809f5cf,
+	reflect.TypeFor[admission.ReportResult]():     0x588ba801b27afe36,
+	reflect.TypeFor[admission.ScheduleResult]():   0xf3f56c5539b8aeaf,
+	reflect.TypeFor[admission.TakeResult]():       0x0fe63a50d3292aab,
+	reflect.TypeFor[admission.UnscheduleResult](): 0x5f655e88e48399a3,
+	reflect.TypeFor[admission.UpgradeResult]():    0x32aceddf66c14fbf,
+	reflect.TypeFor[admission.WaitEnd]():          0xa5873b1db3b2735a,
+}
+
+// The digest hashes field names, so after a rename old and new nodes appear to diverge.
+func TestResultDigestsArePinned(t *testing.T) {
+	for typ, want := range pinnedDigests {
+		result := reflect.New(typ)
+		fill(result.Elem())
+		if got := digestOf(1, result.Interface()); got != want {
+			t.Errorf("%s has digest %#016x, want %#016x. Never rename or remove a field. "+
+				"Update the pin only for a new field that stays zero at released feature levels.", typ, got, want)
+		}
+	}
+}
+
+func TestEveryResultTypeIsPinned(t *testing.T) {
+	pinned := map[string]bool{}
+	for typ := range pinnedDigests {
+		pinned[typ.Name()] = true
+	}
+	files, err := filepath.Glob("../../../admission/*.go")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found %v, %v", files, err)
+	}
+	resultType := regexp.MustCompile(`(?m)^type ([A-Z]\w*Result) struct`)
+	for _, name := range files {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range resultType.FindAllStringSubmatch(string(source), -1) {
+			if !pinned[m[1]] {
+				t.Errorf("add admission.%s to pinnedDigests", m[1])
+			}
+		}
+	}
+}
+
+// fill sets every exported part of v to a non-zero value.
+func fill(v reflect.Value) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem())
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+		fill(v.Index(0))
+	case reflect.Array:
+		fill(v.Index(0))
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if v.Type().Field(i).IsExported() {
+				fill(v.Field(i))
+			}
+		}
+	case reflect.String:
+		v.SetString("text")
+	case reflect.Bool:
+		v.SetBool(true)
+	default:
+		v.Set(reflect.ValueOf(7).Convert(v.Type()))
+	}
+}
