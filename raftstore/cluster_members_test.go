@@ -129,14 +129,22 @@ func TestAClosingLeaderHandsOver(t *testing.T) {
 	}
 	leader := c.leader()
 	leader.applyPolicy(testPolicy())
-	start := time.Now()
+	// With elections ruled out, only a transfer can produce the next leader.
+	for _, n := range c.nodes {
+		if n == leader {
+			continue
+		}
+		c.eventually("the follower has caught up", func() bool { return n.index() >= leader.index() })
+		cfg := n.running().ReloadableConfig()
+		cfg.HeartbeatTimeout, cfg.ElectionTimeout = time.Hour, time.Hour
+		if err := n.running().ReloadConfig(cfg); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if err := leader.Close(); err != nil {
 		t.Fatal(err)
 	}
 	c.leader()
-	if took := time.Since(start); took >= 3*time.Second {
-		t.Errorf("it took %v", took)
-	}
 }
 
 func TestNodesThatWaitAreTakenIn(t *testing.T) {

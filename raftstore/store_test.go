@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"context"
+	"flag"
 	"log/slog"
 	"testing"
 	"time"
@@ -13,7 +14,14 @@ import (
 	"github.com/admitd/admit/internal/clock"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// Cluster tests mostly wait for timers, so the default of one per CPU is too few.
+	// The command line is parsed later and overrides this.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
+	goleak.VerifyTestMain(m)
+}
 
 // noon is when tests with a manual clock begin.
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
