@@ -282,7 +282,7 @@ func (c *call) outcome(left error) ([]Answer, error) {
 		return c.answers, nil
 	}
 	if c.sealed > 0 && !errors.Is(c.err, ErrOutcomeUnknown) {
-		return nil, fmt.Errorf("%w: a part of it was not done: %w", ErrOutcomeUnknown, c.err)
+		return nil, fmt.Errorf("%w: part of the call was not applied: %w", ErrOutcomeUnknown, c.err)
 	}
 	return nil, c.err
 }

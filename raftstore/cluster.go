@@ -77,13 +77,13 @@ func (c *Cluster) validate() error {
 	host, _, err := net.SplitHostPort(c.Advertise)
 	switch ip := net.ParseIP(host); {
 	case err != nil:
-		return fmt.Errorf("the address for members: %w", err)
+		return fmt.Errorf("invalid peer address: %w", err)
 	case host == "", ip != nil && ip.IsUnspecified():
-		return fmt.Errorf("the address for members: %s is none that they could dial", c.Advertise)
+		return fmt.Errorf("peer address %s cannot be dialed by other nodes; advertise a specific host and port", c.Advertise)
 	case c.Listener == nil:
-		return errors.New("a member needs a port for the others")
+		return errors.New("a cluster member requires a peer listener")
 	case c.TLS == nil:
-		return errors.New("members talk over TLS only, and there is no configuration for it")
+		return errors.New("a cluster member requires a peer TLS configuration")
 	}
 	_, err = c.name()
 	return err
@@ -93,7 +93,7 @@ func (c *Cluster) validate() error {
 func (c *Cluster) name() (string, error) {
 	name, err := peer.OwnName(c.TLS())
 	if err != nil {
-		return "", fmt.Errorf("talk to members: %w", err)
+		return "", fmt.Errorf("open the peer port: %w", err)
 	}
 	return name, nil
 }

@@ -16,8 +16,8 @@ import (
 // to, with whatever entry comes next.
 const checkEvery = 10 * time.Second
 
-var errDiverged = errors.New("this node has decided otherwise than most of the cluster: it must be removed and " +
-	"join anew, with an empty data directory")
+var errDiverged = errors.New("this node has diverged from the cluster majority: remove it and " +
+	"rejoin it with an empty data directory")
 
 // nextCheck returns what an entry at a time is to tell, or zero.
 func (t *term) nextCheck(at admission.Instant) (c format.Check) {
@@ -84,7 +84,7 @@ func (m *membership) judge(own format.Check, right uint64, votes map[uint64]int)
 	if own.Digest == right || m.ctx.Err() != nil {
 		return nil
 	}
-	return fmt.Errorf("%w: after entry %d its results come to %016x, and others' to %016x (voters by digest: %v)",
+	return fmt.Errorf("%w: after log entry %d its digest is %016x, expected %016x (voters by digest: %v)",
 		errDiverged, own.Index, own.Digest, right, votes)
 }
 

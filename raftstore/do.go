@@ -109,7 +109,7 @@ const emptyPolls = 3
 func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration) (Answer, error) {
 	op, ok := req.Op.(*admission.NextDue)
 	if !ok {
-		return Answer{}, fmt.Errorf("poll: %T is no NextDue", req.Op)
+		return Answer{}, fmt.Errorf("poll: expected NextDue, got %T", req.Op)
 	}
 	t, err := s.leading()
 	if err := s.requireLevel(err, req); err != nil {

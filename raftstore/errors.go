@@ -43,7 +43,7 @@ var (
 	// ErrNoQuorum says that no leader is ready, now. Nothing was done.
 	ErrNoQuorum = errors.New("no leader is ready")
 	// ErrOutcomeUnknown says that the operation is maybe done, or will be.
-	ErrOutcomeUnknown = errors.New("it is not known whether the operation was done")
+	ErrOutcomeUnknown = errors.New("the outcome of the operation is unknown")
 	// ErrShuttingDown says that the store is closing. Nothing was done.
 	ErrShuttingDown = errors.New("the store is shutting down")
 

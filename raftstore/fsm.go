@@ -193,8 +193,8 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 // grow. Where it can't, raft goes on installing for ever (hashicorp/raft#697).
 const maxInstalls = 3
 
-var errInstalls = errors.New("the leader's snapshots do not help: this node must be removed from the cluster " +
-	"and join it anew, with an empty data directory")
+var errInstalls = errors.New("this node cannot catch up from the leader's snapshots: remove it from the cluster " +
+	"and rejoin it with an empty data directory")
 
 // read runs fn on the state, which meanwhile stays as it is.
 func (f *fsm) read(fn func(*admission.State)) {

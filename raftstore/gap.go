@@ -36,7 +36,7 @@ func (s *Store) gap() time.Duration {
 	}
 	walls := s.walls()
 	if len(walls) <= len(s.voters())/2 {
-		s.log.Warn("too few members tell the time: none is taken to have passed", "asked", len(s.voters()), "told", len(walls))
+		s.log.Warn("too few members reported their clocks; assuming no time passed without a leader", "asked", len(s.voters()), "told", len(walls))
 		return 0
 	}
 	return max(0, slices.Min(walls).Sub(last))

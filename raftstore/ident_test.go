@@ -16,14 +16,14 @@ func TestAMembersDataIsItsOwn(t *testing.T) {
 	leader, n := c.leader(), c.follower()
 	n.kill()
 	_, err := Open(Config{Dir: n.cfg.Dir}, testLogger(t), newRegistry(), clock.System())
-	if err == nil || !strings.Contains(err.Error(), "can't be opened alone") {
+	if err == nil || !strings.Contains(err.Error(), "cannot be opened in single-node mode") {
 		t.Errorf("opened alone: %v", err)
 	}
 	other := *n.cfg.Cluster
 	other.TLS, other.Listener = leader.cfg.Cluster.TLS, listen(t, "127.0.0.1:0")
 	defer other.Listener.Close()
 	_, err = Open(Config{Dir: n.cfg.Dir, Cluster: &other}, testLogger(t), newRegistry(), clock.System())
-	if err == nil || !strings.Contains(err.Error(), "the certificate is of node") {
+	if err == nil || !strings.Contains(err.Error(), "the certificate is for node") {
 		t.Errorf("opened with another's certificate: %v", err)
 	}
 }
@@ -36,7 +36,7 @@ func TestWhoIsToBeOfAClusterIsNotOpenedAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := Open(Config{Dir: dir}, testLogger(t), newRegistry(), clock.System())
-		if err == nil || !strings.Contains(err.Error(), "can't be opened alone") {
+		if err == nil || !strings.Contains(err.Error(), "cannot be opened in single-node mode") {
 			t.Errorf("%s: %v", standing, err)
 		}
 	}

@@ -62,7 +62,7 @@ func (s *Store) begin() (end func()) {
 		leaveMembers()
 		running.Wait()
 		s.ending.Store(nil)
-		s.log.Info("no longer leads", "node_id", s.nodeID)
+		s.log.Info("lost leadership", "node_id", s.nodeID)
 	}
 }
 

@@ -18,7 +18,7 @@ var (
 	ErrUnknownMember = errors.New("the cluster has no such member")
 	// ErrMembership says that the members don't allow what was asked. Nothing was
 	// done.
-	ErrMembership = errors.New("the cluster's members don't allow it")
+	ErrMembership = errors.New("the cluster's current membership does not allow this change")
 )
 
 // Leader returns who leads, as far as this node knows.
@@ -97,11 +97,11 @@ func (s *Store) Join(ctx context.Context, peerAddr string) error {
 		return err
 	}
 	if s.cluster == nil {
-		return fmt.Errorf("%w: this node has no port for members", ErrMembership)
+		return fmt.Errorf("%w: this node has no peer port", ErrMembership)
 	}
 	reply, err := s.cluster.port.Call(ctx, "", peerAddr, peer.Request{})
 	if err != nil {
-		return fmt.Errorf("%w: ask who is there: %w", ErrMembership, err)
+		return fmt.Errorf("%w: identify the node: %w", ErrMembership, err)
 	}
 	// The address that was dialed may be another name of the node, and the others could
 	// not know it.
@@ -115,7 +115,7 @@ func (s *Store) addMember(ctx context.Context, nodeID, peerAddr string) error {
 		if slices.ContainsFunc(s.servers(), func(m raft.Server) bool { return m.Address == target }) {
 			return nil, nil
 		}
-		s.log.Info("takes a member in", "member", nodeID, "peer_addr", peerAddr)
+		s.log.Info("adding a member", "member", nodeID, "peer_addr", peerAddr)
 		return s.raft.AddNonvoter(raft.ServerID(nodeID), target, 0, within), nil
 	})
 }
@@ -154,7 +154,7 @@ func (s *Store) Remove(ctx context.Context, nodeID string) error {
 		if server.Suffrage == raft.Voter {
 			left := slices.DeleteFunc(s.voters(), func(v raft.Server) bool { return v.ID == server.ID })
 			if there := s.inTouch(left); there <= len(left)/2 {
-				return nil, fmt.Errorf("%w: without %s only %d of %d voters would be there", ErrMembership, nodeID, there, len(left))
+				return nil, fmt.Errorf("%w: without %s only %d of %d voters would be reachable", ErrMembership, nodeID, there, len(left))
 			}
 		}
 		return s.raft.RemoveServer(server.ID, 0, within), nil
@@ -180,7 +180,7 @@ func (s *Store) Transfer(ctx context.Context, nodeID string) error {
 	return s.change(ctx, func(within time.Duration) (raft.Future, error) {
 		switch {
 		case len(s.voters()) == 1:
-			return nil, fmt.Errorf("%w: nobody else has a vote", ErrMembership)
+			return nil, fmt.Errorf("%w: there is no other voter", ErrMembership)
 		case nodeID == "":
 			return s.raft.LeadershipTransfer(), nil
 		}
@@ -189,7 +189,7 @@ func (s *Store) Transfer(ctx context.Context, nodeID string) error {
 		case err != nil || nodeID == s.nodeID:
 			return nil, err
 		case server.Suffrage != raft.Voter:
-			return nil, fmt.Errorf("%w: %s has no vote", ErrMembership, nodeID)
+			return nil, fmt.Errorf("%w: %s is not a voter", ErrMembership, nodeID)
 		}
 		return s.raft.LeadershipTransferToServer(server.ID, server.Address), nil
 	})

@@ -66,7 +66,7 @@ func (m *membership) Hello() peer.Hello {
 func (m *membership) Admit(from peer.Hello) error {
 	switch {
 	case from.ClusterID == "" || from.To != m.s.nodeID:
-		return errors.New("raft is for members")
+		return errors.New("only cluster members may open Raft connections")
 	case from.ClusterID == m.s.ident.Get().ClusterID:
 		return nil
 	}
@@ -78,7 +78,7 @@ func (m *membership) enter(clusterID string) error {
 		return err
 	}
 	m.left.Do(func() {
-		m.s.log.Info("is of a cluster", "node_id", m.s.nodeID, "cluster_id", clusterID)
+		m.s.log.Info("joined a cluster", "node_id", m.s.nodeID, "cluster_id", clusterID)
 		close(m.entered)
 	})
 	return nil
@@ -90,7 +90,7 @@ func (m *membership) Answer(ctx context.Context, from peer.Hello, r peer.Request
 	var err error
 	switch {
 	case r.Found != nil && m.cfg.Expect == 0:
-		err = errors.New("this node founds no cluster, but waits to be taken into one")
+		err = errors.New("this node will not bootstrap a cluster; it is waiting to be added to one")
 	case r.Found != nil:
 		err = m.enter(r.Found.ClusterID)
 	case r.Join:
@@ -201,7 +201,7 @@ func (m *membership) hurry(t raft.Transport) {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	addr := peer.Target(m.s.nodeID, m.cfg.Advertise)
 	if err := t.TimeoutNow(raft.ServerID(m.s.nodeID), addr, &raft.TimeoutNowRequest{RPCHeader: header}, &resp); err != nil {
-		m.s.log.Debug("failed to hurry an election", "error", err) // it takes its time then
+		m.s.log.Debug("failed to trigger an early election", "error", err) // it takes its time then
 	}
 }
 
@@ -231,7 +231,7 @@ func (m *membership) ask(ctx context.Context, places []place) []peer.Info {
 			if r, err := m.port.CallMember(ctx, p.nodeID, p.addr, peer.Request{}); err == nil {
 				said[i] = r.Info
 			} else {
-				m.s.log.Debug("a node does not answer", "peer_addr", p.addr, "error", err)
+				m.s.log.Debug("node is not responding", "peer_addr", p.addr, "error", err)
 			}
 		})
 	}

@@ -32,33 +32,33 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		commitSeconds: histogram("admit_commit_seconds",
 			"Time from sealing a log entry until it was durable and applied, on the leader.", times),
 		applySeconds: histogram("admit_apply_seconds",
-			"Time to apply each log entry, its decoding and its answers included: others wait meanwhile.",
+			"Time to apply each log entry, including decoding and sending responses. Entries apply one at a time.",
 			[]float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, 1}),
 		batchSize: histogram("admit_batch_size",
 			"Operations in each log entry that the leader proposed; 0 is a tick.",
 			append([]float64{0}, prometheus.ExponentialBuckets(1, 2, 12)...)),
 		writeSeconds: histogram("admit_raft_write_seconds",
-			"Time of each append to the log, its fsync included.", times),
+			"Time of each append to the log, including fsync.", times),
 		snapshotSeconds: histogram("admit_snapshot_seconds",
 			"Time to write each snapshot.", prometheus.ExponentialBuckets(0.01, 2, 14)),
 		entries: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "admit_raft_entries_total", Help: "Log entries applied, replayed ones included.",
+			Name: "admit_raft_entries_total", Help: "Log entries applied, including replayed entries.",
 		}),
 		appliedIndex:   gauge("admit_raft_applied_index", "Index of the last log entry applied."),
-		leader:         gauge("admit_raft_leader", "1 while this node leads and is ready, else 0."),
+		leader:         gauge("admit_raft_leader", "1 while this node is the leader and is ready, else 0."),
 		featureLevel:   gauge("admit_feature_level", "Feature level of this node's data."),
 		upgradePending: gauge("admit_upgrade_pending", "1 while this binary supports a higher feature level than the cluster has, else 0."),
 		clockOffset: gauge("admit_clock_offset_seconds",
-			"How far this node's wall clock was before the leader's when it last applied an entry, the way of the entry included."),
-		parked:  gauge("admit_polls_parked", "NextDue calls that wait for work."),
-		waiting: gauge("admit_acquires_open", "Acquires that are in line and whose callers are held open."),
+			"How far this node's wall clock was ahead of the leader's at the last applied entry, including replication delay."),
+		parked:  gauge("admit_polls_parked", "NextDue calls waiting for work."),
+		waiting: gauge("admit_acquires_open", "Queued Acquire calls with a connected caller."),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_queue_refused_total", Help: "Calls refused because a queue was full, by queue.",
 		}, []string{"queue"}),
 	}
 	depth := prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "admit_queue_depth",
-		Help: "What was left waiting when the last entry was sealed, by queue: operations, or the tokens or entries that one has.",
+		Help: "Queue depth when the last log entry was proposed, by queue. Bulk operations count each permit token or due entry.",
 	}, []string{"queue"})
 	for k, name := range classNames {
 		m.refused.WithLabelValues(name)

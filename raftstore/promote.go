@@ -72,7 +72,7 @@ func (m *membership) promoteIf(ctx context.Context, in peer.Info, healthy map[st
 		return
 	}
 	delete(healthy, in.NodeID)
-	m.log("gives a member its vote", in.NodeID, m.within(ctx, func(ctx context.Context) error {
+	m.log("promoting a member to voter", in.NodeID, m.within(ctx, func(ctx context.Context) error {
 		return m.s.Promote(ctx, in.NodeID)
 	}))
 }
@@ -82,7 +82,7 @@ func (m *membership) moved(ctx context.Context, server raft.Server, addr string)
 	if addr == "" || peer.AddrOf(server.Address) == addr {
 		return
 	}
-	m.log("notes that a member has moved", string(server.ID), m.within(ctx, func(ctx context.Context) error {
+	m.log("updating a member's address", string(server.ID), m.within(ctx, func(ctx context.Context) error {
 		return m.s.move(ctx, server, addr)
 	}))
 }
@@ -95,7 +95,7 @@ func (m *membership) within(ctx context.Context, do func(context.Context) error)
 
 func (m *membership) log(what, nodeID string, err error) {
 	if err != nil {
-		m.s.log.Warn("failed to change a member: "+what, "member", nodeID, "error", err)
+		m.s.log.Warn("membership change failed: "+what, "member", nodeID, "error", err)
 		return
 	}
 	m.s.log.Info(what, "member", nodeID)

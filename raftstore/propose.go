@@ -175,7 +175,7 @@ func (t *term) conclude(p *proposal) {
 	}
 	err := proposalError(p.err)
 	if p.err == nil {
-		err = fmt.Errorf("%w: it was applied unnoticed", ErrOutcomeUnknown)
+		err = fmt.Errorf("%w: the entry was applied but its result is unavailable", ErrOutcomeUnknown)
 	}
 	p.endSpans(0, err)
 	unseal := !errors.Is(err, ErrOutcomeUnknown)

@@ -123,7 +123,7 @@ func (cs *confirms) ask(ctx context.Context, s *Store) error {
 	select {
 	case <-c.done:
 	case <-ctx.Done():
-		return fmt.Errorf("confirm the lead: %w", ctx.Err())
+		return fmt.Errorf("confirm leadership: %w", ctx.Err())
 	case <-s.failed:
 		return s.unavailable()
 	}

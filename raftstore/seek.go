@@ -128,11 +128,11 @@ func (m *membership) found(set []peer.Info) ([]raft.Server, error) {
 			continue
 		}
 		if err := m.call(in, peer.Request{Found: &peer.Found{ClusterID: clusterID}}); err != nil {
-			m.s.log.Info("failed to found a cluster", "cluster_id", clusterID, "with", in.NodeID, "error", err)
+			m.s.log.Info("failed to bootstrap a cluster", "cluster_id", clusterID, "with", in.NodeID, "error", err)
 			return nil, nil
 		}
 	}
-	m.s.log.Info("founds a cluster", "node_id", m.s.nodeID, "cluster_id", clusterID, "voters", len(voters))
+	m.s.log.Info("bootstrapping a cluster", "node_id", m.s.nodeID, "cluster_id", clusterID, "voters", len(voters))
 	return voters, nil
 }
 

@@ -72,7 +72,7 @@ func (s *Store) identify() (err error) {
 	case known && id.Standing == disk.Member:
 		err = disk.CheckWAL(filepath.Join(s.cfg.Dir, disk.WALDir))
 	case known && s.cfg.Cluster == nil:
-		err = fmt.Errorf("%s belongs to node %s, which is to be of a cluster, and can't be opened alone", s.cfg.Dir, id.NodeID)
+		err = fmt.Errorf("%s belongs to node %s, which is configured for a cluster, and cannot be opened in single-node mode", s.cfg.Dir, id.NodeID)
 	case known && id.Standing == disk.Joining:
 	default:
 		err = disk.SweepUnfounded(s.cfg.Dir, s.end)
@@ -86,7 +86,7 @@ func (s *Store) identify() (err error) {
 	case !known:
 		err = s.ident.Change(func(id *disk.Identity) { id.NodeID, id.Standing = disk.NewNodeID(name), disk.Seeking })
 	case name != "" && !peer.Owns(name, id.NodeID):
-		err = fmt.Errorf("%s belongs to node %s, and the certificate is of node %s", s.cfg.Dir, id.NodeID, name)
+		err = fmt.Errorf("%s belongs to node %s, but the certificate is for node %s", s.cfg.Dir, id.NodeID, name)
 	}
 	s.nodeID = s.ident.Get().NodeID
 	return err
@@ -138,7 +138,7 @@ func (s *Store) newRaft(transport disk.Transport, voters []raft.Server) (*raft.R
 	if voters != nil {
 		servers := raft.Configuration{Servers: voters}
 		if err := raft.BootstrapCluster(cfg, cache, stable, s.snapshots, transport, servers); err != nil {
-			return nil, fmt.Errorf("found the cluster: %w", err)
+			return nil, fmt.Errorf("bootstrap the cluster: %w", err)
 		}
 		if err := s.ident.Settle(); err != nil {
 			return nil, err
@@ -192,7 +192,7 @@ func (s *Store) checkFounded(log raft.LogStore, stable raft.StableStore) error {
 	}
 	has, err := raft.HasExistingState(log, stable, s.snapshots)
 	if err != nil {
-		return fmt.Errorf("look at the log: %w", err)
+		return fmt.Errorf("inspect the log: %w", err)
 	}
 	if !has && s.ident.Get().Standing == disk.Member {
 		return fmt.Errorf("%w: %s has an identity but no log", ErrCorrupt, s.cfg.Dir)
@@ -209,9 +209,9 @@ func (s *Store) checkVoters(servers []raft.Server) error {
 	mine := slices.ContainsFunc(servers, func(v raft.Server) bool { return string(v.ID) == s.nodeID && v.Suffrage == raft.Voter })
 	switch {
 	case !mine:
-		return fmt.Errorf("%w: %s names node %s, which has no vote in this log", ErrCorrupt, disk.IdentityFile, s.nodeID)
+		return fmt.Errorf("%w: %s names node %s, which is not a voter in this log", ErrCorrupt, disk.IdentityFile, s.nodeID)
 	case len(servers) > 1:
-		return fmt.Errorf("%s belongs to one of %d members, and can't be opened alone", s.cfg.Dir, len(servers))
+		return fmt.Errorf("%s belongs to a cluster of %d members and cannot be opened in single-node mode", s.cfg.Dir, len(servers))
 	}
 	return nil
 }

@@ -164,7 +164,7 @@ func (s *Store) fail(err error) {
 		return
 	}
 	s.fatal = err
-	s.log.Error("the store ends", "error", err)
+	s.log.Error("the store failed", "error", err)
 	s.setTermLocked(nil)
 	// At once: raft takes a failed write for a reason to elect itself anew, and
 	// panics when it can't store the new term.

@@ -123,7 +123,7 @@ func (s *Store) Withdraw(subs ...*Submission) {
 }
 
 // errLeftInLine is told to who leaves a wait that goes on.
-var errLeftInLine = fmt.Errorf("%w: the caller went, its place in line is kept", ErrOutcomeUnknown)
+var errLeftInLine = fmt.Errorf("%w: the caller disconnected; its queue position is kept", ErrOutcomeUnknown)
 
 func mayWait(r Request) bool {
 	a, ok := r.Op.(*admission.Acquire)

@@ -60,7 +60,7 @@ type term struct {
 func openTerm(s *Store) (*term, error) {
 	number := s.raft.CurrentTerm()
 	if err := s.await(s.raft.Barrier(0).Error); err != nil {
-		return nil, fmt.Errorf("apply what was committed: %w", err)
+		return nil, fmt.Errorf("apply committed entries: %w", err)
 	}
 	t := &term{
 		s:        s,

@@ -16,7 +16,7 @@ type transfers struct {
 	since time.Time
 }
 
-var errTransfer = errors.New("a transfer of the lead does not end")
+var errTransfer = errors.New("leadership transfer timed out")
 
 // stuck is told how each proposal went, and says whether a transfer hangs: one may
 // take an election timeout, and its last request as long as any.
@@ -63,8 +63,8 @@ func (s *Store) HandOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*s.cfg.electionTimeout())
 	defer cancel()
 	if err := s.Transfer(ctx, ""); err != nil {
-		s.log.Warn("failed to hand over the lead", "error", err)
+		s.log.Warn("failed to transfer leadership", "error", err)
 		return
 	}
-	s.log.Info("handed over the lead")
+	s.log.Info("transferred leadership")
 }

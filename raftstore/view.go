@@ -66,7 +66,7 @@ func (s *Store) leading() (*term, error) {
 	case t == nil:
 		return nil, s.unavailable()
 	case s.cluster != nil && !s.cluster.leaseHolds(time.Now()):
-		return nil, fmt.Errorf("%w: this node has not heard of most voters for a while", ErrNoQuorum)
+		return nil, fmt.Errorf("%w: this node has lost contact with a majority of voters", ErrNoQuorum)
 	}
 	return t, nil
 }

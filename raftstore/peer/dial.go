@@ -63,7 +63,7 @@ func (p *Port) dial(ctx context.Context, want byte, to, addr string) (_ *tlsConn
 	}
 	w, err := p.introduce(ctx, c, want, to)
 	if err != nil {
-		return nil, w, errors.Join(fmt.Errorf("talk to the node at %s: %w", addr, err), c.Close())
+		return nil, w, errors.Join(fmt.Errorf("connect to the node at %s: %w", addr, err), c.Close())
 	}
 	p.book.note(w.Hello)
 	return c, w, nil
@@ -97,7 +97,7 @@ func (p *Port) introduce(ctx context.Context, c *tlsConn, want byte, to string) 
 		return w, &RefusedError{w.Refused}
 	}
 	if to != "" && w.NodeID != to {
-		return w, fmt.Errorf("node %s is there, not %s", w.NodeID, to)
+		return w, fmt.Errorf("found node %s, expected %s", w.NodeID, to)
 	}
 	return w, fits(self, w.Hello)
 }
@@ -124,7 +124,7 @@ func (p *Port) Call(ctx context.Context, to, addr string, r Request) (Reply, err
 	}
 	var reply Reply
 	if err := readFrame(c, &reply); err != nil {
-		return Reply{}, fmt.Errorf("hear the node at %s: %w", addr, err)
+		return Reply{}, fmt.Errorf("read the response from the node at %s: %w", addr, err)
 	}
 	return reply, nil
 }

@@ -71,10 +71,10 @@ func readHello(r io.Reader) (want byte, h Hello, err error) {
 		return 0, Hello{}, err
 	}
 	if [4]byte(b[:]) != magic {
-		return 0, Hello{}, errors.New("it does not speak this protocol")
+		return 0, Hello{}, errors.New("the remote end does not use the admit peer protocol")
 	}
 	if b[4] < oldestVersion {
-		return 0, Hello{}, fmt.Errorf("its version %d of the protocol is too old", b[4])
+		return 0, Hello{}, fmt.Errorf("peer protocol version %d is too old", b[4])
 	}
 	return b[5], h, readFrame(r, &h)
 }
@@ -88,7 +88,7 @@ func fits(self, other Hello) error {
 	case other.ClusterID != "" && self.ClusterID != "" && other.ClusterID != self.ClusterID:
 		return fmt.Errorf("this is cluster %s, not %s", self.ClusterID, other.ClusterID)
 	case !self.Levels.overlap(other.Levels):
-		return fmt.Errorf("feature levels %d to %d are not among %d to %d here",
+		return fmt.Errorf("feature levels %d to %d do not overlap this node's levels %d to %d",
 			other.Levels.Min, other.Levels.Max, self.Levels.Min, self.Levels.Max)
 	}
 	return nil

@@ -21,7 +21,7 @@ func OwnName(c *tls.Config) (string, error) {
 	}
 	name, ok := certs.NodeName(leaf)
 	if !ok {
-		return "", errors.New("this node's certificate names no node")
+		return "", errors.New("this node's certificate has no node name")
 	}
 	return name, nil
 }
@@ -39,7 +39,7 @@ func Owns(name, nodeID string) bool {
 func checkName(cert *x509.Certificate, nodeID string) error {
 	name, ok := certs.NodeName(cert)
 	if !ok || !Owns(name, nodeID) {
-		return fmt.Errorf("the certificate of node %s is not one of %s", name, nodeID)
+		return fmt.Errorf("the certificate of node %s is not valid for %s", name, nodeID)
 	}
 	return nil
 }

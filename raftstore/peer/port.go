@@ -159,7 +159,7 @@ func (p *Port) tell(conn net.Conn, why error) {
 		level, p.told = slog.LevelInfo, now
 	}
 	p.mu.Unlock()
-	p.cfg.Log.Log(p.ctx, level, "turned a connection away", "remote_addr", conn.RemoteAddr().String(), "error", why)
+	p.cfg.Log.Log(p.ctx, level, "rejected a peer connection", "remote_addr", conn.RemoteAddr().String(), "error", why)
 }
 
 // greet hears who dialed and what for, and serves it. Raft's connections it hands
@@ -221,13 +221,13 @@ func (p *Port) admit(c *tlsConn, want byte, from Hello) (Hello, error) {
 	switch {
 	case err != nil || want == wantCall:
 	case want != wantRaft:
-		err = fmt.Errorf("it wants %d, which this version does not know", want)
+		err = fmt.Errorf("unsupported connection type %d", want)
 	default:
 		if err = p.cfg.Node.Admit(from); err == nil {
 			self = p.hello() // it may have been taken into the cluster just now
 		}
 		if err == nil && (self.ClusterID == "" || self.ClusterID != from.ClusterID) {
-			err = fmt.Errorf("this node is not of cluster %q", from.ClusterID)
+			err = fmt.Errorf("this node does not belong to cluster %q", from.ClusterID)
 		}
 	}
 	return self, err
@@ -236,7 +236,7 @@ func (p *Port) admit(c *tlsConn, want byte, from Hello) (Hello, error) {
 func (p *Port) answer(ctx context.Context, c *tlsConn, from Hello) error {
 	var r Request
 	if err := readFrame(c, &r); err != nil {
-		return fmt.Errorf("read a call of %s: %w", from.NodeID, err)
+		return fmt.Errorf("read a request from %s: %w", from.NodeID, err)
 	}
 	return writeFrame(c, p.cfg.Node.Answer(ctx, from, r))
 }

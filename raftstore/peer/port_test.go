@@ -145,7 +145,7 @@ func TestStrangersAreTurnedAway(t *testing.T) {
 	}{
 		"of another authority": {tls: foreign.node("n1"), node: &fake{id: "n1-a", cluster: "c"}, want: "authority"},
 		"a client":             {tls: asCaller, node: &fake{id: "n1-a", cluster: "c"}, want: ""},
-		"with another's id":    {tls: ca.node("n1"), node: &fake{id: "n3-a", cluster: "c"}, want: "not one of n3-a"},
+		"with another's id":    {tls: ca.node("n1"), node: &fake{id: "n3-a", cluster: "c"}, want: "not valid for n3-a"},
 		"of another cluster":   {tls: ca.node("n1"), node: &fake{id: "n1-a", cluster: "d"}, want: "this is cluster c, not d"},
 		"for another":          {tls: ca.node("n1"), node: &fake{id: "n1-a", cluster: "c"}, to: "n2-old", want: "this is node n2-b, not n2-old"},
 	} {

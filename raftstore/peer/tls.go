@@ -15,11 +15,11 @@ const alpn = "admit-peer"
 func checkTLS(c *tls.Config) error {
 	switch {
 	case c == nil:
-		return errors.New("members talk over TLS only, and there is no configuration for it")
+		return errors.New("a cluster member requires a peer TLS configuration")
 	case c.ClientCAs == nil:
-		return errors.New("the members' TLS configuration has no authorities")
+		return errors.New("the peer TLS configuration has no CA certificates")
 	case len(c.Certificates) == 0 || len(c.Certificates[0].Certificate) == 0:
-		return errors.New("the members' TLS configuration has no certificate")
+		return errors.New("the peer TLS configuration has no certificate")
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ type stream struct {
 func (s *stream) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	id, addr, ok := strings.Cut(string(target), "@")
 	if !ok {
-		return nil, fmt.Errorf("%q names no node", target)
+		return nil, fmt.Errorf("%q has no node ID", target)
 	}
 	ctx, cancel := context.WithTimeout(s.port.ctx, timeout)
 	defer cancel()

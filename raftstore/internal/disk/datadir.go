@@ -106,7 +106,7 @@ func ReadIdentity(dir string) (Identity, error) {
 	}
 	var id Identity
 	if err := json.Unmarshal(b, &id); err != nil || id.NodeID == "" {
-		return Identity{}, fmt.Errorf("%w: %s names no node", format.ErrCorrupt, path)
+		return Identity{}, fmt.Errorf("%w: %s has no node ID", format.ErrCorrupt, path)
 	}
 	if err := format.CheckLevel(uint32(id.Version)); err != nil {
 		return Identity{}, fmt.Errorf("%s: %w", path, err)
@@ -120,7 +120,7 @@ func ReadIdentity(dir string) (Identity, error) {
 	case Seeking, Founding, Joining, Member:
 		return id, nil
 	}
-	return Identity{}, fmt.Errorf("%w: in %s the node is %q", format.ErrUnknownFormat, path, id.Standing)
+	return Identity{}, fmt.Errorf("%w: %s has unknown node status %q", format.ErrUnknownFormat, path, id.Standing)
 }
 
 func WriteIdentity(dir string, id Identity) error {
@@ -220,7 +220,7 @@ func SweepUnfounded(dir string, end *LogEnd) error {
 		}
 	}
 	if last > 1 || len(snaps) > 0 {
-		return fmt.Errorf("%w: %s has data, and no %s that says whose", format.ErrCorrupt, dir, IdentityFile)
+		return fmt.Errorf("%w: %s contains data but no %s", format.ErrCorrupt, dir, IdentityFile)
 	}
 	if err := os.RemoveAll(path); err != nil {
 		return fmt.Errorf("remove an unfinished log: %w", err)

@@ -62,7 +62,7 @@ func (i *Ident) Enter(clusterID string) error {
 		return nil
 	}
 	if i.id.Standing != Seeking {
-		return fmt.Errorf("this node is of cluster %s", i.id.ClusterID)
+		return fmt.Errorf("this node belongs to cluster %s", i.id.ClusterID)
 	}
 	return i.changeLocked(func(id *Identity) { id.ClusterID, id.Standing = clusterID, Joining })
 }
@@ -78,7 +78,7 @@ func (i *Ident) Found() error {
 	case Seeking:
 		return i.changeLocked(func(id *Identity) { id.ClusterID, id.Standing = RandomHex(8), Founding })
 	}
-	return fmt.Errorf("this node is of cluster %s", i.id.ClusterID)
+	return fmt.Errorf("this node belongs to cluster %s", i.id.ClusterID)
 }
 
 // settle notes that a node has a log, once it has one.

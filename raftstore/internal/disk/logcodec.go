@@ -53,14 +53,14 @@ func (logCodec) Encode(l *raft.Log, w io.Writer) error {
 
 func (logCodec) Decode(b []byte, l *raft.Log) error {
 	if len(b) < logCodecHeader {
-		return fmt.Errorf("%w: a log entry of %d bytes", format.ErrCorrupt, len(b))
+		return fmt.Errorf("%w: log entry is too short (%d bytes)", format.ErrCorrupt, len(b))
 	}
 	if got, want := crc32.Checksum(b[4:], format.Castagnoli), binary.LittleEndian.Uint32(b); got != want {
-		return fmt.Errorf("%w: a log entry's checksum is %08x, not %08x", format.ErrCorrupt, got, want)
+		return fmt.Errorf("%w: a log entry's checksum is %08x, expected %08x", format.ErrCorrupt, got, want)
 	}
 	data, n := b[logCodecHeader:], binary.LittleEndian.Uint32(b[29:])
 	if uint64(n) > uint64(len(data)) {
-		return fmt.Errorf("%w: a log entry's data is %d bytes of %d", format.ErrCorrupt, n, len(data))
+		return fmt.Errorf("%w: log entry declares %d bytes but has %d", format.ErrCorrupt, n, len(data))
 	}
 	*l = raft.Log{
 		Index:      binary.LittleEndian.Uint64(b[4:]),

@@ -45,7 +45,7 @@ func OpenLogEnd(dir string) (*LogEnd, error) {
 		return nil, fmt.Errorf("read the log's end: %w", err)
 	}
 	if len(b) != logEndSize || crc32.Checksum(b[:8], format.Castagnoli) != binary.LittleEndian.Uint32(b[8:]) {
-		return nil, fmt.Errorf("%w: %s does not say where the log ends", format.ErrCorrupt, path)
+		return nil, fmt.Errorf("%w: %s has no valid log index", format.ErrCorrupt, path)
 	}
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

@@ -50,7 +50,7 @@ func NewFailStop(store durable, clk clock.Clock, limit time.Duration, hooks Hook
 }
 
 // ErrStalled is what a write is failed with that takes too long.
-var ErrStalled = errors.New("the disk does not answer")
+var ErrStalled = errors.New("the disk did not respond")
 
 func (s *failStop) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 

@@ -92,7 +92,7 @@ func CheckLog(log raft.LogStore) error {
 			return fmt.Errorf("read log entry %d: %w", i, err)
 		}
 		if l.Index != i {
-			return fmt.Errorf("%w: entry %d stands in the place of log entry %d", format.ErrCorrupt, l.Index, i)
+			return fmt.Errorf("%w: found log entry %d at index %d", format.ErrCorrupt, l.Index, i)
 		}
 	}
 	return nil

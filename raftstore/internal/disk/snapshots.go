@@ -253,7 +253,7 @@ func (s *Snapshots) Check() error {
 		return fmt.Errorf("read the start of the log: %w", err)
 	}
 	if first > 1 && len(usable) == 0 {
-		return fmt.Errorf("%w: the log begins at %d, and no readable snapshot reaches there", format.ErrCorrupt, first)
+		return fmt.Errorf("%w: the log begins at %d, and no readable snapshot covers the earlier entries", format.ErrCorrupt, first)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ const (
 
 // errClosing ends a snapshot that is being written when the store closes. To finish a large
 // one would take longer than whoever stops the node may wait.
-var errClosing = errors.New("the store closes")
+var errClosing = errors.New("the store is closing")
 
 // snapshotSink flushes what is written as it goes, and tells when it is no longer written
 // to.

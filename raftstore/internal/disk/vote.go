@@ -71,7 +71,7 @@ func (s *OneVote) vote() (term uint64, candidate []byte, err error) {
 		return 0, nil, err
 	}
 	if len(b) < 8 {
-		return 0, nil, fmt.Errorf("%w: a vote of %d bytes", format.ErrCorrupt, len(b))
+		return 0, nil, fmt.Errorf("%w: vote record has invalid length %d", format.ErrCorrupt, len(b))
 	}
 	return binary.LittleEndian.Uint64(b), b[8:], nil
 }

@@ -81,7 +81,7 @@ func (l *WALLog) CheckTerm() error {
 func CheckWAL(dir string) error {
 	_, err := os.Stat(filepath.Join(dir, metadb.FileName))
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: there is a node, but no log in %s", format.ErrCorrupt, dir)
+		return fmt.Errorf("%w: the node has an identity but no log in %s", format.ErrCorrupt, dir)
 	}
 	if err != nil {
 		return fmt.Errorf("look for the log: %w", err)

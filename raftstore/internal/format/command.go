@@ -126,7 +126,7 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 			Pool: op.Pool, Kind: uint32(op.Kind), Name: op.Name, Tenant: op.Tenant, Resume: op.Resume,
 		}}}, nil
 	}
-	return nil, fmt.Errorf("%T is no operation that the log can hold", op)
+	return nil, fmt.Errorf("unsupported operation type %T", op)
 }
 
 func opFromStorage(m *storagev1.Op) (admission.Op, error) {
@@ -171,7 +171,7 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 			Pool: p.Pool, Kind: admission.TargetKind(p.Kind), Name: p.Name, Tenant: p.Tenant, Resume: p.Resume,
 		}, nil
 	}
-	return nil, fmt.Errorf("%w: an operation that is not of one kind", ErrUnknownFormat)
+	return nil, fmt.Errorf("%w: an operation must have exactly one type", ErrUnknownFormat)
 }
 
 // CheckLevel rejects stored data whose feature level this version does not support.

@@ -45,13 +45,13 @@ func sealEnvelope(b []byte) {
 // openEnvelope returns the Command's bytes.
 func openEnvelope(b []byte) ([]byte, error) {
 	if len(b) < envelopeSize {
-		return nil, fmt.Errorf("%w: a command of %d bytes", ErrCorrupt, len(b))
+		return nil, fmt.Errorf("%w: command is too short (%d bytes)", ErrCorrupt, len(b))
 	}
 	if [2]byte(b) != commandMagic {
-		return nil, fmt.Errorf("%w: a command begins with %x", ErrCorrupt, b[:2])
+		return nil, fmt.Errorf("%w: invalid command prefix %x", ErrCorrupt, b[:2])
 	}
 	if got, want := envelopeSum(b), binary.LittleEndian.Uint32(b[4:]); got != want {
-		return nil, fmt.Errorf("%w: a command's checksum is %08x, not %08x", ErrCorrupt, got, want)
+		return nil, fmt.Errorf("%w: a command's checksum is %08x, expected %08x", ErrCorrupt, got, want)
 	}
 	if b[2] != commandVersion || b[3] != 0 {
 		return nil, fmt.Errorf("%w: command version %d.%d", ErrUnknownFormat, b[2], b[3])

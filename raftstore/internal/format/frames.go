@@ -112,14 +112,14 @@ func (f *frameReader) next() (frame, error) {
 	}
 	length, stored := binary.LittleEndian.Uint32(h[1:]), binary.LittleEndian.Uint32(h[5:])
 	if length > maxFrame || stored > maxFrame {
-		return frame{}, fmt.Errorf("%w: a snapshot's frame of %d bytes", ErrCorrupt, max(length, stored))
+		return frame{}, fmt.Errorf("%w: snapshot frame has invalid length %d", ErrCorrupt, max(length, stored))
 	}
 	next := frame{frameKind(h[0]), length, make([]byte, stored)}
 	if _, err := io.ReadFull(f.r, next.stored); err != nil {
 		return frame{}, fmt.Errorf("read a snapshot: %w", cutShort(err))
 	}
 	if got, want := frameSum(h[:9], next.stored), binary.LittleEndian.Uint32(h[9:]); got != want {
-		return frame{}, fmt.Errorf("%w: a snapshot frame's checksum is %08x, not %08x", ErrCorrupt, got, want)
+		return frame{}, fmt.Errorf("%w: a snapshot frame's checksum is %08x, expected %08x", ErrCorrupt, got, want)
 	}
 	return next, nil
 }
@@ -137,7 +137,7 @@ func (f *frameReader) content(of frame, room []byte) ([]byte, error) {
 // end returns an error unless the snapshot ends here.
 func (f *frameReader) end() error {
 	if n, err := f.r.Read(make([]byte, 1)); n > 0 || !errors.Is(err, io.EOF) {
-		return fmt.Errorf("%w: a snapshot goes on after its footer", ErrCorrupt)
+		return fmt.Errorf("%w: unexpected data after the snapshot footer", ErrCorrupt)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (f *frameReader) end() error {
 // cutShort makes a premature end a kind of damage.
 func cutShort(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it is cut short", ErrCorrupt)
+		return fmt.Errorf("%w: unexpected end of data", ErrCorrupt)
 	}
 	return err
 }

@@ -99,7 +99,7 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 			Pool: r.Pool, Tenant: r.Tenant, Key: r.Key, At: int64(r.At), Seq: r.Seq,
 		}}}, nil
 	}
-	return nil, fmt.Errorf("%T is no row that a snapshot can hold", row)
+	return nil, fmt.Errorf("unsupported snapshot row type %T", row)
 }
 
 // rowFromStorage returns the row of a message. An entry is appended to entries, and returned
@@ -174,5 +174,5 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 			Pool: d.Pool, Tenant: d.Tenant, Key: d.Key, At: admission.Instant(d.At), Seq: d.Seq,
 		}, nil
 	}
-	return nil, fmt.Errorf("%w: a row without a known kind", ErrUnknownFormat)
+	return nil, fmt.Errorf("%w: unknown row type", ErrUnknownFormat)
 }

@@ -36,7 +36,7 @@ func ReadSnapshot(r io.Reader) (_ *admission.State, results uint64, _ error) {
 		return nil, 0, fmt.Errorf("%w: a snapshot without a header: %w", ErrCorrupt, err)
 	}
 	if header.FormatVersion != snapshotFormat {
-		return nil, 0, fmt.Errorf("%w: a snapshot of format %d", ErrUnknownFormat, header.FormatVersion)
+		return nil, 0, fmt.Errorf("%w: snapshot format %d", ErrUnknownFormat, header.FormatVersion)
 	}
 	if err := cmp.Or(CheckLevel(header.FeatureLevel), headerSchema.check(content)); err != nil {
 		return nil, 0, err
@@ -140,7 +140,7 @@ func (b *block) decode(f *frameReader, of frame) (err error) {
 		b.footer = &footer
 		return footerSchema.check(b.content)
 	}
-	return fmt.Errorf("%w: a snapshot's frame of kind %d", ErrUnknownFormat, of.kind)
+	return fmt.Errorf("%w: unexpected snapshot frame type %d", ErrUnknownFormat, of.kind)
 }
 
 func (b *block) decodeRows() error {
@@ -148,7 +148,7 @@ func (b *block) decodeRows() error {
 	for rest := b.content; len(rest) > 0; {
 		encoded, n := protowire.ConsumeBytes(rest)
 		if n < 0 {
-			return fmt.Errorf("%w: a row's length", ErrCorrupt)
+			return fmt.Errorf("%w: invalid row length", ErrCorrupt)
 		}
 		rest = rest[n:]
 		if err := rowSchema.check(encoded); err != nil {
