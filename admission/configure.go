@@ -34,7 +34,7 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 	if s.revision > 0 && s.policy.equal(op.Policy) {
 		return res, Policy{}
 	}
-	if bad := op.Policy.Validate(); len(bad) > 0 {
+	if bad := op.Policy.violations(); len(bad) > 0 {
 		res.Err = &Error{Reason: PolicyInvalid, Field: "policy." + bad[0].Field, Message: bad[0].Message}
 		return res, Policy{}
 	}

@@ -30,14 +30,15 @@ type Error struct {
 	Reason ErrorReason
 	// Field is the request's field at fault, by its API name, or empty.
 	Field string
-	// Message says what is wrong, in words.
+	// Message says what is wrong. It is part of the result digest, so a released
+	// message must never change. Show users Text instead.
 	Message string
 	// Meta are facts that a program may want, as name and value in turn.
 	Meta []string
 }
 
 // Error returns the message.
-func (e *Error) Error() string { return string(e.Reason) + ": " + e.Message }
+func (e *Error) Error() string { return string(e.Reason) + ": " + e.Text() }
 
 // Violation is one rule that a policy breaks.
 type Violation struct {

@@ -41,6 +41,15 @@ type checker struct{ found []Violation }
 // Validate returns every rule that the policy breaks, each with the path of the
 // field and what was expected there.
 func (p Policy) Validate() []Violation {
+	found := p.violations()
+	for i := range found {
+		found[i].Message = reworded(found[i].Message)
+	}
+	return found
+}
+
+// violations is Validate in the fixed wording that results use; see reworded.
+func (p Policy) violations() []Violation {
 	c := &checker{}
 	c.count("pools", len(p.Pools), MaxPools)
 	names := map[string]bool{}

@@ -39,7 +39,7 @@ func (o *outcome) refuse(err *admission.Error) bool {
 	if err == nil {
 		return false
 	}
-	o.refusal, o.message = string(err.Reason), err.Message
+	o.refusal, o.message = string(err.Reason), err.Text()
 	return true
 }
 

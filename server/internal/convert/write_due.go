@@ -40,7 +40,7 @@ var scheduleStatuses = map[admission.ScheduleStatus]admitv1.ScheduleResult_Statu
 
 // ItemError is an error of the i-th item of a repeated field.
 func ItemError(err *admission.Error, field string, i int) *admitv1.ItemError {
-	out := &admitv1.ItemError{Reason: string(err.Reason), Message: err.Message}
+	out := &admitv1.ItemError{Reason: string(err.Reason), Message: err.Text()}
 	if err.Field != "" {
 		out.Field = field + "[" + strconv.Itoa(i) + "]." + err.Field
 	}

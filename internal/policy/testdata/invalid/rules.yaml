@@ -11,14 +11,14 @@
 # 33:56: pools[0].lanes[1].leave_tokens[fair]: expected the name of a POOL bucket of this pool
 # 33:80: pools[0].lanes[1].tenant_cycle_limit: expected 1 to 1000, got "2000"
 # 34:21: pools[0].categories[otp]: expected the name of a lane of this pool, found "urgent"
-# 34:36: pools[0].categories[a b]: expected a category of 1 to 128 of A-Z a-z 0-9 . _ : / -
-# 36:20: pools[0].tenants.defaults.id: expected no id: the defaults are everybody's, got "all"
+# 34:36: pools[0].categories[a b]: expected a category of 1 to 128 characters from A-Z a-z 0-9 . _ : / -
+# 36:20: pools[0].tenants.defaults.id: expected no id: defaults apply to all tenants, got "all"
 # 36:33: pools[0].tenants.defaults.weight: expected 1 to 1000000, got "0"
 # 37:46: pools[0].tenants.overrides[0].preferred_active: expected 0 to 4, got "5"
 # 37:70: pools[0].tenants.overrides[1].id: expected each name once, found "acme" again
 # 38:26: pools[0].retry.max: expected at least base, which is 2s, got "1s"
 # 39:9: pools[1].name: expected each name once, found "email" again
-# 40:3: pools[2].name: expected 1 to 64 of A-Z a-z 0-9 . _ -
+# 40:3: pools[2].name: expected 1 to 64 characters from A-Z a-z 0-9 . _ -
 # 40:14: pools[2].max_pause: expected a duration from 1s to 24h, got "100000000h"
 pools:
 - name: email

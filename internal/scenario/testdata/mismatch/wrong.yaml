@@ -35,7 +35,7 @@
 # 70: "waits", step 5: want expired [], got [B]
 # 71: "waits", step 6: want grants [B, C], got [C]
 # 71: "waits", step 6: want expired [B], got []
-# 72: "waits", step 7: want no error, got UNKNOWN_CATEGORY: the pool maps no such category
+# 72: "waits", step 7: want no error, got UNKNOWN_CATEGORY: the pool has no such category
 
 
 policy: {pools: [{name: p, max_active: 1}]}
