@@ -30,7 +30,7 @@ type Identity struct {
 }
 
 // errUnauthenticated says that nobody known is behind a call.
-var errUnauthenticated = errors.New("the caller is not known")
+var errUnauthenticated = errors.New("the caller is not authenticated")
 
 // checkpoint asks a guard who calls; without one it lets everybody in.
 type checkpoint struct{ guard Guard }

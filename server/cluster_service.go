@@ -60,7 +60,7 @@ func (s *clusterService) Join(ctx context.Context, in *admitv1.JoinRequest) (*ad
 	if err != nil {
 		return nil, err
 	}
-	return &admitv1.JoinResponse{}, s.change(ctx, "took a member in", addr, s.members.Join)
+	return &admitv1.JoinResponse{}, s.change(ctx, "added a member", addr, s.members.Join)
 }
 
 func (s *clusterService) Promote(ctx context.Context, in *admitv1.PromoteRequest) (*admitv1.PromoteResponse, error) {
@@ -68,7 +68,7 @@ func (s *clusterService) Promote(ctx context.Context, in *admitv1.PromoteRequest
 	if err != nil {
 		return nil, err
 	}
-	return &admitv1.PromoteResponse{}, s.change(ctx, "gave a member its vote", id, s.members.Promote)
+	return &admitv1.PromoteResponse{}, s.change(ctx, "promoted a member to voter", id, s.members.Promote)
 }
 
 func (s *clusterService) Remove(ctx context.Context, in *admitv1.RemoveRequest) (*admitv1.RemoveResponse, error) {
@@ -76,7 +76,7 @@ func (s *clusterService) Remove(ctx context.Context, in *admitv1.RemoveRequest) 
 	if err != nil {
 		return nil, err
 	}
-	return &admitv1.RemoveResponse{}, s.change(ctx, "took a member out", id, s.members.Remove)
+	return &admitv1.RemoveResponse{}, s.change(ctx, "removed a member", id, s.members.Remove)
 }
 
 func (s *clusterService) Transfer(ctx context.Context, in *admitv1.TransferRequest) (*admitv1.TransferResponse, error) {
@@ -84,7 +84,7 @@ func (s *clusterService) Transfer(ctx context.Context, in *admitv1.TransferReque
 	if err != nil {
 		return nil, err
 	}
-	return &admitv1.TransferResponse{}, s.change(ctx, "handed over the lead", id, s.members.Transfer)
+	return &admitv1.TransferResponse{}, s.change(ctx, "transferred leadership", id, s.members.Transfer)
 }
 
 // change makes a change and logs it.

@@ -60,14 +60,14 @@ func (d *debugger) watch(ctx context.Context, pool string, span time.Duration) e
 	w.timer = time.AfterFunc(span, func() { d.expire(pool, w) })
 	now[pool] = w
 	d.pools.Store(&now)
-	d.log.InfoContext(ctx, "logging what is decided about a pool", "pool", pool, "duration", span, "caller", identityOf(ctx).Name)
+	d.log.InfoContext(ctx, "decision logging started", "pool", pool, "duration", span, "caller", identityOf(ctx).Name)
 	return nil
 }
 
 func tooManyDebugged(pool string) error {
 	n := strconv.Itoa(maxDebugged)
 	return &admission.Error{
-		Reason: admission.LimitReached, Message: "the decisions about " + n + " other pools are being logged",
+		Reason: admission.LimitReached, Message: "decision logging is already on for " + n + " pools, the maximum; stop it for one of them first",
 		Meta: []string{"pool", pool, "limit", "debugged_pools", "capacity", n},
 	}
 }
@@ -114,7 +114,7 @@ func (d *debugger) endLocked(why, pool string) {
 		d.pools.Store(nil)
 	}
 	d.tellLeftLocked()
-	d.log.Info("no longer logging what is decided about a pool", "pool", pool, "reason", why)
+	d.log.Info("decision logging stopped", "pool", pool, "reason", why)
 }
 
 // copyLocked returns the pools that are logged, to be changed.
@@ -128,7 +128,7 @@ func (d *debugger) copyLocked() map[string]*debugged {
 
 func (d *debugger) tellLeftLocked() {
 	if d.left > 0 {
-		d.log.Info("decisions were not logged: there were too many", "left_out", d.left)
+		d.log.Info("decision log lines dropped by the rate limit", "left_out", d.left)
 	}
 	d.left = 0
 }

@@ -90,7 +90,7 @@ func TestADebuggedPoolIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	acquire(otp("after"))
-	if len(h.log.with("tenant=after")) > 0 || len(h.log.with("no longer logging", "pool=email", "it was ended")) != 1 {
+	if len(h.log.with("tenant=after")) > 0 || len(h.log.with("decision logging stopped", "pool=email", "it was ended")) != 1 {
 		t.Errorf("got %v", h.log.lines())
 	}
 }
@@ -136,7 +136,7 @@ func TestTheLeaderIsDebugged(t *testing.T) {
 	p.lead.leader = raftstore.Leader{NodeID: "n2"}
 	p.lead.mu.Unlock()
 	p.lead.setReady(true)
-	until(t, "the leader says that it stops", func() bool { return len(p.leader.log.with("no longer logging", "does not lead")) == 1 })
+	until(t, "the leader says that it stops", func() bool { return len(p.leader.log.with("decision logging stopped", "does not lead")) == 1 })
 	if p.leader.server.router.debug.pools.Load() != nil {
 		t.Error("it goes on")
 	}
@@ -166,7 +166,7 @@ func TestDebuggingIsBounded(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := d.watch(t.Context(), "one more", time.Minute); err == nil || !strings.Contains(err.Error(), "16 other pools") {
+		if err := d.watch(t.Context(), "one more", time.Minute); err == nil || !strings.Contains(err.Error(), "16 pools") {
 			t.Errorf("got %v", err)
 		}
 		if err := d.watch(t.Context(), "p3", time.Minute); err != nil {
@@ -184,7 +184,7 @@ func TestDebuggingIsBounded(t *testing.T) {
 		}
 		decide("p1", maxDebugLines)
 		d.endAll("enough")
-		if len(log.with("left_out=1")) != 1 || len(log.with("no longer", "enough")) != maxDebugged {
+		if len(log.with("left_out=1")) != 1 || len(log.with("logging stopped", "enough")) != maxDebugged {
 			t.Errorf("got %v", log.with("left_out"))
 		}
 	})
@@ -202,7 +202,7 @@ func TestDebuggingEndsInTime(t *testing.T) {
 		time.Sleep(2 * time.Nanosecond)
 		synctest.Wait()
 		decide("mail", 1)
-		if len(log.with("msg=decided")) != 1 || len(log.with("no longer", "its time is up")) != 1 || d.pools.Load() != nil {
+		if len(log.with("msg=decided")) != 1 || len(log.with("logging stopped", "its time is up")) != 1 || d.pools.Load() != nil {
 			t.Errorf("got %v", log.lines())
 		}
 		d.close()

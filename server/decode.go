@@ -106,7 +106,7 @@ func checkDecoded(req any) error {
 	return fmt.Errorf("decode the request (%s): %w", why, &convert.FieldError{
 		Reason: admission.InvalidField,
 		Violations: []admission.Violation{{
-			Message: "the request is no " + string(m.ProtoReflect().Descriptor().FullName()) + ", or has text that is not UTF-8",
+			Message: "the request is not a valid " + string(m.ProtoReflect().Descriptor().FullName()) + ", or has text that is not UTF-8",
 		}},
 	})
 }

@@ -22,18 +22,18 @@ func newEnvoyMetrics() *envoyMetrics {
 	m := &envoyMetrics{
 		descriptors: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_envoy_descriptors_total",
-			Help: "Descriptors of Envoy's rate limit requests that a rule matched. decision is ok, over_limit, " +
-				"shadow_over_limit where the rule only watches, or unlimited. Of a request that is refused the others " +
-				"are ok, and take nothing.",
+			Help: "Envoy descriptors that matched a rule. decision is ok, over_limit, " +
+				"shadow_over_limit or unlimited. In a denied request, descriptors within their limits " +
+				"count as ok and consume no tokens.",
 		}, []string{"pool", "rule", "decision"}),
 		unmatched: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_envoy_unmatched_total",
-			Help: "Descriptors of Envoy's rate limit requests that were let pass because no rule is for them: unknown is " +
-				"domain where there is no such pool, else descriptor.",
+			Help: "Envoy descriptors allowed because no rule matched. unknown is " +
+				"domain if the pool does not exist, otherwise descriptor.",
 		}, []string{"unknown"}),
 		overrides: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "admit_envoy_overrides_ignored_total",
-			Help: "Descriptors of Envoy's rate limit requests that brought a limit of their own, which was ignored.",
+			Help: "Envoy descriptors whose limit override was ignored.",
 		}),
 	}
 	m.known = newKnown(func(k descriptorKind) prometheus.Counter {

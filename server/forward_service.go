@@ -43,7 +43,7 @@ func newForwardService(store Store, api *dispatcher, gate checkpoint, drain *dra
 const forwardQueue = "forwarded calls"
 
 // errNoNode says that what is for the nodes of the cluster came from elsewhere.
-var errNoNode = errors.New("the caller is no node of the cluster")
+var errNoNode = errors.New("only cluster nodes may call this method")
 
 // admitNode lets the nodes of the cluster in. Without a guard nobody is asked who he
 // is: a call by way of this stream can do no more than one that came by itself.
@@ -143,10 +143,10 @@ func (d *dispatcher) answer(ctx context.Context, c forward.Call) ([]byte, error)
 	defer bulk.Items(resultsIn(resp)).End()
 	data, err := proto.Marshal(resp.(proto.Message))
 	if err != nil {
-		return nil, statusError(fmt.Errorf("encode an answer: %w", err), false)
+		return nil, statusError(fmt.Errorf("encode the response: %w", err), false)
 	}
 	return data, nil
 }
 
 // errNoMethod says that a newer node forwarded what this one has not.
-var errNoMethod = errors.New("the leader has no such method")
+var errNoMethod = errors.New("the leader does not support this method; upgrade the leader")

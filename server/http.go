@@ -65,7 +65,7 @@ type httpCalls struct {
 // newHTTPCounter counts the calls over HTTP.
 func newHTTPCounter() *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "admit_http_calls_total", Help: "Calls of the API over HTTP, as the page makes them, that were answered.",
+		Name: "admit_http_calls_total", Help: "Completed API calls over HTTP, including those from the web UI.",
 	}, []string{"call", "grpc_code"})
 }
 
@@ -151,7 +151,7 @@ func decodeJSON(body []byte, into any) error {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil
 	}
-	err := errors.New("it is too long")
+	err := fmt.Errorf("the body exceeds %d bytes", maxHTTPRequest)
 	if len(body) <= maxHTTPRequest {
 		err = protojson.Unmarshal(body, into.(proto.Message))
 	}
@@ -159,12 +159,12 @@ func decodeJSON(body []byte, into any) error {
 		return nil
 	}
 	return &convert.FieldError{Reason: admission.InvalidField, Violations: []admission.Violation{{
-		Message: fmt.Sprintf("the request is no JSON of %s: %v", into.(proto.Message).ProtoReflect().Descriptor().FullName(), err),
+		Message: fmt.Sprintf("the request is not valid JSON for %s: %v", into.(proto.Message).ProtoReflect().Descriptor().FullName(), err),
 	}}}
 }
 
 // errLongAnswer says that an answer is longer than a page should get.
-var errLongAnswer = errors.New("the answer is too long for HTTP; ask for less, or over gRPC")
+var errLongAnswer = errors.New("the response is too large for HTTP; request fewer items or use gRPC")
 
 // encodeJSON writes an answer by its API names, also one that came encoded from the
 // leader.
@@ -176,12 +176,12 @@ func encodeJSON(method string, resp any) ([]byte, error) {
 			err = proto.Unmarshal(data, into)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("decode the leader's answer: %w", err)
+			return nil, fmt.Errorf("decode the leader's response: %w", err)
 		}
 		m, ok = into, true
 	}
 	if !ok {
-		return nil, fmt.Errorf("the answer is a %T", resp)
+		return nil, fmt.Errorf("unexpected response type %T", resp)
 	}
 	answer, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
 	switch {
@@ -202,7 +202,7 @@ func answerOf(method string) (proto.Message, error) {
 	}
 	desc, ok := found.(protoreflect.MethodDescriptor)
 	if !ok {
-		return nil, fmt.Errorf("%s is no method", name)
+		return nil, fmt.Errorf("%s is not a method", name)
 	}
 	kind, err := protoregistry.GlobalTypes.FindMessageByName(desc.Output().FullName())
 	if err != nil {

@@ -83,7 +83,7 @@ func TestWhatIsRefusedOverHTTP(t *testing.T) {
 		{"a stream", admitv1.StatusService_WatchShedding_FullMethodName, `{"pool": "email"}`, 404, ""},
 		{"no JSON", admitv1.StatusService_QueueHealth_FullMethodName, `{`, 400, "INVALID_FIELD"},
 		{"an unknown field", admitv1.StatusService_QueueHealth_FullMethodName, `{"pol": "email"}`, 400, "INVALID_FIELD"},
-		{"a long request", admitv1.StatusService_QueueHealth_FullMethodName, `{"pool": "` + strings.Repeat("x", maxHTTPRequest) + `"}`, 400, "too long"},
+		{"a long request", admitv1.StatusService_QueueHealth_FullMethodName, `{"pool": "` + strings.Repeat("x", maxHTTPRequest) + `"}`, 400, "exceeds 65536 bytes"},
 		{"no such pool", admitv1.StatusService_TopShed_FullMethodName, `{"pool": "nowhere"}`, 404, "POOL_NOT_FOUND"},
 	} {
 		if w := post(handler, c.method, c.body); w.Code != c.want || !strings.Contains(w.Body.String(), c.says) {

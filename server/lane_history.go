@@ -58,8 +58,8 @@ func newLaneHistory(store Store) *laneHistory {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &laneHistory{
 		store:   store,
-		kept:    gauge("admit_history_lanes", "Lanes whose last 15 minutes this node remembers, 1000 at most."),
-		leftOut: gauge("admit_history_lanes_left_out", "Lanes beyond those, of which it remembers nothing."),
+		kept:    gauge("admit_history_lanes", "Lanes for which this node keeps 15 minutes of history (at most 1000)."),
+		leftOut: gauge("admit_history_lanes_left_out", "Lanes without history because the limit of 1000 was reached."),
 		ctx:     ctx, cancel: cancel, done: make(chan struct{}),
 	}
 }

@@ -33,20 +33,20 @@ func newMetrics() *metrics {
 	m := &metrics{
 		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_decisions_total",
-			Help: "Decisions answered: each Acquire, dry runs aside, and each claim of NextDue. decision is granted, replayed, shed " +
-				"or would_shed, of a pool that only watches; reason is why it was shed or would have been.",
+			Help: "Acquire decisions (excluding dry runs) and NextDue claims. decision is granted, replayed, shed " +
+				"or would_shed (shadow mode); reason is why it was shed or would have been.",
 		}, []string{"pool", "lane", "decision", "reason"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "admit_decision_seconds",
-			Help: "Time from a valid Acquire or BatchAcquire to its decision, the log included; one observation for each decision " +
-				"that did not wait. In a session, the time to its answer.",
+			Help: "Decision latency of Acquire and BatchAcquire, including the Raft commit; one observation for each decision " +
+				"that did not wait. In a session, the time until the response.",
 			// A shed answer from memory takes microseconds, a grant one fsync, and
 			// beyond a second something is wrong.
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5},
 		}, []string{"pool", "decision"}),
 		waits: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "admit_wait_seconds",
-			Help: "Time that each Acquire with max_wait was in line, until it was granted or shed.",
+			Help: "Time that each Acquire with max_wait was queued before it was granted or shed.",
 			// No wait is longer than a minute.
 			Buckets: []float64{.001, .005, .01, .05, .1, .25, .5, 1, 2.5, 5, 10, 20, 30, 60},
 		}, []string{"pool", "decision"}),
@@ -120,12 +120,12 @@ type sessionKind struct{ method, code string }
 
 func newSessionMetrics() *sessionMetrics {
 	m := &sessionMetrics{
-		open: prometheus.NewGauge(prometheus.GaugeOpts{Name: "admit_sessions_open", Help: "Sessions that are open."}),
+		open: prometheus.NewGauge(prometheus.GaugeOpts{Name: "admit_sessions_open", Help: "Open sessions."}),
 		calls: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "admit_session_calls_open", Help: "Calls of sessions that have no answer yet.",
+			Name: "admit_session_calls_open", Help: "Session calls in flight.",
 		}),
 		answered: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "admit_session_calls_total", Help: "Calls of sessions that were answered. call is Acquire, Renew or Release, empty where none was asked.",
+			Name: "admit_session_calls_total", Help: "Completed session calls. call is Acquire, Renew or Release, or empty if the call had no request.",
 		}, []string{"call", "grpc_code"}),
 	}
 	m.known = newKnown(func(k sessionKind) prometheus.Counter {

@@ -74,7 +74,7 @@ func (s *policyService) PutTenants(ctx context.Context, in *admitv1.PutTenantsRe
 		return nil, res.Err
 	}
 	if res.Changed > 0 {
-		s.log.InfoContext(ctx, "put tenants", "pool", op.Pool, "changed", res.Changed)
+		s.log.InfoContext(ctx, "set tenant overrides", "pool", op.Pool, "changed", res.Changed)
 	}
 	return &admitv1.PutTenantsResponse{Changed: int64(res.Changed), Decided: convert.WritePlace(answer.Place)}, nil
 }

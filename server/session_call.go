@@ -209,7 +209,7 @@ func (c *sessionCall) forwarded(out *admitv1alpha1.SessionAnswer) error {
 		response, out.Outcome = a, &admitv1alpha1.SessionAnswer_Release{Release: a}
 	}
 	if err := proto.Unmarshal(c.response, response); err != nil {
-		return fmt.Errorf("decode the leader's answer: %w", err)
+		return fmt.Errorf("decode the leader's response: %w", err)
 	}
 	return nil
 }

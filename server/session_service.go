@@ -131,7 +131,7 @@ func (s *session) admit(req *admitv1alpha1.SessionRequest) ([]*sessionCall, erro
 	calls, timer := make([]*sessionCall, 0, len(in)), s.metrics.start()
 	for i, m := range in {
 		if id := m.GetId(); id == 0 || s.open[id] != nil {
-			check.In("calls", i).Fail("id", "is %d, must not be 0 nor that of a call that is open", id)
+			check.In("calls", i).Fail("id", "is %d, must be nonzero and unique among the calls in flight", id)
 			continue
 		}
 		c := &sessionCall{session: s, in: m, timer: timer}

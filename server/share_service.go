@@ -42,12 +42,12 @@ func newShareMetrics() *shareMetrics {
 	return &shareMetrics{
 		leases: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_share_leases_total",
-			Help: "Answers to LeaseShare. decision is granted or shed; reason is why it was shed, or others_hold where nothing but " +
-				"what sidecars hold stood in the way.",
+			Help: "LeaseShare responses. decision is granted or shed; reason is why it was shed, or others_hold if the only cause was " +
+				"tokens already leased to sidecars.",
 		}, []string{"pool", "lane", "decision", "reason"}),
 		tokens: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_share_tokens_total",
-			Help: "Tokens that LeaseShare gave to sidecars, returned ones included.",
+			Help: "Tokens leased to sidecars, including those later returned.",
 		}, []string{"pool", "lane"}),
 	}
 }

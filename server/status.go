@@ -76,13 +76,13 @@ func newStatus(err error, retrySafe bool) *status.Status {
 		return unknownOutcome(retrySafe)
 	case errors.Is(err, errUnauthenticated):
 		return build(codes.Unauthenticated, admitv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED,
-			"the call has neither a token nor a certificate that this node knows", nil)
+			"authentication failed; send a valid bearer token or client certificate", nil)
 	case errors.As(err, &fields):
 		return fieldStatus(fields)
 	case errors.As(err, &undecided) && coreCode(undecided.Reason) != codes.Internal:
 		return coreStatus(undecided)
 	case errors.As(err, &notLeader):
-		return build(codes.Unavailable, admitv1.ErrorReason_ERROR_REASON_NOT_LEADER, "this node does not lead",
+		return build(codes.Unavailable, admitv1.ErrorReason_ERROR_REASON_NOT_LEADER, "this node is not the leader",
 			meta("leader_addr", notLeader.LeaderAddr, "leader_id", notLeader.LeaderID), retryIn(retryElsewhere))
 	case errors.As(err, &overloaded):
 		return overloadedStatus(overloaded.RetryAfter)
@@ -101,7 +101,7 @@ func newStatus(err error, retrySafe bool) *status.Status {
 	case errors.Is(err, errNoMethod):
 		return status.New(codes.Unimplemented, errNoMethod.Error())
 	case errors.Is(err, raftstore.ErrNoQuorum):
-		return build(codes.Unavailable, admitv1.ErrorReason_ERROR_REASON_NO_QUORUM, "no node leads at present",
+		return build(codes.Unavailable, admitv1.ErrorReason_ERROR_REASON_NO_QUORUM, "the cluster has no leader",
 			nil, retryIn(retryElsewhere))
 	case errors.Is(err, raftstore.ErrShuttingDown):
 		return build(codes.Unavailable, admitv1.ErrorReason_ERROR_REASON_SHUTTING_DOWN, "this node is shutting down",
@@ -109,9 +109,9 @@ func newStatus(err error, retrySafe bool) *status.Status {
 	case errors.Is(err, context.DeadlineExceeded):
 		return status.New(codes.DeadlineExceeded, "the call's deadline passed before it was decided; nothing was changed")
 	case errors.Is(err, context.Canceled):
-		return status.New(codes.Canceled, "the caller went away before the call was decided; nothing was changed")
+		return status.New(codes.Canceled, "the call was cancelled before it was decided; nothing was changed")
 	}
-	return build(codes.Internal, admitv1.ErrorReason_ERROR_REASON_INTERNAL, "internal error; the node's log has more", nil)
+	return build(codes.Internal, admitv1.ErrorReason_ERROR_REASON_INTERNAL, "internal error; see the node's log", nil)
 }
 
 // endedThere says whether the leader ended a call since its caller was said to have
@@ -164,7 +164,7 @@ func fieldStatus(e *convert.FieldError) *status.Status {
 	details := badRequest(e.Violations)
 	message := e.Error()
 	if told := len(details.GetFieldViolations()); told < len(e.Violations) {
-		message = strconv.Itoa(len(e.Violations)) + " fields are at fault, the first " + strconv.Itoa(told) + " are listed; " + message
+		message = strconv.Itoa(len(e.Violations)) + " fields are invalid, the first " + strconv.Itoa(told) + " are listed; " + message
 	}
 	return build(codes.InvalidArgument, reason, message, nil, details)
 }

@@ -140,7 +140,7 @@ func unknownPool(pool string) error {
 	return &admission.Error{
 		Reason:  admission.PoolNotFound,
 		Field:   "pool",
-		Message: "there is no pool " + pool,
+		Message: "pool " + pool + " not found",
 		Meta:    []string{"pool", pool},
 	}
 }

@@ -22,9 +22,9 @@ var (
 	ErrNotSent = errors.New("the call was not forwarded")
 	// ErrLost says that the call was on its way and no answer came: it may have had
 	// effect.
-	ErrLost = errors.New("no answer came to a forwarded call")
+	ErrLost = errors.New("no response to a forwarded call")
 	// ErrBusy says that as many calls as may be are on their way. Nothing was done.
-	ErrBusy = errors.New("too many forwarded calls have no answer yet")
+	ErrBusy = errors.New("too many forwarded calls in flight")
 	// ErrTooLarge says that a request is larger than any that is forwarded. Nothing
 	// was done.
 	ErrTooLarge = errors.New("the request is too large to be forwarded")

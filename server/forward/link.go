@@ -101,7 +101,7 @@ func (l *link) enter(p *pending) error {
 	case size > MaxRequest:
 		return fmt.Errorf("%w: it has %d bytes", ErrTooLarge, size)
 	case l.gone:
-		return fmt.Errorf("%w: %s leads no longer", ErrNotSent, l.addr)
+		return fmt.Errorf("%w: %s is no longer the leader", ErrNotSent, l.addr)
 	case len(l.queue)+len(l.sent) >= maxCalls, l.bytes+size > maxQueuedBytes:
 		return ErrBusy
 	}
@@ -184,7 +184,7 @@ func (l *link) run() {
 		}
 		err := l.session()
 		if err != nil && reached && l.ctx.Err() == nil {
-			l.log.Warn("the leader takes no forwarded calls", "addr", l.addr, "error", err)
+			l.log.Warn("cannot forward calls to the leader", "addr", l.addr, "error", err)
 		}
 		reached = err == nil
 	}
@@ -195,7 +195,7 @@ func (l *link) end() {
 	l.mu.Lock()
 	l.gone = true
 	l.mu.Unlock()
-	l.refuse(fmt.Errorf("%w: %s leads no longer", ErrNotSent, l.addr))
+	l.refuse(fmt.Errorf("%w: %s is no longer the leader", ErrNotSent, l.addr))
 	if err := l.conn.Close(); err != nil {
 		l.log.Warn("closing a connection failed", "addr", l.addr, "error", err)
 	}
@@ -323,7 +323,7 @@ func failureOf(a *forwardv1.Answer) error {
 	}
 	told := status.FromProto(&spb.Status{Code: f.GetCode(), Message: f.GetMessage(), Details: f.GetDetails()}).Err()
 	if told == nil {
-		return fmt.Errorf("%w: the leader's makes no sense", ErrLost)
+		return fmt.Errorf("%w: invalid response from the leader", ErrLost)
 	}
 	return told
 }

@@ -27,17 +27,17 @@ func NewMetrics() *Metrics {
 	m := &Metrics{
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_forwarded_total",
-			Help: "Calls that this node took for the leader. result is answered, whatever the answer; not_sent, where nothing was done; " +
-				"or lost, where that is not known or the caller left.",
+			Help: "Calls forwarded to the leader. result is answered (with any status), not_sent (no effect) " +
+				"or lost (outcome unknown, or the caller cancelled).",
 		}, []string{"result"}),
 		open: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "admit_forwarded_open", Help: "Calls that this node took for the leader and that have no answer yet.",
+			Name: "admit_forwarded_open", Help: "Calls forwarded to the leader and still in flight.",
 		}),
 		received: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "admit_forward_received_total", Help: "Calls that other nodes took for this one.",
+			Name: "admit_forward_received_total", Help: "Calls forwarded to this node.",
 		}),
 		serving: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "admit_forward_received_open", Help: "Calls that other nodes took for this one and that have no answer yet.",
+			Name: "admit_forward_received_open", Help: "Calls forwarded to this node and still in flight.",
 		}),
 	}
 	for _, result := range []string{answered, notSent, lost} {

@@ -41,7 +41,7 @@ func (c Checker) entryPage(field, token string, f admission.ListFilter) entryKey
 	}
 	key, ok := openPage(entryKind, entryScope(f), token)
 	if !ok || len(key) != 16 {
-		c.Fail(field, "is not a next_page_token of this list")
+		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
 		return entryKey{}
 	}
 	return entryKey{
@@ -62,7 +62,7 @@ func (c Checker) deadPage(field, token, pool string, f admission.DeadFilter) adm
 	}
 	key, ok := openPage(deadKind, deadScope(pool, f), token)
 	if !ok || len(key) < 16 {
-		c.Fail(field, "is not a next_page_token of this list")
+		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
 		return admission.DeadPlace{}
 	}
 	return admission.DeadPlace{
@@ -89,7 +89,7 @@ func (c Checker) cursor(kind byte, field, token, pool string, f admission.DeadFi
 	}
 	key, ok := openPage(kind, deadScope(pool, f), token)
 	if !ok || len(key) != 24 {
-		c.Fail(field, "is not a next_page_token of such a call")
+		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
 		return admission.DeadCursor{}
 	}
 	return admission.DeadCursor{
@@ -108,7 +108,7 @@ func (c Checker) tenantPage(field, token, pool string) string {
 	}
 	id, ok := openPage(tenantKind, []byte(pool), token)
 	if !ok {
-		c.Fail(field, "is not a next_page_token of this list")
+		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
 	}
 	return string(id)
 }
@@ -124,7 +124,7 @@ func (c Checker) permitPage(field, token string, f admission.PermitFilter) admis
 	}
 	key, ok := openPage(permitKind, permitScope(f), token)
 	if !ok || len(key) != 12 {
-		c.Fail(field, "is not a next_page_token of this list")
+		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
 		return admission.PermitPlace{}
 	}
 	return admission.PermitPlace{Index: binary.BigEndian.Uint64(key), Position: binary.BigEndian.Uint32(key[8:])}

@@ -46,11 +46,11 @@ func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 func (c Checker) lease(op *admission.Acquire) {
 	switch {
 	case op.Settle && !op.RateOnly:
-		c.Fail("settle", "goes with rate_only only")
+		c.Fail("settle", "requires rate_only; set rate_only or omit settle")
 	case op.RateOnly && !op.Settle && op.LockKey != "":
-		c.Fail("lock_key", "needs settle beside rate_only: nothing would hold the lock")
+		c.Fail("lock_key", "requires settle when rate_only is set; set settle or omit lock_key")
 	case op.RateOnly && !op.Settle && op.DedupeKey != "":
-		c.Fail("dedupe_key", "needs settle beside rate_only: nothing would say that the job is done")
+		c.Fail("dedupe_key", "requires settle when rate_only is set; set settle or omit dedupe_key")
 	}
 }
 
@@ -125,14 +125,14 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 	}
 	op.Miss = c.finding("result", in.GetResult())
 	if in.GetResult() != admitv1.Finding_FINDING_UNSPECIFIED && op.Outcome != admission.OutcomeDone {
-		c.Fail("result", "goes with outcome DONE only")
+		c.Fail("result", "requires outcome DONE, got %s; omit it or change the outcome", in.GetOutcome())
 	}
 	if op.Outcome != admission.OutcomeThrottled {
 		if in.GetRetryAfter() != nil {
-			c.Fail("retry_after", "goes with outcome THROTTLED only")
+			c.Fail("retry_after", "requires outcome THROTTLED, got %s; omit it or change the outcome", in.GetOutcome())
 		}
 		if in.GetBucket() != "" {
-			c.Fail("bucket", "goes with outcome THROTTLED only")
+			c.Fail("bucket", "requires outcome THROTTLED, got %s; omit it or change the outcome", in.GetOutcome())
 		}
 	}
 	return op
@@ -144,7 +144,7 @@ func (c Checker) finding(field string, f admitv1.Finding) (miss bool) {
 	case admitv1.Finding_FINDING_UNSPECIFIED, admitv1.Finding_FINDING_HIT, admitv1.Finding_FINDING_MISS:
 		return f == admitv1.Finding_FINDING_MISS
 	}
-	c.Fail(field, "is %d, which is not a Finding", int32(f))
+	c.Fail(field, "is %d, must be a value of the Finding enum", int32(f))
 	return false
 }
 
@@ -161,7 +161,7 @@ func (c Checker) outcome(field string, o admitv1.Outcome) admission.Outcome {
 	case admitv1.Outcome_OUTCOME_DEAD:
 		return admission.OutcomeDead
 	default:
-		c.Fail(field, "is %d, which is not an Outcome", int32(o))
+		c.Fail(field, "is %d, must be a value of the Outcome enum", int32(o))
 		return admission.OutcomeDone
 	}
 }

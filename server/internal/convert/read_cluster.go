@@ -34,11 +34,11 @@ func (c Checker) address(field, v string) string {
 	}
 	host, port, err := net.SplitHostPort(v)
 	if err != nil || host == "" || strings.ContainsFunc(host, notInHost) {
-		c.Fail(field, "is not host:port")
+		c.Fail(field, "is %q, must be host:port", v)
 		return ""
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		c.Fail(field, "has no port from 1 to 65535")
+		c.Fail(field, "is %q, must have a port from 1 to 65535", v)
 	}
 	return v
 }

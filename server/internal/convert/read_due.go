@@ -84,7 +84,7 @@ func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
 	if at := in.GetDueBefore(); at != nil {
 		l.Filter.DueBefore = c.wall("due_before", at)
 		if at.GetSeconds() == 0 && at.GetNanos() == 0 {
-			c.Fail("due_before", "must be after the start of 1970")
+			c.Fail("due_before", "is 1970-01-01T00:00:00Z, must be later; omit it to list all entries")
 		}
 	}
 	l.After = c.entryPage("page_token", in.GetPageToken(), l.Filter)

@@ -158,7 +158,7 @@ func ReadUpdateTenant(in *admitv1.UpdateTenantRequest) (*admission.UpdateTenant,
 	}
 	if len(in.GetClear()) == 0 {
 		if proto.Equal(in.GetTenant(), &admitv1.Tenant{Id: id}) {
-			c.Fail("tenant", "names no setting; set or clear at least one")
+			c.Fail("tenant", "has no settings; set or clear at least one")
 		}
 	} else if c.Count("clear", len(in.GetClear()), admission.MaxTenantKeys) {
 		for _, setting := range in.GetClear() {

@@ -69,7 +69,7 @@ func (c Checker) reason(field string, v admitv1.Reason) admission.Reason {
 			return of
 		}
 	}
-	c.Fail(field, "is no reason")
+	c.Fail(field, "is %d, must be a value of the Reason enum", int32(v))
 	return admission.ReasonNone
 }
 
@@ -77,7 +77,7 @@ func ReadExplain(in *admitv1.ExplainRequest) (*admission.ExplainQuery, error) {
 	c := NewChecker()
 	if in.GetPermit() != "" {
 		if in.GetKey() != "" {
-			c.Fail("permit", "goes without key")
+			c.Fail("permit", "cannot be combined with key; set only one")
 		}
 		return &admission.ExplainQuery{Permit: c.token("permit", in.GetPermit())}, c.Err()
 	}

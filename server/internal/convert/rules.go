@@ -63,7 +63,7 @@ func (c Checker) chars(field, v string, limit int, punctuation string) string {
 	}
 	for _, r := range v {
 		if !isAlphanumeric(r) && !contains(punctuation, r) {
-			c.Fail(field, "has %s; allowed are letters, digits and %s", strconv.QuoteRune(r), punctuation)
+			c.Fail(field, "%q contains %s; use only letters, digits and %s", v, strconv.QuoteRune(r), punctuation)
 			return ""
 		}
 	}
@@ -135,7 +135,7 @@ func (c Checker) duration(field string, d *durationpb.Duration, low, high, other
 		return otherwise
 	}
 	if err := d.CheckValid(); err != nil {
-		c.Fail(field, "is not a valid duration")
+		c.Fail(field, "is not a valid duration (seconds %d, nanos %d), must be from %s to %s", d.GetSeconds(), d.GetNanos(), low, high)
 		return otherwise
 	}
 	v := d.AsDuration()
@@ -157,7 +157,7 @@ var lastWall = time.Date(2261, 1, 1, 0, 0, 0, 0, time.UTC)
 // wall is a wall-clock time from 1970 to 9999.
 func (c Checker) wall(field string, ts *timestamppb.Timestamp) admission.Wall {
 	if ts.CheckValid() != nil || ts.GetSeconds() < 0 {
-		c.Fail(field, "must be a time from 1970 to 9999")
+		c.Fail(field, "has seconds %d and nanos %d, must be a valid time from 1970 to 9999", ts.GetSeconds(), ts.GetNanos())
 		return 0
 	}
 	at := ts.AsTime()
@@ -183,7 +183,7 @@ func (c Checker) token(field, v string) admission.Token {
 	}
 	t, err := admission.ParseToken(v)
 	if err != nil {
-		c.Fail(field, "is not a permit's token")
+		c.Fail(field, "is not a valid permit token; pass the token exactly as it was returned")
 	}
 	return t
 }

@@ -80,7 +80,7 @@ func New(refusal error) *Limiter {
 	l := &Limiter{
 		kinds: make(map[string]callKind),
 		refused: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "admit_calls_refused_total", Help: "Calls refused because too many were under way.",
+			Name: "admit_calls_refused_total", Help: "Calls rejected because too many were in flight.",
 		}),
 		refusal: refusal,
 	}
@@ -90,7 +90,7 @@ func New(refusal error) *Limiter {
 
 func (l *Limiter) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{l.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "admit_calls_open", Help: "Calls under way, a batch as several, those aside that wait for work or in line.",
+		Name: "admit_calls_open", Help: "Calls in flight, excluding long polls and queued requests. A batch counts as several calls.",
 	}, func() float64 {
 		l.sweep()
 		return float64(l.open.Load())
