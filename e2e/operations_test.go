@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -126,6 +127,8 @@ func (o *operator) enter(t *testing.T, c command) {
 	t.Helper()
 	o.shell.enter(t, o.here(c.text))
 	got, code := o.shell.finish(t)
+	// Progress lines appear only when the machine is slow.
+	got = slices.DeleteFunc(got, func(line string) bool { return strings.HasSuffix(line, "% so far") })
 	want := make([]string, len(c.want))
 	for i, line := range c.want {
 		want[i] = shape(o.here(line))

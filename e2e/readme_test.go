@@ -146,6 +146,9 @@ func (r *reader) tryNext(t *testing.T) {
 		if strings.HasPrefix(text, "grpcurl ") {
 			continue
 		}
+		if tried > 0 { // go run takes seconds, and once shows that it works
+			text = strings.Replace(text, "go run ./cmd/admitctl", "admitctl", 1)
+		}
 		r.shell.enter(t, text)
 		if got, code := r.shell.finish(t); code != 0 {
 			t.Errorf("%s\nended with code %d:\n%s", text, code, strings.Join(got, "\n"))
