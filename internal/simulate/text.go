@@ -36,7 +36,7 @@ func (p *PoolReport) write(w io.Writer) {
 	}
 	fmt.Fprintln(w)
 	if len(p.Held) > 0 {
-		fmt.Fprintf(w, "peak permits: %s\n", list(p.Held))
+		fmt.Fprintf(w, "peak held: %s\n", list(p.Held))
 	}
 	for _, b := range p.Buckets {
 		fmt.Fprintf(w, "bucket %s: %d tokens taken, %.4f of those available\n", b.Bucket, b.Taken, b.Use)
