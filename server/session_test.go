@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	spb "google.golang.org/genproto/googleapis/rpc/status"
@@ -291,21 +292,23 @@ func TestMessagesThatBreakALimit(t *testing.T) {
 		"the id of a call under way": {&admitv1alpha1.SessionRequest{Calls: taken}, "calls[1].id"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, store := startWithPolicy(t)
-			store.hold = holdWaits
-			s := h.session(t, soon(t))
-			s.send(waiting("acme"))
-			if err := s.stream.Send(c.msg); err != nil {
-				t.Fatal(err)
-			}
-			until(t, "the first call is in line", func() bool { return store.inLine() == 1 })
-			store.serve(t.Context(), 1)
-			if got := tell(t, s.end()); got.code != codes.InvalidArgument || got.fields != c.want {
-				t.Errorf("it ended with %+v", got)
-			}
-			if s.answers[1].GetAcquire() == nil || len(s.answers) != 1 {
-				t.Errorf("the answers are %v", s.answers)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				h, store := startWithPolicy(t)
+				store.hold = holdWaits
+				s := h.session(t, soon(t))
+				s.send(waiting("acme"))
+				if err := s.stream.Send(c.msg); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait() // both messages must be read while the first call is still open
+				store.serve(t.Context(), 1)
+				if got := tell(t, s.end()); got.code != codes.InvalidArgument || got.fields != c.want {
+					t.Errorf("it ended with %+v", got)
+				}
+				if s.answers[1].GetAcquire() == nil || len(s.answers) != 1 {
+					t.Errorf("the answers are %v", s.answers)
+				}
+			})
 		})
 	}
 }
