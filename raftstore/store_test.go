@@ -15,9 +15,10 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// Cluster tests mostly wait for timers, so the default of one per CPU is too few.
+	// Tests mostly wait for timers, so run several at once even on few CPUs. Many more
+	// would starve elections on a busy machine.
 	// The command line is parsed later and overrides this.
-	if err := flag.Set("test.parallel", "8"); err != nil {
+	if err := flag.Set("test.parallel", "4"); err != nil {
 		panic(err)
 	}
 	goleak.VerifyTestMain(m)
@@ -145,6 +146,7 @@ func testLogger(t testing.TB) *slog.Logger {
 }
 
 func TestStateOutlivesARestart(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	kept, released := n.mustAcquire("acme"), n.mustAcquire("acme")
@@ -165,6 +167,7 @@ func TestStateOutlivesARestart(t *testing.T) {
 }
 
 func TestRefusalsWriteNothing(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	for range 4 {
@@ -182,6 +185,7 @@ func TestRefusalsWriteNothing(t *testing.T) {
 
 // What refusals show of their pool is drawn anew with each log entry, and once it is old.
 func TestRefusalsShowThePoolAsItIs(t *testing.T) {
+	t.Parallel()
 	clk := clock.NewManual(noon)
 	n := startNode(t, Config{Dir: t.TempDir()}, clk)
 	n.applyPolicy(testPolicy())
@@ -204,6 +208,7 @@ func TestRefusalsShowThePoolAsItIs(t *testing.T) {
 }
 
 func TestDoKeepsTheOrderOfItsRequests(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	var reqs []Request
