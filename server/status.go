@@ -153,9 +153,9 @@ func coreStatus(e *admission.Error) *status.Status {
 	code := coreCode(e.Reason)
 	reason := admitv1.ErrorReason(admitv1.ErrorReason_value["ERROR_REASON_"+string(e.Reason)])
 	if code != codes.InvalidArgument || e.Field == "" {
-		return build(code, reason, e.Message, meta(e.Meta...))
+		return build(code, reason, e.Text(), meta(e.Meta...))
 	}
-	found := &convert.FieldError{Violations: []admission.Violation{{Field: e.Field, Message: e.Message}}}
+	found := &convert.FieldError{Violations: []admission.Violation{{Field: e.Field, Message: e.Text()}}}
 	return build(code, reason, found.Error(), meta(e.Meta...), badRequest(found.Violations))
 }
 
