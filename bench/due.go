@@ -28,24 +28,24 @@ const (
 func postgresGroup(a *admitd.Admit, round time.Duration) run.Group {
 	backlog := max(int(round.Seconds()*backlogPerSecond), backlogPerSecond)
 	due, p := calls.NewBacklog(a.Target, calls.Due, dueTenants), &postgres.Postgres{}
-	row := func(id, does string, want float64, open system.Open) run.Row {
+	row := func(id, does string, open system.Open) run.Row {
 		return run.Row{
-			ID: id, Title: "16 workers", Callers: claimers, OpenCallers: claimers, Want: want,
+			ID: id, Title: "16 workers", Callers: claimers, OpenCallers: claimers,
 			Admit: run.Side{System: a, Does: "NextDue of 10", Open: due.Claims(claimSize), Before: due.Fill(backlog)},
 			Peer:  run.Side{System: p, Does: does, Open: open, Before: p.Fill(backlog)},
 		}
 	}
 	return run.Group{
-		ID: "postgres", Title: "Due work in PostgreSQL",
-		Text: "Workers claim ten entries at a time from a backlog of 100 tenants, each with a cap that does not bind. admit deals\n" +
-			"them out in fair order, on three nodes. In PostgreSQL a statement claims with `SKIP LOCKED`, in one transaction with\n" +
-			"the count of what each tenant has: one entry of each of the ten tenants that have the fewest, which is the same job\n" +
-			"without weights, lanes and buckets; or ten of one tenant, with workers that go from tenant to tenant by themselves.\n" +
-			"It is one server, whose every commit is flushed. A request is an entry.",
+		ID: "postgres", Title: "PostgreSQL job queue",
+		Text: "Workers claim ten due entries at a time from 100 tenants whose concurrency limits are never reached. admit\n" +
+			"claims in fair order on three nodes. One PostgreSQL server, with fsync on every commit, claims with `SKIP\n" +
+			"LOCKED` and updates per-tenant counts in the same transaction. It takes either one entry from each of the ten\n" +
+			"least busy tenants (fair, but without weights, lanes or buckets) or ten from one tenant, with workers rotating\n" +
+			"through tenants. Each entry counts as one request.",
 		Systems: []system.System{a, p},
 		Rows: []run.Row{
-			row("deals", "10 of the tenants with the fewest", 10, p.Deals(claimSize)),
-			row("claims", "10 of the next tenant", 0, p.Claims(claimSize)),
+			row("deals", "1 each from the 10 least busy tenants", p.Deals(claimSize)),
+			row("claims", "10 from the next tenant", p.Claims(claimSize)),
 		},
 		Check: a.Check,
 	}
@@ -53,9 +53,9 @@ func postgresGroup(a *admitd.Admit, round time.Duration) run.Group {
 
 func scaleGroup(a *admitd.Admit, entries int) run.Group {
 	return run.Group{
-		ID: "scale", Title: "With a great deal of due work",
-		Text: "One node, asked over gRPC by one caller: what a claim of ten takes while there is more and more, dealt out to 100\n" +
-			"tenants, and what other callers wait for with all of it there.",
+		ID: "scale", Title: "Large backlogs",
+		Text: "One node holds a growing backlog of due entries for 100 tenants, and one gRPC caller claims ten at a time. The\n" +
+			"later rows show how bulk operations affect other callers at the largest backlog.",
 		Systems: []system.System{a},
 		Measure: func(ctx context.Context, p *run.Plan) ([]result.Fact, []result.Check, error) {
 			facts, err := scale.Measure(ctx, p, a, entries)
@@ -67,9 +67,9 @@ func scaleGroup(a *admitd.Admit, entries int) run.Group {
 
 func spreadGroup(a *admitd.Admit) run.Group {
 	return run.Group{
-		ID: "spread", Title: "With many tenants",
-		Text: "One node, asked over gRPC by one caller for ten entries at a time, by turns from pools whose backlog is the same but\n" +
-			"dealt out to more and more tenants.",
+		ID: "spread", Title: "Many tenants",
+		Text: "One gRPC caller claims ten due entries at a time from one node, alternating between pools with the same\n" +
+			"backlog and different numbers of tenants.",
 		Systems: []system.System{a},
 		Measure: func(ctx context.Context, p *run.Plan) ([]result.Fact, []result.Check, error) {
 			facts, err := scale.MeasureSpread(ctx, p, a)

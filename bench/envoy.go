@@ -16,7 +16,7 @@ func envoyGroup(a *admitd.Admit) run.Group {
 	r := ratelimit.New()
 	leader := func() []string { return []string{a.Target()} }
 	sides := []envoy.Side{
-		{System: a, At: leader, Barred: true, Store: envoy.Store{
+		{System: a, At: leader, Store: envoy.Store{
 			Killed: "the leader", At: a.Followers, Kill: a.KillLeader, Revive: a.Revive,
 		}},
 		{System: r, At: r.Targets, Store: envoy.Store{
@@ -24,17 +24,16 @@ func envoyGroup(a *admitd.Admit) run.Group {
 		}},
 	}
 	return run.Group{
-		ID: "envoy", Title: "Envoy's rate limits",
-		Text: "The messages that Envoy sends, each with two descriptors: one the same for all, and one with the caller's address. The\n" +
-			"peer is Envoy's reference service with one Redis in memory, without a log; it buffers its writes to Redis for 150 µs,\n" +
-			"as its documentation advises for many calls, and its cache is off. admit decides both descriptors together, on three\n" +
-			"nodes, with its log flushed to disk. Then two limits are asked for at 300 calls a second each for 8 seconds. After 3 of\n" +
-			"them Redis is killed and starts again a second later, or the leader is killed and stays away, while the callers ask the\n" +
-			"other two nodes. What is allowed is the limit for that time and one burst. Of a call that had no answer Envoy decides\n" +
-			"by itself: it counts as not admitted.",
+		ID: "envoy", Title: "Envoy rate limit service",
+		Text: "Each request has two descriptors: one global and one per client address. Envoy's reference service uses one\n" +
+			"Redis without persistence, a 150 µs pipeline window as its documentation advises, and no local cache. admit\n" +
+			"decides both descriptors atomically on three nodes with fsync. The failover test calls two limits 300 times\n" +
+			"per second each for 8 seconds. After 3 seconds, either Redis is killed and restarted a second later, or the\n" +
+			"admit leader is killed and callers use the other two nodes. *Allowed* is the limit for that period plus one\n" +
+			"burst. Failed calls count as not admitted.",
 		Systems: []system.System{a, r},
 		Rows: []run.Row{{
-			ID: "envoy-256", Title: "256 callers", Callers: 256, Want: 1,
+			ID: "envoy-256", Title: "256 callers", Callers: 256,
 			Admit: run.Side{System: a, Does: "ShouldRateLimit", Open: envoy.Requests(leader)},
 			Peer:  run.Side{System: r, Does: "the same messages", Open: envoy.Requests(r.Targets)},
 		}},

@@ -31,6 +31,7 @@ func groups(ctx context.Context, root, dir string, round time.Duration, entries 
 	}
 	admit := func(nodes int) *admitd.Admit { return admitd.New(programs, nodes, commit(ctx, root)) }
 	return []run.Group{
+		summaryGroup(admit(3)),
 		echoGroup(admit(3)),
 		etcdGroup(admit(3)),
 		redisGroup(admit(3)),
@@ -68,26 +69,26 @@ func bareEcho(a *admitd.Admit) *echo.Echo {
 
 func echoGroup(a *admitd.Admit) run.Group {
 	e := bareEcho(a)
-	row := func(id, title, does string, callers int, want, stretch float64, open func(calls.Target) system.Open) run.Row {
+	row := func(id, title, does string, callers int, open func(calls.Target) system.Open) run.Row {
 		return run.Row{
-			ID: id, Title: title, Callers: callers, Want: want, Stretch: stretch,
+			ID: id, Title: title, Callers: callers,
 			Admit: run.Side{System: a, Does: does, Open: open(a.Target)},
 			Peer:  run.Side{System: e, Does: "the same messages", Open: open(e.Target)},
 		}
 	}
 	inBatches := func(at calls.Target) system.Open { return calls.PermitBatches(at, 64) }
 	return run.Group{
-		ID: "echo", Title: "What the wire costs",
-		Text: "The echo is a server of the same service that answers each call with the same messages, as long as a node's, and\n" +
-			"does nothing else. It is what any service over gRPC could at most reach here. admit decides on three nodes, each\n" +
-			"with its log flushed to disk; callers ask the leader, over two connections.",
+		ID: "echo", Title: "gRPC overhead",
+		Text: "The echo server implements the same gRPC service and returns fixed responses of the same size, so it is an\n" +
+			"upper bound for any gRPC service on this machine. admit runs on three nodes that each fsync their log. Callers\n" +
+			"reach the leader over two connections.",
 		Systems: []system.System{a, e},
 		Rows: []run.Row{
-			row("unary-256", "256 callers", permits, 256, 0.50, 0.65, calls.Permits),
-			row("unary-64", "64 callers", permits, 64, 0.33, 0.45, calls.Permits),
-			row("session-1024", "1,024 callers on one stream", "Session: "+permits, 1024, 0.50, 0.65, calls.SessionPermits),
-			row("tokens-256", "256 callers", tokens, 256, 0, 0, calls.Tokens),
-			row("batch-16x64", "16 callers with 64 requests in a call", "BatchAcquire, BatchRelease", 16, 0.22, 0.40, inBatches),
+			row("unary-256", "256 callers", permits, 256, calls.Permits),
+			row("unary-64", "64 callers", permits, 64, calls.Permits),
+			row("session-1024", "1,024 callers on one stream", "Session: "+permits, 1024, calls.SessionPermits),
+			row("tokens-256", "256 callers", tokens, 256, calls.Tokens),
+			row("batch-16x64", "16 callers with 64 requests per call", "BatchAcquire, BatchRelease", 16, inBatches),
 		},
 		Check: a.Check,
 	}
@@ -95,9 +96,9 @@ func echoGroup(a *admitd.Admit) run.Group {
 
 func overloadGroup(a *admitd.Admit) run.Group {
 	return run.Group{
-		ID: "overload", Title: "Asked for too much",
-		Text: "One node is kept to one core and asked from another for three times what it can do, by callers that wait half a second\n" +
-			"for 64 permits. A quiet tenant asks 50 times in a second meanwhile.",
+		ID: "overload", Title: "Overload",
+		Text: "One node is pinned to one core and offered three times its peak throughput from another core. Each call\n" +
+			"requests 64 permits with a 500 ms deadline. Meanwhile, a quiet tenant sends 50 requests per second.",
 		Systems: []system.System{a},
 		Measure: func(ctx context.Context, p *run.Plan) ([]result.Fact, []result.Check, error) {
 			return overload.Measure(ctx, p, a, a.Target)

@@ -49,13 +49,13 @@ func mainError() error {
 		return servers[os.Args[2]](os.Args[3:])
 	}
 	var o options
-	flag.StringVar(&o.root, "root", "..", "the checkout of admit")
-	flag.IntVar(&o.rounds, "rounds", 5, "how often each figure is measured: odd")
-	flag.DurationVar(&o.round, "round", 5*time.Second, "how long a round takes")
-	flag.StringVar(&o.only, "only", "", "the groups to measure, or group/row, by commas (all)")
-	flag.IntVar(&o.entries, "entries", 10_000_000, "the most due entries, a power of ten; ten million take 6 GB")
-	flag.BoolVar(&o.report, "report", false, "measure nothing, write the page from the results")
-	flag.StringVar(&o.dir, "dir", "", "where the servers keep their data and logs (a directory that is removed)")
+	flag.StringVar(&o.root, "root", "..", "path to the admit repository")
+	flag.IntVar(&o.rounds, "rounds", 5, "rounds per measurement; must be odd")
+	flag.DurationVar(&o.round, "round", 5*time.Second, "duration of each round")
+	flag.StringVar(&o.only, "only", "", "comma-separated groups or group/row names (default: all)")
+	flag.IntVar(&o.entries, "entries", 10_000_000, "largest backlog, a power of ten; ten million entries need 6 GB")
+	flag.BoolVar(&o.report, "report", false, "regenerate the page from stored results without measuring")
+	flag.StringVar(&o.dir, "dir", "", "directory for server data and logs (default: temporary)")
 	flag.StringVar(&o.results, "results", results, "the directory of the results")
 	flag.StringVar(&o.page, "page", "../docs/benchmarks.md", "the page to write")
 	flag.Parse()
@@ -79,7 +79,7 @@ func (o options) run(ctx context.Context) error {
 		return fmt.Errorf("%d rounds: an odd number gives a median that was measured", o.rounds)
 	}
 	if strings.Contains(o.only, "/") && o.results == results {
-		return errors.New("one row takes the place of its group: name other -results, and another -page")
+		return errors.New("measuring one row would overwrite its group: set -results and -page to other paths")
 	}
 	this := machine.This()
 	if err := os.MkdirAll(o.results, 0o755); err != nil {

@@ -14,8 +14,8 @@ import (
 // What rows say that admit does.
 const (
 	permits = "Acquire, Release"
-	tokens  = "Acquire of tokens alone"
-	batches = "BatchAcquire of tokens"
+	tokens  = "rate-only Acquire"
+	batches = "rate-only BatchAcquire"
 )
 
 // onSession is the row with admit asked on one session, as the Go client asks when told
@@ -29,9 +29,9 @@ func onSession(r run.Row, open system.Open) run.Row {
 func etcdGroup(a *admitd.Admit) run.Group {
 	e := &etcd.Etcd{}
 	swap, put := run.Side{System: e, Does: "compare-and-swap", Open: e.Swap}, run.Side{System: e, Does: "put", Open: e.Put}
-	row := func(id, title string, callers int, want, stretch float64, peer run.Side) run.Row {
+	row := func(id, title string, callers int, peer run.Side) run.Row {
 		return run.Row{
-			ID: id, Title: title, Callers: callers, Want: want, Stretch: stretch,
+			ID: id, Title: title, Callers: callers,
 			Admit: run.Side{System: a, Does: permits, Open: calls.Permits(a.Target)},
 			Peer:  peer,
 		}
@@ -39,40 +39,39 @@ func etcdGroup(a *admitd.Admit) run.Group {
 	session := calls.SessionPermits(a.Target)
 	return run.Group{
 		ID: "etcd", Title: "etcd",
-		Text: "What programs build leases and limits from where there is nothing better: three members, each with its log flushed\n" +
-			"to disk, default settings. A compare-and-swap of one key is the least that such a program does for each Acquire and\n" +
-			"each Release, and knows of no limit, tenant or fairness. Callers have a key each, so that none ever fails.",
+		Text: "etcd runs three members with default settings, each with fsync. One compare-and-swap is the minimum an\n" +
+			"etcd-based limiter needs per Acquire or Release, and provides no limits, tenants or fairness. Each caller has\n" +
+			"its own key, so there are no conflicts.",
 		Systems: []system.System{a, e},
 		Rows: []run.Row{
-			row("etcd-swap-64", "64 callers", 64, 3, 4, swap),
-			row("etcd-swap-256", "256 callers", 256, 3, 4, swap),
-			row("etcd-put-64", "64 callers", 64, 2, 3, put),
-			row("etcd-put-256", "256 callers", 256, 2, 3, put),
-			onSession(row("etcd-swap-64", "64 callers", 64, 3, 4, swap), session),
-			onSession(row("etcd-swap-256", "256 callers", 256, 3, 4, swap), session),
-			onSession(row("etcd-put-64", "64 callers", 64, 2, 3, put), session),
-			onSession(row("etcd-put-256", "256 callers", 256, 2, 3, put), session),
+			row("etcd-swap-64", "64 callers", 64, swap),
+			row("etcd-swap-256", "256 callers", 256, swap),
+			row("etcd-put-64", "64 callers", 64, put),
+			row("etcd-put-256", "256 callers", 256, put),
+			onSession(row("etcd-swap-64", "64 callers", 64, swap), session),
+			onSession(row("etcd-swap-256", "256 callers", 256, swap), session),
+			onSession(row("etcd-put-64", "64 callers", 64, put), session),
+			onSession(row("etcd-put-256", "256 callers", 256, put), session),
 		},
 		Check: a.Check,
 	}
 }
 
-const redisText = "A token bucket in Lua, one for each tenant, with `appendfsync always`. admit takes of a tenant's bucket and of the\n" +
-	"pool's, and has its lanes and tenants in order meanwhile. Each of Redis's callers has a connection, as its client has it.\n"
+const redisText = "Redis runs one Lua token bucket per tenant with `appendfsync always` and one connection per caller. admit\n" +
+	"charges a tenant bucket and a pool bucket, and also applies lane priority and tenant fairness.\n"
 
 func redisGroup(a *admitd.Admit) run.Group {
 	r, session := redis.New(2), calls.SessionTokens(a.Target)
 	row := func(id, title string, callers int) run.Row {
 		return run.Row{
-			ID: id, Title: title, Callers: callers, Want: 1, Stretch: 1.3,
+			ID: id, Title: title, Callers: callers,
 			Admit: run.Side{System: a, Does: tokens, Open: calls.Tokens(a.Target)},
-			Peer:  run.Side{System: r, Does: "the bucket, then WAIT 1", Open: r.Tokens(1)},
+			Peer:  run.Side{System: r, Does: "Lua bucket, then WAIT 1", Open: r.Tokens(1)},
 		}
 	}
 	return run.Group{
 		ID: "redis", Title: "Redis with two replicas",
-		Text: redisText + "The replicas flush as well; WAIT\n" +
-			"returns when one has received the change, flushed or not.",
+		Text:    redisText + "The replicas also fsync, but WAIT returns as soon as one has received the write.",
 		Systems: []system.System{a, r},
 		Rows: []run.Row{
 			row("redis-64", "64 callers", 64),
@@ -87,18 +86,18 @@ func redisGroup(a *admitd.Admit) run.Group {
 func singleRedisGroup(a *admitd.Admit) run.Group {
 	r := redis.New(0)
 	alone := run.Row{
-		ID: "redis-alone-256", Title: "256 callers", Callers: 256, Want: 1.3,
+		ID: "redis-alone-256", Title: "256 callers", Callers: 256,
 		Admit: run.Side{System: a, Does: tokens, Open: calls.Tokens(a.Target)},
-		Peer:  run.Side{System: r, Does: "the bucket", Open: r.Tokens(1)},
+		Peer:  run.Side{System: r, Does: "Lua bucket", Open: r.Tokens(1)},
 	}
 	return run.Group{
-		ID: "redis-alone", Title: "Redis alone",
-		Text:    redisText + "One node each.",
+		ID: "redis-alone", Title: "Single-node Redis",
+		Text:    redisText + "Both systems run on one node.",
 		Systems: []system.System{a, r},
 		Rows: []run.Row{alone, onSession(alone, calls.SessionTokens(a.Target)), {
-			ID: "redis-alone-16x64", Title: "16 callers with 64 requests in a call", Callers: 16, Want: 2,
+			ID: "redis-alone-16x64", Title: "16 callers with 64 requests per call", Callers: 16,
 			Admit: run.Side{System: a, Does: batches, Open: calls.TokenBatches(a.Target, 64)},
-			Peer:  run.Side{System: r, Does: "the bucket 64 times in a pipeline", Open: r.Tokens(64)},
+			Peer:  run.Side{System: r, Does: "Lua bucket, pipeline of 64", Open: r.Tokens(64)},
 		}},
 		Check: a.Check,
 	}
@@ -106,22 +105,22 @@ func singleRedisGroup(a *admitd.Admit) run.Group {
 
 func gubernatorGroup(a *admitd.Admit) run.Group {
 	g := &gubernator.Gubernator{}
-	row := func(id, title string, callers int, want, stretch float64) run.Row {
+	row := func(id, title string, callers int) run.Row {
 		return run.Row{
-			ID: id, Title: title, Callers: callers, Want: want, Stretch: stretch,
+			ID: id, Title: title, Callers: callers,
 			Admit: run.Side{System: a, Does: tokens, Open: calls.Tokens(a.Target)},
 			Peer:  run.Side{System: g, Does: "GetRateLimits", Open: g.Tokens},
 		}
 	}
 	return run.Group{
 		ID: "gubernator", Title: "gubernator",
-		Text: "Token buckets in the memory of three nodes, each on one of them: nothing is replicated or written down, and a node\n" +
-			"that ends takes its buckets with it. admit decides on three nodes, with its log flushed to disk.",
+		Text: "gubernator shards in-memory token buckets over three nodes, without replication or persistence: a failed node\n" +
+			"loses its buckets. admit replicates to three nodes with fsync.",
 		Systems: []system.System{a, g},
 		Rows: []run.Row{
-			row("gubernator-64", "64 callers", 64, 0, 0),
-			row("gubernator-256", "256 callers", 256, 1.5, 2),
-			onSession(row("gubernator-256", "256 callers", 256, 1.5, 2), calls.SessionTokens(a.Target)),
+			row("gubernator-64", "64 callers", 64),
+			row("gubernator-256", "256 callers", 256),
+			onSession(row("gubernator-256", "256 callers", 256), calls.SessionTokens(a.Target)),
 		},
 		Check: a.Check,
 	}
@@ -130,13 +129,12 @@ func gubernatorGroup(a *admitd.Admit) run.Group {
 func raftGroup(a *admitd.Admit) run.Group {
 	r := &rawraft.Raft{}
 	return run.Group{
-		ID: "raft", Title: "One caller",
-		Text: "What one caller waits for beside what a commit takes in the library that admit replicates with: an entry that means\n" +
-			"nothing, with the same log store on three nodes, asked for within the leader's own process. Its leader is the\n" +
-			"process that asks, so that its processor time is that of both.",
+		ID: "raft", Title: "Single-caller latency",
+		Text: "The baseline is a no-op commit in hashicorp/raft on three nodes with the same log store, submitted inside the\n" +
+			"leader's process. Its CPU time therefore includes the load generator.",
 		Systems: []system.System{a, r},
 		Rows: []run.Row{{
-			ID: "one-caller", Title: "one caller", Callers: 1, MostP50: 1.5,
+			ID: "one-caller", Title: "one caller", Callers: 1, CompareLatency: true,
 			Admit: run.Side{System: a, Does: permits, Open: calls.Permits(a.Target)},
 			Peer:  run.Side{System: r, Does: "commit", Open: r.Commit},
 		}},

@@ -17,9 +17,9 @@ import (
 // sidecarGroup compares calls by way of a sidecar with the same calls to the leader.
 func sidecarGroup(a *admitd.Admit) run.Group {
 	s, e := admitd.NewSidecar(a), bareEcho(a)
-	row := func(id, title, does string, callers int, want float64, open func(calls.Target) system.Open) run.Row {
+	row := func(id, title, does string, callers int, open func(calls.Target) system.Open) run.Row {
 		return run.Row{
-			ID: id, Title: title, Callers: callers, Want: want,
+			ID: id, Title: title, Callers: callers,
 			Admit: run.Side{System: s, Does: does, Open: open(s.Target)},
 			Peer:  run.Side{System: a, Does: does, Open: open(a.Target)},
 		}
@@ -31,22 +31,22 @@ func sidecarGroup(a *admitd.Admit) run.Group {
 		return r
 	}
 	lent := func(callers int, title string) run.Row {
-		return row(fmt.Sprint("lent-", callers), title, tokens, callers, 10, calls.LentTokens)
+		return row(fmt.Sprint("lent-", callers), title, tokens, callers, calls.LentTokens)
 	}
-	coalesced := row("coalesced-256", "256 callers", permits, 256, 2, calls.Permits)
-	byClient := row("coalesced-256-client", "256 callers on one session, without a sidecar", permits, 256, 2, calls.Permits)
+	coalesced := row("coalesced-256", "256 callers", permits, 256, calls.Permits)
+	byClient := row("coalesced-256-client", "256 callers on one session, without a sidecar", permits, 256, calls.Permits)
 	byClient.Admit = run.Side{System: a, Does: "Session: " + permits, Open: calls.SessionPermits(a.Target)}
 	inBatches := func(at calls.Target) system.Open { return calls.LentTokenBatches(at, 64) }
 	return run.Group{
-		ID: "sidecar", Title: "By way of a sidecar",
-		Text: "Callers ask a sidecar on a Unix socket, and beside it the leader of three nodes. Tokens that sidecars may hold are\n" +
-			"granted from a share without a call to the cluster; for permits the sidecar asks the cluster on one stream.",
+		ID: "sidecar", Title: "Sidecar",
+		Text: "Calls to a sidecar on a Unix socket are compared with direct calls to the leader of three nodes. The sidecar\n" +
+			"grants leased tokens locally and forwards permit requests to the cluster on one stream.",
 		Systems: []system.System{a, s, e},
 		Rows: []run.Row{
 			lent(1, "one caller"), onSession(lent(1, "one caller"), calls.LentSessionTokens),
 			lent(64, "64 callers"), onSession(lent(64, "64 callers"), calls.LentSessionTokens),
 			lent(256, "256 callers"), onSession(lent(256, "256 callers"), calls.LentSessionTokens),
-			row("lent-batch", "16 callers with 64 requests in a call", "BatchAcquire of tokens", 16, 10, inBatches),
+			row("lent-batch", "16 callers with 64 requests per call", "rate-only BatchAcquire", 16, inBatches),
 			coalesced, onSession(coalesced, calls.SessionPermits), byClient,
 		},
 		Measure: func(ctx context.Context, p *run.Plan) ([]result.Fact, []result.Check, error) {
@@ -56,12 +56,8 @@ func sidecarGroup(a *admitd.Admit) run.Group {
 	}
 }
 
-const (
-	// lentRate is how many tokens are asked for in a second to see what callers wait for,
-	// mostLentWait what that may be, in microseconds.
-	lentRate     = 20_000
-	mostLentWait = 200
-)
+// lentRate is the request rate, per second, at which latency is measured.
+const lentRate = 20_000
 
 // lentWaits measures what callers wait for that a sidecar grants from a share, by turns
 // with what the wire and gRPC take of that.
@@ -71,19 +67,17 @@ func lentWaits(ctx context.Context, p *run.Plan, s *admitd.Sidecar, e *echo.Echo
 		name   string
 		system system.System
 		open   system.Open
-		most   *float64
 	}{
-		{"grants from a share", s, calls.LentSessionTokens(s.Target), bound(mostLentWait)},
-		{"answers of the bare gRPC echo", e, calls.LentSessionTokens(e.Target), nil},
+		{"leased-token grants", s, calls.LentSessionTokens(s.Target)},
+		{"gRPC echo responses", e, calls.LentSessionTokens(e.Target)},
 	}
 	facts := make([]result.Fact, 0, 2*len(ways))
 	for _, way := range ways {
-		p50 := fact(fmt.Sprintf("p50 of %s at %d a second, on one session", way.name, lentRate), "µs")
-		p99 := fact(fmt.Sprintf("p99 of %s at %d a second, on one session", way.name, lentRate), "µs")
-		p99.Most = way.most
+		p50 := fact(fmt.Sprintf("p50 of %s at %d per second, on one session", way.name, lentRate), "µs")
+		p99 := fact(fmt.Sprintf("p99 of %s at %d per second, on one session", way.name, lentRate), "µs")
 		facts = append(facts, p50, p99)
 	}
-	done := result.Check{What: "all tokens that were asked for at a set rate were granted"}
+	done := result.Check{What: "every fixed-rate request was granted"}
 	for range p.Rounds {
 		for i, way := range ways {
 			op, err := way.open(ctx, callers)

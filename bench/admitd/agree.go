@@ -49,7 +49,7 @@ func (a *Admit) Check(ctx context.Context) []result.Check {
 // CheckDecisions says whether all members have decided the same, and whether more was
 // given out than there is.
 func (a *Admit) CheckDecisions(ctx context.Context) []result.Check {
-	agree := result.Check{What: a.Name() + ": all members have applied the same entries with the same decisions"}
+	agree := result.Check{What: a.Name() + ": all nodes made identical decisions"}
 	if err := a.agree(ctx); err != nil {
 		agree.Wrong = err.Error()
 	}
@@ -62,7 +62,7 @@ func (a *Admit) CheckDecisions(ctx context.Context) []result.Check {
 
 // CheckLeader says whether the node that led when they started led until now.
 func (a *Admit) CheckLeader(ctx context.Context) result.Check {
-	led := result.Check{What: a.Name() + ": the same node led all the time"}
+	led := result.Check{What: a.Name() + ": the leader did not change"}
 	if err := a.led(ctx); err != nil {
 		led.Wrong = err.Error()
 	}

@@ -47,14 +47,11 @@ func TestOnlyAnswersAreAdmitted(t *testing.T) {
 	rounds := []killed{
 		{{Requests: 450, Calls: 900, Failed: 100, Elapsed: 8 * time.Second}, {Requests: 1002, Calls: 1000, Elapsed: 7200 * time.Millisecond}},
 	}
-	side := Side{System: admitd.New(admitd.Programs{}, 3, ""), Store: Store{Killed: "the leader"}, Barred: true}
+	side := Side{System: admitd.New(admitd.Programs{}, 3, ""), Store: Store{Killed: "the leader"}}
 	facts := side.report(rounds)
 	for i, want := range []float64{0.5, 2, 5} {
 		if got := facts[i].Rounds[0]; got != want {
 			t.Errorf("%s: %v, want %v", facts[i].What, got, want)
 		}
-	}
-	if facts[0].Most == nil || facts[2].Most != nil {
-		t.Error("what is admitted has no bar, or what failed has one")
 	}
 }

@@ -19,8 +19,8 @@ type limit struct {
 }
 
 var limits = []limit{
-	{key: "second", per: "a second", tokens: 100, period: time.Second},
-	{key: "hour", per: "an hour", tokens: 500, period: time.Hour},
+	{key: "second", per: "per second", tokens: 100, period: time.Second},
+	{key: "hour", per: "per hour", tokens: 500, period: time.Hour},
 }
 
 const (

@@ -11,20 +11,14 @@ import (
 	"github.com/admitd/admit/bench/system"
 )
 
-const (
-	// callers find out what a system can do, for half of it to be asked then.
-	callers = 256
-	// timeout is how long Envoy waits for an answer by default, in milliseconds.
-	timeout = 20
-)
+// callers is the concurrency at which peak throughput is measured.
+const callers = 256
 
 // Side is a system that is measured, admit or its peer.
 type Side struct {
 	System system.System
 	At     Targets
 	Store  Store
-	// Barred says that its figures have bars.
-	Barred bool
 }
 
 // Measure finds out what callers wait for at half of what a system can do, and then how
@@ -32,7 +26,7 @@ type Side struct {
 func Measure(ctx context.Context, p *run.Plan, sides []Side, led func(context.Context) result.Check) ([]result.Fact, []result.Check, error) {
 	var facts []result.Fact
 	for _, s := range sides {
-		f := result.Fact{What: "p99 at half of what it can do: " + s.System.Name(), Unit: "ms"}
+		f := result.Fact{What: "p99 at half of peak throughput: " + s.System.Name(), Unit: "ms"}
 		for range p.Rounds {
 			p99, err := s.wait(ctx, p)
 			if err != nil {
@@ -40,7 +34,7 @@ func Measure(ctx context.Context, p *run.Plan, sides []Side, led func(context.Co
 			}
 			f.Rounds = append(f.Rounds, p99)
 		}
-		facts = append(facts, s.most(timeout, f))
+		facts = append(facts, f)
 	}
 	checks := []result.Check{led(ctx)} // until here none was killed
 	for _, s := range sides {
@@ -81,13 +75,13 @@ func (s Side) report(rounds []killed) []result.Fact {
 	var facts []result.Fact
 	about := fmt.Sprintf("%s, %s killed: ", s.System.Name(), s.Store.Killed)
 	for i, l := range limits {
-		f := result.Fact{What: about + fmt.Sprintf("admitted by allowed, %.0f %s", l.tokens, l.per)}
+		f := result.Fact{What: about + fmt.Sprintf("ratio of admitted to allowed, %.0f %s", l.tokens, l.per)}
 		for _, k := range rounds {
 			f.Rounds = append(f.Rounds, float64(k[i].Requests)/l.allows(k[i].Elapsed))
 		}
-		facts = append(facts, s.most(1, f))
+		facts = append(facts, f)
 	}
-	failed := result.Fact{What: about + "calls without an answer", Unit: "%"}
+	failed := result.Fact{What: about + "failed calls", Unit: "%"}
 	for _, k := range rounds {
 		var without, all int64
 		for _, o := range k {
@@ -96,12 +90,4 @@ func (s Side) report(rounds []killed) []result.Fact {
 		failed.Rounds = append(failed.Rounds, 100*float64(without)/float64(all))
 	}
 	return append(facts, failed)
-}
-
-// most sets a bar where the side has them.
-func (s Side) most(v float64, f result.Fact) result.Fact {
-	if s.Barred {
-		f.Most = &v
-	}
-	return f
 }

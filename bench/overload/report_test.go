@@ -15,11 +15,11 @@ func TestRoundsAreComparedWithTheirOwnPeak(t *testing.T) {
 	}
 	facts := report(rounds)
 	for what, want := range map[string][2]float64{
-		"offered, by that":                                     {3, 2.5},
-		"done of it, by that":                                  {0.95, 0.5},
-		"Releases refused for overload":                        {0, 2},
-		"the same beside what is offered, by that":             {1.5, 4},
-		"until the quiet tenant's calls are as fast as before": {1, 7},
+		"offered load, relative to peak":                      {3, 2.5},
+		"goodput, relative to peak":                           {0.95, 0.5},
+		"Releases refused for overload":                       {0, 2},
+		"quiet tenant's p99 under overload, relative to peak": {1.5, 4},
+		"time for the quiet tenant's latency to recover":      {1, 7},
 	} {
 		if got := figures(facts, what); len(got) != 2 || got[0] != want[0] || got[1] != want[1] {
 			t.Errorf("%s: %v, want %v", what, got, want)

@@ -40,7 +40,7 @@ type Postgres struct {
 	processes system.Processes
 }
 
-func (p *Postgres) Name() string     { return "PostgreSQL, alone" }
+func (p *Postgres) Name() string     { return "PostgreSQL, one node" }
 func (p *Postgres) Version() string  { return p.version }
 func (p *Postgres) Processes() []int { return p.processes.IDs() }
 func (p *Postgres) Stop() error      { return p.processes.Stop() }

@@ -37,7 +37,7 @@ func NewInMemory() *Redis { return &Redis{inMemory: true} }
 
 func (r *Redis) Name() string {
 	if r.replicas == 0 {
-		return "Redis, alone"
+		return "Redis, one node"
 	}
 	return fmt.Sprintf("Redis, %d replicas", r.replicas)
 }

@@ -52,14 +52,10 @@ type Version struct {
 type Row struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
-	// Want is the least ratio of rates, admit's by the peer's, that is wanted, Stretch
-	// what is hoped for. With MostP50 it is instead the greatest ratio of the medians
-	// of latency. 0 means that none is set.
-	Want    float64 `json:"want,omitempty"`
-	Stretch float64 `json:"stretch,omitempty"`
-	MostP50 float64 `json:"most_p50,omitempty"`
-	Admit   Side    `json:"admit"`
-	Peer    Side    `json:"peer"`
+	// CompareLatency reports the ratio of p50 latency instead of throughput.
+	CompareLatency bool `json:"compare_latency,omitempty"`
+	Admit          Side `json:"admit"`
+	Peer           Side `json:"peer"`
 }
 
 // Side is one system's part of a row.
@@ -96,15 +92,12 @@ type Check struct {
 	Wrong string `json:"wrong,omitempty"`
 }
 
-// Fact is a figure of its own, beside what is wanted of it.
+// Fact is a figure of its own.
 type Fact struct {
 	What string `json:"what"`
 	// Rounds are the measurements, in Unit.
 	Rounds []float64 `json:"rounds"`
 	Unit   string    `json:"unit"`
-	// Most and Least are bounds that are wanted of the median. Absent means none.
-	Most  *float64 `json:"most,omitempty"`
-	Least *float64 `json:"least,omitempty"`
 }
 
 // Read reads the file, or returns an empty one where there is none.

@@ -47,7 +47,7 @@ func TestFileKeepsGroups(t *testing.T) {
 	f.Machine = machine.Machine{CPU: "some CPU", Cores: 2}
 	f.Put(Group{ID: "a", Rounds: 1})
 	f.Put(Group{ID: "b", Rounds: 3, Flush: machine.Flush{P50: time.Millisecond}})
-	f.Put(Group{ID: "a", Rounds: 5, Rows: []Row{{ID: "r", Want: 0.5, Admit: Side{Closed: []Sample{{Requests: 1, Failure: "no"}}}}}})
+	f.Put(Group{ID: "a", Rounds: 5, Rows: []Row{{ID: "r", Admit: Side{Closed: []Sample{{Requests: 1, Failure: "no"}}}}}})
 	if err := f.Write(path); err != nil {
 		t.Fatal(err)
 	}

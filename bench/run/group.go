@@ -27,9 +27,9 @@ type Row struct {
 	// OpenCallers is how many calls can be under way at half the rate. 0 means Callers,
 	// or 256 where that is more.
 	OpenCallers int
-	// Want, Stretch and MostP50 are as in result.Row.
-	Want, Stretch, MostP50 float64
-	Admit, Peer            Side
+	// CompareLatency is as in result.Row.
+	CompareLatency bool
+	Admit, Peer    Side
 }
 
 // Side is what a row asks of one system.

@@ -119,7 +119,7 @@ func answered(rows []result.Row) result.Check {
 // row measures both sides by turns, each first in every other round: what they can
 // do, and then what callers wait for at half of that.
 func (p *Plan) row(ctx context.Context, r Row) (result.Row, error) {
-	res := result.Row{ID: r.ID, Title: r.Title, Want: r.Want, Stretch: r.Stretch, MostP50: r.MostP50}
+	res := result.Row{ID: r.ID, Title: r.Title, CompareLatency: r.CompareLatency}
 	sides := []*turn{{Side: r.Admit, res: &res.Admit}, {Side: r.Peer, res: &res.Peer}}
 	for _, t := range sides {
 		t.res.System, t.res.Does = t.System.Name(), t.Does

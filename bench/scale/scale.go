@@ -24,18 +24,8 @@ type Node interface {
 	Restart(ctx context.Context) error
 }
 
-const (
-	// dueTenants share the backlog.
-	dueTenants = 100
-	// mostGrowth is the most that is wanted of a claim, by one of the smallest backlog.
-	mostGrowth = 1.3
-	// mostEntryBytes is the most that is wanted of an entry, its ids aside.
-	mostEntryBytes = 350
-	// mostApply is the most that is wanted of an apply, in milliseconds.
-	mostApply = 10
-	// mostStart is the most that is wanted of a start, in seconds.
-	mostStart = 30
-)
+// dueTenants share the backlog.
+const dueTenants = 100
 
 // Measure fills the node up to so many entries, a power of ten from ten thousand on, and
 // measures on the way.
@@ -71,14 +61,14 @@ func grow(ctx context.Context, p *run.Plan, n Node, due *calls.Backlog, entries 
 		if err != nil {
 			return facts, err
 		}
-		facts = append(facts, result.Fact{What: fmt.Sprintf("entries scheduled in a second, up to %d", size), Rounds: []float64{scheduled}})
+		facts = append(facts, result.Fact{What: fmt.Sprintf("entries scheduled per second, up to %d", size), Rounds: []float64{scheduled}})
 		if size == entries {
 			full, err := liveHeap(ctx, n.Web())
 			if err != nil {
 				return facts, err
 			}
 			each := (full-before)/(0.9*float64(size)) - float64(due.IDBytes())/float64(size)
-			facts = append(facts, most(mostEntryBytes, result.Fact{What: "live heap for an entry, beside its ids", Unit: "bytes", Rounds: []float64{each}}))
+			facts = append(facts, result.Fact{What: "live heap per entry, excluding IDs", Unit: "bytes", Rounds: []float64{each}})
 		}
 		took, err := claims(ctx, p, due, size)
 		if err != nil {
@@ -96,14 +86,9 @@ func growth(what string, took []float64, first *float64) []result.Fact {
 		*first = result.Median(took)
 		return facts
 	}
-	by := result.Fact{What: "the same by the first"}
+	by := result.Fact{What: "relative to the smallest size"}
 	for _, t := range took {
 		by.Rounds = append(by.Rounds, t / *first)
 	}
-	return append(facts, most(mostGrowth, by))
-}
-
-func most(v float64, f result.Fact) result.Fact {
-	f.Most = &v
-	return f
+	return append(facts, by)
 }

@@ -21,10 +21,10 @@ const snapshotLimit = 5 * time.Minute
 // with what they wait for else, and how long it takes to start from that snapshot. A
 // node leaves time between two snapshots, but not after a start.
 func snapshots(ctx context.Context, p *run.Plan, n Node, entries int) ([]result.Fact, error) {
-	alone := result.Fact{What: "the usual p99, for as long as a snapshot takes", Unit: "ms"}
-	during := most(mostStall, result.Fact{What: "p99 while a snapshot is written, by the usual"})
-	took := result.Fact{What: "a snapshot takes", Unit: "s"}
-	starts := most(mostStart, result.Fact{What: fmt.Sprintf("stop and start with %d entries", entries), Unit: "s"})
+	alone := result.Fact{What: "baseline p99 over the length of a snapshot", Unit: "ms"}
+	during := result.Fact{What: "p99 while a snapshot is written, relative to baseline"}
+	took := result.Fact{What: "snapshot duration", Unit: "s"}
+	starts := result.Fact{What: fmt.Sprintf("restart from a fresh snapshot with %d entries", entries), Unit: "s"}
 	applies := applyFact()
 	if err := n.Restart(ctx); err != nil {
 		return nil, fmt.Errorf("start again: %w", err)

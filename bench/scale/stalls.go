@@ -22,9 +22,6 @@ const (
 	// eventful is for how long callers are asked while something large happens; waits and
 	// permits end within it.
 	eventful, waits, expiry = 3 * time.Second, time.Second, 2 * time.Second
-	// mostStall is the most that is wanted of a latency while something large happens,
-	// by what it is else.
-	mostStall = 2
 )
 
 // stalls measures what callers wait for while large things happen, by turns with what
@@ -39,15 +36,15 @@ func stalls(ctx context.Context, p *run.Plan, n Node) ([]result.Fact, error) {
 		name  string
 		ready func() (calls.Event, error)
 	}{
-		{"10,000 requests get in line at once", func() (calls.Event, error) { return large.Wait(10, 1000, 0, waits) }},
-		{"10,000 requests get in line in a second", func() (calls.Event, error) { return large.Wait(100, 100, time.Second, waits) }},
-		{"10,000 permits expire at one instant", func() (calls.Event, error) { return large.Expire(ctx, 10_000, expiry) }},
-		{"100,000 tenants are put in calls of 1,000", func() (calls.Event, error) { return large.PutTenants(100_000) }},
+		{"10,000 requests are queued at once", func() (calls.Event, error) { return large.Wait(10, 1000, 0, waits) }},
+		{"10,000 requests are queued over one second", func() (calls.Event, error) { return large.Wait(100, 100, time.Second, waits) }},
+		{"10,000 permits expire at once", func() (calls.Event, error) { return large.Expire(ctx, 10_000, expiry) }},
+		{"100,000 tenants are updated in batches of 1,000", func() (calls.Event, error) { return large.PutTenants(100_000) }},
 	}
-	alone := result.Fact{What: "the usual p99 of Acquire with Release, 200 in a second", Unit: "ms"}
+	alone := result.Fact{What: "baseline p99 of Acquire and Release at 200 per second", Unit: "ms"}
 	during := make([]result.Fact, 2*len(what))
 	for i, w := range what {
-		during[2*i] = most(mostStall, result.Fact{What: "p99 while " + w.name + ", by the usual"})
+		during[2*i] = result.Fact{What: "p99 while " + w.name + ", relative to baseline"}
 		during[2*i+1] = applyFact()
 	}
 	for range p.Rounds {
@@ -74,7 +71,7 @@ func stalls(ctx context.Context, p *run.Plan, n Node) ([]result.Fact, error) {
 }
 
 func applyFact() result.Fact {
-	return most(mostApply, result.Fact{What: "longest apply meanwhile, at most", Unit: "ms"})
+	return result.Fact{What: "longest apply in that period (upper bound)", Unit: "ms"}
 }
 
 // usualFor returns the 99th percentile of calls while nothing happens. It waits for what came

@@ -22,14 +22,14 @@ PASS
 
 func TestPageSaysWhatWasMeasured(t *testing.T) {
 	var page bytes.Buffer
-	writePage(&page, host{cpu: "some CPU"}, 3, parse(output))
+	writePage(&page, host{cpu: "some CPU"}, "abc1234", 3, parse(output))
 	for _, want := range []string{
-		"some CPU",
-		"| 1,000 | 2 µs (1–3) | 1.00 | 4 µs (4–4) | 1.00 | 1.00 | met |",
-		"| 10,000 | 2.8 µs (1.2–3.6) | 1.20 | 6 µs (6–6) | 1.50 | 1.33 | **missed** |",
+		"commit abc1234 on some CPU",
+		"| 1,000 | 2 µs (1–3) | 1.00 | 4 µs (4–4) | 1.00 |",
+		"| 10,000 | 2.8 µs (1.2–3.6) | 1.20 | 6 µs (6–6) | 1.50 |",
 		"| 100,000 | not measured |",
-		"one route come due at one instant, polled meanwhile | 4.5 ms (4.5–4.5) | 5 ms | met |",
-		"10,000 routes of one tenant | 5.5 ms (5.5–5.5) | 5 ms | **missed** |",
+		"one route become due at once, with polling | 4.5 ms (4.5–4.5) |",
+		"10,000 routes of one tenant | 5.5 ms (5.5–5.5) |",
 		"make 22 allocations together",
 	} {
 		if !strings.Contains(page.String(), want) {

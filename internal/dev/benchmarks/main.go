@@ -48,8 +48,17 @@ func run(out string, rounds int, skip string) error {
 		return err
 	}
 	var page bytes.Buffer
-	writePage(&page, m, rounds, append(cost, long...))
+	writePage(&page, m, commit(), rounds, append(cost, long...))
 	return pagepart.Write(out, "core", page.Bytes())
+}
+
+// commit identifies the code that was measured.
+func commit() string {
+	out, err := exec.Command("git", "describe", "--always", "--dirty").Output()
+	if err != nil {
+		return "unknown"
+	}
+	return strings.TrimSpace(string(out))
 }
 
 // figure is one benchmark's measurements of one unit.
