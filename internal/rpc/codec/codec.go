@@ -20,7 +20,8 @@ type frequent interface {
 
 type server struct{ encoding.CodecV2 }
 
-// ForServer returns the codec of who is asked by anybody.
+// ForServer returns the codec for servers. It decodes by reflection, because the generated
+// decoders accept invalid UTF-8.
 func ForServer() encoding.CodecV2 { return server{encoding.GetCodecV2(proto.Name)} }
 
 type client struct{ server }
@@ -43,13 +44,6 @@ func (c server) Marshal(v any) (mem.BufferSlice, error) {
 		return nil, fmt.Errorf("encode %T: %w", v, err)
 	}
 	return mem.BufferSlice{mem.NewBuffer(buf, pool)}, nil
-}
-
-func (c server) Unmarshal(data mem.BufferSlice, v any) error {
-	if decodeRequest(v, func(m frequent) error { return decode(data, m) }) {
-		return nil
-	}
-	return c.CodecV2.Unmarshal(data, v) // which also says what is wrong
 }
 
 func (c client) Unmarshal(data mem.BufferSlice, v any) error {
