@@ -1,7 +1,6 @@
 package format
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -54,19 +53,17 @@ func DecodeCommand(index uint64, b []byte) (admission.Entry, Stamp, error) {
 		return admission.Entry{}, Stamp{}, err
 	}
 	var c storagev1.Command
-	ops, rest, err := splitFields(payload, opsField)
-	if err := cmp.Or(err, decodeInto(rest, &c)); err != nil {
-		return admission.Entry{}, Stamp{}, err
+	if err := c.UnmarshalVT(payload); err != nil {
+		return admission.Entry{}, Stamp{}, fmt.Errorf("%w: decode command: %w", ErrCorrupt, err)
 	}
 	e := admission.Entry{
 		Index: index,
 		T:     admission.Instant(c.T),
 		W:     admission.Wall(c.W),
-		Ops:   make([]admission.Op, len(ops)),
+		Ops:   make([]admission.Op, len(c.Ops)),
 	}
-	var d opDecoder
-	for i, op := range ops {
-		if e.Ops[i], err = d.decode(op); err != nil {
+	for i, op := range c.Ops {
+		if e.Ops[i], err = opFromStorage(op); err != nil {
 			return admission.Entry{}, Stamp{}, fmt.Errorf("operation %d: %w", i, err)
 		}
 	}
@@ -82,9 +79,26 @@ func checkToStorage(c Check) *storagev1.Check {
 
 func checkFromStorage(m *storagev1.Check) Check { return Check{m.GetIndex(), m.GetDigest()} }
 
-// opToStorage is for the operations that AppendOp does not encode itself.
+// AppendOp appends op in its log encoding.
+func AppendOp(b []byte, op admission.Op) ([]byte, error) {
+	m, err := opToStorage(op)
+	if err == nil {
+		b, err = appendMessage(b, m, m.SizeVT())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("encode %T: %w", op, err)
+	}
+	return b, nil
+}
+
 func opToStorage(op admission.Op) (*storagev1.Op, error) {
 	switch op := op.(type) {
+	case *admission.Acquire:
+		return &storagev1.Op{Kind: &storagev1.Op_Acquire{Acquire: acquireToStorage(op)}}, nil
+	case *admission.Release:
+		return &storagev1.Op{Kind: &storagev1.Op_Release{Release: releaseToStorage(op)}}, nil
+	case *admission.PutTenants:
+		return &storagev1.Op{Kind: &storagev1.Op_PutTenants{PutTenants: putTenantsToStorage(op)}}, nil
 	case *admission.Take:
 		return &storagev1.Op{Kind: &storagev1.Op_Take{Take: takeToStorage(op)}}, nil
 	case *admission.LeaseShare:
@@ -131,6 +145,12 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 
 func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 	switch k := m.Kind.(type) {
+	case *storagev1.Op_Acquire:
+		return acquireFromStorage(k.Acquire), nil
+	case *storagev1.Op_Release:
+		return releaseFromStorage(k.Release), nil
+	case *storagev1.Op_PutTenants:
+		return putTenantsFromStorage(k.PutTenants), nil
 	case *storagev1.Op_Take:
 		return takeFromStorage(k.Take), nil
 	case *storagev1.Op_LeaseShare:

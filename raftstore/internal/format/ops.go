@@ -62,6 +62,22 @@ func releaseFromStorage(m *storagev1.Release) *admission.Release {
 	}
 }
 
+func putTenantsToStorage(p *admission.PutTenants) *storagev1.PutTenants {
+	m := &storagev1.PutTenants{Pool: p.Pool, Rows: make([]*storagev1.TenantPut, len(p.Rows))}
+	for i := range p.Rows {
+		m.Rows[i] = &storagev1.TenantPut{Tenant: tenantToStorage(&p.Rows[i].Tenant), Remove: p.Rows[i].Remove}
+	}
+	return m
+}
+
+func putTenantsFromStorage(m *storagev1.PutTenants) *admission.PutTenants {
+	p := &admission.PutTenants{Pool: m.GetPool(), Rows: make([]admission.TenantPut, len(m.GetRows()))}
+	for i, row := range m.GetRows() {
+		p.Rows[i] = admission.TenantPut{Tenant: tenantFromStorage(row.GetTenant()), Remove: row.GetRemove()}
+	}
+	return p
+}
+
 func takeToStorage(t *admission.Take) *storagev1.Take {
 	m := &storagev1.Take{Pool: t.Pool, Parts: make([]*storagev1.TakePart, len(t.Parts))}
 	for i := range t.Parts {
