@@ -33,7 +33,8 @@ func randomID() uint64 {
 
 // run proposes what is queued until quit is closed. An entry is sealed when there is
 // something for it and the last one is applied: meanwhile the next fills, so entries
-// grow with the load.
+// grow with the load. A second entry in flight would make entries smaller and cost more
+// CPU time per request.
 func (t *term) run(quit <-chan struct{}) {
 	free := true
 	tick := t.s.clk.NewTimer(t.tickIn(clock.Reading{}))
