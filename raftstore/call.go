@@ -12,7 +12,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/raftstore/internal/format"
 )
 
@@ -157,7 +156,6 @@ const (
 
 // newCall encodes what is to be proposed: the requests that have no answer yet.
 func newCall(ctx context.Context, reqs []Request, answers []Answer) (*call, error) {
-	defer bulk.Items(len(reqs)).End()
 	c := &call{done: make(chan struct{})}
 	return c, c.init(ctx, reqs, answers)
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/internal/clock"
 )
 
@@ -62,7 +61,6 @@ func (s *Store) Do(ctx context.Context, reqs ...Request) ([]Answer, error) {
 
 // refuseAll answers the requests that the state refuses, and says whether that is all.
 func (t *term) refuseAll(reqs []Request, answers []Answer) bool {
-	defer bulk.Items(len(reqs)).End()
 	refused := t.refuse(t.now, len(reqs), func(i int) Request { return reqs[i] }, func(i int, a Answer) { answers[i] = a })
 	return refused == len(reqs)
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/internal/rpc/trim"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
@@ -48,7 +47,6 @@ func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAc
 	if err != nil {
 		return nil, s.drain.explain(ctx, err)
 	}
-	defer bulk.Items(len(answers)).End()
 	out := &admitv1.BatchAcquireResponse{Results: make([]*admitv1.BatchAcquireResult, 0, len(answers))}
 	for i, a := range answers {
 		res, err := result[*admission.AcquireResult](a)
@@ -115,7 +113,6 @@ func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchRe
 	if err != nil {
 		return nil, err
 	}
-	defer bulk.Items(len(answers)).End()
 	out := &admitv1.BatchReleaseResponse{Results: make([]*admitv1.BatchReleaseResult, 0, len(answers))}
 	for i, a := range answers {
 		res, err := result[*admission.ReleaseResult](a)

@@ -12,9 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/internal/rpc/codec"
-	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/convert"
 )
 
@@ -37,19 +35,7 @@ func (c markingCodec) Marshal(v any) (mem.BufferSlice, error) {
 	if data, done := v.(encoded); done {
 		return mem.BufferSlice{mem.SliceBuffer(data)}, nil
 	}
-	defer bulk.Items(resultsIn(v)).End()
 	return c.CodecV2.Marshal(v)
-}
-
-// resultsIn counts the results of a batch's answer.
-func resultsIn(answer any) int {
-	switch a := answer.(type) {
-	case *admitv1.BatchAcquireResponse:
-		return len(a.GetResults())
-	case *admitv1.BatchReleaseResponse:
-		return len(a.GetResults())
-	}
-	return 0
 }
 
 func newMarkingCodec() encoding.CodecV2 { return markingCodec{codec.ForServer()} }
@@ -60,10 +46,6 @@ var answered = []string{"admit.", "envoy.service.ratelimit."}
 
 // Unmarshal marks messages instead of failing.
 func (c markingCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	switch v.(type) { // not renewals, nor streams, whose messages carry single calls
-	case *admitv1.BatchAcquireRequest, *admitv1.BatchReleaseRequest, *admitv1.ScheduleRequest, *admitv1.PutTenantsRequest:
-		defer bulk.Bytes(data.Len()).End()
-	}
 	err := c.CodecV2.Unmarshal(data, v)
 	if err == nil {
 		return nil

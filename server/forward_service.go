@@ -14,7 +14,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/bulk"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
@@ -140,7 +139,6 @@ func (d *dispatcher) answer(ctx context.Context, c forward.Call) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	defer bulk.Items(resultsIn(resp)).End()
 	data, err := proto.Marshal(resp.(proto.Message))
 	if err != nil {
 		return nil, statusError(fmt.Errorf("encode the response: %w", err), false)

@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/bulk"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/convert"
 )
@@ -16,8 +15,6 @@ type policyService struct {
 	store Store
 	reads reads
 	log   *slog.Logger
-	// puts paces PutTenants, whose rows are applied all at once.
-	puts bulk.Pacer
 }
 
 func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicyRequest) (*admitv1.ApplyPolicyResponse, error) {
@@ -61,11 +58,6 @@ func (s *policyService) PutTenants(ctx context.Context, in *admitv1.PutTenantsRe
 	if err != nil {
 		return nil, err
 	}
-	end, err := s.puts.Begin(ctx, len(op.Rows))
-	if err != nil {
-		return nil, err
-	}
-	defer end()
 	answer, res, err := do[*admission.PutTenantsResult](ctx, s.store, op)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
 
-	"github.com/admitd/admit/internal/bulk"
 	"github.com/admitd/admit/internal/rpc/hangup"
 	"github.com/admitd/admit/internal/rpc/sockopt"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
@@ -118,7 +117,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	})
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares})
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))
-	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log, puts: bulk.NewPacer()})
+	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug))
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, log: log})
 	ratelimitv3.RegisterRateLimitServiceServer(api, &envoyService{store: store, metrics: envoy})

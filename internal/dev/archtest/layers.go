@@ -57,7 +57,6 @@ var layers = []layer{
 	{pkg: "./internal/rpc/localaddr", why: leafWhy},
 	{pkg: "./internal/rpc/hangup", why: leafWhy},
 	{pkg: "./internal/rpc/sockopt/...", why: leafWhy},
-	{pkg: "./internal/bulk", why: leafWhy},
 	{pkg: "./internal/rpc/codec", why: "it knows the API's messages, and not who sends them",
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/rpc/repeat", why: "it knows the API's requests, and not who answers them",
@@ -83,7 +82,7 @@ var layers = []layer{
 	{pkg: "./internal/envoy/envoyimport", why: "it turns another's configuration into a policy, without a server",
 		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/envoy/descriptor"}},
 	{pkg: "./raftstore/...", why: storeWhy,
-		may: []string{"./admission", "./proto/admit/storage/...", "./internal/bulk", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs"},
+		may: []string{"./admission", "./proto/admit/storage/...", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs"},
 		never: []ban{
 			{pkg: "google.golang.org/grpc/...", why: "the server speaks gRPC; the store returns Go errors", deep: true},
 			{pkg: "./proto/admit/v1", why: storageWhy, deep: true},
@@ -111,7 +110,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/bulk", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
+		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
 		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},

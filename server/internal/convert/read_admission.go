@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/bulk"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
@@ -55,7 +54,6 @@ func (c Checker) lease(op *admission.Acquire) {
 }
 
 func ReadBatchAcquire(in *admitv1.BatchAcquireRequest) ([]raftstore.Request, error) {
-	defer bulk.Items(len(in.GetRequests())).End()
 	c := NewChecker()
 	if !c.Count("requests", len(in.GetRequests()), MaxItems) {
 		return nil, c.Err()
@@ -100,7 +98,6 @@ func ReadRelease(in *admitv1.ReleaseRequest) (*admission.Release, error) {
 }
 
 func ReadBatchRelease(in *admitv1.BatchReleaseRequest) ([]raftstore.Request, error) {
-	defer bulk.Items(len(in.GetRequests())).End()
 	c := NewChecker()
 	if !c.Count("requests", len(in.GetRequests()), MaxItems) {
 		return nil, c.Err()
