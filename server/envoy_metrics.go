@@ -12,11 +12,7 @@ type envoyMetrics struct {
 	descriptors *prometheus.CounterVec
 	unmatched   *prometheus.CounterVec
 	overrides   prometheus.Counter
-	known       *known[descriptorKind, prometheus.Counter]
 }
-
-// descriptorKind is what descriptors have in common that are counted together.
-type descriptorKind struct{ pool, rule, decision string }
 
 func newEnvoyMetrics() *envoyMetrics {
 	m := &envoyMetrics{
@@ -36,9 +32,6 @@ func newEnvoyMetrics() *envoyMetrics {
 			Help: "Envoy descriptors whose limit override was ignored.",
 		}),
 	}
-	m.known = newKnown(func(k descriptorKind) prometheus.Counter {
-		return m.descriptors.WithLabelValues(k.pool, k.rule, k.decision)
-	})
 	m.unmatched.WithLabelValues("domain")
 	m.unmatched.WithLabelValues("descriptor")
 	return m
@@ -70,6 +63,6 @@ func (m *envoyMetrics) decided(q *envoy.RateLimitQuery, rows []envoy.JudgedDescr
 		case d.Held != nil:
 			decision = "shadow_over_limit"
 		}
-		m.known.of(descriptorKind{q.Domain, d.Rule.Name, decision}).Inc()
+		m.descriptors.WithLabelValues(q.Domain, d.Rule.Name, decision).Inc()
 	}
 }
