@@ -14,6 +14,7 @@ import (
 // What a release frees goes to a parked poll or to who waits in line, whichever
 // comes first in fair order.
 func TestAReleaseServesPollsAndWaitersInOneOrder(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.fill()
 	n.schedule(0, "k") // before anybody waits, and so first
@@ -33,6 +34,7 @@ func TestAReleaseServesPollsAndWaitersInOneOrder(t *testing.T) {
 }
 
 func TestWhatIsPlannedGoesToAParkedPollAtOnce(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	poll := n.poll(t.Context(), 1, time.Hour)
 	n.waitParked(1)
@@ -45,6 +47,7 @@ func TestWhatIsPlannedGoesToAParkedPollAtOnce(t *testing.T) {
 
 // A poll that was attached in vain stays where it was, however often.
 func TestAPollThatAReleaseDoesNotServeStaysParked(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	p := testPolicy()
 	p.Pools[0].MaxActive = 0
@@ -66,6 +69,7 @@ func TestAPollThatAReleaseDoesNotServeStaysParked(t *testing.T) {
 
 // However many polls wait elsewhere, those of the pool are found.
 func TestWhatIsPlannedFindsThePollsOfItsPool(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	p := testPolicy()
 	other := p.Pools[0]
@@ -101,6 +105,7 @@ func TestWhatIsPlannedFindsThePollsOfItsPool(t *testing.T) {
 
 // A look at a few groups comes to all in turn, some of which it drops.
 func TestGroupsAreLookedAtInTurn(t *testing.T) {
+	t.Parallel()
 	ps := &polls{groups: make(map[string]*pollGroup), pools: make(map[string]*turns)}
 	for i := range 5 {
 		ps.group(fmt.Sprint(i), "mail").out = 1

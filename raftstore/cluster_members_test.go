@@ -201,6 +201,7 @@ func TestWhoWasLeftOutIsTakenIn(t *testing.T) {
 }
 
 func TestFoundersAreThoseWhoSeeEachOther(t *testing.T) {
+	t.Parallel()
 	info := func(id, cluster string, expect int, sees ...string) (in peer.Info) {
 		in.NodeID, in.ClusterID, in.Expect, in.Sees = id, cluster, expect, sees
 		return in

@@ -69,6 +69,7 @@ func overwrite(t *testing.T, path string, at int64, b []byte) {
 
 // raft-wal by itself takes each of these for a crash, and drops what follows.
 func TestALogThatLostItsEndIsRefused(t *testing.T) {
+	t.Parallel()
 	for name, lose := range map[string]func(path string, end int64) error{
 		"no segment":            func(path string, _ int64) error { return os.Remove(path) },
 		"an empty segment":      func(path string, _ int64) error { return os.Truncate(path, 0) },
@@ -88,6 +89,7 @@ func TestALogThatLostItsEndIsRefused(t *testing.T) {
 }
 
 func TestAListOfSegmentsThatIsDamagedIsRefused(t *testing.T) {
+	t.Parallel()
 	for name, damage := range map[string]func(path string) error{
 		"gone":      os.Remove,
 		"empty":     func(path string) error { return os.Truncate(path, 0) },
@@ -110,6 +112,7 @@ func TestAListOfSegmentsThatIsDamagedIsRefused(t *testing.T) {
 // Only a write notices that a free page is beyond the file's end, and the first
 // would be raft's, which panics.
 func TestAListOfSegmentsThatCannotBeWrittenIsRefused(t *testing.T) {
+	t.Parallel()
 	const page, flags, freelist, first = 4096, 8, 0x10, 16
 	cfg, _ := closedNode(t)
 	path := filepath.Join(cfg.Dir, disk.WALDir, "wal-meta.db")
@@ -134,6 +137,7 @@ func TestAListOfSegmentsThatCannotBeWrittenIsRefused(t *testing.T) {
 
 // A node that the log does not know would wait for ever.
 func TestAnIdentityThatIsAnotherNodesIsRefused(t *testing.T) {
+	t.Parallel()
 	cfg, _ := closedNode(t)
 	if err := disk.WriteIdentity(cfg.Dir, disk.Identity{Version: disk.DataVersion, NodeID: disk.NewNodeID(""), ClusterID: "c", Standing: disk.Member}); err != nil {
 		t.Fatal(err)
@@ -142,12 +146,14 @@ func TestAnIdentityThatIsAnotherNodesIsRefused(t *testing.T) {
 }
 
 func TestALogsEndThatIsDamagedIsRefused(t *testing.T) {
+	t.Parallel()
 	cfg, _ := closedNode(t)
 	flipByte(t, filepath.Join(cfg.Dir, disk.LogEndFile), 3)
 	refuses(t, cfg)
 }
 
 func TestDataIsNotFoundedAnewForLackOfItsIdentity(t *testing.T) {
+	t.Parallel()
 	cfg, _ := closedNode(t)
 	for _, name := range []string{disk.IdentityFile, disk.WALDir} {
 		if err := os.RemoveAll(filepath.Join(cfg.Dir, name)); err != nil {
@@ -160,6 +166,7 @@ func TestDataIsNotFoundedAnewForLackOfItsIdentity(t *testing.T) {
 // What nobody was told is durable may be lost: a write that a crash cut short,
 // and a log's end that a power failure set back.
 func TestAWriteCutShortIsDropped(t *testing.T) {
+	t.Parallel()
 	cfg, token := closedNode(t)
 	w, err := disk.OpenWAL(filepath.Join(cfg.Dir, disk.WALDir), hclog.NewNullLogger())
 	if err != nil {
@@ -185,6 +192,7 @@ func TestAWriteCutShortIsDropped(t *testing.T) {
 }
 
 func TestALogsEndThatIsMissingIsMade(t *testing.T) {
+	t.Parallel()
 	cfg, token := closedNode(t)
 	path := filepath.Join(cfg.Dir, disk.LogEndFile)
 	if err := os.Remove(path); err != nil {
@@ -239,6 +247,7 @@ func (n *node) describe(change func(meta map[string]any)) {
 }
 
 func TestASnapshotWithoutVotersIsRefused(t *testing.T) {
+	t.Parallel()
 	n, _ := withSnapshot(t)
 	n.describe(func(meta map[string]any) { delete(meta, "Configuration") })
 	refuses(t, n.cfg)
@@ -247,6 +256,7 @@ func TestASnapshotWithoutVotersIsRefused(t *testing.T) {
 // The library takes the first for one of later entries, which would then be left
 // out of the log, and waits for ever with the second.
 func TestASnapshotThatIsDescribedWronglyIsNotUsed(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(meta map[string]any){
 		"another index":             func(meta map[string]any) { meta["Index"] = meta["Index"].(float64) + 1 },
 		"no configuration's origin": func(meta map[string]any) { delete(meta, "ConfigurationIndex") },

@@ -18,6 +18,7 @@ import (
 
 // A transfer that hangs makes a leader that takes nothing (hashicorp/raft#696).
 func TestATransferThatHangsIsFound(t *testing.T) {
+	t.Parallel()
 	const timeout = 10 * time.Millisecond
 	var tr transfers
 	hung := raft.ErrLeadershipTransferInProgress
@@ -36,6 +37,7 @@ func TestATransferThatHangsIsFound(t *testing.T) {
 }
 
 func TestAHungTransferEndsTheStore(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	term := n.term.Load()
 	n.transfers.since = time.Now().Add(-time.Minute)
@@ -49,6 +51,7 @@ func TestAHungTransferEndsTheStore(t *testing.T) {
 // A leader that installs one snapshot after another, and the log does not grow, does
 // so for ever (hashicorp/raft#697).
 func TestSnapshotsThatDoNotHelpEndTheStore(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	// Only one goroutine at a time may restore: this one, once raft is down.
@@ -89,6 +92,7 @@ func TestSnapshotsThatDoNotHelpEndTheStore(t *testing.T) {
 // What is left of a snapshot that could not be written goes before the next one, and
 // not before what is being written (hashicorp/raft#714).
 func TestUnfinishedSnapshotsMakeRoom(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	left := filepath.Join(n.cfg.Dir, disk.SnapshotsDir, "1-1-1"+disk.TmpSuffix)

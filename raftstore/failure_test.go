@@ -28,6 +28,7 @@ func (n *node) waitFailed() {
 }
 
 func TestAnEntryThatCannotBeReadEndsTheStore(t *testing.T) {
+	t.Parallel()
 	for name, data := range map[string][]byte{
 		"damaged": []byte("not a command"),
 		"newer":   {0xAD, 0x17, 99, 0, 0, 0, 0, 0},
@@ -48,6 +49,7 @@ func TestAnEntryThatCannotBeReadEndsTheStore(t *testing.T) {
 }
 
 func TestAFailedWriteEndsTheStore(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	n.wal.Close() // every write fails from now on
@@ -66,6 +68,7 @@ func TestAFailedWriteEndsTheStore(t *testing.T) {
 }
 
 func TestOneProcessAtATimeUsesADataDirectory(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	_, err := Open(n.cfg, testLogger(t), newRegistry(), clock.System())
 	if !errors.Is(err, ErrInUse) {
@@ -74,6 +77,7 @@ func TestOneProcessAtATimeUsesADataDirectory(t *testing.T) {
 }
 
 func TestAnUnfinishedFoundingIsRepeated(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, disk.WALDir)
 	if err := os.Mkdir(path, 0o755); err != nil {
@@ -94,6 +98,7 @@ func TestAnUnfinishedFoundingIsRepeated(t *testing.T) {
 }
 
 func TestDataThatDoesNotBelongTogetherIsRefused(t *testing.T) {
+	t.Parallel()
 	for name, lose := range map[string]string{"the identity is lost": disk.IdentityFile, "the log is lost": disk.WALDir} {
 		n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 		n.applyPolicy(testPolicy())
@@ -114,6 +119,7 @@ func TestDataThatDoesNotBelongTogetherIsRefused(t *testing.T) {
 }
 
 func TestADamagedLogIsFound(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	for range 20 {
@@ -137,6 +143,7 @@ func TestADamagedLogIsFound(t *testing.T) {
 }
 
 func TestCloseAnswersWhoWaits(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	waiting := n.poll(t.Context(), 1, time.Hour)
 	n.waitParked(1)
@@ -155,6 +162,7 @@ func TestCloseAnswersWhoWaits(t *testing.T) {
 }
 
 func TestCloseLeavesNobodyInDoubt(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	var wg sync.WaitGroup
 	var done atomic.Int64
@@ -183,6 +191,7 @@ func TestCloseLeavesNobodyInDoubt(t *testing.T) {
 
 // Raft says true twice in a row when a loss between the two went by unseen.
 func TestALossThatWentByUnseenEndsTheTerm(t *testing.T) {
+	t.Parallel()
 	s, err := openStore(Config{Dir: t.TempDir()}, testLogger(t), newRegistry(), clock.System())
 	if err != nil {
 		t.Fatal(err)
@@ -214,6 +223,7 @@ func TestALossThatWentByUnseenEndsTheTerm(t *testing.T) {
 }
 
 func TestCallsEndWithTheirContext(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

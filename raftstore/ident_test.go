@@ -30,6 +30,7 @@ func TestAMembersDataIsItsOwn(t *testing.T) {
 
 // Whoever looks for a cluster, or has promised to be of one, would found another alone.
 func TestWhoIsToBeOfAClusterIsNotOpenedAlone(t *testing.T) {
+	t.Parallel()
 	for _, standing := range []string{disk.Seeking, disk.Founding, disk.Joining} {
 		dir := t.TempDir()
 		if err := disk.WriteIdentity(dir, disk.Identity{Version: disk.DataVersion, NodeID: "n1-a", ClusterID: "c", Standing: standing}); err != nil {

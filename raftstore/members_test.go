@@ -12,6 +12,7 @@ import (
 )
 
 func TestALoneNodeIsItsOnlyMember(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	if l := n.Leader(); l.NodeID != n.NodeID() {
@@ -52,6 +53,7 @@ func (h latent) Error() error {
 
 // The next change waits for one that is under way, though nobody waits for that.
 func TestChangesAreMadeOneByOne(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	first, began := make(latent), 0
 	change := func(ctx context.Context, f raft.Future) error {
@@ -78,6 +80,7 @@ func TestChangesAreMadeOneByOne(t *testing.T) {
 
 // A transfer that raft has not begun when it ends it never answers.
 func TestAChangeWithoutAnAnswerDoesNotHoldUpClose(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	never, begun, told := make(latent), make(chan struct{}), make(chan error, 1)
 	go func() {

@@ -84,6 +84,7 @@ func startMail(t *testing.T, cfg Config) (*node, *clock.Manual) {
 }
 
 func TestIdlePollsWriteNothing(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	n.schedule(time.Hour, "later")
 	before := n.index()
@@ -103,6 +104,7 @@ func TestIdlePollsWriteNothing(t *testing.T) {
 }
 
 func TestParkedPollsWake(t *testing.T) {
+	t.Parallel()
 	for name, event := range map[string]func(n *node, clk *clock.Manual){
 		"for a schedule": func(n *node, _ *clock.Manual) { n.schedule(0, "now") },
 		"when it is due": func(_ *node, clk *clock.Manual) { clk.Advance(time.Minute) },
@@ -121,6 +123,7 @@ func TestParkedPollsWake(t *testing.T) {
 }
 
 func TestAReleaseWakesThePollThatItCanServe(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	var tokens []admission.Token
 	for range 4 {
@@ -147,6 +150,7 @@ func TestAReleaseWakesThePollThatItCanServe(t *testing.T) {
 }
 
 func TestABurstWakesThemAll(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	p := testPolicy()
 	p.Pools[0].MaxActive = 0
@@ -182,6 +186,7 @@ func TestABurstWakesThemAll(t *testing.T) {
 }
 
 func TestImpatientPollsAreServedTogetherToo(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	p := testPolicy()
 	p.Pools[0].MaxActive = 0
@@ -206,6 +211,7 @@ func TestImpatientPollsAreServedTogetherToo(t *testing.T) {
 }
 
 func TestParkedPollsAreBounded(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{ParkedPolls: 2})
 	ctx, cancel := context.WithCancel(t.Context())
 	first, second := n.poll(ctx, 1, time.Hour), n.poll(ctx, 1, time.Hour)
@@ -229,6 +235,7 @@ func TestParkedPollsAreBounded(t *testing.T) {
 // A retried poll gets the claims that it had, though as many polls are being
 // served as may be.
 func TestARetriedPollTakesNobodysTurn(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	n.schedule(0, "k1")
 	op := &admission.NextDue{Pool: "mail", MaxItems: 1, RequestID: "r"}
@@ -251,6 +258,7 @@ func TestARetriedPollTakesNobodysTurn(t *testing.T) {
 }
 
 func TestPollsEndBeforeTheirDeadline(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	if got := n.patience(time.Time{}, time.Minute); got != time.Minute {
 		t.Errorf("without a deadline a poll waits %v", got)
@@ -261,6 +269,7 @@ func TestPollsEndBeforeTheirDeadline(t *testing.T) {
 }
 
 func TestPollsForUnknownPoolsAreTold(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	a, err := n.NextDue(t.Context(), Request{Op: &admission.NextDue{Pool: "none", MaxItems: 1}}, time.Hour)
 	if err != nil || a.Shedding != nil {

@@ -12,6 +12,7 @@ import (
 
 // What is read applies to the state that the node had.
 func TestReadLog(t *testing.T) {
+	t.Parallel()
 	cfg, token := closedNode(t)
 	st := admission.New()
 	var entries []admission.Entry
@@ -54,6 +55,7 @@ func TestReadLog(t *testing.T) {
 }
 
 func TestReadLogMakesNothing(t *testing.T) {
+	t.Parallel()
 	if err := ReadLog(t.TempDir(), 0, nil); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("reads a log where there is none: %v", err)
 	}

@@ -12,6 +12,7 @@ import (
 )
 
 func TestAReadPointIsAfterWhatWasAnswered(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	var all sync.WaitGroup
@@ -42,6 +43,7 @@ func TestAReadPointIsAfterWhatWasAnswered(t *testing.T) {
 }
 
 func TestReachWaitsForTheLog(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	p, err := n.ReadPoint(t.Context())
 	if err != nil {
@@ -83,6 +85,7 @@ func TestReachWaitsForTheLog(t *testing.T) {
 
 // A point that another node gave has that one's time.
 func TestWithoutTheLeadThePointsTimeCounts(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	n.setTerm(nil)

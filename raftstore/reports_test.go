@@ -22,6 +22,7 @@ func (n *node) depth() (depth int64) {
 }
 
 func TestReportsAreLoggedOnceInASecond(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	start := n.index()
 	steps := []struct {
@@ -74,6 +75,7 @@ func (n *node) waitTurn(before chan struct{}) (turn chan struct{}) {
 // A report that says something new waits until a second is over, and the newest
 // stands for those before it.
 func TestTheNewestReportIsNoted(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	n.do(reportOp("acme", 7))
 	before := n.index()
@@ -97,6 +99,7 @@ func TestTheNewestReportIsNoted(t *testing.T) {
 }
 
 func TestAReportThatIsLostLeavesItsTurn(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	n.do(reportOp("acme", 7))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -114,6 +117,7 @@ func TestAReportThatIsLostLeavesItsTurn(t *testing.T) {
 }
 
 func TestReportsOfNothingKnownWriteNothing(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	before := n.index()
 	for reason, op := range map[admission.ErrorReason]*admission.ReportDemand{
@@ -131,6 +135,7 @@ func TestReportsOfNothingKnownWriteNothing(t *testing.T) {
 
 // A refusal is logged for its backlog, but not more often than a report.
 func TestABacklogCountsWhateverTheDecision(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	n.fill()
 	before := n.index()
@@ -150,6 +155,7 @@ func TestABacklogCountsWhateverTheDecision(t *testing.T) {
 
 // What is remembered of reports goes with the second.
 func TestReportsAreForgotten(t *testing.T) {
+	t.Parallel()
 	rs := newReports()
 	for i := range 1000 {
 		key := reportKey{tenant: string(rune(i))}

@@ -9,6 +9,7 @@ import (
 )
 
 func TestSplitScheduleIsAppliedOnce(t *testing.T) {
+	t.Parallel()
 	request := func(entries int) *admission.Schedule {
 		op := &admission.Schedule{Pool: "mail", RequestID: "load"}
 		for i := range entries {

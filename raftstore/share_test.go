@@ -10,6 +10,7 @@ import (
 // What a sidecar leases is one entry of the log, and lent after a restart as before; that
 // there is nothing to lease is told without one.
 func TestALeaseOutlivesARestart(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	n.applyPolicy(admission.Policy{Pools: []admission.PoolPolicy{{
 		Name: "edge",

@@ -50,6 +50,7 @@ func (n *node) snapshot() {
 }
 
 func TestNodeStartsFromASnapshot(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	before := n.mustAcquire("acme")
@@ -71,6 +72,7 @@ func TestNodeStartsFromASnapshot(t *testing.T) {
 }
 
 func TestNodeFallsBackToTheOlderSnapshot(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	token := n.mustAcquire("acme")
@@ -90,6 +92,7 @@ func TestNodeFallsBackToTheOlderSnapshot(t *testing.T) {
 }
 
 func TestNodeRefusesToStartWithoutAReadableSnapshot(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	for range trailingLogs {
@@ -116,6 +119,7 @@ func TestNodeRefusesToStartWithoutAReadableSnapshot(t *testing.T) {
 }
 
 func TestImagesStandWhileTheStateMoves(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	stop := make(chan struct{})
@@ -148,6 +152,7 @@ func TestImagesStandWhileTheStateMoves(t *testing.T) {
 }
 
 func TestSnapshotsAreTakenAsTheLogGrows(t *testing.T) {
+	t.Parallel()
 	for name, cfg := range map[string]Config{"entries": {SnapshotEntries: 20}, "bytes": {SnapshotBytes: 2000}} {
 		cfg.Dir = t.TempDir()
 		n := startNode(t, cfg, clock.System())
@@ -165,6 +170,7 @@ func TestSnapshotsAreTakenAsTheLogGrows(t *testing.T) {
 // TestStartsTakeNoSnapshotOfHalfTheLog has a log of many batches and no snapshot, of which
 // a start with another limit takes one as soon as it may.
 func TestStartsTakeNoSnapshotOfHalfTheLog(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	for range 1500 {

@@ -51,6 +51,7 @@ func (n *node) submit(ops ...admission.Op) []asked {
 }
 
 func TestSubmissionsAreDecidedEachOnItsOwn(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.mustAcquire("acme")
 	before := n.index()
@@ -87,6 +88,7 @@ func TestSubmissionsAreDecidedEachOnItsOwn(t *testing.T) {
 }
 
 func TestASubmissionThatIsRefusedWritesNothing(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	n.fill()
 	before := n.index()
@@ -102,6 +104,7 @@ func TestASubmissionThatIsRefusedWritesNothing(t *testing.T) {
 }
 
 func TestASubmissionWaitsInLine(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	held := n.fill()
 	s := submission(t, waitOp("acme", "", time.Minute))
@@ -117,6 +120,7 @@ func TestASubmissionWaitsInLine(t *testing.T) {
 }
 
 func TestWhoWithdrawsLeavesTheLine(t *testing.T) {
+	t.Parallel()
 	for name, id := range map[string]string{"without a request id": "", "with one": "r"} {
 		t.Run(name, func(t *testing.T) {
 			n, clk := startMail(t, Config{})
@@ -144,6 +148,7 @@ func TestWhoWithdrawsLeavesTheLine(t *testing.T) {
 
 // Others who listen for the same waiter keep the place.
 func TestWhoWithdrawsLeavesOthersInLine(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.fill()
 	first, second := submission(t, waitOp("acme", "r", time.Minute)), submission(t, waitOp("acme", "r", time.Minute))
@@ -166,6 +171,7 @@ func TestWhoWithdrawsLeavesOthersInLine(t *testing.T) {
 // Wherever a submission is when it is withdrawn, it is told one end: a grant, or that
 // nothing was done.
 func TestWithdrawalsAtAnyMoment(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.fill()
 	var going sync.WaitGroup
@@ -197,6 +203,7 @@ func TestWithdrawalsAtAnyMoment(t *testing.T) {
 }
 
 func TestSubmissionsOfANodeThatEnds(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	n.fill()
 	s := submission(t, waitOp("acme", "r", time.Minute))
@@ -215,6 +222,7 @@ func TestSubmissionsOfANodeThatEnds(t *testing.T) {
 
 // What nobody waits for any more is dropped where the next entry is filled.
 func TestSubmissionsDroppedBeforeTheLog(t *testing.T) {
+	t.Parallel()
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	for name, c := range map[string]struct {
@@ -255,6 +263,7 @@ func TestSubmissionsDroppedBeforeTheLog(t *testing.T) {
 }
 
 func TestSubmissionsThatFindNoRoom(t *testing.T) {
+	t.Parallel()
 	var q queue
 	for range classLoads[grants] {
 		mustPush(t, &q, acquireOp("a"))

@@ -10,6 +10,7 @@ import (
 // What a Take takes is one entry of the log; that it is refused, or only asks, is told
 // without one, and a restart forgets nothing of it.
 func TestARefusedTakeWritesNothing(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	n.applyPolicy(admission.Policy{Pools: []admission.PoolPolicy{{
 		Name: "edge",

@@ -9,6 +9,7 @@ import (
 )
 
 func TestTimeBeginsWithTheCluster(t *testing.T) {
+	t.Parallel()
 	clk := clock.NewManual(noon)
 	n := startNode(t, Config{Dir: t.TempDir()}, clk)
 	if at, w := n.now(); at != 0 || w != admission.Wall(noon.UnixNano()) {
@@ -21,6 +22,7 @@ func TestTimeBeginsWithTheCluster(t *testing.T) {
 }
 
 func TestWallStepsMoveOnlyW(t *testing.T) {
+	t.Parallel()
 	clk := clock.NewManual(noon)
 	n := startNode(t, Config{Dir: t.TempDir()}, clk)
 	n.applyPolicy(testPolicy())
@@ -39,6 +41,7 @@ func TestWallStepsMoveOnlyW(t *testing.T) {
 // A restart is a cold start: the wall clock tells how long nobody led. Where it
 // has gone back, no time is taken to have passed.
 func TestTimeGoesOnOverARestart(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ away, want time.Duration }{
 		"a minute later": {time.Minute, time.Minute},
 		"at once":        {0, 0},
@@ -72,6 +75,7 @@ func TestTimeGoesOnOverARestart(t *testing.T) {
 }
 
 func TestTicksExpirePermits(t *testing.T) {
+	t.Parallel()
 	clk := clock.NewManual(noon)
 	n := startNode(t, Config{Dir: t.TempDir()}, clk)
 	n.applyPolicy(testPolicy())
@@ -93,6 +97,7 @@ func TestTicksExpirePermits(t *testing.T) {
 
 // Depths are true where nobody polls, too: what comes due is counted.
 func TestTicksCountWhatComesDue(t *testing.T) {
+	t.Parallel()
 	clk := clock.NewManual(noon)
 	n := startNode(t, Config{Dir: t.TempDir()}, clk)
 	n.applyPolicy(testPolicy())

@@ -56,6 +56,7 @@ func ofSpan(s tracetest.SpanStub, key attribute.Key) int64 {
 
 // A call's way through the log is one span for each entry that has a part of it.
 func TestCommitsAreTraced(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	n.applyPolicy(testPolicy())
 	s := newSpans(t)
@@ -92,6 +93,7 @@ func TestCommitsAreTraced(t *testing.T) {
 
 // Time in line is a span of its own, and so is that of a poll that is held open.
 func TestWaitsAreTraced(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	p := testPolicy()
 	p.Pools[0].MaxActive = 1
@@ -131,6 +133,7 @@ func TestWaitsAreTraced(t *testing.T) {
 
 // What leaves the line has waited, and an entry that no quorum takes is one that failed.
 func TestSpansOfWhatFails(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, Config{Dir: t.TempDir()}, clock.System())
 	p := testPolicy()
 	p.Pools[0].MaxActive = 1

@@ -83,6 +83,7 @@ func (n *node) fill() (tokens []admission.Token) {
 }
 
 func TestAReleaseGrantsAWaiter(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	held := n.fill()
 	waiting := n.ask(t.Context(), waitOp("acme", "", time.Minute))
@@ -103,6 +104,7 @@ func TestAReleaseGrantsAWaiter(t *testing.T) {
 }
 
 func TestAWaitEndsInTime(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	n.fill()
 	waiting := n.ask(t.Context(), waitOp("acme", "", 10*time.Second))
@@ -117,6 +119,7 @@ func TestAWaitEndsInTime(t *testing.T) {
 
 // The wait ends in time for the answer to come before the caller's deadline.
 func TestAWaitLeavesTimeForTheAnswer(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	deadline := time.Now().Add(time.Hour)
 	clk.Advance(deadline.Sub(noon) - time.Second - answerTime)
@@ -139,6 +142,7 @@ func TestAWaitLeavesTimeForTheAnswer(t *testing.T) {
 }
 
 func TestALostCallerLeavesTheLine(t *testing.T) {
+	t.Parallel()
 	for name, id := range map[string]string{"without a request id": "", "with one": "r"} {
 		t.Run(name, func(t *testing.T) {
 			n, clk := startMail(t, Config{})
@@ -166,6 +170,7 @@ func TestALostCallerLeavesTheLine(t *testing.T) {
 // Who asks again under the same id listens along, and keeps the place when the
 // first call goes.
 func TestARetryGoesOnWaiting(t *testing.T) {
+	t.Parallel()
 	n, clk := startMail(t, Config{})
 	held := n.fill()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -187,6 +192,7 @@ func TestARetryGoesOnWaiting(t *testing.T) {
 }
 
 func TestARetryAfterALossComesBack(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.fill()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -212,6 +218,7 @@ func TestARetryAfterALossComesBack(t *testing.T) {
 // Many callers go and come back under the same id at once: whoever stays is
 // granted.
 func TestComingsAndGoingsUnderOneID(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.fill()
 	var going sync.WaitGroup
@@ -234,6 +241,7 @@ func TestComingsAndGoingsUnderOneID(t *testing.T) {
 }
 
 func TestABatchWaitsForAll(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.fill()
 	done := make(chan []Answer, 1)
@@ -257,6 +265,7 @@ func TestABatchWaitsForAll(t *testing.T) {
 }
 
 func TestTheEndOfATermEndsTheWaits(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.fill()
 	lost := n.ask(t.Context(), waitOp("gone", "", time.Minute))
@@ -280,6 +289,7 @@ func TestTheEndOfATermEndsTheWaits(t *testing.T) {
 
 // A refusal that waiting can't help writes nothing, whatever the wait.
 func TestWhatCantWaitIsRefusedAtOnce(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	op := &admission.Acquire{Pool: "mail", Tenant: "acme", Cost: 1, DedupeKey: "job", MaxWait: time.Minute}
 	if a := told(t, n.ask(t.Context(), op)); !a.Decision.Granted() {
@@ -297,6 +307,7 @@ func TestWhatCantWaitIsRefusedAtOnce(t *testing.T) {
 }
 
 func TestDryRunsWriteNothing(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	before := n.index()
 	for i, want := range []bool{true, false} {
@@ -324,6 +335,7 @@ func (n *node) fillUp() {
 
 // A call that ends while it is granted is told so: its permit is not lost.
 func TestAWaitThatEndsWithItsGrantHasIt(t *testing.T) {
+	t.Parallel()
 	for round := range 20 {
 		n, _ := startMail(t, Config{})
 		held := n.fill()
@@ -351,6 +363,7 @@ func TestAWaitThatEndsWithItsGrantHasIt(t *testing.T) {
 
 // Who leaves the line costs the log one operation.
 func TestAWaitThatRunsOutIsDetachedOnce(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	held := n.fill()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -380,6 +393,7 @@ func TestAWaitThatRunsOutIsDetachedOnce(t *testing.T) {
 
 // A call that ends between the end of its wait and the word of it is told that word.
 func TestACallThatEndsWhileItIsToldHearsIt(t *testing.T) {
+	t.Parallel()
 	n, _ := startMail(t, Config{})
 	n.fill()
 	ctx, cancel := context.WithCancel(t.Context())
