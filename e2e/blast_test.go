@@ -62,8 +62,9 @@ func TestBlastVsOTP(t *testing.T) {
 // quietRun sends login codes alone.
 func quietRun(t testing.TB, dir string, python *harness.Python) outcome {
 	s := startStage(t, dir, python, policy(true), "--bucket", "provider")
-	stop := s.logins()
-	pause(30 * time.Second)
+	const logins = 600
+	stop := s.logins(logins)
+	pause(logins * loginEvery)
 	stop()
 	s.drain()
 	o := s.end()
@@ -74,7 +75,7 @@ func quietRun(t testing.TB, dir string, python *harness.Python) outcome {
 // blastRun sends login codes while the blast is worked off.
 func blastRun(t testing.TB, dir string, python *harness.Python, sends int) outcome {
 	s := startStage(t, dir, python, policy(true), "--bucket", "provider")
-	stop := s.logins()
+	stop := s.logins(sends / 5)
 	s.marketing(sends)
 	harness.WaitFor(t, 4*time.Minute, "the blast to be worked off", func() bool {
 		return s.health().GetLanes()[1].GetDepth() == 0
@@ -90,7 +91,7 @@ func blastRun(t testing.TB, dir string, python *harness.Python, sends int) outco
 // returns how often nginx refused.
 func controlRun(t testing.TB, dir string, python *harness.Python, sends int) int {
 	s := startStage(t, dir, python, policy(false))
-	stop := s.logins()
+	stop := s.logins(sends / 5)
 	s.marketing(sends)
 	refused := func() int { return judge.TallySends(s.provider.Requests(), nil).Refused }
 	harness.WaitFor(t, time.Minute, "nginx to refuse", func() bool { return refused() > 1000 })

@@ -118,14 +118,15 @@ func (s *stage) marketing(n int) {
 }
 
 // logins schedules login codes at their rate, each on time even where the one
-// before is not answered yet, until stop is called.
-func (s *stage) logins() (stop func()) {
+// before is not answered yet, until stop is called. They have priority, so without a
+// limit on their number they would starve the blast on a slow machine.
+func (s *stage) logins(most int) (stop func()) {
 	done := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
 		tick := time.NewTicker(loginEvery)
 		defer tick.Stop()
-		for i := 0; ; i++ {
+		for i := range most {
 			select {
 			case <-done:
 				return
