@@ -1,4 +1,3 @@
-// Package bench has the commands that load-test a cluster.
 package bench
 
 import (

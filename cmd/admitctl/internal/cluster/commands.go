@@ -1,4 +1,3 @@
-// Package cluster has the commands that manage membership, upgrades and credentials.
 package cluster
 
 import (

@@ -1,4 +1,3 @@
-// Package due has the commands that manage due and dead-lettered entries.
 package due
 
 import (

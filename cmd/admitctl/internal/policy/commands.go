@@ -1,4 +1,3 @@
-// Package policy has the commands that apply, check, test and simulate policies.
 package policy
 
 import (

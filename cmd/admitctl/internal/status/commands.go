@@ -1,4 +1,3 @@
-// Package status has the commands that report the status of pools.
 package status
 
 import (

@@ -50,7 +50,7 @@ const fact = (name, value, field) => h("div", {}, h("dt", {}, name), h("dd", { "
 function held(pool, seen, act) {
   const rows = seen.held.flatMap((t) => t.held.map((row) => ({ ...row, tenant: t.tenant })));
   const total = heldCount(pool);
-  return part("held", "Held tenants", total ? `${count(total)} tenant and lane pairs, largest backlog first` : "",
+  return part("held", "Held tenants", total ? `${count(total)} tenant and lane ${total == 1 ? "pair" : "pairs"}, largest backlog first` : "",
     h("div", { class: "reasons" }, (pool.held ?? []).map((r) => h("button", {
       type: "button", class: "chip", "data-key": r.reason, "aria-pressed": String(seen.reason === r.reason), title: because(r.reason),
       onclick: () => act.onlyReason(r.reason),

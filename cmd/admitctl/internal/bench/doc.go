@@ -1,0 +1,2 @@
+// Package bench has the commands that load-test a cluster.
+package bench

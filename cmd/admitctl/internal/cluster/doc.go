@@ -1,0 +1,2 @@
+// Package cluster has the commands that manage membership, upgrades and credentials.
+package cluster

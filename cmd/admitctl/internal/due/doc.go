@@ -1,0 +1,2 @@
+// Package due has the commands that manage due and dead-lettered entries.
+package due

@@ -1,0 +1,2 @@
+// Package policy has the commands that apply, check, test and simulate policies.
+package policy

@@ -1,0 +1,2 @@
+// Package status has the commands that report the status of pools.
+package status
