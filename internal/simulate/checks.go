@@ -230,7 +230,7 @@ func entitledFirst(r *run) verdict {
 	p := &r.promises
 	return verdict{
 		breach: p.passed, cases: min(p.units, p.borrowed),
-		held: fmt.Sprintf("%d units granted to entitled tenants, %d lent", p.units, p.borrowed),
+		held: fmt.Sprintf("%d units given to the entitled, %d lent", p.units, p.borrowed),
 	}
 }
 
@@ -238,6 +238,6 @@ func reclaimBound(r *run) verdict {
 	p := &r.promises
 	return verdict{
 		breach: p.late, cases: p.units,
-		held: fmt.Sprintf("at most %d grants ahead of a unit, with a bound of %d", p.worst, p.worstBound),
+		held: fmt.Sprintf("at most %d grants before a unit, where %d could have gone", p.worst, p.worstBound),
 	}
 }

@@ -87,11 +87,11 @@ func (e expectation) check(r *run) Check {
 	c := Check{Line: e.line, Name: e.name, Of: e.shown}
 	if e.kind.law != nil {
 		v := e.kind.law(r)
-		c.Want, c.Got, c.Holds = "no violation", v.held, v.breach == "" && v.cases > 0
+		c.Want, c.Got, c.Holds = "no breach", v.held, v.breach == "" && v.cases > 0
 		if v.breach != "" {
 			c.Got = v.breach
 		} else if v.cases == 0 {
-			c.Got = "nothing to check"
+			c.Got = "nothing that it is about"
 		}
 		return c
 	}

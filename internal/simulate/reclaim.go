@@ -80,7 +80,7 @@ func (r *run) spend(g *grant) {
 		p.worst, p.worstBound = w.claim.gone, w.claim.bound
 	}
 	if w.claim.gone > w.claim.bound && p.late == "" {
-		p.late = fmt.Sprintf("%s waited for %d grants at %s, the bound is %d", w.tenant.id, w.claim.gone, short(r.now), w.claim.bound)
+		p.late = fmt.Sprintf("%s waited for %d grants at %s, at most %d were to go before", w.tenant.id, w.claim.gone, short(r.now), w.claim.bound)
 	}
 	w.claim = nil
 }

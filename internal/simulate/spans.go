@@ -40,7 +40,7 @@ func (l *ledger) spend(i int, tokens int64) {
 	l.spans.spent++
 	l.spans.fullest = max(l.spans.fullest, t.level/float64(b.Capacity))
 	if t.level > float64(b.Capacity)+slack && l.spans.over == "" {
-		l.spans.over = fmt.Sprintf("bucket %s was overspent by %.2f tokens at %s", b.Name, t.level-float64(b.Capacity), short(now))
+		l.spans.over = fmt.Sprintf("bucket %s had %.2f tokens spent beyond what it could give by %s", b.Name, t.level-float64(b.Capacity), short(now))
 	}
 }
 
