@@ -77,7 +77,7 @@ func tenantStanding(w io.Writer, t *admitv1.TenantStatus, held *admitv1.Shedding
 		fmt.Fprintln(w)
 		cli.Table(w, heldHead, func(row func(...any)) { heldRows(row, held.GetHeld()) })
 	}
-	fmt.Fprintln(w, "\nits next request:")
+	fmt.Fprintln(w, "\nnext request:")
 }
 
 func explanationText(w io.Writer, e *admitv1.Explanation) {
@@ -91,7 +91,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 		fmt.Fprintf(w, "held: %s in lane %s\n", cli.APIName(s.GetReason(), "REASON_"), e.GetLane())
 		fmt.Fprintln(w, "freed by:", freedBy(s))
 	} else if e.GetLine() != nil {
-		fmt.Fprintf(w, "nothing holds it in lane %s\n", e.GetLane())
+		fmt.Fprintf(w, "not held in lane %s\n", e.GetLane())
 	}
 	if s := e.GetShare(); s != nil {
 		shareText(w, s)
@@ -102,7 +102,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 	if r := e.GetReservation(); r != nil {
 		fmt.Fprintf(w, "tokens reserved by: %s in lane %s, cost %d", r.GetTenant(), r.GetLane(), r.GetCost())
 		if r.GetTokensIn() != nil {
-			fmt.Fprintf(w, ", has them in %s", cli.Rough(r.GetTokensIn()))
+			fmt.Fprintf(w, ", available in %s", cli.Rough(r.GetTokensIn()))
 		}
 		fmt.Fprintln(w)
 	}
