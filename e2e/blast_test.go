@@ -78,7 +78,7 @@ func blastRun(t testing.TB, dir string, python *harness.Python, sends int) outco
 	stop := s.logins(sends / 5)
 	s.marketing(sends)
 	harness.WaitFor(t, 4*time.Minute, "the blast to be worked off", func() bool {
-		return s.health().GetLanes()[1].GetDepth() == 0
+		return s.health().GetEntries() == 0
 	})
 	stop()
 	s.drain()
