@@ -47,7 +47,7 @@ func ShedText(s *admitv1.Shed) string {
 	case s.GetRetryAfter() != nil:
 		fmt.Fprintf(&b, "; retry in %s", Rough(s.GetRetryAfter()))
 	case s.GetPollAfter() != nil:
-		fmt.Fprintf(&b, "; needs a release, ask again in %s", Rough(s.GetPollAfter()))
+		fmt.Fprintf(&b, "; needs a release, retry in %s", Rough(s.GetPollAfter()))
 	}
 	return b.String()
 }

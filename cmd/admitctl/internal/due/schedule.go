@@ -66,7 +66,7 @@ both times.`,
 	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines file of entries, or - for stdin")
 	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")
 	flags.BoolVar(&f.spec.Rerun, "rerun", false, "if the key is running, let it finish and then run it once more")
-	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes schedules nothing twice")
+	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes creates no duplicates")
 	cmd.MarkFlagsMutuallyExclusive("dedupe", "rerun", "every", "cadence")
 	cmd.MarkFlagsMutuallyExclusive("in", "at", "file")
 	cmd.MarkFlagsMutuallyExclusive("every", "cadence", "file")

@@ -19,7 +19,7 @@ import (
 func (a *app) policyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "policy",
-		Short:   "Apply, show, check and test policies",
+		Short:   "Apply, show, validate and test policies",
 		Example: "  admitctl policy validate policy.yaml && admitctl policy apply policy.yaml",
 	}
 	cmd.AddCommand(a.policyApplyCommand(), a.policyGetCommand(), a.policyValidateCommand(), a.policyTestCommand(),

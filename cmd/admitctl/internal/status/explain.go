@@ -128,7 +128,7 @@ func freedBy(s *admitv1.Shed) string {
 		text += ", the earliest expiry is in " + cli.Rough(s.GetEarliestExpiry())
 	}
 	if s.GetPollAfter() != nil {
-		text += ", ask again in " + cli.Rough(s.GetPollAfter())
+		text += ", retry in " + cli.Rough(s.GetPollAfter())
 	}
 	return text
 }

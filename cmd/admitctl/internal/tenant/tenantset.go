@@ -109,7 +109,7 @@ policy, or to the pool's defaults.`,
 			if resp.GetChanged() == 0 {
 				unchanged = ", unchanged"
 			}
-			a.Say("tenant %s of pool %s has no runtime override%s", args[1], args[0], unchanged)
+			a.Say("tenant %s of pool %s now has no runtime override%s", args[1], args[0], unchanged)
 			return a.Print(resp, func(io.Writer) {})
 		}),
 	}

@@ -30,7 +30,7 @@ from the tenant's override in the policy. Prints the effective settings.
 The result is a runtime override: later edits to the tenant's override in the policy
 have no effect until "admitctl tenant unset".
 
-Blocking a bucket drops the tenant's numbers for it; --clear bucket:NAME unblocks it.
+Blocking a bucket removes the tenant's limits for it; --clear bucket:NAME unblocks it.
 Needs feature level 2.`,
 		Example: "  admitctl tenant update email acme --max-active 50\n  admitctl tenant update email acme --clear max-active",
 		Args:    cobra.ExactArgs(2),
