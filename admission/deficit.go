@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 )
@@ -54,14 +53,17 @@ type layer struct {
 const topFence = math.MaxInt64
 
 func layerLess(a, b layer) bool {
-	if a.bucket == b.bucket {
-		if a.empty != b.empty {
-			return a.empty
-		}
-		return a.fence < b.fence
+	switch x, y := &a.bucket, &b.bucket; {
+	case x.pool != y.pool:
+		return x.pool.num < y.pool.num
+	case x.tenant != y.tenant:
+		return x.tenant < y.tenant
+	case x.name != y.name:
+		return x.name < y.name
+	case a.empty != b.empty:
+		return a.empty
 	}
-	x, y := a.bucket, b.bucket
-	return cmp.Or(cmp.Compare(x.pool.num, y.pool.num), cmp.Compare(x.tenant, y.tenant), cmp.Compare(x.name, y.name)) < 0
+	return a.fence < b.fence
 }
 
 // deficit is a writable bucket together with its layers.
@@ -118,6 +120,15 @@ func (d deficit) delete(fence int64) (tokens amount) {
 	return l.tokens
 }
 
+// resize replaces the tokens of an existing layer.
+func (d deficit) resize(l layer, tokens amount) {
+	if l.empty != (tokens == amount{}) { // its key changes
+		d.layers.Delete(l)
+	}
+	d.state.layered = d.spec.sub(d.state.layered, l.tokens)
+	d.put(l.fence, tokens)
+}
+
 // remove takes up to n tokens out of the layers from fence down, and returns how many.
 func (d deficit) remove(fence int64, n amount) (removed amount) {
 	for removed.less(n) {
@@ -126,10 +137,10 @@ func (d deficit) remove(fence int64, n amount) (removed amount) {
 			break
 		}
 		var rest amount
-		if removed = d.spec.add(removed, d.delete(l.fence)); n.less(removed) {
+		if removed = d.spec.add(removed, l.tokens); n.less(removed) {
 			rest, removed = d.spec.sub(removed, n), n
 		}
-		d.put(l.fence, rest)
+		d.resize(l, rest)
 	}
 	return removed
 }
@@ -148,7 +159,7 @@ func (d deficit) merge(fence int64) {
 		return
 	}
 	if next, ok := d.above(fence); ok {
-		d.put(next.fence, d.spec.add(d.delete(next.fence), tokens))
+		d.resize(next, d.spec.add(next.tokens, tokens))
 	}
 }
 

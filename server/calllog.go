@@ -13,6 +13,7 @@ import (
 
 var logOptions = []logging.Option{
 	logging.WithLogOnEvents(logging.FinishCall),
+	logging.WithTimestampFormat(""), // its timestamps are dropped, so skip formatting them
 	logging.WithLevels(logLevel),
 	logging.WithDurationField(func(d time.Duration) logging.Fields { return logging.Fields{"duration", d} }),
 }
