@@ -21,7 +21,9 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "4"); err != nil {
 		panic(err)
 	}
-	goleak.VerifyTestMain(m)
+	// After a fatal error raft may never complete a pending future. admitd exits then;
+	// without one, Close waits for this goroutine.
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/admitd/admit/raftstore.(*Store).await.func1"))
 }
 
 // noon is when tests with a manual clock begin.
