@@ -8,6 +8,7 @@ import (
 
 	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors/logging"
 	"go.opentelemetry.io/otel/trace"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 )
 
@@ -26,6 +27,22 @@ var logKeys = map[string]string{
 	"grpc.error":   "error",
 	"duration":     "duration",
 	"trace_id":     "trace_id",
+}
+
+// logCalls is the logging middleware for unary calls. Building a call's fields takes about
+// 15% of a busy node's CPU, and a success is logged only at debug level, so at other
+// levels the middleware sees only failures.
+func logCalls(log *slog.Logger) grpc.UnaryServerInterceptor {
+	logged := logging.UnaryServerInterceptor(callLogger{log}, logOptions...)
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+		ctx, began := logging.InjectFields(ctx, nil), time.Now()
+		resp, err := handler(ctx, req)
+		if err == nil && !log.Enabled(ctx, slog.LevelDebug) {
+			return resp, nil
+		}
+		logging.AddFields(ctx, logging.Fields{"duration", time.Since(began)})
+		return logged(ctx, req, info, func(context.Context, any) (any, error) { return resp, err })
+	}
 }
 
 // callLogger adapts slog to the logging middleware.

@@ -32,7 +32,7 @@ type middleware struct {
 func (m *middleware) unary(gate checkpoint) grpc.UnaryServerInterceptor {
 	return chain(
 		m.calls.UnaryServerInterceptor(),
-		logging.UnaryServerInterceptor(callLogger{m.log}, logOptions...),
+		logCalls(m.log),
 		selector.UnaryServerInterceptor(auth.UnaryServerInterceptor(gate.authenticate), gate),
 		rejectMalformed,
 		traceCalls(m.traces.taken),
@@ -57,7 +57,7 @@ func (m *middleware) options(gate checkpoint) []grpc.ServerOption {
 // forwardedChain is the chain for calls that a follower has already authenticated and counted.
 func forwardedChain(log *slog.Logger, traces *traces) grpc.UnaryServerInterceptor {
 	return chain(
-		logging.UnaryServerInterceptor(callLogger{log.With("forwarded", true)}, logOptions...),
+		logCalls(log.With("forwarded", true)),
 		traceCalls(traces.forwarded),
 		rejectMalformed,
 		toStatus,
