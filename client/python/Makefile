@@ -1,0 +1,31 @@
+PYTHON ?= python3
+BIN := .venv/bin
+PROTOS := admission_service decision due_work_service entry log_position permit shedding
+protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto)
+
+.PHONY: deps generate generate-check lint test bench
+
+deps: .venv/installed
+
+.venv/installed: requirements-dev.txt pyproject.toml
+	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile -r requirements-dev.txt -e .
+	touch $@
+
+generate: deps
+	$(call protoc,src)
+
+generate-check: deps
+	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && $(call protoc,"$$out") && \
+	diff -r -q --exclude='__*' "$$out/admit/v1" src/admit/v1
+
+lint: deps
+	$(BIN)/ruff check .
+	$(BIN)/ruff format --check .
+	$(BIN)/mypy
+
+test: deps
+	$(BIN)/pytest -q
+
+bench: deps
+	$(BIN)/pytest -q -s tests/bench_overhead.py

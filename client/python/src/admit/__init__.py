@@ -1,0 +1,23 @@
+"""Client for admit: rate limits, concurrency limits and fair scheduling."""
+
+from ._async_client import AsyncClient
+from ._client import Client
+from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, ShedError, Throttled
+from ._options import Entry
+from ._permit import Claim, Permit
+
+__all__ = [
+    "AdmitError",
+    "AsyncClient",
+    "Claim",
+    "Client",
+    "Dead",
+    "Entry",
+    "LeaseLost",
+    "NotStarted",
+    "NothingFound",
+    "Permit",
+    "RpcError",
+    "ShedError",
+    "Throttled",
+]

@@ -1,0 +1,148 @@
+"""The asyncio client."""
+
+import asyncio
+import inspect
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
+from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, contextmanager, suppress
+from typing import Any, Self, Unpack
+
+from . import _schedule
+from ._connection import BaseClient
+from ._errors import AdmitError, LeaseLost
+from ._options import Entry, PermitOptions, ScheduleOptions, TakeOptions, WorkOptions, parse
+from ._permit import Claim, Permit
+from ._worker import Worker
+
+
+class AsyncClient(BaseClient):
+    """An asyncio client, for one event loop at a time. Work whose lease is lost is cancelled."""
+
+    def permit(
+        self, pool: str, tenant: str, **options: Unpack[PermitOptions]
+    ) -> "_AsyncGeneratorContextManager[Permit]":
+        """Hold a permit during an `async with` block or each call of a decorated coroutine function.
+
+        Raises ShedError if it is not granted within `wait`, which is unlimited by default.
+        """
+        return self._scope(parse(PermitOptions, options, pool=pool, tenant=tenant))
+
+    @asynccontextmanager
+    async def _scope(self, fields: dict[str, Any]) -> AsyncIterator[Permit]:
+        leases = self._connection.aio
+        permit = await leases.acquire(fields)
+        error = None
+        try:
+            with _cancel_when_lost([permit]):
+                yield permit
+        except BaseException as failure:
+            error = failure
+            raise
+        finally:
+            await asyncio.shield(leases.finish(permit, error))
+
+    async def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Permit:
+        """Take bucket tokens without a slot, or raise ShedError after `wait`. No release is needed."""
+        return await self._connection.aio.acquire(parse(TakeOptions, options, pool=pool, tenant=tenant), rate_only=True)
+
+    async def schedule(self, pool: str, tenant: str, key: str, **options: Unpack[ScheduleOptions]) -> str:
+        """Add or update a due entry. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""
+        return await _schedule.schedule(self._connection.aio.rpc, pool, dict(options, tenant=tenant, key=key))
+
+    async def schedule_many(self, pool: str, entries: Iterable[Entry]) -> list[str | AdmitError]:
+        """Schedule up to 1,000 entries. Returns the status or the error of each, in order."""
+        return await _schedule.schedule_many(self._connection.aio.rpc, pool, entries)
+
+    async def unschedule(self, pool: str, tenant: str, key: str) -> None:
+        """Remove a due entry if it exists, and cancel its claim."""
+        await _schedule.unschedule(self._connection.aio.rpc, pool, tenant, key)
+
+    async def work(
+        self,
+        pool: str,
+        handler: Callable[[Claim], Awaitable[object]],
+        concurrency: int = 1,
+        **options: Unpack[WorkOptions],
+    ) -> None:
+        """Handle due entries until `stop` is set, a signal arrives or the task is cancelled, then drain."""
+        await _TaskWorker(self._connection.aio, pool, handler, concurrency, None, options).run()
+
+    async def work_batches(
+        self,
+        pool: str,
+        handler: Callable[[list[Claim]], Awaitable[object]],
+        concurrency: int = 1,
+        *,
+        size: int = 100,
+        **options: Unpack[WorkOptions],
+    ) -> None:
+        """Like work, but the handler gets up to `size` claims that share one permit."""
+        await _TaskWorker(self._connection.aio, pool, handler, concurrency, size, options).run()
+
+    async def close(self) -> None:
+        """Close the connections. Permits that are still held are lost."""
+        await self._connection.aclose()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class _TaskWorker(Worker):
+    async def run(self) -> None:
+        task = asyncio.create_task(self._run())
+        try:
+            await asyncio.shield(task)
+        except asyncio.CancelledError:
+            self._cancelled = True
+            await task
+            raise
+
+    def _spawn(self, job: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        return asyncio.create_task(job)
+
+    async def _wait(self, timeout: float) -> None:
+        await asyncio.wait(self._running, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+
+    async def _invoke(self, argument: Claim | list[Claim], claims: list[Claim]) -> None:
+        with _cancel_when_lost(claims):
+            result = self._handler(argument)
+            if not inspect.isawaitable(result):
+                raise TypeError("the handler is not async; use async def, or Client")
+            await result
+
+
+@contextmanager
+def _cancel_when_lost(permits: Sequence[Permit]) -> Iterator[None]:
+    """Cancel the block once all the permits are lost, and raise LeaseLost from it."""
+    task = asyncio.current_task()
+    assert task is not None
+    earlier_cancels = task.cancelling()
+    active, cancelled = True, False
+
+    def cancel() -> None:
+        nonlocal cancelled
+        if active and not cancelled and all(p._lost_reason for p in permits):
+            cancelled = task.cancel()
+
+    def notify() -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            task.get_loop().call_soon_threadsafe(cancel)
+
+    for permit in permits:
+        permit._on_lost = notify
+        if permit._lost_reason:
+            notify()
+    try:
+        yield
+    except asyncio.CancelledError:
+        if cancelled and task.cancelling() == earlier_cancels + 1:
+            raise LeaseLost(permits[0]._lost_reason) from None
+        raise
+    finally:
+        active = False
+        for permit in permits:
+            permit._on_lost = None
+        if cancelled:
+            task.uncancel()

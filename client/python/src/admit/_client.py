@@ -1,0 +1,128 @@
+"""The blocking client."""
+
+import functools
+import inspect
+from collections.abc import Callable, Coroutine, Iterable
+from concurrent import futures
+from typing import Any, ParamSpec, Self, TypeVar, Unpack
+
+from . import _schedule
+from ._connection import BaseClient
+from ._errors import AdmitError
+from ._options import Entry, PermitOptions, ScheduleOptions, TakeOptions, WorkOptions, parse
+from ._permit import Claim, Permit
+from ._transport import run_blocking
+from ._worker import Worker
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+class Client(BaseClient):
+    """A blocking client. One can be shared by threads and forked processes."""
+
+    def permit(self, pool: str, tenant: str, **options: Unpack[PermitOptions]) -> "PermitScope":
+        """Hold a permit during a `with` block or each call of a decorated function.
+
+        Raises ShedError if it is not granted within `wait`, which is unlimited by default.
+        """
+        return PermitScope(self, parse(PermitOptions, options, pool=pool, tenant=tenant))
+
+    def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Permit:
+        """Take bucket tokens without a slot, or raise ShedError after `wait`. No release is needed."""
+        fields = parse(TakeOptions, options, pool=pool, tenant=tenant)
+        return run_blocking(self._connection.blocking.acquire(fields, rate_only=True))
+
+    def schedule(self, pool: str, tenant: str, key: str, **options: Unpack[ScheduleOptions]) -> str:
+        """Add or update a due entry. Returns SCHEDULED, UNCHANGED, REPLACED, DUPLICATE or RERUN."""
+        return run_blocking(
+            _schedule.schedule(self._connection.blocking.rpc, pool, dict(options, tenant=tenant, key=key))
+        )
+
+    def schedule_many(self, pool: str, entries: Iterable[Entry]) -> list[str | AdmitError]:
+        """Schedule up to 1,000 entries. Returns the status or the error of each, in order."""
+        return run_blocking(_schedule.schedule_many(self._connection.blocking.rpc, pool, entries))
+
+    def unschedule(self, pool: str, tenant: str, key: str) -> None:
+        """Remove a due entry if it exists, and cancel its claim."""
+        run_blocking(_schedule.unschedule(self._connection.blocking.rpc, pool, tenant, key))
+
+    def work(
+        self, pool: str, handler: Callable[[Claim], object], concurrency: int = 1, **options: Unpack[WorkOptions]
+    ) -> None:
+        """Handle due entries in threads until `stop` is set or a signal arrives, then wait for the handlers."""
+        _ThreadWorker(self._connection.blocking, pool, handler, concurrency, None, options).run()
+
+    def work_batches(
+        self,
+        pool: str,
+        handler: Callable[[list[Claim]], object],
+        concurrency: int = 1,
+        *,
+        size: int = 100,
+        **options: Unpack[WorkOptions],
+    ) -> None:
+        """Like work, but the handler gets up to `size` claims that share one permit."""
+        _ThreadWorker(self._connection.blocking, pool, handler, concurrency, size, options).run()
+
+    def close(self) -> None:
+        """Close the connections. Permits that are still held are lost."""
+        self._connection.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class PermitScope:
+    """A single-use context manager, or a reusable decorator."""
+
+    def __init__(self, client: Client, fields: dict[str, Any]) -> None:
+        self._client, self._fields, self._used = client, fields, False
+
+    def __enter__(self) -> Permit:
+        if self._used:
+            raise RuntimeError("this scope was already entered; call permit() for each block")
+        self._used = True
+        self._permit = run_blocking(self._client._connection.blocking.acquire(self._fields))
+        return self._permit
+
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        run_blocking(self._client._connection.blocking.finish(self._permit, error))
+
+    def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
+        _require_blocking(function)
+
+        @functools.wraps(function)
+        def wrapper(*args: P.args, **kwargs: P.kwargs) -> T:
+            with PermitScope(self._client, self._fields):
+                return function(*args, **kwargs)
+
+        return wrapper
+
+
+class _ThreadWorker(Worker):
+    def run(self) -> None:
+        _require_blocking(self._handler)
+        with futures.ThreadPoolExecutor(self._concurrency, "admit-worker") as self._threads:
+            run_blocking(self._run())
+
+    def _spawn(self, job: Coroutine[Any, Any, None]) -> futures.Future[None]:
+        return self._threads.submit(run_blocking, job)
+
+    async def _wait(self, timeout: float) -> None:
+        futures.wait(self._running, timeout, futures.FIRST_COMPLETED)
+
+    async def _invoke(self, argument: Claim | list[Claim], claims: list[Claim]) -> None:
+        if inspect.isawaitable(self._handler(argument)):
+            raise TypeError("the handler returned an awaitable; use AsyncClient")
+
+
+def _require_blocking(function: object) -> None:
+    """Reject functions that return before their body runs: the work would be reported as done."""
+    if inspect.iscoroutinefunction(function):
+        raise TypeError(f"{function!r} is async; use AsyncClient")
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise TypeError(f"{function!r} is a generator; use a plain function")

@@ -1,0 +1,44 @@
+"""Per-process client state."""
+
+import os
+from collections.abc import Sequence
+from typing import Unpack
+
+from ._config import Config
+from ._leases import Leases
+from ._options import ClientOptions
+from ._renewer import Renewer
+from ._rpc import Nodes, Rpc
+from ._transport import AsyncTransport, BlockingTransport
+
+
+class Connection:
+    def __init__(self, config: Config) -> None:
+        nodes = Nodes(config.addresses)
+        self._blocking_transport, self._async_transport = BlockingTransport(config), AsyncTransport(config)
+        rpc = Rpc(config, nodes, self._blocking_transport)
+        self._renewer = Renewer(rpc)
+        self.blocking = Leases(rpc, self._renewer)
+        self.aio = Leases(Rpc(config, nodes, self._async_transport), self._renewer)
+
+    def close(self) -> None:
+        self._renewer.close()
+        self._blocking_transport.close()
+
+    async def aclose(self) -> None:
+        self.close()
+        await self._async_transport.close()
+
+
+class BaseClient:
+    def __init__(self, addresses: str | Sequence[str] | None = None, **options: Unpack[ClientOptions]) -> None:
+        """Configure a client for the nodes of one cluster. It connects on first use."""
+        self._config = Config(addresses, options)
+        self._connections: dict[int, Connection] = {}
+
+    @property
+    def _connection(self) -> Connection:
+        # A forked child gets its own channels, locks and leases. It keeps its
+        # parent's referenced, because finalizing them could close shared sockets.
+        pid = os.getpid()
+        return self._connections.get(pid) or self._connections.setdefault(pid, Connection(self._config))

@@ -1,0 +1,85 @@
+"""Errors that the client raises, and exceptions that set the outcome of work."""
+
+from datetime import timedelta
+
+from ._options import Duration, check_type
+from .v1.decision_pb2 import Shed
+from .v1.shedding_pb2 import Reason, Shedding
+
+MAX_RETRY_AFTER = timedelta(days=366).total_seconds()
+
+
+class AdmitError(Exception):
+    """Base class of the errors that the client raises."""
+
+
+class RpcError(AdmitError):
+    """A call failed. `code` is a gRPC status name, and `reason` an admit error reason or empty."""
+
+    def __init__(self, code: str, reason: str, message: str, retry_after: float = 0) -> None:
+        super().__init__(code, reason, message)
+        self.code, self.reason, self.message, self.retry_after = code, reason, message, retry_after
+
+    @property
+    def transient(self) -> bool:
+        """Whether the same call may succeed later."""
+        return self.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "ABORTED", "CANCELLED") or self.reason == "OVERLOADED"
+
+    def __str__(self) -> str:
+        return f"{self.reason or self.code}: {self.message}"
+
+
+class ShedError(AdmitError):
+    """A request was denied. `retry_after` is in seconds, or None if the server suggests no retry."""
+
+    def __init__(self, shed: Shed, shedding: Shedding) -> None:
+        super().__init__(shed, shedding)
+        self.shed, self.shedding = shed, shedding
+        known = shed.reason in Reason.values()  # a newer server may have more reasons
+        self.reason: str = Reason.Name(shed.reason).removeprefix("REASON_") if known else str(shed.reason)
+        self.limits = list(shed.blocking)
+        self.retry_after: float | None = None
+        if shed.HasField("retry_after"):
+            self.retry_after = shed.retry_after.ToNanoseconds() / 1e9
+        elif shed.HasField("poll_after"):
+            self.retry_after = shed.poll_after.ToNanoseconds() / 1e9
+
+    def __str__(self) -> str:
+        names = ", ".join(limit.name for limit in self.limits)
+        return f"not admitted: {self.reason}" + (f" ({names})" if names else "")
+
+
+class LeaseLost(AdmitError):
+    """The work must stop. `reason` is EXPIRED, CANCELLED, DRAINED or CLOSED."""
+
+    def __init__(self, reason: str = "EXPIRED") -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f"lease lost: {self.reason}"
+
+
+class Throttled(Exception):
+    """Raise when the provider returns 429. The bucket pauses, and a claim is requeued without using an attempt."""
+
+    def __init__(self, retry_after: Duration | None = None, bucket: str = "") -> None:
+        check_type("retry_after", retry_after, int, float, timedelta, type(None))
+        check_type("bucket", bucket, str)
+        delay = retry_after.total_seconds() if isinstance(retry_after, timedelta) else retry_after
+        # A provider's value can be anything, and must not get the release rejected.
+        self.retry_after = min(delay, MAX_RETRY_AFTER) if delay and delay > 0 else None
+        self.bucket = bucket
+        super().__init__(self.retry_after, bucket)
+
+
+class NotStarted(Exception):
+    """Raise if the work did not start. A claimed entry stays due; the attempt is refunded up to three times."""
+
+
+class Dead(Exception):
+    """Raise on a permanent failure. A claimed entry is dead-lettered immediately."""
+
+
+class NothingFound(Exception):
+    """Raise to finish with a miss, which makes an entry with a cadence back off."""

@@ -1,0 +1,153 @@
+"""Acquiring and releasing permits."""
+
+import asyncio
+import logging
+import math
+import os
+import random
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, ShedError, Throttled
+from ._options import for_proto
+from ._permit import Permit
+from ._renewer import Renewer
+from ._rpc import Rpc, new_request_id
+from .v1 import permit_pb2 as pb
+from .v1.admission_service_pb2 import AcquireRequest, BatchReleaseRequest, ReleaseRequest, RenewRequest
+
+MAX_WAIT = 60.0  # the longest that one call can be queued
+_MAX_EXPIRED = 3  # each permit that expires in transit costs tokens
+_MIN_TTL = 0.5  # a replayed permit can arrive with too little left for background renewal
+
+log = logging.getLogger("admit")
+
+
+class Leases:
+    def __init__(self, rpc: Rpc, renewer: Renewer) -> None:
+        self.rpc, self._renewer = rpc, renewer
+
+    async def acquire(self, fields: dict[str, Any], *, rate_only: bool = False) -> Permit:
+        fields = for_proto(dict(fields))
+        wait = fields.pop("wait", math.inf)
+        deadline = time.monotonic() + wait
+        request = AcquireRequest(rate_only=rate_only, **fields)
+        expired = 0
+        while True:
+            if wait or not rate_only:  # a sidecar grants tokens locally only without an ID
+                request.request_id = new_request_id()
+            began = time.monotonic()
+            queue_for = min(max(deadline - began, 0), MAX_WAIT)
+            try:
+                return await self._acquire_once(request, queue_for)
+            except LeaseLost:
+                expired += 1
+                if expired > _MAX_EXPIRED:
+                    raise
+            except ShedError as shed:
+                now = time.monotonic()
+                was_queued = now - began >= queue_for / 2
+                if shed.retry_after is None or (was_queued and queue_for < MAX_WAIT):
+                    raise
+                if not was_queued:
+                    if now + shed.retry_after > deadline:
+                        raise
+                    await self.rpc.transport.sleep(shed.retry_after * random.uniform(1, 1.1))
+            request.ClearField("max_wait")
+
+    async def _acquire_once(self, request: AcquireRequest, wait: float) -> Permit:
+        try:
+            response, sent = await self.rpc.call(request, wait=wait)
+            if not response.decision.HasField("permit"):
+                raise ShedError(response.decision.shed, response.shedding)
+            permit = Permit(response.decision.permit, response.shedding, sent)
+            await self.hold([permit])
+        except (asyncio.CancelledError, KeyboardInterrupt):
+            if not request.rate_only:
+                await self._abandon(request)
+            raise
+        if not permit._usable():
+            await self.finish(permit, NotStarted())
+            raise LeaseLost
+        return permit
+
+    async def _abandon(self, request: AcquireRequest) -> None:
+        """Release what an interrupted request may have been granted. Its ID finds the permit."""
+        request.ClearField("max_wait")
+        with suppress(AdmitError):
+            response, _ = await self.rpc.call(request, timeout=1, retry=False)
+            if token := response.decision.permit.token:
+                await self.rpc.call(ReleaseRequest(token=token, outcome=pb.OUTCOME_NOT_STARTED), timeout=1, retry=False)
+
+    async def hold(self, permits: Sequence[Permit]) -> None:
+        """Start renewing permits. Those that arrived late are renewed before this returns."""
+        now = time.monotonic()
+        if late := [p for p in permits if p._live and (p._renew_at <= now or p._ttl < _MIN_TTL)]:
+            response, sent = await self.rpc.call(RenewRequest(tokens=[p.token for p in late]))
+            for permit, result in zip(late, response.results, strict=True):
+                permit._renewed(result, sent)
+        self._renewer.add(permits)
+
+    async def finish(self, permit: Permit, error: BaseException | None) -> None:
+        """Release a permit after work that raised `error`, which a failed release never hides."""
+        try:
+            await self.release([permit], error)
+        except AdmitError as failure:
+            if error is None and not permit._lost_reason:
+                raise
+            log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
+        if error is None and permit._lost_reason:
+            raise LeaseLost(permit._lost_reason)
+
+    async def release(self, permits: Sequence[Permit], error: BaseException | None) -> None:
+        self._renewer.remove(permits)
+        pending = [(p, _release_request(p, error)) for p in permits if p._owner == os.getpid()]
+        # Requests that name a bucket may need the correction in _release_one.
+        if len(pending) > 1 and not any(request.bucket for _, request in pending):
+            response, _ = await self.rpc.call(BatchReleaseRequest(requests=[request for _, request in pending]))
+            pending = [
+                item
+                for item, result in zip(pending, response.results, strict=True)
+                if result.response.result != pb.LEASE_RESULT_RELEASED
+            ]
+        for permit, request in pending:
+            await self._release_one(permit, request)
+
+    async def _release_one(self, permit: Permit, request: ReleaseRequest) -> None:
+        try:
+            response, _ = await self.rpc.call(request)
+        except RpcError as error:
+            if error.code != "INVALID_ARGUMENT" or request.outcome != pb.OUTCOME_THROTTLED:
+                raise
+            # Free the slot anyway. At feature level 1, an omitted bucket can be rejected too.
+            log.warning("cannot pause bucket %r of pool %s: %s", request.bucket, permit.pool, error)
+            if not request.bucket:
+                request.outcome = pb.OUTCOME_FAILED
+                request.ClearField("retry_after")
+            request.bucket = ""
+            await self._release_one(permit, request)
+            return
+        if response.bucket_ignored:
+            log.warning("ignored bucket %r, which the claim did not charge; correct or omit it", request.bucket)
+        if response.result == pb.LEASE_RESULT_LEASE_LOST:
+            permit._lose("EXPIRED")
+
+
+def _release_request(permit: Permit, error: BaseException | None) -> ReleaseRequest:
+    request = ReleaseRequest(token=permit.token, actual_cost=permit._actual_cost, outcome=pb.OUTCOME_FAILED)
+    match permit._failure or error:
+        case None if not permit._lost_reason:  # work that was told to stop may have returned unfinished
+            request.outcome = pb.OUTCOME_DONE
+        case NothingFound():
+            request.outcome, request.result = pb.OUTCOME_DONE, pb.FINDING_MISS
+        case Throttled(retry_after=delay, bucket=bucket):
+            request.outcome, request.bucket = pb.OUTCOME_THROTTLED, bucket
+            if delay:
+                request.retry_after.FromMilliseconds(math.ceil(delay * 1000))
+        case NotStarted():
+            request.outcome = pb.OUTCOME_NOT_STARTED
+        case Dead():
+            request.outcome = pb.OUTCOME_DEAD
+    return request

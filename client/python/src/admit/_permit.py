@@ -1,0 +1,84 @@
+"""Permits and claims, as the work sees them."""
+
+import os
+import threading
+import time
+from collections.abc import Callable
+from datetime import UTC, datetime
+
+from ._errors import LeaseLost
+from ._options import check_type
+from .v1 import entry_pb2, permit_pb2
+from .v1.admission_service_pb2 import RenewResult
+from .v1.shedding_pb2 import Shedding
+
+
+class Permit:
+    """A time-limited right to work. The `lost` event is set when the work must stop."""
+
+    def __init__(self, permit: permit_pb2.Permit, shedding: Shedding, sent: float) -> None:
+        self.token, self.fence = permit.token, permit.fence
+        self.pool, self.tenant, self.lane = permit.pool, permit.tenant, permit.lane
+        self.shedding = shedding
+        self.lost = threading.Event()
+        self._lost_reason = ""
+        self._on_lost: Callable[[], object] | None = None
+        self._actual_cost: int | None = None
+        self._failure: BaseException | None = None
+        self._live = permit.state == permit_pb2.PERMIT_STATE_LIVE
+        # The process that renews and releases the permit, if any.
+        self._owner = os.getpid() if self._live else None
+        granted = min(sent + permit.waited.ToNanoseconds() / 1e9, time.monotonic())
+        self._extend(granted, permit.expires_in.ToNanoseconds() / 1e9)
+        if not self._live and permit.state != permit_pb2.PERMIT_STATE_SPENT:
+            self._lose("EXPIRED")
+
+    def check(self) -> None:
+        """Raise LeaseLost if the work must stop."""
+        if not self._usable():
+            raise LeaseLost(self._lost_reason)
+
+    def set_actual_cost(self, cost: int) -> None:
+        """Replace the estimated cost when the permit is released."""
+        check_type("cost", cost, int)
+        if not 0 <= cost <= 2**53:
+            raise ValueError(f"cost must be from 0 to 2^53, got {cost}")
+        self._actual_cost = cost
+
+    def _extend(self, start: float, ttl: float) -> None:
+        self._ttl = ttl
+        self._renew_at = start + ttl / 3
+        self._stop_at = start + ttl * 0.85  # leaves time to stop before the slot is granted again
+
+    def _usable(self) -> bool:
+        if self._live and time.monotonic() > self._stop_at:
+            self._lose("EXPIRED")
+        return not self._lost_reason
+
+    def _renewed(self, result: RenewResult, sent: float) -> None:
+        if result.result == permit_pb2.LEASE_RESULT_RENEWED:
+            self._extend(sent, result.expires_in.ToNanoseconds() / 1e9)
+        else:
+            self._lose("CANCELLED" if result.result == permit_pb2.LEASE_RESULT_CANCELLED else "EXPIRED")
+
+    def _lose(self, reason: str) -> None:
+        if not self._lost_reason:
+            self._lost_reason = reason
+            self.lost.set()
+            if notify := self._on_lost:
+                notify()
+
+
+class Claim(Permit):
+    """A due entry and the permit to work on it. `attempt` starts at 1."""
+
+    def __init__(self, claim: entry_pb2.Claim, shedding: Shedding, sent: float) -> None:
+        super().__init__(claim.permit, shedding, sent)
+        self.key, self.category, self.route, self.group = claim.key, claim.category, claim.route, claim.group
+        self.due_at: datetime = claim.due_at.ToDatetime(UTC)
+        self.attempt, self.catch_up = claim.attempt, claim.catch_up
+
+    def fail(self, error: Exception) -> None:
+        """Give this claim the outcome of `error`, without affecting the rest of its batch."""
+        check_type("error", error, Exception)
+        self._failure = error

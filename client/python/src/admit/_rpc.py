@@ -1,0 +1,83 @@
+"""Retries and node rotation."""
+
+import os
+import random
+import time
+from typing import Any
+
+import grpc
+from google.rpc import error_details_pb2, status_pb2
+
+from ._config import Config
+from ._errors import RpcError
+from ._transport import Transport
+
+ATTEMPT_TIMEOUT = 3.0
+
+
+def new_request_id() -> str:
+    """Return a random ID. The time prefix keeps recent IDs together in the cluster's index."""
+    return f"{time.time_ns() // 1_000_000:012x}{os.urandom(10).hex()}"
+
+
+class Nodes:
+    """Chooses among the configured nodes. Any of them forwards calls to the leader."""
+
+    def __init__(self, addresses: list[str]) -> None:
+        self._addresses = addresses
+        self.current = addresses[0]
+
+    def prefer(self, leader: str) -> None:
+        if leader in self._addresses:
+            self.current = leader
+
+    def avoid(self, address: str) -> None:
+        if self.current == address:  # concurrent failures rotate only once
+            self.current = self._addresses[(self._addresses.index(address) + 1) % len(self._addresses)]
+
+
+class Rpc:
+    def __init__(self, config: Config, nodes: Nodes, transport: Transport) -> None:
+        self.retry_for, self.nodes, self.transport = config.retry_for, nodes, transport
+
+    async def call(
+        self, request: Any, *, wait: float = 0, timeout: float = ATTEMPT_TIMEOUT, retry: bool = True
+    ) -> tuple[Any, float]:
+        """Return the response, and the time at which the successful attempt was sent.
+
+        `wait` is the request's max_wait over all attempts. Each attempt may take `timeout` longer.
+        """
+        wait_until = time.monotonic() + wait
+        backoff = 0.05
+        while True:
+            address, sent = self.nodes.current, time.monotonic()
+            remaining = max(wait_until - sent, 0)
+            if wait:
+                request.max_wait.FromMilliseconds(int(remaining * 1000))
+            try:
+                response, trailers = await self.transport.send(address, request, remaining + timeout)
+            except grpc.RpcError as failure:
+                error = _decode(failure)
+            else:
+                for name, value in trailers or ():
+                    if name == "admit-leader":
+                        self.nodes.prefer(value)
+                return response, sent
+            if not error.transient:
+                raise error
+            self.nodes.avoid(address)
+            delay = error.retry_after + random.uniform(0, backoff)
+            if not retry or time.monotonic() + delay > wait_until + self.retry_for:
+                raise error
+            await self.transport.sleep(delay)
+            backoff = min(backoff * 2, 1)
+
+
+def _decode(failure: Any) -> RpcError:
+    info, retry = error_details_pb2.ErrorInfo(), error_details_pb2.RetryInfo()
+    for name, value in failure.trailing_metadata() or ():
+        if name == "grpc-status-details-bin":
+            for detail in status_pb2.Status.FromString(value).details:
+                if not detail.Unpack(info):
+                    detail.Unpack(retry)
+    return RpcError(failure.code().name, info.reason, failure.details(), retry.retry_delay.ToNanoseconds() / 1e9)

@@ -1,0 +1,60 @@
+"""Adding and removing due entries."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ._errors import AdmitError, RpcError, ShedError
+from ._options import Entry, check_type, for_proto, parse
+from ._rpc import ATTEMPT_TIMEOUT, Rpc, new_request_id
+from .v1.decision_pb2 import Shed
+from .v1.due_work_service_pb2 import ScheduleRequest, ScheduleResult, UnscheduleRequest
+from .v1.entry_pb2 import EntrySpec
+from .v1.shedding_pb2 import Shedding
+
+
+async def schedule(rpc: Rpc, pool: str, entry: Mapping[str, Any]) -> str:
+    [result] = await schedule_many(rpc, pool, [entry])
+    if isinstance(result, AdmitError):
+        raise result
+    return result
+
+
+async def schedule_many(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]]) -> list[str | AdmitError]:
+    check_type("pool", pool, str)
+    request = ScheduleRequest(pool=pool, entries=[_spec(e) for e in entries], request_id=new_request_id())
+    if not request.entries:
+        return []
+    timeout = ATTEMPT_TIMEOUT + len(request.entries) / 100  # a busy cluster serves large batches last
+    try:
+        response, _ = await rpc.call(request, timeout=timeout)
+    except RpcError as error:
+        if error.reason != "UPGRADE_REQUIRED":
+            raise
+        request.request_id = ""  # feature level 1 has no IDs here, so a retry could repeat a finished job
+        response, _ = await rpc.call(request, timeout=timeout, retry=False)
+    return [_result(result, response.shedding) for result in response.results]
+
+
+async def unschedule(rpc: Rpc, pool: str, tenant: str, key: str) -> None:
+    try:
+        await rpc.call(UnscheduleRequest(**parse(Entry, {"tenant": tenant, "key": key}, pool=pool)))
+    except RpcError as error:
+        if error.reason != "ENTRY_NOT_FOUND":
+            raise
+
+
+def _spec(entry: Mapping[str, Any]) -> EntrySpec:
+    check_type("entry", entry, Mapping)
+    fields = parse(Entry, entry)
+    for first, second in (("due_at", "due_in"), ("every", "cadence")):
+        if first in fields and second in fields:  # protobuf would silently keep the last
+            raise ValueError(f"set either {first} or {second}, not both")
+    return EntrySpec(**for_proto(fields))
+
+
+def _result(result: ScheduleResult, shedding: Shedding) -> str | AdmitError:
+    if result.status == ScheduleResult.STATUS_SHED:
+        return ShedError(Shed(reason=result.reason), shedding)
+    if result.status == ScheduleResult.STATUS_ERROR:
+        return RpcError("UNKNOWN", result.error.reason, result.error.message)  # items have no gRPC status
+    return ScheduleResult.Status.Name(result.status).removeprefix("STATUS_")

@@ -1,0 +1,124 @@
+"""Blocking and asyncio I/O behind one interface.
+
+The client's logic is written once, as coroutines. With BlockingTransport they
+never suspend, so run_blocking runs them without an event loop.
+"""
+
+import asyncio
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Coroutine
+from typing import Any, TypeVar, cast
+
+import grpc
+from google.protobuf.message import Message
+from google.protobuf.message_factory import GetMessageClass
+
+from ._config import Config
+from ._errors import AdmitError
+from .v1 import admission_service_pb2, due_work_service_pb2
+
+T = TypeVar("T")
+
+_CHANNEL_OPTIONS = (
+    ("grpc.keepalive_time_ms", 12_000),  # nodes allow one ping per 10 s
+    ("grpc.keepalive_timeout_ms", 3_000),
+    ("grpc.http2.ping_timeout_ms", 3_000),
+    ("grpc.http2.max_pings_without_data", 0),
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.max_reconnect_backoff_ms", 2_000),
+    ("grpc.max_receive_message_length", 64 << 20),  # older nodes do not trim responses
+    ("grpc.use_local_subchannel_pool", 1),  # a forked child must not reuse its parent's sockets
+    ("grpc.enable_retries", 0),
+)
+
+_METHOD_BY_REQUEST = {
+    method.input_type: method
+    for module in (admission_service_pb2, due_work_service_pb2)
+    for service in module.DESCRIPTOR.services_by_name.values()
+    for method in service.methods
+}
+
+
+def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+    try:
+        coroutine.send(None)
+    except StopIteration as done:
+        return cast("T", done.value)
+    raise RuntimeError("a blocking call was suspended")
+
+
+class Transport(ABC):
+    """One channel per node, opened on first use."""
+
+    _grpc: Any
+
+    def __init__(self, config: Config) -> None:
+        self._config = config
+        self._closed = False
+        self._channels: dict[str, Any] = {}
+        self._stubs: dict[tuple[str, type], Any] = {}
+
+    @abstractmethod
+    async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
+        """Call the method that takes this request. Return the response and its trailers."""
+
+    @abstractmethod
+    async def sleep(self, seconds: float) -> None: ...
+
+    def _stub(self, address: str, request: Message) -> Any:
+        if self._closed:
+            raise AdmitError("the client is closed")
+        key = (address, type(request))
+        if key not in self._stubs:
+            channel = self._channels.get(address) or self._channels.setdefault(address, self._connect(address))
+            method = _METHOD_BY_REQUEST[request.DESCRIPTOR]
+            self._stubs[key] = channel.unary_unary(
+                f"/{method.containing_service.full_name}/{method.name}",
+                type(request).SerializeToString,
+                GetMessageClass(method.output_type).FromString,
+            )
+        return self._stubs[key]
+
+    def _connect(self, address: str) -> Any:
+        config = self._config
+        if not config.tls:
+            return self._grpc.insecure_channel(address, _CHANNEL_OPTIONS)
+        credentials = grpc.ssl_channel_credentials(config.ca_cert, config.cert_key, config.cert)
+        return self._grpc.secure_channel(address, credentials, _CHANNEL_OPTIONS)
+
+
+class BlockingTransport(Transport):
+    _grpc = grpc
+
+    async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
+        response, call = self._stub(address, request).with_call(request, timeout, self._config.metadata)
+        return response, call.trailing_metadata()
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+    def close(self) -> None:
+        self._closed = True
+        for channel in list(self._channels.values()):
+            channel.close()
+
+
+class AsyncTransport(Transport):
+    _grpc = grpc.aio
+    _loop: asyncio.AbstractEventLoop | None = None
+
+    async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
+        loop = asyncio.get_running_loop()
+        if loop is not self._loop:  # a channel works only in the loop that opened it
+            self._loop, self._channels, self._stubs = loop, {}, {}
+        call = self._stub(address, request)(request, timeout=timeout, metadata=self._config.metadata)
+        return await call, await call.trailing_metadata()
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def close(self) -> None:
+        self._closed = True
+        for channel in self._channels.values():
+            await channel.close()

@@ -1,0 +1,150 @@
+"""The worker loop: claim due entries, run handlers, release and drain."""
+
+import logging
+import math
+import time
+from abc import ABC, abstractmethod
+from collections import deque
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+from ._errors import AdmitError, NothingFound, NotStarted, RpcError, Throttled
+from ._leases import Leases
+from ._options import WorkOptions, check_type, for_proto, parse
+from ._permit import Claim
+from ._renewer import MAX_BATCH
+from ._rpc import new_request_id
+from ._signals import stop_event
+from .v1.admission_service_pb2 import NextDueRequest
+
+# Polls are short so that a stopping worker can let one finish. Cancelling it could orphan claims.
+_POLL = 1.0
+_PAUSE = 0.1
+
+log = logging.getLogger("admit")
+
+
+class Worker(ABC):
+    """Subclasses run handlers in threads or in asyncio tasks."""
+
+    def __init__(
+        self,
+        leases: Leases,
+        pool: str,
+        handler: Callable[[Any], Any],
+        concurrency: int,
+        size: int | None,
+        options: WorkOptions,
+    ) -> None:
+        if not callable(handler):
+            raise TypeError(f"handler must be callable, got {handler!r}")
+        for name, count in (("concurrency", concurrency), ("size", 1 if size is None else size)):
+            check_type(name, count, int)
+            if count < 1:
+                raise ValueError(f"{name} must be at least 1, got {count}")
+        fields = parse(WorkOptions, options, pool=pool)
+        self._leases, self._handler, self._concurrency, self._size = leases, handler, concurrency, size
+        self._stop = fields.pop("stop", None)
+        self._drain_timeout = fields.pop("drain_timeout", math.inf)
+        self._request = NextDueRequest(batch=size is not None, **for_proto(fields))
+        self._running: dict[Any, list[Claim]] = {}
+        self._ready: deque[list[Claim]] = deque()
+        self._failing = False
+        self._cancelled = False
+
+    @abstractmethod
+    def _spawn(self, job: Coroutine[Any, Any, None]) -> Any:
+        """Start a job and return its future."""
+
+    @abstractmethod
+    async def _wait(self, timeout: float) -> None:
+        """Wait until a running job ends."""
+
+    @abstractmethod
+    async def _invoke(self, argument: Claim | list[Claim], claims: list[Claim]) -> None:
+        """Call the handler."""
+
+    async def _run(self) -> None:
+        with stop_event(self._stop) as stop:
+            try:
+                while not (stop.is_set() or self._cancelled):
+                    for job in [job for job in self._running if job.done()]:
+                        del self._running[job]
+                        job.result()
+                    if len(self._running) >= self._concurrency:
+                        await self._wait(_PAUSE)
+                    elif self._ready:
+                        claims = self._ready.popleft()
+                        self._running[self._spawn(self._handle(claims))] = claims
+                    else:
+                        await self._poll()
+            finally:
+                await self._drain()
+
+    async def _poll(self) -> None:
+        request, rpc = self._request, self._leases.rpc
+        if not self._failing:  # after a failure, the same request recovers any claims that it made
+            request.request_id = new_request_id()
+            request.max_items = self._size or min(self._concurrency - len(self._running), MAX_BATCH)
+        try:
+            response, sent = await rpc.call(request, wait=_POLL, retry=False)
+            claims = [Claim(claim, response.shedding, sent) for claim in response.claims]
+            await self._leases.hold(claims)
+        except RpcError as error:
+            if not error.transient and error.code not in ("INTERNAL", "UNKNOWN"):
+                raise
+            if not self._failing:
+                log.warning("claiming work of pool %s failed, retrying: %s", request.pool, error)
+            self._failing = True
+            await rpc.transport.sleep(error.retry_after + 2 * _PAUSE)
+            return
+        self._failing = False
+        batches: dict[int | str, list[Claim]] = {}
+        for message, claim in zip(response.claims, claims, strict=True):
+            batches.setdefault(message.batch or claim.token, []).append(claim)
+        self._ready.extend(batches.values())
+        if not claims and time.monotonic() - sent < _POLL / 2:
+            await rpc.transport.sleep(_PAUSE)
+
+    async def _handle(self, claims: list[Claim]) -> None:
+        usable = []
+        for claim in claims:
+            if claim._usable():
+                usable.append(claim)
+            else:
+                claim.fail(NotStarted())
+        error: BaseException | None = None
+        try:
+            if usable:
+                await self._invoke(list(usable) if self._size else usable[0], usable)
+        except (Throttled, NotStarted, NothingFound) as outcome:
+            error = outcome
+        except BaseException as failure:
+            error = failure
+            if isinstance(failure, SystemExit | KeyboardInterrupt):
+                raise
+            log.exception(
+                "job %r of tenant %r failed on attempt %d", usable[0].key, usable[0].tenant, usable[0].attempt
+            )
+        finally:
+            await self._release(claims, error)
+
+    async def _release(self, claims: list[Claim], error: BaseException | None) -> None:
+        try:
+            await self._leases.release(claims, error)
+        except AdmitError as failure:
+            log.warning("releasing claims of pool %s failed: %s", self._request.pool, failure)
+        for claim in claims:
+            if claim._lost_reason and claim._owner and error is None:
+                log.warning("job %r of tenant %r lost its lease: %s", claim.key, claim.tenant, claim._lost_reason)
+
+    async def _drain(self) -> None:
+        deadline = time.monotonic() + self._drain_timeout
+        await self._release([claim for claims in self._ready for claim in claims], NotStarted())
+        while self._running:
+            await self._wait(_PAUSE)
+            self._running = {job: claims for job, claims in self._running.items() if not job.done()}
+            if time.monotonic() >= deadline:
+                for claims in self._running.values():
+                    for claim in claims:
+                        claim._lose("DRAINED")

@@ -1,0 +1,221 @@
+import datetime
+
+from admit.v1 import decision_pb2 as _decision_pb2
+from admit.v1 import entry_pb2 as _entry_pb2
+from admit.v1 import log_position_pb2 as _log_position_pb2
+from admit.v1 import permit_pb2 as _permit_pb2
+from admit.v1 import shedding_pb2 as _shedding_pb2
+from google.protobuf import duration_pb2 as _duration_pb2
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class ScheduleRequest(_message.Message):
+    __slots__ = ("pool", "entries", "request_id")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    entries: _containers.RepeatedCompositeFieldContainer[_entry_pb2.EntrySpec]
+    request_id: str
+    def __init__(self, pool: _Optional[str] = ..., entries: _Optional[_Iterable[_Union[_entry_pb2.EntrySpec, _Mapping]]] = ..., request_id: _Optional[str] = ...) -> None: ...
+
+class ScheduleResponse(_message.Message):
+    __slots__ = ("results", "shedding", "decided")
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
+    SHEDDING_FIELD_NUMBER: _ClassVar[int]
+    DECIDED_FIELD_NUMBER: _ClassVar[int]
+    results: _containers.RepeatedCompositeFieldContainer[ScheduleResult]
+    shedding: _shedding_pb2.Shedding
+    decided: _containers.RepeatedCompositeFieldContainer[_log_position_pb2.LogPosition]
+    def __init__(self, results: _Optional[_Iterable[_Union[ScheduleResult, _Mapping]]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Iterable[_Union[_log_position_pb2.LogPosition, _Mapping]]] = ...) -> None: ...
+
+class ScheduleResult(_message.Message):
+    __slots__ = ("status", "reason", "error", "replayed")
+    class Status(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+        __slots__ = ()
+        STATUS_UNSPECIFIED: _ClassVar[ScheduleResult.Status]
+        STATUS_SCHEDULED: _ClassVar[ScheduleResult.Status]
+        STATUS_UNCHANGED: _ClassVar[ScheduleResult.Status]
+        STATUS_REPLACED: _ClassVar[ScheduleResult.Status]
+        STATUS_SHED: _ClassVar[ScheduleResult.Status]
+        STATUS_ERROR: _ClassVar[ScheduleResult.Status]
+        STATUS_DUPLICATE: _ClassVar[ScheduleResult.Status]
+        STATUS_RERUN: _ClassVar[ScheduleResult.Status]
+    STATUS_UNSPECIFIED: ScheduleResult.Status
+    STATUS_SCHEDULED: ScheduleResult.Status
+    STATUS_UNCHANGED: ScheduleResult.Status
+    STATUS_REPLACED: ScheduleResult.Status
+    STATUS_SHED: ScheduleResult.Status
+    STATUS_ERROR: ScheduleResult.Status
+    STATUS_DUPLICATE: ScheduleResult.Status
+    STATUS_RERUN: ScheduleResult.Status
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    REPLAYED_FIELD_NUMBER: _ClassVar[int]
+    status: ScheduleResult.Status
+    reason: _shedding_pb2.Reason
+    error: _decision_pb2.ItemError
+    replayed: bool
+    def __init__(self, status: _Optional[_Union[ScheduleResult.Status, str]] = ..., reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ..., replayed: _Optional[bool] = ...) -> None: ...
+
+class UnscheduleRequest(_message.Message):
+    __slots__ = ("pool", "tenant", "key")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    tenant: str
+    key: str
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ...) -> None: ...
+
+class UnscheduleResponse(_message.Message):
+    __slots__ = ("was_claimed", "decided")
+    WAS_CLAIMED_FIELD_NUMBER: _ClassVar[int]
+    DECIDED_FIELD_NUMBER: _ClassVar[int]
+    was_claimed: bool
+    decided: _log_position_pb2.LogPosition
+    def __init__(self, was_claimed: _Optional[bool] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
+
+class ListEntriesRequest(_message.Message):
+    __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    LANE_FIELD_NUMBER: _ClassVar[int]
+    DUE_BEFORE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    STALE_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    tenant: str
+    lane: str
+    due_before: _timestamp_pb2.Timestamp
+    page_size: int
+    page_token: str
+    stale: bool
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
+
+class ListEntriesResponse(_message.Message):
+    __slots__ = ("entries", "next_page_token", "log_index", "age")
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[_entry_pb2.Entry]
+    next_page_token: str
+    log_index: int
+    age: _duration_pb2.Duration
+    def __init__(self, entries: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class GetEntryRequest(_message.Message):
+    __slots__ = ("pool", "tenant", "key", "stale")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    STALE_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    tenant: str
+    key: str
+    stale: bool
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
+
+class GetEntryResponse(_message.Message):
+    __slots__ = ("entry", "log_index", "age")
+    ENTRY_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    entry: _entry_pb2.Entry
+    log_index: int
+    age: _duration_pb2.Duration
+    def __init__(self, entry: _Optional[_Union[_entry_pb2.Entry, _Mapping]] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class DeadFilter(_message.Message):
+    __slots__ = ("tenant", "lane", "key_prefix", "outcome")
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    LANE_FIELD_NUMBER: _ClassVar[int]
+    KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    tenant: str
+    lane: str
+    key_prefix: str
+    outcome: _permit_pb2.Outcome
+    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., key_prefix: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ...) -> None: ...
+
+class ListDeadRequest(_message.Message):
+    __slots__ = ("pool", "filter", "page_size", "page_token", "stale")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    FILTER_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    STALE_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    filter: DeadFilter
+    page_size: int
+    page_token: str
+    stale: bool
+    def __init__(self, pool: _Optional[str] = ..., filter: _Optional[_Union[DeadFilter, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
+
+class ListDeadResponse(_message.Message):
+    __slots__ = ("entries", "next_page_token", "log_index", "age")
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    entries: _containers.RepeatedCompositeFieldContainer[_entry_pb2.Entry]
+    next_page_token: str
+    log_index: int
+    age: _duration_pb2.Duration
+    def __init__(self, entries: _Optional[_Iterable[_Union[_entry_pb2.Entry, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class RedriveRequest(_message.Message):
+    __slots__ = ("pool", "filter", "limit", "per_second", "page_token")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    FILTER_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    PER_SECOND_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    filter: DeadFilter
+    limit: int
+    per_second: int
+    page_token: str
+    def __init__(self, pool: _Optional[str] = ..., filter: _Optional[_Union[DeadFilter, _Mapping]] = ..., limit: _Optional[int] = ..., per_second: _Optional[int] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class RedriveResponse(_message.Message):
+    __slots__ = ("redriven", "next_page_token", "decided")
+    REDRIVEN_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    DECIDED_FIELD_NUMBER: _ClassVar[int]
+    redriven: int
+    next_page_token: str
+    decided: _log_position_pb2.LogPosition
+    def __init__(self, redriven: _Optional[int] = ..., next_page_token: _Optional[str] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
+
+class PurgeDeadRequest(_message.Message):
+    __slots__ = ("pool", "filter", "limit", "page_token")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    FILTER_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    filter: DeadFilter
+    limit: int
+    page_token: str
+    def __init__(self, pool: _Optional[str] = ..., filter: _Optional[_Union[DeadFilter, _Mapping]] = ..., limit: _Optional[int] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class PurgeDeadResponse(_message.Message):
+    __slots__ = ("purged", "next_page_token", "decided")
+    PURGED_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    DECIDED_FIELD_NUMBER: _ClassVar[int]
+    purged: int
+    next_page_token: str
+    decided: _log_position_pb2.LogPosition
+    def __init__(self, purged: _Optional[int] = ..., next_page_token: _Optional[str] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...

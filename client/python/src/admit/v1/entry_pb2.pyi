@@ -1,0 +1,124 @@
+import datetime
+
+from admit.v1 import permit_pb2 as _permit_pb2
+from google.protobuf import duration_pb2 as _duration_pb2
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import message as _message
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
+
+DESCRIPTOR: _descriptor.FileDescriptor
+
+class EntryState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    ENTRY_STATE_UNSPECIFIED: _ClassVar[EntryState]
+    ENTRY_STATE_QUEUED: _ClassVar[EntryState]
+    ENTRY_STATE_CLAIMED: _ClassVar[EntryState]
+    ENTRY_STATE_DEAD: _ClassVar[EntryState]
+ENTRY_STATE_UNSPECIFIED: EntryState
+ENTRY_STATE_QUEUED: EntryState
+ENTRY_STATE_CLAIMED: EntryState
+ENTRY_STATE_DEAD: EntryState
+
+class EntrySpec(_message.Message):
+    __slots__ = ("tenant", "key", "category", "route", "group", "due_at", "due_in", "max_attempts", "every", "cadence", "dedupe", "rerun")
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    CATEGORY_FIELD_NUMBER: _ClassVar[int]
+    ROUTE_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    DUE_AT_FIELD_NUMBER: _ClassVar[int]
+    DUE_IN_FIELD_NUMBER: _ClassVar[int]
+    MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    EVERY_FIELD_NUMBER: _ClassVar[int]
+    CADENCE_FIELD_NUMBER: _ClassVar[int]
+    DEDUPE_FIELD_NUMBER: _ClassVar[int]
+    RERUN_FIELD_NUMBER: _ClassVar[int]
+    tenant: str
+    key: str
+    category: str
+    route: str
+    group: str
+    due_at: _timestamp_pb2.Timestamp
+    due_in: _duration_pb2.Duration
+    max_attempts: int
+    every: _duration_pb2.Duration
+    cadence: str
+    dedupe: bool
+    rerun: bool
+    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., dedupe: _Optional[bool] = ..., rerun: _Optional[bool] = ...) -> None: ...
+
+class Claim(_message.Message):
+    __slots__ = ("permit", "key", "category", "route", "group", "due_at", "attempt", "catch_up", "batch")
+    PERMIT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    CATEGORY_FIELD_NUMBER: _ClassVar[int]
+    ROUTE_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    DUE_AT_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    CATCH_UP_FIELD_NUMBER: _ClassVar[int]
+    BATCH_FIELD_NUMBER: _ClassVar[int]
+    permit: _permit_pb2.Permit
+    key: str
+    category: str
+    route: str
+    group: str
+    due_at: _timestamp_pb2.Timestamp
+    attempt: int
+    catch_up: bool
+    batch: int
+    def __init__(self, permit: _Optional[_Union[_permit_pb2.Permit, _Mapping]] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., catch_up: _Optional[bool] = ..., batch: _Optional[int] = ...) -> None: ...
+
+class Entry(_message.Message):
+    __slots__ = ("tenant", "key", "category", "lane", "route", "group", "state", "due_at", "first_due_at", "attempts", "max_attempts", "every", "cadence", "history", "died_at", "dedupe", "rerun_pending")
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    CATEGORY_FIELD_NUMBER: _ClassVar[int]
+    LANE_FIELD_NUMBER: _ClassVar[int]
+    ROUTE_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    DUE_AT_FIELD_NUMBER: _ClassVar[int]
+    FIRST_DUE_AT_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    MAX_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    EVERY_FIELD_NUMBER: _ClassVar[int]
+    CADENCE_FIELD_NUMBER: _ClassVar[int]
+    HISTORY_FIELD_NUMBER: _ClassVar[int]
+    DIED_AT_FIELD_NUMBER: _ClassVar[int]
+    DEDUPE_FIELD_NUMBER: _ClassVar[int]
+    RERUN_PENDING_FIELD_NUMBER: _ClassVar[int]
+    tenant: str
+    key: str
+    category: str
+    lane: str
+    route: str
+    group: str
+    state: EntryState
+    due_at: _timestamp_pb2.Timestamp
+    first_due_at: _timestamp_pb2.Timestamp
+    attempts: int
+    max_attempts: int
+    every: _duration_pb2.Duration
+    cadence: str
+    history: _containers.RepeatedCompositeFieldContainer[Attempt]
+    died_at: _timestamp_pb2.Timestamp
+    dedupe: bool
+    rerun_pending: bool
+    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., lane: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., state: _Optional[_Union[EntryState, str]] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., first_due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts: _Optional[int] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., history: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., died_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., dedupe: _Optional[bool] = ..., rerun_pending: _Optional[bool] = ...) -> None: ...
+
+class Attempt(_message.Message):
+    __slots__ = ("number", "outcome", "ended_at", "worker_id")
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    ENDED_AT_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    number: int
+    outcome: _permit_pb2.Outcome
+    ended_at: _timestamp_pb2.Timestamp
+    worker_id: str
+    def __init__(self, number: _Optional[int] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., ended_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ...) -> None: ...
