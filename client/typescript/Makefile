@@ -1,0 +1,30 @@
+.PHONY: build deps generate generate-check lint test bench
+
+build: dist/index.js
+deps: node_modules/go.mod
+
+# The empty go.mod keeps Go files in npm packages out of `go build ./...`.
+node_modules/go.mod: package-lock.json
+	npm ci --ignore-scripts
+	touch $@
+
+dist/index.js: node_modules/go.mod tsconfig.json $(wildcard src/*.ts)
+	node_modules/.bin/tsc
+
+generate: deps
+	node scripts/generate.mjs >src/generated.ts
+
+generate-check: deps
+	node scripts/generate.mjs | diff src/generated.ts -
+
+# The build is the type check.
+lint: build
+	node_modules/.bin/eslint .
+
+test: build
+	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test test/*.test.mjs
+
+bench: build
+	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node scripts/bench.mjs
+
+WITH_BINARIES = $(if $(ADMIT_BIN_DIR),,go build -C ../.. -o "$$bin/" ./cmd/... && ADMIT_BIN_DIR="$$bin")

@@ -1,0 +1,86 @@
+import { is, required, type Rules } from './check';
+import { LeaseLost, ShedError } from './errors';
+import type { AcquireRequest } from './generated';
+import type { Keeper } from './keeper';
+import { Lease } from './lease';
+import { now, sleep, timeOrderedId } from './time';
+
+const MAX_SERVER_WAIT_MS = 60_000;
+// Each replacement costs tokens, and a TTL below the latency would never succeed.
+const MAX_EXPIRED_IN_TRANSIT = 3;
+
+export interface TakeOptions {
+  tenant: string;
+  /** The kind of work, which the policy maps to a lane. */
+  category?: string;
+  /** Bucket tokens to take. Default: 1. */
+  cost?: number;
+  /** How long to wait before throwing ShedError. Default: no limit. */
+  maxWaitMs?: number;
+  /** Cancels the wait. */
+  signal?: AbortSignal;
+}
+
+export interface PermitOptions extends TakeOptions {
+  /** How long the permit outlives a crashed holder. Default: the pool's permit_ttl. */
+  ttlMs?: number;
+  /** A lock within the tenant. */
+  lockKey?: string;
+  /** Denies the request while a job with this key is running or recently done. */
+  dedupeKey?: string;
+  /** Takes tokens but no slot. Unlike with `take`, the actual cost can be reported. */
+  rateOnly?: boolean;
+  /** The number of jobs behind this one in your own queue. */
+  backlog?: number;
+  workerId?: string;
+}
+
+export const takeRules: Rules<TakeOptions> = {
+  tenant: required(is.string), category: is.string, cost: is.cost, maxWaitMs: is.wait, signal: is.signal,
+};
+export const permitRules: Rules<PermitOptions> = {
+  ...takeRules, ttlMs: is.ms, lockKey: is.string, dedupeKey: is.string, rateOnly: is.boolean, backlog: is.cost, workerId: is.string,
+};
+
+type Request = Partial<AcquireRequest>;
+
+export async function acquire(keeper: Keeper, options: Request & TakeOptions): Promise<Lease> {
+  const { maxWaitMs = Infinity, signal, ...request } = options;
+  const tokensOnly = request.rateOnly && !request.settle;
+  const deadline = now() + maxWaitMs;
+  for (let first = true, expired = 0; ; first = false) {
+    signal?.throwIfAborted();
+    // A sidecar grants tokens locally only to a request with no ID and no wait, so try that first.
+    const local = tokensOnly && first && keeper.cluster.viaSidecar;
+    const waitMs = local ? 0 : Math.max(Math.min(deadline - now(), MAX_SERVER_WAIT_MS), 0);
+    request.requestId = local ? undefined : timeOrderedId();
+    const [{ decision, shedding }, sent] = await keeper.cluster.call('Acquire', request, { waitMs, signal }).catch(async (error) => {
+      if (signal?.aborted && !local) await abandon(keeper, request);
+      throw error;
+    });
+    if (decision?.permit) {
+      const lease = new Lease(decision.permit, sent, shedding);
+      if (tokensOnly || decision.permit.state === 'SPENT') return lease;
+      await keeper.confirm([lease]);
+      if (decision.permit.state === 'LIVE' && lease.usable) return lease;
+      if (++expired > MAX_EXPIRED_IN_TRANSIT) throw new LeaseLost();
+      continue;
+    }
+    const shed = new ShedError(decision?.shed ?? {}, shedding);
+    const queued = waitMs > 0 && now() - sent >= waitMs / 2;
+    if (shed.retryAfterMs === undefined || now() >= deadline || (queued && waitMs < MAX_SERVER_WAIT_MS)) throw shed;
+    if (queued || local) continue;
+    await sleep(Math.min(shed.retryAfterMs * (1 + Math.random() / 10), deadline - now(), MAX_SERVER_WAIT_MS), signal);
+  }
+}
+
+/** A cancelled request may be granted or still queued. Repeating it without a wait resolves both. */
+async function abandon(keeper: Keeper, request: Request): Promise<void> {
+  try {
+    const [{ decision }] = await keeper.cluster.call('Acquire', request, { retryForMs: 0 });
+    const token = decision?.permit?.token;
+    if (token) await keeper.cluster.call('Release', { token, outcome: 'NOT_STARTED', actualCost: 0 }, { retryForMs: 0 });
+  } catch {
+    // Any permit expires by itself.
+  }
+}

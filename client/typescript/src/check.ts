@@ -1,0 +1,47 @@
+// Run-time validation, because protobuf silently drops unknown fields and coerces wrong types.
+import { inspect, types } from 'node:util';
+
+export interface Rule {
+  expected: string;
+  test(value: unknown): boolean;
+  required?: boolean;
+}
+export type Rules<T> = Record<keyof T, Rule>;
+
+const rule = (expected: string, test: Rule['test']): Rule => ({ expected, test });
+const within = (max: number) => (v: unknown) => typeof v === 'number' && v >= 0 && v <= max;
+export const required = (optional: Rule): Rule => ({ ...optional, required: true });
+export const either = (a: Rule, b: Rule) => rule(`${a.expected} or ${b.expected}`, (v) => a.test(v) || b.test(v));
+
+export const is = {
+  string: rule('a string', (v) => typeof v === 'string'),
+  strings: rule('an array of strings', (v) => Array.isArray(v) && v.every((s) => typeof s === 'string')),
+  boolean: rule('a boolean', (v) => typeof v === 'boolean'),
+  function: rule('a function', (v) => typeof v === 'function'),
+  object: rule('an object', (v) => Object.prototype.toString.call(v) === '[object Object]'),
+  cost: rule('a non-negative integer', (v) => Number.isInteger(v) && within(2 ** 53)(v)),
+  count: rule('an integer from 1 to 1000000', (v) => Number.isInteger(v) && v !== 0 && within(1e6)(v)),
+  ms: rule('a finite, non-negative number of milliseconds', within(2 ** 53)),
+  timeout: rule('0 to 2147483647 milliseconds', within(2 ** 31 - 1)),
+  wait: rule('a non-negative number of milliseconds', within(Infinity)),
+  date: rule('a valid Date', (v) => types.isDate(v) && !Number.isNaN(v.getTime())),
+  signal: rule('an AbortSignal', (v) => v instanceof AbortSignal),
+};
+
+export function check(name: string, value: unknown, { expected, test }: Rule): void {
+  if (test(value)) return;
+  throw new TypeError(`${name} must be ${expected}, got ${name === 'token' ? typeof value : inspect(value)}`);
+}
+
+export function checkOptions<T extends object>(options: T, rules: Rules<T>): void {
+  check('options', options, is.object);
+  for (const name in options) {
+    if (!Object.hasOwn(rules, name)) {
+      throw new TypeError(`unknown option "${name}"; use one of ${Object.keys(rules).join(', ')}`);
+    }
+  }
+  for (const name in rules) {
+    const value = options[name as keyof T];
+    if (value !== undefined || rules[name].required) check(name, value, rules[name]);
+  }
+}

@@ -1,0 +1,108 @@
+import { acquire, type PermitOptions, permitRules, type TakeOptions, takeRules } from './acquire';
+import { check, checkOptions, either, is, required } from './check';
+import { Cluster } from './cluster';
+import { loadCredentials, type SecurityOptions } from './credentials';
+import { rejected, RpcError, ScheduleError, ShedError } from './errors';
+import type { ScheduleResult } from './generated';
+import { Keeper } from './keeper';
+import type { Grant, Permit } from './lease';
+import { type Entry, schedule } from './schedule';
+import { type Claim, Worker, type WorkOptions, workRules } from './worker';
+
+export interface ClientOptions extends SecurityOptions {
+  /** How long to retry transient failures, after any wait. Default: 15 s. */
+  retryForMs?: number;
+  /** Receives errors that have no caller, such as those of handlers. Default: console.warn. */
+  onError?: (error: Error) => void;
+}
+
+/** A connection to admit. One is enough for a process. */
+export class Client {
+  /** @internal */
+  readonly keeper: Keeper;
+  private readonly workers = new Set<Worker>();
+
+  /** @param addresses Nodes of one cluster as `host:port`, in an array or comma-separated, or a sidecar's `unix:PATH`. */
+  constructor(addresses: string | string[] = process.env.ADMIT_ADDR || '127.0.0.1:7420', options: ClientOptions = {}) {
+    check('addresses', addresses, either(is.string, is.strings));
+    checkOptions(options, {
+      caCert: is.string, cert: is.string, certKey: is.string, token: is.string, tokenFile: is.string,
+      retryForMs: is.wait, onError: is.function,
+    });
+    const nodes = String(addresses).split(',').map((address) => address.trim());
+    for (const node of nodes) {
+      if (!/^(unix:.+|[^/\s]+:\d+)$/.test(node)) throw new TypeError(`invalid address "${node}"; use host:port or unix:PATH`);
+    }
+    const cluster = new Cluster(nodes, loadCredentials(options), options.retryForMs ?? 15_000);
+    this.keeper = new Keeper(cluster, options.onError ?? console.warn);
+  }
+
+  /** Waits for a permit, renews it while `work` runs, and releases it with the outcome. */
+  async permit<T>(pool: string, options: PermitOptions, work: (permit: Permit) => T): Promise<Awaited<T>> {
+    check('pool', pool, is.string);
+    checkOptions(options, permitRules);
+    check('work', work, is.function);
+    const lease = await acquire(this.keeper, { pool, settle: options.rateOnly, ...options });
+    if (!lease.permit.token) return await work(lease.permit);
+    return (await this.keeper.hold([lease], () => work(lease.permit))).value;
+  }
+
+  /** Waits for bucket tokens. There is nothing to release. */
+  async take(pool: string, options: TakeOptions): Promise<Grant> {
+    check('pool', pool, is.string);
+    checkOptions(options, takeRules);
+    return (await acquire(this.keeper, { pool, rateOnly: true, ...options })).permit;
+  }
+
+  /** Adds or updates an entry. Throws ShedError if the index is full. */
+  schedule(pool: string, entry: Entry): Promise<ScheduleResult>;
+  /** Adds or updates entries, 1,000 per call. Throws ScheduleError if any is rejected. */
+  schedule(pool: string, entries: Entry[]): Promise<ScheduleResult[]>;
+  async schedule(pool: string, entries: Entry | Entry[]): Promise<ScheduleResult | ScheduleResult[]> {
+    check('pool', pool, is.string);
+    const many = Array.isArray(entries);
+    const { results, shedding } = await schedule(this.keeper.cluster, pool, many ? entries : [entries]);
+    if (!many && results[0].status === 'SHED') throw new ShedError(results[0], shedding);
+    if (results.some(rejected)) throw new ScheduleError(results);
+    return many ? results : results[0];
+  }
+
+  /** Removes an entry, if it exists, and cancels its claim. */
+  async unschedule(pool: string, entry: Pick<Entry, 'tenant' | 'key'>): Promise<void> {
+    check('pool', pool, is.string);
+    checkOptions(entry, { tenant: required(is.string), key: required(is.string) });
+    await this.keeper.cluster.call('Unschedule', { pool, ...entry }).catch((error) => {
+      if (!(error instanceof RpcError && error.reason === 'ENTRY_NOT_FOUND')) throw error;
+    });
+  }
+
+  /** Handles due entries until `signal` aborts or the client closes. A number is the concurrency. */
+  async work(pool: string, handler: (claim: Claim) => unknown, options: WorkOptions | number = {}): Promise<void> {
+    check('handler', handler, is.function);
+    await this.runWorker(pool, ([claim]) => handler(claim), options);
+  }
+
+  /** Like `work`, for lanes with `batch`. The claims of one call share a permit and an outcome. */
+  async workBatches(pool: string, handler: (claims: Claim[]) => unknown, options: WorkOptions | number): Promise<void> {
+    check('handler', handler, is.function);
+    await this.runWorker(pool, (claims) => handler(claims), options, true);
+  }
+
+  /** @internal */
+  async runWorker(pool: string, handler: (claims: Claim[], stopping: AbortSignal) => unknown, options: WorkOptions | number, batch = false) {
+    if (typeof options === 'number') options = { concurrency: options };
+    check('pool', pool, is.string);
+    checkOptions(options, workRules);
+    const worker = new Worker(this.keeper, { ...options, pool, batch }, handler);
+    this.workers.add(worker);
+    await worker.done.finally(() => this.workers.delete(worker));
+  }
+
+  /** Stops workers, waits for their handlers and disconnects. Running `permit` calls lose their leases. */
+  async close(): Promise<void> {
+    this.workers.forEach((worker) => worker.stop());
+    await Promise.allSettled([...this.workers].map((worker) => worker.done));
+    this.keeper.close();
+    this.keeper.cluster.close();
+  }
+}

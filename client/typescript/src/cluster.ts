@@ -1,0 +1,86 @@
+import { stubs } from './codec';
+import { ATTEMPT_MS, Connection } from './connection';
+import type { Credentials } from './credentials';
+import { AdmitError, RpcError } from './errors';
+import type { Methods } from './generated';
+import { now, sleep } from './time';
+
+const MAX_DISCOVERED = 8;
+
+export type Input<T> = { [K in keyof T]?: T[K] extends (infer E)[] ? Partial<E>[] : T[K] };
+
+interface CallOptions {
+  /** The request's max_wait. A retry sends what is left of it. */
+  waitMs?: number;
+  attemptMs?: number;
+  retryForMs?: number;
+  signal?: AbortSignal;
+}
+
+/** Sends calls to the leader if it is known, and retries them on other nodes. */
+export class Cluster {
+  private readonly nodes: Connection[];
+  private current: Connection;
+  private closed = false;
+
+  constructor(private readonly addresses: string[], private readonly credentials: Credentials, private readonly retryForMs: number) {
+    this.nodes = addresses.map((address) => this.connect(address));
+    this.current = this.nodes[0];
+  }
+
+  /** Returns the response and when its attempt was sent. The request must be safe to repeat. */
+  async call<M extends keyof Methods>(
+    method: M,
+    request: Input<Methods[M]['request']>,
+    { waitMs = 0, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, signal }: CallOptions = {},
+  ): Promise<[response: Methods[M]['response'], sent: number]> {
+    const waitUntil = now() + waitMs;
+    for (let attempt = 0; ; attempt++) {
+      signal?.throwIfAborted();
+      if (this.closed) throw new AdmitError('the client is closed');
+      const node = this.current;
+      const sent = now();
+      const maxWaitMs = Math.max(Math.floor(waitUntil - sent), 0);
+      try {
+        const response = await node.send(stubs[method], maxWaitMs ? { ...request, maxWaitMs } : request, maxWaitMs + attemptMs, signal);
+        return [response as Methods[M]['response'], sent];
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (!(error instanceof RpcError && error.transient)) throw error;
+        if (error.reason !== 'OVERLOADED') this.avoid(node);
+        if (error.metadata.leader_addr) this.prefer(error.metadata.leader_addr);
+        const delay = (error.retryAfterMs ?? 0) + Math.random() * Math.min(50 * 2 ** attempt, 1000);
+        if (now() + delay > waitUntil + retryForMs) throw error;
+        await sleep(delay, signal);
+      }
+    }
+  }
+
+  get viaSidecar(): boolean {
+    return this.current.address.startsWith('unix:');
+  }
+
+  close(): void {
+    this.closed = true;
+    this.nodes.forEach((node) => node.close());
+  }
+
+  private connect(address: string): Connection {
+    return new Connection(address, this.credentials, (leader) => this.prefer(leader));
+  }
+
+  private avoid(node: Connection): void {
+    if (node === this.current) this.current = this.nodes[(this.nodes.indexOf(node) + 1) % this.nodes.length];
+  }
+
+  private prefer(address: string): void {
+    if (this.closed || this.viaSidecar) return;
+    let node = this.nodes.find((known) => known.address === address);
+    if (!node && this.nodes.length < this.addresses.length + MAX_DISCOVERED) {
+      node = this.connect(address);
+      this.nodes.push(node);
+    }
+    // The advertised address may be unreachable from here.
+    if (node?.ready()) this.current = node;
+  }
+}

@@ -1,0 +1,90 @@
+import type { status } from '@grpc/grpc-js';
+import { checkOptions, is } from './check';
+import type { Limit, Reason, ScheduleResult, Shed, Shedding } from './generated';
+
+/** The base class of the SDK's errors. */
+export class AdmitError extends Error {
+  override name = this.constructor.name;
+}
+
+/** A call could not be decided. */
+export class RpcError extends AdmitError {
+  /** For example POOL_NOT_FOUND. Empty for a connection error. */
+  reason = '';
+  metadata: Record<string, string> = {};
+  retryAfterMs?: number;
+
+  constructor(readonly code: keyof typeof status, message: string) {
+    super(`${code}: ${message}`);
+  }
+
+  /** Whether the same call may succeed later. */
+  get transient(): boolean {
+    return this.reason === 'OVERLOADED' ||
+      ['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'ABORTED', 'CANCELLED'].includes(this.code) ||
+      (this.code === 'INTERNAL' && !this.reason); // grpc-js reports a reset stream this way
+  }
+}
+
+/** The policy denied the request. */
+export class ShedError extends AdmitError {
+  readonly reason: Reason;
+  /** When to try again. Undefined if admit has no estimate or waiting cannot help. */
+  readonly retryAfterMs?: number;
+  /** Every limit that blocks the request. */
+  readonly limits: Limit[];
+  /** With NEVER_GRANTABLE, the greatest cost that could be granted. */
+  readonly maxGrantable?: number;
+
+  constructor({ reason = 'UNSPECIFIED', blocking = [], ...shed }: Partial<Shed>, readonly shedding?: Shedding) {
+    super(`not admitted: ${reason}${blocking.length ? ` (${blocking.map((limit) => limit.name).join(', ')})` : ''}`);
+    this.reason = reason;
+    this.retryAfterMs = shed.retryAfterMs ?? shed.pollAfterMs;
+    this.limits = blocking;
+    this.maxGrantable = shed.maxGrantable;
+  }
+}
+
+export const rejected = ({ status }: ScheduleResult) => status === 'SHED' || status === 'ERROR';
+
+/** Some entries were rejected and the others were scheduled. `results` is in entry order. */
+export class ScheduleError extends AdmitError {
+  constructor(readonly results: ScheduleResult[]) {
+    const failed = results.filter(rejected);
+    super(`${failed.length} of ${results.length} entries were rejected: ${failed[0].error?.message ?? failed[0].reason}`);
+  }
+}
+
+/** The permit may have expired or, if `cancelled`, its entry was unscheduled or replaced. */
+export class LeaseLost extends AdmitError {
+  constructor(readonly cancelled = false) {
+    super(cancelled ? 'the entry was unscheduled or replaced' : 'the lease was lost');
+  }
+}
+
+/** The worker's drainTimeoutMs has elapsed. */
+export class Drained extends AdmitError {}
+
+/** Throw this when the provider rate-limited the work. The bucket pauses and no attempt is spent. */
+export class Throttled extends AdmitError {
+  readonly retryAfterMs?: number;
+  readonly bucket?: string;
+
+  constructor(options: { retryAfterMs?: number; bucket?: string } = {}) {
+    super('throttled by the provider');
+    checkOptions(options, { retryAfterMs: { expected: 'a number', test: (v) => typeof v === 'number' }, bucket: is.string });
+    // The delay comes from a provider's header. NaN or a huge value must not get the release rejected.
+    const { retryAfterMs = 0 } = options;
+    this.retryAfterMs = retryAfterMs > 0 ? Math.min(retryAfterMs, 366 * 86_400_000) : undefined;
+    this.bucket = options.bucket;
+  }
+}
+
+/** Throw this to return an entry without spending an attempt, up to three times. */
+export class NotStarted extends AdmitError {}
+
+/** Throw this to dead-letter an entry immediately. */
+export class Dead extends AdmitError {}
+
+/** Throw this to report DONE and make an entry with a cadence back off. */
+export class NothingFound extends AdmitError {}

@@ -1,0 +1,117 @@
+import type { Cluster } from './cluster';
+import { ATTEMPT_MS } from './connection';
+import { AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled } from './errors';
+import type { LeaseResult, ReleaseRequest } from './generated';
+import type { Lease } from './lease';
+
+export const MAX_BATCH = 1000;
+// A replayed permit can arrive with too little time left for background renewal.
+const MIN_TTL_MS = 500;
+
+type Outcome = Partial<ReleaseRequest>;
+
+export function outcomeOf(error: unknown): Outcome {
+  if (error instanceof Throttled) return { outcome: 'THROTTLED', retryAfterMs: error.retryAfterMs, bucket: error.bucket };
+  if (error instanceof NotStarted) return { outcome: 'NOT_STARTED' };
+  if (error instanceof NothingFound) return { outcome: 'DONE', result: 'MISS' };
+  return { outcome: error instanceof Dead ? 'DEAD' : 'FAILED' };
+}
+
+const tokensOf = (leases: Lease[]) => ({ tokens: leases.map((lease) => lease.permit.token) });
+
+/** Renews and releases leases. */
+export class Keeper {
+  private readonly timers = new Map<Lease, NodeJS.Timeout[]>();
+  private readonly due: Lease[] = [];
+
+  constructor(readonly cluster: Cluster, private readonly onError: (error: Error) => void) {}
+
+  report(message: string, cause?: unknown): void {
+    this.onError(new AdmitError(message, { cause }));
+  }
+
+  /** Renews new leases that arrived late. Only the cluster knows whether they are still live. */
+  async confirm(leases: Lease[]): Promise<void> {
+    const late = leases.filter((lease) => lease.renewInMs === 0 || lease.ttlMs < MIN_TTL_MS);
+    if (late.length === 0) return;
+    const [{ results }, sent] = await this.cluster.call('Renew', tokensOf(late));
+    late.forEach((lease, i) => lease.update(results[i], sent));
+  }
+
+  /** Renews the leases while `work` runs, then releases them with its outcome. */
+  async hold<T>(leases: Lease[], work: () => T): Promise<{ value: Awaited<T>; results: (LeaseResult | undefined)[] }> {
+    const release = (outcome: Outcome) => Promise.all(leases.map((lease) => this.release(lease, outcome)));
+    leases.forEach((lease) => this.track(lease, lease.renewInMs));
+    let value;
+    try {
+      value = await work();
+    } catch (error) {
+      // Node's own APIs wrap the signal's reason in an AbortError.
+      const stopped = leases.find((lease) => lease.stopped)?.stopped;
+      await release(outcomeOf(error));
+      throw stopped && (error as Error | undefined)?.cause === stopped ? stopped : error;
+    }
+    const results = await release({ outcome: 'DONE' });
+    if (results.includes('LEASE_LOST')) throw new LeaseLost();
+    return { value, results };
+  }
+
+  /** Reports a failure instead of throwing it, which would hide the result of the work. */
+  async release(lease: Lease, outcome: Outcome): Promise<LeaseResult | undefined> {
+    this.untrack(lease);
+    const wrongBucket = () => this.report(`ignored bucket "${outcome.bucket}", which the permit did not charge; correct or omit it`);
+    try {
+      const [response] = await this.cluster.call('Release', { token: lease.permit.token, actualCost: lease.actualCost, ...outcome });
+      if (response.bucketIgnored) wrongBucket();
+      return response.result;
+    } catch (error) {
+      if (outcome.outcome === 'THROTTLED' && error instanceof RpcError && error.code === 'INVALID_ARGUMENT') {
+        if (outcome.bucket) wrongBucket();
+        else this.report('no bucket could be paused; releasing as FAILED', error); // feature level 1
+        return this.release(lease, outcome.bucket ? { ...outcome, bucket: undefined } : { outcome: 'FAILED' });
+      }
+      this.report('releasing a permit failed; it will expire', error);
+      return lease.stopped instanceof LeaseLost ? 'LEASE_LOST' : undefined;
+    }
+  }
+
+  close(): void {
+    for (const lease of this.timers.keys()) this.lose(lease);
+  }
+
+  private track(lease: Lease, renewInMs: number): void {
+    this.untrack(lease);
+    if (lease.stopped instanceof LeaseLost) return;
+    this.timers.set(lease, [setTimeout(() => this.enqueue(lease), renewInMs), setTimeout(() => this.lose(lease), lease.stopInMs)]);
+  }
+
+  private untrack(lease: Lease): void {
+    this.timers.get(lease)?.forEach(clearTimeout);
+    this.timers.delete(lease);
+  }
+
+  private lose(lease: Lease): void {
+    this.untrack(lease);
+    lease.stop(new LeaseLost());
+  }
+
+  // Leases that come due together share a call. Calls overlap, so a hung one delays no other.
+  private enqueue(lease: Lease): void {
+    if (this.due.push(lease) > 1) return;
+    setTimeout(() => {
+      while (this.due.length > 0) void this.renew(this.due.splice(0, MAX_BATCH));
+    }, 10);
+  }
+
+  private async renew(leases: Lease[]): Promise<void> {
+    const attemptMs = Math.min(ATTEMPT_MS, ...leases.map((lease) => lease.ttlMs / 5));
+    const reply = await this.cluster.call('Renew', tokensOf(leases), { attemptMs, retryForMs: 0 }).catch(() => undefined);
+    leases.forEach((lease, i) => {
+      if (!this.timers.has(lease)) return;
+      if (!reply) return this.track(lease, (attemptMs / 8) * (1 + Math.random()));
+      const [{ results }, sent] = reply;
+      lease.update(results[i], sent);
+      this.track(lease, lease.renewInMs);
+    });
+  }
+}

@@ -1,0 +1,75 @@
+import { check, is } from './check';
+import { LeaseLost } from './errors';
+import type * as api from './generated';
+import { now } from './time';
+
+/** A granted request. */
+export interface Grant {
+  readonly pool: string;
+  readonly tenant: string;
+  readonly lane: string;
+  /** A fencing token that increases with every grant. */
+  readonly fence: number;
+  readonly shedding?: api.Shedding;
+}
+
+/** A lease that the SDK renews and releases. */
+export interface Permit extends Grant {
+  /** Identifies the permit in raw API calls. Keep it secret. */
+  readonly token: string;
+  /** Aborts when the work must stop. Its reason is a LeaseLost or Drained. */
+  readonly signal: AbortSignal;
+  /** Replaces the estimated cost when the permit is released. */
+  setActualCost(cost: number): void;
+}
+
+/** The local state of a permit. docs/calls.md has the timing rules. */
+export class Lease {
+  readonly permit: Permit;
+  actualCost?: number;
+  /** Why the work must stop, once it must. */
+  stopped?: Error;
+  ttlMs: number;
+  private start: number;
+  private readonly controller = new AbortController();
+
+  constructor(granted: Omit<api.Permit, 'state'>, sent: number, shedding?: api.Shedding) {
+    const { token, fence, pool, tenant, lane, expiresInMs = 0, waitedMs = 0 } = granted;
+    const { controller } = this;
+    this.ttlMs = expiresInMs;
+    this.start = Math.min(sent + waitedMs, now());
+    this.permit = {
+      token, fence, pool, tenant, lane, shedding,
+      get signal() { // Node creates it on first use, which is slow
+        return controller.signal;
+      },
+      setActualCost: (cost) => {
+        check('cost', cost, is.cost);
+        this.actualCost = cost;
+      },
+    };
+  }
+
+  get renewInMs(): number {
+    return Math.max(Math.floor(this.start + this.ttlMs / 3 - now()), 0);
+  }
+
+  get stopInMs(): number {
+    return Math.max(Math.floor(this.start + this.ttlMs * 0.85 - now()), 0);
+  }
+
+  get usable(): boolean {
+    return !this.stopped && this.stopInMs > 0;
+  }
+
+  update({ result, expiresInMs = 0 }: api.RenewResult, sent: number): void {
+    if (result !== 'RENEWED') return this.stop(new LeaseLost(result === 'CANCELLED'));
+    this.start = sent;
+    this.ttlMs = expiresInMs;
+  }
+
+  stop(reason: Error): void {
+    this.stopped ??= reason;
+    this.controller.abort(reason);
+  }
+}

@@ -1,0 +1,66 @@
+import { checkOptions, is, required, type Rules } from './check';
+import type { Cluster } from './cluster';
+import { RpcError } from './errors';
+import type { ScheduleResult, Shedding } from './generated';
+import { MAX_BATCH } from './keeper';
+import { timeOrderedId } from './time';
+
+// A busy cluster serves large batches last.
+const LARGE_BATCH = 32;
+const LARGE_BATCH_MS = 60_000;
+
+/** Work to schedule. Keep its payload in your own store, under the key. */
+export interface Entry {
+  tenant: string;
+  key: string;
+  category?: string;
+  /** A sub-queue. The routes of a tenant take turns. */
+  route?: string;
+  /** The run or campaign that the entry belongs to. */
+  group?: string;
+  /** Default: now. */
+  dueAt?: Date;
+  dueInMs?: number;
+  maxAttempts?: number;
+  /** Repeats at a fixed interval. */
+  everyMs?: number;
+  /** Repeats by one of the pool's cadences. */
+  cadence?: string;
+  /** Skips a key that is running or recently done. */
+  dedupe?: boolean;
+  /** Runs a claimed key once more when its claim ends. */
+  rerun?: boolean;
+}
+
+export const jobRules = {
+  tenant: required(is.string), category: is.string, route: is.string, group: is.string,
+  dueAt: is.date, dueInMs: is.ms, maxAttempts: is.count,
+};
+const entryRules: Rules<Entry> = {
+  ...jobRules, key: required(is.string), everyMs: is.ms, cadence: is.string, dedupe: is.boolean, rerun: is.boolean,
+};
+
+export function checkEntry(entry: Entry): void {
+  checkOptions(entry, entryRules);
+  for (const [a, b] of [['dueAt', 'dueInMs'], ['everyMs', 'cadence']] as const) {
+    if (entry[a] !== undefined && entry[b] !== undefined) throw new TypeError(`set ${a} or ${b}, not both`);
+  }
+}
+
+export async function schedule(cluster: Cluster, pool: string, entries: Entry[]) {
+  entries.forEach(checkEntry);
+  const results: ScheduleResult[] = [];
+  let shedding: Shedding | undefined;
+  for (let i = 0; i < entries.length; i += MAX_BATCH) {
+    const request = { pool, entries: entries.slice(i, i + MAX_BATCH) };
+    const attemptMs = request.entries.length > LARGE_BATCH ? LARGE_BATCH_MS : undefined;
+    const [response] = await cluster.call('Schedule', { ...request, requestId: timeOrderedId() }, { attemptMs }).catch((error) => {
+      if (!(error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED')) throw error;
+      // Feature level 1 has no request IDs, and without one a retry could repeat a finished job.
+      return cluster.call('Schedule', request, { attemptMs, retryForMs: 0 });
+    });
+    results.push(...response.results);
+    shedding = response.shedding;
+  }
+  return { results, shedding };
+}

@@ -1,0 +1,140 @@
+import { is, type Rules } from './check';
+import { ATTEMPT_MS } from './connection';
+import { Drained, RpcError } from './errors';
+import { type Keeper, MAX_BATCH, outcomeOf } from './keeper';
+import { Lease, type Permit } from './lease';
+import { sleep, timeOrderedId } from './time';
+
+const POLL_MS = 30_000;
+const POLL_PAUSE_MS = 200;
+
+/** A due entry and the permit to work on it. */
+export interface Claim extends Permit {
+  readonly key: string;
+  readonly category: string;
+  readonly route: string;
+  readonly group: string;
+  readonly dueAt: Date;
+  /** Starts at 1. */
+  readonly attempt: number;
+  /** Later occurrences of this recurring entry are also due. */
+  readonly catchUp: boolean;
+}
+
+export interface WorkOptions {
+  /** The most entries held at once. Default: 1. */
+  concurrency?: number;
+  /** Stops claiming and lets running handlers finish. */
+  signal?: AbortSignal;
+  /** How long after a stop the signals of running claims abort. Default: never. */
+  drainTimeoutMs?: number;
+  /** Claims only from these lanes. */
+  lanes?: string[];
+  /** Claims only this tenant's entries. */
+  tenant?: string;
+  /** How long a claim outlives a crashed worker. Default: the pool's permit_ttl. */
+  ttlMs?: number;
+  workerId?: string;
+}
+
+export const workRules: Rules<WorkOptions> = {
+  concurrency: is.count, signal: is.signal, drainTimeoutMs: is.timeout,
+  lanes: is.strings, tenant: is.string, ttlMs: is.ms, workerId: is.string,
+};
+
+/** Claims that share a permit. */
+type Batch = { lease: Lease; claim: Claim }[];
+
+export class Worker {
+  readonly done: Promise<void>;
+  private readonly stopping = new AbortController();
+  private readonly held = new Set<Lease>();
+  private onRelease = () => {};
+  readonly stop = () => {
+    this.stopping.abort();
+    this.onRelease();
+  };
+
+  constructor(
+    private readonly keeper: Keeper,
+    private readonly options: WorkOptions & { pool: string; batch: boolean },
+    private readonly handler: (claims: Claim[], stopping: AbortSignal) => unknown,
+  ) {
+    if (options.signal?.aborted) this.stop();
+    options.signal?.addEventListener('abort', this.stop);
+    this.done = this.poll().finally(() => this.drain());
+  }
+
+  private released(): Promise<void> {
+    return new Promise((resolve) => (this.onRelease = resolve));
+  }
+
+  private async poll(): Promise<void> {
+    const { signal } = this.stopping;
+    while (!signal.aborted) {
+      const free = (this.options.concurrency ?? 1) - this.held.size;
+      if (free === 0) {
+        await this.released();
+        continue;
+      }
+      const batches = await this.claim(Math.min(free, MAX_BATCH)).catch((error) => {
+        if (!(error instanceof RpcError && (error.transient || error.code === 'INTERNAL'))) throw error;
+        this.keeper.report(`claiming work from pool "${this.options.pool}" failed`, error);
+        return [];
+      });
+      for (const batch of batches) void this.handle(batch);
+      if (batches.length === 0) await sleep(POLL_PAUSE_MS, signal);
+    }
+  }
+
+  private async claim(maxItems: number): Promise<Batch[]> {
+    const { cluster } = this.keeper;
+    const { signal } = this.stopping;
+    const request = { ...this.options, maxItems, requestId: timeOrderedId() };
+    const [{ claims, shedding }, sent] = await cluster.call('NextDue', request, { waitMs: POLL_MS, signal }).catch((error) => {
+      if (!signal.aborted) throw error;
+      // The cancelled poll may have claimed entries. The same request ID finds them.
+      return cluster.call('NextDue', request, { retryForMs: ATTEMPT_MS });
+    });
+    const batches = new Map<number | Lease, Batch>();
+    const leases = claims.map(({ permit, batch, dueAt, ...entry }) => {
+      const lease = new Lease(permit!, sent, shedding);
+      const members = batches.get(batch) ?? [];
+      members.push({ lease, claim: Object.assign(lease.permit, entry, { dueAt: dueAt! }) });
+      batches.set(batch || lease, members);
+      return lease;
+    });
+    await this.keeper.confirm(leases).catch((error) => this.keeper.report('renewing new claims failed', error));
+    return [...batches.values()];
+  }
+
+  private async handle(batch: Batch): Promise<void> {
+    const { signal } = this.stopping;
+    const leases = batch.map(({ lease }) => lease);
+    leases.forEach((lease) => this.held.add(lease));
+    try {
+      if (signal.aborted || !leases.every((lease) => lease.usable)) {
+        await Promise.all(leases.map((lease) => this.keeper.release(lease, { outcome: 'NOT_STARTED' })));
+      } else {
+        await this.keeper.hold(leases, () => this.handler(batch.map(({ claim }) => claim), signal));
+      }
+    } catch (error) {
+      const { outcome } = outcomeOf(error);
+      const { key, attempt } = batch[0].claim;
+      if (outcome === 'FAILED' || outcome === 'DEAD') this.keeper.report(`attempt ${attempt} of "${key}" failed`, error);
+    } finally {
+      leases.forEach((lease) => this.held.delete(lease));
+      this.onRelease();
+    }
+  }
+
+  private async drain(): Promise<void> {
+    const { signal, drainTimeoutMs } = this.options;
+    signal?.removeEventListener('abort', this.stop);
+    this.stop();
+    const interrupt = () => this.held.forEach((lease) => lease.stop(new Drained('the worker is stopping')));
+    const timer = drainTimeoutMs === undefined ? undefined : setTimeout(interrupt, drainTimeoutMs);
+    while (this.held.size > 0) await this.released();
+    clearTimeout(timer);
+  }
+}
