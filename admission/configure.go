@@ -20,6 +20,9 @@ func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 
 // CheckPolicy returns what ApplyPolicy would, changing nothing.
 func (s *State) CheckPolicy(op ApplyPolicy) *PolicyResult {
+	if err := s.featureLevel.Check(op); err != nil {
+		return &PolicyResult{Revision: s.revision, Err: err}
+	}
 	res, _ := s.tryPolicy(op)
 	return res
 }
@@ -34,7 +37,7 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 	if s.revision > 0 && s.policy.equal(op.Policy) {
 		return res, Policy{}
 	}
-	if bad := op.Policy.violations(); len(bad) > 0 {
+	if bad := op.Policy.violations(s.featureLevel); len(bad) > 0 {
 		res.Err = &Error{Reason: PolicyInvalid, Field: "policy." + bad[0].Field, Message: bad[0].Message}
 		return res, Policy{}
 	}

@@ -68,7 +68,7 @@ func (c *checker) envoyBuckets(at string, p *PoolPolicy, r *EnvoyRule) {
 func (c *checker) envoyTenant(at string, r *EnvoyRule) {
 	rest, first := r.Tenant, true
 	plain := func(text string) {
-		if text != "" && !validID(text) {
+		if text != "" && !basicID(text) {
 			c.add(at, "an id of A-Z a-z 0-9 . _ : / -, with {key} for the value of a key")
 		}
 	}

@@ -1,5 +1,7 @@
 package admission
 
+import "fmt"
+
 // FeatureLevel selects the version of the rules. It is replicated state, and every
 // change to a decision is gated on it, so a log always replays to the same results.
 type FeatureLevel uint32
@@ -59,11 +61,28 @@ type gatedOp interface {
 }
 
 // RequiredLevel returns the lowest feature level at which op may be logged, and the API
-// name of the field or call that needs it. Older binaries cannot decode such an
-// operation, so the caller must reject it below that level.
+// name of the field or call that needs it, with the value for an identifier. Older binaries
+// cannot replay such an operation, so the caller must reject it below that level.
 func RequiredLevel(op Op) (level FeatureLevel, feature string) {
+	if field, id := extendedID(op); id != "" {
+		return Level2, field + ` "` + id + `"`
+	}
 	if gated, ok := op.(gatedOp); ok {
 		return gated.requiredLevel()
 	}
 	return Level1, ""
+}
+
+// Check returns an UpgradeRequired error if op needs a higher level than l.
+func (l FeatureLevel) Check(op Op) *Error {
+	required, feature := RequiredLevel(op)
+	if l >= required {
+		return nil
+	}
+	return &Error{
+		Reason: UpgradeRequired,
+		Message: fmt.Sprintf("%s needs feature level %d, but the cluster is at level %d; update every node, then run `admitctl cluster upgrade`",
+			feature, required, l),
+		Meta: []string{"feature", feature, "required_level", fmt.Sprint(required), "feature_level", fmt.Sprint(l)},
+	}
 }

@@ -36,12 +36,15 @@ const (
 )
 
 // checker collects what is wrong with a policy.
-type checker struct{ found []Violation }
+type checker struct {
+	level FeatureLevel
+	found []Violation
+}
 
 // Validate returns every rule that the policy breaks, each with the path of the
 // field and what was expected there.
 func (p Policy) Validate() []Violation {
-	found := p.violations()
+	found := p.violations(LatestLevel())
 	for i := range found {
 		found[i].Message = reworded(found[i].Message)
 	}
@@ -49,8 +52,8 @@ func (p Policy) Validate() []Violation {
 }
 
 // violations is Validate in the fixed wording that results use; see reworded.
-func (p Policy) violations() []Violation {
-	c := &checker{}
+func (p Policy) violations(level FeatureLevel) []Violation {
+	c := &checker{level: level}
 	c.count("pools", len(p.Pools), MaxPools)
 	names := map[string]bool{}
 	for i := range p.Pools {
@@ -270,7 +273,7 @@ func (c *checker) categories(at string, p *PoolPolicy) {
 	c.count(at+".categories", len(p.Categories), MaxCategories)
 	for _, category := range sortedKeys(p.Categories) {
 		field := at + ".categories[" + category + "]"
-		if !validID(category) {
+		if !basicID(category) {
 			c.add(field, "a category of 1 to %d of A-Z a-z 0-9 . _ : / -", maxIDLength)
 		}
 		c.laneName(field, p, p.Categories[category])
@@ -304,7 +307,10 @@ func (c *checker) tenants(at string, p *PoolPolicy) {
 
 // named checks what one tenant has of its own; ids are those of the others.
 func (c *checker) named(at string, p *PoolPolicy, t *TenantPolicy, ids map[string]bool) {
-	if !validID(t.ID) {
+	switch {
+	case c.level >= Level2 && !ValidID(t.ID):
+		c.add(at+".id", IDRule)
+	case c.level < Level2 && !basicID(t.ID):
 		c.add(at+".id", "1 to %d of A-Z a-z 0-9 . _ : / -", maxIDLength)
 	}
 	c.once(ids, at+".id", t.ID)
@@ -394,13 +400,6 @@ func (c *checker) limits(at string, l *LimitsPolicy) {
 	c.between(at+".dedupe_keys", l.DedupeKeys, 1, maxMemory)
 	c.between(at+".paused_groups", l.PausedGroups, 1, maxMemory)
 	c.between(at+".shares", l.Shares, 1, maxMemory)
-}
-
-// validID says whether a tenant, key, route, group or category is well formed.
-func validID(s string) bool {
-	return len(s) > 0 && len(s) <= maxIDLength && every(s, func(b byte) bool {
-		return isNameByte(b) || b == ':' || b == '/'
-	})
 }
 
 func isNameByte(b byte) bool {

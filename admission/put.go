@@ -23,7 +23,7 @@ func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
 	if p == nil {
 		return &PutTenantsResult{Err: poolNotFound(op.Pool)}
 	}
-	if bad := s.policy.pool(op.Pool).checkRows(op.Rows); len(bad) > 0 {
+	if bad := s.policy.pool(op.Pool).checkRows(op.Rows, s.featureLevel); len(bad) > 0 {
 		return &PutTenantsResult{Err: &Error{Reason: InvalidField, Field: bad[0].Field, Message: bad[0].Message}}
 	}
 	return s.putRows(p, op.Rows)
@@ -52,8 +52,8 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 }
 
 // checkRows returns every rule that the rows break under this policy.
-func (p *PoolPolicy) checkRows(rows []TenantPut) []Violation {
-	c := &checker{}
+func (p *PoolPolicy) checkRows(rows []TenantPut, level FeatureLevel) []Violation {
+	c := &checker{level: level}
 	ids := make(map[string]bool, len(rows))
 	for i := range rows {
 		before := len(c.found)

@@ -128,7 +128,7 @@ func (op *UpdateTenant) check(merged *TenantPolicy, policy *PoolPolicy) *Error {
 		}
 		touched.Buckets[name] = merged.Buckets[name]
 	}
-	c := &checker{}
+	c := &checker{level: Level2}
 	if c.named("tenant", policy, &touched, map[string]bool{}); len(c.found) > 0 {
 		return &Error{Reason: InvalidField, Field: c.found[0].Field, Message: c.found[0].Message}
 	}

@@ -45,18 +45,14 @@ func (s *Store) bootstrapLevel() admission.FeatureLevel {
 //
 // notLeading is the error of Store.leading, and is returned if no request is rejected.
 func (s *Store) requireLevel(notLeading error, reqs ...Request) error {
+	level := admission.Level1 // a lower bound; reading the level takes a lock
 	for _, r := range reqs {
-		required, feature := admission.RequiredLevel(r.Op)
-		if required == admission.Level1 || notLeading != nil && !s.leaderBelow(notLeading, required) {
+		required, _ := admission.RequiredLevel(r.Op)
+		if required <= level || notLeading != nil && !s.leaderBelow(notLeading, required) {
 			continue
 		}
-		if level := s.featureLevel(); level < required {
-			return &admission.Error{
-				Reason: admission.UpgradeRequired,
-				Message: fmt.Sprintf("%s needs feature level %d, but the cluster is at level %d; update every node, then run `admitctl cluster upgrade`",
-					feature, required, level),
-				Meta: []string{"feature", feature, "required_level", fmt.Sprint(required), "feature_level", fmt.Sprint(level)},
-			}
+		if level = s.featureLevel(); level < required {
+			return level.Check(r.Op)
 		}
 	}
 	return notLeading

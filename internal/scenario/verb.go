@@ -1,7 +1,6 @@
 package scenario
 
 import (
-	"regexp"
 	"strings"
 	"time"
 
@@ -182,12 +181,10 @@ func asText(r *reader, c *call, name string, node *yaml.Node) {
 	c.texts[name] = r.Text(node)
 }
 
-var idPattern = regexp.MustCompile(`^[A-Za-z0-9._:/-]{1,128}$`)
-
 func asID(r *reader, c *call, name string, node *yaml.Node) {
 	asText(r, c, name, node)
-	if id := c.texts[name]; id != "" && !idPattern.MatchString(scope{1, 1}.expand(id)) {
-		r.Fail(node, "expected 1 to 128 of A-Z a-z 0-9 . _ : / -, got %q", id)
+	if id := c.texts[name]; id != "" && !admission.ValidID(scope{1, 1}.expand(id)) {
+		r.Fail(node, "expected %s, got %q", admission.IDRule, id)
 	}
 }
 

@@ -2,7 +2,6 @@ package simulate
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -144,13 +143,11 @@ func (r *parser) poolNamed(name string) *admission.PoolPolicy {
 	return &r.w.policy.Pools[i]
 }
 
-var labels = regexp.MustCompile(`^[A-Za-z0-9._:/-]{1,128}$`)
-
 // label reads a name as the API takes it.
 func (r *parser) label(node *yaml.Node) string {
 	name := r.Text(node)
-	if !labels.MatchString(name) && node.Kind == yaml.ScalarNode {
-		r.Fail(node, "expected 1 to 128 of A-Z a-z 0-9 . _ : / -, got %s", policy.Found(node))
+	if !admission.ValidID(name) && node.Kind == yaml.ScalarNode {
+		r.Fail(node, "expected %s, got %s", admission.IDRule, policy.Found(node))
 	}
 	return name
 }

@@ -58,7 +58,8 @@ func inID(v string, several bool) string {
 	return v
 }
 
-// foreign says whether an id can't hold a character.
+// foreign reports whether a character makes a value hashed. This is stricter than
+// admission.IsIDRune and must stay so: a change would move callers to new, full buckets.
 func foreign(c rune) bool {
 	letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
 	return !letter && !strings.ContainsRune("._:/-", c)

@@ -87,10 +87,11 @@ type AcquireRequest struct {
 	// The pool. Required; 1 to 64 of `A-Z a-z 0-9 . _ -`. An unknown pool is
 	// NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
+	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / -` and, from
+	// feature level 2, `@ + | =` and non-ASCII letters, marks and digits.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The type of work, which the policy maps to a lane. Up to 128 characters as
-	// in `tenant`. Empty means the tenant's default lane. An unmapped category is
+	// The type of work, which the policy maps to a lane. Up to 128 bytes.
+	// Empty means the tenant's default lane. An unmapped category is
 	// INVALID_ARGUMENT (UNKNOWN_CATEGORY).
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
 	// Tokens to take from each bucket that charges COST. Defaults to 1. From 1 to
@@ -102,11 +103,11 @@ type AcquireRequest struct {
 	// to 0 (no wait). The wait ends 200 ms before the call's deadline.
 	MaxWait *durationpb.Duration `protobuf:"bytes,6,opt,name=max_wait,json=maxWait,proto3" json:"max_wait,omitempty"`
 	// A lock that at most lock_max_active of the tenant's permits can hold
-	// concurrently. Up to 128 characters as in `tenant`. Empty means no lock.
+	// concurrently. Same format as `tenant`. Empty means no lock.
 	LockKey string `protobuf:"bytes,7,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
 	// Identifies the job across callers. The tenant gets at most one live permit
 	// for it, and none for the pool's done_retention after a Release with DONE.
-	// Up to 128 characters as in `tenant`. Empty disables deduplication.
+	// Same format as `tenant`. Empty disables deduplication.
 	DedupeKey string `protobuf:"bytes,8,opt,name=dedupe_key,json=dedupeKey,proto3" json:"dedupe_key,omitempty"`
 	// Idempotency key. Up to 256 bytes, unique within the tenant for 10 minutes
 	// of cluster time. If empty, a retry is a new call. Reusing the ID with
@@ -1083,7 +1084,7 @@ type NextDueRequest struct {
 	RequestId string `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How many held tenants `shedding` may list, 1 to 1000. 0 means 16.
 	HeldRows int32 `protobuf:"varint,8,opt,name=held_rows,json=heldRows,proto3" json:"held_rows,omitempty"`
-	// Claim only this tenant's entries; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
+	// Claim only this tenant's entries; same format as in AcquireRequest.
 	// Empty means all tenants. An unknown tenant has no entries and is not an
 	// error.
 	Tenant string `protobuf:"bytes,9,opt,name=tenant,proto3" json:"tenant,omitempty"`
@@ -1372,7 +1373,8 @@ type ReportDemandRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool that the work is for. Required; unknown pools are NOT_FOUND.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
+	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / -` and, from
+	// feature level 2, `@ + | =` and non-ASCII letters, marks and digits.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The type of work, as in AcquireRequest.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`

@@ -743,7 +743,7 @@ type DeadFilter struct {
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Filter by lane. Empty means all. An unknown lane is INVALID_ARGUMENT.
 	Lane string `protobuf:"bytes,2,opt,name=lane,proto3" json:"lane,omitempty"`
-	// Filter by key prefix, up to 128 characters as in a key. Empty means all.
+	// Filter by key prefix, in the same format as a key. Empty means all.
 	KeyPrefix string `protobuf:"bytes,3,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	// Filter by the last attempt's outcome: FAILED, DEAD or EXPIRED. Unset means
 	// all.

@@ -84,19 +84,20 @@ func (EntryState) EnumDescriptor() ([]byte, []int) {
 // payloads, credentials and settings in your own store, under the key.
 type EntrySpec struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant. Required; 1 to 128 of `A-Z a-z 0-9 . _ : / -`.
+	// The tenant. Required; 1 to 128 bytes of `A-Z a-z 0-9 . _ : / -` and, from
+	// feature level 2, `@ + | =` and non-ASCII letters, marks and digits.
 	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Identifies the entry within its pool and tenant. Required; 1 to 128 of `A-Z
-	// a-z 0-9 . _ : / -`.
+	// Identifies the entry within its pool and tenant. Required; same format as
+	// `tenant`.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// The type of work, mapped to a lane when the entry is scheduled. Up to 128
-	// characters as in `key`. Empty means the tenant's default lane. An unmapped
+	// bytes. Empty means the tenant's default lane. An unmapped
 	// category is UNKNOWN_CATEGORY.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// The tenant's sub-queue; a tenant's routes take turns within a lane. Up to
-	// 128 characters as in `key`. Empty is a route as well.
+	// The tenant's sub-queue; a tenant's routes take turns within a lane. Same
+	// format as `key`. Empty is a route as well.
 	Route string `protobuf:"bytes,4,opt,name=route,proto3" json:"route,omitempty"`
-	// The run or campaign that the entry belongs to. Up to 128 characters as in
+	// The run or campaign that the entry belongs to. Same format as
 	// `key`; optional.
 	Group string `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`
 	// When the entry becomes due. Unset means now.

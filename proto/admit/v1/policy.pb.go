@@ -596,8 +596,9 @@ type EnvoyRule struct {
 	// The tenant ID template for TENANT buckets. `{key}` expands to that key's
 	// value; separate placeholders with `/`. Defaults to the rule name and the
 	// wildcard values in key order, joined by `/`, so each distinct value gets
-	// its own bucket. A value that is not valid in an ID, or is one of several
-	// and contains `/`, becomes `sha256:` plus a truncated hash.
+	// its own bucket. A value that has characters outside `A-Z a-z 0-9 . _ : / -`,
+	// or is one of several and contains `/`, becomes `sha256:` plus a truncated
+	// hash.
 	Tenant string `protobuf:"bytes,4,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The category, which selects the lane. Unset means the tenant's default
 	// lane.
@@ -1221,8 +1222,9 @@ func (x *Tenants) GetUnknown() Tenants_Unknown {
 // Tenant is one tenant's share and limits.
 type Tenant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant. Required in overrides, not allowed in defaults; 1 to 128 of
-	// `A-Z a-z 0-9 . _ : / -`.
+	// The tenant. Required in overrides, not allowed in defaults; 1 to 128 bytes
+	// of `A-Z a-z 0-9 . _ : / -` and, from feature level 2, `@ + | =` and
+	// non-ASCII letters, marks and digits.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The tenant's relative fair-share weight, 1 to 1,000,000. Defaults to 1.
 	Weight *int64 `protobuf:"varint,2,opt,name=weight,proto3,oneof" json:"weight,omitempty"`

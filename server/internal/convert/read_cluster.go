@@ -18,12 +18,12 @@ func ReadJoin(in *admitv1.JoinRequest) (addr string, err error) {
 
 func ReadMember(in interface{ GetNodeId() string }) (id string, err error) {
 	c := NewChecker()
-	return c.identity("node_id", in.GetNodeId()), c.Err()
+	return c.asciiID("node_id", in.GetNodeId()), c.Err()
 }
 
 func ReadTransfer(in *admitv1.TransferRequest) (id string, err error) {
 	c := NewChecker()
-	return c.optional(c.identity, "node_id", in.GetNodeId()), c.Err()
+	return c.optional(c.asciiID, "node_id", in.GetNodeId()), c.Err()
 }
 
 // address is a host:port that can be called.

@@ -162,7 +162,7 @@ func ReadUpdateTenant(in *admitv1.UpdateTenantRequest) (*admission.UpdateTenant,
 		}
 	} else if c.Count("clear", len(in.GetClear()), admission.MaxTenantKeys) {
 		for _, setting := range in.GetClear() {
-			c.identity("clear", setting)
+			c.asciiID("clear", setting)
 		}
 	}
 	if err := c.Err(); err != nil {

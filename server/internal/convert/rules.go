@@ -2,8 +2,8 @@ package convert
 
 import (
 	"math"
-	"strconv"
 	"time"
+	"unicode"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -36,12 +36,17 @@ const (
 
 // name is that of a pool, a lane or a bucket.
 func (c Checker) name(field, v string) string {
-	return c.chars(field, v, maxName, "._-")
+	return c.chars(field, v, maxName, isAlphanumeric, "._-")
 }
 
 // identity is that of a tenant or a key.
 func (c Checker) identity(field, v string) string {
-	return c.chars(field, v, maxIdentity, "._:/-")
+	return c.chars(field, v, maxIdentity, admission.IsIDRune, admission.IDPunctuation)
+}
+
+// asciiID is a node ID or the name of a setting.
+func (c Checker) asciiID(field, v string) string {
+	return c.chars(field, v, maxIdentity, isAlphanumeric, "._:/-")
 }
 
 // optional is a rule for fields that may be empty.
@@ -52,7 +57,7 @@ func (c Checker) optional(rule func(field, v string) string, field, v string) st
 	return rule(field, v)
 }
 
-func (c Checker) chars(field, v string, limit int, punctuation string) string {
+func (c Checker) chars(field, v string, limit int, allowed func(rune) bool, punctuation string) string {
 	if v == "" {
 		c.Fail(field, "is required")
 		return ""
@@ -62,8 +67,13 @@ func (c Checker) chars(field, v string, limit int, punctuation string) string {
 		return ""
 	}
 	for _, r := range v {
-		if !isAlphanumeric(r) && !contains(punctuation, r) {
-			c.Fail(field, "%q contains %s; use only letters, digits and %s", v, strconv.QuoteRune(r), punctuation)
+		if !allowed(r) && !contains(punctuation, r) {
+			letters := "letters"
+			if admission.IsIDRune(r) && r > unicode.MaxASCII {
+				letters = "ASCII letters"
+			}
+			// The character is escaped because it may be invisible.
+			c.Fail(field, "%q contains %+q; use only %s, digits and %s", v, r, letters, punctuation)
 			return ""
 		}
 	}

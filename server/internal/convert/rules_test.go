@@ -121,7 +121,7 @@ func TestWhatIsRefused(t *testing.T) {
 		{"empty tenant", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "" }), "tenant"},
 		{"long tenant", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = long }), "tenant"},
 		{"tenant with a space", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "a b" }), "tenant"},
-		{"tenant with an umlaut", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "ä" }), "tenant"},
+		{"tenant with a bidi override", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "a\u202e" }), "tenant"},
 		{"tenant that is not UTF-8", acquire(func(r *admitv1.AcquireRequest) { r.Tenant = "a\xff" }), "tenant"},
 		{"long category", acquire(func(r *admitv1.AcquireRequest) { r.Category = long }), "category"},
 		{"cost 0", acquire(func(r *admitv1.AcquireRequest) { r.Cost = proto.Int64(0) }), "cost"},
@@ -271,9 +271,9 @@ func TestWhatIsJustAllowed(t *testing.T) {
 			r.Cost, r.Ttl = proto.Int64(1<<53), durationpb.New(24*time.Hour)
 			r.RequestId, r.WorkerId, r.Category = strings.Repeat("ü", 128), strings.Repeat("w", 128), strings.Repeat("c", 128)
 		}),
-		acquire(func(r *admitv1.AcquireRequest) { r.Tenant, r.Ttl = "aZ09._:/-", durationpb.New(time.Second) }),
+		acquire(func(r *admitv1.AcquireRequest) { r.Tenant, r.Ttl = "aZ09._:/-@+|=ä", durationpb.New(time.Second) }),
 		acquire(func(r *admitv1.AcquireRequest) {
-			r.MaxWait, r.LockKey, r.DedupeKey = durationpb.New(time.Minute), strings.Repeat("l", 128), "aZ09._:/-"
+			r.MaxWait, r.LockKey, r.DedupeKey = durationpb.New(time.Minute), strings.Repeat("l", 128), "aZ09._:/-@+|=ä"
 			r.RateOnly, r.Settle, r.Backlog = true, true, 1<<53
 			r.IssuedAt = &timestamppb.Timestamp{Seconds: 253402300799}
 		}),
