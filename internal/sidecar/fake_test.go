@@ -146,6 +146,9 @@ func (f *fakeNode) Acquire(ctx context.Context, r *admitv1.AcquireRequest) (*adm
 }
 
 func (f *fakeNode) BatchAcquire(ctx context.Context, r *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
+	if len(r.GetRequests()) > 0 && r.GetRequests()[0].GetDryRun() { // a pause check, not a worker's call
+		return &admitv1.BatchAcquireResponse{}, nil
+	}
 	if err := f.came(ctx, r); err != nil {
 		return nil, err
 	}

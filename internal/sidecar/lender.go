@@ -53,6 +53,7 @@ func (l *lender) start() {
 		})
 	}
 	l.running.Go(l.giveBack)
+	l.running.Go(l.watchPauses)
 }
 
 // lease asks the cluster for tokens. It is not sent again: what a lost answer gave counts

@@ -1,0 +1,71 @@
+package sidecar
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// pauseCheckInterval is the delay between checks for pauses. The cluster cannot revoke a
+// share, so the sidecar has to ask.
+const pauseCheckInterval = 250 * time.Millisecond
+
+// watchPauses returns the shares of paused keys until the lender is closed.
+func (l *lender) watchPauses() {
+	for l.ctx.Err() == nil {
+		for keys := range slices.Chunk(l.book.heldKeys(), maxItems) {
+			l.checkPauses(keys)
+		}
+		l.pause(pauseCheckInterval, nil)
+	}
+}
+
+// checkPauses sends a dry run for each key. Its cost is 0, so that a bucket whose tokens
+// are all leased does not deny it.
+func (l *lender) checkPauses(keys []shareKey) {
+	req := &admitv1.BatchAcquireRequest{}
+	for _, k := range keys {
+		req.Requests = append(req.Requests, &admitv1.AcquireRequest{
+			Pool: k.pool, Tenant: k.tenant, Category: k.category, RateOnly: true, DryRun: true, Cost: new(int64),
+		})
+	}
+	ctx, cancel := context.WithTimeout(l.ctx, leaseWithin)
+	defer cancel()
+	resp, err := l.admission.BatchAcquire(ctx, req)
+	if err != nil {
+		l.log.Debug("checking for pauses failed", "keys", len(keys), "error", err)
+		return
+	}
+	for i, r := range resp.GetResults()[:min(len(keys), len(resp.GetResults()))] {
+		// Only the first reason is reported, so any that sorts earlier can hide a pause.
+		if shed := r.GetResponse().GetDecision().GetShed(); shed != nil && shed.GetReason() <= admitv1.Reason_REASON_PROVIDER_PAUSED {
+			l.book.revoke(keys[i])
+		}
+	}
+}
+
+// heldKeys returns the keys that have leased tokens.
+func (b *shareBook) heldKeys() (keys []shareKey) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.agenda.tree.Scan(func(a *account) bool {
+		if a.left > 0 {
+			keys = append(keys, a.key)
+		}
+		return true
+	})
+	return keys
+}
+
+// revoke stops granting from a key's shares and queues them for release.
+func (b *shareBook) revoke(key shareKey) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.accounts[key]; e != nil {
+		a := e.Value.(*account)
+		b.giveBackAll(a, "paused")
+		b.schedule(a)
+	}
+}
