@@ -74,11 +74,12 @@ func sidecarConfig(cfg config.Sidecar) sidecar.Config {
 	mode, _ := cfg.Mode() // which Validate has looked at
 	return sidecar.Config{
 		Options: sidecar.Options{
-			Grace: cfg.Grace, MaxLifetime: cfg.MaxLifetime, MaxPermits: cfg.MaxPermits,
+			Grace: cfg.Grace, MaxLifetime: cfg.MaxLifetime, MaxPermits: cfg.MaxPermits, RecoveryTimeout: cfg.RecoveryTimeout,
 			MaxShares: cfg.MaxShares, Node: cfg.Node, NodeOwned: int64(cfg.NodeOwned), NodeTotal: int64(cfg.NodeTotal),
 		},
 		Listen:     cfg.Listen,
 		SocketMode: mode,
+		StateDir:   cfg.StateDir,
 		Upstream:   cfg.Upstream,
 		CACert:     cfg.CACert, Cert: cfg.Cert, Key: cfg.Key, TokenFile: cfg.TokenFile,
 		HTTPAddr: cfg.HTTPAddr, ShutdownTimeout: cfg.ShutdownTimeout,

@@ -35,6 +35,11 @@ type Sidecar struct {
 	Grace time.Duration `yaml:"grace"`
 	// MaxLifetime is for how long a permit is renewed. 0 means without end.
 	MaxLifetime time.Duration `yaml:"max_lifetime"`
+	// StateDir stores permits across restarts. If empty, it is derived from Listen.
+	StateDir string `yaml:"state_dir"`
+	// RecoveryTimeout is how long permits from before a restart are renewed without a
+	// call from their worker. 0 disables recovery.
+	RecoveryTimeout time.Duration `yaml:"recovery_timeout"`
 	// MaxPermits is how many permits are kept, with those that calls under way may be
 	// granted.
 	MaxPermits int `yaml:"max_permits"`
@@ -76,6 +81,7 @@ func DefaultSidecar() Sidecar {
 		Upstream:        []string{"127.0.0.1:7420"},
 		HTTPAddr:        "127.0.0.1:7424",
 		Grace:           5 * time.Second,
+		RecoveryTimeout: 15 * time.Minute,
 		MaxPermits:      100_000,
 		MaxShares:       10_000,
 		NodeOwned:       1,
@@ -100,6 +106,8 @@ func bindSidecar(f *pflag.FlagSet, c *Sidecar) {
 	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of /metrics, /healthz and /readyz; empty disables them")
 	f.DurationVar(&c.Grace, "grace", c.Grace, "time a worker may stay disconnected before its permits are released")
 	f.DurationVar(&c.MaxLifetime, "max-lifetime", c.MaxLifetime, "time after which a permit is no longer renewed; 0s means no limit")
+	f.StringVar(&c.StateDir, "state-dir", c.StateDir, "directory that stores permits across restarts (default: next to the Unix socket, or in the user's cache directory)")
+	f.DurationVar(&c.RecoveryTimeout, "recovery-timeout", c.RecoveryTimeout, "after a restart, time to keep renewing a permit that its worker has not renewed; 0s disables recovery")
 	f.Var((*decimal)(&c.MaxPermits), "max-permits", "maximum number of permits to track")
 	f.Var((*decimal)(&c.MaxShares), "max-shares", "maximum number of (pool, tenant, category) keys to lease bucket tokens for; 0 disables leasing")
 	f.StringVar(&c.Node, "node", c.Node, "name of this sidecar when leasing bucket tokens (default: hostname plus a random suffix)")
@@ -135,6 +143,9 @@ func (c Sidecar) Validate() error {
 	}
 	if c.MaxLifetime != 0 && c.MaxLifetime < minMaxLifetime {
 		wrong.add("max_lifetime", "is %s, must be 0s or at least %s", c.MaxLifetime, minMaxLifetime)
+	}
+	if c.RecoveryTimeout < 0 {
+		wrong.add("recovery_timeout", "is %s, must be 0s or more", c.RecoveryTimeout)
 	}
 	if c.MaxPermits < 1 || c.MaxPermits > maxMaxPermits {
 		wrong.add("max_permits", "is %d, must be from 1 to %d", c.MaxPermits, maxMaxPermits)

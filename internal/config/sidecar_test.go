@@ -56,7 +56,7 @@ func TestASocketAlone(t *testing.T) {
 // Every key of Sidecar can be set in all three places, and the nearer one wins.
 func TestSidecarSettings(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "sidecar.yaml")
-	text := "listen: file\nsocket_mode: 0600\nhttp_addr: file\ngrace: 1s\nmax_permits: 7\nupstream: [a, b]\n" +
+	text := "listen: file\nsocket_mode: 0600\nhttp_addr: file\ngrace: 1s\nmax_permits: 7\nupstream: [a, b]\nstate_dir: state\nrecovery_timeout: 2h\n" +
 		"max_shares: 8\nnode: n\nnode_owned: 2\nnode_total: 3\nca_cert: ca\ncert: c\nkey: k\ntoken_file: t\nlog_format: json\nshutdown_timeout: 1m\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -73,7 +73,8 @@ func TestSidecarSettings(t *testing.T) {
 	}
 	want := Sidecar{
 		Listen: "file", SocketMode: "0600", Upstream: []string{"a", "b"}, CACert: "ca", Cert: "c", Key: "k", TokenFile: "t",
-		HTTPAddr: "env", Grace: 3 * time.Second, MaxLifetime: time.Hour, MaxPermits: 7,
+		HTTPAddr: "env", Grace: 3 * time.Second, MaxLifetime: time.Hour,
+		StateDir: "state", RecoveryTimeout: 2 * time.Hour, MaxPermits: 7,
 		MaxShares: 8, Node: "n", NodeOwned: 2, NodeTotal: 3,
 		LogLevel: "warn", LogFormat: "json", ShutdownTimeout: time.Minute,
 	}

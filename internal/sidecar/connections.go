@@ -28,8 +28,9 @@ func workerOf(ctx context.Context) *worker {
 }
 
 // TagConn implements stats.Handler.
-func (c *connections) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context {
-	return context.WithValue(ctx, workerKey{}, &worker{holds: make(map[*hold]struct{})})
+func (c *connections) TagConn(ctx context.Context, info *stats.ConnTagInfo) context.Context {
+	peer, _ := info.RemoteAddr.(peerAddr)
+	return context.WithValue(ctx, workerKey{}, &worker{holds: make(map[*hold]struct{}), pid: peer.pid})
 }
 
 // HandleConn implements stats.Handler.

@@ -14,13 +14,14 @@
 //   - What a worker holds whose connection has gone is given back after a grace time.
 //
 // A permit belongs to the connection that named it last, by being granted it, or by
-// renewing it. The sidecar keeps nothing on disk: a new one knows of a permit as soon as
-// its worker renews it.
+// renewing it. Permits are saved in a journal (journal.go), from which a restarted sidecar
+// resumes renewing them (recovery.go).
 //
 // # What may be lost
 //
 // A permit that the sidecar renews can be lost all the same: while the cluster has no
-// quorum, or at its maximum lifetime. Its worker learns of it by a Renew or a Release of
+// quorum, while the sidecar is down, or at its maximum lifetime or recovery timeout.
+// Its worker learns of it by a Renew or a Release of
 // its own, or by the resource that looks at its fence.
 //
 // # Files

@@ -52,7 +52,7 @@ func (p *Process) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), p.cfg.ShutdownTimeout)
 	defer cancel()
 	p.server.Stop(ctx)
-	err := p.client.Close()
+	err := errors.Join(p.journal.close(), p.client.Close())
 	if p.httpServer != nil && p.httpServer.Shutdown(ctx) != nil {
 		_ = p.httpServer.Close() // what is left was cut off for taking too long
 	}

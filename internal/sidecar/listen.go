@@ -64,7 +64,7 @@ func listenUnix(path string, mode fs.FileMode) (net.Listener, error) {
 	if err := os.Chmod(path, mode); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return netutil.LimitListener(l, maxConnections), nil
+	return netutil.LimitListener(peerListener{l}, maxConnections), nil
 }
 
 // removeStale removes a socket on which nobody listens any more: that of a sidecar that

@@ -26,6 +26,8 @@ type Config struct {
 	Listen string
 	// SocketMode says who may use a Unix socket.
 	SocketMode fs.FileMode
+	// StateDir stores permits across restarts. If empty, it is derived from Listen.
+	StateDir string
 	// Upstream are the nodes of the cluster, host:port each.
 	Upstream []string
 	// CACert has the authorities of the nodes' certificates; empty is plain text.
@@ -41,10 +43,11 @@ type Config struct {
 
 // Process is a running sidecar, with its listeners.
 type Process struct {
-	cfg    Config
-	log    *slog.Logger
-	client *client.Client
-	server *Server
+	cfg     Config
+	log     *slog.Logger
+	client  *client.Client
+	server  *Server
+	journal *journal
 	// api and http are where it serves; http is nil where it doesn't.
 	api, http  net.Listener
 	httpServer *http.Server
@@ -123,10 +126,17 @@ func (p *Process) start() (err error) {
 		return err
 	}
 	opened = append(opened, p.client.Close)
+	if err = p.openState(); err != nil {
+		return err
+	}
+	opened = append(opened, p.journal.close)
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if p.server, err = New(p.client, p.cfg.Options, p.log, reg); err != nil {
 		return err
+	}
+	if p.journal != nil {
+		p.log.Info("recovered permits", "permits", p.server.table.restore(p.journal), "file", p.journal.path())
 	}
 	p.running.Go(func() { p.fail(p.server.Serve(p.api)) })
 	if p.http != nil {

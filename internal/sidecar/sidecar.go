@@ -48,6 +48,9 @@ type Options struct {
 	Grace time.Duration
 	// MaxLifetime is for how long a permit is renewed. 0 means without end.
 	MaxLifetime time.Duration
+	// RecoveryTimeout is how long permits from before a restart are renewed without a
+	// call from their worker. 0 disables recovery.
+	RecoveryTimeout time.Duration
 	// MaxPermits is how many permits are kept, those included that calls under way may
 	// be granted.
 	MaxPermits int

@@ -25,14 +25,17 @@ type table struct {
 	// reserved are places for what calls under way may be granted.
 	reserved int
 	// frozen says that connections end because the sidecar does.
-	frozen bool
-	lastID uint64
+	frozen  bool
+	lastID  uint64
+	journal *journal
 }
 
 // worker is who is behind a connection.
 type worker struct {
 	holds map[*hold]struct{}
 	gone  bool
+	// pid is its process ID, or 0 if unknown.
+	pid int
 }
 
 // hold is a permit that a worker holds.
@@ -54,6 +57,8 @@ type hold struct {
 	// orphaned says that its worker has gone, or never came for it: it is given back at
 	// endAt.
 	orphaned bool
+	// recovered is when it was restored from the journal; zero once a connection owns it.
+	recovered time.Time
 }
 
 func newTable(opts Options, m *metrics) *table {
@@ -118,6 +123,7 @@ func (p *places) take(ctx context.Context, permit *admitv1.Permit, asked time.Ti
 		t.orphan(h, now)
 	}
 	t.extend(h, permit.GetExpiresIn().AsDuration(), leaseStart(permit, asked))
+	t.save(h)
 }
 
 // renewed takes in what a worker's Renew came to. A permit that was not known is from
@@ -142,6 +148,7 @@ func (t *table) renewed(ctx context.Context, tokens []string, results []*admitv1
 				t.orphan(h, time.Now().Add(t.opts.Grace))
 			}
 			t.extend(h, r.GetExpiresIn().AsDuration(), asked)
+			t.save(h)
 		case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
 			if known != nil {
 				t.lapse(known)
@@ -174,6 +181,7 @@ func (t *table) hold(token string, w *worker) *hold {
 func (t *table) bind(h *hold, w *worker) {
 	delete(h.worker.holds, h)
 	h.worker, w.holds[h] = w, struct{}{}
+	h.recovered = time.Time{}
 	if h.orphaned {
 		h.orphaned = false
 		t.metrics.orphans.Dec()
@@ -222,6 +230,7 @@ func (t *table) orphan(h *hold, at time.Time) {
 		t.metrics.orphans.Inc()
 	}
 	t.ends.set(h, at)
+	t.journal.delete(h.token)
 }
 
 // drop forgets a hold; nil is none.
@@ -236,6 +245,7 @@ func (t *table) drop(h *hold) {
 	t.ends.set(h, time.Time{})
 	delete(h.worker.holds, h)
 	delete(t.holds, h.token)
+	t.journal.delete(h.token)
 }
 
 // leave notes that a connection has ended: what its worker holds is given back after the
@@ -253,6 +263,7 @@ func (t *table) leave(w *worker) {
 			t.orphan(h, at)
 		}
 	}
+	t.journal.flush()
 }
 
 // freeze says that connections that end from now on tell nothing of their workers.

@@ -17,7 +17,7 @@ func (t *table) toRenew(batch *[]*hold) (tokens []string, shortest time.Duration
 	for _, h := range *batch {
 		switch {
 		case t.holds[h.token] != h: // released since
-		case t.aged(h):
+		case t.aged(h), t.abandoned(h):
 			t.lapse(h)
 		default:
 			kept, tokens = append(kept, h), append(tokens, h.token)

@@ -1,0 +1,175 @@
+package sidecar
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+const (
+	journalName = "permits.jsonl"
+	// journalSlack is how many records the file may have beyond two per permit.
+	journalSlack = 10_000
+	// journalRetry is the minimum delay before writing again after an error.
+	journalRetry = time.Second
+)
+
+// record is one line of the journal. The last record for a token wins.
+type record struct {
+	Token   string        `json:"token"`
+	Deleted bool          `json:"deleted,omitzero"`
+	TTL     time.Duration `json:"ttl,omitzero"`
+	Born    time.Time     `json:"born,omitzero"`
+	PID     int           `json:"pid,omitzero"`
+	// Recovered is the first restart since the worker last used the permit.
+	Recovered time.Time `json:"recovered,omitzero"`
+}
+
+// journal stores the permits that the next sidecar process must keep renewing. It is
+// never synced: a machine crash also ends the workers. The table's lock guards it, and a
+// nil journal stores nothing.
+type journal struct {
+	log  *slog.Logger
+	dir  *os.File // holds the lock
+	file *os.File
+	buf  *bufio.Writer
+	live map[string]record
+	// lines counts the records in the file.
+	lines int
+	// failed is the time of the last write error, or zero once the file is complete again.
+	failed time.Time
+}
+
+// openJournal loads the journal in dir. It waits for a previous sidecar to shut down.
+func openJournal(dir string, wait time.Duration, log *slog.Logger) (*journal, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	d, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	j := &journal{log: log, dir: d, live: make(map[string]record)}
+	if err = j.lock(wait); err == nil {
+		err = j.load()
+	}
+	if err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return j, nil
+}
+
+func (j *journal) path() string { return filepath.Join(j.dir.Name(), journalName) }
+
+func (j *journal) lock(wait time.Duration) error {
+	for deadline := time.Now().Add(wait); ; time.Sleep(10 * time.Millisecond) {
+		err := syscall.Flock(int(j.dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		if !errors.Is(err, syscall.EWOULDBLOCK) {
+			return os.NewSyscallError("flock", err)
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("%s is in use; give each sidecar its own directory", j.dir.Name())
+		}
+	}
+}
+
+func (j *journal) load() error {
+	data, err := os.ReadFile(j.path())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for line := range bytes.Lines(data) {
+		var r record
+		switch err := json.Unmarshal(line, &r); {
+		case err == nil && r.Deleted:
+			delete(j.live, r.Token)
+		case err == nil && r.Token != "" && r.TTL > 0:
+			j.live[r.Token] = r
+		default:
+			j.log.Warn("skipping an incomplete record", "file", j.path())
+		}
+	}
+	return j.compact()
+}
+
+// compact atomically replaces the file with one that has only the live records.
+func (j *journal) compact() error {
+	temp := j.path() + ".tmp"
+	_ = os.Remove(temp) // left by a crash; O_EXCL reports a failure
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	buf := bufio.NewWriter(f)
+	for _, r := range j.live {
+		_ = json.NewEncoder(buf).Encode(r) // Flush reports write errors
+	}
+	if err = buf.Flush(); err == nil {
+		err = os.Rename(temp, j.path())
+	}
+	if err != nil {
+		return errors.Join(err, f.Close())
+	}
+	_ = j.file.Close() // replaced, or nil
+	j.file, j.buf, j.lines, j.failed = f, buf, len(j.live), time.Time{}
+	return nil
+}
+
+// put stores a record. It survives SIGKILL once put returns.
+func (j *journal) put(r record) {
+	if j == nil {
+		return
+	}
+	j.live[r.Token] = r
+	j.append(r)
+	j.flush()
+}
+
+// delete removes a record at the next flush. Recovering an ended permit is harmless.
+func (j *journal) delete(token string) {
+	if j == nil {
+		return
+	}
+	if _, ok := j.live[token]; ok {
+		delete(j.live, token)
+		j.append(record{Token: token, Deleted: true})
+	}
+}
+
+func (j *journal) append(r record) {
+	if j.failed.IsZero() {
+		j.lines++
+		_ = json.NewEncoder(j.buf).Encode(r) // Flush reports write errors
+	}
+}
+
+// flush writes buffered records. Errors are only logged, so a full disk stops no work.
+func (j *journal) flush() {
+	if j == nil || time.Since(j.failed) < journalRetry {
+		return
+	}
+	write := j.buf.Flush
+	if !j.failed.IsZero() || j.lines > 2*len(j.live)+journalSlack {
+		write = j.compact
+	}
+	if err := write(); err != nil {
+		j.failed = time.Now()
+		j.log.Error("cannot save permits; they may expire if the sidecar restarts", "error", err)
+	}
+}
+
+func (j *journal) close() error {
+	if j == nil {
+		return nil
+	}
+	j.flush()
+	return errors.Join(j.file.Close(), j.dir.Close())
+}

@@ -1,0 +1,87 @@
+package sidecar
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// openState opens the journal. A default directory that is unusable, as on a read-only
+// file system, does not prevent the sidecar from starting.
+func (p *Process) openState() (err error) {
+	if p.cfg.RecoveryTimeout == 0 {
+		return nil
+	}
+	dir, err := p.cfg.stateDir()
+	if dir != "" {
+		p.journal, err = openJournal(dir, p.cfg.ShutdownTimeout, p.log)
+	}
+	if err != nil && p.cfg.StateDir != "" {
+		return fmt.Errorf("state_dir: %w", err)
+	}
+	if err != nil {
+		p.log.Warn("permits will not be recovered after a restart; set state_dir to a writable directory", "error", err)
+	}
+	return nil
+}
+
+// stateDir returns the journal's directory. A random port has no default, because its
+// workers could not find the next sidecar.
+func (cfg Config) stateDir() (string, error) {
+	if cfg.StateDir != "" {
+		return cfg.StateDir, nil
+	}
+	if path, ok := socketPath(cfg.Listen); ok {
+		return path + ".state", nil
+	}
+	host, port, err := net.SplitHostPort(cfg.Listen)
+	if err != nil || port == "0" {
+		return "", err
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(cache, "admit", "sidecar-"+host+"-"+port), nil
+}
+
+// restore resumes renewing the permits in j, and saves later ones there. It returns how
+// many it found. It ignores MaxPermits, so that lowering the limit costs no locks.
+func (t *table) restore(j *journal) int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.journal = j
+	now := time.Now()
+	for _, r := range j.live {
+		h := t.hold(r.Token, &worker{holds: make(map[*hold]struct{}), pid: r.PID})
+		h.ttl, h.born, h.until, h.recovered = r.TTL, r.Born, now.Add(r.TTL), r.Recovered
+		if h.recovered.IsZero() {
+			h.recovered = now
+			t.save(h)
+		}
+		t.renewals.set(h, now)
+	}
+	return len(j.live)
+}
+
+// save journals a hold, unless its worker has disconnected.
+func (t *table) save(h *hold) {
+	if !h.orphaned {
+		t.journal.put(record{Token: h.token, TTL: h.ttl, Born: h.born, PID: h.worker.pid, Recovered: h.recovered})
+	}
+}
+
+// abandoned reports whether to stop renewing a recovered hold. The timeout also applies
+// to a live process, which may have missed the grant or given up on its Release.
+func (t *table) abandoned(h *hold) bool {
+	switch {
+	case h.recovered.IsZero():
+		return false
+	case time.Since(h.recovered) >= t.opts.RecoveryTimeout:
+		t.journal.log.Warn("no longer renewing a recovered permit: recovery_timeout has passed", "worker_pid", h.worker.pid)
+		return true
+	}
+	return exited(h.worker.pid)
+}
