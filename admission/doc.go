@@ -66,7 +66,7 @@
 //     token.go
 //   - Applying a log entry: apply.go, state.go, pool.go, feature_level.go
 //   - Policy and validation: policy.go, policy_defaults.go, policy_check.go,
-//     envoy_check.go
+//     envoy_check.go, identifier.go, identifier_table.go
 //   - Policy changes and pauses: configure.go, revisions.go, drain.go, pause.go,
 //     group.go
 //   - Tenants and overrides: tenant.go, share.go, put.go, update_tenant.go,
