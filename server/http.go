@@ -1,46 +1,42 @@
 package server
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"mime"
 	"net"
 	"net/http"
-	"strings"
+	"path"
 	"time"
 
+	"connectrpc.com/connect"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/admitd/admit/admission"
+	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	"github.com/admitd/admit/raftstore"
-	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 const (
-	// maxHTTPCalls are answered at a time, however many look on; more are refused, and
-	// come again.
-	maxHTTPCalls = 16
-	// maxHTTPRequest and maxHTTPAnswer are in bytes of JSON.
-	maxHTTPRequest = 64 << 10
-	maxHTTPAnswer  = 4 << 20
-	httpTimeout    = 10 * time.Second
+	// httpTimeout exceeds the longest max_wait.
+	httpTimeout      = 70 * time.Second
+	uiTimeout        = 10 * time.Second
+	httpWriteTimeout = 20 * time.Second
 )
 
-// shown are the methods that are answered over HTTP: those that the page needs, all of
-// which only read.
-var shown = map[string]bool{
+// waitingMethods have a max_wait, so they can occupy a connection for long.
+var waitingMethods = map[string]bool{
+	admitv1.AdmissionService_Acquire_FullMethodName:      true,
+	admitv1.AdmissionService_BatchAcquire_FullMethodName: true,
+	admitv1.AdmissionService_NextDue_FullMethodName:      true,
+}
+
+// uiMethods are the reads that the web UI needs.
+var uiMethods = map[string]bool{
 	admitv1.StatusService_QueueHealth_FullMethodName:  true,
 	admitv1.StatusService_LaneHistory_FullMethodName:  true,
 	admitv1.StatusService_GetTenant_FullMethodName:    true,
@@ -52,14 +48,14 @@ var shown = map[string]bool{
 	admitv1.ClusterService_ListMembers_FullMethodName: true,
 }
 
-// httpCalls answers reads of the API over HTTP: POST /SERVICE/METHOD with the request
-// as JSON. A call goes the way of one that came over gRPC, whoever calls and whoever
-// leads.
-type httpCalls struct {
-	api     *dispatcher
-	around  grpc.UnaryServerInterceptor
-	places  chan struct{}
-	counted *prometheus.CounterVec
+// httpAPI serves POST /SERVICE/METHOD with the handlers and interceptors of gRPC.
+type httpAPI struct {
+	server      *Server
+	interceptor grpc.UnaryServerInterceptor
+	routes      map[string]*connect.Handler
+	readOnly    bool
+	overload    *limiter.Group
+	waiting     chan struct{}
 }
 
 // newHTTPCounter counts the calls over HTTP.
@@ -69,60 +65,103 @@ func newHTTPCounter() *prometheus.CounterVec {
 	}, []string{"call", "grpc_code"})
 }
 
-// HTTP returns a handler of reads over HTTP, for callers whom the guard of that side
-// knows; with nil for everybody.
+// HTTP returns a handler for the read-only methods that the web UI needs. A nil guard
+// disables authentication.
 func (s *Server) HTTP(guard Guard) http.Handler {
-	return &httpCalls{api: s.api, around: s.chains.unary(checkpoint{guard}), places: make(chan struct{}, maxHTTPCalls), counted: s.httpCalls}
+	h := newHTTPAPI(s, guard, 0)
+	h.readOnly = true
+	return h
 }
 
-func (h *httpCalls) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !shown[r.URL.Path] {
+// HTTPAPI returns a handler for every unary method. It rejects Acquire, BatchAcquire and
+// NextDue while maxWaiting of them are open. A nil guard disables authentication. The caller
+// checks the Host and Origin headers.
+func (s *Server) HTTPAPI(guard Guard, maxWaiting int) http.Handler {
+	return newHTTPAPI(s, guard, maxWaiting)
+}
+
+func newHTTPAPI(s *Server, guard Guard, maxWaiting int) *httpAPI {
+	h := &httpAPI{
+		server: s, interceptor: s.chains.unary(checkpoint{guard}), routes: map[string]*connect.Handler{},
+		overload: s.api.limiter.NewGroup(), waiting: make(chan struct{}, maxWaiting),
+	}
+	for method := range s.api.methods {
+		h.routes[method] = connect.NewUnaryHandlerSimple(method, func(ctx context.Context, body *[]byte) (*[]byte, error) {
+			resp, err := h.call(ctx, method, *body)
+			ctx.Value(errorCaptureKey{}).(*errorCapture).callErr = err
+			return &resp, err
+		}, connect.WithCodec(rawJSON{}), connect.WithReadMaxBytes(maxReceiveBytes), connect.WithCompression("gzip", nil, nil))
+	}
+	delete(h.routes, forwardv1.ForwardService_ReadPoint_FullMethodName) // for nodes only
+	return h
+}
+
+func (h *httpAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	method := r.URL.Path
+	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	switch {
+	case h.routes[method] == nil:
 		http.NotFound(w, r)
-		return
-	}
-	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); r.Method != http.MethodPost || kind != "application/json" {
-		// What a form of another site can send comes no further.
+	case h.readOnly && !uiMethods[method]:
+		http.Error(w, path.Base(method)+" is not served: HTTP is read-only with http_read_only, and through a proxy "+
+			"unless the node requires authentication", http.StatusNotFound)
+	case r.Method != http.MethodPost || mediaType != "application/json":
+		// This also rejects every request that a browser sends to another site without a preflight.
 		http.Error(w, "POST a request as application/json", http.StatusUnsupportedMediaType)
-		return
+	default:
+		w.Header().Set("Cache-Control", "no-store")
+		err := statusError(h.serve(w, r, method), true)
+		code, _ := ending(err)
+		h.server.httpCalls.WithLabelValues(path.Base(method), code).Inc()
+		if err != nil {
+			writeHTTPError(w, err)
+		}
 	}
-	answer, err := h.answer(r)
-	ended, _ := ending(err)
-	h.counted.WithLabelValues(r.URL.Path[strings.LastIndex(r.URL.Path, "/")+1:], ended).Inc()
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Cache-Control", "no-store")
-	if err != nil {
-		var code int
-		code, answer = httpFailure(err)
-		w.WriteHeader(code)
-	}
-	_, _ = w.Write(answer) // a caller who left needs no answer
 }
 
-// answer has a call answered. Its errors are statuses.
-func (h *httpCalls) answer(r *http.Request) ([]byte, error) {
-	// A place is for who has said what he wants: not for who says it slowly.
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxHTTPRequest+1))
-	if err != nil {
-		return nil, statusError(fmt.Errorf("read the request: %w", err), true)
+// serve writes a successful response, or returns an error and writes nothing.
+func (h *httpAPI) serve(w http.ResponseWriter, r *http.Request, method string) error {
+	timeout := httpTimeout
+	if uiMethods[method] {
+		timeout = uiTimeout
 	}
-	select {
-	case h.places <- struct{}{}:
-		defer func() { <-h.places }()
-	default:
-		return nil, statusError(&raftstore.OverloadedError{Queue: "HTTP calls", RetryAfter: retryLater}, true)
-	}
-	ctx, cancel := context.WithTimeout(incoming(r), httpTimeout)
+	// The listener's deadline may be shorter than a long poll. Not every writer has one.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(timeout + httpWriteTimeout))
+	capture := &errorCapture{ResponseWriter: w}
+	ctx, cancel := context.WithTimeout(context.WithValue(incoming(r), errorCaptureKey{}, capture), timeout)
 	defer cancel()
-	m := h.api.methods[r.URL.Path]
-	resp, err := m.Handler(m.service, ctx, func(v any) error { return decodeJSON(body, v) }, h.around)
-	if err != nil {
-		return nil, statusError(err, true)
+	r = r.Clone(ctx)
+	// The API ignores media type parameters and Content-Encoding; connect would reject them.
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Del("Content-Encoding")
+	h.routes[method].ServeHTTP(capture, r)
+	return capture.err()
+}
+
+// call runs after the body has been read, so slow senders do not count against the limits.
+func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte, error) {
+	if waitingMethods[method] {
+		select {
+		case h.waiting <- struct{}{}:
+			defer func() { <-h.waiting }()
+		default:
+			return nil, errTooManyCalls
+		}
 	}
-	answer, err := encodeJSON(r.URL.Path, resp)
+	from, _ := peer.FromContext(ctx)
+	ctx, err := h.overload.Enter(ctx, method)
 	if err != nil {
-		return nil, statusError(err, true)
+		return nil, err
 	}
-	return answer, nil
+	defer limiter.Leave(ctx)
+	resp, err := h.server.httpInFlight.run(peer.NewContext(ctx, from), func(ctx context.Context) (any, error) {
+		m := h.server.api.methods[method]
+		return m.Handler(m.service, ctx, func(v any) error { return decodeJSON(body, v.(proto.Message)) }, h.interceptor)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return encodeJSON(method, resp)
 }
 
 // incoming is the context of a call as gRPC would have made it: who is behind it, and
@@ -145,68 +184,3 @@ var _ net.Addr = remote("")
 
 func (remote) Network() string  { return "tcp" }
 func (a remote) String() string { return string(a) }
-
-// decodeJSON reads a request. Nothing is one that says nothing.
-func decodeJSON(body []byte, into any) error {
-	if len(bytes.TrimSpace(body)) == 0 {
-		return nil
-	}
-	err := fmt.Errorf("the body exceeds %d bytes", maxHTTPRequest)
-	if len(body) <= maxHTTPRequest {
-		err = protojson.Unmarshal(body, into.(proto.Message))
-	}
-	if err == nil {
-		return nil
-	}
-	return &convert.FieldError{Reason: admission.InvalidField, Violations: []admission.Violation{{
-		Message: fmt.Sprintf("the request is not valid JSON for %s: %v", into.(proto.Message).ProtoReflect().Descriptor().FullName(), err),
-	}}}
-}
-
-// errLongAnswer says that an answer is longer than a page should get.
-var errLongAnswer = errors.New("the response is too large for HTTP; request fewer items or use gRPC")
-
-// encodeJSON writes an answer by its API names, also one that came encoded from the
-// leader.
-func encodeJSON(method string, resp any) ([]byte, error) {
-	m, ok := resp.(proto.Message)
-	if data, done := resp.(encoded); done {
-		into, err := answerOf(method)
-		if err == nil {
-			err = proto.Unmarshal(data, into)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("decode the leader's response: %w", err)
-		}
-		m, ok = into, true
-	}
-	if !ok {
-		return nil, fmt.Errorf("unexpected response type %T", resp)
-	}
-	answer, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("write JSON: %w", err)
-	case len(answer) > maxHTTPAnswer:
-		return nil, errLongAnswer
-	}
-	return answer, nil
-}
-
-// answerOf returns an empty answer of a method.
-func answerOf(method string) (proto.Message, error) {
-	name := protoreflect.FullName(strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", "."))
-	found, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
-	if err != nil {
-		return nil, err
-	}
-	desc, ok := found.(protoreflect.MethodDescriptor)
-	if !ok {
-		return nil, fmt.Errorf("%s is not a method", name)
-	}
-	kind, err := protoregistry.GlobalTypes.FindMessageByName(desc.Output().FullName())
-	if err != nil {
-		return nil, err
-	}
-	return kind.New().Interface(), nil
-}

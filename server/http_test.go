@@ -2,7 +2,6 @@ package server
 
 import (
 	"crypto/tls"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -15,6 +14,7 @@ import (
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/limiter"
 )
 
 // post asks over HTTP, as the page does.
@@ -45,7 +45,7 @@ func TestReadsOverHTTP(t *testing.T) {
 	if err := protojson.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK || !proto.Equal(&got, want) {
 		t.Errorf("got %d %s, %v, want %v", w.Code, w.Body, err, want)
 	}
-	for method := range shown { //unordered: each by itself
+	for method := range uiMethods { //unordered: each by itself
 		body := `{}`
 		if strings.Contains(method, "StatusService") && !strings.HasSuffix(method, "QueueHealth") {
 			body = `{"pool": "email"}`
@@ -65,8 +65,8 @@ func TestReadsOverHTTP(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range families {
-		if n := len(f.GetMetric()); f.GetName() == "admit_http_calls_total" && n != len(shown) {
-			t.Errorf("%d methods are counted, want %d", n, len(shown))
+		if n := len(f.GetMetric()); f.GetName() == "admit_http_calls_total" && n != len(uiMethods) {
+			t.Errorf("%d methods are counted, want %d", n, len(uiMethods))
 		}
 	}
 }
@@ -83,7 +83,7 @@ func TestWhatIsRefusedOverHTTP(t *testing.T) {
 		{"a stream", admitv1.StatusService_WatchShedding_FullMethodName, `{"pool": "email"}`, 404, ""},
 		{"no JSON", admitv1.StatusService_QueueHealth_FullMethodName, `{`, 400, "INVALID_FIELD"},
 		{"an unknown field", admitv1.StatusService_QueueHealth_FullMethodName, `{"pol": "email"}`, 400, "INVALID_FIELD"},
-		{"a long request", admitv1.StatusService_QueueHealth_FullMethodName, `{"pool": "` + strings.Repeat("x", maxHTTPRequest) + `"}`, 400, "exceeds 65536 bytes"},
+		{"a long request", admitv1.StatusService_QueueHealth_FullMethodName, `{"pool": "` + strings.Repeat("x", maxReceiveBytes) + `"}`, 400, "exceeds 4194304 bytes"},
 		{"no such pool", admitv1.StatusService_TopShed_FullMethodName, `{"pool": "nowhere"}`, 404, "POOL_NOT_FOUND"},
 	} {
 		if w := post(handler, c.method, c.body); w.Code != c.want || !strings.Contains(w.Body.String(), c.says) {
@@ -96,17 +96,6 @@ func TestWhatIsRefusedOverHTTP(t *testing.T) {
 	w := httptest.NewRecorder()
 	if handler.ServeHTTP(w, r); w.Code != http.StatusUnsupportedMediaType {
 		t.Errorf("got %d for a form", w.Code)
-	}
-	// No more than so many at a time.
-	calls := handler.(*httpCalls)
-	for range maxHTTPCalls {
-		calls.places <- struct{}{}
-	}
-	if w := post(handler, admitv1.StatusService_QueueHealth_FullMethodName, `{}`); w.Code != http.StatusTooManyRequests || !strings.Contains(w.Body.String(), "OVERLOADED") {
-		t.Errorf("got %d %s", w.Code, w.Body)
-	}
-	for range maxHTTPCalls {
-		<-calls.places
 	}
 	store.fail = raftstore.ErrNoQuorum
 	if w := post(handler, admitv1.StatusService_QueueHealth_FullMethodName, `{}`); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "NO_QUORUM") {
@@ -132,7 +121,7 @@ func TestSlowRequestsTakeNoPlace(t *testing.T) {
 	handler := h.server.HTTP(nil)
 	slow := slowBody{make(chan struct{}), make(chan struct{})}
 	var all sync.WaitGroup
-	for range maxHTTPCalls {
+	for range limiter.MaxStreams {
 		r := httptest.NewRequest(http.MethodPost, admitv1.StatusService_QueueHealth_FullMethodName, slow)
 		r.Header.Set("Content-Type", "application/json")
 		all.Go(func() { handler.ServeHTTP(httptest.NewRecorder(), r) })
@@ -177,9 +166,5 @@ func TestAnswersOfTheLeaderAreShown(t *testing.T) {
 	got, err := encodeJSON(admitv1.PolicyService_GetPolicy_FullMethodName, encoded(data))
 	if err != nil || !strings.Contains(string(got), `"7"`) {
 		t.Errorf("got %s, %v", got, err)
-	}
-	long := &admitv1.ListMembersResponse{NodeId: strings.Repeat("n", maxHTTPAnswer)}
-	if _, err := encodeJSON("", long); fmt.Sprint(err) != errLongAnswer.Error() {
-		t.Errorf("got %v for a long answer", err)
 	}
 }

@@ -66,9 +66,10 @@ type Server struct {
 	connections hangup.Connections
 
 	// For calls over HTTP.
-	api       *dispatcher
-	chains    *middleware
-	httpCalls *prometheus.CounterVec
+	api          *dispatcher
+	chains       *middleware
+	httpCalls    *prometheus.CounterVec
+	httpInFlight *inFlight
 }
 
 // Options are what depends on where a server runs.
@@ -110,7 +111,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), chains.options(gate),
 		[]grpc.ServerOption{grpc.InTapHandle(overload.Enter)})...)
 	api, reads := newDispatcher(g, overload, log, traces), reads{store, router}
-	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, chains: chains, httpCalls: overHTTP}
+	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, chains: chains, httpCalls: overHTTP, httpInFlight: newInFlight()}
 	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain})
 	admitv1alpha1.RegisterSessionServiceServer(api, &sessionService{
 		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug,
@@ -197,6 +198,7 @@ func (s *Server) Stop(ctx context.Context) {
 	})
 	s.grpc.GracefulStop()
 	cut()
+	s.httpInFlight.stop(ctx)
 	s.router.close()
 	s.router.debug.close()
 	s.past.close()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -94,8 +95,6 @@ func newStatus(err error, retrySafe bool) *status.Status {
 		return overloadedStatus(retryLater)
 	case errors.Is(err, forward.ErrTooLarge):
 		return status.New(codes.ResourceExhausted, "the request is too large; nothing was changed")
-	case errors.Is(err, errLongAnswer):
-		return status.New(codes.ResourceExhausted, errLongAnswer.Error())
 	case errors.Is(err, errNoNode):
 		return status.New(codes.PermissionDenied, errNoNode.Error())
 	case errors.Is(err, errNoMethod):
@@ -186,11 +185,24 @@ func build(code codes.Code, reason admitv1.ErrorReason, message string, metadata
 	return full
 }
 
-// httpFailure is the answer to a call over HTTP that failed.
-func httpFailure(err error) (code int, body []byte) {
+// writeHTTPError sends a status as JSON.
+func writeHTTPError(w http.ResponseWriter, err error) {
 	st := status.Convert(err)
-	body, _ = protojson.Marshal(st.Proto()) // the details are all our own
-	return httpCode(st.Code()), body
+	for _, detail := range st.Details() {
+		if retry, ok := detail.(*errdetails.RetryInfo); ok {
+			w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(retry.GetRetryDelay().AsDuration().Seconds()))))
+		}
+	}
+	switch st.Code() {
+	case codes.Unauthenticated:
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	case codes.ResourceExhausted:
+		w.Header().Set("Connection", "close") // an idle connection would still count against the listener's limit
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(httpCode(st.Code()))
+	body, _ := protojson.Marshal(st.Proto()) // the details are all our own
+	_, _ = w.Write(body)                     // fails only if the caller has left
 }
 
 func httpCode(code codes.Code) int {
@@ -203,6 +215,10 @@ func httpCode(code codes.Code) int {
 		return http.StatusForbidden
 	case codes.NotFound:
 		return http.StatusNotFound
+	case codes.Aborted:
+		return http.StatusConflict
+	case codes.Unimplemented:
+		return http.StatusNotImplemented
 	case codes.ResourceExhausted:
 		return http.StatusTooManyRequests
 	case codes.Unavailable, codes.Canceled:

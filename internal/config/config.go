@@ -20,6 +20,10 @@ type Config struct {
 	GRPCAddr string `yaml:"grpc_addr"`
 	// HTTPAddr is where the page, /metrics, /healthz and /readyz are served.
 	HTTPAddr string `yaml:"http_addr"`
+	// HTTPAllowedHosts are extra host names that /api/ accepts in Host and Origin headers.
+	HTTPAllowedHosts []string `yaml:"http_allowed_hosts"`
+	// HTTPReadOnly limits /api/ to the reads that the web UI needs.
+	HTTPReadOnly bool `yaml:"http_read_only"`
 	// Profiles has the HTTP side serve /debug/pprof too, to whom it serves /metrics.
 	Profiles bool `yaml:"profiles"`
 	// PolicyFile is applied at the first start, when no policy was ever applied.

@@ -17,7 +17,9 @@ import (
 func bindNode(f *pflag.FlagSet, c *Config) {
 	f.StringVar(&c.Data, "data", c.Data, "data directory for the Raft log and snapshots")
 	f.StringVar(&c.GRPCAddr, "grpc-addr", c.GRPCAddr, "listen address of the gRPC API")
-	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of the web UI, /metrics, /healthz and /readyz")
+	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of the JSON API, the web UI, /metrics, /healthz and /readyz")
+	f.Var((*addresses)(&c.HTTPAllowedHosts), "http-allowed-hosts", "comma-separated host names that the JSON API also accepts in Host and Origin, such as a proxy's")
+	f.BoolVar(&c.HTTPReadOnly, "http-read-only", c.HTTPReadOnly, "limit the JSON API to the reads that the web UI needs")
 	f.BoolVar(&c.Profiles, "profiles", c.Profiles, "serve pprof profiles at /debug/pprof on --http-addr")
 	f.StringVar(&c.PolicyFile, "policy-file", c.PolicyFile, "policy file to apply on the first start (default: a sample policy)")
 

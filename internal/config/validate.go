@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -110,6 +111,11 @@ func (c Config) checkPorts(wrong *problems) {
 			wrong.add(a.key, "%w", err)
 		case !c.Open() && !isLoopback(host):
 			wrong.add(a.key, "%q is not a loopback address: set tls_cert, tls_key and either tokens_file or tls_client_ca, or use 127.0.0.1:%s", a.addr, port)
+		}
+	}
+	for _, host := range c.HTTPAllowedHosts {
+		if host == "" || strings.ContainsAny(host, ":/* ") && net.ParseIP(host) == nil {
+			wrong.add("http_allowed_hosts", "%q must be a host name such as admit.example.com, without a scheme, port or wildcard", host)
 		}
 	}
 	if c.HTTPAddr == c.GRPCAddr && !strings.HasSuffix(c.GRPCAddr, ":0") {

@@ -24,8 +24,8 @@ import (
 //   - /healthz: the process answers,
 //   - /readyz: the node decides, or has the leader decide; 503 before that and once
 //     it drains,
-//   - /, the page, which holds no data, and /api/, what it reads: that only for those
-//     who may call the API.
+//   - /, the web UI, which holds no data,
+//   - /api/, the JSON API, with the same authentication as gRPC.
 func (n *Node) serveHTTP(context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", n.guarded(promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{
@@ -86,14 +86,14 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// serveAPI answers the API's reads once there is one.
+// serveAPI serves the API once the node has started.
 func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
 	api := n.api.Load()
 	if api == nil {
 		say(w, http.StatusServiceUnavailable, "the node is starting")
 		return
 	}
-	(*api).ServeHTTP(w, r)
+	api.ServeHTTP(w, r)
 }
 
 // guarded lets only callers through who are known.

@@ -17,10 +17,9 @@ const (
 	// spareFiles are left to the store and the process itself. A log that can't
 	// open its next file ends the node, so connections must not take them all.
 	spareFiles = 128
-	// httpConnections are for operators and what scrapes, peerConnections for the
-	// members of the cluster, who keep a few open each, and for the strangers that
-	// their port bears with, fewer by far.
-	httpConnections = 64
+	// The HTTP port gets an eighth of the open file limit, within these bounds.
+	minHTTPConnections, maxHTTPConnections = 64, 8192
+	// peerConnections cover a few per member, plus unfinished handshakes.
 	peerConnections = 256
 	// fewestConnections are served however few files the process may open.
 	fewestConnections = 16
@@ -43,14 +42,15 @@ func (n *Node) listen(context.Context) (err error) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 		return fmt.Errorf("read the open file limit: %w", err)
 	}
-	elsewhere := uint64(httpConnections)
+	n.httpLimit = int(min(max(files.Cur/8, minHTTPConnections), maxHTTPConnections))
+	elsewhere := uint64(n.httpLimit)
 	if n.cfg.Clustered() {
 		elsewhere += peerConnections
 	}
 	if n.grpcListener, err = n.listenOn("grpc_addr", n.cfg.GRPCAddr, grpcConnections(files.Cur, elsewhere)); err != nil {
 		return err
 	}
-	if n.httpListener, err = n.listenOn("http_addr", n.cfg.HTTPAddr, httpConnections); err != nil || !n.cfg.Clustered() {
+	if n.httpListener, err = n.listenOn("http_addr", n.cfg.HTTPAddr, n.httpLimit); err != nil || !n.cfg.Clustered() {
 		return err
 	}
 	n.peerListener, err = n.listenOn("peer_addr", config.WithPeerPort(n.cfg.PeerAddr), peerConnections)

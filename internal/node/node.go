@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,8 +36,10 @@ type Node struct {
 	security *security
 	store    *raftstore.Store
 	server   *server.Server
-	// api answers reads over HTTP, once it is there.
-	api atomic.Pointer[http.Handler]
+	// api is nil until the server exists.
+	api atomic.Pointer[apiAccess]
+	// httpLimit is the connection limit of httpListener.
+	httpLimit int
 
 	grpcListener net.Listener
 	httpListener net.Listener
@@ -155,8 +156,10 @@ func (n *Node) serveGRPC(context.Context) (err error) {
 	if n.server, err = server.New(n.store, opts, n.log, n.reg); err != nil {
 		return err
 	}
-	overHTTP := n.server.HTTP(n.security.watchers)
-	n.api.Store(&overHTTP)
+	// Long polls get half of the connections, so that releases and probes still get through.
+	n.api.Store(&apiAccess{
+		cfg: n.cfg, full: n.server.HTTPAPI(n.security.watchers, n.httpLimit/2), readOnly: n.server.HTTP(n.security.watchers),
+	})
 	n.onStop(n.server.Stop)
 	n.onStop(n.store.HandOver)
 	n.watch("gRPC server", func() error { return n.server.Serve(n.grpcListener) })

@@ -1,0 +1,64 @@
+package node
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/internal/config"
+)
+
+// apiAccess decides which requests reach /api/, and which of them may write. Probes, metrics
+// and static files are not checked, because monitors reach them under any name.
+type apiAccess struct {
+	cfg            config.Config
+	full, readOnly http.Handler
+	crossOrigin    http.CrossOriginProtection
+}
+
+func (a *apiAccess) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
+	ip, _ := netip.ParseAddr(host) // the zero Addr if it is a name
+	local := ip.IsLoopback() || ip.IsUnspecified() || host == "localhost" || strings.HasSuffix(host, ".localhost")
+	switch {
+	// DNS rebinding needs a name, and cannot pass a TLS handshake.
+	case r.TLS == nil && !local && !ip.IsValid() && host != "" && !a.allowed(host):
+		forbid(w, "Host", r.Host)
+	case !a.trustedOrigin(r):
+		forbid(w, "Origin", r.Header.Get("Origin"))
+	// Without authentication only loopback protects the API, and a proxy that publishes the
+	// web UI would bypass that.
+	case a.cfg.HTTPReadOnly, !a.cfg.Open() && (!local || proxied(r)):
+		a.readOnly.ServeHTTP(w, r)
+	default:
+		a.full.ServeHTTP(w, r)
+	}
+}
+
+func (a *apiAccess) allowed(host string) bool {
+	return slices.ContainsFunc(a.cfg.HTTPAllowedHosts, func(h string) bool { return strings.EqualFold(h, host) })
+}
+
+// trustedOrigin also accepts the allowed hosts, for proxies that rewrite the Host header.
+func (a *apiAccess) trustedOrigin(r *http.Request) bool {
+	if a.crossOrigin.Check(r) == nil {
+		return true
+	}
+	origin, err := url.Parse(r.Header.Get("Origin"))
+	return err == nil && a.allowed(origin.Hostname())
+}
+
+// proxied reports whether a request shows signs of a reverse proxy. An unconfigured nginx
+// adds no header, but older versions use HTTP/1.0.
+func proxied(r *http.Request) bool {
+	return !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(
+		[]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"},
+		func(name string) bool { return r.Header.Get(name) != "" })
+}
+
+func forbid(w http.ResponseWriter, header, value string) {
+	http.Error(w, fmt.Sprintf("%s %q is not allowed; if it is yours, add its host name to http_allowed_hosts", header, value), http.StatusForbidden)
+}

@@ -1,0 +1,84 @@
+package server
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/server/internal/convert"
+)
+
+// rawJSON is a connect codec for *[]byte. It defers parsing until the limiter has admitted
+// the call. Connect's own codec would also drop unknown fields and enum names.
+type rawJSON struct{}
+
+func (rawJSON) Name() string                  { return "json" }
+func (rawJSON) Marshal(v any) ([]byte, error) { return *v.(*[]byte), nil }
+
+func (rawJSON) Unmarshal(data []byte, v any) error {
+	*v.(*[]byte) = bytes.Clone(data) // connect reuses the buffer
+	return nil
+}
+
+// decodeJSON parses a request. An empty body is an empty request.
+func decodeJSON(body []byte, into proto.Message) error {
+	if len(bytes.TrimSpace(body)) == 0 {
+		return nil
+	}
+	if err := protojson.Unmarshal(body, into); err != nil {
+		return invalidRequest(fmt.Sprintf("the request is not valid JSON for %s: %v", proto.MessageName(into), err))
+	}
+	return nil
+}
+
+func invalidRequest(message string) error {
+	return &convert.FieldError{Reason: admission.InvalidField, Violations: []admission.Violation{{Message: message}}}
+}
+
+// encodeJSON writes an answer by its API names, also one that came encoded from the
+// leader.
+func encodeJSON(method string, resp any) ([]byte, error) {
+	m, ok := resp.(proto.Message)
+	if data, done := resp.(encoded); done {
+		into, err := answerOf(method)
+		if err == nil {
+			err = proto.Unmarshal(data, into)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("decode the leader's response: %w", err)
+		}
+		m, ok = into, true
+	}
+	if !ok {
+		return nil, fmt.Errorf("unexpected response type %T", resp)
+	}
+	answer, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m)
+	if err != nil {
+		return nil, fmt.Errorf("write JSON: %w", err)
+	}
+	return answer, nil
+}
+
+// answerOf returns an empty answer of a method.
+func answerOf(method string) (proto.Message, error) {
+	name := protoreflect.FullName(strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", "."))
+	found, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
+	if err != nil {
+		return nil, err
+	}
+	desc, ok := found.(protoreflect.MethodDescriptor)
+	if !ok {
+		return nil, fmt.Errorf("%s is not a method", name)
+	}
+	kind, err := protoregistry.GlobalTypes.FindMessageByName(desc.Output().FullName())
+	if err != nil {
+		return nil, err
+	}
+	return kind.New().Interface(), nil
+}
