@@ -1,0 +1,18 @@
+package e2e
+
+import (
+	"os/exec"
+	"testing"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+func TestDocsHTTP(t *testing.T) {
+	t.Parallel()
+	for _, program := range []string{"curl", "jq"} {
+		if _, err := exec.LookPath(program); err != nil {
+			harness.Missing(t, "%s is not installed", program)
+		}
+	}
+	followPage(t, "docs/http.md", newNodeOperator(t, "http.md").follow)
+}
