@@ -101,7 +101,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 .PHONY: nightly
 nightly: ## run every target in this group, continuing after a failure
-	$(MAKE) -j1 --keep-going blast faults upgrade-test bench bench-check bench-test properties
+	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test bench bench-check bench-test properties
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 
@@ -117,6 +117,10 @@ faults: ## run the fault scenarios at full size (KILLS=200 leader kills) and che
 upgrade-test: ## upgrade from the level 1 release and roll back, under load (needs Python, nginx, curl)
 	$(EXTRACT_RELEASE) && go build -C "$$release" -o bin/ ./cmd/... && \
 	CI=true ADMIT_E2E_RELEASE="$$release/bin" go test -count=1 -v -timeout 30m ./e2e/upgrade
+
+.PHONY: java-test
+java-test: ## compile the Java example and run it against a node (needs Maven and JDK 17)
+	ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -run '^TestJavaExample$$'
 
 .PHONY: bench
 bench: ## run the Go benchmarks, except those of the blast, faults and benchmarks targets
