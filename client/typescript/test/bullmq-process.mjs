@@ -1,0 +1,10 @@
+// A dispatcher, or a worker whose jobs never end, for tests to kill.
+import { Client } from '@admitd/client';
+import { FairQueue } from '@admitd/client/bullmq';
+import { Queue, Worker } from 'bullmq';
+
+const [role, address, url, name] = process.argv.slice(2);
+const connection = { url };
+const fair = new FairQueue(new Client(address), name, new Queue(name, { connection }));
+if (role === 'dispatcher') await fair.dispatch(4);
+else new Worker(name, fair.processor(() => new Promise(() => console.log('started'))), { connection, lockDuration: 1000, stalledInterval: 500 });

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { Client } from '@admitd/client';
+import { admission } from '@admitd/client/express';
+import express from 'express';
+import { startNode, until } from './servers.mjs';
+
+test('Express middleware', async (t) => {
+  const node = await startNode([{ name: 'api', max_active: 1, permit_ttl: '600s' }]);
+  const client = new Client(node.address, { retryForMs: 0, onError() {} });
+  const server = express()
+    .set('env', 'test')
+    .use(admission(client, 'api', (req) => (req.path === '/health' ? null : { tenant: req.get('X-Tenant') })))
+    .get('/health', (_, res) => res.end())
+    .get('/', (_, res) => res.send(res.locals.permit.tenant))
+    .get('/stream', (_, res) => res.write('started'))
+    .get('/fail', () => assert.fail())
+    .listen(0, '127.0.0.1');
+  t.after(() => {
+    server.close().closeAllConnections();
+    return client.close();
+  });
+  await once(server, 'listening');
+  const get = (path, tenant = 'acme') => fetch(`http://127.0.0.1:${server.address().port}${path}`, { headers: { 'X-Tenant': tenant } });
+  const admitted = async () => (await (await get('/')).text()) === 'acme';
+
+  await t.test('responds with 429 until the holder disconnects', async () => {
+    const stream = await get('/stream');
+    const denied = await get('/', 'other');
+    assert.deepEqual([denied.status, denied.headers.get('Retry-After'), await denied.json()], [429, '1', { reason: 'POOL_CAP' }]);
+    assert.equal((await get('/health')).status, 200);
+    await stream.body.cancel();
+    await until(admitted);
+  });
+  await t.test('releases after an exception', async () => {
+    await until(async () => (await get('/fail')).status === 500);
+    await until(admitted);
+  });
+  await t.test('responds with 400 to an invalid tenant', async () => assert.equal((await get('/', '')).status, 400));
+  await t.test('responds with 503 when admit is down', async () => {
+    await until(async () => (await get('/stream')).ok);
+    node.child.kill('SIGKILL');
+    await once(node.child, 'exit');
+    assert.equal((await get('/')).status, 503);
+  });
+});

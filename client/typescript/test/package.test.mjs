@@ -1,0 +1,59 @@
+// Installs the tarball outside the checkout and runs the code in the docs.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { dir, noRedis, run, start, startNode, startRedis, until } from './servers.mjs';
+
+const source = fileURLToPath(new URL('..', import.meta.url));
+const tarball = (await run('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', dir], { cwd: source })).trim();
+writeFileSync(join(dir, 'package.json'), '{}');
+await run('npm', ['install', '--prefer-offline', '--no-audit', '--ignore-scripts', `./${tarball}`]);
+for (const page of ['typescript', 'bullmq']) {
+  const text = readFileSync(join(source, `../../docs/${page}.md`), 'utf8');
+  for (const [, code, file] of text.matchAll(/```js\n(\/\/ (\w+\.mjs)\n.*?)```/gs)) writeFileSync(join(dir, file), code);
+}
+const node = await startNode();
+process.env.ADMIT_ADDR = node.address;
+
+async function startAndRead(file) {
+  const child = start(process.execPath, [file], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const [output] = await once(child.stdout, 'data');
+  child.stdout.unref();
+  return { child, output: String(output) };
+}
+
+test('quick start', async () => {
+  assert.equal(await run(process.execPath, ['producer.mjs']), 'sending in lane marketing\n');
+  const { child, output } = await startAndRead('worker.mjs');
+  assert.equal(output, 'acme issue-42\n');
+  child.kill('SIGTERM');
+  await until(() => child.exitCode === 0);
+  assert.deepEqual(await node.entries('email'), []);
+});
+
+test('require and import share their classes', async () => {
+  const code = 'import("@admitd/client").then((esm) => console.log(new esm.Throttled() instanceof require("@admitd/client").Throttled))';
+  assert.match(await run(process.execPath, ['-e', code]), /true/);
+});
+
+test('the types work from ESM and CommonJS', async () => {
+  const files = ['types.mts', 'types.cts'];
+  for (const file of files) {
+    writeFileSync(join(dir, file), `
+      import { Client } from '@admitd/client';
+      export const fence: Promise<number> = new Client().permit('p', { tenant: 't' }, async (permit) => permit.fence);
+      // @ts-expect-error
+      new Client().schedule('p', { tenant: 't', key: 'k', dueAt: 'tomorrow' });`);
+  }
+  const flags = ['--strict', '--noEmit', '--skipLibCheck', '--module', 'node16', '--lib', 'es2022'];
+  assert.equal(await run(join(source, 'node_modules/.bin/tsc'), [...flags, ...files]), '');
+});
+
+test('BullMQ example', { skip: noRedis }, async () => {
+  symlinkSync(join(source, 'node_modules/bullmq'), join(dir, 'node_modules/bullmq'));
+  process.env.REDIS_URL = await startRedis();
+  assert.equal((await startAndRead('mail.mjs')).output, 'acme welcome ada@example.com\n');
+});

@@ -1,0 +1,88 @@
+// Starts real servers on loopback, and kills them when the test process exits.
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+
+const bin = process.env.ADMIT_BIN_DIR;
+assert(bin, 'run `make test`, or set ADMIT_BIN_DIR to the directory of admitd and admitctl');
+for (const name in process.env) if (name.startsWith('ADMIT_')) delete process.env[name];
+
+export const dir = mkdtempSync(join(tmpdir(), 'admit-'));
+const children = [];
+process.on('exit', () => {
+  children.forEach((child) => child.kill('SIGKILL'));
+  rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
+});
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+setTimeout(() => {
+  console.error('the tests timed out, or something kept the process alive');
+  process.exit(1);
+}, 300_000).unref();
+
+export function start(command, args, options) {
+  const child = spawn(command, args, { cwd: dir, stdio: 'ignore', ...options });
+  child.unref();
+  children.push(child);
+  return child;
+}
+
+export const run = async (command, args, options) => (await promisify(execFile)(command, args, { cwd: dir, ...options })).stdout;
+export const admitctl = (...args) => run(join(bin, 'admitctl'), args);
+
+/** Waits until the condition is truthy and does not throw. */
+export async function until(condition) {
+  for (const deadline = Date.now() + 60_000; ; await sleep(50)) {
+    try {
+      return assert(await condition(), `timed out waiting for ${condition}`);
+    } catch (error) {
+      if (Date.now() > deadline) throw error;
+    }
+  }
+}
+
+async function freePort() {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address();
+  await once(server.close(), 'close');
+  return port;
+}
+
+/** Starts a node with these pools, or with the sample policy. */
+export async function startNode(pools, { flags = [], ctlFlags = [] } = {}) {
+  const home = mkdtempSync(join(dir, 'node-'));
+  const address = `127.0.0.1:${await freePort()}`;
+  const args = ['--data', join(home, 'data'), '--grpc-addr', address, '--http-addr', '127.0.0.1:0', '--log-level', 'error', ...flags];
+  if (pools) {
+    writeFileSync(join(home, 'policy.yaml'), JSON.stringify({ pools }));
+    args.push('--policy-file', join(home, 'policy.yaml'));
+  }
+  const child = start(join(bin, 'admitd'), args, { stdio: ['ignore', 'ignore', 'inherit'] });
+  const ctl = async (...command) => JSON.parse(await admitctl('--addr', address, '-o', 'json', ...ctlFlags, ...command));
+  await until(() => child.exitCode !== null || ctl('health', pools?.[0].name ?? 'email'));
+  assert.equal(child.exitCode, null, 'admitd exited');
+  return { address, child, ctl, entries: async (pool) => (await ctl('due', 'list', pool)).entries ?? [] };
+}
+
+export async function startSidecar(upstream) {
+  const path = join(dir, 'sidecar.sock');
+  start(join(bin, 'admitd'), ['sidecar', '--listen', `unix:${path}`, '--upstream', upstream, '--http-addr', '']);
+  await until(() => existsSync(path));
+  return `unix:${path}`;
+}
+
+export const noRedis = await run('redis-server', ['--version']).then(() => false, () => process.env.CI !== 'true' && 'needs redis-server');
+
+/** Returns the URL of a new Redis. */
+export async function startRedis() {
+  const port = await freePort();
+  start('redis-server', ['--bind', '127.0.0.1', '--port', port, '--save', '']);
+  await until(() => run('redis-cli', ['-p', port, 'ping']));
+  return `redis://127.0.0.1:${port}`;
+}
