@@ -12,6 +12,9 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// maxServerWait is the longest max_wait that the API accepts.
+const maxServerWait = time.Minute
+
 // Work describes a request for admission.
 type Work struct {
 	// Pool is the capacity domain. Required.
@@ -26,8 +29,8 @@ type Work struct {
 	// TTL is how long the permit lives unless renewed, 1 s to 24 h. 0 means the
 	// pool's permit_ttl.
 	TTL time.Duration
-	// MaxWait is how long the request may be queued if it cannot be granted immediately,
-	// up to 60 s. 0 means no waiting.
+	// MaxWait is how long the request may be queued if it cannot be granted immediately.
+	// 0 means no waiting. A request that waits longer than 60 s is queued again each minute.
 	MaxWait time.Duration
 	// LockKey limits concurrency: at most lock_max_active (a pool setting) of the tenant's
 	// permits can hold the same key. Empty means no lock.
@@ -109,12 +112,34 @@ type Decision struct {
 // A permit that arrives already due for renewal is renewed first. If it has expired by
 // then, the error is [ErrPermitLost].
 func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
+	until := time.Now().Add(w.MaxWait)
+	for w.MaxWait > maxServerWait {
+		part, asked := w, time.Now()
+		part.MaxWait = maxServerWait
+		d, err := c.acquire(ctx, part, part.request())
+		wait, later := comeBack(d.Shed)
+		if err != nil || !later || wait >= time.Until(until) {
+			return d, err
+		}
+		if queued := time.Since(asked) >= maxServerWait/2; !queued && sleep(ctx, withJitter(wait)) != nil {
+			return d, nil // a deadline ends a shorter wait with a denial too
+		}
+		w.MaxWait = max(time.Until(until), 0)
+	}
 	return c.acquire(ctx, w, w.request())
+}
+
+// Take takes w.Cost bucket tokens and no slot, waiting up to w.MaxWait. A denial is a
+// [ShedError]. There is nothing to release; to settle an estimated cost, use [Client.Do].
+func (c *Client) Take(ctx context.Context, w Work) error {
+	w.RateOnly = true
+	return c.TryDo(ctx, w, func(context.Context, *Permit) error { return nil })
 }
 
 // DryRun returns the decision that Acquire would get now. It does not wait or change
 // any state.
 func (c *Client) DryRun(ctx context.Context, w Work) (Decision, error) {
+	w.MaxWait = min(w.MaxWait, maxServerWait)
 	req := w.request()
 	req.DryRun = true
 	return c.acquire(ctx, w, req)

@@ -32,11 +32,25 @@ var errPanicked = errors.New("panicked")
 // release. Do returns that error, joined with ErrPermitLost if the permit was lost
 // before fn returned, or with the error of a failed release. RateOnly work without
 // Settle needs no renewal or release.
-func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p *Permit) error) (err error) {
+func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p *Permit) error) error {
 	p, err := c.admit(ctx, w)
 	if err != nil {
 		return err
 	}
+	return c.runWithPermit(ctx, p, fn)
+}
+
+// TryDo is like [Client.Do], but returns a [ShedError] if the work is not admitted
+// within w.MaxWait.
+func (c *Client) TryDo(ctx context.Context, w Work, fn func(ctx context.Context, p *Permit) error) error {
+	p, err := c.tryAdmit(ctx, w)
+	if err != nil {
+		return err
+	}
+	return c.runWithPermit(ctx, p, fn)
+}
+
+func (c *Client) runWithPermit(ctx context.Context, p *Permit, fn func(context.Context, *Permit) error) (err error) {
 	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
 		return fn(ctx, p)
 	}
@@ -49,10 +63,9 @@ func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p 
 	return fn(held, p)
 }
 
-// admit asks for a permit until there is one.
-func (c *Client) admit(ctx context.Context, w Work) (*Permit, error) {
+// tryAdmit returns a usable permit, or the first denial as a ShedError.
+func (c *Client) tryAdmit(ctx context.Context, w Work) (*Permit, error) {
 	for expired := 0; ; {
-		asked := time.Now()
 		d, err := c.Acquire(ctx, w)
 		switch {
 		case errors.Is(err, errExpiredInTransit) && w.RequestID == "" && expired < maxExpiredRetries:
@@ -67,8 +80,20 @@ func (c *Client) admit(ctx context.Context, w Work) (*Permit, error) {
 		case d.Permit != nil:
 			continue // granted to a try whose answer came too late
 		}
-		shed := &ShedError{Shed: d.Shed, Shedding: d.Shedding}
-		wait, later := comeBack(d.Shed)
+		return nil, &ShedError{Shed: d.Shed, Shedding: d.Shedding}
+	}
+}
+
+// admit asks for a permit until there is one.
+func (c *Client) admit(ctx context.Context, w Work) (*Permit, error) {
+	for {
+		asked := time.Now()
+		p, err := c.tryAdmit(ctx, w)
+		shed, denied := errors.AsType[*ShedError](err)
+		if !denied {
+			return p, err
+		}
+		wait, later := shed.RetryAfter()
 		if !later {
 			return nil, shed
 		}

@@ -2,10 +2,12 @@
 // renewal to the generated gRPC stubs, which remain available on a [Client].
 //
 //   - [Client.Do] waits for a permit, renews it while a function runs, and releases it.
+//     [Client.TryDo] returns a denial instead, and [Client.Take] takes only bucket tokens.
 //   - [Client.Acquire], [Client.Renew] and [Client.Release] manage a permit by hand and
 //     retry transient failures. See the RequestID field of [Work] for idempotency.
 //   - [Client.Schedule] adds due entries, and a [Worker] claims and handles them.
 //   - [WithTLS] and [WithToken] configure encryption and authentication.
+//     [DialEnv] reads them and the address from the environment.
 //   - [WithSession] multiplexes concurrent calls over one stream.
 //
 // # Permit lifetime

@@ -42,6 +42,10 @@ func (e *ShedError) Error() string {
 	return fmt.Sprintf("not admitted: %s (%s)", reason, strings.Join(names, ", "))
 }
 
+// RetryAfter returns how long to wait before trying again. ok is false if waiting
+// cannot help.
+func (e *ShedError) RetryAfter() (wait time.Duration, ok bool) { return comeBack(e.Shed) }
+
 // Throttled is the error a handler returns when the provider rate-limited it (outcome
 // THROTTLED). The bucket pauses for all callers. A claimed entry is requeued without
 // using an attempt.

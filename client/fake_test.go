@@ -14,6 +14,7 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
@@ -163,7 +164,7 @@ type fakeNode struct {
 func serve(f *fake) *fakeNode {
 	f.began = time.Now()
 	f.acquires, f.renews, f.releases, f.polls, f.reports = nil, nil, nil, nil, nil
-	n := newNode()
+	n := newNode(grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 10 * time.Second})) // as on a real node
 	admitv1.RegisterAdmissionServiceServer(n.server, f)
 	n.sessions = &fakeSessions{f: f}
 	admitv1alpha1.RegisterSessionServiceServer(n.server, n.sessions)

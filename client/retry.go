@@ -48,7 +48,9 @@ func (c *Client) try(ctx context.Context, then time.Time, call func(ctx context.
 	trying, cancel := context.WithTimeout(ctx, max(time.Until(then), 0)+tryFor)
 	defer cancel()
 	err = call(trying)
-	return err != nil && trying.Err() != nil && ctx.Err() == nil, err
+	// gRPC can report the deadline before the context's timer fires.
+	deadline, _ := trying.Deadline()
+	return err != nil && !time.Now().Before(deadline) && ctx.Err() == nil, err
 }
 
 // retriable says whether a call that failed with err may succeed when it is sent

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -47,8 +48,12 @@ type Worker struct {
 	Pool string
 	// Handler processes one claim, and its error sets the outcome. It is called
 	// concurrently and must return when its context ends; context.Cause gives the reason.
-	// Required.
+	// Set either Handler or BatchHandler.
 	Handler func(ctx context.Context, c *Claim) error
+	// BatchHandler is like Handler, but processes all claims that share a permit in a lane
+	// with batches. Other lanes give it one claim per call. Its error applies to every
+	// claim, unless it is a [BatchError]. Set Concurrency to a multiple of the batch size.
+	BatchHandler func(ctx context.Context, batch []*Claim) error
 	// Concurrency is the maximum number of claims held at once. 0 means 1.
 	Concurrency int
 	// Lanes restricts the worker to these lanes. Empty means all lanes.
@@ -70,6 +75,9 @@ type Worker struct {
 // returned and their claims are released. It returns earlier only on a non-retryable
 // error, such as an unknown pool.
 func (w *Worker) Run(ctx context.Context) error {
+	if w.Handler != nil && w.BatchHandler != nil {
+		return errors.New("the worker has both Handler and BatchHandler: set only one")
+	}
 	handlers, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
 	if w.DrainTimeout > 0 {
@@ -93,6 +101,7 @@ type run struct {
 	log      *slog.Logger
 	handlers context.Context
 	slots    chan struct{} // one token for each claim asked for or in hand
+	freeing  sync.Mutex    // keeps a poll from seeing only part of a batch's slots as free
 	working  sync.WaitGroup
 }
 
@@ -104,13 +113,12 @@ func (r *run) poll(ctx context.Context) error {
 			return nil
 		}
 		asked := time.Now()
-		claims, err := r.claim(ctx, n)
-		for range n - len(claims) {
-			<-r.slots
+		batches, err := r.claim(ctx, n)
+		for _, batch := range batches {
+			n -= len(batch)
+			r.working.Go(func() { r.work(ctx, batch) })
 		}
-		for _, c := range claims {
-			r.working.Go(func() { r.work(ctx, c) })
-		}
+		r.free(n)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -119,7 +127,7 @@ func (r *run) poll(ctx context.Context) error {
 		case err != nil:
 			r.log.Warn("claiming due work failed, trying again", "pool", r.Pool, "error", err)
 			_ = sleep(ctx, withJitter(pollPause))
-		case len(claims) == 0 && time.Since(asked) < pollFor/2:
+		case len(batches) == 0 && time.Since(asked) < pollFor/2:
 			_ = sleep(ctx, withJitter(pollPause))
 		}
 	}
@@ -136,6 +144,8 @@ func (r *run) reserve(ctx context.Context) (n int) {
 	case <-ctx.Done():
 		return 0
 	}
+	r.freeing.Lock()
+	defer r.freeing.Unlock()
 	for n = 1; n < maxClaims; n++ {
 		select {
 		case r.slots <- struct{}{}:
@@ -146,12 +156,20 @@ func (r *run) reserve(ctx context.Context) (n int) {
 	return n
 }
 
-// claim asks for up to n claims and waits for the first.
-func (r *run) claim(ctx context.Context, n int) ([]*Claim, error) {
+func (r *run) free(slots int) {
+	r.freeing.Lock()
+	defer r.freeing.Unlock()
+	for range slots {
+		<-r.slots
+	}
+}
+
+// claim asks for up to n claims, waits for the first, and groups them by permit.
+func (r *run) claim(ctx context.Context, n int) ([][]*Claim, error) {
 	req := &admitv1.NextDueRequest{
 		Pool: r.Pool, MaxItems: int32(n), Lanes: r.Lanes, WorkerId: r.ID,
 		Ttl: optionalDuration(r.TTL), RequestId: NewRequestID(),
-		MaxWait: optionalDuration(pollFor),
+		MaxWait: optionalDuration(pollFor), Batch: r.BatchHandler != nil,
 	}
 	claims, err := r.ask(ctx, req)
 	if err == nil || ctx.Err() == nil {
@@ -166,7 +184,7 @@ func (r *run) claim(ctx context.Context, n int) ([]*Claim, error) {
 }
 
 // ask sends one NextDue, again while its outcome is not known.
-func (r *run) ask(ctx context.Context, req *admitv1.NextDueRequest) ([]*Claim, error) {
+func (r *run) ask(ctx context.Context, req *admitv1.NextDueRequest) ([][]*Claim, error) {
 	var (
 		resp  *admitv1.NextDueResponse
 		asked time.Time
@@ -191,7 +209,7 @@ func (r *run) ask(ctx context.Context, req *admitv1.NextDueRequest) ([]*Claim, e
 		})
 	}
 	r.refresh(ctx, resp.GetReplayed(), claims)
-	return claims, nil
+	return groupByPermit(resp, claims), nil
 }
 
 // refresh renews the claims that arrived already due for renewal.
@@ -205,14 +223,38 @@ func (r *run) refresh(ctx context.Context, replayed bool, claims []*Claim) {
 	}
 }
 
-// work handles one claim and releases it. A claim that may have expired is
-// released as NOT_STARTED.
-func (r *run) work(ctx context.Context, c *Claim) {
-	defer func() { <-r.slots }()
-	err := error(NotStarted{})
-	if ctx.Err() == nil && c.usable() {
-		err = r.handle(c)
+// work handles the claims of one permit and releases them, even if the handler panics.
+// A claim that may have expired is released as NOT_STARTED.
+func (r *run) work(ctx context.Context, batch []*Claim) {
+	defer r.free(len(batch))
+	var releases sync.WaitGroup
+	defer releases.Wait()
+	var started []*Claim
+	for _, c := range batch {
+		if ctx.Err() == nil && c.usable() {
+			started = append(started, c)
+		} else {
+			releases.Go(func() { r.report(ctx, c, NotStarted{}) })
+		}
 	}
+	if len(started) == 0 {
+		return
+	}
+	err := errPanicked
+	defer func() {
+		for _, c := range started {
+			releases.Go(func() { r.report(ctx, c, outcomeFor(c, err)) })
+		}
+	}()
+	if r.BatchHandler != nil {
+		err = r.handleBatch(started)
+	} else {
+		err = r.handle(started[0])
+	}
+}
+
+// report releases a claim and logs failures.
+func (r *run) report(ctx context.Context, c *Claim, err error) {
 	if o := releaseOf(err).Outcome; o == admitv1.Outcome_OUTCOME_FAILED || o == admitv1.Outcome_OUTCOME_DEAD {
 		r.log.Warn("work failed", "pool", r.Pool, "attempt", c.Attempt, "error", err)
 	}

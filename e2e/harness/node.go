@@ -115,6 +115,12 @@ func (n *Node) Restart() {
 // AwaitReady waits until the launched node serves.
 func (n *Node) AwaitReady(limit time.Duration) {
 	n.t.Helper()
+	n.AwaitReadyWith(limit)
+}
+
+// AwaitReadyWith is AwaitReady for a node that needs client options, such as TLS.
+func (n *Node) AwaitReadyWith(limit time.Duration, opts ...client.Option) {
+	n.t.Helper()
 	err := n.process.waitReady(limit, func() bool {
 		addr := loggedAddr(n.log, n.logged, "grpc_addr")
 		if addr == "" {
@@ -123,7 +129,7 @@ func (n *Node) AwaitReady(limit time.Duration) {
 		n.mu.Lock()
 		n.addr = addr
 		n.mu.Unlock()
-		return serves(addr)
+		return serves(addr, opts...)
 	})
 	if err != nil {
 		n.t.Fatal(err)
@@ -191,10 +197,10 @@ func loggedAddr(log string, offset int64, key string) string {
 }
 
 // serves says whether the node at addr is healthy.
-func serves(addr string) bool {
+func serves(addr string, opts ...client.Option) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	c, err := client.Dial(addr)
+	c, err := client.Dial(addr, opts...)
 	if err != nil {
 		return false
 	}

@@ -61,7 +61,7 @@ unless --settle is set. Exits with 3 if the request is shed, or would be with
 	f.add(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&f.work.RequestID, "request-id", "", "idempotency key: retries with the same ID count as one request")
-	flags.DurationVar(&f.work.MaxWait, "wait", 0, "maximum wait for a permit, up to 60s (default: do not wait)")
+	flags.DurationVar(&f.work.MaxWait, "wait", 0, "maximum wait for a permit (default: do not wait)")
 	flags.BoolVar(&f.work.RateOnly, "rate-only", false, "take bucket tokens but no concurrency slot")
 	flags.BoolVar(&f.work.Settle, "settle", false, "with --rate-only: print a permit token for release --actual-cost")
 	flags.Int64Var(&f.work.Backlog, "backlog", 0, "number of jobs behind this one in your own queue")

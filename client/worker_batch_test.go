@@ -1,0 +1,67 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/client"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func TestBatchHandler(t *testing.T) {
+	for name, tc := range map[string]struct {
+		ended  []string
+		result admitv1.LeaseResult
+		cause  error
+	}{
+		"one unscheduled": {[]string{"a"}, admitv1.LeaseResult_LEASE_RESULT_CANCELLED, nil},
+		"all unscheduled": {[]string{"a", "b"}, admitv1.LeaseResult_LEASE_RESULT_CANCELLED, client.ErrCancelled},
+		"lost":            {[]string{"b"}, admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST, client.ErrPermitLost},
+	} {
+		f := &fake{
+			onNextDue: func(context.Context, int, *admitv1.NextDueRequest) ([]*admitv1.Claim, error) {
+				return []*admitv1.Claim{
+					{Key: "a", Batch: 1, Permit: permit("a", time.Minute)},
+					{Key: "b", Batch: 1, Permit: permit("b", time.Minute)},
+				}, nil
+			},
+			onRenew: func(_ context.Context, _ int, r *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
+				resp := renewed(r, time.Minute)
+				for i, token := range r.GetTokens() {
+					if slices.Contains(tc.ended, token) {
+						resp.Results[i].Result = tc.result
+					}
+				}
+				return resp, nil
+			},
+		}
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, f, func(t *testing.T, c *client.Client) {
+				ctx, stop := context.WithCancel(t.Context())
+				defer stop()
+				w := client.Worker{Client: c, Pool: "p", Concurrency: 2, BatchHandler: func(ctx context.Context, batch []*client.Claim) error {
+					stop()
+					hold(ctx, 2*time.Minute)
+					if cause := context.Cause(ctx); len(batch) != 2 || !errors.Is(cause, tc.cause) {
+						t.Errorf("got %d claims and cause %v, want 2 and %v", len(batch), cause, tc.cause)
+					}
+					return client.BatchError{"b": client.Dead{}}
+				}}
+				if err := w.Run(ctx); err != nil {
+					t.Fatal(err)
+				}
+				got := map[string]admitv1.Outcome{}
+				for _, r := range noted(f, &f.releases) {
+					got[r.req.GetToken()] = r.req.GetOutcome()
+				}
+				if want := (map[string]admitv1.Outcome{"a": admitv1.Outcome_OUTCOME_DONE, "b": admitv1.Outcome_OUTCOME_DEAD}); !maps.Equal(got, want) {
+					t.Errorf("released %v, want %v", got, want)
+				}
+			})
+		})
+	}
+}
