@@ -36,6 +36,11 @@ const (
 	connectionWindow = 4 << 20
 )
 
+const (
+	keepaliveTime    = 12 * time.Second
+	keepaliveTimeout = 3 * time.Second
+)
+
 // maxResponseBytes exceeds gRPC's default because older servers do not trim large
 // responses, and rejecting one would lose the permits in it.
 const maxResponseBytes = 64 << 20
@@ -61,7 +66,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		}),
 		// A node that is silent is left within a quarter of a minute; nodes allow a
 		// ping in 10 s.
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 12 * time.Second, Timeout: 3 * time.Second}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
 		grpc.WithStaticStreamWindowSize(streamWindow),
 		grpc.WithStaticConnWindowSize(connectionWindow),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient()), grpc.MaxCallRecvMsgSize(maxResponseBytes)),

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/status"
@@ -22,8 +23,10 @@ func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (re
 		withID = &admitv1.ScheduleRequest{RequestId: NewRequestID()}
 		proto.Merge(withID, req)
 	}
-	// No per-try timeout: a busy cluster serves large batches last.
-	err = c.retry(ctx, func(context.Context) (err error) {
+	// No per-try timeout: a busy cluster serves large batches last. Keepalive detects
+	// a frozen node instead, which must not use up the retry period.
+	detected := time.Now().Add(min(keepaliveTime+keepaliveTimeout, c.retryFor))
+	err = c.retryFrom(ctx, detected, func(context.Context) (err error) {
 		resp, err = c.dueWork.Schedule(ctx, withID)
 		return err
 	})
