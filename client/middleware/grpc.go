@@ -1,0 +1,59 @@
+package middleware
+
+import (
+	"context"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/admitd/admit/client"
+)
+
+// WorkFunc describes a gRPC call. req is nil for a stream. The zero Work exempts the call.
+type WorkFunc func(ctx context.Context, fullMethod string, req any) client.Work
+
+// UnaryServerInterceptor fails a denied call with RESOURCE_EXHAUSTED and, if waiting can
+// help, a RetryInfo detail. The handler's error sets the permit's outcome.
+func UnaryServerInterceptor(c *client.Client, work WorkFunc, opts ...Option) grpc.UnaryServerInterceptor {
+	l := newLimiter(c, opts)
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (resp any, err error) {
+		rejected := l.serve(ctx, work(ctx, info.FullMethod, req), func(ctx context.Context) error {
+			resp, err = next(ctx, req)
+			return err
+		})
+		if rejected != nil {
+			return nil, rejected.grpcError()
+		}
+		return resp, err
+	}
+}
+
+// StreamServerInterceptor is like [UnaryServerInterceptor], with one permit per stream.
+func StreamServerInterceptor(c *client.Client, work WorkFunc, opts ...Option) grpc.StreamServerInterceptor {
+	unary := UnaryServerInterceptor(c, work, opts...)
+	return func(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+		_, err := unary(stream.Context(), nil, &grpc.UnaryServerInfo{FullMethod: info.FullMethod}, func(ctx context.Context, _ any) (any, error) {
+			return nil, next(srv, contextStream{stream, ctx})
+		})
+		return err
+	}
+}
+
+type contextStream struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (s contextStream) Context() context.Context { return s.ctx }
+
+func (r *rejection) grpcError() error {
+	st := status.New(r.code, r.message)
+	if r.retryAfter > 0 {
+		if detailed, err := st.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(r.retryAfter)}); err == nil {
+			st = detailed
+		}
+	}
+	return st.Err()
+}
