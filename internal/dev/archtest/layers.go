@@ -141,7 +141,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./e2e/...", why: blackWhy,
-		may: []string{"./client", "./proto/admit/v1", "./admission", "./internal/logline"},
+		may: []string{"./client/...", "./proto/admit/v1", "./admission", "./internal/logline"},
 		never: []ban{
 			{pkg: "./server/...", why: blackWhy, deep: true},
 			{pkg: "./raftstore/...", why: blackWhy, deep: true},

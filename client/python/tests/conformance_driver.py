@@ -1,0 +1,125 @@
+"""The driver for e2e/conformance. Usage: conformance_driver.py sync|asyncio POOL"""
+
+import asyncio
+import json
+import os
+import sys
+import threading
+import time
+from contextlib import contextmanager
+from datetime import datetime, timedelta, timezone
+
+import admit
+
+MODE, POOL = sys.argv[1:]
+ZONE = timezone(timedelta(hours=9))  # not UTC, so that a dropped offset shows
+outcomes = {}
+stop = threading.Event()
+
+
+class Failed(Exception):
+    pass
+
+
+def emit(*words):
+    os.write(1, f"{' '.join(words)}\n".encode())
+
+
+@contextmanager
+def report(name):
+    try:
+        yield
+        emit(name, "ok")
+    except admit.ShedError as e:
+        details = f"limit={e.limits[0].name} retry={e.retry_after / 3600:.0f}h lanes={len(e.shedding.lanes)}"
+        emit(name, "shed", e.reason, details)
+    except Exception as e:
+        known = {admit.LeaseLost: "lost", admit.Throttled: "throttled", Failed: "failed"}
+        emit(name, known.get(type(e), f"error {e!r}"))
+
+
+def call(client, command, job):
+    """Call either client; their methods take the same arguments."""
+
+    def handle(*claims):
+        return job("+".join(sorted(f"{c.key}#{c.attempt}" for c in claims)), claims[0])
+
+    ttl = command.get("ttl")
+    match command["op"]:
+        case "take":
+            return client.take(POOL, "acme", wait=command["wait"])
+        case "permit":
+            return client.permit(POOL, "acme", wait=command["wait"], ttl=ttl, dedupe_key=command["id"])
+        case "schedule":
+            return client.schedule(POOL, "acme", command["id"], due_at=datetime.fromtimestamp(command["at"], ZONE))
+        case "work":
+            return client.work(POOL, handle, command["concurrency"], ttl=ttl, stop=stop)
+        case "batch":
+            return client.work_batches(POOL, lambda claims: handle(*claims), size=command["concurrency"], stop=stop)
+
+
+def finished(name):
+    if error := {"failed": Failed(), "throttled": admit.Throttled(600)}.get(outcome := outcomes.get(name)):
+        raise error
+    return outcome == "done"
+
+
+def read_commands(start):
+    for command in map(json.loads, sys.stdin):
+        if command["op"] == "finish":
+            outcomes[command["id"]] = command["outcome"]
+        elif command["op"] == "stop":
+            stop.set()
+            emit("stopping")
+        else:
+            start(command)
+
+
+def main_sync():
+    def job(name, permit):
+        emit(name, "started")
+        interrupted = False
+        while not finished(name):
+            time.sleep(0.02)
+            if permit.lost.is_set() and not interrupted:
+                interrupted = True
+                emit(name, "interrupted")
+
+    def run(command):
+        with report(command["id"]):
+            result = call(client, command, job)
+            if command["op"] == "permit":
+                with result as permit:
+                    job(command["id"], permit)
+
+    with admit.Client() as client:
+        read_commands(lambda command: threading.Thread(target=run, args=[command]).start())
+
+
+async def main_asyncio():
+    async def job(name, _permit):
+        emit(name, "started")
+        while not finished(name):
+            try:
+                await asyncio.sleep(0.02)
+            except asyncio.CancelledError:
+                emit(name, "interrupted")
+
+    async def run(command):
+        with report(command["id"]):
+            result = call(client, command, job)
+            if command["op"] == "permit":
+                async with result as permit:
+                    await job(command["id"], permit)
+            else:
+                await result
+
+    loop = asyncio.get_running_loop()
+    async with admit.AsyncClient() as client:
+        await asyncio.to_thread(read_commands, lambda command: asyncio.run_coroutine_threadsafe(run(command), loop))
+
+
+if MODE == "sync":
+    main_sync()
+else:
+    asyncio.run(main_asyncio())

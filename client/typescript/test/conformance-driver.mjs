@@ -1,0 +1,58 @@
+// The driver for e2e/conformance. Usage: conformance-driver.mjs POOL
+import { EventEmitter, once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { Client, LeaseLost, ShedError, Throttled } from '../dist/index.js';
+
+const [pool, tenant] = [process.argv[2], 'acme'];
+const client = new Client();
+const stop = new AbortController();
+const outcomes = new Map();
+const finishes = new EventEmitter();
+const failed = new Error('failed');
+
+async function job(name, { signal }) {
+  console.log(name, 'started');
+  signal.onabort = () => console.log(name, 'interrupted');
+  if (!outcomes.has(name)) await once(finishes, name);
+  signal.onabort = null;
+  if (outcomes.get(name) === 'failed') throw failed;
+  if (outcomes.get(name) === 'throttled') throw new Throttled({ retryAfterMs: 600_000 });
+}
+
+const handle = (claims) => job(claims.map(({ key, attempt }) => `${key}#${attempt}`).sort().join('+'), claims[0]);
+
+function call({ op, id, ttl, wait, at, concurrency }) {
+  const [ttlMs, maxWaitMs] = [ttl && ttl * 1000, wait * 1000];
+  const worker = { concurrency, ttlMs, signal: stop.signal };
+  switch (op) {
+    case 'take': return client.take(pool, { tenant, maxWaitMs });
+    case 'permit': return client.permit(pool, { tenant, maxWaitMs, ttlMs, dedupeKey: id }, (permit) => job(id, permit));
+    case 'schedule': return client.schedule(pool, { tenant, key: id, dueAt: new Date(at * 1000) });
+    case 'work': return client.work(pool, (claim) => handle([claim]), worker);
+    case 'batch': return client.workBatches(pool, handle, worker);
+  }
+}
+
+function describe(error) {
+  if (error instanceof ShedError) {
+    const hours = Math.round(error.retryAfterMs / 3_600_000);
+    return `shed ${error.reason} limit=${error.limits[0].name} retry=${hours}h lanes=${error.shedding.lanes.length}`;
+  }
+  if (error instanceof LeaseLost) return 'lost';
+  if (error instanceof Throttled) return 'throttled';
+  return error === failed ? 'failed' : `error ${error}`;
+}
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const command = JSON.parse(line);
+  if (command.op === 'finish') {
+    outcomes.set(command.id, command.outcome);
+    finishes.emit(command.id);
+  } else if (command.op === 'stop') {
+    stop.abort();
+    console.log('stopping');
+  } else {
+    call(command).then(() => 'ok', describe).then((result) => console.log(command.id, result));
+  }
+}
+await client.close();

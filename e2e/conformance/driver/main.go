@@ -1,0 +1,125 @@
+// Command driver is the conformance driver for the Go client. See ../README.md.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/admitd/admit/client"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+type command struct {
+	Op, ID, Outcome            string
+	TTL, Wait, At, Concurrency int
+}
+
+var (
+	errFailed = errors.New("failed")
+	outcomes  = map[string]error{"done": nil, "failed": errFailed, "throttled": client.Throttled{RetryAfter: 10 * time.Minute}}
+)
+
+type driver struct {
+	client  *client.Client
+	pool    string
+	inboxes sync.Map
+}
+
+func main() {
+	c, err := client.DialEnv()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	d := &driver{client: c, pool: os.Args[1]}
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	for in := json.NewDecoder(os.Stdin); ; {
+		var cmd command
+		switch err := in.Decode(&cmd); {
+		case err != nil:
+			return
+		case cmd.Op == "finish":
+			d.inbox(cmd.ID) <- outcomes[cmd.Outcome]
+		case cmd.Op == "stop":
+			stop()
+			fmt.Println("stopping")
+		default:
+			go func() { fmt.Println(cmd.ID, describe(d.run(ctx, cmd))) }()
+		}
+	}
+}
+
+func (d *driver) run(ctx context.Context, cmd command) error {
+	ttl := time.Duration(cmd.TTL) * time.Second
+	work := client.Work{Pool: d.pool, Tenant: "acme", MaxWait: time.Duration(cmd.Wait) * time.Second}
+	worker := client.Worker{Client: d.client, Pool: d.pool, TTL: ttl, Concurrency: cmd.Concurrency, Log: slog.Default()}
+	switch cmd.Op {
+	case "take":
+		return d.client.Take(ctx, work)
+	case "permit":
+		work.TTL, work.DedupeKey = ttl, cmd.ID
+		return d.client.TryDo(ctx, work, func(ctx context.Context, _ *client.Permit) error { return d.job(ctx, cmd.ID) })
+	case "schedule":
+		_, err := d.client.Schedule(ctx, &admitv1.ScheduleRequest{Pool: d.pool, Entries: []*admitv1.EntrySpec{{
+			Tenant: "acme", Key: cmd.ID, Due: &admitv1.EntrySpec_DueAt{DueAt: timestamppb.New(time.Unix(int64(cmd.At), 0))},
+		}}})
+		return err
+	case "work":
+		worker.Handler = func(ctx context.Context, c *client.Claim) error { return d.job(ctx, jobName(c)) }
+	case "batch":
+		worker.BatchHandler = func(ctx context.Context, batch []*client.Claim) error { return d.job(ctx, jobName(batch...)) }
+	}
+	return worker.Run(ctx)
+}
+
+func (d *driver) job(ctx context.Context, name string) error {
+	fmt.Println(name, "started")
+	defer context.AfterFunc(ctx, func() { fmt.Println(name, "interrupted") })()
+	return <-d.inbox(name)
+}
+
+func (d *driver) inbox(name string) chan error {
+	inbox, _ := d.inboxes.LoadOrStore(name, make(chan error, 1))
+	return inbox.(chan error)
+}
+
+func jobName(claims ...*client.Claim) string {
+	var names []string
+	for _, c := range claims {
+		names = append(names, fmt.Sprintf("%s#%d", c.Key, c.Attempt))
+	}
+	slices.Sort(names)
+	return strings.Join(names, "+")
+}
+
+func describe(err error) string {
+	var shed *client.ShedError
+	switch {
+	case err == nil:
+		return "ok"
+	case errors.As(err, &shed):
+		wait, _ := shed.RetryAfter()
+		reason := strings.TrimPrefix(shed.Shed.GetReason().String(), "REASON_")
+		return fmt.Sprintf("shed %s limit=%s retry=%.0fh lanes=%d", reason, shed.Shed.GetBlocking()[0].GetName(), wait.Hours(), len(shed.Shedding.GetLanes()))
+	case errors.Is(err, client.ErrPermitLost):
+		return "lost"
+	case errors.As(err, new(client.Throttled)):
+		return "throttled"
+	case errors.Is(err, errFailed):
+		return "failed"
+	default:
+		return "error " + err.Error()
+	}
+}

@@ -1,0 +1,105 @@
+package conformance
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/client/middleware"
+	"github.com/admitd/admit/e2e/harness"
+)
+
+func TestGoHTTPMiddleware(t *testing.T) {
+	t.Parallel()
+	d := singleNode(t)
+	d.applyPolicy(t, "name: api, "+oneSlot+twoTokens)
+	stopped := harness.StartNode(t, harness.Folder(t))
+	stopped.Kill()
+	down := stopped.Dial(client.WithRetryFor(0))
+	acme := client.Work{Pool: "api", Tenant: "acme"}
+
+	for _, tc := range []struct {
+		name       string
+		client     *client.Client
+		work       client.Work
+		failOpen   bool
+		status     int
+		retryAfter time.Duration
+	}{
+		{"admitted", d.admin, acme, false, http.StatusOK, 0},
+		{"slot released", d.admin, acme, false, http.StatusOK, 0},
+		{"over the rate", d.admin, acme, true, http.StatusTooManyRequests, 2 * time.Hour},
+		{"never grantable", d.admin, client.Work{Pool: "api", Tenant: "acme", Cost: 3}, true, http.StatusTooManyRequests, 0},
+		{"no tenant", d.admin, client.Work{Pool: "api"}, true, http.StatusBadRequest, 0},
+		{"huge tenant", d.admin, client.Work{Pool: "api", Tenant: strings.Repeat("a", 5<<20)}, true, http.StatusBadRequest, 0},
+		{"unknown pool", d.admin, client.Work{Pool: "typo", Tenant: "acme"}, true, http.StatusInternalServerError, 0},
+		{"exempt", down, client.Work{}, false, http.StatusOK, 0},
+		{"outage", down, acme, false, http.StatusServiceUnavailable, 0},
+		{"outage, fail open", down, acme, true, http.StatusOK, 0},
+	} {
+		opts := []middleware.Option{middleware.WithLogger(slog.New(slog.NewTextHandler(t.Output(), nil)))}
+		if tc.failOpen {
+			opts = append(opts, middleware.WithFailOpen())
+		}
+		limit := middleware.HTTP(tc.client, func(*http.Request) client.Work { return tc.work }, opts...)
+		served, resp := false, httptest.NewRecorder()
+		limit(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true })).
+			ServeHTTP(resp, httptest.NewRequest(http.MethodGet, "/", nil))
+
+		seconds, _ := strconv.Atoi(resp.Header().Get("Retry-After"))
+		retryAfter := (time.Duration(seconds) * time.Second).Round(time.Hour)
+		if resp.Code != tc.status || retryAfter != tc.retryAfter || served != (tc.status == http.StatusOK) {
+			t.Errorf("%s: got %d, Retry-After %v, served %t; want %d, %v", tc.name, resp.Code, retryAfter, served, tc.status, tc.retryAfter)
+		}
+	}
+}
+
+func TestGoGRPCInterceptors(t *testing.T) {
+	t.Parallel()
+	d := singleNode(t)
+	d.applyPolicy(t, "name: api, "+oneSlot)
+	work := func(context.Context, string, any) client.Work { return client.Work{Pool: "api", Tenant: "acme"} }
+	server := grpc.NewServer(
+		grpc.UnaryInterceptor(middleware.UnaryServerInterceptor(d.admin, work)),
+		grpc.StreamInterceptor(middleware.StreamServerInterceptor(d.admin, work)))
+	healthv1.RegisterHealthServer(server, health.NewServer())
+	api := healthv1.NewHealthClient(dialGRPC(t, serveGRPC(t, server)))
+	call := func(service string) error {
+		_, err := api.Check(t.Context(), &healthv1.HealthCheckRequest{Service: service})
+		return err
+	}
+	streams, closeStreams := context.WithCancel(t.Context())
+	defer closeStreams()
+	watch := func() error {
+		stream, err := api.Watch(streams, &healthv1.HealthCheckRequest{})
+		check(t, err)
+		_, err = stream.Recv()
+		return err
+	}
+
+	if err := call("unknown"); status.Code(err) != codes.NotFound {
+		t.Errorf("got %v, want the handler's NotFound", err)
+	}
+	check(t, watch()) // holds the only slot
+	for _, err := range []error{call(""), watch()} {
+		st := status.Convert(err)
+		if st.Code() != codes.ResourceExhausted || len(st.Details()) != 1 || st.Details()[0].(*errdetails.RetryInfo).GetRetryDelay().AsDuration() <= 0 {
+			t.Errorf("got %v with %v, want ResourceExhausted with a retry delay", err, st.Details())
+		}
+	}
+	closeStreams()
+	harness.WaitFor(t, hangLimit, "the stream's slot", func() bool { return call("") == nil })
+}
