@@ -1,0 +1,55 @@
+"""Runs the real programs that the tests need."""
+
+import json
+import os
+import re
+import signal
+import subprocess
+import time
+from contextlib import suppress
+from pathlib import Path
+
+TESTS = Path(__file__).parent
+ROOT = TESTS.parents[2]
+
+
+def until(condition, timeout=90):
+    deadline = time.monotonic() + timeout
+    while not (result := condition()):
+        assert time.monotonic() < deadline, "timed out"
+        time.sleep(0.02)
+    return result
+
+
+def run(*command, timeout=600, **options):
+    return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE, timeout=timeout, **options).stdout
+
+
+def entries(kind, pool):
+    """Return the due or dead entries by key."""
+    return {e["key"]: e for e in json.loads(run("admitctl", kind, "list", pool, "-o", "json")).get("entries", [])}
+
+
+def save_examples(page, directory):
+    """Save the Python blocks of a page, each under the file name in its first line."""
+    for block in re.findall(r"```python\n(.*?)```", (ROOT / page).read_text(), re.S):
+        (directory / re.match(r"# (\w+\.py)", block)[1]).write_text(block)
+
+
+class Process(subprocess.Popen):
+    def __init__(self, command, log, **options):
+        self.log = log
+        with log.open("w") as file:
+            super().__init__(command, stdout=file, stderr=file, start_new_session=True, **options)
+
+    def expect(self, pattern):
+        until(lambda: self.poll() is not None or re.search(pattern, self.log.read_text()))
+        match = re.search(pattern, self.log.read_text())
+        assert match, self.log.read_text()
+        return match
+
+    def kill_group(self):
+        if self.returncode is None:
+            with suppress(ProcessLookupError):
+                os.killpg(self.pid, signal.SIGKILL)
+            self.wait()

@@ -1,0 +1,91 @@
+import asyncio
+import functools
+
+import pytest
+from programs import entries, run
+
+import admit
+from admit.asgi import AdmitMiddleware
+
+
+def in_event_loop(test):
+    @functools.wraps(test)
+    def wrapper(**fixtures):
+        asyncio.run(asyncio.wait_for(test(**fixtures), 60))
+
+    return wrapper
+
+
+@in_event_loop
+async def test_decorator_serializes_calls(node):
+    async with admit.AsyncClient() as client:
+        events = []
+
+        @client.permit("single", "acme")
+        async def job():
+            events.append("start")
+            await asyncio.sleep(0.05)
+            events.append("end")
+
+        await asyncio.gather(job(), job(), job())
+        assert events == ["start", "end"] * 3
+
+
+@in_event_loop
+async def test_lost_lease_cancels_the_block(node):
+    async with admit.AsyncClient() as client:
+        with pytest.raises(admit.LeaseLost):
+            async with client.permit("jobs", "acme", ttl=2) as permit:
+                run("admitctl", "release", permit.token)
+                await asyncio.Event().wait()
+        assert not asyncio.current_task().cancelling()
+
+
+@in_event_loop
+async def test_cancelled_wait_leaves_no_permit(node):
+    async with admit.AsyncClient() as client:
+        async with client.permit("single", "acme"):
+            with pytest.raises(TimeoutError):
+                async with asyncio.timeout(0.2), client.permit("single", "acme", ttl=600):
+                    pass
+        async with client.permit("single", "acme", wait=20) as permit:
+            assert permit.tenant == "acme"
+
+
+@in_event_loop
+async def test_cancelled_worker_drains(node):
+    async def handle(_):
+        worker.cancel()
+        await asyncio.sleep(0.3)
+
+    async with admit.AsyncClient() as client:
+        for key in "ab":
+            await client.schedule("jobs", "acme", key)
+        worker = asyncio.create_task(client.work("jobs", handle))
+        with pytest.raises(asyncio.CancelledError):
+            await worker
+    assert list(entries("due", "jobs")) == ["b"]
+
+
+@in_event_loop
+async def test_middleware(node):
+    async def app(scope, receive, send):
+        await send({"status": 200, "headers": []})
+
+    async def get(pool, tenant, **options):
+        sent = asyncio.Queue()
+        middleware = AdmitMiddleware(app, client=client, pool=pool, tenant=lambda _: tenant, **options)
+        await middleware({"type": "http"}, None, sent.put)
+        start = sent.get_nowait()
+        return start["status"], int(dict(start["headers"]).get(b"retry-after", 0))
+
+    async with admit.AsyncClient(retry_for=0) as client:
+        assert await get("single", "acme") == await get("single", "acme") == (200, 0)
+        assert await get("tokens", "acme", rate_only=True, cost=10) == (200, 0)
+        assert await get("tokens", "acme", rate_only=True) == (429, pytest.approx(3600, abs=60))
+        assert await get("tokens", None) == (200, 0)
+        assert await get("single", "bad\n", fail_open=True) == (400, 0)
+        assert await get("typo", "acme", fail_open=True) == (500, 0)
+        node.kill_group()
+        assert await get("single", "acme") == (503, 0)
+        assert await get("single", "acme", fail_open=True) == (200, 0)

@@ -1,0 +1,86 @@
+import runpy
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
+
+import pytest
+from programs import TESTS, entries, until
+
+import admit
+
+NAMES = list("0123456789")
+
+
+@pytest.fixture
+def site(node, redis_url, spawn):
+    site = SimpleNamespace(**runpy.run_path(str(TESTS / "celery_app.py")))
+    worker = ("-m", "celery", "-A", "celery_app", "worker", "-c2", "--without-mingle", "--without-gossip")
+    site.worker = lambda: spawn(sys.executable, *worker, cwd=TESTS)
+    site.dispatcher = lambda: spawn(sys.executable, TESTS / "celery_app.py")
+    site.finished = lambda: site.store.lrange("finished", 0, -1)
+    return site
+
+
+def enqueue_all(site, **kwargs):
+    for name in NAMES:
+        site.queue.enqueue("acme", site.record.s(name, **kwargs))
+
+
+def assert_all_finish(site):
+    until(lambda: not site.store.keys("admit:jobs:job:*"))
+    assert sorted(site.finished()) == NAMES
+    assert not entries("due", "jobs")
+    assert not entries("dead", "jobs")
+
+
+def test_small_tenant_overtakes_a_backlog(site):
+    site.store.set("blocked", 1)
+    site.worker()
+    site.dispatcher()
+    job = site.record.s("A")
+    with ThreadPoolExecutor(16) as threads:
+        list(threads.map(lambda _: site.queue.enqueue("A", job), range(2000)))
+    until(lambda: site.store.llen("started") >= 2)
+    for _ in range(10):
+        site.queue.enqueue("B", site.record.s("B"))
+    site.store.delete("blocked")
+    until(lambda: site.finished().count("B") >= 10)
+    overtaken_by = "".join(site.finished()).rstrip("A").count("A")
+    assert overtaken_by < 50
+
+
+@pytest.mark.parametrize("victim", ["dispatcher", "worker"])
+def test_kill_loses_no_job(site, victim):
+    site.store.set("blocked", 1)
+    enqueue_all(site)
+    processes = {"worker": site.worker(), "dispatcher": site.dispatcher()}
+    until(lambda: site.store.llen("started") >= 2 and len(site.store.keys("admit:jobs:ticket:*")) >= 4)
+    processes[victim].kill_group()
+    getattr(site, victim)()
+    time.sleep(2.5)  # the victim's claims expire
+    site.store.delete("blocked")
+    assert_all_finish(site)
+
+
+def test_failed_job_and_stopped_dispatcher(site):
+    enqueue_all(site, fail_once=True)
+    dispatcher = site.dispatcher()
+    until(lambda: site.store.llen("celery") >= 4)
+    dispatcher.terminate()
+    assert dispatcher.wait(30) == 0
+    assert {e["state"] for e in entries("due", "jobs").values()} == {"ENTRY_STATE_QUEUED"}
+    site.worker()
+    site.dispatcher()
+    assert_all_finish(site)
+    assert site.store.llen("started") > len(NAMES)
+
+
+def test_rejected_job_leaves_no_payload(site):
+    with pytest.raises(admit.RpcError, match="UNKNOWN_CATEGORY"):
+        site.queue.enqueue("acme", site.record.s("x"), category="typo")
+    with pytest.raises(ValueError, match="countdown"):
+        site.queue.enqueue("acme", site.record.s("x").set(countdown=5))
+    with pytest.raises(TypeError, match="must be declared"):
+        site.queue.enqueue("acme", site.app.signature("other"))
+    assert not site.store.keys()

@@ -1,0 +1,156 @@
+import pickle
+import sys
+import threading
+import time
+from datetime import UTC, datetime, timedelta, timezone
+
+import pytest
+from programs import TESTS, entries, run, until
+
+import admit
+
+
+def test_permit_is_renewed_and_released(client):
+    @client.permit("jobs", "acme", lock_key="report", wait=0)
+    def double(n):
+        return 2 * n
+
+    with client.permit("jobs", "acme", lock_key="report", ttl=2):
+        time.sleep(2.5)
+        with pytest.raises(admit.ShedError, match="LOCK_BUSY"):
+            double(1)
+    assert [double(1), double(2)] == [2, 4]
+
+
+def test_denial_has_details(client):
+    with client.permit("tokens", "acme", cost=10) as permit:
+        permit.set_actual_cost(4)
+    client.take("tokens", "acme", cost=5, wait=0)
+    with pytest.raises(admit.ShedError) as denied:
+        client.take("tokens", "acme", cost=2, wait=timedelta(milliseconds=50))
+    shed = pickle.loads(pickle.dumps(denied.value))
+    assert (shed.reason, shed.limits[0].name, len(shed.shedding.lanes)) == ("POOL_RATE", "provider", 1)
+    assert 3000 < shed.retry_after <= 3600
+    with pytest.raises(admit.ShedError, match="NEVER_GRANTABLE"):
+        client.take("tokens", "acme", cost=11)
+
+
+def test_wait_spans_several_calls(client, monkeypatch):
+    monkeypatch.setattr("admit._leases.MAX_WAIT", 0.2)
+    run("admitctl", "acquire", "single", "--tenant=acme", "--ttl=1s")
+    with client.permit("single", "acme", wait=3600) as permit:
+        assert permit.fence == 2
+
+
+def test_throttled_pauses_the_pool_despite_a_wrong_bucket(client):
+    with pytest.raises(admit.Throttled), client.permit("tokens", "acme"):
+        raise admit.Throttled(60, bucket="typo")
+    with pytest.raises(admit.ShedError, match="PROVIDER_PAUSED"):
+        client.take("tokens", "other", wait=0)
+
+
+def test_lost_lease_is_reported(client):
+    with pytest.raises(admit.LeaseLost), client.permit("jobs", "acme", ttl=2) as permit:
+        run("admitctl", "release", permit.token)
+        assert permit.lost.wait(30)
+
+
+def test_schedule(client):
+    tomorrow = datetime.now(timezone(timedelta(hours=9))) + timedelta(days=1)
+    assert [client.schedule("jobs", "acme", "a", due_at=tomorrow) for _ in range(2)] == ["SCHEDULED", "UNCHANGED"]
+    assert abs(datetime.fromisoformat(entries("due", "jobs")["a"]["due_at"]) - tomorrow) < timedelta(minutes=1)
+    with pytest.raises(admit.RpcError, match="UNKNOWN_CATEGORY"):
+        client.schedule("jobs", "acme", "b", category="typo")
+    client.unschedule("jobs", "acme", "a")
+    client.unschedule("jobs", "acme", "a")
+    assert not entries("due", "jobs")
+
+
+def test_bad_input(client):
+    async def coroutine(_):
+        pass
+
+    for message, call in {
+        "unknown option 'lockKey'": lambda: client.permit("jobs", "a", lockKey="k"),
+        "tenant must be str": lambda: client.permit("jobs", 7),
+        "cost must be int": lambda: client.take("jobs", "a", cost=True),
+        "wait must be 0 or more": lambda: client.take("jobs", "a", wait=float("nan")),
+        "due_at must be datetime": lambda: client.schedule("jobs", "a", "k", due_at=time.time()),
+        "no time zone": lambda: client.schedule("jobs", "a", "k", due_at=datetime.now()),
+        "not both": lambda: client.schedule("jobs", "a", "k", due_at=datetime.now(UTC), due_in=1),
+        "lanes must be list": lambda: client.work("jobs", print, lanes="bulk"),
+        "concurrency must be at least 1": lambda: client.work("jobs", print, 0),
+        "use AsyncClient": lambda: client.work("jobs", coroutine),
+        "is async": lambda: client.permit("jobs", "a")(coroutine),
+        "invalid address": lambda: admit.Client("localhost"),
+        "requires TLS": lambda: admit.Client(token="secret"),
+    }.items():
+        with pytest.raises((TypeError, ValueError), match=message):
+            call()
+    with pytest.raises(admit.RpcError, match="POOL_NOT_FOUND"):
+        client.work("typo", print)
+
+
+def test_worker_outcomes(client):
+    errors = {"done": None, "failed": OSError(), "dead": admit.Dead(), "throttled": admit.Throttled(60)}
+    client.schedule_many("jobs", [{"tenant": "acme", "key": key, "max_attempts": 1} for key in errors])
+    stop = threading.Event()
+    together = threading.Barrier(len(errors), stop.set, timeout=30)
+
+    def handle(claim):
+        together.wait()
+        if error := errors[claim.key]:
+            raise error
+
+    client.work("jobs", handle, len(errors), stop=stop)
+    assert list(entries("due", "jobs")) == ["throttled"]
+    outcomes = {key: entry["history"][0]["outcome"] for key, entry in entries("dead", "jobs").items()}
+    assert outcomes == {"failed": "OUTCOME_FAILED", "dead": "OUTCOME_DEAD"}
+
+
+def test_job_interrupted_by_drain_is_kept(client):
+    client.schedule("jobs", "acme", "slow")
+    stop = threading.Event()
+    client.work("jobs", lambda claim: (stop.set(), claim.lost.wait(30)), stop=stop, drain_timeout=0)
+    assert entries("due", "jobs")["slow"]["state"] == "ENTRY_STATE_QUEUED"
+
+
+def test_batches(client):
+    client.schedule_many("batches", [{"tenant": "acme", "key": key} for key in "abcdef"])
+    stop, seen = threading.Event(), []
+
+    def handle(claims):
+        seen.append("".join(claim.key for claim in claims))
+        claims[1].fail(admit.Dead())
+        if len(seen) == 2:
+            stop.set()
+
+    client.work_batches("batches", handle, stop=stop)
+    assert (seen, list(entries("dead", "batches")), entries("due", "batches")) == (["abc", "def"], ["b", "e"], {})
+
+
+def test_credentials(start_node, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run("admitctl", "certs", "init", "node=127.0.0.1", "--client=app", "--dir=.")
+    (tmp_path / "token").write_text(run("admitctl", "token", "new", "app", "--file=tokens"))
+    start_node("--tls-cert=node.crt", "--tls-key=node.key", "--tls-client-ca=ca.crt", "--tokens-file=tokens")
+    monkeypatch.setenv("ADMIT_CA_CERT", "ca.crt")
+    for options in ({"token_file": tmp_path / "token"}, {"cert": "app.crt", "cert_key": "app.key"}):
+        with admit.Client(**options) as client:
+            assert client.take("email", "acme").tenant == "acme"
+    with admit.Client(token="wrong") as client, pytest.raises(admit.RpcError, match="UNAUTHENTICATED"):
+        client.take("email", "acme")
+
+
+def test_unix_socket(node, spawn, tmp_path):
+    path = tmp_path / "s"
+    spawn("admitd", "sidecar", f"--listen=unix:{path}", f"--upstream={node.address}", "--http-addr=")
+    until(path.exists)
+    with admit.Client(f"unix:{path}") as client, client.permit("jobs", "acme") as permit:
+        assert permit.fence == 1
+
+
+@pytest.mark.parametrize("parent", ["idle", "polling", "asyncio"])
+def test_fork(node, spawn, parent):
+    process = spawn(sys.executable, TESTS / "forking.py", parent)
+    assert process.wait(30) == 0, process.log.read_text()
