@@ -1,6 +1,7 @@
 """Forks while holding a permit. The parent and its children go on using the same clients."""
 
 import asyncio
+import contextlib
 import os
 import sys
 import threading
@@ -14,6 +15,8 @@ if sys.argv[1] == "polling":
     threading.Thread(target=client.work, args=("jobs", print), kwargs={"stop": stop}, daemon=True).start()
 if sys.argv[1] == "asyncio":
     asyncio.run(async_client.take("jobs", "parent"))
+    with contextlib.suppress(admit.RpcError):
+        asyncio.run(async_client.take("typo", "parent"))
 
 children = []
 with client.permit("single", "parent", ttl=2):

@@ -1,5 +1,6 @@
 import asyncio
 import functools
+import multiprocessing
 
 import pytest
 from programs import entries, run
@@ -65,6 +66,19 @@ async def test_cancelled_worker_drains(node):
         with pytest.raises(asyncio.CancelledError):
             await worker
     assert list(entries("due", "jobs")) == ["b"]
+
+
+@in_event_loop
+async def test_child_of_a_running_loop_gets_a_clear_error(node):
+    def use_admit():
+        with pytest.raises(admit.AdmitError, match="forkserver"):
+            admit.Client().take("jobs", "child")
+
+    async with admit.AsyncClient() as client, client.permit("jobs", "parent"):
+        child = multiprocessing.get_context("fork").Process(target=use_admit, daemon=True)
+        child.start()
+        child.join(30)
+        assert child.exitcode == 0
 
 
 @in_event_loop

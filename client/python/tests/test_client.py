@@ -154,3 +154,4 @@ def test_unix_socket(node, spawn, tmp_path):
 def test_fork(node, spawn, parent):
     process = spawn(sys.executable, TESTS / "forking.py", parent)
     assert process.wait(30) == 0, process.log.read_text()
+    assert "skipping fork() handlers" not in process.log.read_text()

@@ -43,6 +43,7 @@ class Renewer:
             permit._lose("CLOSED")
 
     def _watch(self) -> None:
+        disconnects = self._rpc.transport.disconnects
         while True:
             time.sleep(_TICK)
             with self._lock:
@@ -50,6 +51,10 @@ class Renewer:
                     self._running = False
                     return
                 now = time.monotonic()
+                if disconnects != self._rpc.transport.disconnects:  # a sidecar must see that we are alive
+                    disconnects = self._rpc.transport.disconnects
+                    for permit in self._held:
+                        permit._renew_at = now
                 due = [p for p in self._held if p._usable() and p._renew_at <= now][:MAX_BATCH]
             for permit in due:
                 permit._renew_at = math.inf

@@ -5,6 +5,7 @@ never suspend, so run_blocking runs them without an event loop.
 """
 
 import asyncio
+import gc
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Coroutine
@@ -16,6 +17,7 @@ from google.protobuf.message_factory import GetMessageClass
 
 from ._config import Config
 from ._errors import AdmitError
+from ._fork import guard
 from .v1 import admission_service_pb2, due_work_service_pb2
 
 T = TypeVar("T")
@@ -56,6 +58,7 @@ class Transport(ABC):
     def __init__(self, config: Config) -> None:
         self._config = config
         self._closed = False
+        self.disconnects = 0
         self._channels: dict[str, Any] = {}
         self._stubs: dict[tuple[str, type], Any] = {}
 
@@ -81,6 +84,11 @@ class Transport(ABC):
         return self._stubs[key]
 
     def _connect(self, address: str) -> Any:
+        if not guard.child_is_safe:
+            raise AdmitError(
+                "gRPC cannot be used in a process forked from a running AsyncClient or during a call; "
+                "fork earlier, or use the spawn or forkserver start method"
+            )
         config = self._config
         if not config.tls:
             return self._grpc.insecure_channel(address, _CHANNEL_OPTIONS)
@@ -92,16 +100,31 @@ class BlockingTransport(Transport):
     _grpc = grpc
 
     async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
-        response, call = self._stub(address, request).with_call(request, timeout, self._config.metadata)
-        return response, call.trailing_metadata()
+        while True:
+            disconnects = self.disconnects
+            guard.begin_call(self)
+            try:
+                response, call = self._stub(address, request).with_call(request, timeout, self._config.metadata)
+                return response, call.trailing_metadata()
+            except ValueError:
+                if self.disconnects == disconnects:  # otherwise the channel closed before the call began
+                    raise
+            finally:
+                guard.end_call(self)
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
     def close(self) -> None:
         self._closed = True
-        for channel in list(self._channels.values()):
+        self.leave_grpc()
+
+    def leave_grpc(self) -> bool:
+        channels, self._channels, self._stubs = self._channels, {}, {}
+        self.disconnects += 1
+        for channel in list(channels.values()):
             channel.close()
+        return True
 
 
 class AsyncTransport(Transport):
@@ -111,6 +134,7 @@ class AsyncTransport(Transport):
     async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
         loop = asyncio.get_running_loop()
         if loop is not self._loop:  # a channel works only in the loop that opened it
+            guard.add_poller(self)
             self._loop, self._channels, self._stubs = loop, {}, {}
         call = self._stub(address, request)(request, timeout=timeout, metadata=self._config.metadata)
         return await call, await call.trailing_metadata()
@@ -122,3 +146,12 @@ class AsyncTransport(Transport):
         self._closed = True
         for channel in self._channels.values():
             await channel.close()
+
+    def leave_grpc(self) -> bool:
+        if self._loop is None:
+            return True
+        if self._loop.is_running() and not self._closed:
+            return False
+        self._loop, self._channels, self._stubs = None, {}, {}
+        gc.collect()  # grpc.aio stops its polling thread when its last object is freed
+        return True

@@ -93,7 +93,7 @@ class Worker(ABC):
         except RpcError as error:
             if not error.transient and error.code not in ("INTERNAL", "UNKNOWN"):
                 raise
-            if not self._failing:
+            if not self._failing and error.code != "CANCELLED":  # a fork cancels the poll
                 log.warning("claiming work of pool %s failed, retrying: %s", request.pool, error)
             self._failing = True
             await rpc.transport.sleep(error.retry_after + 2 * _PAUSE)
