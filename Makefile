@@ -21,6 +21,10 @@ EXTRACT_RELEASE = release=$$(mktemp -d) && trap 'rm -rf "$$release"' EXIT && \
 	{ git cat-file -e $(RELEASE) || { echo "commit $(RELEASE) is missing: run git fetch --unshallow" >&2; exit 1; }; } && \
 	git archive $(RELEASE) | tar -x -C "$$release"
 
+# $(call python-sdk,TARGET) makes a target of the Python SDK, unless Python is missing outside CI.
+python-sdk = @if [ "$$CI" = true ] || python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; \
+	then $(MAKE) -C client/python $(1); else echo "Skipping the Python SDK: it needs Python 3.11 or later with venv."; fi
+
 .DEFAULT_GOAL := help
 
 ##@ Development
@@ -40,6 +44,7 @@ build: ## build admitd and admitctl into bin/
 generate: ## regenerate the protobuf code, the policy schema and the API baseline
 	$(BUF) generate
 	go generate ./internal/policy
+	$(call python-sdk,generate)
 	@$(MAKE) --no-print-directory breaking promise
 
 .PHONY: promise
@@ -57,6 +62,7 @@ e2e: ## run only the end-to-end tests, showing their results and skips
 test: ## run all tests; one that needs a missing program is skipped, or fails if CI=true
 	go test -count=1 -timeout 20m ./...
 	go test -count=1 -tags admit_clock ./internal/clock
+	$(call python-sdk,test)
 	@[ "$$CI" = true ] || echo "Tests that need a missing program, such as nginx, are skipped: go test -v names them, .ci/run installs the programs."
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only
@@ -70,11 +76,12 @@ race: ## test the concurrent packages with the race detector
 	go test -race -run '^TestImagesAreReadBesideApply$$' ./admission
 
 .PHONY: lint
-lint: ## run gofmt, go vet, staticcheck and buf lint
+lint: ## run gofmt, go vet, staticcheck, buf lint and the SDKs' linters
 	@unformatted=$$(gofmt -l .) && test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	go vet ./...
 	$(TOOL) staticcheck ./...
 	$(BUF) lint
+	$(call python-sdk,lint)
 
 .PHONY: breaking
 breaking: ## check the protobuf API for breaking changes
@@ -91,6 +98,7 @@ generate-check: ## check that the protobuf code and the API baseline are up to d
 	diff -r -q --exclude='*.proto' "$$out/proto" proto && \
 	$(BUILD_PROMISE) "$$out/api.binpb" && \
 	cmp "$$out/api.binpb" $(PROMISE)
+	$(call python-sdk,generate-check)
 
 .PHONY: tidy-check
 tidy-check: ## check that go.mod and tools/go.mod are tidy
@@ -125,6 +133,7 @@ java-test: ## compile the Java example and run it against a node (needs Maven an
 .PHONY: bench
 bench: ## run the Go benchmarks, except those of the blast, faults and benchmarks targets
 	go test -run '^$$' -bench . -skip '^BenchmarkCost|^BenchmarkLongest' -benchmem $(FAST)
+	$(call python-sdk,bench)
 
 .PHONY: bench-check
 bench-check: ## compare the core's allocations and instruction counts (needs valgrind) with the baseline

@@ -12,7 +12,7 @@ import pytest
 import admit
 from admit.v1 import admission_service_pb2 as pb
 
-ROUNDS, PERMITS = 15, 160
+ROUNDS, PERMITS = 31, 96
 
 
 def stubs(channel):

@@ -80,6 +80,7 @@ class Transport(ABC):
                 f"/{method.containing_service.full_name}/{method.name}",
                 type(request).SerializeToString,
                 GetMessageClass(method.output_type).FromString,
+                _registered_method=True,  # as in generated stubs
             )
         return self._stubs[key]
 
