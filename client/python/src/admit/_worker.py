@@ -78,6 +78,8 @@ class Worker(ABC):
                         self._running[self._spawn(self._handle(claims))] = claims
                     else:
                         await self._poll()
+                if self._failing:
+                    await self._recover_claims()
             finally:
                 await self._drain()
 
@@ -105,6 +107,16 @@ class Worker(ABC):
         self._ready.extend(batches.values())
         if not claims and time.monotonic() - sent < _POLL / 2:
             await rpc.transport.sleep(_PAUSE)
+
+    async def _recover_claims(self) -> None:
+        """Repeat a failed poll, so that its claims are returned instead of expiring and using an attempt."""
+        self._request.ClearField("max_wait")
+        try:
+            response, sent = await self._leases.rpc.call(self._request, retry=False)
+        except AdmitError as error:
+            log.warning("unreceived claims of pool %s are left to expire: %s", self._request.pool, error)
+        else:
+            self._ready.append([Claim(claim, response.shedding, sent) for claim in response.claims])
 
     async def _handle(self, claims: list[Claim]) -> None:
         usable = []
