@@ -25,6 +25,10 @@ EXTRACT_RELEASE = release=$$(mktemp -d) && trap 'rm -rf "$$release"' EXIT && \
 python-sdk = @if [ "$$CI" = true ] || python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; \
 	then $(MAKE) -C client/python $(1); else echo "Skipping the Python SDK: it needs Python 3.11 or later with venv."; fi
 
+# $(call typescript-sdk,TARGET) does the same for the TypeScript SDK.
+typescript-sdk = @if [ "$$CI" = true ] || command -v npm >/dev/null; \
+	then $(MAKE) -C client/typescript $(1); else echo "Skipping the TypeScript SDK: it needs Node.js and npm."; fi
+
 .DEFAULT_GOAL := help
 
 ##@ Development
@@ -45,6 +49,7 @@ generate: ## regenerate the protobuf code, the policy schema and the API baselin
 	$(BUF) generate
 	go generate ./internal/policy
 	$(call python-sdk,generate)
+	$(call typescript-sdk,generate)
 	@$(MAKE) --no-print-directory breaking promise
 
 .PHONY: promise
@@ -63,6 +68,7 @@ test: ## run all tests; one that needs a missing program is skipped, or fails if
 	go test -count=1 -timeout 20m ./...
 	go test -count=1 -tags admit_clock ./internal/clock
 	$(call python-sdk,test)
+	$(call typescript-sdk,test)
 	@[ "$$CI" = true ] || echo "Tests that need a missing program, such as nginx, are skipped: go test -v names them, .ci/run installs the programs."
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only
@@ -82,6 +88,7 @@ lint: ## run gofmt, go vet, staticcheck, buf lint and the SDKs' linters
 	$(TOOL) staticcheck ./...
 	$(BUF) lint
 	$(call python-sdk,lint)
+	$(call typescript-sdk,lint)
 
 .PHONY: breaking
 breaking: ## check the protobuf API for breaking changes
@@ -99,6 +106,7 @@ generate-check: ## check that the protobuf code and the API baseline are up to d
 	$(BUILD_PROMISE) "$$out/api.binpb" && \
 	cmp "$$out/api.binpb" $(PROMISE)
 	$(call python-sdk,generate-check)
+	$(call typescript-sdk,generate-check)
 
 .PHONY: tidy-check
 tidy-check: ## check that go.mod and tools/go.mod are tidy
@@ -134,6 +142,7 @@ java-test: ## compile the Java example and run it against a node (needs Maven an
 bench: ## run the Go benchmarks, except those of the blast, faults and benchmarks targets
 	go test -run '^$$' -bench . -skip '^BenchmarkCost|^BenchmarkLongest' -benchmem $(FAST)
 	$(call python-sdk,bench)
+	$(call typescript-sdk,bench)
 
 .PHONY: bench-check
 bench-check: ## compare the core's allocations and instruction counts (needs valgrind) with the baseline

@@ -59,7 +59,7 @@ func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{".git", "venv", ".venv"}, d.Name()):
+		case d.IsDir() && slices.Contains([]string{".git", "venv", ".venv", "node_modules"}, d.Name()):
 			return fs.SkipDir
 		case path.Ext(page) != ".md":
 			return nil
