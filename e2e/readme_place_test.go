@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/admitd/admit/e2e/harness"
 )
 
 // linkModule makes a folder that looks like the module from inside, so that what
@@ -84,32 +82,6 @@ func installGo(t *testing.T, root, dir string) []string {
 	}
 	writeProgram(t, filepath.Join(dir, "go"), standInGo)
 	return []string{"ADMIT_README_ROOT=" + root, "ADMIT_README_GO=" + program, "PATH=" + dir + ":" + os.Getenv("PATH")}
-}
-
-// The stand-ins for python3, and for python and pip of the environment that it
-// makes, are the Python that the tests have; pip wants what it is to install to
-// be there already.
-const (
-	standInPython3 = `#!/bin/sh
-[ "$1 $2" = "-m venv" ] && mkdir -p "$3/bin" && cp "${0%/*}/python" "${0%/*}/pip" "$3/bin"
-`
-	standInPython = `#!/bin/sh
-exec "$ADMIT_README_PYTHON" "$@"
-`
-	standInPip = `#!/bin/sh
-[ "$1 $2" = "install -q" ] && shift 2 &&
-exec "$ADMIT_README_PYTHON" -c 'import sys, importlib.metadata as m; [m.version(name) for name in sys.argv[1:]]' "$@"
-`
-)
-
-// installPython puts the stand-ins for Python into dir, which is in the shell's
-// path. It skips the test where there is no Python for them.
-func installPython(t *testing.T, dir string, shell *terminal) {
-	t.Helper()
-	shell.export(t, "ADMIT_README_PYTHON="+harness.FindPython(t))
-	writeProgram(t, filepath.Join(dir, "python3"), standInPython3)
-	writeProgram(t, filepath.Join(dir, "python"), standInPython)
-	writeProgram(t, filepath.Join(dir, "pip"), standInPip)
 }
 
 func writeProgram(t *testing.T, path, text string) {

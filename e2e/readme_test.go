@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -59,9 +58,6 @@ func newReader(t *testing.T, root string) *reader {
 // so that none is added untried.
 func (r *reader) follow(t *testing.T, b block) {
 	text := strings.Join(b.lines, "\n")
-	if strings.Contains(text, "python") {
-		installPython(t, r.tools, r.shell)
-	}
 	switch {
 	case b.lang == "sh" && text == "go run ./cmd/admitd":
 		r.start(t, text)
@@ -73,8 +69,7 @@ func (r *reader) follow(t *testing.T, b block) {
 		for _, c := range b.commands(t) {
 			r.enter(t, c)
 		}
-	case b.lang == "python":
-		r.save(t, b)
+	case b.lang == "python": // client/python/tests/test_docs.py installs the SDK and runs it
 	case b.lang == "text":
 		if got := strings.Join(r.output, "\n"); got != text {
 			t.Fatalf("want:\n%s\ngot:\n%s", text, got)
@@ -118,24 +113,6 @@ func (r *reader) enter(t *testing.T, c command) {
 	r.paste(t, c.text)
 	if !slices.Equal(r.output, c.want) {
 		t.Fatalf("line %d: $ %s\nwant:\n%s\ngot:\n%s", c.line, c.text, strings.Join(c.want, "\n"), strings.Join(r.output, "\n"))
-	}
-}
-
-var pythonFile = regexp.MustCompile(`^# (\S+\.py)\b`)
-
-// save writes a program into the file that its first line names.
-func (r *reader) save(t *testing.T, b block) {
-	m := pythonFile.FindStringSubmatch(b.lines[0])
-	if m == nil {
-		t.Fatalf("line %d: the first line doesn't name a file", b.line)
-	}
-	text := strings.Join(b.lines, "\n") + "\n"
-	if !strings.Contains(text, readmeAddr) {
-		t.Fatalf("line %d: the program doesn't call %s", b.line, readmeAddr)
-	}
-	text = strings.ReplaceAll(text, readmeAddr, r.addr)
-	if err := os.WriteFile(filepath.Join(r.dir, m[1]), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
 	}
 }
 
