@@ -1,14 +1,12 @@
 .PHONY: build deps generate generate-check lint test bench
 
 build: dist/index.js
-deps: node_modules/go.mod
+deps: node_modules/.package-lock.json
 
-# The empty go.mod keeps Go files in npm packages out of `go build ./...`.
-node_modules/go.mod: package-lock.json
+node_modules/.package-lock.json: package-lock.json
 	npm ci --ignore-scripts
-	touch $@
 
-dist/index.js: node_modules/go.mod tsconfig.json $(wildcard src/*.ts)
+dist/index.js: node_modules/.package-lock.json tsconfig.json $(wildcard src/*.ts)
 	node_modules/.bin/tsc
 
 generate: deps
