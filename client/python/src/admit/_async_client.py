@@ -38,7 +38,12 @@ class AsyncClient(BaseClient):
             error = failure
             raise
         finally:
-            await asyncio.shield(leases.finish(permit, error))
+            try:
+                await leases.finish(permit, error)
+            except asyncio.CancelledError:  # shielding every release would cost a task each
+                with suppress(AdmitError):
+                    await asyncio.shield(leases.release([permit], error))
+                raise
 
     async def take(self, pool: str, tenant: str, **options: Unpack[TakeOptions]) -> Permit:
         """Take bucket tokens without a slot, or raise ShedError after `wait`. No release is needed."""

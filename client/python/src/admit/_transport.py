@@ -22,6 +22,8 @@ from .v1 import admission_service_pb2, due_work_service_pb2
 
 T = TypeVar("T")
 
+_TRAILER_INTERVAL = 0.1  # trailers only name the leader, and are costly to read from a blocking call
+
 _CHANNEL_OPTIONS = (
     ("grpc.keepalive_time_ms", 12_000),  # nodes allow one ping per 10 s
     ("grpc.keepalive_timeout_ms", 3_000),
@@ -99,13 +101,18 @@ class Transport(ABC):
 
 class BlockingTransport(Transport):
     _grpc = grpc
+    _read_trailers_at = 0.0
 
     async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
         while True:
             disconnects = self.disconnects
             guard.begin_call(self)
             try:
-                response, call = self._stub(address, request).with_call(request, timeout, self._config.metadata)
+                stub, now = self._stub(address, request), time.monotonic()
+                if now < self._read_trailers_at:
+                    return stub(request, timeout, self._config.metadata), None
+                self._read_trailers_at = now + _TRAILER_INTERVAL
+                response, call = stub.with_call(request, timeout, self._config.metadata)
                 return response, call.trailing_metadata()
             except ValueError:
                 if self.disconnects == disconnects:  # otherwise the channel closed before the call began

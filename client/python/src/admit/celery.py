@@ -9,7 +9,7 @@ import logging
 import time
 import uuid
 from collections.abc import Callable, Mapping
-from typing import Any, Unpack, cast
+from typing import Any, Unpack
 
 import celery
 import redis
@@ -45,7 +45,7 @@ class FairQueue:
         self._redis = redis.Redis.from_url(redis_url, decode_responses=True, socket_timeout=10, max_connections=10_000)
         run = self._run
 
-        class Task(app.Task):  # type: ignore[misc,name-defined]  # Celery has no type annotations
+        class Task(app.Task):  # type: ignore[misc]  # Celery has no type annotations
             def __call__(self, *args: Any, **kwargs: Any) -> Any:
                 ticket = (self.request.headers or {}).get(_HEADER)
                 if ticket is None:
@@ -130,8 +130,11 @@ class FairQueue:
 
     def _run(self, ticket: str, request: Any, body: Callable[[], Any]) -> Any:
         taken = self._key("taken", ticket)
-        redeem = self._redis.pipeline().getdel(self._key("ticket", ticket)).rpush(taken, 1).expire(taken, 60)
-        stored = cast("str | None", redeem.execute()[0])
+        redeem = self._redis.pipeline()
+        redeem.getdel(self._key("ticket", ticket))
+        redeem.rpush(taken, 1)
+        redeem.expire(taken, 60)
+        stored = redeem.execute()[0]
         if stored is None:
             raise Ignore("duplicate or withdrawn message")
         # With no time left on it, the permit is renewed before the task starts.
