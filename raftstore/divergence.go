@@ -43,7 +43,7 @@ func (s *Store) compare(theirs format.Check, own uint64) {
 	}
 	s.waiters.Go(func() {
 		defer func() { <-s.cluster.comparing }()
-		if err := s.cluster.sideWithMost(format.Check{theirs.Index, own}, theirs.Digest); err != nil {
+		if err := s.cluster.sideWithMost(format.Check{Index: theirs.Index, Digest: own}, theirs.Digest); err != nil {
 			s.fail(err)
 		}
 	})

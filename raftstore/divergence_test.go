@@ -41,7 +41,7 @@ func TestAVoterThatSaysNothingSidesWithNobody(t *testing.T) {
 	if err := follower.cluster.sideWithMost(own, own.Digest+1); err != nil {
 		t.Errorf("against most voters it believes the leader: %v", err)
 	}
-	if err := follower.cluster.sideWithMost(format.Check{own.Index, own.Digest + 1}, own.Digest); err != nil {
+	if err := follower.cluster.sideWithMost(format.Check{Index: own.Index, Digest: own.Digest + 1}, own.Digest); err != nil {
 		t.Errorf("without most voters it believes the leader: %v", err)
 	}
 }
@@ -58,7 +58,7 @@ func TestOfTwoVotersTheLeaderIsRight(t *testing.T) {
 	if err := follower.cluster.sideWithMost(own, own.Digest); err != nil {
 		t.Errorf("who is with the leader stops: %v", err)
 	}
-	wrong := format.Check{own.Index, own.Digest + 1}
+	wrong := format.Check{Index: own.Index, Digest: own.Digest + 1}
 	if err := follower.cluster.sideWithMost(wrong, own.Digest); !errors.Is(err, errDiverged) {
 		t.Errorf("who is not goes on: %v", err)
 	}
@@ -104,7 +104,7 @@ func TestTheMinorityStops(t *testing.T) {
 			c.agree()
 			wrong := pick(c)
 			wrong.fsm.mu.Lock()
-			wrong.fsm.digests.Reset(format.Check{wrong.fsm.st.Index(), wrong.fsm.digests.Last.Digest + 1})
+			wrong.fsm.digests.Reset(format.Check{Index: wrong.fsm.st.Index(), Digest: wrong.fsm.digests.Last.Digest + 1})
 			wrong.fsm.mu.Unlock()
 			clk.Advance(checkEvery)
 			c.leader().mustAcquire("acme")

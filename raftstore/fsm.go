@@ -174,7 +174,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.st, f.replay.base = st, st.Index()
-	f.digests.Reset(format.Check{st.Index(), results})
+	f.digests.Reset(format.Check{Index: st.Index(), Digest: results})
 	f.entries, f.bytes = 0, 0
 	f.metrics.appliedIndex.Set(float64(st.Index()))
 	f.seen.Store(f.opened())

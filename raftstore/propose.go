@@ -139,7 +139,7 @@ func (t *term) send(items []*item, bytes int) {
 	t.mu.Unlock()
 	p.beginSpans(t.number)
 	at, w := t.at(p.sealed)
-	data, err := format.EncodeCommand(format.Stamp{p.id, at, w, t.nextCheck(at)}, ops, bytes)
+	data, err := format.EncodeCommand(format.Stamp{Proposal: p.id, T: at, W: w, Check: t.nextCheck(at)}, ops, bytes)
 	if err != nil {
 		p.err = err
 		t.returned <- p

@@ -53,7 +53,7 @@ func openReplayGuard(dir string, lastStored uint64) (*replayGuard, error) {
 		return nil, errors.Join(fmt.Errorf("read the result digest: %w", err), file.Close())
 	}
 	g, le := &replayGuard{file: file, lastStored: lastStored}, binary.LittleEndian
-	recorded := format.Check{le.Uint64(b[8:]), le.Uint64(b[16:])}
+	recorded := format.Check{Index: le.Uint64(b[8:]), Digest: le.Uint64(b[16:])}
 	if le.Uint32(b[24:]) == crc32.Checksum(b[:24], format.Castagnoli) && recorded.Index <= lastStored {
 		g.recorded, g.recordedBase = recorded, le.Uint64(b[:])
 	}

@@ -30,9 +30,9 @@ var errorTable = []struct {
 	safe bool
 	want told
 }{
-	{name: "a field", err: &convert.FieldError{admission.InvalidField, []admission.Violation{{Field: "cost", Message: "is -1"}, {Field: "ttl"}}},
+	{name: "a field", err: &convert.FieldError{Reason: admission.InvalidField, Violations: []admission.Violation{{Field: "cost", Message: "is -1"}, {Field: "ttl"}}},
 		want: told{code: codes.InvalidArgument, reason: "INVALID_FIELD", fields: "cost ttl"}},
-	{name: "a policy", err: &convert.FieldError{admission.PolicyInvalid, []admission.Violation{{Field: "pools[0].name", Message: "twice"}}},
+	{name: "a policy", err: &convert.FieldError{Reason: admission.PolicyInvalid, Violations: []admission.Violation{{Field: "pools[0].name", Message: "twice"}}},
 		want: told{code: codes.InvalidArgument, reason: "POLICY_INVALID", fields: "pools[0].name"}},
 	{name: "a field by the core", err: coreError(admission.InvalidField, "lanes[0]"),
 		want: told{code: codes.InvalidArgument, reason: "INVALID_FIELD", fields: "lanes[0]"}},
@@ -124,7 +124,7 @@ func TestErrorsBecomeStatuses(t *testing.T) {
 // Many clients show the text alone.
 func TestTheTextNamesTheField(t *testing.T) {
 	for _, err := range []error{
-		&convert.FieldError{admission.InvalidField, []admission.Violation{{Field: "bucket", Message: "no good"}}},
+		&convert.FieldError{Reason: admission.InvalidField, Violations: []admission.Violation{{Field: "bucket", Message: "no good"}}},
 		coreError(admission.InvalidField, "bucket"),
 	} {
 		if got := tell(t, statusError(err, false)); got.text != "bucket: no good" {

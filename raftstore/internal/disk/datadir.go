@@ -60,7 +60,7 @@ func LockDir(dir string) (*os.File, error) {
 	return nil, fmt.Errorf("lock the data directory %s: %w", dir, err)
 }
 
-// identity is the content of IdentityFile.
+// Identity is the content of IdentityFile.
 type Identity struct {
 	Version int    `json:"version"`
 	NodeID  string `json:"node_id"`

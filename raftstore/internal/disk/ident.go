@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// ident is who a node is, in memory and in its data directory. Its methods may be
+// Ident is who a node is, in memory and in its data directory. Its methods may be
 // called by several goroutines at once.
 type Ident struct {
 	dir string
@@ -32,7 +32,7 @@ func (i *Ident) Get() Identity {
 	return i.id
 }
 
-// change writes a changed identity; if that fails nothing is changed.
+// Change writes a changed identity; if that fails nothing is changed.
 func (i *Ident) Change(by func(*Identity)) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -53,7 +53,7 @@ func (i *Ident) changeLocked(by func(*Identity)) error {
 	return nil
 }
 
-// enter makes a node that seeks a cluster one of a certain one. Entering that same
+// Enter makes a node that seeks a cluster one of a certain one. Entering that same
 // one again changes nothing.
 func (i *Ident) Enter(clusterID string) error {
 	i.mu.Lock()
@@ -67,7 +67,7 @@ func (i *Ident) Enter(clusterID string) error {
 	return i.changeLocked(func(id *Identity) { id.ClusterID, id.Standing = clusterID, Joining })
 }
 
-// found makes up a cluster for a node that is about to found one, and has not
+// Found makes up a cluster for a node that is about to found one, and has not
 // begun to yet. It fails if the node is of another by now.
 func (i *Ident) Found() error {
 	i.mu.Lock()
@@ -81,7 +81,7 @@ func (i *Ident) Found() error {
 	return fmt.Errorf("this node belongs to cluster %s", i.id.ClusterID)
 }
 
-// settle notes that a node has a log, once it has one.
+// Settle notes that a node has a log, once it has one.
 func (i *Ident) Settle() error {
 	return i.Change(func(id *Identity) { id.Standing = Member })
 }

@@ -63,7 +63,7 @@ func AppendLogEnd(index uint64) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, format.Castagnoli))
 }
 
-// set notes that the log reaches to index. Only raft's writer calls it.
+// Set notes that the log reaches to index. Only raft's writer calls it.
 func (e *LogEnd) Set(index uint64) error {
 	if _, err := e.f.WriteAt(AppendLogEnd(index), 0); err != nil {
 		return fmt.Errorf("write the log's end: %w", err)
@@ -77,7 +77,7 @@ func (e *LogEnd) Set(index uint64) error {
 	return nil
 }
 
-// check returns an error if the log does not reach as far as it did.
+// Check returns an error if the log does not reach as far as it did.
 func (e *LogEnd) Check(log raft.LogStore) error {
 	last, err := log.LastIndex()
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// overlap has a leader's disk take an entry while its followers' do, so that a commit
+// Overlap has a leader's disk take an entry while its followers' do, so that a commit
 // waits for one flush and not for two in a row (Ongaro, "Consensus: Bridging Theory and
 // Practice", 10.2.1).
 //
@@ -38,7 +38,7 @@ type earlyWrite struct {
 // WholeLog is an index beyond all entries.
 const WholeLog = 1<<64 - 1
 
-// flushed waits until the disk has the entries up to index.
+// Flushed waits until the disk has the entries up to index.
 func (o *Overlap) Flushed(index uint64) error {
 	w := o.last.Load()
 	if w == nil || index < w.first {
@@ -128,7 +128,7 @@ func (overlapTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress)
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
-// transport is how raft talks to the others.
+// Transport is how raft talks to the others.
 type Transport interface {
 	raft.Transport
 	raft.WithClose

@@ -20,7 +20,7 @@ import (
 // KeptSnapshots are how many snapshots are kept, the newest ones.
 const KeptSnapshots = 2
 
-// snapshots is the library's store, which falls back to an older snapshot where
+// Snapshots is the library's store, which falls back to an older snapshot where
 // the newest is unreadable, but for those that the log does not reach back to:
 // raft would panic at the gap.
 type Snapshots struct {
@@ -131,7 +131,7 @@ func (s *Snapshots) ended() {
 	s.open--
 }
 
-// serve notes that raft has started, and from now on lists snapshots only to send one.
+// Serve notes that raft has started, and from now on lists snapshots only to send one.
 // request is called when there is none to send, and must not block.
 func (s *Snapshots) Serve(request func()) {
 	s.mu.Lock()
@@ -183,7 +183,7 @@ func (s *Snapshots) logStart() (uint64, error) {
 	return first, err
 }
 
-// whole returns the snapshots whose description agrees with its name and says
+// Whole returns the snapshots whose description agrees with its name and says
 // where the configuration is from, newest first. The library does not check it:
 // by a wrong index entries of the log would be left out, and without that of the
 // configuration the node would not elect itself.
@@ -233,7 +233,7 @@ func (s *Snapshots) Refusals() error {
 	return errors.Join(slices.Collect(maps.Values(s.refused))...)
 }
 
-// oldest returns the index of the oldest snapshot kept, or 0.
+// Oldest returns the index of the oldest snapshot kept, or 0.
 func (s *Snapshots) Oldest() uint64 {
 	all, err := s.Whole()
 	if err != nil || len(all) == 0 {
@@ -242,7 +242,7 @@ func (s *Snapshots) Oldest() uint64 {
 	return all[len(all)-1].Index
 }
 
-// check returns an error if the log begins after all that snapshots hold.
+// Check returns an error if the log begins after all that snapshots hold.
 func (s *Snapshots) Check() error {
 	usable, err := s.List()
 	if err != nil {

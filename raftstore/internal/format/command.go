@@ -14,7 +14,7 @@ import (
 // opsField is the number of Command.ops.
 const opsField = 4
 
-// stamp is what the proposer adds to the operations of an entry.
+// Stamp is what the proposer adds to the operations of an entry.
 type Stamp struct {
 	Proposal uint64
 	T        admission.Instant

@@ -10,12 +10,12 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// check is what the results of all entries up to index come to.
+// Check is what the results of all entries up to index come to.
 type Check struct {
 	Index, Digest uint64
 }
 
-// digests are the rolling digest of what a node decided, after each of the last
+// Digests are the rolling digest of what a node decided, after each of the last
 // entries. Nodes that decide alike have the same after the same entry.
 type Digests struct {
 	Last Check
@@ -27,7 +27,7 @@ type Digests struct {
 // tells its digest.
 const recentDigests = 1024
 
-// after returns the digest after an entry, of what it came to and what came of those
+// After returns the digest after an entry, of what it came to and what came of those
 // who waited.
 func (d *Digests) After(index uint64, results []admission.Result, ended []admission.WaitEnd) Check {
 	h := hash(d.Last.Digest)
@@ -41,13 +41,13 @@ func (d *Digests) After(index uint64, results []admission.Result, ended []admiss
 	return Check{index, uint64(h)}
 }
 
-// reset notes the digest after an entry.
+// Reset notes the digest after an entry.
 func (d *Digests) Reset(to Check) {
 	d.Last = to
 	d.recent[to.Index%recentDigests] = to
 }
 
-// at returns the digest after an entry; false if it is not known any more, or yet.
+// At returns the digest after an entry; false if it is not known any more, or yet.
 func (d *Digests) At(index uint64) (uint64, bool) {
 	c := d.recent[index%recentDigests]
 	return c.Digest, index > 0 && c.Index == index
