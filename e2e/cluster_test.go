@@ -43,9 +43,15 @@ type trial struct {
 // startTrial starts three members and clients of all of them.
 func startTrial(t testing.TB, opts ...harness.ClusterOption) *trial {
 	t.Helper()
+	return startTrialOf(t, members, opts...)
+}
+
+// startTrialOf is startTrial with a given number of nodes.
+func startTrialOf(t testing.TB, nodes int, opts ...harness.ClusterOption) *trial {
+	t.Helper()
 	seed := crashSeed(t)
 	tr := &trial{t: t, dir: harness.Folder(t), rng: rand.New(rand.NewPCG(seed, 0))}
-	tr.cluster = harness.StartCluster(t, tr.dir, members, opts...)
+	tr.cluster = harness.StartCluster(t, tr.dir, nodes, opts...)
 	rec := judge.NewRecorder(time.Now())
 	tr.calls = oracle.NewRecorder(rec.Now)
 	tr.load = &load{t: t, tryLimit: clusterTry, rec: rec}
@@ -132,7 +138,7 @@ func (tr *trial) decideAlike() {
 		defer cancel()
 		resp, err := tr.load.clients[0].Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
 		seen = resp.GetMembers()
-		return err == nil && len(seen) == members && !slices.ContainsFunc(seen, func(m *admitv1.Member) bool {
+		return err == nil && len(seen) == len(tr.cluster.Nodes) && !slices.ContainsFunc(seen, func(m *admitv1.Member) bool {
 			return m.DecisionsDigest == nil || m.GetAppliedIndex() != seen[0].GetAppliedIndex()
 		})
 	})

@@ -17,6 +17,9 @@ import (
 // foundLimit is how long members may take to found a cluster.
 const foundLimit = 60 * time.Second
 
+// maxMembers is the size to which a test cluster can grow.
+const maxMembers = 5
+
 // Cluster is admitd several times, as members of one cluster with a Network
 // between them.
 type Cluster struct {
@@ -25,6 +28,9 @@ type Cluster struct {
 	Net   *Network
 	// advertised are the addresses of the members' APIs, behind their proxies.
 	advertised []string
+	// peers are the members' advertised peer addresses.
+	peers      []string
+	dir, certs string
 }
 
 // ClusterOption changes how StartCluster sets the members up.
@@ -39,36 +45,65 @@ func With(settings ...string) ClusterOption {
 // until all of them serve.
 func StartCluster(t testing.TB, dir string, members int, opts ...ClusterOption) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, Net: newNetwork(t, members)}
-	certs := c.certificates(dir, members)
-	peers := make([]string, members)
-	for i := range peers {
-		n := NewNode(t, filepath.Join(dir, memberName(i)))
-		n.grpcAddr = freeAddr(t, memberIP(i))
-		n.addr = n.grpcAddr
-		peer := freeAddr(t, memberIP(i))
-		peers[i] = c.Net.proxy(i, peer)
-		api := c.Net.proxy(i, n.grpcAddr)
-		c.advertised = append(c.advertised, api)
-		name := filepath.Join(certs, memberName(i))
-		n.settings = []string{
-			"--peer-addr", peer, "--peer-advertise", peers[i], "--grpc-advertise", api,
-			"--bootstrap-expect", strconv.Itoa(members),
-			"--peer-ca", filepath.Join(certs, "ca.crt"), "--peer-cert", name + ".crt", "--peer-key", name + ".key",
-		}
+	c := &Cluster{t: t, dir: dir, Net: newNetwork(t, maxMembers)}
+	c.certs = c.certificates(dir, maxMembers)
+	for range members {
+		n := c.newMember()
+		n.settings = append(n.settings, "--bootstrap-expect", strconv.Itoa(members))
 		for _, o := range opts {
 			o(n)
 		}
-		c.Nodes = append(c.Nodes, n)
 	}
 	for _, n := range c.Nodes {
-		n.settings = append(n.settings, "--join", strings.Join(peers, ","))
-		n.Launch()
+		c.join(n)
 	}
 	for _, n := range c.Nodes {
 		n.AwaitReady(foundLimit)
 	}
 	return c
+}
+
+// newMember appends a node that is not started yet.
+func (c *Cluster) newMember() *Node {
+	c.t.Helper()
+	i := len(c.Nodes)
+	if i == maxMembers {
+		c.t.Fatalf("a test cluster has at most %d members", maxMembers)
+	}
+	n := NewNode(c.t, filepath.Join(c.dir, memberName(i)))
+	n.grpcAddr = freeAddr(c.t, memberIP(i))
+	n.addr = n.grpcAddr
+	peer := freeAddr(c.t, memberIP(i))
+	c.peers = append(c.peers, c.Net.proxy(i, peer))
+	c.advertised = append(c.advertised, c.Net.proxy(i, n.grpcAddr))
+	name := filepath.Join(c.certs, memberName(i))
+	n.settings = []string{
+		"--peer-addr", peer, "--peer-advertise", c.peers[i], "--grpc-advertise", c.advertised[i],
+		"--peer-ca", filepath.Join(c.certs, "ca.crt"), "--peer-cert", name + ".crt", "--peer-key", name + ".key",
+	}
+	c.Nodes = append(c.Nodes, n)
+	return n
+}
+
+func (c *Cluster) join(n *Node) {
+	c.t.Helper()
+	n.settings = append(n.settings, "--join", strings.Join(c.peers, ","))
+	n.Launch()
+}
+
+// Add starts one more node, and waits until it has joined and serves.
+func (c *Cluster) Add() {
+	c.t.Helper()
+	n := c.newMember()
+	c.join(n)
+	n.AwaitReady(foundLimit)
+}
+
+// DropLast forgets the last node, which the test has removed from the cluster. It does
+// not stop the process.
+func (c *Cluster) DropLast() {
+	last := len(c.Nodes) - 1
+	c.Nodes, c.peers, c.advertised = c.Nodes[:last], c.peers[:last], c.advertised[:last]
 }
 
 func memberName(i int) string { return fmt.Sprintf("node-%d", i+1) }
