@@ -146,7 +146,7 @@ func (s *Store) Promote(ctx context.Context, nodeID string) error {
 // with an empty data directory it would, as another. It is refused where those that would be left with a vote, as far as they have been heard of
 // lately, are no quorum.
 func (s *Store) Remove(ctx context.Context, nodeID string) error {
-	return s.change(ctx, func(within time.Duration) (raft.Future, error) {
+	err := s.change(ctx, func(within time.Duration) (raft.Future, error) {
 		server, err := s.member(nodeID)
 		if err != nil {
 			return nil, err
@@ -159,6 +159,10 @@ func (s *Store) Remove(ctx context.Context, nodeID string) error {
 		}
 		return s.raft.RemoveServer(server.ID, 0, within), nil
 	})
+	if err == nil && nodeID == s.nodeID {
+		s.cluster.electSuccessor()
+	}
+	return err
 }
 
 // inTouch returns how many of the voters are this node or were heard of lately.

@@ -21,6 +21,8 @@ type membership struct {
 	s    *Store
 	cfg  *Cluster
 	port *peer.Port
+	// transport is set before raft starts.
+	transport disk.Transport
 	// ctx ends when the store closes.
 	ctx    context.Context
 	cancel context.CancelFunc
