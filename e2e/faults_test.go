@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/client"
@@ -182,16 +183,17 @@ func (tr *trial) storm() {
 func (tr *trial) resend(c *client.Client, req proto.Message) {
 	ctx, cancel := context.WithTimeout(background, answerLimit)
 	defer cancel()
+	wait := grpc.WaitForReady(true) // the node may have just restarted
 	var err error
 	switch req := req.(type) {
 	case *admitv1.AcquireRequest:
-		_, err = c.Admission().Acquire(ctx, req)
+		_, err = c.Admission().Acquire(ctx, req, wait)
 	case *admitv1.NextDueRequest:
-		_, err = c.Admission().NextDue(ctx, req)
+		_, err = c.Admission().NextDue(ctx, req, wait)
 	case *admitv1.ReleaseRequest:
-		_, err = c.Admission().Release(ctx, req)
+		_, err = c.Admission().Release(ctx, req, wait)
 	case *admitv1.RenewRequest:
-		_, err = c.Admission().Renew(ctx, req)
+		_, err = c.Admission().Renew(ctx, req, wait)
 	}
 	if err != nil {
 		tr.t.Errorf("send %T again: %v", req, err)

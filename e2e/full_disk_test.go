@@ -1,0 +1,100 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// BenchmarkFullDisk checks that a node with a full disk exits and says why, and that it
+// has lost nothing once there is space again.
+func BenchmarkFullDisk(b *testing.B) {
+	b.Run("leader", func(b *testing.B) {
+		fullDisk(b, func(c *harness.Cluster) []*harness.Node { return []*harness.Node{c.Nodes[c.Leader()]} })
+	})
+	b.Run("follower", func(b *testing.B) {
+		fullDisk(b, func(c *harness.Cluster) []*harness.Node { return []*harness.Node{c.Nodes[c.Follower()]} })
+	})
+	b.Run("all", func(b *testing.B) {
+		fullDisk(b, func(c *harness.Cluster) []*harness.Node { return c.Nodes })
+	})
+}
+
+func fullDisk(b *testing.B, choose func(*harness.Cluster) []*harness.Node) {
+	for b.Loop() {
+		disks := map[*harness.Node]*harness.SmallDisk{}
+		tr := startTrial(b, func(n *harness.Node) { disks[n] = n.UseSmallDisk(200) })
+		backlog := tr.newBacklog()
+		full := choose(tr.cluster)
+		for _, n := range full {
+			disks[n].Fill()
+		}
+
+		// Log segments are preallocated, so nothing fails until the current one is used up.
+		ctx, stop := context.WithCancel(b.Context())
+		var writing sync.WaitGroup
+		b.Cleanup(writing.Wait)
+		writing.Go(func() {
+			for entries := largeEntries(); ctx.Err() == nil; {
+				backlog.schedule(entries...)
+			}
+		})
+		failed := tr.firstToExit()
+		stop()
+		wantNoSpace(b, failed)
+		if len(full) == 1 {
+			tr.recovers("the exit of a node with a full disk", tr.load.rec.Now())
+			failed.Launch() // as a supervisor would
+			wantNoSpace(b, failed)
+		}
+
+		for _, n := range full {
+			n.Kill()
+			disks[n].Free()
+			n.Launch()
+		}
+		for _, n := range full {
+			n.AwaitReady(answerLimit)
+			harness.WaitFor(b, answerLimit, "failed snapshots to be removed", func() bool { return !n.HasUnfinishedSnapshot() })
+		}
+		writing.Wait()
+		tr.finish()
+	}
+}
+
+func (tr *trial) firstToExit() (n *harness.Node) {
+	tr.t.Helper()
+	harness.WaitFor(tr.t, 2*time.Minute, "a node to exit", func() bool {
+		for _, n = range tr.cluster.Nodes {
+			if !n.Running() {
+				return true
+			}
+		}
+		return false
+	})
+	return n
+}
+
+func wantNoSpace(t testing.TB, n *harness.Node) {
+	t.Helper()
+	code := n.AwaitExit(answerLimit)
+	out := strings.TrimSpace(n.Output())
+	if last := out[strings.LastIndex(out, "\n")+1:]; code != 1 || !strings.Contains(last, "no space left on device") {
+		t.Fatalf("exit code %d, want 1 and a last line that names the full disk:\n%s", code, out)
+	}
+}
+
+// largeEntries take about 200 KiB of log.
+func largeEntries() (entries []*admitv1.EntrySpec) {
+	name := strings.Repeat("x", 128)
+	for i := range 400 {
+		entries = append(entries, &admitv1.EntrySpec{Tenant: name, Route: name, Group: name, Key: fmt.Sprintf("%0128d", i)})
+	}
+	return entries
+}

@@ -1,0 +1,38 @@
+package harness
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+)
+
+// InjectFlushFault applies an strace fault, such as "error=EIO", to the node's fsync
+// and fdatasync calls until stop is called.
+func (n *Node) InjectFlushFault(fault string) (stop func()) {
+	t := n.t
+	t.Helper()
+	if _, err := exec.LookPath("strace"); err != nil {
+		Missing(t, "strace is not installed")
+	}
+	log := filepath.Join(t.TempDir(), "strace.log")
+	p := StartProcess(t, log, exec.Command("strace", "-f", "-p", strconv.Itoa(n.process.cmd.Process.Pid),
+		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:"+fault))
+	logged := func(text string) bool {
+		out, _ := os.ReadFile(log)
+		return bytes.Contains(out, []byte(text))
+	}
+	injected := func() bool { return logged("(INJECTED)") || logged("(DELAYED)") }
+	if err := p.waitReady(startLimit, injected); !injected() {
+		if logged("not permitted") {
+			t.Skip("skipped: strace may not attach to a process; see kernel.yama.ptrace_scope")
+		}
+		t.Fatal(err)
+	}
+	return func() {
+		_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have ended with the node
+		<-p.exited
+	}
+}
