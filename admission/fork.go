@@ -1,0 +1,71 @@
+package admission
+
+// ForkResult counts what Fork found in the state.
+type ForkResult struct {
+	// Entries and DeadLetters were kept. Entries excludes dead letters.
+	Entries, DeadLetters int64
+	// Requeued is how many of the entries had been claimed.
+	Requeued int64
+	// Permits were dropped.
+	Permits int64
+}
+
+// LastFence returns the highest fence that the state has issued or skipped.
+func (s *State) LastFence() int64 { return int64(s.epoch)<<fenceBits | s.grants }
+
+// Fork turns a copy of a cluster's state into the initial state of a new cluster, whose
+// fences are at least minFence. It drops waiters and permits without refunding tokens,
+// and requeues claimed entries without counting the attempt. It is not a logged
+// operation, so it must never run on a replica.
+//
+// The epoch stays as it is: two forks of one state would get the same next epoch, and
+// from epoch 32 a fence no longer fits a double. Old permit tokens differ by their nonce.
+func (s *State) Fork(minFence int64) ForkResult {
+	s.grants = max(s.grants, minFence-1)
+	for _, row := range s.waiters.Items() {
+		s.endWait(row.waiter, Decision{})
+	}
+	s.waitEnds = nil
+	var res ForkResult
+	for _, item := range s.permits.Items() {
+		res.Permits++
+		res.Requeued += s.revoke(item.row)
+	}
+	s.settleSeats()
+	s.rest()
+	for _, p := range s.pools.list {
+		dead := int64(p.graves.Len())
+		res.DeadLetters += dead
+		res.Entries += p.entries - dead
+	}
+	return res
+}
+
+// revoke drops a permit with all its parts and returns how many entries it requeued.
+func (s *State) revoke(p *permitRow) (requeued int64) {
+	s.lapse(p)
+	for s.permit(p.token.key()) != nil {
+		h := holding{permit: p}
+		if p.batch {
+			h.part = s.firstPart(p)
+		}
+		if !h.cancelled() && h.entry() != "" {
+			s.unclaim(s.claimed(h))
+			requeued++
+		}
+		s.letGo(h, false)
+	}
+	return requeued
+}
+
+// unclaim undoes a claim. A pending rerun replaces the entry, as after any other outcome.
+func (s *State) unclaim(e *entryRow) {
+	if r := e.pendingRerun(); r != nil {
+		s.startRerun(e, r)
+		return
+	}
+	e = s.writeEntry(e)
+	e.claim = permitKey{}
+	e.attempts--
+	s.requeue(e, e.due)
+}
