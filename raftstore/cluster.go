@@ -27,7 +27,7 @@ type Cluster struct {
 	// Required; several goroutines may call it at once.
 	TLS func() *tls.Config
 	// Join are the peer addresses at which to look for a cluster. This node's own
-	// may be among them.
+	// may be among them. A DNS name stands for all of its addresses.
 	Join []string
 	// Expect founds a cluster once so many nodes without one see each other. With
 	// 0 this node founds none and waits to be taken in; with 1 it founds one by

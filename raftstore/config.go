@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"cmp"
+	"net"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -14,9 +15,8 @@ type Config struct {
 	// time may use it.
 	Dir string
 	// WriteLimit is the longest that a write of the log may take before the
-	// store ends with an error. Default three election timeouts, in which others
-	// have taken over long since; 10 s where the node is alone, as it then only has
-	// to tell a dead disk from a slow one.
+	// store ends with an error. Default one minute, or three election timeouts if
+	// that is longer. A leader gives up leadership much earlier.
 	WriteLimit time.Duration
 	// SnapshotEntries and SnapshotBytes are how much log there may be since the
 	// last snapshot before the next is taken, whichever comes first. Defaults
@@ -32,6 +32,8 @@ type Config struct {
 
 	// maxLevel is the highest feature level that the node offers. Tests lower it.
 	maxLevel admission.FeatureLevel
+	// resolver resolves Cluster.Join. It is nil, the default resolver, except in tests.
+	resolver *net.Resolver
 }
 
 func (c Config) withDefaults() Config {
@@ -39,9 +41,8 @@ func (c Config) withDefaults() Config {
 		cluster := *c.Cluster
 		cluster.ElectionTimeout = cmp.Or(cluster.ElectionTimeout, time.Second)
 		c.Cluster = &cluster
-		c.WriteLimit = cmp.Or(c.WriteLimit, 3*cluster.ElectionTimeout)
 	}
-	c.WriteLimit = cmp.Or(c.WriteLimit, 10*time.Second)
+	c.WriteLimit = cmp.Or(c.WriteLimit, max(time.Minute, 3*c.electionTimeout()))
 	c.maxLevel = cmp.Or(c.maxLevel, admission.LatestLevel())
 	if c.SnapshotEntries == 0 {
 		c.SnapshotEntries = 16384
@@ -82,7 +83,7 @@ const (
 	// There is nobody whose heartbeat could be late.
 	loneElectionTimeout = 50 * time.Millisecond
 	// transportTimeouts are the election timeouts that a request between members may
-	// take: more than a write may, as the answer comes after it.
+	// take: enough for a slow write, as the response comes after it.
 	transportTimeouts = 5
 	// commitTimeout is how often idle followers learn how far entries are committed.
 	commitTimeout = 20 * time.Millisecond

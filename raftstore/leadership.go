@@ -12,7 +12,7 @@ import (
 func (s *Store) lead(leading <-chan bool) {
 	end := func() {}
 	defer func() { end() }()
-	failed := s.failed
+	failed, leads := s.failed, false
 	for {
 		select {
 		case <-s.closing:
@@ -21,7 +21,14 @@ func (s *Store) lead(leading <-chan bool) {
 			failed = nil
 			end()
 			end = func() {}
-		case leads := <-leading:
+		case <-s.stall.changed:
+			// Raft is blocked on the disk and cannot step down. After a short stall it may still lead.
+			end()
+			end = func() {}
+			if leads && !s.stall.active() {
+				end = s.begin()
+			}
+		case leads = <-leading:
 			if !leads {
 				s.noteLost()
 			}

@@ -37,6 +37,8 @@ type membership struct {
 	led atomic.Pointer[lead]
 	// comparing is taken while digests are compared.
 	comparing chan struct{}
+	// warnedHosts logs a refused bootstrap once.
+	warnedHosts sync.Once
 
 	mu sync.Mutex
 	// sees are the nodes without a cluster that were found last.
@@ -151,8 +153,7 @@ func (m *membership) follow() {
 			m.s.noteChange()
 		case <-timer.C:
 			if m.s.Leader().NodeID == "" {
-				m.ask(m.ctx, m.members())
-				m.rejoin()
+				m.rediscover()
 			}
 			timer.Reset(m.cfg.ElectionTimeout)
 		}

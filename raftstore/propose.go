@@ -203,7 +203,10 @@ func (t *term) drain(free bool) (why error, settled bool) {
 			t.conclude(p)
 		case <-t.s.failed:
 			// The disk hangs, or raft ended and forgot what it had not begun.
-			t.abandon()
+			t.abandon(t.s.Err())
+			return why, false
+		case <-t.s.stall.began():
+			t.abandon(errDiskStalled)
 			return why, false
 		}
 	}
@@ -211,7 +214,7 @@ func (t *term) drain(free bool) (why error, settled bool) {
 }
 
 // abandon gives up what is in flight.
-func (t *term) abandon() {
+func (t *term) abandon(cause error) {
 	t.mu.Lock()
 	p := t.flight
 	t.flight = nil
@@ -221,6 +224,6 @@ func (t *term) abandon() {
 	}
 	p.endSpans(0, ErrOutcomeUnknown)
 	for _, it := range p.items {
-		it.call.fail(fmt.Errorf("%w: %w", ErrOutcomeUnknown, t.s.Err()), false)
+		it.call.fail(fmt.Errorf("%w: %w", ErrOutcomeUnknown, cause), false)
 	}
 }

@@ -66,6 +66,8 @@ func (s *Store) until(ctx context.Context, ok func() bool) error {
 			return fmt.Errorf("wait for the log: %w", ctx.Err())
 		case <-s.failed:
 			return s.unavailable()
+		case <-s.stall.began():
+			return s.unavailable()
 		case <-s.closing:
 			return ErrShuttingDown
 		}
@@ -125,6 +127,8 @@ func (cs *confirms) ask(ctx context.Context, s *Store) error {
 	case <-ctx.Done():
 		return fmt.Errorf("confirm leadership: %w", ctx.Err())
 	case <-s.failed:
+		return s.unavailable()
+	case <-s.stall.began():
 		return s.unavailable()
 	}
 	if c.err != nil {

@@ -47,7 +47,8 @@ func (m *membership) seek() ([]raft.Server, error) {
 
 // look looks around once.
 func (m *membership) look() ([]raft.Server, error) {
-	others := slices.DeleteFunc(m.ask(m.ctx, m.seeds()), func(in peer.Info) bool { return in.NodeID == m.s.nodeID })
+	seeds, hosts := m.seeds()
+	others := slices.DeleteFunc(m.ask(m.ctx, seeds), func(in peer.Info) bool { return in.NodeID == m.s.nodeID })
 	m.mu.Lock()
 	m.sees = nil
 	for _, in := range others {
@@ -58,6 +59,9 @@ func (m *membership) look() ([]raft.Server, error) {
 	m.mu.Unlock()
 	if i := slices.IndexFunc(others, func(in peer.Info) bool { return in.Founded }); i >= 0 {
 		m.askIn(others[i])
+		return nil, nil
+	}
+	if !m.mayBootstrap(hosts) {
 		return nil, nil
 	}
 	self := m.info()
@@ -139,24 +143,14 @@ func (m *membership) found(set []peer.Info) ([]raft.Server, error) {
 // rejoin is for a node that has promised to be of a cluster and was founded or taken in
 // without: it asks to be. One that is a member already is told so by its leader's first
 // call.
-func (m *membership) rejoin() {
+func (m *membership) rejoin(others []peer.Info) {
 	id := m.s.ident.Get()
 	if id.Standing != disk.Joining {
 		return
 	}
-	others := m.ask(m.ctx, m.seeds())
 	if i := slices.IndexFunc(others, func(in peer.Info) bool { return in.Founded && in.ClusterID == id.ClusterID }); i >= 0 {
 		m.askIn(others[i])
 	}
-}
-
-// seeds are the places at which to look for a cluster.
-func (m *membership) seeds() []place {
-	places := make([]place, len(m.cfg.Join))
-	for i, addr := range m.cfg.Join {
-		places[i] = place{addr: addr}
-	}
-	return places
 }
 
 // askIn asks the leader of a cluster to take this node in.

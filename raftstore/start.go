@@ -161,7 +161,8 @@ func (s *Store) newRaft(transport disk.Transport, voters []raft.Server) (*raft.R
 
 func (s *Store) transport() disk.Transport {
 	if s.cluster != nil {
-		s.cluster.transport = s.disk.Transport(s.cluster.port.Raft(transportTimeouts*s.cfg.electionTimeout(), raftLogger(s.log)))
+		network := s.cluster.port.Raft(transportTimeouts*s.cfg.electionTimeout(), raftLogger(s.log))
+		s.cluster.transport = s.disk.Transport(replicationTransport{network, s})
 		return s.cluster.transport
 	}
 	_, t := raft.NewInmemTransport(raft.ServerAddress(s.nodeID))

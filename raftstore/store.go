@@ -31,6 +31,7 @@ type Store struct {
 	wal       *disk.WALLog
 	end       *disk.LogEnd
 	disk      *disk.Overlap
+	stall     *diskStall
 	snapshots *disk.Snapshots
 	// held is the index of the last entry that the log held when it was opened.
 	held uint64
@@ -115,7 +116,7 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 		return nil, err
 	}
 	s := &Store{
-		cfg: cfg.withDefaults(), log: log, clk: clk, metrics: m,
+		cfg: cfg.withDefaults(), log: log, clk: clk, metrics: m, stall: newDiskStall(),
 		grown: make(chan struct{}, 1), closing: make(chan struct{}), failed: make(chan struct{}), ended: make(chan struct{}),
 		changed: make(chan struct{}), changing: make(chan struct{}, 1),
 	}
@@ -135,6 +136,7 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 func (s *Store) run(leads <-chan bool) {
 	s.loops.Go(func() { s.lead(leads) })
 	s.loops.Go(s.snapshotLoop)
+	s.loops.Go(s.watchDisk)
 	if s.cluster != nil {
 		s.loops.Go(s.cluster.follow)
 		s.loops.Go(s.cluster.meet)

@@ -48,7 +48,7 @@ func (s *Store) Ready() bool {
 	if s.term.Load() != nil {
 		return true
 	}
-	return s.cluster != nil && s.cluster.met.Load() && s.Err() == nil && s.Leader().NodeID != ""
+	return s.cluster != nil && s.cluster.met.Load() && s.Err() == nil && !s.stall.active() && s.Leader().NodeID != ""
 }
 
 // ReadyChanged returns a channel that is closed when Ready or Leader next changes.
@@ -81,6 +81,9 @@ func (s *Store) unavailable() error {
 	}
 	if l := s.Leader(); l.NodeID != "" && l.NodeID != s.nodeID {
 		return &NotLeaderError{LeaderAddr: l.GRPCAddr, LeaderID: l.NodeID}
+	}
+	if s.stall.active() {
+		return fmt.Errorf("%w: %w", ErrNoQuorum, errDiskStalled)
 	}
 	return ErrNoQuorum
 }

@@ -81,12 +81,12 @@ func (b *Book) confirm(nodeID string, sent time.Time) {
 	}
 }
 
-// doubt notes that a node was not to be found at its address, so that what the
-// cluster's configuration says of it counts again.
-func (b *Book) doubt(nodeID string) {
+// doubt notes that a node was not found at addr, so that its address in the cluster's
+// configuration counts again. A newer address, learned during the attempt, is kept.
+func (b *Book) doubt(nodeID, addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if p, ok := b.pages[nodeID]; ok {
+	if p, ok := b.pages[nodeID]; ok && p.PeerAddr == addr {
 		p.PeerAddr = ""
 		b.pages[nodeID] = p
 	}

@@ -105,9 +105,10 @@ func (p *Port) introduce(ctx context.Context, c *tlsConn, want byte, to string) 
 // CallMember is Call for a member whose address may have changed: it is where it
 // said last, or else at addr.
 func (p *Port) CallMember(ctx context.Context, nodeID, addr string, r Request) (Reply, error) {
-	reply, err := p.Call(ctx, nodeID, p.book.peerAddr(nodeID, addr), r)
+	addr = p.book.peerAddr(nodeID, addr)
+	reply, err := p.Call(ctx, nodeID, addr, r)
 	if err != nil {
-		p.book.doubt(nodeID)
+		p.book.doubt(nodeID, addr)
 	}
 	return reply, err
 }

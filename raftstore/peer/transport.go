@@ -64,7 +64,8 @@ func (t *Transport) AppendEntries(
 	id raft.ServerID, addr raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	sent := time.Now()
-	err := t.heard(id, t.NetworkTransport.AppendEntries(id, t.target(id, addr), args, resp))
+	addr = t.target(id, addr)
+	err := t.heard(id, addr, t.NetworkTransport.AppendEntries(id, addr, args, resp))
 	if err == nil && resp.Success && resp.Term <= args.Term {
 		t.book.confirm(string(id), sent)
 	}
@@ -75,14 +76,16 @@ func (t *Transport) AppendEntries(
 func (t *Transport) RequestVote(
 	id raft.ServerID, addr raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
-	return t.heard(id, t.NetworkTransport.RequestVote(id, t.target(id, addr), args, resp))
+	addr = t.target(id, addr)
+	return t.heard(id, addr, t.NetworkTransport.RequestVote(id, addr, args, resp))
 }
 
 // RequestPreVote asks whether a vote would be given.
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, addr raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	return t.heard(id, t.NetworkTransport.RequestPreVote(id, t.target(id, addr), args, resp))
+	addr = t.target(id, addr)
+	return t.heard(id, addr, t.NetworkTransport.RequestPreVote(id, addr, args, resp))
 }
 
 // InstallSnapshot sends a snapshot.
@@ -90,14 +93,16 @@ func (t *Transport) InstallSnapshot(
 	id raft.ServerID, addr raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse,
 	data io.Reader,
 ) error {
-	return t.heard(id, t.NetworkTransport.InstallSnapshot(id, t.target(id, addr), args, resp, data))
+	addr = t.target(id, addr)
+	return t.heard(id, addr, t.NetworkTransport.InstallSnapshot(id, addr, args, resp, data))
 }
 
 // TimeoutNow asks a member to take over.
 func (t *Transport) TimeoutNow(
 	id raft.ServerID, addr raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
-	return t.heard(id, t.NetworkTransport.TimeoutNow(id, t.target(id, addr), args, resp))
+	addr = t.target(id, addr)
+	return t.heard(id, addr, t.NetworkTransport.TimeoutNow(id, addr, args, resp))
 }
 
 // target returns where to find a member.
@@ -117,9 +122,9 @@ func AddrOf(target raft.ServerAddress) string {
 	return addr
 }
 
-func (t *Transport) heard(id raft.ServerID, err error) error {
+func (t *Transport) heard(id raft.ServerID, addr raft.ServerAddress, err error) error {
 	if err != nil {
-		t.book.doubt(string(id))
+		t.book.doubt(string(id), AddrOf(addr))
 		return err
 	}
 	t.book.heard(string(id))

@@ -79,7 +79,7 @@ func TestMembersAreFoundWhereTheySaidLast(t *testing.T) {
 	if err := ask("n2-b"); err != nil {
 		t.Errorf("the second time: %v", err)
 	}
-	t1.book.doubt("n2-b")
+	t1.book.doubt("n2-b", t1.book.peerAddr("n2-b", ""))
 	if got := t1.target("n2-b", "n2-b@10.0.0.1:7421"); got != "n2-b@10.0.0.1:7421" {
 		t.Errorf("the target is %s", got)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,6 +27,9 @@ type failStop struct {
 	clk   clock.Clock
 	limit time.Duration
 	Hooks
+
+	// writes numbers the writes; pending is the number of the one in progress, or 0.
+	writes, pending atomic.Uint64
 
 	mu     sync.Mutex
 	failed error
@@ -55,6 +59,7 @@ var ErrStalled = errors.New("the disk did not respond")
 func (s *failStop) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
 func (s *failStop) StoreLogs(logs []*raft.Log) error {
+	defer s.track()()
 	start := s.clk.Now()
 	err := s.write("append to the log", func() error {
 		if err := s.durable.StoreLogs(logs); err != nil {
@@ -101,11 +106,22 @@ func (s *failStop) DeleteRange(first, last uint64) error {
 }
 
 func (s *failStop) Set(key, value []byte) error {
+	defer s.track()()
 	return s.write("store a vote", func() error { return s.durable.Set(key, value) })
 }
 
 func (s *failStop) SetUint64(key []byte, value uint64) error {
+	defer s.track()()
 	return s.write("store a term", func() error { return s.durable.SetUint64(key, value) })
+}
+
+// PendingWrite identifies the append, vote or term being written, or returns 0. These
+// never overlap. Compaction runs concurrently and matters only if it blocks one of them.
+func (s *failStop) PendingWrite() uint64 { return s.pending.Load() }
+
+func (s *failStop) track() (done func()) {
+	s.pending.Store(s.writes.Add(1))
+	return func() { s.pending.Store(0) }
 }
 
 // IsMonotonic tells raft that the log has no gaps.
