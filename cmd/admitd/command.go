@@ -83,6 +83,7 @@ func checkConfig(out io.Writer, cfg config.Config) error {
 
 // run logs to stderr; stdout has what to try next.
 func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bool), stdout, stderr io.Writer) error {
+	onSIGHUP := catchSIGHUP(ctx)
 	log, err := logging.New(stderr, cfg.LogLevel, cfg.LogFormat)
 	if err != nil {
 		return usageError{err}
@@ -94,6 +95,7 @@ func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bo
 		log.Debug("set the memory limit", "limit_bytes", limit)
 	}
 	return node.Run(ctx, cfg, log, func(n *node.Node) {
+		go onSIGHUP(n.Reload)
 		_, _ = io.WriteString(stdout, welcome(ctx, n, cfg)) // a closed stdout is no reason to stop
 	})
 }

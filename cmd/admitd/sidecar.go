@@ -57,6 +57,7 @@ func newSidecarCommand(lookup func(string) (string, bool)) *cobra.Command {
 }
 
 func runSidecar(ctx context.Context, cfg config.Sidecar, lookup func(string) (string, bool), stdout, stderr io.Writer) error {
+	onSIGHUP := catchSIGHUP(ctx)
 	log, err := logging.New(stderr, cfg.LogLevel, cfg.LogFormat)
 	if err != nil {
 		return usageError{err}
@@ -66,6 +67,7 @@ func runSidecar(ctx context.Context, cfg config.Sidecar, lookup func(string) (st
 		log.Warn("could not set the memory limit", "error", err)
 	}
 	return sidecar.Run(ctx, sidecarConfig(cfg), log, func(p *sidecar.Process) {
+		go onSIGHUP(p.Reload)
 		_, _ = fmt.Fprintf(stdout, "\nthe sidecar takes calls on %s\n", p.Addr()) // a closed stdout is no reason to stop
 	})
 }

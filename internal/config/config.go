@@ -16,6 +16,8 @@ type Config struct {
 	// Data is the directory that holds the log and the snapshots. It belongs to
 	// one process at a time.
 	Data string `yaml:"data"`
+	// DiskTimeout is how long a log write may take before the node exits; 0 is the store's default.
+	DiskTimeout time.Duration `yaml:"disk_timeout"`
 	// GRPCAddr is where the API is served, as host:port; port 0 takes a free one.
 	GRPCAddr string `yaml:"grpc_addr"`
 	// HTTPAddr is where the page, /metrics, /healthz and /readyz are served.
@@ -47,7 +49,7 @@ type Config struct {
 	// PeerAddr and GRPCAddr are not what they can call.
 	PeerAdvertise string `yaml:"peer_advertise"`
 	GRPCAdvertise string `yaml:"grpc_advertise"`
-	// Join are the peer addresses at which a node without data looks for a cluster.
+	// Join are the peer addresses at which a node looks for its cluster.
 	Join []string `yaml:"join"`
 	// BootstrapExpect founds a cluster once so many nodes without data see each
 	// other. 0 waits to be taken in.

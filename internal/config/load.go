@@ -16,6 +16,7 @@ import (
 // bindNode defines a flag for each field of c, with its current value as the default.
 func bindNode(f *pflag.FlagSet, c *Config) {
 	f.StringVar(&c.Data, "data", c.Data, "data directory for the Raft log and snapshots")
+	f.DurationVar(&c.DiskTimeout, "disk-timeout", c.DiskTimeout, "time a log write may take before the node exits (default: 1m, or three election timeouts if longer)")
 	f.StringVar(&c.GRPCAddr, "grpc-addr", c.GRPCAddr, "listen address of the gRPC API")
 	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of the JSON API, the web UI, /metrics, /healthz and /readyz")
 	f.Var((*addresses)(&c.HTTPAllowedHosts), "http-allowed-hosts", "comma-separated host names that the JSON API also accepts in Host and Origin, such as a proxy's")

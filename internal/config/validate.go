@@ -35,6 +35,9 @@ func (c Config) Validate() error {
 	if c.Data == "" {
 		wrong.add("data", "is required")
 	}
+	if c.DiskTimeout != 0 && (c.DiskTimeout < time.Second || c.DiskTimeout > time.Hour) {
+		wrong.add("disk_timeout", "is %s, must be from %s to %s, or 0s for the default", c.DiskTimeout, time.Second, time.Hour)
+	}
 	c.checkTLS(&wrong)
 	c.checkPorts(&wrong)
 	c.checkCluster(&wrong)

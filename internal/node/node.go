@@ -48,6 +48,9 @@ type Node struct {
 	// peerListener is nil on a node that is alone.
 	peerListener net.Listener
 
+	// reloading serializes reloads of certificates and tokens.
+	reloading sync.Mutex
+
 	// cleanups undo what Start did, the last first.
 	cleanups []func(context.Context)
 	// served are the goroutines that serve.
@@ -124,7 +127,7 @@ func (n *Node) GRPCAddr() string { return n.grpcListener.Addr().String() }
 func (n *Node) HTTPAddr() string { return n.httpListener.Addr().String() }
 
 func (n *Node) openStore(context.Context) (err error) {
-	n.store, err = raftstore.Open(raftstore.Config{Dir: n.cfg.Data, Cluster: n.cluster()}, n.log, n.reg, clock.System())
+	n.store, err = raftstore.Open(raftstore.Config{Dir: n.cfg.Data, WriteLimit: n.cfg.DiskTimeout, Cluster: n.cluster()}, n.log, n.reg, clock.System())
 	if err != nil {
 		return fmt.Errorf("data: %w", err)
 	}

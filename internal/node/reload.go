@@ -35,12 +35,23 @@ func (n *Node) followFiles(context.Context) error {
 // followOnce reads the files if they are others. Files that are bad change nothing: the
 // node goes on with what it has, and says so once.
 func (n *Node) followOnce() {
-	// What changes after this look is found by the next one.
-	found := securityFiles(n.cfg)
-	if sameFiles(n.security.seen, found) {
-		return
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	if !sameFiles(n.security.seen, securityFiles(n.cfg)) {
+		n.reloadLocked()
 	}
-	n.security.seen = found
+}
+
+// Reload reads the certificates and tokens now, even if their files look unchanged.
+func (n *Node) Reload() {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	n.reloadLocked()
+}
+
+func (n *Node) reloadLocked() {
+	// What changes after this look is found by the next one.
+	n.security.seen = securityFiles(n.cfg)
 	if err := n.security.reload(); err != nil {
 		n.log.Error("reloading certificates or tokens failed; keeping the previous ones", "error", err)
 		return

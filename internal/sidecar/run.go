@@ -48,6 +48,8 @@ type Process struct {
 	client  *client.Client
 	server  *Server
 	journal *journal
+	// credentials are those of client.
+	credentials upstreamCredentials
 	// api and http are where it serves; http is nil where it doesn't.
 	api, http  net.Listener
 	httpServer *http.Server
@@ -57,7 +59,7 @@ type Process struct {
 
 // Check says whether the files that cfg names can be used.
 func Check(cfg Config) error {
-	c, err := cfg.dial()
+	c, err := cfg.dial(new(upstreamCredentials))
 	if err != nil {
 		return err
 	}
@@ -122,7 +124,7 @@ func (p *Process) start() (err error) {
 		}
 		opened = append(opened, p.http.Close)
 	}
-	if p.client, err = p.cfg.dial(); err != nil {
+	if p.client, err = p.cfg.dial(&p.credentials); err != nil {
 		return err
 	}
 	opened = append(opened, p.client.Close)
@@ -152,8 +154,8 @@ func (p *Process) fail(err error) {
 }
 
 // dial returns a client of the cluster.
-func (cfg Config) dial() (*client.Client, error) {
-	secured, err := cfg.security()
+func (cfg Config) dial(creds *upstreamCredentials) (*client.Client, error) {
+	secured, err := cfg.security(creds)
 	if err != nil {
 		return nil, err
 	}

@@ -7,38 +7,59 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 
 	"github.com/admitd/admit/client"
 )
 
-// security is how the nodes are reached: the options of a client. A certificate and a
-// token are read anew where they are others; the authorities are those of the start.
-func (cfg Config) security() ([]client.Option, error) {
+// upstreamCredentials secure the connections to the nodes. The client certificate and
+// the token follow their files; the CA certificates change only with load.
+type upstreamCredentials struct {
+	tls   atomic.Pointer[credentials.TransportCredentials]
+	token token
+}
+
+// security loads creds and returns the client options that use them.
+func (cfg Config) security(creds *upstreamCredentials) ([]client.Option, error) {
+	creds.token.path = cfg.TokenFile
+	if err := creds.load(cfg); err != nil || cfg.CACert == "" {
+		return nil, err
+	}
+	opts := []grpc.DialOption{grpc.WithTransportCredentials(reloadableTLS{*creds.tls.Load(), &creds.tls})}
+	if cfg.TokenFile != "" {
+		opts = append(opts, grpc.WithPerRPCCredentials(&creds.token))
+	}
+	return []client.Option{client.WithDialOptions(opts...)}, nil
+}
+
+// load reads all files, or changes nothing.
+func (c *upstreamCredentials) load(cfg Config) error {
 	if cfg.CACert == "" {
-		return nil, nil
+		return nil
 	}
 	secured, err := client.LoadTLS(cfg.CACert, cfg.Cert, cfg.Key)
 	if err != nil {
-		return nil, fmt.Errorf("ca_cert: %w", err)
+		return fmt.Errorf("ca_cert: %w", err)
 	}
 	if cfg.Cert != "" {
-		secured.Certificates = nil
+		loaded := &secured.Certificates[0]
 		secured.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			own, err := tls.LoadX509KeyPair(cfg.Cert, cfg.Key)
-			return &own, err
+			if own, err := tls.LoadX509KeyPair(cfg.Cert, cfg.Key); err == nil {
+				return &own, nil
+			}
+			return loaded, nil // the files may be half replaced
 		}
 	}
-	opts := []client.Option{client.WithTLS(secured)}
-	if cfg.TokenFile == "" {
-		return opts, nil
+	if cfg.TokenFile != "" {
+		if err := c.token.reload(); err != nil {
+			return fmt.Errorf("token_file: %w", err)
+		}
 	}
-	t := &token{path: cfg.TokenFile}
-	if _, err := t.GetRequestMetadata(context.Background()); err != nil {
-		return nil, fmt.Errorf("token_file: %w", err)
-	}
-	return append(opts, client.WithDialOptions(grpc.WithPerRPCCredentials(t))), nil
+	c.tls.Store(new(credentials.NewTLS(secured)))
+	return nil
 }
 
 // token is the one in a file, as gRPC wants it. Where the file is bad it is the one from
@@ -63,6 +84,16 @@ func (t *token) GetRequestMetadata(context.Context, ...string) (map[string]strin
 		return nil, err
 	}
 	return t.header, nil
+}
+
+func (t *token) reload() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	found, err := os.Stat(t.path)
+	if err != nil {
+		return err
+	}
+	return t.load(found)
 }
 
 func (t *token) load(found os.FileInfo) error {
