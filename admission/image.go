@@ -76,6 +76,13 @@ func (im *Image) Stream() iter.Seq[Row] {
 	})
 }
 
+// Len returns the number of rows.
+func (im *Image) Len() int64 {
+	return int64(1 + len(im.past) + len(im.pools) + im.puts.Len() + im.tenants.Len() + im.pausedGroups.Len() +
+		im.demands.Len() + im.dueQueues.Len() + im.entries.Len() + im.permits.Len() + im.parts.Len() + im.layers.Len() +
+		im.waiters.Len() + im.ended.Len() + im.requests.Len() + im.dones.Len() + im.receipts.Len())
+}
+
 func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 	return func(yield func(Row) bool) {
 		_ = yield(im.policy) &&

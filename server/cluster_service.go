@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -30,7 +31,10 @@ type Membership interface {
 type clusterService struct {
 	admitv1.UnsafeClusterServiceServer
 	members Store
+	reads   reads
 	log     *slog.Logger
+	// backups counts those in flight.
+	backups atomic.Int32
 }
 
 func (s *clusterService) ListMembers(ctx context.Context, _ *admitv1.ListMembersRequest) (*admitv1.ListMembersResponse, error) {

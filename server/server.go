@@ -120,7 +120,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug))
-	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, log: log})
+	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
 	ratelimitv3.RegisterRateLimitServiceServer(api, &envoyService{store: store, metrics: envoy})
 	if opts.Peers != nil {
 		router.forwarder = forward.New(opts.Peers, opts.Addr, log, forwards)

@@ -10,6 +10,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -696,11 +697,213 @@ func (x *UpgradeResponse) GetFeatureLevel() uint32 {
 	return 0
 }
 
+// BackupRequest asks for a backup.
+type BackupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Copy this node's state without consulting the leader. It may be out of
+	// date. A node that has applied nothing still fails with NO_QUORUM.
+	Stale         bool `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupRequest) Reset() {
+	*x = BackupRequest{}
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupRequest) ProtoMessage() {}
+
+func (x *BackupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
+func (*BackupRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *BackupRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
+// BackupResponse is one chunk of a backup file.
+type BackupResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The next bytes of the file; up to 256 KiB.
+	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	// Rows of the state encoded so far, for showing progress.
+	Rows int64 `protobuf:"varint,2,opt,name=rows,proto3" json:"rows,omitempty"`
+	// Rows in the whole backup.
+	TotalRows int64 `protobuf:"varint,3,opt,name=total_rows,json=totalRows,proto3" json:"total_rows,omitempty"`
+	// Set only in the last message. Without it, the backup is incomplete.
+	Summary       *BackupSummary `protobuf:"bytes,4,opt,name=summary,proto3" json:"summary,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupResponse) Reset() {
+	*x = BackupResponse{}
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupResponse) ProtoMessage() {}
+
+func (x *BackupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupResponse.ProtoReflect.Descriptor instead.
+func (*BackupResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *BackupResponse) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *BackupResponse) GetRows() int64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *BackupResponse) GetTotalRows() int64 {
+	if x != nil {
+		return x.TotalRows
+	}
+	return 0
+}
+
+func (x *BackupResponse) GetSummary() *BackupSummary {
+	if x != nil {
+		return x.Summary
+	}
+	return nil
+}
+
+// BackupSummary describes a complete backup file.
+type BackupSummary struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The last log entry that the backup includes.
+	LogIndex uint64 `protobuf:"varint,1,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// When that log entry was written.
+	LogTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=log_time,json=logTime,proto3" json:"log_time,omitempty"`
+	// The cluster's feature level, which a restore keeps.
+	FeatureLevel uint32 `protobuf:"varint,3,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	// The size of the file.
+	SizeBytes int64 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	// The SHA-256 of the file, in lower-case hex.
+	Sha256        string `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupSummary) Reset() {
+	*x = BackupSummary{}
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupSummary) ProtoMessage() {}
+
+func (x *BackupSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_cluster_service_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupSummary.ProtoReflect.Descriptor instead.
+func (*BackupSummary) Descriptor() ([]byte, []int) {
+	return file_admit_v1_cluster_service_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *BackupSummary) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+func (x *BackupSummary) GetLogTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LogTime
+	}
+	return nil
+}
+
+func (x *BackupSummary) GetFeatureLevel() uint32 {
+	if x != nil {
+		return x.FeatureLevel
+	}
+	return 0
+}
+
+func (x *BackupSummary) GetSizeBytes() int64 {
+	if x != nil {
+		return x.SizeBytes
+	}
+	return 0
+}
+
+func (x *BackupSummary) GetSha256() string {
+	if x != nil {
+		return x.Sha256
+	}
+	return ""
+}
+
 var File_admit_v1_cluster_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_cluster_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/v1/cluster_service.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xfb\x02\n" +
+	"\x1eadmit/v1/cluster_service.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\x02\n" +
 	"\x06Member\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1b\n" +
 	"\tpeer_addr\x18\x02 \x01(\tR\bpeerAddr\x12\x1b\n" +
@@ -736,14 +939,30 @@ const file_admit_v1_cluster_service_proto_rawDesc = "" +
 	"\x0eUpgradeRequest\"l\n" +
 	"\x0fUpgradeResponse\x124\n" +
 	"\x16previous_feature_level\x18\x01 \x01(\rR\x14previousFeatureLevel\x12#\n" +
-	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel2\x93\x03\n" +
+	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel\"%\n" +
+	"\rBackupRequest\x12\x14\n" +
+	"\x05stale\x18\x01 \x01(\bR\x05stale\"\x8a\x01\n" +
+	"\x0eBackupResponse\x12\x12\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
+	"\x04rows\x18\x02 \x01(\x03R\x04rows\x12\x1d\n" +
+	"\n" +
+	"total_rows\x18\x03 \x01(\x03R\ttotalRows\x121\n" +
+	"\asummary\x18\x04 \x01(\v2\x17.admit.v1.BackupSummaryR\asummary\"\xbf\x01\n" +
+	"\rBackupSummary\x12\x1b\n" +
+	"\tlog_index\x18\x01 \x01(\x04R\blogIndex\x125\n" +
+	"\blog_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\alogTime\x12#\n" +
+	"\rfeature_level\x18\x03 \x01(\rR\ffeatureLevel\x12\x1d\n" +
+	"\n" +
+	"size_bytes\x18\x04 \x01(\x03R\tsizeBytes\x12\x16\n" +
+	"\x06sha256\x18\x05 \x01(\tR\x06sha2562\xd2\x03\n" +
 	"\x0eClusterService\x12J\n" +
 	"\vListMembers\x12\x1c.admit.v1.ListMembersRequest\x1a\x1d.admit.v1.ListMembersResponse\x125\n" +
 	"\x04Join\x12\x15.admit.v1.JoinRequest\x1a\x16.admit.v1.JoinResponse\x12>\n" +
 	"\aPromote\x12\x18.admit.v1.PromoteRequest\x1a\x19.admit.v1.PromoteResponse\x12;\n" +
 	"\x06Remove\x12\x17.admit.v1.RemoveRequest\x1a\x18.admit.v1.RemoveResponse\x12A\n" +
 	"\bTransfer\x12\x19.admit.v1.TransferRequest\x1a\x1a.admit.v1.TransferResponse\x12>\n" +
-	"\aUpgrade\x12\x18.admit.v1.UpgradeRequest\x1a\x19.admit.v1.UpgradeResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\aUpgrade\x12\x18.admit.v1.UpgradeRequest\x1a\x19.admit.v1.UpgradeResponse\x12=\n" +
+	"\x06Backup\x12\x17.admit.v1.BackupRequest\x1a\x18.admit.v1.BackupResponse0\x01B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_cluster_service_proto_rawDescOnce sync.Once
@@ -757,43 +976,51 @@ func file_admit_v1_cluster_service_proto_rawDescGZIP() []byte {
 	return file_admit_v1_cluster_service_proto_rawDescData
 }
 
-var file_admit_v1_cluster_service_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_admit_v1_cluster_service_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_admit_v1_cluster_service_proto_goTypes = []any{
-	(*Member)(nil),              // 0: admit.v1.Member
-	(*ListMembersRequest)(nil),  // 1: admit.v1.ListMembersRequest
-	(*ListMembersResponse)(nil), // 2: admit.v1.ListMembersResponse
-	(*JoinRequest)(nil),         // 3: admit.v1.JoinRequest
-	(*JoinResponse)(nil),        // 4: admit.v1.JoinResponse
-	(*PromoteRequest)(nil),      // 5: admit.v1.PromoteRequest
-	(*PromoteResponse)(nil),     // 6: admit.v1.PromoteResponse
-	(*RemoveRequest)(nil),       // 7: admit.v1.RemoveRequest
-	(*RemoveResponse)(nil),      // 8: admit.v1.RemoveResponse
-	(*TransferRequest)(nil),     // 9: admit.v1.TransferRequest
-	(*TransferResponse)(nil),    // 10: admit.v1.TransferResponse
-	(*UpgradeRequest)(nil),      // 11: admit.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),     // 12: admit.v1.UpgradeResponse
-	(*durationpb.Duration)(nil), // 13: google.protobuf.Duration
+	(*Member)(nil),                // 0: admit.v1.Member
+	(*ListMembersRequest)(nil),    // 1: admit.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),   // 2: admit.v1.ListMembersResponse
+	(*JoinRequest)(nil),           // 3: admit.v1.JoinRequest
+	(*JoinResponse)(nil),          // 4: admit.v1.JoinResponse
+	(*PromoteRequest)(nil),        // 5: admit.v1.PromoteRequest
+	(*PromoteResponse)(nil),       // 6: admit.v1.PromoteResponse
+	(*RemoveRequest)(nil),         // 7: admit.v1.RemoveRequest
+	(*RemoveResponse)(nil),        // 8: admit.v1.RemoveResponse
+	(*TransferRequest)(nil),       // 9: admit.v1.TransferRequest
+	(*TransferResponse)(nil),      // 10: admit.v1.TransferResponse
+	(*UpgradeRequest)(nil),        // 11: admit.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),       // 12: admit.v1.UpgradeResponse
+	(*BackupRequest)(nil),         // 13: admit.v1.BackupRequest
+	(*BackupResponse)(nil),        // 14: admit.v1.BackupResponse
+	(*BackupSummary)(nil),         // 15: admit.v1.BackupSummary
+	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
 }
 var file_admit_v1_cluster_service_proto_depIdxs = []int32{
-	13, // 0: admit.v1.Member.last_contact:type_name -> google.protobuf.Duration
+	16, // 0: admit.v1.Member.last_contact:type_name -> google.protobuf.Duration
 	0,  // 1: admit.v1.ListMembersResponse.members:type_name -> admit.v1.Member
-	1,  // 2: admit.v1.ClusterService.ListMembers:input_type -> admit.v1.ListMembersRequest
-	3,  // 3: admit.v1.ClusterService.Join:input_type -> admit.v1.JoinRequest
-	5,  // 4: admit.v1.ClusterService.Promote:input_type -> admit.v1.PromoteRequest
-	7,  // 5: admit.v1.ClusterService.Remove:input_type -> admit.v1.RemoveRequest
-	9,  // 6: admit.v1.ClusterService.Transfer:input_type -> admit.v1.TransferRequest
-	11, // 7: admit.v1.ClusterService.Upgrade:input_type -> admit.v1.UpgradeRequest
-	2,  // 8: admit.v1.ClusterService.ListMembers:output_type -> admit.v1.ListMembersResponse
-	4,  // 9: admit.v1.ClusterService.Join:output_type -> admit.v1.JoinResponse
-	6,  // 10: admit.v1.ClusterService.Promote:output_type -> admit.v1.PromoteResponse
-	8,  // 11: admit.v1.ClusterService.Remove:output_type -> admit.v1.RemoveResponse
-	10, // 12: admit.v1.ClusterService.Transfer:output_type -> admit.v1.TransferResponse
-	12, // 13: admit.v1.ClusterService.Upgrade:output_type -> admit.v1.UpgradeResponse
-	8,  // [8:14] is the sub-list for method output_type
-	2,  // [2:8] is the sub-list for method input_type
-	2,  // [2:2] is the sub-list for extension type_name
-	2,  // [2:2] is the sub-list for extension extendee
-	0,  // [0:2] is the sub-list for field type_name
+	15, // 2: admit.v1.BackupResponse.summary:type_name -> admit.v1.BackupSummary
+	17, // 3: admit.v1.BackupSummary.log_time:type_name -> google.protobuf.Timestamp
+	1,  // 4: admit.v1.ClusterService.ListMembers:input_type -> admit.v1.ListMembersRequest
+	3,  // 5: admit.v1.ClusterService.Join:input_type -> admit.v1.JoinRequest
+	5,  // 6: admit.v1.ClusterService.Promote:input_type -> admit.v1.PromoteRequest
+	7,  // 7: admit.v1.ClusterService.Remove:input_type -> admit.v1.RemoveRequest
+	9,  // 8: admit.v1.ClusterService.Transfer:input_type -> admit.v1.TransferRequest
+	11, // 9: admit.v1.ClusterService.Upgrade:input_type -> admit.v1.UpgradeRequest
+	13, // 10: admit.v1.ClusterService.Backup:input_type -> admit.v1.BackupRequest
+	2,  // 11: admit.v1.ClusterService.ListMembers:output_type -> admit.v1.ListMembersResponse
+	4,  // 12: admit.v1.ClusterService.Join:output_type -> admit.v1.JoinResponse
+	6,  // 13: admit.v1.ClusterService.Promote:output_type -> admit.v1.PromoteResponse
+	8,  // 14: admit.v1.ClusterService.Remove:output_type -> admit.v1.RemoveResponse
+	10, // 15: admit.v1.ClusterService.Transfer:output_type -> admit.v1.TransferResponse
+	12, // 16: admit.v1.ClusterService.Upgrade:output_type -> admit.v1.UpgradeResponse
+	14, // 17: admit.v1.ClusterService.Backup:output_type -> admit.v1.BackupResponse
+	11, // [11:18] is the sub-list for method output_type
+	4,  // [4:11] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_cluster_service_proto_init() }
@@ -808,7 +1035,7 @@ func file_admit_v1_cluster_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_cluster_service_proto_rawDesc), len(file_admit_v1_cluster_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	ClusterService_Remove_FullMethodName      = "/admit.v1.ClusterService/Remove"
 	ClusterService_Transfer_FullMethodName    = "/admit.v1.ClusterService/Transfer"
 	ClusterService_Upgrade_FullMethodName     = "/admit.v1.ClusterService/Upgrade"
+	ClusterService_Backup_FullMethodName      = "/admit.v1.ClusterService/Backup"
 )
 
 // ClusterServiceClient is the client API for ClusterService service.
@@ -75,6 +76,12 @@ type ClusterServiceClient interface {
 	// Errors: FAILED_PRECONDITION (MEMBERSHIP) if a member is unreachable or does not
 	// support that level.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
+	// Backup streams a point-in-time copy of the state, for `admitd restore`. It
+	// includes every change acknowledged before the call. Any node serves it.
+	//
+	// Errors: UNAVAILABLE (NO_QUORUM, SHUTTING_DOWN); RESOURCE_EXHAUSTED
+	// (OVERLOADED) if the node is already sending two backups.
+	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupResponse], error)
 }
 
 type clusterServiceClient struct {
@@ -145,6 +152,25 @@ func (c *clusterServiceClient) Upgrade(ctx context.Context, in *UpgradeRequest, 
 	return out, nil
 }
 
+func (c *clusterServiceClient) Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &ClusterService_ServiceDesc.Streams[0], ClusterService_Backup_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[BackupRequest, BackupResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type ClusterService_BackupClient = grpc.ServerStreamingClient[BackupResponse]
+
 // ClusterServiceServer is the server API for ClusterService service.
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
@@ -193,6 +219,12 @@ type ClusterServiceServer interface {
 	// Errors: FAILED_PRECONDITION (MEMBERSHIP) if a member is unreachable or does not
 	// support that level.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
+	// Backup streams a point-in-time copy of the state, for `admitd restore`. It
+	// includes every change acknowledged before the call. Any node serves it.
+	//
+	// Errors: UNAVAILABLE (NO_QUORUM, SHUTTING_DOWN); RESOURCE_EXHAUSTED
+	// (OVERLOADED) if the node is already sending two backups.
+	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupResponse]) error
 	mustEmbedUnimplementedClusterServiceServer()
 }
 
@@ -220,6 +252,9 @@ func (UnimplementedClusterServiceServer) Transfer(context.Context, *TransferRequ
 }
 func (UnimplementedClusterServiceServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
+}
+func (UnimplementedClusterServiceServer) Backup(*BackupRequest, grpc.ServerStreamingServer[BackupResponse]) error {
+	return status.Error(codes.Unimplemented, "method Backup not implemented")
 }
 func (UnimplementedClusterServiceServer) mustEmbedUnimplementedClusterServiceServer() {}
 func (UnimplementedClusterServiceServer) testEmbeddedByValue()                        {}
@@ -350,6 +385,17 @@ func _ClusterService_Upgrade_Handler(srv interface{}, ctx context.Context, dec f
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_Backup_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(BackupRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(ClusterServiceServer).Backup(m, &grpc.GenericServerStream[BackupRequest, BackupResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type ClusterService_BackupServer = grpc.ServerStreamingServer[BackupResponse]
+
 // ClusterService_ServiceDesc is the grpc.ServiceDesc for ClusterService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -382,6 +428,12 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _ClusterService_Upgrade_Handler,
 		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "Backup",
+			Handler:       _ClusterService_Backup_Handler,
+			ServerStreams: true,
+		},
+	},
 	Metadata: "admit/v1/cluster_service.proto",
 }

@@ -30,12 +30,16 @@ var deterministic = proto.MarshalOptions{Deterministic: true}
 // WriteSnapshot writes an image, and the digest of the results that led to it. Each
 // row in a block has its length before it.
 func WriteSnapshot(w io.Writer, image *admission.Image, results uint64) error {
+	return writeSnapshot(w, image.Header(), image.Stream(), results)
+}
+
+func writeSnapshot(w io.Writer, head admission.Header, stream iter.Seq[admission.Row], results uint64) error {
 	f, err := newFrameWriter(w)
 	if err != nil {
 		return err
 	}
 	defer f.close()
-	h := headerToStorage(image.Header())
+	h := headerToStorage(head)
 	h.Results = results
 	header, err := deterministic.Marshal(h)
 	if err != nil {
@@ -44,7 +48,7 @@ func WriteSnapshot(w io.Writer, image *admission.Image, results uint64) error {
 	if err := f.write(headerFrame, header); err != nil {
 		return err
 	}
-	rows, err := writeRows(f, image.Stream())
+	rows, err := writeRows(f, stream)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 func (a *app) clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Manage cluster membership, leadership and upgrades",
+		Short: "Manage cluster membership, leadership, upgrades and backups",
 	}
 	join := a.clusterChange("join PEER_ADDR", "Add a node to the cluster",
 		`Add the node with peer address PEER_ADDR to the cluster. It joins as a learner
@@ -47,6 +47,7 @@ to form a quorum.`,
 			}),
 		a.clusterTransferCommand(),
 		a.clusterUpgradeCommand(),
+		a.clusterBackupCommand(),
 	)
 	return cli.Group(cmd)
 }
