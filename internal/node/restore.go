@@ -1,0 +1,31 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/admitd/admit/raftstore"
+)
+
+// Restore seeds an empty data directory from a backup file and writes a report to w.
+// minFence is a lower bound for new fences, or 0.
+func Restore(ctx context.Context, w io.Writer, dir, file string, minFence int64) error {
+	res, err := raftstore.Restore(ctx, raftstore.SeedConfig{Dir: dir, Now: time.Now(), MinFence: minFence}, file)
+	if err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	_, err = fmt.Fprintf(w, `restored %s to log index %d of %s
+feature level:    %d
+policy revision:  %d
+entries:          %d
+claims requeued:  %d
+dead letters:     %d
+permits dropped:  %d
+first fence:      %d
+Start admitd on this directory. Start any other nodes with empty directories.
+`, dir, res.Index, res.Time.Format(time.RFC3339), res.FeatureLevel, res.PolicyRevision,
+		res.Entries, res.Requeued, res.DeadLetters, res.Permits, res.FirstFence)
+	return err
+}
