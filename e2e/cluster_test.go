@@ -38,8 +38,6 @@ type trial struct {
 	gaps []time.Duration
 	// log is what was collected of the log from members that were killed.
 	log []logline.Line
-	// saved are copies of members whose logs are too large to collect under load.
-	saved []*harness.Node
 }
 
 // startTrial starts three members and clients of all of them.
@@ -179,9 +177,6 @@ func (tr *trial) collect(n *harness.Node) {
 // logs stops the members and returns their log, which must be one.
 func (tr *trial) logs() []logline.Line {
 	tr.t.Helper()
-	for _, n := range tr.saved {
-		tr.collect(n)
-	}
 	var longest []logline.Line
 	for _, n := range tr.cluster.Nodes {
 		n.Kill()

@@ -40,6 +40,7 @@ type load struct {
 	tryLimit time.Duration
 	rec      *judge.Recorder
 	unknown  atomic.Int64 // tries without an answer
+	paused   sync.RWMutex // lock it to hold the clients between turns
 
 	asking   sync.WaitGroup // acquirers and schedulers
 	claiming sync.WaitGroup
@@ -75,7 +76,9 @@ func (l *load) start(seed uint64) {
 			a := &actor{load: l, name: name, rng: rand.New(rand.NewPCG(seed, uint64(len(what)*100+i)))}
 			wg.Go(func() {
 				for ctx.Err() == nil {
+					l.paused.RLock()
 					turn(a)
+					l.paused.RUnlock()
 				}
 			})
 		}

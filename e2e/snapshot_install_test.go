@@ -66,14 +66,17 @@ func BenchmarkSnapshotInstall(b *testing.B) {
 // take a snapshot every 16,384 entries and keep 20,000. The restarts save the log for
 // the oracle, and end reads of compacted entries from the open segment.
 func (tr *trial) compactLogs(b backlog) {
+	tr.load.paused.Lock() // there is no quorum while a log is read
+	defer tr.load.paused.Unlock()
 	for range 3 {
 		b.extendLog(12_000)
-		for i, n := range tr.cluster.Nodes {
+		for _, n := range tr.cluster.Nodes {
 			if n.Running() {
 				harness.WaitFor(tr.t, answerLimit, "a snapshot to finish", func() bool { return !n.HasUnfinishedSnapshot() })
 				n.Kill()
-				tr.saved = append(tr.saved, n.Copy())
-				tr.restart(i)
+				tr.collect(n)
+				n.Launch()
+				n.AwaitReady(time.Minute)
 			}
 		}
 	}

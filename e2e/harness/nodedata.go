@@ -1,19 +1,6 @@
 package harness
 
-import (
-	"os"
-	"path/filepath"
-)
-
-// Copy returns a node, not started, with a copy of this stopped node's data.
-func (n *Node) Copy() *Node {
-	n.t.Helper()
-	c := NewNode(n.t, n.t.TempDir())
-	if err := os.CopyFS(c.data, os.DirFS(n.data)); err != nil {
-		n.t.Fatal(err)
-	}
-	return c
-}
+import "path/filepath"
 
 // HasUnfinishedSnapshot reports whether a partly written snapshot is on the node's disk.
 func (n *Node) HasUnfinishedSnapshot() bool {
