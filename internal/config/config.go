@@ -33,7 +33,7 @@ type Config struct {
 	PolicyFile string `yaml:"policy_file"`
 
 	// TLSCert and TLSKey encrypt the API and the HTTP side. Empty means plain text,
-	// on loopback alone.
+	// on loopback only unless InsecurePlaintext is set.
 	TLSCert string `yaml:"tls_cert"`
 	TLSKey  string `yaml:"tls_key"`
 	// TLSClientCA has the authorities whose certificates callers can show.
@@ -41,6 +41,9 @@ type Config struct {
 	// TokensFile has the hashes of the tokens that callers can send. Where neither
 	// it nor TLSClientCA is set, whoever reaches the node may call.
 	TokensFile string `yaml:"tokens_file"`
+	// InsecurePlaintext serves callers on any address without TLS or authentication, for a
+	// service mesh that provides both.
+	InsecurePlaintext bool `yaml:"insecure_plaintext"`
 
 	// PeerAddr is where other members of the cluster reach this node; without a
 	// port it is DefaultPeerPort. Empty means a node that is alone.

@@ -28,6 +28,7 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.StringVar(&c.TLSKey, "tls-key", c.TLSKey, "private key file for --tls-cert")
 	f.StringVar(&c.TLSClientCA, "tls-client-ca", c.TLSClientCA, "CA file for verifying client certificates (mTLS)")
 	f.StringVar(&c.TokensFile, "tokens-file", c.TokensFile, "file with the hashes of accepted bearer tokens")
+	f.BoolVar(&c.InsecurePlaintext, "insecure-plaintext", c.InsecurePlaintext, "serve gRPC and HTTP beyond loopback without TLS or authentication; only for a service mesh that provides both")
 
 	f.StringVar(&c.PeerAddr, "peer-addr", c.PeerAddr, "listen address for Raft traffic (default: single-node mode)")
 	f.StringVar(&c.PeerAdvertise, "peer-advertise", c.PeerAdvertise, "peer address advertised to other nodes (default: --peer-addr)")

@@ -103,7 +103,7 @@ func bindSidecar(f *pflag.FlagSet, c *Sidecar) {
 	f.StringVar(&c.Cert, "cert", c.Cert, "client certificate file to present to the nodes (mTLS)")
 	f.StringVar(&c.Key, "key", c.Key, "private key file for --cert")
 	f.StringVar(&c.TokenFile, "token-file", c.TokenFile, "file with the bearer token to send to the nodes")
-	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of /metrics, /healthz and /readyz; empty disables them")
+	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of /metrics, /healthz and /readyz, which need no authentication; empty disables them")
 	f.DurationVar(&c.Grace, "grace", c.Grace, "time a worker may stay disconnected before its permits are released")
 	f.DurationVar(&c.MaxLifetime, "max-lifetime", c.MaxLifetime, "time after which a permit is no longer renewed; 0s means no limit")
 	f.StringVar(&c.StateDir, "state-dir", c.StateDir, "directory that stores permits across restarts (default: next to the Unix socket, or in the user's cache directory)")
@@ -171,7 +171,8 @@ func (c Sidecar) checkShares(wrong *problems) {
 	}
 }
 
-// checkListeners wants what nobody beyond this machine can reach.
+// checkListeners keeps the API local, because it lends workers the sidecar's credentials.
+// Probes and metrics may listen anywhere.
 func (c Sidecar) checkListeners(wrong *problems) {
 	path, isSocket := strings.CutPrefix(c.Listen, "unix:")
 	switch {
@@ -188,7 +189,9 @@ func (c Sidecar) checkListeners(wrong *problems) {
 	if c.HTTPAddr == "" {
 		return
 	}
-	checkLoopback(wrong, "http_addr", c.HTTPAddr)
+	if _, _, err := splitAddr(c.HTTPAddr); err != nil {
+		wrong.add("http_addr", "%w", err)
+	}
 	if c.HTTPAddr == c.Listen && !strings.HasSuffix(c.Listen, ":0") {
 		wrong.add("http_addr", "%s is already used by listen", c.HTTPAddr)
 	}

@@ -90,6 +90,9 @@ func (c Config) checkTLS(wrong *problems) {
 		wrong.add("tls_cert", "must be set together with tls_key")
 	}
 	if c.TLSCert != "" {
+		if c.InsecurePlaintext {
+			wrong.add("insecure_plaintext", "cannot be combined with tls_cert %q; remove one of them", c.TLSCert)
+		}
 		return
 	}
 	if c.TLSClientCA != "" {
@@ -100,10 +103,10 @@ func (c Config) checkTLS(wrong *problems) {
 	}
 }
 
-// Open says whether the ports can be shown to the world: connections are
-// encrypted, and callers have to prove who they are.
+// Open reports whether the node may serve remote callers: either it encrypts connections
+// and authenticates callers, or the operator has left that to a service mesh.
 func (c Config) Open() bool {
-	return c.TLSCert != "" && c.TLSKey != "" && (c.TLSClientCA != "" || c.TokensFile != "")
+	return c.InsecurePlaintext || c.TLSCert != "" && c.TLSKey != "" && (c.TLSClientCA != "" || c.TokensFile != "")
 }
 
 func (c Config) checkPorts(wrong *problems) {
@@ -113,7 +116,7 @@ func (c Config) checkPorts(wrong *problems) {
 		case err != nil:
 			wrong.add(a.key, "%w", err)
 		case !c.Open() && !isLoopback(host):
-			wrong.add(a.key, "%q is not a loopback address: set tls_cert, tls_key and either tokens_file or tls_client_ca, or use 127.0.0.1:%s", a.addr, port)
+			wrong.add(a.key, "%q is not a loopback address: set tls_cert, tls_key and either tokens_file or tls_client_ca, or use 127.0.0.1:%s; in a service mesh, set insecure_plaintext", a.addr, port)
 		}
 	}
 	for _, host := range c.HTTPAllowedHosts {

@@ -38,6 +38,11 @@ func grpcConnections(files, elsewhere uint64) int {
 
 // listen takes all ports first: one that is taken is the likeliest mistake.
 func (n *Node) listen(context.Context) (err error) {
+	if n.cfg.InsecurePlaintext {
+		// An error, so that no log level hides it.
+		n.log.Error("insecure_plaintext is set: TLS and authentication are OFF, and anyone who can reach these ports controls the cluster",
+			"grpc_addr", n.cfg.GRPCAddr, "http_addr", n.cfg.HTTPAddr)
+	}
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 		return fmt.Errorf("read the open file limit: %w", err)

@@ -16,7 +16,7 @@ import (
 // httpConnections are for operators and what scrapes.
 const httpConnections = 64
 
-// serveHTTP serves, to this machine:
+// serveHTTP serves, without authentication:
 //
 //   - /metrics for Prometheus,
 //   - /healthz: the process answers,

@@ -40,12 +40,20 @@ func listen(addr string, mode fs.FileMode) (net.Listener, error) {
 // listenLoopback takes a port that only this machine reaches. A name may stand for any
 // address.
 func listenLoopback(addr string, connections int) (net.Listener, error) {
-	l, err := net.Listen("tcp", addr)
+	l, err := listenTCP(addr, connections)
 	if err != nil {
 		return nil, err
 	}
 	if tcp, ok := l.Addr().(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() {
 		return nil, errors.Join(fmt.Errorf("%s is %s, which is not on the loopback interface", addr, l.Addr()), l.Close())
+	}
+	return l, nil
+}
+
+func listenTCP(addr string, connections int) (net.Listener, error) {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, err
 	}
 	return netutil.LimitListener(sockopt.API().Listener(l), connections), nil
 }

@@ -35,7 +35,7 @@ type Config struct {
 	// Cert and Key are what the sidecar shows to nodes, TokenFile what it sends them. All
 	// may be empty.
 	Cert, Key, TokenFile string
-	// HTTPAddr is where metrics and health are served, on loopback; empty for nowhere.
+	// HTTPAddr is where metrics and health are served; empty for nowhere.
 	HTTPAddr string
 	// ShutdownTimeout is what calls under way get to end.
 	ShutdownTimeout time.Duration
@@ -119,7 +119,7 @@ func (p *Process) start() (err error) {
 	}
 	opened = append(opened, p.api.Close)
 	if p.cfg.HTTPAddr != "" {
-		if p.http, err = listenLoopback(p.cfg.HTTPAddr, httpConnections); err != nil {
+		if p.http, err = listenTCP(p.cfg.HTTPAddr, httpConnections); err != nil {
 			return fmt.Errorf("http_addr: %w", err)
 		}
 		opened = append(opened, p.http.Close)
