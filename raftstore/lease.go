@@ -8,7 +8,7 @@ import (
 )
 
 // leaseHolds says whether most voters took this node for the leader within an
-// election timeout before now: until then nobody else can have been elected. Raft
+// election timeout before now, which bounds how stale its state can be. Raft
 // gives the lead up by itself when they did not; but a process that was stopped for
 // a while, and goes on, may answer from what it knows before raft has noticed.
 func (m *membership) leaseHolds(now time.Time) bool {

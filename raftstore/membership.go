@@ -99,6 +99,8 @@ func (m *membership) Answer(ctx context.Context, from peer.Hello, r peer.Request
 		err = m.enter(r.Found.ClusterID)
 	case r.Join:
 		err = m.s.addMember(ctx, from.NodeID, from.PeerAddr)
+	case r.CheckLeader > 0:
+		reply.LeaderCheck = m.checkLeader(ctx, r.CheckLeader)
 	case r.DigestAt > 0:
 		m.s.fsm.read(func(*admission.State) {
 			if digest, known := m.s.fsm.digests.At(r.DigestAt); known {
@@ -197,8 +199,7 @@ func (m *membership) meetLeader() bool {
 	return m.s.until(m.ctx, func() bool { return m.s.fsm.seen.Load() >= r.Info.Committed }) == nil
 }
 
-// hurry has the only voter elect itself at once: there is nobody whose heartbeat
-// could be late.
+// hurry starts an election at once, without pre-vote. It would unseat a healthy leader.
 func (m *membership) hurry(t raft.Transport) {
 	var resp raft.TimeoutNowResponse
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}

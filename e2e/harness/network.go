@@ -22,7 +22,8 @@ type Network struct {
 	mu        sync.Mutex
 	closed    bool
 	listeners []net.Listener
-	conns     map[net.Conn]bool // those that are open
+	conns     map[net.Conn]route // those that are open
+	rejected  map[route]bool
 	serving   sync.WaitGroup
 }
 
@@ -38,7 +39,7 @@ const (
 func memberIP(i int) string { return fmt.Sprintf("127.0.0.%d", firstMember+i) }
 
 func newNetwork(t testing.TB, members int) *Network {
-	n := &Network{t: t, conns: map[net.Conn]bool{}}
+	n := &Network{t: t, conns: map[net.Conn]route{}, rejected: map[route]bool{}}
 	for range members {
 		row := make([]*way, members)
 		for to := range row {
@@ -74,7 +75,8 @@ func (n *Network) proxy(member int, addr string) string {
 
 func (n *Network) serve(conn net.Conn, to int, addr string) {
 	defer conn.Close()
-	if !n.keep(conn) {
+	from := n.memberOf(conn)
+	if !n.keep(conn, route{from, to}) {
 		return
 	}
 	defer n.drop(conn)
@@ -83,12 +85,12 @@ func (n *Network) serve(conn net.Conn, to int, addr string) {
 		return // it is down: whoever dialed sees the connection end
 	}
 	defer up.Close()
-	if !n.keep(up) {
+	if !n.keep(up, route{from, to}) {
 		return
 	}
 	defer n.drop(up)
 	there, back := newWay(), newWay()
-	if from := n.memberOf(conn); from != noMember {
+	if from != noMember {
 		there, back = n.ways[from][to], n.ways[to][from]
 	}
 	relay(conn, up, there, back)
@@ -105,16 +107,6 @@ func (n *Network) memberOf(conn net.Conn) int {
 		}
 	}
 	return noMember
-}
-
-func (n *Network) keep(conn net.Conn) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.closed {
-		return false
-	}
-	n.conns[conn] = true
-	return true
 }
 
 func (n *Network) drop(conn net.Conn) {
@@ -141,6 +133,9 @@ func (n *Network) Isolate(member int) {
 
 // Heal ends all disturbance.
 func (n *Network) Heal() {
+	n.mu.Lock()
+	clear(n.rejected)
+	n.mu.Unlock()
 	for _, row := range n.ways {
 		for _, w := range row {
 			w.set(false, 0)

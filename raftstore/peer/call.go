@@ -43,6 +43,18 @@ type Request struct {
 	Join bool `json:"join,omitempty"`
 	// DigestAt asks for the digest at an index.
 	DigestAt uint64 `json:"digest_at,omitempty"`
+	// CheckLeader asks whether the leader of this term is lost. Older nodes ignore it.
+	CheckLeader uint64 `json:"check_leader,omitempty"`
+}
+
+// LeaderCheck is a node's view of the leader of its current term.
+type LeaderCheck struct {
+	NodeID string `json:"node_id"`
+	// LeaderID is empty if the node follows no leader.
+	LeaderID string `json:"leader_id"`
+	// Lost reports that the leader is down, or was silent for an election timeout.
+	Lost      bool   `json:"lost"`
+	LastIndex uint64 `json:"last_index"`
 }
 
 // Found names a cluster that its founder is about to found.
@@ -55,6 +67,8 @@ type Reply struct {
 	Info Info `json:"info"`
 	// Error says why what was asked for was not done.
 	Error string `json:"error,omitempty"`
+	// LeaderCheck is nil if the node is in another term or cannot tell.
+	LeaderCheck *LeaderCheck `json:"leader_check,omitempty"`
 	// Digest is nil where it is not known, or no longer.
 	Digest *uint64 `json:"digest,omitempty"`
 }

@@ -53,6 +53,8 @@ type Port struct {
 	cfg             Config
 	book            Book
 	greeting, stall time.Duration
+	// callers counts inbound Raft connections.
+	callers connCounts
 	// raft takes connections for raft.
 	raft chan net.Conn
 	// room is taken by each connection that is not raft's yet.
@@ -203,10 +205,12 @@ func (p *Port) greet(conn net.Conn) error {
 	if err := c.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
+	remove := p.callers.add(from.NodeID)
 	select {
-	case p.raft <- &inbound{Conn: c, stall: p.stall}:
+	case p.raft <- &inbound{Conn: countedConn{c, remove}, stall: p.stall}:
 		handed = true
 	case <-ctx.Done():
+		remove()
 	}
 	return nil
 }
