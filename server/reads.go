@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/raftstore"
@@ -23,13 +24,23 @@ func (r reads) reach(ctx context.Context, stale bool) (p raftstore.ReadPoint, ol
 	if stale {
 		return p, convert.Given(r.replica.Age()), nil
 	}
-	p, err = r.replica.ReadPoint(ctx)
+	// Streaming reads do not pass through router.route, so they are held here.
+	for arrived := time.Now(); ; {
+		if p, err = r.catchUp(ctx); !r.router.holder.wait(ctx, nil, arrived, err) {
+			return p, nil, err
+		}
+	}
+}
+
+// catchUp waits until this node has applied everything that the leader has committed.
+func (r reads) catchUp(ctx context.Context) (raftstore.ReadPoint, error) {
+	p, err := r.replica.ReadPoint(ctx)
 	if leader, elsewhere := r.router.elsewhere(ctx, err); elsewhere {
 		if p, err = r.router.readPoint(ctx, leader); err == nil {
 			err = r.replica.Reach(ctx, p)
 		}
 	}
-	return p, nil, err
+	return p, err
 }
 
 // view runs fn on the state.

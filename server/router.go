@@ -31,6 +31,7 @@ type router struct {
 	drain  *drain
 	traces *traces
 	debug  *debugger
+	holder *holder
 	// forwarder is nil where the node is alone.
 	forwarder *forward.Forwarder
 	following sync.WaitGroup
@@ -42,6 +43,7 @@ func (r *router) follow() {
 		changed := r.store.ReadyChanged()
 		leader := r.store.Leader()
 		r.forwarder.Lead(leader.GRPCAddr)
+		r.holder.setLeader(leader.NodeID)
 		if leader.NodeID != r.store.NodeID() {
 			r.debug.endAll("this node does not lead any more")
 		}
@@ -81,20 +83,38 @@ func (r *router) elsewhere(ctx context.Context, err error) (*raftstore.NotLeader
 	return leader, !errors.Is(err, raftstore.ErrOutcomeUnknown) && !errors.Is(err, forward.ErrNotSent)
 }
 
-// route forwards the calls that the handler finds to be the leader's.
+// route forwards the calls that the handler finds to be the leader's, and holds them
+// while there is no leader.
 func (r *router) route(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-	began := time.Now()
-	resp, err := handler(ctx, req)
-	leader, elsewhere := r.elsewhere(ctx, err)
 	m, isMessage := req.(proto.Message)
-	if !elsewhere || !isMessage {
-		return resp, err
+	if !isMessage {
+		return handler(ctx, req)
 	}
+	arrived := time.Now()
+	var deducted time.Duration
+	deductDelay := func() (mayWait bool) {
+		delay := time.Since(arrived) - deducted
+		deducted += delay
+		return shorten(m, delay)
+	}
+	for {
+		resp, err := handler(ctx, req)
+		if leader, elsewhere := r.elsewhere(ctx, err); elsewhere {
+			resp, err = r.forwardUnary(ctx, leader, info.FullMethod, m, deductDelay())
+		}
+		if !r.holder.wait(ctx, m, arrived, err) {
+			return resp, err
+		}
+		deductDelay()
+	}
+}
+
+func (r *router) forwardUnary(ctx context.Context, leader *raftstore.NotLeaderError, method string, m proto.Message, mayWait bool) (any, error) {
 	var stop <-chan struct{}
-	if shorten(m, time.Since(began)) {
+	if mayWait {
 		stop = r.drain.ctx.Done()
 	}
-	answer, err := r.forward(ctx, leader, info.FullMethod, m, stop)
+	answer, err := r.forward(ctx, leader, method, m, stop)
 	if err != nil {
 		return nil, err
 	}

@@ -85,6 +85,9 @@ type Options struct {
 	Addr net.Addr
 	// Traces makes the spans of calls; with nil none is traced.
 	Traces trace.TracerProvider
+	// LeaderWait is the longest that a call is held while the cluster elects a leader.
+	// With 0, such calls fail at once.
+	LeaderWait time.Duration
 }
 
 // New returns a server over a store. Its metrics go to reg; it is an error if
@@ -106,7 +109,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	if traces != nil {
 		store = tracedStore{store}
 	}
-	router := &router{store: store, drain: drain, traces: traces, debug: debug}
+	router := &router{store: store, drain: drain, traces: traces, debug: debug, holder: newHolder(opts.LeaderWait, drain.ctx.Done())}
 	chains := &middleware{log: log, calls: calls, drain: drain, router: router, traces: traces}
 	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), chains.options(gate),
 		[]grpc.ServerOption{grpc.InTapHandle(overload.Enter)})...)

@@ -24,6 +24,8 @@ type sessionCall struct {
 	session *session
 	in      *admitv1alpha1.SessionCall
 	timer   timer
+	// delay is what has been deducted from max_wait.
+	delay time.Duration
 	// span is nil where the call is not traced.
 	span trace.Span
 
@@ -59,11 +61,11 @@ func (c *sessionCall) prepare() (err error) {
 		check.Fail("request", "is required")
 		return check.Err()
 	}
-	if told := c.in.GetTraceparent(); told != "" {
+	if told := c.in.GetTraceparent(); told != "" && c.span == nil {
 		method, req := c.request()
 		c.span = c.session.router.traces.carried(c.session.ctx, told, method, req)
-		c.Span = c.span
 	}
+	c.Span = c.span
 	return err
 }
 
@@ -84,7 +86,7 @@ func (c *sessionCall) passOn() bool {
 		return false
 	}
 	method, req := c.request()
-	shorten(req, time.Since(c.timer.began))
+	c.deductDelay()
 	out, err := outgoing(s.ctx, method, req)
 	if err != nil {
 		c.err = err

@@ -30,8 +30,8 @@ type sessionService struct {
 	debug   *debugger
 }
 
-// Session runs one goroutine that reads and, here, one that writes; none waits for a
-// call.
+// Session runs one goroutine that reads and, here, one that writes; only a held
+// call has one of its own.
 func (srv *sessionService) Session(stream admitv1alpha1.SessionService_SessionServer) error {
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
@@ -41,6 +41,7 @@ func (srv *sessionService) Session(stream admitv1alpha1.SessionService_SessionSe
 	}
 	srv.counts.open.Inc()
 	defer srv.counts.open.Dec()
+	defer s.holding.Wait()
 	defer s.end()
 	go func() { // until the stream ends, which is when this returns
 		defer func() {
@@ -65,6 +66,8 @@ type session struct {
 	// beginning is held while the calls of a message are begun, and while it is said
 	// that none are any more.
 	beginning sync.Mutex
+	// holding has a goroutine for each call that waits for a leader.
+	holding sync.WaitGroup
 
 	mu sync.Mutex
 	// open are the calls without an answer, decided those of them that the writer is
@@ -170,6 +173,10 @@ func (s *session) awaitRoom() bool {
 func (s *session) begin(calls []*sessionCall) {
 	s.beginning.Lock()
 	defer s.beginning.Unlock()
+	s.beginLocked(calls)
+}
+
+func (s *session) beginLocked(calls []*sessionCall) {
 	subs := make([]*raftstore.Submission, 0, len(calls))
 	for _, c := range calls {
 		err := s.refusal(c)
@@ -207,6 +214,8 @@ func (s *session) settled(c *sessionCall) {
 
 // abandon ends the calls with these ids, if they are open.
 func (s *session) abandon(ids []uint64) {
+	s.beginning.Lock() // a held call may be starting again
+	defer s.beginning.Unlock()
 	s.mu.Lock()
 	calls := make([]*sessionCall, 0, len(ids))
 	for _, id := range ids {

@@ -113,6 +113,22 @@ func newStatus(err error, retrySafe bool) *status.Status {
 	return build(codes.Internal, admitv1.ErrorReason_ERROR_REASON_INTERNAL, "internal error; see the node's log", nil)
 }
 
+// foundNoLeader reports whether a call had no effect because no leader was ready, according
+// to this node or to the node that the call was forwarded to.
+func foundNoLeader(err error) bool {
+	if err == nil || errors.Is(err, raftstore.ErrOutcomeUnknown) || errors.Is(err, forward.ErrLost) {
+		return false
+	}
+	if st, ok := status.FromError(err); ok && st.Code() == codes.Unavailable {
+		for _, detail := range st.Details() {
+			if info, ok := detail.(*errdetails.ErrorInfo); ok {
+				return info.GetReason() == "NO_QUORUM" || info.GetReason() == "NOT_LEADER"
+			}
+		}
+	}
+	return errors.Is(err, raftstore.ErrNoQuorum) || errors.As(err, new(*raftstore.NotLeaderError))
+}
+
 // endedThere says whether the leader ended a call since its caller was said to have
 // gone. It did nothing then.
 func endedThere(err error) bool { return status.Code(err) == codes.Canceled }

@@ -48,6 +48,9 @@ const (
 	// cutAfter is how long the calls that a node which leads no longer was sent may
 	// take to be answered by it.
 	cutAfter = time.Second
+	// cutSilentAfter applies instead if that node has not responded for cutAfter already:
+	// it is probably frozen or unreachable, and callers should retry with the new leader.
+	cutSilentAfter = 200 * time.Millisecond
 
 	// pingEvery is above what a node allows, with room for pings that are held up on
 	// the way and come too close to the next.
@@ -131,14 +134,24 @@ func (f *Forwarder) Start(addr string, c Call, deadline time.Time, done func(res
 }
 
 // Lead says that the node at addr leads, or with "" that nobody is known to. What
-// another one was sent has a second to be answered.
+// another one was sent has up to a second to be answered.
 func (f *Forwarder) Lead(addr string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.leader != addr && !f.closed {
 		f.leader = addr
-		f.prune.Reset(cutAfter)
+		f.prune.Reset(f.graceLocked())
 	}
+}
+
+// graceLocked returns how long former leaders have to respond.
+func (f *Forwarder) graceLocked() time.Duration {
+	for addr, l := range f.links {
+		if addr != f.leader && l.silence() < cutAfter {
+			return cutAfter
+		}
+	}
+	return cutSilentAfter
 }
 
 // cutOthers ends the links to nodes that don't lead.
@@ -182,7 +195,7 @@ func (f *Forwarder) link(addr string) (*link, error) {
 	ctx, cut := context.WithCancel(context.Background())
 	l := &link{
 		addr: addr, conn: conn, log: f.log, metrics: f.metrics, ctx: ctx, cut: cut,
-		wake: make(chan struct{}, 1), sent: make(map[uint64]*pending),
+		wake: make(chan struct{}, 1), sent: make(map[uint64]*pending), heard: time.Now(),
 	}
 	f.links[addr] = l
 	if addr != f.leader {

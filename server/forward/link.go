@@ -50,6 +50,14 @@ type link struct {
 	// sent are those on their way, abandoned the ids of those to end.
 	sent      map[uint64]*pending
 	abandoned []uint64
+	// heard is the time of the last response, or of the link's creation.
+	heard time.Time
+}
+
+func (l *link) silence() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Since(l.heard)
 }
 
 // pending is a call without an answer.
@@ -305,6 +313,7 @@ func (l *link) receive(stream forwardv1.ForwardService_ForwardClient) error {
 			return err
 		}
 		l.mu.Lock()
+		l.heard = time.Now()
 		for _, a := range resp.GetAnswers() {
 			if p := l.sent[a.GetId()]; p != nil {
 				delete(l.sent, a.GetId())

@@ -1,0 +1,110 @@
+package server
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/admitd/admit/server/internal/limiter"
+)
+
+const (
+	maxHeldCalls = 4096
+	maxHeldBytes = 64 << 20
+	// holdMargin is left of a caller's deadline, so that it learns that the call had no effect.
+	holdMargin = 200 * time.Millisecond
+	// Held calls are also retried on a timer, because nothing tells a follower when the
+	// new leader becomes ready.
+	minHoldPause = 10 * time.Millisecond
+	maxHoldPause = 100 * time.Millisecond
+)
+
+// holder keeps calls waiting during a leader change. In an outage that lasts longer than
+// limit it holds nothing, so that callers can fall back or try another node at once.
+type holder struct {
+	limit    time.Duration
+	stopping <-chan struct{}
+
+	mu     sync.Mutex
+	leader string
+	// changed is closed when leader changes.
+	changed chan struct{}
+	// outage is when the current outage began, lastFailure when a call last found no leader.
+	outage, lastFailure time.Time
+	calls, bytes        int
+}
+
+func newHolder(limit time.Duration, stopping <-chan struct{}) *holder {
+	return &holder{limit: limit, stopping: stopping, changed: make(chan struct{}), outage: time.Now()}
+}
+
+// setLeader records the leader's node ID, or "" if there is none.
+func (h *holder) setLeader(id string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if id != h.leader {
+		h.leader, h.outage = id, time.Now()
+		close(h.changed)
+		h.changed = make(chan struct{})
+	}
+}
+
+// wait holds a call that failed with err, and reports whether to try it again.
+func (h *holder) wait(ctx context.Context, req proto.Message, arrived time.Time, err error) bool {
+	if !foundNoLeader(err) || forwarded(ctx) {
+		return false
+	}
+	deadline, _ := ctx.Deadline()
+	wait := h.reserve(req, arrived, deadline)
+	if wait == nil {
+		return false
+	}
+	limiter.Leave(ctx)
+	return wait(ctx)
+}
+
+// reserve returns nil if a call cannot be held. Otherwise the caller must call wait, which
+// blocks until the next attempt is due, or returns false if ctx ends or the server stops.
+func (h *holder) reserve(req proto.Message, arrived, deadline time.Time) (wait func(context.Context) bool) {
+	size, limit := proto.Size(req), h.limit
+	if !deadline.IsZero() {
+		timeout := deadline.Sub(arrived)
+		limit = min(limit, max(timeout-holdMargin, timeout/2))
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	now := time.Now()
+	if h.leader != "" && now.Sub(h.lastFailure) > h.limit {
+		h.outage = now // calls notice a crash before raft does
+	}
+	h.lastFailure = now
+	age := now.Sub(h.outage)
+	left := min(limit-now.Sub(arrived), h.limit-age)
+	if left <= 0 || h.calls >= maxHeldCalls || h.bytes+size > maxHeldBytes {
+		return nil
+	}
+	h.calls++
+	h.bytes += size
+	changed := h.changed
+	return func(ctx context.Context) bool {
+		defer h.release(size)
+		select {
+		case <-changed:
+		case <-time.After(min(max(age/2, minHoldPause), maxHoldPause, left)):
+		case <-ctx.Done():
+			return false
+		case <-h.stopping:
+			return false
+		}
+		return true
+	}
+}
+
+func (h *holder) release(size int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.calls--
+	h.bytes -= size
+}

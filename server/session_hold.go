@@ -1,0 +1,44 @@
+package server
+
+import "time"
+
+// hold schedules another attempt of a call that found no leader, and reports whether it did.
+func (c *sessionCall) hold() bool {
+	s := c.session
+	if !foundNoLeader(c.err) || s.drain.ctx.Err() != nil {
+		return false
+	}
+	wait := s.router.holder.reserve(c.in, c.timer.began, c.Deadline)
+	if wait == nil {
+		return false
+	}
+	s.holding.Go(func() {
+		wait(s.ctx) // if the session or the server has stopped, retry refuses the call
+		s.retry(c)
+	})
+	return true
+}
+
+// retry replaces a held call with a new one, because a Submission cannot be reused.
+func (s *session) retry(held *sessionCall) {
+	s.beginning.Lock()
+	defer s.beginning.Unlock()
+	s.mu.Lock()
+	if s.open == nil {
+		s.mu.Unlock()
+		return
+	}
+	c := &sessionCall{session: s, in: held.in, timer: held.timer, span: held.span, delay: held.delay, withdrawn: held.withdrawn}
+	s.open[c.in.GetId()] = c
+	s.mu.Unlock()
+	c.deductDelay()
+	s.beginLocked([]*sessionCall{c})
+}
+
+// deductDelay takes the time that the call has spent on this node from its max_wait.
+func (c *sessionCall) deductDelay() {
+	_, req := c.request()
+	delay := time.Since(c.timer.began)
+	shorten(req, delay-c.delay)
+	c.delay = delay
+}
