@@ -78,6 +78,7 @@ Results go to stdout, diagnostics to stderr.`,
 	root.AddCommand(tenant.Commands(a)...)
 	root.AddCommand(cli.ExitCodesTopic())
 	cli.Group(root)
+	a.AddStaleFlag(root)
 	a.CompleteArguments(root)
 	cli.NameArguments(root)
 	root.SetFlagErrorFunc(cli.FlagError)

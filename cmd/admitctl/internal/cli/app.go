@@ -28,6 +28,7 @@ type App struct {
 	connection
 	Timeout time.Duration
 	Output  string
+	stale   bool
 
 	// Started says that a command was run: flags and arguments were right.
 	Started bool

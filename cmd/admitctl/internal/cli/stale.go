@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/admitd/admit/client"
+)
+
+// staleReads are the commands that need nothing but a node's local state.
+var staleReads = []string{
+	"dead list", "due get", "due list", "explain", "health", "permit list",
+	"policy get", "policy history", "shed", "tenant get", "tenant list", "top",
+}
+
+// AddStaleFlag adds --stale to the read commands under cmd.
+func (a *App) AddStaleFlag(cmd *cobra.Command) {
+	if _, path, _ := strings.Cut(cmd.CommandPath(), " "); slices.Contains(staleReads, path) {
+		cmd.Flags().BoolVar(&a.stale, "stale", false, "read the contacted node's state, which may be out of date; works without a leader")
+	}
+	for _, sub := range cmd.Commands() {
+		a.AddStaleFlag(sub)
+	}
+}
+
+// Dial opens a connection. With --stale it marks every request, as one command may send several kinds.
+func (a *App) Dial(opts ...client.Option) (*client.Client, error) {
+	if a.stale {
+		r := &staleReader{app: a}
+		opts = append(opts, client.WithDialOptions(grpc.WithChainUnaryInterceptor(r.unary), grpc.WithChainStreamInterceptor(r.stream)))
+	}
+	return a.connection.Dial(opts...)
+}
+
+// staleReader sets `stale` in requests and reports the age of the first response.
+type staleReader struct {
+	app  *App
+	once sync.Once
+}
+
+func (r *staleReader) unary(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	err := invoke(ctx, method, markStale(req), resp, cc, opts...)
+	if err == nil {
+		r.reportAge(resp)
+	}
+	return err
+}
+
+func (r *staleReader) stream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	s, err := open(ctx, desc, cc, method, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return staleStream{s, r}, nil
+}
+
+func (r *staleReader) reportAge(resp any) {
+	aged, ok := resp.(interface{ GetAge() *durationpb.Duration })
+	if !ok {
+		return
+	}
+	r.once.Do(func() {
+		if aged.GetAge() == nil {
+			r.app.Say("stale read: the node has not heard from a leader since it started, and shows only its last snapshot")
+			return
+		}
+		r.app.Say("stale read: last contact with a leader %s ago", Rough(aged.GetAge()))
+	})
+}
+
+func markStale(req any) any {
+	if m, ok := req.(proto.Message); ok {
+		if field := m.ProtoReflect().Descriptor().Fields().ByName("stale"); field != nil {
+			m.ProtoReflect().Set(field, protoreflect.ValueOfBool(true))
+		}
+	}
+	return req
+}
+
+type staleStream struct {
+	grpc.ClientStream
+	reader *staleReader
+}
+
+func (s staleStream) SendMsg(req any) error { return s.ClientStream.SendMsg(markStale(req)) }
+
+func (s staleStream) RecvMsg(resp any) error {
+	err := s.ClientStream.RecvMsg(resp)
+	if err == nil {
+		s.reader.reportAge(resp)
+	}
+	return err
+}
