@@ -96,6 +96,7 @@ func TestAWipedDiskIsAnotherNode(t *testing.T) {
 		m, ok := c.member(lost.NodeID())
 		return ok && m.Reachable
 	})
+	lost.kill() // or its promotion would remove the old one
 	if lost.NodeID() == old {
 		t.Error("it has the id of what it lost")
 	}

@@ -18,7 +18,7 @@ const (
 )
 
 // promote gives members their votes when they have caught up, and notes where
-// members have moved to, until ctx ends. It removes nobody: one that is away
+// members have moved to, until ctx ends. It removes only replaced members: any other
 // may come back, and every removal makes the quorum smaller.
 func (m *membership) promote(ctx context.Context) {
 	timer := time.NewTimer(m.cfg.ElectionTimeout)
@@ -52,13 +52,13 @@ func (m *membership) tend(ctx context.Context, healthy map[string]time.Time, now
 			m.moved(ctx, server, others[i].PeerAddr)
 		default:
 			m.moved(ctx, server, others[i].PeerAddr)
-			m.promoteIf(ctx, others[i], healthy, now)
+			m.promoteIf(ctx, others[i], others, healthy, now)
 		}
 	}
 }
 
 // promoteIf gives a member its vote if it has been fit for it long enough.
-func (m *membership) promoteIf(ctx context.Context, in peer.Info, healthy map[string]time.Time, now time.Time) {
+func (m *membership) promoteIf(ctx context.Context, in peer.Info, others []peer.Info, healthy map[string]time.Time, now time.Time) {
 	if in.Applied+caughtUp < m.s.fsm.index() {
 		delete(healthy, in.NodeID)
 		return
@@ -68,7 +68,7 @@ func (m *membership) promoteIf(ctx context.Context, in peer.Info, healthy map[st
 		healthy[in.NodeID] = now
 		return
 	}
-	if now.Sub(since) < healthyFor*m.cfg.ElectionTimeout {
+	if now.Sub(since) < healthyFor*m.cfg.ElectionTimeout || !m.removeReplaced(ctx, in, others) {
 		return
 	}
 	delete(healthy, in.NodeID)

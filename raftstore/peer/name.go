@@ -33,6 +33,9 @@ func Owns(name, nodeID string) bool {
 	return dash >= 0 && nodeID[:dash] == name
 }
 
+// NameOf returns the certificate name in a node ID, or "" if it has none.
+func NameOf(nodeID string) string { return nodeID[:max(strings.LastIndexByte(nodeID, '-'), 0)] }
+
 // checkName refuses a node id that is not the certificate's to use. A node's id is
 // its name and something random, so that with a new disk it is another node, under
 // the same certificate.
