@@ -91,6 +91,7 @@ func (f *fsm) apply(l *raft.Log) error {
 	if f.broken != nil {
 		return f.broken
 	}
+	defer f.annotatePanic(l.Index)
 	began := f.clk.Now()
 	entry, stamp, err := format.DecodeCommand(l.Index, l.Data)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/admitd/admit/raftstore/internal/disk"
 	"github.com/admitd/admit/raftstore/internal/format"
 )
 
@@ -22,7 +23,7 @@ import (
 // It is not flushed. After a power loss an older record is still true, and a torn one
 // is ignored.
 const (
-	digestFile = "digest"
+	digestFile = disk.DigestFile
 	digestSize = 28
 )
 

@@ -57,8 +57,11 @@ func (m *membership) look() ([]raft.Server, error) {
 		}
 	}
 	m.mu.Unlock()
-	if i := slices.IndexFunc(others, func(in peer.Info) bool { return in.Founded }); i >= 0 {
-		m.askIn(others[i])
+	if slices.ContainsFunc(others, func(in peer.Info) bool { return in.Founded }) {
+		// A member left over from before a recovery never has a leader.
+		if i := slices.IndexFunc(others, func(in peer.Info) bool { return in.Founded && in.Leader.NodeID != "" }); i >= 0 {
+			m.askIn(others[i])
+		}
 		return nil, nil
 	}
 	if !m.mayBootstrap(hosts) {

@@ -18,11 +18,17 @@ import (
 // a cluster.
 func (s *Store) open() error {
 	dir, logger := s.cfg.Dir, raftLogger(s.log)
+	if err := disk.UndoReplace(dir); err != nil {
+		return err
+	}
 	if err := s.identify(); err != nil {
 		return err
 	}
 	var err error
 	if s.wal, s.snapshots, err = disk.OpenLogAndSnapshots(dir, s.end, s.closing, logger); err != nil {
+		return err
+	}
+	if err := s.adoptName(); err != nil {
 		return err
 	}
 	if s.held, err = s.wal.LastIndex(); err != nil {
@@ -85,7 +91,7 @@ func (s *Store) identify() (err error) {
 		s.ident.Stage(disk.Identity{NodeID: disk.NewNodeID(""), ClusterID: disk.RandomHex(8), Standing: disk.Founding})
 	case !known:
 		err = s.ident.Change(func(id *disk.Identity) { id.NodeID, id.Standing = disk.NewNodeID(name), disk.Seeking })
-	case name != "" && !peer.Owns(name, id.NodeID):
+	case name != "" && !id.Unnamed() && !peer.Owns(name, id.NodeID):
 		err = fmt.Errorf("%s belongs to node %s, but the certificate is for node %s", s.cfg.Dir, id.NodeID, name)
 	}
 	s.nodeID = s.ident.Get().NodeID
@@ -162,7 +168,7 @@ func (s *Store) newRaft(transport disk.Transport, voters []raft.Server) (*raft.R
 func (s *Store) transport() disk.Transport {
 	if s.cluster != nil {
 		network := s.cluster.port.Raft(transportTimeouts*s.cfg.electionTimeout(), raftLogger(s.log))
-		s.cluster.transport = s.disk.Transport(replicationTransport{network, s})
+		s.cluster.transport = s.disk.Transport(&lostLogDetector{replicationTransport: replicationTransport{network, s}})
 		return s.cluster.transport
 	}
 	_, t := raft.NewInmemTransport(raft.ServerAddress(s.nodeID))

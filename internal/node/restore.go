@@ -16,16 +16,18 @@ func Restore(ctx context.Context, w io.Writer, dir, file string, minFence int64)
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
-	_, err = fmt.Fprintf(w, `restored %s to log index %d of %s
-feature level:    %d
+	_, err = fmt.Fprintf(w, "restored %s to log index %d of %s\n%sStart admitd on this directory. Start any other nodes with empty directories.\n",
+		dir, res.Index, res.Time.Format(time.RFC3339), seedSummary(res))
+	return err
+}
+
+func seedSummary(res raftstore.SeedResult) string {
+	return fmt.Sprintf(`feature level:    %d
 policy revision:  %d
 entries:          %d
 claims requeued:  %d
 dead letters:     %d
 permits dropped:  %d
 first fence:      %d
-Start admitd on this directory. Start any other nodes with empty directories.
-`, dir, res.Index, res.Time.Format(time.RFC3339), res.FeatureLevel, res.PolicyRevision,
-		res.Entries, res.Requeued, res.DeadLetters, res.Permits, res.FirstFence)
-	return err
+`, res.FeatureLevel, res.PolicyRevision, res.Entries, res.Requeued, res.DeadLetters, res.Permits, res.FirstFence)
 }

@@ -27,6 +27,7 @@ const (
 	lockFile     = "lock"
 	IdentityFile = "node.json"
 	LogEndFile   = "log-end"
+	DigestFile   = "digest"
 	WALDir       = "wal"
 	SnapshotsDir = "snapshots"
 	TmpSuffix    = ".tmp"
