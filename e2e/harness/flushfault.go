@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 )
@@ -12,6 +13,18 @@ import (
 // InjectFlushFault applies an strace fault, such as "error=EIO", to the node's fsync
 // and fdatasync calls until stop is called.
 func (n *Node) InjectFlushFault(fault string) (stop func()) {
+	n.t.Helper()
+	return n.traceFlushes(fault, "(INJECTED)", "(DELAYED)")
+}
+
+// StallDisk blocks the node's flushes until resume is called.
+func (n *Node) StallDisk() (resume func()) {
+	n.t.Helper()
+	return n.traceFlushes("delay_enter=600s", " attached")
+}
+
+// traceFlushes returns once strace has printed one of markers.
+func (n *Node) traceFlushes(fault string, markers ...string) (stop func()) {
 	t := n.t
 	t.Helper()
 	if _, err := exec.LookPath("strace"); err != nil {
@@ -24,7 +37,7 @@ func (n *Node) InjectFlushFault(fault string) (stop func()) {
 		out, _ := os.ReadFile(log)
 		return bytes.Contains(out, []byte(text))
 	}
-	injected := func() bool { return logged("(INJECTED)") || logged("(DELAYED)") }
+	injected := func() bool { return slices.ContainsFunc(markers, logged) }
 	if err := p.waitReady(startLimit, injected); !injected() {
 		if logged("not permitted") {
 			t.Skip("skipped: strace may not attach to a process; see kernel.yama.ptrace_scope")
