@@ -132,6 +132,7 @@ func (n *Node) openStore(context.Context) (err error) {
 		return fmt.Errorf("data: %w", err)
 	}
 	n.opened.Store(true)
+	n.reg.MustRegister(newVoterCollector(n.store))
 	n.onStop(func(context.Context) {
 		if err := n.store.Close(); err != nil {
 			n.log.Error("closing the store failed", "error", err)
