@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,20 @@ func TestAlertRules(t *testing.T) {
 		cmd.Dir = alerts
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)
+		}
+	}
+}
+
+func TestAlertsHaveRunbookEntries(t *testing.T) {
+	t.Parallel()
+	rules, runbook := readPage(t, "docs/alerts/admit.rules.yaml"), readPage(t, "docs/runbook.md")
+	for _, rule := range strings.Split(rules, "- alert: ")[1:] {
+		name, _, _ := strings.Cut(rule, "\n")
+		if !strings.Contains(runbook, "\n## "+name+"\n") {
+			t.Errorf("docs/runbook.md has no entry for %s", name)
+		}
+		if link := "runbook: docs/runbook.md#" + strings.ToLower(name) + "\n"; !strings.Contains(rule, link) {
+			t.Errorf("%s lacks the annotation %s", name, link)
 		}
 	}
 }

@@ -75,3 +75,76 @@ tests:
     - {labels: '{alertname="AdmitDiskFull"}', value: 1}
     - {labels: '{alertname="AdmitClockOffset"}', value: 1}
     - {labels: '{alertname="AdmitCertificateExpires"}', value: 1}
+- name: a short restart, a single node and other jobs fire no alerts
+  interval: 1m
+  input_series:
+  - {series: 'up{job="admit", instance="a"}', values: '1x30'}
+  - {series: 'up{job="admit", instance="b"}', values: '1x10 0 0 1x18'}
+  - {series: 'admit_raft_leader{job="admit", instance="a"}', values: '1x30'}
+  - {series: 'admit_raft_voters{job="admit", instance="a"}', values: '3x30'}
+  - {series: 'admit_raft_voters_reachable{job="admit", instance="a"}', values: '3x10 2 2 3x18'}
+  - {series: 'admit_raft_leader{job="single", instance="s"}', values: '1x30'}
+  - {series: 'admit_raft_voters{job="single", instance="s"}', values: '1x30'}
+  - {series: 'admit_raft_voters_reachable{job="single", instance="s"}', values: '1x30'}
+  - {series: 'up{job="other", instance="x"}', values: '0x30'}
+  promql_expr_test:
+  - {expr: 'count_over_time(ALERTS{alertstate="firing"}[30m])', eval_time: 30m}
+- name: one of three nodes is down
+  interval: 1m
+  input_series:
+  - {series: 'up{job="prod", instance="b"}', values: '0x30'}
+  - {series: 'admit_raft_leader{job="prod", instance="a"}', values: '1x30'}
+  - {series: 'admit_raft_voters{job="prod", instance="a"}', values: '3x30'}
+  - {series: 'admit_raft_voters_reachable{job="prod", instance="a"}', values: '2x30'}
+  promql_expr_test:
+  - expr: &firing 'count by (alertname, job, instance) (ALERTS{alertstate="firing"})'
+    eval_time: 15m
+    exp_samples:
+    - {labels: '{alertname="AdmitNodeDown", job="prod", instance="b"}', value: 1}
+    - {labels: '{alertname="AdmitNoFaultTolerance", job="prod"}', value: 1}
+- name: one of five voters is unreachable, then two
+  interval: 1m
+  input_series:
+  - {series: 'admit_raft_leader{job="admit", instance="a"}', values: '1x40'}
+  - {series: 'admit_raft_voters{job="admit", instance="a"}', values: '5x40'}
+  - {series: 'admit_raft_voters_reachable{job="admit", instance="a"}', values: '4x20 3x20'}
+  promql_expr_test:
+  - expr: *firing
+    eval_time: 20m
+    exp_samples:
+    - {labels: '{alertname="AdmitNodeDown", job="admit"}', value: 1}
+  - expr: *firing
+    eval_time: 40m
+    exp_samples:
+    - {labels: '{alertname="AdmitNodeDown", job="admit"}', value: 1}
+    - {labels: '{alertname="AdmitNoFaultTolerance", job="admit"}', value: 1}
+- name: three of four voters tolerate no failure
+  interval: 1m
+  input_series:
+  - {series: 'admit_raft_voters{job="admit", instance="a"}', values: '4x20'}
+  - {series: 'admit_raft_voters_reachable{job="admit", instance="a"}', values: '3x20'}
+  promql_expr_test:
+  - {expr: 'count(ALERTS{alertname="AdmitNoFaultTolerance", alertstate="firing"})', eval_time: 15m, exp_samples: [{value: 1}]}
+- name: all nodes are down, dropped from service discovery, or were never up
+  interval: 1m
+  input_series:
+  - {series: 'admit_raft_leader{job="down", instance="a"}', values: '1 1 stale'}
+  - {series: 'up{job="down", instance="a"}', values: '1 1 0x30'}
+  - {series: 'admit_raft_leader{job="dropped", instance="a"}', values: '1 1 stale'}
+  - {series: 'up{job="dropped", instance="a"}', values: '1 1 stale'}
+  - {series: 'up{job="admit", instance="a"}', values: '0x30'}
+  promql_expr_test:
+  - expr: *firing
+    eval_time: 25m
+    exp_samples:
+    - {labels: '{alertname="AdmitAllNodesDown", job="down"}', value: 1}
+    - {labels: '{alertname="AdmitAllNodesDown", job="dropped"}', value: 1}
+    - {labels: '{alertname="AdmitAllNodesDown", job="admit"}', value: 1}
+- name: an upgrade is pending for over a day, then completed
+  interval: 5m
+  input_series:
+  - {series: 'admit_upgrade_pending{job="admit", instance="a"}', values: '1x300 0x12'}
+  promql_expr_test:
+  - {expr: *firing, eval_time: 23h}
+  - {expr: *firing, eval_time: 25h, exp_samples: [{labels: '{alertname="AdmitUpgradePending", job="admit"}', value: 1}]}
+  - {expr: *firing, eval_time: 26h}

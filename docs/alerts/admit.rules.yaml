@@ -11,6 +11,47 @@ groups:
     annotations:
       summary: The cluster has no leader and cannot decide requests.
       cure: "Run admitctl cluster status. A majority of voters must be up and able to reach each other."
+      runbook: docs/runbook.md#admitnoleader
+  - alert: AdmitAllNodesDown
+    # The first part works for any job name, even after service discovery drops the targets.
+    # The second covers nodes that were never scraped, and outages longer than a day.
+    expr: |
+      group by (job) (last_over_time(admit_raft_leader[1d])) unless on (job) admit_raft_leader
+      or max by (job) (up{job="admit"}) == 0
+    for: 1m
+    labels: {severity: page}
+    annotations:
+      summary: "No node of job {{ $labels.job }} can be scraped."
+      cure: "Run admitctl cluster status. If it responds, fix the scrape. Otherwise start the nodes."
+      runbook: docs/runbook.md#admitallnodesdown
+  - alert: AdmitNodeDown
+    # The second part finds a voter that is partitioned or missing from service discovery.
+    expr: |
+      up == 0 and on (job) admit_raft_leader
+      or (max by (job) (admit_raft_voters - admit_raft_voters_reachable) > 0 unless on (job) up == 0)
+    for: 5m
+    labels: {severity: ticket}
+    annotations:
+      summary: "{{ if $labels.instance }}Node {{ $labels.instance }} cannot be scraped{{ else }}The leader cannot reach a voter{{ end }}."
+      cure: "Run admitctl cluster status, then restart or replace the node that is down."
+      runbook: docs/runbook.md#admitnodedown
+  - alert: AdmitNoFaultTolerance
+    # A single node never has any, so it is excluded.
+    expr: max by (job) (admit_raft_voters_reachable <= floor(admit_raft_voters / 2) + 1 and admit_raft_voters > 1)
+    for: 10m
+    labels: {severity: page}
+    annotations:
+      summary: "Only {{ $value }} voters are reachable. One more failure stops the cluster."
+      cure: "Do not restart any healthy node. Run admitctl cluster status, then restore or replace the missing voters."
+      runbook: docs/runbook.md#admitnofaulttolerance
+  - alert: AdmitUpgradePending
+    expr: max by (job) (admit_upgrade_pending) == 1
+    for: 24h
+    labels: {severity: ticket}
+    annotations:
+      summary: The cluster has run below the feature level of its binaries for a day.
+      cure: "When you no longer need a rollback, run admitctl cluster upgrade."
+      runbook: docs/runbook.md#admitupgradepending
   - alert: AdmitTopLaneGrowing
     expr: |
       max by (job, pool, lane) (admit_lane_depth and on (job, instance, pool, lane) admit_lane_rank == 0) > 10
@@ -20,6 +61,7 @@ groups:
     annotations:
       summary: "The backlog in top lane {{ $labels.lane }} of pool {{ $labels.pool }} is {{ $value }} and growing."
       cure: "Run admitctl shed {{ $labels.pool }} --lane {{ $labels.lane }} for the reason. Add workers, or raise leave_slots or leave_tokens on lower lanes."
+      runbook: docs/runbook.md#admittoplanegrowing
   - alert: AdmitTopLaneLate
     expr: max by (job, pool, lane) (admit_lane_oldest_due_seconds and on (job, instance, pool, lane) admit_lane_rank == 0) > 60
     for: 5m
@@ -27,6 +69,7 @@ groups:
     annotations:
       summary: "The oldest work in top lane {{ $labels.lane }} of pool {{ $labels.pool }} has waited {{ $value | humanizeDuration }}."
       cure: "Run admitctl health {{ $labels.pool }}. If no limit blocks the work, check that workers are polling."
+      runbook: docs/runbook.md#admittoplanelate
   - alert: AdmitShedRatio
     expr: |
       sum by (job, pool, reason) (rate(admit_decisions_total{decision="shed"}[10m]))
@@ -36,6 +79,7 @@ groups:
     annotations:
       summary: "{{ $value | humanizePercentage }} of requests to pool {{ $labels.pool }} are shed with {{ $labels.reason }}."
       cure: "Run admitctl shed {{ $labels.pool }} --reason {{ $labels.reason }} to list affected tenants. See docs/errors.md for fixes."
+      runbook: docs/runbook.md#admitshedratio
   - alert: AdmitProviderPaused
     expr: max by (job, pool, bucket) (admit_bucket_paused) == 1
     for: 15m
@@ -43,6 +87,7 @@ groups:
     annotations:
       summary: "Bucket {{ $labels.bucket }} of pool {{ $labels.pool }} has been paused for 15 minutes."
       cure: "Check for provider throttling or a manual pause. To resume, run admitctl bucket resume {{ $labels.pool }} {{ $labels.bucket }}."
+      runbook: docs/runbook.md#admitproviderpaused
   - alert: AdmitCapDebt
     expr: max by (job, pool, cap) (admit_cap_debt) > 0
     for: 15m
@@ -50,12 +95,14 @@ groups:
     annotations:
       summary: "Pool {{ $labels.pool }} has {{ $value }} permits above a lowered {{ $labels.cap }} cap, which blocks new grants."
       cure: "Wait for the permits to end, or raise the cap. Run admitctl policy history to see recent changes."
+      runbook: docs/runbook.md#admitcapdebt
   - alert: AdmitDeadLetters
     expr: max by (job, pool) (delta(admit_entries_dead[1h])) > 0
     labels: {severity: ticket}
     annotations:
       summary: "{{ $value }} entries in pool {{ $labels.pool }} were dead-lettered in the last hour."
       cure: "Inspect them with admitctl dead list {{ $labels.pool }} and retry them with admitctl dead redrive {{ $labels.pool }}."
+      runbook: docs/runbook.md#admitdeadletters
   - alert: AdmitSlowCommits
     expr: histogram_quantile(0.99, sum by (job, le) (rate(admit_commit_seconds_bucket[5m]))) > 0.25
     for: 10m
@@ -63,6 +110,7 @@ groups:
     annotations:
       summary: "Commit latency (p99) is {{ $value | humanizeDuration }}."
       cure: "Check disk latency in admit_raft_write_seconds, then the network between nodes."
+      runbook: docs/runbook.md#admitslowcommits
   - alert: AdmitDiskFull
     expr: admit_data_free_bytes / admit_data_size_bytes < 0.1
     for: 5m
@@ -70,6 +118,7 @@ groups:
     annotations:
       summary: "The data disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free. The node exits if a write fails."
       cure: "Free or add disk space. Do not delete the log or snapshots in the data directory."
+      runbook: docs/runbook.md#admitdiskfull
   - alert: AdmitClockOffset
     expr: abs(admit_clock_offset_seconds) > 1
     for: 5m
@@ -77,6 +126,7 @@ groups:
     annotations:
       summary: "The clock of {{ $labels.instance }} differs from the leader's by {{ $value | humanizeDuration }}. Due times will shift if it becomes leader."
       cure: "Check time synchronization (NTP) on both nodes."
+      runbook: docs/runbook.md#admitclockoffset
   - alert: AdmitCertificateExpires
     expr: admit_certificate_expiry_timestamp_seconds - time() < 14 * 86400
     for: 10m
@@ -84,3 +134,4 @@ groups:
     annotations:
       summary: "The certificate of {{ $labels.instance }} for {{ $labels.side }} expires in {{ $value | humanizeDuration }}."
       cure: "Issue a new certificate with admitctl certs issue. The node reloads the files automatically."
+      runbook: docs/runbook.md#admitcertificateexpires
