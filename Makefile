@@ -6,6 +6,7 @@ BUF  ?= $(TOOL) buf
 FUZZTIME  ?= 10s
 HISTORIES ?= 100000
 KILLS     ?= 200
+TARGETS   ?= host
 
 # FAST is every package outside e2e/.
 FAST := $$(go list ./... | grep -v /e2e)
@@ -117,7 +118,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 .PHONY: nightly
 nightly: ## run every target in this group, continuing after a failure
-	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test bench bench-check bench-test properties
+	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-check bench-test properties
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 
@@ -137,6 +138,10 @@ upgrade-test: ## upgrade from the level 1 release and roll back, under load (nee
 .PHONY: java-test
 java-test: ## compile the Java example and run it against a node (needs Maven and JDK 17)
 	ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -run '^TestJavaExample$$'
+
+.PHONY: release-test
+release-test: ## build this machine's release archive (or TARGETS=all) and run it (needs GoReleaser, Helm)
+	CI=true ADMIT_RELEASE_TARGETS=$(TARGETS) go test ./e2e/deploy -count=1 -v -timeout 1h -run '^TestReleaseArchive$$'
 
 .PHONY: bench
 bench: ## run the Go benchmarks, except those of the blast, faults and benchmarks targets

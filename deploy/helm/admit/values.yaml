@@ -1,0 +1,59 @@
+# Required. Build the image from deploy/Dockerfile and push it to your registry.
+image:
+  repository: ""
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# 3, 5 or 7. Read docs/kubernetes.md before you lower it.
+replicas: 3
+
+# Existing Secret with ca.crt, tls.crt and tls.key. All pods share this node certificate.
+tlsSecret: admit-tls
+# Existing Secret whose key "tokens" is the tokens file (hashes only).
+tokensSecret: admit-tokens
+# Serve callers without TLS or authentication. Only for a service mesh that provides both.
+insecurePlaintext: false
+
+policy:
+  # The policy file: --set-file policy.content=policy.yaml. If empty, a new cluster gets the
+  # sample policy and Helm leaves the policy alone.
+  content: ""
+  # Existing Secret whose key "token" is the bearer token of the Job that applies the policy.
+  tokenSecret: admit-policy-token
+  # Allow removing pools, lanes and categories that are in use; they drain first.
+  drain: false
+
+# Other admitd settings (admitd --help). A change restarts the pods one at a time.
+config:
+  log_format: json
+  drain_delay: 5s
+# Keep this above drain_delay plus shutdown_timeout.
+terminationGracePeriodSeconds: 30
+
+storage:
+  size: 10Gi
+  # Empty selects the default class. Every write waits for fsync, so use SSDs.
+  className: ""
+
+# admitd sizes its heap from the memory limit.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+# A ServiceMonitor for the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  labels: {}
+  # Existing Secret whose key "token" is Prometheus's bearer token.
+  tokenSecret: admit-metrics-token
+
+# Replaces the default, which requires a different machine for each pod.
+affinity: {}
+topologySpreadConstraints: []
+nodeSelector: {}
+tolerations: []
+# These two also apply to the policy Job.
+podAnnotations: {}
+podLabels: {}
+clusterDomain: cluster.local

@@ -1,0 +1,118 @@
+package deploy
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+// withPolicy returns the helm flag for a policy with one pool.
+func withPolicy(t *testing.T, maxActive string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "policy.yaml")
+	write(t, file, "# {{ not a template }}\npools:\n- name: sms\n  max_active: "+maxActive+"\n  lanes: [{name: default}]\n")
+	return "--set-file=policy.content=" + file
+}
+
+func TestHelmCluster(t *testing.T) {
+	t.Parallel()
+	r := install(t, render(t, withPolicy(t, "7")))
+	wantPool := func(want string) {
+		t.Helper()
+		if got := output(t, r.ctl(t, "health")); !strings.Contains(got, want) {
+			t.Fatalf("want %q in:\n%s", want, got)
+		}
+	}
+	status := func() *exec.Cmd { return r.ctl(t, "cluster", "status") }
+	awaitVoters(t, status)
+	wantPool("pool sms: 0 of 7 permits")
+	if out, err := r.ctl(t, "health", "--token-file=").CombinedOutput(); err == nil {
+		t.Errorf("a caller without a token got:\n%s", out)
+	}
+
+	t.Log("a new policy is applied without a restart")
+	before := r.pod()
+	output(t, r.upgrade(t, render(t, withPolicy(t, "9"))))
+	wantPool("pool sms: 0 of 9 permits")
+	if !reflect.DeepEqual(before, r.pod()) {
+		t.Error("a policy change restarts the pods")
+	}
+
+	t.Log("an invalid policy fails the Job and changes nothing")
+	job := r.upgrade(t, render(t, withPolicy(t, "many")))
+	final := r.manifests["Job/admit-policy"].Spec.Failure.Rules[0].ExitCodes.Values
+	if out, _ := job.CombinedOutput(); !slices.Contains(final, job.ProcessState.ExitCode()) || !strings.Contains(string(out), "policy.yaml:4") {
+		t.Errorf("want the line and an exit code in %v, got %v: %s", final, job.ProcessState, out)
+	}
+	wantPool("pool sms: 0 of 9 permits")
+
+	t.Log("a pod that lost its volume replaces its old ID, although all pods share a certificate")
+	r.nodes[2].Kill()
+	if err := os.RemoveAll(filepath.Join(r.dir, "admit-2")); err != nil {
+		t.Fatal(err)
+	}
+	r.start(t, 2)
+	container := r.pod().Spec.Containers[0]
+	harness.WaitFor(t, patience, "the new pod", func() bool { return r.probe(2, container.Readiness) == http.StatusOK })
+	awaitVoters(t, status)
+
+	t.Log("without a quorum a pod is live but not ready, and the Job retries")
+	r.nodes[1].Kill()
+	r.nodes[2].Kill()
+	harness.WaitFor(t, patience, "readiness to fail", func() bool { return r.probe(0, container.Readiness) == http.StatusServiceUnavailable })
+	if got := r.probe(0, container.Liveness); got != http.StatusOK {
+		t.Errorf("the liveness probe got %d", got)
+	}
+	job = r.upgrade(t, render(t, withPolicy(t, "9")))
+	if out, err := job.CombinedOutput(); err == nil || slices.Contains(final, job.ProcessState.ExitCode()) {
+		t.Errorf("want an exit code that is retried, got %v: %s", job.ProcessState, out)
+	}
+}
+
+func TestHelmPlaintext(t *testing.T) {
+	t.Parallel()
+	const mesh = "--set=insecurePlaintext=true,tokensSecret=absent,policy.tokenSecret=absent"
+	r := install(t, render(t, mesh, withPolicy(t, "7")))
+	if got := output(t, r.upgrade(t, render(t, mesh, withPolicy(t, "9")))); got != "revision 2\n" {
+		t.Errorf("the Job printed %q", got)
+	}
+}
+
+func TestHelmManifests(t *testing.T) {
+	t.Parallel()
+	output(t, tool(t, "helm", "lint", "--strict", "deploy/helm/admit", "--set=image.repository=admit,image.tag=test"))
+	m := render(t, withPolicy(t, "7"))
+	nodes, job := m["StatefulSet/admit"].Spec.Template, m["Job/admit-policy"].Spec.Template
+	for _, name := range []string{"StatefulSet/admit", "PodDisruptionBudget/admit", "Service/admit", "Service/admit-peers"} {
+		if !m[name].selects(nodes.Metadata.Labels) || m[name].selects(job.Metadata.Labels) {
+			t.Errorf("%s must select the nodes and not the Job's pods", name)
+		}
+	}
+	if reflect.DeepEqual(nodes, render(t, withPolicy(t, "7"), "--set=config.log_level=debug")["StatefulSet/admit"].Spec.Template) {
+		t.Error("a change of settings does not restart the pods")
+	}
+	if _, ok := render(t)["Job/admit-policy"]; ok {
+		t.Error("there is a policy Job without a policy")
+	}
+}
+
+func TestHelmRejectsInvalidValues(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]string{
+		"replicas=2":        "replicas",
+		"replica=5":         "replica",
+		"image.repository=": "image.repository is required",
+		"config.data=/tmp":  "config.data is set by the chart",
+	} {
+		if out, err := helmTemplate(t, "--set="+value).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
+			t.Errorf("%s: want an error with %q, got %v:\n%s", value, want, err, out)
+		}
+	}
+}
