@@ -157,6 +157,9 @@ func New() *State {
 // Index returns the index of the last entry that was applied.
 func (s *State) Index() uint64 { return s.index }
 
+// EntryCount returns how many due-work entries all pools hold, claimed and dead ones included.
+func (s *State) EntryCount() int { return s.entries.Len() }
+
 // Now returns the moment of the last entry that was applied.
 func (s *State) Now() (Instant, Wall) { return s.t, s.w }
 

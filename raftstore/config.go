@@ -20,7 +20,7 @@ type Config struct {
 	WriteLimit time.Duration
 	// SnapshotEntries and SnapshotBytes are how much log there may be since the
 	// last snapshot before the next is taken, whichever comes first. Defaults
-	// 16384 and 64 MiB.
+	// 16384 and 64 MiB. A fast-growing backlog is saved earlier.
 	SnapshotEntries uint64
 	SnapshotBytes   int64
 	// ParkedPolls is how many NextDue calls may wait for work at once. Default
@@ -32,6 +32,8 @@ type Config struct {
 
 	// maxLevel is the highest feature level that the node offers. Tests lower it.
 	maxLevel admission.FeatureLevel
+	// minGrowth is the fewest new due entries that justify an early snapshot. Tests lower it.
+	minGrowth int
 	// resolver resolves Cluster.Join. It is nil, the default resolver, except in tests.
 	resolver *net.Resolver
 }
@@ -44,6 +46,7 @@ func (c Config) withDefaults() Config {
 	}
 	c.WriteLimit = cmp.Or(c.WriteLimit, max(time.Minute, 3*c.electionTimeout()))
 	c.maxLevel = cmp.Or(c.maxLevel, admission.LatestLevel())
+	c.minGrowth = cmp.Or(c.minGrowth, 100_000)
 	if c.SnapshotEntries == 0 {
 		c.SnapshotEntries = 16384
 	}

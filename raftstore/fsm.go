@@ -63,6 +63,7 @@ type fsm struct {
 	// entries and bytes are those since the last snapshot.
 	entries uint64
 	bytes   int64
+	backlog backlogGrowth
 }
 
 // ApplyBatch applies committed entries. A response is nil or an error.
@@ -78,6 +79,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	}
 	f.seen.Store(logs[len(logs)-1].Index)
 	f.steps.done()
+	f.backlog.note(f.st.EntryCount())
 	f.grown(f.entries, f.bytes)
 	return responses
 }
@@ -154,7 +156,13 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.entries, f.bytes = 0, 0
+	write := format.WriteSnapshot
+	if f.backlog.urgent.Load() {
+		write = format.WriteUrgentSnapshot
+	}
+	f.backlog.reset(f.st.EntryCount())
 	return &imageSnapshot{
+		write: write,
 		image: f.st.Snapshot(), results: f.digests.Last.Digest, clk: f.clk, took: f.metrics.snapshotSeconds.Observe,
 	}, nil
 }
@@ -177,6 +185,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	f.st, f.replay.base = st, st.Index()
 	f.digests.Reset(format.Check{Index: st.Index(), Digest: results})
 	f.entries, f.bytes = 0, 0
+	f.backlog.reset(st.EntryCount())
 	f.metrics.appliedIndex.Set(float64(st.Index()))
 	f.seen.Store(f.opened())
 	f.steps.done()
@@ -230,6 +239,7 @@ func (f *fsm) image() *admission.Image {
 }
 
 type imageSnapshot struct {
+	write   func(io.Writer, *admission.Image, uint64) error
 	image   *admission.Image
 	results uint64
 	clk     clock.Clock
@@ -239,7 +249,7 @@ type imageSnapshot struct {
 // Persist writes the picture; raft cancels the sink if it fails.
 func (s *imageSnapshot) Persist(sink raft.SnapshotSink) error {
 	start := s.clk.Now()
-	if err := format.WriteSnapshot(sink, s.image, s.results); err != nil {
+	if err := s.write(sink, s.image, s.results); err != nil {
 		return err
 	}
 	s.took(s.clk.Now().Since(start).Seconds())

@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -10,9 +11,31 @@ import (
 // snapshotShare bounds the time spent on snapshots to one part in so many.
 const snapshotShare = 10
 
+// growthShare makes a snapshot urgent once the backlog has grown by one part in so many.
+const growthShare = 8
+
+// backlogGrowth detects a bulk load. Replaying a due entry costs several times as much as
+// restoring it, so the log must hold only a small part of the backlog. It counts net
+// growth: a backlog that is worked off as fast as it is filled is never urgent.
+type backlogGrowth struct {
+	minGrowth int
+	// saved is the size at the last snapshot. Only the fsm's goroutine uses it.
+	saved  int
+	urgent atomic.Bool
+}
+
+func (g *backlogGrowth) note(size int) {
+	g.urgent.Store(size-g.saved >= max(g.minGrowth, g.saved/growthShare))
+}
+
+func (g *backlogGrowth) reset(size int) {
+	g.saved = size
+	g.urgent.Store(false)
+}
+
 // snapshotLoop takes a snapshot when the log has grown by enough since the
 // last, until the store closes. Large states take long to write, so it leaves
-// time between two.
+// time between two, except during a bulk load.
 func (s *Store) snapshotLoop() {
 	var last, took time.Duration
 	timer := s.clk.NewTimer(never)
@@ -25,10 +48,11 @@ func (s *Store) snapshotLoop() {
 		case <-timer.C():
 		}
 		start := s.clk.Now()
-		if wait := last + (snapshotShare-1)*took - start.Mono; wait > 0 {
+		if wait := last + (snapshotShare-1)*took - start.Mono; wait > 0 && !s.fsm.backlog.urgent.Load() {
 			timer.Reset(wait)
 			continue
 		}
+		timer.Stop()
 		s.takeSnapshot()
 		last = s.clk.Now().Mono
 		took = s.clk.Now().Since(start)
@@ -50,7 +74,8 @@ func (s *Store) takeSnapshot() {
 // noteGrowth asks for a snapshot if the log has grown enough. While a start still applies
 // what the log held it does not: the next start would have to apply the rest again.
 func (s *Store) noteGrowth(entries uint64, bytes int64) {
-	if s.fsm.seen.Load() >= s.held && (entries >= s.cfg.SnapshotEntries || bytes >= s.cfg.SnapshotBytes) {
+	enough := entries >= s.cfg.SnapshotEntries || bytes >= s.cfg.SnapshotBytes || s.fsm.backlog.urgent.Load()
+	if enough && s.fsm.seen.Load() >= s.held {
 		notify(s.grown)
 	}
 }

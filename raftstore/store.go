@@ -122,6 +122,7 @@ func openStore(cfg Config, log *slog.Logger, reg prometheus.Registerer, clk cloc
 	}
 	s.fsm = &fsm{clk: clk, metrics: m, st: admission.New(), alone: cfg.Cluster == nil, fatal: s.fail, applied: s.applied, checked: s.compare, grown: s.noteGrowth,
 		upgraded: s.noteLevel, restored: func() { s.heard.note(clk.Now()) }}
+	s.fsm.backlog.minGrowth = s.cfg.minGrowth
 	if s.lock, err = disk.LockDir(cfg.Dir); err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func WriteBackup(w io.Writer, image *admission.Image, onRow func()) error {
 			}
 		}
 	}
-	if err := writeSnapshot(body, image.Header(), rows, 0); err != nil {
+	if err := writeSnapshot(body, image.Header(), rows, 0, rowsInTurn); err != nil {
 		return err
 	}
 	_, err := w.Write(sum.Sum(nil))

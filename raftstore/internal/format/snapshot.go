@@ -20,8 +20,9 @@ const snapshotFormat = 1
 // of Go's that has anything to run does not listen to the network, and callers are then
 // heard every 10 ms.
 const (
-	rowsInTurn = 512
-	turnRest   = 500 * time.Microsecond
+	rowsInTurn       = 512
+	rowsInUrgentTurn = 4096
+	turnRest         = 500 * time.Microsecond
 )
 
 // deterministic makes equal images equal bytes.
@@ -30,10 +31,15 @@ var deterministic = proto.MarshalOptions{Deterministic: true}
 // WriteSnapshot writes an image, and the digest of the results that led to it. Each
 // row in a block has its length before it.
 func WriteSnapshot(w io.Writer, image *admission.Image, results uint64) error {
-	return writeSnapshot(w, image.Header(), image.Stream(), results)
+	return writeSnapshot(w, image.Header(), image.Stream(), results, rowsInTurn)
 }
 
-func writeSnapshot(w io.Writer, head admission.Header, stream iter.Seq[admission.Row], results uint64) error {
+// WriteUrgentSnapshot writes the same bytes as WriteSnapshot, but rests less often.
+func WriteUrgentSnapshot(w io.Writer, image *admission.Image, results uint64) error {
+	return writeSnapshot(w, image.Header(), image.Stream(), results, rowsInUrgentTurn)
+}
+
+func writeSnapshot(w io.Writer, head admission.Header, stream iter.Seq[admission.Row], results, turn uint64) error {
 	f, err := newFrameWriter(w)
 	if err != nil {
 		return err
@@ -48,7 +54,7 @@ func writeSnapshot(w io.Writer, head admission.Header, stream iter.Seq[admission
 	if err := f.write(headerFrame, header); err != nil {
 		return err
 	}
-	rows, err := writeRows(f, stream)
+	rows, err := writeRows(f, stream, turn)
 	if err != nil {
 		return err
 	}
@@ -59,13 +65,13 @@ func writeSnapshot(w io.Writer, head admission.Header, stream iter.Seq[admission
 	return f.write(footerFrame, footer)
 }
 
-func writeRows(f *frameWriter, rows iter.Seq[admission.Row]) (count uint64, err error) {
+func writeRows(f *frameWriter, rows iter.Seq[admission.Row], turn uint64) (count uint64, err error) {
 	var (
 		block []byte
 		own   rowMessage
 	)
 	for row := range rows {
-		if (count+1)%rowsInTurn == 0 {
+		if (count+1)%turn == 0 {
 			time.Sleep(turnRest)
 		}
 		m, err := own.of(row)
