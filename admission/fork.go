@@ -1,7 +1,7 @@
 package admission
 
-// ForkResult counts what Fork found in the state.
-type ForkResult struct {
+// ForkSummary counts what Fork found in the state.
+type ForkSummary struct {
 	// Entries and DeadLetters were kept. Entries excludes dead letters.
 	Entries, DeadLetters int64
 	// Requeued is how many of the entries had been claimed.
@@ -20,13 +20,13 @@ func (s *State) LastFence() int64 { return int64(s.epoch)<<fenceBits | s.grants 
 //
 // The epoch stays as it is: two forks of one state would get the same next epoch, and
 // from epoch 32 a fence no longer fits a double. Old permit tokens differ by their nonce.
-func (s *State) Fork(minFence int64) ForkResult {
+func (s *State) Fork(minFence int64) ForkSummary {
 	s.grants = max(s.grants, minFence-1)
 	for _, row := range s.waiters.Items() {
 		s.endWait(row.waiter, Decision{})
 	}
 	s.waitEnds = nil
-	var res ForkResult
+	var res ForkSummary
 	for _, item := range s.permits.Items() {
 		res.Permits++
 		res.Requeued += s.revoke(item.row)

@@ -14,7 +14,7 @@ func TestForkKeepsTheLastAttempt(t *testing.T) {
 	old := s.poll(1)[0]
 	for i := range int64(freeReturns + 2) {
 		first := 1000 * (i + 1)
-		want(t, "result", s.Fork(first), ForkResult{Entries: 1, Requeued: 1, Permits: 1})
+		want(t, "result", s.Fork(first), ForkSummary{Entries: 1, Requeued: 1, Permits: 1})
 		claims := s.poll(1)
 		if len(claims) != 1 {
 			t.Fatalf("%d claims after fork %d, want 1", len(claims), i+1)

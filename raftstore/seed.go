@@ -31,7 +31,7 @@ type SeedConfig struct {
 
 // SeedResult describes the state that a new cluster starts from.
 type SeedResult struct {
-	admission.ForkResult
+	admission.ForkSummary
 	// Index and Time are those of the last log entry that the state includes.
 	Index uint64
 	Time  time.Time
@@ -76,7 +76,7 @@ func fork(cfg SeedConfig, st *admission.State) (SeedResult, error) {
 			res.FirstFence, int64(maxFirstFence))
 	}
 	_, res.PolicyRevision, _ = st.Policy()
-	res.ForkResult = st.Fork(res.FirstFence)
+	res.ForkSummary = st.Fork(res.FirstFence)
 	return res, nil
 }
 
