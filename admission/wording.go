@@ -1,13 +1,35 @@
 package admission
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // Text returns the message to show to users. It may be reworded in any release.
 func (e *Error) Text() string {
 	if e.Reason == InUse {
 		return strings.Replace(e.Message, " is to go, but has ", " cannot be removed: it has ", 1)
 	}
+	switch pool := e.meta("pool"); e.Message {
+	case "there is no such pool":
+		return fmt.Sprintf("pool %q not found; correct the name or add the pool to the policy", pool)
+	case "the pool maps no such category":
+		return fmt.Sprintf("pool %q has no category %q; add it to the pool's categories or omit it", pool, e.meta("category"))
+	case "the pool has no such lane":
+		return fmt.Sprintf("pool %q has no lane %q; list its lanes with `admitctl health`", pool, e.meta("lane"))
+	case "the pool has no such cadence":
+		return fmt.Sprintf("pool %q has no cadence %q; correct the name or add it to the pool's cadences", pool, e.meta("cadence"))
+	}
 	return reworded(e.Message)
+}
+
+func (e *Error) meta(name string) string {
+	for i := 0; i+1 < len(e.Meta); i += 2 {
+		if e.Meta[i] == name {
+			return e.Meta[i+1]
+		}
+	}
+	return ""
 }
 
 // reworded returns the current wording of a released message. Nodes compare a digest of
@@ -15,8 +37,6 @@ func (e *Error) Text() string {
 // old and new nodes appear to diverge. Reword it here.
 func reworded(message string) string {
 	switch message {
-	case "the pool maps no such category":
-		return "the pool has no such category"
 	case "the pool admits no tenant that it has no word of":
 		return "unknown tenant: the pool accepts only configured tenants"
 	case "the request is older than what is remembered of requests":

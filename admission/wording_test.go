@@ -1,6 +1,9 @@
 package admission
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestResultsKeepTheReleasedWording(t *testing.T) {
 	const (
@@ -21,5 +24,18 @@ func TestInUseTextKeepsItsCounts(t *testing.T) {
 	got := inUse(&pool{name: "p"}, "lane", "low", use{permits: 2, entries: 3, waiters: 4}).Text()
 	if want := "lane low of pool p cannot be removed: it has 2 live permits, 3 entries and 4 waiting"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTextNamesWhatIsMissing(t *testing.T) {
+	for want, err := range map[string]*Error{
+		`pool "p" not found; `:           poolNotFound("p"),
+		`pool "p" has no category "c"; `: unknownCategory("p", "c"),
+		`pool "p" has no lane "l"; `:     unknownLane("p", "lanes", "l"),
+		`pool "p" has no cadence "c"; `:  unknownCadence("p", "c"),
+	} {
+		if got := err.Text(); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want the prefix %q", got, want)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
@@ -32,7 +33,48 @@ func decodeJSON(body []byte, into proto.Message) error {
 		return nil
 	}
 	if err := protojson.Unmarshal(body, into); err != nil {
-		return invalidRequest(fmt.Sprintf("the request is not valid JSON for %s: %v", proto.MessageName(into), err))
+		return invalidRequest(fmt.Sprintf("the request is not valid JSON for %s: %v%s", proto.MessageName(into), err, enumHint(into, err)))
+	}
+	return nil
+}
+
+// badEnum matches protojson's error for an unknown enum name. It has no typed errors.
+var badEnum = regexp.MustCompile(`invalid value for enum field (\w+): "(.*)"$`)
+
+// enumHint suggests the enum value that the caller meant, or else lists them all.
+func enumHint(request proto.Message, err error) string {
+	match := badEnum.FindStringSubmatch(err.Error())
+	if match == nil {
+		return ""
+	}
+	enum := findEnum(request.ProtoReflect().Descriptor(), match[1], map[protoreflect.FullName]bool{})
+	if enum == nil {
+		return ""
+	}
+	var names []string
+	for i := range enum.Values().Len() {
+		name := string(enum.Values().Get(i).Name())
+		if strings.HasSuffix("_"+name, "_"+strings.ToUpper(match[2])) {
+			return fmt.Sprintf("; did you mean %q?", name)
+		}
+		names = append(names, name)
+	}
+	return "; use one of " + strings.Join(names, ", ")
+}
+
+// findEnum returns the type of the first enum field with a JSON name, at any depth.
+func findEnum(m protoreflect.MessageDescriptor, name string, seen map[protoreflect.FullName]bool) protoreflect.EnumDescriptor {
+	if m == nil || seen[m.FullName()] {
+		return nil
+	}
+	seen[m.FullName()] = true
+	if f := m.Fields().ByJSONName(name); f != nil && f.Enum() != nil {
+		return f.Enum()
+	}
+	for i := range m.Fields().Len() {
+		if enum := findEnum(m.Fields().Get(i).Message(), name, seen); enum != nil {
+			return enum
+		}
 	}
 	return nil
 }

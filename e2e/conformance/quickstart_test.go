@@ -19,15 +19,13 @@ func TestGoQuickStart(t *testing.T) {
 		return block
 	}
 	dir := t.TempDir()
-	policy, source, program := filepath.Join(dir, "policy.yaml"), filepath.Join(dir, "main.go"), filepath.Join(dir, "main")
-	check(t, os.WriteFile(policy, []byte(firstBlock("yaml")), 0o600))
+	source, program := filepath.Join(dir, "main.go"), filepath.Join(dir, "main")
 	check(t, os.WriteFile(source, []byte(firstBlock("go")), 0o600))
 	if out, err := exec.Command("go", "build", "-o", program, source).CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
 
 	d := singleNode(t)
-	admitctl(t, d.environ(d.node), "policy", "apply", policy)
 	running := startDriver(t, []string{program}, d.environ(d.node))
 	running.expect(strings.Split(strings.TrimSpace(firstBlock("text")), "\n")...)
 	check(t, running.cmd.Process.Signal(os.Interrupt))

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -47,6 +48,7 @@ func freeAddrs(t *testing.T, n int) []string {
 type trio struct {
 	kit
 	cfgs []config.Config
+	log  slog.Handler
 }
 
 func newTrio(t *testing.T) trio {
@@ -61,7 +63,7 @@ func newTrio(t *testing.T) trio {
 	}
 	write(t, k.file("tokens"), tokens.Line("worker", k.token))
 	addrs := freeAddrs(t, 3)
-	cluster := trio{kit: k}
+	cluster := trio{kit: k, log: slog.DiscardHandler}
 	for i, s := range subjects {
 		cfg := testConfig(t)
 		cfg.PeerAddr, cfg.Join, cfg.BootstrapExpect = addrs[i], addrs, 3
@@ -81,7 +83,7 @@ func (c trio) start(t *testing.T) []*Node {
 	defer cancel()
 	var starting sync.WaitGroup
 	for i, cfg := range c.cfgs {
-		starting.Go(func() { nodes[i], errs[i] = Start(ctx, cfg, slog.New(slog.DiscardHandler)) })
+		starting.Go(func() { nodes[i], errs[i] = Start(ctx, cfg, slog.New(c.log)) })
 	}
 	starting.Wait()
 	for i, n := range nodes {
@@ -144,18 +146,27 @@ func TestALeaderThatStopsHandsItsLeadOver(t *testing.T) {
 	for i := range c.cfgs {
 		c.cfgs[i].ElectionTimeout = 4 * time.Second
 	}
+	log, err := os.Create(c.file("log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	c.log = slog.NewTextHandler(log, nil)
 	nodes := c.start(t)
 	first := leaderOf(nodes)
 	if first < 0 {
 		t.Fatal("nobody leads")
 	}
 	nodes[first].Stop()
+	if text, err := os.ReadFile(log.Name()); err != nil || !strings.Contains(string(text), "transferred leadership") {
+		t.Fatalf("the leader stopped without a transfer: %v\n%s", err, text)
+	}
 	rest := append(nodes[:first:first], nodes[first+1:]...)
 	began := time.Now()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for ; leaderOf(rest) < 0; <-tick.C {
-		if time.Since(began) > 3*time.Second { // less than any election takes
+		if time.Since(began) > time.Minute { // only a guard against hanging
 			t.Fatal("nobody took over")
 		}
 	}

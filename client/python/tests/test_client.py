@@ -155,3 +155,17 @@ def test_fork(node, spawn, parent):
     process = spawn(sys.executable, TESTS / "forking.py", parent)
     assert process.wait(30) == 0, process.log.read_text()
     assert "skipping fork() handlers" not in process.log.read_text()
+
+
+def test_outage_ends_an_unlimited_wait(free_port, monkeypatch):
+    sleep, slept = time.sleep, []
+
+    def counting_sleep(seconds):
+        slept.append(seconds)
+        assert sum(slept) <= 0.5, "still retrying after retry_for"
+        sleep(seconds)
+
+    monkeypatch.setattr(time, "sleep", counting_sleep)
+    client = admit.Client(f"127.0.0.1:{free_port}", retry_for=0.5)
+    with client, pytest.raises(admit.RpcError, match="UNAVAILABLE"):
+        client.take("jobs", "acme")

@@ -51,7 +51,7 @@ export class FairQueue {
 
   /** Wraps a BullMQ processor, so that it runs under the job's claim and releases it. */
   processor<Data, Result>(process: (job: Job<Data>, claim: Claim) => Result) {
-    check('process', process, is.function);
+    check('process', process, is.work);
     const { keeper } = this.client;
     return async (job: Job): Promise<Awaited<Result> | undefined> => {
       const { claim, data }: Envelope = job.data;

@@ -18,6 +18,8 @@ export const is = {
   strings: rule('an array of strings', (v) => Array.isArray(v) && v.every((s) => typeof s === 'string')),
   boolean: rule('a boolean', (v) => typeof v === 'boolean'),
   function: rule('a function', (v) => typeof v === 'function'),
+  // A generator returns before its body runs, so the work would be reported as done.
+  work: rule('a function that is not a generator', (v) => typeof v === 'function' && !types.isGeneratorFunction(v)),
   object: rule('an object', (v) => Object.prototype.toString.call(v) === '[object Object]'),
   cost: rule('a non-negative integer', (v) => Number.isInteger(v) && within(2 ** 53)(v)),
   count: rule('an integer from 1 to 1000000', (v) => Number.isInteger(v) && v !== 0 && within(1e6)(v)),

@@ -10,7 +10,7 @@ import { type Entry, schedule } from './schedule';
 import { type Claim, Worker, type WorkOptions, workRules } from './worker';
 
 export interface ClientOptions extends SecurityOptions {
-  /** How long to retry transient failures, after any wait. Default: 15 s. */
+  /** How long to retry transient failures, from the first in a row. Default: 15 s. */
   retryForMs?: number;
   /** Receives errors that have no caller, such as those of handlers. Default: console.warn. */
   onError?: (error: Error) => void;
@@ -41,7 +41,7 @@ export class Client {
   async permit<T>(pool: string, options: PermitOptions, work: (permit: Permit) => T): Promise<Awaited<T>> {
     check('pool', pool, is.string);
     checkOptions(options, permitRules);
-    check('work', work, is.function);
+    check('work', work, is.work);
     const lease = await acquire(this.keeper, { pool, settle: options.rateOnly, ...options });
     if (!lease.permit.token) return await work(lease.permit);
     return (await this.keeper.hold([lease], () => work(lease.permit))).value;
@@ -78,13 +78,13 @@ export class Client {
 
   /** Handles due entries until `signal` aborts or the client closes. A number is the concurrency. */
   async work(pool: string, handler: (claim: Claim) => unknown, options: WorkOptions | number = {}): Promise<void> {
-    check('handler', handler, is.function);
+    check('handler', handler, is.work);
     await this.runWorker(pool, ([claim]) => handler(claim), options);
   }
 
   /** Like `work`, for lanes with `batch`. The claims of one call share a permit and an outcome. */
   async workBatches(pool: string, handler: (claims: Claim[]) => unknown, options: WorkOptions | number): Promise<void> {
-    check('handler', handler, is.function);
+    check('handler', handler, is.work);
     await this.runWorker(pool, (claims) => handler(claims), options, true);
   }
 

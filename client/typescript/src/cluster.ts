@@ -35,6 +35,7 @@ export class Cluster {
     { waitMs = 0, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, signal }: CallOptions = {},
   ): Promise<[response: Methods[M]['response'], sent: number]> {
     const waitUntil = now() + waitMs;
+    let giveUp: number | undefined;
     for (let attempt = 0; ; attempt++) {
       signal?.throwIfAborted();
       if (this.closed) throw new AdmitError('the client is closed');
@@ -50,7 +51,9 @@ export class Cluster {
         if (error.reason !== 'OVERLOADED') this.avoid(node);
         if (error.metadata.leader_addr) this.prefer(error.metadata.leader_addr);
         const delay = (error.retryAfterMs ?? 0) + Math.random() * Math.min(50 * 2 ** attempt, 1000);
-        if (now() + delay > waitUntil + retryForMs) throw error;
+        // An attempt that was queued ends a run of failures.
+        if (giveUp === undefined || now() - sent > attemptMs) giveUp = Math.min(now(), waitUntil) + retryForMs;
+        if (now() + delay > giveUp) throw error;
         await sleep(delay, signal);
       }
     }

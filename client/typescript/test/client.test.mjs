@@ -175,3 +175,19 @@ test('TLS with a bearer token or a client certificate', async (t) => {
   await take({ cert: file('app.crt'), certKey: file('app.key') });
   await assert.rejects(take({ token: 'wrong' }), { code: 'UNAUTHENTICATED' });
 });
+
+test('generators are rejected', async (t) => {
+  const client = connect(t);
+  const error = { name: 'TypeError', message: /not a generator/ };
+  for (const work of [function* () { yield; }, async function* () { yield; }]) {
+    await assert.rejects(client.permit('locks', { tenant }, work), error);
+    await assert.rejects(client.work('locks', work), error);
+    await assert.rejects(client.workBatches('locks', work, 1), error);
+  }
+});
+
+test('an outage ends an unlimited wait', async (t) => {
+  const client = connect(t, { retryForMs: 100 }, `unix:${join(dir, 'absent.sock')}`);
+  const signal = AbortSignal.timeout(30_000); // fires first if retries last as long as the 60 s wait
+  await assert.rejects(client.permit('locks', { tenant, signal }, assert.fail), { code: 'UNAVAILABLE' });
+});

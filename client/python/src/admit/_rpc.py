@@ -49,6 +49,7 @@ class Rpc:
         """
         wait_until = time.monotonic() + wait
         backoff = 0.05
+        give_up: float | None = None
         while True:
             address, sent = self.nodes.current, time.monotonic()
             remaining = max(wait_until - sent, 0)
@@ -67,7 +68,10 @@ class Rpc:
                 raise error
             self.nodes.avoid(address)
             delay = error.retry_after + random.uniform(0, backoff)
-            if not retry or time.monotonic() + delay > wait_until + self.retry_for:
+            now = time.monotonic()
+            if give_up is None or now - sent > timeout:  # an attempt that was queued ends a run of failures
+                give_up = min(now, wait_until) + self.retry_for
+            if not retry or now + delay > give_up:
                 raise error
             await self.transport.sleep(delay)
             backoff = min(backoff * 2, 1)

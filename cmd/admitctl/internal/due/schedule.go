@@ -161,6 +161,9 @@ func (a *app) sendBatch(ctx context.Context, c *client.Client, pool, id string, 
 	for i, e := range batch {
 		req.Entries[i] = e.spec
 	}
+	if err := checkLevel(ctx, c, req); err != nil {
+		return err
+	}
 	resp, err := c.Schedule(ctx, req)
 	if err != nil {
 		return inFile(err, batch)

@@ -71,7 +71,7 @@ func (a *app) setTenant(ctx context.Context, c *client.Client, pool string, row 
 	}
 	resp, err := c.Policy().PutTenants(ctx, &admitv1.PutTenantsRequest{Pool: pool, Rows: []*admitv1.TenantPut{{Tenant: row}}})
 	if err != nil {
-		return err
+		return withLanes(ctx, c, pool, err)
 	}
 	after, err := c.Status().GetTenant(ctx, which)
 	if err != nil {

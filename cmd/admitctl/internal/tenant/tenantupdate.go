@@ -79,7 +79,7 @@ func (a *app) updateTenant(ctx context.Context, c *client.Client, req *admitv1.U
 		return updateUnsupported(ctx, c)
 	}
 	if err != nil {
-		return err
+		return withLanes(ctx, c, req.GetPool(), err)
 	}
 	id := req.GetTenant().GetId()
 	after, err := c.Status().GetTenant(ctx, &admitv1.GetTenantRequest{Pool: req.GetPool(), Tenant: id})

@@ -3,7 +3,7 @@
 # 45: "counts", step 1: want reason POOL_RATE, got POOL_CAP
 # 45: "counts", step 1: want retry_after 3s, got none
 # 45: "counts", step 1: want blocking [b], got [max_active]
-# 46: "counts", step 2: want no error, got POOL_NOT_FOUND: there is no such pool
+# 46: "counts", step 2: want no error, got POOL_NOT_FOUND: pool "q" not found; correct the name or add the pool to the policy
 # 47: "counts", step 3: want error UNKNOWN_CATEGORY, got POOL_NOT_FOUND
 # 48: "counts", step 4: want a permit called "h2", got none
 # 48: "counts", step 4: want ok true, got false
@@ -35,7 +35,7 @@
 # 70: "waits", step 5: want expired [], got [B]
 # 71: "waits", step 6: want grants [B, C], got [C]
 # 71: "waits", step 6: want expired [B], got []
-# 72: "waits", step 7: want no error, got UNKNOWN_CATEGORY: the pool has no such category
+# 72: "waits", step 7: want no error, got UNKNOWN_CATEGORY: pool "p" has no category "x"; add it to the pool's categories or omit it
 
 
 policy: {pools: [{name: p, max_active: 1}]}
