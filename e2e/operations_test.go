@@ -18,7 +18,7 @@ import (
 // group share a shell. Each machine is a local directory with its own loopback address.
 func TestDocsCluster(t *testing.T) {
 	t.Parallel()
-	for _, pages := range [][]string{{"operations.md", "recovery.md"}, {"deployment.md", "security.md"}} {
+	for _, pages := range [][]string{{"operations.md", "backup.md", "recovery.md"}, {"deployment.md", "security.md"}} {
 		t.Run(pages[0], func(t *testing.T) {
 			t.Parallel()
 			o := newOperator(t)
