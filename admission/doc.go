@@ -89,7 +89,7 @@
 //     explain.go, explain_held.go, explanation.go
 //   - Other reads: health.go, limit_use.go, list.go, list_permits.go, lookup.go,
 //     picture.go, tenant_status.go
-//   - Snapshots: row.go, image.go, restore.go
+//   - Snapshots: row.go, image.go, restore.go, fork.go
 //   - Containers: firsts.go, ordered.go, table.go
 //
 // The reference model that tests compare this package with is in internal/reference.
