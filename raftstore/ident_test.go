@@ -16,7 +16,7 @@ func TestAMembersDataIsItsOwn(t *testing.T) {
 	leader, n := c.leader(), c.follower()
 	n.kill()
 	_, err := Open(Config{Dir: n.cfg.Dir}, testLogger(t), newRegistry(), clock.System())
-	if err == nil || !strings.Contains(err.Error(), "cannot be opened in single-node mode") {
+	if err == nil || !strings.Contains(err.Error(), "cannot be opened in single-node mode") || !strings.Contains(err.Error(), "admitd recover") {
 		t.Errorf("opened alone: %v", err)
 	}
 	other := *n.cfg.Cluster

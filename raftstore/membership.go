@@ -43,7 +43,9 @@ type membership struct {
 	mu sync.Mutex
 	// sees are the nodes without a cluster that were found last.
 	sees []string
-	left sync.Once
+	// splitLogged is when another cluster was last reported.
+	splitLogged time.Time
+	left        sync.Once
 }
 
 // newMembership opens the peer port.
@@ -53,7 +55,7 @@ func newMembership(s *Store) (*membership, error) {
 	var err error
 	m.port, err = peer.Open(peer.Config{
 		Listener: m.cfg.Listener, Advertise: m.cfg.Advertise, GRPCAddr: m.cfg.GRPCAddr, TLS: m.cfg.TLS,
-		Node: m, Log: s.log,
+		Node: m, Log: s.log, OnOtherCluster: m.reportSplit,
 	})
 	return m, err
 }

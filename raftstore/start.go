@@ -78,7 +78,8 @@ func (s *Store) identify() (err error) {
 	case known && id.Standing == disk.Member:
 		err = disk.CheckWAL(filepath.Join(s.cfg.Dir, disk.WALDir))
 	case known && s.cfg.Cluster == nil:
-		err = fmt.Errorf("%s belongs to node %s, which is configured for a cluster, and cannot be opened in single-node mode", s.cfg.Dir, id.NodeID)
+		err = fmt.Errorf("%s belongs to node %s, which is configured for a cluster, and cannot be opened in single-node mode; "+
+			"start it with its peer settings, or use an empty directory", s.cfg.Dir, id.NodeID)
 	case known && id.Standing == disk.Joining:
 	default:
 		err = disk.SweepUnfounded(s.cfg.Dir, s.end)
@@ -219,7 +220,8 @@ func (s *Store) checkVoters(servers []raft.Server) error {
 	case !mine:
 		return fmt.Errorf("%w: %s names node %s, which is not a voter in this log", ErrCorrupt, disk.IdentityFile, s.nodeID)
 	case len(servers) > 1:
-		return fmt.Errorf("%s belongs to a cluster of %d members and cannot be opened in single-node mode", s.cfg.Dir, len(servers))
+		return fmt.Errorf("%s belongs to a cluster of %d members and cannot be opened in single-node mode; "+
+			"start it with its peer settings or, if a majority of the members is lost for good, see `admitd recover --help`", s.cfg.Dir, len(servers))
 	}
 	return nil
 }

@@ -140,6 +140,7 @@ func (s *Store) run(leads <-chan bool) {
 	s.loops.Go(s.watchDisk)
 	if s.cluster != nil {
 		s.loops.Go(s.cluster.follow)
+		s.loops.Go(s.cluster.watchJoin)
 		s.loops.Go(s.cluster.meet)
 		s.loops.Go(s.cluster.watchLeader)
 	}

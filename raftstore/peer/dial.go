@@ -93,6 +93,7 @@ func (p *Port) introduce(ctx context.Context, c *tlsConn, want byte, to string) 
 	if err := checkName(c.cert(), w.NodeID); err != nil {
 		return w, err
 	}
+	p.checkCluster(self, w.Hello)
 	if w.Refused != "" {
 		return w, &RefusedError{w.Refused}
 	}

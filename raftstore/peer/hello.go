@@ -85,11 +85,15 @@ func fits(self, other Hello) error {
 	switch {
 	case other.To != "" && other.To != self.NodeID:
 		return fmt.Errorf("this is node %s, not %s", self.NodeID, other.To)
-	case other.ClusterID != "" && self.ClusterID != "" && other.ClusterID != self.ClusterID:
+	case differentClusters(self, other):
 		return fmt.Errorf("this is cluster %s, not %s", self.ClusterID, other.ClusterID)
 	case !self.Levels.overlap(other.Levels):
 		return fmt.Errorf("feature levels %d to %d do not overlap this node's levels %d to %d",
 			other.Levels.Min, other.Levels.Max, self.Levels.Min, self.Levels.Max)
 	}
 	return nil
+}
+
+func differentClusters(a, b Hello) bool {
+	return a.ClusterID != "" && b.ClusterID != "" && a.ClusterID != b.ClusterID
 }

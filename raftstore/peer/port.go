@@ -36,7 +36,7 @@ type Node interface {
 	Answer(ctx context.Context, from Hello, r Request) Reply
 }
 
-// Config is what a port needs. All fields are required.
+// Config is what a port needs. All fields but OnOtherCluster are required.
 type Config struct {
 	Listener net.Listener
 	// Advertise is where others dial this port, GRPCAddr where the node's API is.
@@ -45,6 +45,9 @@ type Config struct {
 	TLS  func() *tls.Config
 	Node Node
 	Log  *slog.Logger
+	// OnOtherCluster is called for each handshake, in either direction, with an authenticated
+	// node of another cluster. Several goroutines may call it at once.
+	OnOtherCluster func(other Hello)
 }
 
 // Port is a node's port for other members. Its methods may be called by several
@@ -220,6 +223,7 @@ func (p *Port) admit(c *tlsConn, want byte, from Hello) (Hello, error) {
 	self := p.hello()
 	err := checkName(c.cert(), from.NodeID)
 	if err == nil {
+		p.checkCluster(self, from)
 		err = fits(self, from)
 	}
 	switch {
@@ -235,6 +239,12 @@ func (p *Port) admit(c *tlsConn, want byte, from Hello) (Hello, error) {
 		}
 	}
 	return self, err
+}
+
+func (p *Port) checkCluster(self, other Hello) {
+	if p.cfg.OnOtherCluster != nil && differentClusters(self, other) {
+		p.cfg.OnOtherCluster(other)
+	}
 }
 
 func (p *Port) answer(ctx context.Context, c *tlsConn, from Hello) error {

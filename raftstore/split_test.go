@@ -1,0 +1,60 @@
+package raftstore
+
+import (
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+// splitCounter is a log that counts the errors about another cluster.
+type splitCounter struct{ atomic.Int32 }
+
+func (c *splitCounter) Write(p []byte) (int, error) {
+	if line := string(p); strings.Contains(line, "level=ERROR") && strings.Contains(line, "empty data directories") {
+		c.Add(1)
+	}
+	return len(p), nil
+}
+
+func openCountingSplits(t *testing.T, n *node) *splitCounter {
+	t.Helper()
+	count := &splitCounter{}
+	s, err := Open(n.cfg, slog.New(slog.NewTextHandler(count, nil)), newRegistry(), n.clk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Store = s
+	return count
+}
+
+func TestSeparateClustersAtJoinAreLoggedOnBothSides(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 2, 2)
+	c.nodes[0].cfg.Cluster.Join = nil // it can find out only by being dialed
+	var counts []*splitCounter
+	for _, n := range c.nodes {
+		single, _ := closedNode(t)
+		n.cfg.Dir = single.Dir
+		counts = append(counts, openCountingSplits(t, n))
+	}
+	c.eventually("both nodes log an error", func() bool { return counts[0].Load() > 0 && counts[1].Load() > 0 })
+
+	// Old members name the node that they expect, and retry often.
+	for range 3 {
+		c.nodes[1].cluster.ask(t.Context(), []place{{"n1-old", c.nodes[0].cfg.Cluster.Advertise}})
+	}
+	if a, b := counts[0].Load(), counts[1].Load(); a != 1 || b != 1 {
+		t.Errorf("the nodes logged %d and %d errors, want one each", a, b)
+	}
+}
+
+func TestOneClusterLogsNoSplit(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, 2, 2)
+	first, second := openCountingSplits(t, c.nodes[0]), openCountingSplits(t, c.nodes[1])
+	c.leader().cluster.rediscover()
+	if n := first.Load() + second.Load(); n != 0 {
+		t.Errorf("the nodes logged %d errors", n)
+	}
+}
