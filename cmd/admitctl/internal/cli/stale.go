@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -48,9 +50,7 @@ type staleReader struct {
 
 func (r *staleReader) unary(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	err := invoke(ctx, method, markStale(req), resp, cc, opts...)
-	if err == nil {
-		r.reportAge(resp)
-	}
+	r.report(resp, err)
 	return err
 }
 
@@ -62,18 +62,26 @@ func (r *staleReader) stream(ctx context.Context, desc *grpc.StreamDesc, cc *grp
 	return staleStream{s, r}, nil
 }
 
-func (r *staleReader) reportAge(resp any) {
-	aged, ok := resp.(interface{ GetAge() *durationpb.Duration })
-	if !ok {
+func (r *staleReader) report(resp any, err error) {
+	switch status.Code(err) {
+	case codes.OK:
+		if aged, ok := resp.(interface{ GetAge() *durationpb.Duration }); ok {
+			r.once.Do(func() { r.app.SayAge(aged.GetAge()) })
+		}
+	case codes.NotFound, codes.FailedPrecondition: // these depend on the state, but carry no age
+		r.once.Do(func() {
+			r.app.Say("stale read: the node's state may be out of date; after a restart without a quorum it shows only its last snapshot, and later changes are still on its disk")
+		})
+	}
+}
+
+// SayAge prints the age of a stale read.
+func (a *App) SayAge(age *durationpb.Duration) {
+	if age == nil {
+		a.Say("stale read: the node has not heard from a leader since it started, and shows only its last snapshot")
 		return
 	}
-	r.once.Do(func() {
-		if aged.GetAge() == nil {
-			r.app.Say("stale read: the node has not heard from a leader since it started, and shows only its last snapshot")
-			return
-		}
-		r.app.Say("stale read: last contact with a leader %s ago", Rough(aged.GetAge()))
-	})
+	a.Say("stale read: last contact with a leader %s ago", Rough(age))
 }
 
 func markStale(req any) any {
@@ -94,8 +102,6 @@ func (s staleStream) SendMsg(req any) error { return s.ClientStream.SendMsg(mark
 
 func (s staleStream) RecvMsg(resp any) error {
 	err := s.ClientStream.RecvMsg(resp)
-	if err == nil {
-		s.reader.reportAge(resp)
-	}
+	s.reader.report(resp, err)
 	return err
 }

@@ -26,14 +26,17 @@ func (a *app) clusterBackupCommand() *cobra.Command {
 replaced only by a complete backup with a verified checksum, and only its owner
 can read it. --timeout limits each wait for data, not the whole backup.
 
-Restore it with "admitd restore".`,
+With --stale, a node that restarted without a quorum can back up only its last
+snapshot, if it has one. To keep all its data, stop it and copy its data directory.
+
+Restore a backup with "admitd restore".`,
 		Example: "  admitctl cluster backup admit.backup",
 		Args:    cobra.ExactArgs(1),
 		RunE: a.Does(func(ctx context.Context, _ *cobra.Command, args []string) error {
 			return a.backup(ctx, req, args[0])
 		}),
 	}
-	cmd.Flags().BoolVar(&req.Stale, "stale", false, "back up the contacted node's state, which may be out of date; works without a leader")
+	cmd.Flags().BoolVar(&req.Stale, "stale", false, "back up the contacted node's state, which may be out of date, without asking a leader")
 	return cmd
 }
 
@@ -46,6 +49,11 @@ func (a *app) backup(ctx context.Context, req *admitv1.BackupRequest, path strin
 		return err
 	}
 	defer c.Close()
+	if req.GetStale() {
+		if err := a.checkStale(ctx, c.Status()); err != nil {
+			return err
+		}
+	}
 	var summary *admitv1.BackupSummary
 	err = replaceFile(path, func(w io.Writer) (err error) {
 		summary, err = a.download(ctx, c.Cluster(), req, w)
@@ -61,6 +69,22 @@ func (a *app) backup(ctx context.Context, req *admitv1.BackupRequest, path strin
 		fmt.Fprintf(w, "saved %s: %d bytes, log index %d of %s\n",
 			path, summary.GetSizeBytes(), summary.GetLogIndex(), summary.GetLogTime().AsTime().Format(time.RFC3339))
 	})
+}
+
+// checkStale prints the age of the node's state, and fails if there is none to back up.
+func (a *app) checkStale(ctx context.Context, c admitv1.StatusServiceClient) error {
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
+	health, err := c.QueueHealth(ctx, &admitv1.QueueHealthRequest{Stale: true})
+	if err != nil {
+		return err
+	}
+	a.SayAge(health.GetAge())
+	if health.GetLogIndex() == 0 {
+		return &cli.CodeError{Code: cli.ExitUnreachable, Err: errors.New("the node has no snapshot and cannot apply its log without a quorum, " +
+			`so there is nothing to back up; to keep its data, stop it and copy its data directory, which "admitd recover" can use`)}
+	}
+	return nil
 }
 
 // download copies a backup to w, and fails unless it is complete and matches its checksum.

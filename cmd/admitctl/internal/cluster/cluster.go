@@ -49,7 +49,7 @@ to form a quorum.`,
 		a.clusterUpgradeCommand(),
 		a.clusterBackupCommand(),
 	)
-	return cli.Group(cmd)
+	return redirectOffline(cli.Group(cmd))
 }
 
 func (a *app) clusterStatusCommand() *cobra.Command {
@@ -71,6 +71,7 @@ with 4 if the cluster has no leader.`,
 			}
 			a.Say("%s", featureLevelText(resp))
 			if resp.GetLeaderId() == "" {
+				a.Say(noLeaderHint)
 				return &cli.CodeError{Code: cli.ExitUnreachable, Err: fmt.Errorf("the cluster has no leader, according to %s", resp.GetNodeId())}
 			}
 			return nil
@@ -125,6 +126,9 @@ func (a *app) clusterChange(use, short, long, example, done string,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 			resp, err := change(ctx, c.Cluster(), args[0])
 			if err != nil {
+				if isNoQuorum(err) {
+					a.Say(noLeaderHint)
+				}
 				return err
 			}
 			a.Say("%s %s", args[0], done)

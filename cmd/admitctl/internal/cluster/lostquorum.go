@@ -1,0 +1,33 @@
+package cluster
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+)
+
+const noLeaderHint = `a leader needs a majority of the voters: start the stopped nodes or, if a majority is lost for good, see "admitd recover --help"`
+
+func isNoQuorum(err error) bool {
+	for _, detail := range cli.StatusOf(err).Details() {
+		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.GetReason() == "NO_QUORUM" {
+			return true
+		}
+	}
+	return false
+}
+
+// redirectOffline points to admitd for its commands. The closest spelling here is "remove".
+func redirectOffline(group *cobra.Command) *cobra.Command {
+	unknown := group.RunE
+	group.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 && (args[0] == "recover" || args[0] == "restore") {
+			return &cli.UsageError{Problem: fmt.Sprintf(`unknown command %q; run "admitd %s" on a stopped node`, args[0], args[0])}
+		}
+		return unknown(cmd, args)
+	}
+	return group
+}
