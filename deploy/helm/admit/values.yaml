@@ -48,6 +48,15 @@ serviceMonitor:
   # Existing Secret whose key "token" is Prometheus's bearer token.
   tokenSecret: admit-metrics-token
 
+# A one-off Job for recovery and restore. Set it only with helm template; see docs/kubernetes.md.
+offline:
+  # Arguments of admitd, such as [recover, --dry-run] or [restore].
+  args: []
+  # The ordinal of the pod whose volume it uses.
+  pod: 0
+  # Receives the backup file for a restore.
+  shellImage: busybox:1.37
+
 # Replaces the default, which requires a different machine for each pod.
 affinity: {}
 topologySpreadConstraints: []
