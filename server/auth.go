@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
+
+	"github.com/admitd/admit/internal/auth/access"
 )
 
 // Guard says who calls. Its methods may be called concurrently.
@@ -27,7 +29,12 @@ type Identity struct {
 	Name string
 	// Node says that the caller is another node of the cluster.
 	Node bool
+	// Permissions are what the caller may do. Nil allows everything.
+	Permissions *Permissions
 }
+
+// Permissions are the role and scopes of a credential.
+type Permissions = access.Permissions
 
 // errUnauthenticated says that nobody known is behind a call.
 var errUnauthenticated = errors.New("the caller is not authenticated")

@@ -53,7 +53,8 @@ var layers = []layer{
 	{pkg: "./internal/logging", why: leafWhy},
 	{pkg: "./internal/buildinfo", why: leafWhy},
 	{pkg: "./internal/auth/certs", why: leafWhy},
-	{pkg: "./internal/auth/tokens", why: leafWhy},
+	{pkg: "./internal/auth/access", why: leafWhy},
+	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access"}},
 	{pkg: "./internal/rpc/localaddr", why: leafWhy},
 	{pkg: "./internal/rpc/hangup", why: leafWhy},
 	{pkg: "./internal/rpc/sockopt/...", why: leafWhy},
@@ -110,12 +111,12 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
+		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
 		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},
 		tests: []string{
-			"./internal/node", "./internal/config", "./internal/auth/certs", "./internal/auth/tokens", // to run beside a real node
+			"./internal/node", "./internal/config", "./internal/auth/...", // to run beside a real node
 		},
 		never: []ban{
 			{pkg: "./server/...", why: "it asks nodes, it is none"},
@@ -132,7 +133,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/certs", "./internal/auth/tokens"},
+		may: []string{"./client", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/..."},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 		},

@@ -728,7 +728,12 @@ type ReleaseRequest struct {
 	Bucket string `protobuf:"bytes,5,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// With DONE, for an entry with a cadence: what the work found. Unspecified
 	// means HIT. INVALID_ARGUMENT with any other outcome.
-	Result        Finding `protobuf:"varint,6,opt,name=result,proto3,enum=admit.v1.Finding" json:"result,omitempty"`
+	Result Finding `protobuf:"varint,6,opt,name=result,proto3,enum=admit.v1.Finding" json:"result,omitempty"`
+	// Keep this release from holding up other tenants: THROTTLED pauses no POOL
+	// bucket, and actual_cost charges no POOL bucket more than the estimate. A
+	// throttled entry is delayed instead. The server sets this for a worker
+	// credential without pool feedback. Needs feature level 2.
+	TenantOnly    bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -803,6 +808,13 @@ func (x *ReleaseRequest) GetResult() Finding {
 		return x.Result
 	}
 	return Finding_FINDING_UNSPECIFIED
+}
+
+func (x *ReleaseRequest) GetTenantOnly() bool {
+	if x != nil {
+		return x.TenantOnly
+	}
+	return false
 }
 
 // ReleaseResponse is the result of a Release.
@@ -1554,7 +1566,7 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\vRenewResult\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x128\n" +
 	"\n" +
-	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\"\x88\x02\n" +
+	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\"\xa9\x02\n" +
 	"\x0eReleaseRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12$\n" +
@@ -1563,7 +1575,9 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\vretry_after\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12\x16\n" +
 	"\x06bucket\x18\x05 \x01(\tR\x06bucket\x12)\n" +
-	"\x06result\x18\x06 \x01(\x0e2\x11.admit.v1.FindingR\x06resultB\x0e\n" +
+	"\x06result\x18\x06 \x01(\x0e2\x11.admit.v1.FindingR\x06result\x12\x1f\n" +
+	"\vtenant_only\x18\a \x01(\bR\n" +
+	"tenantOnlyB\x0e\n" +
 	"\f_actual_cost\"\xc8\x01\n" +
 	"\x0fReleaseResponse\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x12.\n" +

@@ -615,6 +615,16 @@ func (m *ReleaseRequest) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.TenantOnly {
+		i--
+		if m.TenantOnly {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x38
+	}
 	if m.Result != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Result))
 		i--
@@ -1547,6 +1557,9 @@ func (m *ReleaseRequest) SizeVT() (n int) {
 	}
 	if m.Result != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Result))
+	}
+	if m.TenantOnly {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3340,6 +3353,26 @@ func (m *ReleaseRequest) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field TenantOnly", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.TenantOnly = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -93,6 +93,12 @@ const (
 	// has: run `admitctl cluster upgrade`. Metadata: `feature`, `required_level`,
 	// `feature_level`.
 	ErrorReason_ERROR_REASON_UPGRADE_REQUIRED ErrorReason = 27
+	// PERMISSION_DENIED. The credential's role or scope does not allow the call.
+	// Nothing was changed. Metadata: `field`, if one is out of scope.
+	ErrorReason_ERROR_REASON_PERMISSION_DENIED ErrorReason = 28
+	// UNAVAILABLE. The credential's role or scope changed while the call was open.
+	// Call again.
+	ErrorReason_ERROR_REASON_PERMISSIONS_CHANGED ErrorReason = 29
 )
 
 // Enum value maps for ErrorReason.
@@ -123,33 +129,37 @@ var (
 		24: "ERROR_REASON_MEMBERSHIP",
 		26: "ERROR_REASON_NOT_SHARED",
 		27: "ERROR_REASON_UPGRADE_REQUIRED",
+		28: "ERROR_REASON_PERMISSION_DENIED",
+		29: "ERROR_REASON_PERMISSIONS_CHANGED",
 	}
 	ErrorReason_value = map[string]int32{
-		"ERROR_REASON_UNSPECIFIED":        0,
-		"ERROR_REASON_INVALID_FIELD":      1,
-		"ERROR_REASON_UNKNOWN_CATEGORY":   2,
-		"ERROR_REASON_POLICY_INVALID":     3,
-		"ERROR_REASON_POOL_NOT_FOUND":     4,
-		"ERROR_REASON_ENTRY_NOT_FOUND":    5,
-		"ERROR_REASON_TARGET_NOT_FOUND":   6,
-		"ERROR_REASON_REVISION_CONFLICT":  7,
-		"ERROR_REASON_REQUEST_MISMATCH":   8,
-		"ERROR_REASON_IN_USE":             9,
-		"ERROR_REASON_UNKNOWN_TENANT":     20,
-		"ERROR_REASON_LIMIT_REACHED":      21,
-		"ERROR_REASON_NOT_LEADER":         10,
-		"ERROR_REASON_NO_QUORUM":          11,
-		"ERROR_REASON_OUTCOME_UNKNOWN":    12,
-		"ERROR_REASON_OVERLOADED":         13,
-		"ERROR_REASON_SHUTTING_DOWN":      14,
-		"ERROR_REASON_INTERNAL":           15,
-		"ERROR_REASON_STALE_REQUEST":      16,
-		"ERROR_REASON_UNAUTHENTICATED":    22,
-		"ERROR_REASON_MEMBER_NOT_FOUND":   23,
-		"ERROR_REASON_REVISION_NOT_FOUND": 25,
-		"ERROR_REASON_MEMBERSHIP":         24,
-		"ERROR_REASON_NOT_SHARED":         26,
-		"ERROR_REASON_UPGRADE_REQUIRED":   27,
+		"ERROR_REASON_UNSPECIFIED":         0,
+		"ERROR_REASON_INVALID_FIELD":       1,
+		"ERROR_REASON_UNKNOWN_CATEGORY":    2,
+		"ERROR_REASON_POLICY_INVALID":      3,
+		"ERROR_REASON_POOL_NOT_FOUND":      4,
+		"ERROR_REASON_ENTRY_NOT_FOUND":     5,
+		"ERROR_REASON_TARGET_NOT_FOUND":    6,
+		"ERROR_REASON_REVISION_CONFLICT":   7,
+		"ERROR_REASON_REQUEST_MISMATCH":    8,
+		"ERROR_REASON_IN_USE":              9,
+		"ERROR_REASON_UNKNOWN_TENANT":      20,
+		"ERROR_REASON_LIMIT_REACHED":       21,
+		"ERROR_REASON_NOT_LEADER":          10,
+		"ERROR_REASON_NO_QUORUM":           11,
+		"ERROR_REASON_OUTCOME_UNKNOWN":     12,
+		"ERROR_REASON_OVERLOADED":          13,
+		"ERROR_REASON_SHUTTING_DOWN":       14,
+		"ERROR_REASON_INTERNAL":            15,
+		"ERROR_REASON_STALE_REQUEST":       16,
+		"ERROR_REASON_UNAUTHENTICATED":     22,
+		"ERROR_REASON_MEMBER_NOT_FOUND":    23,
+		"ERROR_REASON_REVISION_NOT_FOUND":  25,
+		"ERROR_REASON_MEMBERSHIP":          24,
+		"ERROR_REASON_NOT_SHARED":          26,
+		"ERROR_REASON_UPGRADE_REQUIRED":    27,
+		"ERROR_REASON_PERMISSION_DENIED":   28,
+		"ERROR_REASON_PERMISSIONS_CHANGED": 29,
 	}
 )
 
@@ -184,7 +194,7 @@ var File_admit_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xb0\x06\n" +
+	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xfa\x06\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aERROR_REASON_INVALID_FIELD\x10\x01\x12!\n" +
@@ -211,7 +221,9 @@ const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\x1fERROR_REASON_REVISION_NOT_FOUND\x10\x19\x12\x1b\n" +
 	"\x17ERROR_REASON_MEMBERSHIP\x10\x18\x12\x1b\n" +
 	"\x17ERROR_REASON_NOT_SHARED\x10\x1a\x12!\n" +
-	"\x1dERROR_REASON_UPGRADE_REQUIRED\x10\x1bB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x1dERROR_REASON_UPGRADE_REQUIRED\x10\x1b\x12\"\n" +
+	"\x1eERROR_REASON_PERMISSION_DENIED\x10\x1c\x12$\n" +
+	" ERROR_REASON_PERMISSIONS_CHANGED\x10\x1dB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_error_reason_proto_rawDescOnce sync.Once

@@ -805,7 +805,10 @@ type PolicyRevision struct {
 	AppliedAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=applied_at,json=appliedAt,proto3" json:"applied_at,omitempty"`
 	// Pools added, removed or changed since the previous revision. For the oldest
 	// retained revision, all its pools.
-	ChangedPools  []string `protobuf:"bytes,3,rep,name=changed_pools,json=changedPools,proto3" json:"changed_pools,omitempty"`
+	ChangedPools []string `protobuf:"bytes,3,rep,name=changed_pools,json=changedPools,proto3" json:"changed_pools,omitempty"`
+	// The name of the credential that applied it. Empty without authentication,
+	// and at feature level 1.
+	AppliedBy     string `protobuf:"bytes,4,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -859,6 +862,13 @@ func (x *PolicyRevision) GetChangedPools() []string {
 		return x.ChangedPools
 	}
 	return nil
+}
+
+func (x *PolicyRevision) GetAppliedBy() string {
+	if x != nil {
+		return x.AppliedBy
+	}
+	return ""
 }
 
 // PauseRequest selects the target to pause.
@@ -1321,12 +1331,14 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x15ListRevisionsResponse\x126\n" +
 	"\trevisions\x18\x01 \x03(\v2\x18.admit.v1.PolicyRevisionR\trevisions\x12+\n" +
 	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12\x1b\n" +
-	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\"\x8c\x01\n" +
+	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\"\xab\x01\n" +
 	"\x0ePolicyRevision\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x129\n" +
 	"\n" +
 	"applied_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\tappliedAt\x12#\n" +
-	"\rchanged_pools\x18\x03 \x03(\tR\fchangedPools\"\xa5\x01\n" +
+	"\rchanged_pools\x18\x03 \x03(\tR\fchangedPools\x12\x1d\n" +
+	"\n" +
+	"applied_by\x18\x04 \x01(\tR\tappliedBy\"\xa5\x01\n" +
 	"\fPauseRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x18\n" +
 	"\x06tenant\x18\x02 \x01(\tH\x00R\x06tenant\x12\x14\n" +

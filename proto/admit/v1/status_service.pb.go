@@ -1114,7 +1114,9 @@ type WatchSheddingRequest struct {
 	HeldRows *int32 `protobuf:"varint,3,opt,name=held_rows,json=heldRows,proto3,oneof" json:"held_rows,omitempty"`
 	// Read local state without contacting the leader. Works without a leader;
 	// `age` in the response reports the staleness.
-	Stale         bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Return only this tenant's held rows. Empty means all.
+	Tenant        string `protobuf:"bytes,5,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1175,6 +1177,13 @@ func (x *WatchSheddingRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *WatchSheddingRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
 }
 
 // WatchSheddingResponse is the current shedding status.
@@ -1246,7 +1255,9 @@ type TopShedRequest struct {
 	Reason Reason `protobuf:"varint,4,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
 	// Read local state without contacting the leader. Works without a leader;
 	// `age` in the response reports the staleness.
-	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Filter by tenant. Empty means all.
+	Tenant        string `protobuf:"bytes,6,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1314,6 +1325,13 @@ func (x *TopShedRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *TopShedRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
 }
 
 // TopShedResponse lists the tenants with the most held demand.
@@ -2312,23 +2330,25 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\x05stale\x18\x05 \x01(\bR\x05stale\"r\n" +
 	"\x13GetSheddingResponse\x12.\n" +
 	"\bshedding\x18\x01 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12+\n" +
-	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xa7\x01\n" +
+	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xbf\x01\n" +
 	"\x14WatchSheddingRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x125\n" +
 	"\binterval\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\binterval\x12 \n" +
 	"\theld_rows\x18\x03 \x01(\x05H\x00R\bheldRows\x88\x01\x01\x12\x14\n" +
-	"\x05stale\x18\x04 \x01(\bR\x05staleB\f\n" +
+	"\x05stale\x18\x04 \x01(\bR\x05stale\x12\x16\n" +
+	"\x06tenant\x18\x05 \x01(\tR\x06tenantB\f\n" +
 	"\n" +
 	"_held_rows\"t\n" +
 	"\x15WatchSheddingResponse\x12.\n" +
 	"\bshedding\x18\x01 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12+\n" +
-	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x86\x01\n" +
+	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x9e\x01\n" +
 	"\x0eTopShedRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x05R\x01n\x12\x12\n" +
 	"\x04lane\x18\x03 \x01(\tR\x04lane\x12(\n" +
 	"\x06reason\x18\x04 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x14\n" +
-	"\x05stale\x18\x05 \x01(\bR\x05stale\"\xc8\x01\n" +
+	"\x05stale\x18\x05 \x01(\bR\x05stale\x12\x16\n" +
+	"\x06tenant\x18\x06 \x01(\tR\x06tenant\"\xc8\x01\n" +
 	"\x0fTopShedResponse\x12-\n" +
 	"\atenants\x18\x01 \x03(\v2\x13.admit.v1.TopTenantR\atenants\x12<\n" +
 	"\fcluster_time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +

@@ -120,20 +120,22 @@ class RenewResult(_message.Message):
     def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result")
+    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     ACTUAL_COST_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_FIELD_NUMBER: _ClassVar[int]
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     RESULT_FIELD_NUMBER: _ClassVar[int]
+    TENANT_ONLY_FIELD_NUMBER: _ClassVar[int]
     token: str
     outcome: _permit_pb2.Outcome
     actual_cost: int
     retry_after: _duration_pb2.Duration
     bucket: str
     result: _permit_pb2.Finding
-    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ...) -> None: ...
+    tenant_only: bool
+    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ("result", "shedding", "decided", "bucket_ignored")

@@ -1,0 +1,79 @@
+// Package access defines the roles and scopes of a credential.
+package access
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Role selects the RPCs that a credential may call.
+type Role string
+
+// The roles. docs/security.md lists the RPCs of each.
+const (
+	Worker     Role = "worker"
+	Dispatcher Role = "dispatcher"
+	Reader     Role = "reader"
+	Metrics    Role = "metrics"
+	Admin      Role = "admin"
+)
+
+// Roles returns all roles.
+func Roles() []Role { return []Role{Worker, Dispatcher, Reader, Metrics, Admin} }
+
+// Scope is a list of allowed names. An empty one allows every name.
+type Scope []string
+
+// Allows reports whether name is in scope.
+func (s Scope) Allows(name string) bool { return len(s) == 0 || slices.Contains(s, name) }
+
+// Permissions are what a credential may do. Nil means an administrator, which is what a
+// credential without a role is.
+type Permissions struct {
+	Role                       Role
+	Pools, Tenants, Categories Scope
+	// PoolFeedback lets a worker's releases pause and drain POOL buckets.
+	PoolFeedback bool
+}
+
+// Validate rejects scopes that the role cannot enforce or does not use.
+func (p *Permissions) Validate() error {
+	switch {
+	case !slices.Contains(Roles(), p.Role):
+		return fmt.Errorf("unknown role %q: use worker, dispatcher, reader, metrics or admin", p.Role)
+	case p.Role == Worker && len(p.Tenants) == 0:
+		return errors.New("role worker needs a tenant: name one, or use role dispatcher to serve all tenants")
+	case p.Role == Dispatcher && len(p.Tenants) > 0:
+		return errors.New("role dispatcher serves all tenants: remove the tenant, or use role worker")
+	case p.Role == Reader && len(p.Categories) > 0:
+		return errors.New("role reader can be limited by pool and tenant only: remove the category")
+	case (p.Role == Metrics || p.Role == Admin) && p.Scoped():
+		return fmt.Errorf("role %s has no scope: remove the pool, tenant and category", p.Role)
+	case p.PoolFeedback && p.Role != Worker:
+		return fmt.Errorf("pool feedback applies to role worker only: remove it from role %s", p.Role)
+	}
+	return nil
+}
+
+// IsAdmin reports whether everything is allowed.
+func (p *Permissions) IsAdmin() bool { return p == nil || p.Role == Admin }
+
+// Scoped reports whether any pool, tenant or category is out of scope.
+func (p *Permissions) Scoped() bool {
+	return p != nil && len(p.Pools)+len(p.Tenants)+len(p.Categories) > 0
+}
+
+// MayScrape reports whether the caller may read /metrics, which covers all pools.
+func (p *Permissions) MayScrape() bool {
+	return p.IsAdmin() || p.Role == Metrics || p.Role == Reader && !p.Scoped()
+}
+
+// Equal reports whether both allow the same.
+func (p *Permissions) Equal(o *Permissions) bool {
+	if p.IsAdmin() || o.IsAdmin() {
+		return p.IsAdmin() == o.IsAdmin()
+	}
+	return p.Role == o.Role && p.PoolFeedback == o.PoolFeedback &&
+		slices.Equal(p.Pools, o.Pools) && slices.Equal(p.Tenants, o.Tenants) && slices.Equal(p.Categories, o.Categories)
+}
