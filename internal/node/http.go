@@ -20,7 +20,7 @@ import (
 // serveHTTP serves what operators and supervisors look at:
 //
 //   - /metrics for Prometheus, and nobody else where callers have to be known,
-//   - /debug/pprof for the same callers, where it is wanted,
+//   - /debug/pprof for administrators, where it is wanted,
 //   - /healthz: the process answers,
 //   - /readyz: the node decides, or has the leader decide; 503 before that and once
 //     it drains,
@@ -28,12 +28,12 @@ import (
 //   - /api/, the JSON API, with the same authentication as gRPC.
 func (n *Node) serveHTTP(context.Context) error {
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", n.guarded(promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{
+	mux.Handle("GET /metrics", n.guarded((*server.Permissions).MayScrape, "metrics, admin or an unscoped reader", promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{
 		ErrorLog:      slog.NewLogLogger(n.log.Handler(), slog.LevelError),
 		ErrorHandling: promhttp.ContinueOnError,
 	})))
 	if n.cfg.Profiles {
-		mux.Handle("GET /debug/pprof/", n.guarded(profiles()))
+		mux.Handle("GET /debug/pprof/", n.guarded((*server.Permissions).IsAdmin, "admin", profiles()))
 	}
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", n.readyz)
@@ -96,18 +96,22 @@ func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
 	api.ServeHTTP(w, r)
 }
 
-// guarded lets only callers through who are known.
-func (n *Node) guarded(next http.Handler) http.Handler {
+// guarded lets only known callers through whose permissions are allowed; roles names those.
+func (n *Node) guarded(allowed func(*server.Permissions) bool, roles string, next http.Handler) http.Handler {
 	if n.security.watchers == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, ok := n.security.watchers.Identify(r.TLS, server.BearerToken(r.Header.Get("Authorization"))); !ok {
+		caller, ok := n.security.watchers.Identify(r.TLS, server.BearerToken(r.Header.Get("Authorization")))
+		switch {
+		case !ok:
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			say(w, http.StatusUnauthorized, "a valid bearer token or client certificate is required")
-			return
+		case !allowed(caller.Permissions):
+			say(w, http.StatusForbidden, "permission denied: use a credential with role "+roles)
+		default:
+			next.ServeHTTP(w, r)
 		}
-		next.ServeHTTP(w, r)
 	})
 }
 

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"slices"
 	"time"
 
@@ -17,6 +19,7 @@ const reloadInterval = 5 * time.Second
 // followFiles reads the files of certificates and tokens anew whenever they are others,
 // until the node stops. New connections and calls go by what they say then.
 func (n *Node) followFiles(context.Context) error {
+	n.warnAboutCredentials()
 	n.watch("certificates", func() error {
 		ticker := time.NewTicker(reloadInterval)
 		defer ticker.Stop()
@@ -52,6 +55,12 @@ func (n *Node) Reload() {
 func (n *Node) reloadLocked() {
 	// What changes after this look is found by the next one.
 	n.security.seen = securityFiles(n.cfg)
+	before := n.security.tokens.Load()
+	defer func() {
+		if !reflect.DeepEqual(before, n.security.tokens.Load()) {
+			n.warnAboutCredentials()
+		}
+	}()
 	if err := n.security.reload(); err != nil {
 		n.log.Error("reloading certificates or tokens failed; keeping the previous ones", "error", err)
 		return
@@ -60,9 +69,12 @@ func (n *Node) reloadLocked() {
 	n.log.Info("read certificates and tokens anew")
 }
 
-// reload takes what the files say from now on, if all of it is good. A member stays who
-// it is: its id has the name in its certificate.
-func (s *security) reload() error {
+// reload takes the certificates and the tokens, each if they are good.
+func (s *security) reload() error { return errors.Join(s.reloadCertificates(), s.loadTokens()) }
+
+// reloadCertificates takes what the files say from now on, if all of it is good. A member
+// stays who it is: its id has the name in its certificate.
+func (s *security) reloadCertificates() error {
 	next, err := loadProtection(s.cfg)
 	if err != nil {
 		return err

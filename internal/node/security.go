@@ -22,6 +22,9 @@ import (
 type security struct {
 	cfg config.Config
 	now atomic.Pointer[protection]
+	// tokens holds nil without a tokens file. It is apart from now, so that a broken
+	// certificate cannot hold up a revocation.
+	tokens atomic.Pointer[tokens.Set]
 	// seen are the files as they were before they were read last.
 	seen []os.FileInfo
 	// guard says who calls the API, and watchers who calls the HTTP side, which
@@ -29,14 +32,12 @@ type security struct {
 	guard, watchers server.Guard
 }
 
-// protection is what the files say. It does not change.
+// protection is what the certificate files say. It does not change.
 type protection struct {
 	// peers is how members of the cluster talk; nil for a node that is alone.
 	peers *tls.Config
 	// callers is how others reach the API and the HTTP side; nil is plain text.
 	callers *tls.Config
-	// tokens are those of callers; nil where there are none.
-	tokens *tokens.Set
 }
 
 // loadSecurity reads the files that cfg names, and returns all that is wrong with
@@ -44,7 +45,7 @@ type protection struct {
 func loadSecurity(cfg config.Config) (*security, error) {
 	s := &security{cfg: cfg, seen: securityFiles(cfg)}
 	first, err := loadProtection(cfg)
-	if err != nil {
+	if err := errors.Join(err, s.loadTokens()); err != nil {
 		return nil, err
 	}
 	s.now.Store(first)
@@ -79,11 +80,20 @@ func loadProtection(cfg config.Config) (*protection, error) {
 		note("tls_cert", err)
 		p.callers = callerTLS(own, authorities)
 	}
-	if cfg.TokensFile != "" {
-		p.tokens, err = tokens.Load(cfg.TokensFile)
-		note("tokens_file", err)
-	}
 	return p, errors.Join(wrong...)
+}
+
+// loadTokens switches to the contents of the tokens file, unless they are invalid.
+func (s *security) loadTokens() error {
+	if s.cfg.TokensFile == "" {
+		return nil
+	}
+	set, err := tokens.Load(s.cfg.TokensFile)
+	if err != nil {
+		return fmt.Errorf("tokens_file: %w", err)
+	}
+	s.tokens.Store(set)
+	return nil
 }
 
 // callerTLS is for callers: a certificate of theirs is looked at if they show one.
@@ -144,37 +154,4 @@ func (s *security) nodeCredentials() credentials.TransportCredentials {
 	}
 	cfg.VerifyConnection = func(other tls.ConnectionState) error { return s.peerTLS().VerifyConnection(other) }
 	return credentials.NewTLS(cfg)
-}
-
-// guard knows callers by their token or their certificate.
-type guard struct {
-	security *security
-	// members says that other nodes call here, with the handshake of grpcTLS.
-	members bool
-}
-
-// Identify returns who is behind a connection. A token that is sent is what counts:
-// one that is unknown is not made good by a certificate.
-func (g *guard) Identify(conn *tls.ConnectionState, token string) (server.Identity, bool) {
-	known := g.security.now.Load().tokens
-	switch {
-	case g.members && conn != nil && conn.ServerName == certs.NodeServerName:
-		// The handshake was that of members: see grpcTLS.
-		name, ok := certs.NodeName(conn.PeerCertificates[0])
-		return server.Identity{Name: name, Node: true}, ok
-	case known != nil && token != "":
-		name, ok := known.Holder(token)
-		return server.Identity{Name: name}, ok
-	case g.security.cfg.TLSClientCA != "" && conn != nil && len(conn.VerifiedChains) > 0:
-		return server.Identity{Name: holder(conn.PeerCertificates[0])}, true
-	}
-	return server.Identity{}, false
-}
-
-// holder is the name of a certificate's holder.
-func holder(cert *x509.Certificate) string {
-	if name, ok := certs.ClientName(cert); ok {
-		return name
-	}
-	return cert.Subject.CommonName
 }

@@ -246,7 +246,7 @@ func TestNobodyIsAMemberOnTheHTTPSide(t *testing.T) {
 		{"ci", "", http.StatusOK},
 	} {
 		n := &Node{security: one}
-		side := httptest.NewUnstartedServer(n.guarded(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "seen") })))
+		side := httptest.NewUnstartedServer(n.guarded((*server.Permissions).IsAdmin, "admin", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "seen") })))
 		side.Listener = tls.NewListener(side.Listener, one.httpTLS())
 		side.Start()
 		defer side.Close()
@@ -321,11 +321,11 @@ func TestCheckReadsTheFiles(t *testing.T) {
 	cfg := testConfig(t)
 	k.protect(&cfg)
 	cfg.PeerAddr, cfg.PeerCA, cfg.PeerCert, cfg.PeerKey = "127.0.0.1", k.file("ca.crt"), k.file("ci.crt"), k.file("ci.key")
-	if err := os.Truncate(k.file("tokens"), 0); err != nil {
+	if err := os.Truncate(k.file("tokens"), 3); err != nil {
 		t.Fatal(err)
 	}
 	err := Check(cfg)
-	for _, want := range []string{"peer_cert: ", "is not a node certificate", "tokens_file: ", "has 0 tokens"} {
+	for _, want := range []string{"peer_cert: ", "is not a node certificate", "tokens_file: ", ":1: expected a name"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is missing in %v", want, err)
 		}

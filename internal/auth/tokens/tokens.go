@@ -1,42 +1,26 @@
-// Package tokens knows the bearer tokens with which callers prove who they are.
+// Package tokens reads and edits the tokens file, which lists the bearer tokens of callers
+// and the roles of tokens and client certificates.
 //
-// A file holds who has a token and the token's SHA-256, never the token itself,
-// so that who reads the file can't call. A token is 256 random bits, and so needs
-// no slow hash.
+// The file holds each token's SHA-256, never the token. A token is 256 random bits, so it
+// needs no slow hash.
 package tokens
 
 import (
-	"bufio"
-	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/base64"
 	"encoding/hex"
-	"fmt"
-	"os"
-	"regexp"
-	"strings"
+	"time"
+
+	"github.com/admitd/admit/internal/auth/access"
 )
 
 const (
 	// prefix lets people and scanners see what a token is for.
 	prefix = "admit_"
-	// hashPrefix says how what follows was made.
-	hashPrefix = "sha256:"
-	// maxTokens bounds what each call is compared with.
-	maxTokens = 1000
+	// AnyCertificate names the entry for all certificates that have none of their own.
+	AnyCertificate = "*"
 )
-
-var validName = regexp.MustCompile(`^[A-Za-z0-9._@/-]{1,128}$`)
-
-// CheckName says what is wrong with a name in a file, if anything.
-func CheckName(name string) error {
-	if !validName.MatchString(name) {
-		return fmt.Errorf("invalid name %q: use up to 128 letters, digits and ._@/-", name)
-	}
-	return nil
-}
 
 // New makes up a token.
 func New() string {
@@ -45,75 +29,84 @@ func New() string {
 	return prefix + base64.RawURLEncoding.EncodeToString(b[:])
 }
 
-// Line is the line of a file that gives a token to name.
+// Hash is what the file stores of a token.
+func Hash(token string) [sha256.Size]byte {
+	var buf [128]byte // keeps tokens of a usual length off the heap
+	return sha256.Sum256(append(buf[:0], token...))
+}
+
+// Line is the line of a file that gives name a token without a role.
 func Line(name, token string) string {
-	sum := sha256.Sum256([]byte(token))
-	return name + " " + hashPrefix + hex.EncodeToString(sum[:]) + "\n"
+	e := Entry{Name: name, Hash: Hash(token)}
+	return e.String() + "\n"
 }
 
-// Set is the tokens of one file.
-type Set struct{ entries []entry }
+// Entry is one credential: a token or the name of a client certificate.
+type Entry struct {
+	Name string
+	// Hash is the token's hash. It is zero for a certificate.
+	Hash        [sha256.Size]byte
+	Certificate bool
+	// Revoked refuses a certificate. Revoked tokens have no entry.
+	Revoked bool
+	// Permissions is nil without a role, which means an administrator.
+	Permissions *access.Permissions
+	// Expires is zero if the entry never expires.
+	Expires time.Time
 
-type entry struct {
-	name string
-	sum  [sha256.Size]byte
+	// line is the entry's line number in its file.
+	line int
 }
 
-// Load reads a file: a line for each token, its holder's name and `sha256:` with
-// the hash in hex. Lines that are empty or begin with # say nothing. A holder may
-// have several tokens, so that one can replace another.
-func Load(file string) (*Set, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("read the tokens: %w", err)
+// ID tells apart the tokens of one name. It is empty for a certificate.
+func (e *Entry) ID() string {
+	if e.Certificate {
+		return ""
 	}
-	s := &Set{}
-	lines := bufio.NewScanner(bytes.NewReader(data))
-	for n := 1; lines.Scan(); n++ {
-		line := strings.TrimSpace(lines.Text())
-		if line == "" || line[0] == '#' {
-			continue
+	return hex.EncodeToString(e.Hash[:6])
+}
+
+// Active reports whether the credential is neither revoked nor expired.
+func (e *Entry) Active(now time.Time) bool {
+	return !e.Revoked && (e.Expires.IsZero() || now.Before(e.Expires))
+}
+
+// Set is the entries of one file. It is immutable, and callers must not change its entries.
+type Set struct {
+	entries      []*Entry
+	tokens       map[[sha256.Size]byte]*Entry
+	certificates map[string]*Entry
+}
+
+// Entries returns all entries in file order.
+func (s *Set) Entries() []*Entry { return s.entries }
+
+// Token returns a token's entry, or nil. The lookup's timing depends on the hash only, which
+// does not help to guess a token.
+func (s *Set) Token(token string) *Entry { return s.tokens[Hash(token)] }
+
+// Certificate returns the entry for a certificate with these names, or nil if it is unlisted
+// and there is no default. The first listed name wins, unless another is revoked.
+func (s *Set) Certificate(names ...string) *Entry {
+	var found *Entry
+	for _, name := range names {
+		if e := s.certificates[name]; e != nil && (found == nil || e.Revoked) {
+			found = e
 		}
-		e, err := parse(line)
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", file, n, err)
-		}
-		s.entries = append(s.entries, e)
 	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+	if found == nil {
+		return s.certificates[AnyCertificate]
 	}
-	if n := len(s.entries); n == 0 || n > maxTokens {
-		return nil, fmt.Errorf("%s has %d tokens, must have 1 to %d", file, n, maxTokens)
-	}
-	return s, nil
+	return found
 }
 
-func parse(line string) (e entry, err error) {
-	fields := strings.Fields(line)
-	if len(fields) != 2 {
-		return e, fmt.Errorf("expected a name and %sHASH", hashPrefix)
-	}
-	if err := CheckName(fields[0]); err != nil {
-		return e, err
-	}
-	text, ok := strings.CutPrefix(fields[1], hashPrefix)
-	sum, err := hex.DecodeString(text)
-	if !ok || err != nil || len(sum) != len(e.sum) {
-		// What stands there may be a token, so it is not repeated.
-		return e, fmt.Errorf("the second field must be %s followed by %d hex digits", hashPrefix, 2*len(e.sum))
-	}
-	return entry{fields[0], [sha256.Size]byte(sum)}, nil
-}
-
-// Holder returns who has a token. How long it takes tells nothing of the tokens
-// that there are.
-func (s *Set) Holder(token string) (name string, ok bool) {
-	sum := sha256.Sum256([]byte(token))
+// WithoutRole returns the names of the active entries that are administrators by omission.
+func (s *Set) WithoutRole(now time.Time) []string {
+	var names []string
 	for _, e := range s.entries {
-		if subtle.ConstantTimeCompare(sum[:], e.sum[:]) == 1 {
-			name, ok = e.name, true
+		if e.Permissions == nil && e.Active(now) {
+			names = append(names, e.Name)
 		}
 	}
-	return name, ok
+	return names
 }

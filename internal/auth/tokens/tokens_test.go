@@ -3,8 +3,12 @@ package tokens
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/admitd/admit/internal/auth/access"
 )
 
 func load(t *testing.T, text string) (*Set, error) {
@@ -26,8 +30,8 @@ func TestHoldersAreKnownByTheirTokens(t *testing.T) {
 		ci: "ci", next: "ci", other: "team/mail",
 		New(): "", "": "", ci + "x": "", ci[:len(ci)-1]: "", strings.ToUpper(ci): "",
 	} {
-		if name, ok := s.Holder(token); name != want || ok != (want != "") {
-			t.Errorf("%q: got %q, %t, want %q", token, name, ok, want)
+		if e := s.Token(token); (e != nil) != (want != "") || e != nil && (e.Name != want || e.Permissions != nil) {
+			t.Errorf("%q: got %v, want %q", token, e, want)
 		}
 	}
 }
@@ -46,7 +50,7 @@ func TestTheFileDoesNotGiveTokensAway(t *testing.T) {
 	}
 	_, hash, _ := strings.Cut(strings.TrimSpace(line), " ")
 	for _, guess := range []string{hash, strings.TrimPrefix(hash, hashPrefix)} {
-		if _, ok := s.Holder(guess); ok {
+		if s.Token(guess) != nil {
 			t.Errorf("%q is a token", guess)
 		}
 	}
@@ -54,15 +58,42 @@ func TestTheFileDoesNotGiveTokensAway(t *testing.T) {
 
 func TestFilesThatAreRefused(t *testing.T) {
 	secret := New()
+	hash := strings.TrimSpace(Line("", "x"))
+	ci := "ci " + hash + " "
 	for text, want := range map[string]string{
-		"":                     "has 0 tokens",
-		"# none\n":             "has 0 tokens",
-		"ci\n":                 ":1: expected a name and sha256:HASH",
-		"ci " + secret + "\n":  ":1: the second field must be sha256:",
-		"\nci sha256:12\n":     ":2: the second field must be sha256:",
-		"c!i " + Line("", "x"): `invalid name "c!i"`,
-		"ci sha256:12 x\n":     "expected a name",
-		strings.Repeat(Line("a", "b"), maxTokens+1): "has 1001 tokens",
+		"ci\n":                              ":1: expected a name and sha256:HASH",
+		secret:                              ":1: expected a name and sha256:HASH",
+		"ci " + secret + "\n":               ":1: the second field must be sha256:",
+		"\nci sha256:12\n":                  ":2: the second field must be sha256:",
+		"c!i " + hash:                       `invalid name "c!i"`,
+		"* " + hash:                         `invalid name "*"`,
+		secret + "! " + hash:                "invalid name (not shown",
+		ci + "x":                            `expected KEY=VALUE, got "x"`,
+		ci + secret:                         "expected KEY=VALUE, got (not shown",
+		ci + secret + "=x":                  "unknown key (not shown",
+		ci + "role=" + secret:               "unknown role (not shown",
+		ci + "role=":                        `unknown role ""`,
+		ci + "role=reader role=admin":       "role is given twice",
+		ci + "role=reader tenants=a":        `unknown key "tenants"`,
+		ci + "role=reader tenant=":          `invalid tenant ""`,
+		ci + `role=reader tenant="a`:        "invalid quoting",
+		ci + `role=reader tenant="a"pool=b`: "invalid quoting",
+		ci + "role=reader tenant=a,b":       "repeat the option",
+		ci + "role=worker":                  "role worker needs a tenant",
+		ci + "tenant=a":                     "needs a role",
+		ci + "pool_feedback=false":          "needs a role",
+		ci + "role=worker tenant=a pool_feedback=yes":              `invalid pool_feedback "yes"`,
+		ci + "expires=90d":                                         `invalid expires "90d"`,
+		ci + "expires=0001-01-01T00:00:00Z":                        "invalid expires",
+		ci + "revoked":                                             "delete the line",
+		ci + "\n" + ci + "role=reader":                             ":2: this token is also on line 1",
+		"a cert revoked\na cert role=admin":                        ":2: this certificate name is also on line 1",
+		"a cert revoked role=admin":                                `expected KEY=VALUE, got "revoked"`,
+		"# comment\r" + ci:                                         "carriage return",
+		"\xff\xfec\x00":                                            "UTF-16",
+		ci + "role=reader" + strings.Repeat(" pool=p", maxScope+1): "the limit is 256",
+		strings.Repeat(ci+"\n", maxEntries+1):                      ":10001: more than 10000 entries",
+		strings.Repeat("#", maxFileBytes+1):                        "larger than the limit",
 	} {
 		_, err := load(t, text)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -74,5 +105,42 @@ func TestFilesThatAreRefused(t *testing.T) {
 	}
 	if _, err := Load(filepath.Join(t.TempDir(), "none")); err == nil {
 		t.Error("a file that is not there was read")
+	}
+}
+
+func TestOptionsAreRead(t *testing.T) {
+	token := New()
+	s, err := load(t, byteOrderMark+strings.TrimSpace(Line("ci", token))+
+		"\trole=worker pool=email tenant=acme tenant=\"a=b@c\" category=otp pool_feedback=true expires=2030-01-01T01:00:00+01:00\r\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	e := s.Token(token)
+	want := &access.Permissions{
+		Role: access.Worker, Pools: access.Scope{"email"}, Tenants: access.Scope{"acme", "a=b@c"}, Categories: access.Scope{"otp"}, PoolFeedback: true,
+	}
+	if e == nil || e.Name != "ci" || !reflect.DeepEqual(e.Permissions, want) {
+		t.Fatalf("got %v", e)
+	}
+	if end := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC); !e.Active(end.Add(-1)) || e.Active(end) {
+		t.Errorf("it expires at %v, want %v", e.Expires, end)
+	}
+	if n := testing.AllocsPerRun(10, func() { s.Token(token) }); n != 0 {
+		t.Errorf("a lookup allocates %v times", n)
+	}
+}
+
+func TestReadToken(t *testing.T) {
+	for text, want := range map[string]string{
+		"admit_x": "admit_x", byteOrderMark + "admit_x\r\n": "admit_x", "\n admit_x \n\n": "admit_x",
+		"": "", byteOrderMark: "", "a b": "", "a\nb": "", "a\x00": "", "\xff\xfea\x00": "", strings.Repeat("a", maxTokenFileBytes+1): "",
+	} {
+		file := filepath.Join(t.TempDir(), "token")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := ReadToken(file); got != want || (err == nil) != (want != "") {
+			t.Errorf("%.20q: got %q, %v, want %q", text, got, err, want)
+		}
 	}
 }

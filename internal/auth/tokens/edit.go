@@ -1,0 +1,67 @@
+package tokens
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Add returns the text of a tokens file with e appended; file is its name in errors.
+func Add(file, text string, e *Entry) (string, error) {
+	s, err := Parse(file, text)
+	if err != nil {
+		return "", err
+	}
+	if listed := s.certificates[e.Name]; e.Certificate && listed != nil {
+		return "", fmt.Errorf("%s:%d: this certificate name is already listed: edit or delete that line", file, listed.line)
+	}
+	if err := e.Validate(); err != nil {
+		return "", err
+	}
+	end := lineEnding(text)
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += end
+	}
+	text += e.String() + end
+	if _, err := Parse(file, text); err != nil { // the file may be full
+		return "", err
+	}
+	return text, nil
+}
+
+// Revoke returns the text of a tokens file with the matching entries revoked, and those
+// entries. A token's line is deleted. A certificate's line is marked instead, because an
+// unlisted certificate gets the default role.
+func Revoke(file, text string, match func(*Entry) bool) (string, []*Entry, error) {
+	s, err := Parse(file, text)
+	if err != nil {
+		return "", nil, err
+	}
+	for _, e := range s.entries {
+		// The same token may also be listed under another name.
+		if !e.Certificate && match(e) {
+			delete(s.tokens, e.Hash)
+		}
+	}
+	lines, end := slices.Collect(strings.Lines(text)), lineEnding(text)
+	var revoked []*Entry
+	for _, e := range s.entries {
+		switch {
+		case e.Certificate && match(e):
+			lines[e.line-1] = (&Entry{Name: e.Name, Certificate: true, Revoked: true}).String() + end
+		case !e.Certificate && s.tokens[e.Hash] == nil:
+			lines[e.line-1] = ""
+		default:
+			continue
+		}
+		revoked = append(revoked, e)
+	}
+	return strings.Join(lines, ""), revoked, nil
+}
+
+func lineEnding(text string) string {
+	if strings.Contains(text, "\r\n") {
+		return "\r\n"
+	}
+	return "\n"
+}

@@ -1,0 +1,91 @@
+package node
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/internal/auth/certs"
+	"github.com/admitd/admit/internal/auth/tokens"
+	"github.com/admitd/admit/server"
+)
+
+// guard knows callers by their token or their certificate.
+type guard struct {
+	security *security
+	// members says that other nodes call here, with the handshake of grpcTLS.
+	members bool
+}
+
+// Identify returns who is behind a connection. A token that is sent is what counts:
+// one that is unknown is not made good by a certificate. An expired or revoked credential
+// is refused with its name, for the audit log.
+func (g *guard) Identify(conn *tls.ConnectionState, token string) (server.Identity, bool) {
+	known := g.security.tokens.Load()
+	switch {
+	case g.members && conn != nil && conn.ServerName == certs.NodeServerName:
+		// The handshake was that of members: see grpcTLS.
+		name, ok := certs.NodeName(conn.PeerCertificates[0])
+		return server.Identity{Name: name, Node: true}, ok
+	case known != nil && token != "":
+		if e := known.Token(token); e != nil {
+			return server.Identity{Name: e.Name, Permissions: e.Permissions}, e.Active(time.Now())
+		}
+	case g.security.cfg.TLSClientCA != "" && conn != nil && len(conn.VerifiedChains) > 0:
+		return identifyCertificate(conn, known)
+	}
+	return server.Identity{}, false
+}
+
+func identifyCertificate(conn *tls.ConnectionState, known *tokens.Set) (server.Identity, bool) {
+	cert, now := conn.PeerCertificates[0], time.Now()
+	id := server.Identity{Name: holder(cert)}
+	// TLS checks expiry only in the handshake, and a connection can outlive a certificate.
+	ok := slices.ContainsFunc(conn.VerifiedChains, func(chain []*x509.Certificate) bool {
+		return !slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return now.After(c.NotAfter) })
+	})
+	if known == nil {
+		return id, ok
+	}
+	names := make([]string, 0, 4)
+	for _, uri := range cert.URIs {
+		names = append(names, uri.String())
+	}
+	if e := known.Certificate(append(names, id.Name)...); e != nil {
+		id.Permissions = e.Permissions
+		return id, ok && e.Active(now)
+	}
+	// Emptying the file locks everybody out.
+	return id, ok && len(known.Entries()) > 0
+}
+
+// holder is the name of a certificate's holder.
+func holder(cert *x509.Certificate) string {
+	if name, ok := certs.ClientName(cert); ok {
+		return name
+	}
+	if cert.Subject.CommonName == "" && len(cert.URIs) > 0 {
+		return cert.URIs[0].String()
+	}
+	return cert.Subject.CommonName
+}
+
+// warnAboutCredentials logs who is an administrator only for lack of a role.
+func (n *Node) warnAboutCredentials() {
+	const maxNames = 20
+	known, now := n.security.tokens.Load(), time.Now()
+	if known != nil {
+		if len(known.Entries()) == 0 {
+			n.log.Warn("tokens_file has no entries, so every token and client certificate is refused")
+			return
+		}
+		if names := known.WithoutRole(now); len(names) > 0 {
+			n.log.Warn("credentials without a role are administrators; add role= to their lines in tokens_file",
+				"count", len(names), "names", names[:min(len(names), maxNames)])
+		}
+	}
+	if n.cfg.TLSClientCA != "" && (known == nil || known.Certificate() == nil) {
+		n.log.Warn("client certificates that tokens_file does not list are administrators; add the line `* cert revoked` or `* cert role=ROLE` to it")
+	}
+}
