@@ -40,18 +40,21 @@ const (
 // ErrInUse says that another process uses the data directory.
 var ErrInUse = errors.New("the data directory is in use by another process")
 
-// LockDir makes dir if need be and keeps other processes out of it until the
-// file is closed.
+// LockDir makes dir if need be, makes it private, and keeps other processes out of it
+// until the file is closed.
 func LockDir(dir string) (*os.File, error) {
 	if err := makeDir(dir); err != nil {
 		return nil, fmt.Errorf("create the data directory: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
 		return nil, fmt.Errorf("open the data directory's lock: %w", err)
 	}
 	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if err == nil {
+		if err := restrictDataDir(dir); err != nil {
+			return nil, errors.Join(fmt.Errorf("make the data directory private: %w", err), f.Close())
+		}
 		return f, nil
 	}
 	f.Close()
@@ -148,7 +151,7 @@ func replaceFile(dir, name string, b []byte) error {
 }
 
 func writeSynced(path string, b []byte) error {
-	f, err := os.Create(path)
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, fileMode)
 	if err != nil {
 		return err
 	}
@@ -165,7 +168,7 @@ func makeDir(dir string) error {
 			return err
 		}
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, dirMode); err != nil {
 		return err
 	}
 	return syncDir(parent)

@@ -47,6 +47,9 @@ func openSnapshots(dir string, log raft.LogStore, closing <-chan struct{}, logge
 	if err := sweepSnapshots(dir); err != nil {
 		return nil, err
 	}
+	if err := os.MkdirAll(filepath.Join(dir, SnapshotsDir), dirMode); err != nil {
+		return nil, fmt.Errorf("create the snapshot directory: %w", err)
+	}
 	files, err := raft.NewFileSnapshotStoreWithLogger(dir, KeptSnapshots, logger)
 	if err != nil {
 		return nil, fmt.Errorf("open the snapshots: %w", err)
@@ -110,7 +113,7 @@ func (s *Snapshots) Create(
 	}
 	// The library flushes the snapshot's files, but not their names.
 	path := filepath.Join(s.dir, SnapshotsDir, sink.ID()+TmpSuffix)
-	if err := syncDir(path); err != nil {
+	if err := errors.Join(restrictTree(path), syncDir(path)); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
 	file, err := os.Open(filepath.Join(path, StateFile))

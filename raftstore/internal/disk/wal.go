@@ -94,8 +94,10 @@ type walMeta struct{ types.MetaStore }
 
 func (m walMeta) Load(dir string) (state types.PersistentState, err error) {
 	err = guard(func() error {
-		state, err = m.MetaStore.Load(dir)
-		return err
+		if state, err = m.MetaStore.Load(dir); err != nil {
+			return err
+		}
+		return restrict(filepath.Join(dir, metadb.FileName))
 	})
 	return state, err
 }
@@ -156,6 +158,11 @@ func (f *walSegments) Delete(baseIndex, id uint64) error {
 func (f *walSegments) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
 	info.Codec = logCodecID
 	w, err := f.SegmentFiler.Create(info)
+	if err == nil {
+		if err = restrict(filepath.Join(f.dir, segment.FileName(info))); err != nil {
+			w, err = nil, errors.Join(err, w.Close())
+		}
+	}
 	if err != nil {
 		f.failed.Store(&err)
 	}
@@ -164,7 +171,7 @@ func (f *walSegments) Create(info types.SegmentInfo) (types.SegmentWriter, error
 
 // LastIndex returns the index of the last entry of the log in dir, or 0.
 func LastIndex(dir string) (uint64, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, dirMode); err != nil {
 		return 0, fmt.Errorf("create the log's directory: %w", err)
 	}
 	w, err := OpenWAL(dir, hclog.NewNullLogger())

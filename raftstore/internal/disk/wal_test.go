@@ -21,7 +21,7 @@ func (fullDisk) Create(types.SegmentInfo) (types.SegmentWriter, error) { return 
 func TestAFullDiskIsNamed(t *testing.T) {
 	const size = 64 << 10
 	dir := t.TempDir()
-	segments := &walSegments{SegmentFiler: segment.NewFiler(dir, walfs.New())}
+	segments := &walSegments{SegmentFiler: segment.NewFiler(dir, walfs.New()), dir: dir}
 	w, err := wal.Open(dir, wal.WithCodec(logCodec{}), wal.WithSegmentFiler(segments), wal.WithSegmentSize(size),
 		wal.WithLogger(hclog.NewNullLogger()))
 	if err != nil {
