@@ -40,6 +40,8 @@ type ApplyPolicy struct {
 	// Drain lets pools and lanes go that are in use: they take nothing new, and
 	// are gone when they are empty.
 	Drain bool
+	// AppliedBy names the caller in the policy history. It needs Level2.
+	AppliedBy string
 }
 
 // PutTenants gives tenants rows of their own: each stands in place of the
@@ -247,6 +249,9 @@ type Release struct {
 	// Bucket is the one to pause with OutcomeThrottled. Empty means every POOL
 	// bucket that the permit charged.
 	Bucket string
+	// TenantOnly keeps the release from holding up other tenants: it pauses no POOL
+	// bucket, and charges none more than the estimate. It needs Level2.
+	TenantOnly bool
 }
 
 // EntrySpec is a due-work entry as its producer describes it.

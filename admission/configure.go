@@ -11,7 +11,7 @@ func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	res, left := s.tryPolicy(op)
 	if res.Changed {
 		s.supersede()
-		s.revision, s.appliedAt = res.Revision, s.w
+		s.revision, s.appliedAt, s.appliedBy = res.Revision, s.w, op.AppliedBy
 		s.policy, s.draining = op.Policy, left
 		s.configure()
 	}

@@ -45,7 +45,7 @@ func (s *State) Snapshot() *Image {
 			Grants: s.grants, Seq: s.seq, Pools: s.pools.nums, Revision: s.revision, AppliedAt: s.appliedAt,
 			FeatureLevel: s.featureLevel,
 		},
-		policy: PolicyRow{s.policy, s.draining},
+		policy: PolicyRow{s.policy, s.draining, s.appliedBy},
 		past:   s.past,
 		rows:   s.rows.copy(),
 	}
@@ -135,8 +135,9 @@ func (im *Image) Digest() uint64 {
 			row.Policy.describe(h)
 			fmt.Fprintln(h, "draining")
 			row.Draining.describe(h)
+			fmt.Fprint(h, row.AppliedBy)
 		case RevisionRow:
-			fmt.Fprintf(h, "%d %d ", row.Revision, row.AppliedAt)
+			fmt.Fprintf(h, "%d %d %s", row.Revision, row.AppliedAt, row.AppliedBy)
 			row.Policy.describe(h)
 		case PutRow:
 			fmt.Fprintf(h, "%T %s ", row, row.Pool)

@@ -70,7 +70,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 	}
 	s.lapse(p)
 	if op.ActualCost != Absent {
-		s.settleCost(p, op.ActualCost)
+		s.settleCost(p, op.ActualCost, s.tenantOnly(op))
 	}
 	res.Result = LeaseReleased
 	if h.cancelled() {
@@ -82,6 +82,15 @@ func (s *State) release(op *Release) *ReleaseResult {
 	s.remember(h, false)
 	return res
 }
+
+func (op *Release) requiredLevel() (FeatureLevel, string) {
+	if op.TenantOnly {
+		return Level2, "tenant_only"
+	}
+	return Level1, ""
+}
+
+func (s *State) tenantOnly(op *Release) bool { return op.TenantOnly && s.featureLevel >= Level2 }
 
 // MaxExpiries bounds the permits that end by themselves in one log entry; the
 // next goes on. Until then they still count, which only admits less.

@@ -1,10 +1,12 @@
 package admission
 
-// settleCost corrects an estimate in the COST buckets that charged it.
-func (s *State) settleCost(p *permitRow, actual int64) {
+// settleCost corrects an estimate in the COST buckets that charged it. With tenantOnly,
+// POOL buckets get refunds but no extra charge.
+func (s *State) settleCost(p *permitRow, actual int64, tenantOnly bool) {
 	s.eachEstimated(p, func(d deficit) {
 		d.settle(s.t)
 		switch {
+		case actual > p.cost && tenantOnly && d.spec.scope == ScopePool:
 		case actual > p.cost:
 			d.state.overspend(d.spec, actual-p.cost)
 			p.demand.tenant.markCharged()

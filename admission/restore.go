@@ -57,7 +57,7 @@ type restorer struct {
 func (r *restorer) add(row Row) error {
 	switch row := row.(type) {
 	case PolicyRow:
-		r.policy, r.draining = row.Policy, row.Draining
+		r.policy, r.draining, r.appliedBy = row.Policy, row.Draining, row.AppliedBy
 		return nil
 	case RevisionRow:
 		r.past = append(r.past, row)

@@ -13,6 +13,19 @@ type RevisionRow struct {
 	Revision  int64
 	AppliedAt Wall
 	Policy    Policy
+	// AppliedBy names who applied it, or is empty if that is not known.
+	AppliedBy string
+}
+
+func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
+	if op.AppliedBy != "" {
+		return Level2, "applied_by"
+	}
+	return Level1, ""
+}
+
+func (s *State) currentRevision() RevisionRow {
+	return RevisionRow{s.revision, s.appliedAt, s.policy, s.appliedBy}
 }
 
 // supersede keeps the policy in force as one that was. The list is replaced and never
@@ -21,7 +34,7 @@ func (s *State) supersede() {
 	if s.revision == 0 {
 		return
 	}
-	kept := append(slices.Clone(s.past), RevisionRow{s.revision, s.appliedAt, s.policy})
+	kept := append(slices.Clone(s.past), s.currentRevision())
 	s.past = kept[max(len(kept)-keptRevisions, 0):]
 }
 
@@ -31,14 +44,14 @@ func (s *State) Revisions() []RevisionRow {
 	if s.revision == 0 {
 		return nil
 	}
-	return append(slices.Clone(s.past), RevisionRow{s.revision, s.appliedAt, s.policy})
+	return append(slices.Clone(s.past), s.currentRevision())
 }
 
 // RevisionOf returns the policy of a revision, or of 0 the one in force: nothing
 // before the first. It must not be changed.
 func (s *State) RevisionOf(revision int64) (RevisionRow, *Error) {
 	if revision == 0 || revision == s.revision {
-		return RevisionRow{s.revision, s.appliedAt, s.policy}, nil
+		return s.currentRevision(), nil
 	}
 	for _, r := range s.past {
 		if r.Revision == revision {

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -11,7 +12,7 @@ func TestPoliciesThatWereInForceAreKept(t *testing.T) {
 	policy := func(most int64) Policy { return Policy{Pools: []PoolPolicy{{Name: "p", MaxActive: most}}} }
 	const applied = keptRevisions + 3
 	for n := int64(1); n <= applied; n++ {
-		s.do(ApplyPolicy{Policy: policy(n), ExpectedRevision: AnyRevision})
+		s.do(ApplyPolicy{Policy: policy(n), ExpectedRevision: AnyRevision, AppliedBy: fmt.Sprint("admin", n)})
 		s.do(ApplyPolicy{Policy: policy(n), ExpectedRevision: AnyRevision}) // is no revision
 	}
 	for _, st := range []*State{s.State, restored(t, s.State)} {
@@ -21,6 +22,7 @@ func TestPoliciesThatWereInForceAreKept(t *testing.T) {
 		for n := all[0].Revision; n <= applied+1; n++ {
 			r, err := st.RevisionOf(n)
 			want(t, "its policy", err == nil && r.Policy.equal(policy(n-1)), true)
+			want(t, "who applied it", r.AppliedBy, fmt.Sprint("admin", n-1))
 		}
 		_, err := st.RevisionOf(all[0].Revision - 1)
 		want(t, "the error", err.Reason, RevisionNotFound)

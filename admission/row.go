@@ -11,6 +11,8 @@ type Row interface{ isRow() }
 type PolicyRow struct {
 	Policy   Policy
 	Draining Policy
+	// AppliedBy is as in RevisionRow.
+	AppliedBy string
 }
 
 // PoolRow is what a pool has beside its policy.

@@ -32,6 +32,7 @@ type State struct {
 	draining  Policy // what else there is until it is empty
 	revision  int64
 	appliedAt Wall
+	appliedBy string
 	past      []RevisionRow // the policies before, oldest first
 	pools     registry
 

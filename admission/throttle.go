@@ -10,9 +10,11 @@ const maxThrottleDoublings = 17
 //
 // From level 2 on, a claim's release is accepted even with a wrong bucket name, which
 // is reported as ignored: a rejected claim would expire and lose an attempt.
+//
+// A tenant-only release pauses no POOL bucket, and reports the name of one as ignored.
 func (s *State) throttle(h holding, op *Release) (bucketIgnored bool, err *Error) {
-	p := h.permit
-	if op.Bucket != "" {
+	p, tenantOnly := h.permit, s.tenantOnly(op)
+	if op.Bucket != "" && (!tenantOnly || !p.demand.tenant.pool.hasPoolBucket(op.Bucket)) {
 		if s.pauseCharged(p, op.Bucket, op.RetryAfter) {
 			return false, nil
 		}
@@ -26,10 +28,20 @@ func (s *State) throttle(h holding, op *Release) (bucketIgnored bool, err *Error
 		}
 		return false, &Error{Reason: InvalidField, Field: "bucket", Message: "must be named: the pool does not have exactly one POOL bucket that the permit charged"}
 	}
-	if !s.pauseCharged(p, "", op.RetryAfter) && h.entry() != "" && !h.cancelled() {
+	paused := !tenantOnly && s.pauseCharged(p, "", op.RetryAfter)
+	if !paused && h.entry() != "" && !h.cancelled() {
 		s.delayThrottled(h, op.RetryAfter)
 	}
 	return op.Bucket != "", nil
+}
+
+func (p *pool) hasPoolBucket(name string) bool {
+	for i := range p.buckets {
+		if p.buckets[i].name == name {
+			return true
+		}
+	}
+	return false
 }
 
 // pauseCharged pauses the named bucket, or every POOL bucket if name is empty, among

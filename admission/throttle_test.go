@@ -23,3 +23,12 @@ func TestLevel1RejectsThrottledWithoutOneMatchingBucket(t *testing.T) {
 		}
 	}
 }
+
+func TestTenantOnlyIgnoresThePoolBucketThatItNames(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "shared", Scope: ScopePool, Capacity: 10, Refill: 1, Period: time.Second}}})
+	s.plan(in(0, "a", "k"))
+	res := s.release(s.poll(1)[0].Permit.Token, func(r *Release) { r.Outcome, r.Bucket, r.TenantOnly = OutcomeThrottled, "shared", true })
+	want(t, "result", *res, ReleaseResult{Result: LeaseReleased, Pool: "p", Tenant: "a", BucketIgnored: true})
+	want(t, "rejected at level 1", Level1.Check(&Release{TenantOnly: true}) != nil, true)
+	want(t, "others at level 1", Level1.Check(&Release{}) == nil, true)
+}

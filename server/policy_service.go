@@ -2,8 +2,10 @@ package server
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"math"
+	"unicode"
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -25,7 +27,12 @@ func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicy
 	if in.GetDryRun() {
 		return s.checkPolicy(ctx, op)
 	}
+	op.AppliedBy = historyName(identityOf(ctx).Name)
 	answer, res, err := do[*admission.PolicyResult](ctx, s.store, op)
+	if e, ok := errors.AsType[*admission.Error](err); ok && e.Reason == admission.UpgradeRequired && op.AppliedBy != "" {
+		op.AppliedBy = "" // a level 1 log has no place for the name
+		answer, res, err = do[*admission.PolicyResult](ctx, s.store, op)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -38,6 +45,21 @@ func (s *policyService) ApplyPolicy(ctx context.Context, in *admitv1.ApplyPolicy
 	out := convert.WriteApplied(res)
 	out.Decided = convert.WritePlace(answer.Place)
 	return out, nil
+}
+
+// maxHistoryName is how many characters of a caller's name the policy history keeps.
+const maxHistoryName = 256
+
+// historyName makes a name safe to store and print: a Guard may return any bytes.
+func historyName(name string) string {
+	runes := []rune(name)
+	runes = runes[:min(len(runes), maxHistoryName)]
+	for i, r := range runes {
+		if !unicode.IsPrint(r) {
+			runes[i] = unicode.ReplacementChar
+		}
+	}
+	return string(runes)
 }
 
 // checkPolicy says what would come of a policy.

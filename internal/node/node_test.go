@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/config"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -229,6 +230,11 @@ func TestThePolicyFileIsForTheFirstStart(t *testing.T) {
 	if p, revision := n.Policy(); revision != 1 || len(p.Pools) != 1 || p.Pools[0].Name != "mine" {
 		t.Errorf("got %+v at %d", p, revision)
 	}
+	n.store.View(func(st *admission.State, _ admission.Instant, _ admission.Wall) {
+		if by := st.Revisions()[0].AppliedBy; by != appliedAtStartup {
+			t.Errorf("applied by %q", by)
+		}
+	})
 	n.Stop()
 	write(t, cfg.PolicyFile, "pools:\n- name: other\n")
 	n = startNode(t, cfg)

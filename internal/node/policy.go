@@ -21,6 +21,9 @@ var samplePolicy []byte
 // a policy by now.
 const policyPoll = 20 * time.Millisecond
 
+// appliedAtStartup stands in the policy history for a policy that a node applied itself.
+const appliedAtStartup = "(startup)"
+
 // applyFirstPolicy gives a cluster that never had a policy its first: the
 // configured file or the sample of whoever leads. Later ones are applied through
 // the API. It returns when there is one.
@@ -60,8 +63,12 @@ func (n *Node) proposePolicy(ctx context.Context) (applied bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	op := admission.ApplyPolicy{Policy: first, ExpectedRevision: 0}
+	op := admission.ApplyPolicy{Policy: first, ExpectedRevision: 0, AppliedBy: appliedAtStartup}
 	answers, err := n.store.Do(ctx, raftstore.Request{Op: op})
+	if e, ok := errors.AsType[*admission.Error](err); ok && e.Reason == admission.UpgradeRequired {
+		op.AppliedBy = "" // a level 1 log has no place for the name
+		answers, err = n.store.Do(ctx, raftstore.Request{Op: op})
+	}
 	var other *raftstore.NotLeaderError
 	switch {
 	case errors.As(err, &other), errors.Is(err, raftstore.ErrNoQuorum), errors.Is(err, raftstore.ErrOutcomeUnknown):

@@ -138,6 +138,7 @@ func (r *run) release(c *call, s scope, o *outcome) {
 		ActualCost: c.number("actual_cost", admission.Absent),
 		RetryAfter: admission.Absent,
 		Bucket:     s.expand(c.texts["bucket"]),
+		TenantOnly: c.flags["tenant_only"],
 	}
 	if name := c.texts["outcome"]; name != "" {
 		op.Outcome = outcomes[name]

@@ -366,6 +366,7 @@ func (g *generator) release() *admission.Release {
 			admission.OutcomeNotStarted, admission.OutcomeFailed, admission.OutcomeThrottled, admission.OutcomeDead),
 	}
 	op.Miss = g.chance(3, "miss")
+	op.TenantOnly = g.chance(4, "tenant only")
 	if g.chance(4, "settle") {
 		op.ActualCost = pick[int64](g, "actual", 0, 1, 2, 5, 50)
 	}

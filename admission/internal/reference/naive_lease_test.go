@@ -152,6 +152,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	}
 	var throttled []int
 	ignored := false
+	tenantOnly := op.TenantOnly && n.level >= admission.Level2
 	if op.Outcome == admission.OutcomeThrottled {
 		throttled = p.throttled(op.Bucket)
 		wrongName := op.Bucket != "" && len(throttled) == 0
@@ -163,6 +164,13 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		if wrongName {
 			throttled, ignored = p.throttled(""), true
 		}
+		if tenantOnly {
+			buckets := p.pool.policy.Buckets
+			throttled = deleteIf(throttled, func(i int) bool { return buckets[i].Scope == admission.ScopePool })
+			if slices.ContainsFunc(buckets, func(b admission.BucketPolicy) bool { return b.Name == op.Bucket && b.Scope == admission.ScopePool }) {
+				rejected, ignored = false, true
+			}
+		}
 		if rejected {
 			return &admission.ReleaseResult{
 				Pool: p.pool.policy.Name, Tenant: p.tenant,
@@ -171,7 +179,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		}
 	}
 	n.endLoan(p)
-	n.settlePermit(p, op.ActualCost)
+	n.settlePermit(p, op.ActualCost, tenantOnly)
 	for _, i := range throttled {
 		terms := p.pool.bucketTerms(i, p.tenant)
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
@@ -229,7 +237,7 @@ func (n *naive) delay(e *naiveEntry, retryAfter, maxPause time.Duration) {
 }
 
 // settlePermit replaces the estimated cost by the actual one.
-func (n *naive) settlePermit(p *naivePermit, actual int64) {
+func (n *naive) settlePermit(p *naivePermit, actual int64, tenantOnly bool) {
 	if actual == admission.Absent {
 		return
 	}
@@ -241,7 +249,9 @@ func (n *naive) settlePermit(p *naivePermit, actual int64) {
 			terms := p.pool.bucketTerms(i, p.tenant)
 			switch {
 			case actual > c.amount:
-				c.bucket.overspend(terms, n.t, actual-c.amount)
+				if !tenantOnly || p.pool.policy.Buckets[i].Scope == admission.ScopeTenant {
+					c.bucket.overspend(terms, n.t, actual-c.amount)
+				}
 			case n.level < admission.Level2 || p.asked > 0:
 				c.bucket.take(terms, n.t, actual-c.amount)
 			default:

@@ -129,7 +129,7 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_TermStart{TermStart: &storagev1.TermStart{Gap: int64(op.Gap)}}}, nil
 	case admission.ApplyPolicy:
 		return &storagev1.Op{Kind: &storagev1.Op_ApplyPolicy{ApplyPolicy: &storagev1.ApplyPolicy{
-			Policy: policyToStorage(op.Policy), ExpectedRevision: op.ExpectedRevision, Drain: op.Drain,
+			Policy: policyToStorage(op.Policy), ExpectedRevision: op.ExpectedRevision, Drain: op.Drain, AppliedBy: op.AppliedBy,
 		}}}, nil
 	case *admission.UpdateTenant:
 		return &storagev1.Op{Kind: &storagev1.Op_UpdateTenant{UpdateTenant: &storagev1.UpdateTenant{
@@ -183,7 +183,7 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 	case *storagev1.Op_ApplyPolicy:
 		return admission.ApplyPolicy{
 			Policy: policyFromStorage(k.ApplyPolicy.Policy), ExpectedRevision: k.ApplyPolicy.ExpectedRevision,
-			Drain: k.ApplyPolicy.Drain,
+			Drain: k.ApplyPolicy.Drain, AppliedBy: k.ApplyPolicy.AppliedBy,
 		}, nil
 	case *storagev1.Op_Pause:
 		p := k.Pause

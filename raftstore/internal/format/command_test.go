@@ -18,8 +18,14 @@ import (
 func everyOp() []admission.Op {
 	ops := level1Ops()
 	for i, op := range ops {
-		if _, ok := op.(*admission.Schedule); ok {
+		switch op := op.(type) {
+		case *admission.Schedule:
 			ops[i] = fullSchedule()
+		case *admission.Release:
+			op.TenantOnly = true
+		case admission.ApplyPolicy:
+			op.AppliedBy = "alice"
+			ops[i] = op
 		}
 	}
 	return ops

@@ -50,7 +50,7 @@ func reportFromStorage(m *storagev1.ReportDemand) *admission.ReportDemand {
 func releaseToStorage(r *admission.Release) *storagev1.Release {
 	return &storagev1.Release{
 		Token: tokenToStorage(r.Token), Outcome: uint32(r.Outcome), ActualCost: r.ActualCost,
-		RetryAfter: int64(r.RetryAfter), Bucket: r.Bucket, Miss: r.Miss,
+		RetryAfter: int64(r.RetryAfter), Bucket: r.Bucket, Miss: r.Miss, TenantOnly: r.TenantOnly,
 	}
 }
 
@@ -58,7 +58,7 @@ func releaseFromStorage(m *storagev1.Release) *admission.Release {
 	return &admission.Release{
 		Token: tokenFromStorage(m.GetToken()), Outcome: admission.Outcome(m.GetOutcome()),
 		ActualCost: m.GetActualCost(), RetryAfter: time.Duration(m.GetRetryAfter()), Bucket: m.GetBucket(),
-		Miss: m.GetMiss(),
+		Miss: m.GetMiss(), TenantOnly: m.GetTenantOnly(),
 	}
 }
 

@@ -36,11 +36,11 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 	switch r := row.(type) {
 	case admission.PolicyRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Policy{Policy: &storagev1.PolicyRow{
-			Policy: policyToStorage(r.Policy), Draining: policyToStorage(r.Draining),
+			Policy: policyToStorage(r.Policy), Draining: policyToStorage(r.Draining), AppliedBy: r.AppliedBy,
 		}}}, nil
 	case admission.RevisionRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Revision{Revision: &storagev1.RevisionRow{
-			Revision: r.Revision, AppliedAt: int64(r.AppliedAt), Policy: policyToStorage(r.Policy),
+			Revision: r.Revision, AppliedAt: int64(r.AppliedAt), Policy: policyToStorage(r.Policy), AppliedBy: r.AppliedBy,
 		}}}, nil
 	case admission.PutRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Put{Put: &storagev1.PutRow{
@@ -108,11 +108,12 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 	switch k := m.Kind.(type) {
 	case *storagev1.Row_Policy:
 		return admission.PolicyRow{
-			Policy: policyFromStorage(k.Policy.Policy), Draining: policyFromStorage(k.Policy.Draining),
+			Policy: policyFromStorage(k.Policy.Policy), Draining: policyFromStorage(k.Policy.Draining), AppliedBy: k.Policy.AppliedBy,
 		}, nil
 	case *storagev1.Row_Revision:
 		return admission.RevisionRow{
 			Revision: k.Revision.Revision, AppliedAt: admission.Wall(k.Revision.AppliedAt), Policy: policyFromStorage(k.Revision.Policy),
+			AppliedBy: k.Revision.AppliedBy,
 		}, nil
 	case *storagev1.Row_Put:
 		return admission.PutRow{Pool: k.Put.Pool, Tenant: tenantFromStorage(k.Put.Tenant)}, nil

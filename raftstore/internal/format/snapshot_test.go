@@ -100,8 +100,8 @@ func TestRowsSurviveStorage(t *testing.T) {
 	bucket := admission.BucketRow{Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7}
 	pair := [2]int64{1, -2}
 	rows := []admission.Row{
-		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy()},
-		admission.RevisionRow{Revision: 1, AppliedAt: 2, Policy: fullPolicy()},
+		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy(), AppliedBy: "bob"},
+		admission.RevisionRow{Revision: 1, AppliedAt: 2, Policy: fullPolicy(), AppliedBy: "alice"},
 		admission.PoolRow{
 			Name: "p", Num: 1, BucketIDs: 2, Skipped: 9, Swept: 10, Expired: 11, Fair: []admission.ChargeRow{charge}, NewTenants: bucket,
 			Buckets: []admission.BucketRow{bucket},

@@ -116,6 +116,7 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 		ActualCost: admission.Absent,
 		RetryAfter: c.duration("retry_after", in.GetRetryAfter(), 0, MaxDelay, admission.Absent),
 		Bucket:     c.optional(c.name, "bucket", in.GetBucket()),
+		TenantOnly: in.GetTenantOnly(),
 	}
 	if in.ActualCost != nil {
 		op.ActualCost = c.Between("actual_cost", in.GetActualCost(), 0, MaxCost)

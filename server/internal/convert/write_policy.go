@@ -34,6 +34,7 @@ func WriteRevisions(all []admission.RevisionRow) *admitv1.ListRevisionsResponse 
 		}
 		out.Revisions = append(out.Revisions, &admitv1.PolicyRevision{
 			Revision: r.Revision, AppliedAt: writeWall(r.AppliedAt), ChangedPools: r.Policy.ChangedPools(before),
+			AppliedBy: r.AppliedBy,
 		})
 	}
 	return out

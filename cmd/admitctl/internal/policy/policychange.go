@@ -23,10 +23,10 @@ func (a *app) policyHistoryCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "history",
 		Short: "List policy revisions",
-		Long: `List policy revisions, newest first, with the time applied and the pools
-changed. The current revision and the 20 before it are kept. Show one with
-"admitctl policy get --revision N", or restore it with "admitctl policy rollback
-N".`,
+		Long: `List policy revisions, newest first, with the time applied, who applied it and
+the pools changed. The current revision and the 20 before it are kept. Show one
+with "admitctl policy get --revision N", or restore it with "admitctl policy
+rollback N".`,
 		Example: "  admitctl policy history",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
@@ -35,9 +35,9 @@ N".`,
 				return err
 			}
 			return a.Print(resp, func(w io.Writer) {
-				cli.Table(w, "REVISION APPLIED POOLS", func(row func(...any)) {
+				cli.Table(w, "REVISION APPLIED BY POOLS", func(row func(...any)) {
 					for _, r := range resp.GetRevisions() {
-						row(r.GetRevision(), r.GetAppliedAt().AsTime().Format(time.RFC3339), strings.Join(r.GetChangedPools(), ", "))
+						row(r.GetRevision(), r.GetAppliedAt().AsTime().Format(time.RFC3339), r.GetAppliedBy(), strings.Join(r.GetChangedPools(), ", "))
 					}
 				})
 			})

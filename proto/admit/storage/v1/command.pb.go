@@ -627,7 +627,9 @@ type ApplyPolicy struct {
 	// The revision that must be in force, or -1 for any.
 	ExpectedRevision int64 `protobuf:"zigzag64,2,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
 	// Whether what is in use and not in it is to drain.
-	Drain         bool `protobuf:"varint,3,opt,name=drain,proto3" json:"drain,omitempty"`
+	Drain bool `protobuf:"varint,3,opt,name=drain,proto3" json:"drain,omitempty"`
+	// Who applies it. From feature level 2 on.
+	AppliedBy     string `protobuf:"bytes,4,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -681,6 +683,13 @@ func (x *ApplyPolicy) GetDrain() bool {
 		return x.Drain
 	}
 	return false
+}
+
+func (x *ApplyPolicy) GetAppliedBy() string {
+	if x != nil {
+		return x.AppliedBy
+	}
+	return ""
 }
 
 // PutTenants gives tenants rows of their own.
@@ -1564,7 +1573,9 @@ type Release struct {
 	// The bucket that the provider's refusal pauses, or empty for the only one.
 	Bucket string `protobuf:"bytes,5,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	// Whether work that was done found nothing, for a cadence.
-	Miss          bool `protobuf:"varint,6,opt,name=miss,proto3" json:"miss,omitempty"`
+	Miss bool `protobuf:"varint,6,opt,name=miss,proto3" json:"miss,omitempty"`
+	// Whether it may not pause or overspend POOL buckets. From feature level 2 on.
+	TenantOnly    bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1637,6 +1648,13 @@ func (x *Release) GetBucket() string {
 func (x *Release) GetMiss() bool {
 	if x != nil {
 		return x.Miss
+	}
+	return false
+}
+
+func (x *Release) GetTenantOnly() bool {
+	if x != nil {
+		return x.TenantOnly
 	}
 	return false
 }
@@ -2578,11 +2596,13 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\aUpgrade\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\"\x1d\n" +
 	"\tTermStart\x12\x10\n" +
-	"\x03gap\x18\x01 \x01(\x03R\x03gap\"\x82\x01\n" +
+	"\x03gap\x18\x01 \x01(\x03R\x03gap\"\xa1\x01\n" +
 	"\vApplyPolicy\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x12+\n" +
 	"\x11expected_revision\x18\x02 \x01(\x12R\x10expectedRevision\x12\x14\n" +
-	"\x05drain\x18\x03 \x01(\bR\x05drain\"Q\n" +
+	"\x05drain\x18\x03 \x01(\bR\x05drain\x12\x1d\n" +
+	"\n" +
+	"applied_by\x18\x04 \x01(\tR\tappliedBy\"Q\n" +
 	"\n" +
 	"PutTenants\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12/\n" +
@@ -2654,7 +2674,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05total\x18\x03 \x01(\x03R\x05total\"J\n" +
 	"\x05Renew\x12/\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x10\n" +
-	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xc0\x01\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xe1\x01\n" +
 	"\aRelease\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x1f\n" +
@@ -2663,7 +2683,9 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\vretry_after\x18\x04 \x01(\x12R\n" +
 	"retryAfter\x12\x16\n" +
 	"\x06bucket\x18\x05 \x01(\tR\x06bucket\x12\x12\n" +
-	"\x04miss\x18\x06 \x01(\bR\x04miss\"e\n" +
+	"\x04miss\x18\x06 \x01(\bR\x04miss\x12\x1f\n" +
+	"\vtenant_only\x18\a \x01(\bR\n" +
+	"tenantOnly\"e\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +

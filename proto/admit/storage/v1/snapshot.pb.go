@@ -573,7 +573,9 @@ type PolicyRow struct {
 	Policy *Policy `protobuf:"bytes,1,opt,name=policy,proto3" json:"policy,omitempty"`
 	// What else there is until it is empty: pools that the policy has no more, and
 	// of others the lanes.
-	Draining      *Policy `protobuf:"bytes,2,opt,name=draining,proto3" json:"draining,omitempty"`
+	Draining *Policy `protobuf:"bytes,2,opt,name=draining,proto3" json:"draining,omitempty"`
+	// Who applied the policy. From feature level 2 on.
+	AppliedBy     string `protobuf:"bytes,3,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -622,6 +624,13 @@ func (x *PolicyRow) GetDraining() *Policy {
 	return nil
 }
 
+func (x *PolicyRow) GetAppliedBy() string {
+	if x != nil {
+		return x.AppliedBy
+	}
+	return ""
+}
+
 // RevisionRow is a policy that was in force.
 type RevisionRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -630,7 +639,9 @@ type RevisionRow struct {
 	// When it was applied, in wall time.
 	AppliedAt int64 `protobuf:"varint,2,opt,name=applied_at,json=appliedAt,proto3" json:"applied_at,omitempty"`
 	// The policy.
-	Policy        *Policy `protobuf:"bytes,3,opt,name=policy,proto3" json:"policy,omitempty"`
+	Policy *Policy `protobuf:"bytes,3,opt,name=policy,proto3" json:"policy,omitempty"`
+	// Who applied it. From feature level 2 on.
+	AppliedBy     string `protobuf:"bytes,4,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -684,6 +695,13 @@ func (x *RevisionRow) GetPolicy() *Policy {
 		return x.Policy
 	}
 	return nil
+}
+
+func (x *RevisionRow) GetAppliedBy() string {
+	if x != nil {
+		return x.AppliedBy
+	}
+	return ""
 }
 
 // PutRow is a tenant's row of its own.
@@ -1716,15 +1734,19 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\fpaused_group\x18\r \x01(\v2 .admit.storage.v1.PausedGroupRowH\x00R\vpausedGroup\x122\n" +
 	"\x05layer\x18\x12 \x01(\v2\x1a.admit.storage.v1.LayerRowH\x00R\x05layer\x128\n" +
 	"\areceipt\x18\x0f \x01(\v2\x1c.admit.storage.v1.ReceiptRowH\x00R\areceiptB\x06\n" +
-	"\x04kind\"s\n" +
+	"\x04kind\"\x92\x01\n" +
 	"\tPolicyRow\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x124\n" +
-	"\bdraining\x18\x02 \x01(\v2\x18.admit.storage.v1.PolicyR\bdraining\"z\n" +
+	"\bdraining\x18\x02 \x01(\v2\x18.admit.storage.v1.PolicyR\bdraining\x12\x1d\n" +
+	"\n" +
+	"applied_by\x18\x03 \x01(\tR\tappliedBy\"\x99\x01\n" +
 	"\vRevisionRow\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x1d\n" +
 	"\n" +
 	"applied_at\x18\x02 \x01(\x03R\tappliedAt\x120\n" +
-	"\x06policy\x18\x03 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\"T\n" +
+	"\x06policy\x18\x03 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x12\x1d\n" +
+	"\n" +
+	"applied_by\x18\x04 \x01(\tR\tappliedBy\"T\n" +
 	"\x06PutRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x126\n" +
 	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"1\n" +
