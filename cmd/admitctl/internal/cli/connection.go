@@ -3,11 +3,11 @@ package cli
 import (
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/auth/tokens"
 )
 
 // connection is how to reach a node.
@@ -84,13 +84,5 @@ func (c *connection) token() (string, error) {
 	if c.tokenAt == "" {
 		return os.Getenv("ADMIT_TOKEN"), nil
 	}
-	data, err := os.ReadFile(c.tokenAt)
-	if err != nil {
-		return "", fmt.Errorf("read the token: %w", err)
-	}
-	token := strings.TrimSpace(string(data))
-	if token == "" || strings.ContainsAny(token, " \t\r\n") {
-		return "", fmt.Errorf("%s must contain exactly one bearer token", c.tokenAt)
-	}
-	return token, nil
+	return tokens.ReadToken(c.tokenAt)
 }

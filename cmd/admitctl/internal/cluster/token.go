@@ -2,60 +2,134 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/auth/access"
 	"github.com/admitd/admit/internal/auth/tokens"
 )
 
 func (a *app) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Create bearer tokens for client authentication",
+		Short: "Manage bearer tokens and the roles of client certificates",
 	}
-	cmd.AddCommand(a.tokenNewCommand())
+	cmd.AddCommand(a.tokenNewCommand(), a.tokenListCommand(), a.tokenRevokeCommand())
 	return cli.Group(cmd)
 }
 
 func (a *app) tokenNewCommand() *cobra.Command {
-	var file string
+	var (
+		file, expires string
+		entry         tokens.Entry
+		p             access.Permissions
+	)
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Create a bearer token",
-		Long: `Create a bearer token and print it. It cannot be shown again. Its name and
-SHA-256 hash are appended to --file, which is created if needed; use that file
-as each node's tokens_file. To revoke a token, delete its line and restart the
-nodes.`,
-		Example: "  admitctl token new mailer --file tokens",
-		Args:    cobra.ExactArgs(1),
+		Short: "Create a bearer token, or give a client certificate a role",
+		Long: `Create a bearer token and print it. It cannot be shown again. Its name, SHA-256
+hash and role are appended to --file, which is created if needed; use that file
+as each node's tokens_file. Nodes reload it within 5 seconds.
+
+Roles:
+  worker      acquire, renew, release, schedule and claim for its tenants
+  dispatcher  the same for all tenants
+  reader      read only
+  metrics     /metrics only
+  admin       everything; also what a credential without --role may do
+
+With --certificate, no token is created: the role applies to client certificates
+named NAME (a common name or URI). The name '*' covers all unlisted certificates,
+which are otherwise administrators.`,
+		Example: `  admitctl token new mailer --role worker --pool email --tenant acme --expires 90d
+  admitctl token new grafana --certificate --role reader`,
+		Args: cobra.ExactArgs(1),
 	}
-	cmd.Flags().StringVar(&file, "file", "tokens", "`file` to append the token's hash to (the nodes' tokens_file)")
-	cmd.RunE = a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
-		if err := tokens.CheckName(args[0]); err != nil {
-			return &cli.UsageError{Problem: err.Error()}
+	flags := cmd.Flags()
+	flags.StringVar(&file, "file", "tokens", "`file` to append the credential to (the nodes' tokens_file)")
+	flags.StringVar((*string)(&p.Role), "role", "", "`role`: worker, dispatcher, reader, metrics or admin")
+	flags.StringArrayVar((*[]string)(&p.Pools), "pool", nil, "limit the credential to this `pool`; repeatable")
+	flags.StringArrayVar((*[]string)(&p.Tenants), "tenant", nil, "limit the credential to this `tenant`; repeatable")
+	flags.StringArrayVar((*[]string)(&p.Categories), "category", nil, "limit the credential to this `category`; repeatable")
+	flags.BoolVar(&p.PoolFeedback, "pool-feedback", false, "let a worker's releases pause and drain POOL buckets, which all tenants share")
+	flags.StringVar(&expires, "expires", "", "`lifetime` such as 90d or 12h, or an RFC 3339 time (default: never)")
+	flags.BoolVar(&entry.Certificate, "certificate", false, "register the client certificate NAME instead of creating a token")
+	var roles []string
+	for _, role := range access.Roles() {
+		roles = append(roles, string(role))
+	}
+	cli.Complete(cmd, "role", roles...)
+	cmd.RunE = a.Does(func(ctx context.Context, _ *cobra.Command, args []string) (err error) {
+		entry.Name = args[0]
+		// An empty value, as from an unset variable, must not mean an administrator or no expiry.
+		if flags.Changed("role") && p.Role == "" {
+			return &cli.UsageError{Problem: "--role is empty: use one of " + strings.Join(roles, ", ")}
 		}
-		token := tokens.New()
-		if err := appendLine(file, tokens.Line(args[0], token)); err != nil {
-			return err
+		if flags.Changed("expires") {
+			if entry.Expires, err = parseExpiry(expires, time.Now()); err != nil {
+				return err
+			}
 		}
-		fmt.Fprintln(a.Stdout, token)
-		return nil
+		if p.Role != "" || p.Scoped() || p.PoolFeedback {
+			entry.Permissions = &p
+		}
+		return a.addCredential(ctx, file, &entry)
 	})
 	return cmd
 }
 
-func appendLine(file, line string) error {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
-		return fmt.Errorf("add the token: %w", err)
+func (a *app) addCredential(ctx context.Context, file string, e *tokens.Entry) error {
+	if err := e.Validate(); err != nil {
+		return &cli.UsageError{Problem: err.Error()}
 	}
-	_, err = f.WriteString(line)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("add the token: %w", err)
+	var token string
+	if !e.Certificate {
+		token = tokens.New()
+		e.Hash = tokens.Hash(token)
+	}
+	set, err := a.editTokens(ctx, file, true, func(text string) (string, error) { return tokens.Add(file, text, e) })
+	if err != nil {
+		return err
+	}
+	if e.Permissions == nil {
+		a.Say("warning: without --role, %s is an administrator", e.Name)
+	}
+	if e.Certificate {
+		a.Say("registered certificate %s", e.Name)
+		a.warnAboutUnlisted(set)
+		return nil
+	}
+	if _, err := fmt.Fprintln(a.Stdout, token); err != nil {
+		return fmt.Errorf("token %s was added but not printed; revoke it: %w", e.ID(), err)
 	}
 	return nil
+}
+
+func (a *app) warnAboutUnlisted(set *tokens.Set) {
+	if set.Certificate() == nil {
+		a.Say("warning: unlisted certificates are administrators; refuse them with: admitctl token revoke '*' --certificate")
+	}
+}
+
+// parseExpiry reads a number of days, a duration or a time.
+func parseExpiry(text string, now time.Time) (time.Time, error) {
+	var at time.Time
+	if days, ok := strings.CutSuffix(text, "d"); ok {
+		if n, err := strconv.ParseUint(days, 10, 16); err == nil {
+			at = now.UTC().AddDate(0, 0, int(n))
+		}
+	} else if d, err := time.ParseDuration(text); err == nil {
+		at = now.Add(d)
+	} else if t, err := time.Parse(time.RFC3339, text); err == nil {
+		at = t
+	}
+	if at = at.Truncate(time.Second); !at.After(now) {
+		return at, &cli.UsageError{Problem: fmt.Sprintf("invalid --expires %q: use a lifetime such as 90d or 12h, or a future RFC 3339 time", text)}
+	}
+	return at, nil
 }
