@@ -76,5 +76,5 @@ func (a *App) Calls(f func(ctx context.Context, c *client.Client, cmd *cobra.Com
 
 // Say tells the user something that is not data.
 func (a *App) Say(format string, args ...any) {
-	fmt.Fprintf(a.Stderr, format+"\n", args...)
+	fmt.Fprintf(TextWriter(a.Stderr), format+"\n", args...)
 }

@@ -121,7 +121,7 @@ func ErrorText(cmd *cobra.Command, err error, addr string) string {
 	if st := StatusOf(err); st != nil {
 		line = statusLine(cmd, st, addr)
 	}
-	return "admitctl: " + strings.Join(strings.Fields(line), " ")
+	return "admitctl: " + Escape(strings.Join(strings.Fields(line), " "))
 }
 
 func statusLine(cmd *cobra.Command, st *status.Status, addr string) string {

@@ -68,7 +68,7 @@ func (a *App) Print(m proto.Message, text func(w io.Writer)) error {
 		_, err = a.Stdout.Write(data)
 		return err
 	}
-	text(a.Stdout)
+	text(TextWriter(a.Stdout))
 	return nil
 }
 
@@ -157,7 +157,7 @@ func Table(w io.Writer, head string, rows func(row func(cells ...any))) {
 	rows(func(cells ...any) {
 		texts := make([]string, len(cells))
 		for i, c := range cells {
-			texts[i] = fmt.Sprint(c)
+			texts[i] = Escape(fmt.Sprint(c))
 			if texts[i] == "" {
 				texts[i] = "-"
 			}

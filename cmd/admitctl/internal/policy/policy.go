@@ -112,8 +112,9 @@ func (a *app) policyGetCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Print(resp, func(w io.Writer) {
-				fmt.Fprintf(w, "# revision %d, applied %s\n%s", resp.GetRevision(),
+			return a.Print(resp, func(io.Writer) {
+				// Not escaped: this YAML must apply as the same policy.
+				fmt.Fprintf(a.Stdout, "# revision %d, applied %s\n%s", resp.GetRevision(),
 					resp.GetAppliedAt().AsTime().Format(time.RFC3339), file)
 			})
 		}),

@@ -258,6 +258,6 @@ func (a *app) printValue(v any, text func(w io.Writer)) error {
 	case cli.OutputYAML:
 		return yaml.NewEncoder(a.Stdout).Encode(v)
 	}
-	text(a.Stdout)
+	text(cli.TextWriter(a.Stdout))
 	return nil
 }

@@ -103,7 +103,7 @@ func (a *app) printReport(report *testReport) error {
 		err = yaml.NewEncoder(a.Stdout).Encode(report)
 	default:
 		for _, line := range report.lines {
-			fmt.Fprintln(a.Stdout, line)
+			fmt.Fprintln(cli.TextWriter(a.Stdout), line)
 		}
 		a.Say("%d passed, %d failed", report.Passed, report.Failed)
 	}

@@ -95,7 +95,7 @@ func (a *app) printSimulation(name string, report *simulate.Report) error {
 	case cli.OutputYAML:
 		err = yaml.NewEncoder(a.Stdout).Encode(report)
 	default:
-		err = report.WriteText(a.Stdout)
+		err = report.WriteText(cli.TextWriter(a.Stdout))
 	}
 	breaches := report.Breaches()
 	for _, c := range breaches {

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -51,19 +52,20 @@ held work by lane. Changes nothing.`,
 		if err != nil {
 			return err
 		}
+		w := cli.TextWriter(a.Stdout)
 		if req.GetCategory() != "" {
 			if found.GetTenant().GetUnknown() {
-				fmt.Fprintln(a.Stdout, tenant.UnknownTenant(req.GetTenant()))
+				fmt.Fprintln(w, tenant.UnknownTenant(req.GetTenant()))
 			}
-			explanationText(a.Stdout, resp.GetExplanation())
+			explanationText(w, resp.GetExplanation())
 			return nil
 		}
 		held, err := allShed(ctx, c, &admitv1.GetSheddingRequest{Pool: req.GetPool(), Tenant: req.GetTenant()})
 		if err != nil {
 			return err
 		}
-		tenantStanding(a.Stdout, found.GetTenant(), held)
-		explanationText(a.Stdout, resp.GetExplanation())
+		tenantStanding(w, found.GetTenant(), held)
+		explanationText(w, resp.GetExplanation())
 		return nil
 	})
 	return cmd
@@ -100,11 +102,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 		lineText(w, l)
 	}
 	if r := e.GetReservation(); r != nil {
-		fmt.Fprintf(w, "tokens reserved by: %s in lane %s, cost %d", r.GetTenant(), r.GetLane(), r.GetCost())
-		if r.GetTokensIn() != nil {
-			fmt.Fprintf(w, ", available in %s", cli.Rough(r.GetTokensIn()))
-		}
-		fmt.Fprintln(w)
+		reservationText(w, r)
 	}
 	if len(e.GetLimits()) > 0 {
 		limitsText(w, e.GetLimits())
@@ -148,7 +146,7 @@ func permitText(w io.Writer, p *admitv1.PermitStanding) {
 		{p.GetUncounted(), "holds no slot"},
 	} {
 		if note.told {
-			fmt.Fprint(w, ", ", note.text)
+			fmt.Fprint(w, ", ", cli.Escape(note.text))
 		}
 	}
 	fmt.Fprintln(w)
@@ -180,14 +178,33 @@ func shareText(w io.Writer, s *admitv1.TenantShare) {
 	fmt.Fprintf(w, ", weight %d\n", s.GetWeight())
 }
 
+// reservationText leaves out what the server hides from a tenant-scoped caller.
+func reservationText(w io.Writer, r *admitv1.TokenReservation) {
+	fmt.Fprint(w, "tokens reserved by: ", cmp.Or(r.GetTenant(), "another tenant"))
+	if r.GetLane() != "" {
+		fmt.Fprint(w, " in lane ", r.GetLane())
+	}
+	if r.GetCost() > 0 {
+		fmt.Fprint(w, ", cost ", r.GetCost())
+	}
+	if r.GetTokensIn() != nil {
+		fmt.Fprint(w, ", available in ", cli.Rough(r.GetTokensIn()))
+	}
+	fmt.Fprintln(w)
+}
+
+// lineText omits other tenants' counts if they are zero, because they may be hidden.
 func lineText(w io.Writer, l *admitv1.LinePosition) {
-	fmt.Fprintf(w, "ahead in the lane: %d of its own requests, %d tenants waiting, %d with due entries", l.GetOwn(), l.GetWaiting(), l.GetDue())
-	for i, t := range l.GetFirst() {
-		sep := ", "
-		if i == 0 {
-			sep = "; first "
+	fmt.Fprintf(w, "ahead in the lane: %d of its own requests", l.GetOwn())
+	if l.GetWaiting() > 0 || l.GetDue() > 0 {
+		fmt.Fprintf(w, ", %d tenants waiting, %d with due entries", l.GetWaiting(), l.GetDue())
+	}
+	sep := "; first "
+	for _, t := range l.GetFirst() {
+		if t.GetTenant() != "" {
+			fmt.Fprint(w, sep, t.GetTenant())
+			sep = ", "
 		}
-		fmt.Fprint(w, sep, t.GetTenant())
 	}
 	fmt.Fprintln(w)
 }

@@ -226,8 +226,9 @@ func gauge(value, whole int64, width int) string {
 	return "[" + strings.Repeat("#", full) + strings.Repeat(".", width-full) + "]"
 }
 
-// clip cuts a text that is too long for its place, and says so.
+// clip escapes a text, and cuts it with an ellipsis if it is too long for its place.
 func clip(s string, width int) string {
+	s = cli.Escape(s)
 	if r := []rune(s); len(r) > width {
 		return string(r[:width-1]) + "…"
 	}

@@ -1,0 +1,37 @@
+package status
+
+import (
+	"strings"
+	"testing"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func TestExplainOtherTenants(t *testing.T) {
+	for want, e := range map[string]*admitv1.Explanation{
+		"ahead in the lane: 1 of its own requests\ntokens reserved by: another tenant\n": {
+			Line:        &admitv1.LinePosition{Own: 1, First: []*admitv1.TenantAhead{{}}},
+			Reservation: &admitv1.TokenReservation{},
+		},
+		"0 of its own requests, 2 tenants waiting, 0 with due entries; first a, b\ntokens reserved by: a in lane bulk, cost 5\n": {
+			Line:        &admitv1.LinePosition{Waiting: 2, First: []*admitv1.TenantAhead{{Tenant: "a"}, {Tenant: "b"}}},
+			Reservation: &admitv1.TokenReservation{Tenant: "a", Lane: "bulk", Cost: 5},
+		},
+	} {
+		var out strings.Builder
+		explanationText(&out, e)
+		if !strings.HasSuffix(out.String(), want) {
+			t.Errorf("got %q, want it to end with %q", out.String(), want)
+		}
+	}
+}
+
+func TestTopEscapesNames(t *testing.T) {
+	v := topView{
+		pool: &admitv1.PoolHealth{Pool: "email"},
+		held: []*admitv1.TopTenant{{Held: []*admitv1.HeldTenant{{Tenant: "a\x1b[2J\n"}}}},
+	}
+	if got := v.frame(); !strings.Contains(got, `a\x1b[2J\n `) {
+		t.Errorf("got %q", got)
+	}
+}
