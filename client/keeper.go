@@ -3,8 +3,12 @@ package client
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -151,15 +155,26 @@ func (k *keeper) renew(ctx context.Context, batch []*lease) {
 	k.mu.Unlock()
 
 	asked := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, shortest/5)
+	call, cancel := context.WithTimeout(ctx, shortest/5)
 	defer cancel()
-	resp, err := k.permits.Renew(ctx, req)
+	resp, err := k.permits.Renew(call, req)
+	denied := status.Code(err) == codes.PermissionDenied
+	if denied && len(batch) > 1 { // one permit out of scope must not cost the others their leases
+		var halves sync.WaitGroup
+		for half := range slices.Chunk(batch, (len(batch)+1)/2) {
+			halves.Go(func() { k.renew(ctx, half) })
+		}
+		halves.Wait()
+		return
+	}
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for i, l := range batch {
 		l.renewing = false
 		switch {
+		case denied:
+			l.renewAt = time.Now().Add(l.ttl / 3)
 		case err != nil || i >= len(resp.GetResults()):
 			pause := l.ttl / 20
 			l.renewAt = time.Now().Add(pause/2 + rand.N(pause/2+1))

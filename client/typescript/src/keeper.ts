@@ -105,10 +105,20 @@ export class Keeper {
 
   private async renew(leases: Lease[]): Promise<void> {
     const attemptMs = Math.min(ATTEMPT_MS, ...leases.map((lease) => lease.ttlMs / 5));
-    const reply = await this.cluster.call('Renew', tokensOf(leases), { attemptMs, retryForMs: 0 }).catch(() => undefined);
+    let denied = false;
+    const reply = await this.cluster.call('Renew', tokensOf(leases), { attemptMs, retryForMs: 0 }).catch((error) => {
+      denied = error instanceof RpcError && error.code === 'PERMISSION_DENIED';
+      return undefined;
+    });
+    if (denied && leases.length > 1) {
+      // One permit out of scope must not cost the others their leases.
+      const half = Math.floor(leases.length / 2);
+      await Promise.all([this.renew(leases.slice(0, half)), this.renew(leases.slice(half))]);
+      return;
+    }
     leases.forEach((lease, i) => {
       if (!this.timers.has(lease)) return;
-      if (!reply) return this.track(lease, (attemptMs / 8) * (1 + Math.random()));
+      if (!reply) return this.track(lease, denied ? lease.ttlMs / 3 : (attemptMs / 8) * (1 + Math.random()));
       const [{ results }, sent] = reply;
       lease.update(results[i], sent);
       this.track(lease, lease.renewInMs);

@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Iterable
 
-from ._errors import AdmitError
+from ._errors import AdmitError, RpcError
 from ._permit import Permit
 from ._rpc import ATTEMPT_TIMEOUT, Rpc
 from ._transport import run_blocking
@@ -69,8 +69,13 @@ class Renewer:
             response, sent = run_blocking(self._rpc.call(request, timeout=timeout, retry=False))
         except AdmitError as error:
             log.debug("renewing %d permits failed: %s", len(permits), error)
+            denied = isinstance(error, RpcError) and error.code == "PERMISSION_DENIED"
+            if denied and len(permits) > 1:  # one permit out of scope must not cost the others their leases
+                self._renew(permits[: len(permits) // 2])
+                self._renew(permits[len(permits) // 2 :])
+                return
             for permit in permits:
-                permit._renew_at = time.monotonic() + min(ttl / 40, 1)
+                permit._renew_at = time.monotonic() + (ttl / 3 if denied else min(ttl / 40, 1))
             return
         with self._lock:
             for permit, result in zip(permits, response.results, strict=True):

@@ -183,6 +183,9 @@ func (e *execution) ended(ctx context.Context, err error) error {
 		return err
 	case errors.Is(err, client.ErrPermitLost):
 		e.Say("admitctl: the permit was lost before the command finished")
+		if code := status.Code(err); code == codes.Unauthenticated || code == codes.PermissionDenied {
+			e.tellRelease(err) // the reason why it could not be renewed
+		}
 	default:
 		e.tellRelease(err)
 	}
