@@ -90,6 +90,16 @@ func (k *keeper) renew(batch []*hold) {
 	ctx, cancel := context.WithTimeout(k.ctx, shortest/5)
 	defer cancel()
 	resp, err := k.client.Permits().Renew(ctx, &admitv1.RenewRequest{Tokens: tokens})
+	switch {
+	case outOfScope(err) && len(batch) > 1:
+		k.startRenew(batch[:len(batch)/2])
+		k.startRenew(batch[len(batch)/2:])
+		return
+	case outOfScope(err):
+		k.table.denyRenewal(batch[0])
+		k.metrics.renewals.WithLabelValues("denied").Inc()
+		return
+	}
 	if err != nil && k.ctx.Err() == nil {
 		k.log.Debug("renewing permits failed, trying again", "permits", len(batch), "error", err)
 	}
@@ -116,17 +126,22 @@ func (k *keeper) giveBack(ctx context.Context, left []*hold) bool {
 	ctx, cancel := context.WithTimeout(ctx, giveBackWithin)
 	defer cancel()
 	resp, err := k.client.Admission().BatchRelease(ctx, req)
-	if err != nil && k.ctx.Err() == nil {
+	if outOfScope(err) && len(left) > 1 {
+		first := k.giveBack(ctx, left[:len(left)/2])
+		return k.giveBack(ctx, left[len(left)/2:]) && first
+	}
+	answered := err == nil || outOfScope(err)
+	if !answered && k.ctx.Err() == nil {
 		k.log.Debug("releasing the permits of disconnected workers failed, trying again", "permits", len(left), "error", err)
 	}
 	for i, h := range left {
-		result := "failed"
+		result := failureResult(err)
 		if err == nil && i < len(resp.GetResults()) {
 			result = resultOf(resp.GetResults()[i])
 		}
 		outcome := outcomeName(req.GetRequests()[i].GetOutcome())
 		k.metrics.returns.WithLabelValues(outcome, result).Inc()
-		k.table.returned(h, err == nil)
+		k.table.returned(h, answered)
 	}
-	return err == nil
+	return answered
 }

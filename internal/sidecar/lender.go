@@ -110,18 +110,23 @@ func (l *lender) release(ctx context.Context, batch []*share) bool {
 	defer cancel()
 	sent := l.book.now()
 	resp, err := l.admission.BatchRelease(ctx, req)
-	if err != nil && l.ctx.Err() == nil {
+	if outOfScope(err) && len(batch) > 1 {
+		first := l.release(ctx, batch[:len(batch)/2])
+		return l.release(ctx, batch[len(batch)/2:]) && first
+	}
+	answered := err == nil || outOfScope(err)
+	if !answered && l.ctx.Err() == nil {
 		l.log.Debug("returning leased tokens failed, trying again", "shares", len(batch), "error", err)
 	}
 	for i, s := range batch {
-		result := "failed"
+		result := failureResult(err)
 		if err == nil && i < len(resp.GetResults()) {
 			result = resultOf(resp.GetResults()[i])
 			l.book.observe(s.key, resp.GetResults()[i].GetResponse().GetShedding(), sent)
 		}
 		l.metrics.shareReturns.WithLabelValues(s.cause, result).Inc()
 	}
-	return err == nil
+	return answered
 }
 
 // close ends the leasing, and gives back all that is held.

@@ -157,7 +157,7 @@ func (s *rates) reach(ctx context.Context, impatient bool, wait time.Duration, a
 	defer cancel()
 	defer context.AfterFunc(deciding, cancel)()
 	err := ask(asking)
-	if err != nil && asking.Err() != nil && ctx.Err() == nil {
+	if err != nil && !denied(err) && asking.Err() != nil && ctx.Err() == nil {
 		return errNoAnswer
 	}
 	return err
@@ -165,7 +165,7 @@ func (s *rates) reach(ctx context.Context, impatient bool, wait time.Duration, a
 
 // lost says whether a call failed because no node that decides was reached.
 func (s *rates) lost(ctx context.Context, err error) bool {
-	if ctx.Err() != nil || s.gate.closing.Err() != nil {
+	if ctx.Err() != nil || s.gate.closing.Err() != nil || denied(err) || reasonOf(err) == reasonPermissionsChanged {
 		return false
 	}
 	code := status.Code(err)

@@ -101,7 +101,7 @@ func (t *token) load(found os.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	text := strings.TrimSpace(string(data))
+	text := strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff"))
 	if text == "" || strings.ContainsAny(text, " \t\r\n") {
 		return fmt.Errorf("%s must contain exactly one bearer token", t.path)
 	}

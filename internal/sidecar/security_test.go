@@ -26,7 +26,8 @@ func TestATokenIsReadAnew(t *testing.T) {
 		t.Error("a token was read that is not there")
 	}
 	for _, step := range []struct{ text, want string }{
-		{"one\n", "Bearer one"}, {"two", "Bearer two"}, {"not a token", "Bearer two"}, {"", "Bearer two"}, {"three", "Bearer three"},
+		{"one\n", "Bearer one"}, {"two", "Bearer two"}, {"not a token", "Bearer two"}, {"", "Bearer two"},
+		{"\ufeffbom\r\n", "Bearer bom"}, {"three", "Bearer three"},
 	} {
 		write(step.text)
 		got, err := tok.GetRequestMetadata(t.Context())

@@ -196,6 +196,11 @@ func (b *shareBook) leased(a *account, asked time.Time, resp *admitv1alpha1.Leas
 // leaseFailed notes when to try again: soon where that may help, else when the policy may
 // have become another.
 func (b *shareBook) leaseFailed(a *account, now time.Time, err error) string {
+	if denied(err) {
+		b.deny(a)
+		a.refused, a.notBefore = true, now.Add(b.jitter(deniedFor))
+		return "refused"
+	}
 	switch status.Code(err) {
 	case codes.Unavailable, codes.ResourceExhausted, codes.DeadlineExceeded, codes.Canceled, codes.Aborted:
 		a.notBefore = now.Add(b.jitter(failedFor))

@@ -12,10 +12,19 @@ import (
 // share, so the sidecar has to ask.
 const pauseCheckInterval = 250 * time.Millisecond
 
-// watchPauses returns the shares of paused keys until the lender is closed.
+// fallbackCheckInterval is how often the check also covers keys that have only a
+// fallback. A revoked credential must be noticed before an outage hides it.
+const fallbackCheckInterval = 2 * time.Second
+
+// watchPauses returns the shares of paused or denied keys until the lender is closed.
 func (l *lender) watchPauses() {
+	var checkedAll time.Time
 	for l.ctx.Err() == nil {
-		for keys := range slices.Chunk(l.book.heldKeys(), maxItems) {
+		list := l.book.heldKeys
+		if time.Since(checkedAll) >= fallbackCheckInterval {
+			list, checkedAll = l.book.grantingKeys, time.Now()
+		}
+		for keys := range slices.Chunk(list(), maxItems) {
 			l.checkPauses(keys)
 		}
 		l.pause(pauseCheckInterval, nil)
@@ -34,6 +43,11 @@ func (l *lender) checkPauses(keys []shareKey) {
 	ctx, cancel := context.WithTimeout(l.ctx, leaseWithin)
 	defer cancel()
 	resp, err := l.admission.BatchAcquire(ctx, req)
+	if denied(err) {
+		l.log.Warn("the cluster rejected the sidecar's credential; dropping all leased tokens and fallbacks", "error", err)
+		l.book.denyAll()
+		return
+	}
 	if err != nil {
 		l.log.Debug("checking for pauses failed", "keys", len(keys), "error", err)
 		return

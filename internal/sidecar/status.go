@@ -21,6 +21,9 @@ const (
 	reasonShuttingDown    = "SHUTTING_DOWN"
 	reasonNotShared       = "NOT_SHARED"
 	reasonUpgradeRequired = "UPGRADE_REQUIRED"
+
+	reasonUnauthenticated    = "UNAUTHENTICATED"
+	reasonPermissionsChanged = "PERMISSIONS_CHANGED"
 )
 
 // comeBack is when to try again what the sidecar itself refused.
@@ -57,6 +60,8 @@ func build(code codes.Code, reason, message string, retryIn time.Duration) error
 func told(ctx context.Context, err error, repeatable bool) error {
 	st, reason := status.Convert(err), reasonOf(err)
 	switch {
+	case certificateRejected(err):
+		return build(codes.Unauthenticated, reasonUnauthenticated, "the cluster rejected the sidecar's client certificate", 0)
 	case reason == reasonNotLeader, unreached(err):
 		return build(codes.Unavailable, reasonNotLeader, "no leader was found", comeBack)
 	case mayHaveEffect(err) && (st.Code() != codes.DeadlineExceeded || hasTime(ctx)):

@@ -169,7 +169,7 @@ func (u *upstream) send(ctx context.Context, wait time.Duration, again bool, cal
 	until := time.Now().Add(wait)
 	var unknown error
 	err := u.retry(ctx, wait, func(ctx context.Context) error {
-		err := call(ctx, max(time.Until(until), 0))
+		err := reauthenticate(ctx, func(ctx context.Context) error { return call(ctx, max(time.Until(until), 0)) })
 		if unknown == nil && mayHaveEffect(err) {
 			unknown = err
 		}
@@ -182,11 +182,11 @@ func (u *upstream) send(ctx context.Context, wait time.Duration, again bool, cal
 }
 
 // once makes a call whose repetition may have the effect of two. It is sent again only
-// where the cluster says that it was too busy to look at it.
+// where the cluster says that it was too busy to look at it, or rejects the token.
 func (u *upstream) once(ctx context.Context, call func(context.Context) error) (err error) {
 	// A try of the client's has little time, which is for what can be tried again.
 	_ = u.retry(ctx, 0, func(context.Context) error {
-		if err = call(ctx); reasonOf(err) == reasonOverloaded {
+		if err = reauthenticate(ctx, call); reasonOf(err) == reasonOverloaded {
 			return err
 		}
 		return nil
