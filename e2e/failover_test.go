@@ -98,8 +98,8 @@ func BenchmarkFailover(b *testing.B) {
 				all := took[caller]
 				median := judge.Percentile(all, 0.5)
 				harness.Figure(b, "%s, %d times, %s: p50 %v, p90 %v, max %v", f.name, len(all), caller, median, judge.Percentile(all, 0.9), slices.Max(all))
-				// A call that was sent to a frozen node waits for the client's own timeout.
-				if median > f.maxMedian && (f.name != "freeze" || caller == viaFollower) {
+				// A call that was sent to a frozen or isolated leader waits for a timeout there.
+				if median > f.maxMedian && (f.name == "crash" || caller == viaFollower) {
 					b.Errorf("%s: p50 is %v, want at most %v", caller, median, f.maxMedian)
 				}
 			}

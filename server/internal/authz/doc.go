@@ -1,0 +1,8 @@
+// Package authz decides what a caller may do and see. It runs on the node that the caller
+// is connected to, before a call is proposed or forwarded, so credentials never affect the
+// replicated state.
+//
+// rules.go says which roles may call each RPC; an RPC without a rule is denied. scope.go
+// checks a request's pools, tenants and categories, ownership.go those of the permits and
+// entries that it refers to. redact.go removes other tenants from a response.
+package authz

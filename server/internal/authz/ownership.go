@@ -1,0 +1,86 @@
+package authz
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/server/internal/convert"
+)
+
+// permits denies permits that are out of scope. A token that names no permit passes, since
+// it can change nothing, but only once this node has applied the log up to its grant.
+func (c *check) permits(field string, tokens ...string) {
+	foreign := false
+	c.lookUp(func(st *admission.State) (conclusive bool) {
+		conclusive = true
+		for _, text := range tokens[:min(len(tokens), convert.MaxItems)] { // the handler rejects more
+			token, err := admission.ParseToken(text)
+			if err != nil {
+				continue // and these
+			}
+			pool, tenant, lane := st.PermitOwner(token)
+			if pool == "" {
+				conclusive = conclusive && token.Index <= st.Index()
+				continue
+			}
+			if !c.Pools.Allows(pool) || !c.Tenants.Allows(tenant) || lane != "" && !c.allowsLane(st, pool, lane) {
+				foreign = true
+				return true
+			}
+		}
+		return conclusive
+	})
+	if foreign {
+		c.deny(field, "names a permit outside the scope of this credential; use the credential that acquired it")
+	}
+}
+
+// allowsLane reports whether a category in scope maps to the lane.
+func (c *check) allowsLane(st *admission.State, pool, lane string) bool {
+	return len(c.Categories) == 0 ||
+		slices.ContainsFunc(c.Categories, func(category string) bool { return st.CategoryLane(pool, category) == lane })
+}
+
+// claimLanes limits a poll to the lanes of the categories in scope.
+func (c *check) claimLanes(r *admitv1.NextDueRequest) {
+	if len(c.Categories) == 0 {
+		return
+	}
+	var lanes []string
+	c.lookUp(func(st *admission.State) (conclusive bool) {
+		for _, category := range c.Categories {
+			if lane := st.CategoryLane(r.GetPool(), category); lane != "" && !slices.Contains(lanes, lane) {
+				lanes = append(lanes, lane)
+			}
+		}
+		return len(lanes) > 0
+	})
+	if len(lanes) == 0 {
+		c.deny("pool", "has none of the categories of this credential: "+strings.Join(c.Categories, ", "))
+	}
+	for _, lane := range r.GetLanes() {
+		c.within("lanes", lanes, lane)
+	}
+	if len(r.GetLanes()) == 0 {
+		r.Lanes = lanes
+	}
+}
+
+// entries denies replacing or cancelling an entry whose category is out of scope.
+func (c *check) entries(field, pool string, specs ...*admitv1.EntrySpec) {
+	if len(c.Categories) == 0 || c.err != nil || len(specs) > convert.MaxItems { // the handler rejects so many
+		return
+	}
+	foreign := false
+	c.err = c.View(c.ctx, false, func(st *admission.State) {
+		foreign = slices.ContainsFunc(specs, func(spec *admitv1.EntrySpec) bool {
+			old, missing := st.GetEntry(pool, spec.GetTenant(), spec.GetKey())
+			return missing == nil && !c.Categories.Allows(old.Category)
+		})
+	})
+	if foreign {
+		c.deny(field, "names an existing entry whose category is outside the scope of this credential; use another key")
+	}
+}

@@ -1,0 +1,148 @@
+package authz
+
+import (
+	"slices"
+
+	"github.com/admitd/admit/internal/auth/access"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+)
+
+// Redact removes from a response what is outside the caller's scope. Lists need nothing:
+// Check has set their tenant filter.
+func Redact(p *access.Permissions, resp any) {
+	if p.IsAdmin() {
+		return
+	}
+	switch r := resp.(type) {
+	case *admitv1.QueueHealthResponse:
+		r.Pools = slices.DeleteFunc(r.Pools, func(h *admitv1.PoolHealth) bool { return !p.Pools.Allows(h.GetPool()) })
+	case *admitv1.GetPolicyResponse:
+		if r.Policy != nil {
+			r.Policy.Pools = slices.DeleteFunc(r.Policy.Pools, func(pool *admitv1.Pool) bool { return !p.Pools.Allows(pool.GetName()) })
+		}
+	case *admitv1.ListRevisionsResponse:
+		for _, revision := range r.GetRevisions() {
+			revision.ChangedPools = slices.DeleteFunc(revision.ChangedPools, func(name string) bool { return !p.Pools.Allows(name) })
+		}
+	case *admitv1.ExplainResponse:
+		if permit := r.GetExplanation().GetPermit().GetPermit(); permit != nil {
+			permit.Token = "" // it would let the caller release a claim that is not its own
+		}
+	}
+	if len(p.Tenants) > 0 {
+		tenantView(p.Tenants).response(resp)
+	}
+}
+
+// tenantView hides all tenants but these. It also hides pool totals, which in a pool of two
+// tenants are the other's figures.
+type tenantView access.Scope
+
+func (v tenantView) response(resp any) {
+	switch r := resp.(type) {
+	case *admitv1.AcquireResponse:
+		if r != nil {
+			v.shedding(&r.Shedding)
+			hideUsage(r.GetDecision().GetShed())
+			hideUsage(r.GetDecision().GetWouldShed())
+		}
+	case *admitv1.BatchAcquireResponse:
+		for _, item := range r.GetResults() {
+			v.response(item.GetResponse())
+		}
+	case *admitv1.ReleaseResponse:
+		if r != nil {
+			v.shedding(&r.Shedding)
+		}
+	case *admitv1.BatchReleaseResponse:
+		for _, item := range r.GetResults() {
+			v.response(item.GetResponse())
+		}
+	case *admitv1.RenewResponse:
+		if r != nil {
+			v.shedding(&r.Shedding)
+		}
+	case *admitv1alpha1.SessionResponse:
+		for _, a := range r.GetAnswers() {
+			v.response(a.GetAcquire())
+			v.response(a.GetRenew())
+			v.response(a.GetRelease())
+		}
+	case *admitv1.NextDueResponse:
+		v.shedding(&r.Shedding)
+		r.NextDueIn = nil // of any tenant's entry
+	case *admitv1alpha1.LeaseShareResponse:
+		v.shedding(&r.Shedding)
+		hideUsage(r.GetShed())
+	case *admitv1.ReportDemandResponse:
+		v.shedding(&r.Shedding)
+	case *admitv1.ScheduleResponse:
+		v.shedding(&r.Shedding)
+	case *admitv1.GetSheddingResponse:
+		v.shedding(&r.Shedding)
+	case *admitv1.WatchSheddingResponse:
+		v.shedding(&r.Shedding)
+	case *admitv1.ExplainResponse:
+		v.explanation(r.GetExplanation())
+	}
+}
+
+// shedding replaces the message instead of editing it, because responses share it.
+func (v tenantView) shedding(field **admitv1.Shedding) {
+	all := *field
+	if all == nil || len(all.Held)+len(all.Totals) == 0 && !all.More && !slices.ContainsFunc(all.Lanes, hasBacklog) {
+		return
+	}
+	own := &admitv1.Shedding{
+		ClusterTime: all.ClusterTime, LogIndex: all.LogIndex, PolicyRevision: all.PolicyRevision, Age: all.Age, Truncated: all.Truncated,
+	}
+	for _, l := range all.Lanes {
+		own.Lanes = append(own.Lanes, &admitv1.LaneState{Lane: l.Lane, Yielding: l.Yielding})
+	}
+	for _, held := range all.Held {
+		if !access.Scope(v).Allows(held.Tenant) {
+			continue
+		}
+		own.Held = append(own.Held, held)
+		if i := slices.IndexFunc(own.Totals, func(t *admitv1.HeldTotal) bool { return t.Reason == held.Reason }); i >= 0 {
+			own.Totals[i].Tenants++
+		} else {
+			own.Totals = append(own.Totals, &admitv1.HeldTotal{Reason: held.Reason, Tenants: 1})
+		}
+	}
+	*field = own
+}
+
+func hasBacklog(l *admitv1.LaneState) bool { return l.Depth > 0 || l.OldestAge.AsDuration() > 0 }
+
+func (v tenantView) explanation(e *admitv1.Explanation) {
+	hideUsage(e.GetShed())
+	for _, consulted := range e.GetLimits() {
+		if l := consulted.GetLimit(); shared(l) {
+			l.Holders, l.Used = 0, 0
+			if consulted.GetReason() != admitv1.Reason_REASON_UNSPECIFIED {
+				l.Used = l.Capacity
+			}
+		}
+	}
+	if e.GetLine() != nil {
+		e.Line = &admitv1.LinePosition{Own: e.Line.Own}
+	}
+	if r := e.GetReservation(); r != nil && !access.Scope(v).Allows(r.Tenant) {
+		e.Reservation = &admitv1.TokenReservation{Before: r.Before}
+	}
+}
+
+// hideUsage reports a shared limit that blocks as full, whatever others really use.
+func hideUsage(shed *admitv1.Shed) {
+	for _, l := range shed.GetBlocking() {
+		if shared(l) {
+			l.Holders, l.Used = 0, l.Capacity
+		}
+	}
+}
+
+func shared(l *admitv1.Limit) bool {
+	return l.GetScope() == admitv1.Limit_SCOPE_POOL || l.GetScope() == admitv1.Limit_SCOPE_LANE
+}

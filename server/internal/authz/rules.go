@@ -1,0 +1,138 @@
+package authz
+
+import (
+	"slices"
+
+	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc/reflection/grpc_reflection_v1"
+	"google.golang.org/grpc/reflection/grpc_reflection_v1alpha"
+
+	"github.com/admitd/admit/internal/auth/access"
+	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+)
+
+// Rule says who may call an RPC, besides administrators.
+type Rule struct {
+	roles []access.Role
+	// allTenants denies callers with a tenant scope, because the RPC cannot be limited to one.
+	allTenants bool
+	// nodesOnly denies everybody but cluster members, even administrators.
+	nodesOnly bool
+	// Audited means that every call is logged.
+	Audited bool
+}
+
+var (
+	work       = Rule{roles: []access.Role{access.Worker, access.Dispatcher}}
+	proxy      = Rule{roles: []access.Role{access.Dispatcher}}
+	read       = Rule{roles: []access.Role{access.Worker, access.Dispatcher, access.Reader}}
+	readPool   = Rule{roles: []access.Role{access.Dispatcher, access.Reader}, allTenants: true}
+	readPolicy = Rule{roles: []access.Role{access.Reader}, allTenants: true}
+	administer = Rule{Audited: true}
+	anyRole    = Rule{roles: access.Roles()}
+	node       = Rule{nodesOnly: true}
+)
+
+// rules has no health checks, which are not authenticated.
+var rules = map[string]Rule{
+	admitv1.AdmissionService_Acquire_FullMethodName:      work,
+	admitv1.AdmissionService_BatchAcquire_FullMethodName: work,
+	admitv1.AdmissionService_Renew_FullMethodName:        work,
+	admitv1.AdmissionService_Release_FullMethodName:      work,
+	admitv1.AdmissionService_BatchRelease_FullMethodName: work,
+	admitv1.AdmissionService_NextDue_FullMethodName:      work,
+	admitv1.AdmissionService_ReportDemand_FullMethodName: work,
+	admitv1.DueWorkService_Schedule_FullMethodName:       work,
+	admitv1.DueWorkService_Unschedule_FullMethodName:     work,
+	admitv1alpha1.SessionService_Session_FullMethodName:  work,
+	admitv1alpha1.ShareService_LeaseShare_FullMethodName: work,
+
+	ratelimitv3.RateLimitService_ShouldRateLimit_FullMethodName: proxy,
+
+	admitv1.DueWorkService_ListEntries_FullMethodName:  read,
+	admitv1.DueWorkService_GetEntry_FullMethodName:     read,
+	admitv1.DueWorkService_ListDead_FullMethodName:     read,
+	admitv1.StatusService_GetTenant_FullMethodName:     read,
+	admitv1.StatusService_ListPermits_FullMethodName:   read,
+	admitv1.StatusService_GetShedding_FullMethodName:   read,
+	admitv1.StatusService_WatchShedding_FullMethodName: read,
+	admitv1.StatusService_TopShed_FullMethodName:       read,
+	admitv1.StatusService_Explain_FullMethodName:       read,
+	admitv1.ClusterService_ListMembers_FullMethodName:  read,
+
+	admitv1.StatusService_QueueHealth_FullMethodName: readPool,
+	admitv1.StatusService_LaneHistory_FullMethodName: readPool,
+	admitv1.StatusService_ListTenants_FullMethodName: readPool,
+
+	admitv1.PolicyService_GetPolicy_FullMethodName:     readPolicy,
+	admitv1.PolicyService_ListRevisions_FullMethodName: readPolicy,
+
+	admitv1.DueWorkService_Redrive_FullMethodName:     administer,
+	admitv1.DueWorkService_PurgeDead_FullMethodName:   administer,
+	admitv1.StatusService_DebugPool_FullMethodName:    administer,
+	admitv1.PolicyService_ApplyPolicy_FullMethodName:  administer,
+	admitv1.PolicyService_PutTenants_FullMethodName:   administer,
+	admitv1.PolicyService_UpdateTenant_FullMethodName: administer,
+	admitv1.PolicyService_Pause_FullMethodName:        administer,
+	admitv1.PolicyService_Resume_FullMethodName:       administer,
+	admitv1.ClusterService_Join_FullMethodName:        administer,
+	admitv1.ClusterService_Promote_FullMethodName:     administer,
+	admitv1.ClusterService_Remove_FullMethodName:      administer,
+	admitv1.ClusterService_Transfer_FullMethodName:    administer,
+	admitv1.ClusterService_Upgrade_FullMethodName:     administer,
+	admitv1.ClusterService_Backup_FullMethodName:      administer,
+
+	grpc_reflection_v1.ServerReflection_ServerReflectionInfo_FullMethodName:      anyRole,
+	grpc_reflection_v1alpha.ServerReflection_ServerReflectionInfo_FullMethodName: anyRole,
+
+	forwardv1.ForwardService_Forward_FullMethodName:   node,
+	forwardv1.ForwardService_ReadPoint_FullMethodName: node,
+}
+
+// RuleFor returns the rule of a method, or false if it has none.
+func RuleFor(method string) (Rule, bool) {
+	rule, ok := rules[method]
+	return rule, ok
+}
+
+// DeniedError is a call that the credential does not allow. It names only what the
+// credential has, never another tenant.
+type DeniedError struct {
+	// Field is the request field that is out of scope, or empty if the role is at fault.
+	Field   string
+	Message string
+}
+
+func (e *DeniedError) Error() string {
+	if e.Field == "" {
+		return e.Message
+	}
+	return e.Field + " " + e.Message
+}
+
+// CheckMethod returns a *DeniedError unless the caller may call the method.
+func CheckMethod(p *access.Permissions, isNode bool, method string) error {
+	rule, ok := rules[method]
+	switch {
+	case !ok:
+		return &DeniedError{Message: "this method has no authorization rule"}
+	case rule.nodesOnly && !isNode:
+		return &DeniedError{Message: "only cluster nodes may call this method"}
+	case p.IsAdmin():
+		return nil
+	case !slices.Contains(rule.roles, p.Role):
+		return &DeniedError{Message: "role " + string(p.Role) + " may not call " + method + "; use a credential with role " + rule.allowed()}
+	case rule.allTenants && len(p.Tenants) > 0:
+		return &DeniedError{Message: method + " covers all tenants; use a credential without a tenant scope"}
+	}
+	return nil
+}
+
+func (r Rule) allowed() (names string) {
+	for _, role := range r.roles {
+		names += string(role) + " or "
+	}
+	return names + string(access.Admin)
+}

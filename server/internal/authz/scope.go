@@ -1,0 +1,218 @@
+package authz
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc/reflection/grpc_reflection_v1"
+	"google.golang.org/grpc/reflection/grpc_reflection_v1alpha"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/auth/access"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+	"github.com/admitd/admit/server/internal/convert"
+)
+
+// Scopes checks requests against the scopes of a credential.
+type Scopes struct {
+	// View runs fn on this node's state. Unless stale, the node first catches up with the leader.
+	View func(ctx context.Context, stale bool, fn func(*admission.State)) error
+	// upgraded remembers that the cluster has reached level 2, which it never leaves.
+	upgraded atomic.Bool
+}
+
+// Check returns a *DeniedError if any part of req is out of scope. Otherwise it narrows
+// what req leaves open, such as an empty tenant filter, to the scope.
+func (s *Scopes) Check(ctx context.Context, p *access.Permissions, req any) error {
+	if !p.Scoped() {
+		return nil
+	}
+	c := check{Scopes: s, Permissions: p, ctx: ctx}
+	if len(p.Tenants)+len(p.Categories) > 0 {
+		c.requireLevel2()
+	}
+	c.request(req)
+	return c.err
+}
+
+// check is one request being checked. It keeps the first error.
+type check struct {
+	*Scopes
+	*access.Permissions
+	ctx context.Context
+	err error
+}
+
+func (c *check) request(req any) {
+	switch r := req.(type) {
+	case *admitv1.AcquireRequest:
+		c.write(r.GetPool(), r.GetTenant(), r.GetCategory())
+	case *admitv1.BatchAcquireRequest:
+		each(c, "requests", r.GetRequests(), func(item *admitv1.AcquireRequest) { c.request(item) })
+	case *admitv1.RenewRequest:
+		c.permits("tokens", r.GetTokens()...)
+	case *admitv1.ReleaseRequest:
+		c.permits("token", r.GetToken())
+		r.TenantOnly = r.TenantOnly || len(c.Tenants) > 0 && !c.PoolFeedback
+	case *admitv1.BatchReleaseRequest:
+		each(c, "requests", r.GetRequests(), func(item *admitv1.ReleaseRequest) { c.request(item) })
+	case *admitv1.NextDueRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+		c.claimLanes(r)
+		c.isolate(&r.RequestId, r.GetTenant())
+	case *admitv1.ReportDemandRequest:
+		c.write(r.GetPool(), r.GetTenant(), r.GetCategory())
+	case *admitv1alpha1.LeaseShareRequest:
+		c.write(r.GetPool(), r.GetTenant(), r.GetCategory())
+	case *admitv1.ScheduleRequest:
+		c.schedule(r)
+	case *admitv1.UnscheduleRequest:
+		c.read(r.GetPool(), r.GetTenant())
+		c.entries("key", r.GetPool(), &admitv1.EntrySpec{Tenant: r.GetTenant(), Key: r.GetKey()})
+	case *ratelimitv3.RateLimitRequest:
+		c.within("domain", c.Pools, r.GetDomain())
+		if len(c.Categories) > 0 {
+			c.deny("descriptors", "can match any category; use a credential without a category scope")
+		}
+
+	case *admitv1.GetEntryRequest:
+		c.read(r.GetPool(), r.GetTenant())
+	case *admitv1.GetTenantRequest:
+		c.read(r.GetPool(), r.GetTenant())
+	case *admitv1.ExplainRequest:
+		if r.GetPermit() != "" {
+			c.permits("permit", r.GetPermit())
+		} else {
+			c.read(r.GetPool(), r.GetTenant())
+		}
+	case *admitv1.ListEntriesRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.ListDeadRequest:
+		if r.Filter == nil {
+			r.Filter = &admitv1.DeadFilter{}
+		}
+		c.filter(r.GetPool(), &r.Filter.Tenant)
+	case *admitv1.ListPermitsRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.GetSheddingRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.WatchSheddingRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.TopShedRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.LaneHistoryRequest:
+		c.within("pool", c.Pools, r.GetPool())
+	case *admitv1.ListTenantsRequest:
+		c.within("pool", c.Pools, r.GetPool())
+	case *admitv1.QueueHealthRequest:
+		if r.GetPool() != "" { // otherwise Redact drops the other pools
+			c.within("pool", c.Pools, r.GetPool())
+		}
+
+	case *admitv1.GetPolicyRequest, *admitv1.ListRevisionsRequest: // Redact drops the other pools
+	case *admitv1alpha1.SessionRequest: // the session checks each call, so that one denial does not end it
+	case *admitv1.ListMembersRequest, *grpc_reflection_v1.ServerReflectionRequest:
+	//lint:ignore SA1019 the server still serves this version
+	case *grpc_reflection_v1alpha.ServerReflectionRequest:
+	default:
+		c.deny("", "this request cannot be limited to a scope; use a credential without one")
+	}
+}
+
+// each checks the items of a list, and puts the position into the error's field.
+func each[T any](c *check, field string, items []T, fn func(T)) {
+	if len(items) > convert.MaxItems {
+		items = items[:convert.MaxItems+1] // the handler rejects the request for its size
+	}
+	for i, item := range items {
+		if c.err != nil {
+			return
+		}
+		fn(item)
+		if denied, ok := c.err.(*DeniedError); ok {
+			denied.Field = fmt.Sprintf("%s[%d].%s", field, i, denied.Field)
+		}
+	}
+}
+
+func (c *check) deny(field, message string) {
+	if c.err == nil {
+		c.err = &DeniedError{Field: field, Message: message}
+	}
+}
+
+func (c *check) within(field string, scope access.Scope, value string) {
+	if !scope.Allows(value) {
+		c.deny(field, "is outside the scope of this credential; set it to "+strings.Join(scope, " or "))
+	}
+}
+
+func (c *check) read(pool, tenant string) {
+	c.within("pool", c.Pools, pool)
+	c.within("tenant", c.Tenants, tenant)
+}
+
+// write denies an empty category under a category scope: it means the tenant's own lane.
+func (c *check) write(pool, tenant, category string) {
+	c.read(pool, tenant)
+	c.within("category", c.Categories, category)
+}
+
+// filter is read for an optional tenant, which defaults to the only one in scope.
+func (c *check) filter(pool string, tenant *string) {
+	if *tenant == "" && len(c.Tenants) == 1 {
+		*tenant = c.Tenants[0]
+	}
+	c.read(pool, *tenant)
+}
+
+func (c *check) schedule(r *admitv1.ScheduleRequest) {
+	c.within("pool", c.Pools, r.GetPool())
+	each(c, "entries", r.GetEntries(), func(e *admitv1.EntrySpec) { c.write(r.GetPool(), e.GetTenant(), e.GetCategory()) })
+	c.entries("entries", r.GetPool(), r.GetEntries()...)
+	if len(r.GetEntries()) > 0 {
+		c.isolate(&r.RequestId, r.GetEntries()[0].GetTenant())
+	}
+}
+
+// isolate moves a request ID into the tenant's own namespace. The IDs of NextDue and Schedule
+// belong to the pool, so one tenant could otherwise detect or occupy another's.
+func (c *check) isolate(id *string, tenant string) {
+	if len(c.Tenants) > 0 && *id != "" {
+		sum := sha256.Sum256([]byte(tenant + "\x00" + *id))
+		*id = base64.RawURLEncoding.EncodeToString(sum[:18])
+	}
+}
+
+// requireLevel2 makes sure that the leader enforces tenant_only: a level 1 binary ignores it.
+func (c *check) requireLevel2() {
+	if c.upgraded.Load() {
+		return
+	}
+	var level admission.FeatureLevel
+	c.lookUp(func(st *admission.State) (conclusive bool) {
+		level = st.FeatureLevel()
+		return level >= admission.Level2
+	})
+	if level >= admission.Level2 {
+		c.upgraded.Store(true)
+	} else if c.err == nil {
+		c.err = level.Require(admission.Level2, "a credential with a tenant or category scope")
+	}
+}
+
+// lookUp runs fn on the local state and, if that is not conclusive, on the current one.
+func (c *check) lookUp(fn func(*admission.State) (conclusive bool)) {
+	conclusive := false
+	for _, stale := range []bool{true, false} {
+		if c.err == nil && !conclusive {
+			c.err = c.View(c.ctx, stale, func(st *admission.State) { conclusive = fn(st) })
+		}
+	}
+}
