@@ -33,7 +33,7 @@ func (p property) pkg() string {
 
 // properties are the tests, with the invariants that each holds.
 var properties = []property{
-	{"TestHistories", byLaws, 210, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
+	{"TestHistories", byLaws, 200, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
 	{"TestAgree", byNaive, 250, "all, by a second implementation"},
 	{"TestRefusalsLeaveNoTrace", byLaws, 50, "I6"},
 	{"TestNothingIsStranded", byLaws, 50, "I5"},
@@ -44,6 +44,7 @@ var properties = []property{
 	{"TestEarliestExpiryAndPollAfter", byLaws, 20, "I12"},
 	{"TestHeldRetryAfterComesTrue", byLaws, 20, "I12"},
 	{"TestExplanationsAgreeWithDecisions", byLaws, 20, "I12"},
+	{"TestForkOfAnyState", byLaws, 10, "I5"},
 	{"TestPicturesStay", byLaws, 20, "I12"},
 	{"TestPollDelayIsNeverLate", byLaws, 30, "I12"},
 	{"TestRestoredStatesGoOnAlike", byLaws, 40, "I13"},
