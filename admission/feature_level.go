@@ -75,7 +75,11 @@ func RequiredLevel(op Op) (level FeatureLevel, feature string) {
 
 // Check returns an UpgradeRequired error if op needs a higher level than l.
 func (l FeatureLevel) Check(op Op) *Error {
-	required, feature := RequiredLevel(op)
+	return l.Require(RequiredLevel(op))
+}
+
+// Require returns an UpgradeRequired error that names the feature if l is below required.
+func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
 	if l >= required {
 		return nil
 	}

@@ -16,3 +16,22 @@ func (s *State) LaneOf(pool, tenant, category string) (lane string, err *Error) 
 
 // HasPool says whether there is a pool of that name.
 func (s *State) HasPool(pool string) bool { return s.pools.byName(pool) != nil }
+
+// CategoryLane returns the lane that a pool maps a category to, or "".
+func (s *State) CategoryLane(pool, category string) string {
+	if p := s.pools.byName(pool); p != nil && p.categories[category] != nil {
+		return p.categories[category].name
+	}
+	return ""
+}
+
+// PermitOwner returns whose permit a token names. The lane is empty once the permit has
+// ended, and all three once it is forgotten.
+func (s *State) PermitOwner(t Token) (pool, tenant, lane string) {
+	p := s.holder(t).permit
+	if p != nil {
+		lane = p.demand.lane.name
+	}
+	pool, tenant = s.whose(p, t)
+	return pool, tenant, lane
+}

@@ -1,12 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"strings"
 
 	"github.com/grpc-ecosystem/go-grpc-middleware/v2/interceptors"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
@@ -40,7 +42,10 @@ type Permissions = access.Permissions
 var errUnauthenticated = errors.New("the caller is not authenticated")
 
 // checkpoint asks a guard who calls; without one it lets everybody in.
-type checkpoint struct{ guard Guard }
+type checkpoint struct {
+	guard Guard
+	audit *auditLog
+}
 
 // Match selects the calls to authenticate. Health checks are exempt because load
 // balancers have no credentials.
@@ -52,6 +57,8 @@ func (c checkpoint) Match(_ context.Context, call interceptors.CallMeta) bool {
 func (c checkpoint) authenticate(ctx context.Context) (context.Context, error) {
 	id, ok := c.guard.Identify(connection(ctx), bearer(ctx))
 	if !ok {
+		method, _ := grpc.Method(ctx)
+		c.audit.denied(Identity{}, cmp.Or(method, httpMethod(ctx)), peerAddress(ctx), errUnauthenticated.Error())
 		return nil, statusError(errUnauthenticated, true)
 	}
 	return context.WithValue(ctx, identityKey{}, id), nil

@@ -91,7 +91,7 @@ func TestHealthIsForEverybody(t *testing.T) {
 }
 
 func TestAHandlerCanSeeWhoCalls(t *testing.T) {
-	gate := checkpoint{fakeGuard("")} // what comes without a token is ann's
+	gate := checkpoint{guard: fakeGuard("")} // what comes without a token is ann's
 	ctx, err := gate.authenticate(context.Background())
 	if err != nil || identityOf(ctx).Name != "ann" {
 		t.Errorf("got %+v, %v", identityOf(ctx), err)

@@ -12,6 +12,8 @@
 //     begins them, session_answers.go answers, session_call.go is one of them.
 //   - internal/convert validates requests and builds responses; internal/envoy does
 //     the same for Envoy's protocol.
+//   - auth.go authenticates callers, authorize.go applies internal/authz to their calls,
+//     revocation.go ends the open ones, and audit.go logs changes and denials.
 //   - internal/limiter rejects calls when too many are in flight.
 //   - status.go alone turns errors into statuses. A refusal is not an error: it
 //     is a decision in an answer. What an error's cause looked like inside is

@@ -82,7 +82,7 @@ func (s *Server) HTTPAPI(guard Guard, maxWaiting int) http.Handler {
 
 func newHTTPAPI(s *Server, guard Guard, maxWaiting int) *httpAPI {
 	h := &httpAPI{
-		server: s, interceptor: s.chains.unary(checkpoint{guard}), routes: map[string]*connect.Handler{},
+		server: s, interceptor: s.chains.unary(checkpoint{guard, s.chains.authorizer.audit}), routes: map[string]*connect.Handler{},
 		overload: s.api.limiter.NewGroup(), waiting: make(chan struct{}, maxWaiting),
 	}
 	for method := range s.api.methods {
@@ -154,7 +154,7 @@ func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte,
 		return nil, err
 	}
 	defer limiter.Leave(ctx)
-	resp, err := h.server.httpInFlight.run(peer.NewContext(ctx, from), func(ctx context.Context) (any, error) {
+	resp, err := h.server.httpInFlight.run(context.WithValue(peer.NewContext(ctx, from), httpMethodKey{}, method), func(ctx context.Context) (any, error) {
 		m := h.server.api.methods[method]
 		return m.Handler(m.service, ctx, func(v any) error { return decodeJSON(body, v.(proto.Message)) }, h.interceptor)
 	})
@@ -162,6 +162,14 @@ func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte,
 		return nil, err
 	}
 	return encodeJSON(method, resp)
+}
+
+type httpMethodKey struct{}
+
+// httpMethod is grpc.Method for a call over HTTP.
+func httpMethod(ctx context.Context) string {
+	method, _ := ctx.Value(httpMethodKey{}).(string)
+	return method
 }
 
 // incoming is the context of a call as gRPC would have made it: who is behind it, and

@@ -26,6 +26,8 @@ type middleware struct {
 	drain  *drain
 	router *router
 	traces *traces
+
+	authorizer *authorizer
 }
 
 // unary is the chain for unary calls over gRPC and HTTP.
@@ -38,6 +40,7 @@ func (m *middleware) unary(gate checkpoint) grpc.UnaryServerInterceptor {
 		traceCalls(m.traces.taken),
 		toStatus,
 		recovery.UnaryServerInterceptor(recovery.WithRecoveryHandler(panicError)),
+		m.authorizer.unary(gate),
 		m.router.route,
 	)
 }
@@ -51,10 +54,11 @@ func (m *middleware) options(gate checkpoint) []grpc.ServerOption {
 		toStatusStream,
 		m.drain.stream,
 		recovery.StreamServerInterceptor(recovery.WithRecoveryHandler(panicError)),
+		m.authorizer.stream(gate),
 	)}
 }
 
-// forwardedChain is the chain for calls that a follower has already authenticated and counted.
+// forwardedChain is the chain for calls that a follower has already authenticated, authorized and counted.
 func forwardedChain(log *slog.Logger, traces *traces) grpc.UnaryServerInterceptor {
 	return chain(
 		logCalls(log.With("forwarded", true)),

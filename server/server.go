@@ -93,7 +93,8 @@ type Options struct {
 // New returns a server over a store. Its metrics go to reg; it is an error if
 // reg has them already.
 func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
-	drain, gate, overload := newDrain(), checkpoint{opts.Guard}, limiter.New(errTooManyCalls)
+	audit := &auditLog{handler: log.Handler()}
+	drain, gate, overload := newDrain(), checkpoint{opts.Guard, audit}, limiter.New(errTooManyCalls)
 	calls := grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
 	decisions, sessions := newMetrics(), newSessionMetrics()
 	forwards, overHTTP := forward.NewMetrics(), newHTTPCounter()
@@ -110,14 +111,15 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 		store = tracedStore{store}
 	}
 	router := &router{store: store, drain: drain, traces: traces, debug: debug, holder: newHolder(opts.LeaderWait, drain.ctx.Done())}
-	chains := &middleware{log: log, calls: calls, drain: drain, router: router, traces: traces}
+	reads := reads{store, router}
+	chains := &middleware{log: log, calls: calls, drain: drain, router: router, traces: traces, authorizer: newAuthorizer(reads, audit)}
 	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), chains.options(gate),
 		[]grpc.ServerOption{grpc.InTapHandle(overload.Enter)})...)
-	api, reads := newDispatcher(g, overload, log, traces), reads{store, router}
+	api := newDispatcher(g, overload, log, traces)
 	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, chains: chains, httpCalls: overHTTP, httpInFlight: newInFlight()}
 	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain})
 	admitv1alpha1.RegisterSessionServiceServer(api, &sessionService{
-		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug,
+		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug, authorizer: chains.authorizer,
 	})
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares})
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))

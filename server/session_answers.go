@@ -59,7 +59,7 @@ func (s *session) send(calls []*sessionCall) error {
 	defer clear(calls) // so that what was answered can be freed
 	resp, size := &admitv1alpha1.SessionResponse{}, 0
 	for _, c := range calls {
-		if c.passOn() || c.hold() {
+		if c.unauthorized == nil && (c.passOn() || c.hold()) {
 			continue
 		}
 		a := c.answer()

@@ -26,6 +26,9 @@ type sessionCall struct {
 	timer   timer
 	// delay is what has been deducted from max_wait.
 	delay time.Duration
+	// unauthorized is why the call was denied or could not be checked. Such a call is
+	// never forwarded or held.
+	unauthorized error
 	// span is nil where the call is not traced.
 	span trace.Span
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -28,6 +29,8 @@ type sessionService struct {
 	drain   *drain
 	log     *slog.Logger
 	debug   *debugger
+
+	authorizer *authorizer
 }
 
 // Session runs one goroutine that reads and, here, one that writes; only a held
@@ -98,7 +101,21 @@ func (s *session) read() {
 		if !s.awaitRoom() {
 			return
 		}
+		s.authorize(calls)
 		s.begin(calls)
+	}
+}
+
+// authorize checks each call as if it had come by itself.
+func (s *session) authorize(calls []*sessionCall) {
+	id := identityOf(s.ctx)
+	if !id.Permissions.Scoped() {
+		return // the roles that may open a session may make all of its calls
+	}
+	for _, c := range calls {
+		if method, req := c.request(); req != nil {
+			c.unauthorized = s.authorizer.allow(s.ctx, id, method, req)
+		}
 	}
 }
 
@@ -179,7 +196,7 @@ func (s *session) begin(calls []*sessionCall) {
 func (s *session) beginLocked(calls []*sessionCall) {
 	subs := make([]*raftstore.Submission, 0, len(calls))
 	for _, c := range calls {
-		err := s.refusal(c)
+		err := cmp.Or(c.unauthorized, s.refusal(c))
 		if err == nil {
 			err = c.prepare()
 		}

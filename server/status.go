@@ -22,6 +22,7 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/authz"
 	"github.com/admitd/admit/server/internal/convert"
 )
 
@@ -70,6 +71,7 @@ func newStatus(err error, retrySafe bool) *status.Status {
 		undecided  *admission.Error
 		notLeader  *raftstore.NotLeaderError
 		overloaded *raftstore.OverloadedError
+		denied     *authz.DeniedError
 	)
 	switch {
 	// First, because it may come with the reason why the rest was not done.
@@ -78,6 +80,10 @@ func newStatus(err error, retrySafe bool) *status.Status {
 	case errors.Is(err, errUnauthenticated):
 		return build(codes.Unauthenticated, admitv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED,
 			"authentication failed; send a valid bearer token or client certificate", nil)
+	case errors.As(err, &denied):
+		return build(codes.PermissionDenied, admitv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED, denied.Error(), meta("field", denied.Field))
+	case errors.Is(err, errPermissionsChanged):
+		return build(codes.Unavailable, admitv1.ErrorReason_ERROR_REASON_PERMISSIONS_CHANGED, err.Error(), nil, retryIn(retryElsewhere))
 	case errors.As(err, &fields):
 		return fieldStatus(fields)
 	case errors.As(err, &undecided) && coreCode(undecided.Reason) != codes.Internal:
@@ -271,6 +277,8 @@ func spanStatus(err error) (code int, fault bool) {
 func logLevel(code codes.Code) logging.Level {
 	switch code {
 	case codes.OK, codes.Canceled, codes.Unavailable:
+		return logging.LevelDebug
+	case codes.Unauthenticated, codes.PermissionDenied: // the audit log has them, at a limited rate
 		return logging.LevelDebug
 	case codes.Internal, codes.Unknown, codes.DataLoss:
 		return logging.LevelError

@@ -16,6 +16,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/authz"
 	"github.com/admitd/admit/server/internal/convert"
 )
 
@@ -92,6 +93,9 @@ var errorTable = []struct {
 	{name: "members don't allow it", err: fmt.Errorf("%w: n1 is alone", raftstore.ErrMembership),
 		want: told{code: codes.FailedPrecondition, reason: "MEMBERSHIP"}},
 	{name: "a caller nobody knows", err: errUnauthenticated, want: told{code: codes.Unauthenticated, reason: "UNAUTHENTICATED"}},
+	{name: "a denied caller", err: &authz.DeniedError{Message: "no"}, want: told{code: codes.PermissionDenied, reason: "PERMISSION_DENIED"}},
+	{name: "changed permissions", err: errPermissionsChanged,
+		want: told{code: codes.Unavailable, reason: "PERMISSIONS_CHANGED", retry: retryElsewhere}},
 	{name: "deadline", err: context.DeadlineExceeded, want: told{code: codes.DeadlineExceeded}},
 	{name: "cancelled", err: context.Canceled, want: told{code: codes.Canceled}},
 	{name: "anything else", err: errors.New("disk at /secret/path is gone"), want: told{code: codes.Internal, reason: "INTERNAL"}},
