@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
@@ -113,7 +114,12 @@ func TestMetricsAndProfilesNeedARole(t *testing.T) {
 	k, cfg := newKit(t), testConfig(t)
 	k.protect(&cfg)
 	cfg.Profiles = true
-	n := startNode(t, cfg)
+	log := &told{}
+	n, err := Start(soon(t), cfg, slog.New(slog.NewTextHandler(log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Stop()
 	transport := &http.Transport{TLSClientConfig: k.caller(t, "")}
 	defer transport.CloseIdleConnections()
 	for options, want := range map[string][2]int{
@@ -141,6 +147,11 @@ func TestMetricsAndProfilesNeedARole(t *testing.T) {
 			_ = resp.Body.Close()
 			if resp.StatusCode != want[i] {
 				t.Errorf("%q: %s returned %d, want %d", options, path, resp.StatusCode, want[i])
+			}
+			said := log.take()
+			audited := strings.Contains(said, `event=denied action="GET `+path+`" caller=app`)
+			if audited != (want[i] != http.StatusOK) || strings.Contains(said, k.token) {
+				t.Errorf("%q: %s logged %q", options, path, said)
 			}
 		}
 	}

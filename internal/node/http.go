@@ -105,14 +105,24 @@ func (n *Node) guarded(allowed func(*server.Permissions) bool, roles string, nex
 		caller, ok := n.security.watchers.Identify(r.TLS, server.BearerToken(r.Header.Get("Authorization")))
 		switch {
 		case !ok:
+			n.auditDenial(caller, r, "the caller is not authenticated")
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			say(w, http.StatusUnauthorized, "a valid bearer token or client certificate is required")
 		case !allowed(caller.Permissions):
+			n.auditDenial(caller, r, "it needs role "+roles)
 			say(w, http.StatusForbidden, "permission denied: use a credential with role "+roles)
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
+}
+
+// auditDenial logs the route and not the path, which is the caller's text. The audit log
+// belongs to the server, so it misses denials while the node is starting.
+func (n *Node) auditDenial(caller server.Identity, r *http.Request, reason string) {
+	if n.api.Load() != nil {
+		n.server.AuditDenial(caller, r.Pattern, r.RemoteAddr, reason)
+	}
 }
 
 func say(w http.ResponseWriter, code int, text string) {
