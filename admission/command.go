@@ -14,6 +14,8 @@ type Entry struct {
 	W Wall
 	// Ops are the operations. None is a tick: time moves on.
 	Ops []Op
+	// Boundaries are those that State.MissingBoundaries asked for. They need Level2.
+	Boundaries []Boundary
 }
 
 // Op is an operation. The set is closed: the types of this file.
@@ -87,6 +89,9 @@ type Acquire struct {
 	Category string
 	// Cost is at least 1.
 	Cost int64
+	// Costs are by meter, and Keys select the KEY buckets.
+	Costs Amounts
+	Keys  Keys
 	// TTL 0 means the pool's permit_ttl.
 	TTL time.Duration
 	// MaxWait is how long it waits in line where it can't be granted at once; 0
@@ -188,6 +193,9 @@ const (
 	// OutcomeExpired is what the core notes when a holder vanished; no Release
 	// carries it.
 	OutcomeExpired
+	// OutcomeDeadlineExceeded is noted for an entry that was still queued at its
+	// deadline; no Release carries it.
+	OutcomeDeadlineExceeded
 )
 
 // Absent stands for "not given" in fields where 0 has a meaning.
@@ -244,6 +252,9 @@ type Release struct {
 	Miss bool
 	// ActualCost settles the estimate, or is Absent.
 	ActualCost int64
+	// ActualCosts settle the estimates by meter. Observed is what the provider says is
+	// left, by bucket.
+	ActualCosts, Observed Amounts
 	// RetryAfter is what the provider asked for, or Absent.
 	RetryAfter time.Duration
 	// Bucket is the one to pause with OutcomeThrottled. Empty means every POOL
@@ -275,6 +286,13 @@ type EntrySpec struct {
 	// Dedupe skips a key that is running or finished recently. Rerun runs a key that is
 	// running once more afterwards. At most one of Dedupe, Rerun, Every and Cadence is set.
 	Dedupe, Rerun bool
+	// Cost 0 means 1. Costs are by meter.
+	Cost  int64
+	Costs Amounts
+	// DeadlineAt is when a queued entry becomes a dead letter; DeadlineIn counts from the
+	// due time instead. At most one is set, and neither with Every or Cadence.
+	DeadlineAt Wall
+	DeadlineIn time.Duration
 }
 
 // Schedule upserts entries. Its result is a *ScheduleResult.

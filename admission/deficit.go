@@ -215,6 +215,8 @@ type LayerRow struct {
 	Fence    int64
 	Tokens   int64
 	Fraction int64
+	// KeyTenant and KeyValue select a KEY bucket.
+	KeyTenant, KeyValue string
 }
 
 func (LayerRow) isRow() {}

@@ -44,6 +44,10 @@ type ListedEntry struct {
 	Place DeadPlace
 	// Dedupe is as scheduled. RerunPending means that it runs again after its current claim.
 	Dedupe, RerunPending bool
+	// Cost and Costs are as scheduled. Deadline is 0 without one.
+	Cost     int64
+	Costs    Amounts
+	Deadline Wall
 }
 
 // DeadPlace is the place of an entry in ListDead. The zero place is before all.

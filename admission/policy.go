@@ -34,8 +34,26 @@ type PoolPolicy struct {
 	Shadow bool
 	// Envoy are the rules for the descriptors of Envoy's requests: the first that matches
 	// one decides it.
-	Envoy []EnvoyRule
+	Envoy    []EnvoyRule
+	Fairness FairnessPolicy
 }
+
+// FairnessPolicy says what weights divide, and for whom.
+type FairnessPolicy struct {
+	Unit FairnessUnit
+	// Protect extends fairness to callers that do not wait.
+	Protect bool
+}
+
+// FairnessUnit is what a grant counts as in the fair order.
+type FairnessUnit uint8
+
+// The units.
+const (
+	UnitGrant FairnessUnit = iota
+	UnitCost
+	UnitTime
+)
 
 // EnvoyRule says what of the pool a descriptor takes. The core keeps it, and does not
 // know descriptors: who asks for them makes Takes of them.
@@ -66,6 +84,14 @@ type BucketPolicy struct {
 	OneShot   bool
 	// Share has no max where sidecars may hold nothing of it.
 	Share TokenShare
+	// Meter names the request's cost that it charges, or is empty.
+	Meter string
+	// Categories are those that it applies to; none means all.
+	Categories Names
+	// Key names the request's key that selects a bucket of ScopeKey.
+	Key string
+	// Calendar has a window where the bucket resets at boundaries instead of refilling.
+	Calendar Calendar
 }
 
 // TokenShare says how much of a bucket sidecars may hold, and on what terms.
@@ -185,4 +211,6 @@ type LimitsPolicy struct {
 	DedupeKeys int64
 	// Shares are those that sidecars hold at a time.
 	Shares int64
+	// Keys are the values of each KEY bucket that are not full.
+	Keys int64
 }

@@ -46,6 +46,7 @@ func (l LimitsPolicy) withDefaults() LimitsPolicy {
 		DedupeKeys:          firstOf(l.DedupeKeys, 1_000_000),
 		PausedGroups:        firstOf(l.PausedGroups, 10_000),
 		Shares:              firstOf(l.Shares, 10_000),
+		Keys:                firstOf(l.Keys, 2_000_000),
 	}
 }
 
@@ -88,7 +89,7 @@ func (p PoolPolicy) equal(q PoolPolicy) bool {
 	return p.Name == q.Name && p.MaxActive == q.MaxActive && p.PermitTTL == q.PermitTTL &&
 		p.MaxPause == q.MaxPause && p.Retry == q.Retry && p.Limits == q.Limits &&
 		p.LockMaxActive == q.LockMaxActive && p.DoneRetention == q.DoneRetention && p.DeadRetention == q.DeadRetention && p.Shadow == q.Shadow &&
-		p.RefuseUnknown == q.RefuseUnknown &&
+		p.RefuseUnknown == q.RefuseUnknown && p.Fairness == q.Fairness &&
 		slices.Equal(p.Buckets, q.Buckets) && slices.Equal(p.Cadences, q.Cadences) && slices.EqualFunc(p.Lanes, q.Lanes, LanePolicy.equal) &&
 		maps.Equal(p.Categories, q.Categories) && p.Defaults.equal(q.Defaults) &&
 		slices.EqualFunc(p.Overrides, q.Overrides, TenantPolicy.equal) && slices.EqualFunc(p.Envoy, q.Envoy, EnvoyRule.equal)

@@ -59,6 +59,7 @@ type pool struct {
 	requests fifo[*requestRow] // remembered ids, oldest first
 	// categoryUse counts the entries of each category.
 	categoryUse map[string]int64
+	calendars   []*calendar
 
 	expiries ordered[expiry] // live permits by expiry on the lease clock
 	shares   ordered[expiry] // those of them that are shares of sidecars

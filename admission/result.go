@@ -114,11 +114,12 @@ type Shed struct {
 // Scope says what a limit belongs to.
 type Scope uint8
 
-// The scopes. Buckets have the first two.
+// The scopes. Buckets have all but ScopeLane.
 const (
 	ScopePool Scope = iota + 1
 	ScopeTenant
 	ScopeLane
+	ScopeKey
 )
 
 // Limit is one limit that blocks a request.
@@ -156,6 +157,9 @@ type Claim struct {
 	// Batch is the same for the claims of one answer that share a permit, 0 for a
 	// claim with a permit of its own.
 	Batch int32
+	// Cost and Costs are as scheduled.
+	Cost  int64
+	Costs Amounts
 }
 
 // NextDueResult is the result of NextDue. Pass it to State.Shedding to learn
@@ -214,7 +218,7 @@ type ReleaseResult struct {
 	// Pool and Tenant are those of the permit, empty if it is not known.
 	Pool, Tenant string
 	Err          *Error
-	// BucketIgnored reports that a throttled claim named a bucket it did not charge.
+	// BucketIgnored reports that the release named a bucket or meter that it cannot affect.
 	BucketIgnored bool
 }
 

@@ -3,7 +3,7 @@ package admission
 import "time"
 
 // Row is one row of an Image. The set is closed: the types of this file,
-// LayerRow, RevisionRow and ReceiptRow.
+// KeyRow, LayerRow, RevisionRow and ReceiptRow.
 type Row interface{ isRow() }
 
 // PolicyRow is the policy in force. Draining is what else there is until it is
@@ -30,6 +30,31 @@ type PoolRow struct {
 	Fair    []ChargeRow
 	// NewTenants is what is missing from limits.new_tenants_per_second.
 	NewTenants BucketRow
+	// Keyed tells of the KEY buckets.
+	Keyed     []ChargeRow
+	Calendars []CalendarRow
+	// Tracks are those with a category; a lane's own is in its LaneRow.
+	Tracks []TrackRow
+	// Fronts are for Buckets in a pool that protects, else empty.
+	Fronts []FrontRow
+}
+
+// CalendarRow is the current window of a calendar. End is 0 until the log has told it.
+type CalendarRow struct {
+	Calendar Calendar
+	Window   uint64
+	End      Wall
+}
+
+// TrackRow is the fair order of one category in a lane. The arrays are by class.
+type TrackRow struct {
+	Lane, Category                       string
+	Floors, Tops, Shifts, Offsets, Steps [2]int64
+}
+
+// FrontRow is how far the heaviest tenants have used a protected bucket.
+type FrontRow struct {
+	Mark, Weight int64
 }
 
 // ChargeRow is since when a bucket charges permits, and where its charge changed.
@@ -48,6 +73,9 @@ type LaneRow struct {
 	Floors   [2]int64
 	Tops     [2]int64
 	Shifts   [2]int64
+	// Offsets and Steps are as in TrackRow. Clocks are the virtual times that all
+	// tracks of the lane keep up with.
+	Offsets, Steps, Clocks [2]int64
 }
 
 // BucketRow is what is missing from a bucket. Charge is that of a POOL bucket.
@@ -61,6 +89,8 @@ type BucketRow struct {
 	Throttles    uint32
 	// UsedLimit is how high earlier capacities of a one_shot bucket let Used go, or 0.
 	UsedLimit int64
+	// Window is the calendar window that Used counts in, or 0.
+	Window uint64
 }
 
 // TenantRow is a tenant of a pool.
@@ -72,6 +102,16 @@ type TenantRow struct {
 	IdleAt  Instant
 	Spare   bool
 	Buckets []BucketRow
+}
+
+// KeyRow is what is missing from the KEY bucket of one tenant and value.
+type KeyRow struct {
+	Pool, Bucket, Tenant, Value string
+	// Used and At are as in BucketRow. Rem is its Rem, or with a calendar its Window.
+	Used, Rem int64
+	At        Instant
+	// CheckAt is when to see whether the bucket is full again.
+	CheckAt Instant
 }
 
 // PutRow is a tenant's row of its own.
@@ -98,6 +138,13 @@ type DemandRow struct {
 	// Backlog is what was reported, until Reported on the cluster's clock.
 	Backlog  int64
 	Reported Instant
+	// Track is the category of its track, or empty for the lane's own.
+	Track string
+	// Credit is what it was charged too much, and Estimate how long its permits are
+	// expected to last, in tag units.
+	Credit, Estimate int64
+	// Marks are how far it has used each protected bucket, by name.
+	Marks Amounts
 }
 
 // SeatRow is where one source of a demand stands.
@@ -118,6 +165,8 @@ type QueueRow struct {
 	Turn      uint64
 	RipeFirst Wall
 	RipeSeq   uint64
+	// Track is as in DemandRow.
+	Track string
 }
 
 // PausedGroupRow is a group that is paused, with entries or without.
@@ -165,6 +214,12 @@ type EntryRow struct {
 	// Rerun replaces the entry when its claim ends, due at RerunDue. No key means none.
 	Rerun    EntrySpec
 	RerunDue Wall
+	// Track is as in DemandRow. The others are as scheduled.
+	Track      string
+	Cost       int64
+	Costs      Amounts
+	DeadlineAt Wall
+	DeadlineIn time.Duration
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.
@@ -194,6 +249,13 @@ type PermitRow struct {
 	Borrowed  bool
 	// Wanted makes it a share of the sidecar that Worker names: the tokens it asked for.
 	Wanted int64
+	// Track is as in DemandRow. Category is set only where a bucket names it.
+	Track, Category string
+	Costs           Amounts
+	Keys            Keys
+	// Billed is what it has counted as in the fair order, in tag units of BilledIn.
+	Billed   int64
+	BilledIn FairnessUnit
 }
 
 // PartRow is one entry's part of a batch's permit. Permit is the permit's position
@@ -229,6 +291,12 @@ type WaiterRow struct {
 	// DetachedUntil is when it ends unless somebody asks again, 0 while somebody
 	// listens.
 	DetachedUntil Instant
+	// Track is as in DemandRow. Category is empty at level 1.
+	Track, Category string
+	Costs           Amounts
+	Keys            Keys
+	// ParkedUntil is when a KEY bucket that it waits for has its tokens, or 0.
+	ParkedUntil Instant
 }
 
 // DoneRow is a dedupe key whose job is done.
@@ -266,6 +334,7 @@ func (PolicyRow) isRow()      {}
 func (RevisionRow) isRow()    {}
 func (PoolRow) isRow()        {}
 func (TenantRow) isRow()      {}
+func (KeyRow) isRow()         {}
 func (PutRow) isRow()         {}
 func (DemandRow) isRow()      {}
 func (QueueRow) isRow()       {}

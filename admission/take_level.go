@@ -65,3 +65,7 @@ func (b bucketState) level(spec *bucketSpec, leave int64, at Instant) TakeLevel 
 	}
 	return v
 }
+
+// GrantLevels shows how the buckets that an Acquire is charged to stand at an instant: first
+// the POOL buckets, then the TENANT buckets, then the KEY buckets.
+func (s *State) GrantLevels(at Instant, op *Acquire) []TakeLevel { return nil }

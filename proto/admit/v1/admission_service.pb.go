@@ -132,7 +132,17 @@ type AcquireRequest struct {
 	WorkerId string `protobuf:"bytes,14,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// Evaluate the request without changing state or waiting. A grant is returned
 	// as `would_grant`.
-	DryRun        bool `protobuf:"varint,15,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,15,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// Costs by meter, each 0 to 2^53; at most 32. A bucket with a `meter` charges
+	// its entry, or `cost` if there is none. A meter that no bucket of the pool has
+	// is INVALID_ARGUMENT. Requires feature level 2.
+	Costs map[string]int64 `protobuf:"bytes,16,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Values for the pool's KEY buckets, each 1 to 256 bytes of UTF-8; at most 32.
+	// A KEY bucket whose key is missing is not charged, and a key that no bucket
+	// has is ignored. Requires feature level 2.
+	Keys map[string]string `protobuf:"bytes,17,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Return `limits` with a grant.
+	ReportLimits  bool `protobuf:"varint,18,opt,name=report_limits,json=reportLimits,proto3" json:"report_limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -272,6 +282,27 @@ func (x *AcquireRequest) GetDryRun() bool {
 	return false
 }
 
+func (x *AcquireRequest) GetCosts() map[string]int64 {
+	if x != nil {
+		return x.Costs
+	}
+	return nil
+}
+
+func (x *AcquireRequest) GetKeys() map[string]string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *AcquireRequest) GetReportLimits() bool {
+	if x != nil {
+		return x.ReportLimits
+	}
+	return false
+}
+
 // AcquireResponse is the result of one AcquireRequest.
 type AcquireResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -282,7 +313,10 @@ type AcquireResponse struct {
 	// The log position of the decision. Unset if a sidecar decided.
 	Decided *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
 	// The component that made the decision.
-	Source        DecisionSource `protobuf:"varint,4,opt,name=source,proto3,enum=admit.v1.DecisionSource" json:"source,omitempty"`
+	Source DecisionSource `protobuf:"varint,4,opt,name=source,proto3,enum=admit.v1.DecisionSource" json:"source,omitempty"`
+	// With report_limits and a grant: what is left in each bucket that it charged.
+	// A tenant-scoped credential does not get the POOL buckets.
+	Limits        []*BucketLimit `protobuf:"bytes,5,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -343,6 +377,13 @@ func (x *AcquireResponse) GetSource() DecisionSource {
 		return x.Source
 	}
 	return DecisionSource_DECISION_SOURCE_UNSPECIFIED
+}
+
+func (x *AcquireResponse) GetLimits() []*BucketLimit {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
 }
 
 // BatchAcquireRequest holds independent Acquire requests.
@@ -733,7 +774,17 @@ type ReleaseRequest struct {
 	// bucket, and actual_cost charges no POOL bucket more than the estimate. A
 	// throttled entry is delayed instead. The server sets this for a worker
 	// credential without pool feedback. Needs feature level 2.
-	TenantOnly    bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
+	TenantOnly bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
+	// Actual costs by meter, each 0 to 2^53; at most 32. They settle the buckets
+	// with that meter as actual_cost does. Such a bucket is settled by actual_cost
+	// only if the permit named no cost for its meter. A meter that the permit did
+	// not charge is ignored (see bucket_ignored). Requires feature level 2.
+	ActualCosts map[string]int64 `protobuf:"bytes,8,rep,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Tokens that the provider reported as left, by bucket name, each 0 to 2^53; at
+	// most 32. Each bucket is lowered to at most that level, and never raised. A
+	// bucket that the permit did not charge is ignored (see bucket_ignored), and so
+	// is a POOL bucket with tenant_only. Requires feature level 2.
+	Observed      map[string]int64 `protobuf:"bytes,9,rep,name=observed,proto3" json:"observed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -815,6 +866,20 @@ func (x *ReleaseRequest) GetTenantOnly() bool {
 		return x.TenantOnly
 	}
 	return false
+}
+
+func (x *ReleaseRequest) GetActualCosts() map[string]int64 {
+	if x != nil {
+		return x.ActualCosts
+	}
+	return nil
+}
+
+func (x *ReleaseRequest) GetObserved() map[string]int64 {
+	if x != nil {
+		return x.Observed
+	}
+	return nil
 }
 
 // ReleaseResponse is the result of a Release.
@@ -1522,7 +1587,7 @@ var File_admit_v1_admission_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\n" +
-	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf4\x03\n" +
+	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xff\x05\n" +
 	"\x0eAcquireRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -1541,13 +1606,24 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\x06settle\x18\f \x01(\bR\x06settle\x12\x18\n" +
 	"\abacklog\x18\r \x01(\x03R\abacklog\x12\x1b\n" +
 	"\tworker_id\x18\x0e \x01(\tR\bworkerId\x12\x17\n" +
-	"\adry_run\x18\x0f \x01(\bR\x06dryRunB\a\n" +
-	"\x05_cost\"\xd4\x01\n" +
+	"\adry_run\x18\x0f \x01(\bR\x06dryRun\x129\n" +
+	"\x05costs\x18\x10 \x03(\v2#.admit.v1.AcquireRequest.CostsEntryR\x05costs\x126\n" +
+	"\x04keys\x18\x11 \x03(\v2\".admit.v1.AcquireRequest.KeysEntryR\x04keys\x12#\n" +
+	"\rreport_limits\x18\x12 \x01(\bR\freportLimits\x1a8\n" +
+	"\n" +
+	"CostsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a7\n" +
+	"\tKeysEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
+	"\x05_cost\"\x83\x02\n" +
 	"\x0fAcquireResponse\x12.\n" +
 	"\bdecision\x18\x01 \x01(\v2\x12.admit.v1.DecisionR\bdecision\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
 	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x120\n" +
-	"\x06source\x18\x04 \x01(\x0e2\x18.admit.v1.DecisionSourceR\x06source\"K\n" +
+	"\x06source\x18\x04 \x01(\x0e2\x18.admit.v1.DecisionSourceR\x06source\x12-\n" +
+	"\x06limits\x18\x05 \x03(\v2\x15.admit.v1.BucketLimitR\x06limits\"K\n" +
 	"\x13BatchAcquireRequest\x124\n" +
 	"\brequests\x18\x01 \x03(\v2\x18.admit.v1.AcquireRequestR\brequests\"N\n" +
 	"\x14BatchAcquireResponse\x126\n" +
@@ -1566,7 +1642,7 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\vRenewResult\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x128\n" +
 	"\n" +
-	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\"\xa9\x02\n" +
+	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\"\xb8\x04\n" +
 	"\x0eReleaseRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12$\n" +
@@ -1577,7 +1653,15 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\x06bucket\x18\x05 \x01(\tR\x06bucket\x12)\n" +
 	"\x06result\x18\x06 \x01(\x0e2\x11.admit.v1.FindingR\x06result\x12\x1f\n" +
 	"\vtenant_only\x18\a \x01(\bR\n" +
-	"tenantOnlyB\x0e\n" +
+	"tenantOnly\x12L\n" +
+	"\factual_costs\x18\b \x03(\v2).admit.v1.ReleaseRequest.ActualCostsEntryR\vactualCosts\x12B\n" +
+	"\bobserved\x18\t \x03(\v2&.admit.v1.ReleaseRequest.ObservedEntryR\bobserved\x1a>\n" +
+	"\x10ActualCostsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a;\n" +
+	"\rObservedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\x0e\n" +
 	"\f_actual_cost\"\xc8\x01\n" +
 	"\x0fReleaseResponse\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x12.\n" +
@@ -1657,7 +1741,7 @@ func file_admit_v1_admission_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_admission_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_admission_service_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_admit_v1_admission_service_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_admit_v1_admission_service_proto_goTypes = []any{
 	(DecisionSource)(0),           // 0: admit.v1.DecisionSource
 	(*AcquireRequest)(nil),        // 1: admit.v1.AcquireRequest
@@ -1678,76 +1762,86 @@ var file_admit_v1_admission_service_proto_goTypes = []any{
 	(*NextDueResponse)(nil),       // 16: admit.v1.NextDueResponse
 	(*ReportDemandRequest)(nil),   // 17: admit.v1.ReportDemandRequest
 	(*ReportDemandResponse)(nil),  // 18: admit.v1.ReportDemandResponse
-	nil,                           // 19: admit.v1.NextDueRequest.LaneLimitsEntry
-	(*durationpb.Duration)(nil),   // 20: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 21: google.protobuf.Timestamp
-	(*Decision)(nil),              // 22: admit.v1.Decision
-	(*Shedding)(nil),              // 23: admit.v1.Shedding
-	(*LogPosition)(nil),           // 24: admit.v1.LogPosition
-	(*ItemError)(nil),             // 25: admit.v1.ItemError
-	(LeaseResult)(0),              // 26: admit.v1.LeaseResult
-	(Outcome)(0),                  // 27: admit.v1.Outcome
-	(Finding)(0),                  // 28: admit.v1.Finding
-	(*Claim)(nil),                 // 29: admit.v1.Claim
+	nil,                           // 19: admit.v1.AcquireRequest.CostsEntry
+	nil,                           // 20: admit.v1.AcquireRequest.KeysEntry
+	nil,                           // 21: admit.v1.ReleaseRequest.ActualCostsEntry
+	nil,                           // 22: admit.v1.ReleaseRequest.ObservedEntry
+	nil,                           // 23: admit.v1.NextDueRequest.LaneLimitsEntry
+	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
+	(*Decision)(nil),              // 26: admit.v1.Decision
+	(*Shedding)(nil),              // 27: admit.v1.Shedding
+	(*LogPosition)(nil),           // 28: admit.v1.LogPosition
+	(*BucketLimit)(nil),           // 29: admit.v1.BucketLimit
+	(*ItemError)(nil),             // 30: admit.v1.ItemError
+	(LeaseResult)(0),              // 31: admit.v1.LeaseResult
+	(Outcome)(0),                  // 32: admit.v1.Outcome
+	(Finding)(0),                  // 33: admit.v1.Finding
+	(*Claim)(nil),                 // 34: admit.v1.Claim
 }
 var file_admit_v1_admission_service_proto_depIdxs = []int32{
-	20, // 0: admit.v1.AcquireRequest.ttl:type_name -> google.protobuf.Duration
-	20, // 1: admit.v1.AcquireRequest.max_wait:type_name -> google.protobuf.Duration
-	21, // 2: admit.v1.AcquireRequest.issued_at:type_name -> google.protobuf.Timestamp
-	22, // 3: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
-	23, // 4: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
-	24, // 5: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
-	0,  // 6: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
-	1,  // 7: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
-	5,  // 8: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
-	2,  // 9: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
-	25, // 10: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
-	20, // 11: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
-	8,  // 12: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
-	23, // 13: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
-	24, // 14: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
-	26, // 15: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
-	20, // 16: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
-	27, // 17: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
-	20, // 18: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
-	28, // 19: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
-	26, // 20: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
-	23, // 21: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
-	24, // 22: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
-	9,  // 23: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
-	13, // 24: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
-	10, // 25: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
-	25, // 26: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
-	20, // 27: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
-	20, // 28: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
-	19, // 29: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
-	15, // 30: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
-	29, // 31: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
-	23, // 32: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
-	20, // 33: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
-	24, // 34: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
-	20, // 35: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
-	23, // 36: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
-	24, // 37: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
-	1,  // 38: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
-	3,  // 39: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
-	6,  // 40: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
-	9,  // 41: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
-	11, // 42: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
-	14, // 43: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
-	17, // 44: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
-	2,  // 45: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
-	4,  // 46: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
-	7,  // 47: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
-	10, // 48: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
-	12, // 49: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
-	16, // 50: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
-	18, // 51: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
-	45, // [45:52] is the sub-list for method output_type
-	38, // [38:45] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	24, // 0: admit.v1.AcquireRequest.ttl:type_name -> google.protobuf.Duration
+	24, // 1: admit.v1.AcquireRequest.max_wait:type_name -> google.protobuf.Duration
+	25, // 2: admit.v1.AcquireRequest.issued_at:type_name -> google.protobuf.Timestamp
+	19, // 3: admit.v1.AcquireRequest.costs:type_name -> admit.v1.AcquireRequest.CostsEntry
+	20, // 4: admit.v1.AcquireRequest.keys:type_name -> admit.v1.AcquireRequest.KeysEntry
+	26, // 5: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
+	27, // 6: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 7: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
+	0,  // 8: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
+	29, // 9: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
+	1,  // 10: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
+	5,  // 11: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
+	2,  // 12: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
+	30, // 13: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
+	24, // 14: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
+	8,  // 15: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
+	27, // 16: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 17: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
+	31, // 18: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
+	24, // 19: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
+	32, // 20: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
+	24, // 21: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
+	33, // 22: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
+	21, // 23: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
+	22, // 24: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
+	31, // 25: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
+	27, // 26: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 27: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
+	9,  // 28: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
+	13, // 29: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
+	10, // 30: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
+	30, // 31: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
+	24, // 32: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
+	24, // 33: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
+	23, // 34: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
+	15, // 35: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
+	34, // 36: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
+	27, // 37: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
+	24, // 38: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
+	28, // 39: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
+	24, // 40: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
+	27, // 41: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 42: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
+	1,  // 43: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
+	3,  // 44: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
+	6,  // 45: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
+	9,  // 46: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
+	11, // 47: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
+	14, // 48: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
+	17, // 49: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
+	2,  // 50: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
+	4,  // 51: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
+	7,  // 52: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
+	10, // 53: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
+	12, // 54: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
+	16, // 55: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
+	18, // 56: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
+	50, // [50:57] is the sub-list for method output_type
+	43, // [43:50] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_admission_service_proto_init() }
@@ -1776,7 +1870,7 @@ func file_admit_v1_admission_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_admission_service_proto_rawDesc), len(file_admit_v1_admission_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   19,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -34,6 +34,8 @@ const (
 	Limit_SCOPE_TENANT Limit_Scope = 2
 	// The request's lane.
 	Limit_SCOPE_LANE Limit_Scope = 3
+	// One value of a key, within the request's tenant.
+	Limit_SCOPE_KEY Limit_Scope = 4
 )
 
 // Enum value maps for Limit_Scope.
@@ -43,12 +45,14 @@ var (
 		1: "SCOPE_POOL",
 		2: "SCOPE_TENANT",
 		3: "SCOPE_LANE",
+		4: "SCOPE_KEY",
 	}
 	Limit_Scope_value = map[string]int32{
 		"SCOPE_UNSPECIFIED": 0,
 		"SCOPE_POOL":        1,
 		"SCOPE_TENANT":      2,
 		"SCOPE_LANE":        3,
+		"SCOPE_KEY":         4,
 	}
 )
 
@@ -76,7 +80,7 @@ func (x Limit_Scope) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Limit_Scope.Descriptor instead.
 func (Limit_Scope) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_decision_proto_rawDescGZIP(), []int{3, 0}
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{4, 0}
 }
 
 // Decision is the result of one Acquire: granted or shed (denied). A queued
@@ -378,6 +382,89 @@ func (x *Shed) GetTruncated() bool {
 	return false
 }
 
+// BucketLimit is what is left in a bucket after a grant, as RateLimit headers
+// need it.
+type BucketLimit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bucket name.
+	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// The bucket's scope.
+	Scope Limit_Scope `protobuf:"varint,2,opt,name=scope,proto3,enum=admit.v1.Limit_Scope" json:"scope,omitempty"`
+	// The capacity in tokens.
+	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	// The tokens that the request's lane may still take.
+	Remaining int64 `protobuf:"varint,4,opt,name=remaining,proto3" json:"remaining,omitempty"`
+	// Time until the bucket is full again. Unset if time alone does not fill it.
+	FullIn        *durationpb.Duration `protobuf:"bytes,5,opt,name=full_in,json=fullIn,proto3" json:"full_in,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BucketLimit) Reset() {
+	*x = BucketLimit{}
+	mi := &file_admit_v1_decision_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BucketLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BucketLimit) ProtoMessage() {}
+
+func (x *BucketLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_decision_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BucketLimit.ProtoReflect.Descriptor instead.
+func (*BucketLimit) Descriptor() ([]byte, []int) {
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *BucketLimit) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *BucketLimit) GetScope() Limit_Scope {
+	if x != nil {
+		return x.Scope
+	}
+	return Limit_SCOPE_UNSPECIFIED
+}
+
+func (x *BucketLimit) GetCapacity() int64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+func (x *BucketLimit) GetRemaining() int64 {
+	if x != nil {
+		return x.Remaining
+	}
+	return 0
+}
+
+func (x *BucketLimit) GetFullIn() *durationpb.Duration {
+	if x != nil {
+		return x.FullIn
+	}
+	return nil
+}
+
 // Limit describes a limit that blocks a request.
 type Limit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -390,7 +477,7 @@ type Limit struct {
 	//   - `waiting`: queued requests that are served first, a bounded number at a
 	//     time
 	//   - `limits.tenants`, `limits.request_ids`, `limits.waiting`,
-	//     `limits.waiting_per_tenant`, `limits.dedupe_keys`
+	//     `limits.waiting_per_tenant`, `limits.dedupe_keys`, `limits.keys`
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The scope of the limit.
 	Scope Limit_Scope `protobuf:"varint,2,opt,name=scope,proto3,enum=admit.v1.Limit_Scope" json:"scope,omitempty"`
@@ -415,7 +502,7 @@ type Limit struct {
 
 func (x *Limit) Reset() {
 	*x = Limit{}
-	mi := &file_admit_v1_decision_proto_msgTypes[3]
+	mi := &file_admit_v1_decision_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -427,7 +514,7 @@ func (x *Limit) String() string {
 func (*Limit) ProtoMessage() {}
 
 func (x *Limit) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_decision_proto_msgTypes[3]
+	mi := &file_admit_v1_decision_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -440,7 +527,7 @@ func (x *Limit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limit.ProtoReflect.Descriptor instead.
 func (*Limit) Descriptor() ([]byte, []int) {
-	return file_admit_v1_decision_proto_rawDescGZIP(), []int{3}
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Limit) GetName() string {
@@ -514,7 +601,7 @@ type ItemError struct {
 
 func (x *ItemError) Reset() {
 	*x = ItemError{}
-	mi := &file_admit_v1_decision_proto_msgTypes[4]
+	mi := &file_admit_v1_decision_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -526,7 +613,7 @@ func (x *ItemError) String() string {
 func (*ItemError) ProtoMessage() {}
 
 func (x *ItemError) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_decision_proto_msgTypes[4]
+	mi := &file_admit_v1_decision_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -539,7 +626,7 @@ func (x *ItemError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemError.ProtoReflect.Descriptor instead.
 func (*ItemError) Descriptor() ([]byte, []int) {
-	return file_admit_v1_decision_proto_rawDescGZIP(), []int{4}
+	return file_admit_v1_decision_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ItemError) GetReason() string {
@@ -592,7 +679,13 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\rmax_grantable\x18\x06 \x01(\x03H\x00R\fmaxGrantable\x88\x01\x01\x12\x12\n" +
 	"\x04lane\x18\a \x01(\tR\x04lane\x12\x1c\n" +
 	"\ttruncated\x18\b \x01(\bR\ttruncatedB\x10\n" +
-	"\x0e_max_grantable\"\xd0\x02\n" +
+	"\x0e_max_grantable\"\xc0\x01\n" +
+	"\vBucketLimit\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12+\n" +
+	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
+	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12\x1c\n" +
+	"\tremaining\x18\x04 \x01(\x03R\tremaining\x122\n" +
+	"\afull_in\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06fullIn\"\xdf\x02\n" +
 	"\x05Limit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
@@ -602,14 +695,15 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\areserve\x18\x06 \x01(\x03R\areserve\x12:\n" +
 	"\vretry_after\x18\a \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12\x18\n" +
-	"\aholders\x18\b \x01(\x03R\aholders\"P\n" +
+	"\aholders\x18\b \x01(\x03R\aholders\"_\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
 	"SCOPE_POOL\x10\x01\x12\x10\n" +
 	"\fSCOPE_TENANT\x10\x02\x12\x0e\n" +
 	"\n" +
-	"SCOPE_LANE\x10\x03\"S\n" +
+	"SCOPE_LANE\x10\x03\x12\r\n" +
+	"\tSCOPE_KEY\x10\x04\"S\n" +
 	"\tItemError\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
@@ -628,35 +722,38 @@ func file_admit_v1_decision_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_decision_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_decision_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_admit_v1_decision_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_admit_v1_decision_proto_goTypes = []any{
 	(Limit_Scope)(0),            // 0: admit.v1.Limit.Scope
 	(*Decision)(nil),            // 1: admit.v1.Decision
 	(*WouldGrant)(nil),          // 2: admit.v1.WouldGrant
 	(*Shed)(nil),                // 3: admit.v1.Shed
-	(*Limit)(nil),               // 4: admit.v1.Limit
-	(*ItemError)(nil),           // 5: admit.v1.ItemError
-	(*Permit)(nil),              // 6: admit.v1.Permit
-	(Reason)(0),                 // 7: admit.v1.Reason
-	(*durationpb.Duration)(nil), // 8: google.protobuf.Duration
+	(*BucketLimit)(nil),         // 4: admit.v1.BucketLimit
+	(*Limit)(nil),               // 5: admit.v1.Limit
+	(*ItemError)(nil),           // 6: admit.v1.ItemError
+	(*Permit)(nil),              // 7: admit.v1.Permit
+	(Reason)(0),                 // 8: admit.v1.Reason
+	(*durationpb.Duration)(nil), // 9: google.protobuf.Duration
 }
 var file_admit_v1_decision_proto_depIdxs = []int32{
-	6,  // 0: admit.v1.Decision.permit:type_name -> admit.v1.Permit
+	7,  // 0: admit.v1.Decision.permit:type_name -> admit.v1.Permit
 	3,  // 1: admit.v1.Decision.shed:type_name -> admit.v1.Shed
 	2,  // 2: admit.v1.Decision.would_grant:type_name -> admit.v1.WouldGrant
 	3,  // 3: admit.v1.Decision.would_shed:type_name -> admit.v1.Shed
-	7,  // 4: admit.v1.Shed.reason:type_name -> admit.v1.Reason
-	4,  // 5: admit.v1.Shed.blocking:type_name -> admit.v1.Limit
-	8,  // 6: admit.v1.Shed.retry_after:type_name -> google.protobuf.Duration
-	8,  // 7: admit.v1.Shed.poll_after:type_name -> google.protobuf.Duration
-	8,  // 8: admit.v1.Shed.earliest_expiry:type_name -> google.protobuf.Duration
-	0,  // 9: admit.v1.Limit.scope:type_name -> admit.v1.Limit.Scope
-	8,  // 10: admit.v1.Limit.retry_after:type_name -> google.protobuf.Duration
-	11, // [11:11] is the sub-list for method output_type
-	11, // [11:11] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	8,  // 4: admit.v1.Shed.reason:type_name -> admit.v1.Reason
+	5,  // 5: admit.v1.Shed.blocking:type_name -> admit.v1.Limit
+	9,  // 6: admit.v1.Shed.retry_after:type_name -> google.protobuf.Duration
+	9,  // 7: admit.v1.Shed.poll_after:type_name -> google.protobuf.Duration
+	9,  // 8: admit.v1.Shed.earliest_expiry:type_name -> google.protobuf.Duration
+	0,  // 9: admit.v1.BucketLimit.scope:type_name -> admit.v1.Limit.Scope
+	9,  // 10: admit.v1.BucketLimit.full_in:type_name -> google.protobuf.Duration
+	0,  // 11: admit.v1.Limit.scope:type_name -> admit.v1.Limit.Scope
+	9,  // 12: admit.v1.Limit.retry_after:type_name -> google.protobuf.Duration
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_decision_proto_init() }
@@ -678,7 +775,7 @@ func file_admit_v1_decision_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_decision_proto_rawDesc), len(file_admit_v1_decision_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

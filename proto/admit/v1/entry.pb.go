@@ -128,7 +128,23 @@ type EntrySpec struct {
 	// its outcome. Several reruns during one claim merge into the last. A dead entry
 	// is revived. Cannot be combined with `dedupe` or a recurrence. Requires feature
 	// level 2.
-	Rerun         bool `protobuf:"varint,12,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	Rerun bool `protobuf:"varint,12,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	// The bucket tokens that each claim takes, 1 to 2^53. Defaults to 1. An entry
+	// that a bucket could never grant is shed as NEVER_GRANTABLE. Not allowed in a
+	// lane with batches. Requires feature level 2.
+	Cost *int64 `protobuf:"varint,13,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
+	// Costs by meter, as in AcquireRequest. Not allowed in a lane with batches.
+	// Requires feature level 2.
+	Costs map[string]int64 `protobuf:"bytes,14,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// When a queued entry becomes a dead letter instead of being claimed. It spends
+	// no token. A running attempt may finish, but is not retried. A redrive removes
+	// the deadline. Cannot be combined with a recurrence. Requires feature level 2.
+	//
+	// Types that are valid to be assigned to Deadline:
+	//
+	//	*EntrySpec_DeadlineAt
+	//	*EntrySpec_DeadlineIn
+	Deadline      isEntrySpec_Deadline `protobuf_oneof:"deadline"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -269,6 +285,45 @@ func (x *EntrySpec) GetRerun() bool {
 	return false
 }
 
+func (x *EntrySpec) GetCost() int64 {
+	if x != nil && x.Cost != nil {
+		return *x.Cost
+	}
+	return 0
+}
+
+func (x *EntrySpec) GetCosts() map[string]int64 {
+	if x != nil {
+		return x.Costs
+	}
+	return nil
+}
+
+func (x *EntrySpec) GetDeadline() isEntrySpec_Deadline {
+	if x != nil {
+		return x.Deadline
+	}
+	return nil
+}
+
+func (x *EntrySpec) GetDeadlineAt() *timestamppb.Timestamp {
+	if x != nil {
+		if x, ok := x.Deadline.(*EntrySpec_DeadlineAt); ok {
+			return x.DeadlineAt
+		}
+	}
+	return nil
+}
+
+func (x *EntrySpec) GetDeadlineIn() *durationpb.Duration {
+	if x != nil {
+		if x, ok := x.Deadline.(*EntrySpec_DeadlineIn); ok {
+			return x.DeadlineIn
+		}
+	}
+	return nil
+}
+
 type isEntrySpec_Due interface {
 	isEntrySpec_Due()
 }
@@ -310,6 +365,24 @@ func (*EntrySpec_Every) isEntrySpec_Recurrence() {}
 
 func (*EntrySpec_Cadence) isEntrySpec_Recurrence() {}
 
+type isEntrySpec_Deadline interface {
+	isEntrySpec_Deadline()
+}
+
+type EntrySpec_DeadlineAt struct {
+	// A wall-clock time from 1970 to 9999, after 1970-01-01T00:00:00Z.
+	DeadlineAt *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=deadline_at,json=deadlineAt,proto3,oneof"`
+}
+
+type EntrySpec_DeadlineIn struct {
+	// A time after the due time, 1 ms to 366 d.
+	DeadlineIn *durationpb.Duration `protobuf:"bytes,16,opt,name=deadline_in,json=deadlineIn,proto3,oneof"`
+}
+
+func (*EntrySpec_DeadlineAt) isEntrySpec_Deadline() {}
+
+func (*EntrySpec_DeadlineIn) isEntrySpec_Deadline() {}
+
 // Claim is a due entry and the permit to work on it.
 type Claim struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -333,7 +406,11 @@ type Claim struct {
 	// slot, one provider call. Each has its own token and outcome; renewing any
 	// of them renews all, and the slot is free when the last is released. 0 for a
 	// claim with a permit of its own.
-	Batch         int32 `protobuf:"varint,9,opt,name=batch,proto3" json:"batch,omitempty"`
+	Batch int32 `protobuf:"varint,9,opt,name=batch,proto3" json:"batch,omitempty"`
+	// The entry's cost as scheduled; 0 if it has none and costs 1.
+	Cost int64 `protobuf:"varint,10,opt,name=cost,proto3" json:"cost,omitempty"`
+	// The entry's costs by meter.
+	Costs         map[string]int64 `protobuf:"bytes,11,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -431,6 +508,20 @@ func (x *Claim) GetBatch() int32 {
 	return 0
 }
 
+func (x *Claim) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *Claim) GetCosts() map[string]int64 {
+	if x != nil {
+		return x.Costs
+	}
+	return nil
+}
+
 // Entry is a stored due entry.
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -473,7 +564,13 @@ type Entry struct {
 	// The entry was scheduled with `dedupe`.
 	Dedupe bool `protobuf:"varint,16,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
 	// The entry runs once more when its current claim ends.
-	RerunPending  bool `protobuf:"varint,17,opt,name=rerun_pending,json=rerunPending,proto3" json:"rerun_pending,omitempty"`
+	RerunPending bool `protobuf:"varint,17,opt,name=rerun_pending,json=rerunPending,proto3" json:"rerun_pending,omitempty"`
+	// The cost as scheduled; 0 if it has none and costs 1.
+	Cost int64 `protobuf:"varint,18,opt,name=cost,proto3" json:"cost,omitempty"`
+	// The costs by meter.
+	Costs map[string]int64 `protobuf:"bytes,19,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// When it becomes a dead letter if still queued. Unset without a deadline.
+	DeadlineAt    *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=deadline_at,json=deadlineAt,proto3" json:"deadline_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -638,6 +735,27 @@ func (x *Entry) GetRerunPending() bool {
 	return false
 }
 
+func (x *Entry) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *Entry) GetCosts() map[string]int64 {
+	if x != nil {
+		return x.Costs
+	}
+	return nil
+}
+
+func (x *Entry) GetDeadlineAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.DeadlineAt
+	}
+	return nil
+}
+
 type isEntry_Recurrence interface {
 	isEntry_Recurrence()
 }
@@ -733,7 +851,7 @@ var File_admit_v1_entry_proto protoreflect.FileDescriptor
 
 const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
-	"\x14admit/v1/entry.proto\x12\badmit.v1\x1a\x15admit/v1/permit.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9b\x03\n" +
+	"\x14admit/v1/entry.proto\x12\badmit.v1\x1a\x15admit/v1/permit.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb6\x05\n" +
 	"\tEntrySpec\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -747,10 +865,23 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\acadence\x18\n" +
 	" \x01(\tH\x01R\acadence\x12\x16\n" +
 	"\x06dedupe\x18\v \x01(\bR\x06dedupe\x12\x14\n" +
-	"\x05rerun\x18\f \x01(\bR\x05rerunB\x05\n" +
+	"\x05rerun\x18\f \x01(\bR\x05rerun\x12\x17\n" +
+	"\x04cost\x18\r \x01(\x03H\x03R\x04cost\x88\x01\x01\x124\n" +
+	"\x05costs\x18\x0e \x03(\v2\x1e.admit.v1.EntrySpec.CostsEntryR\x05costs\x12=\n" +
+	"\vdeadline_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampH\x02R\n" +
+	"deadlineAt\x12<\n" +
+	"\vdeadline_in\x18\x10 \x01(\v2\x19.google.protobuf.DurationH\x02R\n" +
+	"deadlineIn\x1a8\n" +
+	"\n" +
+	"CostsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\x05\n" +
 	"\x03dueB\f\n" +
 	"\n" +
-	"recurrence\"\x89\x02\n" +
+	"recurrenceB\n" +
+	"\n" +
+	"\bdeadlineB\a\n" +
+	"\x05_cost\"\x89\x03\n" +
 	"\x05Claim\x12(\n" +
 	"\x06permit\x18\x01 \x01(\v2\x10.admit.v1.PermitR\x06permit\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -760,7 +891,14 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\x06due_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05dueAt\x12\x18\n" +
 	"\aattempt\x18\a \x01(\x05R\aattempt\x12\x19\n" +
 	"\bcatch_up\x18\b \x01(\bR\acatchUp\x12\x14\n" +
-	"\x05batch\x18\t \x01(\x05R\x05batch\"\xe5\x04\n" +
+	"\x05batch\x18\t \x01(\x05R\x05batch\x12\x12\n" +
+	"\x04cost\x18\n" +
+	" \x01(\x03R\x04cost\x120\n" +
+	"\x05costs\x18\v \x03(\v2\x1a.admit.v1.Claim.CostsEntryR\x05costs\x1a8\n" +
+	"\n" +
+	"CostsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa2\x06\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -780,7 +918,15 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\ahistory\x18\x0e \x03(\v2\x11.admit.v1.AttemptR\ahistory\x123\n" +
 	"\adied_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampR\x06diedAt\x12\x16\n" +
 	"\x06dedupe\x18\x10 \x01(\bR\x06dedupe\x12#\n" +
-	"\rrerun_pending\x18\x11 \x01(\bR\frerunPendingB\f\n" +
+	"\rrerun_pending\x18\x11 \x01(\bR\frerunPending\x12\x12\n" +
+	"\x04cost\x18\x12 \x01(\x03R\x04cost\x120\n" +
+	"\x05costs\x18\x13 \x03(\v2\x1a.admit.v1.Entry.CostsEntryR\x05costs\x12;\n" +
+	"\vdeadline_at\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"deadlineAt\x1a8\n" +
+	"\n" +
+	"CostsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\f\n" +
 	"\n" +
 	"recurrence\"\xa2\x01\n" +
 	"\aAttempt\x12\x16\n" +
@@ -808,37 +954,46 @@ func file_admit_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_admit_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_admit_v1_entry_proto_goTypes = []any{
 	(EntryState)(0),               // 0: admit.v1.EntryState
 	(*EntrySpec)(nil),             // 1: admit.v1.EntrySpec
 	(*Claim)(nil),                 // 2: admit.v1.Claim
 	(*Entry)(nil),                 // 3: admit.v1.Entry
 	(*Attempt)(nil),               // 4: admit.v1.Attempt
-	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 6: google.protobuf.Duration
-	(*Permit)(nil),                // 7: admit.v1.Permit
-	(Outcome)(0),                  // 8: admit.v1.Outcome
+	nil,                           // 5: admit.v1.EntrySpec.CostsEntry
+	nil,                           // 6: admit.v1.Claim.CostsEntry
+	nil,                           // 7: admit.v1.Entry.CostsEntry
+	(*timestamppb.Timestamp)(nil), // 8: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 9: google.protobuf.Duration
+	(*Permit)(nil),                // 10: admit.v1.Permit
+	(Outcome)(0),                  // 11: admit.v1.Outcome
 }
 var file_admit_v1_entry_proto_depIdxs = []int32{
-	5,  // 0: admit.v1.EntrySpec.due_at:type_name -> google.protobuf.Timestamp
-	6,  // 1: admit.v1.EntrySpec.due_in:type_name -> google.protobuf.Duration
-	6,  // 2: admit.v1.EntrySpec.every:type_name -> google.protobuf.Duration
-	7,  // 3: admit.v1.Claim.permit:type_name -> admit.v1.Permit
-	5,  // 4: admit.v1.Claim.due_at:type_name -> google.protobuf.Timestamp
-	0,  // 5: admit.v1.Entry.state:type_name -> admit.v1.EntryState
-	5,  // 6: admit.v1.Entry.due_at:type_name -> google.protobuf.Timestamp
-	5,  // 7: admit.v1.Entry.first_due_at:type_name -> google.protobuf.Timestamp
-	6,  // 8: admit.v1.Entry.every:type_name -> google.protobuf.Duration
-	4,  // 9: admit.v1.Entry.history:type_name -> admit.v1.Attempt
-	5,  // 10: admit.v1.Entry.died_at:type_name -> google.protobuf.Timestamp
-	8,  // 11: admit.v1.Attempt.outcome:type_name -> admit.v1.Outcome
-	5,  // 12: admit.v1.Attempt.ended_at:type_name -> google.protobuf.Timestamp
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	8,  // 0: admit.v1.EntrySpec.due_at:type_name -> google.protobuf.Timestamp
+	9,  // 1: admit.v1.EntrySpec.due_in:type_name -> google.protobuf.Duration
+	9,  // 2: admit.v1.EntrySpec.every:type_name -> google.protobuf.Duration
+	5,  // 3: admit.v1.EntrySpec.costs:type_name -> admit.v1.EntrySpec.CostsEntry
+	8,  // 4: admit.v1.EntrySpec.deadline_at:type_name -> google.protobuf.Timestamp
+	9,  // 5: admit.v1.EntrySpec.deadline_in:type_name -> google.protobuf.Duration
+	10, // 6: admit.v1.Claim.permit:type_name -> admit.v1.Permit
+	8,  // 7: admit.v1.Claim.due_at:type_name -> google.protobuf.Timestamp
+	6,  // 8: admit.v1.Claim.costs:type_name -> admit.v1.Claim.CostsEntry
+	0,  // 9: admit.v1.Entry.state:type_name -> admit.v1.EntryState
+	8,  // 10: admit.v1.Entry.due_at:type_name -> google.protobuf.Timestamp
+	8,  // 11: admit.v1.Entry.first_due_at:type_name -> google.protobuf.Timestamp
+	9,  // 12: admit.v1.Entry.every:type_name -> google.protobuf.Duration
+	4,  // 13: admit.v1.Entry.history:type_name -> admit.v1.Attempt
+	8,  // 14: admit.v1.Entry.died_at:type_name -> google.protobuf.Timestamp
+	7,  // 15: admit.v1.Entry.costs:type_name -> admit.v1.Entry.CostsEntry
+	8,  // 16: admit.v1.Entry.deadline_at:type_name -> google.protobuf.Timestamp
+	11, // 17: admit.v1.Attempt.outcome:type_name -> admit.v1.Outcome
+	8,  // 18: admit.v1.Attempt.ended_at:type_name -> google.protobuf.Timestamp
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_entry_proto_init() }
@@ -852,6 +1007,8 @@ func file_admit_v1_entry_proto_init() {
 		(*EntrySpec_DueIn)(nil),
 		(*EntrySpec_Every)(nil),
 		(*EntrySpec_Cadence)(nil),
+		(*EntrySpec_DeadlineAt)(nil),
+		(*EntrySpec_DeadlineIn)(nil),
 	}
 	file_admit_v1_entry_proto_msgTypes[2].OneofWrappers = []any{
 		(*Entry_Every)(nil),
@@ -863,7 +1020,7 @@ func file_admit_v1_entry_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_entry_proto_rawDesc), len(file_admit_v1_entry_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   4,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

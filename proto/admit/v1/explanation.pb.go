@@ -51,7 +51,11 @@ type ExplainRequest struct {
 	Permit string `protobuf:"bytes,10,opt,name=permit,proto3" json:"permit,omitempty"`
 	// Read local state without contacting the leader. Works without a leader;
 	// `age` in the response reports the staleness.
-	Stale         bool `protobuf:"varint,11,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,11,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Costs by meter, as in AcquireRequest.
+	Costs map[string]int64 `protobuf:"bytes,12,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Values for KEY buckets, as in AcquireRequest.
+	Keys          map[string]string `protobuf:"bytes,13,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -161,6 +165,20 @@ func (x *ExplainRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *ExplainRequest) GetCosts() map[string]int64 {
+	if x != nil {
+		return x.Costs
+	}
+	return nil
+}
+
+func (x *ExplainRequest) GetKeys() map[string]string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
 }
 
 // Explanation describes why work is waiting and what would unblock it.
@@ -894,7 +912,7 @@ var File_admit_v1_explanation_proto protoreflect.FileDescriptor
 
 const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\n" +
-	"\x1aadmit/v1/explanation.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\"\xb0\x02\n" +
+	"\x1aadmit/v1/explanation.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\"\x96\x04\n" +
 	"\x0eExplainRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -909,7 +927,16 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x03key\x18\t \x01(\tR\x03key\x12\x16\n" +
 	"\x06permit\x18\n" +
 	" \x01(\tR\x06permit\x12\x14\n" +
-	"\x05stale\x18\v \x01(\bR\x05staleB\a\n" +
+	"\x05stale\x18\v \x01(\bR\x05stale\x129\n" +
+	"\x05costs\x18\f \x03(\v2#.admit.v1.ExplainRequest.CostsEntryR\x05costs\x126\n" +
+	"\x04keys\x18\r \x03(\v2\".admit.v1.ExplainRequest.KeysEntryR\x04keys\x1a8\n" +
+	"\n" +
+	"CostsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a7\n" +
+	"\tKeysEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
 	"\x05_cost\"\x9f\x04\n" +
 	"\vExplanation\x12<\n" +
 	"\fcluster_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +
@@ -982,7 +1009,7 @@ func file_admit_v1_explanation_proto_rawDescGZIP() []byte {
 	return file_admit_v1_explanation_proto_rawDescData
 }
 
-var file_admit_v1_explanation_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_admit_v1_explanation_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_admit_v1_explanation_proto_goTypes = []any{
 	(*ExplainRequest)(nil),      // 0: admit.v1.ExplainRequest
 	(*Explanation)(nil),         // 1: admit.v1.Explanation
@@ -993,34 +1020,38 @@ var file_admit_v1_explanation_proto_goTypes = []any{
 	(*TokenReservation)(nil),    // 6: admit.v1.TokenReservation
 	(*EntryStanding)(nil),       // 7: admit.v1.EntryStanding
 	(*PermitStanding)(nil),      // 8: admit.v1.PermitStanding
-	(*durationpb.Duration)(nil), // 9: google.protobuf.Duration
-	(*Shed)(nil),                // 10: admit.v1.Shed
-	(*Limit)(nil),               // 11: admit.v1.Limit
-	(Reason)(0),                 // 12: admit.v1.Reason
-	(*Entry)(nil),               // 13: admit.v1.Entry
-	(*Permit)(nil),              // 14: admit.v1.Permit
+	nil,                         // 9: admit.v1.ExplainRequest.CostsEntry
+	nil,                         // 10: admit.v1.ExplainRequest.KeysEntry
+	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
+	(*Shed)(nil),                // 12: admit.v1.Shed
+	(*Limit)(nil),               // 13: admit.v1.Limit
+	(Reason)(0),                 // 14: admit.v1.Reason
+	(*Entry)(nil),               // 15: admit.v1.Entry
+	(*Permit)(nil),              // 16: admit.v1.Permit
 }
 var file_admit_v1_explanation_proto_depIdxs = []int32{
-	9,  // 0: admit.v1.Explanation.cluster_time:type_name -> google.protobuf.Duration
-	10, // 1: admit.v1.Explanation.shed:type_name -> admit.v1.Shed
-	2,  // 2: admit.v1.Explanation.limits:type_name -> admit.v1.ConsultedLimit
-	3,  // 3: admit.v1.Explanation.share:type_name -> admit.v1.TenantShare
-	4,  // 4: admit.v1.Explanation.line:type_name -> admit.v1.LinePosition
-	6,  // 5: admit.v1.Explanation.reservation:type_name -> admit.v1.TokenReservation
-	7,  // 6: admit.v1.Explanation.entry:type_name -> admit.v1.EntryStanding
-	8,  // 7: admit.v1.Explanation.permit:type_name -> admit.v1.PermitStanding
-	11, // 8: admit.v1.ConsultedLimit.limit:type_name -> admit.v1.Limit
-	12, // 9: admit.v1.ConsultedLimit.reason:type_name -> admit.v1.Reason
-	5,  // 10: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
-	9,  // 11: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
-	13, // 12: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
-	9,  // 13: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
-	14, // 14: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
-	15, // [15:15] is the sub-list for method output_type
-	15, // [15:15] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	9,  // 0: admit.v1.ExplainRequest.costs:type_name -> admit.v1.ExplainRequest.CostsEntry
+	10, // 1: admit.v1.ExplainRequest.keys:type_name -> admit.v1.ExplainRequest.KeysEntry
+	11, // 2: admit.v1.Explanation.cluster_time:type_name -> google.protobuf.Duration
+	12, // 3: admit.v1.Explanation.shed:type_name -> admit.v1.Shed
+	2,  // 4: admit.v1.Explanation.limits:type_name -> admit.v1.ConsultedLimit
+	3,  // 5: admit.v1.Explanation.share:type_name -> admit.v1.TenantShare
+	4,  // 6: admit.v1.Explanation.line:type_name -> admit.v1.LinePosition
+	6,  // 7: admit.v1.Explanation.reservation:type_name -> admit.v1.TokenReservation
+	7,  // 8: admit.v1.Explanation.entry:type_name -> admit.v1.EntryStanding
+	8,  // 9: admit.v1.Explanation.permit:type_name -> admit.v1.PermitStanding
+	13, // 10: admit.v1.ConsultedLimit.limit:type_name -> admit.v1.Limit
+	14, // 11: admit.v1.ConsultedLimit.reason:type_name -> admit.v1.Reason
+	5,  // 12: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
+	11, // 13: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
+	15, // 14: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
+	11, // 15: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
+	16, // 16: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
+	17, // [17:17] is the sub-list for method output_type
+	17, // [17:17] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_explanation_proto_init() }
@@ -1040,7 +1071,7 @@ func file_admit_v1_explanation_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_explanation_proto_rawDesc), len(file_admit_v1_explanation_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

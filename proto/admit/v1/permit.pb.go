@@ -111,6 +111,9 @@ const (
 	// The permit expired. Appears only in entry history; in a Release it is
 	// INVALID_ARGUMENT.
 	Outcome_OUTCOME_EXPIRED Outcome = 6
+	// The entry's deadline passed before it was claimed. Appears only in entry
+	// history; in a Release it is INVALID_ARGUMENT.
+	Outcome_OUTCOME_DEADLINE_EXCEEDED Outcome = 7
 )
 
 // Enum value maps for Outcome.
@@ -123,15 +126,17 @@ var (
 		4: "OUTCOME_NOT_STARTED",
 		5: "OUTCOME_DEAD",
 		6: "OUTCOME_EXPIRED",
+		7: "OUTCOME_DEADLINE_EXCEEDED",
 	}
 	Outcome_value = map[string]int32{
-		"OUTCOME_UNSPECIFIED": 0,
-		"OUTCOME_DONE":        1,
-		"OUTCOME_FAILED":      2,
-		"OUTCOME_THROTTLED":   3,
-		"OUTCOME_NOT_STARTED": 4,
-		"OUTCOME_DEAD":        5,
-		"OUTCOME_EXPIRED":     6,
+		"OUTCOME_UNSPECIFIED":       0,
+		"OUTCOME_DONE":              1,
+		"OUTCOME_FAILED":            2,
+		"OUTCOME_THROTTLED":         3,
+		"OUTCOME_NOT_STARTED":       4,
+		"OUTCOME_DEAD":              5,
+		"OUTCOME_EXPIRED":           6,
+		"OUTCOME_DEADLINE_EXCEEDED": 7,
 	}
 )
 
@@ -423,7 +428,7 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x15PERMIT_STATE_RELEASED\x10\x02\x12\x15\n" +
 	"\x11PERMIT_STATE_LOST\x10\x03\x12\x1a\n" +
 	"\x16PERMIT_STATE_CANCELLED\x10\x04\x12\x16\n" +
-	"\x12PERMIT_STATE_SPENT\x10\x05*\x9f\x01\n" +
+	"\x12PERMIT_STATE_SPENT\x10\x05*\xbe\x01\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_DONE\x10\x01\x12\x12\n" +
@@ -431,7 +436,8 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x11OUTCOME_THROTTLED\x10\x03\x12\x17\n" +
 	"\x13OUTCOME_NOT_STARTED\x10\x04\x12\x10\n" +
 	"\fOUTCOME_DEAD\x10\x05\x12\x13\n" +
-	"\x0fOUTCOME_EXPIRED\x10\x06*E\n" +
+	"\x0fOUTCOME_EXPIRED\x10\x06\x12\x1d\n" +
+	"\x19OUTCOME_DEADLINE_EXCEEDED\x10\a*E\n" +
 	"\aFinding\x12\x17\n" +
 	"\x13FINDING_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vFINDING_HIT\x10\x01\x12\x10\n" +

@@ -86,6 +86,9 @@ const (
 	Bucket_POOL Bucket_Scope = 1
 	// One bucket per tenant, for fair use.
 	Bucket_TENANT Bucket_Scope = 2
+	// One bucket per tenant and value of `key`, such as a user or an address.
+	// Requires feature level 2.
+	Bucket_KEY Bucket_Scope = 3
 )
 
 // Enum value maps for Bucket_Scope.
@@ -94,11 +97,13 @@ var (
 		0: "SCOPE_UNSPECIFIED",
 		1: "POOL",
 		2: "TENANT",
+		3: "KEY",
 	}
 	Bucket_Scope_value = map[string]int32{
 		"SCOPE_UNSPECIFIED": 0,
 		"POOL":              1,
 		"TENANT":            2,
+		"KEY":               3,
 	}
 )
 
@@ -129,13 +134,74 @@ func (Bucket_Scope) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 0}
 }
 
+// A calendar window.
+type Bucket_Window int32
+
+const (
+	// No window: the bucket refills continuously.
+	Bucket_WINDOW_UNSPECIFIED Bucket_Window = 0
+	// From the start of each hour.
+	Bucket_HOUR Bucket_Window = 1
+	// From midnight.
+	Bucket_DAY Bucket_Window = 2
+	// From midnight at the start of Monday.
+	Bucket_WEEK Bucket_Window = 3
+	// From midnight at the start of the first day.
+	Bucket_MONTH Bucket_Window = 4
+)
+
+// Enum value maps for Bucket_Window.
+var (
+	Bucket_Window_name = map[int32]string{
+		0: "WINDOW_UNSPECIFIED",
+		1: "HOUR",
+		2: "DAY",
+		3: "WEEK",
+		4: "MONTH",
+	}
+	Bucket_Window_value = map[string]int32{
+		"WINDOW_UNSPECIFIED": 0,
+		"HOUR":               1,
+		"DAY":                2,
+		"WEEK":               3,
+		"MONTH":              4,
+	}
+)
+
+func (x Bucket_Window) Enum() *Bucket_Window {
+	p := new(Bucket_Window)
+	*p = x
+	return p
+}
+
+func (x Bucket_Window) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Bucket_Window) Descriptor() protoreflect.EnumDescriptor {
+	return file_admit_v1_policy_proto_enumTypes[2].Descriptor()
+}
+
+func (Bucket_Window) Type() protoreflect.EnumType {
+	return &file_admit_v1_policy_proto_enumTypes[2]
+}
+
+func (x Bucket_Window) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Bucket_Window.Descriptor instead.
+func (Bucket_Window) EnumDescriptor() ([]byte, []int) {
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 1}
+}
+
 // How a permit is charged.
 type Bucket_Charge int32
 
 const (
 	// Unset; treated as COST.
 	Bucket_CHARGE_UNSPECIFIED Bucket_Charge = 0
-	// The cost that the request states; 1 for an entry.
+	// The cost that the request or entry states.
 	Bucket_COST Bucket_Charge = 1
 	// 1 for each permit.
 	Bucket_PERMIT Bucket_Charge = 2
@@ -166,11 +232,11 @@ func (x Bucket_Charge) String() string {
 }
 
 func (Bucket_Charge) Descriptor() protoreflect.EnumDescriptor {
-	return file_admit_v1_policy_proto_enumTypes[2].Descriptor()
+	return file_admit_v1_policy_proto_enumTypes[3].Descriptor()
 }
 
 func (Bucket_Charge) Type() protoreflect.EnumType {
-	return &file_admit_v1_policy_proto_enumTypes[2]
+	return &file_admit_v1_policy_proto_enumTypes[3]
 }
 
 func (x Bucket_Charge) Number() protoreflect.EnumNumber {
@@ -179,7 +245,7 @@ func (x Bucket_Charge) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Bucket_Charge.Descriptor instead.
 func (Bucket_Charge) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 1}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 2}
 }
 
 // What a sidecar does when it has no leased tokens and cannot reach a leader.
@@ -223,11 +289,11 @@ func (x TokenShare_OnLoss) String() string {
 }
 
 func (TokenShare_OnLoss) Descriptor() protoreflect.EnumDescriptor {
-	return file_admit_v1_policy_proto_enumTypes[3].Descriptor()
+	return file_admit_v1_policy_proto_enumTypes[4].Descriptor()
 }
 
 func (TokenShare_OnLoss) Type() protoreflect.EnumType {
-	return &file_admit_v1_policy_proto_enumTypes[3]
+	return &file_admit_v1_policy_proto_enumTypes[4]
 }
 
 func (x TokenShare_OnLoss) Number() protoreflect.EnumNumber {
@@ -277,11 +343,11 @@ func (x Tenants_Unknown) String() string {
 }
 
 func (Tenants_Unknown) Descriptor() protoreflect.EnumDescriptor {
-	return file_admit_v1_policy_proto_enumTypes[4].Descriptor()
+	return file_admit_v1_policy_proto_enumTypes[5].Descriptor()
 }
 
 func (Tenants_Unknown) Type() protoreflect.EnumType {
-	return &file_admit_v1_policy_proto_enumTypes[4]
+	return &file_admit_v1_policy_proto_enumTypes[5]
 }
 
 func (x Tenants_Unknown) Number() protoreflect.EnumNumber {
@@ -291,6 +357,63 @@ func (x Tenants_Unknown) Number() protoreflect.EnumNumber {
 // Deprecated: Use Tenants_Unknown.Descriptor instead.
 func (Tenants_Unknown) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_policy_proto_rawDescGZIP(), []int{9, 0}
+}
+
+// What a grant counts as.
+type Fairness_Unit int32
+
+const (
+	// Unset; treated as GRANT.
+	Fairness_UNIT_UNSPECIFIED Fairness_Unit = 0
+	// Every grant counts the same.
+	Fairness_GRANT Fairness_Unit = 1
+	// Its `cost`, corrected by `actual_cost`.
+	Fairness_COST Fairness_Unit = 2
+	// How long it holds its slot. The pool needs a max_active.
+	Fairness_TIME Fairness_Unit = 3
+)
+
+// Enum value maps for Fairness_Unit.
+var (
+	Fairness_Unit_name = map[int32]string{
+		0: "UNIT_UNSPECIFIED",
+		1: "GRANT",
+		2: "COST",
+		3: "TIME",
+	}
+	Fairness_Unit_value = map[string]int32{
+		"UNIT_UNSPECIFIED": 0,
+		"GRANT":            1,
+		"COST":             2,
+		"TIME":             3,
+	}
+)
+
+func (x Fairness_Unit) Enum() *Fairness_Unit {
+	p := new(Fairness_Unit)
+	*p = x
+	return p
+}
+
+func (x Fairness_Unit) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Fairness_Unit) Descriptor() protoreflect.EnumDescriptor {
+	return file_admit_v1_policy_proto_enumTypes[6].Descriptor()
+}
+
+func (Fairness_Unit) Type() protoreflect.EnumType {
+	return &file_admit_v1_policy_proto_enumTypes[6]
+}
+
+func (x Fairness_Unit) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Fairness_Unit.Descriptor instead.
+func (Fairness_Unit) EnumDescriptor() ([]byte, []int) {
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{15, 0}
 }
 
 // Policy is the complete admission configuration, as a message or a YAML or
@@ -385,7 +508,9 @@ type Pool struct {
 	DeadRetention *durationpb.Duration `protobuf:"bytes,15,opt,name=dead_retention,json=deadRetention,proto3" json:"dead_retention,omitempty"`
 	// Rules for Envoy rate limit requests whose domain is this pool's name. If
 	// unset, no descriptor matches.
-	Envoy         *Envoy `protobuf:"bytes,16,opt,name=envoy,proto3" json:"envoy,omitempty"`
+	Envoy *Envoy `protobuf:"bytes,16,opt,name=envoy,proto3" json:"envoy,omitempty"`
+	// What tenants' weights divide, and for whom. Requires feature level 2.
+	Fairness      *Fairness `protobuf:"bytes,17,opt,name=fairness,proto3" json:"fairness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -528,6 +653,13 @@ func (x *Pool) GetDeadRetention() *durationpb.Duration {
 func (x *Pool) GetEnvoy() *Envoy {
 	if x != nil {
 		return x.Envoy
+	}
+	return nil
+}
+
+func (x *Pool) GetFairness() *Fairness {
+	if x != nil {
+		return x.Fairness
 	}
 	return nil
 }
@@ -718,7 +850,21 @@ type Bucket struct {
 	OneShot bool `protobuf:"varint,8,opt,name=one_shot,json=oneShot,proto3" json:"one_shot,omitempty"`
 	// Lets sidecars lease tokens. If unset, only the cluster grants. Not allowed
 	// with `blocked`, `one_shot` or a PERMIT charge.
-	Share         *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
+	Share *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
+	// Charge the request's `costs[meter]` instead of its `cost`. 1 to 64 of
+	// `A-Z a-z 0-9 . _ -`. Not with charge PERMIT. Requires feature level 2.
+	Meter string `protobuf:"bytes,10,opt,name=meter,proto3" json:"meter,omitempty"`
+	// Apply only to these categories of the pool; empty means all. The buckets of a
+	// pool can name 64 categories in total. Requires feature level 2.
+	Categories []string `protobuf:"bytes,11,rep,name=categories,proto3" json:"categories,omitempty"`
+	// With scope KEY: the name in the request's `keys`. 1 to 64 of
+	// `A-Z a-z 0-9 . _ -`.
+	Key string `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`
+	// Allow `capacity` per calendar window, all of it back at the boundary, instead
+	// of `refill` per `period`. Requires feature level 2.
+	Window Bucket_Window `protobuf:"varint,13,opt,name=window,proto3,enum=admit.v1.Bucket_Window" json:"window,omitempty"`
+	// The IANA time zone of the window, such as America/Los_Angeles. Defaults to UTC.
+	TimeZone      string `protobuf:"bytes,14,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -814,6 +960,41 @@ func (x *Bucket) GetShare() *TokenShare {
 		return x.Share
 	}
 	return nil
+}
+
+func (x *Bucket) GetMeter() string {
+	if x != nil {
+		return x.Meter
+	}
+	return ""
+}
+
+func (x *Bucket) GetCategories() []string {
+	if x != nil {
+		return x.Categories
+	}
+	return nil
+}
+
+func (x *Bucket) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Bucket) GetWindow() Bucket_Window {
+	if x != nil {
+		return x.Window
+	}
+	return Bucket_WINDOW_UNSPECIFIED
+}
+
+func (x *Bucket) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
 }
 
 // TokenShare lets a sidecar lease bucket tokens for one tenant and grant
@@ -1587,7 +1768,10 @@ type Limits struct {
 	NewTenantsPerSecond *int64 `protobuf:"varint,20,opt,name=new_tenants_per_second,json=newTenantsPerSecond,proto3,oneof" json:"new_tenants_per_second,omitempty"`
 	// Runtime overrides. Defaults to 100,000. At the limit, PutTenants returns
 	// LIMIT_REACHED.
-	TenantRows    *int64 `protobuf:"varint,21,opt,name=tenant_rows,json=tenantRows,proto3,oneof" json:"tenant_rows,omitempty"`
+	TenantRows *int64 `protobuf:"varint,21,opt,name=tenant_rows,json=tenantRows,proto3,oneof" json:"tenant_rows,omitempty"`
+	// Values of each KEY bucket whose bucket is not full. A new value beyond that is
+	// shed as CARDINALITY. Defaults to 2,000,000. Requires feature level 2.
+	Keys          *int64 `protobuf:"varint,22,opt,name=keys,proto3,oneof" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1706,13 +1890,76 @@ func (x *Limits) GetTenantRows() int64 {
 	return 0
 }
 
+func (x *Limits) GetKeys() int64 {
+	if x != nil && x.Keys != nil {
+		return *x.Keys
+	}
+	return 0
+}
+
+// Fairness says how a pool divides its capacity between tenants.
+type Fairness struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What the weights of waiting tenants divide.
+	Unit Fairness_Unit `protobuf:"varint,1,opt,name=unit,proto3,enum=admit.v1.Fairness_Unit" json:"unit,omitempty"`
+	// Be fair to callers that do not wait, too: a tenant that was granted more than
+	// others must leave them part of the refilling POOL buckets and of max_active.
+	Protect       bool `protobuf:"varint,2,opt,name=protect,proto3" json:"protect,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Fairness) Reset() {
+	*x = Fairness{}
+	mi := &file_admit_v1_policy_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Fairness) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Fairness) ProtoMessage() {}
+
+func (x *Fairness) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Fairness.ProtoReflect.Descriptor instead.
+func (*Fairness) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Fairness) GetUnit() Fairness_Unit {
+	if x != nil {
+		return x.Unit
+	}
+	return Fairness_UNIT_UNSPECIFIED
+}
+
+func (x *Fairness) GetProtect() bool {
+	if x != nil {
+		return x.Protect
+	}
+	return false
+}
+
 var File_admit_v1_policy_proto protoreflect.FileDescriptor
 
 const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\".\n" +
 	"\x06Policy\x12$\n" +
-	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xac\a\n" +
+	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xdc\a\n" +
 	"\x04Pool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -1734,7 +1981,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x0edone_retention\x18\r \x01(\v2\x19.google.protobuf.DurationR\rdoneRetention\x12<\n" +
 	"\venforcement\x18\x0e \x01(\x0e2\x1a.admit.v1.Pool.EnforcementR\venforcement\x12@\n" +
 	"\x0edead_retention\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\rdeadRetention\x12%\n" +
-	"\x05envoy\x18\x10 \x01(\v2\x0f.admit.v1.EnvoyR\x05envoy\x1a=\n" +
+	"\x05envoy\x18\x10 \x01(\v2\x0f.admit.v1.EnvoyR\x05envoy\x12.\n" +
+	"\bfairness\x18\x11 \x01(\v2\x12.admit.v1.FairnessR\bfairness\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"C\n" +
@@ -1758,7 +2006,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"MatchEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd3\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x05\n" +
 	"\x06Bucket\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x16.admit.v1.Bucket.ScopeR\x05scope\x12\x1f\n" +
@@ -1768,12 +2016,27 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x06charge\x18\x06 \x01(\x0e2\x17.admit.v1.Bucket.ChargeR\x06charge\x12\x18\n" +
 	"\ablocked\x18\a \x01(\bR\ablocked\x12\x19\n" +
 	"\bone_shot\x18\b \x01(\bR\aoneShot\x12*\n" +
-	"\x05share\x18\t \x01(\v2\x14.admit.v1.TokenShareR\x05share\"4\n" +
+	"\x05share\x18\t \x01(\v2\x14.admit.v1.TokenShareR\x05share\x12\x14\n" +
+	"\x05meter\x18\n" +
+	" \x01(\tR\x05meter\x12\x1e\n" +
+	"\n" +
+	"categories\x18\v \x03(\tR\n" +
+	"categories\x12\x10\n" +
+	"\x03key\x18\f \x01(\tR\x03key\x12/\n" +
+	"\x06window\x18\r \x01(\x0e2\x17.admit.v1.Bucket.WindowR\x06window\x12\x1b\n" +
+	"\ttime_zone\x18\x0e \x01(\tR\btimeZone\"=\n" +
 	"\x05Scope\x12\x15\n" +
 	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04POOL\x10\x01\x12\n" +
 	"\n" +
-	"\x06TENANT\x10\x02\"6\n" +
+	"\x06TENANT\x10\x02\x12\a\n" +
+	"\x03KEY\x10\x03\"H\n" +
+	"\x06Window\x12\x16\n" +
+	"\x12WINDOW_UNSPECIFIED\x10\x00\x12\b\n" +
+	"\x04HOUR\x10\x01\x12\a\n" +
+	"\x03DAY\x10\x02\x12\b\n" +
+	"\x04WEEK\x10\x03\x12\t\n" +
+	"\x05MONTH\x10\x04\"6\n" +
 	"\x06Charge\x12\x16\n" +
 	"\x12CHARGE_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04COST\x10\x01\x12\n" +
@@ -1866,7 +2129,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x04base\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04base\x12\x1b\n" +
 	"\x06factor\x18\x03 \x01(\x03H\x00R\x06factor\x88\x01\x01\x12+\n" +
 	"\x03max\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03maxB\t\n" +
-	"\a_factor\"\xb4\x05\n" +
+	"\a_factor\"\xd6\x05\n" +
 	"\x06Limits\x12\x1d\n" +
 	"\aentries\x18\x01 \x01(\x03H\x00R\aentries\x88\x01\x01\x121\n" +
 	"\x12entries_per_tenant\x18\x02 \x01(\x03H\x01R\x10entriesPerTenant\x88\x01\x01\x12\x1d\n" +
@@ -1884,7 +2147,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x16new_tenants_per_second\x18\x14 \x01(\x03H\n" +
 	"R\x13newTenantsPerSecond\x88\x01\x01\x12$\n" +
 	"\vtenant_rows\x18\x15 \x01(\x03H\vR\n" +
-	"tenantRows\x88\x01\x01B\n" +
+	"tenantRows\x88\x01\x01\x12\x17\n" +
+	"\x04keys\x18\x16 \x01(\x03H\fR\x04keys\x88\x01\x01B\n" +
 	"\n" +
 	"\b_entriesB\x15\n" +
 	"\x13_entries_per_tenantB\n" +
@@ -1899,7 +2163,16 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x0e_paused_groupsB\t\n" +
 	"\a_sharesB\x19\n" +
 	"\x17_new_tenants_per_secondB\x0e\n" +
-	"\f_tenant_rowsB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\f_tenant_rowsB\a\n" +
+	"\x05_keys\"\x8e\x01\n" +
+	"\bFairness\x12+\n" +
+	"\x04unit\x18\x01 \x01(\x0e2\x17.admit.v1.Fairness.UnitR\x04unit\x12\x18\n" +
+	"\aprotect\x18\x02 \x01(\bR\aprotect\";\n" +
+	"\x04Unit\x12\x14\n" +
+	"\x10UNIT_UNSPECIFIED\x10\x00\x12\t\n" +
+	"\x05GRANT\x10\x01\x12\b\n" +
+	"\x04COST\x10\x02\x12\b\n" +
+	"\x04TIME\x10\x03B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_policy_proto_rawDescOnce sync.Once
@@ -1913,82 +2186,88 @@ func file_admit_v1_policy_proto_rawDescGZIP() []byte {
 	return file_admit_v1_policy_proto_rawDescData
 }
 
-var file_admit_v1_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_admit_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_admit_v1_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
+var file_admit_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_admit_v1_policy_proto_goTypes = []any{
 	(Pool_Enforcement)(0),       // 0: admit.v1.Pool.Enforcement
 	(Bucket_Scope)(0),           // 1: admit.v1.Bucket.Scope
-	(Bucket_Charge)(0),          // 2: admit.v1.Bucket.Charge
-	(TokenShare_OnLoss)(0),      // 3: admit.v1.TokenShare.OnLoss
-	(Tenants_Unknown)(0),        // 4: admit.v1.Tenants.Unknown
-	(*Policy)(nil),              // 5: admit.v1.Policy
-	(*Pool)(nil),                // 6: admit.v1.Pool
-	(*Envoy)(nil),               // 7: admit.v1.Envoy
-	(*EnvoyRule)(nil),           // 8: admit.v1.EnvoyRule
-	(*Bucket)(nil),              // 9: admit.v1.Bucket
-	(*TokenShare)(nil),          // 10: admit.v1.TokenShare
-	(*Lane)(nil),                // 11: admit.v1.Lane
-	(*Batch)(nil),               // 12: admit.v1.Batch
-	(*Yield)(nil),               // 13: admit.v1.Yield
-	(*Tenants)(nil),             // 14: admit.v1.Tenants
-	(*Tenant)(nil),              // 15: admit.v1.Tenant
-	(*BucketOverride)(nil),      // 16: admit.v1.BucketOverride
-	(*Retry)(nil),               // 17: admit.v1.Retry
-	(*Cadence)(nil),             // 18: admit.v1.Cadence
-	(*Limits)(nil),              // 19: admit.v1.Limits
-	nil,                         // 20: admit.v1.Pool.CategoriesEntry
-	nil,                         // 21: admit.v1.EnvoyRule.MatchEntry
-	nil,                         // 22: admit.v1.Lane.LeaveTokensEntry
-	nil,                         // 23: admit.v1.Tenant.BucketsEntry
-	nil,                         // 24: admit.v1.Tenant.LaneMaxActiveEntry
-	(*durationpb.Duration)(nil), // 25: google.protobuf.Duration
+	(Bucket_Window)(0),          // 2: admit.v1.Bucket.Window
+	(Bucket_Charge)(0),          // 3: admit.v1.Bucket.Charge
+	(TokenShare_OnLoss)(0),      // 4: admit.v1.TokenShare.OnLoss
+	(Tenants_Unknown)(0),        // 5: admit.v1.Tenants.Unknown
+	(Fairness_Unit)(0),          // 6: admit.v1.Fairness.Unit
+	(*Policy)(nil),              // 7: admit.v1.Policy
+	(*Pool)(nil),                // 8: admit.v1.Pool
+	(*Envoy)(nil),               // 9: admit.v1.Envoy
+	(*EnvoyRule)(nil),           // 10: admit.v1.EnvoyRule
+	(*Bucket)(nil),              // 11: admit.v1.Bucket
+	(*TokenShare)(nil),          // 12: admit.v1.TokenShare
+	(*Lane)(nil),                // 13: admit.v1.Lane
+	(*Batch)(nil),               // 14: admit.v1.Batch
+	(*Yield)(nil),               // 15: admit.v1.Yield
+	(*Tenants)(nil),             // 16: admit.v1.Tenants
+	(*Tenant)(nil),              // 17: admit.v1.Tenant
+	(*BucketOverride)(nil),      // 18: admit.v1.BucketOverride
+	(*Retry)(nil),               // 19: admit.v1.Retry
+	(*Cadence)(nil),             // 20: admit.v1.Cadence
+	(*Limits)(nil),              // 21: admit.v1.Limits
+	(*Fairness)(nil),            // 22: admit.v1.Fairness
+	nil,                         // 23: admit.v1.Pool.CategoriesEntry
+	nil,                         // 24: admit.v1.EnvoyRule.MatchEntry
+	nil,                         // 25: admit.v1.Lane.LeaveTokensEntry
+	nil,                         // 26: admit.v1.Tenant.BucketsEntry
+	nil,                         // 27: admit.v1.Tenant.LaneMaxActiveEntry
+	(*durationpb.Duration)(nil), // 28: google.protobuf.Duration
 }
 var file_admit_v1_policy_proto_depIdxs = []int32{
-	6,  // 0: admit.v1.Policy.pools:type_name -> admit.v1.Pool
-	25, // 1: admit.v1.Pool.permit_ttl:type_name -> google.protobuf.Duration
-	9,  // 2: admit.v1.Pool.buckets:type_name -> admit.v1.Bucket
-	11, // 3: admit.v1.Pool.lanes:type_name -> admit.v1.Lane
-	20, // 4: admit.v1.Pool.categories:type_name -> admit.v1.Pool.CategoriesEntry
-	14, // 5: admit.v1.Pool.tenants:type_name -> admit.v1.Tenants
-	17, // 6: admit.v1.Pool.retry:type_name -> admit.v1.Retry
-	25, // 7: admit.v1.Pool.max_pause:type_name -> google.protobuf.Duration
-	19, // 8: admit.v1.Pool.limits:type_name -> admit.v1.Limits
-	18, // 9: admit.v1.Pool.cadences:type_name -> admit.v1.Cadence
-	25, // 10: admit.v1.Pool.done_retention:type_name -> google.protobuf.Duration
+	8,  // 0: admit.v1.Policy.pools:type_name -> admit.v1.Pool
+	28, // 1: admit.v1.Pool.permit_ttl:type_name -> google.protobuf.Duration
+	11, // 2: admit.v1.Pool.buckets:type_name -> admit.v1.Bucket
+	13, // 3: admit.v1.Pool.lanes:type_name -> admit.v1.Lane
+	23, // 4: admit.v1.Pool.categories:type_name -> admit.v1.Pool.CategoriesEntry
+	16, // 5: admit.v1.Pool.tenants:type_name -> admit.v1.Tenants
+	19, // 6: admit.v1.Pool.retry:type_name -> admit.v1.Retry
+	28, // 7: admit.v1.Pool.max_pause:type_name -> google.protobuf.Duration
+	21, // 8: admit.v1.Pool.limits:type_name -> admit.v1.Limits
+	20, // 9: admit.v1.Pool.cadences:type_name -> admit.v1.Cadence
+	28, // 10: admit.v1.Pool.done_retention:type_name -> google.protobuf.Duration
 	0,  // 11: admit.v1.Pool.enforcement:type_name -> admit.v1.Pool.Enforcement
-	25, // 12: admit.v1.Pool.dead_retention:type_name -> google.protobuf.Duration
-	7,  // 13: admit.v1.Pool.envoy:type_name -> admit.v1.Envoy
-	8,  // 14: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
-	21, // 15: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
-	1,  // 16: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
-	25, // 17: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
-	2,  // 18: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
-	10, // 19: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
-	25, // 20: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
-	25, // 21: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
-	3,  // 22: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
-	22, // 23: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
-	13, // 24: admit.v1.Lane.yield:type_name -> admit.v1.Yield
-	12, // 25: admit.v1.Lane.batch:type_name -> admit.v1.Batch
-	25, // 26: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
-	25, // 27: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
-	25, // 28: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
-	15, // 29: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
-	15, // 30: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
-	4,  // 31: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
-	23, // 32: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
-	24, // 33: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
-	25, // 34: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
-	25, // 35: admit.v1.Retry.base:type_name -> google.protobuf.Duration
-	25, // 36: admit.v1.Retry.max:type_name -> google.protobuf.Duration
-	25, // 37: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
-	25, // 38: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
-	16, // 39: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
-	40, // [40:40] is the sub-list for method output_type
-	40, // [40:40] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	28, // 12: admit.v1.Pool.dead_retention:type_name -> google.protobuf.Duration
+	9,  // 13: admit.v1.Pool.envoy:type_name -> admit.v1.Envoy
+	22, // 14: admit.v1.Pool.fairness:type_name -> admit.v1.Fairness
+	10, // 15: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
+	24, // 16: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
+	1,  // 17: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
+	28, // 18: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
+	3,  // 19: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
+	12, // 20: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
+	2,  // 21: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
+	28, // 22: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
+	28, // 23: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
+	4,  // 24: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
+	25, // 25: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
+	15, // 26: admit.v1.Lane.yield:type_name -> admit.v1.Yield
+	14, // 27: admit.v1.Lane.batch:type_name -> admit.v1.Batch
+	28, // 28: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
+	28, // 29: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
+	28, // 30: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
+	17, // 31: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
+	17, // 32: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
+	5,  // 33: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
+	26, // 34: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
+	27, // 35: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
+	28, // 36: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
+	28, // 37: admit.v1.Retry.base:type_name -> google.protobuf.Duration
+	28, // 38: admit.v1.Retry.max:type_name -> google.protobuf.Duration
+	28, // 39: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
+	28, // 40: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
+	6,  // 41: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
+	18, // 42: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
+	43, // [43:43] is the sub-list for method output_type
+	43, // [43:43] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_proto_init() }
@@ -2012,8 +2291,8 @@ func file_admit_v1_policy_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_policy_proto_rawDesc), len(file_admit_v1_policy_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   20,
+			NumEnums:      7,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -76,6 +76,10 @@ const (
 	Reason_REASON_CYCLE_CAP Reason = 19
 	// The call's max_items was reached. Call again.
 	Reason_REASON_BATCH_FULL Reason = 20
+	// A KEY bucket lacks tokens for this value of its key.
+	Reason_REASON_KEY_RATE Reason = 21
+	// With fairness.protect: what is left is reserved for tenants that used less.
+	Reason_REASON_FAIR_SHARE Reason = 22
 )
 
 // Enum value maps for Reason.
@@ -102,6 +106,8 @@ var (
 		18: "REASON_RECLAIM_WAIT",
 		19: "REASON_CYCLE_CAP",
 		20: "REASON_BATCH_FULL",
+		21: "REASON_KEY_RATE",
+		22: "REASON_FAIR_SHARE",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -125,6 +131,8 @@ var (
 		"REASON_RECLAIM_WAIT":    18,
 		"REASON_CYCLE_CAP":       19,
 		"REASON_BATCH_FULL":      20,
+		"REASON_KEY_RATE":        21,
+		"REASON_FAIR_SHARE":      22,
 	}
 )
 
@@ -546,7 +554,7 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"retryAfter\"O\n" +
 	"\tHeldTotal\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x18\n" +
-	"\atenants\x18\x02 \x01(\x03R\atenants*\xe8\x03\n" +
+	"\atenants\x18\x02 \x01(\x03R\atenants*\x94\x04\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16REASON_NEVER_GRANTABLE\x10\x01\x12\x14\n" +
@@ -569,7 +577,9 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x10REASON_POOL_RATE\x10\x11\x12\x17\n" +
 	"\x13REASON_RECLAIM_WAIT\x10\x12\x12\x14\n" +
 	"\x10REASON_CYCLE_CAP\x10\x13\x12\x15\n" +
-	"\x11REASON_BATCH_FULL\x10\x14B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x11REASON_BATCH_FULL\x10\x14\x12\x13\n" +
+	"\x0fREASON_KEY_RATE\x10\x15\x12\x15\n" +
+	"\x11REASON_FAIR_SHARE\x10\x16B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_shedding_proto_rawDescOnce sync.Once

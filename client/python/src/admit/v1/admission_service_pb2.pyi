@@ -28,7 +28,21 @@ DECISION_SOURCE_SHARE: DecisionSource
 DECISION_SOURCE_FALLBACK: DecisionSource
 
 class AcquireRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run")
+    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits")
+    class CostsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
+    class KeysEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     POOL_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     CATEGORY_FIELD_NUMBER: _ClassVar[int]
@@ -44,6 +58,9 @@ class AcquireRequest(_message.Message):
     BACKLOG_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     DRY_RUN_FIELD_NUMBER: _ClassVar[int]
+    COSTS_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    REPORT_LIMITS_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     category: str
@@ -59,19 +76,24 @@ class AcquireRequest(_message.Message):
     backlog: int
     worker_id: str
     dry_run: bool
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ...) -> None: ...
+    costs: _containers.ScalarMap[str, int]
+    keys: _containers.ScalarMap[str, str]
+    report_limits: bool
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
-    __slots__ = ("decision", "shedding", "decided", "source")
+    __slots__ = ("decision", "shedding", "decided", "source", "limits")
     DECISION_FIELD_NUMBER: _ClassVar[int]
     SHEDDING_FIELD_NUMBER: _ClassVar[int]
     DECIDED_FIELD_NUMBER: _ClassVar[int]
     SOURCE_FIELD_NUMBER: _ClassVar[int]
+    LIMITS_FIELD_NUMBER: _ClassVar[int]
     decision: _decision_pb2.Decision
     shedding: _shedding_pb2.Shedding
     decided: _log_position_pb2.LogPosition
     source: DecisionSource
-    def __init__(self, decision: _Optional[_Union[_decision_pb2.Decision, _Mapping]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., source: _Optional[_Union[DecisionSource, str]] = ...) -> None: ...
+    limits: _containers.RepeatedCompositeFieldContainer[_decision_pb2.BucketLimit]
+    def __init__(self, decision: _Optional[_Union[_decision_pb2.Decision, _Mapping]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., source: _Optional[_Union[DecisionSource, str]] = ..., limits: _Optional[_Iterable[_Union[_decision_pb2.BucketLimit, _Mapping]]] = ...) -> None: ...
 
 class BatchAcquireRequest(_message.Message):
     __slots__ = ("requests",)
@@ -120,7 +142,21 @@ class RenewResult(_message.Message):
     def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only")
+    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed")
+    class ActualCostsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
+    class ObservedEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     ACTUAL_COST_FIELD_NUMBER: _ClassVar[int]
@@ -128,6 +164,8 @@ class ReleaseRequest(_message.Message):
     BUCKET_FIELD_NUMBER: _ClassVar[int]
     RESULT_FIELD_NUMBER: _ClassVar[int]
     TENANT_ONLY_FIELD_NUMBER: _ClassVar[int]
+    ACTUAL_COSTS_FIELD_NUMBER: _ClassVar[int]
+    OBSERVED_FIELD_NUMBER: _ClassVar[int]
     token: str
     outcome: _permit_pb2.Outcome
     actual_cost: int
@@ -135,7 +173,9 @@ class ReleaseRequest(_message.Message):
     bucket: str
     result: _permit_pb2.Finding
     tenant_only: bool
-    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ...) -> None: ...
+    actual_costs: _containers.ScalarMap[str, int]
+    observed: _containers.ScalarMap[str, int]
+    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ("result", "shedding", "decided", "bucket_ignored")

@@ -54,6 +54,20 @@ class Shed(_message.Message):
     truncated: bool
     def __init__(self, reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., blocking: _Optional[_Iterable[_Union[Limit, _Mapping]]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., poll_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., earliest_expiry: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_grantable: _Optional[int] = ..., lane: _Optional[str] = ..., truncated: _Optional[bool] = ...) -> None: ...
 
+class BucketLimit(_message.Message):
+    __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in")
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    SCOPE_FIELD_NUMBER: _ClassVar[int]
+    CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    REMAINING_FIELD_NUMBER: _ClassVar[int]
+    FULL_IN_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    scope: Limit.Scope
+    capacity: int
+    remaining: int
+    full_in: _duration_pb2.Duration
+    def __init__(self, bucket: _Optional[str] = ..., scope: _Optional[_Union[Limit.Scope, str]] = ..., capacity: _Optional[int] = ..., remaining: _Optional[int] = ..., full_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
 class Limit(_message.Message):
     __slots__ = ("name", "scope", "capacity", "used", "asked", "reserve", "retry_after", "holders")
     class Scope(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
@@ -62,10 +76,12 @@ class Limit(_message.Message):
         SCOPE_POOL: _ClassVar[Limit.Scope]
         SCOPE_TENANT: _ClassVar[Limit.Scope]
         SCOPE_LANE: _ClassVar[Limit.Scope]
+        SCOPE_KEY: _ClassVar[Limit.Scope]
     SCOPE_UNSPECIFIED: Limit.Scope
     SCOPE_POOL: Limit.Scope
     SCOPE_TENANT: Limit.Scope
     SCOPE_LANE: Limit.Scope
+    SCOPE_KEY: Limit.Scope
     NAME_FIELD_NUMBER: _ClassVar[int]
     SCOPE_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_FIELD_NUMBER: _ClassVar[int]

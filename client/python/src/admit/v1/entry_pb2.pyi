@@ -24,7 +24,14 @@ ENTRY_STATE_CLAIMED: EntryState
 ENTRY_STATE_DEAD: EntryState
 
 class EntrySpec(_message.Message):
-    __slots__ = ("tenant", "key", "category", "route", "group", "due_at", "due_in", "max_attempts", "every", "cadence", "dedupe", "rerun")
+    __slots__ = ("tenant", "key", "category", "route", "group", "due_at", "due_in", "max_attempts", "every", "cadence", "dedupe", "rerun", "cost", "costs", "deadline_at", "deadline_in")
+    class CostsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     TENANT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     CATEGORY_FIELD_NUMBER: _ClassVar[int]
@@ -37,6 +44,10 @@ class EntrySpec(_message.Message):
     CADENCE_FIELD_NUMBER: _ClassVar[int]
     DEDUPE_FIELD_NUMBER: _ClassVar[int]
     RERUN_FIELD_NUMBER: _ClassVar[int]
+    COST_FIELD_NUMBER: _ClassVar[int]
+    COSTS_FIELD_NUMBER: _ClassVar[int]
+    DEADLINE_AT_FIELD_NUMBER: _ClassVar[int]
+    DEADLINE_IN_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     key: str
     category: str
@@ -49,10 +60,21 @@ class EntrySpec(_message.Message):
     cadence: str
     dedupe: bool
     rerun: bool
-    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., dedupe: _Optional[bool] = ..., rerun: _Optional[bool] = ...) -> None: ...
+    cost: int
+    costs: _containers.ScalarMap[str, int]
+    deadline_at: _timestamp_pb2.Timestamp
+    deadline_in: _duration_pb2.Duration
+    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., dedupe: _Optional[bool] = ..., rerun: _Optional[bool] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., deadline_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., deadline_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class Claim(_message.Message):
-    __slots__ = ("permit", "key", "category", "route", "group", "due_at", "attempt", "catch_up", "batch")
+    __slots__ = ("permit", "key", "category", "route", "group", "due_at", "attempt", "catch_up", "batch", "cost", "costs")
+    class CostsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     PERMIT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     CATEGORY_FIELD_NUMBER: _ClassVar[int]
@@ -62,6 +84,8 @@ class Claim(_message.Message):
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     CATCH_UP_FIELD_NUMBER: _ClassVar[int]
     BATCH_FIELD_NUMBER: _ClassVar[int]
+    COST_FIELD_NUMBER: _ClassVar[int]
+    COSTS_FIELD_NUMBER: _ClassVar[int]
     permit: _permit_pb2.Permit
     key: str
     category: str
@@ -71,10 +95,19 @@ class Claim(_message.Message):
     attempt: int
     catch_up: bool
     batch: int
-    def __init__(self, permit: _Optional[_Union[_permit_pb2.Permit, _Mapping]] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., catch_up: _Optional[bool] = ..., batch: _Optional[int] = ...) -> None: ...
+    cost: int
+    costs: _containers.ScalarMap[str, int]
+    def __init__(self, permit: _Optional[_Union[_permit_pb2.Permit, _Mapping]] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., catch_up: _Optional[bool] = ..., batch: _Optional[int] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class Entry(_message.Message):
-    __slots__ = ("tenant", "key", "category", "lane", "route", "group", "state", "due_at", "first_due_at", "attempts", "max_attempts", "every", "cadence", "history", "died_at", "dedupe", "rerun_pending")
+    __slots__ = ("tenant", "key", "category", "lane", "route", "group", "state", "due_at", "first_due_at", "attempts", "max_attempts", "every", "cadence", "history", "died_at", "dedupe", "rerun_pending", "cost", "costs", "deadline_at")
+    class CostsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     TENANT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     CATEGORY_FIELD_NUMBER: _ClassVar[int]
@@ -92,6 +125,9 @@ class Entry(_message.Message):
     DIED_AT_FIELD_NUMBER: _ClassVar[int]
     DEDUPE_FIELD_NUMBER: _ClassVar[int]
     RERUN_PENDING_FIELD_NUMBER: _ClassVar[int]
+    COST_FIELD_NUMBER: _ClassVar[int]
+    COSTS_FIELD_NUMBER: _ClassVar[int]
+    DEADLINE_AT_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     key: str
     category: str
@@ -109,7 +145,10 @@ class Entry(_message.Message):
     died_at: _timestamp_pb2.Timestamp
     dedupe: bool
     rerun_pending: bool
-    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., lane: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., state: _Optional[_Union[EntryState, str]] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., first_due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts: _Optional[int] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., history: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., died_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., dedupe: _Optional[bool] = ..., rerun_pending: _Optional[bool] = ...) -> None: ...
+    cost: int
+    costs: _containers.ScalarMap[str, int]
+    deadline_at: _timestamp_pb2.Timestamp
+    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., lane: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., state: _Optional[_Union[EntryState, str]] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., first_due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts: _Optional[int] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., history: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., died_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., dedupe: _Optional[bool] = ..., rerun_pending: _Optional[bool] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., deadline_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class Attempt(_message.Message):
     __slots__ = ("number", "outcome", "ended_at", "worker_id")

@@ -27,6 +27,7 @@ class Outcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     OUTCOME_NOT_STARTED: _ClassVar[Outcome]
     OUTCOME_DEAD: _ClassVar[Outcome]
     OUTCOME_EXPIRED: _ClassVar[Outcome]
+    OUTCOME_DEADLINE_EXCEEDED: _ClassVar[Outcome]
 
 class Finding(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -55,6 +56,7 @@ OUTCOME_THROTTLED: Outcome
 OUTCOME_NOT_STARTED: Outcome
 OUTCOME_DEAD: Outcome
 OUTCOME_EXPIRED: Outcome
+OUTCOME_DEADLINE_EXCEEDED: Outcome
 FINDING_UNSPECIFIED: Finding
 FINDING_HIT: Finding
 FINDING_MISS: Finding

@@ -33,6 +33,8 @@ class Reason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     REASON_RECLAIM_WAIT: _ClassVar[Reason]
     REASON_CYCLE_CAP: _ClassVar[Reason]
     REASON_BATCH_FULL: _ClassVar[Reason]
+    REASON_KEY_RATE: _ClassVar[Reason]
+    REASON_FAIR_SHARE: _ClassVar[Reason]
 REASON_UNSPECIFIED: Reason
 REASON_NEVER_GRANTABLE: Reason
 REASON_DUPLICATE: Reason
@@ -54,6 +56,8 @@ REASON_POOL_RATE: Reason
 REASON_RECLAIM_WAIT: Reason
 REASON_CYCLE_CAP: Reason
 REASON_BATCH_FULL: Reason
+REASON_KEY_RATE: Reason
+REASON_FAIR_SHARE: Reason
 
 class Shedding(_message.Message):
     __slots__ = ("cluster_time", "log_index", "policy_revision", "lanes", "held", "totals", "more", "age", "truncated")
