@@ -30,6 +30,7 @@ func (t *term) answer(st *admission.State, p *proposal, e admission.Entry, resul
 		if k, ok := e.Ops[i].(*admission.Take); ok {
 			a.Levels = st.TakeLevels(at, k)
 		}
+		a.setLimits(st, at, it.limitsOf)
 		a.Shedding = buildShedding(st, at, e.W, sheddingQuery(e.Ops[i], result, it), t.sheds)
 		it.call.finish()
 	}

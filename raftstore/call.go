@@ -25,9 +25,19 @@ type Request struct {
 	HeldRows int
 	// DryRun only asks what an Acquire would get now; it does not wait.
 	DryRun bool
+	// ReportLimits asks for Answer.Limits if an Acquire is granted.
+	ReportLimits bool
 	// Span is that of the call which this is a part of, if it is traced: what becomes of
 	// it in the log, and in line, is told below. Else it is nil.
 	Span trace.Span
+}
+
+// limitsOf returns the Acquire whose grant is to report limits, or nil.
+func (r Request) limitsOf() *admission.Acquire {
+	if a, ok := r.Op.(*admission.Acquire); ok && r.ReportLimits {
+		return a
+	}
+	return nil
 }
 
 // Answer is what was decided, and the state right after. What it points to may
@@ -53,6 +63,9 @@ type Answer struct {
 	Elapsed time.Duration
 	// Levels are how the buckets of each part of a Take stand.
 	Levels [][]admission.TakeLevel
+	// Limits are how the buckets of a granted Acquire stand after its log entry, if the
+	// request asked. A dry run charges nothing, so it shows them as they are.
+	Limits []admission.TakeLevel
 }
 
 // setElapsed sets Elapsed for a call that arrived in the term that decided it.
@@ -60,6 +73,13 @@ type Answer struct {
 func (a *Answer) setElapsed(arrived admission.Instant) {
 	if a.Shedding != nil {
 		a.Elapsed = max(a.Shedding.At.Sub(arrived), 0)
+	}
+}
+
+// setLimits sets Limits if the answer grants op, which is nil unless they were asked for.
+func (a *Answer) setLimits(st *admission.State, at admission.Instant, op *admission.Acquire) {
+	if op != nil && granted(*a) {
+		a.Limits = st.GrantLevels(at, op)
 	}
 }
 
@@ -126,6 +146,8 @@ type item struct {
 	// place is the answer's place in the call.
 	place    int
 	heldRows int
+	// limitsOf is the Acquire, if its grant is to report limits.
+	limitsOf *admission.Acquire
 	// whole is set for a part of a Schedule, whose entries begin at offset.
 	whole  *wholeSchedule
 	offset int
@@ -191,7 +213,7 @@ func (c *call) init(ctx context.Context, reqs []Request, answers []Answer) error
 func (c *call) add(buf []byte, place int, r Request) ([]byte, error) {
 	s, ok := r.Op.(*admission.Schedule)
 	if !ok || len(s.Entries) <= 1 {
-		return c.addItem(buf, r.Op, item{place: place, heldRows: r.HeldRows})
+		return c.addItem(buf, r.Op, item{place: place, heldRows: r.HeldRows, limitsOf: r.limitsOf()})
 	}
 	// All parts stay in one flow, and so in order.
 	_, flow, _ := classify(s)

@@ -60,6 +60,7 @@ func (t *term) refusal(
 			res.Decision.Permit.Lane, _ = st.LaneOf(op.Pool, op.Tenant, op.Category)
 		}
 		a.Result, a.DryRun = new(res), r.DryRun
+		a.setLimits(st, at, r.limitsOf())
 		q := ifKnown(res.Err, admission.SheddingQuery{Pool: op.Pool, Tenant: op.Tenant})
 		a.Shedding = t.showRefused(st, at, w, q, sheds)
 	}

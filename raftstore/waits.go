@@ -297,6 +297,7 @@ func (t *term) endWaits(st *admission.State, e admission.Entry) {
 			*a = Answer{
 				Result: end.Result, NextDueIn: admission.Absent, Place: Place{e.Index, i, true}, Waited: t.s.clk.Now().Since(since),
 			}
+			a.setLimits(st, at, it.limitsOf)
 			q := admission.SheddingQuery{Pool: end.Pool, Tenant: end.Tenant}
 			a.Shedding = buildShedding(st, at, e.W, q, t.sheds)
 			it.call.finish()

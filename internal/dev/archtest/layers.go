@@ -66,6 +66,8 @@ var layers = []layer{
 		may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/logline", why: "it writes the core's entries as text, and no more",
 		may: []string{"./admission"}},
+	{pkg: "./internal/calendar", why: "it gives the core its window boundaries, and no more",
+		may: []string{"./admission"}},
 	{pkg: "./internal/node/tracing", why: leafWhy},
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/pagepart", why: leafWhy},
@@ -77,13 +79,13 @@ var layers = []layer{
 	{pkg: "./internal/dev/nightly", why: "it runs the core's tests from outside"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
-		may: []string{"./admission", "./proto/admit/v1"}},
+		may: []string{"./admission", "./internal/calendar", "./proto/admit/v1"}},
 	{pkg: "./internal/envoy/descriptor", why: "it turns descriptors into the core's words, and no more",
 		may: []string{"./admission"}},
 	{pkg: "./internal/envoy/envoyimport", why: "it turns another's configuration into a policy, without a server",
 		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/envoy/descriptor"}},
 	{pkg: "./raftstore/...", why: storeWhy,
-		may: []string{"./admission", "./proto/admit/storage/...", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs"},
+		may: []string{"./admission", "./proto/admit/storage/...", "./internal/calendar", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs"},
 		never: []ban{
 			{pkg: "google.golang.org/grpc/...", why: "the server speaks gRPC; the store returns Go errors", deep: true},
 			{pkg: "./proto/admit/v1", why: storageWhy, deep: true},
@@ -97,21 +99,21 @@ var layers = []layer{
 			{pkg: "./admission", why: clientWhy, deep: true},
 		}},
 	{pkg: "./internal/scenario/...", why: "scenarios run on the pure core, without a server",
-		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"},
+		may: []string{"./admission", "./internal/calendar", "./internal/policy", "./proto/admit/v1"},
 		never: []ban{
 			{pkg: "./server/...", why: "what a scenario shows must be the core's doing alone", deep: true},
 			{pkg: "./raftstore/...", why: "what a scenario shows must be the core's doing alone", deep: true},
 		}},
 
 	{pkg: "./internal/simulate", why: "a simulation runs on the pure core, without a server",
-		may: []string{"./admission", "./internal/policy"},
+		may: []string{"./admission", "./internal/calendar", "./internal/policy"},
 		never: []ban{
 			{pkg: "./server/...", why: "what a simulation shows must be the core's doing alone", deep: true},
 			{pkg: "./raftstore/...", why: "what a simulation shows must be the core's doing alone", deep: true},
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
+		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
 		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},
@@ -142,7 +144,7 @@ var layers = []layer{
 		}},
 
 	{pkg: "./e2e/...", why: blackWhy,
-		may: []string{"./client/...", "./proto/admit/v1", "./admission", "./internal/logline"},
+		may: []string{"./client/...", "./proto/admit/v1", "./admission", "./internal/calendar", "./internal/logline"},
 		never: []ban{
 			{pkg: "./server/...", why: blackWhy, deep: true},
 			{pkg: "./raftstore/...", why: blackWhy, deep: true},
