@@ -42,7 +42,7 @@ func leaf(newValue func() protoreflect.Value, f protoreflect.FieldDescriptor) pr
 	case protoreflect.BoolKind:
 		return protoreflect.ValueOfBool(true)
 	case protoreflect.StringKind:
-		return protoreflect.ValueOfString("s")
+		return protoreflect.ValueOfString("UTC") // also valid as a time zone
 	case protoreflect.Int32Kind:
 		return protoreflect.ValueOfInt32(7)
 	}

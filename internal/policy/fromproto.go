@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/calendar"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -49,7 +51,26 @@ func (c *converter) pool(path string, p *admitv1.Pool) admission.PoolPolicy {
 		Shadow:        c.shadow(path+".enforcement", p.GetEnforcement()),
 		RefuseUnknown: c.refusesUnknown(path, p.GetTenants().GetUnknown()),
 		Envoy:         convert(p.GetEnvoy().GetRules(), path+".envoy.rules", envoyRule),
+		Fairness:      c.fairness(path+".fairness", p.GetFairness()),
 	}
+}
+
+func (c *converter) fail(field, format string, args ...any) {
+	c.violations = append(c.violations, admission.Violation{Field: field, Message: fmt.Sprintf(format, args...)})
+}
+
+func (c *converter) fairness(path string, f *admitv1.Fairness) admission.FairnessPolicy {
+	out := admission.FairnessPolicy{Protect: f.GetProtect()}
+	switch f.GetUnit() {
+	case admitv1.Fairness_UNIT_UNSPECIFIED, admitv1.Fairness_GRANT:
+	case admitv1.Fairness_COST:
+		out.Unit = admission.UnitCost
+	case admitv1.Fairness_TIME:
+		out.Unit = admission.UnitTime
+	default:
+		c.fail(path+".unit", "expected GRANT, COST or TIME, got %d", f.GetUnit())
+	}
+	return out
 }
 
 func envoyRule(_ string, r *admitv1.EnvoyRule) admission.EnvoyRule {
@@ -95,12 +116,19 @@ func (c *converter) bucket(path string, b *admitv1.Bucket) admission.BucketPolic
 		Blocked:  b.GetBlocked(),
 		OneShot:  b.GetOneShot(),
 		Share:    tokenShare(b.GetShare()),
+
+		Meter:      b.GetMeter(),
+		Categories: c.categories(path+".categories", b.GetCategories()),
+		Key:        b.GetKey(),
+		Calendar:   c.calendar(path, b),
 	}
 	switch b.GetScope() {
 	case admitv1.Bucket_POOL:
 		out.Scope = admission.ScopePool
 	case admitv1.Bucket_TENANT:
 		out.Scope = admission.ScopeTenant
+	case admitv1.Bucket_KEY:
+		out.Scope = admission.ScopeKey
 	}
 	switch b.GetCharge() {
 	case admitv1.Bucket_CHARGE_UNSPECIFIED, admitv1.Bucket_COST:
@@ -111,6 +139,33 @@ func (c *converter) bucket(path string, b *admitv1.Bucket) admission.BucketPolic
 			Field:   path + ".charge",
 			Message: fmt.Sprintf("expected COST or PERMIT, got %d", b.GetCharge()),
 		})
+	}
+	return out
+}
+
+// categories refuses a comma here, because the packed set would read it as two names.
+func (c *converter) categories(path string, names []string) admission.Names {
+	for i, name := range names {
+		if strings.Contains(name, ",") {
+			c.fail(fmt.Sprintf("%s[%d]", path, i), "expected one category name without a comma")
+			return ""
+		}
+	}
+	return admission.NewNames(names)
+}
+
+// calendar checks the time zone, because the engine has no time zone database.
+func (c *converter) calendar(path string, b *admitv1.Bucket) admission.Calendar {
+	out := admission.Calendar{TimeZone: b.GetTimeZone()}
+	switch w := b.GetWindow(); w {
+	case admitv1.Bucket_WINDOW_UNSPECIFIED:
+	case admitv1.Bucket_HOUR, admitv1.Bucket_DAY, admitv1.Bucket_WEEK, admitv1.Bucket_MONTH:
+		out.Window = admission.Window(w)
+		if out.TimeZone != "" && calendar.CheckZone(out.TimeZone) != nil {
+			c.fail(path+".time_zone", "expected an IANA time zone such as America/Los_Angeles")
+		}
+	default:
+		c.fail(path+".window", "expected HOUR, DAY, WEEK or MONTH, got %d", w)
 	}
 	return out
 }
@@ -254,6 +309,7 @@ func limits(l *admitv1.Limits) admission.LimitsPolicy {
 		TenantRows:          positive(l.TenantRows),
 		PausedGroups:        positive(l.PausedGroups),
 		Shares:              positive(l.Shares),
+		Keys:                positive(l.Keys),
 	}
 }
 

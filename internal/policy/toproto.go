@@ -34,7 +34,22 @@ func poolMessage(p admission.PoolPolicy) *admitv1.Pool {
 		DeadRetention: optionalDuration(p.DeadRetention),
 		Enforcement:   enforcement(p.Shadow),
 		Envoy:         envoyMessage(p.Envoy),
+		Fairness:      fairnessMessage(p.Fairness),
 	}
+}
+
+func fairnessMessage(f admission.FairnessPolicy) *admitv1.Fairness {
+	if f == (admission.FairnessPolicy{}) {
+		return nil
+	}
+	out := &admitv1.Fairness{Protect: f.Protect}
+	switch f.Unit {
+	case admission.UnitCost:
+		out.Unit = admitv1.Fairness_COST
+	case admission.UnitTime:
+		out.Unit = admitv1.Fairness_TIME
+	}
+	return out
 }
 
 func envoyMessage(rules []admission.EnvoyRule) *admitv1.Envoy {
@@ -65,12 +80,20 @@ func bucketMessage(b admission.BucketPolicy) *admitv1.Bucket {
 		Blocked:  b.Blocked,
 		OneShot:  b.OneShot,
 		Share:    tokenShareMessage(b.Share),
+
+		Meter:      b.Meter,
+		Categories: slices.Collect(b.Categories.All()),
+		Key:        b.Key,
+		Window:     admitv1.Bucket_Window(b.Calendar.Window),
+		TimeZone:   b.Calendar.TimeZone,
 	}
 	switch b.Scope {
 	case admission.ScopePool:
 		out.Scope = admitv1.Bucket_POOL
 	case admission.ScopeTenant:
 		out.Scope = admitv1.Bucket_TENANT
+	case admission.ScopeKey:
+		out.Scope = admitv1.Bucket_KEY
 	}
 	if b.PerPermit {
 		out.Charge = admitv1.Bucket_PERMIT
@@ -203,6 +226,7 @@ func limitsMessage(l admission.LimitsPolicy) *admitv1.Limits {
 		TenantRows:          optional(l.TenantRows),
 		PausedGroups:        optional(l.PausedGroups),
 		Shares:              optional(l.Shares),
+		Keys:                optional(l.Keys),
 	}
 }
 

@@ -46,6 +46,7 @@ func (v tenantView) response(resp any) {
 			v.shedding(&r.Shedding)
 			hideUsage(r.GetDecision().GetShed())
 			hideUsage(r.GetDecision().GetWouldShed())
+			r.Limits = slices.DeleteFunc(r.Limits, func(l *admitv1.BucketLimit) bool { return l.GetScope() == admitv1.Limit_SCOPE_POOL })
 		}
 	case *admitv1.BatchAcquireResponse:
 		for _, item := range r.GetResults() {

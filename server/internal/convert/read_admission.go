@@ -17,7 +17,7 @@ func ReadAcquire(in *admitv1.AcquireRequest) (raftstore.Request, error) {
 }
 
 func (c Checker) acquireRequest(in *admitv1.AcquireRequest) raftstore.Request {
-	return raftstore.Request{Op: c.acquire(in), DryRun: in.GetDryRun()}
+	return raftstore.Request{Op: c.acquire(in), DryRun: in.GetDryRun(), ReportLimits: in.GetReportLimits()}
 }
 
 func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
@@ -26,6 +26,8 @@ func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 		Tenant:    c.identity("tenant", in.GetTenant()),
 		Category:  c.text("category", in.GetCategory(), maxLabelBytes),
 		Cost:      c.cost("cost", in.Cost, in.GetDryRun()),
+		Costs:     c.amounts("costs", in.GetCosts()),
+		Keys:      c.keys("keys", in.GetKeys()),
 		TTL:       c.ttl("ttl", in.GetTtl()),
 		MaxWait:   c.duration("max_wait", in.GetMaxWait(), 0, maxWait, 0),
 		LockKey:   c.optional(c.identity, "lock_key", in.GetLockKey()),
@@ -117,6 +119,9 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 		RetryAfter: c.duration("retry_after", in.GetRetryAfter(), 0, MaxDelay, admission.Absent),
 		Bucket:     c.optional(c.name, "bucket", in.GetBucket()),
 		TenantOnly: in.GetTenantOnly(),
+
+		ActualCosts: c.amounts("actual_costs", in.GetActualCosts()),
+		Observed:    c.amounts("observed", in.GetObserved()),
 	}
 	if in.ActualCost != nil {
 		op.ActualCost = c.Between("actual_cost", in.GetActualCost(), 0, MaxCost)
@@ -158,6 +163,9 @@ func (c Checker) outcome(field string, o admitv1.Outcome) admission.Outcome {
 		return admission.OutcomeNotStarted
 	case admitv1.Outcome_OUTCOME_DEAD:
 		return admission.OutcomeDead
+	case admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED:
+		c.Fail(field, "is %s, which appears only in entry history; use FAILED or DEAD", o)
+		return admission.OutcomeDone
 	default:
 		c.Fail(field, "is %d, must be a value of the Outcome enum", int32(o))
 		return admission.OutcomeDone

@@ -30,7 +30,12 @@ func (c Checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 		Group:    c.optional(c.identity, "group", in.GetGroup()),
 		Dedupe:   in.GetDedupe(),
 		Rerun:    in.GetRerun(),
+		Costs:    c.amounts("costs", in.GetCosts()),
 	}
+	if in.Cost != nil {
+		e.Cost = c.Between("cost", in.GetCost(), 1, MaxCost)
+	}
+	c.deadline(in, &e)
 	switch recurring := in.GetRecurrence() != nil; {
 	case e.Dedupe && (e.Rerun || recurring):
 		c.Fail("dedupe", "cannot be combined with rerun, every or cadence; set only one")

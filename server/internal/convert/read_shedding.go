@@ -88,6 +88,8 @@ func ReadExplain(in *admitv1.ExplainRequest) (*admission.ExplainQuery, error) {
 		Tenant:    c.identity("tenant", in.GetTenant()),
 		Category:  c.text("category", in.GetCategory(), maxLabelBytes),
 		Cost:      c.cost("cost", in.Cost, true),
+		Costs:     c.amounts("costs", in.GetCosts()),
+		Keys:      c.keys("keys", in.GetKeys()),
 		LockKey:   c.optional(c.identity, "lock_key", in.GetLockKey()),
 		DedupeKey: c.optional(c.identity, "dedupe_key", in.GetDedupeKey()),
 		RateOnly:  in.GetRateOnly(),

@@ -28,6 +28,7 @@ const (
 	minReport     = time.Millisecond
 	maxReport     = time.Minute
 	MaxDelay      = 366 * 24 * time.Hour
+	minDeadline   = time.Millisecond
 	maxAttempts   = 1000
 	DefaultHeld   = 16
 	defaultPage   = 100

@@ -38,6 +38,11 @@ func WriteAcquire(a raftstore.Answer, r *admission.AcquireResult) *admitv1.Acqui
 		Source: admitv1.DecisionSource_DECISION_SOURCE_CLUSTER,
 	}
 	setWaited(out.GetDecision().GetPermit(), a.Elapsed)
+	for _, l := range a.Limits {
+		out.Limits = append(out.Limits, &admitv1.BucketLimit{
+			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn),
+		})
+	}
 	return out
 }
 
@@ -121,6 +126,7 @@ var scopes = map[admission.Scope]admitv1.Limit_Scope{
 	admission.ScopePool:   admitv1.Limit_SCOPE_POOL,
 	admission.ScopeTenant: admitv1.Limit_SCOPE_TENANT,
 	admission.ScopeLane:   admitv1.Limit_SCOPE_LANE,
+	admission.ScopeKey:    admitv1.Limit_SCOPE_KEY,
 }
 
 func WriteRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResponse {
@@ -170,6 +176,8 @@ func WriteNextDue(a raftstore.Answer, r *admission.NextDueResult) *admitv1.NextD
 			Attempt:  c.Attempt,
 			CatchUp:  c.CatchUp,
 			Batch:    c.Batch,
+			Cost:     c.Cost,
+			Costs:    c.Costs.Map(),
 		})
 	}
 	return out

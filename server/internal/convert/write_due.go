@@ -77,6 +77,11 @@ func WriteEntry(e admission.ListedEntry) *admitv1.Entry {
 		MaxAttempts:  e.MaxAttempts,
 		Dedupe:       e.Dedupe,
 		RerunPending: e.RerunPending,
+		Cost:         e.Cost,
+		Costs:        e.Costs.Map(),
+	}
+	if e.Deadline != 0 {
+		out.DeadlineAt = writeWall(e.Deadline)
 	}
 	switch {
 	case e.Claimed:
@@ -103,6 +108,8 @@ var failures = map[admission.Outcome]admitv1.Outcome{
 	admission.OutcomeFailed:  admitv1.Outcome_OUTCOME_FAILED,
 	admission.OutcomeDead:    admitv1.Outcome_OUTCOME_DEAD,
 	admission.OutcomeExpired: admitv1.Outcome_OUTCOME_EXPIRED,
+
+	admission.OutcomeDeadlineExceeded: admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED,
 }
 
 // WriteDead makes a page as writeEntries does.

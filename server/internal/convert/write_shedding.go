@@ -31,6 +31,8 @@ var Reasons = map[admission.Reason]admitv1.Reason{
 	admission.ReclaimWait:    admitv1.Reason_REASON_RECLAIM_WAIT,
 	admission.CycleCap:       admitv1.Reason_REASON_CYCLE_CAP,
 	admission.BatchFull:      admitv1.Reason_REASON_BATCH_FULL,
+	admission.KeyRate:        admitv1.Reason_REASON_KEY_RATE,
+	admission.FairShare:      admitv1.Reason_REASON_FAIR_SHARE,
 }
 
 // written is a shedding, and what was written of it.

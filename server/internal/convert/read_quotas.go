@@ -1,0 +1,77 @@
+package convert
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// maxNamed bounds the maps by meter, bucket or key: a pool has no more buckets.
+	maxNamed    = 32
+	maxKeyValue = 256
+)
+
+// amounts are tokens by meter or bucket.
+func (c Checker) amounts(field string, m map[string]int64) admission.Amounts {
+	if len(m) == 0 {
+		return ""
+	}
+	for _, name := range names(c, field, m) {
+		if n := m[name]; n < 0 || n > MaxCost {
+			c.Between(field+"["+name+"]", n, 0, MaxCost)
+		}
+	}
+	return admission.NewAmounts(m)
+}
+
+// keys are the values that select KEY buckets.
+func (c Checker) keys(field string, m map[string]string) admission.Keys {
+	if len(m) == 0 {
+		return ""
+	}
+	for _, name := range names(c, field, m) {
+		if n := len(m[name]); n == 0 || n > maxKeyValue {
+			c.Fail(field+"["+name+"]", "has %d bytes, must have 1 to %d", n, maxKeyValue)
+		}
+	}
+	return admission.NewKeys(m)
+}
+
+// names checks the size and the keys of a map, and returns the valid keys in order.
+func names[V any](c Checker, field string, m map[string]V) []string {
+	if len(m) > maxNamed {
+		c.Fail(field, "has %d items, at most %d are allowed", len(m), maxNamed)
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(name string) bool {
+		if name == "" {
+			c.Fail(field, "has an item without a name")
+			return true
+		}
+		return c.name(field, name) == ""
+	})
+}
+
+// deadline sets an entry's deadline, if it has one.
+func (c Checker) deadline(in *admitv1.EntrySpec, e *admission.EntrySpec) {
+	var field string
+	switch d := in.GetDeadline().(type) {
+	case nil:
+		return
+	case *admitv1.EntrySpec_DeadlineAt:
+		field = "deadline_at"
+		e.DeadlineAt = c.wall(field, d.DeadlineAt)
+		if at := d.DeadlineAt; at != nil && at.GetSeconds() == 0 && at.GetNanos() == 0 {
+			c.Fail(field, "is 1970-01-01T00:00:00Z, must be later; omit it for no deadline")
+		}
+	case *admitv1.EntrySpec_DeadlineIn:
+		field = "deadline_in"
+		e.DeadlineIn = c.duration(field, d.DeadlineIn, minDeadline, MaxDelay, 0)
+	}
+	if in.GetRecurrence() != nil {
+		c.Fail(field, "cannot be combined with every or cadence; set only one")
+	}
+}
