@@ -143,6 +143,8 @@ type item struct {
 	op []byte
 	// refusable is the operation, if it may yet be refused without a log entry.
 	refusable admission.Op
+	// policy is the operation if it is an ApplyPolicy, whose calendars need boundaries.
+	policy admission.Op
 	// place is the answer's place in the call.
 	place    int
 	heldRows int
@@ -237,7 +239,7 @@ func partEnd(entries []admission.EntrySpec, from int) int {
 	size := 0
 	for to := from; to < len(entries); to++ {
 		e := &entries[to]
-		size += fixed + len(e.Tenant) + len(e.Key) + len(e.Category) + len(e.Route) + len(e.Group)
+		size += fixed + len(e.Tenant) + len(e.Key) + len(e.Category) + len(e.Route) + len(e.Group) + len(e.Costs)
 		if to > from && (to-from >= partEntries || size > partBytes) {
 			return to
 		}
@@ -258,6 +260,12 @@ func (c *call) addItem(buf []byte, op admission.Op, it item) ([]byte, error) {
 		it.flow = flow
 	}
 	it.load, it.brings, it.refusable = loadOf(op, it.rows), newsOf(op), refusableLate(op)
+	if it.class != control {
+		it.load = max(it.load, len(it.op)/bytesPerLoad)
+	}
+	if _, ok := op.(admission.ApplyPolicy); ok {
+		it.policy = op
+	}
 	c.items = append(c.items, it)
 	return buf, nil
 }

@@ -75,8 +75,8 @@ func (t *term) run(quit <-chan struct{}) {
 // never is longer than any term.
 const never = 100 * 365 * 24 * time.Hour
 
-// tickIn returns the time until a tick has something to do: a lease expires, or
-// a route comes due.
+// tickIn returns the time until a tick has something to do: a lease expires, a route
+// comes due or a calendar window ends.
 func (t *term) tickIn(last clock.Reading) time.Duration {
 	at, w := t.now()
 	wait := never
@@ -87,6 +87,7 @@ func (t *term) tickIn(last clock.Reading) time.Duration {
 		if due, pending := st.Due(); pending {
 			wait = min(wait, due.Sub(w))
 		}
+		wait = min(wait, windowCheckIn(st, w))
 	})
 	if wait == never {
 		return never
@@ -139,7 +140,8 @@ func (t *term) send(items []*item, bytes int) {
 	t.mu.Unlock()
 	p.beginSpans(t.number)
 	at, w := t.at(p.sealed)
-	data, err := format.EncodeCommand(format.Stamp{Proposal: p.id, T: at, W: w, Check: t.nextCheck(at)}, ops, bytes)
+	stamp := format.Stamp{Proposal: p.id, T: at, W: w, Check: t.nextCheck(at), Boundaries: t.boundaries(w, items)}
+	data, err := format.EncodeCommand(stamp, ops, bytes)
 	if err != nil {
 		p.err = err
 		t.returned <- p

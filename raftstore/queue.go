@@ -27,6 +27,10 @@ var classNames = [classes]string{"control", "leases", "grants", "schedules"}
 // nobody else out.
 var classLoads = [classes]int{256, 64 << 10, 32 << 10, 32 << 10}
 
+// bytesPerLoad makes a large operation count as several, so that classLoads also bounds
+// memory: keys and costs can add 12 KiB to an Acquire.
+const bytesPerLoad = 1 << 10
+
 // flowKey says whose turn it is within a class.
 type flowKey struct{ pool, tenant string }
 

@@ -99,6 +99,7 @@ func (t *term) propose(gap time.Duration) error {
 	}
 	t.lastID++
 	at := format.Stamp{Proposal: t.lastID, W: wall(t.start)}
+	at.Boundaries = t.boundaries(at.W, nil)
 	t.s.fsm.read(func(st *admission.State) { at.T, _ = st.Now() })
 	data, err := format.EncodeCommand(at, ops, len(op))
 	if err != nil {

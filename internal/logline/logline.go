@@ -32,6 +32,8 @@ type text struct {
 	T     admission.Instant            `json:"t"`
 	W     admission.Wall               `json:"w"`
 	Ops   []map[string]json.RawMessage `json:"ops"`
+
+	Boundaries []admission.Boundary `json:"boundaries,omitempty"`
 }
 
 // kinds are the operations by name, each as the type that an Entry holds.
@@ -59,6 +61,7 @@ func nameOf(t reflect.Type) string {
 // Write writes one entry.
 func Write(w io.Writer, l Line) error {
 	out := text{Index: l.Entry.Index, Term: l.Term, T: l.Entry.T, W: l.Entry.W, Ops: []map[string]json.RawMessage{}}
+	out.Boundaries = l.Entry.Boundaries
 	for i, op := range l.Entry.Ops {
 		fields, err := json.Marshal(op)
 		if err != nil {
@@ -84,6 +87,7 @@ func Read(r io.Reader, each func(Line) error) error {
 			return fmt.Errorf("read a log entry: %w", err)
 		}
 		l := Line{Term: in.Term, Entry: admission.Entry{Index: in.Index, T: in.T, W: in.W, Ops: make([]admission.Op, len(in.Ops))}}
+		l.Entry.Boundaries = in.Boundaries
 		for i, object := range in.Ops {
 			var err error
 			if l.Entry.Ops[i], err = readOp(object); err != nil {

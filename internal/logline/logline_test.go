@@ -53,6 +53,7 @@ func fill(v reflect.Value, n *uint64) {
 func TestLinesReadAsWritten(t *testing.T) {
 	var n uint64
 	want := []Line{{Term: 1, Entry: admission.Entry{Index: 1, T: 2, W: 3, Ops: []admission.Op{}}}}
+	fill(reflect.ValueOf(&want[0].Entry.Boundaries).Elem(), &n)
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {
 		op := reflect.New(kinds[name]).Elem()
 		fill(op, &n)

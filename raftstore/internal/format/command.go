@@ -21,6 +21,8 @@ type Stamp struct {
 	W        admission.Wall
 	// Check is zero but now and then.
 	Check Check
+	// Boundaries are those of admission.Entry.
+	Boundaries []admission.Boundary
 }
 
 // EncodeCommand returns an entry's bytes. Each op is given as AppendOp wrote
@@ -31,6 +33,7 @@ func EncodeCommand(s Stamp, ops [][]byte, opBytes int) ([]byte, error) {
 	b := make([]byte, envelopeSize, head+opBytes+perOp*len(ops))
 	b, err := proto.MarshalOptions{}.MarshalAppend(b, &storagev1.Command{
 		Proposal: s.Proposal, T: int64(s.T), W: int64(s.W), Check: checkToStorage(s.Check),
+		Boundaries: boundariesToStorage(s.Boundaries),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("encode a command's stamp: %w", err)
@@ -61,13 +64,15 @@ func DecodeCommand(index uint64, b []byte) (admission.Entry, Stamp, error) {
 		T:     admission.Instant(c.T),
 		W:     admission.Wall(c.W),
 		Ops:   make([]admission.Op, len(c.Ops)),
+
+		Boundaries: boundariesFromStorage(c.Boundaries),
 	}
 	for i, op := range c.Ops {
 		if e.Ops[i], err = opFromStorage(op); err != nil {
 			return admission.Entry{}, Stamp{}, fmt.Errorf("operation %d: %w", i, err)
 		}
 	}
-	return e, Stamp{c.Proposal, e.T, e.W, checkFromStorage(c.Check)}, nil
+	return e, Stamp{c.Proposal, e.T, e.W, checkFromStorage(c.Check), e.Boundaries}, nil
 }
 
 func checkToStorage(c Check) *storagev1.Check {
@@ -78,6 +83,20 @@ func checkToStorage(c Check) *storagev1.Check {
 }
 
 func checkFromStorage(m *storagev1.Check) Check { return Check{m.GetIndex(), m.GetDigest()} }
+
+func boundariesToStorage(boundaries []admission.Boundary) (list []*storagev1.Boundary) {
+	for _, b := range boundaries {
+		list = append(list, &storagev1.Boundary{Calendar: calendarToStorage(b.Calendar), End: int64(b.End)})
+	}
+	return list
+}
+
+func boundariesFromStorage(list []*storagev1.Boundary) (boundaries []admission.Boundary) {
+	for _, m := range list {
+		boundaries = append(boundaries, admission.Boundary{Calendar: calendarFromStorage(m.Calendar), End: admission.Wall(m.End)})
+	}
+	return boundaries
+}
 
 // AppendOp appends op in its log encoding.
 func AppendOp(b []byte, op admission.Op) ([]byte, error) {

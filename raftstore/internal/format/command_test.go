@@ -22,9 +22,11 @@ func everyOp() []admission.Op {
 		case *admission.Schedule:
 			ops[i] = fullSchedule()
 		case *admission.Release:
-			op.TenantOnly = true
+			op.TenantOnly, op.ActualCosts, op.Observed = true, "in=1,", "b=2,"
+		case *admission.Acquire:
+			op.Costs, op.Keys = "in=3,", "user=2:u7,"
 		case admission.ApplyPolicy:
-			op.AppliedBy = "alice"
+			op.AppliedBy, op.Policy = "alice", fullPolicy()
 			ops[i] = op
 		}
 	}
@@ -37,7 +39,7 @@ func level1Ops() []admission.Op {
 	filter := admission.DeadFilter{Tenant: "acme", Lane: "l", KeyPrefix: "k", Outcome: admission.OutcomeDead}
 	return []admission.Op{
 		admission.TermStart{Gap: time.Minute},
-		admission.ApplyPolicy{ExpectedRevision: admission.AnyRevision, Policy: fullPolicy(), Drain: true},
+		admission.ApplyPolicy{ExpectedRevision: admission.AnyRevision, Policy: level1Policy(), Drain: true},
 		&admission.PutTenants{Pool: "mail", Rows: []admission.TenantPut{
 			{Tenant: fullPolicy().Pools[0].Defaults, Remove: true},
 		}},
@@ -78,6 +80,18 @@ func level1Ops() []admission.Op {
 
 // fullPolicy has every field set.
 func fullPolicy() admission.Policy {
+	p := level1Policy()
+	pool := &p.Pools[0]
+	pool.Fairness, pool.Limits.Keys = admission.FairnessPolicy{Unit: admission.UnitTime, Protect: true}, 13
+	b := &pool.Buckets[0]
+	b.Meter, b.Categories, b.Key, b.Calendar = "in", "otp,", "user", tokyoDay
+	return p
+}
+
+var tokyoDay = admission.Calendar{Window: admission.WindowDay, TimeZone: "Asia/Tokyo"}
+
+// level1Policy has every level 1 field set.
+func level1Policy() admission.Policy {
 	five := int64(5)
 	tenant := admission.TenantPolicy{
 		ID: "acme", Weight: 4, PreferredActive: &five, MaxActive: 9, Lane: "high",
@@ -160,14 +174,15 @@ func encode(t testing.TB, s Stamp, ops ...admission.Op) []byte {
 
 func TestCommandsSurviveTheLog(t *testing.T) {
 	ops := everyOp()
-	stamped := Stamp{Proposal: 1<<63 + 1, T: 5, W: -6, Check: Check{7, 1 << 63}}
+	stamped := Stamp{Proposal: 1<<63 + 1, T: 5, W: -6, Check: Check{7, 1 << 63}, Boundaries: []admission.Boundary{{Calendar: tokyoDay, End: 9}}}
 	b := encode(t, stamped, ops...)
 	e, got, err := DecodeCommand(8, b)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := admission.Entry{Index: 8, T: 5, W: -6, Ops: ops}
-	if !reflect.DeepEqual(e, want) || got != stamped {
+	want := admission.Entry{Index: 8, T: 5, W: -6, Ops: ops, Boundaries: stamped.Boundaries}
+	checkFilled(t, reflect.ValueOf(want), "Entry")
+	if !reflect.DeepEqual(e, want) || !reflect.DeepEqual(got, stamped) {
 		t.Errorf("got %+v, %+v\nwant %+v, %+v", got, e, stamped, want)
 	}
 }
@@ -246,7 +261,7 @@ func FuzzDecodeCommand(f *testing.F) {
 			return
 		}
 		again, stamped2, err := DecodeCommand(1, encode(t, stamped, e.Ops...))
-		if err != nil || stamped2 != stamped || !reflect.DeepEqual(again, e) {
+		if err != nil || !reflect.DeepEqual(stamped2, stamped) || !reflect.DeepEqual(again, e) {
 			t.Fatalf("%+v became %+v, %v", e, again, err)
 		}
 	})
@@ -257,5 +272,6 @@ func fullSchedule() *admission.Schedule {
 	return &admission.Schedule{Pool: "mail", RequestID: "r", Offset: 128, Digest: 1 << 63, Entries: []admission.EntrySpec{{
 		Tenant: "acme", Key: "k", Category: "otp", Route: "r", Group: "g", DueAt: -5, DueIn: 6,
 		Relative: true, MaxAttempts: 3, Every: 7, Cadence: "c", Dedupe: true, Rerun: true,
+		Cost: 8, Costs: "in=9,", DeadlineAt: 10, DeadlineIn: 11,
 	}}}
 }

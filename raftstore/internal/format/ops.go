@@ -12,7 +12,7 @@ func acquireToStorage(a *admission.Acquire) *storagev1.Acquire {
 		Pool: a.Pool, Tenant: a.Tenant, Category: a.Category, Cost: a.Cost, Ttl: int64(a.TTL),
 		RequestId: a.RequestID, WorkerId: a.WorkerID, Nonce: a.Nonce,
 		MaxWait: int64(a.MaxWait), LockKey: a.LockKey, DedupeKey: a.DedupeKey, IssuedAt: int64(a.IssuedAt),
-		RateOnly: a.RateOnly, Settle: a.Settle, Backlog: a.Backlog,
+		RateOnly: a.RateOnly, Settle: a.Settle, Backlog: a.Backlog, Costs: string(a.Costs), Keys: string(a.Keys),
 	}
 }
 
@@ -22,7 +22,7 @@ func acquireFromStorage(m *storagev1.Acquire) *admission.Acquire {
 		TTL: time.Duration(m.GetTtl()), RequestID: m.GetRequestId(), WorkerID: m.GetWorkerId(), Nonce: m.GetNonce(),
 		MaxWait: time.Duration(m.GetMaxWait()), LockKey: m.GetLockKey(), DedupeKey: m.GetDedupeKey(),
 		IssuedAt: admission.Wall(m.GetIssuedAt()), RateOnly: m.GetRateOnly(), Settle: m.GetSettle(),
-		Backlog: m.GetBacklog(),
+		Backlog: m.GetBacklog(), Costs: admission.Amounts(m.GetCosts()), Keys: admission.Keys(m.GetKeys()),
 	}
 }
 
@@ -51,6 +51,7 @@ func releaseToStorage(r *admission.Release) *storagev1.Release {
 	return &storagev1.Release{
 		Token: tokenToStorage(r.Token), Outcome: uint32(r.Outcome), ActualCost: r.ActualCost,
 		RetryAfter: int64(r.RetryAfter), Bucket: r.Bucket, Miss: r.Miss, TenantOnly: r.TenantOnly,
+		ActualCosts: string(r.ActualCosts), Observed: string(r.Observed),
 	}
 }
 
@@ -59,6 +60,7 @@ func releaseFromStorage(m *storagev1.Release) *admission.Release {
 		Token: tokenFromStorage(m.GetToken()), Outcome: admission.Outcome(m.GetOutcome()),
 		ActualCost: m.GetActualCost(), RetryAfter: time.Duration(m.GetRetryAfter()), Bucket: m.GetBucket(),
 		Miss: m.GetMiss(), TenantOnly: m.GetTenantOnly(),
+		ActualCosts: admission.Amounts(m.GetActualCosts()), Observed: admission.Amounts(m.GetObserved()),
 	}
 }
 
@@ -170,6 +172,7 @@ func specToStorage(e *admission.EntrySpec) *storagev1.EntrySpec {
 		DueAt: int64(e.DueAt), DueIn: int64(e.DueIn), Relative: e.Relative, MaxAttempts: e.MaxAttempts,
 		Every: int64(e.Every), Cadence: e.Cadence,
 		Dedupe: e.Dedupe, Rerun: e.Rerun,
+		Cost: e.Cost, Costs: string(e.Costs), DeadlineAt: int64(e.DeadlineAt), DeadlineIn: int64(e.DeadlineIn),
 	}
 }
 
@@ -179,6 +182,8 @@ func specFromStorage(e *storagev1.EntrySpec) admission.EntrySpec {
 		DueAt: admission.Wall(e.GetDueAt()), DueIn: time.Duration(e.GetDueIn()), Relative: e.GetRelative(),
 		MaxAttempts: e.GetMaxAttempts(), Every: time.Duration(e.GetEvery()), Cadence: e.GetCadence(),
 		Dedupe: e.GetDedupe(), Rerun: e.GetRerun(),
+		Cost: e.GetCost(), Costs: admission.Amounts(e.GetCosts()),
+		DeadlineAt: admission.Wall(e.GetDeadlineAt()), DeadlineIn: time.Duration(e.GetDeadlineIn()),
 	}
 }
 

@@ -36,11 +36,12 @@ func poolToStorage(p *admission.PoolPolicy) *storagev1.PoolPolicy {
 			RequestIds: p.Limits.RequestIDs, EndedPermits: p.Limits.EndedPermits,
 			Waiting: p.Limits.Waiting, WaitingPerTenant: p.Limits.WaitingPerTenant, DedupeKeys: p.Limits.DedupeKeys,
 			NewTenantsPerSecond: p.Limits.NewTenantsPerSecond, TenantRows: p.Limits.TenantRows,
-			PausedGroups: p.Limits.PausedGroups, Shares: p.Limits.Shares,
+			PausedGroups: p.Limits.PausedGroups, Shares: p.Limits.Shares, Keys: p.Limits.Keys,
 		},
 		LockMaxActive: p.LockMaxActive, DoneRetention: int64(p.DoneRetention), Shadow: p.Shadow,
 		DeadRetention: int64(p.DeadRetention),
 		RefuseUnknown: p.RefuseUnknown,
+		FairnessUnit:  uint32(p.Fairness.Unit), FairnessProtect: p.Fairness.Protect,
 	}
 	for _, c := range p.Cadences {
 		m.Cadences = append(m.Cadences, cadenceToStorage(c))
@@ -49,6 +50,7 @@ func poolToStorage(p *admission.PoolPolicy) *storagev1.PoolPolicy {
 		m.Buckets = append(m.Buckets, &storagev1.BucketPolicy{
 			Name: b.Name, Scope: uint32(b.Scope), Capacity: b.Capacity, Refill: b.Refill, Period: int64(b.Period),
 			PerPermit: b.PerPermit, Blocked: b.Blocked, OneShot: b.OneShot, Share: tokenShareToStorage(b.Share),
+			Meter: b.Meter, Categories: string(b.Categories), Key: b.Key, Calendar: calendarToStorage(b.Calendar),
 		})
 	}
 	for _, l := range p.Lanes {
@@ -102,11 +104,12 @@ func poolFromStorage(m *storagev1.PoolPolicy) admission.PoolPolicy {
 			EndedPermits: m.GetLimits().GetEndedPermits(), Waiting: m.GetLimits().GetWaiting(),
 			WaitingPerTenant: m.GetLimits().GetWaitingPerTenant(), DedupeKeys: m.GetLimits().GetDedupeKeys(),
 			NewTenantsPerSecond: m.GetLimits().GetNewTenantsPerSecond(), TenantRows: m.GetLimits().GetTenantRows(),
-			PausedGroups: m.GetLimits().GetPausedGroups(), Shares: m.GetLimits().GetShares(),
+			PausedGroups: m.GetLimits().GetPausedGroups(), Shares: m.GetLimits().GetShares(), Keys: m.GetLimits().GetKeys(),
 		},
 		LockMaxActive: m.GetLockMaxActive(), DoneRetention: time.Duration(m.GetDoneRetention()), Shadow: m.GetShadow(),
 		DeadRetention: time.Duration(m.GetDeadRetention()),
 		RefuseUnknown: m.GetRefuseUnknown(),
+		Fairness:      admission.FairnessPolicy{Unit: admission.FairnessUnit(m.GetFairnessUnit()), Protect: m.GetFairnessProtect()},
 	}
 	for _, c := range m.GetCadences() {
 		p.Cadences = append(p.Cadences, cadenceFromStorage(c))
@@ -116,6 +119,8 @@ func poolFromStorage(m *storagev1.PoolPolicy) admission.PoolPolicy {
 			Name: b.GetName(), Scope: admission.Scope(b.GetScope()), Capacity: b.GetCapacity(), Refill: b.GetRefill(),
 			Period: time.Duration(b.GetPeriod()), PerPermit: b.GetPerPermit(), Blocked: b.GetBlocked(),
 			OneShot: b.GetOneShot(), Share: tokenShareFromStorage(b.GetShare()),
+			Meter: b.GetMeter(), Categories: admission.Names(b.GetCategories()), Key: b.GetKey(),
+			Calendar: calendarFromStorage(b.GetCalendar()),
 		})
 	}
 	for _, l := range m.GetLanes() {
@@ -134,6 +139,17 @@ func poolFromStorage(m *storagev1.PoolPolicy) admission.PoolPolicy {
 		})
 	}
 	return p
+}
+
+func calendarToStorage(c admission.Calendar) *storagev1.Calendar {
+	if c == (admission.Calendar{}) {
+		return nil
+	}
+	return &storagev1.Calendar{Window: uint32(c.Window), TimeZone: c.TimeZone}
+}
+
+func calendarFromStorage(m *storagev1.Calendar) admission.Calendar {
+	return admission.Calendar{Window: admission.Window(m.GetWindow()), TimeZone: m.GetTimeZone()}
 }
 
 func batchToStorage(b admission.BatchPolicy) *storagev1.BatchPolicy {

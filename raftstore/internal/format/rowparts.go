@@ -20,7 +20,23 @@ func poolRowToStorage(r admission.PoolRow) *storagev1.PoolRow {
 	for _, l := range r.Lanes {
 		m.Lanes = append(m.Lanes, &storagev1.LaneRow{
 			Name: l.Name, Paused: l.Paused, Yielding: l.Yielding, Floors: l.Floors[:], Tops: l.Tops[:], Shifts: l.Shifts[:],
+			Offsets: omitZeros(l.Offsets), Steps: omitZeros(l.Steps), Clocks: omitZeros(l.Clocks),
 		})
+	}
+	for _, c := range r.Keyed {
+		m.Keyed = append(m.Keyed, chargeToStorage(c))
+	}
+	for _, c := range r.Calendars {
+		m.Calendars = append(m.Calendars, &storagev1.CalendarRow{Calendar: calendarToStorage(c.Calendar), Window: c.Window, End: int64(c.End)})
+	}
+	for _, t := range r.Tracks {
+		m.Tracks = append(m.Tracks, &storagev1.TrackRow{
+			Lane: t.Lane, Category: t.Category, Floors: t.Floors[:], Tops: t.Tops[:], Shifts: t.Shifts[:],
+			Offsets: t.Offsets[:], Steps: t.Steps[:],
+		})
+	}
+	for _, f := range r.Fronts {
+		m.Fronts = append(m.Fronts, &storagev1.FrontRow{Mark: f.Mark, Weight: f.Weight})
 	}
 	return m
 }
@@ -35,12 +51,50 @@ func poolRowFromStorage(m *storagev1.PoolRow) (admission.Row, error) {
 	}
 	for _, l := range m.Lanes {
 		row := admission.LaneRow{Name: l.Name, Paused: l.Paused, Yielding: l.Yielding}
-		if err := errors.Join(byClass(&row.Floors, l.Floors), byClass(&row.Tops, l.Tops), byClass(&row.Shifts, l.Shifts)); err != nil {
+		if err := errors.Join(
+			byClass(&row.Floors, l.Floors), byClass(&row.Tops, l.Tops), byClass(&row.Shifts, l.Shifts),
+			byClassOrZeros(&row.Offsets, l.Offsets), byClassOrZeros(&row.Steps, l.Steps), byClassOrZeros(&row.Clocks, l.Clocks),
+		); err != nil {
 			return nil, err
 		}
 		r.Lanes = append(r.Lanes, row)
 	}
+	for _, c := range m.Keyed {
+		r.Keyed = append(r.Keyed, chargeFromStorage(c))
+	}
+	for _, c := range m.Calendars {
+		r.Calendars = append(r.Calendars, admission.CalendarRow{Calendar: calendarFromStorage(c.Calendar), Window: c.Window, End: admission.Wall(c.End)})
+	}
+	for _, t := range m.Tracks {
+		row := admission.TrackRow{Lane: t.Lane, Category: t.Category}
+		if err := errors.Join(
+			byClass(&row.Floors, t.Floors), byClass(&row.Tops, t.Tops), byClass(&row.Shifts, t.Shifts),
+			byClass(&row.Offsets, t.Offsets), byClass(&row.Steps, t.Steps),
+		); err != nil {
+			return nil, err
+		}
+		r.Tracks = append(r.Tracks, row)
+	}
+	for _, f := range m.Fronts {
+		r.Fronts = append(r.Fronts, admission.FrontRow{Mark: f.Mark, Weight: f.Weight})
+	}
 	return r, nil
+}
+
+// omitZeros keeps a level 2 field out of level 1 snapshots, which older nodes must read.
+func omitZeros(values [2]int64) []int64 {
+	if values == [2]int64{} {
+		return nil
+	}
+	return values[:]
+}
+
+// byClassOrZeros is the reverse of omitZeros.
+func byClassOrZeros(to *[2]int64, from []int64) error {
+	if len(from) == 0 {
+		return nil
+	}
+	return byClass(to, from)
 }
 
 // byClass copies what a row has for each class.
@@ -82,6 +136,7 @@ func bucketToStorage(r admission.BucketRow) *storagev1.BucketRow {
 	return &storagev1.BucketRow{
 		Charge: chargeToStorage(r.Charge), Used: r.Used, Rem: r.Rem, At: int64(r.At),
 		PausedUntil: int64(r.PausedUntil), PausedByHand: r.PausedByHand, Throttles: r.Throttles, UsedLimit: r.UsedLimit,
+		Window: r.Window,
 	}
 }
 
@@ -97,7 +152,7 @@ func bucketFromStorage(m *storagev1.BucketRow) admission.BucketRow {
 	return admission.BucketRow{
 		Charge: chargeFromStorage(m.GetCharge()), Used: m.GetUsed(), Rem: m.GetRem(), At: admission.Instant(m.GetAt()),
 		PausedUntil: admission.Instant(m.GetPausedUntil()), PausedByHand: m.GetPausedByHand(), Throttles: m.GetThrottles(),
-		UsedLimit: m.GetUsedLimit(),
+		UsedLimit: m.GetUsedLimit(), Window: m.GetWindow(),
 	}
 }
 
@@ -125,6 +180,7 @@ func fillEntry(m *storagev1.EntryRow, retry *storagev1.RetryPolicy, r *admission
 		Redriven: r.Redriven, CameDue: int64(r.CameDue),
 		Letter: r.Letter, Every: int64(r.Every), Behind: r.Behind, Resume: int64(r.Resume), Misses: r.Misses,
 		Dedupe: r.Dedupe, RerunDue: int64(r.RerunDue),
+		Track: r.Track, Cost: r.Cost, Costs: string(r.Costs), DeadlineAt: int64(r.DeadlineAt), DeadlineIn: int64(r.DeadlineIn),
 	}
 	if r.Rerun.Key != "" {
 		m.Rerun = specToStorage(&r.Rerun)
@@ -146,6 +202,8 @@ func entryFromStorage(m *storagev1.EntryRow) admission.EntryRow {
 		Letter: m.Letter, Every: time.Duration(m.Every), Cadence: cadenceFromStorage(m.Cadence),
 		Behind: m.Behind, Resume: admission.Wall(m.Resume), Misses: m.Misses,
 		Dedupe: m.Dedupe, Rerun: specFromStorage(m.Rerun), RerunDue: admission.Wall(m.RerunDue),
+		Track: m.Track, Cost: m.Cost, Costs: admission.Amounts(m.Costs),
+		DeadlineAt: admission.Wall(m.DeadlineAt), DeadlineIn: time.Duration(m.DeadlineIn),
 	}
 }
 
@@ -155,6 +213,8 @@ func permitToStorage(r *admission.PermitRow) *storagev1.PermitRow {
 		Granted: int64(r.Granted), Expires: int64(r.Expires), Ttl: int64(r.TTL), Cost: r.Cost, BucketIds: r.BucketIDs,
 		Cancelled: r.Cancelled, Entry: r.Entry, Letter: r.Letter, Worker: r.Worker, Node: r.Node, Batch: r.Batch,
 		LockKey: r.LockKey, DedupeKey: r.DedupeKey, Uncounted: r.Uncounted, Borrowed: r.Borrowed, Wanted: r.Wanted,
+		Track: r.Track, Category: r.Category, Costs: string(r.Costs), Keys: string(r.Keys),
+		Billed: r.Billed, BilledIn: uint32(r.BilledIn),
 	}
 }
 
@@ -164,6 +224,8 @@ func permitFromStorage(m *storagev1.PermitRow) admission.PermitRow {
 		Granted: admission.Instant(m.Granted), Expires: admission.Instant(m.Expires), TTL: time.Duration(m.Ttl),
 		Cost: m.Cost, BucketIDs: m.BucketIds, Cancelled: m.Cancelled, Entry: m.Entry, Letter: m.Letter, Worker: m.Worker, Node: m.Node, Batch: m.Batch,
 		LockKey: m.LockKey, DedupeKey: m.DedupeKey, Uncounted: m.Uncounted, Borrowed: m.Borrowed, Wanted: m.Wanted,
+		Track: m.Track, Category: m.Category, Costs: admission.Amounts(m.Costs), Keys: admission.Keys(m.Keys),
+		Billed: m.Billed, BilledIn: admission.FairnessUnit(m.BilledIn),
 	}
 }
 
@@ -185,6 +247,7 @@ func waiterToStorage(r *admission.WaiterRow) *storagev1.WaiterRow {
 		LockKey: r.LockKey, DedupeKey: r.DedupeKey, RequestId: r.RequestID, Digest: r.Digest,
 		RateOnly: r.RateOnly, Settle: r.Settle, Worker: r.Worker, Nonce: r.Nonce,
 		AskedAt: int64(r.AskedAt), Until: int64(r.Until), DetachedUntil: int64(r.DetachedUntil),
+		Track: r.Track, Category: r.Category, Costs: string(r.Costs), Keys: string(r.Keys), ParkedUntil: int64(r.ParkedUntil),
 	}
 }
 
@@ -194,7 +257,8 @@ func waiterFromStorage(m *storagev1.WaiterRow) admission.WaiterRow {
 		TTL: time.Duration(m.Ttl), LockKey: m.LockKey, DedupeKey: m.DedupeKey, RequestID: m.RequestId, Digest: m.Digest,
 		RateOnly: m.RateOnly, Settle: m.Settle, Worker: m.Worker, Nonce: m.Nonce,
 		AskedAt: admission.Wall(m.AskedAt), Until: admission.Instant(m.Until),
-		DetachedUntil: admission.Instant(m.DetachedUntil),
+		DetachedUntil: admission.Instant(m.DetachedUntil), ParkedUntil: admission.Instant(m.ParkedUntil),
+		Track: m.Track, Category: m.Category, Costs: admission.Amounts(m.Costs), Keys: admission.Keys(m.Keys),
 	}
 }
 

@@ -10,26 +10,44 @@ import (
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
 )
 
-// rowMessage makes the messages of rows. That of an entry is used again for the next: most
-// rows are entries, and would leave as much garbage as the state has bytes.
+// rowMessage makes the messages of rows. Those of entries and keys are used again: most
+// rows are of these kinds, and would leave as much garbage as the state has bytes.
 type rowMessage struct {
 	row   storagev1.Row
 	kind  storagev1.Row_Entry
 	entry storagev1.EntryRow
 	retry storagev1.RetryPolicy
+
+	keyKind storagev1.Row_Key
+	key     storagev1.KeyRow
 }
 
 // blank returns a message to decode a row into, which is good until the next call.
 func (m *rowMessage) blank(encoded []byte) *storagev1.Row {
 	*m = rowMessage{}
-	if kind, _, _ := protowire.ConsumeTag(encoded); kind == entryField {
+	switch kind, _, _ := protowire.ConsumeTag(encoded); kind {
+	case entryField:
 		m.entry.Retry, m.kind.Entry, m.row.Kind = &m.retry, &m.entry, &m.kind
+	case keyField:
+		m.keyKind.Key, m.row.Kind = &m.key, &m.keyKind
 	}
 	return &m.row
 }
 
-// entryField is the number of Row.entry.
-var entryField = new(storagev1.Row).ProtoReflect().Descriptor().Fields().ByName("entry").Number()
+// The numbers of Row.entry and Row.key.
+var (
+	entryField = new(storagev1.Row).ProtoReflect().Descriptor().Fields().ByName("entry").Number()
+	keyField   = new(storagev1.Row).ProtoReflect().Descriptor().Fields().ByName("key").Number()
+)
+
+func (m *rowMessage) ofKey(r *admission.KeyRow) *storagev1.Row {
+	m.key = storagev1.KeyRow{
+		Pool: r.Pool, Bucket: r.Bucket, Tenant: r.Tenant, Value: r.Value,
+		Used: r.Used, Rem: r.Rem, At: int64(r.At), CheckAt: int64(r.CheckAt),
+	}
+	m.keyKind.Key, m.row.Kind = &m.key, &m.keyKind
+	return &m.row
+}
 
 // of returns the row's message, which is good until the next call.
 func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
@@ -53,11 +71,15 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 			Num: r.Num, Pool: r.Pool, Id: r.ID, Paused: r.Paused, IdleAt: int64(r.IdleAt), Spare: r.Spare,
 			Buckets: bucketsToStorage(r.Buckets),
 		}}}, nil
+	case admission.KeyRow:
+		return m.ofKey(&r), nil
+	case *admission.KeyRow:
+		return m.ofKey(r), nil
 	case admission.DemandRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Demand{Demand: &storagev1.DemandRow{
 			Tenant: r.Tenant, Lane: r.Lane, Tags: r.Tags[:], Rems: r.Rems[:], Weight: r.Weight,
 			Seats: seatsToStorage(r.Seats[:]), Backlog: r.Backlog, Reported: int64(r.Reported), Lingers: int64(r.Lingers),
-			UncappedAt: int64(r.UncappedAt),
+			UncappedAt: int64(r.UncappedAt), Track: r.Track, Credit: r.Credit, Estimate: r.Estimate, Marks: string(r.Marks),
 		}}}, nil
 	case admission.PausedGroupRow:
 		return &storagev1.Row{Kind: &storagev1.Row_PausedGroup{PausedGroup: &storagev1.PausedGroupRow{
@@ -66,7 +88,7 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 	case admission.QueueRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Queue{Queue: &storagev1.QueueRow{
 			Tenant: r.Tenant, Lane: r.Lane, Route: r.Route, Group: r.Group, Turn: r.Turn,
-			RipeFirst: int64(r.RipeFirst), RipeSeq: r.RipeSeq,
+			RipeFirst: int64(r.RipeFirst), RipeSeq: r.RipeSeq, Track: r.Track,
 		}}}, nil
 	case admission.EntryRow:
 		return m.of(&r)
@@ -81,6 +103,7 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 	case admission.LayerRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Layer{Layer: &storagev1.LayerRow{
 			Pool: r.Pool, Tenant: r.Tenant, Bucket: r.Bucket, Fence: r.Fence, Tokens: r.Tokens, Fraction: r.Fraction,
+			KeyTenant: r.KeyTenant, KeyValue: r.KeyValue,
 		}}}, nil
 	case admission.EndedRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Ended{Ended: &storagev1.EndedRow{
@@ -125,11 +148,18 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 			Num: t.Num, Pool: t.Pool, ID: t.Id, Paused: t.Paused, IdleAt: admission.Instant(t.IdleAt), Spare: t.Spare,
 			Buckets: bucketsFromStorage(t.Buckets),
 		}, nil
+	case *storagev1.Row_Key:
+		r := k.Key
+		return admission.KeyRow{
+			Pool: r.Pool, Bucket: r.Bucket, Tenant: r.Tenant, Value: r.Value,
+			Used: r.Used, Rem: r.Rem, At: admission.Instant(r.At), CheckAt: admission.Instant(r.CheckAt),
+		}, nil
 	case *storagev1.Row_Demand:
 		d := k.Demand
 		r := admission.DemandRow{
 			Tenant: d.Tenant, Lane: d.Lane, Weight: d.Weight, Backlog: d.Backlog, Reported: admission.Instant(d.Reported),
 			Lingers: admission.Wall(d.Lingers), UncappedAt: admission.Wall(d.UncappedAt),
+			Track: d.Track, Credit: d.Credit, Estimate: d.Estimate, Marks: admission.Amounts(d.Marks),
 		}
 		if err := errors.Join(byClass(&r.Tags, d.Tags), byClass(&r.Rems, d.Rems), seatsFromStorage(r.Seats[:], d.Seats)); err != nil {
 			return nil, err
@@ -141,7 +171,7 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 		r := k.Queue
 		return admission.QueueRow{
 			Tenant: r.Tenant, Lane: r.Lane, Route: r.Route, Group: r.Group, Turn: r.Turn,
-			RipeFirst: admission.Wall(r.RipeFirst), RipeSeq: r.RipeSeq,
+			RipeFirst: admission.Wall(r.RipeFirst), RipeSeq: r.RipeSeq, Track: r.Track,
 		}, nil
 	case *storagev1.Row_Entry:
 		*entries = append(*entries, entryFromStorage(k.Entry))
@@ -154,6 +184,7 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 		l := k.Layer
 		return admission.LayerRow{
 			Pool: l.Pool, Tenant: l.Tenant, Bucket: l.Bucket, Fence: l.Fence, Tokens: l.Tokens, Fraction: l.Fraction,
+			KeyTenant: l.KeyTenant, KeyValue: l.KeyValue,
 		}, nil
 	case *storagev1.Row_Ended:
 		e := k.Ended

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -58,6 +59,28 @@ func busyState(t testing.TB) *admission.State {
 	return st
 }
 
+// addKeys adds a pool with n live keys to a state at level 2.
+func addKeys(st *admission.State, n int) {
+	apply := func(ops ...admission.Op) {
+		at, wall := st.Now()
+		st.Apply(admission.Entry{Index: st.Index() + 1, T: at, W: wall, Ops: ops})
+	}
+	var p admission.Policy
+	for row := range st.Snapshot().Rows() {
+		p = row.(admission.PolicyRow).Policy
+		break
+	}
+	p.Pools = append(slices.Clone(p.Pools), admission.PoolPolicy{
+		Name: "api", Lanes: []admission.LanePolicy{{Name: "all"}},
+		Buckets: []admission.BucketPolicy{{Name: "per-user", Scope: admission.ScopeKey, Key: "user", Capacity: 5, Refill: 1, Period: time.Hour}},
+	})
+	apply(admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision})
+	for i := range n {
+		keys := admission.NewKeys(map[string]string{"user": fmt.Sprint("u", i)})
+		apply(&admission.Acquire{Pool: "api", Tenant: "acme", Cost: 1, Keys: keys, RateOnly: true})
+	}
+}
+
 func snapshotBytes(t testing.TB, st *admission.State) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -74,6 +97,7 @@ func TestSnapshotsRestoreTheState(t *testing.T) {
 		admission.Upgrade{Level: admission.Level2},
 		&admission.Schedule{Pool: "mail", RequestID: "r", Entries: []admission.EntrySpec{{Tenant: "t0", Key: "k0", Rerun: true}}},
 	}})
+	addKeys(st, 3)
 	kinds := map[string]int{}
 	for row := range st.Snapshot().Rows() {
 		kinds[fmt.Sprintf("%T", row)]++
@@ -97,7 +121,7 @@ func TestSnapshotsRestoreTheState(t *testing.T) {
 func TestRowsSurviveStorage(t *testing.T) {
 	token := admission.Token{Epoch: 1, Index: 2, Position: 3, Nonce: 4}
 	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}}
-	bucket := admission.BucketRow{Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7}
+	bucket := admission.BucketRow{Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8}
 	pair := [2]int64{1, -2}
 	rows := []admission.Row{
 		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy(), AppliedBy: "bob"},
@@ -105,16 +129,26 @@ func TestRowsSurviveStorage(t *testing.T) {
 		admission.PoolRow{
 			Name: "p", Num: 1, BucketIDs: 2, Skipped: 9, Swept: 10, Expired: 11, Fair: []admission.ChargeRow{charge}, NewTenants: bucket,
 			Buckets: []admission.BucketRow{bucket},
-			Lanes:   []admission.LaneRow{{Name: "l", Paused: true, Yielding: true, Floors: pair, Tops: pair, Shifts: pair}},
+			Lanes: []admission.LaneRow{{
+				Name: "l", Paused: true, Yielding: true, Floors: pair, Tops: pair, Shifts: pair,
+				Offsets: [2]int64{3, 4}, Steps: [2]int64{5, 6}, Clocks: [2]int64{7, 8},
+			}},
+			Tracks: []admission.TrackRow{{
+				Lane: "l", Category: "c", Floors: pair, Tops: [2]int64{3, 4}, Shifts: [2]int64{5, 6}, Offsets: [2]int64{7, 8}, Steps: [2]int64{9, 10},
+			}},
+			Keyed: []admission.ChargeRow{{ID: 4, Flips: []uint32{5}}}, Fronts: []admission.FrontRow{{Mark: 1, Weight: 2}},
+			Calendars: []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2}},
 		},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
 		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},
+		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4},
 		admission.DemandRow{
 			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,
+			Track: "c", Credit: 8, Estimate: 9, Marks: "b=1,",
 			Seats: [4]admission.SeatRow{{Seat: 4, Key: 3, Seq: 5, WakeAt: 6}, {Seat: 7, Key: 1, Seq: 8, WakeAt: 9}, {Seat: 1, Key: 9, Seq: 2, WakeAt: 3}, {Seat: 4, Key: 2, Seq: 5, WakeAt: 6}},
 		},
 		admission.PausedGroupRow{Tenant: 1, Group: "g"},
-		admission.QueueRow{Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4},
+		admission.QueueRow{Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c"},
 		admission.EntryRow{
 			Tenant: 1, Key: "k", Lane: "l", Route: "r", Category: "c", Group: "g", State: 2, Delayed: true,
 			Relative: true, Given: 3, GivenAttempts: 4, Due: 5, First: 6, Seq: 7, Attempts: 8, Unstarted: 9, Throttles: 3,
@@ -123,18 +157,19 @@ func TestRowsSurviveStorage(t *testing.T) {
 			History: []admission.Attempt{{Number: 1, Outcome: admission.OutcomeExpired, EndedAt: 2, WorkerID: "w"}},
 			Letter:  13, Every: 14, Cadence: admission.CadencePolicy{Name: "c", Base: 1, Factor: 2, Max: 3},
 			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Entries[0], RerunDue: 20,
+			Track: "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23,
 		},
 		admission.PermitRow{
 			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,
 			Entry: "k", Letter: 7, Worker: "w", Node: "n", Batch: true, LockKey: "l", DedupeKey: "d", Uncounted: true, Borrowed: true,
-			Wanted: 9,
+			Wanted: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", Billed: 10, BilledIn: admission.UnitTime,
 		},
 		admission.PartRow{Token: token, Fence: 1, Permit: 2, Entry: "k", Letter: 8, Cancelled: true},
-		admission.LayerRow{Pool: "p", Tenant: 1, Bucket: "b", Fence: 2, Tokens: 3, Fraction: 4},
+		admission.LayerRow{Pool: "p", Tenant: 1, Bucket: "b", Fence: 2, Tokens: 3, Fraction: 4, KeyTenant: "t", KeyValue: "v"},
 		admission.WaiterRow{
 			Key: admission.WaiterKey{Index: 1, Position: 2}, Seq: 3, Tenant: 4, Lane: "l", Cost: 5, TTL: 6, LockKey: "k",
 			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, Worker: "w", Nonce: 1 << 63,
-			AskedAt: 7, Until: 8, DetachedUntil: 9,
+			AskedAt: 7, Until: 8, DetachedUntil: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", ParkedUntil: 10,
 		},
 		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2},
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},

@@ -42,7 +42,9 @@ type Command struct {
 	// The operations; their places are the positions of results and tokens.
 	Ops []*Op `protobuf:"bytes,4,rep,name=ops,proto3" json:"ops,omitempty"`
 	// What the leader's answers up to an earlier entry come to, now and then.
-	Check         *Check `protobuf:"bytes,5,opt,name=check,proto3" json:"check,omitempty"`
+	Check *Check `protobuf:"bytes,5,opt,name=check,proto3" json:"check,omitempty"`
+	// The ends of the calendar windows that contain W, where the state needs them. Level 2.
+	Boundaries    []*Boundary `protobuf:"bytes,6,rep,name=boundaries,proto3" json:"boundaries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -108,6 +110,13 @@ func (x *Command) GetOps() []*Op {
 func (x *Command) GetCheck() *Check {
 	if x != nil {
 		return x.Check
+	}
+	return nil
+}
+
+func (x *Command) GetBoundaries() []*Boundary {
+	if x != nil {
+		return x.Boundaries
 	}
 	return nil
 }
@@ -980,7 +989,11 @@ type Acquire struct {
 	// Whether to make a permit all the same.
 	Settle bool `protobuf:"varint,14,opt,name=settle,proto3" json:"settle,omitempty"`
 	// What waits behind it, or 0 if not told.
-	Backlog       int64 `protobuf:"varint,15,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	Backlog int64 `protobuf:"varint,15,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	// The costs by meter, as packed admission.Amounts. Level 2.
+	Costs string `protobuf:"bytes,16,opt,name=costs,proto3" json:"costs,omitempty"`
+	// The values for KEY buckets, as packed admission.Keys. Level 2.
+	Keys          string `protobuf:"bytes,17,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1118,6 +1131,20 @@ func (x *Acquire) GetBacklog() int64 {
 		return x.Backlog
 	}
 	return 0
+}
+
+func (x *Acquire) GetCosts() string {
+	if x != nil {
+		return x.Costs
+	}
+	return ""
+}
+
+func (x *Acquire) GetKeys() string {
+	if x != nil {
+		return x.Keys
+	}
+	return ""
 }
 
 // WaiterKey is where a request began to wait.
@@ -1575,7 +1602,11 @@ type Release struct {
 	// Whether work that was done found nothing, for a cadence.
 	Miss bool `protobuf:"varint,6,opt,name=miss,proto3" json:"miss,omitempty"`
 	// Whether it may not pause or overspend POOL buckets. From feature level 2 on.
-	TenantOnly    bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
+	TenantOnly bool `protobuf:"varint,7,opt,name=tenant_only,json=tenantOnly,proto3" json:"tenant_only,omitempty"`
+	// The actual costs by meter, as packed admission.Amounts. Level 2.
+	ActualCosts string `protobuf:"bytes,8,opt,name=actual_costs,json=actualCosts,proto3" json:"actual_costs,omitempty"`
+	// The tokens left by bucket, as packed admission.Amounts. Level 2.
+	Observed      string `protobuf:"bytes,9,opt,name=observed,proto3" json:"observed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1657,6 +1688,20 @@ func (x *Release) GetTenantOnly() bool {
 		return x.TenantOnly
 	}
 	return false
+}
+
+func (x *Release) GetActualCosts() string {
+	if x != nil {
+		return x.ActualCosts
+	}
+	return ""
+}
+
+func (x *Release) GetObserved() string {
+	if x != nil {
+		return x.Observed
+	}
+	return ""
 }
 
 // Token names a permit.
@@ -1842,7 +1887,15 @@ type EntrySpec struct {
 	// Whether a running or recently finished key is skipped. Level 2.
 	Dedupe bool `protobuf:"varint,12,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
 	// Whether a running key runs once more afterwards. Level 2.
-	Rerun         bool `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	Rerun bool `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
+	// The cost; 0 means 1. Level 2.
+	Cost int64 `protobuf:"varint,14,opt,name=cost,proto3" json:"cost,omitempty"`
+	// The costs by meter, as packed admission.Amounts. Level 2.
+	Costs string `protobuf:"bytes,15,opt,name=costs,proto3" json:"costs,omitempty"`
+	// The deadline in wall time, or 0. Level 2.
+	DeadlineAt int64 `protobuf:"varint,16,opt,name=deadline_at,json=deadlineAt,proto3" json:"deadline_at,omitempty"`
+	// The deadline in nanoseconds after the due time, or 0. Level 2.
+	DeadlineIn    int64 `protobuf:"varint,17,opt,name=deadline_in,json=deadlineIn,proto3" json:"deadline_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1966,6 +2019,34 @@ func (x *EntrySpec) GetRerun() bool {
 		return x.Rerun
 	}
 	return false
+}
+
+func (x *EntrySpec) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *EntrySpec) GetCosts() string {
+	if x != nil {
+		return x.Costs
+	}
+	return ""
+}
+
+func (x *EntrySpec) GetDeadlineAt() int64 {
+	if x != nil {
+		return x.DeadlineAt
+	}
+	return 0
+}
+
+func (x *EntrySpec) GetDeadlineIn() int64 {
+	if x != nil {
+		return x.DeadlineIn
+	}
+	return 0
 }
 
 // Unschedule removes a due entry.
@@ -2552,17 +2633,75 @@ func (x *LeaseShare) GetNonce() uint64 {
 	return 0
 }
 
+// Boundary is the end of a calendar window, as the leader computed it.
+type Boundary struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The calendar.
+	Calendar *Calendar `protobuf:"bytes,1,opt,name=calendar,proto3" json:"calendar,omitempty"`
+	// The end, in wall time.
+	End           int64 `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Boundary) Reset() {
+	*x = Boundary{}
+	mi := &file_admit_storage_v1_command_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Boundary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Boundary) ProtoMessage() {}
+
+func (x *Boundary) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_command_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Boundary.ProtoReflect.Descriptor instead.
+func (*Boundary) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *Boundary) GetCalendar() *Calendar {
+	if x != nil {
+		return x.Calendar
+	}
+	return nil
+}
+
+func (x *Boundary) GetEnd() int64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
 var File_admit_storage_v1_command_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/policy.proto\"\x98\x01\n" +
+	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/policy.proto\"\xd4\x01\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposal\x18\x01 \x01(\x06R\bproposal\x12\f\n" +
 	"\x01t\x18\x02 \x01(\x03R\x01t\x12\f\n" +
 	"\x01w\x18\x03 \x01(\x03R\x01w\x12&\n" +
 	"\x03ops\x18\x04 \x03(\v2\x14.admit.storage.v1.OpR\x03ops\x12-\n" +
-	"\x05check\x18\x05 \x01(\v2\x17.admit.storage.v1.CheckR\x05check\"5\n" +
+	"\x05check\x18\x05 \x01(\v2\x17.admit.storage.v1.CheckR\x05check\x12:\n" +
+	"\n" +
+	"boundaries\x18\x06 \x03(\v2\x1a.admit.storage.v1.BoundaryR\n" +
+	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xae\b\n" +
@@ -2619,7 +2758,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06resume\x18\x04 \x01(\bR\x06resume\x12\x16\n" +
-	"\x06tenant\x18\x05 \x01(\tR\x06tenant\"\x8a\x03\n" +
+	"\x06tenant\x18\x05 \x01(\tR\x06tenant\"\xb4\x03\n" +
 	"\aAcquire\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -2638,7 +2777,9 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\tissued_at\x18\f \x01(\x03R\bissuedAt\x12\x1b\n" +
 	"\trate_only\x18\r \x01(\bR\brateOnly\x12\x16\n" +
 	"\x06settle\x18\x0e \x01(\bR\x06settle\x12\x18\n" +
-	"\abacklog\x18\x0f \x01(\x03R\abacklog\"=\n" +
+	"\abacklog\x18\x0f \x01(\x03R\abacklog\x12\x14\n" +
+	"\x05costs\x18\x10 \x01(\tR\x05costs\x12\x12\n" +
+	"\x04keys\x18\x11 \x01(\tR\x04keys\"=\n" +
 	"\tWaiterKey\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\rR\bposition\"=\n" +
@@ -2674,7 +2815,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05total\x18\x03 \x01(\x03R\x05total\"J\n" +
 	"\x05Renew\x12/\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x10\n" +
-	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xe1\x01\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xa0\x02\n" +
 	"\aRelease\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x1f\n" +
@@ -2685,7 +2826,9 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x06bucket\x18\x05 \x01(\tR\x06bucket\x12\x12\n" +
 	"\x04miss\x18\x06 \x01(\bR\x04miss\x12\x1f\n" +
 	"\vtenant_only\x18\a \x01(\bR\n" +
-	"tenantOnly\"e\n" +
+	"tenantOnly\x12!\n" +
+	"\factual_costs\x18\b \x01(\tR\vactualCosts\x12\x1a\n" +
+	"\bobserved\x18\t \x01(\tR\bobserved\"e\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +
@@ -2697,7 +2840,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x16\n" +
-	"\x06digest\x18\x05 \x01(\x06R\x06digest\"\xc8\x02\n" +
+	"\x06digest\x18\x05 \x01(\x06R\x06digest\"\xb4\x03\n" +
 	"\tEntrySpec\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -2712,7 +2855,13 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	" \x01(\x03R\x05every\x12\x18\n" +
 	"\acadence\x18\v \x01(\tR\acadence\x12\x16\n" +
 	"\x06dedupe\x18\f \x01(\bR\x06dedupe\x12\x14\n" +
-	"\x05rerun\x18\r \x01(\bR\x05rerun\"J\n" +
+	"\x05rerun\x18\r \x01(\bR\x05rerun\x12\x12\n" +
+	"\x04cost\x18\x0e \x01(\x03R\x04cost\x12\x14\n" +
+	"\x05costs\x18\x0f \x01(\tR\x05costs\x12\x1f\n" +
+	"\vdeadline_at\x18\x10 \x01(\x03R\n" +
+	"deadlineAt\x12\x1f\n" +
+	"\vdeadline_in\x18\x11 \x01(\x03R\n" +
+	"deadlineIn\"J\n" +
 	"\n" +
 	"Unschedule\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
@@ -2758,7 +2907,10 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x16\n" +
 	"\x06tokens\x18\x04 \x01(\x03R\x06tokens\x12*\n" +
 	"\x04node\x18\x05 \x01(\v2\x16.admit.storage.v1.NodeR\x04node\x12\x14\n" +
-	"\x05nonce\x18\x06 \x01(\x06R\x05nonceB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x05nonce\x18\x06 \x01(\x06R\x05nonce\"T\n" +
+	"\bBoundary\x126\n" +
+	"\bcalendar\x18\x01 \x01(\v2\x1a.admit.storage.v1.CalendarR\bcalendar\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\x03R\x03endB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_command_proto_rawDescOnce sync.Once
@@ -2772,7 +2924,7 @@ func file_admit_storage_v1_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Command)(nil),      // 0: admit.storage.v1.Command
 	(*Check)(nil),        // 1: admit.storage.v1.Check
@@ -2803,52 +2955,56 @@ var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Take)(nil),         // 26: admit.storage.v1.Take
 	(*TakePart)(nil),     // 27: admit.storage.v1.TakePart
 	(*LeaseShare)(nil),   // 28: admit.storage.v1.LeaseShare
-	nil,                  // 29: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Policy)(nil),       // 30: admit.storage.v1.Policy
-	(*TenantPolicy)(nil), // 31: admit.storage.v1.TenantPolicy
+	(*Boundary)(nil),     // 29: admit.storage.v1.Boundary
+	nil,                  // 30: admit.storage.v1.NextDue.LaneLimitsEntry
+	(*Policy)(nil),       // 31: admit.storage.v1.Policy
+	(*TenantPolicy)(nil), // 32: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),     // 33: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
 	1,  // 1: admit.storage.v1.Command.check:type_name -> admit.storage.v1.Check
-	4,  // 2: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
-	5,  // 3: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
-	9,  // 4: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
-	10, // 5: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
-	14, // 6: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
-	16, // 7: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
-	17, // 8: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
-	19, // 9: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
-	21, // 10: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
-	12, // 11: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
-	13, // 12: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
-	24, // 13: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
-	25, // 14: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
-	26, // 15: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
-	28, // 16: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
-	6,  // 17: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
-	7,  // 18: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
-	3,  // 19: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
-	30, // 20: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	8,  // 21: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	31, // 22: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	31, // 23: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	11, // 24: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	29, // 25: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	15, // 26: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	18, // 27: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	18, // 28: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	20, // 29: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
-	22, // 30: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
-	23, // 31: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
-	22, // 32: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
-	23, // 33: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
-	27, // 34: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	15, // 35: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	29, // 2: admit.storage.v1.Command.boundaries:type_name -> admit.storage.v1.Boundary
+	4,  // 3: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
+	5,  // 4: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
+	9,  // 5: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
+	10, // 6: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
+	14, // 7: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
+	16, // 8: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
+	17, // 9: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
+	19, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
+	21, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
+	12, // 12: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
+	13, // 13: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
+	24, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
+	25, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
+	26, // 16: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
+	28, // 17: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
+	6,  // 18: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
+	7,  // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
+	3,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
+	31, // 21: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	8,  // 22: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	32, // 23: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	32, // 24: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	11, // 25: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	30, // 26: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	15, // 27: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	18, // 28: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	18, // 29: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	20, // 30: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
+	22, // 31: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
+	23, // 32: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
+	22, // 33: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
+	23, // 34: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
+	27, // 35: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	15, // 36: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	33, // 37: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	38, // [38:38] is the sub-list for method output_type
+	38, // [38:38] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -2883,7 +3039,7 @@ func file_admit_storage_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_command_proto_rawDesc), len(file_admit_storage_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

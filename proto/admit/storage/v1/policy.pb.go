@@ -106,9 +106,13 @@ type PoolPolicy struct {
 	// Whether tenants without a word of their own are refused.
 	RefuseUnknown bool `protobuf:"varint,20,opt,name=refuse_unknown,json=refuseUnknown,proto3" json:"refuse_unknown,omitempty"`
 	// The rules for Envoy's descriptors, in the operator's order.
-	Envoy         []*EnvoyRule `protobuf:"bytes,21,rep,name=envoy,proto3" json:"envoy,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Envoy []*EnvoyRule `protobuf:"bytes,21,rep,name=envoy,proto3" json:"envoy,omitempty"`
+	// What weights divide: 0 grants, 1 cost, 2 time. Level 2.
+	FairnessUnit uint32 `protobuf:"varint,22,opt,name=fairness_unit,json=fairnessUnit,proto3" json:"fairness_unit,omitempty"`
+	// Whether fairness extends to callers that do not wait. Level 2.
+	FairnessProtect bool `protobuf:"varint,23,opt,name=fairness_protect,json=fairnessProtect,proto3" json:"fairness_protect,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *PoolPolicy) Reset() {
@@ -265,6 +269,20 @@ func (x *PoolPolicy) GetEnvoy() []*EnvoyRule {
 		return x.Envoy
 	}
 	return nil
+}
+
+func (x *PoolPolicy) GetFairnessUnit() uint32 {
+	if x != nil {
+		return x.FairnessUnit
+	}
+	return 0
+}
+
+func (x *PoolPolicy) GetFairnessProtect() bool {
+	if x != nil {
+		return x.FairnessProtect
+	}
+	return false
 }
 
 // EnvoyRule says what a descriptor of Envoy's takes.
@@ -445,7 +463,7 @@ type BucketPolicy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The bucket's name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Whose it is: 1 the pool's, 2 each tenant's.
+	// Whose it is: 1 the pool's, 2 each tenant's, 4 each key value's.
 	Scope uint32 `protobuf:"varint,2,opt,name=scope,proto3" json:"scope,omitempty"`
 	// The most tokens.
 	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
@@ -460,7 +478,15 @@ type BucketPolicy struct {
 	// Whether it never refills.
 	OneShot bool `protobuf:"varint,8,opt,name=one_shot,json=oneShot,proto3" json:"one_shot,omitempty"`
 	// What sidecars may hold of it; absent: nothing.
-	Share         *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
+	Share *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
+	// The meter that it charges, or empty. Level 2.
+	Meter string `protobuf:"bytes,10,opt,name=meter,proto3" json:"meter,omitempty"`
+	// The categories that it applies to, as packed admission.Names. Level 2.
+	Categories string `protobuf:"bytes,11,opt,name=categories,proto3" json:"categories,omitempty"`
+	// The key that selects a KEY bucket. Level 2.
+	Key string `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`
+	// When it resets; absent if it refills. Level 2.
+	Calendar      *Calendar `protobuf:"bytes,13,opt,name=calendar,proto3" json:"calendar,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -554,6 +580,34 @@ func (x *BucketPolicy) GetOneShot() bool {
 func (x *BucketPolicy) GetShare() *TokenShare {
 	if x != nil {
 		return x.Share
+	}
+	return nil
+}
+
+func (x *BucketPolicy) GetMeter() string {
+	if x != nil {
+		return x.Meter
+	}
+	return ""
+}
+
+func (x *BucketPolicy) GetCategories() string {
+	if x != nil {
+		return x.Categories
+	}
+	return ""
+}
+
+func (x *BucketPolicy) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *BucketPolicy) GetCalendar() *Calendar {
+	if x != nil {
+		return x.Calendar
 	}
 	return nil
 }
@@ -1132,7 +1186,9 @@ type LimitsPolicy struct {
 	// Tenants that may be new in a second.
 	NewTenantsPerSecond int64 `protobuf:"varint,20,opt,name=new_tenants_per_second,json=newTenantsPerSecond,proto3" json:"new_tenants_per_second,omitempty"`
 	// Rows of tenants' own.
-	TenantRows    int64 `protobuf:"varint,21,opt,name=tenant_rows,json=tenantRows,proto3" json:"tenant_rows,omitempty"`
+	TenantRows int64 `protobuf:"varint,21,opt,name=tenant_rows,json=tenantRows,proto3" json:"tenant_rows,omitempty"`
+	// Values of each KEY bucket that are not full. Level 2.
+	Keys          int64 `protobuf:"varint,22,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1251,13 +1307,75 @@ func (x *LimitsPolicy) GetTenantRows() int64 {
 	return 0
 }
 
+func (x *LimitsPolicy) GetKeys() int64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
+// Calendar is a window length in a time zone.
+type Calendar struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 hour, 2 day, 3 week, 4 month.
+	Window uint32 `protobuf:"varint,1,opt,name=window,proto3" json:"window,omitempty"`
+	// The IANA name, or empty for UTC.
+	TimeZone      string `protobuf:"bytes,2,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Calendar) Reset() {
+	*x = Calendar{}
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Calendar) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Calendar) ProtoMessage() {}
+
+func (x *Calendar) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Calendar.ProtoReflect.Descriptor instead.
+func (*Calendar) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Calendar) GetWindow() uint32 {
+	if x != nil {
+		return x.Window
+	}
+	return 0
+}
+
+func (x *Calendar) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
 var File_admit_storage_v1_policy_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x1dadmit/storage/v1/policy.proto\x12\x10admit.storage.v1\"<\n" +
 	"\x06Policy\x122\n" +
-	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\x82\a\n" +
+	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xd2\a\n" +
 	"\n" +
 	"PoolPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
@@ -1282,7 +1400,9 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x06shadow\x18\x0f \x01(\bR\x06shadow\x12%\n" +
 	"\x0edead_retention\x18\x10 \x01(\x03R\rdeadRetention\x12%\n" +
 	"\x0erefuse_unknown\x18\x14 \x01(\bR\rrefuseUnknown\x121\n" +
-	"\x05envoy\x18\x15 \x03(\v2\x1b.admit.storage.v1.EnvoyRuleR\x05envoy\x1a=\n" +
+	"\x05envoy\x18\x15 \x03(\v2\x1b.admit.storage.v1.EnvoyRuleR\x05envoy\x12#\n" +
+	"\rfairness_unit\x18\x16 \x01(\rR\ffairnessUnit\x12)\n" +
+	"\x10fairness_protect\x18\x17 \x01(\bR\x0ffairnessProtect\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9b\x02\n" +
@@ -1302,7 +1422,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x03R\x04base\x12\x16\n" +
 	"\x06factor\x18\x03 \x01(\x03R\x06factor\x12\x10\n" +
-	"\x03max\x18\x04 \x01(\x03R\x03max\"\x8c\x02\n" +
+	"\x03max\x18\x04 \x01(\x03R\x03max\"\x8c\x03\n" +
 	"\fBucketPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\rR\x05scope\x12\x1a\n" +
@@ -1313,7 +1433,14 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"per_permit\x18\x06 \x01(\bR\tperPermit\x12\x18\n" +
 	"\ablocked\x18\a \x01(\bR\ablocked\x12\x19\n" +
 	"\bone_shot\x18\b \x01(\bR\aoneShot\x122\n" +
-	"\x05share\x18\t \x01(\v2\x1c.admit.storage.v1.TokenShareR\x05share\"~\n" +
+	"\x05share\x18\t \x01(\v2\x1c.admit.storage.v1.TokenShareR\x05share\x12\x14\n" +
+	"\x05meter\x18\n" +
+	" \x01(\tR\x05meter\x12\x1e\n" +
+	"\n" +
+	"categories\x18\v \x01(\tR\n" +
+	"categories\x12\x10\n" +
+	"\x03key\x18\f \x01(\tR\x03key\x126\n" +
+	"\bcalendar\x18\r \x01(\v2\x1a.admit.storage.v1.CalendarR\bcalendar\"~\n" +
 	"\n" +
 	"TokenShare\x12\x10\n" +
 	"\x03max\x18\x01 \x01(\x03R\x03max\x12\x10\n" +
@@ -1368,7 +1495,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\vRetryPolicy\x12!\n" +
 	"\fmax_attempts\x18\x01 \x01(\x05R\vmaxAttempts\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x03R\x04base\x12\x10\n" +
-	"\x03max\x18\x03 \x01(\x03R\x03max\"\xb2\x03\n" +
+	"\x03max\x18\x03 \x01(\x03R\x03max\"\xc6\x03\n" +
 	"\fLimitsPolicy\x12\x18\n" +
 	"\aentries\x18\x01 \x01(\x03R\aentries\x12,\n" +
 	"\x12entries_per_tenant\x18\x02 \x01(\x03R\x10entriesPerTenant\x12\x18\n" +
@@ -1385,7 +1512,11 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	" \x01(\x03R\x06shares\x123\n" +
 	"\x16new_tenants_per_second\x18\x14 \x01(\x03R\x13newTenantsPerSecond\x12\x1f\n" +
 	"\vtenant_rows\x18\x15 \x01(\x03R\n" +
-	"tenantRowsB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"tenantRows\x12\x12\n" +
+	"\x04keys\x18\x16 \x01(\x03R\x04keys\"?\n" +
+	"\bCalendar\x12\x16\n" +
+	"\x06window\x18\x01 \x01(\rR\x06window\x12\x1b\n" +
+	"\ttime_zone\x18\x02 \x01(\tR\btimeZoneB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_policy_proto_rawDescOnce sync.Once
@@ -1399,7 +1530,7 @@ func file_admit_storage_v1_policy_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_policy_proto_rawDescData
 }
 
-var file_admit_storage_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_admit_storage_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_admit_storage_v1_policy_proto_goTypes = []any{
 	(*Policy)(nil),         // 0: admit.storage.v1.Policy
 	(*PoolPolicy)(nil),     // 1: admit.storage.v1.PoolPolicy
@@ -1414,36 +1545,38 @@ var file_admit_storage_v1_policy_proto_goTypes = []any{
 	(*BucketOverride)(nil), // 10: admit.storage.v1.BucketOverride
 	(*RetryPolicy)(nil),    // 11: admit.storage.v1.RetryPolicy
 	(*LimitsPolicy)(nil),   // 12: admit.storage.v1.LimitsPolicy
-	nil,                    // 13: admit.storage.v1.PoolPolicy.CategoriesEntry
-	nil,                    // 14: admit.storage.v1.EnvoyRule.MatchEntry
-	nil,                    // 15: admit.storage.v1.LanePolicy.LeaveTokensEntry
-	nil,                    // 16: admit.storage.v1.TenantPolicy.BucketsEntry
-	nil,                    // 17: admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	(*Calendar)(nil),       // 13: admit.storage.v1.Calendar
+	nil,                    // 14: admit.storage.v1.PoolPolicy.CategoriesEntry
+	nil,                    // 15: admit.storage.v1.EnvoyRule.MatchEntry
+	nil,                    // 16: admit.storage.v1.LanePolicy.LeaveTokensEntry
+	nil,                    // 17: admit.storage.v1.TenantPolicy.BucketsEntry
+	nil,                    // 18: admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
 }
 var file_admit_storage_v1_policy_proto_depIdxs = []int32{
 	1,  // 0: admit.storage.v1.Policy.pools:type_name -> admit.storage.v1.PoolPolicy
 	4,  // 1: admit.storage.v1.PoolPolicy.buckets:type_name -> admit.storage.v1.BucketPolicy
 	6,  // 2: admit.storage.v1.PoolPolicy.lanes:type_name -> admit.storage.v1.LanePolicy
-	13, // 3: admit.storage.v1.PoolPolicy.categories:type_name -> admit.storage.v1.PoolPolicy.CategoriesEntry
+	14, // 3: admit.storage.v1.PoolPolicy.categories:type_name -> admit.storage.v1.PoolPolicy.CategoriesEntry
 	9,  // 4: admit.storage.v1.PoolPolicy.defaults:type_name -> admit.storage.v1.TenantPolicy
 	9,  // 5: admit.storage.v1.PoolPolicy.overrides:type_name -> admit.storage.v1.TenantPolicy
 	11, // 6: admit.storage.v1.PoolPolicy.retry:type_name -> admit.storage.v1.RetryPolicy
 	12, // 7: admit.storage.v1.PoolPolicy.limits:type_name -> admit.storage.v1.LimitsPolicy
 	3,  // 8: admit.storage.v1.PoolPolicy.cadences:type_name -> admit.storage.v1.CadencePolicy
 	2,  // 9: admit.storage.v1.PoolPolicy.envoy:type_name -> admit.storage.v1.EnvoyRule
-	14, // 10: admit.storage.v1.EnvoyRule.match:type_name -> admit.storage.v1.EnvoyRule.MatchEntry
+	15, // 10: admit.storage.v1.EnvoyRule.match:type_name -> admit.storage.v1.EnvoyRule.MatchEntry
 	5,  // 11: admit.storage.v1.BucketPolicy.share:type_name -> admit.storage.v1.TokenShare
-	15, // 12: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
-	8,  // 13: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
-	7,  // 14: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
-	16, // 15: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
-	17, // 16: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
-	10, // 17: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
-	18, // [18:18] is the sub-list for method output_type
-	18, // [18:18] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	13, // 12: admit.storage.v1.BucketPolicy.calendar:type_name -> admit.storage.v1.Calendar
+	16, // 13: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
+	8,  // 14: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
+	7,  // 15: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
+	17, // 16: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
+	18, // 17: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	10, // 18: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_policy_proto_init() }
@@ -1458,7 +1591,7 @@ func file_admit_storage_v1_policy_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_policy_proto_rawDesc), len(file_admit_storage_v1_policy_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -236,6 +236,7 @@ type Row struct {
 	//	*Row_Pool
 	//	*Row_Put
 	//	*Row_Tenant
+	//	*Row_Key
 	//	*Row_Demand
 	//	*Row_Queue
 	//	*Row_Entry
@@ -330,6 +331,15 @@ func (x *Row) GetTenant() *TenantRow {
 	if x != nil {
 		if x, ok := x.Kind.(*Row_Tenant); ok {
 			return x.Tenant
+		}
+	}
+	return nil
+}
+
+func (x *Row) GetKey() *KeyRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Key); ok {
+			return x.Key
 		}
 	}
 	return nil
@@ -472,6 +482,11 @@ type Row_Tenant struct {
 	Tenant *TenantRow `protobuf:"bytes,3,opt,name=tenant,proto3,oneof"`
 }
 
+type Row_Key struct {
+	// A KEY bucket that is not full. Level 2.
+	Key *KeyRow `protobuf:"bytes,14,opt,name=key,proto3,oneof"`
+}
+
 type Row_Demand struct {
 	// A tenant's demand in a lane.
 	Demand *DemandRow `protobuf:"bytes,4,opt,name=demand,proto3,oneof"`
@@ -541,6 +556,8 @@ func (*Row_Pool) isRow_Kind() {}
 func (*Row_Put) isRow_Kind() {}
 
 func (*Row_Tenant) isRow_Kind() {}
+
+func (*Row_Key) isRow_Kind() {}
 
 func (*Row_Demand) isRow_Kind() {}
 
@@ -836,7 +853,15 @@ type PoolRow struct {
 	// The permits that ended by themselves.
 	Expired int64 `protobuf:"varint,9,opt,name=expired,proto3" json:"expired,omitempty"`
 	// What is missing from limits.new_tenants_per_second.
-	NewTenants    *BucketRow `protobuf:"bytes,20,opt,name=new_tenants,json=newTenants,proto3" json:"new_tenants,omitempty"`
+	NewTenants *BucketRow `protobuf:"bytes,20,opt,name=new_tenants,json=newTenants,proto3" json:"new_tenants,omitempty"`
+	// The KEY buckets, in the order of the policy. Level 2.
+	Keyed []*ChargeRow `protobuf:"bytes,21,rep,name=keyed,proto3" json:"keyed,omitempty"`
+	// The current windows. Level 2.
+	Calendars []*CalendarRow `protobuf:"bytes,22,rep,name=calendars,proto3" json:"calendars,omitempty"`
+	// The tracks that have a category. Level 2.
+	Tracks []*TrackRow `protobuf:"bytes,23,rep,name=tracks,proto3" json:"tracks,omitempty"`
+	// One for each POOL bucket if the pool protects, else none. Level 2.
+	Fronts        []*FrontRow `protobuf:"bytes,24,rep,name=fronts,proto3" json:"fronts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -941,6 +966,34 @@ func (x *PoolRow) GetNewTenants() *BucketRow {
 	return nil
 }
 
+func (x *PoolRow) GetKeyed() []*ChargeRow {
+	if x != nil {
+		return x.Keyed
+	}
+	return nil
+}
+
+func (x *PoolRow) GetCalendars() []*CalendarRow {
+	if x != nil {
+		return x.Calendars
+	}
+	return nil
+}
+
+func (x *PoolRow) GetTracks() []*TrackRow {
+	if x != nil {
+		return x.Tracks
+	}
+	return nil
+}
+
+func (x *PoolRow) GetFronts() []*FrontRow {
+	if x != nil {
+		return x.Fronts
+	}
+	return nil
+}
+
 // LaneRow is what a lane has beside its policy.
 type LaneRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -955,7 +1008,13 @@ type LaneRow struct {
 	// Whether it yields.
 	Yielding bool `protobuf:"varint,5,opt,name=yielding,proto3" json:"yielding,omitempty"`
 	// How far the tags of entries moved on with the floor, by class.
-	Shifts        []int64 `protobuf:"varint,6,rep,packed,name=shifts,proto3" json:"shifts,omitempty"`
+	Shifts []int64 `protobuf:"varint,6,rep,packed,name=shifts,proto3" json:"shifts,omitempty"`
+	// As in TrackRow; none if all are 0. Level 2.
+	Offsets []int64 `protobuf:"varint,7,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
+	// As in TrackRow; none if all are 0. Level 2.
+	Steps []int64 `protobuf:"varint,8,rep,packed,name=steps,proto3" json:"steps,omitempty"`
+	// The virtual times of the lane's tracks, by class; none if all are 0. Level 2.
+	Clocks        []int64 `protobuf:"varint,9,rep,packed,name=clocks,proto3" json:"clocks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1032,6 +1091,27 @@ func (x *LaneRow) GetShifts() []int64 {
 	return nil
 }
 
+func (x *LaneRow) GetOffsets() []int64 {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
+}
+
+func (x *LaneRow) GetSteps() []int64 {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *LaneRow) GetClocks() []int64 {
+	if x != nil {
+		return x.Clocks
+	}
+	return nil
+}
+
 // BucketRow is what is missing from a bucket.
 type BucketRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1050,7 +1130,9 @@ type BucketRow struct {
 	// How many refusals came in a row.
 	Throttles uint32 `protobuf:"varint,7,opt,name=throttles,proto3" json:"throttles,omitempty"`
 	// How high earlier capacities of a one_shot bucket let `used` go. Feature level 2.
-	UsedLimit     int64 `protobuf:"varint,8,opt,name=used_limit,json=usedLimit,proto3" json:"used_limit,omitempty"`
+	UsedLimit int64 `protobuf:"varint,8,opt,name=used_limit,json=usedLimit,proto3" json:"used_limit,omitempty"`
+	// The calendar window that `used` counts in, or 0. Level 2.
+	Window        uint64 `protobuf:"varint,9,opt,name=window,proto3" json:"window,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1141,6 +1223,13 @@ func (x *BucketRow) GetUsedLimit() int64 {
 	return 0
 }
 
+func (x *BucketRow) GetWindow() uint64 {
+	if x != nil {
+		return x.Window
+	}
+	return 0
+}
+
 // LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
 type LayerRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1155,7 +1244,11 @@ type LayerRow struct {
 	// Whole tokens.
 	Tokens int64 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
 	// A fraction of a token, over the bucket's period in nanoseconds.
-	Fraction      int64 `protobuf:"varint,6,opt,name=fraction,proto3" json:"fraction,omitempty"`
+	Fraction int64 `protobuf:"varint,6,opt,name=fraction,proto3" json:"fraction,omitempty"`
+	// The tenant of a KEY bucket. Level 2.
+	KeyTenant string `protobuf:"bytes,7,opt,name=key_tenant,json=keyTenant,proto3" json:"key_tenant,omitempty"`
+	// The value of a KEY bucket. Level 2.
+	KeyValue      string `protobuf:"bytes,8,opt,name=key_value,json=keyValue,proto3" json:"key_value,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1230,6 +1323,20 @@ func (x *LayerRow) GetFraction() int64 {
 		return x.Fraction
 	}
 	return 0
+}
+
+func (x *LayerRow) GetKeyTenant() string {
+	if x != nil {
+		return x.KeyTenant
+	}
+	return ""
+}
+
+func (x *LayerRow) GetKeyValue() string {
+	if x != nil {
+		return x.KeyValue
+	}
+	return ""
 }
 
 // TenantRow is a tenant of a pool.
@@ -1357,7 +1464,15 @@ type DemandRow struct {
 	Lingers int64 `protobuf:"varint,9,opt,name=lingers,proto3" json:"lingers,omitempty"`
 	// When a limit of its tenant last stopped holding it, in wall time, or 0.
 	// Feature level 2.
-	UncappedAt    int64 `protobuf:"varint,10,opt,name=uncapped_at,json=uncappedAt,proto3" json:"uncapped_at,omitempty"`
+	UncappedAt int64 `protobuf:"varint,10,opt,name=uncapped_at,json=uncappedAt,proto3" json:"uncapped_at,omitempty"`
+	// The category of its track, or empty for the lane's own. Level 2.
+	Track string `protobuf:"bytes,11,opt,name=track,proto3" json:"track,omitempty"`
+	// What it was overcharged, in tag units. Level 2.
+	Credit int64 `protobuf:"varint,12,opt,name=credit,proto3" json:"credit,omitempty"`
+	// How long its permits are expected to last, in tag units. Level 2.
+	Estimate int64 `protobuf:"varint,13,opt,name=estimate,proto3" json:"estimate,omitempty"`
+	// Its use of each protected bucket, as packed admission.Amounts. Level 2.
+	Marks         string `protobuf:"bytes,14,opt,name=marks,proto3" json:"marks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1462,6 +1577,34 @@ func (x *DemandRow) GetUncappedAt() int64 {
 	return 0
 }
 
+func (x *DemandRow) GetTrack() string {
+	if x != nil {
+		return x.Track
+	}
+	return ""
+}
+
+func (x *DemandRow) GetCredit() int64 {
+	if x != nil {
+		return x.Credit
+	}
+	return 0
+}
+
+func (x *DemandRow) GetEstimate() int64 {
+	if x != nil {
+		return x.Estimate
+	}
+	return 0
+}
+
+func (x *DemandRow) GetMarks() string {
+	if x != nil {
+		return x.Marks
+	}
+	return ""
+}
+
 // SeatRow is where one source of a demand stands.
 type SeatRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1553,7 +1696,9 @@ type QueueRow struct {
 	// The place's number.
 	RipeSeq uint64 `protobuf:"varint,6,opt,name=ripe_seq,json=ripeSeq,proto3" json:"ripe_seq,omitempty"`
 	// The group, or empty.
-	Group         string `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`
+	Group string `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`
+	// The category of its track, or empty for the lane's own. Level 2.
+	Track         string `protobuf:"bytes,8,opt,name=track,proto3" json:"track,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1637,6 +1782,13 @@ func (x *QueueRow) GetGroup() string {
 	return ""
 }
 
+func (x *QueueRow) GetTrack() string {
+	if x != nil {
+		return x.Track
+	}
+	return ""
+}
+
 // PausedGroupRow is a group that is paused.
 type PausedGroupRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1692,6 +1844,334 @@ func (x *PausedGroupRow) GetGroup() string {
 	return ""
 }
 
+// CalendarRow is the current window of a calendar.
+type CalendarRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The calendar.
+	Calendar *Calendar `protobuf:"bytes,1,opt,name=calendar,proto3" json:"calendar,omitempty"`
+	// The window's number.
+	Window uint64 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"`
+	// Its end in wall time, or 0 if not known.
+	End           int64 `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CalendarRow) Reset() {
+	*x = CalendarRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CalendarRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CalendarRow) ProtoMessage() {}
+
+func (x *CalendarRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
+func (*CalendarRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *CalendarRow) GetCalendar() *Calendar {
+	if x != nil {
+		return x.Calendar
+	}
+	return nil
+}
+
+func (x *CalendarRow) GetWindow() uint64 {
+	if x != nil {
+		return x.Window
+	}
+	return 0
+}
+
+func (x *CalendarRow) GetEnd() int64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
+// TrackRow is the fair order of one category in a lane.
+type TrackRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The lane.
+	Lane string `protobuf:"bytes,1,opt,name=lane,proto3" json:"lane,omitempty"`
+	// The category.
+	Category string `protobuf:"bytes,2,opt,name=category,proto3" json:"category,omitempty"`
+	// As in LaneRow.
+	Floors []int64 `protobuf:"varint,3,rep,packed,name=floors,proto3" json:"floors,omitempty"`
+	// As in LaneRow.
+	Tops []int64 `protobuf:"varint,4,rep,packed,name=tops,proto3" json:"tops,omitempty"`
+	// As in LaneRow.
+	Shifts []int64 `protobuf:"varint,5,rep,packed,name=shifts,proto3" json:"shifts,omitempty"`
+	// The offsets from the lane's clocks, by class.
+	Offsets []int64 `protobuf:"varint,6,rep,packed,name=offsets,proto3" json:"offsets,omitempty"`
+	// The steps, by class.
+	Steps         []int64 `protobuf:"varint,7,rep,packed,name=steps,proto3" json:"steps,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrackRow) Reset() {
+	*x = TrackRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrackRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrackRow) ProtoMessage() {}
+
+func (x *TrackRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
+func (*TrackRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *TrackRow) GetLane() string {
+	if x != nil {
+		return x.Lane
+	}
+	return ""
+}
+
+func (x *TrackRow) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *TrackRow) GetFloors() []int64 {
+	if x != nil {
+		return x.Floors
+	}
+	return nil
+}
+
+func (x *TrackRow) GetTops() []int64 {
+	if x != nil {
+		return x.Tops
+	}
+	return nil
+}
+
+func (x *TrackRow) GetShifts() []int64 {
+	if x != nil {
+		return x.Shifts
+	}
+	return nil
+}
+
+func (x *TrackRow) GetOffsets() []int64 {
+	if x != nil {
+		return x.Offsets
+	}
+	return nil
+}
+
+func (x *TrackRow) GetSteps() []int64 {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+// FrontRow is how far the heaviest tenants have used a protected bucket.
+type FrontRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The mark.
+	Mark int64 `protobuf:"varint,1,opt,name=mark,proto3" json:"mark,omitempty"`
+	// The weight that goes with the mark.
+	Weight        int64 `protobuf:"varint,2,opt,name=weight,proto3" json:"weight,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FrontRow) Reset() {
+	*x = FrontRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FrontRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FrontRow) ProtoMessage() {}
+
+func (x *FrontRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
+func (*FrontRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *FrontRow) GetMark() int64 {
+	if x != nil {
+		return x.Mark
+	}
+	return 0
+}
+
+func (x *FrontRow) GetWeight() int64 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
+}
+
+// KeyRow is what is missing from the KEY bucket of one tenant and value.
+type KeyRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The bucket's name.
+	Bucket string `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// The tenant's name.
+	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The key's value.
+	Value string `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	// Capacity less level.
+	Used int64 `protobuf:"varint,5,opt,name=used,proto3" json:"used,omitempty"`
+	// The fraction of a token, or with a calendar the window's number.
+	Rem int64 `protobuf:"varint,6,opt,name=rem,proto3" json:"rem,omitempty"`
+	// When it was last refilled, in cluster time.
+	At int64 `protobuf:"varint,7,opt,name=at,proto3" json:"at,omitempty"`
+	// When to check whether it is full again, in cluster time.
+	CheckAt       int64 `protobuf:"varint,8,opt,name=check_at,json=checkAt,proto3" json:"check_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyRow) Reset() {
+	*x = KeyRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyRow) ProtoMessage() {}
+
+func (x *KeyRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyRow.ProtoReflect.Descriptor instead.
+func (*KeyRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *KeyRow) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *KeyRow) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *KeyRow) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *KeyRow) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *KeyRow) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *KeyRow) GetRem() int64 {
+	if x != nil {
+		return x.Rem
+	}
+	return 0
+}
+
+func (x *KeyRow) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *KeyRow) GetCheckAt() int64 {
+	if x != nil {
+		return x.CheckAt
+	}
+	return 0
+}
+
 var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
@@ -1714,13 +2194,14 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_at\x18\f \x01(\x03R\tappliedAt\x12\x18\n" +
 	"\aresults\x18\r \x01(\x06R\aresults\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xa9\a\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xd7\a\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
 	"\x04pool\x18\x02 \x01(\v2\x19.admit.storage.v1.PoolRowH\x00R\x04pool\x12,\n" +
 	"\x03put\x18\x14 \x01(\v2\x18.admit.storage.v1.PutRowH\x00R\x03put\x125\n" +
-	"\x06tenant\x18\x03 \x01(\v2\x1b.admit.storage.v1.TenantRowH\x00R\x06tenant\x125\n" +
+	"\x06tenant\x18\x03 \x01(\v2\x1b.admit.storage.v1.TenantRowH\x00R\x06tenant\x12,\n" +
+	"\x03key\x18\x0e \x01(\v2\x18.admit.storage.v1.KeyRowH\x00R\x03key\x125\n" +
 	"\x06demand\x18\x04 \x01(\v2\x1b.admit.storage.v1.DemandRowH\x00R\x06demand\x122\n" +
 	"\x05queue\x18\x05 \x01(\v2\x1a.admit.storage.v1.QueueRowH\x00R\x05queue\x122\n" +
 	"\x05entry\x18\x06 \x01(\v2\x1a.admit.storage.v1.EntryRowH\x00R\x05entry\x125\n" +
@@ -1752,7 +2233,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"1\n" +
 	"\tChargeRow\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
-	"\x05flips\x18\x02 \x03(\rR\x05flips\"\xef\x02\n" +
+	"\x05flips\x18\x02 \x03(\rR\x05flips\"\xc7\x04\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -1765,14 +2246,21 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05swept\x18\b \x01(\x03R\x05swept\x12\x18\n" +
 	"\aexpired\x18\t \x01(\x03R\aexpired\x12<\n" +
 	"\vnew_tenants\x18\x14 \x01(\v2\x1b.admit.storage.v1.BucketRowR\n" +
-	"newTenants\"\x95\x01\n" +
+	"newTenants\x121\n" +
+	"\x05keyed\x18\x15 \x03(\v2\x1b.admit.storage.v1.ChargeRowR\x05keyed\x12;\n" +
+	"\tcalendars\x18\x16 \x03(\v2\x1d.admit.storage.v1.CalendarRowR\tcalendars\x122\n" +
+	"\x06tracks\x18\x17 \x03(\v2\x1a.admit.storage.v1.TrackRowR\x06tracks\x122\n" +
+	"\x06fronts\x18\x18 \x03(\v2\x1a.admit.storage.v1.FrontRowR\x06fronts\"\xdd\x01\n" +
 	"\aLaneRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x16\n" +
 	"\x06floors\x18\x03 \x03(\x03R\x06floors\x12\x12\n" +
 	"\x04tops\x18\x04 \x03(\x03R\x04tops\x12\x1a\n" +
 	"\byielding\x18\x05 \x01(\bR\byielding\x12\x16\n" +
-	"\x06shifts\x18\x06 \x03(\x03R\x06shifts\"\xfc\x01\n" +
+	"\x06shifts\x18\x06 \x03(\x03R\x06shifts\x12\x18\n" +
+	"\aoffsets\x18\a \x03(\x03R\aoffsets\x12\x14\n" +
+	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
+	"\x06clocks\x18\t \x03(\x03R\x06clocks\"\x94\x02\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -1782,14 +2270,18 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x0epaused_by_hand\x18\x06 \x01(\bR\fpausedByHand\x12\x1c\n" +
 	"\tthrottles\x18\a \x01(\rR\tthrottles\x12\x1d\n" +
 	"\n" +
-	"used_limit\x18\b \x01(\x03R\tusedLimit\"\x98\x01\n" +
+	"used_limit\x18\b \x01(\x03R\tusedLimit\x12\x16\n" +
+	"\x06window\x18\t \x01(\x04R\x06window\"\xd4\x01\n" +
 	"\bLayerRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +
 	"\x06bucket\x18\x03 \x01(\tR\x06bucket\x12\x14\n" +
 	"\x05fence\x18\x04 \x01(\x03R\x05fence\x12\x16\n" +
 	"\x06tokens\x18\x05 \x01(\x03R\x06tokens\x12\x1a\n" +
-	"\bfraction\x18\x06 \x01(\x03R\bfraction\"\xbf\x01\n" +
+	"\bfraction\x18\x06 \x01(\x03R\bfraction\x12\x1d\n" +
+	"\n" +
+	"key_tenant\x18\a \x01(\tR\tkeyTenant\x12\x1b\n" +
+	"\tkey_value\x18\b \x01(\tR\bkeyValue\"\xbf\x01\n" +
 	"\tTenantRow\x12\x10\n" +
 	"\x03num\x18\x01 \x01(\x04R\x03num\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x0e\n" +
@@ -1797,7 +2289,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\bR\x06paused\x125\n" +
 	"\abuckets\x18\x05 \x03(\v2\x1b.admit.storage.v1.BucketRowR\abuckets\x12\x17\n" +
 	"\aidle_at\x18\x06 \x01(\x03R\x06idleAt\x12\x14\n" +
-	"\x05spare\x18\a \x01(\bR\x05spare\"\x99\x02\n" +
+	"\x05spare\x18\a \x01(\bR\x05spare\"\xf9\x02\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -1810,12 +2302,16 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\alingers\x18\t \x01(\x03R\alingers\x12\x1f\n" +
 	"\vuncapped_at\x18\n" +
 	" \x01(\x03R\n" +
-	"uncappedAt\"Z\n" +
+	"uncappedAt\x12\x14\n" +
+	"\x05track\x18\v \x01(\tR\x05track\x12\x16\n" +
+	"\x06credit\x18\f \x01(\x03R\x06credit\x12\x1a\n" +
+	"\bestimate\x18\r \x01(\x03R\bestimate\x12\x14\n" +
+	"\x05marks\x18\x0e \x01(\tR\x05marks\"Z\n" +
 	"\aSeatRow\x12\x12\n" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +
 	"\awake_at\x18\x03 \x01(\x03R\x06wakeAt\x12\x10\n" +
-	"\x03key\x18\x04 \x01(\x03R\x03key\"\xb0\x01\n" +
+	"\x03key\x18\x04 \x01(\x03R\x03key\"\xc6\x01\n" +
 	"\bQueueRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x14\n" +
@@ -1824,10 +2320,35 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
 	"ripe_first\x18\x05 \x01(\x03R\tripeFirst\x12\x19\n" +
 	"\bripe_seq\x18\x06 \x01(\x04R\aripeSeq\x12\x14\n" +
-	"\x05group\x18\a \x01(\tR\x05group\">\n" +
+	"\x05group\x18\a \x01(\tR\x05group\x12\x14\n" +
+	"\x05track\x18\b \x01(\tR\x05track\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05groupB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x05group\x18\x02 \x01(\tR\x05group\"o\n" +
+	"\vCalendarRow\x126\n" +
+	"\bcalendar\x18\x01 \x01(\v2\x1a.admit.storage.v1.CalendarR\bcalendar\x12\x16\n" +
+	"\x06window\x18\x02 \x01(\x04R\x06window\x12\x10\n" +
+	"\x03end\x18\x03 \x01(\x03R\x03end\"\xae\x01\n" +
+	"\bTrackRow\x12\x12\n" +
+	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x1a\n" +
+	"\bcategory\x18\x02 \x01(\tR\bcategory\x12\x16\n" +
+	"\x06floors\x18\x03 \x03(\x03R\x06floors\x12\x12\n" +
+	"\x04tops\x18\x04 \x03(\x03R\x04tops\x12\x16\n" +
+	"\x06shifts\x18\x05 \x03(\x03R\x06shifts\x12\x18\n" +
+	"\aoffsets\x18\x06 \x03(\x03R\aoffsets\x12\x14\n" +
+	"\x05steps\x18\a \x03(\x03R\x05steps\"6\n" +
+	"\bFrontRow\x12\x12\n" +
+	"\x04mark\x18\x01 \x01(\x03R\x04mark\x12\x16\n" +
+	"\x06weight\x18\x02 \x01(\x03R\x06weight\"\xb3\x01\n" +
+	"\x06KeyRow\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
+	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\tR\x05value\x12\x12\n" +
+	"\x04used\x18\x05 \x01(\x03R\x04used\x12\x10\n" +
+	"\x03rem\x18\x06 \x01(\x03R\x03rem\x12\x0e\n" +
+	"\x02at\x18\a \x01(\x03R\x02at\x12\x19\n" +
+	"\bcheck_at\x18\b \x01(\x03R\acheckAtB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_snapshot_proto_rawDescOnce sync.Once
@@ -1841,7 +2362,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -1859,16 +2380,21 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SeatRow)(nil),        // 13: admit.storage.v1.SeatRow
 	(*QueueRow)(nil),       // 14: admit.storage.v1.QueueRow
 	(*PausedGroupRow)(nil), // 15: admit.storage.v1.PausedGroupRow
-	(*EntryRow)(nil),       // 16: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 17: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 18: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 19: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 20: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 21: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 22: admit.storage.v1.PartRow
-	(*ReceiptRow)(nil),     // 23: admit.storage.v1.ReceiptRow
-	(*Policy)(nil),         // 24: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 25: admit.storage.v1.TenantPolicy
+	(*CalendarRow)(nil),    // 16: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 17: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 18: admit.storage.v1.FrontRow
+	(*KeyRow)(nil),         // 19: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 20: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 21: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 22: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 23: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 24: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 25: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 26: admit.storage.v1.PartRow
+	(*ReceiptRow)(nil),     // 27: admit.storage.v1.ReceiptRow
+	(*Policy)(nil),         // 28: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 29: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 30: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	3,  // 0: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
@@ -1876,34 +2402,40 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	7,  // 2: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	5,  // 3: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
 	11, // 4: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	12, // 5: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	14, // 6: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	16, // 7: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	17, // 8: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	18, // 9: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	19, // 10: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	20, // 11: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	21, // 12: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	22, // 13: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	15, // 14: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	10, // 15: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	23, // 16: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	24, // 17: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	24, // 18: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	24, // 19: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	25, // 20: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	8,  // 21: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	9,  // 22: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 23: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	9,  // 24: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 25: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	9,  // 26: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	13, // 27: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	19, // 5: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	12, // 6: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	14, // 7: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	20, // 8: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	21, // 9: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	22, // 10: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	23, // 11: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	24, // 12: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	25, // 13: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	26, // 14: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	15, // 15: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	10, // 16: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	27, // 17: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	28, // 18: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	28, // 19: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	28, // 20: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	29, // 21: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	8,  // 22: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	9,  // 23: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 24: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	9,  // 25: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 26: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	16, // 27: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	17, // 28: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	18, // 29: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	6,  // 30: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	9,  // 31: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	13, // 32: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	30, // 33: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	34, // [34:34] is the sub-list for method output_type
+	34, // [34:34] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -1919,6 +2451,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 		(*Row_Pool)(nil),
 		(*Row_Put)(nil),
 		(*Row_Tenant)(nil),
+		(*Row_Key)(nil),
 		(*Row_Demand)(nil),
 		(*Row_Queue)(nil),
 		(*Row_Entry)(nil),
@@ -1938,7 +2471,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -91,7 +91,17 @@ type EntryRow struct {
 	// When the rerun is due, in wall time.
 	RerunDue int64 `protobuf:"varint,33,opt,name=rerun_due,json=rerunDue,proto3" json:"rerun_due,omitempty"`
 	// Consecutive 429s that doubled its delay. Feature level 2.
-	Throttles     uint32 `protobuf:"varint,31,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	Throttles uint32 `protobuf:"varint,31,opt,name=throttles,proto3" json:"throttles,omitempty"`
+	// The category of its track, or empty for the lane's own. Level 2.
+	Track string `protobuf:"bytes,35,opt,name=track,proto3" json:"track,omitempty"`
+	// The cost; 0 means 1. Level 2.
+	Cost int64 `protobuf:"varint,36,opt,name=cost,proto3" json:"cost,omitempty"`
+	// The costs by meter, as packed admission.Amounts. Level 2.
+	Costs string `protobuf:"bytes,37,opt,name=costs,proto3" json:"costs,omitempty"`
+	// The deadline in wall time, or 0. Level 2.
+	DeadlineAt int64 `protobuf:"varint,38,opt,name=deadline_at,json=deadlineAt,proto3" json:"deadline_at,omitempty"`
+	// The deadline in nanoseconds after the due time, or 0. Level 2.
+	DeadlineIn    int64 `protobuf:"varint,39,opt,name=deadline_in,json=deadlineIn,proto3" json:"deadline_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -364,6 +374,41 @@ func (x *EntryRow) GetThrottles() uint32 {
 	return 0
 }
 
+func (x *EntryRow) GetTrack() string {
+	if x != nil {
+		return x.Track
+	}
+	return ""
+}
+
+func (x *EntryRow) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *EntryRow) GetCosts() string {
+	if x != nil {
+		return x.Costs
+	}
+	return ""
+}
+
+func (x *EntryRow) GetDeadlineAt() int64 {
+	if x != nil {
+		return x.DeadlineAt
+	}
+	return 0
+}
+
+func (x *EntryRow) GetDeadlineIn() int64 {
+	if x != nil {
+		return x.DeadlineIn
+	}
+	return 0
+}
+
 // Attempt is an attempt at an entry that failed.
 type Attempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -480,7 +525,19 @@ type PermitRow struct {
 	Granted int64 `protobuf:"varint,19,opt,name=granted,proto3" json:"granted,omitempty"`
 	// How many tokens the sidecar asked for that it is a share of, or 0. Its worker is
 	// that sidecar.
-	Wanted        int64 `protobuf:"varint,20,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	Wanted int64 `protobuf:"varint,20,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	// The category of its track, or empty for the lane's own. Level 2.
+	Track string `protobuf:"bytes,21,opt,name=track,proto3" json:"track,omitempty"`
+	// Its category, if a bucket names it. Level 2.
+	Category string `protobuf:"bytes,22,opt,name=category,proto3" json:"category,omitempty"`
+	// The costs by meter, as packed admission.Amounts. Level 2.
+	Costs string `protobuf:"bytes,23,opt,name=costs,proto3" json:"costs,omitempty"`
+	// The values for KEY buckets, as packed admission.Keys. Level 2.
+	Keys string `protobuf:"bytes,24,opt,name=keys,proto3" json:"keys,omitempty"`
+	// What it has counted as in the fair order, in tag units. Level 2.
+	Billed int64 `protobuf:"varint,25,opt,name=billed,proto3" json:"billed,omitempty"`
+	// The unit of `billed`, as in PoolPolicy.fairness_unit. Level 2.
+	BilledIn      uint32 `protobuf:"varint,26,opt,name=billed_in,json=billedIn,proto3" json:"billed_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -655,6 +712,48 @@ func (x *PermitRow) GetWanted() int64 {
 	return 0
 }
 
+func (x *PermitRow) GetTrack() string {
+	if x != nil {
+		return x.Track
+	}
+	return ""
+}
+
+func (x *PermitRow) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *PermitRow) GetCosts() string {
+	if x != nil {
+		return x.Costs
+	}
+	return ""
+}
+
+func (x *PermitRow) GetKeys() string {
+	if x != nil {
+		return x.Keys
+	}
+	return ""
+}
+
+func (x *PermitRow) GetBilled() int64 {
+	if x != nil {
+		return x.Billed
+	}
+	return 0
+}
+
+func (x *PermitRow) GetBilledIn() uint32 {
+	if x != nil {
+		return x.BilledIn
+	}
+	return 0
+}
+
 // PartRow is one entry's part of a batch's permit.
 type PartRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -784,6 +883,16 @@ type WaiterRow struct {
 	// When it ends unless somebody asks again, on the lease clock; 0 while somebody
 	// listens.
 	DetachedUntil int64 `protobuf:"varint,17,opt,name=detached_until,json=detachedUntil,proto3" json:"detached_until,omitempty"`
+	// The category of its track, or empty for the lane's own. Level 2.
+	Track string `protobuf:"bytes,18,opt,name=track,proto3" json:"track,omitempty"`
+	// Its category. Level 2.
+	Category string `protobuf:"bytes,19,opt,name=category,proto3" json:"category,omitempty"`
+	// The costs by meter, as packed admission.Amounts. Level 2.
+	Costs string `protobuf:"bytes,20,opt,name=costs,proto3" json:"costs,omitempty"`
+	// The values for KEY buckets, as packed admission.Keys. Level 2.
+	Keys string `protobuf:"bytes,21,opt,name=keys,proto3" json:"keys,omitempty"`
+	// When a KEY bucket has its tokens, in cluster time, or 0. Level 2.
+	ParkedUntil   int64 `protobuf:"varint,22,opt,name=parked_until,json=parkedUntil,proto3" json:"parked_until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -933,6 +1042,41 @@ func (x *WaiterRow) GetUntil() int64 {
 func (x *WaiterRow) GetDetachedUntil() int64 {
 	if x != nil {
 		return x.DetachedUntil
+	}
+	return 0
+}
+
+func (x *WaiterRow) GetTrack() string {
+	if x != nil {
+		return x.Track
+	}
+	return ""
+}
+
+func (x *WaiterRow) GetCategory() string {
+	if x != nil {
+		return x.Category
+	}
+	return ""
+}
+
+func (x *WaiterRow) GetCosts() string {
+	if x != nil {
+		return x.Costs
+	}
+	return ""
+}
+
+func (x *WaiterRow) GetKeys() string {
+	if x != nil {
+		return x.Keys
+	}
+	return ""
+}
+
+func (x *WaiterRow) GetParkedUntil() int64 {
+	if x != nil {
+		return x.ParkedUntil
 	}
 	return 0
 }
@@ -1323,7 +1467,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xe3\a\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xe5\b\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -1360,12 +1504,19 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06dedupe\x18\" \x01(\bR\x06dedupe\x121\n" +
 	"\x05rerun\x18  \x01(\v2\x1b.admit.storage.v1.EntrySpecR\x05rerun\x12\x1b\n" +
 	"\trerun_due\x18! \x01(\x03R\brerunDue\x12\x1c\n" +
-	"\tthrottles\x18\x1f \x01(\rR\tthrottles\"n\n" +
+	"\tthrottles\x18\x1f \x01(\rR\tthrottles\x12\x14\n" +
+	"\x05track\x18# \x01(\tR\x05track\x12\x12\n" +
+	"\x04cost\x18$ \x01(\x03R\x04cost\x12\x14\n" +
+	"\x05costs\x18% \x01(\tR\x05costs\x12\x1f\n" +
+	"\vdeadline_at\x18& \x01(\x03R\n" +
+	"deadlineAt\x12\x1f\n" +
+	"\vdeadline_in\x18' \x01(\x03R\n" +
+	"deadlineIn\"n\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
 	"\bended_at\x18\x03 \x01(\x03R\aendedAt\x12\x16\n" +
-	"\x06worker\x18\x04 \x01(\tR\x06worker\"\x8f\x04\n" +
+	"\x06worker\x18\x04 \x01(\tR\x06worker\"\xa0\x05\n" +
 	"\tPermitRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
@@ -1389,14 +1540,20 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x05batch\x18\x11 \x01(\bR\x05batch\x12\x16\n" +
 	"\x06letter\x18\x12 \x01(\x04R\x06letter\x12\x18\n" +
 	"\agranted\x18\x13 \x01(\x03R\agranted\x12\x16\n" +
-	"\x06wanted\x18\x14 \x01(\x03R\x06wanted\"\xb2\x01\n" +
+	"\x06wanted\x18\x14 \x01(\x03R\x06wanted\x12\x14\n" +
+	"\x05track\x18\x15 \x01(\tR\x05track\x12\x1a\n" +
+	"\bcategory\x18\x16 \x01(\tR\bcategory\x12\x14\n" +
+	"\x05costs\x18\x17 \x01(\tR\x05costs\x12\x12\n" +
+	"\x04keys\x18\x18 \x01(\tR\x04keys\x12\x16\n" +
+	"\x06billed\x18\x19 \x01(\x03R\x06billed\x12\x1b\n" +
+	"\tbilled_in\x18\x1a \x01(\rR\bbilledIn\"\xb2\x01\n" +
 	"\aPartRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xca\x03\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xc9\x04\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -1417,7 +1574,12 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x05nonce\x18\x0e \x01(\x06R\x05nonce\x12\x19\n" +
 	"\basked_at\x18\x0f \x01(\x03R\aaskedAt\x12\x14\n" +
 	"\x05until\x18\x10 \x01(\x03R\x05until\x12%\n" +
-	"\x0edetached_until\x18\x11 \x01(\x03R\rdetachedUntil\"i\n" +
+	"\x0edetached_until\x18\x11 \x01(\x03R\rdetachedUntil\x12\x14\n" +
+	"\x05track\x18\x12 \x01(\tR\x05track\x12\x1a\n" +
+	"\bcategory\x18\x13 \x01(\tR\bcategory\x12\x14\n" +
+	"\x05costs\x18\x14 \x01(\tR\x05costs\x12\x12\n" +
+	"\x04keys\x18\x15 \x01(\tR\x04keys\x12!\n" +
+	"\fparked_until\x18\x16 \x01(\x03R\vparkedUntil\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +

@@ -1,0 +1,41 @@
+package raftstore
+
+import (
+	"math"
+	"time"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/calendar"
+)
+
+// boundaries returns the window ends that an entry at w must carry. Only the leader reads a
+// time zone database. One entry is in flight at a time, so the state here is the one that the
+// entry will be applied to.
+func (t *term) boundaries(w admission.Wall, items []*item) []admission.Boundary {
+	var policies []admission.Op
+	for _, it := range items {
+		if it.policy != nil {
+			policies = append(policies, it.policy)
+		}
+	}
+	var missing []admission.Calendar
+	t.s.fsm.read(func(st *admission.State) { missing = st.MissingBoundaries(w, policies) })
+	for _, c := range missing {
+		if err := calendar.CheckZone(c.TimeZone); err != nil {
+			t.s.log.Error("this node does not know a bucket's time zone, so the window ends by UTC; update its tzdata", "error", err)
+		}
+	}
+	return calendar.Boundaries(missing, w)
+}
+
+// windowCheckIn returns when to check for a window that has ended: 0 if one has. Refusals write
+// nothing, so without a tick a full window would outlast a wall clock that steps past its end.
+func windowCheckIn(st *admission.State, w admission.Wall) time.Duration {
+	switch {
+	case len(st.MissingBoundaries(math.MaxInt64, nil)) == 0: // no calendars
+		return never
+	case len(st.MissingBoundaries(w, nil)) > 0:
+		return 0
+	}
+	return wallLook
+}
