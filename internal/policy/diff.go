@@ -26,8 +26,21 @@ type Change struct {
 // which is their priority, and that of rules are compared as fields of their own.
 func Diff(was, is *admitv1.Policy) []Change {
 	var d differ
-	d.message("", was.ProtoReflect(), is.ProtoReflect())
+	d.message("", canonical(was).ProtoReflect(), canonical(is).ProtoReflect())
 	return d.changes
+}
+
+// canonical sorts each bucket's categories and drops default fairness settings, as the
+// cluster does. Otherwise a file would differ from the policy that it was applied as.
+func canonical(p *admitv1.Policy) *admitv1.Policy {
+	p = proto.CloneOf(p)
+	for _, pool := range p.GetPools() {
+		pool.Fairness = fairnessMessage(new(converter).fairness("", pool.GetFairness()))
+		for _, b := range pool.GetBuckets() {
+			b.Categories = slices.Compact(slices.Sorted(slices.Values(b.GetCategories())))
+		}
+	}
+	return p
 }
 
 type differ struct{ changes []Change }
@@ -166,6 +179,8 @@ func inline(m proto.Message) string {
 			continue
 		}
 		switch v := m.ProtoReflect().Get(f); {
+		case f.IsList() && f.Name() == "categories":
+			parts = append(parts, fmt.Sprintf("%s: [%s]", f.Name(), listed(v.List())))
 		case f.IsList():
 			parts = append(parts, fmt.Sprintf("%d %s", v.List().Len(), f.Name()))
 		case f.IsMap():

@@ -51,6 +51,16 @@ func TestThePolicyPageIsTrue(t *testing.T) {
 	}
 }
 
+func TestTheQuotasPageHasAPolicyWithoutWarnings(t *testing.T) {
+	page, err := os.ReadFile("../../docs/quotas.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warnings, err := policy.Lint("quotas.md", yamlBlock.FindSubmatch(page)[1]); err != nil || len(warnings) > 0 {
+		t.Errorf("got %v, %v", warnings, err)
+	}
+}
+
 func noteFields(shown map[protoreflect.FullName]bool, m protoreflect.Message) {
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		shown[f.FullName()] = true

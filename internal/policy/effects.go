@@ -1,8 +1,11 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -69,6 +72,20 @@ func (e *effects) pool() {
 		}
 	}
 	e.cap("", "max_active", e.was.MaxActive, e.is.MaxActive, e.live.Active)
+	was, is := e.was.Fairness, e.is.Fairness
+	if was.Unit != is.Unit {
+		e.add("", "weights now divide %s, not %s", divided[is.Unit], divided[was.Unit])
+	}
+	switch {
+	case is.Protect && !was.Protect:
+		e.add("", "fairness.protect is on: heavy tenants get smaller bursts and can be denied with FAIR_SHARE")
+	case was.Protect && !is.Protect:
+		e.add("", "fairness.protect is off: callers that do not wait are served in order of arrival")
+	}
+}
+
+var divided = map[admission.FairnessUnit]string{
+	admission.UnitGrant: "grants", admission.UnitCost: "cost", admission.UnitTime: "slot time",
 }
 
 // cap tells of a cap that comes under what is held; 0 is none.
@@ -87,12 +104,63 @@ func (e *effects) buckets() {
 			continue
 		}
 		e.slows("", was, b)
+		e.reach(was, b)
 	}
 	for _, b := range e.was.Buckets {
 		if _, ok := bucketNamed(e.is, b.Name, b.Scope); !ok {
 			e.add("", "bucket %s is removed: its limit no longer applies", b.Name)
 		}
 	}
+}
+
+// reach reports a change in what a bucket counts, and for which requests.
+func (e *effects) reach(was, is admission.BucketPolicy) {
+	changed := func(text string, of func(admission.BucketPolicy) string) {
+		if of(was) != of(is) {
+			e.add("", "bucket %s %s %s, was %s", is.Name, text, of(is), of(was))
+		}
+	}
+	if was.Meter != is.Meter {
+		changed("charges", charged)
+	}
+	changed("applies to", func(b admission.BucketPolicy) string {
+		return cmp.Or(strings.Join(slices.Collect(b.Categories.All()), ", "), "all categories")
+	})
+	changed("has key", func(b admission.BucketPolicy) string { return b.Key })
+	if was.Calendar != is.Calendar && !was.Blocked && !is.Blocked {
+		changed("refills", refills)
+	}
+}
+
+func charged(b admission.BucketPolicy) string {
+	switch {
+	case b.PerPermit:
+		return "1 per permit"
+	case b.Meter != "":
+		return "meter " + b.Meter
+	}
+	return "the cost"
+}
+
+func refills(b admission.BucketPolicy) string {
+	switch {
+	case b.OneShot:
+		return "never"
+	case b.Calendar.Window == 0:
+		return "continuously"
+	}
+	return fmt.Sprintf("each %s in %s", windows[b.Calendar.Window].name, cmp.Or(b.Calendar.TimeZone, "UTC"))
+}
+
+// windows has the nominal length of each window, for comparing rates.
+var windows = map[admission.Window]struct {
+	name   string
+	length time.Duration
+}{
+	admission.WindowHour:  {"hour", time.Hour},
+	admission.WindowDay:   {"day", 24 * time.Hour},
+	admission.WindowWeek:  {"week", 7 * 24 * time.Hour},
+	admission.WindowMonth: {"month", 30 * 24 * time.Hour},
 }
 
 func bucketNamed(p *admission.PoolPolicy, name string, scope admission.Scope) (admission.BucketPolicy, bool) {
@@ -126,6 +194,9 @@ func rate(b admission.BucketPolicy) *big.Rat {
 	if b.OneShot || b.Blocked {
 		return new(big.Rat)
 	}
+	if w, ok := windows[b.Calendar.Window]; ok {
+		return big.NewRat(b.Capacity, int64(w.length))
+	}
 	return big.NewRat(b.Refill, max(int64(b.Period), 1))
 }
 
@@ -135,6 +206,8 @@ func pace(b admission.BucketPolicy) string {
 		return "blocked"
 	case b.OneShot:
 		return fmt.Sprintf("%d once", b.Capacity)
+	case b.Calendar.Window != 0:
+		return fmt.Sprintf("%d per calendar %s", b.Capacity, windows[b.Calendar.Window].name)
 	}
 	return fmt.Sprintf("%d in %s", b.Refill, shortDuration(b.Period))
 }

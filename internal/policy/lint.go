@@ -17,6 +17,18 @@ const (
 // Lint returns advice on a policy that is valid: what is allowed, and is seldom what
 // was meant. The error is that of Load.
 func Lint(name string, data []byte) ([]Problem, error) {
+	return inspect(name, data, func(l *linter) {
+		l.limits()
+		l.lent()
+		l.lanes()
+		l.shares()
+		l.envoy()
+		l.protect()
+	})
+}
+
+// inspect runs check on each pool of a file, and returns its findings in the file's order.
+func inspect(name string, data []byte, check func(*linter)) ([]Problem, error) {
 	root, err := ParseYAML(name, data)
 	if err != nil {
 		return nil, err
@@ -32,11 +44,8 @@ func Lint(name string, data []byte) ([]Problem, error) {
 			node := t.nearest(parsePath(field).key)
 			advice = append(advice, Problem{Line: node.Line, Column: node.Column, Field: field, Message: message})
 		}}
-		l.limits()
-		l.lent()
-		l.lanes()
-		l.shares()
-		l.envoy()
+		l.statesFairness = msg.GetPools()[i].GetFairness() != nil
+		check(&l)
 	}
 	if ordered, ok := NewFileError(name, advice).(*FileError); ok {
 		return ordered.Problems, nil
@@ -49,6 +58,8 @@ type linter struct {
 	pool *admission.PoolPolicy
 	at   string
 	say  func(field, message string)
+	// statesFairness is true even for an explicit default, which the engine's form drops.
+	statesFairness bool
 }
 
 func (l *linter) scoped(scope admission.Scope) (names []string) {
@@ -102,7 +113,7 @@ func (l *linter) lanes() {
 		if i == 0 {
 			continue
 		}
-		l.leaves(at, lane.Name, slots, tokens)
+		l.leaves(at, i, slots, tokens)
 		if lane.Yield != nil {
 			l.yields(at+".yield", i, lane.Yield)
 		}
@@ -110,19 +121,31 @@ func (l *linter) lanes() {
 }
 
 // leaves says what a lower lane can take from those above down to the last.
-func (l *linter) leaves(at, lane string, slots int64, tokens map[string]int64) {
+func (l *linter) leaves(at string, rank int, slots int64, tokens map[string]int64) {
+	lane := l.pool.Lanes[rank].Name
 	var all []string
 	if l.pool.MaxActive > 0 && slots == 0 {
 		all = append(all, "slots (leave_slots)")
 	}
-	for _, name := range l.scoped(admission.ScopePool) {
-		if tokens[name] == 0 {
-			all = append(all, fmt.Sprintf("tokens of bucket %s (leave_tokens)", name))
+	for _, b := range l.pool.Buckets {
+		contested := l.charges(b, l.pool.Lanes[rank:rank+1]) && l.charges(b, l.pool.Lanes[:rank])
+		if b.Scope == admission.ScopePool && tokens[b.Name] == 0 && contested {
+			all = append(all, fmt.Sprintf("tokens of bucket %s (leave_tokens)", b.Name))
 		}
 	}
 	if len(all) > 0 {
 		l.say(at, fmt.Sprintf("lane %q reserves nothing for higher lanes: it may take all %s", lane, strings.Join(all, " and all ")))
 	}
+}
+
+// charges reports whether the bucket applies to any work in these lanes.
+func (l *linter) charges(b admission.BucketPolicy, lanes []admission.LanePolicy) bool {
+	for category := range b.Categories.All() {
+		if slices.ContainsFunc(lanes, func(lane admission.LanePolicy) bool { return lane.Name == l.pool.Categories[category] }) {
+			return true
+		}
+	}
+	return b.Categories == ""
 }
 
 func (l *linter) yields(at string, rank int, y *admission.YieldPolicy) {

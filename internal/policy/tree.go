@@ -229,7 +229,8 @@ func expected(field protoreflect.FieldDescriptor) string {
 		for i := 1; i < values.Len(); i++ {
 			names = append(names, string(values.Get(i).Name()))
 		}
-		return strings.Join(names, " or ")
+		last := len(names) - 1
+		return strings.TrimPrefix(strings.Join(names[:last], ", ")+" or "+names[last], " or ")
 	case protoreflect.StringKind:
 		return "a string"
 	}

@@ -1,6 +1,6 @@
 # 10:15: pools[0].max_active: expected a whole number, got "lots"
 # 11:15: pools[0].permit_ttl: expected a duration such as 30s or 1h30m, got "30"
-# 12:30: pools[0].buckets[0].scope: expected POOL or TENANT, got "GLOBAL"
+# 12:30: pools[0].buckets[0].scope: expected POOL, TENANT or KEY, got "GLOBAL"
 # 12:48: pools[0].buckets[0].capacity: expected a whole number, got "1.5"
 # 12:63: pools[0].buckets[0].one_shot: expected true or false, got "yes"
 # 13:44: pools[0].lanes[0].leave_tokens[resend]: expected a whole number, got "two"

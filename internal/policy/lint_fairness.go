@@ -1,0 +1,98 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/admitd/admit/admission"
+)
+
+const (
+	// minProtectedTokens gives a reserve of 5 tokens. Less is used up by a few calls that
+	// arrive together.
+	minProtectedTokens = 10
+	// minProtectedSlots is the least max_active of which an eighth is a whole slot.
+	minProtectedSlots = 8
+)
+
+// Suggest returns the fairness settings that could help the pools of a valid policy. Unlike
+// Lint's warnings, they depend on the workload and are no fault of the file. The error is
+// that of Load.
+func Suggest(name string, data []byte) ([]Problem, error) {
+	return inspect(name, data, func(l *linter) {
+		if !l.statesFairness {
+			l.suggestUnit()
+			l.suggestProtect()
+		}
+	})
+}
+
+func (l *linter) suggestUnit() {
+	if len(l.pool.Envoy) > 0 && l.pool.MaxActive == 0 {
+		return // Envoy's calls never wait, so they have no fair order
+	}
+	for _, b := range l.pool.Buckets {
+		if refillsForAll(b) && !b.PerPermit {
+			l.say(l.at, fmt.Sprintf("if costs differ between tenants, set fairness.unit: COST so that weights divide the tokens of bucket %q, not grants", b.Name))
+			return
+		}
+	}
+	if l.pool.MaxActive > 0 {
+		l.say(l.at, "if job durations differ between tenants, set fairness.unit: TIME so that weights divide slot time, not grants")
+	}
+}
+
+func (l *linter) suggestProtect() {
+	leased := func(b admission.BucketPolicy) bool { return b.Scope == admission.ScopePool && b.Share.Max > 0 }
+	if slices.ContainsFunc(l.pool.Buckets, leased) {
+		return // the two cannot be combined
+	}
+	const advice = "if callers do not wait, set fairness.protect: true so that the busiest tenant cannot take all "
+	perTenant := slices.ContainsFunc(l.pool.Buckets, func(b admission.BucketPolicy) bool { return b.Scope == admission.ScopeTenant && b.Refill > 0 })
+	for _, b := range l.pool.Buckets {
+		if refillsForAll(b) && !perTenant && l.usable(b) >= minProtectedTokens {
+			l.say(l.at, advice+fmt.Sprintf("tokens of bucket %q", b.Name))
+			return
+		}
+	}
+	if l.pool.MaxActive >= minProtectedSlots && l.pool.Defaults.MaxActive == 0 {
+		l.say(l.at, advice+"slots")
+	}
+}
+
+// protect warns where fairness.protect is set and cannot work.
+func (l *linter) protect() {
+	if !l.pool.Fairness.Protect {
+		return
+	}
+	if !slices.ContainsFunc(l.pool.Buckets, refillsForAll) && l.pool.MaxActive < minProtectedSlots {
+		l.say(l.at+".fairness.protect", fmt.Sprintf("has no effect: it needs a POOL bucket with refill, or a max_active of at least %d", minProtectedSlots))
+	}
+	for i, b := range l.pool.Buckets {
+		if n := l.usable(b); refillsForAll(b) && n < minProtectedTokens {
+			l.say(fmt.Sprintf("%s.buckets[%d].capacity", l.at, i), fmt.Sprintf(
+				"too small for fairness.protect, which can reserve only %d tokens; allow a burst of at least %d above leave_tokens", n/2, minProtectedTokens))
+		}
+	}
+	for i := range l.pool.Envoy {
+		r := &l.pool.Envoy[i]
+		named := func(b admission.BucketPolicy) bool { return refillsForAll(b) && slices.Contains(r.Buckets, b.Name) }
+		if r.Tenant == "" && !l.ofTenant(r) && slices.ContainsFunc(l.pool.Buckets, named) {
+			l.say(fmt.Sprintf("%s.envoy.rules[%d]", l.at, i), "fairness.protect does not apply to a rule without a tenant; set tenant")
+		}
+	}
+}
+
+// refillsForAll reports whether b is a POOL bucket that refills continuously.
+func refillsForAll(b admission.BucketPolicy) bool {
+	return b.Scope == admission.ScopePool && b.Refill > 0
+}
+
+// usable is the burst that the lowest lane has of a POOL bucket.
+func (l *linter) usable(b admission.BucketPolicy) int64 {
+	leave := int64(0)
+	for _, lane := range l.pool.Lanes {
+		leave = max(leave, lane.LeaveTokens[b.Name])
+	}
+	return b.Capacity - leave
+}
