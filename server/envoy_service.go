@@ -7,7 +7,6 @@ import (
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	"github.com/admitd/admit/admission"
-	"github.com/admitd/admit/internal/envoy/descriptor"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/envoy"
 )
@@ -66,7 +65,7 @@ func (r *envoyRules) of(store Replica, domain string) *envoy.Domain {
 		now.pools = make(map[string]*envoy.Domain, len(policy.Pools))
 		for i := range policy.Pools {
 			p := &policy.Pools[i]
-			now.pools[p.Name] = &envoy.Domain{Rules: descriptor.Compile(p), Shadow: p.Shadow}
+			now.pools[p.Name] = envoy.NewDomain(p)
 		}
 		last = &now
 		r.last.Store(last)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/calendar"
 	"github.com/admitd/admit/raftstore"
 )
 
@@ -85,12 +86,17 @@ func (f *fakeStore) wait(ctx context.Context) error {
 
 func (f *fakeStore) apply(r raftstore.Request) raftstore.Answer {
 	f.index++
-	results := f.state.Apply(admission.Entry{Index: f.index, T: f.at, W: f.wall, Ops: []admission.Op{r.Op}})
+	e := admission.Entry{Index: f.index, T: f.at, W: f.wall, Ops: []admission.Op{r.Op}}
+	e.Boundaries = calendar.Boundaries(f.state.MissingBoundaries(e.W, e.Ops), e.W)
+	results := f.state.Apply(e)
 	a := raftstore.Answer{Result: results[0], Place: raftstore.Place{Index: f.index}, NextDueIn: admission.Absent}
 	q := admission.SheddingQuery{HeldRows: r.HeldRows}
 	switch op := r.Op.(type) {
 	case *admission.Acquire:
 		q.Pool, q.Tenant = op.Pool, op.Tenant
+		if res := results[0].(*admission.AcquireResult); r.ReportLimits && res.Err == nil && res.Decision.Shed == nil {
+			a.Limits = f.state.GrantLevels(f.at, op)
+		}
 	case *admission.NextDue:
 		q.Pool, q.Call = op.Pool, results[0].(*admission.NextDueResult)
 		a.NextDueIn = f.state.NextDueIn(op.Pool, f.wall)

@@ -59,6 +59,10 @@ func shrinkAcquire(item *admitv1.BatchAcquireResult, limit int) {
 			shed.Blocking, shed.Truncated = dropLast(shed.Blocking, excess), true
 		}
 	}
+	// All or none: a caller would take the tightest of a partial list for the real limit.
+	if item.SizeVT() > limit {
+		resp.Limits = nil
+	}
 }
 
 func shrinkRelease(item *admitv1.BatchReleaseResult, limit int) {

@@ -1,6 +1,7 @@
 package trim_test
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -15,18 +16,22 @@ import (
 
 // largest fills every text and signed number, so that a new one counts against the limit too.
 func largest[M proto.Message](msg M) M {
-	rows := map[protoreflect.Name]int{"lanes": 16, "held": 16, "totals": len(admitv1.Reason_name), "blocking": 80}
+	rows := map[protoreflect.Name]int{"lanes": 16, "held": 16, "totals": len(admitv1.Reason_name), "blocking": 80, "limits": 32}
 	m := msg.ProtoReflect()
 	for i := range m.Descriptor().Fields().Len() {
 		switch f := m.Descriptor().Fields().Get(i); {
 		case f.ContainingOneof() != nil && m.WhichOneof(f.ContainingOneof()) != nil:
+		case f.IsMap():
+			for i := range 32 {
+				m.Mutable(f).Map().Set(protoreflect.ValueOf(fmt.Sprintf("%064d", i)).MapKey(), protoreflect.ValueOfInt64(1<<53))
+			}
 		case f.IsList():
 			for range rows[f.Name()] {
 				largest(m.Mutable(f).List().AppendMutable().Message().Interface())
 			}
 		case f.Kind() == protoreflect.MessageKind:
 			largest(m.Mutable(f).Message().Interface())
-		case f.Name() == "lane":
+		case f.Name() == "lane" || f.Name() == "bucket":
 			m.Set(f, protoreflect.ValueOf(strings.Repeat("x", 64)))
 		case f.Kind() == protoreflect.StringKind:
 			m.Set(f, protoreflect.ValueOf(strings.Repeat("x", 128)))
@@ -65,6 +70,9 @@ func TestTheLargestResponsesFitAndKeepTheirGrants(t *testing.T) {
 	}
 	if !last.Decision.WouldShed.Truncated {
 		t.Error("would_shed is not marked as truncated")
+	}
+	if len(last.Limits) != 0 {
+		t.Errorf("%d of 32 limits were kept, want none", len(last.Limits))
 	}
 	if !proto.Equal(grant, shared) {
 		t.Error("a shared response was modified")

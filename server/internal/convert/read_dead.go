@@ -67,8 +67,10 @@ func (c Checker) deadFilter(in *admitv1.DeadFilter) admission.DeadFilter {
 		f.Outcome = admission.OutcomeDead
 	case admitv1.Outcome_OUTCOME_EXPIRED:
 		f.Outcome = admission.OutcomeExpired
+	case admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED:
+		f.Outcome = admission.OutcomeDeadlineExceeded
 	default:
-		c.Fail("filter.outcome", "is %s, must be FAILED, DEAD or EXPIRED", in.GetOutcome())
+		c.Fail("filter.outcome", "is %s, must be FAILED, DEAD, EXPIRED or DEADLINE_EXCEEDED", in.GetOutcome())
 	}
 	return f
 }

@@ -40,7 +40,7 @@ func (q *RateLimitQuery) Judged(res *admission.TakeResult, levels [][]admission.
 		d.shadow = q.shadow || rule.Shadow
 		d.Held = res.Held[part]
 		if part < len(levels) {
-			d.level = decisive(levels[part], d.Held)
+			d.level = q.withWindow(decisive(levels[part], d.Held))
 		}
 		d.measure(q.Descriptors[i].hits)
 	}
@@ -59,6 +59,24 @@ func decisive(levels []admission.TakeLevel, held *admission.Shed) (least *admiss
 		}
 	}
 	return least
+}
+
+// windowPeriods are the windows as the protocol's units define them.
+var windowPeriods = map[admission.Window]time.Duration{
+	admission.WindowHour:  time.Hour,
+	admission.WindowDay:   24 * time.Hour,
+	admission.WindowWeek:  7 * 24 * time.Hour,
+	admission.WindowMonth: 30 * 24 * time.Hour,
+}
+
+// withWindow states a calendar bucket's rate as its capacity per window.
+func (q *RateLimitQuery) withWindow(l *admission.TakeLevel) *admission.TakeLevel {
+	if l == nil || q.windows[l.Bucket] == 0 {
+		return l
+	}
+	rated := *l
+	rated.Refill, rated.Period = l.Capacity, windowPeriods[q.windows[l.Bucket]]
+	return &rated
 }
 
 // measure says what is left and for how long.

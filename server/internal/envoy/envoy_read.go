@@ -74,6 +74,7 @@ type RateLimitQuery struct {
 	*rateLimitRequest
 	// Known says that the domain is a pool, shadow that it only watches.
 	Known, shadow bool
+	windows       map[string]admission.Window
 	// rules are by descriptor; nil is none.
 	rules []*descriptor.Rule
 	// Op is what they take together. A request that takes nothing has an empty one: a
@@ -88,7 +89,7 @@ func (r *rateLimitRequest) By(domain *Domain) *RateLimitQuery {
 	n := len(r.Descriptors)
 	q := &RateLimitQuery{rateLimitRequest: r, rules: make([]*descriptor.Rule, n), parts: make([]int, n), Op: &admission.Take{Pool: r.Domain}}
 	if domain != nil {
-		q.Known, q.shadow = true, domain.Shadow
+		q.Known, q.shadow, q.windows = true, domain.Shadow, domain.windows
 	}
 	for i, d := range r.Descriptors {
 		if q.parts[i] = -1; domain == nil {
@@ -109,4 +110,17 @@ type Domain struct {
 	*descriptor.Rules
 	// Shadow says that the pool only watches.
 	Shadow bool
+	// windows are those of the calendar buckets, by name.
+	windows map[string]admission.Window
+}
+
+// NewDomain compiles the rules of a valid pool.
+func NewDomain(p *admission.PoolPolicy) *Domain {
+	d := &Domain{Rules: descriptor.Compile(p), Shadow: p.Shadow, windows: map[string]admission.Window{}}
+	for _, b := range p.Buckets {
+		if b.Calendar.Window != 0 {
+			d.windows[b.Name] = b.Calendar.Window
+		}
+	}
+	return d
 }
