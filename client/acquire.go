@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -56,6 +57,14 @@ type Work struct {
 	Backlog int64
 	// WorkerID identifies the permit's holder to operators. Optional.
 	WorkerID string
+	// Costs are the costs by meter, each 0 to 2^53. A bucket whose meter is missing charges
+	// Cost. Needs feature level 2.
+	Costs *Amounts
+	// Keys select the KEY buckets to charge. Needs feature level 2.
+	Keys *Keys
+	// ReportLimits requests [Permit.Limits]. A sidecar sends work with Costs, Keys or
+	// ReportLimits to the cluster, and never grants it from a share or fallback.
+	ReportLimits bool
 }
 
 func (w Work) request() *admitv1.AcquireRequest {
@@ -64,6 +73,7 @@ func (w Work) request() *admitv1.AcquireRequest {
 		RequestId: w.RequestID, WorkerId: w.WorkerID,
 		Ttl: optionalDuration(w.TTL), MaxWait: optionalDuration(w.MaxWait),
 		LockKey: w.LockKey, DedupeKey: w.DedupeKey, RateOnly: w.RateOnly, Settle: w.Settle, Backlog: w.Backlog,
+		Costs: w.Costs.Map(), Keys: w.Keys.Map(), ReportLimits: w.ReportLimits,
 	}
 	if !w.IssuedAt.IsZero() {
 		r.IssuedAt = timestamppb.New(w.IssuedAt)
@@ -185,6 +195,9 @@ func newDecision(resp *admitv1.AcquireResponse, asked time.Time) Decision {
 	}
 	if p := in.GetPermit(); p != nil {
 		d.Permit = newPermit(p, d.Shedding, asked)
+		if limits := resp.GetLimits(); len(limits) > 0 {
+			d.Permit.limits = &limits
+		}
 	}
 	return d
 }
@@ -265,6 +278,11 @@ type Release struct {
 	// Result reports a hit or a miss, for outcome DONE on a due entry with a cadence.
 	// Unspecified means a hit.
 	Result admitv1.Finding
+	// ActualCosts settle the estimates in Work.Costs, by meter. Needs feature level 2.
+	ActualCosts *Amounts
+	// Observed is what the provider reported as left, by bucket name. It can lower a
+	// bucket but never raises one. Needs feature level 2.
+	Observed *Amounts
 }
 
 // Release releases the permit with the given token and returns the result. Errors are
@@ -279,6 +297,9 @@ func (c *Client) Release(ctx context.Context, token string, r Release) (admitv1.
 // permit's pool.
 func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Release) (admitv1.LeaseResult, *admitv1.Shedding, error) {
 	resp, err := c.release(ctx, token, r)
+	if resp.GetBucketIgnored() {
+		c.warnIgnored()
+	}
 	return resp.GetResult(), resp.GetShedding(), err
 }
 
@@ -287,6 +308,7 @@ func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1
 	req := &admitv1.ReleaseRequest{
 		Token: token, Outcome: r.Outcome, ActualCost: r.ActualCost,
 		RetryAfter: optionalDuration(r.RetryAfter), Bucket: r.Bucket, Result: r.Result,
+		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(),
 	}
 	err := c.retry(ctx, func(ctx context.Context) (err error) {
 		resp, err = c.permits.Release(ctx, req)
@@ -296,6 +318,13 @@ func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1
 		return nil, fmt.Errorf("release a permit: %w", err)
 	}
 	return resp, nil
+}
+
+// warnIgnored logs once per client. An error would make callers repeat finished work.
+func (c *Client) warnIgnored() {
+	c.ignoredOnce.Do(func() {
+		slog.Warn("admit ignored a meter or bucket in a release because the permit did not charge it or the credential cannot lower it; check the names")
+	})
 }
 
 // optionalDuration leaves out a duration of 0.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -27,6 +28,8 @@ type Client struct {
 	permits  PermitCalls
 	sessions *sessions
 	keeper   *keeper
+
+	ignoredOnce sync.Once
 }
 
 // The windows of HTTP/2 stand still: gRPC would else send a ping for nearly every answer,

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -58,7 +61,11 @@ func (c *Client) runWithPermit(ctx context.Context, p *Permit, fn func(context.C
 	err = errPanicked
 	defer func() {
 		letGo()
-		err = errors.Join(err, c.finish(ctx, p, err))
+		if released := c.finish(ctx, p, err); errors.Is(released, errBucketIgnored) {
+			c.warnIgnored()
+		} else {
+			err = errors.Join(err, released)
+		}
 	}()
 	return fn(held, p)
 }
@@ -127,8 +134,13 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWithin)
 	defer cancel()
 	r := releaseOf(err)
-	r.ActualCost = p.actualCost.Load()
+	r.ActualCost, r.ActualCosts, r.Observed = p.actualCost.Load(), p.actualCosts.Load(), p.observed.Load()
 	resp, err := c.release(ctx, p.Token, r)
+	if (r.ActualCosts != nil || r.Observed != nil) && (status.Code(err) == codes.InvalidArgument || upgradeRequired(err)) {
+		// Rejected amounts must not hold the slot or make a finished entry run again.
+		r.ActualCosts, r.Observed = nil, nil
+		_, _ = c.release(ctx, p.Token, r) // the first error is the one to fix
+	}
 	switch {
 	case resp.GetResult() == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST:
 		return ErrPermitLost

@@ -1,11 +1,15 @@
 package client
 
 import (
+	"maps"
 	"sync/atomic"
 	"time"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
+
+// maxTokens is the largest amount that the API accepts.
+const maxTokens = 1 << 53
 
 // Permit is a time-limited lease to do work.
 type Permit struct {
@@ -27,7 +31,10 @@ type Permit struct {
 	// Shedding is the state of the pool that came with the grant. It is read-only.
 	Shedding *admitv1.Shedding
 
-	actualCost atomic.Pointer[int64]
+	// limits is a pointer so that Permit stays comparable.
+	limits                *[]*admitv1.BucketLimit
+	actualCost            atomic.Pointer[int64]
+	actualCosts, observed atomic.Pointer[Amounts]
 }
 
 // newPermit reads a permit that was asked for at the given moment.
@@ -51,6 +58,32 @@ func (p *Permit) usable() bool { return p.live() && !time.Now().After(p.StopBy()
 // SetActualCost replaces an estimated cost with the actual one, 0 to 2^53. Do and
 // Worker send it with the release.
 func (p *Permit) SetActualCost(tokens int64) { p.actualCost.Store(&tokens) }
+
+// SetActualCosts replaces estimated costs with the actual ones, by meter, each 0 to 2^53.
+// Do and Worker send those of the last call with the release.
+func (p *Permit) SetActualCosts(costs Amounts) {
+	p.actualCosts.Store(optionalAmounts(maps.Clone(costs)))
+}
+
+// SetObserved records how many tokens the provider reported as left, by bucket name,
+// clamped to 0 to 2^53. Do and Worker send those of the last call with the release, which
+// lowers each bucket to at most that level.
+func (p *Permit) SetObserved(left Amounts) {
+	clamped := make(Amounts, len(left))
+	for bucket, n := range left {
+		clamped[bucket] = min(max(n, 0), maxTokens)
+	}
+	p.observed.Store(optionalAmounts(clamped))
+}
+
+// Limits returns what the grant left in each bucket that it charged, if Work.ReportLimits
+// was set. The result is read-only.
+func (p *Permit) Limits() []*admitv1.BucketLimit {
+	if p.limits == nil {
+		return nil
+	}
+	return *p.limits
+}
 
 // stopBy leaves the last 15 % of a lease unused, so that its holder has stopped
 // before the cluster, whose clock started later, gives the slot away.

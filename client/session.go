@@ -78,7 +78,11 @@ func (ss *sessions) close() {
 
 // Acquire implements PermitCalls.
 func (ss *sessions) Acquire(ctx context.Context, in *admitv1.AcquireRequest, opts ...grpc.CallOption) (*admitv1.AcquireResponse, error) {
-	size, fits := weigh(in.GetPool(), in.GetTenant(), in.GetCategory(), in.GetLockKey(), in.GetDedupeKey(), in.GetRequestId(), in.GetWorkerId())
+	texts := []string{in.GetPool(), in.GetTenant(), in.GetCategory(), in.GetLockKey(), in.GetDedupeKey(), in.GetRequestId(), in.GetWorkerId()}
+	for key, value := range in.GetKeys() {
+		texts = append(texts, key, value, mapEntryRoom)
+	}
+	size, fits := weigh(appendNames(texts, in.GetCosts())...)
 	if !fits {
 		return ss.alone.Acquire(ctx, in, opts...)
 	}
@@ -100,13 +104,24 @@ func (ss *sessions) Renew(ctx context.Context, in *admitv1.RenewRequest, opts ..
 
 // Release implements PermitCalls.
 func (ss *sessions) Release(ctx context.Context, in *admitv1.ReleaseRequest, opts ...grpc.CallOption) (*admitv1.ReleaseResponse, error) {
-	size, fits := weigh(in.GetToken(), in.GetBucket())
+	size, fits := weigh(appendNames(appendNames([]string{in.GetToken(), in.GetBucket()}, in.GetActualCosts()), in.GetObserved())...)
 	if !fits {
 		return ss.alone.Release(ctx, in, opts...)
 	}
 	call := &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Release{Release: in}}
 	a, err := ss.do(ctx, call, size, false)
 	return a.GetRelease(), err
+}
+
+// mapEntryRoom is weighed in place of a map entry's framing and number.
+const mapEntryRoom = "0123456789abcd"
+
+// appendNames adds what weigh must count of a map of amounts.
+func appendNames(texts []string, amounts map[string]int64) []string {
+	for name := range amounts {
+		texts = append(texts, name, mapEntryRoom)
+	}
+	return texts
 }
 
 // weigh returns what a request takes of a message, about, and whether it fits in one:

@@ -30,6 +30,11 @@ func checkWeighed[Req, Resp proto.Message](t *testing.T, empty Req, send func(cl
 		switch {
 		case fixedSize(field):
 			continue
+		case field.IsMap() && field.MapValue().Kind() == protoreflect.StringKind:
+			half := protoreflect.ValueOfString(oversized.String()[:100<<10]) // too large only if both count
+			req.ProtoReflect().Mutable(field).Map().Set(half.MapKey(), half)
+		case field.IsMap() && field.MapValue().Kind() == protoreflect.Int64Kind:
+			req.ProtoReflect().Mutable(field).Map().Set(oversized.MapKey(), protoreflect.ValueOfInt64(1))
 		case field.Kind() != protoreflect.StringKind:
 			t.Fatalf("%s has a variable size: count it in weigh, and build an oversized value here", field.FullName())
 		case field.IsList():

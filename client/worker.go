@@ -37,6 +37,10 @@ type Claim struct {
 	Attempt int
 	// CatchUp reports whether later occurrences of this recurring entry are already due.
 	CatchUp bool
+	// Cost is the entry's cost, which is 1 unless it was scheduled with another.
+	Cost int64
+	// Costs are the entry's costs by meter, or nil. [Amounts.Map] reads either.
+	Costs *Amounts
 }
 
 // Worker claims due entries of one pool and handles them. Set the exported
@@ -206,6 +210,7 @@ func (r *run) ask(ctx context.Context, req *admitv1.NextDueRequest) ([][]*Claim,
 			Permit: newPermit(c.GetPermit(), resp.GetShedding(), asked), Key: c.GetKey(),
 			Category: c.GetCategory(), Route: c.GetRoute(), Group: c.GetGroup(),
 			DueAt: c.GetDueAt().AsTime(), Attempt: int(c.GetAttempt()), CatchUp: c.GetCatchUp(),
+			Cost: max(c.GetCost(), 1), Costs: optionalAmounts(c.GetCosts()),
 		})
 	}
 	r.refresh(ctx, resp.GetReplayed(), claims)

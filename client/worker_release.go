@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// errBucketIgnored means that a throttled claim was released despite a wrong bucket name.
+// errBucketIgnored means that a permit was released despite a wrong bucket or meter name.
 var errBucketIgnored = errors.New("the bucket name was ignored")
 
 // release releases a claim with the outcome that the handler's error means. A wrong
@@ -17,6 +17,10 @@ func (r *run) release(ctx context.Context, c *Claim, outcome error) error {
 	throttled := releaseOf(outcome)
 	err := r.Client.finish(ctx, c.Permit, outcome)
 	switch {
+	case errors.Is(err, errBucketIgnored) && (c.actualCosts.Load() != nil || c.observed.Load() != nil):
+		r.log.Warn("ignored a bucket or meter that the claim did not charge or cannot lower; check the names",
+			"pool", r.Pool, "bucket", throttled.Bucket, "actual_costs", c.actualCosts.Load().Map(), "observed", c.observed.Load().Map())
+		return nil
 	case errors.Is(err, errBucketIgnored):
 	case throttled.Bucket != "" && status.Code(err) == codes.InvalidArgument: // malformed, or feature level 1
 		if r.Client.finish(ctx, c.Permit, Throttled{RetryAfter: throttled.RetryAfter}) != nil {

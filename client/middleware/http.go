@@ -2,9 +2,7 @@ package middleware
 
 import (
 	"context"
-	"math"
 	"net/http"
-	"strconv"
 
 	"google.golang.org/grpc/codes"
 
@@ -21,11 +19,22 @@ var httpStatus = map[codes.Code]int{
 // HTTP returns middleware that responds to a denied request with 429 and, if waiting
 // can help, Retry-After. work describes each request; the zero Work exempts it.
 // The permit's outcome is DONE, whatever the response status, unless the handler panics.
+//
+// Responses get RateLimit-Limit, RateLimit-Remaining and RateLimit-Reset (in seconds) for
+// the bucket with the smallest fraction left or, on a 429, for the bucket that blocks the
+// request longest. See [WithoutRateLimitHeaders].
 func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option) func(http.Handler) http.Handler {
 	l := newLimiter(c, opts)
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			rejected := l.serve(r.Context(), work(r), func(ctx context.Context) error {
+			job := work(r)
+			if job != (client.Work{}) && !l.noHeaders {
+				job.ReportLimits = true
+			}
+			rejected := l.serve(r.Context(), job, func(ctx context.Context, p *client.Permit) error {
+				if p != nil && !l.noHeaders {
+					writeGrantHeaders(w.Header(), p.Limits())
+				}
 				next.ServeHTTP(w, r.WithContext(ctx))
 				return nil
 			})
@@ -33,7 +42,10 @@ func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option
 				return
 			}
 			if rejected.retryAfter > 0 {
-				w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(rejected.retryAfter.Seconds()))))
+				w.Header().Set("Retry-After", wholeSeconds(rejected.retryAfter))
+			}
+			if !l.noHeaders {
+				writeDenialHeaders(w.Header(), rejected.blocking)
 			}
 			http.Error(w, rejected.message, httpStatus[rejected.code])
 		})

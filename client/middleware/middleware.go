@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // Option configures a middleware or an interceptor.
@@ -28,10 +29,16 @@ func WithFailOpen() Option { return func(l *limiter) { l.failOpen = true } }
 // WithLogger sets the logger for failed calls to admit. The default is [slog.Default].
 func WithLogger(log *slog.Logger) Option { return func(l *limiter) { l.log = log } }
 
+// WithoutRateLimitHeaders stops [HTTP] from writing RateLimit headers. Use it to keep the
+// limits private, or to let a sidecar grant requests from its share or fallback: only the
+// cluster can report what is left, so with headers every request goes there.
+func WithoutRateLimitHeaders() Option { return func(l *limiter) { l.noHeaders = true } }
+
 type limiter struct {
-	client   *client.Client
-	failOpen bool
-	log      *slog.Logger
+	client    *client.Client
+	failOpen  bool
+	noHeaders bool
+	log       *slog.Logger
 }
 
 func newLimiter(c *client.Client, opts []Option) *limiter {
@@ -43,23 +50,24 @@ func newLimiter(c *client.Client, opts []Option) *limiter {
 }
 
 // rejection is the response to a request that was not served. It goes to the server's
-// callers, so it reveals nothing about the policy or the cluster.
+// callers, so its message reveals nothing about the policy or the cluster.
 type rejection struct {
 	code       codes.Code
 	message    string
 	retryAfter time.Duration // 0 if waiting cannot help
+	blocking   []*admitv1.Limit
 }
 
-// serve either runs the handler or returns a rejection.
-func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context.Context) error) *rejection {
+// serve either runs the handler, with a nil permit if it needs none, or returns a rejection.
+func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context.Context, *client.Permit) error) *rejection {
 	if w == (client.Work{}) {
-		_ = handler(ctx) // there is no permit to take the outcome
+		_ = handler(ctx, nil) // there is no permit to take the outcome
 		return nil
 	}
 	served := false
-	err := l.client.TryDo(ctx, w, func(ctx context.Context, _ *client.Permit) error {
+	err := l.client.TryDo(ctx, w, func(ctx context.Context, p *client.Permit) error {
 		served = true
-		return handler(ctx)
+		return handler(ctx, p)
 	})
 	if served {
 		return nil // a failed release must not fail finished work; the permit expires
@@ -78,7 +86,7 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 func rejectionFor(err error) *rejection {
 	if shed, ok := errors.AsType[*client.ShedError](err); ok {
 		wait, _ := shed.RetryAfter()
-		return &rejection{codes.ResourceExhausted, "too many requests", wait}
+		return &rejection{codes.ResourceExhausted, "too many requests", wait, shed.Shed.GetBlocking()}
 	}
 	st := status.Convert(err)
 	switch code := st.Code(); {

@@ -1,0 +1,33 @@
+package client
+
+// Amounts maps meter or bucket names to tokens, as in &Amounts{"input": 3000}. Structs
+// hold it by pointer so that they stay comparable. Do not change it during a call.
+type Amounts map[string]int64
+
+// Map returns the amounts, or nil if a is nil.
+func (a *Amounts) Map() map[string]int64 {
+	if a == nil {
+		return nil
+	}
+	return *a
+}
+
+// optionalAmounts returns nil for an empty map.
+func optionalAmounts(m map[string]int64) *Amounts {
+	if len(m) == 0 {
+		return nil
+	}
+	return (*Amounts)(&m)
+}
+
+// Keys maps the keys of a pool's KEY buckets to values, as in &Keys{"user": "u7"}. Like
+// [Amounts], it is held by pointer. Do not change it during a call.
+type Keys map[string]string
+
+// Map returns the keys, or nil if k is nil.
+func (k *Keys) Map() map[string]string {
+	if k == nil {
+		return nil
+	}
+	return *k
+}
