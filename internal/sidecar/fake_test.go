@@ -167,8 +167,10 @@ func (f *fakeNode) NextDue(ctx context.Context, r *admitv1.NextDueRequest) (*adm
 		return nil, err
 	}
 	p, replayed := f.grant(r.GetRequestId())
-	return &admitv1.NextDueResponse{Replayed: replayed, Claims: []*admitv1.Claim{{Permit: p, Key: "k"}}}, nil
+	return &admitv1.NextDueResponse{Replayed: replayed, Claims: []*admitv1.Claim{{Permit: p, Key: "k", Costs: claimCosts}}}, nil
 }
+
+var claimCosts = map[string]int64{"input": 300, "output": 5}
 
 func (f *fakeNode) Renew(ctx context.Context, r *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
 	if err := f.came(ctx, r); err != nil {

@@ -52,6 +52,8 @@ type hold struct {
 	renewAt, endAt time.Time
 	// undelivered says that its worker was never told of it.
 	undelivered bool
+	// refund sets each meter of an undelivered permit to 0. actual_cost does not settle them.
+	refund map[string]int64
 	// aged says that it is not renewed any more.
 	aged bool
 	// orphaned says that its worker has gone, or never came for it: it is given back at
@@ -96,7 +98,7 @@ func (p *places) leave() {
 
 // take notes a permit that a call was granted, if there is one to hold. Its time counts
 // from asked plus its wait; own says that the worker can ask for it again by the request_id.
-func (p *places) take(ctx context.Context, permit *admitv1.Permit, asked time.Time, own bool) {
+func (p *places) take(ctx context.Context, permit *admitv1.Permit, costs map[string]int64, asked time.Time, own bool) {
 	if permit.GetToken() == "" || permit.GetState() != admitv1.PermitState_PERMIT_STATE_LIVE {
 		return
 	}
@@ -113,17 +115,25 @@ func (p *places) take(ctx context.Context, permit *admitv1.Permit, asked time.Ti
 	switch {
 	case there:
 		t.bind(h, w)
-		h.undelivered = false
+		h.undelivered, h.refund = false, nil
 	case known: // it is still whose it was
 	case own: // it may ask again, on another connection
-		h.undelivered = true
+		h.undelivered, h.refund = true, zeroed(costs)
 		t.orphan(h, now.Add(t.opts.Grace))
 	default:
-		h.undelivered = true
+		h.undelivered, h.refund = true, zeroed(costs)
 		t.orphan(h, now)
 	}
 	t.extend(h, permit.GetExpiresIn().AsDuration(), leaseStart(permit, asked))
 	t.save(h)
+}
+
+func zeroed(costs map[string]int64) map[string]int64 {
+	zeros := make(map[string]int64, len(costs))
+	for meter := range costs {
+		zeros[meter] = 0
+	}
+	return zeros
 }
 
 // renewed takes in what a worker's Renew came to. A permit that was not known is from

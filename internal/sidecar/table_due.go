@@ -98,7 +98,7 @@ func (t *table) releases(left []*hold) *admitv1.BatchReleaseRequest {
 		r := &admitv1.ReleaseRequest{Token: h.token, Outcome: admitv1.Outcome_OUTCOME_FAILED}
 		if h.undelivered {
 			// Nobody knew of it, so nothing was done under it.
-			r.Outcome, r.ActualCost = admitv1.Outcome_OUTCOME_NOT_STARTED, new(int64)
+			r.Outcome, r.ActualCost, r.ActualCosts = admitv1.Outcome_OUTCOME_NOT_STARTED, new(int64), h.refund
 		}
 		req.Requests = append(req.Requests, r)
 	}
