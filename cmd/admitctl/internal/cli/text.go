@@ -36,7 +36,11 @@ func ShedText(s *admitv1.Shed) string {
 			sep = " by "
 		}
 		fmt.Fprintf(&b, "%s%s (%d of %d used", sep, l.GetName(), l.GetUsed(), l.GetCapacity())
-		if l.GetReserve() > 0 {
+		switch {
+		case l.GetReserve() <= 0:
+		case s.GetReason() == admitv1.Reason_REASON_FAIR_SHARE:
+			fmt.Fprintf(&b, ", %d kept for others", l.GetReserve())
+		default:
 			fmt.Fprintf(&b, ", %d kept for higher lanes", l.GetReserve())
 		}
 		b.WriteString(")")

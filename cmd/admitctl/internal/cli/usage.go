@@ -16,6 +16,7 @@ var expected = map[string]string{
 	"uint": "a whole number, 0 or more", "uint64": "a whole number, 0 or more",
 	"float64": "a number", "bool": "true or false",
 	"duration": "a duration such as 10s or 1h30m", "stringToInt64": "NAME=N with a whole number",
+	"stringToString": "NAME=VALUE",
 }
 
 // FlagError says what a flag takes in place of how its reading failed.

@@ -34,9 +34,10 @@ type deadFlags struct {
 
 // deadReasons are the outcomes that an entry can die of.
 var deadReasons = map[string]admitv1.Outcome{
-	"FAILED":  admitv1.Outcome_OUTCOME_FAILED,
-	"DEAD":    admitv1.Outcome_OUTCOME_DEAD,
-	"EXPIRED": admitv1.Outcome_OUTCOME_EXPIRED,
+	"FAILED":            admitv1.Outcome_OUTCOME_FAILED,
+	"DEAD":              admitv1.Outcome_OUTCOME_DEAD,
+	"EXPIRED":           admitv1.Outcome_OUTCOME_EXPIRED,
+	"DEADLINE_EXCEEDED": admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED,
 }
 
 func (f *deadFlags) register(cmd *cobra.Command) {
@@ -44,7 +45,7 @@ func (f *deadFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.filter.Tenant, "tenant", "", "filter by tenant")
 	flags.StringVar(&f.filter.Lane, "lane", "", "filter by lane")
 	flags.StringVar(&f.filter.KeyPrefix, "key-prefix", "", "filter by key prefix")
-	flags.StringVar(&f.reason, "reason", "", "filter by the last attempt's outcome: FAILED, DEAD or EXPIRED")
+	flags.StringVar(&f.reason, "reason", "", "filter by final outcome: FAILED, DEAD, EXPIRED or DEADLINE_EXCEEDED")
 	reasons := slices.Sorted(maps.Keys(deadReasons))
 	_ = cmd.RegisterFlagCompletionFunc("reason", cobra.FixedCompletions(reasons, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
@@ -55,7 +56,7 @@ func (f *deadFlags) check() error {
 	}
 	outcome, ok := deadReasons[strings.ToUpper(f.reason)]
 	if !ok {
-		return &cli.UsageError{Problem: fmt.Sprintf("--reason: expected FAILED, DEAD or EXPIRED, got %q", f.reason)}
+		return &cli.UsageError{Problem: fmt.Sprintf("--reason: expected FAILED, DEAD, EXPIRED or DEADLINE_EXCEEDED, got %q", f.reason)}
 	}
 	f.filter.Outcome = outcome
 	return nil

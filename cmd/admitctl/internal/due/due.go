@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -77,11 +78,23 @@ func listEntries(ctx context.Context, c *client.Client, req *admitv1.ListEntries
 	}
 }
 
+// entryTable has columns for costs and deadlines only if an entry has one.
 func entryTable(w io.Writer, entries []*admitv1.Entry) {
-	cli.Table(w, "DUE TENANT KEY LANE ROUTE STATE ATTEMPTS RECURS", func(row func(...any)) {
+	head := "DUE TENANT KEY LANE ROUTE STATE ATTEMPTS RECURS"
+	wide := slices.ContainsFunc(entries, func(e *admitv1.Entry) bool {
+		return e.GetCost() > 0 || len(e.GetCosts()) > 0 || e.GetDeadlineAt() != nil
+	})
+	if wide {
+		head += " COST COSTS DEADLINE"
+	}
+	cli.Table(w, head, func(row func(...any)) {
 		for _, e := range entries {
-			row(cli.Moment(e.GetDueAt()), e.GetTenant(), e.GetKey(), e.GetLane(), e.GetRoute(),
-				cli.APIName(e.GetState(), "ENTRY_STATE_"), attempts(e), recurs(e))
+			cells := []any{cli.Moment(e.GetDueAt()), e.GetTenant(), e.GetKey(), e.GetLane(), e.GetRoute(),
+				cli.APIName(e.GetState(), "ENTRY_STATE_"), attempts(e), recurs(e)}
+			if wide {
+				cells = append(cells, max(e.GetCost(), 1), cli.AmountsText(e.GetCosts()), cli.Moment(e.GetDeadlineAt()))
+			}
+			row(cells...)
 		}
 	})
 }

@@ -120,6 +120,9 @@ func (f *entryFile) next(most int) ([]namedEntry, error) {
 // fill sets what the line left out from the flags.
 func (f *entryFile) fill(spec *admitv1.EntrySpec) {
 	merged := proto.CloneOf(f.defs)
+	if spec.GetDeadline() != nil {
+		merged.Deadline = nil // Merge would mix the seconds of one with the nanoseconds of the other
+	}
 	proto.Merge(merged, spec)
 	proto.Reset(spec)
 	proto.Merge(spec, merged)

@@ -44,6 +44,9 @@ func TestScheduleChecksTheFeatureLevel(t *testing.T) {
 	}{
 		"dedupe, old node":     {&lenientNode{}, &admitv1.EntrySpec{Dedupe: true}, "", false},
 		"rerun, level 1":       {&lenientNode{level: 1}, &admitv1.EntrySpec{Rerun: true}, "", false},
+		"cost, old node":       {&lenientNode{}, &admitv1.EntrySpec{Cost: new(int64(2))}, "", false},
+		"costs, old node":      {&lenientNode{}, &admitv1.EntrySpec{Costs: map[string]int64{"input": 1}}, "", false},
+		"deadline, old node":   {&lenientNode{}, &admitv1.EntrySpec{Deadline: &admitv1.EntrySpec_DeadlineIn{}}, "", false},
 		"request ID, old node": {&lenientNode{}, &admitv1.EntrySpec{}, "id", false},
 		"no option, old node":  {&lenientNode{}, &admitv1.EntrySpec{}, "", true},
 		"level 2":              {&lenientNode{level: 2}, &admitv1.EntrySpec{Dedupe: true}, "", true},

@@ -25,10 +25,13 @@ type scheduleFlags struct {
 	dueIn time.Duration
 	dueAt string
 	// every and cadence say how the entry comes back.
-	every     time.Duration
-	cadence   string
-	file      string
-	requestID string
+	every      time.Duration
+	cadence    string
+	file       string
+	requestID  string
+	cost       int64
+	deadlineIn time.Duration
+	deadlineAt string
 }
 
 func (a *app) dueScheduleCommand() *cobra.Command {
@@ -41,8 +44,12 @@ func (a *app) dueScheduleCommand() *cobra.Command {
   {"tenant": "acme", "key": "welcome-1", "category": "newsletter", "due_in": "600s"}
 
 Each line is an EntrySpec of the API. With a file, --tenant, --category,
---route, --group and --max-attempts set defaults; --dedupe and --rerun apply to
-every line. Entries are sent in order, in batches of 1000.
+--route, --group, --max-attempts, --cost, --costs (per meter) and the deadline
+flags set defaults; --dedupe and --rerun apply to every line. Entries are sent
+in order, in batches of 1000.
+
+An entry that is still queued at its deadline is dead-lettered without spending
+a token.
 
 Running the command again leaves queued entries unchanged, but schedules
 finished ones again. To prevent that, pass --dedupe or the same --request-id
@@ -64,12 +71,17 @@ both times.`,
 	flags.DurationVar(&f.every, "every", 0, "repeat at this fixed interval from the due time, 1s to 8784h")
 	flags.StringVar(&f.cadence, "cadence", "", "repeat using the pool's cadence with this name")
 	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines file of entries, or - for stdin")
+	flags.Int64Var(&f.cost, "cost", 1, "tokens that each claim takes from each bucket that charges COST, 1 to 2^53")
+	flags.StringToInt64Var(&f.spec.Costs, "costs", nil, "costs by meter, as `METER=N,...`; other meters are charged --cost")
+	flags.DurationVar(&f.deadlineIn, "deadline-in", 0, "deadline as a delay after the due time, 1ms to 8784h (default: none)")
+	flags.StringVar(&f.deadlineAt, "deadline-at", "", "deadline as a time, such as 2030-01-31T12:05:00Z")
 	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")
 	flags.BoolVar(&f.spec.Rerun, "rerun", false, "if the key is running, let it finish and then run it once more")
 	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes creates no duplicates")
 	cmd.MarkFlagsMutuallyExclusive("dedupe", "rerun", "every", "cadence")
 	cmd.MarkFlagsMutuallyExclusive("in", "at", "file")
 	cmd.MarkFlagsMutuallyExclusive("every", "cadence", "file")
+	cmd.MarkFlagsMutuallyExclusive("deadline-in", "deadline-at", "every", "cadence")
 	cmd.MarkFlagsMutuallyExclusive("key", "file")
 	cmd.MarkFlagsOneRequired("key", "file")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
@@ -92,6 +104,19 @@ func (f *scheduleFlags) batchID(offset int) string {
 
 // source returns where the entries come from.
 func (f *scheduleFlags) source(a *app, cmd *cobra.Command) (entrySource, error) {
+	if cmd.Flags().Changed("cost") {
+		f.spec.Cost = &f.cost
+	}
+	switch {
+	case cmd.Flags().Changed("deadline-at"):
+		t, err := parseTime("--deadline-at", f.deadlineAt)
+		if err != nil {
+			return nil, err
+		}
+		f.spec.Deadline = &admitv1.EntrySpec_DeadlineAt{DeadlineAt: t}
+	case cmd.Flags().Changed("deadline-in"):
+		f.spec.Deadline = &admitv1.EntrySpec_DeadlineIn{DeadlineIn: durationpb.New(f.deadlineIn)}
+	}
 	if f.file != "" {
 		return a.openEntries(f.file, &f.spec)
 	}
@@ -106,15 +131,23 @@ func (f *scheduleFlags) source(a *app, cmd *cobra.Command) (entrySource, error) 
 	}
 	switch {
 	case f.dueAt != "":
-		t, err := time.Parse(time.RFC3339Nano, f.dueAt)
+		t, err := parseTime("--at", f.dueAt)
 		if err != nil {
-			return nil, &cli.UsageError{Problem: fmt.Sprintf("--at: expected a time such as 2030-01-31T12:00:00Z, got %q", f.dueAt)}
+			return nil, err
 		}
-		f.spec.Due = &admitv1.EntrySpec_DueAt{DueAt: timestamppb.New(t)}
+		f.spec.Due = &admitv1.EntrySpec_DueAt{DueAt: t}
 	case cmd.Flags().Changed("in"):
 		f.spec.Due = &admitv1.EntrySpec_DueIn{DueIn: durationpb.New(f.dueIn)}
 	}
 	return &oneEntry{spec: &f.spec}, nil
+}
+
+func parseTime(flag, text string) (*timestamppb.Timestamp, error) {
+	t, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil {
+		return nil, &cli.UsageError{Problem: fmt.Sprintf("%s: expected a time such as 2030-01-31T12:00:00Z, got %q", flag, text)}
+	}
+	return timestamppb.New(t), nil
 }
 
 // scheduled counts what became of the entries.
@@ -161,7 +194,7 @@ func (a *app) sendBatch(ctx context.Context, c *client.Client, pool, id string, 
 	for i, e := range batch {
 		req.Entries[i] = e.spec
 	}
-	if err := checkLevel(ctx, c, req); err != nil {
+	if err := cli.RequireLevel2(ctx, c, level2Option(req)); err != nil {
 		return err
 	}
 	resp, err := c.Schedule(ctx, req)

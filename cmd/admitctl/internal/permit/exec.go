@@ -69,6 +69,7 @@ token. If no node responds, admitctl gives up after --timeout.`,
 			return &cli.UsageError{Problem: "expected POOL -- COMMAND"}
 		}
 		e := &execution{child: child{app: a, argv: args[1:], bucket: bucket, keep: keep}}
+		e.level2Option = cli.FirstChanged(cmd, "costs", "keys")
 		if cmd.Flags().Changed("wait") {
 			e.wait = &wait
 		}
@@ -81,6 +82,8 @@ token. If no node responds, admitctl gives up after --timeout.`,
 type execution struct {
 	child
 	wait *time.Duration // nil: as long as it takes
+	// level2Option is a given flag that needs feature level 2, or "".
+	level2Option string
 
 	code int
 	ran  bool
@@ -100,6 +103,9 @@ func (e *execution) admit(ctx context.Context, work client.Work) error {
 	defer e.passSignals(cancel)()
 	if started.Err() != nil {
 		return e.ended(ctx, errInterrupted) // it came before there was anything to end
+	}
+	if err := cli.RequireLevel2(ctx, c, e.level2Option); err != nil {
+		return e.ended(ctx, err)
 	}
 	admitted := func() {}
 	switch {

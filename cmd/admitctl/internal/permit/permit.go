@@ -18,7 +18,11 @@ import (
 )
 
 // workFlags are the flags that describe work to be admitted.
-type workFlags struct{ work client.Work }
+type workFlags struct {
+	work  client.Work
+	costs map[string]int64
+	keys  map[string]string
+}
 
 func (f *workFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
@@ -29,13 +33,14 @@ func (f *workFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.work.LockKey, "lock", "", "lock key; at most lock_max_active of the tenant's permits can hold it")
 	flags.StringVar(&f.work.DedupeKey, "dedupe", "", "deduplication key; the request is shed if this job is running or done")
 	flags.StringVar(&f.work.WorkerID, "worker-id", "", "worker ID to show in permit listings")
+	cli.AddQuotaFlags(cmd, &f.costs, &f.keys)
 	cli.Required(cmd, "tenant")
 }
 
 // read completes the work from the command line. The client takes 0 for absent,
 // so that a 0 that was given must be refused here.
 func (f *workFlags) read(cmd *cobra.Command, pool string) (client.Work, error) {
-	f.work.Pool = pool
+	f.work.Pool, f.work.Costs, f.work.Keys = pool, (*client.Amounts)(&f.costs), (*client.Keys)(&f.keys)
 	if f.work.Cost == 0 {
 		return f.work, &cli.UsageError{Problem: "--cost: expected 1 to 2^53, got 0"}
 	}
@@ -54,7 +59,10 @@ func (a *app) acquireCommand() *cobra.Command {
 		Long: `Acquire a permit, queueing for up to --wait. Prints the permit token: pass it to
 "admitctl release" when the work is done. With --rate-only there is no token
 unless --settle is set. Exits with 3 if the request is shed, or would be with
---dry-run.`,
+--dry-run.
+
+--costs charges the buckets that have a meter, and --keys selects KEY buckets.
+--report-limits prints what is left in each charged bucket to stderr.`,
 		Example: "  token=$(admitctl acquire email --tenant acme --category otp)",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -63,12 +71,16 @@ unless --settle is set. Exits with 3 if the request is shed, or would be with
 	flags.StringVar(&f.work.RequestID, "request-id", "", "idempotency key: retries with the same ID count as one request")
 	flags.DurationVar(&f.work.MaxWait, "wait", 0, "maximum wait for a permit (default: do not wait)")
 	flags.BoolVar(&f.work.RateOnly, "rate-only", false, "take bucket tokens but no concurrency slot")
-	flags.BoolVar(&f.work.Settle, "settle", false, "with --rate-only: print a permit token for release --actual-cost")
+	flags.BoolVar(&f.work.Settle, "settle", false, "with --rate-only: print a permit token for release --actual-cost or --actual-costs")
 	flags.Int64Var(&f.work.Backlog, "backlog", 0, "number of jobs behind this one in your own queue")
+	flags.BoolVar(&f.work.ReportLimits, "report-limits", false, "show what the grant left in each bucket")
 	flags.BoolVar(&dryRun, "dry-run", false, "show the decision without acquiring anything")
 	waits := a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		work, err := f.read(cmd, args[0])
 		if err != nil {
+			return err
+		}
+		if err := cli.RequireLevel2(ctx, c, cli.FirstChanged(cmd, "costs", "keys")); err != nil {
 			return err
 		}
 		ask := c.Acquire
@@ -99,6 +111,7 @@ func (a *app) printDecision(d client.Decision) error {
 			Token: p.Token, Fence: p.Fence, ExpiresIn: durationpb.New(p.TTL),
 			Pool: p.Pool, Tenant: p.Tenant, Lane: p.Lane, State: p.State,
 		}}
+		out.Limits = p.Limits()
 		return a.Print(out, func(w io.Writer) { a.grantText(w, d) })
 	case d.WouldGrant != nil:
 		out.Decision.Outcome = &admitv1.Decision_WouldGrant{WouldGrant: d.WouldGrant}
@@ -132,6 +145,13 @@ func (a *app) grantText(w io.Writer, d client.Decision) {
 	a.Say("%s", text)
 	if d.WouldShed != nil {
 		a.Say("would have been shed: %s", cli.ShedText(d.WouldShed))
+	}
+	if len(p.Limits()) > 0 {
+		cli.Table(cli.TextWriter(a.Stderr), "BUCKET SCOPE REMAINING CAPACITY FULL-IN", func(row func(...any)) {
+			for _, l := range p.Limits() {
+				row(l.GetBucket(), cli.APIName(l.GetScope(), "SCOPE_"), l.GetRemaining(), l.GetCapacity(), cli.Rough(l.GetFullIn()))
+			}
+		})
 	}
 }
 
@@ -182,12 +202,18 @@ func (a *app) releaseCommand() *cobra.Command {
 	var outcome string
 	var actualCost int64
 	var miss bool
-	var r client.Release
+	var retryAfter time.Duration
+	r := &admitv1.ReleaseRequest{}
 	cmd := &cobra.Command{
 		Use:   "release TOKEN",
 		Short: "Release a permit",
 		Long: `Release a permit and report the outcome of the work. Releasing twice is safe.
-Exits with 1 if the permit has expired.`,
+Exits with 1 if the permit has expired.
+
+--actual-cost and --actual-costs settle the estimates given to "acquire".
+--observed passes on what the provider reported as left: it can lower a bucket,
+but never raises one. A meter or bucket that the permit did not charge is
+ignored with a warning.`,
 		Example: "  admitctl release \"$token\" --outcome THROTTLED --retry-after 30s --bucket provider",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -195,7 +221,9 @@ Exits with 1 if the permit has expired.`,
 	names := slices.Sorted(maps.Keys(outcomeNames))
 	flags.StringVar(&outcome, "outcome", "DONE", "outcome of the work: "+strings.Join(names, ", "))
 	flags.Int64Var(&actualCost, "actual-cost", 0, "actual cost in bucket tokens, 0 to 2^53 (default: the requested cost)")
-	flags.DurationVar(&r.RetryAfter, "retry-after", 0, "with --outcome THROTTLED: the provider's retry delay")
+	flags.StringToInt64Var(&r.ActualCosts, "actual-costs", nil, "actual costs by meter, as `METER=N,...`")
+	flags.StringToInt64Var(&r.Observed, "observed", nil, "tokens that the provider reported as left, as `BUCKET=N,...`")
+	flags.DurationVar(&retryAfter, "retry-after", 0, "with --outcome THROTTLED: the provider's retry delay")
 	flags.StringVar(&r.Bucket, "bucket", "", "with --outcome THROTTLED: bucket to pause (default: every POOL bucket charged)")
 	flags.BoolVar(&miss, "miss", false, "with --outcome DONE: the job found nothing to do, so its cadence backs off")
 	cli.Complete(cmd, "outcome", names...)
@@ -210,11 +238,26 @@ Exits with 1 if the permit has expired.`,
 		if miss {
 			r.Result = admitv1.Finding_FINDING_MISS
 		}
-		result, shedding, err := c.ReleaseWithShedding(ctx, args[0], r)
+		if retryAfter != 0 {
+			r.RetryAfter = durationpb.New(retryAfter)
+		}
+		r.Token = args[0]
+		if err := cli.RequireLevel2(ctx, c, cli.FirstChanged(cmd, "actual-costs", "observed")); err != nil {
+			return err
+		}
+		var resp *admitv1.ReleaseResponse
+		err := c.Retry(ctx, 0, func(ctx context.Context) (err error) {
+			resp, err = c.Permits().Release(ctx, r)
+			return err
+		})
 		if err != nil {
 			return err
 		}
-		err = a.Print(&admitv1.ReleaseResponse{Result: result, Shedding: shedding}, func(w io.Writer) {
+		if resp.GetBucketIgnored() {
+			a.Say("admitctl: ignored a bucket or meter that the permit did not charge or this credential cannot lower")
+		}
+		result := resp.GetResult()
+		err = a.Print(resp, func(w io.Writer) {
 			fmt.Fprintln(w, cli.APIName(result, "LEASE_RESULT_"))
 		})
 		if err == nil && result == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST {

@@ -29,6 +29,8 @@ these environment variables:
   ADMIT_DUE_AT                           due time, such as 2030-01-31T12:00:00Z
   ADMIT_ATTEMPT                          attempt number, starting at 1
   ADMIT_CATCH_UP                         true if later occurrences are also due
+  ADMIT_COST                             its cost; 1 by default
+  ADMIT_COSTS                            its costs as METER=N,...; may be empty
   ADMIT_FENCE                            the permit's fencing token
 
 On SIGINT or SIGTERM, admitctl stops claiming, waits up to --drain-timeout for
@@ -83,5 +85,6 @@ func claimEnv(c *client.Claim) []string {
 		"ADMIT_KEY=" + c.Key, "ADMIT_CATEGORY=" + c.Category, "ADMIT_ROUTE=" + c.Route, "ADMIT_GROUP=" + c.Group,
 		"ADMIT_DUE_AT=" + c.DueAt.UTC().Format(time.RFC3339Nano), fmt.Sprintf("ADMIT_ATTEMPT=%d", c.Attempt),
 		fmt.Sprintf("ADMIT_CATCH_UP=%t", c.CatchUp), fmt.Sprintf("ADMIT_FENCE=%d", c.Fence),
+		fmt.Sprintf("ADMIT_COST=%d", c.Cost), "ADMIT_COSTS=" + cli.AmountsText(c.Costs.Map()),
 	}
 }

@@ -31,6 +31,7 @@ held work by lane. Changes nothing.`,
 	flags.StringVar(&req.Tenant, "tenant", "", "tenant ID (required unless --permit is set)")
 	flags.StringVar(&req.Category, "category", "", "work category, which the policy maps to a lane")
 	flags.Int64Var(&cost, "cost", 1, "cost of the request in bucket tokens, 0 to 2^53")
+	cli.AddQuotaFlags(cmd, &req.Costs, &req.Keys)
 	flags.StringVar(&req.LockKey, "lock", "", "the lock key of the request")
 	flags.StringVar(&req.DedupeKey, "dedupe", "", "the dedupe key of the request")
 	flags.BoolVar(&req.RateOnly, "rate-only", false, "explain a request that takes bucket tokens but no concurrency slot")
@@ -39,8 +40,11 @@ held work by lane. Changes nothing.`,
 	flags.StringVar(&req.Permit, "permit", "", "explain the permit with this token")
 	cmd.MarkFlagsMutuallyExclusive("key", "permit")
 	cmd.MarkFlagsOneRequired("tenant", "permit")
-	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		req.Pool, req.Cost = args[0], &cost
+		if err := cli.RequireLevel2(ctx, c, cli.FirstChanged(cmd, "costs", "keys")); err != nil {
+			return err
+		}
 		resp, err := c.Status().Explain(ctx, req)
 		if err != nil {
 			return err
@@ -162,6 +166,15 @@ func standingText(w io.Writer, s *admitv1.EntryStanding) {
 		fmt.Fprint(w, ", due in ", cli.Rough(s.GetDueIn()))
 	case e.GetState() == admitv1.EntryState_ENTRY_STATE_QUEUED:
 		fmt.Fprintf(w, ", due since %s, behind %d of its route and %d routes", cli.Moment(e.GetDueAt()), s.GetAhead(), s.GetRoutesAhead())
+	}
+	if e.GetCost() > 0 {
+		fmt.Fprint(w, ", cost ", e.GetCost())
+	}
+	if len(e.GetCosts()) > 0 {
+		fmt.Fprint(w, ", costs ", cli.AmountsText(e.GetCosts()))
+	}
+	if e.GetDeadlineAt() != nil {
+		fmt.Fprint(w, ", deadline ", cli.Moment(e.GetDeadlineAt()))
 	}
 	fmt.Fprintln(w)
 }

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// oldNode reports no feature level. Every other call fails as unimplemented.
+type oldNode struct {
+	admitv1.UnimplementedClusterServiceServer
+}
+
+func (oldNode) ListMembers(context.Context, *admitv1.ListMembersRequest) (*admitv1.ListMembersResponse, error) {
+	return &admitv1.ListMembersResponse{}, nil
+}
+
+func TestQuotaFlagsAreNotSentToAnOldNode(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := grpc.NewServer()
+	admitv1.RegisterClusterServiceServer(server, oldNode{})
+	go func() { _ = server.Serve(l) }()
+	defer server.Stop()
+
+	for line, want := range map[string]string{
+		"acquire llm --tenant a --costs input=1":      "--costs needs feature level 2",
+		"acquire llm --tenant a --keys user=u":        "--keys needs feature level 2",
+		"exec llm --tenant a --costs input=1 -- true": "--costs needs feature level 2",
+		"exec llm --tenant a --keys user=u -- true":   "--keys needs feature level 2",
+		"explain llm --tenant a --costs input=1":      "--costs needs feature level 2",
+		"explain llm --tenant a --keys user=u":        "--keys needs feature level 2",
+		"release token --actual-costs input=1":        "--actual-costs needs feature level 2",
+		"release token --observed input=1":            "--observed needs feature level 2",
+		"acquire llm --tenant a --cost 2":             "Unimplemented",
+	} {
+		var out bytes.Buffer
+		args := append([]string{"--addr", l.Addr().String()}, strings.Fields(line)...)
+		if code := run(args, strings.NewReader(""), &out, &out); code != cli.ExitFailure || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: exit code %d with %q, want %q", line, code, &out, want)
+		}
+	}
+}
