@@ -15,6 +15,12 @@ export interface TakeOptions {
   category?: string;
   /** Bucket tokens to take. Default: 1. */
   cost?: number;
+  /** Tokens by meter. A bucket whose meter is missing charges `cost`. */
+  costs?: Record<string, number>;
+  /** Values for the pool's KEY buckets. A bucket whose key is missing is not charged. */
+  keys?: Record<string, string>;
+  /** Fills the grant's `limits`. */
+  reportLimits?: boolean;
   /** How long to wait before throwing ShedError. Default: no limit. */
   maxWaitMs?: number;
   /** Cancels the wait. */
@@ -36,7 +42,8 @@ export interface PermitOptions extends TakeOptions {
 }
 
 export const takeRules: Rules<TakeOptions> = {
-  tenant: required(is.string), category: is.string, cost: is.cost, maxWaitMs: is.wait, signal: is.signal,
+  tenant: required(is.string), category: is.string, cost: is.cost, costs: is.costs, keys: is.keys,
+  reportLimits: is.boolean, maxWaitMs: is.wait, signal: is.signal,
 };
 export const permitRules: Rules<PermitOptions> = {
   ...takeRules, ttlMs: is.ms, lockKey: is.string, dedupeKey: is.string, rateOnly: is.boolean, backlog: is.cost, workerId: is.string,
@@ -54,12 +61,12 @@ export async function acquire(keeper: Keeper, options: Request & TakeOptions): P
     const local = tokensOnly && first && keeper.cluster.viaSidecar;
     const waitMs = local ? 0 : Math.max(Math.min(deadline - now(), MAX_SERVER_WAIT_MS), 0);
     request.requestId = local ? undefined : timeOrderedId();
-    const [{ decision, shedding }, sent] = await keeper.cluster.call('Acquire', request, { waitMs, signal }).catch(async (error) => {
+    const [{ decision, shedding, limits }, sent] = await keeper.cluster.call('Acquire', request, { waitMs, signal }).catch(async (error) => {
       if (signal?.aborted && !local) await abandon(keeper, request);
       throw error;
     });
     if (decision?.permit) {
-      const lease = new Lease(decision.permit, sent, shedding);
+      const lease = new Lease(decision.permit, sent, shedding, limits);
       if (tokensOnly || decision.permit.state === 'SPENT') return lease;
       await keeper.confirm([lease]);
       if (decision.permit.state === 'LIVE' && lease.usable) return lease;
@@ -79,7 +86,8 @@ async function abandon(keeper: Keeper, request: Request): Promise<void> {
   try {
     const [{ decision }] = await keeper.cluster.call('Acquire', request, { retryForMs: 0 });
     const token = decision?.permit?.token;
-    if (token) await keeper.cluster.call('Release', { token, outcome: 'NOT_STARTED', actualCost: 0 }, { retryForMs: 0 });
+    const actualCosts = Object.fromEntries(Object.keys(request.costs ?? {}).map((meter) => [meter, 0]));
+    if (token) await keeper.cluster.call('Release', { token, outcome: 'NOT_STARTED', actualCost: 0, actualCosts }, { retryForMs: 0 });
   } catch {
     // Any permit expires by itself.
   }

@@ -13,7 +13,7 @@ export type JobOptions = Pick<Entry, keyof typeof jobRules>;
 
 /** The data of a dispatched BullMQ job. */
 interface Envelope {
-  claim?: Omit<Claim, 'signal' | 'setActualCost' | 'dueAt'> & { dueAt: string };
+  claim?: Omit<Claim, 'signal' | 'setActualCost' | 'setActualCosts' | 'setObserved' | 'dueAt'> & { dueAt: string };
   data: unknown;
 }
 

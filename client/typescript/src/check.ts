@@ -13,6 +13,13 @@ const within = (max: number) => (v: unknown) => typeof v === 'number' && v >= 0 
 export const required = (optional: Rule): Rule => ({ ...optional, required: true });
 export const either = (a: Rule, b: Rule) => rule(`${a.expected} or ${b.expected}`, (v) => a.test(v) || b.test(v));
 
+const isObject = (v: unknown): v is object => Object.prototype.toString.call(v) === '[object Object]';
+const isCost = (v: unknown) => Number.isInteger(v) && within(2 ** 53)(v);
+const byName = (values: string, test: Rule['test']) => rule(
+  `an object of at most 32 names (1 to 64 of A-Z a-z 0-9 . _ -) with ${values}`,
+  (v) => isObject(v) && Object.keys(v).length <= 32 && Object.entries(v).every(([name, value]) => /^[\w.-]{1,64}$/.test(name) && test(value)),
+);
+
 export const is = {
   string: rule('a string', (v) => typeof v === 'string'),
   strings: rule('an array of strings', (v) => Array.isArray(v) && v.every((s) => typeof s === 'string')),
@@ -20,8 +27,10 @@ export const is = {
   function: rule('a function', (v) => typeof v === 'function'),
   // A generator returns before its body runs, so the work would be reported as done.
   work: rule('a function that is not a generator', (v) => typeof v === 'function' && !types.isGeneratorFunction(v)),
-  object: rule('an object', (v) => Object.prototype.toString.call(v) === '[object Object]'),
-  cost: rule('a non-negative integer', (v) => Number.isInteger(v) && within(2 ** 53)(v)),
+  object: rule('an object', isObject),
+  cost: rule('a non-negative integer', isCost),
+  costs: byName('non-negative integers', isCost),
+  keys: byName('strings', (v) => typeof v === 'string'),
   count: rule('an integer from 1 to 1000000', (v) => Number.isInteger(v) && v !== 0 && within(1e6)(v)),
   ms: rule('a finite, non-negative number of milliseconds', within(2 ** 53)),
   timeout: rule('0 to 2147483647 milliseconds', within(2 ** 31 - 1)),

@@ -20,6 +20,7 @@ function splitMs(ms: number) {
 
 export const toMs = (time: Fields) => Number(time.seconds) * 1000 + Number(time.nanos) / 1e6;
 const identity = (value: unknown) => value;
+const toNumbers = (map: Fields) => Object.fromEntries(Object.entries(map).map(([name, value]) => [name, Number(value)]));
 
 function valueConverter({ resolvedType: type, long, map }: Field): Converter {
   if (type instanceof Enum) {
@@ -33,7 +34,8 @@ function valueConverter({ resolvedType: type, long, map }: Field): Converter {
   if (type?.name === 'Timestamp') {
     return { toWire: (date: Date) => splitMs(date.getTime()), fromWire: (time: Fields) => new Date(toMs(time)) };
   }
-  return type ? messageConverter(type) : { toWire: identity, fromWire: long && !map ? Number : identity };
+  if (type) return messageConverter(type);
+  return { toWire: identity, fromWire: long ? (map ? toNumbers : Number) : identity };
 }
 
 function messageConverter(type: Type) {

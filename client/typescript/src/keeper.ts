@@ -59,12 +59,22 @@ export class Keeper {
   /** Reports a failure instead of throwing it, which would hide the result of the work. */
   async release(lease: Lease, outcome: Outcome): Promise<LeaseResult | undefined> {
     this.untrack(lease);
-    const wrongBucket = () => this.report(`ignored bucket "${outcome.bucket}", which the permit did not charge; correct or omit it`);
+    const request = { token: lease.permit.token, ...lease.usage, ...outcome };
+    const names = Object.keys({ ...request.actualCosts, ...request.observed });
+    const wrongBucket = () => {
+      const suspects = JSON.stringify(outcome.bucket ? [outcome.bucket, ...names] : names);
+      this.report(`a release in pool "${lease.permit.pool}" cannot affect one of ${suspects}; correct or omit that name`);
+    };
     try {
-      const [response] = await this.cluster.call('Release', { token: lease.permit.token, actualCost: lease.actualCost, ...outcome });
+      const [response] = await this.cluster.call('Release', request);
       if (response.bucketIgnored) wrongBucket();
       return response.result;
     } catch (error) {
+      if (names.length > 0 && error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED') {
+        this.report('releasing a permit without actual costs or observed', error);
+        lease.usage.actualCosts = lease.usage.observed = undefined;
+        return this.release(lease, outcome);
+      }
       if (outcome.outcome === 'THROTTLED' && error instanceof RpcError && error.code === 'INVALID_ARGUMENT') {
         if (outcome.bucket) wrongBucket();
         else this.report('no bucket could be paused; releasing as FAILED', error); // feature level 1

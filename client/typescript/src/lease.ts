@@ -11,6 +11,8 @@ export interface Grant {
   /** A fencing token that increases with every grant. */
   readonly fence: number;
   readonly shedding?: api.Shedding;
+  /** With `reportLimits`, what is left in each bucket that was charged. */
+  readonly limits: api.BucketLimit[];
 }
 
 /** A lease that the SDK renews and releases. */
@@ -21,31 +23,44 @@ export interface Permit extends Grant {
   readonly signal: AbortSignal;
   /** Replaces the estimated cost when the permit is released. */
   setActualCost(cost: number): void;
+  /** Replaces the estimated costs of these meters when the permit is released. */
+  setActualCosts(costs: Record<string, number>): void;
+  /** Lowers these buckets to the tokens that the provider reported as left, when the permit is released. */
+  setObserved(remaining: Record<string, number>): void;
 }
 
 /** The local state of a permit. docs/calls.md has the timing rules. */
 export class Lease {
   readonly permit: Permit;
-  actualCost?: number;
+  /** What the work reported for the release. */
+  readonly usage: Partial<Pick<api.ReleaseRequest, 'actualCost' | 'actualCosts' | 'observed'>> = {};
   /** Why the work must stop, once it must. */
   stopped?: Error;
   ttlMs: number;
   private start: number;
   private readonly controller = new AbortController();
 
-  constructor(granted: Omit<api.Permit, 'state'>, sent: number, shedding?: api.Shedding) {
+  constructor(granted: Omit<api.Permit, 'state'>, sent: number, shedding?: api.Shedding, limits: api.BucketLimit[] = []) {
     const { token, fence, pool, tenant, lane, expiresInMs = 0, waitedMs = 0 } = granted;
     const { controller } = this;
     this.ttlMs = expiresInMs;
     this.start = Math.min(sent + waitedMs, now());
     this.permit = {
-      token, fence, pool, tenant, lane, shedding,
+      token, fence, pool, tenant, lane, shedding, limits,
       get signal() { // Node creates it on first use, which is slow
         return controller.signal;
       },
       setActualCost: (cost) => {
         check('cost', cost, is.cost);
-        this.actualCost = cost;
+        this.usage.actualCost = cost;
+      },
+      setActualCosts: (costs) => {
+        check('costs', costs, is.costs);
+        this.usage.actualCosts = { ...costs };
+      },
+      setObserved: (remaining) => {
+        check('remaining', remaining, is.costs);
+        this.usage.observed = { ...remaining };
       },
     };
   }

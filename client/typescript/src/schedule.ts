@@ -22,6 +22,14 @@ export interface Entry {
   dueAt?: Date;
   dueInMs?: number;
   maxAttempts?: number;
+  /** Bucket tokens that each claim takes. Default: 1. */
+  cost?: number;
+  /** Tokens by meter. A bucket whose meter is missing charges `cost`. */
+  costs?: Record<string, number>;
+  /** When the entry becomes a dead letter if it is still queued. */
+  deadlineAt?: Date;
+  /** The deadline, counted from the due time. */
+  deadlineInMs?: number;
   /** Repeats at a fixed interval. */
   everyMs?: number;
   /** Repeats by one of the pool's cadences. */
@@ -35,6 +43,7 @@ export interface Entry {
 export const jobRules = {
   tenant: required(is.string), category: is.string, route: is.string, group: is.string,
   dueAt: is.date, dueInMs: is.ms, maxAttempts: is.count,
+  cost: is.cost, costs: is.costs, deadlineAt: is.date, deadlineInMs: is.ms,
 };
 const entryRules: Rules<Entry> = {
   ...jobRules, key: required(is.string), everyMs: is.ms, cadence: is.string, dedupe: is.boolean, rerun: is.boolean,
@@ -42,7 +51,7 @@ const entryRules: Rules<Entry> = {
 
 export function checkEntry(entry: Entry): void {
   checkOptions(entry, entryRules);
-  for (const [a, b] of [['dueAt', 'dueInMs'], ['everyMs', 'cadence']] as const) {
+  for (const [a, b] of [['dueAt', 'dueInMs'], ['everyMs', 'cadence'], ['deadlineAt', 'deadlineInMs']] as const) {
     if (entry[a] !== undefined && entry[b] !== undefined) throw new TypeError(`set ${a} or ${b}, not both`);
   }
 }

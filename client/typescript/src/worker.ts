@@ -19,6 +19,9 @@ export interface Claim extends Permit {
   readonly attempt: number;
   /** Later occurrences of this recurring entry are also due. */
   readonly catchUp: boolean;
+  /** The costs as scheduled. */
+  readonly cost: number;
+  readonly costs: Record<string, number>;
 }
 
 export interface WorkOptions {
@@ -100,7 +103,7 @@ export class Worker {
     const leases = claims.map(({ permit, batch, dueAt, ...entry }) => {
       const lease = new Lease(permit!, sent, shedding);
       const members = batches.get(batch) ?? [];
-      members.push({ lease, claim: Object.assign(lease.permit, entry, { dueAt: dueAt! }) });
+      members.push({ lease, claim: Object.assign(lease.permit, entry, { dueAt: dueAt!, cost: entry.cost || 1 }) });
       batches.set(batch || lease, members);
       return lease;
     });

@@ -3,12 +3,14 @@
 from ._async_client import AsyncClient
 from ._client import Client
 from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, ShedError, Throttled
+from ._limits import BucketLimit
 from ._options import Entry
 from ._permit import Claim, Permit
 
 __all__ = [
     "AdmitError",
     "AsyncClient",
+    "BucketLimit",
     "Claim",
     "Client",
     "Dead",

@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, ShedError, Throttled
+from ._limits import BucketLimit
 from ._options import for_proto
 from ._permit import Permit
 from ._renewer import Renewer
@@ -63,6 +64,7 @@ class Leases:
             if not response.decision.HasField("permit"):
                 raise ShedError(response.decision.shed, response.shedding)
             permit = Permit(response.decision.permit, response.shedding, sent)
+            permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
             await self.hold([permit])
         except (asyncio.CancelledError, KeyboardInterrupt):
             if not request.rate_only:
@@ -107,6 +109,9 @@ class Leases:
         # Requests that name a bucket may need the correction in _release_one.
         if len(pending) > 1 and not any(request.bucket for _, request in pending):
             response, _ = await self.rpc.call(BatchReleaseRequest(requests=[request for _, request in pending]))
+            for (permit, request), result in zip(pending, response.results, strict=True):
+                if result.response.bucket_ignored:
+                    _warn_ignored(permit, request)
             pending = [
                 item
                 for item, result in zip(pending, response.results, strict=True)
@@ -119,6 +124,12 @@ class Leases:
         try:
             response, _ = await self.rpc.call(request)
         except RpcError as error:
+            if error.reason == "UPGRADE_REQUIRED" and (request.actual_costs or request.observed):
+                log.warning("releasing a permit of pool %s without actual costs or observed: %s", permit.pool, error)
+                request.actual_costs.clear()
+                request.observed.clear()
+                await self._release_one(permit, request)
+                return
             if error.code != "INVALID_ARGUMENT" or request.outcome != pb.OUTCOME_THROTTLED:
                 raise
             # Free the slot anyway. At feature level 1, an omitted bucket can be rejected too.
@@ -130,13 +141,24 @@ class Leases:
             await self._release_one(permit, request)
             return
         if response.bucket_ignored:
-            log.warning("ignored bucket %r, which the claim did not charge; correct or omit it", request.bucket)
+            _warn_ignored(permit, request)
         if response.result == pb.LEASE_RESULT_LEASE_LOST:
             permit._lose("EXPIRED")
 
 
+def _warn_ignored(permit: Permit, request: ReleaseRequest) -> None:
+    names = sorted({request.bucket, *request.actual_costs, *request.observed} - {""})
+    log.warning("a release in pool %s cannot affect one of %s; correct or omit that name", permit.pool, names)
+
+
 def _release_request(permit: Permit, error: BaseException | None) -> ReleaseRequest:
-    request = ReleaseRequest(token=permit.token, actual_cost=permit._actual_cost, outcome=pb.OUTCOME_FAILED)
+    request = ReleaseRequest(
+        token=permit.token,
+        outcome=pb.OUTCOME_FAILED,
+        actual_cost=permit._actual_cost,
+        actual_costs=permit._actual_costs,
+        observed=permit._observed,
+    )
     match permit._failure or error:
         case None if not permit._lost_reason:  # work that was told to stop may have returned unfinished
             request.outcome = pb.OUTCOME_DONE

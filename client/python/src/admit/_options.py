@@ -1,5 +1,6 @@
 """Keyword options. The type annotations are also enforced at run time."""
 
+import re
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from functools import cache
@@ -8,6 +9,9 @@ from typing import Any, Protocol, TypedDict, get_args, get_origin, get_type_hint
 
 Duration = int | float | timedelta
 """A number of seconds, or a timedelta."""
+
+_MAX_NAMES = 32
+_NAME = re.compile(r"[A-Za-z0-9._-]{1,64}")
 
 
 @runtime_checkable
@@ -30,6 +34,9 @@ class ClientOptions(TypedDict, total=False):
 class TakeOptions(TypedDict, total=False):
     category: str | None
     cost: int | None
+    costs: Mapping[str, int] | None
+    keys: Mapping[str, str] | None
+    report_limits: bool
     wait: Duration
     backlog: int | None
 
@@ -48,6 +55,10 @@ class JobOptions(TypedDict, total=False):
     due_at: datetime | None
     due_in: Duration | None
     max_attempts: int | None
+    cost: int | None
+    costs: Mapping[str, int] | None
+    deadline_at: datetime | None
+    deadline_in: Duration | None
 
 
 class ScheduleOptions(JobOptions, total=False):
@@ -87,6 +98,28 @@ def seconds(name: str, value: Duration) -> float:
     return result
 
 
+def check_tokens(name: str, value: int) -> None:
+    check_type(name, value, int)
+    if not 0 <= value <= 2**53:
+        raise ValueError(f"{name} must be from 0 to 2^53, got {value}")
+
+
+def named(name: str, values: Mapping[str, Any], kind: type) -> dict[str, Any]:
+    """Check and copy tokens or strings by the name of a meter, bucket or key."""
+    check_type(name, values, Mapping)
+    if len(values) > _MAX_NAMES:
+        raise ValueError(f"{name} must have at most {_MAX_NAMES} names, got {len(values)}")
+    for key, value in values.items():
+        check_type(f"a name in {name}", key, str)
+        if not _NAME.fullmatch(key):
+            raise ValueError(f"a name in {name} must be 1 to 64 of A-Z a-z 0-9 . _ -, got {key!r}")
+        if kind is int:
+            check_tokens(f"{name}[{key!r}]", value)
+        else:
+            check_type(f"{name}[{key!r}]", value, kind)
+    return dict(values)
+
+
 @cache
 def _types(schema: type) -> dict[str, tuple[type, ...]]:
     return {
@@ -107,14 +140,16 @@ def parse(schema: type, options: Mapping[str, Any], **names: str) -> dict[str, A
         check_type(name, value, *known[name])
         if isinstance(value, datetime) and value.utcoffset() is None:
             raise ValueError(f"{name} {value} has no time zone; set tzinfo, or call astimezone() for local time")
-        if value is not None:
+        if isinstance(value, Mapping):
+            fields[name] = named(name, value, str if name == "keys" else int)
+        elif value is not None:
             fields[name] = seconds(name, value) if timedelta in known[name] else value
     return fields
 
 
 def for_proto(fields: dict[str, Any]) -> dict[str, Any]:
     """Convert parsed durations in place to the type that protobuf accepts."""
-    for name in ("ttl", "due_in", "every"):
+    for name in ("ttl", "due_in", "every", "deadline_in"):
         if name in fields:
             try:
                 fields[name] = timedelta(seconds=fields[name])

@@ -3,27 +3,34 @@
 import os
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 
 from ._errors import LeaseLost
-from ._options import check_type
+from ._limits import BucketLimit
+from ._options import check_tokens, check_type, named
 from .v1 import entry_pb2, permit_pb2
 from .v1.admission_service_pb2 import RenewResult
 from .v1.shedding_pb2 import Shedding
 
 
 class Permit:
-    """A time-limited right to work. The `lost` event is set when the work must stop."""
+    """A time-limited right to work. The `lost` event is set when the work must stop.
+
+    With `report_limits`, `limits` has what is left in each bucket that it charged.
+    """
 
     def __init__(self, permit: permit_pb2.Permit, shedding: Shedding, sent: float) -> None:
         self.token, self.fence = permit.token, permit.fence
         self.pool, self.tenant, self.lane = permit.pool, permit.tenant, permit.lane
         self.shedding = shedding
+        self.limits: list[BucketLimit] = []
         self.lost = threading.Event()
         self._lost_reason = ""
         self._on_lost: Callable[[], object] | None = None
         self._actual_cost: int | None = None
+        self._actual_costs: dict[str, int] = {}
+        self._observed: dict[str, int] = {}
         self._failure: BaseException | None = None
         self._live = permit.state == permit_pb2.PERMIT_STATE_LIVE
         # The process that renews and releases the permit, if any.
@@ -40,10 +47,16 @@ class Permit:
 
     def set_actual_cost(self, cost: int) -> None:
         """Replace the estimated cost when the permit is released."""
-        check_type("cost", cost, int)
-        if not 0 <= cost <= 2**53:
-            raise ValueError(f"cost must be from 0 to 2^53, got {cost}")
+        check_tokens("cost", cost)
         self._actual_cost = cost
+
+    def set_actual_costs(self, costs: Mapping[str, int]) -> None:
+        """Replace the estimated costs of these meters when the permit is released."""
+        self._actual_costs = named("costs", costs, int)
+
+    def set_observed(self, remaining: Mapping[str, int]) -> None:
+        """Lower these buckets to the tokens that the provider reported as left, when the permit is released."""
+        self._observed = named("remaining", remaining, int)
 
     def _extend(self, start: float, ttl: float) -> None:
         self._ttl = ttl
@@ -77,6 +90,8 @@ class Claim(Permit):
         self.key, self.category, self.route, self.group = claim.key, claim.category, claim.route, claim.group
         self.due_at: datetime = claim.due_at.ToDatetime(UTC)
         self.attempt, self.catch_up = claim.attempt, claim.catch_up
+        self.cost: int = claim.cost or 1
+        self.costs: dict[str, int] = dict(claim.costs)
 
     def fail(self, error: Exception) -> None:
         """Give this claim the outcome of `error`, without affecting the rest of its batch."""

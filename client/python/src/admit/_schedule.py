@@ -46,7 +46,7 @@ async def unschedule(rpc: Rpc, pool: str, tenant: str, key: str) -> None:
 def _spec(entry: Mapping[str, Any]) -> EntrySpec:
     check_type("entry", entry, Mapping)
     fields = parse(Entry, entry)
-    for first, second in (("due_at", "due_in"), ("every", "cadence")):
+    for first, second in (("due_at", "due_in"), ("every", "cadence"), ("deadline_at", "deadline_in")):
         if first in fields and second in fields:  # protobuf would silently keep the last
             raise ValueError(f"set either {first} or {second}, not both")
     return EntrySpec(**for_proto(fields))

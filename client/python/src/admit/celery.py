@@ -62,7 +62,8 @@ class FairQueue:
         if not isinstance(self._app.tasks.get(signature.task), self.Task):
             raise TypeError(f"task {signature.task} must be declared with base=queue.Task")
         if timing := {"eta", "countdown", "expires"} & signature.options.keys():
-            raise ValueError(f"remove {', '.join(sorted(timing))} from the signature; use due_at or due_in for delays")
+            names = ", ".join(sorted(timing))
+            raise ValueError(f"remove {names} from the signature; use due_at, due_in, deadline_at or deadline_in")
         key = str(uuid.uuid4())
         self._redis.set(self._key("job", key), payload_json.dumps(dict(signature)))
         try:
