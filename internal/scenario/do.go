@@ -13,6 +13,8 @@ func (r *run) acquire(c *call, s scope, o *outcome) {
 		Tenant:    s.expand(c.texts["tenant"]),
 		Category:  s.expand(c.texts["category"]),
 		Cost:      c.number("cost", 1),
+		Costs:     c.amounts["costs"],
+		Keys:      s.keys(c.keys),
 		TTL:       c.durations["ttl"],
 		MaxWait:   c.durations["max_wait"],
 		LockKey:   s.expand(c.texts["lock_key"]),
@@ -29,6 +31,9 @@ func (r *run) acquire(c *call, s scope, o *outcome) {
 		return
 	}
 	o.decided(&res.Decision)
+	if c.flags["report_limits"] && res.Decision.Granted() {
+		o.limits = r.state.GrantLevels(r.now, op)
+	}
 	name := s.expand(c.texts["as"])
 	switch {
 	case res.Decision.Waiter != admission.WaiterKey{}:
@@ -99,6 +104,10 @@ func (r *run) schedule(c *call, s scope, o *outcome) {
 		MaxAttempts: int32(c.number("max_attempts", 0)),
 		Dedupe:      c.flags["dedupe"],
 		Rerun:       c.flags["rerun"],
+		Cost:        c.numbers["cost"],
+		Costs:       c.amounts["costs"],
+		DeadlineAt:  c.times["deadline_at"],
+		DeadlineIn:  c.durations["deadline_in"],
 	}
 	o.pool = s.expand(c.texts["pool"])
 	op := &admission.Schedule{Pool: o.pool, Entries: []admission.EntrySpec{spec}, RequestID: s.expand(c.texts["request_id"])}
@@ -117,6 +126,11 @@ func (r *run) unschedule(c *call, s scope, o *outcome) {
 	o.refuse(r.apply(op).(*admission.UnscheduleResult).Err)
 }
 
+func (r *run) redrive(c *call, s scope, o *outcome) {
+	o.pool = s.expand(c.texts["pool"])
+	o.refuse(r.apply(&admission.Redrive{Pool: o.pool, Limit: admission.MaxRedrive}).(*admission.DeadResult).Err)
+}
+
 func (r *run) renew(c *call, s scope, o *outcome) {
 	token, ok := r.permit(c, s, o)
 	if !ok {
@@ -132,13 +146,15 @@ func (r *run) release(c *call, s scope, o *outcome) {
 		return
 	}
 	op := &admission.Release{
-		Token:      token,
-		Outcome:    admission.OutcomeDone,
-		Miss:       c.texts["result"] == "miss",
-		ActualCost: c.number("actual_cost", admission.Absent),
-		RetryAfter: admission.Absent,
-		Bucket:     s.expand(c.texts["bucket"]),
-		TenantOnly: c.flags["tenant_only"],
+		Token:       token,
+		Outcome:     admission.OutcomeDone,
+		Miss:        c.texts["result"] == "miss",
+		ActualCost:  c.number("actual_cost", admission.Absent),
+		RetryAfter:  admission.Absent,
+		Bucket:      s.expand(c.texts["bucket"]),
+		TenantOnly:  c.flags["tenant_only"],
+		ActualCosts: c.amounts["actual_costs"],
+		Observed:    c.amounts["observed"],
 	}
 	if name := c.texts["outcome"]; name != "" {
 		op.Outcome = outcomes[name]
@@ -149,6 +165,7 @@ func (r *run) release(c *call, s scope, o *outcome) {
 	res := r.apply(op).(*admission.ReleaseResult)
 	if !o.refuse(res.Err) {
 		o.leases = append(o.leases, res.Result)
+		o.bucketIgnored = res.BucketIgnored
 	}
 }
 
@@ -206,6 +223,12 @@ func (r *run) newLeader(c *call, _ scope, _ *outcome) {
 	gap := c.durations["gap"]
 	r.apply(admission.TermStart{Gap: gap})
 	r.now = min(r.now.Add(gap), latest)
+}
+
+// setClock steps the wall clock, forward or back. No time passes.
+func (r *run) setClock(c *call, _ scope, _ *outcome) {
+	r.origin = c.times["to"].Add(-time.Duration(r.now))
+	r.apply()
 }
 
 // restore goes on with what a snapshot holds.

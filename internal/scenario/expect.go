@@ -42,14 +42,18 @@ var expectReaders = map[string]func(r *reader, s *step, node *yaml.Node) check{
 	"next_due_in":   wait(func(o *outcome) time.Duration { return o.nextDueIn }),
 	"max_grantable": count(lastMaxGrantable),
 	"blocking":      readBlocking,
+	"limits":        readLimits,
 
 	"claims":   readClaims,
 	"keys":     readKeys,
 	"attempts": readAttempts,
 	"held":     readHeld,
+	"cost":     readClaimCost,
+	"costs":    readClaimCosts,
 
-	"ok":     readOK,
-	"result": word(lastLease),
+	"ok":             readOK,
+	"result":         word(lastLease),
+	"bucket_ignored": readBucketIgnored,
 
 	"active":         count(func(o *outcome) int64 { return o.run.health(o.pool).Active }),
 	"dead":           count(func(o *outcome) int64 { return o.run.health(o.pool).Dead }),
@@ -59,6 +63,7 @@ var expectReaders = map[string]func(r *reader, s *step, node *yaml.Node) check{
 	"lanes":          readLanes,
 	"buckets":        readBuckets,
 	"tenant_buckets": readTenantBuckets,
+	"dead_letters":   readDeadLetters,
 }
 
 func (r *reader) expects(s *step, node *yaml.Node) {

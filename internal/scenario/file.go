@@ -20,6 +20,8 @@ type Test struct {
 	Name string
 	Line int
 
+	// start is the wall-clock time of `at: 0s`.
+	start  admission.Wall
 	policy *testPolicy
 	steps  []*step
 }
@@ -74,12 +76,14 @@ func Parse(name string, data []byte) (*File, error) {
 }
 
 func (r *reader) test(node *yaml.Node, shared *testPolicy) *Test {
-	t := &Test{Line: node.Line, policy: shared}
+	t := &Test{Line: node.Line, start: epoch, policy: shared}
 	var steps *yaml.Node
-	for _, p := range r.Known(node, "a test with name and steps", "key", []string{"name", "policy", "steps"}) {
+	for _, p := range r.Known(node, "a test with name and steps", "key", []string{"name", "start", "policy", "steps"}) {
 		switch p.Key.Value {
 		case "name":
 			t.Name = r.Text(p.Value)
+		case "start":
+			t.start = r.Time(p.Value)
 		case "policy":
 			t.policy = r.policy(p.Value)
 		case "steps":

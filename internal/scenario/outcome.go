@@ -15,6 +15,8 @@ type outcome struct {
 	waiting, borrowed, wouldShed int64
 	// lastShed is why the last one was shed, or would have been.
 	lastShed *admission.Shed
+	// limits are what the last grant reported.
+	limits []admission.TakeLevel
 
 	// grants and expired are the names of the waits that ended.
 	grants, expired []string
@@ -22,10 +24,13 @@ type outcome struct {
 	claims    map[string]int64
 	keys      []string
 	attempts  map[string]int64
+	cost      map[string]int64
+	costs     map[string]admission.Amounts
 	lastCall  *admission.NextDueResult
 	nextDueIn time.Duration
 
-	leases []admission.LeaseResult
+	leases        []admission.LeaseResult
+	bucketIgnored bool
 
 	// refusal is the last error's reason, message its words.
 	refusal, message string
@@ -88,7 +93,9 @@ func (o *outcome) ended(name string, end admission.WaitEnd) {
 func (o *outcome) claimed(c *admission.Claim, replayed bool) {
 	if o.claims == nil {
 		o.claims, o.attempts = map[string]int64{}, map[string]int64{}
+		o.cost, o.costs = map[string]int64{}, map[string]admission.Amounts{}
 	}
+	o.cost[c.Key], o.costs[c.Key] = max(c.Cost, 1), c.Costs
 	o.claims[c.Permit.Tenant]++
 	o.attempts[c.Key] = int64(c.Attempt)
 	o.keys = append(o.keys, c.Key)

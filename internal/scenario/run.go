@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/calendar"
 	"github.com/admitd/admit/internal/policy"
 )
 
@@ -41,7 +42,7 @@ func (m Mismatch) String() string {
 // likely.
 const maxMismatches = 20
 
-// epoch is the wall-clock time at which every test starts.
+// epoch is the wall-clock time at which a test without `start` starts.
 var epoch = admission.Wall(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 
 // latest is the end of time, so that sums of times stay in range.
@@ -55,9 +56,11 @@ type run struct {
 	file *File
 	test *Test
 
-	state   *admission.State
-	index   uint64
-	now     admission.Instant
+	state *admission.State
+	index uint64
+	now   admission.Instant
+	// origin is the wall-clock time of instant 0; setting the clock moves it.
+	origin  admission.Wall
 	nonce   uint64
 	permits map[string]admission.Token
 	// waits are the names of the acquires in line; ends are the waits that have
@@ -82,7 +85,7 @@ func (f *File) Run() []Result {
 func (f *File) run(t *Test) []Mismatch {
 	r := &run{
 		file: f, test: t, state: admission.NewAt(admission.LatestLevel()), permits: map[string]admission.Token{}, grants: map[owner]int64{},
-		waits: map[admission.WaiterKey]string{},
+		waits: map[admission.WaiterKey]string{}, origin: t.start,
 	}
 	op := admission.ApplyPolicy{Policy: t.policy.core, ExpectedRevision: admission.AnyRevision}
 	if err := r.apply(op).(*admission.PolicyResult).Err; err != nil {
@@ -167,7 +170,9 @@ func (r *run) mismatch(line int, step, want, got string) {
 // apply makes the operations one log entry and returns the result of the first.
 func (r *run) apply(ops ...admission.Op) admission.Result {
 	r.index++
-	results := r.state.Apply(admission.Entry{Index: r.index, T: r.now, W: r.wall(), Ops: ops})
+	e := admission.Entry{Index: r.index, T: r.now, W: r.wall(), Ops: ops}
+	e.Boundaries = calendar.Boundaries(r.state.MissingBoundaries(e.W, e.Ops), e.W)
+	results := r.state.Apply(e)
 	r.ends = append(r.ends, r.state.Ended()...)
 	if len(results) == 0 {
 		return nil
@@ -184,7 +189,7 @@ func (r *run) tellEnds(o *outcome) {
 	r.ends = nil
 }
 
-func (r *run) wall() admission.Wall { return epoch.Add(time.Duration(r.now)) }
+func (r *run) wall() admission.Wall { return r.origin.Add(time.Duration(r.now)) }
 
 func (r *run) nextNonce() uint64 {
 	r.nonce++

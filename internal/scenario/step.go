@@ -48,6 +48,9 @@ type call struct {
 	durations map[string]time.Duration
 	lists     map[string][]string
 	flags     map[string]bool
+	amounts   map[string]admission.Amounts
+	times     map[string]admission.Wall
+	keys      map[string]string
 	limits    map[string]int64
 	batch     bool
 	node      admission.Node
@@ -179,6 +182,7 @@ func (r *reader) call(v *verb, node *yaml.Node) *call {
 	c := &call{
 		texts: map[string]string{}, numbers: map[string]int64{},
 		durations: map[string]time.Duration{}, lists: map[string][]string{}, flags: map[string]bool{},
+		amounts: map[string]admission.Amounts{}, times: map[string]admission.Wall{},
 	}
 	given := map[string]bool{}
 	problems := len(r.Problems)
@@ -207,4 +211,12 @@ func (s scope) expand(text string) string {
 		return text
 	}
 	return strings.NewReplacer("{n}", fmt.Sprint(s.n), "{i}", fmt.Sprint(s.i)).Replace(text)
+}
+
+func (s scope) keys(values map[string]string) admission.Keys {
+	expanded := make(map[string]string, len(values))
+	for name, value := range values {
+		expanded[name] = s.expand(value)
+	}
+	return admission.NewKeys(expanded)
 }

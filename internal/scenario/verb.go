@@ -55,10 +55,11 @@ var verbs = []verb{
 			may("ttl", asDuration(minTTL, maxTTL)), may("request_id", asText), may("as", asText),
 			may("max_wait", asDuration(0, maxWait)), may("lock_key", asID), may("dedupe_key", asID),
 			may("rate_only", asFlag), may("settle", asFlag), may("backlog", asNumber(0, maxTokens)),
+			may("costs", asAmounts), may("keys", asKeys), may("report_limits", asFlag),
 		},
 		expects: []string{
 			"granted", "shed", "waiting", "borrowed", "replayed", "would_shed",
-			"reason", "retry_after", "max_grantable", "blocking", "error",
+			"reason", "retry_after", "max_grantable", "blocking", "limits", "error",
 		},
 		do: (*run).acquire,
 	},
@@ -69,7 +70,7 @@ var verbs = []verb{
 			may("lanes", asTexts), may("request_id", asText), may("as", asText),
 			may("tenant", asID), may("lane_limits", asLimits), may("node", asNode), may("batch", asBatch),
 		},
-		expects: []string{"claims", "keys", "attempts", "held", "next_due_in", "replayed"},
+		expects: []string{"claims", "keys", "attempts", "held", "next_due_in", "replayed", "cost", "costs"},
 		do:      (*run).nextDue,
 	},
 	{
@@ -79,6 +80,8 @@ var verbs = []verb{
 			may("due_in", asDuration(0, maxDue)), may("max_attempts", asNumber(1, 1000)),
 			may("every", asDuration(admission.MinEvery, admission.MaxPeriod)), may("cadence", asText),
 			may("request_id", asText), may("dedupe", asFlag), may("rerun", asFlag),
+			may("cost", asNumber(1, maxTokens)), may("costs", asAmounts),
+			may("deadline_at", asTime), may("deadline_in", asDuration(time.Millisecond, maxDue)),
 		},
 		expects: []string{"error"},
 		check:   checkSchedule,
@@ -90,6 +93,7 @@ var verbs = []verb{
 		expects: []string{"error"},
 		do:      (*run).unschedule,
 	},
+	{name: "redrive", fields: []field{must("pool", asText)}, do: (*run).redrive},
 	{
 		name: "report_demand",
 		fields: []field{
@@ -110,9 +114,9 @@ var verbs = []verb{
 		fields: []field{
 			must("permit", asText), may("outcome", asOutcome), may("actual_cost", asNumber(0, maxTokens)),
 			may("retry_after", asDuration(0, maxDue)), may("bucket", asText), may("result", asFinding),
-			may("tenant_only", asFlag),
+			may("tenant_only", asFlag), may("actual_costs", asAmounts), may("observed", asAmounts),
 		},
-		expects: []string{"ok", "result"},
+		expects: []string{"ok", "result", "bucket_ignored"},
 		check:   checkRelease,
 		do:      (*run).release,
 	},
@@ -131,11 +135,12 @@ var verbs = []verb{
 	{name: "policy", expects: []string{"error"}, do: (*run).applyPolicy},
 	{name: "tick", do: (*run).tick},
 	{name: "new_leader", fields: []field{must("gap", asDuration(0, maxSpan))}, do: (*run).newLeader},
+	{name: "set_clock", fields: []field{must("to", asTime)}, do: (*run).setClock},
 	{name: "restore", do: (*run).restore},
 	{
 		name:    "state",
 		fields:  []field{must("pool", asText)},
-		expects: []string{"active", "waiting", "due", "dead", "skipped", "tenants", "lanes", "buckets", "tenant_buckets"},
+		expects: []string{"active", "waiting", "due", "dead", "skipped", "tenants", "lanes", "buckets", "tenant_buckets", "dead_letters"},
 		do:      (*run).look,
 	},
 }
@@ -206,6 +211,17 @@ func asLimits(r *reader, c *call, _ string, node *yaml.Node) {
 	}
 }
 
+func asAmounts(r *reader, c *call, name string, node *yaml.Node) { c.amounts[name] = r.Amounts(node) }
+
+func asTime(r *reader, c *call, name string, node *yaml.Node) { c.times[name] = r.Time(node) }
+
+func asKeys(r *reader, c *call, _ string, node *yaml.Node) {
+	c.keys = map[string]string{}
+	for _, p := range r.Named(node, "values by key, such as {user: u7}") {
+		c.keys[p.Key.Value] = r.KeyValue(p.Value)
+	}
+}
+
 func asBatch(r *reader, c *call, _ string, node *yaml.Node) { c.batch = r.Flag(node) }
 
 func asNode(r *reader, c *call, _ string, node *yaml.Node) {
@@ -262,6 +278,11 @@ func checkSchedule(r *reader, c *call, node *yaml.Node) {
 	}
 	if dedupe, rerun := c.flags["dedupe"], c.flags["rerun"]; dedupe && rerun || (dedupe || rerun) && (every || cadence) {
 		r.Fail(node, "set only one of dedupe, rerun, every and cadence")
+	}
+	_, at := c.times["deadline_at"]
+	_, in := c.durations["deadline_in"]
+	if at && in || (at || in) && (every || cadence) {
+		r.Fail(node, "set only one of deadline_at, deadline_in, every and cadence")
 	}
 }
 

@@ -1,0 +1,61 @@
+package policy
+
+import (
+	"regexp"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/admitd/admit/admission"
+)
+
+// Limits of the API on the maps in a request.
+const (
+	maxNamed    = 32
+	maxKeyValue = 256
+)
+
+var requestName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+
+// Named returns the pairs of a mapping whose keys name meters, buckets or keys.
+func (r *Reader) Named(node *yaml.Node, what string) []Pair {
+	pairs := r.Pairs(node, what)
+	if len(pairs) > maxNamed {
+		r.Fail(node, "expected at most %d names, got %d", maxNamed, len(pairs))
+	}
+	for _, p := range pairs {
+		if !requestName.MatchString(p.Key.Value) {
+			r.Fail(p.Key, "expected a name of 1 to 64 of A-Z a-z 0-9 . _ -, got %s", Found(p.Key))
+		}
+	}
+	return pairs
+}
+
+// Amounts returns tokens by the name of a meter or bucket.
+func (r *Reader) Amounts(node *yaml.Node) admission.Amounts {
+	amounts := map[string]int64{}
+	for _, p := range r.Named(node, "tokens by name, such as {input: 3000}") {
+		amounts[p.Key.Value] = r.Number(p.Value, 0, admission.MaxTokens)
+	}
+	return admission.NewAmounts(amounts)
+}
+
+// KeyValue returns a value for a KEY bucket.
+func (r *Reader) KeyValue(node *yaml.Node) string {
+	problems := len(r.Problems)
+	value := r.Text(node)
+	if len(r.Problems) == problems && (value == "" || len(value) > maxKeyValue) {
+		r.Fail(node, "expected a value of 1 to %d bytes, got %d", maxKeyValue, len(value))
+	}
+	return value
+}
+
+// Time returns a wall-clock time. Its range leaves room for a century of virtual time.
+func (r *Reader) Time(node *yaml.Node) admission.Wall {
+	t, err := time.Parse(time.RFC3339, node.Value)
+	if year := t.UTC().Year(); node.Kind != yaml.ScalarNode || err != nil || year < 1971 || year > 2150 {
+		r.Fail(node, "expected a time from 1971 to 2150 such as 2030-01-31T23:00:00Z, got %s", Found(node))
+		return 0
+	}
+	return admission.Wall(t.UnixNano())
+}

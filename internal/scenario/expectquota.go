@@ -1,0 +1,123 @@
+package scenario
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/admitd/admit/admission"
+)
+
+var scopeNames = map[admission.Scope]string{admission.ScopePool: "POOL", admission.ScopeTenant: "TENANT", admission.ScopeKey: "KEY"}
+
+// readLimits reads what the last grant is to report. It must name every reported bucket,
+// but only the fields that matter.
+func readLimits(r *reader, s *step, node *yaml.Node) check {
+	if !s.call.flags["report_limits"] {
+		r.Fail(node, "limits requires report_limits: true")
+	}
+	wanted := map[string]map[string]string{}
+	for _, bucket := range r.Pairs(node, "limits by bucket") {
+		fields := map[string]string{}
+		known := []string{"scope", "capacity", "remaining", "full_in"}
+		for _, p := range r.Known(bucket.Value, "scope, capacity, remaining, full_in", "key", known) {
+			switch p.Key.Value {
+			case "scope":
+				fields["scope"] = r.Text(p.Value)
+			case "full_in":
+				fields["full_in"] = waitText(r.wait(p.Value))
+			default:
+				fields[p.Key.Value] = fmt.Sprint(r.Number(p.Value, 0, maxTokens))
+			}
+		}
+		wanted[bucket.Key.Value] = fields
+	}
+	want := map[string]string{}
+	for bucket, fields := range wanted {
+		want[bucket] = mapText(fields)
+	}
+	return sameTexts(want, func(o *outcome) map[string]string {
+		got := map[string]string{}
+		for _, l := range o.limits {
+			fields := map[string]string{
+				"scope": scopeNames[l.Scope], "capacity": fmt.Sprint(l.Capacity), "remaining": fmt.Sprint(l.Left), "full_in": waitText(l.FullIn),
+			}
+			maps.DeleteFunc(fields, func(name, _ string) bool { return wanted[l.Bucket][name] == "" })
+			got[l.Bucket] = mapText(fields)
+		}
+		return got
+	})
+}
+
+// readDeadLetters reads the last outcome of every dead letter, by key.
+func readDeadLetters(r *reader, _ *step, node *yaml.Node) check {
+	want := map[string]string{}
+	for _, p := range r.Pairs(node, "outcomes by key") {
+		want[p.Key.Value] = r.Text(p.Value)
+	}
+	return sameTexts(want, func(o *outcome) map[string]string {
+		got := map[string]string{}
+		rows, _ := o.run.state.Snapshot().ListDead(o.pool, admission.DeadFilter{}, admission.DeadPlace{}, math.MaxInt32)
+		for _, row := range rows {
+			got[row.Key] = "none"
+			if n := len(row.History); n > 0 {
+				got[row.Key] = outcomeName(row.History[n-1].Outcome)
+			}
+		}
+		return got
+	})
+}
+
+func outcomeName(outcome admission.Outcome) string {
+	for name, known := range outcomes {
+		if known == outcome {
+			return name
+		}
+	}
+	if outcome == admission.OutcomeDeadlineExceeded {
+		return "DEADLINE_EXCEEDED"
+	}
+	return "EXPIRED"
+}
+
+// readClaimCost reads the cost that claims carry, by key.
+func readClaimCost(r *reader, _ *step, node *yaml.Node) check {
+	want := r.bounds(node)
+	return func(o *outcome) (string, string, bool) { return want.check(o.cost) }
+}
+
+// readClaimCosts reads the costs that claims carry, by key and meter.
+func readClaimCosts(r *reader, _ *step, node *yaml.Node) check {
+	wanted := map[string]bounds{}
+	for _, p := range r.Pairs(node, "costs by key and meter") {
+		wanted[p.Key.Value] = r.bounds(p.Value)
+	}
+	return func(o *outcome) (string, string, bool) {
+		return checkPerName(wanted, func(key string) map[string]int64 { return o.costs[key].Map() })
+	}
+}
+
+func readBucketIgnored(r *reader, _ *step, node *yaml.Node) check {
+	want := r.Flag(node)
+	return func(o *outcome) (string, string, bool) {
+		return fmt.Sprint(want), fmt.Sprint(o.bucketIgnored), want == o.bucketIgnored
+	}
+}
+
+func sameTexts(want map[string]string, have func(*outcome) map[string]string) check {
+	return func(o *outcome) (string, string, bool) {
+		got := have(o)
+		return mapText(want), mapText(got), maps.Equal(want, got)
+	}
+}
+
+func mapText(m map[string]string) string {
+	var items []string
+	for _, name := range slices.Sorted(maps.Keys(m)) {
+		items = append(items, name+": "+m[name])
+	}
+	return braces(items)
+}

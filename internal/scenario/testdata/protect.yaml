@@ -1,0 +1,63 @@
+# fairness.protect: callers that do not wait. The buckets refill one token a second.
+policy:
+  pools:
+  - {name: open, buckets: [{name: b, scope: POOL, capacity: 100, refill: 1, period: 1s}]}
+  - {name: api, fairness: {protect: true}, buckets: [{name: b, scope: POOL, capacity: 100, refill: 1, period: 1s}]}
+  - {name: daily, fairness: {protect: true}, max_active: 1000, buckets: [{name: b, scope: POOL, capacity: 100, window: DAY}]}
+  - {name: slots, fairness: {protect: true}, max_active: 80}
+tests:
+- name: without it the first caller takes everything
+  steps:
+  - {acquire: {pool: open, tenant: heavy}, times: 200, expect: {granted: 100}}
+  - {acquire: {pool: open, tenant: quiet}, expect: {reason: POOL_RATE}}
+
+- name: a heavy tenant leaves half of the bucket to others
+  steps:
+  - {acquire: {pool: api, tenant: heavy}, times: 200, expect: {granted: 50, reason: FAIR_SHARE, blocking: [b], retry_after: 1s}}
+  - {restore: {}}
+  - {acquire: {pool: api, tenant: heavy}, expect: {reason: FAIR_SHARE}}
+  - {acquire: {pool: api, tenant: quiet}, times: 10, expect: {granted: 10}}
+
+- name: retry_after is true
+  steps:
+  - {acquire: {pool: api, tenant: heavy}, times: 50, expect: {granted: 50}}
+  - {acquire: {pool: api, tenant: quiet}, times: 5, expect: {granted: 5}}
+  - {acquire: {pool: api, tenant: heavy}, expect: {reason: FAIR_SHARE, retry_after: 6s}}
+  - {at: 5999ms, acquire: {pool: api, tenant: heavy}, expect: {shed: 1}}
+  - {at: 6s, acquire: {pool: api, tenant: heavy}, expect: {granted: 1}}
+
+- name: a heavy tenant alone gets the whole refill, however often it is refused
+  steps:
+  - {acquire: {pool: api, tenant: heavy, rate_only: true}, times: 50, expect: {granted: 50}}
+  - {at: 100ms, acquire: {pool: api, tenant: heavy, rate_only: true}, times: 3000, every: 100ms, expect: {granted: 300}}
+
+- name: a request for more than the unreserved half is granted from a full bucket
+  steps:
+  - {acquire: {pool: api, tenant: heavy, cost: 90}, expect: {granted: 1}}
+  - {at: 90s, acquire: {pool: api, tenant: heavy, cost: 90}, expect: {granted: 1}}
+  - {at: 180s, acquire: {pool: api, tenant: heavy, cost: 100}, expect: {granted: 1}}
+
+- name: a heavy tenant that waits does not hold up a quiet one that does not
+  steps:
+  - {acquire: {pool: api, tenant: heavy, max_wait: 1m, as: "H{n}"}, times: 60, expect: {granted: 50, waiting: 10}}
+  - {acquire: {pool: api, tenant: quiet}, expect: {granted: 1}}
+  - {at: 2s, tick: {}, expect: {grants: [H51]}}
+
+- name: due entries leave the reserve too
+  steps:
+  - {schedule: {pool: api, tenant: heavy, key: "k{n}"}, times: 200}
+  - {next_due: {pool: api, max_items: 200}, expect: {claims: {heavy: 50}, held: {heavy: {reason: FAIR_SHARE}}}}
+  - {acquire: {pool: api, tenant: quiet}, times: 10, expect: {granted: 10}}
+
+- name: a window has no reserve
+  steps:
+  - {acquire: {pool: daily, tenant: heavy}, times: 200, expect: {granted: 100, reason: POOL_RATE}}
+
+- name: a heavy tenant leaves an eighth of the slots to others
+  steps:
+  - {acquire: {pool: slots, tenant: heavy}, times: 200, expect: {granted: 70, reason: FAIR_SHARE}}
+  - {acquire: {pool: slots, tenant: quiet}, times: 5, expect: {granted: 5}}
+
+- name: a tenant that waits can use every slot
+  steps:
+  - {acquire: {pool: slots, tenant: heavy, max_wait: 1m}, times: 81, expect: {granted: 80, waiting: 1}}
