@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -40,7 +41,7 @@ func (c *call) takes(lane string) bool {
 func (r *run) log(ops ...admission.Op) []admission.Result {
 	r.index++
 	r.counts.applies++
-	return r.state.Apply(admission.Entry{Index: r.index, T: r.now, W: r.wall(), Ops: ops})
+	return r.state.Apply(admission.Entry{Index: r.index, T: r.now, W: r.wall(), Ops: ops, Boundaries: r.boundaries(ops)})
 }
 
 // apply makes the calls one log entry, with the parked polls that it may serve,
@@ -114,6 +115,10 @@ func (r *run) grants(calls []call, results []admission.Result, ended []waitEnd) 
 			l := r.ledger(c.op.(*admission.NextDue).Pool)
 			for k := range res.Claims {
 				claim := &res.Claims[k]
+				if l.jobs[claim.Key] == nil {
+					r.err = fmt.Errorf("entry %s was claimed after it had ended", claim.Key)
+					continue
+				}
 				grants = append(grants, &grant{permit: claim.Permit, job: l.jobs[claim.Key], worker: c.worker, call: c})
 			}
 		}
@@ -134,22 +139,24 @@ func (r *run) book(g *grant) {
 	w := j.source.want
 	g.want = w
 	g.borrowed = !w.entitled()
+	work := j.source.stream.Work.draw(j.source.work)
 	if w.in != nil {
-		w.in.book(w)
+		w.in.book(w, l.amount(j.source.stream, work))
 	}
 	r.spend(g)
 	switch {
 	case g.call != nil:
 		w.due--
+		j.due = false
 	case j.waiting:
 		w.waiting--
 		j.waiting = false
 	}
-	w.take(1)
-	l.charge(j.source.stream.Cost)
+	j.source.take(1)
+	l.charge(j.source.stream)
 	w.tenant.settle()
 	r.owe(w)
-	r.start(g)
+	r.start(g, work)
 }
 
 // conclude tells workers of refusals, and that their polls were answered.
@@ -196,7 +203,7 @@ func (l *ledger) expire() {
 		}
 		h := l.lost[0]
 		l.lost = l.lost[1:]
-		h.job.source.want.take(-1)
+		h.job.source.take(-1)
 		h.job.expired()
 		h.job.source.want.tenant.settle()
 	}

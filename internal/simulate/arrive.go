@@ -22,9 +22,15 @@ func (r *run) addSources(s *Stream) {
 	for _, id := range s.Tenants {
 		t := l.tenant(id)
 		ln := l.laneOf(id, s.Category)
-		ln.costliest = max(ln.costliest, s.Cost)
+		for i := range l.policy.Buckets {
+			b := &l.policy.Buckets[i]
+			estimate, _ := s.charge(b)
+			ln.costliest[b.Name] = max(ln.costliest[b.Name], estimate)
+		}
+		w := t.want(ln)
+		w.largest = max(w.largest, l.amount(s, 0))
 		r.sources = append(r.sources, &source{
-			stream: s, lane: ln, want: t.want(ln), fleet: f, work: work, sheds: map[admission.Reason]int64{},
+			stream: s, lane: ln, want: w, fleet: f, work: work, sheds: map[admission.Reason]int64{}, remaining: map[string]int64{},
 		})
 	}
 }
@@ -114,6 +120,7 @@ func (r *run) arrive(sources ...*source) {
 			op.Entries = append(op.Entries, admission.EntrySpec{
 				Tenant: src.want.tenant.id, Key: j.key, Category: src.stream.Category, Relative: true,
 				Route: fmt.Sprint("r", src.jobs%src.stream.Routes),
+				Cost:  src.stream.entryCost(), Costs: src.stream.Costs, DeadlineAt: src.stream.DeadlineAt, DeadlineIn: src.stream.DeadlineIn,
 			})
 		}
 		if len(op.Entries) > 0 {
@@ -125,7 +132,18 @@ func (r *run) arrive(sources ...*source) {
 func (r *run) newJob(src *source) *job {
 	r.counts.jobs++
 	src.jobs++
-	return &job{source: src, since: r.now, key: fmt.Sprint(src.stream.Name, ".", src.want.tenant.id, ".", src.jobs)}
+	return &job{
+		source: src, since: r.now, key: fmt.Sprint(src.stream.Name, ".", src.want.tenant.id, ".", src.jobs),
+		keys: src.stream.keysOf(src.jobs - 1),
+	}
+}
+
+// entryCost leaves out the default cost: a lane with batches takes no other.
+func (s *Stream) entryCost() int64 {
+	if s.Cost == 1 {
+		return 0
+	}
+	return s.Cost
 }
 
 // scheduled books what came due.
@@ -146,7 +164,7 @@ func (r *run) scheduled(op *admission.Schedule, res *admission.ScheduleResult) {
 			j.giveUp()
 			continue
 		}
-		j.source.want.due++
-		j.source.want.tenant.settle()
+		r.cameDue(j)
+		r.watchDeadline(j)
 	}
 }

@@ -53,11 +53,18 @@ func (f *fleet) ask(j *job) {
 		j.away = false
 		s.lane.away--
 	}
-	f.run.apply(call{job: j, op: &admission.Acquire{
-		Pool: f.workers.Pool, Tenant: s.want.tenant.id, Category: s.stream.Category, Cost: s.stream.Cost,
-		TTL: f.workers.TTL, MaxWait: f.workers.MaxWait, Backlog: admission.Absent, WorkerID: j.worker.name,
-		Nonce: f.run.nextNonce(),
-	}})
+	op := j.acquire()
+	op.TTL, op.MaxWait, op.WorkerID, op.Nonce = f.workers.TTL, f.workers.MaxWait, j.worker.name, f.run.nextNonce()
+	f.run.apply(call{job: j, op: op})
+}
+
+// acquire returns the job's request, without what its worker adds.
+func (j *job) acquire() *admission.Acquire {
+	s := j.source.stream
+	return &admission.Acquire{
+		Pool: s.Pool, Tenant: j.source.want.tenant.id, Category: s.Category, Cost: s.Cost, Costs: s.Costs, Keys: j.keys,
+		Backlog: admission.Absent,
+	}
 }
 
 // answered is when an Acquire was decided, or its wait has ended.
@@ -66,20 +73,21 @@ func (r *run) answered(j *job, d *admission.Decision) {
 	if d.Shed == nil {
 		if !d.Granted() {
 			r.asks[d.Waiter] = j
-			j.waiting = true
-			s.want.waiting++
-			s.want.tenant.settle()
+			if j.waiting = j.keys == ""; j.waiting { // one with keys may be waiting for its key alone
+				s.want.waiting++
+				s.want.tenant.settle()
+			}
 		}
 		return
 	}
 	s.sheds[d.Shed.Reason]++
 	wait := max(d.Shed.RetryAfter, d.Shed.PollAfter)
-	if wait == admission.Absent {
+	if wait == admission.Absent || s.fleet.workers.Drop {
 		s.fleet.freed(j)
 		j.giveUp()
 		return
 	}
-	j.away = d.Shed.Reason >= admission.LaneYield // held by the pool, not by the tenant's own limits
+	j.away = d.Shed.Reason >= admission.LaneYield && d.Shed.Reason < admission.KeyRate // held by the pool, not by the tenant's own limits
 	if j.away {
 		s.lane.away++
 	}
@@ -107,10 +115,11 @@ func (r *run) gaveUpWaiting(end waitEnd) {
 	if end.decision.Granted() {
 		return
 	}
-	w := end.job.source.want
-	w.waiting--
-	end.job.waiting = false
-	w.tenant.settle()
+	if w := end.job.source.want; end.job.waiting {
+		w.waiting--
+		end.job.waiting = false
+		w.tenant.settle()
+	}
 	r.answered(end.job, end.decision)
 }
 

@@ -25,10 +25,18 @@ var checks = map[string]*check{
 	"left": {unit: unitCount, fields: bySource, measure: func(r *run, of selector) float64 {
 		return r.sum(of, func(s *source) int64 { return s.jobs - s.done - s.dead })
 	}},
+	"given_up": {unit: unitCount, fields: bySource, measure: func(r *run, of selector) float64 {
+		return r.sum(of, func(s *source) int64 { return s.dead })
+	}},
 	"lost": {unit: unitCount, fields: bySource, measure: func(r *run, of selector) float64 {
 		return r.sum(of, func(s *source) int64 { return s.lost })
 	}},
 	"share":             {unit: unitPart, fields: bySource, measure: share},
+	"cost_share":        {unit: unitPart, fields: bySource, measure: shareOf((*source).cost)},
+	"slot_time_share":   {unit: unitPart, fields: bySource, measure: shareOf((*source).slotTime)},
+	"granted":           {unit: unitPart, fields: bySource, measure: grantedPart},
+	"slot_use":          {unit: unitPart, fields: []string{"pool"}, measure: slotUse},
+	"remaining_min":     {unit: unitCount, fields: append([]string{"bucket"}, bySource...), measure: leastRemaining},
 	"grants_apart":      {unit: unitCount, fields: bySource, measure: grantsApart},
 	"jain":              {unit: unitPart, fields: []string{"pool", "lane"}, measure: jain},
 	"idle_slot_time":    {unit: unitDuration, fields: []string{"pool"}, measure: slotTime(func(i *idleTime) float64 { return i.slots })},
@@ -112,8 +120,9 @@ func jain(r *run, of selector) float64 {
 				}
 				due, grants := w.duePart()
 				all := w.lane.contests[0].grants + w.lane.contests[1].grants
-				if due >= fewest && float64(grants) >= throughout*float64(all) {
-					x := float64(w.service.got) / due
+				mean := (w.lane.contests[0].amount + w.lane.contests[1].amount) / float64(all)
+				if due >= fewest*mean && float64(grants) >= throughout*float64(all) {
+					x := w.service.got / due
 					n, sum, squares = n+1, sum+x, squares+x*x
 				}
 			}
@@ -162,9 +171,16 @@ func bucketUse(r *run, of selector) float64 {
 	taken, could := 0.0, 0.0
 	for _, l := range r.ledgers {
 		for i, b := range l.policy.Buckets {
-			if b.Name == of.bucket && (of.pool == "" || of.pool == l.name) && b.Period > 0 {
+			if b.Name == of.bucket && (of.pool == "" || of.pool == l.name) {
+				switch {
+				case b.Period > 0:
+					could += float64(b.Capacity) + float64(b.Refill)*float64(r.now)/float64(b.Period)
+				case b.Calendar.Window != 0:
+					could += float64(b.Capacity) * float64(r.windowsSoFar(b.Calendar))
+				default:
+					continue
+				}
 				taken += float64(l.taken[i])
-				could += float64(b.Capacity) + float64(b.Refill)*float64(r.now)/float64(b.Period)
 			}
 		}
 	}

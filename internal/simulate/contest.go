@@ -13,11 +13,12 @@ import (
 type contest struct {
 	members []*want
 	weight  int64
-	// perWeight is what one unit of weight was due so far: the sum of 1/weight
+	// perWeight is what one unit of weight was due so far: the sum of amount/weight
 	// over the grants made while two or more contended.
 	perWeight float64
-	// grants counts them.
+	// grants counts them, and amount is their sum in the pool's fairness unit.
 	grants int64
+	amount float64
 	// pairs is nil unless the bound between pairs is checked.
 	pairs *pairs
 }
@@ -25,7 +26,7 @@ type contest struct {
 // service is what a want got while others contended, and what was due to it by
 // weight.
 type service struct {
-	got   int64
+	got   float64 // in the pool's fairness unit
 	due   float64
 	since float64 // contest.perWeight when it entered
 	place int     // in contest.members
@@ -67,21 +68,22 @@ func (c *contest) leave(w *want) {
 	c.weight -= w.tenant.weight
 }
 
-// book books a grant to a member.
-func (c *contest) book(w *want) {
+// book books a grant to a member; amount is what it counts as.
+func (c *contest) book(w *want, amount float64) {
 	if len(c.members) < 2 {
 		return
 	}
-	c.perWeight += 1 / float64(c.weight)
+	c.perWeight += amount / float64(c.weight)
 	c.grants++
-	w.service.got++
+	c.amount += amount
+	w.service.got += amount
 	if c.pairs != nil {
-		c.pairs.book(c.members, w)
+		c.pairs.book(c.members, w, amount)
 	}
 }
 
-// pairs checks that over any interval in which two contend, their grants by
-// weight differ by at most one unit of each: |S_i/w_i - S_j/w_j| <= 1/w_i + 1/w_j.
+// pairs checks that over any interval in which two contend, their service by
+// weight differs by at most the largest grant L of each: |S_i/w_i - S_j/w_j| <= L_i/w_i + L_j/w_j.
 // It counts in whole numbers, S_i*w_j - S_j*w_i.
 type pairs struct {
 	run *run
@@ -95,7 +97,7 @@ type pairs struct {
 }
 
 // pair is the course of one difference since both contend.
-type pair struct{ at, least, most int64 }
+type pair struct{ at, least, most float64 }
 
 // cell returns the pair, and whether a is the one whose grants raise it.
 func (p *pairs) cell(a, b *want) (*pair, bool) {
@@ -117,29 +119,29 @@ func (p *pairs) enter(members []*want, w *want) {
 	}
 }
 
-func (p *pairs) book(members []*want, w *want) {
+func (p *pairs) book(members []*want, w *want, amount float64) {
 	for _, other := range members {
 		if other == w {
 			continue
 		}
 		cell, up := p.cell(w, other)
 		if up {
-			cell.at += other.tenant.weight
+			cell.at += amount * float64(other.tenant.weight)
 		} else {
-			cell.at -= other.tenant.weight
+			cell.at -= amount * float64(other.tenant.weight)
 		}
 		cell.least, cell.most = min(cell.least, cell.at), max(cell.most, cell.at)
 		p.compare(w, other, cell.most-cell.least)
 	}
 }
 
-func (p *pairs) compare(w, other *want, apart int64) {
+func (p *pairs) compare(w, other *want, apart float64) {
 	p.checked++
-	bound := w.tenant.weight + other.tenant.weight
-	p.worst = max(p.worst, float64(apart)/float64(bound))
+	bound := other.largest*float64(w.tenant.weight) + w.largest*float64(other.tenant.weight)
+	p.worst = max(p.worst, apart/bound)
 	if apart > bound && p.breach == "" {
 		p.breach = fmt.Sprintf("%s and %s were %.2f of the bound apart at %s", w.tenant.id, other.tenant.id,
-			float64(apart)/float64(bound), short(p.run.now))
+			apart/bound, short(p.run.now))
 	}
 }
 

@@ -94,14 +94,16 @@ func (ln *lane) tokens() int64 {
 		}
 		level := ln.ledger.health.Buckets[i]
 		i++
-		cost := ln.costliest
-		if b.PerPermit {
-			cost = 1
-		}
 		if level.Paused {
 			return 0
 		}
-		n = min(n, max(level.Level-ln.policy.LeaveTokens[b.Name], 0)/cost)
+		leave := ln.policy.LeaveTokens[b.Name]
+		if ln.ledger.policy.Fairness.Protect && b.Period > 0 {
+			leave += (b.Capacity - leave + 1) / 2 // reserved for tenants that lag
+		}
+		if cost := ln.costliest[b.Name]; cost > 0 {
+			n = min(n, max(level.Level-leave, 0)/cost)
+		}
 	}
 	for _, above := range ln.ledger.lanes[:ln.rank] {
 		n -= above.planned

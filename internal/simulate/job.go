@@ -16,6 +16,14 @@ type source struct {
 	work   *rand.Rand
 
 	jobs, grants, done, lost int64
+	// started are the jobs that were granted at least once.
+	started int64
+	// active are its permits, slotSeconds for how long it had held slots at countedAt.
+	active      int64
+	slotSeconds float64
+	countedAt   admission.Instant
+	// remaining is the least that a grant reported of each bucket.
+	remaining map[string]int64
 	// dead are those given up: after too many attempts, or never grantable.
 	dead  int64
 	waits durations
@@ -26,6 +34,11 @@ type source struct {
 type job struct {
 	source *source
 	key    string
+	keys   admission.Keys
+	// late is the first instant after its deadline, 0 without one.
+	late           admission.Instant
+	due            bool // counted in want.due
+	started, ended bool
 	// since is when it came due, or was first asked for.
 	since   admission.Instant
 	asked   bool
@@ -47,10 +60,9 @@ type hold struct {
 }
 
 // start puts the permit into the worker's hands.
-func (r *run) start(g *grant) {
-	j, s := g.job, g.job.source
-	s.grants++
-	s.waits = append(s.waits, r.now.Sub(j.since))
+func (r *run) start(g *grant, takes time.Duration) {
+	j := g.job
+	r.granted(j)
 	if j.lostAt != 0 {
 		r.counts.recovered = append(r.counts.recovered, r.now.Sub(j.lostAt))
 		j.lostAt = 0
@@ -62,11 +74,22 @@ func (r *run) start(g *grant) {
 	h := &hold{job: j, worker: w, token: g.permit.Token, ttl: g.permit.ExpiresIn, expires: r.now.Add(g.permit.ExpiresIn)}
 	j.hold = h
 	w.take(h)
-	takes := s.stream.Work.draw(s.work)
 	r.events.enter(r.now.Add(takes), func() { r.finish(h) })
 	if takes > h.ttl/2 {
 		r.events.enter(r.now.Add(h.ttl/2), func() { r.renew(h) })
 	}
+}
+
+// granted counts a grant to the job.
+func (r *run) granted(j *job) {
+	s := j.source
+	s.grants++
+	s.waits = append(s.waits, r.now.Sub(j.since))
+	if !j.started {
+		j.started = true
+		s.started++
+	}
+	r.noteLimits(j)
 }
 
 // held says whether somebody still has the permit in hand.
@@ -96,7 +119,10 @@ func (r *run) finish(h *hold) {
 		h.worker.vanish()
 		return
 	}
-	op := &admission.Release{Token: h.token, Outcome: admission.OutcomeDone, ActualCost: admission.Absent, RetryAfter: admission.Absent}
+	op := &admission.Release{
+		Token: h.token, Outcome: admission.OutcomeDone, RetryAfter: admission.Absent,
+		ActualCost: s.stream.ActualCost, ActualCosts: s.stream.ActualCosts, Observed: s.stream.Observed,
+	}
 	switch {
 	case fate < s.stream.ThrottleRate:
 		op.Outcome, op.RetryAfter, op.Bucket = admission.OutcomeThrottled, s.stream.RetryAfter, s.stream.Bucket
@@ -115,7 +141,8 @@ func (r *run) returned(j *job, op *admission.Release, res *admission.ReleaseResu
 		return
 	}
 	w := j.source.want
-	w.take(-1)
+	j.source.take(-1)
+	j.source.lane.ledger.correct(j.source.stream)
 	j.hold = nil
 	w.tenant.settle()
 	switch {
@@ -148,6 +175,7 @@ func (j *job) giveUp() {
 
 func (j *job) over() {
 	l := j.source.lane.ledger
+	j.ended = true
 	l.run.counts.over++
 	delete(l.jobs, j.key)
 }
@@ -167,11 +195,11 @@ func (j *job) expired() {
 func (r *run) requeued(j *job) {
 	s := j.source
 	e, err := r.state.GetEntry(s.lane.ledger.name, s.want.tenant.id, j.key)
-	if err != nil || e.DiedAt != 0 {
+	if err != nil || e.DiedAt != 0 || j.late != 0 && r.now >= j.late {
 		j.giveUp()
 		return
 	}
-	at := max(admission.Instant(e.DueAt.Sub(epoch)), r.now)
+	at := max(admission.Instant(e.DueAt.Sub(r.w.Start)), r.now)
 	j.since = at
 	if at == r.now {
 		r.cameDue(j)
@@ -182,7 +210,11 @@ func (r *run) requeued(j *job) {
 
 // cameDue counts a job as due.
 func (r *run) cameDue(j *job) {
+	if j.ended {
+		return
+	}
 	w := j.source.want
+	j.due = true
 	w.due++
 	w.tenant.settle()
 }

@@ -248,9 +248,9 @@ func TestBucketBound(t *testing.T) {
 			{Name: "b", Scope: admission.ScopePool, Capacity: 10, Refill: 1, Period: time.Second},
 		}}}}})
 		r.now = admission.Instant(time.Hour)
-		r.ledgers[0].charge(10)
+		r.ledgers[0].charge(&Stream{Cost: 10, ActualCost: admission.Absent})
 		r.now = r.now.Add(after)
-		r.ledgers[0].charge(1)
+		r.ledgers[0].charge(&Stream{Cost: 1, ActualCost: admission.Absent})
 		v := bucketBound(r)
 		if got := v.breach != ""; got != breach || v.cases != 2 {
 			t.Errorf("a token %s later: breach %q, held %q, %d cases", after, v.breach, v.held, v.cases)

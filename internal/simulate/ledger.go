@@ -46,8 +46,8 @@ type lane struct {
 	away int64
 	// planned are the free slots that ledger.measure has given to the lane.
 	planned int64
-	// costliest is the most that a job of the lane costs.
-	costliest int64
+	// costliest is the most that a job of the lane takes of each bucket, by name.
+	costliest map[string]int64
 	contests  [2]contest
 	switches  int64
 	yielding  bool
@@ -78,7 +78,9 @@ type want struct {
 	pinched, listed bool
 	in              *contest // where it contends, or nil
 	service         service
-	claim           *claim // the unit that it is owed, or nil
+	// largest is the most that one of its grants counts as in the fair order.
+	largest float64
+	claim   *claim // the unit that it is owed, or nil
 }
 
 func newLedger(r *run, p *admission.PoolPolicy) *ledger {
@@ -90,7 +92,7 @@ func newLedger(r *run, p *admission.PoolPolicy) *ledger {
 		l.fairUse = l.fairUse || b.Scope == admission.ScopeTenant
 	}
 	for rank, name := range lanesOf(p) {
-		ln := &lane{ledger: l, name: name, rank: rank, costliest: 1}
+		ln := &lane{ledger: l, name: name, rank: rank, costliest: map[string]int64{}}
 		if len(p.Lanes) > 0 {
 			ln.policy = p.Lanes[rank]
 		}
@@ -150,7 +152,7 @@ func (l *ledger) laneOf(tenant, category string) *lane {
 
 func (t *tenant) want(ln *lane) *want {
 	if t.wants[ln.rank] == nil {
-		t.wants[ln.rank] = &want{tenant: t, lane: ln}
+		t.wants[ln.rank] = &want{tenant: t, lane: ln, largest: 1}
 	}
 	return t.wants[ln.rank]
 }
@@ -206,7 +208,7 @@ func (w *want) pinch() {
 		return
 	}
 	for _, b := range l.run.state.Tenant(l.run.now, l.name, w.tenant.id).Levels {
-		w.pinched = w.pinched || b.Level < w.lane.costliest
+		w.pinched = w.pinched || b.Level < w.lane.costliest[b.Bucket]
 	}
 	if w.pinched && !w.listed {
 		w.listed = true
@@ -230,17 +232,4 @@ func (w *want) take(n int64) {
 	w.tenant.active += n
 	w.lane.active += n
 	w.tenant.ledger.active += n
-}
-
-// charge counts the tokens that a permit of that cost takes.
-func (l *ledger) charge(cost int64) {
-	for i, b := range l.policy.Buckets {
-		switch {
-		case b.Scope != admission.ScopePool:
-		case b.PerPermit:
-			l.spend(i, 1)
-		default:
-			l.spend(i, cost)
-		}
-	}
 }

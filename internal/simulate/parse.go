@@ -32,7 +32,7 @@ func Parse(name string, data []byte, p admission.Policy) (*Workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &parser{w: &Workload{Name: name, policy: p}}
+	r := &parser{w: &Workload{Name: name, Start: epoch, policy: p}}
 	r.workload(root)
 	if err := policy.NewFileError(name, r.Problems); err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func Parse(name string, data []byte, p admission.Policy) (*Workload, error) {
 
 func (r *parser) workload(root *yaml.Node) {
 	parts := map[string]*yaml.Node{}
-	names := []string{"duration", "drain", "seed", "streams", "workers", "expect"}
+	names := []string{"duration", "drain", "start", "seed", "streams", "workers", "expect"}
 	for _, p := range r.Known(root, "a mapping with duration, streams and workers", "key", names) {
 		parts[p.Key.Value] = p.Value
 	}
@@ -56,6 +56,9 @@ func (r *parser) workload(root *yaml.Node) {
 	}
 	if node := parts["drain"]; node != nil {
 		r.w.Drain = r.Duration(node, 0, maxSpan)
+	}
+	if node := parts["start"]; node != nil {
+		r.w.Start = r.Time(node)
 	}
 	if node := parts["seed"]; node != nil {
 		r.w.Seed = uint64(r.Number(node, 0, 1<<53))
@@ -100,9 +103,7 @@ func (r *parser) match() {
 		if s.by == nil && !polled {
 			r.Fail(s.node, "expected workers for stream %s: add a group that polls pool %s or lists the stream", s.Name, s.Pool)
 		}
-		if s.by == nil && s.Cost != 1 {
-			r.Fail(s.node, "expected cost 1 in stream %s: due work costs 1", s.Name)
-		}
+		r.checkFields(s)
 	}
 	if jobs > maxJobs {
 		r.Fail(r.w.Streams[0].node, "expected at most %d jobs in total, got about %.0f", int64(maxJobs), jobs)

@@ -34,6 +34,9 @@ func (r *parser) expectation(node *yaml.Node) {
 		if e.name == "fair_bound" {
 			r.pairable(p.Key)
 		}
+		if e.kind.prepare != nil {
+			r.checkLaw(p.Key)
+		}
 		r.w.expect = append(r.w.expect, e)
 	}
 }
@@ -107,7 +110,7 @@ func (r *parser) selects(p policy.Pair, e *expectation) string {
 		e.of.bucket = name
 		for _, pool := range r.w.policy.Pools {
 			for _, b := range pool.Buckets {
-				if b.Scope == admission.ScopePool {
+				if b.Scope == admission.ScopePool || e.name == "remaining_min" {
 					known = append(known, b.Name)
 				}
 			}

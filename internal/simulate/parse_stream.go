@@ -13,12 +13,14 @@ import (
 
 var streamKeys = []string{
 	"name", "pool", "tenant", "tenants", "category", "cost", "routes", "arrivals", "work", "failure_rate", "throttle",
+	"costs", "keys", "report_limits", "actual_cost", "actual_costs", "observed", "deadline_at", "deadline_in",
 }
 
 func (r *parser) stream(node *yaml.Node) {
-	s := &Stream{node: node, Cost: 1, Routes: 1, RetryAfter: admission.Absent}
+	s := &Stream{node: node, Cost: 1, Routes: 1, RetryAfter: admission.Absent, ActualCost: admission.Absent, given: map[string]*yaml.Node{}}
 	var category *yaml.Node
 	for _, p := range r.Known(node, "a stream", "key", streamKeys) {
+		s.given[p.Key.Value] = p.Value
 		switch p.Key.Value {
 		case "name":
 			s.Name = r.label(p.Value)
@@ -32,6 +34,22 @@ func (r *parser) stream(node *yaml.Node) {
 			category, s.Category = p.Value, r.Text(p.Value)
 		case "cost":
 			s.Cost = r.Number(p.Value, 1, 1<<53)
+		case "costs":
+			s.Costs = r.Amounts(p.Value)
+		case "keys":
+			s.keys = r.keys(p.Value)
+		case "report_limits":
+			s.ReportLimits = r.Flag(p.Value)
+		case "actual_cost":
+			s.ActualCost = r.Number(p.Value, 0, 1<<53)
+		case "actual_costs":
+			s.ActualCosts = r.Amounts(p.Value)
+		case "observed":
+			s.Observed = r.Amounts(p.Value)
+		case "deadline_at":
+			s.DeadlineAt = r.Time(p.Value)
+		case "deadline_in":
+			s.DeadlineIn = r.Duration(p.Value, time.Millisecond, maxSpan)
 		case "routes":
 			s.Routes = r.Number(p.Value, 1, 10_000)
 		case "arrivals":
@@ -74,6 +92,7 @@ func (r *parser) checkStream(node, category *yaml.Node, s *Stream) {
 	if pool == nil {
 		return
 	}
+	r.checkNames(s, pool)
 	if category != nil && pool.Categories[s.Category] == "" {
 		r.Fail(category, "%s", unknown("category", s.Category, slices.Sorted(maps.Keys(pool.Categories))))
 	}

@@ -13,8 +13,8 @@ import (
 var workerFields = map[workerKind][]string{
 	workPoll:     {"name", "pool", "kind", "count", "start", "ttl", "crash", "max_items", "lanes", "interval"},
 	workLongPoll: {"name", "pool", "kind", "count", "start", "ttl", "crash", "max_items", "lanes"},
-	workWait:     {"name", "pool", "kind", "count", "start", "ttl", "crash", "streams", "max_wait"},
-	workAcquire:  {"name", "pool", "kind", "count", "start", "ttl", "crash", "streams"},
+	workWait:     {"name", "pool", "kind", "count", "start", "ttl", "crash", "streams", "max_wait", "retry"},
+	workAcquire:  {"name", "pool", "kind", "count", "start", "ttl", "crash", "streams", "retry"},
 	workSidecar:  {"name", "pool", "kind", "count", "crash", "streams", "tokens"},
 }
 
@@ -70,6 +70,8 @@ func (r *parser) workerField(key, node *yaml.Node, g *Workers) {
 		g.Tokens = r.Number(node, 0, admission.MaxTokens)
 	case "streams":
 		g.Streams = r.streams(node)
+	case "retry":
+		g.Drop = !r.Flag(node)
 	case "max_wait":
 		g.MaxWait = r.Duration(node, time.Millisecond, time.Minute)
 	}

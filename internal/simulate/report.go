@@ -26,13 +26,15 @@ type Report struct {
 
 // PoolReport is one pool's part. Jain is absent where nobody contended.
 type PoolReport struct {
-	Pool            string         `json:"pool" yaml:"pool"`
-	Grants          int64          `json:"grants" yaml:"grants"`
-	IdleSlotTime    string         `json:"idle_slot_time" yaml:"idle_slot_time"`
-	UnaskedSlotTime string         `json:"unasked_slot_time" yaml:"unasked_slot_time"`
-	Jain            *float64       `json:"jain,omitempty" yaml:"jain,omitempty"`
-	Lanes           []LaneReport   `json:"lanes" yaml:"lanes"`
-	Buckets         []BucketReport `json:"buckets" yaml:"buckets"`
+	Pool            string   `json:"pool" yaml:"pool"`
+	Grants          int64    `json:"grants" yaml:"grants"`
+	IdleSlotTime    string   `json:"idle_slot_time" yaml:"idle_slot_time"`
+	UnaskedSlotTime string   `json:"unasked_slot_time" yaml:"unasked_slot_time"`
+	Jain            *float64 `json:"jain,omitempty" yaml:"jain,omitempty"`
+	// SlotUse is the fraction of max_active that was held; absent without a max_active.
+	SlotUse *float64       `json:"slot_use,omitempty" yaml:"slot_use,omitempty"`
+	Lanes   []LaneReport   `json:"lanes" yaml:"lanes"`
+	Buckets []BucketReport `json:"buckets" yaml:"buckets"`
 	// Held is how many pairs of tenant and lane each reason held at most.
 	Held    []Count        `json:"held_at_most" yaml:"held_at_most"`
 	Tenants []TenantReport `json:"tenants" yaml:"tenants"`
@@ -73,6 +75,12 @@ type TenantReport struct {
 	// Share is its part of the pool's grants, WeightShare that of its weight.
 	Share       float64 `json:"share" yaml:"share"`
 	WeightShare float64 `json:"weight_share" yaml:"weight_share"`
+	// Cost is what its grants cost once settled, SlotSeconds for how long it held slots. Their
+	// shares are of the pool's.
+	Cost          float64 `json:"cost" yaml:"cost"`
+	CostShare     float64 `json:"cost_share" yaml:"cost_share"`
+	SlotSeconds   float64 `json:"slot_seconds" yaml:"slot_seconds"`
+	SlotTimeShare float64 `json:"slot_time_share" yaml:"slot_time_share"`
 	// Served is what it got over what its weight gave it while others contended;
 	// absent where nobody did.
 	Served  *float64 `json:"served,omitempty" yaml:"served,omitempty"`
@@ -112,7 +120,7 @@ func (r *run) pool(l *ledger, top int) PoolReport {
 		Pool: l.name, Grants: int64(checks["grants"].measure(r, of)),
 		IdleSlotTime:    unitDuration.write(checks["idle_slot_time"].measure(r, of)),
 		UnaskedSlotTime: unitDuration.write(checks["unasked_slot_time"].measure(r, of)),
-		Jain:            rounded(jain(r, of)), Held: counted(l.peaks),
+		Jain:            rounded(jain(r, of)), Held: counted(l.peaks), SlotUse: rounded(slotUse(r, of)),
 	}
 	for _, ln := range l.lanes {
 		p.Lanes = append(p.Lanes, r.lane(ln))
@@ -143,7 +151,7 @@ func (r *run) lane(ln *lane) LaneReport {
 func (r *run) tenantRows(l *ledger, grants int64, top int) ([]TenantReport, *TenantReport) {
 	byTenant := map[*tenant][]*source{}
 	var tenants []*tenant
-	weights := int64(0)
+	all := poolTotals{grants: grants}
 	for _, s := range r.sources {
 		t := s.want.tenant
 		if t.ledger != l || s.jobs == 0 {
@@ -151,8 +159,10 @@ func (r *run) tenantRows(l *ledger, grants int64, top int) ([]TenantReport, *Ten
 		}
 		if byTenant[t] == nil {
 			tenants = append(tenants, t)
-			weights += t.weight
+			all.weight += t.weight
 		}
+		all.cost += s.cost()
+		all.slotSeconds += s.slotTime()
 		byTenant[t] = append(byTenant[t], s)
 	}
 	slices.SortStableFunc(tenants, func(a, b *tenant) int { return cmp.Compare(granted(byTenant[b]), granted(byTenant[a])) })
@@ -163,14 +173,20 @@ func (r *run) tenantRows(l *ledger, grants int64, top int) ([]TenantReport, *Ten
 			rest = append(rest, t)
 			continue
 		}
-		rows = append(rows, tenantRow([]*tenant{t}, byTenant, grants, weights))
+		rows = append(rows, tenantRow([]*tenant{t}, byTenant, all))
 	}
 	if len(rest) == 0 {
 		return rows, nil
 	}
-	others := tenantRow(rest, byTenant, grants, weights)
+	others := tenantRow(rest, byTenant, all)
 	others.Tenant, others.Tenants = fmt.Sprintf("%d others", len(rest)), len(rest)
 	return rows, &others
+}
+
+// poolTotals are what the shares of a pool's tenants are of.
+type poolTotals struct {
+	grants, weight    int64
+	cost, slotSeconds float64
 }
 
 func granted(sources []*source) int64 {
@@ -181,7 +197,7 @@ func granted(sources []*source) int64 {
 	return n
 }
 
-func tenantRow(tenants []*tenant, sources map[*tenant][]*source, grants, weights int64) TenantReport {
+func tenantRow(tenants []*tenant, sources map[*tenant][]*source, all poolTotals) TenantReport {
 	row := TenantReport{Tenant: tenants[0].id}
 	var waits durations
 	got, due := 0.0, 0.0
@@ -191,11 +207,13 @@ func tenantRow(tenants []*tenant, sources map[*tenant][]*source, grants, weights
 		for _, w := range t.wants {
 			if w != nil {
 				d, _ := w.duePart()
-				got, due = got+float64(w.service.got), due+d
+				got, due = got+w.service.got, due+d
 			}
 		}
 		for _, s := range sources[t] {
 			row.Grants += s.grants
+			row.Cost += s.cost()
+			row.SlotSeconds += s.slotTime()
 			row.Left += s.jobs - s.done - s.dead
 			waits = append(waits, s.waits...)
 			for why, n := range s.sheds {
@@ -203,7 +221,9 @@ func tenantRow(tenants []*tenant, sources map[*tenant][]*source, grants, weights
 			}
 		}
 	}
-	row.Share, row.WeightShare = part(row.Grants, grants), part(row.Weight, weights)
+	row.Share, row.WeightShare = part(row.Grants, all.grants), part(row.Weight, all.weight)
+	row.CostShare, row.SlotTimeShare = part(row.Cost, all.cost), part(row.SlotSeconds, all.slotSeconds)
+	row.SlotSeconds = *rounded(row.SlotSeconds)
 	row.Served = rounded(got / due)
 	row.WaitP50, row.WaitP99 = shortSpan(waits.quantile(0.5)), shortSpan(waits.quantile(0.99))
 	row.Sheds = counted(sheds)

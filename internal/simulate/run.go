@@ -40,7 +40,7 @@ type counts struct {
 	recovered durations
 }
 
-// epoch is the wall-clock time at which every run starts.
+// epoch is the wall-clock time at which a workload without `start` starts.
 var epoch = admission.Wall(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 
 // Run replays the workload and lists the top tenants of each pool. Its error says
@@ -152,14 +152,14 @@ const tickInterval = 5 * time.Millisecond
 func (r *run) nextTick() (admission.Instant, bool) {
 	at, pending := r.state.Deadline()
 	if w, ok := r.state.Due(); ok {
-		if due := admission.Instant(w.Sub(epoch)); !pending || due < at {
+		if due := admission.Instant(w.Sub(r.w.Start)); !pending || due < at {
 			at, pending = due, true
 		}
 	}
 	return max(at, r.ticked.Add(tickInterval), r.now), pending
 }
 
-func (r *run) wall() admission.Wall { return epoch.Add(time.Duration(r.now)) }
+func (r *run) wall() admission.Wall { return r.w.Start.Add(time.Duration(r.now)) }
 
 func (r *run) ledger(pool string) *ledger {
 	for _, l := range r.ledgers {

@@ -47,6 +47,10 @@ func (f *fleet) serve(j *job) {
 		w = &wallet{sidecar: s, source: j.source}
 		s.wallets[j.source] = w
 	}
+	if s := j.source.stream; s.Costs != "" || j.keys != "" || s.ReportLimits { // leased tokens cannot answer these
+		f.passOn(j)
+		return
+	}
 	cost := j.source.stream.Cost
 	if w.left < cost && f.workers.Tokens > 0 && f.run.now >= w.askAt {
 		w.giveBack()
@@ -66,7 +70,8 @@ func (f *fleet) serve(j *job) {
 
 // passOn asks the cluster.
 func (f *fleet) passOn(j *job) {
-	s := j.source
+	s, op := j.source, j.acquire()
+	op.RateOnly, op.Nonce = true, f.run.nextNonce()
 	f.run.apply(call{then: func(res admission.Result) {
 		d := &res.(*admission.AcquireResult).Decision
 		switch err := res.(*admission.AcquireResult).Err; {
@@ -78,10 +83,7 @@ func (f *fleet) passOn(j *job) {
 		default:
 			f.run.admitted(j)
 		}
-	}, op: &admission.Acquire{
-		Pool: f.workers.Pool, Tenant: s.want.tenant.id, Category: s.stream.Category, Cost: s.stream.Cost,
-		RateOnly: true, Backlog: admission.Absent, Nonce: f.run.nextNonce(),
-	}})
+	}, op: op})
 }
 
 // lease asks for more tokens.
@@ -155,9 +157,7 @@ func (s *sidecar) vanish() {
 
 // admitted books a job that was let through at once.
 func (r *run) admitted(j *job) {
-	s := j.source
-	s.grants++
-	s.waits = append(s.waits, r.now.Sub(j.since))
-	s.lane.ledger.charge(s.stream.Cost)
+	r.granted(j)
+	j.source.lane.ledger.charge(j.source.stream)
 	j.end()
 }

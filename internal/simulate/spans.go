@@ -21,6 +21,8 @@ type spans struct {
 type tank struct {
 	level float64
 	at    admission.Instant
+	// windowEnd is when the tank of a bucket with a window is emptied.
+	windowEnd admission.Wall
 }
 
 func newSpans(buckets int) spans { return spans{tanks: make([]tank, buckets)} }
@@ -30,12 +32,16 @@ const slack = 1e-6
 
 // spend books tokens of the i-th bucket.
 func (l *ledger) spend(i int, tokens int64) {
-	l.taken[i] += tokens
 	b, t, now := &l.policy.Buckets[i], &l.spans.tanks[i], l.run.now
-	if b.Period == 0 {
+	switch {
+	case b.Period > 0:
+		t.level = max(0, t.level-float64(b.Refill)*float64(now.Sub(t.at))/float64(b.Period))
+	case b.Calendar.Window == 0:
 		return
+	case l.run.wall() >= t.windowEnd:
+		t.level, t.windowEnd = 0, windowEnd(b.Calendar, l.run.wall())
 	}
-	t.level = max(0, t.level-float64(b.Refill)*float64(now.Sub(t.at))/float64(b.Period)) + float64(tokens)
+	t.level += float64(tokens)
 	t.at = now
 	l.spans.spent++
 	l.spans.fullest = max(l.spans.fullest, t.level/float64(b.Capacity))

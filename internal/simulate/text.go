@@ -31,6 +31,9 @@ func (r *Report) WriteText(w io.Writer) error {
 
 func (p *PoolReport) write(w io.Writer) {
 	fmt.Fprintf(w, "\npool %s: %d grants, slots idle with demand %s, unasked %s", p.Pool, p.Grants, p.IdleSlotTime, p.UnaskedSlotTime)
+	if p.SlotUse != nil {
+		fmt.Fprintf(w, ", slot use %.4f", *p.SlotUse)
+	}
 	if p.Jain != nil {
 		fmt.Fprintf(w, ", Jain index %.4f", *p.Jain)
 	}
@@ -45,7 +48,7 @@ func (p *PoolReport) write(w io.Writer) {
 	for _, l := range p.Lanes {
 		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%d\n", l.Lane, l.Grants, l.WaitP50, l.WaitP99, l.WaitMax, l.YieldSwitches)
 	}
-	fmt.Fprintln(w, "\nTENANT\tWEIGHT\tGRANTS\tSHARE\tBY WEIGHT\tSERVED\tWAIT P50\tP99\tLEFT\tSHEDS")
+	fmt.Fprintln(w, "\nTENANT\tWEIGHT\tGRANTS\tSHARE\tOF COST\tOF SLOT TIME\tBY WEIGHT\tSERVED\tWAIT P50\tP99\tLEFT\tSHEDS")
 	for i := range p.Tenants {
 		p.Tenants[i].write(w)
 	}
@@ -63,8 +66,8 @@ func (t *TenantReport) write(w io.Writer) {
 	if len(t.Sheds) > 0 {
 		sheds = list(t.Sheds)
 	}
-	fmt.Fprintf(w, "%s\t%d\t%d\t%.4f\t%.4f\t%s\t%s\t%s\t%d\t%s\n",
-		t.Tenant, t.Weight, t.Grants, t.Share, t.WeightShare, served, t.WaitP50, t.WaitP99, t.Left, sheds)
+	fmt.Fprintf(w, "%s\t%d\t%d\t%.4f\t%.4f\t%.4f\t%.4f\t%s\t%s\t%s\t%d\t%s\n",
+		t.Tenant, t.Weight, t.Grants, t.Share, t.CostShare, t.SlotTimeShare, t.WeightShare, served, t.WaitP50, t.WaitP99, t.Left, sheds)
 }
 
 func list(counts []Count) string {
@@ -84,7 +87,7 @@ func rounded(x float64) *float64 {
 	return &x
 }
 
-func part(n, of int64) float64 {
+func part[N int64 | float64](n, of N) float64 {
 	if of == 0 {
 		return 0
 	}

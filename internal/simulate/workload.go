@@ -14,7 +14,9 @@ type Workload struct {
 	Name     string
 	Duration time.Duration
 	// Drain is how much longer it goes on, at most, until all work is done.
-	Drain   time.Duration
+	Drain time.Duration
+	// Start is the wall-clock time at which it begins.
+	Start   admission.Wall
 	Seed    uint64
 	Streams []*Stream
 	Workers []*Workers
@@ -40,6 +42,13 @@ type Stream struct {
 	Tenants  []string
 	Category string
 	Cost     int64
+	// Costs are by meter. ActualCost (or Absent), ActualCosts and Observed go with each release.
+	Costs, ActualCosts, Observed admission.Amounts
+	ActualCost                   int64
+	ReportLimits                 bool
+	// DeadlineAt or DeadlineIn is that of due work, or 0.
+	DeadlineAt admission.Wall
+	DeadlineIn time.Duration
 	// Routes is among how many routes the due work of each tenant is spread.
 	Routes   int64
 	Arrivals arrivals
@@ -51,7 +60,10 @@ type Stream struct {
 	RetryAfter time.Duration
 	Bucket     string
 
+	keys map[string]keyValues
 	node *yaml.Node
+	// given are the values of its fields, by name.
+	given map[string]*yaml.Node
 	// by are the workers who ask for its permits; nil for due work.
 	by *Workers
 }
@@ -133,7 +145,9 @@ type Workers struct {
 	Lanes    []string
 	Streams  []string
 	MaxWait  time.Duration
-	TTL      time.Duration
+	// Drop gives up a job that is shed instead of asking again.
+	Drop bool
+	TTL  time.Duration
 	// Start is when they begin.
 	Start time.Duration
 	// CrashRate is the part of 1 of all jobs with which their worker vanishes,

@@ -6,3 +6,7 @@ pools:
   lanes: [{name: high}, {name: low}]
   categories: {otp: high, news: low}
 - name: other
+- name: llm
+  buckets:
+  - {name: input, scope: POOL, capacity: 10, refill: 10, period: 1s, meter: input}
+  - {name: per-user, scope: KEY, key: user, capacity: 10, refill: 10, period: 1s}

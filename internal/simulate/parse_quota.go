@@ -1,0 +1,122 @@
+package simulate
+
+import (
+	"maps"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/admitd/admit/admission"
+)
+
+// keyValues are the values of one key: a list, or prefix1 to prefix<count>.
+type keyValues struct {
+	list   []string
+	prefix string
+	count  int64
+}
+
+// keys reads {user: u7}, {user: [u1, u2]} or {user: {prefix: u, count: 100}}.
+func (r *parser) keys(node *yaml.Node) map[string]keyValues {
+	keys := map[string]keyValues{}
+	for _, key := range r.Named(node, "values by key, such as {user: u7}") {
+		var v keyValues
+		switch key.Value.Kind {
+		case yaml.SequenceNode:
+			r.list(key.Value, "values", func(item *yaml.Node) { v.list = append(v.list, r.KeyValue(item)) })
+		case yaml.MappingNode:
+			for _, p := range r.Known(key.Value, "{prefix, count}", "key", []string{"prefix", "count"}) {
+				if p.Key.Value == "prefix" {
+					v.prefix = r.label(p.Value)
+				} else {
+					v.count = r.Number(p.Value, 1, maxJobs)
+				}
+			}
+			if v.count == 0 {
+				r.Fail(key.Value, "expected count: the number of values")
+			}
+		default:
+			v.list = []string{r.KeyValue(key.Value)}
+		}
+		keys[key.Key.Value] = v
+	}
+	return keys
+}
+
+// checkNames reports the meters, keys and buckets of a stream that its pool lacks. The
+// cluster ignores some of them, but in a workload they are typing errors.
+func (r *parser) checkNames(s *Stream, pool *admission.PoolPolicy) {
+	meter := func(b admission.BucketPolicy) string { return b.Meter }
+	for _, field := range []struct {
+		name, kind string
+		of         func(admission.BucketPolicy) string
+	}{
+		{"costs", "meter", meter},
+		{"actual_costs", "meter", meter},
+		{"keys", "key", func(b admission.BucketPolicy) string { return b.Key }},
+		{"observed", "bucket", func(b admission.BucketPolicy) string { return b.Name }},
+	} {
+		node := s.given[field.name]
+		if node == nil || node.Kind != yaml.MappingNode {
+			continue
+		}
+		known := map[string]bool{}
+		for _, b := range pool.Buckets {
+			known[field.of(b)] = true
+		}
+		delete(known, "")
+		for i := 0; i < len(node.Content); i += 2 {
+			if name := node.Content[i]; !known[name.Value] {
+				r.Fail(name, "%s", unknown(field.kind, name.Value, slices.Sorted(maps.Keys(known))))
+			}
+		}
+	}
+}
+
+// checkFields reports the fields of a stream that its workers cannot send.
+func (r *parser) checkFields(s *Stream) {
+	refuse := func(why string, fields ...string) {
+		for _, name := range fields {
+			if node := s.given[name]; node != nil {
+				r.Fail(node, "expected no %s in stream %s: %s", name, s.Name, why)
+			}
+		}
+	}
+	if s.by == nil {
+		refuse("it is due work; list the stream in workers that wait or acquire", "keys", "report_limits")
+		if s.DeadlineAt != 0 {
+			refuse("it has deadline_at", "deadline_in")
+		}
+		return
+	}
+	refuse("only due work has a deadline", "deadline_at", "deadline_in")
+	if s.by.kind == workSidecar {
+		refuse("sidecars release no permits", "actual_cost", "actual_costs", "observed")
+	}
+}
+
+// checkLaw refuses an invariant of the fair order where the policy departs from it by design.
+func (r *parser) checkLaw(node *yaml.Node) {
+	for _, s := range r.w.Streams {
+		pool := r.poolNamed(s.Pool)
+		if pool == nil {
+			continue
+		}
+		unit, uses := pool.Fairness.Unit, ""
+		switch {
+		case pool.Fairness.Protect:
+			uses = "fairness.protect"
+		case slices.ContainsFunc(pool.Buckets, func(b admission.BucketPolicy) bool { return b.Categories != "" || b.Key != "" }):
+			uses = "buckets by category or key"
+		case node.Value == "entitled_first":
+		case unit == admission.UnitTime, unit == admission.UnitCost && node.Value == "reclaim_bound":
+			uses = "this fairness.unit"
+		case unit == admission.UnitCost && s.ActualCost != admission.Absent:
+			uses = "actual_cost"
+		}
+		if uses != "" {
+			r.Fail(node, "%s cannot be checked with %s in pool %s: expect a share instead", node.Value, uses, pool.Name)
+			return
+		}
+	}
+}

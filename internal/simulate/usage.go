@@ -1,0 +1,155 @@
+package simulate
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// charge returns what a job of the stream takes of a bucket at its grant, and in the end.
+func (s *Stream) charge(b *admission.BucketPolicy) (estimate, settled int64) {
+	if _, keyed := s.keys[b.Key]; b.Key != "" && !keyed || b.Categories != "" && !b.Categories.Has(s.Category) {
+		return 0, 0
+	}
+	if b.PerPermit {
+		return 1, 1
+	}
+	estimate, settled = s.Cost, s.settledCost()
+	if n, ok := s.Costs.Get(b.Meter); ok {
+		estimate, settled = n, n
+	}
+	if n, ok := s.ActualCosts.Get(b.Meter); ok {
+		settled = n
+	}
+	return estimate, settled
+}
+
+// settledCost is what a job of the stream really costs.
+func (s *Stream) settledCost() int64 {
+	if s.ActualCost == admission.Absent {
+		return s.Cost
+	}
+	return s.ActualCost
+}
+
+// keysOf returns the keys of a tenant's n-th job, from 0: the values take turns.
+func (s *Stream) keysOf(n int64) admission.Keys {
+	if len(s.keys) == 0 {
+		return ""
+	}
+	values := make(map[string]string, len(s.keys))
+	for name, v := range s.keys {
+		if v.count > 0 {
+			values[name] = fmt.Sprint(v.prefix, n%v.count+1)
+		} else {
+			values[name] = v.list[n%int64(len(v.list))]
+		}
+	}
+	return admission.NewKeys(values)
+}
+
+// charge counts the tokens that a grant to the stream takes.
+func (l *ledger) charge(s *Stream) {
+	for i := range l.policy.Buckets {
+		if b := &l.policy.Buckets[i]; b.Scope == admission.ScopePool {
+			estimate, settled := s.charge(b)
+			l.taken[i] += estimate
+			l.spend(i, min(estimate, settled)) // a refund acts as of the grant
+		}
+	}
+}
+
+// correct replaces a grant's estimates by what its release reported.
+func (l *ledger) correct(s *Stream) {
+	for i := range l.policy.Buckets {
+		if b := &l.policy.Buckets[i]; b.Scope == admission.ScopePool {
+			estimate, settled := s.charge(b)
+			l.taken[i] += settled - estimate
+		}
+	}
+}
+
+// amount is what a job of that duration counts as in the pool's fairness unit.
+func (l *ledger) amount(s *Stream, work time.Duration) float64 {
+	switch l.policy.Fairness.Unit {
+	case admission.UnitCost:
+		return float64(s.settledCost())
+	case admission.UnitTime:
+		return work.Seconds()
+	}
+	return 1
+}
+
+// take books permits to the source, or with a negative n their end.
+func (s *source) take(n int64) {
+	s.slotSeconds, s.countedAt = s.slotTime(), s.lane.ledger.run.now
+	s.active += n
+	s.want.take(n)
+}
+
+// slotTime is for how many seconds the source has held slots.
+func (s *source) slotTime() float64 {
+	return s.slotSeconds + float64(s.active)*s.lane.ledger.run.now.Sub(s.countedAt).Seconds()
+}
+
+// cost is what the source's grants really cost.
+func (s *source) cost() float64 { return float64(s.grants) * float64(s.stream.settledCost()) }
+
+// total adds a quantity over sources.
+func total(sources []*source, quantity func(*source) float64) float64 {
+	sum := 0.0
+	for _, s := range sources {
+		sum += quantity(s)
+	}
+	return sum
+}
+
+// shareOf measures a fraction of the pool's quantity.
+func shareOf(quantity func(*source) float64) func(*run, selector) float64 {
+	return func(r *run, of selector) float64 {
+		return total(r.picked(of), quantity) / total(r.picked(selector{pool: of.pool}), quantity) // NaN without any
+	}
+}
+
+// slotUse is the fraction of max_active that was held, over the whole run.
+func slotUse(r *run, of selector) float64 {
+	held, slots := 0.0, int64(0)
+	for _, l := range r.ledgers {
+		if l.policy.MaxActive > 0 && cmp.Or(of.pool, l.name) == l.name {
+			held += total(r.picked(selector{pool: l.name}), (*source).slotTime)
+			slots += l.policy.MaxActive
+		}
+	}
+	return held / (float64(slots) * time.Duration(r.now).Seconds()) // NaN without any
+}
+
+// grantedPart is the fraction of jobs that were granted at least once.
+func grantedPart(r *run, of selector) float64 {
+	return r.sum(of, func(s *source) int64 { return s.started }) / r.sum(of, func(s *source) int64 { return s.jobs })
+}
+
+// noteLimits keeps the lowest levels that the grants of a stream with report_limits saw.
+func (r *run) noteLimits(j *job) {
+	s := j.source
+	if !s.stream.ReportLimits {
+		return
+	}
+	for _, l := range r.state.GrantLevels(r.now, j.acquire()) {
+		if least, seen := s.remaining[l.Bucket]; !seen || l.Left < least {
+			s.remaining[l.Bucket] = l.Left
+		}
+	}
+}
+
+func leastRemaining(r *run, of selector) float64 {
+	least := math.NaN()
+	for _, s := range r.picked(of) {
+		if n, seen := s.remaining[of.bucket]; seen && (math.IsNaN(least) || float64(n) < least) {
+			least = float64(n)
+		}
+	}
+	return least
+}
