@@ -15,11 +15,14 @@ func (s *State) hear(a *ask, now Instant) bool {
 	}
 	t := p.tenant(op.Tenant)
 	lane, err := t.laneFor(op.Category)
+	if err == nil && op.Costs != "" {
+		err = p.checkMeters(op.Costs)
+	}
 	if err != nil {
 		a.result.Err = err
 		return false
 	}
-	a.demand = t.demand(lane)
+	a.demand = t.demandOn(lane.trackOf(op.Category))
 	return !s.recall(a, now)
 }
 
@@ -78,11 +81,12 @@ func (d *dispatch) answer(a *ask) {
 		}
 		return
 	}
-	if !d.reserved && d.mayPass(a, d.t) {
+	reserved := d.reserved && !a.demand.exempt(a.op.MaxWait == 0, d.holder, d.t)
+	if !reserved && d.mayPass(a, d.t) {
 		d.admit(a)
 		return
 	}
-	x := d.explain(a, d.t, d.holder, d.reserved)
+	x := d.explain(a, d.t, d.holder, reserved)
 	switch {
 	case a.demand.tenant.pool.shadow:
 		d.letThrough(a, x.shed())
@@ -111,7 +115,7 @@ func (s *State) admit(a *ask) {
 	d, op := a.demand, a.op
 	s.leaveOrders(d)
 	p := s.grant(d, order{
-		cost: op.Cost, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID,
+		usage: op.usage(), ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID,
 		lock: op.LockKey, job: op.DedupeKey, slotless: op.RateOnly, settle: op.Settle,
 	})
 	s.granted(p, op.RequestID, op.digest(), &a.result.Decision)
@@ -143,7 +147,7 @@ func (s *State) letThrough(a *ask, shed *Shed) {
 		return
 	}
 	s.registerDemand(d)
-	p := s.newPermit(d, order{cost: op.Cost, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
+	p := s.newPermit(d, order{usage: usage{cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
 	p.uncounted = true
 	s.hold(p)
 	id := op.RequestID
@@ -173,12 +177,15 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 		return a.result
 	}
 	holder, reserved := s.reservation(t.pool, at)
-	reserved = reserved && a.demand.passed(holder)
+	reserved = reserved && a.demand.passed(holder) && !a.demand.exempt(op.MaxWait == 0, holder, at)
 	room := t.mayEnter(a.demand.lane, at)
 	if room && !reserved && !a.forgets(at) && !a.jobsFull() && s.fits(a.demand, op.need(), at) {
 		return a.result
 	}
 	x := s.explain(a, at, holder, reserved)
+	if x.reason == Cardinality && op.Keys != "" && t.pool.keysDue(at) {
+		return a.result // an entry would make room first
+	}
 	if op.MaxWait == 0 || x.final {
 		a.result.Decision.Shed = x.shed()
 	}

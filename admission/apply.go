@@ -22,6 +22,9 @@ func (s *State) Apply(e Entry) []Result {
 	}
 	s.passTime()
 	s.each(e.Ops, results, s.reindex)
+	for _, p := range s.pools.list {
+		s.buryOverdue(p)
+	}
 	s.promoteAll()
 	for _, p := range s.pools.list {
 		s.endLingering(p)
@@ -56,6 +59,10 @@ func (s *State) advance(e *Entry) {
 			s.t = s.t.Add(gap)
 			s.leaseOffset += gap
 		}
+	}
+	s.boundaries = e.Boundaries
+	for _, p := range s.pools.list {
+		s.turnCalendars(p)
 	}
 }
 
@@ -118,6 +125,8 @@ func (s *State) passTime() {
 		s.forgetOld(p)
 		s.forgetDone(p)
 		s.forgetIdle(p)
+		s.forgetKeys(p)
+		s.unpark(p, s.t, wakeLimit)
 	}
 }
 
@@ -207,7 +216,7 @@ func (c *contest) ask(s *State, a *ask) {
 		return
 	}
 	if d := a.demand; d.row == nil { // another ask may have made it known
-		a.demand = c.pool.tenant(d.tenant.id).demand(d.lane)
+		a.demand = c.pool.tenant(d.tenant.id).demandOn(d.track)
 	}
 	s.report(a.demand, a.op.Backlog, 0)
 }

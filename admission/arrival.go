@@ -8,7 +8,11 @@ package admission
 // most one of its own turns above the floor, which preserves the pairwise bound.
 func (c *class) arrivalTag(weight int64) int64 {
 	floor, top := c.atEntryStart()
-	step := (unit + weight - 1) / weight // rounded up, as a carried remainder can be
+	turn := firstOf(c.step, unit)
+	if c.stirred {
+		turn = firstOf(c.startStep, unit)
+	}
+	step := (turn + weight - 1) / weight // rounded up, as a carried remainder can be
 	return max(c.floor, min(top, floor+step))
 }
 
@@ -27,7 +31,7 @@ func (d *demand) keepsTag(k classKind) bool {
 	if d.row == nil {
 		return false
 	}
-	floor, _ := d.lane.classes[k].atEntryStart()
+	floor, _ := d.class(k).atEntryStart()
 	tag := d.row.tags[k] // 0 in a new row
 	return tag > 0 && tag >= floor || d.granting || d.queuedIn(k)
 }
@@ -41,7 +45,7 @@ func (d *demand) queuedIn(k classKind) bool {
 func (t *tenant) awaitsTurn() bool {
 	for _, d := range t.demands {
 		for k := range classCount {
-			if c := &d.lane.classes[k]; c.floor < c.top && d.keepsTag(k) {
+			if c := d.class(k); c.floor < c.top && d.keepsTag(k) {
 				return true
 			}
 		}

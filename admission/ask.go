@@ -14,7 +14,7 @@ type ask struct {
 	line askLine
 }
 
-// askLine is the asks of one tenant in one lane, in the order of the entry. It
+// askLine is the asks of one tenant in one track, in the order of the entry. It
 // stands among its lane's lines as the demand would stand in the order.
 type askLine struct {
 	demand      *demand
@@ -38,7 +38,7 @@ type askPlace struct {
 // rise puts the line's place right, and says whether it was another.
 func (line *askLine) rise() bool {
 	was, k := line.place, line.demand.kind()
-	line.place = askPlace{k, line.demand.tagIn(k), line.seq()}
+	line.place = askPlace{k, line.demand.laneTag(k), line.seq()}
 	return line.place != was
 }
 
@@ -46,7 +46,7 @@ func (line *askLine) rise() bool {
 // its first grant.
 type lineKey struct {
 	tenant string
-	lane   *lane
+	track  *track
 }
 
 // askLines is a heap of a lane's lines in fair order.
@@ -64,7 +64,7 @@ func (p *pool) lineUp(asks []*ask, arrived uint64) {
 	}
 	for i, a := range asks {
 		a.arrival = i
-		key := lineKey{a.demand.tenant.id, a.demand.lane}
+		key := lineKey{a.demand.tenant.id, a.demand.track}
 		if line := found[key]; line != nil {
 			line.last.next, line.last = a, a
 			continue
@@ -83,7 +83,7 @@ func (p *pool) lineUp(asks []*ask, arrived uint64) {
 func (q *askLines) order() {
 	for _, line := range *q {
 		if d := line.demand; d.row == nil {
-			line.demand = d.tenant.pool.tenant(d.tenant.id).demand(d.lane)
+			line.demand = d.tenant.pool.tenant(d.tenant.id).demandOn(d.track)
 			line.demand.asking = line
 		}
 		line.rise()

@@ -112,20 +112,30 @@ func (q *poll) batches(d *demand) bool { return q.op.Batch && d.lane.batch.Size 
 
 // roomIn returns how many of the demand's entries may go into one permit of the
 // poll: no more than there are tokens for.
-func (d *dispatch) roomIn(q *poll, dm *demand) int64 {
-	if !q.batches(dm) {
+func (d *dispatch) roomIn(q *poll, dm *demand, first *entryRow) int64 {
+	if !q.batches(dm) || first.terms().costly() {
 		return 1
 	}
+	u := first.usage()
 	n := min(dm.lane.batch.Size, int64(q.op.MaxItems-len(q.result.Claims)))
 	t := dm.tenant
 	for i := range t.pool.buckets {
-		b := &t.pool.buckets[i]
-		n = min(n, b.settled(b.bucketSpec, d.t).left(b.bucketSpec, dm.lane.leaveTokens[i]))
+		if b := &t.pool.buckets[i]; b.applies(&u) {
+			n = min(n, b.settled(b.bucketSpec, d.t).left(b.bucketSpec, dm.lane.leave(dm, i, 1)))
+		}
 	}
 	for i, spec := range t.share.buckets {
-		n = min(n, t.bucket(i, d.t).left(spec, 0))
+		if spec.applies(&u) {
+			n = min(n, t.bucket(i, d.t).left(spec, 0))
+		}
 	}
 	return n
+}
+
+// joinsBatch reports whether an entry takes the same tokens as the first of a batch.
+func (s *State) joinsBatch(e, first *entryRow) bool {
+	p := e.demand().lane.pool
+	return !e.terms().costly() && !s.overdue(e) && p.namedCategory(e.category) == p.namedCategory(first.category)
 }
 
 // left returns how many entries the settled bucket has tokens for, above leave.
@@ -138,7 +148,7 @@ func (b bucketState) left(spec *bucketSpec, leave int64) int64 {
 
 // claimBatch grants one permit for all the entries to the poll.
 func (d *dispatch) claimBatch(q *poll, dm *demand, entries []*entryRow) {
-	p := d.grant(dm, order{cost: int64(len(entries)), ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID})
+	p := d.grant(dm, order{usage: usage{cost: int64(len(entries)), category: entries[0].category}, ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID})
 	p.batch, p.cost = true, 1 // what each part cost
 	q.count(dm)
 	q.lastBatch++

@@ -19,6 +19,10 @@ type bucketSpec struct {
 	oneShot   bool
 	// shared says how much of it sidecars may hold; nil: nothing.
 	shared *TokenShare
+	// meter, categories and key are as in BucketPolicy. calendar is nil without a window.
+	meter, key string
+	categories Names
+	calendar   *calendar
 	charging
 }
 
@@ -29,6 +33,9 @@ func (b *bucketSpec) charge(cost int64) int64 {
 	}
 	return cost
 }
+
+// fixed reports whether the bucket has a fixed allowance instead of a refill.
+func (b *bucketSpec) fixed() bool { return b.oneShot || b.calendar != nil }
 
 // bucketState is what is missing from a bucket: used tokens, of which rem/period
 // of one have come back already, as of the instant at. The zero state is a full
@@ -50,11 +57,16 @@ type bucketState struct {
 	pausedByHand bool
 	// throttles counts the provider's refusals without a quiet period between.
 	throttles uint32
+	// window is the calendar window that used counts in, or 0.
+	window uint64
 }
 
 // settle brings back what has refilled since the last call. Settling twice is
 // the same as settling once, to the last fraction of a token.
 func (b *bucketState) settle(spec *bucketSpec, now Instant) {
+	if c := spec.calendar; c != nil && c.windowAt(now) != b.window {
+		b.window, b.used, b.rem, b.usedLimit = c.windowAt(now), b.lent, 0, 0
+	}
 	if b.pausedByHand || now <= b.at {
 		return // a pause moves at to its end
 	}
@@ -105,6 +117,11 @@ func (b *bucketState) refilledAt(spec *bucketSpec, n, leave int64) Instant {
 	}
 	short := b.used + n + leave - spec.capacity
 	if short <= 0 {
+		return max(b.pausedUntil, 0)
+	}
+	if c := spec.calendar; c != nil && b.window == c.Window {
+		return max(c.endsAt, b.pausedUntil)
+	} else if c != nil { // not settled since its window ended
 		return max(b.pausedUntil, 0)
 	}
 	if spec.refill == 0 || short > b.used-b.lent { // then it takes the end of a share
@@ -159,10 +176,10 @@ func (b *bucketState) overspend(spec *bucketSpec, n int64) {
 // debtLimit returns how high an overspend can raise used.
 func (b *bucketState) debtLimit(spec *bucketSpec) int64 { return max(2*spec.capacity, b.usedLimit) }
 
-// keepUsage runs before reshape, so that lowering or blocking a one_shot bucket forgives
-// neither past usage nor an overspend that is reported later.
+// keepUsage runs before reshape, so that lowering or blocking a one_shot or window bucket
+// forgives neither past usage nor an overspend that is reported later.
 func (b *bucketState) keepUsage(old, next *bucketSpec) {
-	if b.used > 0 && (next.oneShot || old.oneShot && next.capacity == 0) {
+	if b.used > 0 && (next.fixed() || old.fixed() && next.capacity == 0) {
 		b.usedLimit = max(b.debtLimit(old), b.used)
 	}
 }
@@ -207,6 +224,9 @@ func (b *bucketState) pauseByHand() { b.pausedByHand = true }
 // is unblocked.
 func (b *bucketState) reshape(old, next *bucketSpec, now Instant) {
 	b.settle(old, now)
+	if b.window = 0; next.calendar != nil {
+		b.window = next.calendar.Window
+	}
 	lowered := next.capacity < old.capacity || old.capacity == 0
 	if next.refill > 0 {
 		lowered = lowered || 2*next.capacity < b.usedLimit

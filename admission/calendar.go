@@ -70,3 +70,56 @@ func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
 	}
 	return missing
 }
+
+// turnCalendars opens the windows that this entry begins.
+func (s *State) turnCalendars(p *pool) {
+	for _, c := range p.calendars {
+		if !s.turnCalendar(c) {
+			continue
+		}
+		// Their wakeups were predictions, which a step of the wall clock makes late.
+		s.unpark(p, never, p.parked.Len())
+		if slices.ContainsFunc(p.fairUse, func(b *bucketSpec) bool { return b.calendar == c }) {
+			scan(p.wanting, func(w wish) bool {
+				s.unsettleTenant(w.tenant)
+				return true
+			})
+		}
+	}
+}
+
+// turnCalendar takes the calendar's boundary from the entry if its window is over, or had no
+// known end, and reports whether it did.
+func (s *State) turnCalendar(c *calendar) (turned bool) {
+	for _, b := range s.boundaries {
+		if b.Calendar == c.Calendar && s.w >= c.End && b.End > s.w {
+			if c.End != 0 {
+				c.Window++
+			}
+			c.End, turned = b.End, true
+		}
+	}
+	if c.endsAt = never; c.End > s.w {
+		c.endsAt = s.t.Add(c.End.Sub(s.w))
+	}
+	return turned
+}
+
+// calendarFor returns the pool's calendar for a bucket, or nil if it has no window. It keeps
+// one that the last policy had.
+func (s *State) calendarFor(p *pool, of Calendar, old []*calendar) *calendar {
+	if of.Window == 0 {
+		return nil
+	}
+	same := func(c *calendar) bool { return c.Calendar == of }
+	if i := slices.IndexFunc(p.calendars, same); i >= 0 {
+		return p.calendars[i]
+	}
+	c := &calendar{CalendarRow: CalendarRow{Calendar: of, Window: 1}}
+	if i := slices.IndexFunc(old, same); i >= 0 {
+		c = old[i]
+	}
+	s.turnCalendar(c)
+	p.calendars = append(p.calendars, c)
+	return c
+}

@@ -20,6 +20,9 @@ const keptFlips = 16
 // charging returns how a bucket charges that was the other one so far, or is new
 // if that is nil.
 func (p *pool) charging(spec, was *bucketSpec) charging {
+	if was != nil && (was.meter != spec.meter || was.categories != spec.categories) {
+		was = nil // what it charged earlier permits is no longer known
+	}
 	if was != nil && was.perPermit == spec.perPermit {
 		return was.charging
 	}
@@ -42,7 +45,7 @@ func (p *permitRow) chargedBy(b *bucketSpec) (perPermit, ok bool) {
 			perPermit = !perPermit
 		}
 	}
-	return perPermit, b.id <= p.buckets
+	return perPermit, b.id <= p.buckets && b.applies(&p.usage)
 }
 
 func (c charging) row() ChargeRow { return ChargeRow{ID: c.id, Flips: c.flips} }

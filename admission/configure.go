@@ -124,7 +124,9 @@ func (s *State) configurePool(p *pool) {
 		p.cadences[c.Name] = &c
 	}
 	oldFairUse := p.fairUse
+	s.configureFairness(p, cfg)
 	s.configureBuckets(p, cfg)
+	p.configureTracks(cfg)
 	p.configureShares(cfg)
 	s.reconfigureTenants(p, oldFairUse)
 	s.recountLent(p)
@@ -133,6 +135,7 @@ func (s *State) configurePool(p *pool) {
 	for _, l := range p.locks.rows {
 		s.relock(l)
 	}
+	s.unpark(p, never, p.parked.Len())
 	s.endExhausted(p)
 	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p })
 }
@@ -169,10 +172,19 @@ func (p *pool) configureLanes(cfg *PoolPolicy) {
 
 // configureBuckets keeps the state of buckets whose name and scope stay.
 func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
-	oldPool, oldFairUse := p.buckets, p.fairUse
-	p.buckets, p.fairUse = nil, nil
+	oldPool, oldFairUse, oldKeyed, oldCalendars := p.buckets, p.fairUse, p.keyed, p.calendars
+	p.buckets, p.fairUse, p.keyed, p.calendars, p.selective, p.protected = nil, nil, nil, nil, 0, 0
+	var meters []string
 	for i := range cfg.Buckets {
 		spec := cfg.Buckets[i].spec()
+		spec.calendar = s.calendarFor(p, cfg.Buckets[i].Calendar, oldCalendars)
+		if spec.meter != "" {
+			meters = append(meters, spec.meter)
+		}
+		if spec.scope == ScopeKey {
+			p.keyed = append(p.keyed, s.configureKeyBucket(p, spec, oldKeyed))
+			continue
+		}
 		if spec.scope == ScopeTenant {
 			spec.charging = p.charging(spec, specNamed(oldFairUse, spec.name))
 			p.fairUse = append(p.fairUse, spec)
@@ -182,12 +194,26 @@ func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
 		var was *bucketSpec
 		for j := range oldPool {
 			if oldPool[j].name == spec.name {
-				was, b.bucketState = oldPool[j].bucketSpec, oldPool[j].bucketState
+				was, b.bucketState, b.front = oldPool[j].bucketSpec, oldPool[j].bucketState, oldPool[j].front
 				s.poolDeficit(p, was, &b.bucketState).reshape(spec, s.t, s.featureLevel)
 			}
 		}
 		spec.charging = p.charging(spec, was)
+		if spec.categories != "" {
+			p.selective |= 1 << len(p.buckets)
+		}
+		if p.fairness.Protect && spec.protectable() {
+			p.protected |= 1 << len(p.buckets)
+		} else {
+			b.front = FrontRow{}
+		}
 		p.buckets = append(p.buckets, b)
+	}
+	p.meters = NewNames(meters)
+	for _, old := range oldKeyed {
+		if !slices.Contains(p.keyed, old) {
+			s.dropKeyLayers(old)
+		}
 	}
 	for _, old := range oldPool {
 		if p.bucket(old.name) == nil {
@@ -209,6 +235,7 @@ func (b *BucketPolicy) spec() *bucketSpec {
 	spec := &bucketSpec{
 		name: b.Name, scope: b.Scope, capacity: b.Capacity, refill: b.Refill, period: b.Period,
 		perPermit: b.PerPermit, blocked: b.Blocked, oneShot: b.OneShot,
+		meter: b.Meter, key: b.Key, categories: b.Categories,
 	}
 	if b.Share.Max > 0 {
 		terms := b.Share.withDefaults()
@@ -251,7 +278,9 @@ func (s *State) reshare(t *tenant, oldFairUse []*bucketSpec) {
 	was, debt := t.share, t.debt()
 	s.setIdle(t, 0, false)
 	t.pool.countStranger(t, -1)
+	t.pool.holderWeight -= t.holdingWeight()
 	t.share = t.pool.shareOf(t.id)
+	t.pool.holderWeight += t.holdingWeight()
 	t.pool.countStranger(t, 1)
 	t.pool.debt += t.debt() - debt
 	row := s.writeTenant(t)

@@ -3,6 +3,7 @@ package admission
 import (
 	"fmt"
 	"math"
+	"strings"
 )
 
 // A bucket's deficit is kept as a stack of layers, one for each live permit, in
@@ -33,7 +34,8 @@ func (b *bucketSpec) sub(x, y amount) amount {
 	return amount{x.whole - y.whole, x.fraction - y.fraction}
 }
 
-// bucketID identifies a bucket across policy changes. tenant is 0 for a POOL bucket.
+// bucketID identifies a bucket across policy changes. tenant is 0 for a POOL bucket, and
+// for a KEY bucket, whose name is followed by that of its row.
 type bucketID struct {
 	pool   *pool
 	tenant uint64
@@ -222,8 +224,10 @@ type LayerRow struct {
 func (LayerRow) isRow() {}
 
 func (l layer) export() LayerRow {
+	bucket, key, _ := strings.Cut(l.bucket.name, keySeparator)
+	keyTenant, keyValue, _ := strings.Cut(key, keySeparator)
 	return LayerRow{
-		Pool: l.bucket.pool.name, Tenant: l.bucket.tenant, Bucket: l.bucket.name,
+		Pool: l.bucket.pool.name, Tenant: l.bucket.tenant, Bucket: bucket, KeyTenant: keyTenant, KeyValue: keyValue,
 		Fence: l.fence, Tokens: l.tokens.whole, Fraction: l.tokens.fraction,
 	}
 }
@@ -234,6 +238,13 @@ func (r *restorer) addLayer(row LayerRow) error {
 		return err
 	}
 	tokens := amount{row.Tokens, row.Fraction}
+	if row.KeyTenant != "" {
+		b, err := r.keyBucket(row.Pool, row.Bucket)
+		if err == nil {
+			r.keyDeficit(b, row.KeyTenant+keySeparator+row.KeyValue, &bucketState{}, func(d deficit) { d.put(row.Fence, tokens) })
+		}
+		return err
+	}
 	if b := p.bucket(row.Bucket); b != nil && row.Tenant == 0 {
 		r.poolDeficit(p, b.bucketSpec, &b.bucketState).put(row.Fence, tokens)
 		return nil

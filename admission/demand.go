@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// demand is what one tenant wants in one lane. Its identity is stable while the
+// demand is what one tenant wants in one track of a lane. Its identity is stable while the
 // tenant is known; what is replicated of it stands in row.
 type demand struct {
 	tenant *tenant
 	lane   *lane
+	track  *track
 	row    *demandRow // nil while only looked at, see tenant.demand
 
 	num    uint64 // only of this process, given when it is registered
@@ -26,6 +27,8 @@ type demand struct {
 	// those that wait for a lock first.
 	queued [2]int64
 	locked int64
+	// keyWaiters counts those that are parked for a KEY bucket.
+	keyWaiters int64
 	// firstQueued is the first of each of the two queues, or nil.
 	firstQueued [2]*waiter
 	// unsettled says whether it is marked to be seated anew.
@@ -81,6 +84,9 @@ type demandRow struct {
 	// uncappedAt is when a limit of its tenant last stopped holding it, or 0. It is
 	// recorded from level 2, in pools with a yield.
 	uncappedAt Wall
+	// credit and estimate are as in DemandRow. marks is replaced, never changed.
+	credit, estimate int64
+	marks            []mark
 }
 
 // seating is where one source of a demand stands.
@@ -107,6 +113,8 @@ const (
 	orderedSources = fromReports // those before it stand in the order
 )
 
+func (d *demand) key() demandKey { return demandKey{d.tenant.num, d.lane.name, d.track.category} }
+
 // demandItem keys a demand in State.demands.
 type demandItem struct {
 	tenant uint64
@@ -119,25 +127,35 @@ func demandItemLess(a, b demandItem) bool {
 	if a.tenant != b.tenant {
 		return a.tenant < b.tenant
 	}
-	return a.row.lane.name < b.row.lane.name
+	return a.row.track.compare(b.row.track) < 0
 }
 
 func demandLess(a, b *demand) bool {
 	if a.tenant.num != b.tenant.num {
 		return a.tenant.num < b.tenant.num
 	}
-	return a.lane.name < b.lane.name
+	return a.track.compare(b.track) < 0
 }
 
-// demand returns the tenant's demand in the lane. One that is not known is made
+func (tr *track) compare(o *track) int {
+	if tr.lane != o.lane {
+		return cmp.Compare(tr.lane.name, o.lane.name)
+	}
+	return cmp.Compare(tr.category, o.category)
+}
+
+// demand returns the tenant's demand in the lane's own track.
+func (t *tenant) demand(l *lane) *demand { return t.demandOn(&l.track) }
+
+// demandOn returns the tenant's demand in a track. One that is not known is made
 // up for looking at and leaves no trace unless it is registered.
-func (t *tenant) demand(l *lane) *demand {
+func (t *tenant) demandOn(tr *track) *demand {
 	for _, d := range t.demands {
-		if d.lane == l {
+		if d.track == tr {
 			return d
 		}
 	}
-	return &demand{tenant: t, lane: l}
+	return &demand{tenant: t, lane: tr.lane, track: tr}
 }
 
 // registerDemand makes the demand, and its tenant, known.
@@ -154,9 +172,8 @@ func (s *State) adoptDemand(d *demand, row *demandRow) {
 	s.locals++
 	d.num, d.row = s.locals, row
 	t := d.tenant // places in line must not depend on which lane was known first
-	i, _ := slices.BinarySearchFunc(t.demands, d.lane.name, func(other *demand, name string) int {
-		return cmp.Compare(other.lane.name, name)
-	})
+	i, _ := slices.BinarySearchFunc(t.demands, d.track, func(other *demand, tr *track) int { return other.track.compare(tr) })
+	d.track.demands++
 	t.demands = slices.Insert(t.demands, i, d)
 	s.demands.Set(row.item())
 }
@@ -225,14 +242,13 @@ func (s *State) classify(d *demand, src source) (seat, Instant) {
 		return unseated, never
 	}
 	t := d.tenant
-	cost := int64(1)
-	if w := d.headWaiter(src); w != nil {
-		cost = w.cost
-	}
-	why, at := t.rateReason(cost, s.t)
+	u := s.headUsage(d, src)
+	why, at := t.rateReason(&u, s.t)
 	switch {
 	case t.paused() || d.lane.paused, src == fromEntries && !d.serves(): // all of paused groups
 		return heldSeat(Paused), never
+	case src == fromEntries && t.pool.costlyEntries > 0 && !d.grantable(&u): // or it would hold up all behind it
+		return heldSeat(NeverGrantable), never
 	case why == Blocked || why == Exhausted:
 		return heldSeat(why), never
 	case src != fromRateWaiters && d.capReason() != ReasonNone:
@@ -241,19 +257,22 @@ func (s *State) classify(d *demand, src source) (seat, Instant) {
 		return heldSeat(why), at
 	}
 	if before := s.shortBefore(d, src); before != nil {
-		why, at = t.rateReason(before.cost, s.t)
+		why, at = t.rateReason(&before.usage, s.t)
 		return heldSeat(why), at
 	}
 	return seatOf(d.kind()), never
 }
 
 // rateReason returns the first reason for which the tenant's own buckets refuse
-// a cost, and the instant from which none does for that reason.
-func (t *tenant) rateReason(cost int64, now Instant) (Reason, Instant) {
+// a usage, and the instant from which none does for that reason.
+func (t *tenant) rateReason(u *usage, now Instant) (Reason, Instant) {
 	why, at := ReasonNone, now
 	for i, spec := range t.share.buckets {
-		b := t.bucket(i, now)
-		r := b.refusal(spec, spec.charge(cost), 0, TenantRate, now)
+		if !spec.applies(u) {
+			continue
+		}
+		b, n := t.bucket(i, now), spec.tokens(u)
+		r := b.refusal(spec, n, 0, TenantRate, now)
 		if r == ReasonNone {
 			continue
 		}
@@ -261,7 +280,7 @@ func (t *tenant) rateReason(cost int64, now Instant) (Reason, Instant) {
 			why, at = r, now
 		}
 		if r == why {
-			at = max(at, b.readyAt(spec, spec.charge(cost), 0))
+			at = max(at, b.readyAt(spec, n, 0))
 		}
 	}
 	return why, at

@@ -19,6 +19,13 @@ type dispatch struct {
 	holder   position
 	// served counts the waiters that were granted what they asked for.
 	served int
+	// short says that the entries of the present class lack tokens, and passedOver are its
+	// tracks whose entries lack those of a category.
+	short      bool
+	passedOver []*track
+	gate       entryGate
+	// buried counts the entries that polls found past their deadline.
+	buried int
 }
 
 // serveLimit bounds the waiters of a pool that one log entry grants what they asked for;
@@ -65,10 +72,10 @@ func (d *dispatch) serveAll(p *pool) {
 // ask being answered, or until somebody comes before it.
 func (d *dispatch) serve(l *lane, k classKind) {
 	lines := &l.pool.lines[l.rank]
-	short := false // entries lack tokens
+	d.short, d.passedOver = d.gate.closed, d.passedOver[:0]
 	for !d.overtaken {
 		line := lines.first(k)
-		next, any := d.next(l, k, short)
+		next, due, any := d.next(l, k)
 		switch {
 		case line == nil && !any:
 			return
@@ -77,36 +84,48 @@ func (d *dispatch) serve(l *lane, k classKind) {
 			a.demand = line.demand
 			d.answer(a)
 			lines.advance()
-		case !l.tokensFree(next.cost(), d.t):
-			if next.source == fromEntries {
-				short = true // and so do all after it
-			} else {
-				d.reserved, d.holder = true, next
-			}
-		case next.source == fromEntries:
-			d.serveDue(next.demand)
-		case d.served == serveLimit:
-			d.holder, d.reserved = next, true
 		default:
-			d.serveWaiter(next)
+			d.serveNext(next, due)
 		}
 		d.shedExhausted(l.pool)
 	}
 }
 
+// serveNext serves what stands at a position, or notes why it cannot be. due says that the
+// position is that of due entries, even if a waiter of the same demand takes the turn.
+func (d *dispatch) serveNext(next position, due bool) {
+	dm, entries := next.demand, next.source == fromEntries
+	u := d.headUsage(dm, next.source)
+	short := dm.lane.shortage(dm, &u, d.t)
+	switch {
+	case u.keys != "" && d.parks(next):
+	case due && d.gate.passesOver(next, &u, short, d.t):
+		d.passedOver = append(d.passedOver, dm.track)
+	case short != 0 && entries:
+		d.short = true // and so are all after it
+		d.gate.lacksCommon(&u)
+	case entries:
+		d.serveDue(dm, &u)
+	case short != 0 || d.served == serveLimit:
+		d.holder, d.reserved = next, true
+	default:
+		d.serveWaiter(next)
+	}
+}
+
 // next returns what is to be served next: the first waiter, or the first due
 // entry that a poll has room for, unless entries are short of tokens.
-func (d *dispatch) next(l *lane, k classKind, short bool) (first position, ok bool) {
+func (d *dispatch) next(l *lane, k classKind) (first position, due, ok bool) {
 	if d.reserved {
-		return first, false
+		return first, false, false
 	}
-	first, ok = l.firstWaiter(k)
-	if !short && !l.yielding && l.slotFor(k) {
-		if due, any := d.nextDue(l, k); any && (!ok || positionLess(due, first)) {
-			return due.demand.waiterOr(due, k), true
+	first, ok = l.firstWaiter(k, d.t)
+	if len(d.polls) > 0 && !d.short && !l.yielding && l.slotFor(k) {
+		if at, any := d.nextDue(l, k); any && (!ok || positionLess(at, first)) {
+			return at.demand.waiterOr(at, k), true, true
 		}
 	}
-	return first, ok
+	return first, false, ok
 }
 
 // waiterOr returns the position of the demand's waiter, which goes before its
@@ -128,8 +147,10 @@ func (d *dispatch) nextDue(l *lane, k classKind) (first position, any bool) {
 		if !q.wants(l) {
 			continue
 		}
-		if at, ok := q.first(l, k); ok && (!any || positionLess(at, first)) {
-			first, any = at, true
+		for _, tr := range l.tracks {
+			if at, ok := q.first(tr, k); ok && (!any || positionLess(at, first)) && !slices.Contains(d.passedOver, tr) {
+				first, any = at, true
+			}
 		}
 	}
 	return first, any
@@ -146,7 +167,7 @@ func (d *dispatch) serveWaiter(at position) {
 	d.leaveOrders(dm)
 	n := w.need()
 	order := order{
-		cost: w.cost, ttl: w.ttl, nonce: w.nonce, worker: w.worker,
+		usage: w.usage, ttl: w.ttl, nonce: w.nonce, worker: w.worker,
 		lock: n.lock, job: n.job, slotless: w.slotless, settle: w.settle,
 	}
 	d.served++
@@ -156,17 +177,24 @@ func (d *dispatch) serveWaiter(at position) {
 }
 
 // serveDue gives the demand's next entry to the first poll that takes it. A
-// demand whose cycle is full for every poll is set aside until the end.
-func (d *dispatch) serveDue(dm *demand) {
+// demand whose cycle is full for every poll is set aside until the end, and so is one
+// with more overdue entries than this log entry may bury. checked is the usage that the
+// pool has tokens for.
+func (d *dispatch) serveDue(dm *demand, checked *usage) {
 	to := d.pollFor(dm)
-	if to == nil {
+	if to == nil || d.buried == overdueLimit && d.overdue(d.firstEntry(dm)) {
 		d.leaveSeat(dm, fromEntries)
 		d.stand(dm)
 		dm.aside = true
 		d.unsettle(dm)
 		return
 	}
-	if e, ok := d.head(dm); ok {
+	switch e, ok := d.head(dm); {
+	case !ok, dm.lane.pool.weighsEntries() && e.usage() != *checked: // the wall clock stepped back
+	case d.overdue(e):
+		d.buried = min(d.buried+1, overdueLimit)
+		d.missDeadline(e)
+	default:
 		d.leaveOrders(dm)
 		d.claim(to, dm, e)
 	}
@@ -207,13 +235,20 @@ func (d *dispatch) head(dm *demand) (*entryRow, bool) {
 	return nil, false
 }
 
+// firstEntry is head without a look at the wall clock. The ring must not be empty.
+func (s *State) firstEntry(d *demand) *entryRow {
+	first, _ := s.firstInLine(d.ring.front.ready[0])
+	return first.entry
+}
+
 // claim grants the entry's permit to the poll, or one for a batch that begins with
 // it.
 func (d *dispatch) claim(q *poll, dm *demand, e *entryRow) {
+	u := e.usage()
 	entries := []*entryRow{d.begin(dm, e)}
-	for room := d.roomIn(q, dm); int64(len(entries)) < room; {
+	for room := d.roomIn(q, dm, e); int64(len(entries)) < room; {
 		e, ok := d.head(dm)
-		if !ok {
+		if !ok || !d.joinsBatch(e, entries[0]) {
 			break
 		}
 		entries = append(entries, d.begin(dm, e))
@@ -224,7 +259,7 @@ func (d *dispatch) claim(q *poll, dm *demand, e *entryRow) {
 	}
 	e = entries[0]
 	p := d.grant(dm, order{
-		cost: 1, ttl: q.op.TTL, nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID, entry: e.key, letter: e.letter,
+		usage: u, ttl: q.op.TTL, nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID, entry: e.key, letter: e.letter,
 	})
 	e.claim = p.token.key()
 	q.count(dm)

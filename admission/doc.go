@@ -63,33 +63,34 @@
 // # Files
 //
 //   - Inputs and outputs: command.go, result.go, errors.go, wording.go, clock.go,
-//     token.go
+//     token.go, packed.go
 //   - Applying a log entry: apply.go, state.go, pool.go, feature_level.go
 //   - Policy and validation: policy.go, policy_defaults.go, policy_check.go,
-//     envoy_check.go, identifier.go, identifier_table.go
+//     policy_quotas.go, envoy_check.go, identifier.go, identifier_table.go
 //   - Policy changes and pauses: configure.go, revisions.go, drain.go, pause.go,
 //     group.go
 //   - Tenants and overrides: tenant.go, share.go, put.go, update_tenant.go,
 //     newcomer.go, idle.go
 //   - Acquire and waiting: acquire.go, ask.go, need.go, waiter.go, glance.go,
 //     exhausted.go, surplus.go
-//   - Fair order: dispatch.go, order.go, arrival.go, demand.go, seat.go, reservation.go
+//   - Fair order: dispatch.go, order.go, arrival.go, demand.go, seat.go, reservation.go,
+//     track.go, reservation_category.go, fairness_unit.go, protect.go
 //   - External backlogs and yielding: report.go, standing.go, yield.go,
 //     yield_backlog.go
 //   - Token buckets: bucket.go, charge.go, refund.go, deficit.go, throttle.go, take.go,
-//     take_level.go
+//     take_level.go, usage.go, calendar.go, key_bucket.go, key_waiter.go, observed.go
 //   - Tokens leased to sidecars: token_share.go, share_part.go, lent.go
 //   - Permits and locks: permit.go, lease.go, lock.go
 //   - Deduplication: memory.go, job.go, receipt.go, schedule_request.go
 //   - Scheduling due entries: schedule.go, entry.go, recur.go, rerun.go, history.go,
-//     dead.go
+//     dead.go, entry_terms.go
 //   - Claiming due entries: poll.go, polldelay.go, queue.go, ready.go, route.go,
 //     ring.go, batch.go, linger.go, node.go
 //   - Shed reasons and explanations: shed.go, shed_call.go, shedding.go, freed.go,
 //     explain.go, explain_held.go, explanation.go
 //   - Other reads: health.go, limit_use.go, list.go, list_permits.go, lookup.go,
 //     picture.go, tenant_status.go
-//   - Snapshots: row.go, image.go, restore.go, fork.go
+//   - Snapshots: row.go, row_export.go, image.go, restore.go, fork.go
 //   - Containers: firsts.go, ordered.go, table.go
 //
 // The reference model that tests compare this package with is in internal/reference.

@@ -50,7 +50,7 @@ type entryRow struct {
 	due, first Wall
 	seq        uint64
 	claim      permitKey
-	// past is what failed attempts left, and a pending rerun; nil without either.
+	// past is what failed attempts left, a pending rerun and the terms; nil without any.
 	past *past
 }
 
@@ -114,6 +114,9 @@ func (s *State) insertEntry(e *entryRow) {
 	if e.dedupe {
 		p.dedupeEntries++
 	}
+	if e.terms().costly() {
+		p.costlyEntries++
+	}
 	p.categoryUse[e.category]++
 	if e.state == entryDead {
 		p.graves.Set(grave{e.seq, e})
@@ -131,6 +134,9 @@ func (s *State) removeEntry(e *entryRow) {
 	d.lane.entries--
 	if e.dedupe {
 		p.dedupeEntries--
+	}
+	if e.terms().costly() {
+		p.costlyEntries--
 	}
 	if p.categoryUse[e.category]--; p.categoryUse[e.category] == 0 {
 		delete(p.categoryUse, e.category)
@@ -207,7 +213,7 @@ func (s *State) recur(e *entryRow, hit bool, at Wall) {
 	e.recur = &next
 	s.seq++
 	e.seq = s.seq
-	e.attempts, e.unstarted, e.past = 0, 0, nil
+	e.attempts, e.unstarted, e.past = 0, 0, pastOf(e.terms())
 	e.first = due
 	s.requeue(e, due)
 }

@@ -57,8 +57,10 @@ func (c *checker) envoyBuckets(at string, p *PoolPolicy, r *EnvoyRule) {
 	names := map[string]bool{}
 	for i, name := range r.Buckets {
 		field := fmt.Sprintf("%s[%d]", at, i)
-		if !slices.ContainsFunc(p.Buckets, func(b BucketPolicy) bool { return b.Name == name }) {
+		if j := slices.IndexFunc(p.Buckets, func(b BucketPolicy) bool { return b.Name == name }); j < 0 {
 			c.add(field, "the name of a bucket of this pool")
+		} else {
+			c.envoyQuota(field, r, &p.Buckets[j])
 		}
 		c.once(names, field, name)
 	}

@@ -50,6 +50,8 @@ type examination struct {
 	// holder is who reserves the pool's tokens before it, if anybody does. One that lacks
 	// none is served by the next entry.
 	holder *position
+	// reservers are the waiters before it that reserve buckets of its category.
+	reservers []head
 
 	reason   Reason
 	blocking []Limit
@@ -58,7 +60,7 @@ type examination struct {
 	// what blocks, or never.
 	expires Instant
 	most    int64 // the greatest cost that can ever pass
-	// onlyPoolTokens says that tokens of the pool's buckets are all it lacks.
+	// onlyPoolTokens says that all it lacks is tokens of POOL buckets without categories.
 	onlyPoolTokens bool
 	// final says that something blocks for which waiting can't help.
 	final bool
@@ -101,15 +103,20 @@ func (x *examination) run() {
 		x.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, never)
 	}
 	before := len(x.blocking)
+	x.reservers = x.demand.reservers(&x.need, x.now)
+	selective := false
 	for i := range x.pool.buckets {
 		if b := &x.pool.buckets[i]; x.names(b.bucketSpec) {
+			blocking := len(x.blocking)
 			x.poolBucket(i, b.bucketSpec, b.settled(b.bucketSpec, x.now))
+			selective = selective || x.pool.selective.has(i) && len(x.blocking) > blocking
 		}
 	}
 	after := len(x.blocking)
 	x.fairUse()
-	x.onlyPoolTokens = before == 0 && after > 0 && after == len(x.blocking)
-	if h := x.holder; h != nil && x.reason == ReasonNone && h.demand.lane.tokensFree(h.cost(), x.now) {
+	x.keyBuckets()
+	x.onlyPoolTokens = before == 0 && after > 0 && after == len(x.blocking) && !selective
+	if h := x.holder; h != nil && x.reason == ReasonNone && h.shortage(x.now) == 0 {
 		x.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, never)
 	}
 }
@@ -124,19 +131,21 @@ func (x *examination) fairUse() {
 		}
 		b := x.demand.tenant.bucket(i, x.now)
 		held := ReasonNone
-		if short != nil {
-			held = b.refusal(spec, spec.charge(short.cost), 0, TenantRate, x.now)
+		if short != nil && spec.applies(&short.usage) {
+			held = b.refusal(spec, spec.tokens(&short.usage), 0, TenantRate, x.now)
 		}
-		x.bucket(spec, b, 0, TenantRate, held)
+		x.bucket(spec, b, 0, 0, TenantRate, held)
 	}
 }
 
 // names says whether the bucket is one of those that are charged.
-func (x *examination) names(spec *bucketSpec) bool { return x.part == nil || x.part.takes(spec) }
+func (x *examination) names(spec *bucketSpec) bool {
+	return spec.applies(&x.need.usage) && (x.part == nil || x.part.takes(spec))
+}
 
 // asks returns the tokens that are asked of the bucket.
 func (x *examination) asks(spec *bucketSpec) int64 {
-	n := spec.charge(x.need.cost)
+	n := spec.tokens(&x.need.usage)
 	if x.taking != nil {
 		n += x.taking.before(x.demand.tenant, spec)
 	}
@@ -236,6 +245,11 @@ func (x *examination) slots() {
 			x.held(onlyIf(limit.Used >= p.maxActive-above.leaveSlots, PoolCap), limit, p.firstExpiry(above.rank))
 		}
 	}
+	if x.need.noWait && t.slotReserve() > 0 && p.active < p.maxActive {
+		limit := slotLimit("max_active", ScopePool, p.maxActive, p.active)
+		limit.Reserve = t.slotReserve()
+		x.held(onlyIf(t.slotsReserved(), FairShare), limit, p.firstExpiry(0))
+	}
 	if k := x.demand.kind(); p.keptFor(l, k) > 0 {
 		limit := slotLimit("preferred_active", ScopePool, p.maxActive, p.active)
 		limit.Reserve = p.keptFor(l, k)
@@ -265,14 +279,20 @@ func (x *examination) poolBucket(i int, spec *bucketSpec, b bucketState) {
 	if x.holder != nil {
 		held = x.state.lacks(*x.holder, i, x.now)
 	}
-	x.bucket(spec, b, x.demand.lane.leaveTokens[i], PoolRate, held)
+	for _, h := range x.reservers {
+		if h.lacks.has(i) {
+			held = firstReason(held, x.state.lacks(h.position, i, x.now))
+		}
+	}
+	l := x.demand.lane
+	x.bucket(spec, b, l.leaveTokens[i], l.leave(x.demand, i, x.asks(spec))-l.leaveTokens[i], PoolRate, held)
 }
 
-// bucket tests a bucket of which the lane leaves a part. held is why it refuses
-// somebody who goes first.
-func (x *examination) bucket(spec *bucketSpec, b bucketState, leave int64, rate, held Reason) {
+// bucket tests a bucket of which the lane leaves a part, and the tenant a reserve on top.
+// held is why it refuses somebody who goes first.
+func (x *examination) bucket(spec *bucketSpec, b bucketState, leave, reserve int64, rate, held Reason) {
 	asked := x.asks(spec)
-	l := Limit{Name: spec.name, Scope: spec.scope, Capacity: spec.capacity, Used: b.used, Asked: asked, Reserve: leave}
+	l := Limit{Name: spec.name, Scope: spec.scope, Capacity: spec.capacity, Used: b.used, Asked: asked, Reserve: leave + reserve}
 	if most := spec.capacity - leave; !spec.blocked && asked > most {
 		if x.most == Absent || most < x.most {
 			x.most = most
@@ -280,7 +300,10 @@ func (x *examination) bucket(spec *bucketSpec, b bucketState, leave int64, rate,
 		x.add(NeverGrantable, l, never)
 		return
 	}
-	why, readyAt := b.refusal(spec, asked, leave, rate, x.now), b.readyAt(spec, asked, leave)
+	why, readyAt := b.refusal(spec, asked, leave, rate, x.now), b.readyAt(spec, asked, leave+reserve)
+	if why == ReasonNone && reserve > 0 {
+		why = b.refusal(spec, asked, leave+reserve, FairShare, x.now)
+	}
 	if held != ReasonNone {
 		why, readyAt = firstReason(why, held), never
 	}

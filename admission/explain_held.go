@@ -44,7 +44,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	switch row.state {
 	case entryQueued:
 		e.Entry.Ahead, e.Entry.RoutesAhead = s.turnOf(row)
-		x := s.wholeExamination(e, d, oneEntry, fromEntries)
+		x := s.wholeExamination(e, d, need{usage: row.usage()}, fromEntries)
 		if row.queue.paused {
 			x.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, never)
 		}

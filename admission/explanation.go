@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"sort"
@@ -118,13 +117,16 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 		return nil
 	}
 	lane, err := p.tenant(op.Tenant).laneFor(op.Category)
+	if err == nil {
+		err = p.checkMeters(op.Costs)
+	}
 	if err != nil {
 		return err
 	}
 	fresh := *op // whatever its id was granted before
 	fresh.RequestID = ""
 	op = &fresh
-	a := &ask{op: op, demand: p.tenant(op.Tenant).demand(lane)}
+	a := &ask{op: op, demand: p.tenant(op.Tenant).demandOn(lane.trackOf(op.Category))}
 	x := s.wholeExamination(e, a.demand, op.need(), sourceCount)
 	x.consider(a)
 	e.conclude(x)
@@ -148,14 +150,13 @@ func (s *State) wholeExamination(e *Explanation, d *demand, n need, src source) 
 	x := s.newExamination(d, n, e.At)
 	x.whole = true
 	if holder, ok := s.reservation(x.pool, e.At); ok {
-		before := d.passed(holder) && (src == sourceCount || holder.demand != d)
+		before := d.passed(holder) && (src == sourceCount || holder.demand != d) && !d.exempt(n.noWait, holder, e.At)
 		if before {
 			x.holder = &holder
 		}
-		cost := holder.cost()
 		e.Reserved = &Reservation{
-			Tenant: holder.demand.tenant.id, Lane: holder.demand.lane.name, Cost: cost, Before: before,
-			TokensIn: untilMillis(e.At, holder.demand.lane.tokensAt(cost, e.At)),
+			Tenant: holder.demand.tenant.id, Lane: holder.demand.lane.name, Cost: holder.usage().cost, Before: before,
+			TokensIn: untilMillis(e.At, holder.tokensAt(e.At)),
 		}
 	}
 	e.describe(d)
@@ -194,13 +195,13 @@ func (d *demand) seqOf(src source) uint64 {
 	return math.MaxUint64
 }
 
-// lineOf tells who stands before the demand in its lane, if it stands in that
+// lineOf tells who stands before the demand in its track, if it stands in that
 // place among equal tags.
 func (s *State) lineOf(d *demand, seq uint64) LineState {
 	k := d.kind()
-	at := LineState{Tag: d.tagIn(k), Floor: d.lane.classes[k].floor}
+	at := LineState{Tag: d.tagIn(k), Floor: d.class(k).floor}
 	for of := entitled; of <= k; of++ {
-		c := &d.lane.classes[of]
+		c := d.class(of)
 		first := []position(nil)
 		for src := range orderedSources {
 			shift := int64(0)
@@ -222,9 +223,7 @@ func (s *State) lineOf(d *demand, seq uint64) LineState {
 				at.Waiting += before
 			}
 		}
-		slices.SortFunc(first, func(a, b position) int {
-			return cmp.Or(cmp.Compare(a.tag, b.tag), cmp.Compare(a.seq, b.seq))
-		})
+		slices.SortFunc(first, position.compare)
 		at.name(first, of)
 	}
 	return at

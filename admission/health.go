@@ -27,7 +27,10 @@ func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 			LaneState: l.state(w), Active: l.active, Borrowed: l.borrowed, Waiting: l.waiters, Paused: l.paused, Draining: l.draining,
 		}
 		if !l.slotFree() {
-			lh.ReclaimWait, lh.ReclaimAge = l.open[entitled].slot, oldestAge(l.entitled, w)
+			lh.ReclaimAge = oldestAge(l.entitled, w)
+			for _, tr := range l.tracks {
+				lh.ReclaimWait += tr.open[entitled].slot
+			}
 		}
 		h.Lanes = append(h.Lanes, lh)
 	}

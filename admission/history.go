@@ -6,7 +6,7 @@ import "slices"
 type Attempt struct {
 	// Number counts from 1.
 	Number int32
-	// Outcome is OutcomeFailed, OutcomeDead or OutcomeExpired.
+	// Outcome is OutcomeFailed, OutcomeDead, OutcomeExpired or OutcomeDeadlineExceeded.
 	Outcome Outcome
 	EndedAt Wall
 	// WorkerID is who held the claim, as the worker called itself.
@@ -31,6 +31,8 @@ type past struct {
 	cameDue  Wall
 	// rerun is as rare as a failure, and is kept here so that entryRow stays small.
 	rerun *rerun
+	// terms are here for the same reason.
+	terms terms
 }
 
 // noteFailure remembers an attempt that failed. The row must be writable.

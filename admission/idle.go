@@ -90,6 +90,8 @@ func (s *State) forgetIdle(p *pool) {
 			break
 		}
 		switch t := next.tenant; {
+		case t.usesWindow(s.t): // its end was a prediction, and the wall clock has stepped back
+			s.noteIdle(t)
 		case t.ahead():
 			s.setIdle(t, s.t+min(idleRecheck, math.MaxInt64-s.t), false)
 		case t.strange():
@@ -126,13 +128,23 @@ func (s *State) makeRoom(p *pool) {
 // override are outside that limit and are never spare, so they stay to keep their turn.
 func (t *tenant) ahead() bool {
 	if t.pool.featureLevel >= Level2 {
-		return !t.strange() && t.awaitsTurn()
+		return !t.strange() && (t.awaitsTurn() || t.leads())
 	}
 	for _, d := range t.demands {
 		for c := range d.row.tags {
-			if d.row.tags[c] > d.lane.classes[c].floor {
+			if d.row.tags[c] > d.track.classes[c].floor {
 				return true
 			}
+		}
+	}
+	return false
+}
+
+// usesWindow reports whether the tenant has used any of its current windows.
+func (t *tenant) usesWindow(now Instant) bool {
+	for i, spec := range t.share.buckets {
+		if spec.calendar != nil && t.bucket(i, now).used > 0 {
+			return true
 		}
 	}
 	return false
@@ -156,5 +168,6 @@ func (s *State) forget(t *tenant) {
 // anew: it would be written again.
 func (s *State) forgetDemand(d *demand) {
 	d.unsettled = false
+	d.track.demands--
 	s.demands.Delete(d.row.item())
 }

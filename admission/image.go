@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"iter"
+	"slices"
 	"time"
 )
 
@@ -14,6 +15,7 @@ type Image struct {
 	policy PolicyRow
 	past   []RevisionRow
 	pools  []PoolRow
+	keys   []keyImage
 	rows
 }
 
@@ -51,6 +53,9 @@ func (s *State) Snapshot() *Image {
 	}
 	for _, p := range s.pools.list {
 		im.pools = append(im.pools, p.row())
+		for _, b := range p.keyed {
+			im.keys = append(im.keys, keyImage{p.name, b.name, lazyCopy(b.rows)})
+		}
 	}
 	s.version++
 	return im
@@ -60,7 +65,7 @@ func (s *State) Snapshot() *Image {
 func (im *Image) Header() Header { return im.header }
 
 // Rows returns the image's rows in the order that Restore needs: the policy, those
-// before it, then pools, put rows, tenants, paused groups, demands, queues, entries, permits, parts of
+// before it, then pools, put rows, keys, tenants, paused groups, demands, queues, entries, permits, parts of
 // permits, layers, waiters, released permits, requests, jobs done, receipts, each sorted by key.
 func (im *Image) Rows() iter.Seq[Row] {
 	return im.rowsWith(func(i entryItem) Row { return i.export() })
@@ -78,7 +83,11 @@ func (im *Image) Stream() iter.Seq[Row] {
 
 // Len returns the number of rows.
 func (im *Image) Len() int64 {
-	return int64(1 + len(im.past) + len(im.pools) + im.puts.Len() + im.tenants.Len() + im.pausedGroups.Len() +
+	keys := 0
+	for _, k := range im.keys {
+		keys += k.rows.Len()
+	}
+	return int64(1 + keys + len(im.past) + len(im.pools) + im.puts.Len() + im.tenants.Len() + im.pausedGroups.Len() +
 		im.demands.Len() + im.dueQueues.Len() + im.entries.Len() + im.permits.Len() + im.parts.Len() + im.layers.Len() +
 		im.waiters.Len() + im.ended.Len() + im.requests.Len() + im.dones.Len() + im.receipts.Len())
 }
@@ -89,6 +98,7 @@ func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 			all(im.past, yield) &&
 			all(im.pools, yield) &&
 			exportAll(im.puts, yield, (*putRow).export) &&
+			!slices.ContainsFunc(im.keys, func(k keyImage) bool { return !exportAll(k.rows, yield, k.export) }) &&
 			exportAll(im.tenants, yield, tenantItem.export) &&
 			exportAll(im.pausedGroups, yield, pausedGroup.export) &&
 			exportAll(im.demands, yield, demandItem.export) &&

@@ -30,6 +30,7 @@ func (s *State) renewOne(h holding, token Token, ttl time.Duration) Renewal {
 	if ttl == 0 {
 		ttl = p.ttl
 	}
+	p = s.billRenewal(p)
 	if until := s.lease().Add(ttl); until > p.expires {
 		s.removeExpiry(p)
 		p = s.writePermit(p)
@@ -69,8 +70,11 @@ func (s *State) release(op *Release) *ReleaseResult {
 		}
 	}
 	s.lapse(p)
-	if op.ActualCost != Absent {
-		s.settleCost(p, op.ActualCost, s.tenantOnly(op))
+	if op.ActualCost != Absent || op.ActualCosts != "" {
+		res.BucketIgnored = s.settleCost(p, op) || res.BucketIgnored
+	}
+	if op.Observed != "" {
+		res.BucketIgnored = s.observe(p, op) || res.BucketIgnored
 	}
 	res.Result = LeaseReleased
 	if h.cancelled() {
@@ -84,8 +88,13 @@ func (s *State) release(op *Release) *ReleaseResult {
 }
 
 func (op *Release) requiredLevel() (FeatureLevel, string) {
-	if op.TenantOnly {
+	switch {
+	case op.TenantOnly:
 		return Level2, "tenant_only"
+	case op.ActualCosts != "":
+		return Level2, "actual_costs"
+	case op.Observed != "":
+		return Level2, "observed"
 	}
 	return Level1, ""
 }

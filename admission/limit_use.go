@@ -17,7 +17,7 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 		return nil
 	}
 	fresh := p.newTenants.settled(p.newcomers, max(at, s.t))
-	return []LimitUse{
+	all := []LimitUse{
 		{"entries", p.entries, p.limits.Entries},
 		{"entries_per_tenant", p.mostEntries.most, p.limits.EntriesPerTenant},
 		{"tenants", p.strangers, p.limits.Tenants},
@@ -31,6 +31,14 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 		{"paused_groups", p.pausedGroups, p.limits.PausedGroups},
 		{"shares", int64(p.shares.Len()), p.limits.Shares},
 	}
+	if len(p.keyed) == 0 {
+		return all
+	}
+	keys := 0
+	for _, b := range p.keyed {
+		keys = max(keys, b.rows.Len())
+	}
+	return append(all, LimitUse{"keys", int64(keys), p.limits.Keys})
 }
 
 // peak is the most of something that any tenant has, while each has one more or

@@ -186,6 +186,7 @@ func (e *entryRow) listed() ListedEntry {
 		DueAt: e.due, FirstDueAt: e.cameDue(), Seq: e.seq, Attempts: e.attempts, MaxAttempts: e.maxAttempts,
 		History: e.history(), Place: DeadPlace{e.demand().tenant.num, e.key, e.letter},
 		Dedupe: e.dedupe, RerunPending: e.pendingRerun() != nil,
+		Cost: e.terms().cost, Costs: e.terms().costs, Deadline: e.deadline(),
 	}
 	if row.Dead {
 		row.DiedAt = e.past.diedAt

@@ -160,10 +160,14 @@ func (a *Acquire) digest() uint64 {
 	if a.RequestID == "" {
 		return 0
 	}
-	return digestOf(
+	sum := digestOf(
 		a.Pool, a.Category, strconv.FormatInt(a.Cost, 10), a.TTL.String(), a.WorkerID, a.LockKey, a.DedupeKey,
 		strconv.FormatBool(a.RateOnly), strconv.FormatBool(a.Settle),
 	)
+	if a.Costs == "" && a.Keys == "" { // as at level 1
+		return sum
+	}
+	return digestOf(strconv.FormatUint(sum, 16), string(a.Costs), string(a.Keys))
 }
 
 func (n *NextDue) digest() uint64 {

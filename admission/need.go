@@ -5,7 +5,9 @@ import "math"
 // need is what somebody needs to be granted a permit, besides what the demand
 // says already.
 type need struct {
-	cost int64
+	usage
+	// noWait says that it is refused rather than queued.
+	noWait bool
 	// slotless says that it takes tokens only.
 	slotless bool
 	// single says that it is no entry, and so never part of a batch.
@@ -16,15 +18,16 @@ type need struct {
 	seq uint64
 }
 
-// oneEntry is what an entry needs. No waiter of its own demand holds it.
-var oneEntry = need{cost: 1}
+// notInLine is the seq of what does not wait. That of an entry is 0: no waiter of its own
+// demand holds it.
+const notInLine = math.MaxUint64
 
 func (a *Acquire) need() need {
-	return need{single: true, cost: a.Cost, slotless: a.RateOnly, lock: a.LockKey, job: a.DedupeKey, seq: math.MaxUint64}
+	return need{single: true, usage: a.usage(), noWait: a.MaxWait == 0, slotless: a.RateOnly, lock: a.LockKey, job: a.DedupeKey, seq: notInLine}
 }
 
 func (w *waiter) need() need {
-	n := need{single: true, cost: w.cost, slotless: w.slotless, job: w.jobKey, seq: w.seq}
+	n := need{single: true, usage: w.usage, slotless: w.slotless, job: w.jobKey, seq: w.seq}
 	if w.lock != nil {
 		n.lock = w.lock.name.key
 	}
@@ -35,14 +38,19 @@ func (w *waiter) need() need {
 // caps, keys and pauses, all together.
 func (s *State) fits(d *demand, n need, now Instant) bool {
 	t, l := d.tenant, d.lane
-	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only || !l.tokensFree(n.cost, now) {
+	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only || l.shortage(d, &n.usage, now) != 0 {
 		return false
 	}
-	if !n.slotless && (d.capReason() != ReasonNone || !l.slotFor(d.kind())) {
+	if !n.slotless && (d.capReason() != ReasonNone || !l.slotFor(d.kind()) || n.noWait && t.slotsReserved()) {
 		return false
 	}
-	if why, _ := t.rateReason(n.cost, now); why != ReasonNone {
+	if why, _ := t.rateReason(&n.usage, now); why != ReasonNone || len(d.reservers(&n, now)) > 0 {
 		return false
+	}
+	if n.keys != "" {
+		if at, crowded := t.keysReadyAt(&n.usage, now); at > now || crowded {
+			return false
+		}
 	}
 	live, done := t.duplicate(n.job, now)
 	return !live && !done && !t.lockBusy(n.lock, n.seq) && d.shortWaiter(n.seq, now) == nil

@@ -1,6 +1,8 @@
 package admission
 
-// Start-time fair queueing (Goyal, Vin, Cheng 1996), one instance for each lane
+import "cmp"
+
+// Start-time fair queueing (Goyal, Vin, Cheng 1996), one instance for each track
 // and class. A grant charges the tenant's tag one unit over its weight; the
 // lowest tag goes next; the floor is the virtual time. Over any interval in
 // which two tenants have demand and are eligible, the grants by weight differ by
@@ -24,6 +26,8 @@ const unit = int64(1) << 20
 
 // class is one instance of the fair order.
 type class struct {
+	lane *lane
+	kind classKind
 	// orders are by source: entries are demand only where a poll is present, and
 	// waiters that need a slot only where one is free.
 	orders [orderedSources]ordered[position]
@@ -35,11 +39,15 @@ type class struct {
 	shift int64
 	// top is the highest tag ever handed out.
 	top int64
+	// offset is added to tags when they are compared with those of other tracks.
+	offset int64
+	// step is the average amount of a grant, where the unit is not GRANT.
+	step int64
 	// stirred says that it is marked for rest.
 	stirred bool
-	// startFloor and startTop are floor and top as this log entry found them. They are
+	// startFloor, startTop and startStep are as this log entry found them. They are
 	// valid while stirred.
-	startFloor, startTop int64
+	startFloor, startTop, startStep int64
 }
 
 // position is a demand's place in the order: the lowest tag first, among equals
@@ -74,6 +82,13 @@ func (c *class) first(src source) (position, bool) {
 	return first, ok
 }
 
+// front is first with the tag that compares across tracks.
+func (c *class) front(src source) (position, bool) {
+	first, ok := c.first(src)
+	first.tag += c.offset
+	return first, ok
+}
+
 // moveEntries moves the tags of entries on to the floor.
 func (c *class) moveEntries() {
 	first, any := c.first(fromEntries)
@@ -92,9 +107,18 @@ func positionLess(a, b position) bool {
 	return a.seq < b.seq
 }
 
+func (p position) compare(o position) int {
+	return cmp.Or(cmp.Compare(p.tag, o.tag), cmp.Compare(p.seq, o.seq))
+}
+
+func (d *demand) class(k classKind) *class { return &d.track.classes[k] }
+
+// laneTag is tagIn for comparing across tracks.
+func (d *demand) laneTag(k classKind) int64 { return d.tagIn(k) + d.class(k).offset }
+
 // tagIn returns the demand's tag as of entering the order now.
 func (d *demand) tagIn(k classKind) int64 {
-	c := &d.lane.classes[k]
+	c := d.class(k)
 	if d.lane.pool.featureLevel >= Level2 && !d.keepsTag(k) {
 		return c.arrivalTag(d.tenant.share.weight)
 	}
@@ -124,9 +148,12 @@ func (s *State) raiseTag(d *demand, k classKind) {
 
 // charge books one grant to the demand, which is in no order, and moves the
 // floor on to the tag that was served, though never past somebody's who waits.
-func (s *State) charge(d *demand, k classKind) {
-	c := &d.lane.classes[k]
+func (s *State) charge(d *demand, k classKind, amount int64) {
+	c := d.class(k)
 	tag := d.tagIn(k)
+	if d.row.credit > 0 && !d.keepsTag(k) { // nobody saves up while it is away
+		s.writeDemand(d).credit = 0
+	}
 	d.granting = false
 	s.stir(c)
 	floor := tag
@@ -135,13 +162,23 @@ func (s *State) charge(d *demand, k classKind) {
 	}
 	c.floor = max(c.floor, floor)
 	c.moveEntries()
+	if len(d.lane.tracks) > 1 {
+		s.keepUp(c)
+	}
+	if d.lane.pool.fairness.Unit != UnitGrant {
+		c.step = movingAverage(c.step, amount)
+	}
+	s.advanceTag(d, k, tag, s.spendCredit(d, amount)*s.competing(d, k))
+}
 
-	row := s.writeDemand(d)
+// advanceTag sets the demand's tag to an amount over its weight beyond tag.
+func (s *State) advanceTag(d *demand, k classKind, tag, amount int64) {
+	c, row := d.class(k), s.writeDemand(d)
 	if w := d.tenant.share.weight; row.weight != w {
 		row.weight, row.rems = w, [classCount]int64{}
 	}
-	num := unit + row.rems[k]
-	row.tags[k] = tag + num/row.weight
+	num := amount + row.rems[k]
+	row.tags[k] = min(tag+num/row.weight, maxTag)
 	row.rems[k] = num % row.weight
 	c.top = max(c.top, row.tags[k])
 }
@@ -149,7 +186,7 @@ func (s *State) charge(d *demand, k classKind) {
 // stir marks the class for rest. It must be called before floor or top change.
 func (s *State) stir(c *class) {
 	if !c.stirred {
-		c.stirred, c.startFloor, c.startTop = true, c.floor, c.top
+		c.stirred, c.startFloor, c.startTop, c.startStep = true, c.floor, c.top, c.step
 		s.stirred = append(s.stirred, c)
 	}
 }
@@ -162,6 +199,9 @@ func (s *State) rest() {
 			c.floor = c.top
 		}
 		c.stirred = false
+		if max(c.top, c.lane.clocks[c.kind]) > rebaseAt {
+			s.rebase(c.lane, c.kind, maxLead)
+		}
 	}
 	clear(s.stirred)
 	s.stirred = s.stirred[:0]

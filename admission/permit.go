@@ -33,7 +33,10 @@ type permitRow struct {
 	// expires is on the lease clock.
 	expires Instant
 	ttl     time.Duration
-	cost    int64
+	usage
+	// billed is the slot time that its tag has been charged, where billedUnit is UnitTime.
+	billed     int64
+	billedUnit FairnessUnit
 	// entry is the key of the claimed entry, or empty, and letter which of its
 	// occurrences.
 	entry  string
@@ -110,7 +113,7 @@ func (s *State) writePermit(p *permitRow) *permitRow {
 
 // order is what a grant is to be like.
 type order struct {
-	cost      int64
+	usage
 	ttl       time.Duration
 	nonce     uint64
 	worker    string
@@ -128,9 +131,16 @@ type order struct {
 func (s *State) grant(d *demand, o order) *permitRow {
 	s.registerDemand(d)
 	kind := d.kind()
-	s.charge(d, kind)
-	s.takeTokens(d.tenant, o.cost)
+	amount := d.amountOf(&o, kind)
+	s.charge(d, kind, amount)
+	s.takeTokens(d, &o.usage)
 	p := s.newPermit(d, o)
+	switch unit := d.lane.pool.fairness.Unit; {
+	case unit == UnitCost:
+		p.billedUnit = unit
+	case unit == UnitTime && !o.slotless:
+		p.billedUnit, p.billed = unit, amount
+	}
 	p.buckets, p.borrowed = d.tenant.pool.bucketIDs, kind == borrowing
 	if p.uncounted = o.slotless; o.slotless && !o.settle {
 		p.token = Token{}
@@ -146,6 +156,7 @@ func (s *State) grant(d *demand, o order) *permitRow {
 func (s *State) newPermit(d *demand, o order) *permitRow {
 	s.grants++
 	s.positions++
+	o.category = d.lane.pool.namedCategory(o.category)
 	ttl := firstOf(o.ttl, d.tenant.pool.permitTTL)
 	return &permitRow{
 		version: s.version,
@@ -154,7 +165,7 @@ func (s *State) newPermit(d *demand, o order) *permitRow {
 		demand:  d,
 		granted: s.t,
 		expires: s.lease().Add(ttl),
-		ttl:     ttl, cost: o.cost, entry: o.entry, letter: o.letter, worker: o.worker, node: o.node, lock: o.lock, job: o.job,
+		ttl:     ttl, usage: o.usage, entry: o.entry, letter: o.letter, worker: o.worker, node: o.node, lock: o.lock, job: o.job,
 	}
 }
 
@@ -180,6 +191,7 @@ func (s *State) drop(p *permitRow, done bool) {
 	s.permits.Delete(permitItem{permitKey: p.token.key()})
 	s.removeExpiry(p)
 	s.mergeLayers(p)
+	s.billEnd(p)
 	p.count(-1)
 	s.countOnNode(p, -1)
 	t := p.demand.tenant
@@ -199,12 +211,13 @@ func (p *permitRow) count(n int64) {
 	if p.borrowed {
 		d.lane.borrowed += n
 	}
-	debt := d.tenant.debt()
+	debt, weight := d.tenant.debt(), d.tenant.holdingWeight()
 	d.active += n
 	d.lane.active += n
 	d.tenant.active += n
 	d.tenant.pool.active += n
 	d.tenant.pool.debt += d.tenant.debt() - debt
+	d.tenant.pool.holderWeight += d.tenant.holdingWeight() - weight
 }
 
 // addExpiry uses Load, which is Set without a search for what comes last, as most do.
@@ -237,21 +250,31 @@ func (s *State) removeExpiry(p *permitRow) {
 	}
 }
 
-// takeTokens charges every bucket of the pool and of the tenant.
-func (s *State) takeTokens(t *tenant, cost int64) {
+// takeTokens charges every bucket that applies to the usage.
+func (s *State) takeTokens(d *demand, u *usage) {
+	t := d.tenant
 	t.markCharged()
 	for i := range t.pool.buckets {
-		b := &t.pool.buckets[i]
-		s.deficit(t, b.bucketSpec, &b.bucketState).settle(s.t)
-		b.take(b.charge(cost))
+		if b := &t.pool.buckets[i]; b.applies(u) {
+			s.deficit(t, b.bucketSpec, &b.bucketState).settle(s.t)
+			b.take(b.tokens(u))
+			s.noteUse(d, b, b.tokens(u))
+		}
+	}
+	for _, b := range t.pool.keyed {
+		if name, ok := b.nameOf(t, u); ok {
+			s.writeKey(b, name, func(d deficit) { d.state.take(b.tokens(u)) })
+		}
 	}
 	if len(t.share.buckets) == 0 {
 		return
 	}
 	row := s.writeTenant(t)
 	for i, spec := range t.share.buckets {
-		s.deficit(t, spec, &row.buckets[i]).settle(s.t)
-		row.buckets[i].take(spec.charge(cost))
+		if spec.applies(u) {
+			s.deficit(t, spec, &row.buckets[i]).settle(s.t)
+			row.buckets[i].take(spec.tokens(u))
+		}
 	}
 }
 

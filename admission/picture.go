@@ -17,13 +17,13 @@ type Picture struct {
 	pool    *pool
 	w       Wall
 	demands ordered[demandItem]
-	lanes   map[*lane]laneView
+	tracks  map[*track]laneView
 	// oneRate says that tenants have one bucket each at most: when its tokens come,
 	// nothing of the tenant's own holds entries that wait for them.
 	oneRate bool
 }
 
-// laneView is what a picture shows of a lane.
+// laneView is what a picture shows of a track.
 type laneView struct {
 	laneReasons
 	// readyAt is when the pool has tokens for one entry, never where it also lacks
@@ -48,21 +48,22 @@ func (s *State) Picture(at Instant, w Wall, pool string) (*Picture, *Error) {
 	v := s.shedView(p, at, w)
 	pic := &Picture{
 		Shedding: Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()},
-		pool:     p, w: w, demands: lazyCopy(s.demands), lanes: map[*lane]laneView{}, oneRate: len(p.fairUse) == 1,
+		pool:     p, w: w, demands: lazyCopy(s.demands), tracks: map[*track]laneView{}, oneRate: len(p.fairUse) == 1,
 	}
 	s.version++
-	for _, l := range p.lanes {
-		pic.lanes[l] = v.laneView(l)
+	for _, tr := range p.tracks {
+		pic.tracks[tr] = v.laneView(tr)
 	}
 	return pic, nil
 }
 
-func (v *shedView) laneView(l *lane) laneView {
-	view := laneView{laneReasons: v.lanes[l.rank]}
+func (v *shedView) laneView(tr *track) laneView {
+	l, view := tr.lane, laneView{laneReasons: v.tracks[tr.index]}
+	alike := !l.pool.weighsEntries() && l.pool.protected == 0 // else the time depends on the entry
 	for k := range classCount {
 		view.readyAt[k] = never
-		if !l.yielding && !l.paused && l.slotFor(k) && !v.behind(l, k) && l.grants(1) {
-			view.readyAt[k] = l.tokensAt(1, v.at)
+		if alike && !l.yielding && !l.paused && l.slotFor(k) && !v.behind(l, k) && l.grants(1) {
+			view.readyAt[k] = l.tokensAt(nil, &oneToken, v.at)
 		}
 	}
 	return view
@@ -91,7 +92,7 @@ func (p *Picture) All(f HeldFilter) iter.Seq[HeldTenant] {
 				return true
 			}
 			row := r.held(p.w)
-			view := p.lanes[r.lane]
+			view := p.tracks[r.track]
 			row.Reason = view.of(&r.standing)
 			if row.Reason == ReasonNone || f.Reason != ReasonNone && f.Reason != row.Reason {
 				return true

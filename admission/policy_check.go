@@ -130,6 +130,7 @@ func (c *checker) pool(at string, p *PoolPolicy) {
 	c.retry(at+".retry", &p.Retry)
 	c.limits(at+".limits", &p.Limits)
 	c.envoy(at+".envoy", p)
+	c.quotas(at, p)
 }
 
 func (c *checker) buckets(at string, p *PoolPolicy) {
@@ -143,7 +144,7 @@ func (c *checker) buckets(at string, p *PoolPolicy) {
 		if slices.Contains([]string{"max_active", "leave_slots", "lane_max_active", "paused", "paused_group", "yield", "lock_key", "dedupe_key"}, b.Name) {
 			c.add(at+".name", reservedNameMsg)
 		}
-		if b.Scope != ScopePool && b.Scope != ScopeTenant {
+		if b.Scope != ScopePool && b.Scope != ScopeTenant && b.Scope != ScopeKey {
 			c.add(at+".scope", "POOL or TENANT")
 		}
 		c.bucketNumbers(at, b)
@@ -179,6 +180,9 @@ func (c *checker) tokenShare(at string, b *BucketPolicy) {
 
 func (c *checker) bucketNumbers(at string, b *BucketPolicy) {
 	switch {
+	case b.Calendar != Calendar{}:
+		c.window(at, b)
+		return
 	case b.Blocked && (b.Capacity != 0 || b.Refill != 0 || b.Period != 0 || b.OneShot):
 		c.add(at+".blocked", "no capacity, refill, period or one_shot beside it")
 		return
@@ -353,6 +357,9 @@ func (c *checker) override(at string, p *PoolPolicy, name string, o BucketOverri
 	c.between(at+".capacity", o.Capacity, 1, MaxTokens)
 	c.between(at+".refill", o.Refill, 1, MaxTokens)
 	c.lasting(at+".period", o.Period, time.Millisecond, MaxPeriod)
+	if p.Buckets[i].Calendar.Window != 0 && !o.Blocked && (o.Refill != 0 || o.Period != 0) {
+		c.add(at, "no refill or period, since the bucket has a window")
+	}
 	if field, expected := o.misfit(p.Buckets[i].Blocked, p.Buckets[i].OneShot); expected != "" {
 		c.add(at+field, "%s", expected)
 	}

@@ -122,7 +122,7 @@ func (s *State) claimOf(h holding, e *entryRow) Claim {
 	return Claim{
 		CatchUp: e.recur != nil && e.recur.behind > 1,
 		Permit:  s.viewOf(h, s.t), Key: e.key, Category: e.category, Route: e.queue.route.name, Group: e.queue.group,
-		DueAt: e.cameDue(), Attempt: e.attempts,
+		DueAt: e.cameDue(), Attempt: e.attempts, Cost: e.terms().cost, Costs: e.terms().costs,
 	}
 }
 
@@ -141,16 +141,16 @@ func (q *poll) mayServe(t *tenant) bool { return q.tenant == nil || q.tenant == 
 
 // first returns the first demand in the order that the poll asks for. Where it
 // asks for one tenant alone, that is wherever the tenant stands.
-func (q *poll) first(l *lane, k classKind) (position, bool) {
+func (q *poll) first(tr *track, k classKind) (position, bool) {
 	if q.tenant == nil {
-		return l.classes[k].first(fromEntries)
+		return tr.classes[k].front(fromEntries)
 	}
-	d := q.tenant.demand(l)
+	d := q.tenant.demandOn(tr)
 	if d.row == nil || d.row.seats[fromEntries].seat != seatOf(k) {
 		return position{}, false
 	}
 	at := d.position(fromEntries)
-	at.tag += l.classes[k].shift
+	at.tag += tr.classes[k].shift + tr.classes[k].offset
 	return at, true
 }
 
@@ -168,8 +168,10 @@ func (q *poll) count(d *demand) {
 		if q.got == nil {
 			q.got = map[*demand]int64{}
 		}
-		if q.got[d]++; q.capped(d) {
-			q.cycled = append(q.cycled, d)
+		for own := range d.tenant.demandsIn(d.lane) { // its tracks share the cycle
+			if q.got[own]++; q.capped(own) {
+				q.cycled = append(q.cycled, own)
+			}
 		}
 	}
 }
@@ -193,7 +195,7 @@ func (s *State) conclude(q *poll) {
 	q.result.full = q.full()
 	for _, d := range q.cycled {
 		if d.row.seats[fromEntries].seat.ordered() {
-			q.result.cycleCapped = append(q.result.cycleCapped, demandKey{d.tenant.num, d.lane.name})
+			q.result.cycleCapped = append(q.result.cycleCapped, d.key())
 		}
 	}
 	if q.op.RequestID != "" && len(q.tokens) > 0 {

@@ -1,6 +1,9 @@
 package admission
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Remembers says whether the NextDue has the request id of an earlier one: its
 // answer waits for nothing.
@@ -35,15 +38,19 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 	if woken, any := q.nextTokens(); any {
 		soonest = min(soonest, woken)
 	}
-	holder, reserved := s.reservation(q.pool, at)
+	var holder *position
+	if first, reserved := s.reservation(q.pool, at); reserved {
+		holder = &first
+	}
+	var gate entryGate
 	stale := q.pool.yieldStale(at, w)
 	for _, l := range q.pool.lanes {
 		if due, any := q.nextDue(l); any && q.wants(l) {
 			soonest = min(soonest, at.Add(max(due.Sub(w), 0)))
 		}
 		for k := range classCount {
-			if q.wants(l) && (!l.yielding || stale) && l.slotFor(k) && s.servable(q, l, k, holder, reserved) {
-				soonest = min(soonest, l.tokensAt(1, at))
+			if q.wants(l) && (!l.yielding || stale) && l.slotFor(k) && !gate.closed {
+				soonest = min(soonest, s.entryTokensAt(q, l, k, &gate, holder, at))
 			}
 		}
 	}
@@ -60,24 +67,24 @@ func (s *State) AwaitsRoom(op *NextDue) bool {
 	if q == nil {
 		return false
 	}
-	for _, l := range q.pool.lanes {
-		if q.wants(l) && !l.yielding && q.awaitsRoom(l) {
+	for _, tr := range q.pool.tracks {
+		if q.wants(tr.lane) && !tr.lane.yielding && q.awaitsRoom(tr) {
 			return true
 		}
 	}
 	return false
 }
 
-func (q *poll) awaitsRoom(l *lane) bool {
+func (q *poll) awaitsRoom(tr *track) bool {
 	for k := range classCount {
-		if _, any := q.first(l, k); any {
+		if _, any := q.first(tr, k); any {
 			return true
 		}
 	}
 	if q.tenant == nil {
-		return l.held[TenantCap].entries+l.held[LaneCap].entries > 0
+		return tr.held[TenantCap].entries+tr.held[LaneCap].entries > 0
 	}
-	d := q.tenant.demand(l)
+	d := q.tenant.demandOn(tr)
 	if d.row == nil {
 		return false
 	}
@@ -94,8 +101,8 @@ func (s *State) HasRoom(at Instant, op *NextDue) bool {
 	if _, reserved := s.reservation(q.pool, max(at, s.t)); reserved {
 		return false
 	}
-	for _, l := range q.pool.lanes {
-		if q.wants(l) && !l.yielding && l.slotFor(entitled) && l.tokensFree(1, max(at, s.t)) {
+	for _, tr := range q.pool.tracks {
+		if l := tr.lane; q.wants(l) && !l.yielding && l.slotFor(entitled) && l.shortage(nil, tr.oneItem(), max(at, s.t)) == 0 {
 			return true
 		}
 	}
@@ -163,33 +170,49 @@ func (q *poll) nextLinger() (ends Wall, any bool) {
 	return ends, any
 }
 
-// servable says whether a demand of the class could be served to the poll, if
-// whoever reserves the pool's tokens does not come before.
-func (s *State) servable(q *poll, l *lane, k classKind, holder position, reserved bool) bool {
-	first, ok := q.first(l, k)
-	if !ok || reserved && (first.demand == holder.demand || positionAfter(first, holder)) {
-		return false
+// servable returns the first demand of the class, and whether one could be served to the
+// poll, if whoever reserves the pool's tokens does not come before.
+func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (position, bool) {
+	first, ok := q.first(tr, k)
+	if !ok || holder != nil && (first.demand == holder.demand || positionAfter(first, *holder)) {
+		return first, false
 	}
 	if q.tenant != nil {
-		return !s.nodeFull(q.op.Node, q.tenant)
+		return first, !s.nodeFull(q.op.Node, q.tenant)
 	}
-	n := l.classes[k].orders[fromEntries].Len()
+	n := tr.classes[k].orders[fromEntries].Len()
 	s.fullOn(q.op.Node, q.pool, func(t *tenant) {
-		if d := t.demand(l); d.row != nil && d.row.seats[fromEntries].seat == seatOf(k) {
+		if d := t.demandOn(tr); d.row != nil && d.row.seats[fromEntries].seat == seatOf(k) {
 			n--
 		}
 	})
-	return n > 0
+	return first, n > 0
 }
 
-// tokensAt returns when every POOL bucket will have what a permit of the lane with
-// that cost takes, if nothing else takes it.
-func (l *lane) tokensAt(cost int64, now Instant) Instant {
-	at := now
-	for i := range l.pool.buckets {
-		b := &l.pool.buckets[i]
-		state := b.settled(b.bucketSpec, now)
-		at = max(at, state.readyAt(b.bucketSpec, b.charge(cost), l.leaveTokens[i]))
+// entryTokensAt returns when the first of a class's entries that the poll could be served
+// will have the pool's tokens. It follows the dispatch, so that an entry behind one that lacks
+// tokens wakes no poll in vain.
+func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, holder *position, now Instant) Instant {
+	var room [4]position
+	firsts := room[:0]
+	for _, tr := range l.tracks {
+		if first, ok := s.servable(q, tr, k, holder); ok {
+			firsts = append(firsts, first)
+		}
 	}
-	return at
+	slices.SortFunc(firsts, position.compare)
+	soonest := never
+	for _, first := range firsts {
+		u := s.headUsage(first.demand, fromEntries)
+		if !gate.reserved(first, &u, now) {
+			soonest = min(soonest, l.tokensAt(first.demand, &u, now))
+		}
+		if short := l.shortage(first.demand, &u, now); !gate.passesOver(first, &u, short, now) {
+			if short != 0 {
+				gate.lacksCommon(&u)
+			}
+			break
+		}
+	}
+	return soonest
 }

@@ -26,6 +26,23 @@ type pool struct {
 	// featureLevel mirrors the state's, for rules that see only the pool.
 	featureLevel FeatureLevel
 
+	keyed     []*keyBucket
+	calendars []*calendar
+	// meters and bucketCategories are those that any bucket names.
+	meters, bucketCategories Names
+	// selective are the POOL buckets with categories, protected those with a reserve.
+	selective, protected bucketSet
+	// tracks are those of all lanes.
+	tracks   []*track
+	fairness FairnessPolicy
+	// holderWeight is the weight of the tenants that hold a slot.
+	holderWeight int64
+	// costlyEntries counts the entries that have costs. entryDeadlines are those of queued ones.
+	costlyEntries  int64
+	entryDeadlines ordered[entryDeadline]
+	// parked are the waiters that wait for a KEY bucket, by when its tokens come.
+	parked ordered[deadline]
+
 	// refuseUnknown says that tenants without a word of their own are refused.
 	refuseUnknown bool
 	// draining says that the policy has it no more: it goes when it is empty.
@@ -59,7 +76,6 @@ type pool struct {
 	requests fifo[*requestRow] // remembered ids, oldest first
 	// categoryUse counts the entries of each category.
 	categoryUse map[string]int64
-	calendars   []*calendar
 
 	expiries ordered[expiry] // live permits by expiry on the lease clock
 	shares   ordered[expiry] // those of them that are shares of sidecars
@@ -104,6 +120,7 @@ type pool struct {
 type poolBucket struct {
 	*bucketSpec
 	bucketState
+	front FrontRow
 }
 
 // lane is a strict priority class of a pool. Its identity outlives policies;
@@ -124,11 +141,10 @@ type lane struct {
 	entries     int64 // dead ones included
 	waiters     int64
 
-	classes [classCount]class
-	// held counts the demands that are held for each reason, open those held by
-	// nothing of their tenant's own, by class.
-	held [reasonCount]heldCount
-	open [classCount]openCount
+	// track is the lane's own, and the first of tracks. clocks are by class.
+	track
+	tracks []*track
+	clocks [classCount]int64
 	// depth counts what could be served, and kept the slots that stay free for
 	// what is reported.
 	depth, kept int64
@@ -165,6 +181,9 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		scheduleIDs: newTree(receiptOlder),
 		doneEntries: newTree(receiptOlder),
 		wanting:     newTree(wishLess),
+		parked:      newTree(deadlineLess),
+
+		entryDeadlines: newTree(entryDeadlineLess),
 	}
 }
 
@@ -174,11 +193,7 @@ func newLane(p *pool, name string) *lane {
 		slots: newTree(expiryLess), dormant: newTree(queueDueLess), ripening: newTree(queueDueLess),
 		pressing: newTree(oldestDemandLess),
 	}
-	for c := range l.classes {
-		for src := range l.classes[c].orders {
-			l.classes[c].orders[src] = newTree(positionLess)
-		}
-	}
+	l.init(l, "")
 	return l
 }
 
@@ -249,19 +264,6 @@ func (l *lane) slotFree() bool {
 	}
 	for _, above := range p.lanes[:l.rank+1] {
 		if above.leaveSlots > 0 && p.activeFrom(above.rank) >= p.maxActive-above.leaveSlots {
-			return false
-		}
-	}
-	return true
-}
-
-// tokensFree says whether every POOL bucket has what a permit of l with that
-// cost takes, above what the lane leaves.
-func (l *lane) tokensFree(cost int64, now Instant) bool {
-	for i := range l.pool.buckets {
-		b := &l.pool.buckets[i]
-		state := b.settled(b.bucketSpec, now)
-		if b.blocked || state.paused(now) || b.capacity-state.used-l.leaveTokens[i] < b.charge(cost) {
 			return false
 		}
 	}

@@ -163,6 +163,7 @@ func (s *State) enqueue(e *entryRow) {
 func (s *State) link(e *entryRow) {
 	q := e.queue
 	q.queued++
+	e.indexDeadline(true)
 	if e.delayed {
 		q.retries++
 		s.delayed.Set(spot{q.num, place{e.due, e.seq}, e})
@@ -188,6 +189,7 @@ func (s *State) dequeue(e *entryRow) {
 func (s *State) unlink(e *entryRow) {
 	q := e.queue
 	q.queued--
+	e.indexDeadline(false)
 	if e.delayed {
 		q.retries--
 		s.delayed.Delete(spot{queue: q.num, at: place{e.due, e.seq}})

@@ -1,21 +1,45 @@
 package admission
 
-// settleCost corrects an estimate in the COST buckets that charged it. With tenantOnly,
-// POOL buckets get refunds but no extra charge.
-func (s *State) settleCost(p *permitRow, actual int64, tenantOnly bool) {
+import "slices"
+
+// settleCost corrects the estimates in the COST buckets that charged them, and reports
+// whether the release named a meter that none of them has. If it is tenant-only, POOL buckets
+// get refunds but no extra charge.
+func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
+	t := p.demand.tenant
+	var settled []string
 	s.eachEstimated(p, func(d deficit) {
+		estimate := d.spec.estimate(&p.usage)
+		actual, named := op.ActualCosts.Get(d.spec.meter)
+		if named {
+			settled = append(settled, d.spec.meter)
+		} else if _, metered := p.costs.Get(d.spec.meter); metered || op.ActualCost == Absent {
+			return
+		} else {
+			actual = op.ActualCost
+		}
 		d.settle(s.t)
+		if t.pool.protected != 0 && d.spec.scope == ScopePool {
+			s.noteUse(p.demand, t.pool.bucket(d.spec.name), actual-estimate)
+		}
 		switch {
-		case actual > p.cost && tenantOnly && d.spec.scope == ScopePool:
-		case actual > p.cost:
-			d.state.overspend(d.spec, actual-p.cost)
-			p.demand.tenant.markCharged()
+		case actual > estimate && d.spec.scope == ScopePool && s.tenantOnly(op):
+		case actual > estimate:
+			d.state.overspend(d.spec, actual-estimate)
+			t.markCharged()
 		case p.wanted > 0 || s.featureLevel < Level2: // a share's tokens have not refilled
-			d.state.giveBack(p.cost - actual)
+			d.state.giveBack(estimate - actual)
 		default:
-			d.refund(p.fence, p.cost-actual)
+			d.refund(p.fence, estimate-actual)
 		}
 	})
+	if op.ActualCost != Absent {
+		s.billCost(p, op.ActualCost)
+	}
+	for meter := range op.ActualCosts.All() {
+		ignored = ignored || !slices.Contains(settled, meter)
+	}
+	return ignored
 }
 
 // eachEstimated calls fn for every bucket that charged the permit's cost.
@@ -25,6 +49,24 @@ func (s *State) eachEstimated(p *permitRow, fn func(deficit)) {
 			fn(s.deficit(p.demand.tenant, spec, b))
 		}
 	})
+	if p.keys != "" {
+		s.eachChargedKey(p, func(b *keyBucket, name string, perPermit bool) {
+			if !perPermit {
+				s.writeKey(b, name, fn)
+			}
+		})
+	}
+}
+
+// eachChargedKey is eachCharged for the KEY buckets.
+func (s *State) eachChargedKey(p *permitRow, fn func(b *keyBucket, name string, perPermit bool)) {
+	t := p.demand.tenant
+	for _, b := range t.pool.keyed {
+		name, has := b.nameOf(t, &p.usage)
+		if perPermit, charged := p.chargedBy(b.bucketSpec); has && charged {
+			fn(b, name, perPermit)
+		}
+	}
 }
 
 // pushLayers records the charge of a permit that was just granted.
@@ -47,6 +89,11 @@ func (s *State) mergeLayers(p *permitRow) {
 	}
 	for i, spec := range t.share.buckets {
 		s.deficit(t, spec, &s.writeTenant(t).buckets[i]).merge(p.fence)
+	}
+	for _, b := range t.pool.keyed {
+		if value, ok := p.keys.Get(b.key); ok {
+			s.keyDeficit(b, t.id+keySeparator+value, &bucketState{}, func(d deficit) { d.merge(p.fence) })
+		}
 	}
 }
 

@@ -29,7 +29,7 @@ func (s *State) reportDemand(op *ReportDemand) *ReportResult {
 	if err != nil {
 		return &ReportResult{Err: err}
 	}
-	s.report(t.demand(lane), op.Backlog, op.TTL)
+	s.report(t.demandOn(lane.trackOf(op.Category)), op.Backlog, op.TTL)
 	return &ReportResult{}
 }
 

@@ -29,7 +29,7 @@ func (e *entryRow) setRerun(spec EntrySpec, due Wall) {
 func (s *State) startRerun(old *entryRow, r *rerun) {
 	d := old.demand()
 	if lane, err := d.tenant.laneFor(r.spec.Category); err == nil {
-		d = d.tenant.demand(lane)
+		d = d.tenant.demandOn(lane.trackOf(r.spec.Category))
 	}
 	due := r.due
 	if old.due > s.w { // THROTTLED delayed the entry

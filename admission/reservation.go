@@ -11,11 +11,11 @@ import "math"
 // reservation returns who reserves the pool's tokens at that moment, if anybody
 // does.
 func (s *State) reservation(p *pool, now Instant) (holder position, ok bool) {
-	first, waits := p.firstWaiter()
+	first, waits := p.firstWaiter(now)
 	if !waits || s.outdated(first) {
 		return first, false
 	}
-	return first, !first.demand.lane.tokensFree(first.cost(), now)
+	return first, first.shortage(now) != 0
 }
 
 // outdated says whether a waiter has just ended, or belongs elsewhere since an operation
@@ -32,13 +32,16 @@ func (s *State) outdated(p position) bool {
 }
 
 // firstWaiter returns the first waiter of the pool that lacks at most its tokens.
-func (p *pool) firstWaiter() (first position, ok bool) {
+func (p *pool) firstWaiter(now Instant) (first position, ok bool) {
 	if p.waiting == 0 {
 		return first, false
 	}
+	if p.hasTracks() {
+		return p.firstHead(now, func(*head) bool { return true })
+	}
 	for _, l := range p.lanes {
 		for k := range classCount {
-			if first, ok := l.firstWaiter(k); ok {
+			if first, ok := l.firstWaiter(k, now); ok {
 				return first, true
 			}
 		}
@@ -48,29 +51,42 @@ func (p *pool) firstWaiter() (first position, ok bool) {
 
 // firstWaiter returns the first waiter of the class that lacks at most tokens of
 // the pool.
-func (l *lane) firstWaiter(k classKind) (first position, ok bool) {
+func (l *lane) firstWaiter(k classKind, now Instant) (first position, ok bool) {
 	if l.yielding {
 		return first, false
 	}
+	if l.pool.hasTracks() {
+		return l.pool.firstHead(now, func(h *head) bool { return h.demand.lane == l && h.class == k })
+	}
 	c := &l.classes[k]
-	first, ok = c.orders[fromRateWaiters].Min()
-	if p, any := c.orders[fromWaiters].Min(); any && l.slotFor(k) && (!ok || positionLess(p, first)) {
+	first, ok = c.front(fromRateWaiters)
+	if p, any := c.front(fromWaiters); any && l.slotFor(k) && (!ok || positionLess(p, first)) {
 		return p, true
 	}
 	return first, ok
 }
 
-// cost returns the cost of what stands at a position.
-func (p position) cost() int64 {
+// usage returns that of the waiter at a position.
+func (p position) usage() *usage {
 	if w := p.demand.headWaiter(p.source); w != nil {
-		return w.cost
+		return &w.usage
 	}
-	return 1
+	return &oneToken // it has just ended
+}
+
+// shortage returns the POOL buckets that the waiter at a position lacks.
+func (p position) shortage(now Instant) bucketSet {
+	return p.demand.lane.shortage(p.demand, p.usage(), now)
+}
+
+// tokensAt returns when that waiter will have the pool's tokens.
+func (p position) tokensAt(now Instant) Instant {
+	return p.demand.lane.tokensAt(p.demand, p.usage(), now)
 }
 
 // passed says whether something new of the demand's would come after a position.
 func (d *demand) passed(p position) bool {
-	return positionAfter(position{tag: d.tagIn(d.kind()), seq: math.MaxUint64, demand: d}, p)
+	return positionAfter(position{tag: d.laneTag(d.kind()), seq: math.MaxUint64, demand: d}, p)
 }
 
 // goesAfter says whether what the demand needs comes after who stands at a
@@ -98,6 +114,9 @@ func positionAfter(p, o position) bool {
 // lane at that moment.
 func (s *State) lacks(p position, bucket int, now Instant) Reason {
 	b := &p.demand.tenant.pool.buckets[bucket]
-	state := b.settled(b.bucketSpec, now)
-	return state.refusal(b.bucketSpec, b.charge(p.cost()), p.demand.lane.leaveTokens[bucket], PoolRate, now)
+	if !b.applies(p.usage()) {
+		return ReasonNone
+	}
+	state, n := b.settled(b.bucketSpec, now), b.tokens(p.usage())
+	return state.refusal(b.bucketSpec, n, p.demand.lane.leave(p.demand, bucket, n), PoolRate, now)
 }

@@ -72,6 +72,8 @@ func (r *restorer) add(row Row) error {
 	switch row := row.(type) {
 	case PutRow:
 		return r.addPut(row)
+	case KeyRow:
+		return r.addKey(row)
 	case TenantRow:
 		return r.addTenant(row)
 	case DemandRow:
@@ -124,22 +126,40 @@ func (r *restorer) buildPools() error {
 		if err := p.restore(r.present(p), row); err != nil {
 			return fmt.Errorf("pool %q: %w", name, err)
 		}
+		for _, c := range p.calendars {
+			r.turnCalendar(c)
+		}
 	}
 	return nil
 }
 
 // restore fills a pool that was configured with what it had.
 func (p *pool) restore(cfg *PoolPolicy, row PoolRow) error {
-	if len(row.Lanes) != len(p.lanes) || len(row.Buckets) != len(p.buckets) || len(row.Fair) != len(p.fairUse) {
+	if len(row.Lanes) != len(p.lanes) || len(row.Buckets) != len(p.buckets) || len(row.Fair) != len(p.fairUse) ||
+		len(row.Keyed) != len(p.keyed) || len(row.Calendars) != len(p.calendars) || len(row.Fronts) > len(p.buckets) {
 		return fmt.Errorf("lanes or buckets are not those of the policy")
 	}
 	p.bucketIDs, p.skipped, p.swept, p.expired = row.BucketIDs, row.Skipped, row.Swept, row.Expired
 	for i, lr := range row.Lanes {
 		l := p.lanes[i]
-		l.paused, l.yielding = lr.Paused, lr.Yielding
-		for k := range l.classes {
-			l.classes[k].floor, l.classes[k].top, l.classes[k].shift = lr.Floors[k], lr.Tops[k], lr.Shifts[k]
+		l.paused, l.yielding, l.clocks = lr.Paused, lr.Yielding, lr.Clocks
+		l.track.restore(TrackRow{Floors: lr.Floors, Tops: lr.Tops, Shifts: lr.Shifts, Offsets: lr.Offsets, Steps: lr.Steps})
+	}
+	for _, tr := range row.Tracks {
+		if p.lane(tr.Lane) == nil {
+			return fmt.Errorf("track %q of unknown lane %q", tr.Category, tr.Lane)
 		}
+		p.lane(tr.Lane).addTrack(tr.Category).restore(tr)
+	}
+	p.indexTracks()
+	for i, front := range row.Fronts {
+		p.buckets[i].front = front
+	}
+	for i, charge := range row.Keyed {
+		p.keyed[i].charging = charge.charging()
+	}
+	for i, c := range row.Calendars {
+		p.calendars[i].CalendarRow = c
 	}
 	for i, br := range row.Buckets {
 		p.buckets[i].bucketState = br.state()
@@ -187,7 +207,7 @@ func (r *restorer) addTenant(row TenantRow) error {
 	return nil
 }
 
-func (r *restorer) demand(tenant uint64, lane string) (*demand, error) {
+func (r *restorer) demand(tenant uint64, lane, track string) (*demand, error) {
 	t := r.tenants[tenant]
 	if t == nil {
 		return nil, fmt.Errorf("unknown tenant %d", tenant)
@@ -196,12 +216,15 @@ func (r *restorer) demand(tenant uint64, lane string) (*demand, error) {
 	if l == nil {
 		return nil, fmt.Errorf("unknown lane %q", lane)
 	}
-	return t.demand(l), nil
+	if l.trackOf(track).category != track {
+		return nil, fmt.Errorf("unknown track %q of lane %q", track, lane)
+	}
+	return t.demandOn(l.trackOf(track)), nil
 }
 
 // known is demand for rows that come after the demands.
-func (r *restorer) known(tenant uint64, lane string) (*demand, error) {
-	d, err := r.demand(tenant, lane)
+func (r *restorer) known(tenant uint64, lane, track string) (*demand, error) {
+	d, err := r.demand(tenant, lane, track)
 	if err == nil && d.row == nil {
 		err = fmt.Errorf("tenant %d has no demand in lane %q", tenant, lane)
 	}
@@ -209,13 +232,13 @@ func (r *restorer) known(tenant uint64, lane string) (*demand, error) {
 }
 
 func (r *restorer) addDemand(row DemandRow) error {
-	d, err := r.demand(row.Tenant, row.Lane)
+	d, err := r.demand(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
 	own := &demandRow{
 		demand: d, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reported: row.Reported,
-		lingers: row.Lingers, uncappedAt: row.UncappedAt,
+		lingers: row.Lingers, uncappedAt: row.UncappedAt, credit: row.Credit, estimate: row.Estimate, marks: restoreMarks(row.Marks),
 	}
 	for src, at := range row.Seats {
 		own.seats[src] = seating{seat(at.Seat), at.Key, at.Seq, at.WakeAt}
@@ -245,7 +268,7 @@ func (r *restorer) addPausedGroup(row PausedGroupRow) error {
 }
 
 func (r *restorer) addQueue(row QueueRow) error {
-	d, err := r.known(row.Tenant, row.Lane)
+	d, err := r.known(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
@@ -257,7 +280,7 @@ func (r *restorer) addQueue(row QueueRow) error {
 }
 
 func (r *restorer) addEntry(row *EntryRow) error {
-	d, err := r.known(row.Tenant, row.Lane)
+	d, err := r.known(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
@@ -270,8 +293,9 @@ func (r *restorer) addEntry(row *EntryRow) error {
 		claim: permitKey{row.ClaimIndex, row.ClaimPosition},
 	}
 	e.letter, e.recur = row.Letter, r.recurrence(row)
+	e.past = pastOf(terms{row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn})
 	if len(row.History) > 0 {
-		e.past = &past{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue, nil}
+		e.past = &past{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue, nil, e.terms()}
 	} else if e.state == entryDead {
 		return fmt.Errorf("entry %q is dead without a failed attempt", row.Key)
 	}
@@ -325,15 +349,15 @@ func (r *restorer) retry(p RetryPolicy) *RetryPolicy {
 }
 
 func (r *restorer) addPermit(row PermitRow) error {
-	d, err := r.known(row.Tenant, row.Lane)
+	d, err := r.known(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
 	p := &permitRow{
 		cancelled: row.Cancelled, buckets: row.BucketIDs, token: row.Token, fence: row.Fence, demand: d,
-		granted: row.Granted, expires: row.Expires, ttl: row.TTL, cost: row.Cost, entry: row.Entry, letter: row.Letter, worker: row.Worker, node: row.Node,
+		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, letter: row.Letter, worker: row.Worker, node: row.Node,
 		lock: row.LockKey, job: row.DedupeKey, uncounted: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
-		wanted: row.Wanted,
+		wanted: row.Wanted, usage: usage{row.Cost, row.Category, row.Costs, row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
 	}
 	if p.entry != "" && !p.cancelled && r.claimed(holding{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
@@ -359,16 +383,17 @@ func (r *restorer) addPart(row PartRow) error {
 }
 
 func (r *restorer) addWaiter(row WaiterRow) error {
-	d, err := r.known(row.Tenant, row.Lane)
+	d, err := r.known(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
 	w := &waiter{
-		key: row.Key, seq: row.Seq, demand: d, cost: row.Cost, ttl: row.TTL, settle: row.Settle, slotless: row.RateOnly,
+		key: row.Key, seq: row.Seq, demand: d, usage: usage{row.Cost, row.Category, row.Costs, row.Keys},
+		ttl: row.TTL, settle: row.Settle, slotless: row.RateOnly,
 		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
 		lock: r.lockFor(d.tenant, row.LockKey), job: r.jobFor(d.tenant, row.DedupeKey), jobKey: row.DedupeKey,
 	}
-	r.adoptWaiter(w, &waiterRow{waiter: w, until: row.Until, detached: row.DetachedUntil})
+	r.adoptWaiter(w, &waiterRow{waiter: w, until: row.Until, detached: row.DetachedUntil, parked: row.ParkedUntil})
 	return nil
 }
 

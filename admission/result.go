@@ -182,8 +182,8 @@ type NextDueResult struct {
 
 // demandKey names a demand in a result.
 type demandKey struct {
-	tenant uint64
-	lane   string
+	tenant      uint64
+	lane, track string
 }
 
 // LeaseResult is what Renew or Release did to a permit.

@@ -21,7 +21,7 @@ func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
 	if op.AppliedBy != "" {
 		return Level2, "applied_by"
 	}
-	return Level1, ""
+	return op.Policy.requiredLevel()
 }
 
 func (s *State) currentRevision() RevisionRow {

@@ -125,6 +125,9 @@ func (s *State) movedHead(q *queue, to place) {
 		return
 	}
 	q.headed = to
+	if d := q.route.demand; d.lane.pool.weighsEntries() { // its seat depends on its first entry
+		s.unsettle(d)
+	}
 	if d := q.route.demand; q.paused {
 		heap.Fix(&d.parked, q.at)
 		s.stand(d)

@@ -34,6 +34,10 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	if err != nil {
 		return ScheduledEntry{Status: ScheduleError, Err: err}
 	}
+	d := t.demandOn(lane.trackOf(spec.Category))
+	if refused, ok := d.checkTerms(spec); !ok {
+		return refused
+	}
 	switch {
 	case spec.Rerun && running:
 		s.writeEntry(old).setRerun(*spec, spec.due(s.w))
@@ -48,7 +52,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	} else if why := s.entryRefusal(t, lane); why != ReasonNone {
 		return ScheduledEntry{Status: ScheduleShed, Reason: why}
 	}
-	s.queueEntry(t.demand(lane), spec, spec.due(s.w), recur)
+	s.queueEntry(d, spec, spec.due(s.w), recur)
 	return ScheduledEntry{Status: status}
 }
 
@@ -76,7 +80,7 @@ func (s *State) newEntry(d *demand, spec *EntrySpec, due Wall) *entryRow {
 	return &entryRow{
 		version: s.version, state: entryQueued,
 		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
-		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe,
+		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, past: pastOf(spec.terms()),
 		queue: s.queueOf(queueKey{d, spec.Route, spec.Group}),
 		key:   spec.Key, category: spec.Category,
 		due: due, first: due, seq: s.seq,
@@ -102,7 +106,8 @@ func (spec *EntrySpec) given() int64 {
 // sameAs says whether the spec is what the entry was last scheduled with.
 func (e *entryRow) sameAs(spec *EntrySpec) bool {
 	return e.category == spec.Category && e.queue.route.name == spec.Route && e.queue.group == spec.Group && e.dedupe == spec.Dedupe &&
-		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && e.givenAttempts == spec.MaxAttempts
+		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && e.givenAttempts == spec.MaxAttempts &&
+		e.terms() == spec.terms()
 }
 
 // recurrenceFor resolves how the entry is to come back, nil if it is not.

@@ -9,6 +9,10 @@ func (op *Schedule) requiredLevel() (FeatureLevel, string) {
 			return Level2, "dedupe"
 		case spec.Rerun:
 			return Level2, "rerun"
+		case spec.Cost != 0 || spec.Costs != "":
+			return Level2, "an entry's cost"
+		case spec.DeadlineAt != 0 || spec.DeadlineIn != 0:
+			return Level2, "deadline"
 		}
 	}
 	if op.RequestID != "" {
@@ -46,6 +50,12 @@ func (op *Schedule) digest() uint64 {
 			strconv.FormatBool(e.Relative), strconv.FormatInt(e.given(), 10), strconv.Itoa(int(e.MaxAttempts)),
 			e.Every.String(), e.Cadence, strconv.FormatBool(e.Dedupe), strconv.FormatBool(e.Rerun),
 		)
+		if e.terms() != (terms{}) {
+			sum = digestOf(
+				strconv.FormatUint(sum, 16), strconv.FormatInt(e.Cost, 10), string(e.Costs),
+				strconv.FormatInt(int64(e.DeadlineAt), 10), e.DeadlineIn.String(),
+			)
+		}
 	}
 	return max(sum, 1)
 }

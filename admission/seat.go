@@ -115,7 +115,7 @@ func (s *State) leaveSeat(d *demand, src source) {
 		return
 	}
 	if from.ordered() && src < orderedSources {
-		c := &d.lane.classes[from.class()]
+		c := d.class(from.class())
 		s.raiseTag(d, from.class())
 		c.orders[src].Delete(d.position(src))
 		s.stir(c)
@@ -151,7 +151,7 @@ func (s *State) takeSeat(d *demand, src source, to seat) {
 	own := &s.writeDemand(d).seats[src]
 	own.seat, own.key, own.seq = to, d.row.tags[to.class()], s.seq
 	if src == fromEntries {
-		own.key -= d.lane.classes[to.class()].shift
+		own.key -= d.class(to.class()).shift
 	}
 	s.enterOrder(d, src)
 }
@@ -159,7 +159,7 @@ func (s *State) takeSeat(d *demand, src source, to seat) {
 // enterOrder puts an ordered source at the position that its row says.
 func (s *State) enterOrder(d *demand, src source) {
 	k := d.row.seats[src].seat.class()
-	d.lane.classes[k].orders[src].Set(d.position(src))
+	d.class(k).orders[src].Set(d.position(src))
 	s.overtaken = s.overtaken || d.lane.turn(k) < s.turn
 }
 

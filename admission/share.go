@@ -67,7 +67,7 @@ func (p *pool) share(t *TenantPolicy, base *share, source ShareSource) *share {
 
 // override returns the bucket with a tenant's own numbers, if they fit it.
 func (b *bucketSpec) override(o BucketOverride) *bucketSpec {
-	if _, wrong := o.misfit(b.blocked, b.oneShot); wrong != "" {
+	if _, wrong := o.misfit(b.blocked, b.fixed()); wrong != "" {
 		return b
 	}
 	own := *b

@@ -46,11 +46,13 @@ type shedView struct {
 	// holder reserves the pool's tokens, if reserved.
 	holder   position
 	reserved bool
-	// lanes are by rank.
-	lanes []laneReasons
+	// heads are the pool's, if it has buckets with categories.
+	heads []head
+	// tracks are in the order of pool.tracks.
+	tracks []laneReasons
 }
 
-// laneReasons are what holds everybody in a lane: all of it, and by class and by
+// laneReasons are what holds everybody in a track of a lane: all of it, and by class and by
 // whether tokens are all that is needed.
 type laneReasons struct {
 	all    Reason
@@ -61,12 +63,15 @@ type laneReasons struct {
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	v := &shedView{State: s, pool: p, at: max(at, s.t), w: w}
 	v.holder, v.reserved = s.reservation(p, v.at)
-	for _, l := range p.lanes {
-		own := laneReasons{all: v.laneReason(l, entitled, true)}
+	if p.selective != 0 {
+		v.heads = p.heads(v.at)
+	}
+	for _, tr := range p.tracks {
+		own := laneReasons{all: v.laneReason(tr, entitled, true)}
 		for k := range classCount {
-			own.slot[k], own.tokens[k] = v.laneReason(l, k, false), v.laneReason(l, k, true)
+			own.slot[k], own.tokens[k] = v.laneReason(tr, k, false), v.laneReason(tr, k, true)
 		}
-		v.lanes = append(v.lanes, own)
+		v.tracks = append(v.tracks, own)
 	}
 	return v
 }
@@ -127,17 +132,19 @@ func (v *shedView) totals() []HeldTotal {
 // laneTotals counts the lane's held by reason. Entries that nothing holds are counted
 // with them, since the call may have left them.
 func (v *shedView) laneTotals(l *lane) (n [reasonCount]heldCount) {
-	own := &v.lanes[l.rank]
-	for r, count := range l.held {
-		why := firstReason(Reason(r), own.all)
-		n[why].all += count.all
-		n[why].entries += count.entries
-	}
-	for k := range classCount {
-		open := l.open[k]
-		n[own.slot[k]].all += open.slot
-		n[own.slot[k]].entries += open.entries
-		n[own.tokens[k]].all += open.slotless
+	for _, tr := range l.tracks {
+		own := &v.tracks[tr.index]
+		for r, count := range tr.held {
+			why := firstReason(Reason(r), own.all)
+			n[why].all += count.all
+			n[why].entries += count.entries
+		}
+		for k := range classCount {
+			open := tr.open[k]
+			n[own.slot[k]].all += open.slot
+			n[own.slot[k]].entries += open.entries
+			n[own.tokens[k]].all += open.slotless
+		}
 	}
 	v.callTotals(l, &n)
 	return n
@@ -145,8 +152,8 @@ func (v *shedView) laneTotals(l *lane) (n [reasonCount]heldCount) {
 
 // laneReason returns why the pool lets nothing of the lane's class pass, whosever
 // it is.
-func (v *shedView) laneReason(l *lane, k classKind, slotless bool) Reason {
-	why := ReasonNone
+func (v *shedView) laneReason(tr *track, k classKind, slotless bool) Reason {
+	l, why := tr.lane, ReasonNone
 	switch {
 	case l.yielding:
 		why = LaneYield
@@ -156,12 +163,26 @@ func (v *shedView) laneReason(l *lane, k classKind, slotless bool) Reason {
 	case l.reclaimed(k):
 		why = ReclaimWait
 	}
+	u, first := usage{cost: 1, category: tr.category}, position{}
+	if !slotless && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry holds up the others
+		if first, _ = tr.classes[k].first(fromEntries); first.demand != nil {
+			u = v.headUsage(first.demand, fromEntries)
+		}
+	}
 	for i := range l.pool.buckets {
 		b := &l.pool.buckets[i]
-		state := b.settled(b.bucketSpec, v.at)
-		why = firstReason(why, state.refusal(b.bucketSpec, b.charge(1), l.leaveTokens[i], PoolRate, v.at))
+		if !b.applies(&u) {
+			continue
+		}
+		state, n := b.settled(b.bucketSpec, v.at), b.tokens(&u)
+		why = firstReason(why, state.refusal(b.bucketSpec, n, l.leave(first.demand, i, n), PoolRate, v.at))
 		if v.behind(l, k) {
 			why = firstReason(why, v.lacks(v.holder, i, v.at))
+		}
+		for _, h := range v.heads {
+			if h.lacks.has(i) && h.demand.lane.turn(h.class) <= l.turn(k) {
+				why = firstReason(why, v.lacks(h.position, i, v.at))
+			}
 		}
 	}
 	return why
@@ -259,7 +280,7 @@ func (d *demandRow) held(w Wall) HeldTenant {
 
 // reason returns what holds the demand but for the call that is answered.
 func (v *shedView) reason(d *demand) Reason {
-	return v.lanes[d.lane.rank].of(&d.row.standing)
+	return v.tracks[d.track.index].of(&d.row.standing)
 }
 
 // retryAfter returns the time after which one more of the demand could be served.
@@ -267,7 +288,7 @@ func (v *shedView) retryAfter(d *demand) time.Duration {
 	if d.row.standing.held == Paused {
 		return Absent
 	}
-	n := oneEntry
+	n := need{usage: v.headUsage(d, fromEntries)}
 	if !d.has(fromEntries) {
 		for src := fromWaiters; src <= fromRateWaiters; src++ {
 			if w := d.headWaiter(src); w != nil {

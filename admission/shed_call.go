@@ -46,7 +46,7 @@ func (v *shedView) laneCallReason(l *lane, why Reason) Reason {
 
 func (v *shedView) cycleCapped(d *demand) bool {
 	for _, key := range v.call.cycleCapped {
-		if key == (demandKey{d.tenant.num, d.lane.name}) {
+		if key == d.key() {
 			return true
 		}
 	}
@@ -70,10 +70,15 @@ func (v *shedView) callTotals(l *lane, n *[reasonCount]heldCount) {
 		n[why].entries--
 		moved[v.callReason(d, why)]++
 	}
+	moveAll := func(t *tenant) {
+		for d := range t.demandsIn(l) {
+			move(d)
+		}
+	}
 	if v.call.op.Tenant != "" {
-		move(v.pool.tenant(v.call.op.Tenant).demand(l))
+		moveAll(v.pool.tenant(v.call.op.Tenant))
 	} else {
-		v.fullOn(v.call.op.Node, v.pool, func(t *tenant) { move(t.demand(l)) })
+		v.fullOn(v.call.op.Node, v.pool, moveAll)
 		for _, key := range v.call.cycleCapped {
 			if key.lane == l.name {
 				move(v.demandOf(key))
@@ -95,5 +100,5 @@ func (v *shedView) demandOf(key demandKey) *demand {
 	if !ok || found.row.pool.lane(key.lane) == nil {
 		return &demand{}
 	}
-	return found.row.demand(found.row.pool.lane(key.lane))
+	return found.row.demandOn(found.row.pool.lane(key.lane).trackOf(key.track))
 }

@@ -37,8 +37,8 @@ func (s *State) stand(d *demand) {
 	l := d.lane
 	l.depth += now.depth - was.depth
 	l.kept += now.kept - was.kept
-	l.count(&was, -1)
-	l.count(&now, 1)
+	d.track.count(&was, -1)
+	d.track.count(&now, 1)
 	relist(l.oldest, was.listed, now.listed)
 	relist(l.pressing, was.pressing, now.pressing)
 	relist(l.entitled, was.entitled(), now.entitled())
@@ -66,17 +66,17 @@ func relist(list ordered[oldestDemand], was, now oldestDemand) {
 	}
 }
 
-// count adds n demands that stand so to the lane's totals.
-func (l *lane) count(as *standing, n int64) {
+// count adds n demands that stand so to the totals of the track.
+func (tr *track) count(as *standing, n int64) {
 	switch {
 	case as.held != ReasonNone:
-		c := &l.held[as.held]
+		c := &tr.held[as.held]
 		c.all += n
 		if as.entries {
 			c.entries += n
 		}
 	case as.open:
-		c := &l.open[as.class]
+		c := &tr.open[as.class]
 		if as.slot {
 			c.slot += n
 		} else {
@@ -89,14 +89,16 @@ func (l *lane) count(as *standing, n int64) {
 }
 
 func (s *State) standingOf(d *demand) (now standing) {
-	now.wants = d.locked > 0
-	now.due, now.waiting = d.due, d.queued[0]+d.queued[1]+d.locked
+	now.wants = d.locked+d.keyWaiters > 0
+	now.due, now.waiting = d.due, d.queued[0]+d.queued[1]+d.locked+d.keyWaiters
 	oldest, any := d.oldestDue()
 	if any {
 		now.oldest = oldest
 	}
 	if d.locked > 0 {
 		now.held = LockBusy
+	} else if d.keyWaiters > 0 {
+		now.held = KeyRate
 	}
 	for src := range sourceCount {
 		now.wants = now.wants || d.has(src)
@@ -164,7 +166,10 @@ func oldestDemandLess(a, b oldestDemand) bool {
 	if a.since != b.since {
 		return a.since < b.since
 	}
-	return a.tenant < b.tenant
+	if a.tenant != b.tenant || a.demand == b.demand {
+		return a.tenant < b.tenant
+	}
+	return a.demand.track.category < b.demand.track.category
 }
 
 // noteWant keeps pool.wanting true.

@@ -67,6 +67,8 @@ type State struct {
 	stirred []*class
 	// contests are those of the entry that is being applied.
 	contests []contest
+	// boundaries are those of the entry that is being applied.
+	boundaries []Boundary
 	// glances are those of the entry that is being applied.
 	glances []glance
 }
@@ -198,14 +200,17 @@ func (s *State) deadline(p *pool) Instant {
 	if p.waiting > 0 && p.yieldStale(s.t, s.w) {
 		return s.t
 	}
-	if first, waits := p.firstWaiter(); waits { // what it waited behind may have ended
-		at = min(at, first.demand.lane.tokensAt(first.cost(), s.t))
+	if first, any := p.parked.Min(); any {
+		at = min(at, first.at)
 	}
-	return at
+	if first, waits := p.firstWaiter(s.t); waits { // what it waited behind may have ended
+		at = min(at, first.tokensAt(s.t))
+	}
+	return min(at, p.categoryTokensAt(s.t))
 }
 
 // Due returns when, by the wall clock, something comes due that is not known as
-// due yet, or entries have waited long enough for a batch: time must move on then
+// due yet, entries have waited long enough for a batch, or one reaches its deadline: time must move on then
 // as well, so that depths are true where nobody polls, and goes on until all that
 // came due at once is known.
 func (s *State) Due() (w Wall, ok bool) {
@@ -214,6 +219,9 @@ func (s *State) Due() (w Wall, ok bool) {
 			w, ok = first, true
 		}
 		if first, any := p.lingering.Min(); any && (!ok || first.at < w) {
+			w, ok = first.at, true
+		}
+		if first, any := p.entryDeadlines.Min(); any && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}
 	}

@@ -57,7 +57,7 @@ func (s *State) contenders(at Instant, ops []*Acquire) (lines []*askLine) {
 		} else if op.RequestID != "" {
 			ids[id] = true
 		}
-		key := lineKey{op.Tenant, a.demand.lane}
+		key := lineKey{op.Tenant, a.demand.track}
 		if line := found[key]; line != nil {
 			line.last.next, line.last = a, a
 			continue
@@ -73,10 +73,12 @@ func (s *State) contenders(at Instant, ops []*Acquire) (lines []*askLine) {
 	return lines
 }
 
-// foreseeable says whether a pool sheds at all, and none of its permits is about to expire.
+// foreseeable says whether a pool sheds at all, charges all requests alike, and has no permit
+// that is about to expire.
 func (s *State) foreseeable(p *pool, at Instant) bool {
 	first, any := p.expiries.Min()
-	return !p.shadow && (!any || first.at > at.Add(-s.leaseOffset))
+	uniform := p.meters == "" && p.bucketCategories == "" && len(p.keyed) == 0 && !p.fairness.Protect
+	return !p.shadow && uniform && (!any || first.at > at.Add(-s.leaseOffset))
 }
 
 // uptake is what some Acquires take together.

@@ -1,9 +1,6 @@
 package admission
 
-import (
-	"math"
-	"slices"
-)
+import "slices"
 
 // A Take is decided after all else of its entry: what waits in line has gone before,
 // and who still waits for tokens of the pool holds up who comes after him. It takes no
@@ -65,11 +62,11 @@ func (k *taking) watches(part *TakePart) bool { return part.Shadow || k.pool.sha
 func (k *taking) examine(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
-	x := k.newExamination(t.demand(l), need{
-		cost: max(part.Tokens, 1), slotless: true, single: true, seq: math.MaxUint64,
+	x := k.newExamination(t.demandOn(l.trackOf(part.Category)), need{
+		usage: usage{cost: max(part.Tokens, 1), category: part.Category}, noWait: true, slotless: true, single: true, seq: notInLine,
 	}, k.at)
 	x.taking, x.part = k, part
-	if k.reserved && x.demand.goesAfter(x.need, k.holder) {
+	if k.reserved && x.demand.goesAfter(x.need, k.holder) && !x.demand.exempt(true, k.holder, k.at) {
 		x.holder = &k.holder
 	}
 	if !known {
@@ -179,6 +176,11 @@ func (s *State) take(op *Take) *TakeResult {
 			k.charge(part)
 		}
 	}
+	for i := range op.Parts {
+		if part := &op.Parts[i]; k.pool.protected != 0 && part.Tokens > 0 && k.result.Held[i] == nil {
+			k.noteProtected(part)
+		}
+	}
 	if len(s.endExhausted(k.pool)) > 0 {
 		s.settleSeats()
 	}
@@ -195,6 +197,24 @@ func (k *taking) charge(part *TakePart) {
 	if t.charged(part) {
 		k.noteIdle(t)
 		k.reseatTenant(t)
+	}
+}
+
+// noteProtected moves the marks of a part's tenant. One for which the pool has no room stays
+// unknown, and so counts as quiet.
+func (k *taking) noteProtected(part *TakePart) {
+	t := k.tenant(part.Tenant)
+	l, _ := t.laneOf(part)
+	if part.Tenant == "" || !t.mayRegister(l, k.at) {
+		return
+	}
+	for i := range k.pool.buckets {
+		if b := &k.pool.buckets[i]; part.takes(b.bucketSpec) {
+			k.noteUse(t.demand(l), b, b.charge(part.Tokens))
+		}
+	}
+	if t.known() {
+		k.noteIdle(t)
 	}
 }
 

@@ -43,7 +43,7 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 func (t *tenant) levelOf(part *TakePart, name string, l *lane, at Instant) (TakeLevel, bool) {
 	for i := range t.pool.buckets {
 		if b := &t.pool.buckets[i]; b.name == name {
-			return b.settled(b.bucketSpec, at).level(b.bucketSpec, l.leaveTokens[i], at), true
+			return b.settled(b.bucketSpec, at).level(b.bucketSpec, l.leave(t.demand(l), i, 1), at), true
 		}
 	}
 	for i, spec := range t.share.buckets {
@@ -68,4 +68,29 @@ func (b bucketState) level(spec *bucketSpec, leave int64, at Instant) TakeLevel 
 
 // GrantLevels shows how the buckets that an Acquire is charged to stand at an instant: first
 // the POOL buckets, then the TENANT buckets, then the KEY buckets.
-func (s *State) GrantLevels(at Instant, op *Acquire) []TakeLevel { return nil }
+func (s *State) GrantLevels(at Instant, op *Acquire) (levels []TakeLevel) {
+	p := s.pools.byName(op.Pool)
+	if p == nil {
+		return nil
+	}
+	at = max(at, s.t)
+	t, u := p.tenant(op.Tenant), op.usage()
+	l, _ := t.laneOf(&TakePart{Category: op.Category})
+	for i := range p.buckets {
+		if b := &p.buckets[i]; b.applies(&u) {
+			levels = append(levels, b.settled(b.bucketSpec, at).level(b.bucketSpec, l.leave(t.demand(l), i, 1), at))
+		}
+	}
+	for i, spec := range t.share.buckets {
+		if spec.applies(&u) {
+			levels = append(levels, t.bucket(i, at).level(spec, 0, at))
+		}
+	}
+	for _, b := range p.keyed {
+		if name, ok := b.nameOf(t, &u); ok {
+			state, _ := b.settledKey(name, at)
+			levels = append(levels, state.level(b.bucketSpec, 0, at))
+		}
+	}
+	return levels
+}

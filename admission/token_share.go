@@ -2,6 +2,7 @@ package admission
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -44,8 +45,8 @@ func (s *State) appraise(op *LeaseShare, at Instant) (*demand, shareTerms, *Leas
 		res.Err = err
 		return nil, shareTerms{}, res
 	}
-	d := t.demand(l)
-	buckets := t.sharedBuckets(l, at)
+	d := t.demandOn(l.trackOf(op.Category))
+	buckets := t.sharedBuckets(l, &usage{category: op.Category}, at)
 	if res.Err = t.unshared(buckets); res.Err != nil {
 		return d, shareTerms{}, res
 	}
@@ -62,7 +63,7 @@ func (s *State) appraise(op *LeaseShare, at Instant) (*demand, shareTerms, *Leas
 }
 
 // sharedBuckets are all the buckets that a permit of the tenant's in the lane charges.
-func (t *tenant) sharedBuckets(l *lane, at Instant) []sharedBucket {
+func (t *tenant) sharedBuckets(l *lane, u *usage, at Instant) []sharedBucket {
 	all := make([]sharedBucket, 0, len(t.pool.buckets)+len(t.share.buckets))
 	for i := range t.pool.buckets {
 		b := &t.pool.buckets[i]
@@ -71,7 +72,7 @@ func (t *tenant) sharedBuckets(l *lane, at Instant) []sharedBucket {
 	for i, spec := range t.share.buckets {
 		all = append(all, sharedBucket{spec, t.bucket(i, at), 0, TenantRate, t.shares})
 	}
-	return all
+	return slices.DeleteFunc(all, func(b sharedBucket) bool { return !b.spec.applies(u) })
 }
 
 // unshared says why sidecars may hold no tokens for the tenant, or nothing.
@@ -150,8 +151,9 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 		return res
 	}
 	s.registerDemand(d)
-	s.takeTokens(d.tenant, res.Tokens)
-	p := s.newPermit(d, order{cost: res.Tokens, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
+	u := usage{cost: res.Tokens, category: op.Category}
+	s.takeTokens(d, &u)
+	p := s.newPermit(d, order{usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
 	p.buckets, p.uncounted, p.wanted = d.tenant.pool.bucketIDs, true, op.asked()
 	s.hold(p)
 	res.Permit = s.view(p, s.t)

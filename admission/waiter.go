@@ -12,7 +12,7 @@ type waiter struct {
 	key    WaiterKey
 	seq    uint64
 	demand *demand
-	cost   int64
+	usage
 	ttl    time.Duration
 	settle bool
 	// slotless says that it takes tokens only.
@@ -39,6 +39,8 @@ type waiterRow struct {
 	// until is when the wait is over; detached, if not 0, when it is over because
 	// nobody came back. Both are on the lease clock.
 	until, detached Instant
+	// parked is until when it waits for a KEY bucket outside its queue, or 0.
+	parked Instant
 }
 
 func (k WaiterKey) compare(o WaiterKey) int {
@@ -99,7 +101,7 @@ func (d *demand) shortWaiter(seq uint64, now Instant) *waiter {
 		if w == nil || w.seq >= seq {
 			continue
 		}
-		if why, _ := d.tenant.rateReason(w.cost, now); why != ReasonNone {
+		if why, _ := d.tenant.rateReason(&w.usage, now); why != ReasonNone {
 			return w
 		}
 	}
@@ -134,11 +136,14 @@ func (s *State) await(a *ask) {
 	s.positions++
 	s.seq++
 	w := &waiter{
-		key: WaiterKey{s.index, s.positions}, seq: s.seq, demand: d, cost: op.Cost, ttl: op.TTL, settle: op.Settle,
+		key: WaiterKey{s.index, s.positions}, seq: s.seq, demand: d, usage: op.usage(), ttl: op.TTL, settle: op.Settle,
 		slotless: op.RateOnly, requestID: op.RequestID, digest: op.digest(), worker: op.WorkerID, nonce: op.Nonce,
 		askedAt: s.w, lock: s.lockFor(d.tenant, op.LockKey), job: s.jobFor(d.tenant, op.DedupeKey), jobKey: op.DedupeKey,
 	}
-	s.adoptWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait)})
+	if s.featureLevel < Level2 {
+		w.category = "" // its row has no such field yet
+	}
+	s.adoptWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parked: s.parksUntil(w)})
 	a.result.Decision.Waiter = w.key
 	s.reseat(d)
 }
@@ -171,6 +176,10 @@ func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
 
 // comeIn lets a waiter into its demand's queue, or to its lock.
 func (s *State) comeIn(w *waiter) {
+	if w.row.parked != 0 {
+		s.countParked(w, 1)
+		return
+	}
 	if w.lock == nil {
 		s.queueUp(w)
 		return
@@ -183,6 +192,10 @@ func (s *State) comeIn(w *waiter) {
 
 // goOut takes a waiter out of its demand's queue, or from its lock.
 func (s *State) goOut(w *waiter) {
+	if w.row.parked != 0 {
+		s.countParked(w, -1)
+		return
+	}
 	queued := w.queued
 	if queued {
 		s.unqueue(w)
@@ -323,6 +336,9 @@ func (s *State) refusalOf(w *waiter) Decision {
 		x = s.newExamination(w.demand, w.need(), s.t)
 		x.holder = &p.reserver
 		x.run()
+	}
+	if x.reason == ReasonNone && (w.row.parked != 0 || x.pool.hasTracks()) { // it has only just become free to go
+		x.add(firstOf(onlyIf(w.row.parked != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, never)
 	}
 	return Decision{Shed: x.shed()}
 }

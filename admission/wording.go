@@ -69,6 +69,8 @@ func reworded(message string) string {
 		return "expected no leave_slots unless the pool sets max_active"
 	case "expected none: there is no lane above this one":
 		return "expected no yield on the highest-priority lane"
+	case "expected POOL or TENANT":
+		return "expected POOL, TENANT or KEY"
 	case "expected 0 to above":
 		return "expected 0 to the value of yield.above"
 	case "expected no id: the defaults are everybody's":

@@ -61,7 +61,7 @@ func (s *State) freshDepths(p *pool, asks []*ask) []int64 {
 			continue
 		}
 		d := a.demand
-		key := lineKey{d.tenant.id, d.lane}
+		key := lineKey{d.tenant.id, d.track}
 		if p.featureLevel < Level2 || d.admissible(s.t)+counted[key] < d.headroom(a.op.need(), s.t) {
 			counted[key]++
 			fresh[d.lane.rank]++
@@ -83,7 +83,11 @@ func (l *lane) setYield(y *YieldPolicy) {
 // serviceable says whether nothing of the tenant's own holds the ask.
 func (s *State) serviceable(a *ask) bool {
 	t := a.demand.tenant
-	why, _ := t.rateReason(a.op.Cost, s.t)
+	u := a.op.usage()
+	why, _ := t.rateReason(&u, s.t)
+	if at, _ := t.keysReadyAt(&u, s.t); at > s.t {
+		return false
+	}
 	live, done := t.duplicate(a.op.DedupeKey, s.t)
 	return why == ReasonNone && !t.paused() && !a.demand.lane.paused &&
 		(a.op.RateOnly || a.demand.capReason() == ReasonNone) &&

@@ -41,7 +41,7 @@ func (d *demand) admissible(now Instant) int64 {
 		if !d.row.seats[src].seat.ordered() {
 			continue
 		}
-		n := need{cost: 1, single: src != fromEntries}
+		n := need{usage: *d.track.oneItem(), single: src != fromEntries}
 		if w := d.headWaiter(src); w != nil {
 			n = w.need()
 		}
@@ -60,10 +60,11 @@ func (d *demand) headroom(n need, now Instant) int64 {
 	}
 	for i, spec := range t.share.buckets {
 		switch tokens := spec.capacity - t.bucket(i, now).used; {
+		case !spec.applies(&n.usage):
 		case spec.perPermit:
 			permits = min(permits, tokens)
-		case n.cost > 0:
-			items = min(items, tokens/n.cost)
+		case spec.tokens(&n.usage) > 0:
+			items = min(items, tokens/spec.tokens(&n.usage))
 		}
 	}
 	if !n.single {

@@ -1,0 +1,129 @@
+package admission
+
+import (
+	"cmp"
+	"time"
+)
+
+// terms are an entry's costs and deadline, as scheduled. Most entries have none.
+type terms struct {
+	cost       int64
+	costs      Amounts
+	deadlineAt Wall
+	deadlineIn time.Duration
+}
+
+func (spec *EntrySpec) terms() terms {
+	return terms{spec.Cost, spec.Costs, spec.DeadlineAt, spec.DeadlineIn}
+}
+
+func (t terms) costly() bool { return t.cost > 1 || t.costs != "" }
+
+func (t terms) usage(category string) usage {
+	return usage{cost: max(t.cost, 1), category: category, costs: t.costs}
+}
+
+func (e *entryRow) terms() terms {
+	if e.past == nil {
+		return terms{}
+	}
+	return e.past.terms
+}
+
+// pastOf returns the past of an entry, or an occurrence, that has not failed yet.
+func pastOf(t terms) *past {
+	if t == (terms{}) {
+		return nil
+	}
+	return &past{terms: t}
+}
+
+func (e *entryRow) usage() usage { return e.terms().usage(e.category) }
+
+// weighsEntries reports whether entries can differ in the tokens that they take.
+func (p *pool) weighsEntries() bool { return p.costlyEntries > 0 || p.bucketCategories != "" }
+
+// headUsage returns the usage of what the source wants first.
+func (s *State) headUsage(d *demand, src source) usage {
+	if w := d.headWaiter(src); w != nil {
+		return w.usage
+	}
+	if src == fromEntries && d.lane.pool.weighsEntries() && !d.ring.empty() {
+		return s.firstEntry(d).usage()
+	}
+	return usage{cost: 1, category: d.track.category}
+}
+
+// checkTerms returns the status of an entry whose costs cannot be scheduled, if so.
+func (d *demand) checkTerms(spec *EntrySpec) (_ ScheduledEntry, ok bool) {
+	t := spec.terms()
+	if !t.costly() {
+		return ScheduledEntry{}, true
+	}
+	err := d.lane.pool.checkMeters(spec.Costs)
+	if err == nil && d.lane.batch.Size > 0 {
+		err = &Error{Reason: InvalidField, Field: "cost", Message: "expected no cost or costs in lane " + d.lane.name + ", which has batches"}
+	}
+	if err != nil {
+		return ScheduledEntry{Status: ScheduleError, Err: err}, false
+	}
+	u := t.usage(spec.Category)
+	return ScheduledEntry{Status: ScheduleShed, Reason: NeverGrantable}, d.grantable(&u)
+}
+
+// deadline returns when the entry becomes a dead letter if it is queued, or 0. A redrive
+// removes it.
+func (e *entryRow) deadline() Wall {
+	switch {
+	case e.past == nil || e.past.redriven:
+		return 0
+	case e.past.terms.deadlineIn > 0:
+		return max(e.first.Add(e.past.terms.deadlineIn), 1)
+	}
+	return e.past.terms.deadlineAt
+}
+
+// entryDeadline is a queued entry's key in pool.entryDeadlines.
+type entryDeadline struct {
+	at    Wall
+	seq   uint64
+	entry *entryRow
+}
+
+func entryDeadlineLess(a, b entryDeadline) bool {
+	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.seq, b.seq)) < 0
+}
+
+// indexDeadline enters a queued entry's deadline, if it has one, or removes it.
+func (e *entryRow) indexDeadline(add bool) {
+	if at := e.deadline(); at != 0 && add {
+		e.demand().lane.pool.entryDeadlines.Set(entryDeadline{at, e.seq, e})
+	} else if at != 0 {
+		e.demand().lane.pool.entryDeadlines.Delete(entryDeadline{at: at, seq: e.seq})
+	}
+}
+
+// overdueLimit bounds the entries of a pool that one log entry buries by their deadline, and
+// again those that its polls come across.
+const overdueLimit = 1000
+
+// buryOverdue makes dead letters of the entries whose deadline has passed, oldest first.
+func (s *State) buryOverdue(p *pool) {
+	for range overdueLimit {
+		next, ok := p.entryDeadlines.Min()
+		if !ok || next.at > s.w {
+			return
+		}
+		s.missDeadline(next.entry)
+	}
+}
+
+func (s *State) overdue(e *entryRow) bool { return e.deadline() != 0 && e.deadline() <= s.w }
+
+func (s *State) missDeadline(e *entryRow) {
+	s.dequeue(e)
+	s.unsettle(e.demand())
+	e = s.writeEntry(e)
+	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: OutcomeDeadlineExceeded, EndedAt: e.deadline()})
+	s.bury(e, s.w)
+}

@@ -1,0 +1,173 @@
+package admission
+
+import "time"
+
+// With the units COST and TIME a grant advances a tag by an estimate, which is corrected
+// when the truth is known. DESIGN.md derives the bounds.
+
+const (
+	// costUnit is what one token advances a tag of weight 1 by; a microsecond does by 1.
+	costUnit = int64(1) << 10
+	// maxFairCost keeps tags far from overflow. A greater cost counts as this.
+	maxFairCost = int64(1) << 32
+	// firstEstimate is the slot time expected where nothing has ended yet, and slotlessTime
+	// what a rate-only grant counts as.
+	firstEstimate = int64(time.Second / time.Microsecond)
+	slotlessTime  = int64(time.Millisecond / time.Microsecond)
+
+	// Tags start again from 0 above rebaseAt, keeping a lead of up to maxLead.
+	maxTag   = int64(1) << 61
+	rebaseAt = int64(1) << 59
+	maxLead  = int64(1) << 56
+)
+
+func costAmount(cost int64) int64 { return min(cost, maxFairCost) * costUnit }
+
+// amountOf returns what a grant counts as, before weights.
+func (d *demand) amountOf(o *order, k classKind) int64 {
+	switch d.lane.pool.fairness.Unit {
+	case UnitCost:
+		return costAmount(o.cost)
+	case UnitTime:
+		if o.slotless {
+			return slotlessTime
+		}
+		return firstOf(d.row.estimate, d.class(k).step, firstEstimate)
+	}
+	return unit
+}
+
+// spendCredit returns what is left of an amount after what the demand was charged too much.
+func (s *State) spendCredit(d *demand, amount int64) int64 {
+	spent := min(d.row.credit, amount)
+	if spent > 0 {
+		s.writeDemand(d).credit -= spent
+	}
+	return amount - spent
+}
+
+// movingAverage gives a new sample a quarter of the weight. An average of 0 has no sample yet.
+func movingAverage(average, sample int64) int64 {
+	if average == 0 {
+		return max(sample, 1)
+	}
+	return max(average+(sample-average)/4, 1)
+}
+
+// billedIn reports whether the permit was charged in the unit that the pool has now.
+func (p *permitRow) billedIn(u FairnessUnit) bool {
+	return p.billedUnit == u && p.demand.lane.pool.fairness.Unit == u
+}
+
+// billCost corrects the tag by a permit's actual cost.
+func (s *State) billCost(p *permitRow, actual int64) {
+	if p.billedIn(UnitCost) {
+		s.correct(p, costAmount(actual)-costAmount(p.cost))
+	}
+}
+
+// billRenewal charges the time by which a permit has outlived its estimate.
+func (s *State) billRenewal(p *permitRow) *permitRow {
+	if p.billedIn(UnitTime) && s.heldFor(p) > p.billed {
+		p = s.writePermit(p)
+		s.correct(p, s.heldFor(p)-p.billed)
+		p.billed = s.heldFor(p)
+	}
+	return p
+}
+
+// billEnd corrects the tag by how long a permit held its slot.
+func (s *State) billEnd(p *permitRow) {
+	if p.billedIn(UnitTime) {
+		s.correct(p, s.heldFor(p)-p.billed)
+		row := s.writeDemand(p.demand)
+		row.estimate = movingAverage(row.estimate, s.heldFor(p))
+	}
+}
+
+func (s *State) heldFor(p *permitRow) int64 { return int64(s.t.Sub(p.granted) / time.Microsecond) }
+
+// correct moves the tag that a permit was charged to. It cannot fall below the floor, so the
+// rest of a refund is kept as credit for the next grants.
+func (s *State) correct(p *permitRow, amount int64) {
+	d, k := p.demand, entitled
+	if p.borrowed {
+		k = borrowing
+	}
+	if amount == 0 || amount < 0 && !d.keepsTag(k) {
+		return
+	}
+	c, split := d.class(k), s.competing(d, k)
+	s.stir(c)
+	for src := range orderedSources {
+		if d.row.seats[src].seat == seatOf(k) {
+			s.leaveSeat(d, src)
+		}
+	}
+	s.unsettle(d)
+	tag := max(d.row.tags[k], c.floor, 1) // 0 would mean that it has none
+	if amount > 0 {
+		s.advanceTag(d, k, tag, s.spendCredit(d, amount)*split)
+		return
+	}
+	weight, row := d.tenant.share.weight, s.writeDemand(d)
+	back := min(-amount*split/weight, tag-max(c.floor, 1))
+	row.tags[k] = tag - back
+	row.credit = min(row.credit-amount-back*weight/split, maxLead)
+	c.top = max(c.top, row.tags[k])
+}
+
+// configureFairness levels all tenants when the unit changes: their tags mean nothing in the new one.
+func (s *State) configureFairness(p *pool, cfg *PoolPolicy) {
+	was := p.fairness.Unit
+	if p.fairness = cfg.Fairness; p.fairness.Unit == was {
+		return
+	}
+	for _, l := range p.lanes {
+		for k := range classCount {
+			s.rebase(l, k, 0)
+			for _, tr := range l.tracks {
+				tr.classes[k].step, tr.classes[k].startStep = 0, 0
+			}
+		}
+	}
+	//unordered: each demand is reset by itself
+	for _, t := range p.tenants.rows {
+		for _, d := range t.demands {
+			row := s.writeDemand(d)
+			row.credit, row.estimate = 0, 0
+		}
+	}
+}
+
+// rebase moves the floors of a lane's class to 0, and cuts every lead over them to at most lead.
+func (s *State) rebase(l *lane, k classKind, lead int64) {
+	within := func(n int64) int64 { return min(max(n, 0), lead) }
+	for _, tr := range l.tracks {
+		for src := range orderedSources {
+			tr.classes[k].orders[src] = newTree(positionLess)
+		}
+	}
+	//unordered: each demand keeps its own key and place among equals
+	for _, t := range l.pool.tenants.rows {
+		for d := range t.demandsIn(l) {
+			c, row := d.class(k), s.writeDemand(d)
+			row.tags[k] = within(row.tags[k] - c.floor)
+			for src := range orderedSources {
+				if own := &row.seats[src]; own.seat == seatOf(k) {
+					if src == fromEntries {
+						own.key += c.shift
+					}
+					own.key = within(own.key - c.floor)
+					c.orders[src].Set(d.position(src))
+				}
+			}
+		}
+	}
+	for _, tr := range l.tracks {
+		c := &tr.classes[k]
+		c.offset, c.top = within(c.floor+c.offset-l.clocks[k]), within(c.top-c.floor)
+		c.floor, c.shift, c.startFloor, c.startTop = 0, 0, 0, c.top
+	}
+	l.clocks[k] = 0
+}

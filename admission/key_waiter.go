@@ -1,0 +1,56 @@
+package admission
+
+// A waiter that lacks the tokens of a KEY bucket is parked outside its queue until they come,
+// so that one user of a tenant holds up none of the others. It keeps its place in line.
+
+// parksUntil returns until when a waiter is to be parked, or 0.
+func (s *State) parksUntil(w *waiter) Instant {
+	if w.keys == "" {
+		return 0
+	}
+	if at, _ := w.demand.tenant.keysReadyAt(&w.usage, s.t); at > s.t {
+		return at
+	}
+	return 0
+}
+
+// park moves a waiter out of its queue until then, or back into it with 0.
+func (s *State) park(w *waiter, until Instant) {
+	s.goOut(w)
+	s.writeWaiter(w).parked = until
+	s.comeIn(w)
+}
+
+// countParked enters a parked waiter into the indexes, or removes it.
+func (s *State) countParked(w *waiter, n int64) {
+	d := w.demand
+	if d.keyWaiters += n; n > 0 {
+		d.lane.pool.parked.Set(deadline{w.row.parked, w})
+	} else {
+		d.lane.pool.parked.Delete(deadline{w.row.parked, w})
+	}
+	s.unsettle(d)
+}
+
+// unpark returns up to limit waiters to their queues that were parked until at most that instant.
+func (s *State) unpark(p *pool, until Instant, limit int) {
+	for range limit {
+		next, ok := p.parked.Min()
+		if !ok || next.at > until {
+			return
+		}
+		s.park(next.waiter, 0)
+	}
+}
+
+// parks parks the waiter at a position if an earlier grant has taken its key's tokens.
+func (d *dispatch) parks(at position) bool {
+	w := at.demand.headWaiter(at.source)
+	if w == nil || d.parksUntil(w) == 0 {
+		return false
+	}
+	d.park(w, d.parksUntil(w))
+	d.reseatTenant(at.demand.tenant)
+	d.moved(at.demand.tenant)
+	return true
+}

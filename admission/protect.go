@@ -1,0 +1,154 @@
+package admission
+
+import "slices"
+
+// fairness.protect reserves the lower half of each refilling POOL bucket. A tenant may dip
+// into it by as much as it lags behind the heaviest tenants, by weight. So the heaviest keep
+// the level at the half, take turns there, and leave the rest to those that ask for less.
+// Only grants move anything: refusals need no log entry, and retry_after is exact.
+
+// wholeBucket is a bucket's capacity in the units of marks. Marks wrap around; only their
+// distance from the front counts.
+const wholeBucket = int64(1) << 40
+
+// mark is how far a tenant has used a protected bucket in one lane, over its weight.
+type mark struct {
+	bucket string
+	at     int64
+}
+
+// protectable reports whether a reserve in the bucket would ever be handed out.
+func (b *bucketSpec) protectable() bool { return b.refill > 0 }
+
+// marks returns those of the demand's tenant and lane, which the lane's own track keeps.
+func (d *demand) marks() []mark {
+	for own := range d.tenant.demandsIn(d.lane) {
+		if own.track.category == "" {
+			return own.row.marks
+		}
+	}
+	return nil
+}
+
+// lag returns how far the demand is behind the front of a bucket, and the most that counts.
+// That is half a bucket at its own weight, or at the weight of the tenant in front if that
+// is lower, whose grants would otherwise outrun it.
+func (d *demand) lag(b *poolBucket) (lag, span int64) {
+	weight := d.tenant.share.weight
+	span = wholeBucket / 2 / min(weight, firstOf(b.front.Weight, weight))
+	for _, m := range d.marks() {
+		if lag = b.front.Mark - m.at; m.bucket == b.name && lag >= 0 {
+			return min(lag, span), span
+		}
+	}
+	return span, span
+}
+
+// dip returns how many of the reserved tokens of a bucket the demand may take.
+func (d *demand) dip(i int) int64 {
+	b := &d.lane.pool.buckets[i]
+	half := (b.capacity - d.lane.leaveTokens[i]) / 2
+	lag, span := d.lag(b)
+	return mulDiv(half, lag, span, half)
+}
+
+// reserve returns the tokens that the demand must leave to others when it takes n. A full
+// bucket never refuses it.
+func (d *demand) reserve(i int, n int64) int64 {
+	room := d.lane.pool.buckets[i].capacity - d.lane.leaveTokens[i]
+	return max(min(room/2-d.dip(i), room-n), 0)
+}
+
+// overtakes reports whether a call that does not wait may pass a waiter that lacks these
+// buckets. Without that, a heavy tenant that waits would shut out a quiet one that does not.
+func (d *demand) overtakes(waiter position, lacks bucketSet) bool {
+	p := d.lane.pool
+	if lacks == 0 || lacks&^p.protected != 0 || d.lane != waiter.demand.lane {
+		return false
+	}
+	for i := range p.buckets {
+		if lacks.has(i) && d.dip(i) <= waiter.demand.dip(i) {
+			return false
+		}
+	}
+	return true
+}
+
+// exempt reports whether a need is free of the reservation of the whole pool.
+func (d *demand) exempt(noWait bool, holder position, now Instant) bool {
+	return noWait && d.lane.pool.protected != 0 && d.overtakes(holder, holder.shortage(now))
+}
+
+// noteUse moves the demand's mark in a protected bucket by n tokens, or back by a refund.
+func (s *State) noteUse(d *demand, b *poolBucket, n int64) {
+	if !d.lane.pool.fairness.Protect || !b.protectable() || n == 0 {
+		return
+	}
+	weight := d.tenant.share.weight
+	step := (mulDiv(max(n, -n), wholeBucket, b.capacity, 2*wholeBucket) + weight - 1) / weight
+	if n < 0 {
+		step = -step
+	}
+	lag, _ := d.lag(b)
+	at := b.front.Mark - lag + step
+	if step > lag {
+		b.front = FrontRow{Mark: at, Weight: weight}
+	}
+	own := d.tenant.demand(d.lane)
+	s.registerDemand(own)
+	row := s.writeDemand(own)
+	// Images share the slice.
+	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
+		return m.bucket == b.name || d.lane.pool.bucket(m.bucket) == nil
+	}), mark{b.name, at})
+}
+
+// leads reports whether forgetting the tenant would let it take more of a protected bucket.
+func (t *tenant) leads() bool {
+	for i := range t.pool.buckets {
+		for _, d := range t.demands {
+			if lag, span := d.lag(&t.pool.buckets[i]); t.pool.protected.has(i) && lag < span {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// slotReserve returns the slots that a call which does not wait must leave free: an eighth
+// of the pool once its tenant holds its weighted share of those in use, and less before.
+func (t *tenant) slotReserve() int64 {
+	p := t.pool
+	if !p.fairness.Protect || t.active == 0 || p.maxActive < 4 {
+		return 0
+	}
+	most := max(p.maxActive/8, 1)
+	return mulDiv(most*t.active, p.holderWeight, p.active*t.share.weight, most)
+}
+
+// slotsReserved reports whether the free slots are all reserved for other tenants.
+func (t *tenant) slotsReserved() bool {
+	reserve := t.slotReserve()
+	return reserve > 0 && t.pool.maxActive-t.pool.active <= reserve
+}
+
+// holdingWeight is what the tenant adds to pool.holderWeight.
+func (t *tenant) holdingWeight() int64 { return min(t.active, 1) * t.share.weight }
+
+func exportMarks(marks []mark) Amounts {
+	if len(marks) == 0 {
+		return ""
+	}
+	m := make(map[string]int64, len(marks))
+	for _, own := range marks {
+		m[own.bucket] = own.at
+	}
+	return NewAmounts(m)
+}
+
+func restoreMarks(packed Amounts) (marks []mark) {
+	for bucket, at := range packed.All() {
+		marks = append(marks, mark{bucket, at})
+	}
+	return marks
+}

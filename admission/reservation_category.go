@@ -1,0 +1,133 @@
+package admission
+
+import "slices"
+
+// A waiter that lacks a POOL bucket of its category reserves only that bucket: work that does
+// not need it passes. Like the reservation of the whole pool, this follows from who waits.
+
+// head is the first waiter of one source in one track.
+type head struct {
+	position
+	class classKind
+	// lacks are the category buckets that it reserves. blocked says that it lacks one, or
+	// needs one that is reserved before it.
+	lacks   bucketSet
+	blocked bool
+}
+
+// heads returns the first waiters of all tracks that lack at most tokens, in fair order.
+func (p *pool) heads(now Instant) (all []head) {
+	if p.waiting == 0 {
+		return nil
+	}
+	for _, l := range p.lanes {
+		for k := range classCount {
+			from := len(all)
+			for _, tr := range l.tracks {
+				for src := fromWaiters; src <= fromRateWaiters && !l.yielding; src++ {
+					if at, ok := tr.classes[k].front(src); ok && (src == fromRateWaiters || l.slotFor(k)) {
+						all = append(all, head{position: at, class: k})
+					}
+				}
+			}
+			slices.SortFunc(all[from:], func(a, b head) int { return a.compare(b.position) })
+		}
+	}
+	var reserved bucketSet
+	for i := range all {
+		h := &all[i]
+		h.lacks = h.shortage(now) & p.selective
+		h.blocked = h.lacks != 0 || p.needs(h.usage())&reserved != 0
+		reserved |= h.lacks
+	}
+	return all
+}
+
+func (p *pool) hasTracks() bool { return len(p.tracks) > len(p.lanes) }
+
+// firstHead returns the first of the selected heads that no category bucket blocks.
+func (p *pool) firstHead(now Instant, selected func(*head) bool) (position, bool) {
+	for _, h := range p.heads(now) {
+		if !h.blocked && selected(&h) {
+			return h.position, true
+		}
+	}
+	return position{}, false
+}
+
+// categoryTokensAt returns when the first waiter that reserves a category bucket can be served.
+func (p *pool) categoryTokensAt(now Instant) Instant {
+	at := never
+	if p.selective == 0 {
+		return at
+	}
+	for _, h := range p.heads(now) {
+		if h.lacks != 0 {
+			at = min(at, h.tokensAt(now))
+		}
+	}
+	return at
+}
+
+// needs returns the category buckets that apply to a usage.
+func (p *pool) needs(u *usage) (set bucketSet) {
+	for i := range p.buckets {
+		if p.selective.has(i) && p.buckets[i].applies(u) {
+			set |= 1 << i
+		}
+	}
+	return set
+}
+
+// reservers returns the waiters that reserve a category bucket which the demand needs, and
+// that go before it.
+func (d *demand) reservers(n *need, now Instant) []head {
+	p := d.lane.pool
+	if p.selective == 0 {
+		return nil
+	}
+	needs := p.needs(&n.usage)
+	return slices.DeleteFunc(p.heads(now), func(h head) bool {
+		return h.lacks&needs == 0 || !d.goesAfter(*n, h.position) || n.noWait && d.overtakes(h.position, h.lacks&needs)
+	})
+}
+
+// reservedBefore returns the category buckets that waiters before a position reserve.
+func (p *pool) reservedBefore(at position, now Instant) (reserved bucketSet) {
+	for _, h := range p.heads(now) {
+		if positionAfter(at, h.position) {
+			reserved |= h.lacks
+		}
+	}
+	return reserved
+}
+
+// entryGate keeps later entries from taking the tokens that an earlier one lacks. Entries
+// reserve nothing against Acquires, because a poll that waits is not in the log.
+type entryGate struct {
+	// held are the category buckets that an entry lacks.
+	held bucketSet
+	// closed says that an entry with costs lacks a bucket that all need.
+	closed bool
+}
+
+// passesOver reports whether the due work at a position is blocked by a category bucket.
+func (g *entryGate) passesOver(at position, u *usage, short bucketSet, now Instant) bool {
+	p := at.demand.lane.pool
+	if p.selective == 0 {
+		return false
+	}
+	blocked := g.reserved(at, u, now) || short&p.selective != 0
+	g.held |= short & p.selective
+	return blocked
+}
+
+// reserved reports whether a category bucket that the usage needs is reserved before a position.
+func (g *entryGate) reserved(at position, u *usage, now Instant) bool {
+	p := at.demand.lane.pool
+	return p.selective != 0 && p.needs(u)&(g.held|p.reservedBefore(at, now)) != 0
+}
+
+// lacksCommon notes an entry that lacks a bucket which all need. One without costs need not
+// close the gate: no later entry takes less.
+func (g *entryGate) lacksCommon(u *usage) { g.closed = g.closed || u.cost > 1 || u.costs != "" }

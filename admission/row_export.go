@@ -1,0 +1,153 @@
+package admission
+
+func (p *pool) row() PoolRow {
+	r := PoolRow{Name: p.name, Num: p.num, BucketIDs: p.bucketIDs, Skipped: p.skipped, Swept: p.swept, Expired: p.expired}
+	for _, l := range p.lanes {
+		own := l.track.row()
+		r.Lanes = append(r.Lanes, LaneRow{
+			Name: l.name, Paused: l.paused, Yielding: l.yielding,
+			Floors: own.Floors, Tops: own.Tops, Shifts: own.Shifts, Offsets: own.Offsets, Steps: own.Steps, Clocks: l.clocks,
+		})
+		for _, tr := range l.tracks[1:] {
+			r.Tracks = append(r.Tracks, tr.row())
+		}
+	}
+	for i := range p.buckets {
+		br := p.buckets[i].bucketState.row()
+		br.Charge = p.buckets[i].charging.row()
+		r.Buckets = append(r.Buckets, br)
+		if p.fairness.Protect {
+			r.Fronts = append(r.Fronts, p.buckets[i].front)
+		}
+	}
+	for _, b := range p.keyed {
+		r.Keyed = append(r.Keyed, b.charging.row())
+	}
+	for _, c := range p.calendars {
+		r.Calendars = append(r.Calendars, c.CalendarRow)
+	}
+	for _, spec := range p.fairUse {
+		r.Fair = append(r.Fair, spec.charging.row())
+	}
+	r.NewTenants = p.newTenants.row()
+	return r
+}
+
+func (b bucketState) row() BucketRow {
+	return BucketRow{
+		Used: b.used, Rem: b.rem, At: b.at, UsedLimit: b.usedLimit, Window: b.window,
+		PausedUntil: b.pausedUntil, PausedByHand: b.pausedByHand, Throttles: b.throttles,
+	}
+}
+
+func (r BucketRow) state() bucketState {
+	return bucketState{
+		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit, window: r.Window,
+		pausedUntil: r.PausedUntil, pausedByHand: r.PausedByHand, throttles: r.Throttles,
+	}
+}
+
+func (i tenantItem) export() TenantRow {
+	t := i.row
+	r := TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.spare}
+	for _, b := range t.buckets {
+		r.Buckets = append(r.Buckets, b.row())
+	}
+	return r
+}
+
+func (i demandItem) export() DemandRow {
+	d := i.row
+	r := DemandRow{
+		Tenant: d.tenant.num, Lane: d.lane.name, Tags: d.tags, Rems: d.rems, Weight: d.weight, Lingers: d.lingers,
+		Backlog: d.backlog, Reported: d.reported, UncappedAt: d.uncappedAt,
+		Track: d.track.category, Credit: d.credit, Estimate: d.estimate, Marks: exportMarks(d.marks),
+	}
+	for src, at := range d.seats {
+		r.Seats[src] = SeatRow{uint8(at.seat), at.key, at.seq, at.wakeAt}
+	}
+	return r
+}
+
+func (i queueItem) export() QueueRow {
+	q := i.row
+	return QueueRow{
+		Tenant: q.route.demand.tenant.num, Lane: q.route.demand.lane.name, Route: q.route.name, Group: q.group,
+		Turn: q.turn, RipeFirst: q.ripe.first, RipeSeq: q.ripe.seq, Track: q.route.demand.track.category,
+	}
+}
+
+func (g pausedGroup) export() PausedGroupRow { return PausedGroupRow{g.tenant.num, g.name} }
+
+func (i entryItem) export() EntryRow {
+	e := i.row
+	retry := *e.retry
+	retry.MaxAttempts = e.maxAttempts
+	row := EntryRow{
+		Tenant: e.demand().tenant.num, Key: e.key, Lane: e.demand().lane.name, Route: e.queue.route.name,
+		Category: e.category, Group: e.queue.group, State: uint8(e.state), Delayed: e.delayed,
+		Relative: e.relative, Given: e.given, GivenAttempts: e.givenAttempts,
+		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Throttles: e.throttles, Retry: retry,
+		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
+		Letter: e.letter, Dedupe: e.dedupe, Track: e.demand().track.category,
+	}
+	if r := e.pendingRerun(); r != nil {
+		row.Rerun, row.RerunDue = r.spec, r.due
+	}
+	if h := e.past; h != nil {
+		row.History, row.DiedAt, row.BuriedAt = h.attempts, h.diedAt, h.buriedAt
+		row.Redriven, row.CameDue = h.redriven, h.cameDue
+		row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn = h.terms.cost, h.terms.costs, h.terms.deadlineAt, h.terms.deadlineIn
+	}
+	if r := e.recur; r != nil {
+		row.Every, row.Behind, row.Resume, row.Misses = r.every, r.behind, r.resume, r.misses
+		if r.cadence != nil {
+			row.Cadence = *r.cadence
+		}
+	}
+	return row
+}
+
+func (i permitItem) export() PermitRow {
+	p := i.row
+	return PermitRow{
+		Token: p.token, Fence: p.fence, Tenant: p.demand.tenant.num, Lane: p.demand.lane.name,
+		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.cost, BucketIDs: p.buckets,
+		Cancelled: p.cancelled, Entry: p.entry, Letter: p.letter, Worker: p.worker, Node: p.node,
+		LockKey: p.lock, DedupeKey: p.job, Uncounted: p.uncounted, Borrowed: p.borrowed, Batch: p.batch,
+		Wanted: p.wanted, Track: p.demand.track.category, Category: p.category, Costs: p.costs, Keys: p.keys,
+		Billed: p.billed, BilledIn: p.billedUnit,
+	}
+}
+
+func (i partItem) export() PartRow {
+	p := i.row
+	return PartRow{Token: p.token, Fence: p.fence, Permit: p.permit.position, Entry: p.entry, Letter: p.letter, Cancelled: p.cancelled}
+}
+
+func (r *waiterRow) export() WaiterRow {
+	n := r.need()
+	return WaiterRow{
+		Key: r.key, Seq: r.seq, Tenant: r.demand.tenant.num, Lane: r.demand.lane.name, Cost: r.cost, TTL: r.ttl,
+		LockKey: n.lock, DedupeKey: n.job, RequestID: r.requestID, Digest: r.digest, RateOnly: r.slotless,
+		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detached,
+		Track: r.demand.track.category, Category: r.category, Costs: r.costs, Keys: r.keys, ParkedUntil: r.parked,
+	}
+}
+
+func (r *doneRow) export() DoneRow {
+	return DoneRow{Pool: r.pool.name, Tenant: r.name.tenant, Key: r.name.key, At: r.at, Seq: r.seq}
+}
+
+func (i endedItem) export() EndedRow {
+	e := i.row
+	return EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired}
+}
+
+func (i requestItem) export() RequestRow {
+	r := i.row
+	return RequestRow{
+		Pool: r.pool.name, Tenant: r.tenant, ID: r.id, Digest: r.digest, Tokens: r.tokens,
+		Fence: r.fence, At: r.at, Seq: r.seq,
+	}
+}
