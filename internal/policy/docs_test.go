@@ -31,7 +31,7 @@ func TestThePolicyPageIsTrue(t *testing.T) {
 			continue
 		}
 		op := admission.ApplyPolicy{Policy: core, ExpectedRevision: admission.AnyRevision}
-		if res := admission.New().CheckPolicy(op); res.Err != nil || !res.Changed {
+		if res := admission.NewAt(admission.LatestLevel()).CheckPolicy(op); res.Err != nil || !res.Changed {
 			t.Errorf("example %d is not applied: %+v", i+1, res)
 		}
 		noteFields(shown, msg.ProtoReflect())

@@ -66,6 +66,8 @@ func TestQuotasAreLinted(t *testing.T) {
 		lanes + "buckets: [{" + refilling + ", capacity: 5, categories: [b]}]":    nil,
 		lanes + "buckets: [{" + refilling + ", capacity: 5, categories: [a, b]}]": {`.lanes[1]: lane "low" reserves nothing`},
 
+		"buckets: [{" + refilling + ", capacity: 4, share: {max: 2}}, {name: k, scope: KEY, key: u, capacity: 1, window: DAY}]": nil,
+
 		on + "buckets: [{" + refilling + `, capacity: 10}], envoy: {rules: [{name: r, match: {k: "*"}, buckets: [b]},
 		  {name: s, match: {u: "*"}, tenant: "{u}", buckets: [b]}]}`: {".envoy.rules[0]: fairness.protect does not apply"},
 	} {

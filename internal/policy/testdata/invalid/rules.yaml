@@ -3,7 +3,7 @@
 # 29:12: pools[0].buckets[1].name: expected each name once, found "resend" again
 # 29:45: pools[0].buckets[1].capacity: expected 1 to 9007199254740992, got "0"
 # 29:68: pools[0].buckets[1].period: expected a duration from 1ms to 8784h, got "0s"
-# 30:5: pools[0].buckets[2].scope: expected POOL or TENANT
+# 30:5: pools[0].buckets[2].scope: expected POOL, TENANT or KEY
 # 30:5: pools[0].buckets[2].capacity: expected 1 to 9007199254740992
 # 30:5: pools[0].buckets[2].refill: expected 1 to 9007199254740992
 # 30:5: pools[0].buckets[2].period: expected a duration from 1ms to 8784h
