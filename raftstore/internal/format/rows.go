@@ -73,8 +73,6 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		}}}, nil
 	case admission.KeyRow:
 		return m.ofKey(&r), nil
-	case *admission.KeyRow:
-		return m.ofKey(r), nil
 	case admission.DemandRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Demand{Demand: &storagev1.DemandRow{
 			Tenant: r.Tenant, Lane: r.Lane, Tags: r.Tags[:], Rems: r.Rems[:], Weight: r.Weight,
