@@ -130,6 +130,23 @@ var causes = [reasonCount]cause{
 		first: func(s *story) { s.plan(in(0, "a", "k1"), in(0, "a", "k2")) },
 		poll:  func(op *NextDue) { op.MaxItems = 1 },
 	},
+	KeyRate: {
+		policy: func(p *PoolPolicy, _ *TenantPolicy) {
+			b := hourly("per-user", ScopeKey)
+			b.Key = "user"
+			p.Buckets = append(p.Buckets, b)
+		},
+		then: func(s *story) {
+			s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5, Keys: NewKeys(map[string]string{"user": "u"}), RateOnly: true})
+		},
+		ask: func(op *Acquire) { op.Keys = NewKeys(map[string]string{"user": "u"}) },
+	},
+	FairShare: {
+		policy: func(p *PoolPolicy, _ *TenantPolicy) {
+			p.Fairness.Protect, p.Buckets = true, append(p.Buckets, hourly("protected", ScopePool))
+		},
+		then: func(s *story) { s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 3, RateOnly: true}) },
+	},
 }
 
 // hourly is a bucket of five tokens that none comes back to meanwhile.
