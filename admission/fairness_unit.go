@@ -87,17 +87,22 @@ func (s *State) billEnd(p *permitRow) {
 
 func (s *State) heldFor(p *permitRow) int64 { return int64(s.t.Sub(p.granted) / time.Microsecond) }
 
-// correct moves the tag that a permit was charged to. It cannot fall below the floor, so the
-// rest of a refund is kept as credit for the next grants.
+// correct charges or refunds the tags that a permit was charged to.
 func (s *State) correct(p *permitRow, amount int64) {
-	d, k := p.demand, entitled
+	k := entitled
 	if p.borrowed {
 		k = borrowing
 	}
+	s.moveTag(p.demand, k, s.spread(p.demand, k, &p.usage, amount))
+}
+
+// moveTag moves a tag outside a grant. It cannot fall below the floor, so the rest of a
+// refund is kept as credit for the next grants.
+func (s *State) moveTag(d *demand, k classKind, amount int64) {
 	if amount == 0 || amount < 0 && !d.keepsTag(k) {
 		return
 	}
-	c, split := d.class(k), s.competing(d, k)
+	c := d.class(k)
 	s.stir(c)
 	for src := range orderedSources {
 		if d.row.seats[src].seat == seatOf(k) {
@@ -107,13 +112,13 @@ func (s *State) correct(p *permitRow, amount int64) {
 	s.unsettle(d)
 	tag := max(d.row.tags[k], c.floor, 1) // 0 would mean that it has none
 	if amount > 0 {
-		s.advanceTag(d, k, tag, s.spendCredit(d, amount)*split)
+		s.advanceTag(d, k, tag, s.spendCredit(d, amount))
 		return
 	}
 	weight, row := d.tenant.share.weight, s.writeDemand(d)
-	back := min(-amount*split/weight, tag-max(c.floor, 1))
+	back := min(-amount/weight, tag-max(c.floor, 1))
 	row.tags[k] = tag - back
-	row.credit = min(row.credit-amount-back*weight/split, maxLead)
+	row.credit = min(row.credit-amount-back*weight, maxLead)
 	c.top = max(c.top, row.tags[k])
 }
 

@@ -148,7 +148,7 @@ func (s *State) raiseTag(d *demand, k classKind) {
 
 // charge books one grant to the demand, which is in no order, and moves the
 // floor on to the tag that was served, though never past somebody's who waits.
-func (s *State) charge(d *demand, k classKind, amount int64) {
+func (s *State) charge(d *demand, k classKind, u *usage, amount int64) {
 	c := d.class(k)
 	tag := d.tagIn(k)
 	if d.row.credit > 0 && !d.keepsTag(k) { // nobody saves up while it is away
@@ -162,13 +162,13 @@ func (s *State) charge(d *demand, k classKind, amount int64) {
 	}
 	c.floor = max(c.floor, floor)
 	c.moveEntries()
-	if len(d.lane.tracks) > 1 {
-		s.keepUp(c)
-	}
 	if d.lane.pool.fairness.Unit != UnitGrant {
 		c.step = movingAverage(c.step, amount)
 	}
-	s.advanceTag(d, k, tag, s.spendCredit(d, amount)*s.competing(d, k))
+	s.advanceTag(d, k, tag, s.spendCredit(d, s.spread(d, k, u, amount)))
+	if len(d.lane.tracks) > 1 {
+		s.keepUp(c)
+	}
 }
 
 // advanceTag sets the demand's tag to an amount over its weight beyond tag.

@@ -132,8 +132,8 @@ func (s *State) grant(d *demand, o order) *permitRow {
 	s.registerDemand(d)
 	kind := d.kind()
 	amount := d.amountOf(&o, kind)
-	s.charge(d, kind, amount)
 	s.takeTokens(d, &o.usage)
+	s.charge(d, kind, &o.usage, amount)
 	p := s.newPermit(d, o)
 	switch unit := d.lane.pool.fairness.Unit; {
 	case unit == UnitCost:

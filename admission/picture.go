@@ -63,7 +63,7 @@ func (v *shedView) laneView(tr *track) laneView {
 	for k := range classCount {
 		view.readyAt[k] = never
 		if alike && !l.yielding && !l.paused && l.slotFor(k) && !v.behind(l, k) && l.grants(1) {
-			view.readyAt[k] = l.tokensAt(nil, &oneToken, v.at)
+			view.readyAt[k] = l.tokensAt(nil, tr.oneItem(), v.at)
 		}
 	}
 	return view

@@ -115,15 +115,15 @@ func (t *tenant) leads() bool {
 	return false
 }
 
-// slotReserve returns the slots that a call which does not wait must leave free: an eighth
-// of the pool once its tenant holds its weighted share of those in use, and less before.
+// slotReserve returns the slots that a call which does not wait must leave free: a
+// sixteenth of the pool if its tenant holds its weighted share of those in use, and more or less in
+// proportion, up to half.
 func (t *tenant) slotReserve() int64 {
 	p := t.pool
 	if !p.fairness.Protect || t.active == 0 || p.maxActive < 4 {
 		return 0
 	}
-	most := max(p.maxActive/8, 1)
-	return mulDiv(most*t.active, p.holderWeight, p.active*t.share.weight, most)
+	return mulDiv(max(p.maxActive/8, 2)*t.active, p.holderWeight, 2*p.active*t.share.weight, p.maxActive/2)
 }
 
 // slotsReserved reports whether the free slots are all reserved for other tenants.

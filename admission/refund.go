@@ -7,6 +7,9 @@ import "slices"
 // get refunds but no extra charge.
 func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 	t := p.demand.tenant
+	if op.ActualCost != Absent {
+		s.billCost(p, op.ActualCost)
+	}
 	var settled []string
 	s.eachEstimated(p, func(d deficit) {
 		estimate := d.spec.estimate(&p.usage)
@@ -33,9 +36,6 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 			d.refund(p.fence, estimate-actual)
 		}
 	})
-	if op.ActualCost != Absent {
-		s.billCost(p, op.ActualCost)
-	}
 	for meter := range op.ActualCosts.All() {
 		ignored = ignored || !slices.Contains(settled, meter)
 	}

@@ -71,7 +71,7 @@ func (p position) usage() *usage {
 	if w := p.demand.headWaiter(p.source); w != nil {
 		return &w.usage
 	}
-	return &oneToken // it has just ended
+	return p.demand.track.oneItem() // it has just ended
 }
 
 // shortage returns the POOL buckets that the waiter at a position lacks.

@@ -175,7 +175,10 @@ func (v *shedView) laneReason(tr *track, k classKind, slotless bool) Reason {
 			continue
 		}
 		state, n := b.settled(b.bucketSpec, v.at), b.tokens(&u)
-		why = firstReason(why, state.refusal(b.bucketSpec, n, l.leave(first.demand, i, n), PoolRate, v.at))
+		why = firstReason(why, state.refusal(b.bucketSpec, n, l.leaveTokens[i], PoolRate, v.at))
+		if first.demand != nil {
+			why = firstReason(why, state.refusal(b.bucketSpec, n, l.leave(first.demand, i, n), FairShare, v.at))
+		}
 		if v.behind(l, k) {
 			why = firstReason(why, v.lacks(v.holder, i, v.at))
 		}

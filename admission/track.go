@@ -103,17 +103,20 @@ func (p *pool) namedCategory(category string) string {
 func (tr *track) oneItem() *usage { return &usage{cost: 1, category: tr.category} }
 
 // keepUp moves the lane's clock on to the class that was just served, and the other tracks
-// with it.
+// with it: one with a queue to the front, an idle one to the back, where arrivals belong.
 func (s *State) keepUp(served *class) {
 	l, k := served.lane, served.kind
 	l.clocks[k] = max(l.clocks[k], served.floor+served.offset)
+	back := l.clocks[k] + min(served.top-served.floor, firstOf(served.step, unit))
 	for _, tr := range l.tracks {
-		if c := &tr.classes[k]; c != served {
-			lowest, waits := c.lowest(s.polled)
-			if !waits {
-				lowest = c.floor
-			}
+		c := &tr.classes[k]
+		if c == served {
+			continue
+		}
+		if lowest, waits := c.lowest(s.polled); waits {
 			c.offset = max(c.offset, l.clocks[k]-lowest)
+		} else {
+			c.offset = max(c.offset, back-c.floor)
 		}
 	}
 }
@@ -129,25 +132,42 @@ func (t *tenant) demandsIn(l *lane) iter.Seq[*demand] {
 	}
 }
 
-// competing counts the tracks that share the tenant's weight with this demand's, itself
-// included: those where it is queued and does not lack a category's bucket.
-func (s *State) competing(d *demand, k classKind) int64 {
-	n := int64(1)
+// spread divides a tenant's weight between its tracks, and returns what the demand's own tag
+// is to be charged for an amount. Tracks that only the pool limits each get an equal part. A
+// track that its category's bucket limits gets what it can, and the others pay for that.
+func (s *State) spread(d *demand, k classKind, u *usage, amount int64) int64 {
 	if len(d.lane.tracks) == 1 {
-		return n
+		return amount
 	}
+	own, limited := amount, s.limited(d, u)
 	for other := range d.tenant.demandsIn(d.lane) {
-		for src := range orderedSources {
-			if other == d || other.row.seats[src].seat != seatOf(k) {
-				continue
-			}
-			if u := s.headUsage(other, src); d.lane.shortage(other, &u, s.t)&d.lane.pool.selective == 0 {
-				n++
-				break
-			}
+		switch {
+		case other == d || !s.competes(other, k):
+		case limited:
+			s.moveTag(other, k, amount)
+		default:
+			own += amount
 		}
 	}
-	return n
+	return own
+}
+
+// limited reports whether the usage lacks a bucket of its category.
+func (s *State) limited(d *demand, u *usage) bool {
+	return d.lane.shortage(d, u, s.t)&d.lane.pool.selective != 0
+}
+
+// competes reports whether the demand is queued for something that no category's bucket limits.
+func (s *State) competes(d *demand, k classKind) bool {
+	for src := range orderedSources {
+		if d.row.seats[src].seat != seatOf(k) {
+			continue
+		}
+		if u := s.headUsage(d, src); !s.limited(d, &u) {
+			return true
+		}
+	}
+	return false
 }
 
 func (tr *track) row() TrackRow {

@@ -14,9 +14,6 @@ type usage struct {
 	keys     Keys
 }
 
-// oneToken is the usage of an entry without costs, where no bucket names a category.
-var oneToken = usage{cost: 1}
-
 func (a *Acquire) usage() usage { return usage{a.Cost, a.Category, a.Costs, a.Keys} }
 
 func (a *Acquire) requiredLevel() (FeatureLevel, string) {
