@@ -192,7 +192,10 @@ func (a *app) policyLintCommand() *cobra.Command {
 		Short: "Check policy files for likely mistakes, offline",
 		Long: `Check valid policy files for likely mistakes, such as a lower lane that leaves
 no capacity for higher ones, entitlements that exceed capacity, or an
-unreachable threshold. Works offline. Exits with 1 if there are warnings.`,
+unreachable threshold. Works offline. Exits with 1 if there are warnings.
+
+For a pool without "fairness", it also suggests settings on stderr. Suggestions
+do not change the exit code; "fairness: {unit: GRANT}" silences them.`,
 		Example: "  admitctl policy lint policy.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
@@ -208,6 +211,13 @@ unreachable threshold. Works offline. Exits with 1 if there are warnings.`,
 				}
 				for _, p := range advice {
 					all = append(all, lintAdvice{cli.ShownName(name), p.Line, p.Column, p.Field, p.Message})
+				}
+				suggestions, err := policy.Suggest(cli.ShownName(name), data)
+				if err != nil {
+					return err
+				}
+				for _, p := range suggestions {
+					a.Say("%s:%d:%d: %s: suggestion: %s", cli.ShownName(name), p.Line, p.Column, p.Field, p.Message)
 				}
 			}
 			err := a.printValue(all, func(w io.Writer) {

@@ -46,6 +46,8 @@ const why = {
   RECLAIM_WAIT: "Free slots are reserved for tenants below their entitlement.",
   CYCLE_CAP: "The per-call limit was reached.",
   BATCH_FULL: "The requested batch size was reached.",
+  KEY_RATE: "The bucket for this key has too few tokens.",
+  FAIR_SHARE: "What is left is reserved for tenants that used less.",
 };
 export const because = (name) => why[reason(name)] ?? "";
 
@@ -56,7 +58,7 @@ export function freedBy(held) {
     case "PAUSED": return "when resumed";
     case "LANE_YIELD": return "after higher lanes";
     case "BLOCKED": case "EXHAUSTED": case "BATCH_ONLY": return "on a policy change";
-    case "TENANT_RATE": case "POOL_RATE": return "in fair order";
+    case "TENANT_RATE": case "POOL_RATE": case "KEY_RATE": case "FAIR_SHARE": return "in fair order";
   }
   return "on a release";
 }
