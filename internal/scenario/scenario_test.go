@@ -27,6 +27,24 @@ func TestFiles(t *testing.T) {
 	}
 }
 
+func TestDocumentedExample(t *testing.T) {
+	page, err := os.ReadFile("../../docs/scenarios.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(page), "```yaml\n")
+	example, _, _ := strings.Cut(rest, "```")
+	f, err := scenario.Parse("scenarios.md", []byte(example))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, result := range f.Run() {
+		if len(result.Mismatches) > 0 {
+			t.Error(lines(result.Mismatches))
+		}
+	}
+}
+
 // Each file of testdata/invalid begins with the errors it must draw, as comments
 // without the file's name.
 func TestInvalidFiles(t *testing.T) {

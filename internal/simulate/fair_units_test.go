@@ -101,6 +101,7 @@ func TestFairnessUnits(t *testing.T) {
 		{"COST, two categories against one, waiting", models + "200}]", backlog(5, large+"a", small+"a", small+"b"), false},
 		{"COST, one of the two blocked", models + "10}]", backlog(0, large+"a", small+"a", small+"b"), false},
 		{"COST, one of the two blocked, waiting", models + "10}]", backlog(5, large+"a", small+"a", small+"b"), false},
+		{"COST, one of the two held to a quarter", models + "50}]", backlog(0, large+"a", small+"a", small+"b"), false},
 		{"COST, within a blocked category, weights 1:3", models + "80}]", backlog(0, large+"a", large+"w3", small+"other"), false},
 		{"GRANT, durations 60:1", "max_active: 10", backlog(0, long+"a", short+"b"), true},
 		{"TIME, durations 60:1", slots, backlog(0, long+"a", short+"b"), false},

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -59,7 +60,7 @@ const (
 )
 
 // offer sends calls that do not wait, as a node does: a refusal never reaches the log.
-func offer(t *testing.T, policy string, callers []*caller, take bool) (use float64) {
+func offer(t *testing.T, policy string, callers []*caller, span time.Duration, take bool) (use float64) {
 	t.Helper()
 	r := newRun(&Workload{Start: epoch})
 	op := admission.ApplyPolicy{Policy: loadPolicy(t, []byte(policy)), ExpectedRevision: admission.AnyRevision}
@@ -73,7 +74,7 @@ func offer(t *testing.T, policy string, callers []*caller, take bool) (use float
 		rates.upTo = append(rates.upTo, sum)
 	}
 	numbers, grants := newRand(1, "protect"), 0.0
-	for ; r.now < admission.Instant(protectSpan); r.now = r.now.Add(exponential(numbers, float64(time.Second)/sum)) {
+	for ; r.now < admission.Instant(span); r.now = r.now.Add(exponential(numbers, float64(time.Second)/sum)) {
 		if at, ok := r.state.Deadline(); ok && at <= r.now {
 			r.log()
 		}
@@ -99,7 +100,7 @@ func offer(t *testing.T, policy string, callers []*caller, take bool) (use float
 		c.amount++
 		grants++
 	}
-	return grants / (100 * protectSpan.Seconds())
+	return grants / (100 * span.Seconds())
 }
 
 // simulateCallers runs the callers as a workload. The first waiting of them wait, 200 calls
@@ -135,6 +136,7 @@ func TestProtectRate(t *testing.T) {
 		crowds        []crowd
 		off, take     bool
 		heavyThatWait int
+		span          time.Duration
 	}{
 		{name: "2, without protect", crowds: two, off: true},
 		{name: "2", crowds: two},
@@ -144,7 +146,8 @@ func TestProtectRate(t *testing.T) {
 		{name: "50: 1 heavy", crowds: []crowd{flood, {49, 1, 0.95, true}}},
 		{name: "50: 49 heavy", crowds: []crowd{flood, {48, 1, 10, false}, {1, 1, 0.95, true}}},
 		{name: "3: weights 250,000:1,000,000", crowds: []crowd{{1, 250_000, 2000, false}, {1, 1_000_000, 400, false}, {1, 250_000, 8, true}}},
-		{name: "3: weights 1:100, quiet 1", crowds: []crowd{flood, {1, 100, 500, false}, {1, 1, 0.45, true}}},
+		// The first burst of 25 is a fifth of what weight 1 gets in two minutes.
+		{name: "3: weights 1:100, ten minutes", span: 10 * time.Minute, crowds: []crowd{flood, {1, 100, 500, false}, {1, 1, 0.45, true}}},
 		{name: "2: weight 1, quiet 1,000,000", crowds: []crowd{flood, {1, 1_000_000, 49, true}}},
 		{name: "2, Envoy", crowds: two, take: true},
 		{name: "50: 25 heavy, Envoy", crowds: fifty, take: true},
@@ -161,7 +164,7 @@ func TestProtectRate(t *testing.T) {
 			if test.heavyThatWait > 0 {
 				use = simulateCallers(t, policy, callers, test.heavyThatWait, protectSpan.String(), "0s").Buckets[0].Use
 			} else {
-				use = offer(t, policy, callers, test.take)
+				use = offer(t, policy, callers, cmp.Or(test.span, protectSpan), test.take)
 			}
 			quiet, heavy := protection(callers)
 			if met := quiet >= 0.99 && (math.IsNaN(heavy) || heavy <= 0.10) && use >= 0.95; met == test.off {

@@ -7,6 +7,7 @@ pools:
   categories: {otp: high, news: low}
 - name: other
 - name: llm
+  lanes: [{name: all}]
   buckets:
   - {name: input, scope: POOL, capacity: 10, refill: 10, period: 1s, meter: input}
   - {name: per-user, scope: KEY, key: user, capacity: 10, refill: 10, period: 1s}
