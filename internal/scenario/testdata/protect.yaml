@@ -53,9 +53,9 @@ tests:
   steps:
   - {acquire: {pool: daily, tenant: heavy}, times: 200, expect: {granted: 100, reason: POOL_RATE}}
 
-- name: a heavy tenant leaves an eighth of the slots to others
+- name: a lone tenant leaves a sixteenth of the slots to others
   steps:
-  - {acquire: {pool: slots, tenant: heavy}, times: 200, expect: {granted: 70, reason: FAIR_SHARE}}
+  - {acquire: {pool: slots, tenant: heavy}, times: 200, expect: {granted: 75, reason: FAIR_SHARE}}
   - {acquire: {pool: slots, tenant: quiet}, times: 5, expect: {granted: 5}}
 
 - name: a tenant that waits can use every slot
