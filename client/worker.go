@@ -62,6 +62,9 @@ type Worker struct {
 	Concurrency int
 	// Lanes restricts the worker to these lanes. Empty means all lanes.
 	Lanes []string
+	// Tenant restricts the worker to one tenant's entries. Empty means all tenants. It is
+	// required if the credential is limited to several tenants.
+	Tenant string
 	// TTL is how long a claim lives unless renewed, 1 s to 24 h. 0 means the
 	// pool's permit_ttl.
 	TTL time.Duration
@@ -171,7 +174,7 @@ func (r *run) free(slots int) {
 // claim asks for up to n claims, waits for the first, and groups them by permit.
 func (r *run) claim(ctx context.Context, n int) ([][]*Claim, error) {
 	req := &admitv1.NextDueRequest{
-		Pool: r.Pool, MaxItems: int32(n), Lanes: r.Lanes, WorkerId: r.ID,
+		Pool: r.Pool, MaxItems: int32(n), Lanes: r.Lanes, Tenant: r.Tenant, WorkerId: r.ID,
 		Ttl: optionalDuration(r.TTL), RequestId: NewRequestID(),
 		MaxWait: optionalDuration(pollFor), Batch: r.BatchHandler != nil,
 	}

@@ -33,7 +33,7 @@ type auditLog struct {
 }
 
 // AuditDenial logs a denial outside the API, such as of /metrics. The caller is zero if it
-// was not authenticated.
+// is unknown.
 func (s *Server) AuditDenial(caller Identity, action, peer, reason string) {
 	s.chains.authorizer.audit.denied(caller, action, peer, reason)
 }

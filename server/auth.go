@@ -21,7 +21,8 @@ import (
 type Guard interface {
 	// Identify returns whose call came over a connection, or false if nobody known
 	// is behind it. conn is nil where the connection is in plain text; token is what
-	// the caller sent as `authorization: Bearer`, or nothing.
+	// the caller sent as `authorization: Bearer`, or nothing. An identity that comes
+	// with false, such as that of an expired token, is used only for the audit log.
 	Identify(conn *tls.ConnectionState, token string) (Identity, bool)
 }
 
@@ -58,7 +59,7 @@ func (c checkpoint) authenticate(ctx context.Context) (context.Context, error) {
 	id, ok := c.guard.Identify(connection(ctx), bearer(ctx))
 	if !ok {
 		method, _ := grpc.Method(ctx)
-		c.audit.denied(Identity{}, cmp.Or(method, httpMethod(ctx)), peerAddress(ctx), errUnauthenticated.Error())
+		c.audit.denied(id, cmp.Or(method, httpMethod(ctx)), peerAddress(ctx), errUnauthenticated.Error())
 		return nil, statusError(errUnauthenticated, true)
 	}
 	return context.WithValue(ctx, identityKey{}, id), nil

@@ -38,6 +38,9 @@ func (g *roleGuard) Identify(_ *tls.ConnectionState, token string) (Identity, bo
 		return Identity{Name: "n2", Node: true}, true
 	}
 	p, ok := g.Load(token)
+	if !ok && token != "secret-expired" {
+		return Identity{}, false
+	}
 	permissions, _ := p.(*Permissions)
 	return Identity{Name: strings.TrimPrefix(token, "secret-"), Permissions: permissions}, ok
 }

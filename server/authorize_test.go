@@ -261,10 +261,13 @@ func TestRevocationEndsOpenCalls(t *testing.T) {
 func TestAuditLog(t *testing.T) {
 	g := startGuarded(t)
 	pause := &admitv1.PauseRequest{Pool: "email", Target: &admitv1.PauseRequest_Tenant{Tenant: "acme"}}
-	for _, caller := range []string{"admin", "worker", "unknown"} {
+	for _, caller := range []string{"admin", "worker", "unknown", "expired"} {
 		_, _ = g.follower.policy.Pause(g.as(caller), pause)
 	}
 	_, _ = g.follower.Acquire(g.as("worker"), &admitv1.AcquireRequest{Pool: "email", Tenant: "acme"})
+	for _, caller := range []string{"worker", "dispatcher", "admin"} {
+		_, _ = g.follower.due.Unschedule(g.as(caller), &admitv1.UnscheduleRequest{Pool: "email", Tenant: "acme", Key: "job"})
+	}
 	lines := slices.DeleteFunc(slices.Concat(g.follower.log.lines(), g.leader.log.lines()), func(l string) bool {
 		return !strings.Contains(l, "msg=audit")
 	})
@@ -272,9 +275,11 @@ func TestAuditLog(t *testing.T) {
 		"event=change action=/admit.v1.PolicyService/Pause caller=admin role=admin",
 		"event=denied action=/admit.v1.PolicyService/Pause caller=worker role=worker",
 		`event=denied action=/admit.v1.PolicyService/Pause caller=""`,
+		"event=denied action=/admit.v1.PolicyService/Pause caller=expired",
+		"event=change action=/admit.v1.DueWorkService/Unschedule caller=admin role=admin",
 	} {
-		if len(lines) != 3 || !strings.Contains(lines[i], want) || strings.Contains(lines[i], "secret") {
-			t.Fatalf("want line %d of 3 to have %q and no token:\n%s", i, want, strings.Join(lines, "\n"))
+		if len(lines) != 5 || !strings.Contains(lines[i], want) || strings.Contains(lines[i], "secret") {
+			t.Fatalf("want line %d of 5 to have %q and no token:\n%s", i, want, strings.Join(lines, "\n"))
 		}
 	}
 	if !strings.Contains(lines[0], "acme") {

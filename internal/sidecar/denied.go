@@ -15,6 +15,9 @@ import (
 // after the credential is replaced.
 const deniedFor = 2 * time.Second
 
+// credentialCheckTimeout fits into the default timeout of a Kubernetes probe.
+const credentialCheckTimeout = 500 * time.Millisecond
+
 // denied reports whether the cluster rejected the sidecar's credential for a call.
 func denied(err error) bool {
 	return status.Code(err) == codes.Unauthenticated || outOfScope(err) || certificateRejected(err)
@@ -30,6 +33,15 @@ func certificateRejected(err error) bool {
 	st := status.Convert(err)
 	_, alert, found := strings.Cut(st.Message(), "remote error: tls: ")
 	return st.Code() == codes.Unavailable && found && strings.Contains(alert, "certificate")
+}
+
+// credentialRejected asks a node, because health checks carry no credential and an idle
+// sidecar makes no other call. A node that is slow to answer has not rejected it.
+func (p *Process) credentialRejected(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, credentialCheckTimeout)
+	defer cancel()
+	_, err := p.client.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
+	return denied(err)
 }
 
 // failureResult is the metric label of a release that has no result.

@@ -20,16 +20,21 @@ const httpConnections = 64
 //
 //   - /metrics for Prometheus,
 //   - /healthz: the process answers,
-//   - /readyz: the cluster decides, as far as is known here; else 503.
+//   - /readyz: the cluster decides, as far as is known here, and accepts the sidecar's
+//     credential; else 503.
 func (p *Process) serveHTTP(reg *prometheus.Registry) {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(reg, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelError), ErrorHandling: promhttp.ContinueOnError,
 	}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, "alive") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		if !p.server.Serving() {
 			answer(w, http.StatusServiceUnavailable, "no healthy upstream node is reachable")
+			return
+		}
+		if p.credentialRejected(r.Context()) {
+			answer(w, http.StatusServiceUnavailable, "the cluster rejects the sidecar's credential")
 			return
 		}
 		answer(w, http.StatusOK, "ready")

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -117,6 +118,22 @@ func TestRevocationStopsSharesUntilTheTokenIsReplaced(t *testing.T) {
 		t.Errorf("with a new token: %v", err)
 	}
 	s.lease("held", "acme")
+}
+
+func TestARejectedCredentialFailsReadiness(t *testing.T) {
+	s := newSecured(t)
+	await := func(want int) {
+		eventually(t, "/readyz to return "+http.StatusText(want), func() bool {
+			code, _ := fetch(t, "http://"+s.sidecar.HTTPAddr()+"/readyz")
+			return code == want
+		})
+	}
+	await(http.StatusOK)
+	s.allow()
+	await(http.StatusServiceUnavailable)
+	s.newToken()
+	s.allow("acme")
+	await(http.StatusOK)
 }
 
 func TestAnIdleSidecarLosesItsFallbackWhenRevoked(t *testing.T) {

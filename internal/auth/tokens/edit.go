@@ -13,7 +13,7 @@ func Add(file, text string, e *Entry) (string, error) {
 		return "", err
 	}
 	if listed := s.certificates[e.Name]; e.Certificate && listed != nil {
-		return "", fmt.Errorf("%s:%d: this certificate name is already listed: edit or delete that line", file, listed.line)
+		return "", fmt.Errorf("%s:%d: %s", file, listed.line, alreadyListed(listed))
 	}
 	if err := e.Validate(); err != nil {
 		return "", err
@@ -27,6 +27,17 @@ func Add(file, text string, e *Entry) (string, error) {
 		return "", err
 	}
 	return text, nil
+}
+
+// alreadyListed never advises deleting the line: an unlisted certificate may be an administrator.
+func alreadyListed(e *Entry) string {
+	switch {
+	case !e.Revoked:
+		return "this certificate name is already listed: edit that line to change its role"
+	case e.Name == AnyCertificate:
+		return "unlisted certificates are revoked: keep that line, and register each certificate by name"
+	}
+	return "this certificate name is revoked: keep that line, and issue a certificate with another name"
 }
 
 // Revoke returns the text of a tokens file with the matching entries revoked, and those

@@ -33,7 +33,7 @@ func (c *check) permits(field string, tokens ...string) {
 		return conclusive
 	})
 	if foreign {
-		c.deny(field, "names a permit outside the scope of this credential; use the credential that acquired it")
+		c.deny(field, "field has a permit token that is outside the caller's scope; use the credential that acquired the permit")
 	}
 }
 

@@ -2,6 +2,9 @@ package authz
 
 import (
 	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/internal/auth/access"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -136,7 +139,15 @@ func (v tenantView) explanation(e *admitv1.Explanation) {
 }
 
 // hideUsage reports a shared limit that blocks as full, whatever others really use.
+// It also hides when their leases end.
 func hideUsage(shed *admitv1.Shed) {
+	// A used-up share.max blocks without naming a limit.
+	if slices.ContainsFunc(shed.GetBlocking(), shared) || shed.GetReason() == admitv1.Reason_REASON_POOL_RATE {
+		shed.EarliestExpiry = nil
+		if shed.PollAfter != nil {
+			shed.PollAfter = durationpb.New(time.Second) // as when no lease ends sooner
+		}
+	}
 	for _, l := range shed.GetBlocking() {
 		if shared(l) {
 			l.Holders, l.Used = 0, l.Capacity

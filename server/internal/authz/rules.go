@@ -22,10 +22,13 @@ type Rule struct {
 	nodesOnly bool
 	// Audited means that every call is logged.
 	Audited bool
+	// AuditedForAdmins means that the calls of authenticated administrators are logged.
+	AuditedForAdmins bool
 }
 
 var (
 	work       = Rule{roles: []access.Role{access.Worker, access.Dispatcher}}
+	unschedule = Rule{roles: work.roles, AuditedForAdmins: true}
 	proxy      = Rule{roles: []access.Role{access.Dispatcher}}
 	read       = Rule{roles: []access.Role{access.Worker, access.Dispatcher, access.Reader}}
 	readPool   = Rule{roles: []access.Role{access.Dispatcher, access.Reader}, allTenants: true}
@@ -45,7 +48,7 @@ var rules = map[string]Rule{
 	admitv1.AdmissionService_NextDue_FullMethodName:      work,
 	admitv1.AdmissionService_ReportDemand_FullMethodName: work,
 	admitv1.DueWorkService_Schedule_FullMethodName:       work,
-	admitv1.DueWorkService_Unschedule_FullMethodName:     work,
+	admitv1.DueWorkService_Unschedule_FullMethodName:     unschedule,
 	admitv1alpha1.SessionService_Session_FullMethodName:  work,
 	admitv1alpha1.ShareService_LeaseShare_FullMethodName: work,
 

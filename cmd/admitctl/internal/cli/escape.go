@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -41,4 +42,39 @@ func escapeExcept(s, keep string) string {
 		s = s[size:]
 	}
 	return b.String()
+}
+
+// JSONWriter escapes the hidden characters in the JSON written to w, which decodes to the
+// same values. Each write must end at a character boundary.
+func JSONWriter(w io.Writer) io.Writer { return jsonWriter{w} }
+
+type jsonWriter struct{ w io.Writer }
+
+func (j jsonWriter) Write(p []byte) (int, error) {
+	if _, err := j.w.Write(escapeHidden(p, OutputJSON)); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// hidden reports whether Escape escapes r although JSON encoders need not.
+func hidden(r rune) bool { return r > '~' && !unicode.IsGraphic(r) }
+
+// escapeHidden rewrites JSON or YAML whose hidden characters are all inside double quotes.
+func escapeHidden(data []byte, format string) []byte {
+	out := make([]byte, 0, len(data))
+	for _, r := range string(data) {
+		switch {
+		case !hidden(r):
+			out = utf8.AppendRune(out, r)
+		case utf16.RuneLen(r) == 1:
+			out = fmt.Appendf(out, `\u%04x`, r)
+		case format == OutputYAML: // it has no surrogate pairs
+			out = fmt.Appendf(out, `\U%08x`, r)
+		default:
+			high, low := utf16.EncodeRune(r)
+			out = fmt.Appendf(out, `\u%04x\u%04x`, high, low)
+		}
+	}
+	return out
 }

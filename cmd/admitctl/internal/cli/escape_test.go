@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -36,6 +39,21 @@ func TestTextOutputIsEscaped(t *testing.T) {
 		write(&App{Stdout: &out, Stderr: &out, Output: OutputText})
 		if !strings.HasSuffix(out.String(), want+"\n") {
 			t.Errorf("%s wrote %q", name, out.String())
+		}
+	}
+}
+
+func TestJSONAndYAMLEscapeHiddenCharacters(t *testing.T) {
+	for format, decode := range map[string]func([]byte, any) error{OutputJSON: json.Unmarshal, OutputYAML: yaml.Unmarshal} {
+		for _, char := range []string{"\x1b", "\x7f", "\u0085", "\u009b", "\u2028", "\u202e", "\ufeff", "\uffff", "\U000e0041"} {
+			for _, value := range []string{char, "é\\" + char + " '\nb"} {
+				var out strings.Builder
+				err := (&App{Stdout: &out, Output: format}).Print(&admitv1.AcquireRequest{WorkerId: value}, nil)
+				var got map[string]string
+				if err = errors.Join(err, decode([]byte(out.String()), &got)); err != nil || got["worker_id"] != value || strings.Contains(out.String(), char) {
+					t.Errorf("%s of %q is %q: %v", format, value, out.String(), err)
+				}
+			}
 		}
 	}
 }

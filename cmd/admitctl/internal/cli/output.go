@@ -84,7 +84,7 @@ func toJSON(m proto.Message) ([]byte, error) {
 		return nil, fmt.Errorf("writing JSON: %w", err)
 	}
 	out.WriteByte('\n')
-	return out.Bytes(), nil
+	return escapeHidden(out.Bytes(), OutputJSON), nil
 }
 
 // ToYAML writes a message as toJSON does, but for whole numbers of 64 bits,
@@ -95,17 +95,28 @@ func ToYAML(m proto.Message) ([]byte, error) {
 		return nil, fmt.Errorf("writing YAML: %w", err)
 	}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(data, &doc); err != nil {
+	if err := yaml.Unmarshal(escapeHidden(data, OutputYAML), &doc); err != nil {
 		return nil, fmt.Errorf("writing YAML: %w", err)
 	}
 	plain(doc.Content[0], m.ProtoReflect().Descriptor())
+	quoteHidden(&doc)
 	var out bytes.Buffer
 	enc := yaml.NewEncoder(&out)
 	enc.SetIndent(2)
 	if err := enc.Encode(doc.Content[0]); err != nil {
 		return nil, fmt.Errorf("writing YAML: %w", err)
 	}
-	return out.Bytes(), nil
+	return escapeHidden(out.Bytes(), OutputYAML), nil
+}
+
+// quoteHidden double-quotes the strings that need escapes, which no other YAML style has.
+func quoteHidden(node *yaml.Node) {
+	if strings.ContainsFunc(node.Value, hidden) {
+		node.Style = yaml.DoubleQuotedStyle
+	}
+	for _, child := range node.Content {
+		quoteHidden(child)
+	}
 }
 
 // plain takes JSON's brackets and quotes from the fields of a message.

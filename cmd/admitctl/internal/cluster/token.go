@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -41,7 +42,13 @@ Roles:
   dispatcher  the same for all tenants
   reader      read only
   metrics     /metrics only
-  admin       everything; also what a credential without --role may do
+  admin       everything
+
+Without --role, the credential gets the role and scope that NAME already has in
+the file, but not its expiry. A new name without --role is an administrator.
+
+An existing file with no entries refuses all client certificates. Adding to it
+also writes "* cert revoked", so that unlisted certificates stay refused.
 
 With --certificate, no token is created: the role applies to client certificates
 named NAME (a common name or URI). The name '*' covers all unlisted certificates,
@@ -92,12 +99,22 @@ func (a *app) addCredential(ctx context.Context, file string, e *tokens.Entry) e
 		token = tokens.New()
 		e.Hash = tokens.Hash(token)
 	}
-	set, err := a.editTokens(ctx, file, true, func(text string) (string, error) { return tokens.Add(file, text, e) })
+	hasRole := e.Permissions != nil
+	set, err := a.editTokens(ctx, file, true, func(text string) (_ string, err error) {
+		if !hasRole {
+			if e.Permissions, err = inheritedRole(file, text, e.Name); err != nil {
+				return "", err
+			}
+		}
+		return tokens.Add(file, text, e)
+	})
 	if err != nil {
 		return err
 	}
 	if e.Permissions == nil {
 		a.Say("warning: without --role, %s is an administrator", e.Name)
+	} else if !hasRole {
+		a.Say("%s keeps its role: %s", e.Name, strings.Join(append([]string{string(e.Permissions.Role)}, e.ScopeFields()...), " "))
 	}
 	if e.Certificate {
 		a.Say("registered certificate %s", e.Name)
@@ -108,6 +125,27 @@ func (a *app) addCredential(ctx context.Context, file string, e *tokens.Entry) e
 		return fmt.Errorf("token %s was added but not printed; revoke it: %w", e.ID(), err)
 	}
 	return nil
+}
+
+// inheritedRole returns the permissions that a name has in a tokens file, or nil if it has
+// no role. Expired tokens count, because they are rotated too.
+func inheritedRole(file, text, name string) (*access.Permissions, error) {
+	set, err := tokens.Parse(file, text)
+	if err != nil {
+		return nil, err
+	}
+	var p *access.Permissions
+	found := false
+	for _, e := range set.Entries() {
+		if e.Name != name || e.Revoked {
+			continue
+		}
+		if found && !p.Equal(e.Permissions) {
+			return nil, &cli.UsageError{Problem: fmt.Sprintf("%s has different roles or scopes in %s: give --role and the scope", name, file)}
+		}
+		p, found = cmp.Or(p, e.Permissions), true
+	}
+	return p, nil
 }
 
 func (a *app) warnAboutUnlisted(set *tokens.Set) {

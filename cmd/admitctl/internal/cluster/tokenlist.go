@@ -81,7 +81,7 @@ func (a *app) printCredentials(list []credential) error {
 	doc := map[string][]credential{"credentials": list}
 	switch a.Output {
 	case cli.OutputJSON:
-		enc := json.NewEncoder(a.Stdout)
+		enc := json.NewEncoder(cli.JSONWriter(a.Stdout))
 		enc.SetIndent("", "  ")
 		return enc.Encode(doc)
 	case cli.OutputYAML:

@@ -42,6 +42,7 @@ other workers can claim its entries when their permits expire.`,
 	flags := cmd.Flags()
 	flags.IntVar(&w.Concurrency, "concurrency", 1, "maximum number of concurrent commands")
 	flags.StringSliceVar(&w.Lanes, "lane", nil, "claim only from this lane (repeatable)")
+	flags.StringVar(&w.Tenant, "tenant", "", "claim only this tenant's entries; required if the credential has several tenants")
 	flags.DurationVar(&w.TTL, "ttl", 0, "claim lifetime unless renewed, 1s to 24h (default: the pool's permit_ttl)")
 	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in permit listings")
 	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "maximum wait for running commands on shutdown (default: no limit)")

@@ -262,7 +262,7 @@ To use it with yaml-language-server, add this comment to the policy file:
 func (a *app) printValue(v any, text func(w io.Writer)) error {
 	switch a.Output {
 	case cli.OutputJSON:
-		enc := json.NewEncoder(a.Stdout)
+		enc := json.NewEncoder(cli.JSONWriter(a.Stdout))
 		enc.SetIndent("", "  ")
 		return enc.Encode(v)
 	case cli.OutputYAML:

@@ -96,7 +96,7 @@ func (a *app) printReport(report *testReport) error {
 	var err error
 	switch a.Output {
 	case cli.OutputJSON:
-		enc := json.NewEncoder(a.Stdout)
+		enc := json.NewEncoder(cli.JSONWriter(a.Stdout))
 		enc.SetIndent("", "  ")
 		err = enc.Encode(report)
 	case cli.OutputYAML:

@@ -89,7 +89,7 @@ func (a *app) printSimulation(name string, report *simulate.Report) error {
 	var err error
 	switch a.Output {
 	case cli.OutputJSON:
-		enc := json.NewEncoder(a.Stdout)
+		enc := json.NewEncoder(cli.JSONWriter(a.Stdout))
 		enc.SetIndent("", "  ")
 		err = enc.Encode(report)
 	case cli.OutputYAML:
