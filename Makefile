@@ -118,9 +118,13 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 .PHONY: nightly
 nightly: ## run every target in this group, continuing after a failure
-	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-check bench-test properties
+	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-check bench-test properties fairness
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
+
+.PHONY: fairness
+fairness: ## check every fairness figure in docs/simulation-profiles.md
+	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -run 'FairnessUnits|Protect'
 
 .PHONY: blast
 blast: ## check login code latency and provider throughput during a 10,000-message blast

@@ -11,8 +11,8 @@ const (
 	// minProtectedTokens gives a reserve of 5 tokens. Less is used up by a few calls that
 	// arrive together.
 	minProtectedTokens = 10
-	// minProtectedSlots is the least max_active of which an eighth is a whole slot.
-	minProtectedSlots = 8
+	// minProtectedSlots is the least max_active of which the engine reserves a slot.
+	minProtectedSlots = 4
 )
 
 // Suggest returns the fairness settings that could help the pools of a valid policy. Unlike

@@ -44,7 +44,7 @@ func TestFairnessIsSuggested(t *testing.T) {
 		"buckets: [{" + refilling + ", capacity: 10}], fairness: {unit: GRANT}": nil,
 		"buckets: [{name: b, scope: POOL, capacity: 10, window: DAY}]":          nil,
 		"max_active: 8": {slotTime, protect},
-		"max_active: 7": {slotTime},
+		"max_active: 3": {slotTime},
 		"max_active: 8, tenants: {defaults: {max_active: 4}}": {slotTime},
 	} {
 		wantLines(t, fields, findings(t, policy.Suggest, fields), want)
@@ -60,7 +60,7 @@ func TestQuotasAreLinted(t *testing.T) {
 		on + "buckets: [{" + refilling + ", capacity: 10}]":                       nil,
 		on + "buckets: [{" + refilling + ", capacity: 5}]":                        {".buckets[0].capacity: too small for fairness.protect, which can reserve only 2 tokens"},
 		on + "buckets: [{name: b, scope: POOL, capacity: 5, window: DAY}]":        {".fairness.protect: has no effect"},
-		on + "max_active: 7, tenants: {defaults: {max_active: 4}}":                {".fairness.protect: has no effect"},
+		on + "max_active: 3, tenants: {defaults: {max_active: 2}}":                {".fairness.protect: has no effect"},
 		on + "max_active: 8, tenants: {defaults: {max_active: 4}}":                nil,
 		lanes + "buckets: [{" + refilling + ", capacity: 5, categories: [a]}]":    nil,
 		lanes + "buckets: [{" + refilling + ", capacity: 5, categories: [b]}]":    nil,

@@ -3,15 +3,28 @@ package simulate
 import (
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"text/tabwriter"
 )
 
+// allFigures reports whether the cases that are left to the nightly run are wanted too.
+func allFigures() bool { return *update || os.Getenv("ADMIT_NIGHTLY") != "" }
+
 // publish compares a table with its section of the docs, or writes it there with -update.
 func publish(t *testing.T, section string, rows []string) {
 	t.Helper()
+	if !allFigures() {
+		docs := strings.Join(strings.Fields(string(readFile(t, docsFile))), " ")
+		for _, row := range rows {
+			if !strings.Contains(docs, strings.ReplaceAll(row, "\t", " ")) {
+				t.Errorf("%s lacks the row %q; run the tests with -update", docsFile, row)
+			}
+		}
+		return
+	}
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, strings.Join(rows, "\n"))
@@ -59,7 +72,7 @@ func shareError(tenants []usage) float64 {
 func backlog(waiters int, streams ...string) string {
 	text, workers := "duration: 10m\nseed: 1\nstreams:\n", ""
 	for i, s := range streams {
-		text += fmt.Sprintf("- {name: s%d, arrivals: {burst: {count: 13000}}, %s}\n", i, s)
+		text += fmt.Sprintf("- {name: s%d, %s}\n", i, s)
 		workers += fmt.Sprintf("- {name: w%d, kind: wait, count: %d, max_wait: 1m, streams: [s%d]}\n", i, waiters, i)
 	}
 	if waiters == 0 {
@@ -79,9 +92,10 @@ func TestFairnessUnits(t *testing.T) {
 			", {name: large, scope: POOL, categories: [large], capacity: 2000, period: 1s, refill: "
 	)
 	// A tenant named w3 has weight 3. One named other is left out of the shares.
-	cheap, costly := "cost: 10, work: 200ms, tenant: ", "cost: 1000, work: 200ms, tenant: "
-	short, long := "work: 500ms, tenant: ", "work: 30s, tenant: "
-	honest := "cost: 100, work: 200ms, tenant: "
+	few, many := "arrivals: {burst: {count: 1300}}, ", "arrivals: {burst: {count: 13000}}, "
+	cheap, costly := many+"cost: 10, work: 200ms, tenant: ", few+"cost: 1000, work: 200ms, tenant: "
+	short, long := many+"work: 500ms, tenant: ", few+"work: 30s, tenant: "
+	honest, understated := few+"cost: 100, work: 200ms, tenant: ", few+"cost: 1, actual_cost: 100, work: 200ms, tenant: "
 	large, small := "category: large, "+honest, "category: small, "+honest
 	tests := []struct {
 		name, pool, workload string
@@ -92,8 +106,8 @@ func TestFairnessUnits(t *testing.T) {
 		{"COST, costs 100:1, waiting", cost, backlog(20, costly+"a", cheap+"b"), false},
 		{"COST, costs 100:1:1, weights 3:1:3", cost, backlog(0, costly+"w3", cheap+"b", cheap+"w3b"), false},
 		{"COST, costs 100:1, weights 1:3, waiting", cost, backlog(20, costly+"a", cheap+"w3"), false},
-		{"COST, estimate 1 for 100", cost, backlog(0, "cost: 1, actual_cost: 100, work: 200ms, tenant: a", honest+"b"), false},
-		{"COST, estimate 1 for 100, waiting", cost, backlog(20, "cost: 1, actual_cost: 100, work: 200ms, tenant: a", honest+"b"), false},
+		{"COST, estimate 1 for 100", cost, backlog(0, understated+"a", honest+"b"), false},
+		{"COST, estimate 1 for 100, waiting", cost, backlog(20, understated+"a", honest+"b"), false},
 		{"COST, estimate 1000 for 100", cost, backlog(0, "actual_cost: 100, "+costly+"a", honest+"b"), false},
 		{"COST, estimate 1000 for 100, waiting", cost, backlog(20, "actual_cost: 100, "+costly+"a", honest+"b"), false},
 		{"COST, one category each, weights 3:1", models + "200}]", backlog(0, large+"w3", small+"b"), false},
@@ -108,7 +122,7 @@ func TestFairnessUnits(t *testing.T) {
 		{"TIME, durations 60:1, waiting", slots, backlog(20, long+"a", short+"b"), false},
 		{"TIME, durations 60:1, weights 3:1", slots, backlog(0, long+"w3", short+"b"), false},
 		{"TIME, durations 60:1, weights 1:3, waiting", slots, backlog(20, long+"a", short+"w3"), false},
-		{"TIME, exponential durations 60:1", slots, backlog(0, "work: {exponential: 30s}, tenant: a", "work: {exponential: 500ms}, tenant: b"), false},
+		{"TIME, exponential durations 60:1", slots, backlog(0, few+"work: {exponential: 30s}, tenant: a", many+"work: {exponential: 500ms}, tenant: b"), false},
 	}
 	rows := []string{"UNIT AND WORKLOAD\tSHARE ERROR\tUTILIZATION"}
 	for _, test := range tests {

@@ -132,32 +132,37 @@ func TestProtectRate(t *testing.T) {
 	three := []crowd{flood, {1, 3, 300, false}, {1, 1, 9, true}}
 	fifty := []crowd{flood, {12, 1, 20, false}, {12, 3, 30, false}, {25, 1, 0.65, true}}
 	tests := []struct {
-		name          string
-		crowds        []crowd
-		off, take     bool
+		name      string
+		crowds    []crowd
+		off, take bool
+		// always runs it for every change, and not only nightly.
+		always        bool
 		heavyThatWait int
 		span          time.Duration
 	}{
 		{name: "2, without protect", crowds: two, off: true},
-		{name: "2", crowds: two},
+		{name: "2", always: true, crowds: two},
 		{name: "3: heavy weights 1:3", crowds: three},
 		{name: "50: 25 heavy, without protect", crowds: fifty, off: true},
-		{name: "50: 25 heavy, weights 1 and 3", crowds: fifty},
+		{name: "50: 25 heavy, weights 1 and 3", always: true, crowds: fifty},
 		{name: "50: 1 heavy", crowds: []crowd{flood, {49, 1, 0.95, true}}},
 		{name: "50: 49 heavy", crowds: []crowd{flood, {48, 1, 10, false}, {1, 1, 0.95, true}}},
 		{name: "3: weights 250,000:1,000,000", crowds: []crowd{{1, 250_000, 2000, false}, {1, 1_000_000, 400, false}, {1, 250_000, 8, true}}},
 		// The first burst of 25 is a fifth of what weight 1 gets in two minutes.
 		{name: "3: weights 1:100, ten minutes", span: 10 * time.Minute, crowds: []crowd{flood, {1, 100, 500, false}, {1, 1, 0.45, true}}},
 		{name: "2: weight 1, quiet 1,000,000", crowds: []crowd{flood, {1, 1_000_000, 49, true}}},
-		{name: "2, Envoy", crowds: two, take: true},
+		{name: "2, Envoy", always: true, crowds: two, take: true},
 		{name: "50: 25 heavy, Envoy", crowds: fifty, take: true},
-		{name: "2: the heavy one waits", crowds: two, heavyThatWait: 1},
+		{name: "2: the heavy one waits", always: true, crowds: two, heavyThatWait: 1},
 		{name: "3: weight 1 waits, weight 3 does not", crowds: three, heavyThatWait: 1},
 		{name: "3: both heavy ones wait", crowds: three, heavyThatWait: 2},
 	}
 	rows := []string{"TENANTS\tQUIET GRANTED\tSHARE ERROR\tREFILL USED"}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
+			if !test.always && !allFigures() {
+				t.Skip("runs with make fairness")
+			}
 			callers, overrides := callersOf(test.crowds)
 			policy := fmt.Sprintf("pools: [{name: p, fairness: {protect: %t}, %s, %s}]", !test.off, overrides, protectRate)
 			var use float64
@@ -177,7 +182,7 @@ func TestProtectRate(t *testing.T) {
 }
 
 // Slots cannot be taken back, so there is no target: protect must help the quiet tenants,
-// and keep at most an eighth of the slots free.
+// and cost at most 13% of the slots.
 func TestProtectSlots(t *testing.T) {
 	parallelUnlessUpdating(t)
 	flood := crowd{1, 1, 400, false}
@@ -192,6 +197,9 @@ func TestProtectSlots(t *testing.T) {
 	rows := []string{"TENANTS\tPROTECT\tQUIET GRANTED\tSHARE ERROR\tSLOT USE"}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
+			if len(test.crowds) > 2 && !allFigures() {
+				t.Skip("runs with make fairness")
+			}
 			var quiets, uses []float64
 			for _, protect := range []bool{false, true} {
 				callers, overrides := callersOf(test.crowds)
