@@ -45,7 +45,7 @@ var llmWorkloads = map[string]map[string]llmSize{
 
 func TestLLMGateway(t *testing.T) {
 	t.Parallel()
-	runLLMGateway(t, "input", 600)
+	runLLMGateway(t, "input", 750)
 }
 
 func BenchmarkLLMGateway(b *testing.B) {
