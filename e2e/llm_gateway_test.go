@@ -21,8 +21,6 @@ import (
 
 const (
 	llmExample = "client/python/examples/llm_gateway"
-	// llmCallers per tenant and model keep every tenant backlogged.
-	llmCallers = 8
 	// llmWarmUp calls are not measured: they drain the full buckets while the callers connect.
 	llmWarmUp      = 80
 	llmTrialBudget = 3000
@@ -30,7 +28,8 @@ const (
 
 var (
 	llmWeights = map[string]float64{"chat": 1, "search": 2, "reports": 3}
-	llmModels  = []string{"small", "large"}
+	// llmCallers by model keep a tenant backlogged.
+	llmCallers = map[string]int{"small": 10, "large": 4}
 )
 
 // llmSize is a tenant's mean prompt length in tokens, and its max_tokens.
@@ -98,12 +97,14 @@ func runLLMGateway(t testing.TB, limit string, calls int) (used float64) {
 		g.post(ctx, "trial", "small", trialSize)
 	}
 	for tenant, size := range llmWorkloads[limit] {
-		for i := range llmCallers * len(llmModels) {
-			callers.Go(func() {
-				for ctx.Err() == nil && !t.Failed() {
-					g.post(ctx, tenant, llmModels[i%len(llmModels)], size)
-				}
-			})
+		for model, n := range llmCallers {
+			for range n {
+				callers.Go(func() {
+					for ctx.Err() == nil && !t.Failed() {
+						g.post(ctx, tenant, model, size)
+					}
+				})
+			}
 		}
 	}
 	awaitCalls(llmWarmUp + calls/3)
@@ -165,7 +166,7 @@ func checkLLMShares(t testing.TB, calls []llmCall) {
 		if ratios[tenant] = got / want; math.Abs(got/want-1) > 0.1 {
 			t.Errorf("%s got %.1f%% of the tokens, want within a tenth of %.1f%%", tenant, 100*got, 100*want)
 		}
-		for _, model := range llmModels {
+		for model := range llmCallers {
 			if llmTokens(calls, model)[tenant] == 0 {
 				t.Errorf("%s never reached the %s model", tenant, model)
 			}

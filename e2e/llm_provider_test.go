@@ -14,7 +14,7 @@ import (
 )
 
 // llmLimits are the provider's limits per minute. It allows llmBurst of each at once.
-var llmLimits = map[string]float64{"requests": 2400, "input": 720_000, "output": 240_000, "large-model": 600}
+var llmLimits = map[string]float64{"requests": 2400, "input": 720_000, "output": 240_000, "large-model": 300}
 
 const (
 	llmBurst   = 3 * time.Second
