@@ -82,10 +82,7 @@ func (p *pool) lineUp(asks []*ask, arrived uint64) {
 // become known through a higher lane meanwhile.
 func (q *askLines) order() {
 	for _, line := range *q {
-		if d := line.demand; d.row == nil {
-			line.demand = d.tenant.pool.tenant(d.tenant.id).demandOn(d.track)
-			line.demand.asking = line
-		}
+		line.resolve()
 		line.rise()
 	}
 	if q.Len() > 1 {
@@ -93,9 +90,24 @@ func (q *askLines) order() {
 	}
 }
 
+// resolve looks up a demand again that was made up for a new tenant.
+func (line *askLine) resolve() {
+	if d := line.demand; d.row == nil {
+		line.demand = d.tenant.pool.tenant(d.tenant.id).demandOn(d.track)
+		line.demand.asking = line
+	}
+}
+
 // first returns the line to be served next, if it is of that class.
 func (q *askLines) first(k classKind) *askLine {
-	for len(*q) > 0 && (*q)[0].rise() {
+	for len(*q) > 0 {
+		line := (*q)[0]
+		if len(line.demand.lane.tracks) > 1 { // a grant in another track may have made its tenant known
+			line.resolve()
+		}
+		if !line.rise() {
+			break
+		}
 		heap.Fix(q, 0)
 	}
 	if len(*q) == 0 || (*q)[0].place.class != k {

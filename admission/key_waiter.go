@@ -26,8 +26,10 @@ func (s *State) countParked(w *waiter, n int64) {
 	d := w.demand
 	if d.keyWaiters += n; n > 0 {
 		d.lane.pool.parked.Set(deadline{w.row.parked, w})
+		d.lane.pool.parkedByTenant.Set(waiterCost{tenant: d.tenant.num, seq: w.seq, waiter: w})
 	} else {
 		d.lane.pool.parked.Delete(deadline{w.row.parked, w})
+		d.lane.pool.parkedByTenant.Delete(waiterCost{tenant: d.tenant.num, seq: w.seq})
 	}
 	s.unsettle(d)
 }
@@ -40,6 +42,22 @@ func (s *State) unpark(p *pool, until Instant, limit int) {
 			return
 		}
 		s.park(next.waiter, 0)
+	}
+}
+
+// unparkRefunded looks again at the parked waiters that share a key with a permit which was
+// settled: they may have their tokens sooner.
+func (s *State) unparkRefunded(p *permitRow) {
+	t := p.demand.tenant
+	var sharing []*waiter
+	ascend(t.pool.parkedByTenant, waiterCost{tenant: t.num}, func(parked waiterCost) bool {
+		if parked.tenant == t.num && parked.waiter.keys.overlap(p.keys) {
+			sharing = append(sharing, parked.waiter)
+		}
+		return parked.tenant == t.num
+	})
+	for _, w := range sharing {
+		s.park(w, s.parksUntil(w))
 	}
 }
 

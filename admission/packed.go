@@ -89,6 +89,16 @@ func (k Keys) Get(name string) (string, bool) {
 	return "", false
 }
 
+// overlap reports whether both have the same value for some name.
+func (k Keys) overlap(o Keys) bool {
+	for name, value := range k.All() {
+		if other, ok := o.Get(name); ok && other == value {
+			return true
+		}
+	}
+	return false
+}
+
 // Map unpacks the keys. It returns nil if there are none.
 func (k Keys) Map() map[string]string { return unpack(k.All()) }
 

@@ -174,7 +174,7 @@ func (q *poll) nextLinger() (ends Wall, any bool) {
 // poll, if whoever reserves the pool's tokens does not come before.
 func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (position, bool) {
 	first, ok := q.first(tr, k)
-	if !ok || holder != nil && (first.demand == holder.demand || positionAfter(first, *holder)) {
+	if !ok || holder != nil && positionAfter(first, *holder) {
 		return first, false
 	}
 	if q.tenant != nil {
@@ -203,13 +203,15 @@ func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, ho
 	slices.SortFunc(firsts, position.compare)
 	soonest := never
 	for _, first := range firsts {
-		u := s.headUsage(first.demand, fromEntries)
+		first = first.demand.waiterOr(first, k)
+		u := s.headUsage(first.demand, first.source)
 		if !gate.reserved(first, &u, now) {
 			soonest = min(soonest, l.tokensAt(first.demand, &u, now))
 		}
 		if short := l.shortage(first.demand, &u, now); !gate.passesOver(first, &u, short, now) {
 			if short != 0 {
 				gate.lacksCommon(&u)
+				gate.closed = gate.closed || first.source != fromEntries // a waiter reserves the pool
 			}
 			break
 		}

@@ -41,7 +41,8 @@ type pool struct {
 	costlyEntries  int64
 	entryDeadlines ordered[entryDeadline]
 	// parked are the waiters that wait for a KEY bucket, by when its tokens come.
-	parked ordered[deadline]
+	parked         ordered[deadline]
+	parkedByTenant ordered[waiterCost]
 
 	// refuseUnknown says that tenants without a word of their own are refused.
 	refuseUnknown bool
@@ -183,6 +184,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		wanting:     newTree(wishLess),
 		parked:      newTree(deadlineLess),
 
+		parkedByTenant: newTree(waiterCostLess),
 		entryDeadlines: newTree(entryDeadlineLess),
 	}
 }

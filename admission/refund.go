@@ -36,6 +36,9 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 			d.refund(p.fence, estimate-actual)
 		}
 	})
+	if p.keys != "" {
+		s.unparkRefunded(p)
+	}
 	for meter := range op.ActualCosts.All() {
 		ignored = ignored || !slices.Contains(settled, meter)
 	}

@@ -221,6 +221,11 @@ func (s *State) Due() (w Wall, ok bool) {
 		if first, any := p.lingering.Min(); any && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}
+		for _, c := range p.calendars { // what waits for a window only has a prediction of its end
+			if p.waiting+p.entries > 0 && c.End > s.w && (!ok || c.End < w) {
+				w, ok = c.End, true
+			}
+		}
 		if first, any := p.entryDeadlines.Min(); any && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}

@@ -269,6 +269,7 @@ func (s *State) attach(w *waiter, maxWait time.Duration) {
 	was := w.attached()
 	s.setDeadline(w, max(w.row.until, s.lease().Add(maxWait)), 0)
 	if !was {
+		s.writeWaiter(w).parked = s.parksUntil(w) // refunds and policies have passed it by
 		s.comeIn(w)
 	}
 }
