@@ -119,13 +119,13 @@ func (b *bucketState) refilledAt(spec *bucketSpec, n, leave int64) Instant {
 	if short <= 0 {
 		return max(b.pausedUntil, 0)
 	}
-	if c := spec.calendar; c != nil && b.window == c.Window {
-		return max(c.endsAt, b.pausedUntil)
-	} else if c != nil { // not settled since its window ended
-		return max(b.pausedUntil, 0)
-	}
-	if spec.refill == 0 || short > b.used-b.lent { // then it takes the end of a share
+	switch c := spec.calendar; {
+	case short > b.used-b.lent, c == nil && spec.refill == 0: // the first takes the end of a share
 		return never
+	case c != nil && b.window == c.Window:
+		return max(c.endsAt, b.pausedUntil)
+	case c != nil: // not settled since its window ended
+		return max(b.pausedUntil, 0)
 	}
 	hi, lo := bits.Mul64(uint64(short), uint64(spec.period))
 	lo, borrow := bits.Sub64(lo, uint64(b.rem), 0)

@@ -84,7 +84,8 @@ type demandRow struct {
 	// uncappedAt is when a limit of its tenant last stopped holding it, or 0. It is
 	// recorded from level 2, in pools with a yield.
 	uncappedAt Wall
-	// credit and estimate are as in DemandRow. marks is replaced, never changed.
+	// totals, credit and estimate are as in DemandRow. marks is replaced, never changed.
+	totals           [classCount]int64
 	credit, estimate int64
 	marks            []mark
 }

@@ -87,18 +87,13 @@ func (s *State) billEnd(p *permitRow) {
 
 func (s *State) heldFor(p *permitRow) int64 { return int64(s.t.Sub(p.granted) / time.Microsecond) }
 
-// correct charges or refunds the tags that a permit was charged to.
+// correct moves the tag that a permit was charged to. It cannot fall below the floor, so the
+// rest of a refund is kept as credit for the next grants.
 func (s *State) correct(p *permitRow, amount int64) {
-	k := entitled
+	d, k := p.demand, entitled
 	if p.borrowed {
 		k = borrowing
 	}
-	s.moveTag(p.demand, k, s.spread(p.demand, k, &p.usage, amount))
-}
-
-// moveTag moves a tag outside a grant. It cannot fall below the floor, so the rest of a
-// refund is kept as credit for the next grants.
-func (s *State) moveTag(d *demand, k classKind, amount int64) {
 	if amount == 0 || amount < 0 && !d.keepsTag(k) {
 		return
 	}
@@ -120,6 +115,9 @@ func (s *State) moveTag(d *demand, k classKind, amount int64) {
 	row.tags[k] = tag - back
 	row.credit = min(row.credit-amount-back*weight, maxLead)
 	c.top = max(c.top, row.tags[k])
+	if len(d.lane.tracks) > 1 {
+		s.addToTotal(d, k, -back)
+	}
 }
 
 // configureFairness levels all tenants when the unit changes: their tags mean nothing in the new one.
@@ -157,7 +155,7 @@ func (s *State) rebase(l *lane, k classKind, lead int64) {
 	for _, t := range l.pool.tenants.rows {
 		for d := range t.demandsIn(l) {
 			c, row := d.class(k), s.writeDemand(d)
-			row.tags[k] = within(row.tags[k] - c.floor)
+			row.tags[k], row.totals[k] = within(row.tags[k]-c.floor), within(row.totals[k]-l.clocks[k])
 			for src := range orderedSources {
 				if own := &row.seats[src]; own.seat == seatOf(k) {
 					if src == fromEntries {

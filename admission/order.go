@@ -148,7 +148,7 @@ func (s *State) raiseTag(d *demand, k classKind) {
 
 // charge books one grant to the demand, which is in no order, and moves the
 // floor on to the tag that was served, though never past somebody's who waits.
-func (s *State) charge(d *demand, k classKind, u *usage, amount int64) {
+func (s *State) charge(d *demand, k classKind, amount int64) {
 	c := d.class(k)
 	tag := d.tagIn(k)
 	if d.row.credit > 0 && !d.keepsTag(k) { // nobody saves up while it is away
@@ -165,8 +165,12 @@ func (s *State) charge(d *demand, k classKind, u *usage, amount int64) {
 	if d.lane.pool.fairness.Unit != UnitGrant {
 		c.step = movingAverage(c.step, amount)
 	}
-	s.advanceTag(d, k, tag, s.spendCredit(d, s.spread(d, k, u, amount)))
-	if len(d.lane.tracks) > 1 {
+	tracks := len(d.lane.tracks) > 1
+	if tracks {
+		d.lane.clocks[k] = max(d.lane.clocks[k], c.floor+c.offset)
+	}
+	s.advanceTag(d, k, tag, s.spendCredit(d, amount))
+	if tracks {
 		s.keepUp(c)
 	}
 }
@@ -180,6 +184,9 @@ func (s *State) advanceTag(d *demand, k classKind, tag, amount int64) {
 	num := amount + row.rems[k]
 	row.tags[k] = min(tag+num/row.weight, maxTag)
 	row.rems[k] = num % row.weight
+	if len(d.lane.tracks) > 1 {
+		row.tags[k] = max(row.tags[k], s.addToTotal(d, k, row.tags[k]-tag)-c.offset)
+	}
 	c.top = max(c.top, row.tags[k])
 }
 

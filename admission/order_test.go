@@ -15,7 +15,7 @@ func TestWeightsAreExact(t *testing.T) {
 			d := s.pools.byName("p").tenant("a").demand(s.pools.byName("p").lanes[0])
 			s.registerDemand(d)
 			for range 3 * weight {
-				s.charge(d, borrowing, &usage{cost: 1}, unit)
+				s.charge(d, borrowing, unit)
 			}
 			want(t, "tag", d.row.tags[borrowing], 3*unit)
 			want(t, "carried", d.row.rems[borrowing], 0)

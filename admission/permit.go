@@ -133,7 +133,7 @@ func (s *State) grant(d *demand, o order) *permitRow {
 	kind := d.kind()
 	amount := d.amountOf(&o, kind)
 	s.takeTokens(d, &o.usage)
-	s.charge(d, kind, &o.usage, amount)
+	s.charge(d, kind, amount)
 	p := s.newPermit(d, o)
 	switch unit := d.lane.pool.fairness.Unit; {
 	case unit == UnitCost:

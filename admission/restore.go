@@ -238,7 +238,8 @@ func (r *restorer) addDemand(row DemandRow) error {
 	}
 	own := &demandRow{
 		demand: d, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reported: row.Reported,
-		lingers: row.Lingers, uncappedAt: row.UncappedAt, credit: row.Credit, estimate: row.Estimate, marks: restoreMarks(row.Marks),
+		lingers: row.Lingers, uncappedAt: row.UncappedAt, totals: row.Totals,
+		credit: row.Credit, estimate: row.Estimate, marks: restoreMarks(row.Marks),
 	}
 	for src, at := range row.Seats {
 		own.seats[src] = seating{seat(at.Seat), at.Key, at.Seq, at.WakeAt}

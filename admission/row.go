@@ -140,6 +140,8 @@ type DemandRow struct {
 	Reported Instant
 	// Track is the category of its track, or empty for the lane's own.
 	Track string
+	// Totals are its tenant's tags over all tracks of the lane, by class, if it has several.
+	Totals [2]int64
 	// Credit is what it was charged too much, and Estimate how long its permits are
 	// expected to last, in tag units.
 	Credit, Estimate int64

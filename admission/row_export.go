@@ -61,7 +61,7 @@ func (i demandItem) export() DemandRow {
 	r := DemandRow{
 		Tenant: d.tenant.num, Lane: d.lane.name, Tags: d.tags, Rems: d.rems, Weight: d.weight, Lingers: d.lingers,
 		Backlog: d.backlog, Reported: d.reported, UncappedAt: d.uncappedAt,
-		Track: d.track.category, Credit: d.credit, Estimate: d.estimate, Marks: exportMarks(d.marks),
+		Track: d.track.category, Totals: d.totals, Credit: d.credit, Estimate: d.estimate, Marks: exportMarks(d.marks),
 	}
 	for src, at := range d.seats {
 		r.Seats[src] = SeatRow{uint8(at.seat), at.key, at.seq, at.wakeAt}

@@ -157,7 +157,8 @@ func (t *tenant) laneOf(part *TakePart) (l *lane, known bool) {
 
 // takes says whether the part takes of the bucket.
 func (p *TakePart) takes(spec *bucketSpec) bool {
-	return slices.Contains(p.Buckets, spec.name) && (spec.scope == ScopePool || p.Tenant != "")
+	return slices.Contains(p.Buckets, spec.name) && (spec.scope == ScopePool || p.Tenant != "") &&
+		spec.applies(&usage{category: p.Category})
 }
 
 // charged says whether the part takes of the tenant's own buckets.

@@ -42,7 +42,7 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 // levelOf returns how the bucket of that name stands for the part's tenant in a lane.
 func (t *tenant) levelOf(part *TakePart, name string, l *lane, at Instant) (TakeLevel, bool) {
 	for i := range t.pool.buckets {
-		if b := &t.pool.buckets[i]; b.name == name {
+		if b := &t.pool.buckets[i]; b.name == name && part.takes(b.bucketSpec) {
 			return b.settled(b.bucketSpec, at).level(b.bucketSpec, l.leave(t.demand(l), i, 1), at), true
 		}
 	}

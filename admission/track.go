@@ -102,11 +102,10 @@ func (p *pool) namedCategory(category string) string {
 // oneItem is the usage of an entry of the track that has no costs.
 func (tr *track) oneItem() *usage { return &usage{cost: 1, category: tr.category} }
 
-// keepUp moves the lane's clock on to the class that was just served, and the other tracks
-// with it: one with a queue to the front, an idle one to the back, where arrivals belong.
+// keepUp moves the other tracks on with the lane's clock, after a class was
+// served: one with a queue to the front, an idle one to the back, where arrivals belong.
 func (s *State) keepUp(served *class) {
 	l, k := served.lane, served.kind
-	l.clocks[k] = max(l.clocks[k], served.floor+served.offset)
 	back := l.clocks[k] + min(served.top-served.floor, firstOf(served.step, unit))
 	for _, tr := range l.tracks {
 		c := &tr.classes[k]
@@ -132,42 +131,18 @@ func (t *tenant) demandsIn(l *lane) iter.Seq[*demand] {
 	}
 }
 
-// spread divides a tenant's weight between its tracks, and returns what the demand's own tag
-// is to be charged for an amount. Tracks that only the pool limits each get an equal part. A
-// track that its category's bucket limits gets what it can, and the others pay for that.
-func (s *State) spread(d *demand, k classKind, u *usage, amount int64) int64 {
-	if len(d.lane.tracks) == 1 {
-		return amount
+// addToTotal moves the tenant's total over all tracks of the lane, and returns it. A track's
+// next turn is never before the total, so using more tracks gains a tenant nothing.
+func (s *State) addToTotal(d *demand, k classKind, step int64) int64 {
+	total := d.lane.clocks[k]
+	for own := range d.tenant.demandsIn(d.lane) {
+		total = max(total, own.row.totals[k])
 	}
-	own, limited := amount, s.limited(d, u)
-	for other := range d.tenant.demandsIn(d.lane) {
-		switch {
-		case other == d || !s.competes(other, k):
-		case limited:
-			s.moveTag(other, k, amount)
-		default:
-			own += amount
-		}
+	total = min(total+step, maxTag)
+	for own := range d.tenant.demandsIn(d.lane) {
+		s.writeDemand(own).totals[k] = total
 	}
-	return own
-}
-
-// limited reports whether the usage lacks a bucket of its category.
-func (s *State) limited(d *demand, u *usage) bool {
-	return d.lane.shortage(d, u, s.t)&d.lane.pool.selective != 0
-}
-
-// competes reports whether the demand is queued for something that no category's bucket limits.
-func (s *State) competes(d *demand, k classKind) bool {
-	for src := range orderedSources {
-		if d.row.seats[src].seat != seatOf(k) {
-			continue
-		}
-		if u := s.headUsage(d, src); !s.limited(d, &u) {
-			return true
-		}
-	}
-	return false
+	return total
 }
 
 func (tr *track) row() TrackRow {

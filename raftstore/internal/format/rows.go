@@ -78,6 +78,7 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 			Tenant: r.Tenant, Lane: r.Lane, Tags: r.Tags[:], Rems: r.Rems[:], Weight: r.Weight,
 			Seats: seatsToStorage(r.Seats[:]), Backlog: r.Backlog, Reported: int64(r.Reported), Lingers: int64(r.Lingers),
 			UncappedAt: int64(r.UncappedAt), Track: r.Track, Credit: r.Credit, Estimate: r.Estimate, Marks: string(r.Marks),
+			Totals: omitZeros(r.Totals),
 		}}}, nil
 	case admission.PausedGroupRow:
 		return &storagev1.Row{Kind: &storagev1.Row_PausedGroup{PausedGroup: &storagev1.PausedGroupRow{
@@ -159,7 +160,8 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 			Lingers: admission.Wall(d.Lingers), UncappedAt: admission.Wall(d.UncappedAt),
 			Track: d.Track, Credit: d.Credit, Estimate: d.Estimate, Marks: admission.Amounts(d.Marks),
 		}
-		if err := errors.Join(byClass(&r.Tags, d.Tags), byClass(&r.Rems, d.Rems), seatsFromStorage(r.Seats[:], d.Seats)); err != nil {
+		if err := errors.Join(byClass(&r.Tags, d.Tags), byClass(&r.Rems, d.Rems), byClassOrZeros(&r.Totals, d.Totals),
+			seatsFromStorage(r.Seats[:], d.Seats)); err != nil {
 			return nil, err
 		}
 		return r, nil

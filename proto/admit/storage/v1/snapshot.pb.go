@@ -1472,7 +1472,10 @@ type DemandRow struct {
 	// How long its permits are expected to last, in tag units. Level 2.
 	Estimate int64 `protobuf:"varint,13,opt,name=estimate,proto3" json:"estimate,omitempty"`
 	// Its use of each protected bucket, as packed admission.Amounts. Level 2.
-	Marks         string `protobuf:"bytes,14,opt,name=marks,proto3" json:"marks,omitempty"`
+	Marks string `protobuf:"bytes,14,opt,name=marks,proto3" json:"marks,omitempty"`
+	// Its tenant's tags over all tracks of the lane, by class; none if all are 0.
+	// Level 2.
+	Totals        []int64 `protobuf:"varint,15,rep,packed,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1603,6 +1606,13 @@ func (x *DemandRow) GetMarks() string {
 		return x.Marks
 	}
 	return ""
+}
+
+func (x *DemandRow) GetTotals() []int64 {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
 }
 
 // SeatRow is where one source of a demand stands.
@@ -2289,7 +2299,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\bR\x06paused\x125\n" +
 	"\abuckets\x18\x05 \x03(\v2\x1b.admit.storage.v1.BucketRowR\abuckets\x12\x17\n" +
 	"\aidle_at\x18\x06 \x01(\x03R\x06idleAt\x12\x14\n" +
-	"\x05spare\x18\a \x01(\bR\x05spare\"\xf9\x02\n" +
+	"\x05spare\x18\a \x01(\bR\x05spare\"\x91\x03\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -2306,7 +2316,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05track\x18\v \x01(\tR\x05track\x12\x16\n" +
 	"\x06credit\x18\f \x01(\x03R\x06credit\x12\x1a\n" +
 	"\bestimate\x18\r \x01(\x03R\bestimate\x12\x14\n" +
-	"\x05marks\x18\x0e \x01(\tR\x05marks\"Z\n" +
+	"\x05marks\x18\x0e \x01(\tR\x05marks\x12\x16\n" +
+	"\x06totals\x18\x0f \x03(\x03R\x06totals\"Z\n" +
 	"\aSeatRow\x12\x12\n" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +
