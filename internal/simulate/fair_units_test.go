@@ -97,6 +97,11 @@ func TestFairnessUnits(t *testing.T) {
 	short, long := many+"work: 500ms, tenant: ", few+"work: 30s, tenant: "
 	honest, understated := few+"cost: 100, work: 200ms, tenant: ", few+"cost: 1, actual_cost: 100, work: 200ms, tenant: "
 	large, small := "category: large, "+honest, "category: small, "+honest
+	// Both tenants use both categories, and a category's bucket is close to binding.
+	mixed := []string{"category: large, " + costly + "a", "category: small, " + costly + "a", "category: large, " + cheap + "b", "category: small, " + cheap + "b"}
+	near := "lanes: [{name: all}], categories: {large: all, small: all}, fairness: {unit: COST}, buckets: [" + tokens +
+		", {name: large, scope: POOL, categories: [large], charge: PERMIT, capacity: 5, refill: 1, period: 1s}"
+	both := ", {name: small, scope: POOL, categories: [small], charge: PERMIT, capacity: 500, refill: 500, period: 1s}]"
 	tests := []struct {
 		name, pool, workload string
 		unfair               bool
@@ -116,6 +121,8 @@ func TestFairnessUnits(t *testing.T) {
 		{"COST, one of the two blocked", models + "10}]", backlog(0, large+"a", small+"a", small+"b"), false},
 		{"COST, one of the two blocked, waiting", models + "10}]", backlog(5, large+"a", small+"a", small+"b"), false},
 		{"COST, one of the two held to a quarter", models + "50}]", backlog(0, large+"a", small+"a", small+"b"), false},
+		{"COST, costs 100:1 in two categories", near + "]", backlog(0, mixed...), false},
+		{"COST, the same, a bucket each, waiting", near + both, backlog(5, mixed...), false},
 		{"COST, within a blocked category, weights 1:3", models + "80}]", backlog(0, large+"a", large+"w3", small+"other"), false},
 		{"GRANT, durations 60:1", "max_active: 10", backlog(0, long+"a", short+"b"), true},
 		{"TIME, durations 60:1", slots, backlog(0, long+"a", short+"b"), false},

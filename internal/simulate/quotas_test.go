@@ -86,6 +86,22 @@ expect:
 - grants: {stream: failing, between: [1, 1]}
 - left: {at_most: 0}
 - idle_slot_time: {at_most: 0s}`},
+		"a tenant's categories take turns": {`
+  fairness: {unit: COST}
+  lanes: [{name: all}]
+  categories: {large: all, small: all}
+  buckets:
+  - {name: tokens, scope: POOL, capacity: 2000, refill: 200, period: 1s}
+  - {name: large, scope: POOL, capacity: 5, refill: 50, period: 1s, charge: PERMIT, categories: [large]}
+  - {name: small, scope: POOL, capacity: 500, refill: 500, period: 1s, charge: PERMIT, categories: [small]}`, `
+streams:
+- {name: large, tenant: a, category: large, cost: 10, arrivals: {burst: {count: 1500}}}
+- {name: small, tenant: a, category: small, cost: 10, arrivals: {burst: {count: 1500}}}
+- {name: other, tenant: b, category: small, cost: 100, arrivals: {burst: {count: 150}}}
+workers: [{name: w, kind: long_poll, count: 4, start: 1s}]
+expect:
+- cost_share: {stream: large, between: [0.15, 0.35]}
+- cost_share: {stream: small, between: [0.15, 0.35]}`},
 		"the bound between two tenants holds by cost": {`
   max_active: 1
   fairness: {unit: COST}
