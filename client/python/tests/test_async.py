@@ -84,7 +84,7 @@ async def test_child_of_a_running_loop_gets_a_clear_error(node):
 @in_event_loop
 async def test_middleware(node):
     async def app(scope, receive, send):
-        await send({"status": 200, "headers": []})
+        await send({"type": "http.response.start", "status": 200, "headers": []})
 
     async def get(pool, tenant, **options):
         sent = asyncio.Queue()
