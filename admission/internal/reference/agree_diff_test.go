@@ -90,7 +90,7 @@ func sorted(v reflect.Value) reflect.Value {
 	}
 	limits = slices.Clone(limits)
 	slices.SortFunc(limits, func(a, b admission.Limit) int {
-		return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Reserve, b.Reserve))
+		return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Reserve, b.Reserve), cmp.Compare(a.Used, b.Used))
 	})
 	return reflect.ValueOf(limits)
 }

@@ -38,6 +38,10 @@ type generator struct {
 	lingers bool
 	// revision is the number of policies applied so far.
 	revision int64
+	// quotas are the features of level 2 that this history may use.
+	quotas []string
+	// busy says that most of it is contention in one pool.
+	busy bool
 }
 
 func newAgreement(rt *rapid.T, seen tally) *agreement {
@@ -46,9 +50,13 @@ func newAgreement(rt *rapid.T, seen tally) *agreement {
 		generator: generator{rt: rt, wall: 1_000_000 * admission.Wall(time.Second)},
 	}
 	a.index = 1
+	level := pick(&a.generator, "level", admission.Level2, admission.Level2, admission.Level1)
+	if level == admission.Level2 && !a.chance(4, "no quotas") {
+		a.drawQuotas()
+	}
 	a.generator.policy = a.drawPolicy()
-	a.step(admission.Entry{Index: a.index, T: a.at, W: a.wall, Ops: []admission.Op{
-		admission.Upgrade{Level: pick(&a.generator, "level", admission.Level2, admission.Level2, admission.Level1)},
+	a.step(admission.Entry{Index: a.index, T: a.at, W: a.wall, Boundaries: boundaries(a.wall), Ops: []admission.Op{
+		admission.Upgrade{Level: level},
 		admission.ApplyPolicy{Policy: a.generator.policy, ExpectedRevision: admission.AnyRevision},
 	}}, 0)
 	return a
@@ -83,7 +91,7 @@ func (g *generator) entry() admission.Entry {
 		}
 		g.wall = g.wall.Add(step)
 	}
-	e := admission.Entry{Index: g.index, T: g.at, W: g.wall}
+	e := admission.Entry{Index: g.index, T: g.at, W: g.wall, Boundaries: boundaries(g.wall)}
 	if g.chance(30, "late") {
 		e.T -= admission.Instant(g.span())
 	}
@@ -147,6 +155,9 @@ func (g *generator) note(e admission.Entry, results []admission.Result, n *naive
 
 func (g *generator) op() admission.Op {
 	g.nonce++
+	if g.busy && !g.chance(3, "any op") {
+		return g.busyOp()
+	}
 	switch pick(g, "op",
 		"next", "acquire", "release", "schedule", "next", "acquire", "release", "schedule", "again",
 		"next", "acquire", "release", "schedule", "renew", "unschedule", "control", "put", "dead",
@@ -272,7 +283,7 @@ func (g *generator) acquire() *admission.Acquire {
 	if g.chance(8, "says when") {
 		op.IssuedAt = g.wall.Add(pick(g, "issued", 0, -time.Second, -10*time.Minute, -time.Hour, time.Minute))
 	}
-	return op
+	return g.withUsage(op)
 }
 
 func (g *generator) take() *admission.Take {
@@ -336,6 +347,9 @@ func (g *generator) schedule() *admission.Schedule {
 			op.Entries[i].Tenant, op.Entries[i].Category = op.Entries[0].Tenant, op.Entries[0].Category
 		}
 	}
+	for i := range op.Entries {
+		g.addTerms(op.Pool, &op.Entries[i])
+	}
 	return g.withOptions(op)
 }
 
@@ -374,7 +388,7 @@ func (g *generator) release() *admission.Release {
 		op.RetryAfter = pick(g, "retry after", admission.Absent, 5*time.Second, admission.Absent, time.Hour, 0)
 		op.Bucket = pick(g, "bucket", "b", "", "f", "c", "g")
 	}
-	return op
+	return g.withSettlement(op)
 }
 
 func (g *generator) control() admission.Op {

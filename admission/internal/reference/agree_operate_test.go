@@ -74,7 +74,7 @@ func (g *generator) deadFilter() admission.DeadFilter {
 		f.Lane = pick(g, "lane", laneNames...)
 	}
 	if g.chance(4, "of an outcome") {
-		f.Outcome = pick(g, "outcome", admission.OutcomeFailed, admission.OutcomeDead, admission.OutcomeExpired)
+		f.Outcome = pick(g, "outcome", admission.OutcomeFailed, admission.OutcomeDead, admission.OutcomeExpired, admission.OutcomeDeadlineExceeded)
 	}
 	return f
 }

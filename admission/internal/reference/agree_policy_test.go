@@ -10,7 +10,7 @@ import (
 func (g *generator) drawPolicy() admission.Policy {
 	for {
 		policy := admission.Policy{Pools: []admission.PoolPolicy{g.drawPool("p")}}
-		if g.chance(2, "two pools") {
+		if !g.busy && g.chance(2, "two pools") {
 			policy.Pools = append(policy.Pools, g.drawPool("q"))
 		}
 		if g.chance(20, "no p") {
@@ -56,7 +56,7 @@ func (g *generator) drawPool(name string) admission.PoolPolicy {
 	p.DoneRetention = pick(g, "done retention", 0, 3*time.Second, time.Minute)
 	p.RefuseUnknown = g.chance(6, "refuses unknown")
 	for _, bucket := range bucketNames {
-		if g.chance(3, "bucket") {
+		if g.chance(3, "bucket") || bucket == "b" && (g.uses("protect", 1) || g.uses("categories", 1)) {
 			p.Buckets = append(p.Buckets, g.drawBucket(bucket))
 			if shared {
 				g.letShare(&p.Buckets[len(p.Buckets)-1])
@@ -69,6 +69,7 @@ func (g *generator) drawPool(name string) admission.PoolPolicy {
 		}
 	}
 	g.drawLanes(&p)
+	g.addQuotas(&p)
 	g.drawTenants(&p)
 	return p
 }
@@ -195,7 +196,7 @@ func (g *generator) drawOverride(b admission.BucketPolicy) admission.BucketOverr
 		return admission.BucketOverride{Blocked: true}
 	}
 	o := admission.BucketOverride{Capacity: pick[int64](g, "own capacity", 0, 1, 4)}
-	if !b.OneShot {
+	if !b.OneShot && b.Calendar.Window == 0 {
 		o.Refill = pick[int64](g, "own refill", 0, 2)
 		o.Period = pick(g, "own period", 0, 3*time.Second)
 	}

@@ -54,9 +54,9 @@ func (n *naive) facts() facts {
 			p.lockKey, p.dedupeKey, !p.uncounted, p.asked)
 	}
 	for _, w := range n.waiters {
-		f.add("waiter %v of %s/%s in %s cost %d lock %q job %q request %q rate %v until %d detached %d asked %d",
+		f.add("waiter %v of %s/%s in %s cost %d lock %q job %q request %q rate %v until %d detached %d asked %d parked %d",
 			w.key, w.pool.policy.Name, w.op.Tenant, w.d.lane, w.op.Cost, w.op.LockKey, w.op.DedupeKey, w.op.RequestID,
-			w.op.RateOnly, w.until, w.detached, w.askedAt)
+			w.op.RateOnly, w.until, w.detached, w.askedAt, w.parked)
 	}
 	for _, d := range n.done {
 		f.add("done %s/%s %s at %d", d.pool.policy.Name, d.tenant, d.key, d.at)
@@ -75,8 +75,17 @@ func (n *naive) facts() facts {
 
 func (p *naivePool) facts(f *facts, w admission.Wall) {
 	for _, l := range p.lanes {
-		f.add("lane %s/%s paused %v yielding %v floors %d %d", p.policy.Name, l.name, l.paused, l.yielding,
-			l.orders[0].floor, l.orders[1].floor)
+		f.add("lane %s/%s paused %v yielding %v", p.policy.Name, l.name, l.paused, l.yielding)
+		for _, track := range l.tracks {
+			for class, order := range track.orders {
+				f.order(p.policy.Name, l.name+"/"+track.category, class, order.floor, order.offset, order.mean)
+			}
+		}
+	}
+	for _, k := range p.keys {
+		if k.checkAt != 0 {
+			f.add("key %s/%s of %s/%s until %d", p.policy.Name, k.name, k.tenant, k.value, k.checkAt)
+		}
 	}
 	for _, row := range p.puts {
 		f.add("put %s/%s", p.policy.Name, row.ID)
@@ -85,7 +94,7 @@ func (p *naivePool) facts(f *facts, w admission.Wall) {
 		f.add("paused group %s/%s/%s", p.policy.Name, g.tenant, g.name)
 	}
 	for _, turn := range p.seated() {
-		f.stand(p.policy.Name, turn.d.lane, turn.class, turn.d.tenant.id, turn.source, turn.tag)
+		f.stand(p.policy.Name, turn.d.lane+"/"+turn.d.track, turn.class, turn.d.tenant.id, turn.source, turn.d.tagOf(turn.source))
 	}
 	for _, e := range p.entries {
 		f.add("entry %s/%s/%s in %s due %d first %d attempts %d unstarted %d died %d %d letter %v redriven %v %d history %v",
@@ -101,10 +110,23 @@ func (p *naivePool) facts(f *facts, w admission.Wall) {
 			if p.lingers(d, w) {
 				f.add("entries of %s/%s in %s linger", p.policy.Name, t.id, d.lane)
 			}
-			for class, order := range p.lane(d.lane).orders {
-				f.tag(p.policy.Name, t.id, d.lane, class, d.tags[class], d.rems[class], order.floor)
+			f.account(p.policy.Name, t.id, d.lane+"/"+d.track, d.credit, d.slotTime, d.marks)
+			for class, order := range p.lane(d.lane).track(d.track).orders {
+				f.tag(p.policy.Name, t.id, d.lane+"/"+d.track, class, d.tags[class], d.rems[class], order.floor)
 			}
 		}
+	}
+}
+
+// order is one class of a track.
+func (f *facts) order(pool, track string, class int, floor, offset, mean int64) {
+	f.add("track %s/%s class %d floor %d offset %d mean %d", pool, track, class, floor, offset, mean)
+}
+
+// account is what a demand keeps for the fairness units and for protection, if anything.
+func (f *facts) account(pool, tenant, track string, credit, slotTime int64, marks map[string]int64) {
+	if credit != 0 || slotTime != 0 || len(marks) > 0 {
+		f.add("account %s/%s in %s credit %d slot time %d marks %v", pool, tenant, track, credit, slotTime, marks)
 	}
 }
 
@@ -130,15 +152,24 @@ func (f *facts) tag(pool, tenant, lane string, class int, tag, rem, floor int64)
 func coreFacts(core *admission.State) facts {
 	var f facts
 	tenants := make(map[uint64]admission.TenantRow)
-	lanes := make(map[string]admission.LaneRow)
+	tracks := make(map[string]admission.TrackRow)
 	var seats []seated
 	for row := range core.Snapshot().Rows() {
 		switch r := row.(type) {
 		case admission.PoolRow:
+			all := slices.Clone(r.Tracks)
 			for _, l := range r.Lanes {
-				lanes[r.Name+"/"+l.Name] = l
-				f.add("lane %s/%s paused %v yielding %v floors %d %d", r.Name, l.Name, l.Paused, l.Yielding, l.Floors[0], l.Floors[1])
+				all = append(all, admission.TrackRow{Lane: l.Name, Floors: l.Floors, Shifts: l.Shifts, Offsets: l.Offsets, Steps: l.Steps})
+				f.add("lane %s/%s paused %v yielding %v", r.Name, l.Name, l.Paused, l.Yielding)
 			}
+			for _, track := range all {
+				tracks[r.Name+"/"+track.Lane+"/"+track.Category] = track
+				for class := range track.Floors {
+					f.order(r.Name, track.Lane+"/"+track.Category, class, track.Floors[class], track.Offsets[class], track.Steps[class])
+				}
+			}
+		case admission.KeyRow:
+			f.add("key %s/%s of %s/%s until %d", r.Pool, r.Bucket, r.Tenant, r.Value, r.CheckAt)
 		case admission.PutRow:
 			f.add("put %s/%s", r.Pool, r.Tenant.ID)
 		case admission.TenantRow:
@@ -148,12 +179,13 @@ func coreFacts(core *admission.State) facts {
 			f.add("paused group %s/%s/%s", tenants[r.Tenant].Pool, tenants[r.Tenant].ID, r.Group)
 		case admission.DemandRow:
 			t := tenants[r.Tenant]
-			lane := lanes[t.Pool+"/"+r.Lane]
+			lane := tracks[t.Pool+"/"+r.Lane+"/"+r.Track]
+			f.account(t.Pool, t.ID, r.Lane+"/"+r.Track, r.Credit, r.Estimate, r.Marks.Map())
 			if r.Lingers != 0 {
 				f.add("entries of %s/%s in %s linger", tenants[r.Tenant].Pool, tenants[r.Tenant].ID, r.Lane)
 			}
 			for class := range r.Tags {
-				f.tag(t.Pool, t.ID, r.Lane, class, r.Tags[class], r.Rems[class], lane.Floors[class])
+				f.tag(t.Pool, t.ID, r.Lane+"/"+r.Track, class, r.Tags[class], r.Rems[class], lane.Floors[class])
 			}
 			seats = append(seats, seatsOf(t, r, lane)...)
 		case admission.EntryRow:
@@ -170,9 +202,9 @@ func coreFacts(core *admission.State) facts {
 			f.add("part %v fence %d of %d entry %q cancelled %v", r.Token, r.Fence, r.Permit, r.Entry, r.Cancelled)
 		case admission.WaiterRow:
 			t := tenants[r.Tenant]
-			f.add("waiter %v of %s/%s in %s cost %d lock %q job %q request %q rate %v until %d detached %d asked %d",
+			f.add("waiter %v of %s/%s in %s cost %d lock %q job %q request %q rate %v until %d detached %d asked %d parked %d",
 				r.Key, t.Pool, t.ID, r.Lane, r.Cost, r.LockKey, r.DedupeKey, r.RequestID,
-				r.RateOnly, r.Until, r.DetachedUntil, r.AskedAt)
+				r.RateOnly, r.Until, r.DetachedUntil, r.AskedAt, r.ParkedUntil)
 		case admission.DoneRow:
 			f.add("done %s/%s %s at %d", r.Pool, r.Tenant, r.Key, r.At)
 		case admission.EndedRow:
@@ -196,14 +228,14 @@ type seated struct {
 	seq                uint64
 }
 
-func seatsOf(t admission.TenantRow, r admission.DemandRow, lane admission.LaneRow) (seats []seated) {
+func seatsOf(t admission.TenantRow, r admission.DemandRow, lane admission.TrackRow) (seats []seated) {
 	for source, seat := range r.Seats[:sources] {
 		if class := int(seat.Seat) - 1; class == entitled || class == borrowing {
 			tag := seat.Key
 			if source == dueSource {
 				tag += lane.Shifts[class]
 			}
-			seats = append(seats, seated{t.Pool, r.Lane, t.ID, class, source, tag, seat.Seq})
+			seats = append(seats, seated{t.Pool, r.Lane + "/" + r.Track, t.ID, class, source, tag, seat.Seq})
 		}
 	}
 	return seats

@@ -58,7 +58,7 @@ func (a *agreement) step(e admission.Entry, ahead time.Duration) []admission.Res
 		a.t.Logf("  %s", text(op))
 	}
 	foretold := a.foretell(e)
-	want, got := a.n.apply(a.translated(e)), a.core.Apply(e)
+	want, got := a.n.apply(a.translated(e)), a.core.Apply(a.asLogged(e))
 	for i := range e.Ops {
 		a.seen.Count(e.Ops[i], got[i])
 		a.same(fmt.Sprintf("result of op %d", i), want[i], got[i])
@@ -120,7 +120,8 @@ func knownThen(e admission.Entry, end admission.WaitEnd) admission.WaitEnd {
 // nor what may be forgotten by then, nor whom tokens that come let claim his share.
 func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	deadline, ok := a.core.Deadline()
-	if len(e.Ops) != 1 || ok && deadline <= e.T {
+	stepped := e.W.Sub(a.n.w) != max(e.T, a.n.t).Sub(a.n.t) && slices.Contains(a.quotas, "windows") // it knows no wall to come
+	if len(e.Ops) != 1 || ok && deadline <= e.T || stepped {
 		return func([]admission.Result) {}
 	}
 	switch op := e.Ops[0].(type) {
@@ -129,6 +130,9 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 		later := e.T != a.n.t || e.W != a.n.w // what comes due till then may let lanes yield
 		if op.IssuedAt != 0 || p != nil && (p.policy.Shadow || later && (p.yields() || p.reported()) || a.n.yieldsStale(p, e.T, e.W)) {
 			break // it knows no wall to come
+		}
+		if p != nil && (p.policy.Fairness.Protect && op.MaxWait > 0 || op.Keys != "" && later && p.policy.Limits.Keys < 10) {
+			break // a call that waits has other reserves, and an entry may make room for a key
 		}
 		now := *op
 		now.MaxWait = 0 // what waits is foretold only that it is not granted
@@ -245,6 +249,8 @@ func (a *agreement) views(e admission.Entry, got []admission.Result, ahead time.
 		switch op := op.(type) {
 		case *admission.NextDue:
 			a.shedding(at, w, op, got[i].(*admission.NextDueResult))
+		case *admission.Acquire:
+			a.same("levels of a grant", a.n.grantLevels(at.Add(ahead), op), a.core.GrantLevels(at.Add(ahead), op))
 		case *admission.Take:
 			a.same("levels", a.n.levels(at.Add(ahead), op), a.core.TakeLevels(at.Add(ahead), op))
 		}

@@ -47,15 +47,16 @@ func (p *naivePool) nextLinger(w admission.Wall) (end admission.Wall, ok bool) {
 func (n *naive) roomIn(call *naiveCall, d *naiveDemand) int64 {
 	p := call.pool
 	terms := p.batch(d.lane)
-	if !call.op.Batch || terms.Size == 0 {
+	want := p.nextItem(d)
+	if !call.op.Batch || terms.Size == 0 || want.costly() {
 		return 1
 	}
 	room := min(terms.Size, int64(call.op.MaxItems-len(call.res.Claims)))
 	for i, policy := range p.policy.Buckets {
-		if policy.PerPermit {
+		if policy.PerPermit || !want.needs(policy) {
 			continue
 		}
-		b, terms, leave := p.buckets[i], p.bucketTerms(i, d.tenant.id), p.leave(d.lane, policy.Name)
+		b, terms, leave := p.buckets[i], p.bucketTerms(i, d.tenant.id), p.leave(d.lane, policy.Name)+p.fairReserve(i, d.tenant.id, d.lane, 1)
 		if policy.Scope == admission.ScopeTenant {
 			b, leave = d.tenant.buckets[i], 0
 		}
@@ -67,11 +68,11 @@ func (n *naive) roomIn(call *naiveCall, d *naiveDemand) int64 {
 // claim grants the head of a demand to a call, with what comes after it if they
 // share a permit.
 func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
-	room := n.roomIn(call, turn.d)
+	room, want := n.roomIn(call, turn.d), p.nextItem(turn.d)
 	var entries []*naiveEntry
 	for int64(len(entries)) < room || len(entries) == 0 {
 		e := n.head(p, turn.d)
-		if e == nil {
+		if e == nil || len(entries) > 0 && (wantOfEntry(e.spec).costly() || p.billedAs(e.spec.Category) != p.billedAs(want.category)) {
 			break
 		}
 		e.attempts++
@@ -81,11 +82,13 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 		n.refresh(p, e)
 		entries = append(entries, e)
 	}
-	whole := n.grant(p, turn, int64(len(entries)))
+	each := want.cost
+	want.cost *= int64(len(entries))
+	whole := n.grant(p, turn, want)
 	whole.ttl = orElse(call.op.TTL, p.policy.PermitTTL)
 	whole.expires = n.leaseNow().Add(whole.ttl)
-	whole.worker, whole.node, whole.cost = call.op.WorkerID, call.op.Node.ID, 1
-	call.taken[turn.d]++
+	whole.worker, whole.node, whole.cost = call.op.WorkerID, call.op.Node.ID, each
+	call.taken[turn.d.tenant.demand(turn.d.lane)]++
 	call.inLane[turn.d.lane]++
 	if len(entries) == 1 {
 		n.give(call, whole, entries[0], 0)
@@ -95,7 +98,7 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 	call.batches++
 	for _, e := range entries {
 		part := n.issue(p, turn, 1)
-		part.whole, part.uncounted = whole, true
+		part.whole, part.uncounted, part.want = whole, true, whole.want
 		part.ttl, part.expires, part.worker = whole.ttl, whole.expires, whole.worker
 		for _, c := range whole.charged {
 			c.amount = 1
@@ -112,6 +115,7 @@ func (n *naive) give(call *naiveCall, permit *naivePermit, e *naiveEntry, batch 
 	call.res.Claims = append(call.res.Claims, admission.Claim{
 		Permit: n.holder(permit), Key: e.spec.Key, Category: e.spec.Category, Route: e.spec.Route,
 		Group: e.spec.Group, DueAt: e.dueAt(), Attempt: e.attempts, CatchUp: e.left > 1, Batch: batch,
+		Cost: e.spec.Cost, Costs: e.spec.Costs,
 	})
 }
 
@@ -119,5 +123,6 @@ func (n *naive) give(call *naiveCall, permit *naivePermit, e *naiveEntry, batch 
 func (n *naive) endWhole(part *naivePermit) {
 	if !slices.ContainsFunc(n.permits, func(p *naivePermit) bool { return p.whole == part.whole }) {
 		n.permits = deleteIf(n.permits, func(p *naivePermit) bool { return p == part.whole })
+		n.billEnd(part.whole)
 	}
 }

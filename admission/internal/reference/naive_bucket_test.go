@@ -22,6 +22,8 @@ type naiveBucket struct {
 	pausedUntil admission.Instant
 	byHand      bool
 	throttles   uint
+
+	front naiveFront // of a protected bucket
 }
 
 func newNaiveBucket() *naiveBucket {
@@ -33,12 +35,13 @@ type naiveTerms struct {
 	capacity, refill int64
 	period           time.Duration
 	blocked, oneShot bool
+	calendar         *naiveCalendar // nil without a window
 }
 
 // bucketTerms are the terms of the pool's i-th bucket for a tenant.
 func (p *naivePool) bucketTerms(i int, tenant string) naiveTerms {
 	b := p.policy.Buckets[i]
-	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot}
+	terms := naiveTerms{b.Capacity, b.Refill, b.Period, b.Blocked, b.OneShot, p.calendar(b)}
 	if b.Scope != admission.ScopeTenant {
 		return terms
 	}
@@ -55,10 +58,16 @@ func (p *naivePool) bucketTerms(i int, tenant string) naiveTerms {
 
 func (terms naiveTerms) refills() bool { return terms.refill > 0 && !terms.oneShot }
 
+// fixed reports whether a bucket has an allowance instead of a refill.
+func (terms naiveTerms) fixed() bool { return terms.oneShot || terms.calendar != nil }
+
 func rat(v int64) *big.Rat { return new(big.Rat).SetInt64(v) }
 
 // missingAt is what is missing at an instant: nothing comes back in a pause.
 func (b *naiveBucket) missingAt(terms naiveTerms, at admission.Instant) *big.Rat {
+	if terms.calendar != nil && at >= terms.calendar.endsAt {
+		return new(big.Rat)
+	}
 	elapsed := at.Sub(max(b.at, b.pausedUntil))
 	if b.byHand || elapsed <= 0 || !terms.refills() {
 		return b.missing
@@ -128,7 +137,7 @@ func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant, level ad
 			b.lows[fence] = new(big.Rat).SetInt(new(big.Int).Quo(low.Num(), low.Denom()))
 		}
 	}
-	keeps := level >= admission.Level2 && (now.oneShot || old.oneShot && now.capacity == 0)
+	keeps := level >= admission.Level2 && (now.fixed() || old.fixed() && now.capacity == 0)
 	if used := b.used(old, at); keeps && used > 0 {
 		b.mostUsed = max(b.mostUsed, 2*old.capacity, used)
 	}
@@ -211,6 +220,9 @@ func (b *naiveBucket) wait(terms naiveTerms, at admission.Instant, asked, reserv
 	lack := new(big.Rat).Sub(missing, rat(terms.capacity-reserve-asked-b.lent))
 	if lack.Sign() <= 0 {
 		return pause
+	}
+	if terms.calendar != nil && lack.Cmp(missing) <= 0 {
+		return max(pause, terms.calendar.endsAt.Sub(at))
 	}
 	if !terms.refills() || lack.Cmp(missing) > 0 {
 		return admission.Absent

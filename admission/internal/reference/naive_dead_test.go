@@ -24,10 +24,7 @@ func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, fro
 	if n.startRerun(p, e) {
 		return
 	}
-	e.history = append(slices.Clone(e.history), admission.Attempt{
-		Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker,
-	})
-	e.history = e.history[max(0, len(e.history)-naiveAttempts):]
+	e.note(admission.Attempt{Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker})
 	if outcome == admission.OutcomeDead || e.attempts >= e.retry.MaxAttempts {
 		n.bury(p, e, from)
 		return
@@ -35,6 +32,12 @@ func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, fro
 	e.claim = nil
 	e.due = from.Add(naiveBackoff(e.retry, e.spec.Key, e.attempts))
 	e.waits = e.due > e.first
+}
+
+// note adds an attempt to the latest ones.
+func (e *naiveEntry) note(attempt admission.Attempt) {
+	e.history = append(slices.Clone(e.history), attempt)
+	e.history = e.history[max(0, len(e.history)-naiveAttempts):]
 }
 
 // bury ends an entry for good, or an occurrence of one that recurs.

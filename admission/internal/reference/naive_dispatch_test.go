@@ -46,7 +46,7 @@ func (c *naiveCall) narrowed(lane string) bool {
 // capped says whether a demand has had its part of the call.
 func (c *naiveCall) capped(d *naiveDemand) bool {
 	limit := c.pool.policy.Lanes[c.pool.rank(d.lane)].TenantCycleLimit
-	return limit > 0 && c.taken[d] >= limit
+	return limit > 0 && c.taken[d.tenant.demand(d.lane)] >= limit
 }
 
 // naiveContest is what is asked of one pool in an entry.
@@ -58,7 +58,8 @@ type naiveContest struct {
 	echoes []*naiveCall
 	// by is the first waiter that lacks nothing but tokens of the pool: it reserves
 	// them.
-	by *naiveTurn
+	by   *naiveTurn
+	gate naiveGate
 }
 
 // dispatch answers all that an entry asks for, pool by pool in the order of the
@@ -83,7 +84,7 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 			ask := n.open(op)
 			if results[i] = ask.res; !ask.over {
 				c := in(n.pool(op.Pool))
-				n.noteBacklog(c, op, ask.d.lane)
+				n.noteBacklog(c, op, ask.d)
 				c.asks = append(c.asks, ask)
 			}
 		case *admission.NextDue:
@@ -155,11 +156,14 @@ func (n *naive) open(op *admission.Acquire) *naiveAsk {
 		return ask
 	}
 	lane, err := p.laneOf(op.Tenant, op.Category)
+	if err == nil {
+		err = p.unknownMeter(op.Costs)
+	}
 	if err != nil {
 		ask.res.Err = err
 		return ask
 	}
-	ask.d = p.tenant(op.Tenant).demand(lane)
+	ask.d = p.demandFor(op.Tenant, lane, op.Category)
 	ask.over = n.replay(p, op, ask.res) || n.attach(p, op, ask.res)
 	return ask
 }
@@ -228,7 +232,7 @@ func (p *naivePool) seated() []naiveTurn {
 			for source, place := range d.places {
 				if place.class != noClass {
 					turns = append(turns, naiveTurn{
-						p.rank(d.lane), place.class, d.tagOf(source), place.seq, d, source, nil,
+						p.rank(d.lane), place.class, d.tagOf(source) + p.order(d, place.class).offset, place.seq, d, source, nil,
 					})
 				}
 			}
@@ -253,13 +257,14 @@ func (n *naive) turns(c *naiveContest) []naiveTurn {
 // turnOf is where an Acquire stands that came in with this entry: behind those of
 // its demand that wait.
 func (n *naive) turnOf(p *naivePool, ask *naiveAsk) naiveTurn {
-	d, class := ask.d, n.share(p, ask.d)
-	turn := naiveTurn{p.rank(d.lane), class, p.tag(d, class), ask.seq, d, slotSource, ask}
+	d := ask.d
+	turn := n.newTurn(p, d, ask.seq, slotSource)
+	turn.ask = ask
 	if ask.op.RateOnly {
 		turn.source = rateSource
 	}
 	for source, place := range d.places {
-		if source != dueSource && place.class == class {
+		if source != dueSource && place.class == turn.class {
 			turn.seq = max(turn.seq, place.seq)
 		}
 	}
@@ -269,47 +274,72 @@ func (n *naive) turnOf(p *naivePool, ask *naiveAsk) naiveTurn {
 // next decides whoever comes first among those that can be decided, and says
 // whether there was one. Nothing passes whoever reserves tokens.
 func (n *naive) next(c *naiveContest) bool {
+	blocked := n.blocked(c.pool, n.t)
 	for _, turn := range n.turns(c) {
-		if turn.ask != nil {
+		switch {
+		case turn.ask != nil:
 			n.decide(c, turn)
 			return true
-		}
-		if c.by != nil {
-			continue
-		}
-		if turn.source == dueSource {
-			if !c.room(turn.d) || len(n.limits(c.pool, turn.d.tenant.id, turn.d.lane, naiveWant{cost: 1}, n.t)) > 0 {
-				continue
+		case c.by != nil:
+		case turn.source == dueSource:
+			if n.serveDue(c, turn) {
+				return true
 			}
-			turn.source = turn.d.waiterIn(turn.class) // which goes before its entries
-		}
-		if turn.source == dueSource {
-			call := n.taker(c, turn.d)
-			switch {
-			case call == nil: // it has had its cycle in every call
-				turn.d.aside = true
-			case n.head(c.pool, turn.d) != nil:
-				n.claim(c.pool, turn, call)
-			}
-			return true
-		}
-		if n.serveOrReserve(c, turn) {
+		case !inBlockedLine(blocked, turn) && n.serveOrReserve(c, turn, false):
 			return true
 		}
 	}
 	return false
 }
 
+// serveDue gives the turn of a demand's entries to its waiter, which goes before them, or
+// to its first entry. One that lacks tokens holds back the entries behind it.
+func (n *naive) serveDue(c *naiveContest, turn naiveTurn) (served bool) {
+	p, d := c.pool, turn.d
+	if !c.room(d) || c.gate.stops(p, turn) {
+		return false
+	}
+	want := p.nextItem(d)
+	limits := n.limits(p, d.tenant.id, d.lane, want, n.t)
+	if !onlyTokens(limits) {
+		return false
+	}
+	if source := d.waiterIn(turn.class); source != dueSource {
+		turn.source, turn.seq, turn.tag = source, d.places[source].seq, d.tagOf(source)+p.order(d, turn.class).offset
+		return n.serveOrReserve(c, turn, true)
+	}
+	if n.passOver(c, turn) {
+		return false
+	}
+	if len(limits) > 0 {
+		c.gate.short, c.gate.closed = append(c.gate.short, [2]int{turn.rank, turn.class}), want.costly()
+		return false
+	}
+	call := n.taker(c, d)
+	switch {
+	case call == nil: // it has had its cycle in every call
+		d.aside = true
+	case n.head(p, d) != nil && p.nextItem(d) == want: // or the wall clock has stepped back
+		n.claim(p, turn, call)
+	}
+	return true
+}
+
 // serveOrReserve serves the first waiter of a source, or lets it reserve the tokens
-// that it lacks.
-func (n *naive) serveOrReserve(c *naiveContest, turn naiveTurn) (served bool) {
-	limits := n.limits(c.pool, turn.d.tenant.id, turn.d.lane, n.headOf(c.pool, turn.d, turn.source).want, n.t)
-	if len(limits) == 0 {
+// that it lacks. due says that it has the turn of its demand's entries.
+func (n *naive) serveOrReserve(c *naiveContest, turn naiveTurn, due bool) (served bool) {
+	w := n.queue(turn.d, turn.source)[0]
+	limits := n.limits(c.pool, turn.d.tenant.id, turn.d.lane, wantOf(w.op), n.t)
+	switch {
+	case !onlyTokens(limits):
+	case n.park(w):
+		return true
+	case due && n.passOver(c, turn):
+	case len(limits) > 0:
+		c.by = &turn
+	default:
 		n.serve(c.pool, turn)
 		return true
-	}
-	if onlyTokens(limits) {
-		c.by = &turn
 	}
 	return false
 }
@@ -367,7 +397,7 @@ func (n *naive) decide(c *naiveContest, turn naiveTurn) {
 		full := n.queueLimits(p, op.Tenant, turn.d.lane)
 		if len(full) == 0 {
 			n.wait(p, turn.ask)
-			if c.by == nil && onlyTokens(limits) {
+			if c.by == nil && onlyTokens(limits) && len(p.ofCategories(limits)) == 0 {
 				c.by = &turn
 			}
 			return
@@ -391,8 +421,10 @@ func (n *naive) askLimits(p *naivePool, op *admission.Acquire, d *naiveDemand, b
 	limits = append(limits, n.lockLimits(p, op, n.seq+1)...)
 	limits = append(limits, n.duplicates(p, op, n.t)...)
 	limits = append(limits, n.memoryLimits(p, op, d.lane)...)
-	before := append(n.reserved(p, by, n.t), n.shortBefore(d, n.seq+1, n.t)...)
-	return p.behind(limits, before, d.lane, op.Cost)
+	limits = append(limits, n.keyLimits(p, d, wantOf(op), n.t)...)
+	before := append(n.heldBy(p, by, d, wantOf(op)), n.shortBefore(d, n.seq+1, n.t)...)
+	before = append(before, n.categoryHolds(p, d, wantOf(op), n.seq+1, n.t)...)
+	return p.behind(limits, before, d, wantOf(op))
 }
 
 // serve grants the first waiter of a source.
@@ -404,7 +436,7 @@ func (n *naive) serve(p *naivePool, turn naiveTurn) {
 
 // permit grants an Acquire.
 func (n *naive) permit(p *naivePool, turn naiveTurn, op *admission.Acquire) admission.Decision {
-	permit := n.grant(p, turn, op.Cost)
+	permit := n.grant(p, turn, wantOf(op))
 	permit.uncounted = op.RateOnly
 	d := n.hand(p, op, permit, admission.Decision{Borrowed: turn.class == borrowing})
 	if op.DedupeKey != "" && d.Permit.State == admission.PermitLive { // whoever waits to do the same is told
@@ -442,20 +474,25 @@ func (d *naiveDemand) rotate(route string) {
 }
 
 // grant makes a permit, takes the tokens and moves the tag on.
-func (n *naive) grant(p *naivePool, turn naiveTurn, cost int64) *naivePermit {
-	permit := n.issue(p, turn, cost)
-	permit.borrowed = turn.class == borrowing
+func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit {
+	service := p.service(turn, want)
+	permit := n.issue(p, turn, want.cost)
+	permit.borrowed, permit.want = turn.class == borrowing, want
+	if unit := p.policy.Fairness.Unit; unit != admission.UnitTime || !want.rateOnly {
+		permit.unit, permit.service = unit, service
+	}
 	for i, policy := range p.policy.Buckets {
-		amount := cost
-		if policy.PerPermit {
-			amount = 1
+		if !want.needs(policy) {
+			continue
 		}
-		b := permit.bucket(i)
+		b, amount := permit.bucket(i), want.tokens(policy)
 		b.take(p.bucketTerms(i, permit.tenant), n.t, amount)
 		b.lows[permit.fence] = b.missing
 		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit})
+		n.markUse(p, i, turn.d, amount)
 	}
-	n.charge(p, turn)
+	n.countKeys(p)
+	n.charge(p, turn, service)
 	return permit
 }
 
@@ -465,8 +502,9 @@ func (n *naive) issue(p *naivePool, turn naiveTurn, cost int64) *naivePermit {
 	n.granted++
 	permit := &naivePermit{
 		token: admission.Token{Index: n.index, Position: n.granted}, fence: n.grants,
-		pool: p, tenant: turn.d.tenant.id, lane: turn.d.lane, cost: cost, granted: n.t,
+		pool: p, tenant: turn.d.tenant.id, lane: turn.d.lane, track: turn.d.track, cost: cost, granted: n.t,
 	}
+	turn.d.used = true
 	n.permits = append(n.permits, permit)
 	n.meet(p, turn.d.tenant)
 	return permit

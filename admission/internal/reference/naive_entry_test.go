@@ -12,6 +12,7 @@ type naiveEntry struct {
 	tenant string
 	spec   admission.EntrySpec // as last given
 	lane   string
+	track  string
 	retry  admission.RetryPolicy
 
 	due, first admission.Wall
@@ -47,6 +48,13 @@ func (e *naiveEntry) dueAt() admission.Wall {
 		return e.cameDue
 	}
 	return e.first
+}
+
+// join makes an entry one of a demand's.
+func (e *naiveEntry) join(d *naiveDemand) { e.lane, e.track, d.used = d.lane, d.track, true }
+
+func (e *naiveEntry) of(d *naiveDemand) bool {
+	return e.tenant == d.tenant.id && e.lane == d.lane && e.track == d.track
 }
 
 func (e *naiveEntry) queued() bool { return e.claim == nil && !e.dead }
@@ -95,6 +103,9 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 			Status: admission.ScheduleError, Err: noCadence(p.policy.Name, spec.Cadence),
 		}
 	}
+	if refused := n.refuseCosts(p, lane, spec); refused != nil {
+		return *refused
+	}
 	if spec.Dedupe && (old == nil || !old.spec.Dedupe) && p.entryDedupeKeys() >= p.part(lane, p.policy.Limits.DedupeKeys) {
 		return admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: admission.Cardinality}
 	}
@@ -120,6 +131,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 		n.drop(p, old)
 		status = admission.ScheduleReplaced
 	}
+	e.join(p.demandFor(spec.Tenant, lane, spec.Category))
 	p.entries = append(p.entries, e)
 	n.refresh(p, e)
 	n.meet(p, p.tenant(spec.Tenant))

@@ -35,6 +35,12 @@ type naivePermit struct {
 	borrowed  bool
 	node      string
 	asked     int64 // of a share that the worker holds: how many tokens it wanted
+
+	track string
+	want  naiveWant
+	// service is what it has counted as in the fair order, in unit.
+	service int64
+	unit    admission.FairnessUnit
 }
 
 // naiveCharge is what a permit took from a bucket. Only an estimated cost is
@@ -131,6 +137,7 @@ func (n *naive) renewOne(p *naivePermit, ttl time.Duration) admission.Renewal {
 	if p.cancelled || p.asked > 0 {
 		return admission.Renewal{Result: admission.LeaseCancelled}
 	}
+	n.billRenewal(p.orWhole())
 	until := max(p.expires, now.Add(orElse(ttl, p.ttl)))
 	for _, other := range n.permits {
 		if other == p || p.whole != nil && (other == p.whole || other.whole == p.whole) {
@@ -178,12 +185,15 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 			}
 		}
 	}
-	n.endLoan(p)
-	n.settlePermit(p, op.ActualCost, tenantOnly)
 	for _, i := range throttled {
 		terms := p.pool.bucketTerms(i, p.tenant)
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
+	n.endLoan(p)
+	n.billCost(p, op.ActualCost)
+	ignored = n.settlePermit(p, op, tenantOnly) || ignored
+	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
+	n.billEnd(p)
 	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {
 		n.endWhole(p)
@@ -210,16 +220,13 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 
 // bucket is the pool's i-th bucket, that of the permit's tenant if each has one.
 func (p *naivePermit) bucket(i int) *naiveBucket {
-	if p.pool.policy.Buckets[i].Scope == admission.ScopeTenant {
-		return p.pool.tenant(p.tenant).buckets[i]
-	}
-	return p.pool.buckets[i]
+	return p.pool.bucketFor(i, p.tenant, p.want.keys)
 }
 
 // throttled lists the buckets that a THROTTLED means, among those the permit charged.
 func (p *naivePermit) throttled(name string) (found []int) {
 	for i, b := range p.pool.policy.Buckets {
-		meant := name == "" && b.Scope == admission.ScopePool || name == b.Name
+		meant := name == "" && b.Scope == admission.ScopePool || name == b.Name && b.Scope != admission.ScopeKey
 		if meant && slices.ContainsFunc(p.charged, func(c naiveCharge) bool { return c.bucket == p.bucket(i) }) {
 			found = append(found, i)
 		}
@@ -236,31 +243,6 @@ func (n *naive) delay(e *naiveEntry, retryAfter, maxPause time.Duration) {
 	e.due = max(e.due, n.w.Add(time.Second), n.w.Add(min(retryAfter, maxPause)))
 }
 
-// settlePermit replaces the estimated cost by the actual one.
-func (n *naive) settlePermit(p *naivePermit, actual int64, tenantOnly bool) {
-	if actual == admission.Absent {
-		return
-	}
-	for _, c := range p.charged {
-		for i := range p.pool.policy.Buckets {
-			if !c.estimated || p.bucket(i) != c.bucket {
-				continue
-			}
-			terms := p.pool.bucketTerms(i, p.tenant)
-			switch {
-			case actual > c.amount:
-				if !tenantOnly || p.pool.policy.Buckets[i].Scope == admission.ScopeTenant {
-					c.bucket.overspend(terms, n.t, actual-c.amount)
-				}
-			case n.level < admission.Level2 || p.asked > 0:
-				c.bucket.take(terms, n.t, actual-c.amount)
-			default:
-				c.bucket.refund(terms, n.t, p.grantFence(), c.amount-actual)
-			}
-		}
-	}
-}
-
 // The most permits that one entry expires.
 const naiveSweep = 1000
 
@@ -272,6 +254,7 @@ func (n *naive) expire() {
 	n.permits = deleteIf(n.permits, func(p *naivePermit) bool { return slices.Contains(due, p) })
 	for _, p := range due {
 		n.endLoan(p)
+		n.billEnd(p)
 		if p.whole == nil {
 			p.pool.expired++
 		}

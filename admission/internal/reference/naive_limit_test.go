@@ -35,9 +35,16 @@ type naiveWant struct {
 	cost     int64
 	rateOnly bool // no slot
 	single   bool // never part of a batch
+	noWait   bool
+
+	category string
+	costs    admission.Amounts
+	keys     admission.Keys
 }
 
-func wantOf(op *admission.Acquire) naiveWant { return naiveWant{op.Cost, op.RateOnly, true} }
+func wantOf(op *admission.Acquire) naiveWant {
+	return naiveWant{op.Cost, op.RateOnly, true, op.MaxWait == 0, op.Category, op.Costs, op.Keys}
+}
 
 // limits are all that blocks a request of a tenant in a lane at an instant,
 // whoever else waits.
@@ -60,11 +67,14 @@ func (n *naive) poolLimits(p *naivePool, d *naiveDemand, want naiveWant, at admi
 			reason: admission.LaneYield,
 		})
 	}
-	all = append(all, n.bucketLimits(p, d.tenant.id, d.lane, admission.ScopePool, want.cost, at)...)
+	all = append(all, n.bucketLimits(p, d.tenant.id, d.lane, admission.ScopePool, want, at)...)
 	if want.rateOnly {
 		return all
 	}
-	return append(all, n.poolSlots(p, d.tenant.id, d.lane, at)...)
+	if want.noWait {
+		all = append(all, n.fairSlots(p, d.tenant.id)...)
+	}
+	return append(all, n.classSlots(p, d.lane, n.share(p, d), at)...)
 }
 
 // ownLimits are those of the tenant's own and pauses: who meets one stands in
@@ -77,7 +87,7 @@ func (n *naive) ownLimits(p *naivePool, tenant, lane string, want naiveWant, at 
 	if p.lane(lane).paused {
 		all = append(all, pausedLimit(admission.ScopeLane))
 	}
-	all = append(all, n.bucketLimits(p, tenant, lane, admission.ScopeTenant, want.cost, at)...)
+	all = append(all, n.bucketLimits(p, tenant, lane, admission.ScopeTenant, want, at)...)
 	if want.rateOnly {
 		return all
 	}
@@ -96,31 +106,39 @@ func pausedLimit(scope admission.Scope) naiveLimit {
 }
 
 func (n *naive) bucketLimits(
-	p *naivePool, tenant, lane string, scope admission.Scope, cost int64, at admission.Instant,
+	p *naivePool, tenant, lane string, scope admission.Scope, want naiveWant, at admission.Instant,
 ) []naiveLimit {
 	var all []naiveLimit
 	for i, policy := range p.policy.Buckets {
-		if policy.Scope != scope {
-			continue
-		}
-		b, terms := p.buckets[i], p.bucketTerms(i, tenant)
-		l := naiveLimit{bucket: true, Limit: admission.Limit{
-			Name: policy.Name, Scope: policy.Scope, Capacity: terms.capacity, Asked: cost, RetryAfter: admission.Absent,
-		}}
-		if policy.PerPermit {
-			l.Asked = 1
-		}
-		if policy.Scope == admission.ScopeTenant {
-			b, l.own = p.tenant(tenant).buckets[i], true
-		} else {
-			l.Reserve = p.leave(lane, policy.Name)
-		}
-		l.Used = b.used(terms, at)
-		if l.judge(b, terms, at); l.reason != admission.ReasonNone {
-			all = append(all, l)
+		if policy.Scope == scope && want.needs(policy) {
+			all = append(all, p.bucketLimit(i, tenant, lane, want.keys, want.tokens(policy), at)...)
 		}
 	}
 	return all
+}
+
+// bucketLimit is the i-th bucket, if it cannot give so many tokens.
+func (p *naivePool) bucketLimit(i int, tenant, lane string, keys admission.Keys, asked int64, at admission.Instant) []naiveLimit {
+	policy, b, terms := p.policy.Buckets[i], p.bucketFor(i, tenant, keys), p.bucketTerms(i, tenant)
+	l := naiveLimit{bucket: true, own: policy.Scope != admission.ScopePool, Limit: admission.Limit{
+		Name: policy.Name, Scope: policy.Scope, Capacity: terms.capacity, Used: b.used(terms, at), Asked: asked,
+		RetryAfter: admission.Absent,
+	}}
+	if !l.own {
+		l.Reserve = p.leave(lane, policy.Name)
+	}
+	l.judge(b, terms, at)
+	if reserve := p.fairReserve(i, tenant, lane, asked); reserve > 0 {
+		l.Reserve += reserve
+		l.RetryAfter = b.wait(terms, at, asked, l.Reserve)
+		if l.Used+asked+l.Reserve > l.Capacity {
+			l.reason = orElse(l.reason, admission.FairShare)
+		}
+	}
+	if l.reason == admission.ReasonNone {
+		return nil
+	}
+	return []naiveLimit{l}
 }
 
 // judge finds why a bucket blocks, if it does.
@@ -136,6 +154,8 @@ func (l *naiveLimit) judge(b *naiveBucket, terms naiveTerms, at admission.Instan
 	case terms.oneShot && short:
 		l.reason = admission.Exhausted
 		return
+	case short && l.Scope == admission.ScopeKey:
+		l.reason = admission.KeyRate
 	case short && l.own:
 		l.reason = admission.TenantRate
 	case b.paused(at):
@@ -191,7 +211,8 @@ func (n *naive) tenantSlots(p *naivePool, tenant, lane string) []naiveLimit {
 	return all
 }
 
-func (n *naive) poolSlots(p *naivePool, tenant, lane string, at admission.Instant) []naiveLimit {
+// classSlots are the limits of the pool's slots that hold a class of a lane.
+func (n *naive) classSlots(p *naivePool, lane string, class int, at admission.Instant) []naiveLimit {
 	most := p.policy.MaxActive
 	if most == 0 {
 		return nil
@@ -206,8 +227,7 @@ func (n *naive) poolSlots(p *naivePool, tenant, lane string, at admission.Instan
 			all = append(all, n.slotLimit(p, naiveLimit{Limit: l, reason: admission.PoolCap, frees: lower}, lower)...)
 		}
 	}
-	d := p.tenant(tenant).demand(lane)
-	if l.Reserve = n.kept(p, lane, n.share(p, d), at); l.Reserve > 0 {
+	if l.Reserve = n.kept(p, lane, class, at); l.Reserve > 0 {
 		l.Name, l.Scope = "preferred_active", admission.ScopePool
 		all = append(all, n.slotLimit(p, naiveLimit{Limit: l, reason: admission.ReclaimWait, frees: anyone}, anyone)...)
 	}
@@ -216,7 +236,7 @@ func (n *naive) poolSlots(p *naivePool, tenant, lane string, at admission.Instan
 
 // memoryLimits are those of what a pool may remember.
 func (n *naive) memoryLimits(p *naivePool, op *admission.Acquire, lane string) []naiveLimit {
-	all := n.dedupeLimits(p, op, lane)
+	all := append(n.dedupeLimits(p, op, lane), p.keyRoom(op)...)
 	most := p.policy.Limits.RequestIDs
 	part := p.part(lane, most)
 	if ids := n.requestsOf(p); op.RequestID != "" && int64(len(ids)) >= part {

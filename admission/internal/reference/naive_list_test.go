@@ -81,6 +81,7 @@ func listed(entries []*naiveEntry) (list []admission.ListedEntry) {
 			Route: e.spec.Route, Group: e.spec.Group, Claimed: e.claim != nil, Dead: e.dead,
 			DueAt: e.due, FirstDueAt: e.dueAt(), Attempts: e.attempts, MaxAttempts: e.retry.MaxAttempts,
 			History: e.history, DiedAt: e.diedAt, Dedupe: e.spec.Dedupe, RerunPending: e.rerun != nil,
+			Cost: e.spec.Cost, Costs: e.spec.Costs, Deadline: e.deadline(),
 		}
 		if e.recurs() {
 			row.Every, row.Cadence = e.spec.Every, e.spec.Cadence

@@ -45,7 +45,7 @@ type naiveHead struct {
 func (n *naive) headOf(p *naivePool, d *naiveDemand, source int) *naiveHead {
 	if source == dueSource {
 		if e := p.front(d); e != nil && !p.lingers(d, n.w) {
-			return &naiveHead{e.first, e.seq, naiveWant{cost: 1}}
+			return &naiveHead{e.first, e.seq, wantOfEntry(e.spec)}
 		}
 		return nil
 	}
@@ -66,7 +66,7 @@ func (n *naive) classOf(p *naivePool, d *naiveDemand, source int) int {
 	if source != dueSource && len(n.waiterHolds(p, d, source, n.t)) > 0 {
 		return noClass
 	}
-	if len(n.ownLimits(p, d.tenant.id, d.lane, head.want, n.t)) > 0 {
+	if source == dueSource && len(n.entryHolds(p, d, n.t)) > 0 {
 		return noClass
 	}
 	return n.share(p, d)
@@ -105,7 +105,7 @@ func (n *naive) seat(p *naivePool) {
 					continue
 				}
 				if place.class != noClass {
-					p.lane(d.lane).orders[place.class].touched = true
+					p.order(d, place.class).touched = true
 					d.tags[place.class] = p.tag(d, place.class)
 				}
 				if place.class = noClass; class != noClass {
@@ -127,11 +127,11 @@ func (n *naive) seat(p *naivePool) {
 // tag is with what tag a demand stands in an order, or would. What its entries were
 // moved on by is its own only while nothing else of it waits there.
 func (p *naivePool) tag(d *naiveDemand, class int) int64 {
-	if order := p.lane(d.lane).orders[class]; p.level >= admission.Level2 && p.arrives(d, class) {
-		turn := (naiveUnit-1)/p.terms(d.tenant.id).Weight + 1
+	if order := p.order(d, class); p.level >= admission.Level2 && p.arrives(d, class) {
+		turn := (orElse(order.lastMean, naiveUnit)-1)/p.terms(d.tenant.id).Weight + 1
 		return max(order.floor, min(order.lastTop, order.lastFloor+turn))
 	}
-	tag := max(d.tags[class], p.lane(d.lane).orders[class].floor)
+	tag := max(d.tags[class], p.order(d, class).floor)
 	lined := d.places[slotSource].class == class || d.places[rateSource].class == class
 	if place := d.places[dueSource]; place.class == class && !lined {
 		tag = max(tag, place.tag)
@@ -142,7 +142,7 @@ func (p *naivePool) tag(d *naiveDemand, class int) int64 {
 // arrives reports whether a demand has no place in an order: it never had one, or its
 // turn passed in an earlier log entry.
 func (p *naivePool) arrives(d *naiveDemand, class int) bool {
-	return !d.waitsIn(class) && d.tags[class] < max(p.lane(d.lane).orders[class].lastFloor, 1)
+	return !d.waitsIn(class) && d.tags[class] < max(p.order(d, class).lastFloor, 1)
 }
 
 // polledFor reports whether the due entries of a lane hold its floor back.
@@ -166,11 +166,14 @@ func (p *naivePool) endAside() {
 	}
 }
 
-// charge moves a demand's tag on by a unit over its weight, and the floor up to
+// charge moves a demand's tag on by some service over its weight, and the floor up to
 // the lowest tag that is served or waits.
-func (n *naive) charge(p *naivePool, turn naiveTurn) {
+func (n *naive) charge(p *naivePool, turn naiveTurn, service int64) {
 	d, class := turn.d, turn.class
-	order := &p.lane(d.lane).orders[class]
+	if p.arrives(d, class) { // nobody saves up while it is away
+		d.credit = 0
+	}
+	order := p.order(d, class)
 	d.tags[class] = p.tag(d, class)
 	lowest := d.tags[class]
 	var unpolled []*naivePlace
@@ -179,7 +182,7 @@ func (n *naive) charge(p *naivePool, turn naiveTurn) {
 			for source := range other.places {
 				place := &other.places[source]
 				switch {
-				case other == d || other.lane != d.lane || place.class != class:
+				case other == d || other.lane != d.lane || other.track != d.track || place.class != class:
 				case source != dueSource:
 					lowest = min(lowest, other.tags[class])
 				case n.polledFor(d.lane):
@@ -192,15 +195,14 @@ func (n *naive) charge(p *naivePool, turn naiveTurn) {
 	}
 	order.floor = max(order.floor, lowest)
 	order.moveOn(unpolled)
-	weight := p.terms(d.tenant.id).Weight
-	if weight != d.weight {
-		d.weight, d.rems = weight, [2]int64{}
+	if p.policy.Fairness.Unit != admission.UnitGrant {
+		order.mean = mean(order.mean, service)
 	}
-	num := naiveUnit + d.rems[class]
-	d.tags[class] += num / weight
-	d.rems[class] = num % weight
-	order.top = max(order.top, d.tags[class])
-	order.touched = true
+	if l := p.lane(d.lane); len(l.tracks) > 1 {
+		l.clocks[class] = max(l.clocks[class], order.floor+order.offset)
+	}
+	p.advance(d, class, service)
+	n.keepUp(p, d, class)
 	for source := range d.places { // all of it enters anew
 		d.places[source].class = noClass
 	}
@@ -225,19 +227,17 @@ func (o *naiveOrder) moveOn(places []*naivePlace) {
 // endBusyPeriods lifts the floor of each order that was served or left and in
 // which nobody waits any more.
 func (n *naive) endBusyPeriods(p *naivePool) {
+	seated := p.seated()
 	for _, l := range p.lanes {
-		for class := range l.orders {
-			waits := false
-			for _, t := range p.tenants {
-				for _, d := range t.demands {
-					waits = waits || d.lane == l.name && d.waitsIn(class)
+		for _, track := range l.tracks {
+			for class := range track.orders {
+				order := &track.orders[class]
+				waits := slices.ContainsFunc(seated, func(turn naiveTurn) bool { return p.order(turn.d, turn.class) == order })
+				if order.touched && !waits {
+					order.floor = max(order.floor, order.top)
 				}
+				order.touched, order.lastFloor, order.lastTop, order.lastMean = false, order.floor, order.top, order.mean
 			}
-			order := &l.orders[class]
-			if order.touched && !waits {
-				order.floor = max(order.floor, order.top)
-			}
-			order.touched, order.lastFloor, order.lastTop = false, order.floor, order.top
 		}
 	}
 }

@@ -62,6 +62,7 @@ func filled(p admission.PoolPolicy) admission.PoolPolicy {
 	p.Limits.PausedGroups = orElse(p.Limits.PausedGroups, 10_000)
 	p.Limits.DedupeKeys = orElse(p.Limits.DedupeKeys, 1_000_000)
 	p.Limits.Shares = orElse(p.Limits.Shares, 10_000)
+	p.Limits.Keys = orElse(p.Limits.Keys, 2_000_000)
 	p.DeadRetention = orElse(p.DeadRetention, 7*24*time.Hour)
 	p.LockMaxActive = orElse(p.LockMaxActive, 1)
 	p.DoneRetention = orElse(p.DoneRetention, 24*time.Hour)
@@ -91,27 +92,34 @@ func (n *naive) adopt(before []*naivePool, policy admission.PoolPolicy) *naivePo
 	}
 	p := &naivePool{level: n.level, policy: policy, newcomers: newNaiveBucket()}
 	for _, l := range policy.Lanes {
-		p.lanes = append(p.lanes, &naiveLane{name: l.Name})
+		p.lanes = append(p.lanes, newNaiveLane(l.Name))
 	}
 	for range policy.Buckets {
 		p.buckets = append(p.buckets, newNaiveBucket())
 	}
+	n.adoptCalendars(p)
+	p.adoptTracks()
 	return p
 }
 
 func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 	old := *p
 	p.policy, p.lanes, p.buckets = policy, nil, nil
+	n.adoptCalendars(p)
+	n.changeKeys(&old, p)
 	for _, l := range policy.Lanes {
 		lane := old.lane(l.Name)
 		if lane == nil {
-			lane = &naiveLane{name: l.Name}
+			lane = newNaiveLane(l.Name)
 		}
 		lane.yielding = lane.yielding && l.Yield != nil
 		p.lanes = append(p.lanes, lane)
 	}
 	for i, b := range policy.Buckets {
 		p.buckets = append(p.buckets, n.changeBucket(old.buckets, &old, p, b, i, ""))
+		if !p.protects(b) {
+			p.buckets[i].front = naiveFront{}
+		}
 	}
 	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t, n.level)
 	for _, t := range p.tenants {
@@ -124,6 +132,10 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 		t.demands = kept
 		n.changeTenant(&old, p, t)
 	}
+	if policy.Fairness.Unit != old.policy.Fairness.Unit {
+		p.levelTags()
+	}
+	p.adoptTracks()
 }
 
 // changeTenant gives a tenant the share that it has now.
@@ -144,6 +156,7 @@ func (n *naive) changeBucket(
 	for j, was := range old.policy.Buckets {
 		if was.Name == b.Name && was.Scope == b.Scope {
 			had[j].change(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t, n.level)
+			n.disown(had[j], was, b)
 			return had[j]
 		}
 	}

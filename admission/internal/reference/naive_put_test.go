@@ -121,7 +121,7 @@ func (p *naivePool) misfit(name string, o admission.BucketOverride) string {
 			return ".blocked"
 		case b.Blocked && !o.Blocked && (o.Capacity == 0 || o.Refill == 0 || o.Period == 0):
 			return ""
-		case b.OneShot && (o.Refill != 0 || o.Period != 0):
+		case (b.OneShot || b.Calendar.Window != 0) && (o.Refill != 0 || o.Period != 0):
 			return ""
 		}
 		return fits

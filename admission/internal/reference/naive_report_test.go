@@ -37,29 +37,30 @@ func (n *naive) reportDemand(op *admission.ReportDemand) *admission.ReportResult
 	if err != nil {
 		return &admission.ReportResult{Err: err}
 	}
-	n.note(p, op.Tenant, lane, op.Backlog, op.TTL)
+	n.note(p, p.demandFor(op.Tenant, lane, op.Category), op.Backlog, op.TTL)
 	return &admission.ReportResult{}
 }
 
 // noteBacklog notes what waits behind an Acquire, unless one before it in the entry
 // had its request id.
-func (n *naive) noteBacklog(c *naiveContest, op *admission.Acquire, lane string) {
+func (n *naive) noteBacklog(c *naiveContest, op *admission.Acquire, d *naiveDemand) {
 	twin := slices.ContainsFunc(c.asks, func(before *naiveAsk) bool {
 		return op.RequestID != "" && before.op.RequestID == op.RequestID && before.op.Tenant == op.Tenant
 	})
 	if op.Backlog > 0 && !twin {
-		n.note(c.pool, op.Tenant, lane, op.Backlog, 0)
+		n.note(c.pool, d, op.Backlog, 0)
 	}
 }
 
 // note replaces what a tenant reported in a lane.
-func (n *naive) note(p *naivePool, tenant, lane string, backlog int64, ttl time.Duration) {
-	t := p.tenant(tenant)
-	if n.full(p, tenant, lane) || backlog == 0 && t.demand(lane).report.backlog == 0 {
+func (n *naive) note(p *naivePool, d *naiveDemand, backlog int64, ttl time.Duration) {
+	t := d.tenant
+	if n.full(p, t.id, d.lane) || backlog == 0 && d.report.backlog == 0 {
 		return
 	}
-	t.demand(lane).report = naiveReport{backlog, n.t.Add(orElse(ttl, 5*time.Second))}
+	d.report = naiveReport{backlog, n.t.Add(orElse(ttl, 5*time.Second))}
 	if backlog > 0 {
+		d.used = true
 		n.introduce(p, t)
 	}
 	n.touch(p, t)
@@ -81,7 +82,7 @@ func (n *naive) endReports(p *naivePool) {
 // pool's own limits.
 func (n *naive) reported(p *naivePool, d *naiveDemand, at admission.Instant) int64 {
 	backlog := d.report.at(at)
-	if backlog == 0 || ownLimit(n.ownLimits(p, d.tenant.id, d.lane, naiveWant{cost: 1}, at)) {
+	if backlog == 0 || ownLimit(n.ownLimits(p, d.tenant.id, d.lane, d.oneItem(), at)) {
 		return 0
 	}
 	return backlog

@@ -8,8 +8,9 @@ import (
 
 // reserver is the first waiter, if it lacks tokens of the pool and nothing else.
 func (n *naive) reserver(p *naivePool, at admission.Instant) *naiveTurn {
+	blocked := n.blocked(p, at)
 	for _, turn := range p.seated() {
-		if turn.source == dueSource {
+		if turn.source == dueSource || inBlockedLine(blocked, turn) {
 			continue
 		}
 		head := n.headOf(p, turn.d, turn.source)
@@ -35,8 +36,20 @@ func (n *naive) reserved(p *naivePool, by *naiveTurn, at admission.Instant) []na
 	if by == nil {
 		return nil
 	}
-	cost := n.headOf(p, by.d, by.source).want.cost
-	return n.bucketLimits(p, by.d.tenant.id, by.d.lane, admission.ScopePool, cost, at)
+	limits := n.bucketLimits(p, by.d.tenant.id, by.d.lane, admission.ScopePool, n.firstWant(p, by.d, by.source), at)
+	for i := range limits { // to those behind it, its reserve is a lack of tokens
+		limits[i].reason = min(limits[i].reason, admission.PoolRate)
+	}
+	return limits
+}
+
+// heldBy is what a waiter reserves against a call behind it.
+func (n *naive) heldBy(p *naivePool, by *naiveTurn, d *naiveDemand, want naiveWant) []naiveLimit {
+	lacks := n.reserved(p, by, n.t)
+	if by != nil && p.passes(d, want, by.d, lacks) {
+		return nil
+	}
+	return lacks
 }
 
 // onlyTokens says whether limits are all of tokens of the pool.
@@ -53,7 +66,7 @@ func (n *naive) shortBefore(d *naiveDemand, seq uint64, at admission.Instant) []
 			continue
 		}
 		w := queue[0]
-		if limits := n.bucketLimits(w.pool, w.op.Tenant, d.lane, admission.ScopeTenant, w.op.Cost, at); len(limits) > 0 {
+		if limits := n.bucketLimits(w.pool, w.op.Tenant, d.lane, admission.ScopeTenant, wantOf(w.op), at); len(limits) > 0 {
 			return limits
 		}
 	}
@@ -62,20 +75,18 @@ func (n *naive) shortBefore(d *naiveDemand, seq uint64, at admission.Instant) []
 
 // behind adds to limits the tokens that somebody before lacks. When those are
 // there is not foretold.
-func (p *naivePool) behind(limits, before []naiveLimit, lane string, cost int64) []naiveLimit {
-	for _, r := range before {
+func (p *naivePool) behind(limits, before []naiveLimit, d *naiveDemand, want naiveWant) []naiveLimit {
+	for _, r := range p.neededBy(want, before) {
 		same := func(l naiveLimit) bool { return l.bucket && l.Name == r.Name && l.Scope == r.Scope }
 		if i := slices.IndexFunc(limits, same); i >= 0 {
 			limits[i].RetryAfter = admission.Absent
 			limits[i].reason = min(limits[i].reason, r.reason)
 			continue
 		}
-		r.Asked, r.RetryAfter, r.frees = cost, admission.Absent, nil
-		if i := slices.IndexFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Name == r.Name }); p.policy.Buckets[i].PerPermit {
-			r.Asked = 1
-		}
+		i := p.bucketNamed(r.Name)
+		r.Asked, r.RetryAfter, r.frees = want.tokens(p.policy.Buckets[i]), admission.Absent, nil
 		if r.Scope == admission.ScopePool {
-			r.Reserve = p.leave(lane, r.Name)
+			r.Reserve = p.leave(d.lane, r.Name) + p.fairReserve(i, d.tenant.id, d.lane, r.Asked)
 		}
 		limits = append(limits, r)
 	}

@@ -60,7 +60,7 @@ func (p *naivePool) allRipe(d *naiveDemand) []*naiveEntry {
 // inLine are the queued entries of a demand that wait for no retry, oldest first.
 func (p *naivePool) inLine(d *naiveDemand) []*naiveEntry {
 	line := deleteIf(p.entries, func(e *naiveEntry) bool {
-		return e.tenant != d.tenant.id || e.lane != d.lane || !e.queued() || e.waits
+		return !e.of(d) || !e.queued() || e.waits
 	})
 	slices.SortFunc(line, byAge)
 	return line
@@ -127,7 +127,7 @@ func (d *naiveDemand) offer(p *naivePool, e *naiveEntry) {
 // dueOf are the queued entries of a demand that are due, by when they came due.
 func (p *naivePool) dueOf(d *naiveDemand, w admission.Wall) []*naiveEntry {
 	due := deleteIf(p.entries, func(e *naiveEntry) bool {
-		return e.tenant != d.tenant.id || e.lane != d.lane || !e.queued() || e.comes() > w
+		return !e.of(d) || !e.queued() || e.comes() > w
 	})
 	slices.SortFunc(due, func(a, b *naiveEntry) int {
 		return naivePoint{a.comes(), a.seq}.compare(naivePoint{b.comes(), b.seq})
@@ -146,7 +146,7 @@ func (e *naiveEntry) comes() admission.Wall {
 
 // refresh looks again at the queue of an entry that came into it or left it.
 func (n *naive) refresh(p *naivePool, e *naiveEntry) {
-	d := p.tenant(e.tenant).demand(e.lane)
+	d := p.tenant(e.tenant).demandOn(e.lane, e.track)
 	if !slices.ContainsFunc(p.inLine(d), func(other *naiveEntry) bool {
 		return queueOf(other) == queueOf(e) && other.first <= n.w
 	}) {

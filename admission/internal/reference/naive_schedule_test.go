@@ -59,8 +59,10 @@ func (n *naive) startRerun(p *naivePool, e *naiveEntry) bool {
 	if next == nil {
 		return false
 	}
-	lane, _ := p.laneOf(e.tenant, next.spec.Category)
-	next.lane, next.retry = orElse(lane, e.lane), p.policy.Retry
+	next.lane, next.track, next.retry = e.lane, e.track, p.policy.Retry
+	if lane, err := p.laneOf(e.tenant, next.spec.Category); err == nil {
+		next.join(p.demandFor(e.tenant, lane, next.spec.Category))
+	}
 	next.retry.MaxAttempts = orElse(next.spec.MaxAttempts, next.retry.MaxAttempts)
 	if e.due > max(n.w, next.due) {
 		next.due, next.first = e.due, e.due

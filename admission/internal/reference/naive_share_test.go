@@ -45,17 +45,20 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 	if res.Err = err; err != nil {
 		return res
 	}
-	if !p.lets(op.Tenant) {
+	if !p.lets(op) {
 		res.Err = &admission.Error{Reason: admission.NotShared, Meta: []string{"pool", op.Pool}}
 		return res
 	}
-	ttl := p.shareTerms(op.Tenant, res)
+	ttl := p.shareTerms(op, res)
 	if res.Shed = n.shareHeld(p, op, lane); res.Shed != nil {
 		return res
 	}
 	res.Tokens = op.Tokens
 	var full []*naiveBucket
 	for i, b := range p.policy.Buckets {
+		if !lends(op, b) {
+			continue
+		}
 		bucket, terms := p.bucketOf(i, op.Tenant), p.bucketTerms(i, op.Tenant)
 		leave, rate := int64(0), admission.TenantRate
 		if b.Scope == admission.ScopePool {
@@ -81,11 +84,14 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 
 // lendOut makes the share.
 func (n *naive) lendOut(p *naivePool, op *admission.LeaseShare, lane string, tokens int64, ttl time.Duration) admission.Permit {
-	d := p.tenant(op.Tenant).demand(lane)
+	d := p.demandFor(op.Tenant, lane, op.Category)
 	permit := n.issue(p, naiveTurn{d: d}, tokens)
 	permit.uncounted, permit.worker, permit.asked = true, op.Node.ID, op.Tokens
 	permit.token.Nonce, permit.ttl, permit.expires = op.Nonce, ttl, n.leaseNow().Add(ttl)
 	for i, b := range p.policy.Buckets {
+		if !lends(op, b) {
+			continue
+		}
 		bucket := permit.bucket(i)
 		bucket.settle(p.bucketTerms(i, op.Tenant), n.t)
 		bucket.lent += tokens
@@ -108,22 +114,30 @@ func (n *naive) firstEnd(of []*naiveBucket) time.Duration {
 	return first
 }
 
+// lends reports whether a share is of a bucket.
+func lends(op *admission.LeaseShare, b admission.BucketPolicy) bool {
+	return naiveWant{category: op.Category}.needs(b)
+}
+
 // lets says whether sidecars may hold tokens for a tenant.
-func (p *naivePool) lets(tenant string) bool {
+func (p *naivePool) lets(op *admission.LeaseShare) bool {
 	for i, b := range p.policy.Buckets {
-		if b.Share.Max == 0 || p.bucketTerms(i, tenant).blocked {
+		if lends(op, b) && (b.Share.Max == 0 || p.bucketTerms(i, op.Tenant).blocked) {
 			return false
 		}
 	}
-	return len(p.policy.Buckets) > 0 && !p.policy.Shadow
+	return slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return lends(op, b) }) && !p.policy.Shadow
 }
 
 // shareTerms fills in what the buckets say of a share, and returns how long it lasts.
-func (p *naivePool) shareTerms(tenant string, res *admission.LeaseShareResult) (ttl time.Duration) {
+func (p *naivePool) shareTerms(op *admission.LeaseShare, res *admission.LeaseShareResult) (ttl time.Duration) {
 	var safe *big.Rat
 	losses := map[admission.OnLoss]bool{}
 	for i, b := range p.policy.Buckets {
-		own, period := orElse(b.Share.TTL, 10*time.Second), p.bucketTerms(i, tenant).period
+		if !lends(op, b) {
+			continue
+		}
+		own, period := orElse(b.Share.TTL, 10*time.Second), p.bucketTerms(i, op.Tenant).period
 		idle := orElse(b.Share.IdleReturn, min(2*time.Second, own))
 		ttl = min(orElse(ttl, own), own)
 		res.IdleReturn = min(orElse(res.IdleReturn, idle), idle)
@@ -145,10 +159,9 @@ func (p *naivePool) shareTerms(tenant string, res *admission.LeaseShareResult) (
 
 // shareHeld is why an Acquire of a single token would be refused now, or nothing.
 func (n *naive) shareHeld(p *naivePool, op *admission.LeaseShare, lane string) *admission.Shed {
-	d := p.tenant(op.Tenant).demand(lane)
+	d := p.demandFor(op.Tenant, lane, op.Category)
 	by := n.reserver(p, n.t)
-	class := n.share(p, d)
-	turn := naiveTurn{p.rank(lane), class, p.tag(d, class), math.MaxUint64, d, rateSource, nil}
+	turn := n.newTurn(p, d, math.MaxUint64, rateSource)
 	if by != nil && byTurn(turn, *by) < 0 {
 		by = nil
 	}

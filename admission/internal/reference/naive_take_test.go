@@ -45,7 +45,11 @@ func costIn(b admission.BucketPolicy, cost int64) int64 {
 
 // takes says whether a part takes of a bucket.
 func takes(part admission.TakePart, b admission.BucketPolicy) bool {
-	return slices.Contains(part.Buckets, b.Name) && (b.Scope == admission.ScopePool || part.Tenant != "")
+	return slices.Contains(part.Buckets, b.Name) && wantOfPart(part).needs(b) && (b.Scope == admission.ScopePool || part.Tenant != "")
+}
+
+func wantOfPart(part admission.TakePart) naiveWant {
+	return naiveWant{cost: max(part.Tokens, 1), category: part.Category, rateOnly: true, single: true, noWait: true}
 }
 
 // takesOwn says whether a part names a TENANT bucket.
@@ -95,6 +99,11 @@ func (n *naive) take(op *admission.Take) *admission.TakeResult {
 			n.spend(p, part)
 		}
 	}
+	for i, part := range op.Parts {
+		if part.Tokens > 0 && res.Held[i] == nil {
+			n.markPart(p, part)
+		}
+	}
 	return res
 }
 
@@ -137,7 +146,7 @@ func (k *naiveTaking) keyOf(b admission.BucketPolicy, part admission.TakePart) [
 func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 	p := k.pool
 	lane, known := p.takeLane(part)
-	d := p.tenant(part.Tenant).demand(lane)
+	d := p.demandFor(part.Tenant, lane, part.Category)
 	var limits []naiveLimit
 	if !known {
 		limits = append(limits, naiveLimit{reason: admission.Blocked, Limit: admission.Limit{
@@ -145,7 +154,7 @@ func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 		}})
 	}
 	// What is neither of a bucket nor of a slot holds a part as it holds an Acquire.
-	for _, l := range n.limits(p, part.Tenant, lane, naiveWant{cost: 1, rateOnly: true, single: true}, n.t) {
+	for _, l := range n.limits(p, part.Tenant, lane, wantOfPart(part), n.t) {
 		if !l.bucket {
 			limits = append(limits, l)
 		}
@@ -155,25 +164,16 @@ func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 		return k.taken[k.keyOf(b, part)] + costIn(b, max(part.Tokens, 1))
 	}
 	for i, b := range p.policy.Buckets {
-		if !takes(part, b) {
-			continue
-		}
-		terms := p.bucketTerms(i, part.Tenant)
-		l := naiveLimit{bucket: true, own: b.Scope == admission.ScopeTenant, Limit: admission.Limit{
-			Name: b.Name, Scope: b.Scope, Capacity: terms.capacity, Used: p.bucketOf(i, part.Tenant).used(terms, n.t),
-			Asked: asked(b.Name), RetryAfter: admission.Absent,
-		}}
-		if !l.own {
-			l.Reserve = p.leave(lane, b.Name)
-		}
-		if l.judge(p.bucketOf(i, part.Tenant), terms, n.t); l.reason != admission.ReasonNone {
-			limits = append(limits, l)
+		if takes(part, b) {
+			limits = append(limits, p.bucketLimit(i, part.Tenant, lane, "", asked(b.Name), n.t)...)
 		}
 	}
-	limits = p.behind(limits, n.beforePart(k, part, d), lane, 1)
+	limits = p.behind(limits, n.beforePart(k, part, d), d, wantOfPart(part))
 	for i := range limits {
-		if limits[i].bucket {
-			limits[i].Asked = asked(limits[i].Name)
+		if l := &limits[i]; l.bucket {
+			if l.Asked = asked(l.Name); l.Scope == admission.ScopePool {
+				l.Reserve = p.leave(lane, l.Name) + p.fairReserve(p.bucketNamed(l.Name), part.Tenant, lane, l.Asked)
+			}
 		}
 	}
 	if part.Tokens > 0 && p.takesOwn(part) {
@@ -195,10 +195,9 @@ func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 // goes before it.
 func (n *naive) beforePart(k *naiveTaking, part admission.TakePart, d *naiveDemand) []naiveLimit {
 	before := n.shortBefore(d, math.MaxUint64, n.t)
-	class := n.share(k.pool, d)
-	turn := naiveTurn{k.pool.rank(d.lane), class, k.pool.tag(d, class), math.MaxUint64, d, rateSource, nil}
-	if k.by != nil && byTurn(turn, *k.by) > 0 {
-		before = append(before, n.reserved(k.pool, k.by, n.t)...)
+	before = append(before, n.categoryHolds(k.pool, d, wantOfPart(part), math.MaxUint64, n.t)...)
+	if k.by != nil && byTurn(n.newTurn(k.pool, d, math.MaxUint64, rateSource), *k.by) > 0 {
+		before = append(before, n.heldBy(k.pool, k.by, d, wantOfPart(part))...)
 	}
 	return deleteIf(before, func(l naiveLimit) bool {
 		return !slices.Contains(part.Buckets, l.Name) || l.Scope == admission.ScopeTenant && part.Tenant == ""
@@ -225,25 +224,29 @@ func (n *naive) levels(at admission.Instant, op *admission.Take) [][]admission.T
 		lane, _ := p.takeLane(part)
 		for _, name := range part.Buckets {
 			j := slices.IndexFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Name == name })
-			if j < 0 || !takes(part, p.policy.Buckets[j]) {
-				continue
+			if j >= 0 && takes(part, p.policy.Buckets[j]) {
+				rows[i] = append(rows[i], p.levelOf(j, part.Tenant, lane, "", at))
 			}
-			b, terms := p.bucketOf(j, part.Tenant), p.bucketTerms(j, part.Tenant)
-			level := admission.TakeLevel{
-				Bucket: name, Scope: p.policy.Buckets[j].Scope, Capacity: terms.capacity, Refill: terms.refill, Period: terms.period,
-			}
-			leave := int64(0)
-			if level.Scope == admission.ScopePool {
-				leave = p.leave(lane, name)
-			}
-			if !terms.blocked && !b.paused(at) {
-				level.Left = max(0, terms.capacity-leave-b.used(terms, at))
-			}
-			if level.FullIn = millis(b.wait(terms, at, terms.capacity, 0)); terms.blocked {
-				level.FullIn = admission.Absent
-			}
-			rows[i] = append(rows[i], level)
 		}
 	}
 	return rows
+}
+
+// levelOf is how the i-th bucket stands for a request.
+func (p *naivePool) levelOf(i int, tenant, lane string, keys admission.Keys, at admission.Instant) admission.TakeLevel {
+	policy, b, terms := p.policy.Buckets[i], p.bucketFor(i, tenant, keys), p.bucketTerms(i, tenant)
+	level := admission.TakeLevel{
+		Bucket: policy.Name, Scope: policy.Scope, Capacity: terms.capacity, Refill: terms.refill, Period: terms.period,
+	}
+	leave := int64(0)
+	if level.Scope == admission.ScopePool {
+		leave = p.leave(lane, policy.Name) + p.fairReserve(i, tenant, lane, 1)
+	}
+	if !terms.blocked && !b.paused(at) {
+		level.Left = max(0, terms.capacity-leave-b.used(terms, at))
+	}
+	if level.FullIn = millis(b.wait(terms, at, terms.capacity, 0)); terms.blocked {
+		level.FullIn = admission.Absent
+	}
+	return level
 }

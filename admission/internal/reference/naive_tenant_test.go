@@ -97,6 +97,8 @@ func (n *naive) forgetIdle(p *naivePool) {
 	for _, t := range p.tenants {
 		switch {
 		case !t.known || t.idleAt == 0 || t.idleAt > n.t:
+		case n.usesWindow(p, t): // the wall clock has stepped back
+			n.touch(p, t)
 		case p.ahead(t):
 			t.idleAt = n.t.Add(time.Second)
 		case p.named(t.id), t.idleAt.Add(naiveSpareTime) <= n.t:
@@ -135,10 +137,10 @@ func (p *naivePool) makeRoom() {
 // ahead reports whether its tags keep an idle tenant resident.
 func (p *naivePool) ahead(t *naiveTenant) bool {
 	return slices.ContainsFunc(t.demands, func(d *naiveDemand) bool {
-		orders := p.lane(d.lane).orders
+		orders := p.lane(d.lane).track(d.track).orders
 		if p.level >= admission.Level2 {
 			placed := func(class int) bool { return orders[class].floor < orders[class].top && !p.arrives(d, class) }
-			return p.named(t.id) && (placed(entitled) || placed(borrowing))
+			return p.named(t.id) && (placed(entitled) || placed(borrowing) || p.leads(d))
 		}
 		return d.tags[entitled] > orders[entitled].floor || d.tags[borrowing] > orders[borrowing].floor
 	})

@@ -41,6 +41,8 @@ type naive struct {
 	calls   []*naiveCall
 	ends    []admission.WaitEnd
 	glances []naiveGlance
+
+	boundaries []admission.Boundary
 }
 
 // naivePool is a pool. Its tenants are never dropped; one that the rules would
@@ -65,6 +67,9 @@ type naivePool struct {
 	pausedGroups []naiveGroup
 	schedules    []naiveSchedule // oldest first
 	finished     []naiveDone     // dedupe entries
+
+	calendars []*naiveCalendar
+	keys      []*naiveKey
 }
 
 type naiveLane struct {
@@ -72,7 +77,9 @@ type naiveLane struct {
 	paused   bool
 	yielding bool
 	draining bool
-	orders   [2]naiveOrder
+	// tracks has the lane's own first. clocks are how far any of them was served, by class.
+	tracks []*naiveTrack
+	clocks [2]int64
 }
 
 // naiveOrder is what stays of one class of a lane: the floor of its tags, the
@@ -82,6 +89,10 @@ type naiveOrder struct {
 	touched    bool
 	// lastFloor and lastTop are as the previous log entry left them.
 	lastFloor, lastTop int64
+	// mean is the service of its grants, unless the unit is GRANT.
+	mean, lastMean int64
+	// offset is added to its tags to compare them with those of other tracks.
+	offset int64
 }
 
 type naiveTenant struct {
@@ -112,6 +123,15 @@ type naiveDemand struct {
 	// last ended.
 	capped     [sources]bool
 	uncappedAt admission.Wall
+
+	track string // the category of its track
+	used  bool   // more than looked at
+	// credit is service that it was charged too much, slotTime the mean of its permits.
+	credit, slotTime int64
+	// marks are how far it has used each protected bucket. The lane's own track has them.
+	marks map[string]int64
+	// totals are its tenant's tags over all tracks of the lane, also in the lane's own.
+	totals [2]int64
 }
 
 // apply decides an entry, in the order of the rules.
@@ -123,6 +143,10 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		if start, ok := op.(admission.TermStart); ok {
 			n.t, n.offset = n.t.Add(start.Gap), n.offset+start.Gap
 		}
+	}
+	n.boundaries = e.Boundaries
+	for _, p := range n.pools {
+		n.turnWindows(p)
 	}
 	n.finishDrains()
 	for i, op := range e.Ops {
@@ -171,6 +195,8 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		n.forgetOld(p)
 		n.forgetSchedules(p)
 		n.forgetIdle(p)
+		n.checkKeys(p)
+		n.unpark(p)
 	}
 	for i, op := range e.Ops {
 		switch op := op.(type) {
@@ -185,6 +211,9 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		case *admission.PurgeDead:
 			results[i] = n.purge(op)
 		}
+	}
+	for _, p := range n.pools {
+		n.buryOverdue(p)
 	}
 	n.promote()
 	n.dispatch(e.Ops, results)
@@ -259,13 +288,16 @@ func (p *naivePool) tenant(id string) *naiveTenant {
 	return t
 }
 
-func (t *naiveTenant) demand(lane string) *naiveDemand {
+// demand is that in the lane's own track.
+func (t *naiveTenant) demand(lane string) *naiveDemand { return t.demandOn(lane, "") }
+
+func (t *naiveTenant) demandOn(lane, track string) *naiveDemand {
 	for _, d := range t.demands {
-		if d.lane == lane {
+		if d.lane == lane && d.track == track {
 			return d
 		}
 	}
-	d := &naiveDemand{tenant: t, lane: lane}
+	d := &naiveDemand{tenant: t, lane: lane, track: track, marks: map[string]int64{}}
 	for source := range d.places {
 		d.places[source].class = noClass
 	}

@@ -11,7 +11,7 @@ func (n *naive) limitUse(p *naivePool, at admission.Instant) []admission.LimitUs
 		waiting = max(waiting, int64(len(n.waitersOf(p, func(w *naiveWaiter) bool { return w.d.tenant == t }))))
 	}
 	ended := deleteIf(n.ended, func(e naiveEnded) bool { return e.pool != p })
-	return []admission.LimitUse{
+	return append([]admission.LimitUse{
 		{Limit: "entries", Used: int64(len(p.entries)), Capacity: limits.Entries},
 		{Limit: "entries_per_tenant", Used: entries, Capacity: limits.EntriesPerTenant},
 		{Limit: "tenants", Used: p.strangers(), Capacity: limits.Tenants},
@@ -24,7 +24,7 @@ func (n *naive) limitUse(p *naivePool, at admission.Instant) []admission.LimitUs
 		{Limit: "dedupe_keys", Used: max(int64(len(n.jobs(p))), p.entryDedupeKeys()), Capacity: limits.DedupeKeys},
 		{Limit: "paused_groups", Used: int64(len(p.pausedGroups)), Capacity: limits.PausedGroups},
 		{Limit: "shares", Used: int64(len(n.sharesOf(p))), Capacity: limits.Shares},
-	}
+	}, p.keyUse()...)
 }
 
 // entriesOf counts the entries of a tenant.

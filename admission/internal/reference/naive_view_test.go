@@ -46,7 +46,7 @@ func (n *naive) callReason(
 		return reason
 	}
 	for _, own := range n.leftBehind(call, d) {
-		if reason == admission.ReasonNone || own < reason {
+		if reason == admission.ReasonNone || own < min(reason, admission.CycleCap) { // that it had its fill is told last
 			reason = own
 		}
 	}
@@ -78,11 +78,30 @@ func (n *naive) holds(
 	} else if !open {
 		return admission.ReasonNone
 	}
-	limits := append(own, n.poolLimits(p, d, naiveWant{cost: 1, rateOnly: !slot}, at)...)
+	limits := append(own, deleteIf(n.poolLimits(p, d, naiveWant{cost: 1, rateOnly: !slot}, at), func(l naiveLimit) bool { return l.bucket })...)
+	want, lacks := n.classLacks(p, d, class, slot, at)
+	limits = append(limits, lacks...)
 	if by != nil && p.classBehind(d.lane, class, by) {
-		limits = append(limits, n.reserved(p, by, at)...)
+		limits = append(limits, p.neededBy(want, n.reserved(p, by, at))...)
+	}
+	for _, b := range n.blocked(p, at) {
+		if p.classBehind(d.lane, class, &b.naiveTurn) {
+			limits = append(limits, p.neededBy(want, b.lacks)...)
+		}
 	}
 	return first(limits)
+}
+
+// classLacks is what a class of a demand's track wants first, and the pool's tokens that it
+// lacks for that: the first entry holds up all that needs a slot.
+func (n *naive) classLacks(p *naivePool, d *naiveDemand, class int, slot bool, at admission.Instant) (naiveWant, []naiveLimit) {
+	for _, turn := range p.seated() {
+		if slot && turn.source == dueSource && p.order(turn.d, turn.class) == p.order(d, class) {
+			want := p.nextItem(turn.d)
+			return want, n.bucketLimits(p, turn.d.tenant.id, d.lane, admission.ScopePool, want, at)
+		}
+	}
+	return d.oneItem(), n.bucketLimits(p, "", d.lane, admission.ScopePool, d.oneItem(), at)
 }
 
 // stands returns what of its own holds a demand or a part of it, whether nothing of
@@ -96,8 +115,11 @@ func (n *naive) stands(
 		slot = slot || there && len(limits) == 0 && needsSlot
 	}
 	serves, parked := p.offers(d, w)
-	if serves || d.report.at(at) > 0 {
-		see(true, true, n.ownLimits(p, d.tenant.id, d.lane, naiveWant{cost: 1}, at))
+	if serves {
+		see(true, true, n.entryHolds(p, d, at))
+	}
+	if d.report.at(at) > 0 {
+		see(true, true, n.ownLimits(p, d.tenant.id, d.lane, d.oneItem(), at))
 	}
 	if parked && !serves {
 		see(true, true, []naiveLimit{pausedLimit(admission.ScopeTenant)})
@@ -108,6 +130,10 @@ func (n *naive) stands(
 		}
 	}
 	for _, waiter := range n.lined(d) {
+		if waiter.parked != 0 {
+			see(false, true, []naiveLimit{{reason: admission.KeyRate, own: true}})
+			continue
+		}
 		see(false, true, n.lockLimits(p, waiter.op, waiter.seq))
 	}
 	return own, open, slot
@@ -152,19 +178,20 @@ func (p *naivePool) classBehind(lane string, class int, by *naiveTurn) bool {
 func (n *naive) heldFor(
 	p *naivePool, d *naiveDemand, by *naiveTurn, at admission.Instant, w admission.Wall,
 ) time.Duration {
-	want := naiveWant{cost: 1}
+	want, seq := p.nextItem(d), uint64(0)
 	var before []naiveLimit
 	if serves, _ := p.offers(d, w); !serves {
 		queue := append(n.queue(d, rateSource), n.queue(d, slotSource)...)
 		if len(queue) == 0 {
 			return admission.Absent
 		}
-		want, before = wantOf(queue[0].op), n.shortBefore(d, queue[0].seq, at)
+		want, seq, before = wantOf(queue[0].op), queue[0].seq, n.shortBefore(d, queue[0].seq, at)
 	}
 	if by != nil && by.d != d && p.classBehind(d.lane, n.share(p, d), by) {
 		before = append(before, n.reserved(p, by, at)...)
 	}
-	limits := p.behind(n.limits(p, d.tenant.id, d.lane, want, at), before, d.lane, want.cost)
+	before = append(before, n.categoryHolds(p, d, want, seq, at)...)
+	limits := p.behind(append(n.limits(p, d.tenant.id, d.lane, want, at), n.keyLimits(p, d, want, at)...), before, d, want)
 	if len(limits) == 0 {
 		return admission.Absent
 	}
@@ -172,7 +199,9 @@ func (n *naive) heldFor(
 }
 
 func byTenant(a, b admission.HeldTenant) int {
-	return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Lane, b.Lane))
+	return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Lane, b.Lane), // then those of a lane's tracks
+		cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Due, b.Due), cmp.Compare(a.Waiting, b.Waiting),
+		cmp.Compare(a.OldestAge, b.OldestAge), cmp.Compare(a.RetryAfter, b.RetryAfter))
 }
 
 // leftBehind is why a call itself did not take an entry of a demand.
@@ -202,7 +231,7 @@ func age(entries []*naiveEntry, w admission.Wall) time.Duration {
 
 func totals(rows []admission.HeldTenant) []admission.HeldTotal {
 	var counts []admission.HeldTotal
-	for reason := range admission.BatchFull + 1 {
+	for reason := range admission.FairShare + 1 {
 		count := int64(0)
 		for _, row := range rows {
 			if row.Reason == reason {
@@ -326,6 +355,8 @@ func (n *naive) deadline() (at admission.Instant, ok bool) {
 		see(w.until.Add(n.offset))
 		if w.detached != 0 {
 			see(w.detached.Add(n.offset))
+		} else if w.parked != 0 {
+			see(w.parked)
 		}
 	}
 	for _, p := range n.pools {
@@ -348,7 +379,7 @@ func (n *naive) deadline() (at admission.Instant, ok bool) {
 // servedIn is when time alone serves the first waiter of a source, or Absent.
 func (n *naive) servedIn(d *naiveDemand, source int) time.Duration {
 	queue := n.queue(d, source)
-	if len(queue) == 0 {
+	if len(queue) == 0 || queue[0].pool.hastened() {
 		return admission.Absent
 	}
 	return retryAfter(n.waiterLimits(queue[0], n.t))
@@ -366,7 +397,7 @@ func (n *naive) nextDueIn(pool string, w admission.Wall) time.Duration {
 // comesDue is when the pool's next entry comes due that is not known as due.
 func (n *naive) comesDue(p *naivePool) (due admission.Wall, ok bool) {
 	for _, e := range p.entries {
-		if !e.queued() || !e.waits && p.tenant(e.tenant).demand(e.lane).knows(e) {
+		if !e.queued() || !e.waits && p.tenant(e.tenant).demandOn(e.lane, e.track).knows(e) {
 			continue
 		}
 		if at := e.comes(); !ok || at < due {
@@ -376,13 +407,21 @@ func (n *naive) comesDue(p *naivePool) (due admission.Wall, ok bool) {
 	return due, ok
 }
 
-// due is when the wall clock brings something: an entry, or the end of the wait for
-// a whole batch.
+// due is when the wall clock brings something: an entry, its deadline, the end of the
+// wait for a whole batch, or that of a window in a pool with work.
 func (n *naive) due() (due admission.Wall, ok bool) {
 	for _, p := range n.pools {
 		at, any := p.nextLinger(n.w)
 		if comes, more := n.comesDue(p); more && (!any || comes < at) {
 			at, any = comes, true
+		}
+		if first := p.byDeadline(); len(first) > 0 && (!any || first[0].deadline() < at) {
+			at, any = first[0].deadline(), true
+		}
+		for _, c := range p.calendars {
+			if use := n.use(p, ""); use.Waiting+use.Entries > 0 && (!any || c.end < at) {
+				at, any = c.end, true
+			}
 		}
 		if any && (!ok || at < due) {
 			due, ok = at, true

@@ -24,6 +24,8 @@ type naiveWaiter struct {
 	// detached is when it ends unless somebody asks again, 0 while somebody
 	// listens.
 	detached admission.Instant
+	// parked is until when it stands aside for a KEY bucket, on the cluster's clock, or 0.
+	parked admission.Instant
 }
 
 // waitersOf are the waiters of a pool that f selects, in the order in which they
@@ -39,7 +41,7 @@ func (n *naive) waitersOf(p *naivePool, f func(*naiveWaiter) bool) []*naiveWaite
 func (n *naive) queue(d *naiveDemand, source int) []*naiveWaiter {
 	var queue []*naiveWaiter
 	for _, w := range n.waiters {
-		if w.d == d && w.op.RateOnly == (source == rateSource) && w.detached == 0 && !n.atLock(w) {
+		if w.d == d && w.op.RateOnly == (source == rateSource) && w.detached == 0 && w.parked == 0 && !n.atLock(w) {
 			queue = append(queue, w)
 		}
 	}
@@ -55,7 +57,8 @@ func (n *naive) wait(p *naivePool, ask *naiveAsk) {
 		key: admission.WaiterKey{Index: n.index, Position: n.granted}, op: ask.op, pool: p, d: ask.d,
 		seq: n.seq, askedAt: n.w, until: n.leaseNow().Add(ask.op.MaxWait),
 	}
-	n.waiters = append(n.waiters, w)
+	n.waiters, ask.d.used = append(n.waiters, w), true
+	n.park(w)
 	n.meet(p, ask.d.tenant)
 	ask.res.Decision = admission.Decision{Waiter: w.key}
 }
@@ -72,6 +75,9 @@ func (n *naive) attach(p *naivePool, op *admission.Acquire, res *admission.Acqui
 		}
 		if op.MaxWait == 0 && w.detached != 0 {
 			n.glances = append(n.glances, naiveGlance{w, w.detached})
+		}
+		if w.detached != 0 {
+			n.park(w)
 		}
 		w.detached, w.until = 0, max(w.until, n.leaseNow().Add(op.MaxWait))
 		res.Decision.Waiter = w.key
@@ -171,6 +177,7 @@ func (n *naive) review(p *naivePool, whose func(*naiveWaiter) bool) {
 			return false
 		}
 		own := n.limits(p, w.op.Tenant, w.d.lane, wantOf(w.op), n.t)
+		own = append(own, n.keyLimits(p, w.d, wantOf(w.op), n.t)...)
 		return answered(append(own, n.duplicates(p, w.op, n.t)...))
 	})
 	n.endTogether(lost)
@@ -201,21 +208,26 @@ func (n *naive) waiterLimits(w *naiveWaiter, at admission.Instant) []naiveLimit 
 	limits := n.limits(p, w.op.Tenant, w.d.lane, wantOf(w.op), at)
 	limits = append(limits, n.duplicates(p, w.op, at)...)
 	limits = append(limits, n.lockLimits(p, w.op, w.seq)...)
-	before := n.shortBefore(w.d, w.seq, at)
+	limits = append(limits, n.keyLimits(p, w.d, wantOf(w.op), at)...)
+	before := append(n.shortBefore(w.d, w.seq, at), n.categoryHolds(p, w.d, wantOf(w.op), w.seq, at)...)
 	if by := n.reserver(p, at); by != nil && n.isBehind(w, by) {
 		before = append(before, n.reserved(p, by, at)...)
 	}
-	return p.behind(limits, before, w.d.lane, w.op.Cost)
+	return p.behind(limits, before, w.d, wantOf(w.op))
 }
 
 // isBehind says whether a waiter comes after the one that reserves.
 func (n *naive) isBehind(w *naiveWaiter, by *naiveTurn) bool {
-	if w.d == by.d {
-		return w.seq > n.queue(by.d, by.source)[0].seq
+	return n.comesAfter(w.pool, w.d, w.seq, by)
+}
+
+// comesAfter says the same of a place in a demand's line.
+func (n *naive) comesAfter(p *naivePool, d *naiveDemand, seq uint64, by *naiveTurn) bool {
+	if d == by.d {
+		queue := n.queue(d, by.source)
+		return len(queue) > 0 && seq > queue[0].seq
 	}
-	class := n.share(w.pool, w.d)
-	place := naiveTurn{w.pool.rank(w.d.lane), class, w.pool.tag(w.d, class), math.MaxUint64, w.d, slotSource, nil}
-	return byTurn(place, *by) > 0
+	return byTurn(n.newTurn(p, d, math.MaxUint64, slotSource), *by) > 0
 }
 
 func (n *naive) endShed(w *naiveWaiter) { n.end(w, n.refusal(w)) }
@@ -224,7 +236,15 @@ func (n *naive) endShed(w *naiveWaiter) { n.end(w, n.refusal(w)) }
 func (n *naive) refusal(w *naiveWaiter) *admission.AcquireResult {
 	limits := n.waiterLimits(w, n.t)
 	if by := w.pool.by; len(limits) == 0 && by != nil && n.isBehind(w, by) {
-		limits = w.pool.behind(nil, n.reserved(w.pool, by, n.t), w.d.lane, w.op.Cost)
+		limits = w.pool.behind(nil, n.reserved(w.pool, by, n.t), w.d, wantOf(w.op))
+	}
+	if len(limits) == 0 && (w.parked != 0 || w.pool.hasTracks()) { // it has only just become free to go
+		limits = []naiveLimit{{reason: admission.PoolRate, Limit: admission.Limit{
+			Name: "waiting", Scope: admission.ScopePool, Asked: 1, RetryAfter: admission.Absent,
+		}}}
+		if w.parked != 0 {
+			limits[0].reason = admission.KeyRate
+		}
 	}
 	shed := n.shed(w.d.lane, limits, n.t)
 	if shed.RetryAfter == 0 { // nothing does but that nobody listened

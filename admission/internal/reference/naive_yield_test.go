@@ -31,7 +31,7 @@ func (n *naive) depth(
 
 // servable is depth of one demand.
 func (n *naive) servable(p *naivePool, d *naiveDemand, at admission.Instant, w admission.Wall) (depth int64, oldest time.Duration) {
-	if !p.lingers(d, w) && !ownLimit(n.ownLimits(p, d.tenant.id, d.lane, naiveWant{cost: 1}, at)) {
+	if !p.lingers(d, w) && len(n.entryHolds(p, d, at)) == 0 {
 		ripe := p.ripeOf(d)
 		depth += int64(len(ripe))
 		oldest = max(oldest, age(ripe, w))
@@ -52,6 +52,7 @@ func (n *naive) willWait(p *naivePool, ask *naiveAsk) bool {
 	op := ask.op
 	limits := append(n.ownLimits(p, op.Tenant, ask.d.lane, wantOf(op), n.t), n.lockLimits(p, op, n.seq+1)...)
 	limits = append(limits, n.duplicates(p, op, n.t)...)
+	limits = append(limits, n.keyLimits(p, ask.d, wantOf(op), n.t)...)
 	return !ask.over && op.MaxWait > 0 && !ownLimit(limits) && !answered(limits)
 }
 
@@ -137,8 +138,8 @@ func (n *naive) admissible(p *naivePool, d *naiveDemand, at admission.Instant, w
 			sum, most = sum+min(size, room), max(most, room)
 		}
 	}
-	one := naiveWant{cost: 1}
-	if !p.lingers(d, w) && !ownLimit(n.ownLimits(p, d.tenant.id, d.lane, one, at)) {
+	one := d.oneItem()
+	if !p.lingers(d, w) && len(n.entryHolds(p, d, at)) == 0 {
 		add(int64(len(p.ripeOf(d))), one, max(p.batch(d.lane).Size, 1))
 	}
 	for _, source := range []int{slotSource, rateSource} {
@@ -164,14 +165,14 @@ func (n *naive) headroom(p *naivePool, d *naiveDemand, want naiveWant, batch int
 		limit(p.terms(id).LaneMaxActive[l.Name], rank)
 	}
 	for i, policy := range p.policy.Buckets {
-		if policy.Scope != admission.ScopeTenant {
+		if policy.Scope != admission.ScopeTenant || !want.needs(policy) {
 			continue
 		}
 		terms := p.bucketTerms(i, id)
 		if tokens := terms.capacity - d.tenant.buckets[i].used(terms, at); policy.PerPermit {
 			room = min(room, tokens*batch)
-		} else if want.cost > 0 {
-			room = min(room, tokens/want.cost)
+		} else if want.tokens(policy) > 0 {
+			room = min(room, tokens/want.tokens(policy))
 		}
 	}
 	return room

@@ -1,0 +1,175 @@
+package reference
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// naiveKey is a KEY bucket of one tenant and value. It is never dropped.
+type naiveKey struct {
+	*naiveBucket
+	name, tenant, value string
+	// checkAt is when it was last foretold to be full, at most an hour ahead. Until it
+	// is found full it counts towards limits.keys. It is 0 for one that does not count.
+	checkAt admission.Instant
+}
+
+// keyValues unpacks "user=2:u7,".
+func keyValues(packed admission.Keys) map[string]string {
+	all := map[string]string{}
+	for rest := string(packed); rest != ""; {
+		head, tail, _ := strings.Cut(rest, ":")
+		name, digits, _ := strings.Cut(head, "=")
+		size, _ := strconv.Atoi(digits)
+		all[name], rest = tail[:size], tail[size+1:]
+	}
+	return all
+}
+
+func (p *naivePool) keysOf(b admission.BucketPolicy) []*naiveKey {
+	return deleteIf(p.keys, func(k *naiveKey) bool { return k.name != b.Name })
+}
+
+// key is the KEY bucket that a tenant's keys select, new if need be.
+func (p *naivePool) key(b admission.BucketPolicy, tenant string, keys admission.Keys) *naiveKey {
+	value := keyValues(keys)[b.Key]
+	for _, k := range p.keysOf(b) {
+		if k.tenant == tenant && k.value == value {
+			return k
+		}
+	}
+	k := &naiveKey{naiveBucket: newNaiveBucket(), name: b.Name, tenant: tenant, value: value}
+	p.keys = append(p.keys, k)
+	return k
+}
+
+// bucketFor is bucketOf for a request with keys.
+func (p *naivePool) bucketFor(i int, tenant string, keys admission.Keys) *naiveBucket {
+	if b := p.policy.Buckets[i]; b.Scope == admission.ScopeKey {
+		return p.key(b, tenant, keys).naiveBucket
+	}
+	return p.bucketOf(i, tenant)
+}
+
+// keysInUse is how many values of a bucket count towards limits.keys.
+func (p *naivePool) keysInUse(b admission.BucketPolicy) int64 {
+	return int64(len(deleteIf(p.keysOf(b), func(k *naiveKey) bool { return k.checkAt == 0 })))
+}
+
+// countKeys lets the values count that are no longer full.
+func (n *naive) countKeys(p *naivePool) {
+	for _, k := range p.keys {
+		terms := p.bucketTerms(p.bucketNamed(k.name), k.tenant)
+		if k.checkAt != 0 || k.used(terms, n.t) == 0 {
+			continue
+		}
+		k.checkAt = n.t.Add(time.Hour)
+		if full, ok := k.forgottenAt(terms, n.t); ok {
+			k.checkAt = min(k.checkAt, full)
+		}
+	}
+}
+
+// checkKeys looks again at the values that should be full by now.
+func (n *naive) checkKeys(p *naivePool) {
+	for _, k := range p.keys {
+		if k.checkAt <= n.t {
+			k.checkAt = 0
+		}
+	}
+	n.countKeys(p)
+}
+
+// changeKeys keeps the values of the KEY buckets whose name and key stay. New numbers end
+// the refunds of live permits.
+func (n *naive) changeKeys(old, now *naivePool) {
+	now.keys = nil
+	for _, k := range old.keys {
+		j, i := old.bucketNamed(k.name), now.bucketNamed(k.name)
+		if i < 0 || now.policy.Buckets[i].Key != old.policy.Buckets[j].Key {
+			continue
+		}
+		was, terms := old.bucketTerms(j, k.tenant), now.bucketTerms(i, k.tenant)
+		if was != terms {
+			k.change(was, terms, n.t, n.level)
+			k.mostUsed = 0
+			k.endRefunds()
+		}
+		n.disown(k.naiveBucket, old.policy.Buckets[j], now.policy.Buckets[i])
+		now.keys = append(now.keys, k)
+	}
+}
+
+// keyLimits are the KEY buckets that block a request.
+func (n *naive) keyLimits(p *naivePool, d *naiveDemand, want naiveWant, at admission.Instant) []naiveLimit {
+	return n.bucketLimits(p, d.tenant.id, d.lane, admission.ScopeKey, want, at)
+}
+
+// keyRoom are the KEY buckets that have no room for a new value of an Acquire.
+func (p *naivePool) keyRoom(op *admission.Acquire) (all []naiveLimit) {
+	want, most := wantOf(op), p.policy.Limits.Keys
+	for _, b := range p.policy.Buckets {
+		if b.Scope != admission.ScopeKey || !want.needs(b) || want.tokens(b) == 0 {
+			continue
+		}
+		if used := p.keysInUse(b); used >= most && p.key(b, op.Tenant, op.Keys).checkAt == 0 {
+			all = append(all, naiveLimit{reason: admission.Cardinality, Limit: admission.Limit{
+				Name: "limits.keys", Scope: admission.ScopePool, Capacity: most, Used: used, Asked: 1, RetryAfter: admission.Absent,
+			}})
+		}
+	}
+	return all
+}
+
+// keyUse is the line of limitUse for the fullest KEY bucket, if there is one.
+func (p *naivePool) keyUse() []admission.LimitUse {
+	var used []int64
+	for _, b := range p.policy.Buckets {
+		if b.Scope == admission.ScopeKey {
+			used = append(used, p.keysInUse(b))
+		}
+	}
+	if len(used) == 0 {
+		return nil
+	}
+	return []admission.LimitUse{{Limit: "keys", Used: slices.Max(used), Capacity: p.policy.Limits.Keys}}
+}
+
+// park lets a waiter that lacks key tokens step aside until they are foretold to come, and
+// reports whether it did.
+func (n *naive) park(w *naiveWaiter) bool {
+	limits := n.keyLimits(w.pool, w.d, wantOf(w.op), n.t)
+	if w.parked = 0; len(limits) > 0 {
+		w.parked = n.t.Add(retryAfter(limits))
+	}
+	return len(limits) > 0
+}
+
+// repark looks again at the waiters that stand aside for a key of a permit that was settled.
+func (n *naive) repark(p *naivePermit) {
+	for _, w := range n.waitersOf(p.pool, func(w *naiveWaiter) bool { return w.op.Tenant == p.tenant && w.detached == 0 && w.parked != 0 }) {
+		for name, value := range keyValues(p.want.keys) {
+			if keyValues(w.op.Keys)[name] == value {
+				n.park(w)
+			}
+		}
+	}
+}
+
+// unpark returns the waiters to their queues whose time has come.
+func (n *naive) unpark(p *naivePool) {
+	for _, w := range n.waitersOf(p, func(w *naiveWaiter) bool { return w.detached == 0 && w.parked <= n.t }) {
+		w.parked = 0
+	}
+}
+
+// unparkAll returns all of them, when what was foretold may no longer hold.
+func (n *naive) unparkAll(p *naivePool) {
+	for _, w := range n.waitersOf(p, func(w *naiveWaiter) bool { return w.detached == 0 }) {
+		w.parked = 0
+	}
+}

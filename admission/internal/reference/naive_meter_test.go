@@ -1,0 +1,148 @@
+package reference
+
+import (
+	"maps"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/admitd/admit/admission"
+)
+
+// amounts unpacks "a=1,b=2,".
+func amounts(packed admission.Amounts) map[string]int64 {
+	all := map[string]int64{}
+	for item := range strings.SplitSeq(string(packed), ",") {
+		if name, digits, ok := strings.Cut(item, "="); ok {
+			all[name], _ = strconv.ParseInt(digits, 10, 64)
+		}
+	}
+	return all
+}
+
+// tokens is what a grant takes of a bucket that it needs.
+func (w naiveWant) tokens(b admission.BucketPolicy) int64 {
+	if metered, ok := amounts(w.costs)[b.Meter]; ok {
+		return metered
+	}
+	return costIn(b, w.cost)
+}
+
+// needs reports whether a grant is charged to a bucket.
+func (w naiveWant) needs(b admission.BucketPolicy) bool {
+	if b.Scope == admission.ScopeKey && keyValues(w.keys)[b.Key] == "" {
+		return false
+	}
+	return b.Categories == "" || names(b, w.category)
+}
+
+// bucketNamed is the index of a bucket in the policy, or -1.
+func (p *naivePool) bucketNamed(name string) int {
+	return slices.IndexFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Name == name })
+}
+
+// unknownMeter is the error for costs with a meter that no bucket has, or nil.
+func (p *naivePool) unknownMeter(costs admission.Amounts) *admission.Error {
+	for _, meter := range slices.Sorted(maps.Keys(amounts(costs))) {
+		if !slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Meter == meter }) {
+			return &admission.Error{Reason: admission.InvalidField, Field: "costs", Meta: []string{"pool", p.policy.Name, "meter", meter}}
+		}
+	}
+	return nil
+}
+
+// chargeIn is what a permit took of the pool's i-th bucket, if it was charged to it.
+func (p *naivePermit) chargeIn(i int) (naiveCharge, bool) {
+	for _, c := range p.charged {
+		if c.bucket == p.bucket(i) {
+			return c, true
+		}
+	}
+	return naiveCharge{}, false
+}
+
+// settlePermit replaces the estimates by the actual costs, and reports whether a meter
+// was ignored.
+func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly bool) (ignored bool) {
+	unused := amounts(op.ActualCosts)
+	for i, b := range p.pool.policy.Buckets {
+		c, charged := p.chargeIn(i)
+		actual, told := amounts(op.ActualCosts)[b.Meter]
+		if _, metered := amounts(p.want.costs)[b.Meter]; !told && !metered {
+			actual, told = op.ActualCost, op.ActualCost != admission.Absent
+		}
+		if !charged || !c.estimated || !told {
+			continue
+		}
+		delete(unused, b.Meter)
+		n.markUse(p.pool, i, p.demand(), actual-c.amount)
+		terms := p.pool.bucketTerms(i, p.tenant)
+		switch {
+		case actual > c.amount:
+			if !tenantOnly || b.Scope != admission.ScopePool {
+				c.bucket.overspend(terms, n.t, actual-c.amount)
+			}
+		case n.level < admission.Level2 || p.asked > 0:
+			c.bucket.take(terms, n.t, actual-c.amount)
+		default:
+			c.bucket.refund(terms, n.t, p.grantFence(), c.amount-actual)
+		}
+	}
+	n.countKeys(p.pool)
+	if op.ActualCost != admission.Absent || op.ActualCosts != "" {
+		n.repark(p)
+	}
+	return len(unused) > 0
+}
+
+// observe lowers buckets to what the provider says is left, and reports whether one was
+// ignored. What sidecars hold is still to be spent, and no debt comes of it.
+func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly bool) (ignored bool) {
+	unused := amounts(observed)
+	for i, b := range p.pool.policy.Buckets {
+		c, charged := p.chargeIn(i)
+		left, told := unused[b.Name]
+		if !charged || !told || tenantOnly && b.Scope == admission.ScopePool {
+			continue
+		}
+		delete(unused, b.Name)
+		terms := p.pool.bucketTerms(i, p.tenant)
+		c.bucket.settle(terms, n.t)
+		level := terms.capacity - c.bucket.used(terms, n.t)
+		if left -= c.bucket.lent; left < level {
+			c.bucket.missing = rat(terms.capacity - min(max(left, 0), level) - c.bucket.lent)
+		}
+	}
+	n.countKeys(p.pool)
+	return len(unused) > 0
+}
+
+// disown makes a bucket forget the live permits when its meter or categories change:
+// they are not settled, and what sidecars hold counts as spent.
+func (n *naive) disown(b *naiveBucket, was, now admission.BucketPolicy) {
+	if was.Meter == now.Meter && was.Categories == now.Categories {
+		return
+	}
+	b.missing, b.lent = new(big.Rat).Add(b.missing, rat(b.lent)), 0
+	for _, p := range n.permits {
+		p.charged = deleteIf(p.charged, func(c naiveCharge) bool { return c.bucket == b })
+	}
+}
+
+// grantLevels are how the buckets of an Acquire stand, by scope.
+func (n *naive) grantLevels(at admission.Instant, op *admission.Acquire) (levels []admission.TakeLevel) {
+	p := n.pool(op.Pool)
+	if p == nil {
+		return nil
+	}
+	lane, _ := p.takeLane(admission.TakePart{Tenant: op.Tenant, Category: op.Category})
+	for _, scope := range []admission.Scope{admission.ScopePool, admission.ScopeTenant, admission.ScopeKey} {
+		for i, b := range p.policy.Buckets {
+			if b.Scope == scope && wantOf(op).needs(b) {
+				levels = append(levels, p.levelOf(i, op.Tenant, lane, op.Keys, at))
+			}
+		}
+	}
+	return levels
+}

@@ -1,0 +1,91 @@
+package reference
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/admitd/admit/admission"
+)
+
+// wantOfEntry is what a claim of an entry takes.
+func wantOfEntry(spec admission.EntrySpec) naiveWant {
+	return naiveWant{cost: max(spec.Cost, 1), costs: spec.Costs, category: spec.Category}
+}
+
+// costly reports whether a grant takes anything but one token of each bucket.
+func (w naiveWant) costly() bool { return w.cost > 1 || w.costs != "" }
+
+// oneItem is what a demand's reported backlog takes for each item.
+func (d *naiveDemand) oneItem() naiveWant { return naiveWant{cost: 1, category: d.track} }
+
+// nextItem is what the next entry of a demand takes.
+func (p *naivePool) nextItem(d *naiveDemand) naiveWant {
+	if e := p.front(d); e != nil {
+		return wantOfEntry(e.spec)
+	}
+	return d.oneItem()
+}
+
+// tooCostly are the buckets that could not grant something even when full.
+func (n *naive) tooCostly(p *naivePool, tenant, lane string, want naiveWant) []naiveLimit {
+	if !want.costly() {
+		return nil
+	}
+	return deleteIf(n.limits(p, tenant, lane, want, n.t), func(l naiveLimit) bool { return l.reason != admission.NeverGrantable })
+}
+
+// refuseCosts is the status of an entry whose costs cannot be scheduled, or nil.
+func (n *naive) refuseCosts(p *naivePool, lane string, spec admission.EntrySpec) *admission.ScheduledEntry {
+	want, err := wantOfEntry(spec), p.unknownMeter(spec.Costs)
+	if err == nil && want.costly() && p.batch(lane).Size > 0 {
+		err = &admission.Error{Reason: admission.InvalidField, Field: "cost"}
+	}
+	switch {
+	case err != nil:
+		return &admission.ScheduledEntry{Status: admission.ScheduleError, Err: err}
+	case len(n.tooCostly(p, spec.Tenant, lane, want)) > 0:
+		return &admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: admission.NeverGrantable}
+	}
+	return nil
+}
+
+// entryHolds are what keeps the entries of a demand out of the order: its tenant's own
+// limits, and a first entry that can never be granted. A pause is told before that.
+func (n *naive) entryHolds(p *naivePool, d *naiveDemand, at admission.Instant) []naiveLimit {
+	want := p.nextItem(d)
+	limits := append(n.ownLimits(p, d.tenant.id, d.lane, want, at), n.tooCostly(p, d.tenant.id, d.lane, want)...)
+	if d.tenant.paused || p.lane(d.lane).paused {
+		return deleteIf(limits, func(l naiveLimit) bool { return l.reason == admission.NeverGrantable })
+	}
+	return limits
+}
+
+// deadline is when a queued entry becomes a dead letter, or 0.
+func (e *naiveEntry) deadline() admission.Wall {
+	switch {
+	case e.redriven:
+		return 0
+	case e.spec.DeadlineIn > 0:
+		return e.first.Add(e.spec.DeadlineIn)
+	}
+	return e.spec.DeadlineAt
+}
+
+// byDeadline are the queued entries that have a deadline, the earliest first.
+func (p *naivePool) byDeadline() []*naiveEntry {
+	all := deleteIf(p.entries, func(e *naiveEntry) bool { return !e.queued() || e.deadline() == 0 })
+	slices.SortFunc(all, func(a, b *naiveEntry) int {
+		return cmp.Or(cmp.Compare(a.deadline(), b.deadline()), cmp.Compare(a.seq, b.seq))
+	})
+	return all
+}
+
+func (n *naive) buryOverdue(p *naivePool) {
+	for _, e := range p.byDeadline() {
+		if e.deadline() <= n.w {
+			e.note(admission.Attempt{Number: e.attempts + 1, Outcome: admission.OutcomeDeadlineExceeded, EndedAt: e.deadline()})
+			n.bury(p, e, n.w)
+			n.refresh(p, e)
+		}
+	}
+}
