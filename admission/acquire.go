@@ -86,7 +86,8 @@ func (d *dispatch) answer(a *ask) {
 		d.admit(a)
 		return
 	}
-	x := d.explain(a, d.t, d.holder, reserved)
+	var x examination
+	d.explain(&x, a, d.t, d.holder, reserved)
 	switch {
 	case a.demand.tenant.pool.shadow:
 		d.letThrough(a, x.shed())
@@ -182,7 +183,8 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	if room && !reserved && !a.forgets(at) && !a.jobsFull() && s.fits(a.demand, op.need(), at) {
 		return a.result
 	}
-	x := s.explain(a, at, holder, reserved)
+	var x examination
+	s.explain(&x, a, at, holder, reserved)
 	if x.reason == Cardinality && op.Keys != "" && t.pool.keysDue(at) {
 		return a.result // an entry would make room first
 	}

@@ -2,16 +2,16 @@ package admission
 
 import "time"
 
-// explain says why the ask is held back: every limit that blocks it, the first
+// explain says in the zero examination x why the ask is held back: every limit that blocks it, the first
 // reason by precedence, and when a lone retry would succeed. With reserved it
 // comes after the holder of the pool's tokens.
-func (s *State) explain(a *ask, now Instant, holder position, reserved bool) examination {
-	x := s.newExamination(a.demand, a.op.need(), now)
+func (s *State) explain(x *examination, a *ask, now Instant, holder position, reserved bool) {
+	x.begin(s, a.demand, now)
+	x.need = a.op.need()
 	if reserved {
 		x.holder = new(holder)
 	}
 	x.consider(a)
-	return *x
 }
 
 // consider tests the ask against every limit, those of the pool's memory too.
@@ -76,9 +76,13 @@ type examination struct {
 }
 
 func (s *State) newExamination(d *demand, n need, now Instant) *examination {
-	return &examination{
-		state: s, pool: d.tenant.pool, demand: d, need: n, now: now, readyAt: now, expires: never, most: Absent,
-	}
+	x := &examination{need: n}
+	x.begin(s, d, now)
+	return x
+}
+
+func (x *examination) begin(s *State, d *demand, now Instant) {
+	x.state, x.pool, x.demand, x.now, x.readyAt, x.expires, x.most = s, d.tenant.pool, d, now, now, never, Absent
 }
 
 // examine tests one permit against every limit.
@@ -103,7 +107,9 @@ func (x *examination) run() {
 		x.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, never)
 	}
 	before := len(x.blocking)
-	x.reservers = x.demand.reservers(&x.need, x.now)
+	if x.pool.selective != 0 {
+		x.reservers = x.demand.reservers(&x.need, x.now)
+	}
 	selective := false
 	for i := range x.pool.buckets {
 		if b := &x.pool.buckets[i]; x.names(b.bucketSpec) {
@@ -114,7 +120,9 @@ func (x *examination) run() {
 	}
 	after := len(x.blocking)
 	x.fairUse()
-	x.keyBuckets()
+	if x.need.keys != "" {
+		x.keyBuckets()
+	}
 	x.onlyPoolTokens = before == 0 && after > 0 && after == len(x.blocking) && !selective
 	if h := x.holder; h != nil && x.reason == ReasonNone && h.shortage(x.now) == 0 {
 		x.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, never)
@@ -140,6 +148,10 @@ func (x *examination) fairUse() {
 
 // names says whether the bucket is one of those that are charged.
 func (x *examination) names(spec *bucketSpec) bool {
+	return spec.categories == "" && x.part == nil || x.selects(spec)
+}
+
+func (x *examination) selects(spec *bucketSpec) bool {
 	return spec.applies(&x.need.usage) && (x.part == nil || x.part.takes(spec))
 }
 
@@ -284,8 +296,11 @@ func (x *examination) poolBucket(i int, spec *bucketSpec, b bucketState) {
 			held = firstReason(held, x.state.lacks(h.position, i, x.now))
 		}
 	}
-	l := x.demand.lane
-	x.bucket(spec, b, l.leaveTokens[i], l.leave(x.demand, i, x.asks(spec))-l.leaveTokens[i], PoolRate, held)
+	var reserve int64
+	if x.pool.protected.has(i) {
+		reserve = x.demand.reserve(i, x.asks(spec))
+	}
+	x.bucket(spec, b, x.demand.lane.leaveTokens[i], reserve, PoolRate, held)
 }
 
 // bucket tests a bucket of which the lane leaves a part, and the tenant a reserve on top.

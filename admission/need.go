@@ -44,7 +44,7 @@ func (s *State) fits(d *demand, n need, now Instant) bool {
 	if !n.slotless && (d.capReason() != ReasonNone || !l.slotFor(d.kind()) || n.noWait && t.slotsReserved()) {
 		return false
 	}
-	if why, _ := t.rateReason(&n.usage, now); why != ReasonNone || len(d.reservers(&n, now)) > 0 {
+	if why, _ := t.rateReason(&n.usage, now); why != ReasonNone || t.pool.selective != 0 && len(d.reservers(&n, now)) > 0 {
 		return false
 	}
 	if n.keys != "" {

@@ -208,7 +208,9 @@ func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, ho
 		if !gate.reserved(first, &u, now) {
 			soonest = min(soonest, l.tokensAt(first.demand, &u, now))
 		}
-		if short := l.shortage(first.demand, &u, now); !gate.passesOver(first, &u, short, now) {
+		short := l.shortage(first.demand, &u, now)
+		soonest = min(soonest, l.firstTokensAt(first.demand, &u, short&l.pool.selective, now)) // frees those behind it
+		if !gate.passesOver(first, &u, short, now) {
 			if short != 0 {
 				gate.lacksCommon(&u)
 				gate.closed = gate.closed || first.source != fromEntries // a waiter reserves the pool

@@ -55,16 +55,14 @@ func (p *pool) firstHead(now Instant, selected func(*head) bool) (position, bool
 	return position{}, false
 }
 
-// categoryTokensAt returns when the first waiter that reserves a category bucket can be served.
+// categoryTokensAt returns when the first reservation of a category bucket ends.
 func (p *pool) categoryTokensAt(now Instant) Instant {
 	at := never
 	if p.selective == 0 {
 		return at
 	}
 	for _, h := range p.heads(now) {
-		if h.lacks != 0 {
-			at = min(at, h.tokensAt(now))
-		}
+		at = min(at, h.demand.lane.firstTokensAt(h.demand, h.usage(), h.lacks, now))
 	}
 	return at
 }
@@ -83,9 +81,6 @@ func (p *pool) needs(u *usage) (set bucketSet) {
 // that go before it.
 func (d *demand) reservers(n *need, now Instant) []head {
 	p := d.lane.pool
-	if p.selective == 0 {
-		return nil
-	}
 	needs := p.needs(&n.usage)
 	return slices.DeleteFunc(p.heads(now), func(h head) bool {
 		return h.lacks&needs == 0 || !d.goesAfter(*n, h.position) || n.noWait && d.overtakes(h.position, h.lacks&needs)

@@ -96,7 +96,8 @@ func (s *State) explainShare(op *LeaseShare, d *demand, at Instant) *examination
 	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true, Settle: true}
 	p := d.tenant.pool
 	holder, reserved := s.reservation(p, at)
-	x := s.explain(&ask{op: one, demand: d}, at, holder, reserved && d.goesAfter(one.need(), holder))
+	var x examination
+	s.explain(&x, &ask{op: one, demand: d}, at, holder, reserved && d.goesAfter(one.need(), holder))
 	limit := d.lane.memory("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
 	first := never
 	if next, any := p.shares.Min(); any {

@@ -33,13 +33,10 @@ func (b *bucketSpec) applies(u *usage) bool {
 
 // tokens returns what the usage takes of a bucket that applies to it.
 func (b *bucketSpec) tokens(u *usage) int64 {
-	if b.perPermit {
-		return 1
+	if b.meter != "" { // never with perPermit
+		return b.estimate(u)
 	}
-	if b.meter == "" {
-		return u.cost
-	}
-	return b.estimate(u)
+	return b.charge(u.cost)
 }
 
 // estimate returns the usage's cost in the bucket's meter.
@@ -86,6 +83,18 @@ func (l *lane) tokensAt(d *demand, u *usage, now Instant) Instant {
 		if b := &l.pool.buckets[i]; b.applies(u) {
 			state, n := b.settled(b.bucketSpec, now), b.tokens(u)
 			at = max(at, state.readyAt(b.bucketSpec, n, l.leave(d, i, n)))
+		}
+	}
+	return at
+}
+
+// firstTokensAt returns when the first of the POOL buckets that the usage lacks will have its tokens.
+func (l *lane) firstTokensAt(d *demand, u *usage, lacks bucketSet, now Instant) Instant {
+	at := never
+	for i := range l.pool.buckets {
+		if b := &l.pool.buckets[i]; lacks.has(i) {
+			state, n := b.settled(b.bucketSpec, now), b.tokens(u)
+			at = min(at, state.readyAt(b.bucketSpec, n, l.leave(d, i, n)))
 		}
 	}
 	return at
