@@ -50,6 +50,7 @@ var layers = []layer{
 	{pkg: "./proto/...", why: "generated code needs its runtime alone"},
 
 	{pkg: "./internal/clock", why: leafWhy},
+	{pkg: "./internal/input", why: leafWhy},
 	{pkg: "./internal/logging", why: leafWhy},
 	{pkg: "./internal/buildinfo", why: leafWhy},
 	{pkg: "./internal/auth/certs", why: leafWhy},
@@ -79,11 +80,11 @@ var layers = []layer{
 	{pkg: "./internal/dev/nightly", why: "it runs the core's tests from outside"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
-		may: []string{"./admission", "./internal/calendar", "./proto/admit/v1"}},
+		may: []string{"./admission", "./internal/calendar", "./internal/input", "./proto/admit/v1"}},
 	{pkg: "./internal/envoy/descriptor", why: "it turns descriptors into the core's words, and no more",
 		may: []string{"./admission"}},
 	{pkg: "./internal/envoy/envoyimport", why: "it turns another's configuration into a policy, without a server",
-		may: []string{"./admission", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/envoy/descriptor"}},
+		may: []string{"./admission", "./internal/input", "./internal/policy", "./proto/admit/v1"}, tests: []string{"./internal/envoy/descriptor"}},
 	{pkg: "./raftstore/...", why: storeWhy,
 		may: []string{"./admission", "./proto/admit/storage/...", "./internal/calendar", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/sockopt", "./internal/auth/certs"},
 		never: []ban{
@@ -99,14 +100,14 @@ var layers = []layer{
 			{pkg: "./admission", why: clientWhy, deep: true},
 		}},
 	{pkg: "./internal/scenario/...", why: "scenarios run on the pure core, without a server",
-		may: []string{"./admission", "./internal/calendar", "./internal/policy", "./proto/admit/v1"},
+		may: []string{"./admission", "./internal/calendar", "./internal/input", "./internal/policy", "./proto/admit/v1"},
 		never: []ban{
 			{pkg: "./server/...", why: "what a scenario shows must be the core's doing alone", deep: true},
 			{pkg: "./raftstore/...", why: "what a scenario shows must be the core's doing alone", deep: true},
 		}},
 
 	{pkg: "./internal/simulate", why: "a simulation runs on the pure core, without a server",
-		may: []string{"./admission", "./internal/calendar", "./internal/policy"},
+		may: []string{"./admission", "./internal/calendar", "./internal/input", "./internal/policy"},
 		never: []ban{
 			{pkg: "./server/...", why: "what a simulation shows must be the core's doing alone", deep: true},
 			{pkg: "./raftstore/...", why: "what a simulation shows must be the core's doing alone", deep: true},
@@ -135,7 +136,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/..."},
+		may: []string{"./client", "./internal/input", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/..."},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 		},

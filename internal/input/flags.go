@@ -1,0 +1,90 @@
+package input
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// flagValue rewrites a value into the spelling that the wrapped flag parses.
+type flagValue struct {
+	pflag.Value
+	rewrite func(string) (string, error)
+}
+
+func (v flagValue) Set(s string) error {
+	s, err := v.rewrite(s)
+	if err != nil {
+		return err
+	}
+	return v.Value.Set(s)
+}
+
+// Flags makes the duration, integer and boolean flags of a set use this package's parsers.
+func Flags(flags *pflag.FlagSet) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if _, done := f.Value.(flagValue); done {
+			return
+		}
+		switch f.Value.Type() {
+		case "duration":
+			f.Value = flagValue{f.Value, canonical(Duration)}
+			if f.DefValue == "0s" {
+				f.DefValue = "0" // help omits this default for any type
+			}
+		case "int", "int32", "int64", "uint64":
+			f.Value = flagValue{f.Value, rewriteInt}
+		case "stringToInt64":
+			f.Value = flagValue{f.Value, rewriteAmounts}
+		case "bool":
+			f.Value = flagValue{f.Value, canonical(Bool)}
+		}
+	})
+}
+
+// PathFlag makes a string flag expand ~, which a shell leaves alone in --flag=~/file.
+func PathFlag(f *pflag.Flag) { f.Value = flagValue{f.Value, Path} }
+
+// EnumFlag makes a string flag accept names in any letter case. Other values pass
+// unchanged, for the command's own check.
+func EnumFlag(f *pflag.Flag, names ...string) {
+	f.Value = flagValue{f.Value, func(s string) (string, error) {
+		if name, err := Enum(s, names...); err == nil {
+			return name, nil
+		}
+		return s, nil
+	}}
+}
+
+func canonical[T any](parse func(string) (T, error)) func(string) (string, error) {
+	return func(s string) (string, error) {
+		v, err := parse(s)
+		return fmt.Sprint(v), err
+	}
+}
+
+func rewriteInt(s string) (string, error) {
+	if n, err := strconv.ParseUint(s, 0, 64); err == nil && n >= 1<<63 {
+		return s, nil // only a uint64 flag accepts it
+	}
+	return canonical(Int)(s)
+}
+
+// rewriteAmounts handles name=number lists, which pflag always reads as decimal.
+func rewriteAmounts(s string) (string, error) {
+	pairs := strings.Split(s, ",")
+	for i, pair := range pairs {
+		name, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			continue
+		}
+		n, err := Decimal(value)
+		if err != nil {
+			return "", err
+		}
+		pairs[i] = fmt.Sprintf("%s=%d", name, n)
+	}
+	return strings.Join(pairs, ","), nil
+}
