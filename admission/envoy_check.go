@@ -12,7 +12,50 @@ const (
 	maxEnvoyKeys    = 16
 	maxEnvoyValue   = 512
 	maxEnvoyBuckets = 8
+	maxEnvoyDomain  = 256
 )
+
+// level2EnvoyField returns the first Envoy field in use that needs level 2, if any.
+func (p *PoolPolicy) level2EnvoyField() string {
+	switch o := p.EnvoyOptions; {
+	case o.Domain != "":
+		return "envoy.domain"
+	case o.DescriptorLimits:
+		return "envoy.descriptor_limits"
+	case o.OmitHeaders:
+		return "envoy.omit_headers"
+	}
+	for i := range p.Envoy {
+		switch r := &p.Envoy[i]; {
+		case len(r.Entries) > 0:
+			return "a rule's entries"
+		case r.Overdraw:
+			return "overdraw"
+		case len(r.Replaces) > 0:
+			return "replaces"
+		case r.DenyWhenFull:
+			return "deny_when_full"
+		}
+	}
+	return ""
+}
+
+// envoyDomains checks that a domain selects one pool. taken has the pools' names.
+func (c *checker) envoyDomains(p Policy, taken map[string]bool) {
+	for i := range p.Pools {
+		domain := p.Pools[i].EnvoyOptions.Domain
+		if domain == "" || domain == p.Pools[i].Name {
+			continue
+		}
+		at := fmt.Sprintf("pools[%d].envoy.domain", i)
+		if len(domain) > maxEnvoyDomain {
+			c.add(at, "at most %d bytes", maxEnvoyDomain)
+		} else if taken[domain] {
+			c.add(at, "a domain that is not another pool's name or domain, found %q", domain)
+		}
+		taken[domain] = true
+	}
+}
 
 func (c *checker) envoy(at string, p *PoolPolicy) {
 	c.count(at+".rules", len(p.Envoy), MaxEnvoyRules)
@@ -22,7 +65,11 @@ func (c *checker) envoy(at string, p *PoolPolicy) {
 		at := fmt.Sprintf("%s.rules[%d]", at, i)
 		c.name(at+".name", r.Name)
 		c.once(names, at+".name", r.Name)
-		c.envoyMatch(at+".match", r)
+		if len(r.Entries) > 0 {
+			c.envoyEntries(at+".entries", r)
+		} else {
+			c.envoyMatch(at+".match", r)
+		}
 		c.envoyBuckets(at+".buckets", p, r)
 		c.envoyTenant(at+".tenant", r)
 		if _, ok := p.Categories[r.Category]; !ok && r.Category != "" {
@@ -31,7 +78,67 @@ func (c *checker) envoy(at string, p *PoolPolicy) {
 		if r.Unlimited && r.Shadow {
 			c.add(at+".shadow", "false: an unlimited rule refuses nothing")
 		}
+		if r.DenyWhenFull && !slices.ContainsFunc(r.Buckets, p.isKeyBucket) {
+			c.add(at+".deny_when_full", "false: the rule has no KEY bucket")
+		}
 	}
+	c.envoyReplaces(at, p, names)
+	c.envoyShadows(at, p)
+}
+
+func (p *PoolPolicy) isKeyBucket(name string) bool {
+	return slices.ContainsFunc(p.Buckets, func(b BucketPolicy) bool { return b.Name == name && b.Scope == ScopeKey })
+}
+
+func (c *checker) envoyReplaces(at string, p *PoolPolicy, names map[string]bool) {
+	for i := range p.Envoy {
+		r, at := &p.Envoy[i], fmt.Sprintf("%s.rules[%d].replaces", at, i)
+		c.count(at, len(r.Replaces), MaxEnvoyRules)
+		for j, name := range r.Replaces {
+			if !names[name] || name == r.Name {
+				c.add(fmt.Sprintf("%s[%d]", at, j), "the name of another rule of this pool, found %q", name)
+			}
+		}
+	}
+}
+
+// envoyShadows checks that no shadow rule can fill a KEY bucket that an enforced rule needs.
+func (c *checker) envoyShadows(at string, p *PoolPolicy) {
+	enforced := map[string]string{}
+	for _, r := range p.Envoy {
+		for _, name := range r.Buckets {
+			if !r.Shadow && p.isKeyBucket(name) {
+				enforced[name] = r.Name
+			}
+		}
+	}
+	for i, r := range p.Envoy {
+		for j, name := range r.Buckets {
+			if other, ok := enforced[name]; ok && r.Shadow {
+				c.add(fmt.Sprintf("%s.rules[%d].buckets[%d]", at, i, j), "a KEY bucket of shadow rules only, found %q, which rule %q enforces", name, other)
+			}
+		}
+	}
+}
+
+func (c *checker) envoyEntries(at string, r *EnvoyRule) {
+	if len(r.Match) > 0 {
+		c.add(at, "either match or entries")
+	}
+	c.count(at, len(r.Entries), maxEnvoyKeys)
+	for i, e := range r.Entries {
+		at := fmt.Sprintf("%s[%d]", at, i)
+		if !validEnvoyKey(e.Key) {
+			c.add(at+".key", "1 to %d bytes without {, }, [ or ], found %q", maxIDLength, e.Key)
+		}
+		if len(e.Value) > maxEnvoyValue {
+			c.add(at+".value", "at most %d bytes", maxEnvoyValue)
+		}
+	}
+}
+
+func validEnvoyKey(key string) bool {
+	return key != "" && len(key) <= maxIDLength && !strings.ContainsAny(key, "{}[]")
 }
 
 func (c *checker) envoyMatch(at string, r *EnvoyRule) {
@@ -39,7 +146,7 @@ func (c *checker) envoyMatch(at string, r *EnvoyRule) {
 		c.add(at, "1 to %d keys of a descriptor with their values, found %d", maxEnvoyKeys, n)
 	}
 	for _, key := range sortedKeys(r.Match) {
-		if len(key) == 0 || len(key) > maxIDLength || strings.ContainsAny(key, "{}[]") {
+		if !validEnvoyKey(key) {
 			c.add(at, "keys of 1 to %d bytes without {, }, [ or ], found %q", maxIDLength, key)
 		} else if len(r.Match[key]) > maxEnvoyValue {
 			c.add(at+"["+key+"]", "at most %d bytes", maxEnvoyValue)
@@ -81,7 +188,9 @@ func (c *checker) envoyTenant(at string, r *EnvoyRule) {
 			break
 		}
 		key, left, closed := strings.Cut(after, "}")
-		if _, ok := r.Match[key]; !ok || !closed {
+		_, ok := r.Match[key]
+		ok = ok || slices.ContainsFunc(r.Entries, func(e EnvoyEntry) bool { return e.Key == key })
+		if !ok || !closed {
 			c.add(at, "a key of match between { and }, found %q", key)
 			return
 		}

@@ -34,8 +34,9 @@ type PoolPolicy struct {
 	Shadow bool
 	// Envoy are the rules for the descriptors of Envoy's requests: the first that matches
 	// one decides it.
-	Envoy    []EnvoyRule
-	Fairness FairnessPolicy
+	Envoy        []EnvoyRule
+	EnvoyOptions EnvoyOptions
+	Fairness     FairnessPolicy
 }
 
 // FairnessPolicy says what weights divide, and for whom.
@@ -70,6 +71,30 @@ type EnvoyRule struct {
 	// Unlimited lets it pass; there are no buckets then.
 	Unlimited bool
 	Shadow    bool
+	// Entries replaces Match: the descriptor's entries in order.
+	Entries []EnvoyEntry
+	// Overdraw charges a stated hit count even on a denial; see TakePart.Overdraw.
+	Overdraw bool
+	// Replaces names the rules that do not apply to a request that this one matches.
+	Replaces []string
+	// DenyWhenFull denies a new value that a KEY bucket has no room for.
+	DenyWhenFull bool
+}
+
+// EnvoyEntry matches one entry of a descriptor. Each `*` in Value matches any text.
+type EnvoyEntry struct {
+	Key, Value string
+	// Shared gives all matching values the same bucket.
+	Shared bool
+}
+
+// EnvoyOptions are a pool's settings for Envoy, apart from its rules.
+type EnvoyOptions struct {
+	// Domain is the Envoy domain; empty means the pool's name.
+	Domain string
+	// DescriptorLimits enforces a descriptor's own limit; see DescriptorLimitBucket.
+	DescriptorLimits bool
+	OmitHeaders      bool
 }
 
 // BucketPolicy is a token bucket.

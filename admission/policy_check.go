@@ -62,6 +62,7 @@ func (p Policy) violations(level FeatureLevel) []Violation {
 		c.once(names, at+".name", p.Pools[i].Name)
 		c.pool(at, &p.Pools[i])
 	}
+	c.envoyDomains(p, names)
 	return c.found
 }
 

@@ -89,7 +89,7 @@ func (p PoolPolicy) equal(q PoolPolicy) bool {
 	return p.Name == q.Name && p.MaxActive == q.MaxActive && p.PermitTTL == q.PermitTTL &&
 		p.MaxPause == q.MaxPause && p.Retry == q.Retry && p.Limits == q.Limits &&
 		p.LockMaxActive == q.LockMaxActive && p.DoneRetention == q.DoneRetention && p.DeadRetention == q.DeadRetention && p.Shadow == q.Shadow &&
-		p.RefuseUnknown == q.RefuseUnknown && p.Fairness == q.Fairness &&
+		p.RefuseUnknown == q.RefuseUnknown && p.Fairness == q.Fairness && p.EnvoyOptions == q.EnvoyOptions &&
 		slices.Equal(p.Buckets, q.Buckets) && slices.Equal(p.Cadences, q.Cadences) && slices.EqualFunc(p.Lanes, q.Lanes, LanePolicy.equal) &&
 		maps.Equal(p.Categories, q.Categories) && p.Defaults.equal(q.Defaults) &&
 		slices.EqualFunc(p.Overrides, q.Overrides, TenantPolicy.equal) && slices.EqualFunc(p.Envoy, q.Envoy, EnvoyRule.equal)
@@ -97,7 +97,8 @@ func (p PoolPolicy) equal(q PoolPolicy) bool {
 
 func (r EnvoyRule) equal(s EnvoyRule) bool {
 	return r.Name == s.Name && r.Tenant == s.Tenant && r.Category == s.Category && r.Unlimited == s.Unlimited && r.Shadow == s.Shadow &&
-		maps.Equal(r.Match, s.Match) && slices.Equal(r.Buckets, s.Buckets)
+		maps.Equal(r.Match, s.Match) && slices.Equal(r.Buckets, s.Buckets) && slices.Equal(r.Entries, s.Entries) &&
+		r.Overdraw == s.Overdraw && slices.Equal(r.Replaces, s.Replaces) && r.DenyWhenFull == s.DenyWhenFull
 }
 
 func (l LanePolicy) equal(m LanePolicy) bool {

@@ -30,6 +30,9 @@ func (p Policy) requiredLevel() (FeatureLevel, string) {
 				return Level2, "window"
 			}
 		}
+		if field := pool.level2EnvoyField(); field != "" {
+			return Level2, field
+		}
 	}
 	return Level1, ""
 }
@@ -107,8 +110,8 @@ func (c *checker) window(at string, b *BucketPolicy) {
 // envoyQuota checks a bucket that an Envoy rule names.
 func (c *checker) envoyQuota(field string, r *EnvoyRule, b *BucketPolicy) {
 	switch {
-	case b.Scope == ScopeKey:
-		c.add(field, "a POOL or TENANT bucket, found the KEY bucket %q", b.Name)
+	case r.Overdraw && b.Scope != ScopeKey:
+		c.add(field, "a KEY bucket, since the rule has overdraw, found %q", b.Name)
 	case b.Categories != "" && !b.Categories.Has(r.Category):
 		c.add(field, "a bucket for the rule's category %q, found %q", r.Category, b.Name)
 	}

@@ -51,6 +51,7 @@ func (c *converter) pool(path string, p *admitv1.Pool) admission.PoolPolicy {
 		Shadow:        c.shadow(path+".enforcement", p.GetEnforcement()),
 		RefuseUnknown: c.refusesUnknown(path, p.GetTenants().GetUnknown()),
 		Envoy:         convert(p.GetEnvoy().GetRules(), path+".envoy.rules", envoyRule),
+		EnvoyOptions:  envoyOptions(p.GetEnvoy()),
 		Fairness:      c.fairness(path+".fairness", p.GetFairness()),
 	}
 }
@@ -77,7 +78,17 @@ func envoyRule(_ string, r *admitv1.EnvoyRule) admission.EnvoyRule {
 	return admission.EnvoyRule{
 		Name: r.GetName(), Match: cloneMap(r.GetMatch()), Tenant: r.GetTenant(), Category: r.GetCategory(),
 		Buckets: slices.Clone(r.GetBuckets()), Unlimited: r.GetUnlimited(), Shadow: r.GetShadow(),
+		Entries: convert(r.GetEntries(), "", envoyEntry), Overdraw: r.GetOverdraw(),
+		Replaces: slices.Clone(r.GetReplaces()), DenyWhenFull: r.GetDenyWhenFull(),
 	}
+}
+
+func envoyEntry(_ string, e *admitv1.EnvoyEntry) admission.EnvoyEntry {
+	return admission.EnvoyEntry{Key: e.GetKey(), Value: e.GetValue(), Shared: e.GetShared()}
+}
+
+func envoyOptions(e *admitv1.Envoy) admission.EnvoyOptions {
+	return admission.EnvoyOptions{Domain: e.GetDomain(), DescriptorLimits: e.GetDescriptorLimits(), OmitHeaders: e.GetOmitHeaders()}
 }
 
 func (c *converter) refusesUnknown(path string, u admitv1.Tenants_Unknown) bool {

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/admitd/admit/admission"
@@ -14,7 +15,7 @@ func (l *linter) envoy() {
 		r := &l.pool.Envoy[i]
 		at := fmt.Sprintf("%s.envoy.rules[%d]", l.at, i)
 		for j := range l.pool.Envoy[:i] {
-			if Covers(l.pool.Envoy[j].Match, r.Match) {
+			if ruleCovers(&l.pool.Envoy[j], r) {
 				l.say(at, fmt.Sprintf("never reached: the earlier rule %q matches everything this one does", l.pool.Envoy[j].Name))
 				break
 			}
@@ -35,7 +36,18 @@ func matchesMany(r *admission.EnvoyRule) bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(r.Entries, func(e admission.EnvoyEntry) bool { return strings.Contains(e.Value, "*") })
+}
+
+// ruleCovers reports whether a is known to match every descriptor that b does.
+func ruleCovers(a, b *admission.EnvoyRule) bool {
+	if len(a.Entries) == 0 && len(b.Entries) == 0 {
+		return Covers(a.Match, b.Match)
+	}
+	return slices.EqualFunc(a.Entries, b.Entries, func(x, y admission.EnvoyEntry) bool {
+		prefix, open := strings.CutSuffix(x.Value, "*")
+		return x.Key == y.Key && (x.Value == y.Value || open && strings.HasPrefix(y.Value, prefix))
+	})
 }
 
 func (l *linter) ofTenant(r *admission.EnvoyRule) bool {

@@ -33,7 +33,7 @@ func poolMessage(p admission.PoolPolicy) *admitv1.Pool {
 		DoneRetention: optionalDuration(p.DoneRetention),
 		DeadRetention: optionalDuration(p.DeadRetention),
 		Enforcement:   enforcement(p.Shadow),
-		Envoy:         envoyMessage(p.Envoy),
+		Envoy:         envoyMessage(p.Envoy, p.EnvoyOptions),
 		Fairness:      fairnessMessage(p.Fairness),
 	}
 }
@@ -52,16 +52,24 @@ func fairnessMessage(f admission.FairnessPolicy) *admitv1.Fairness {
 	return out
 }
 
-func envoyMessage(rules []admission.EnvoyRule) *admitv1.Envoy {
-	if len(rules) == 0 {
+func envoyMessage(rules []admission.EnvoyRule, o admission.EnvoyOptions) *admitv1.Envoy {
+	if len(rules) == 0 && o == (admission.EnvoyOptions{}) {
 		return nil
 	}
-	return &admitv1.Envoy{Rules: messages(rules, func(r admission.EnvoyRule) *admitv1.EnvoyRule {
-		return &admitv1.EnvoyRule{
-			Name: r.Name, Match: cloneMap(r.Match), Tenant: r.Tenant, Category: r.Category,
-			Buckets: slices.Clone(r.Buckets), Unlimited: r.Unlimited, Shadow: r.Shadow,
-		}
-	})}
+	return &admitv1.Envoy{
+		Rules: messages(rules, envoyRuleMessage), Domain: o.Domain, DescriptorLimits: o.DescriptorLimits, OmitHeaders: o.OmitHeaders,
+	}
+}
+
+func envoyRuleMessage(r admission.EnvoyRule) *admitv1.EnvoyRule {
+	return &admitv1.EnvoyRule{
+		Name: r.Name, Match: cloneMap(r.Match), Tenant: r.Tenant, Category: r.Category,
+		Buckets: slices.Clone(r.Buckets), Unlimited: r.Unlimited, Shadow: r.Shadow,
+		Overdraw: r.Overdraw, Replaces: slices.Clone(r.Replaces), DenyWhenFull: r.DenyWhenFull,
+		Entries: messages(r.Entries, func(e admission.EnvoyEntry) *admitv1.EnvoyEntry {
+			return &admitv1.EnvoyEntry{Key: e.Key, Value: e.Value, Shared: e.Shared}
+		}),
+	}
 }
 
 func enforcement(shadow bool) admitv1.Pool_Enforcement {

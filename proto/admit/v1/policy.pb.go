@@ -131,7 +131,7 @@ func (x Bucket_Scope) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Bucket_Scope.Descriptor instead.
 func (Bucket_Scope) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 0}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{5, 0}
 }
 
 // A calendar window.
@@ -192,7 +192,7 @@ func (x Bucket_Window) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Bucket_Window.Descriptor instead.
 func (Bucket_Window) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 1}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{5, 1}
 }
 
 // How a permit is charged.
@@ -245,7 +245,7 @@ func (x Bucket_Charge) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Bucket_Charge.Descriptor instead.
 func (Bucket_Charge) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4, 2}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{5, 2}
 }
 
 // What a sidecar does when it has no leased tokens and cannot reach a leader.
@@ -302,7 +302,7 @@ func (x TokenShare_OnLoss) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TokenShare_OnLoss.Descriptor instead.
 func (TokenShare_OnLoss) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{5, 0}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{6, 0}
 }
 
 // How to treat a tenant with no policy or runtime override.
@@ -356,7 +356,7 @@ func (x Tenants_Unknown) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Tenants_Unknown.Descriptor instead.
 func (Tenants_Unknown) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{9, 0}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{10, 0}
 }
 
 // What a grant counts as.
@@ -413,7 +413,7 @@ func (x Fairness_Unit) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fairness_Unit.Descriptor instead.
 func (Fairness_Unit) EnumDescriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{15, 0}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{16, 0}
 }
 
 // Policy is the complete admission configuration, as a message or a YAML or
@@ -670,7 +670,18 @@ type Envoy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The rules, at most 1000, with unique names. The first matching rule
 	// applies. Unmatched descriptors are allowed.
-	Rules         []*EnvoyRule `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	Rules []*EnvoyRule `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	// The Envoy domain that the pool serves, if it is not the pool's name: up to
+	// 256 bytes, unique among the pools' names and domains. Requires feature
+	// level 2.
+	Domain string `protobuf:"bytes,2,opt,name=domain,proto3" json:"domain,omitempty"`
+	// Enforce the `limit` that a descriptor carries, instead of any rule. Each
+	// distinct descriptor has its own bucket, which can be overdrawn as with a
+	// rule's `overdraw`. Requires feature level 2.
+	DescriptorLimits bool `protobuf:"varint,3,opt,name=descriptor_limits,json=descriptorLimits,proto3" json:"descriptor_limits,omitempty"`
+	// Leave out the `RateLimit`, `RateLimit-Policy` and `Retry-After` response
+	// headers. Requires feature level 2.
+	OmitHeaders   bool `protobuf:"varint,4,opt,name=omit_headers,json=omitHeaders,proto3" json:"omit_headers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -712,6 +723,27 @@ func (x *Envoy) GetRules() []*EnvoyRule {
 	return nil
 }
 
+func (x *Envoy) GetDomain() string {
+	if x != nil {
+		return x.Domain
+	}
+	return ""
+}
+
+func (x *Envoy) GetDescriptorLimits() bool {
+	if x != nil {
+		return x.DescriptorLimits
+	}
+	return false
+}
+
+func (x *Envoy) GetOmitHeaders() bool {
+	if x != nil {
+		return x.OmitHeaders
+	}
+	return false
+}
+
 // EnvoyRule selects the buckets that a matching descriptor is charged to.
 type EnvoyRule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -720,10 +752,12 @@ type EnvoyRule struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The descriptor's exact set of keys, 1 to 16, in any order. Each value is a
 	// literal of up to 512 bytes, `*` for any value, or a prefix followed by `*`.
-	// A descriptor with a duplicate key matches no rule.
+	// A descriptor with a duplicate key does not match. Required unless
+	// `entries` is set.
 	Match map[string]string `protobuf:"bytes,2,rep,name=match,proto3" json:"match,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The buckets to charge, 1 to 8. All matches share a POOL bucket; a TENANT
-	// bucket is per tenant. Required unless `unlimited`.
+	// bucket is per tenant. A KEY bucket is per rule and distinct wildcard values,
+	// whatever its `key`, and needs no tenant. Required unless `unlimited`.
 	Buckets []string `protobuf:"bytes,3,rep,name=buckets,proto3" json:"buckets,omitempty"`
 	// The tenant ID template for TENANT buckets. `{key}` expands to that key's
 	// value; separate placeholders with `/`. Defaults to the rule name and the
@@ -739,7 +773,21 @@ type EnvoyRule struct {
 	Unlimited bool `protobuf:"varint,6,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
 	// Report denials without enforcing them. Tokens are charged only if
 	// available.
-	Shadow        bool `protobuf:"varint,7,opt,name=shadow,proto3" json:"shadow,omitempty"`
+	Shadow bool `protobuf:"varint,7,opt,name=shadow,proto3" json:"shadow,omitempty"`
+	// The descriptor's exact entries, 1 to 16, in order. Keys may repeat. Use
+	// either this or `match`. Requires feature level 2.
+	Entries []*EnvoyEntry `protobuf:"bytes,8,rep,name=entries,proto3" json:"entries,omitempty"`
+	// Charge a stated hit count (a descriptor's `hits_addend`, or a request's
+	// above 1) even if the request is denied, down to a debt of one capacity.
+	// Zero hits are denied only while in debt. Use it for charges after the
+	// response. All buckets must be KEY buckets.
+	Overdraw bool `protobuf:"varint,9,opt,name=overdraw,proto3" json:"overdraw,omitempty"`
+	// The names of up to 1000 other rules that do not apply to a request in which
+	// this rule matches a descriptor. Requires feature level 2.
+	Replaces []string `protobuf:"bytes,10,rep,name=replaces,proto3" json:"replaces,omitempty"`
+	// Deny a new value while a KEY bucket tracks `limits.keys` values. By default
+	// it is allowed without being counted.
+	DenyWhenFull  bool `protobuf:"varint,11,opt,name=deny_when_full,json=denyWhenFull,proto3" json:"deny_when_full,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -823,6 +871,98 @@ func (x *EnvoyRule) GetShadow() bool {
 	return false
 }
 
+func (x *EnvoyRule) GetEntries() []*EnvoyEntry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *EnvoyRule) GetOverdraw() bool {
+	if x != nil {
+		return x.Overdraw
+	}
+	return false
+}
+
+func (x *EnvoyRule) GetReplaces() []string {
+	if x != nil {
+		return x.Replaces
+	}
+	return nil
+}
+
+func (x *EnvoyRule) GetDenyWhenFull() bool {
+	if x != nil {
+		return x.DenyWhenFull
+	}
+	return false
+}
+
+// EnvoyEntry matches one entry of a descriptor.
+type EnvoyEntry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key. Required; up to 128 bytes without braces or square brackets.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The value, up to 512 bytes. Each `*` matches any text, including none.
+	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// Give all values that match the same bucket, instead of one each.
+	Shared        bool `protobuf:"varint,3,opt,name=shared,proto3" json:"shared,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EnvoyEntry) Reset() {
+	*x = EnvoyEntry{}
+	mi := &file_admit_v1_policy_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EnvoyEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EnvoyEntry) ProtoMessage() {}
+
+func (x *EnvoyEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EnvoyEntry.ProtoReflect.Descriptor instead.
+func (*EnvoyEntry) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *EnvoyEntry) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *EnvoyEntry) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *EnvoyEntry) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
 // Bucket is a token bucket: over any span of time T it grants at most
 // capacity + refill * T / period.
 type Bucket struct {
@@ -871,7 +1011,7 @@ type Bucket struct {
 
 func (x *Bucket) Reset() {
 	*x = Bucket{}
-	mi := &file_admit_v1_policy_proto_msgTypes[4]
+	mi := &file_admit_v1_policy_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -883,7 +1023,7 @@ func (x *Bucket) String() string {
 func (*Bucket) ProtoMessage() {}
 
 func (x *Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[4]
+	mi := &file_admit_v1_policy_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -896,7 +1036,7 @@ func (x *Bucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bucket.ProtoReflect.Descriptor instead.
 func (*Bucket) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{4}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Bucket) GetName() string {
@@ -1023,7 +1163,7 @@ type TokenShare struct {
 
 func (x *TokenShare) Reset() {
 	*x = TokenShare{}
-	mi := &file_admit_v1_policy_proto_msgTypes[5]
+	mi := &file_admit_v1_policy_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1035,7 +1175,7 @@ func (x *TokenShare) String() string {
 func (*TokenShare) ProtoMessage() {}
 
 func (x *TokenShare) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[5]
+	mi := &file_admit_v1_policy_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1048,7 +1188,7 @@ func (x *TokenShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenShare.ProtoReflect.Descriptor instead.
 func (*TokenShare) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{5}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TokenShare) GetMax() int64 {
@@ -1112,7 +1252,7 @@ type Lane struct {
 
 func (x *Lane) Reset() {
 	*x = Lane{}
-	mi := &file_admit_v1_policy_proto_msgTypes[6]
+	mi := &file_admit_v1_policy_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1124,7 +1264,7 @@ func (x *Lane) String() string {
 func (*Lane) ProtoMessage() {}
 
 func (x *Lane) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[6]
+	mi := &file_admit_v1_policy_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1137,7 +1277,7 @@ func (x *Lane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lane.ProtoReflect.Descriptor instead.
 func (*Lane) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{6}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Lane) GetName() string {
@@ -1202,7 +1342,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_admit_v1_policy_proto_msgTypes[7]
+	mi := &file_admit_v1_policy_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1214,7 +1354,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[7]
+	mi := &file_admit_v1_policy_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1227,7 +1367,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{7}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Batch) GetSize() int64 {
@@ -1278,7 +1418,7 @@ type Yield struct {
 
 func (x *Yield) Reset() {
 	*x = Yield{}
-	mi := &file_admit_v1_policy_proto_msgTypes[8]
+	mi := &file_admit_v1_policy_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1290,7 +1430,7 @@ func (x *Yield) String() string {
 func (*Yield) ProtoMessage() {}
 
 func (x *Yield) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[8]
+	mi := &file_admit_v1_policy_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1303,7 +1443,7 @@ func (x *Yield) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Yield.ProtoReflect.Descriptor instead.
 func (*Yield) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{8}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Yield) GetAbove() int64 {
@@ -1351,7 +1491,7 @@ type Tenants struct {
 
 func (x *Tenants) Reset() {
 	*x = Tenants{}
-	mi := &file_admit_v1_policy_proto_msgTypes[9]
+	mi := &file_admit_v1_policy_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1363,7 +1503,7 @@ func (x *Tenants) String() string {
 func (*Tenants) ProtoMessage() {}
 
 func (x *Tenants) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[9]
+	mi := &file_admit_v1_policy_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1376,7 +1516,7 @@ func (x *Tenants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tenants.ProtoReflect.Descriptor instead.
 func (*Tenants) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{9}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Tenants) GetDefaults() *Tenant {
@@ -1429,7 +1569,7 @@ type Tenant struct {
 
 func (x *Tenant) Reset() {
 	*x = Tenant{}
-	mi := &file_admit_v1_policy_proto_msgTypes[10]
+	mi := &file_admit_v1_policy_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1581,7 @@ func (x *Tenant) String() string {
 func (*Tenant) ProtoMessage() {}
 
 func (x *Tenant) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[10]
+	mi := &file_admit_v1_policy_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1594,7 @@ func (x *Tenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tenant.ProtoReflect.Descriptor instead.
 func (*Tenant) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{10}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Tenant) GetId() string {
@@ -1524,7 +1664,7 @@ type BucketOverride struct {
 
 func (x *BucketOverride) Reset() {
 	*x = BucketOverride{}
-	mi := &file_admit_v1_policy_proto_msgTypes[11]
+	mi := &file_admit_v1_policy_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1536,7 +1676,7 @@ func (x *BucketOverride) String() string {
 func (*BucketOverride) ProtoMessage() {}
 
 func (x *BucketOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[11]
+	mi := &file_admit_v1_policy_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1549,7 +1689,7 @@ func (x *BucketOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketOverride.ProtoReflect.Descriptor instead.
 func (*BucketOverride) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{11}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *BucketOverride) GetCapacity() int64 {
@@ -1597,7 +1737,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_admit_v1_policy_proto_msgTypes[12]
+	mi := &file_admit_v1_policy_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1749,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[12]
+	mi := &file_admit_v1_policy_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1762,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{12}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Retry) GetMaxAttempts() int32 {
@@ -1665,7 +1805,7 @@ type Cadence struct {
 
 func (x *Cadence) Reset() {
 	*x = Cadence{}
-	mi := &file_admit_v1_policy_proto_msgTypes[13]
+	mi := &file_admit_v1_policy_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1677,7 +1817,7 @@ func (x *Cadence) String() string {
 func (*Cadence) ProtoMessage() {}
 
 func (x *Cadence) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[13]
+	mi := &file_admit_v1_policy_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +1830,7 @@ func (x *Cadence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cadence.ProtoReflect.Descriptor instead.
 func (*Cadence) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{13}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Cadence) GetName() string {
@@ -1778,7 +1918,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_admit_v1_policy_proto_msgTypes[14]
+	mi := &file_admit_v1_policy_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1790,7 +1930,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[14]
+	mi := &file_admit_v1_policy_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1803,7 +1943,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{14}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Limits) GetEntries() int64 {
@@ -1911,7 +2051,7 @@ type Fairness struct {
 
 func (x *Fairness) Reset() {
 	*x = Fairness{}
-	mi := &file_admit_v1_policy_proto_msgTypes[15]
+	mi := &file_admit_v1_policy_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2063,7 @@ func (x *Fairness) String() string {
 func (*Fairness) ProtoMessage() {}
 
 func (x *Fairness) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_policy_proto_msgTypes[15]
+	mi := &file_admit_v1_policy_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2076,7 @@ func (x *Fairness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fairness.ProtoReflect.Descriptor instead.
 func (*Fairness) Descriptor() ([]byte, []int) {
-	return file_admit_v1_policy_proto_rawDescGZIP(), []int{15}
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Fairness) GetUnit() Fairness_Unit {
@@ -1992,9 +2132,12 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x06SHADOW\x10\x02B\r\n" +
 	"\v_max_activeB\x12\n" +
-	"\x10_lock_max_active\"2\n" +
+	"\x10_lock_max_active\"\x9a\x01\n" +
 	"\x05Envoy\x12)\n" +
-	"\x05rules\x18\x01 \x03(\v2\x13.admit.v1.EnvoyRuleR\x05rules\"\x93\x02\n" +
+	"\x05rules\x18\x01 \x03(\v2\x13.admit.v1.EnvoyRuleR\x05rules\x12\x16\n" +
+	"\x06domain\x18\x02 \x01(\tR\x06domain\x12+\n" +
+	"\x11descriptor_limits\x18\x03 \x01(\bR\x10descriptorLimits\x12!\n" +
+	"\fomit_headers\x18\x04 \x01(\bR\vomitHeaders\"\xa1\x03\n" +
 	"\tEnvoyRule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x124\n" +
 	"\x05match\x18\x02 \x03(\v2\x1e.admit.v1.EnvoyRule.MatchEntryR\x05match\x12\x18\n" +
@@ -2002,11 +2145,21 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x06tenant\x18\x04 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bcategory\x18\x05 \x01(\tR\bcategory\x12\x1c\n" +
 	"\tunlimited\x18\x06 \x01(\bR\tunlimited\x12\x16\n" +
-	"\x06shadow\x18\a \x01(\bR\x06shadow\x1a8\n" +
+	"\x06shadow\x18\a \x01(\bR\x06shadow\x12.\n" +
+	"\aentries\x18\b \x03(\v2\x14.admit.v1.EnvoyEntryR\aentries\x12\x1a\n" +
+	"\boverdraw\x18\t \x01(\bR\boverdraw\x12\x1a\n" +
+	"\breplaces\x18\n" +
+	" \x03(\tR\breplaces\x12$\n" +
+	"\x0edeny_when_full\x18\v \x01(\bR\fdenyWhenFull\x1a8\n" +
 	"\n" +
 	"MatchEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"L\n" +
+	"\n" +
+	"EnvoyEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x16\n" +
+	"\x06shared\x18\x03 \x01(\bR\x06shared\"\xbc\x05\n" +
 	"\x06Bucket\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x16.admit.v1.Bucket.ScopeR\x05scope\x12\x1f\n" +
@@ -2187,7 +2340,7 @@ func file_admit_v1_policy_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_admit_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_admit_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_admit_v1_policy_proto_goTypes = []any{
 	(Pool_Enforcement)(0),       // 0: admit.v1.Pool.Enforcement
 	(Bucket_Scope)(0),           // 1: admit.v1.Bucket.Scope
@@ -2200,74 +2353,76 @@ var file_admit_v1_policy_proto_goTypes = []any{
 	(*Pool)(nil),                // 8: admit.v1.Pool
 	(*Envoy)(nil),               // 9: admit.v1.Envoy
 	(*EnvoyRule)(nil),           // 10: admit.v1.EnvoyRule
-	(*Bucket)(nil),              // 11: admit.v1.Bucket
-	(*TokenShare)(nil),          // 12: admit.v1.TokenShare
-	(*Lane)(nil),                // 13: admit.v1.Lane
-	(*Batch)(nil),               // 14: admit.v1.Batch
-	(*Yield)(nil),               // 15: admit.v1.Yield
-	(*Tenants)(nil),             // 16: admit.v1.Tenants
-	(*Tenant)(nil),              // 17: admit.v1.Tenant
-	(*BucketOverride)(nil),      // 18: admit.v1.BucketOverride
-	(*Retry)(nil),               // 19: admit.v1.Retry
-	(*Cadence)(nil),             // 20: admit.v1.Cadence
-	(*Limits)(nil),              // 21: admit.v1.Limits
-	(*Fairness)(nil),            // 22: admit.v1.Fairness
-	nil,                         // 23: admit.v1.Pool.CategoriesEntry
-	nil,                         // 24: admit.v1.EnvoyRule.MatchEntry
-	nil,                         // 25: admit.v1.Lane.LeaveTokensEntry
-	nil,                         // 26: admit.v1.Tenant.BucketsEntry
-	nil,                         // 27: admit.v1.Tenant.LaneMaxActiveEntry
-	(*durationpb.Duration)(nil), // 28: google.protobuf.Duration
+	(*EnvoyEntry)(nil),          // 11: admit.v1.EnvoyEntry
+	(*Bucket)(nil),              // 12: admit.v1.Bucket
+	(*TokenShare)(nil),          // 13: admit.v1.TokenShare
+	(*Lane)(nil),                // 14: admit.v1.Lane
+	(*Batch)(nil),               // 15: admit.v1.Batch
+	(*Yield)(nil),               // 16: admit.v1.Yield
+	(*Tenants)(nil),             // 17: admit.v1.Tenants
+	(*Tenant)(nil),              // 18: admit.v1.Tenant
+	(*BucketOverride)(nil),      // 19: admit.v1.BucketOverride
+	(*Retry)(nil),               // 20: admit.v1.Retry
+	(*Cadence)(nil),             // 21: admit.v1.Cadence
+	(*Limits)(nil),              // 22: admit.v1.Limits
+	(*Fairness)(nil),            // 23: admit.v1.Fairness
+	nil,                         // 24: admit.v1.Pool.CategoriesEntry
+	nil,                         // 25: admit.v1.EnvoyRule.MatchEntry
+	nil,                         // 26: admit.v1.Lane.LeaveTokensEntry
+	nil,                         // 27: admit.v1.Tenant.BucketsEntry
+	nil,                         // 28: admit.v1.Tenant.LaneMaxActiveEntry
+	(*durationpb.Duration)(nil), // 29: google.protobuf.Duration
 }
 var file_admit_v1_policy_proto_depIdxs = []int32{
 	8,  // 0: admit.v1.Policy.pools:type_name -> admit.v1.Pool
-	28, // 1: admit.v1.Pool.permit_ttl:type_name -> google.protobuf.Duration
-	11, // 2: admit.v1.Pool.buckets:type_name -> admit.v1.Bucket
-	13, // 3: admit.v1.Pool.lanes:type_name -> admit.v1.Lane
-	23, // 4: admit.v1.Pool.categories:type_name -> admit.v1.Pool.CategoriesEntry
-	16, // 5: admit.v1.Pool.tenants:type_name -> admit.v1.Tenants
-	19, // 6: admit.v1.Pool.retry:type_name -> admit.v1.Retry
-	28, // 7: admit.v1.Pool.max_pause:type_name -> google.protobuf.Duration
-	21, // 8: admit.v1.Pool.limits:type_name -> admit.v1.Limits
-	20, // 9: admit.v1.Pool.cadences:type_name -> admit.v1.Cadence
-	28, // 10: admit.v1.Pool.done_retention:type_name -> google.protobuf.Duration
+	29, // 1: admit.v1.Pool.permit_ttl:type_name -> google.protobuf.Duration
+	12, // 2: admit.v1.Pool.buckets:type_name -> admit.v1.Bucket
+	14, // 3: admit.v1.Pool.lanes:type_name -> admit.v1.Lane
+	24, // 4: admit.v1.Pool.categories:type_name -> admit.v1.Pool.CategoriesEntry
+	17, // 5: admit.v1.Pool.tenants:type_name -> admit.v1.Tenants
+	20, // 6: admit.v1.Pool.retry:type_name -> admit.v1.Retry
+	29, // 7: admit.v1.Pool.max_pause:type_name -> google.protobuf.Duration
+	22, // 8: admit.v1.Pool.limits:type_name -> admit.v1.Limits
+	21, // 9: admit.v1.Pool.cadences:type_name -> admit.v1.Cadence
+	29, // 10: admit.v1.Pool.done_retention:type_name -> google.protobuf.Duration
 	0,  // 11: admit.v1.Pool.enforcement:type_name -> admit.v1.Pool.Enforcement
-	28, // 12: admit.v1.Pool.dead_retention:type_name -> google.protobuf.Duration
+	29, // 12: admit.v1.Pool.dead_retention:type_name -> google.protobuf.Duration
 	9,  // 13: admit.v1.Pool.envoy:type_name -> admit.v1.Envoy
-	22, // 14: admit.v1.Pool.fairness:type_name -> admit.v1.Fairness
+	23, // 14: admit.v1.Pool.fairness:type_name -> admit.v1.Fairness
 	10, // 15: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
-	24, // 16: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
-	1,  // 17: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
-	28, // 18: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
-	3,  // 19: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
-	12, // 20: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
-	2,  // 21: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
-	28, // 22: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
-	28, // 23: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
-	4,  // 24: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
-	25, // 25: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
-	15, // 26: admit.v1.Lane.yield:type_name -> admit.v1.Yield
-	14, // 27: admit.v1.Lane.batch:type_name -> admit.v1.Batch
-	28, // 28: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
-	28, // 29: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
-	28, // 30: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
-	17, // 31: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
-	17, // 32: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
-	5,  // 33: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
-	26, // 34: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
-	27, // 35: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
-	28, // 36: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
-	28, // 37: admit.v1.Retry.base:type_name -> google.protobuf.Duration
-	28, // 38: admit.v1.Retry.max:type_name -> google.protobuf.Duration
-	28, // 39: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
-	28, // 40: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
-	6,  // 41: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
-	18, // 42: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
-	43, // [43:43] is the sub-list for method output_type
-	43, // [43:43] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	25, // 16: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
+	11, // 17: admit.v1.EnvoyRule.entries:type_name -> admit.v1.EnvoyEntry
+	1,  // 18: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
+	29, // 19: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
+	3,  // 20: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
+	13, // 21: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
+	2,  // 22: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
+	29, // 23: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
+	29, // 24: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
+	4,  // 25: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
+	26, // 26: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
+	16, // 27: admit.v1.Lane.yield:type_name -> admit.v1.Yield
+	15, // 28: admit.v1.Lane.batch:type_name -> admit.v1.Batch
+	29, // 29: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
+	29, // 30: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
+	29, // 31: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
+	18, // 32: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
+	18, // 33: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
+	5,  // 34: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
+	27, // 35: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
+	28, // 36: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
+	29, // 37: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
+	29, // 38: admit.v1.Retry.base:type_name -> google.protobuf.Duration
+	29, // 39: admit.v1.Retry.max:type_name -> google.protobuf.Duration
+	29, // 40: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
+	29, // 41: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
+	6,  // 42: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
+	19, // 43: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
+	44, // [44:44] is the sub-list for method output_type
+	44, // [44:44] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_proto_init() }
@@ -2276,23 +2431,23 @@ func file_admit_v1_policy_proto_init() {
 		return
 	}
 	file_admit_v1_policy_proto_msgTypes[1].OneofWrappers = []any{}
-	file_admit_v1_policy_proto_msgTypes[4].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[5].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[6].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[7].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[8].OneofWrappers = []any{}
-	file_admit_v1_policy_proto_msgTypes[10].OneofWrappers = []any{}
+	file_admit_v1_policy_proto_msgTypes[9].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[11].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[12].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[13].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[14].OneofWrappers = []any{}
+	file_admit_v1_policy_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_policy_proto_rawDesc), len(file_admit_v1_policy_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -118,8 +118,10 @@ func level1Policy() admission.Policy {
 		Cadences:   []admission.CadencePolicy{{Name: "c", Base: 1, Factor: 2, Max: 3}},
 		Envoy: []admission.EnvoyRule{{
 			Name: "e", Match: map[string]string{"k": "*"}, Tenant: "{k}", Category: "otp", Buckets: []string{"b"},
-			Unlimited: true, Shadow: true,
+			Unlimited: true, Shadow: true, Overdraw: true, Replaces: []string{"f"}, DenyWhenFull: true,
+			Entries: []admission.EnvoyEntry{{Key: "k", Value: "a*b", Shared: true}},
 		}},
+		EnvoyOptions: admission.EnvoyOptions{Domain: "a/b", DescriptorLimits: true, OmitHeaders: true},
 		Limits: admission.LimitsPolicy{
 			Entries: 1, EntriesPerTenant: 2, Tenants: 3, RequestIDs: 4, EndedPermits: 5, Waiting: 6, WaitingPerTenant: 7,
 			DedupeKeys: 8, NewTenantsPerSecond: 9, TenantRows: 10, PausedGroups: 11, Shares: 12,

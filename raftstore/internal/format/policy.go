@@ -42,6 +42,7 @@ func poolToStorage(p *admission.PoolPolicy) *storagev1.PoolPolicy {
 		DeadRetention: int64(p.DeadRetention),
 		RefuseUnknown: p.RefuseUnknown,
 		FairnessUnit:  uint32(p.Fairness.Unit), FairnessProtect: p.Fairness.Protect,
+		EnvoyDomain: p.EnvoyOptions.Domain, EnvoyDescriptorLimits: p.EnvoyOptions.DescriptorLimits, EnvoyOmitHeaders: p.EnvoyOptions.OmitHeaders,
 	}
 	for _, c := range p.Cadences {
 		m.Cadences = append(m.Cadences, cadenceToStorage(c))
@@ -63,10 +64,14 @@ func poolToStorage(p *admission.PoolPolicy) *storagev1.PoolPolicy {
 		m.Overrides = append(m.Overrides, tenantToStorage(&p.Overrides[i]))
 	}
 	for _, r := range p.Envoy {
-		m.Envoy = append(m.Envoy, &storagev1.EnvoyRule{
+		rule := &storagev1.EnvoyRule{
 			Name: r.Name, Match: r.Match, Tenant: r.Tenant, Category: r.Category, Buckets: r.Buckets,
-			Unlimited: r.Unlimited, Shadow: r.Shadow,
-		})
+			Unlimited: r.Unlimited, Shadow: r.Shadow, Overdraw: r.Overdraw, Replaces: r.Replaces, DenyWhenFull: r.DenyWhenFull,
+		}
+		for _, e := range r.Entries {
+			rule.Entries = append(rule.Entries, &storagev1.EnvoyEntry{Key: e.Key, Value: e.Value, Shared: e.Shared})
+		}
+		m.Envoy = append(m.Envoy, rule)
 	}
 	return m
 }
@@ -110,6 +115,9 @@ func poolFromStorage(m *storagev1.PoolPolicy) admission.PoolPolicy {
 		DeadRetention: time.Duration(m.GetDeadRetention()),
 		RefuseUnknown: m.GetRefuseUnknown(),
 		Fairness:      admission.FairnessPolicy{Unit: admission.FairnessUnit(m.GetFairnessUnit()), Protect: m.GetFairnessProtect()},
+		EnvoyOptions: admission.EnvoyOptions{
+			Domain: m.GetEnvoyDomain(), DescriptorLimits: m.GetEnvoyDescriptorLimits(), OmitHeaders: m.GetEnvoyOmitHeaders(),
+		},
 	}
 	for _, c := range m.GetCadences() {
 		p.Cadences = append(p.Cadences, cadenceFromStorage(c))
@@ -133,10 +141,15 @@ func poolFromStorage(m *storagev1.PoolPolicy) admission.PoolPolicy {
 		p.Overrides = append(p.Overrides, tenantFromStorage(t))
 	}
 	for _, r := range m.GetEnvoy() {
-		p.Envoy = append(p.Envoy, admission.EnvoyRule{
+		rule := admission.EnvoyRule{
 			Name: r.GetName(), Match: r.GetMatch(), Tenant: r.GetTenant(), Category: r.GetCategory(), Buckets: r.GetBuckets(),
 			Unlimited: r.GetUnlimited(), Shadow: r.GetShadow(),
-		})
+			Overdraw: r.GetOverdraw(), Replaces: r.GetReplaces(), DenyWhenFull: r.GetDenyWhenFull(),
+		}
+		for _, e := range r.GetEntries() {
+			rule.Entries = append(rule.Entries, admission.EnvoyEntry{Key: e.GetKey(), Value: e.GetValue(), Shared: e.GetShared()})
+		}
+		p.Envoy = append(p.Envoy, rule)
 	}
 	return p
 }

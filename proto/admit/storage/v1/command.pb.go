@@ -2472,7 +2472,13 @@ type TakePart struct {
 	// The cost: 0 only asks, a negative one gives back.
 	Tokens int64 `protobuf:"zigzag64,4,opt,name=tokens,proto3" json:"tokens,omitempty"`
 	// Whether it only says what would be.
-	Shadow        bool `protobuf:"varint,5,opt,name=shadow,proto3" json:"shadow,omitempty"`
+	Shadow bool `protobuf:"varint,5,opt,name=shadow,proto3" json:"shadow,omitempty"`
+	// The value that selects its KEY buckets. Level 2.
+	Key string `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`
+	// What a full KEY bucket does with a new value: 0 denies, 1 allows, 2 grows. Level 2.
+	WhenFull uint32 `protobuf:"varint,7,opt,name=when_full,json=whenFull,proto3" json:"when_full,omitempty"`
+	// Whether its KEY buckets are charged even on a denial. Level 2.
+	Overdraw      bool `protobuf:"varint,8,opt,name=overdraw,proto3" json:"overdraw,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2538,6 +2544,27 @@ func (x *TakePart) GetTokens() int64 {
 func (x *TakePart) GetShadow() bool {
 	if x != nil {
 		return x.Shadow
+	}
+	return false
+}
+
+func (x *TakePart) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *TakePart) GetWhenFull() uint32 {
+	if x != nil {
+		return x.WhenFull
+	}
+	return 0
+}
+
+func (x *TakePart) GetOverdraw() bool {
+	if x != nil {
+		return x.Overdraw
 	}
 	return false
 }
@@ -2893,13 +2920,16 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\v2\x1c.admit.storage.v1.DeadCursorR\x04from\"L\n" +
 	"\x04Take\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x120\n" +
-	"\x05parts\x18\x02 \x03(\v2\x1a.admit.storage.v1.TakePartR\x05parts\"\x88\x01\n" +
+	"\x05parts\x18\x02 \x03(\v2\x1a.admit.storage.v1.TakePartR\x05parts\"\xd3\x01\n" +
 	"\bTakePart\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bcategory\x18\x02 \x01(\tR\bcategory\x12\x18\n" +
 	"\abuckets\x18\x03 \x03(\tR\abuckets\x12\x16\n" +
 	"\x06tokens\x18\x04 \x01(\x12R\x06tokens\x12\x16\n" +
-	"\x06shadow\x18\x05 \x01(\bR\x06shadow\"\xae\x01\n" +
+	"\x06shadow\x18\x05 \x01(\bR\x06shadow\x12\x10\n" +
+	"\x03key\x18\x06 \x01(\tR\x03key\x12\x1b\n" +
+	"\twhen_full\x18\a \x01(\rR\bwhenFull\x12\x1a\n" +
+	"\boverdraw\x18\b \x01(\bR\boverdraw\"\xae\x01\n" +
 	"\n" +
 	"LeaseShare\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +

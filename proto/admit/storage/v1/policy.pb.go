@@ -111,8 +111,14 @@ type PoolPolicy struct {
 	FairnessUnit uint32 `protobuf:"varint,22,opt,name=fairness_unit,json=fairnessUnit,proto3" json:"fairness_unit,omitempty"`
 	// Whether fairness extends to callers that do not wait. Level 2.
 	FairnessProtect bool `protobuf:"varint,23,opt,name=fairness_protect,json=fairnessProtect,proto3" json:"fairness_protect,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The Envoy domain, if it is not the name. Level 2.
+	EnvoyDomain string `protobuf:"bytes,24,opt,name=envoy_domain,json=envoyDomain,proto3" json:"envoy_domain,omitempty"`
+	// Whether a descriptor's own limit is enforced. Level 2.
+	EnvoyDescriptorLimits bool `protobuf:"varint,25,opt,name=envoy_descriptor_limits,json=envoyDescriptorLimits,proto3" json:"envoy_descriptor_limits,omitempty"`
+	// Whether Envoy responses have no headers. Level 2.
+	EnvoyOmitHeaders bool `protobuf:"varint,26,opt,name=envoy_omit_headers,json=envoyOmitHeaders,proto3" json:"envoy_omit_headers,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *PoolPolicy) Reset() {
@@ -285,6 +291,27 @@ func (x *PoolPolicy) GetFairnessProtect() bool {
 	return false
 }
 
+func (x *PoolPolicy) GetEnvoyDomain() string {
+	if x != nil {
+		return x.EnvoyDomain
+	}
+	return ""
+}
+
+func (x *PoolPolicy) GetEnvoyDescriptorLimits() bool {
+	if x != nil {
+		return x.EnvoyDescriptorLimits
+	}
+	return false
+}
+
+func (x *PoolPolicy) GetEnvoyOmitHeaders() bool {
+	if x != nil {
+		return x.EnvoyOmitHeaders
+	}
+	return false
+}
+
 // EnvoyRule says what a descriptor of Envoy's takes.
 type EnvoyRule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -301,7 +328,15 @@ type EnvoyRule struct {
 	// Whether it lets all pass.
 	Unlimited bool `protobuf:"varint,6,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
 	// Whether it only says what would be.
-	Shadow        bool `protobuf:"varint,7,opt,name=shadow,proto3" json:"shadow,omitempty"`
+	Shadow bool `protobuf:"varint,7,opt,name=shadow,proto3" json:"shadow,omitempty"`
+	// The descriptor's entries in order, instead of match. Level 2.
+	Entries []*EnvoyEntry `protobuf:"bytes,8,rep,name=entries,proto3" json:"entries,omitempty"`
+	// Whether denied hits are charged. Level 2.
+	Overdraw bool `protobuf:"varint,9,opt,name=overdraw,proto3" json:"overdraw,omitempty"`
+	// The rules that it switches off. Level 2.
+	Replaces []string `protobuf:"bytes,10,rep,name=replaces,proto3" json:"replaces,omitempty"`
+	// Whether a full KEY bucket denies new values. Level 2.
+	DenyWhenFull  bool `protobuf:"varint,11,opt,name=deny_when_full,json=denyWhenFull,proto3" json:"deny_when_full,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -385,6 +420,98 @@ func (x *EnvoyRule) GetShadow() bool {
 	return false
 }
 
+func (x *EnvoyRule) GetEntries() []*EnvoyEntry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *EnvoyRule) GetOverdraw() bool {
+	if x != nil {
+		return x.Overdraw
+	}
+	return false
+}
+
+func (x *EnvoyRule) GetReplaces() []string {
+	if x != nil {
+		return x.Replaces
+	}
+	return nil
+}
+
+func (x *EnvoyRule) GetDenyWhenFull() bool {
+	if x != nil {
+		return x.DenyWhenFull
+	}
+	return false
+}
+
+// EnvoyEntry matches one entry of a descriptor.
+type EnvoyEntry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The value's pattern.
+	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// Whether all matching values share a bucket.
+	Shared        bool `protobuf:"varint,3,opt,name=shared,proto3" json:"shared,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EnvoyEntry) Reset() {
+	*x = EnvoyEntry{}
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EnvoyEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EnvoyEntry) ProtoMessage() {}
+
+func (x *EnvoyEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EnvoyEntry.ProtoReflect.Descriptor instead.
+func (*EnvoyEntry) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *EnvoyEntry) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *EnvoyEntry) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *EnvoyEntry) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
 // CadencePolicy is a rhythm of recurring entries.
 type CadencePolicy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -402,7 +529,7 @@ type CadencePolicy struct {
 
 func (x *CadencePolicy) Reset() {
 	*x = CadencePolicy{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -414,7 +541,7 @@ func (x *CadencePolicy) String() string {
 func (*CadencePolicy) ProtoMessage() {}
 
 func (x *CadencePolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -427,7 +554,7 @@ func (x *CadencePolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CadencePolicy.ProtoReflect.Descriptor instead.
 func (*CadencePolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{3}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CadencePolicy) GetName() string {
@@ -493,7 +620,7 @@ type BucketPolicy struct {
 
 func (x *BucketPolicy) Reset() {
 	*x = BucketPolicy{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -505,7 +632,7 @@ func (x *BucketPolicy) String() string {
 func (*BucketPolicy) ProtoMessage() {}
 
 func (x *BucketPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -518,7 +645,7 @@ func (x *BucketPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketPolicy.ProtoReflect.Descriptor instead.
 func (*BucketPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{4}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BucketPolicy) GetName() string {
@@ -632,7 +759,7 @@ type TokenShare struct {
 
 func (x *TokenShare) Reset() {
 	*x = TokenShare{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -644,7 +771,7 @@ func (x *TokenShare) String() string {
 func (*TokenShare) ProtoMessage() {}
 
 func (x *TokenShare) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -657,7 +784,7 @@ func (x *TokenShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenShare.ProtoReflect.Descriptor instead.
 func (*TokenShare) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TokenShare) GetMax() int64 {
@@ -716,7 +843,7 @@ type LanePolicy struct {
 
 func (x *LanePolicy) Reset() {
 	*x = LanePolicy{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -728,7 +855,7 @@ func (x *LanePolicy) String() string {
 func (*LanePolicy) ProtoMessage() {}
 
 func (x *LanePolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -741,7 +868,7 @@ func (x *LanePolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LanePolicy.ProtoReflect.Descriptor instead.
 func (*LanePolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{6}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LanePolicy) GetName() string {
@@ -801,7 +928,7 @@ type BatchPolicy struct {
 
 func (x *BatchPolicy) Reset() {
 	*x = BatchPolicy{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -813,7 +940,7 @@ func (x *BatchPolicy) String() string {
 func (*BatchPolicy) ProtoMessage() {}
 
 func (x *BatchPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -826,7 +953,7 @@ func (x *BatchPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchPolicy.ProtoReflect.Descriptor instead.
 func (*BatchPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BatchPolicy) GetSize() int64 {
@@ -867,7 +994,7 @@ type YieldPolicy struct {
 
 func (x *YieldPolicy) Reset() {
 	*x = YieldPolicy{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -879,7 +1006,7 @@ func (x *YieldPolicy) String() string {
 func (*YieldPolicy) ProtoMessage() {}
 
 func (x *YieldPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -892,7 +1019,7 @@ func (x *YieldPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use YieldPolicy.ProtoReflect.Descriptor instead.
 func (*YieldPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *YieldPolicy) GetAbove() int64 {
@@ -946,7 +1073,7 @@ type TenantPolicy struct {
 
 func (x *TenantPolicy) Reset() {
 	*x = TenantPolicy{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -958,7 +1085,7 @@ func (x *TenantPolicy) String() string {
 func (*TenantPolicy) ProtoMessage() {}
 
 func (x *TenantPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -971,7 +1098,7 @@ func (x *TenantPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPolicy.ProtoReflect.Descriptor instead.
 func (*TenantPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TenantPolicy) GetId() string {
@@ -1040,7 +1167,7 @@ type BucketOverride struct {
 
 func (x *BucketOverride) Reset() {
 	*x = BucketOverride{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1052,7 +1179,7 @@ func (x *BucketOverride) String() string {
 func (*BucketOverride) ProtoMessage() {}
 
 func (x *BucketOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1065,7 +1192,7 @@ func (x *BucketOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketOverride.ProtoReflect.Descriptor instead.
 func (*BucketOverride) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BucketOverride) GetCapacity() int64 {
@@ -1111,7 +1238,7 @@ type RetryPolicy struct {
 
 func (x *RetryPolicy) Reset() {
 	*x = RetryPolicy{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1250,7 @@ func (x *RetryPolicy) String() string {
 func (*RetryPolicy) ProtoMessage() {}
 
 func (x *RetryPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1263,7 @@ func (x *RetryPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryPolicy.ProtoReflect.Descriptor instead.
 func (*RetryPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RetryPolicy) GetMaxAttempts() int32 {
@@ -1195,7 +1322,7 @@ type LimitsPolicy struct {
 
 func (x *LimitsPolicy) Reset() {
 	*x = LimitsPolicy{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1207,7 +1334,7 @@ func (x *LimitsPolicy) String() string {
 func (*LimitsPolicy) ProtoMessage() {}
 
 func (x *LimitsPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1220,7 +1347,7 @@ func (x *LimitsPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitsPolicy.ProtoReflect.Descriptor instead.
 func (*LimitsPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LimitsPolicy) GetEntries() int64 {
@@ -1327,7 +1454,7 @@ type Calendar struct {
 
 func (x *Calendar) Reset() {
 	*x = Calendar{}
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1339,7 +1466,7 @@ func (x *Calendar) String() string {
 func (*Calendar) ProtoMessage() {}
 
 func (x *Calendar) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_policy_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_policy_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1352,7 +1479,7 @@ func (x *Calendar) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Calendar.ProtoReflect.Descriptor instead.
 func (*Calendar) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_policy_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Calendar) GetWindow() uint32 {
@@ -1375,7 +1502,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x1dadmit/storage/v1/policy.proto\x12\x10admit.storage.v1\"<\n" +
 	"\x06Policy\x122\n" +
-	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xd2\a\n" +
+	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xdb\b\n" +
 	"\n" +
 	"PoolPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
@@ -1402,10 +1529,13 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x0erefuse_unknown\x18\x14 \x01(\bR\rrefuseUnknown\x121\n" +
 	"\x05envoy\x18\x15 \x03(\v2\x1b.admit.storage.v1.EnvoyRuleR\x05envoy\x12#\n" +
 	"\rfairness_unit\x18\x16 \x01(\rR\ffairnessUnit\x12)\n" +
-	"\x10fairness_protect\x18\x17 \x01(\bR\x0ffairnessProtect\x1a=\n" +
+	"\x10fairness_protect\x18\x17 \x01(\bR\x0ffairnessProtect\x12!\n" +
+	"\fenvoy_domain\x18\x18 \x01(\tR\venvoyDomain\x126\n" +
+	"\x17envoy_descriptor_limits\x18\x19 \x01(\bR\x15envoyDescriptorLimits\x12,\n" +
+	"\x12envoy_omit_headers\x18\x1a \x01(\bR\x10envoyOmitHeaders\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9b\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x03\n" +
 	"\tEnvoyRule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12<\n" +
 	"\x05match\x18\x02 \x03(\v2&.admit.storage.v1.EnvoyRule.MatchEntryR\x05match\x12\x16\n" +
@@ -1413,11 +1543,21 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\bcategory\x18\x04 \x01(\tR\bcategory\x12\x18\n" +
 	"\abuckets\x18\x05 \x03(\tR\abuckets\x12\x1c\n" +
 	"\tunlimited\x18\x06 \x01(\bR\tunlimited\x12\x16\n" +
-	"\x06shadow\x18\a \x01(\bR\x06shadow\x1a8\n" +
+	"\x06shadow\x18\a \x01(\bR\x06shadow\x126\n" +
+	"\aentries\x18\b \x03(\v2\x1c.admit.storage.v1.EnvoyEntryR\aentries\x12\x1a\n" +
+	"\boverdraw\x18\t \x01(\bR\boverdraw\x12\x1a\n" +
+	"\breplaces\x18\n" +
+	" \x03(\tR\breplaces\x12$\n" +
+	"\x0edeny_when_full\x18\v \x01(\bR\fdenyWhenFull\x1a8\n" +
 	"\n" +
 	"MatchEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"L\n" +
+	"\n" +
+	"EnvoyEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x16\n" +
+	"\x06shared\x18\x03 \x01(\bR\x06shared\"a\n" +
 	"\rCadencePolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x03R\x04base\x12\x16\n" +
@@ -1530,53 +1670,55 @@ func file_admit_storage_v1_policy_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_policy_proto_rawDescData
 }
 
-var file_admit_storage_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_admit_storage_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_admit_storage_v1_policy_proto_goTypes = []any{
 	(*Policy)(nil),         // 0: admit.storage.v1.Policy
 	(*PoolPolicy)(nil),     // 1: admit.storage.v1.PoolPolicy
 	(*EnvoyRule)(nil),      // 2: admit.storage.v1.EnvoyRule
-	(*CadencePolicy)(nil),  // 3: admit.storage.v1.CadencePolicy
-	(*BucketPolicy)(nil),   // 4: admit.storage.v1.BucketPolicy
-	(*TokenShare)(nil),     // 5: admit.storage.v1.TokenShare
-	(*LanePolicy)(nil),     // 6: admit.storage.v1.LanePolicy
-	(*BatchPolicy)(nil),    // 7: admit.storage.v1.BatchPolicy
-	(*YieldPolicy)(nil),    // 8: admit.storage.v1.YieldPolicy
-	(*TenantPolicy)(nil),   // 9: admit.storage.v1.TenantPolicy
-	(*BucketOverride)(nil), // 10: admit.storage.v1.BucketOverride
-	(*RetryPolicy)(nil),    // 11: admit.storage.v1.RetryPolicy
-	(*LimitsPolicy)(nil),   // 12: admit.storage.v1.LimitsPolicy
-	(*Calendar)(nil),       // 13: admit.storage.v1.Calendar
-	nil,                    // 14: admit.storage.v1.PoolPolicy.CategoriesEntry
-	nil,                    // 15: admit.storage.v1.EnvoyRule.MatchEntry
-	nil,                    // 16: admit.storage.v1.LanePolicy.LeaveTokensEntry
-	nil,                    // 17: admit.storage.v1.TenantPolicy.BucketsEntry
-	nil,                    // 18: admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	(*EnvoyEntry)(nil),     // 3: admit.storage.v1.EnvoyEntry
+	(*CadencePolicy)(nil),  // 4: admit.storage.v1.CadencePolicy
+	(*BucketPolicy)(nil),   // 5: admit.storage.v1.BucketPolicy
+	(*TokenShare)(nil),     // 6: admit.storage.v1.TokenShare
+	(*LanePolicy)(nil),     // 7: admit.storage.v1.LanePolicy
+	(*BatchPolicy)(nil),    // 8: admit.storage.v1.BatchPolicy
+	(*YieldPolicy)(nil),    // 9: admit.storage.v1.YieldPolicy
+	(*TenantPolicy)(nil),   // 10: admit.storage.v1.TenantPolicy
+	(*BucketOverride)(nil), // 11: admit.storage.v1.BucketOverride
+	(*RetryPolicy)(nil),    // 12: admit.storage.v1.RetryPolicy
+	(*LimitsPolicy)(nil),   // 13: admit.storage.v1.LimitsPolicy
+	(*Calendar)(nil),       // 14: admit.storage.v1.Calendar
+	nil,                    // 15: admit.storage.v1.PoolPolicy.CategoriesEntry
+	nil,                    // 16: admit.storage.v1.EnvoyRule.MatchEntry
+	nil,                    // 17: admit.storage.v1.LanePolicy.LeaveTokensEntry
+	nil,                    // 18: admit.storage.v1.TenantPolicy.BucketsEntry
+	nil,                    // 19: admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
 }
 var file_admit_storage_v1_policy_proto_depIdxs = []int32{
 	1,  // 0: admit.storage.v1.Policy.pools:type_name -> admit.storage.v1.PoolPolicy
-	4,  // 1: admit.storage.v1.PoolPolicy.buckets:type_name -> admit.storage.v1.BucketPolicy
-	6,  // 2: admit.storage.v1.PoolPolicy.lanes:type_name -> admit.storage.v1.LanePolicy
-	14, // 3: admit.storage.v1.PoolPolicy.categories:type_name -> admit.storage.v1.PoolPolicy.CategoriesEntry
-	9,  // 4: admit.storage.v1.PoolPolicy.defaults:type_name -> admit.storage.v1.TenantPolicy
-	9,  // 5: admit.storage.v1.PoolPolicy.overrides:type_name -> admit.storage.v1.TenantPolicy
-	11, // 6: admit.storage.v1.PoolPolicy.retry:type_name -> admit.storage.v1.RetryPolicy
-	12, // 7: admit.storage.v1.PoolPolicy.limits:type_name -> admit.storage.v1.LimitsPolicy
-	3,  // 8: admit.storage.v1.PoolPolicy.cadences:type_name -> admit.storage.v1.CadencePolicy
+	5,  // 1: admit.storage.v1.PoolPolicy.buckets:type_name -> admit.storage.v1.BucketPolicy
+	7,  // 2: admit.storage.v1.PoolPolicy.lanes:type_name -> admit.storage.v1.LanePolicy
+	15, // 3: admit.storage.v1.PoolPolicy.categories:type_name -> admit.storage.v1.PoolPolicy.CategoriesEntry
+	10, // 4: admit.storage.v1.PoolPolicy.defaults:type_name -> admit.storage.v1.TenantPolicy
+	10, // 5: admit.storage.v1.PoolPolicy.overrides:type_name -> admit.storage.v1.TenantPolicy
+	12, // 6: admit.storage.v1.PoolPolicy.retry:type_name -> admit.storage.v1.RetryPolicy
+	13, // 7: admit.storage.v1.PoolPolicy.limits:type_name -> admit.storage.v1.LimitsPolicy
+	4,  // 8: admit.storage.v1.PoolPolicy.cadences:type_name -> admit.storage.v1.CadencePolicy
 	2,  // 9: admit.storage.v1.PoolPolicy.envoy:type_name -> admit.storage.v1.EnvoyRule
-	15, // 10: admit.storage.v1.EnvoyRule.match:type_name -> admit.storage.v1.EnvoyRule.MatchEntry
-	5,  // 11: admit.storage.v1.BucketPolicy.share:type_name -> admit.storage.v1.TokenShare
-	13, // 12: admit.storage.v1.BucketPolicy.calendar:type_name -> admit.storage.v1.Calendar
-	16, // 13: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
-	8,  // 14: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
-	7,  // 15: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
-	17, // 16: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
-	18, // 17: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
-	10, // 18: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	16, // 10: admit.storage.v1.EnvoyRule.match:type_name -> admit.storage.v1.EnvoyRule.MatchEntry
+	3,  // 11: admit.storage.v1.EnvoyRule.entries:type_name -> admit.storage.v1.EnvoyEntry
+	6,  // 12: admit.storage.v1.BucketPolicy.share:type_name -> admit.storage.v1.TokenShare
+	14, // 13: admit.storage.v1.BucketPolicy.calendar:type_name -> admit.storage.v1.Calendar
+	17, // 14: admit.storage.v1.LanePolicy.leave_tokens:type_name -> admit.storage.v1.LanePolicy.LeaveTokensEntry
+	9,  // 15: admit.storage.v1.LanePolicy.yield:type_name -> admit.storage.v1.YieldPolicy
+	8,  // 16: admit.storage.v1.LanePolicy.batch:type_name -> admit.storage.v1.BatchPolicy
+	18, // 17: admit.storage.v1.TenantPolicy.buckets:type_name -> admit.storage.v1.TenantPolicy.BucketsEntry
+	19, // 18: admit.storage.v1.TenantPolicy.lane_max_active:type_name -> admit.storage.v1.TenantPolicy.LaneMaxActiveEntry
+	11, // 19: admit.storage.v1.TenantPolicy.BucketsEntry.value:type_name -> admit.storage.v1.BucketOverride
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_policy_proto_init() }
@@ -1584,14 +1726,14 @@ func file_admit_storage_v1_policy_proto_init() {
 	if File_admit_storage_v1_policy_proto != nil {
 		return
 	}
-	file_admit_storage_v1_policy_proto_msgTypes[9].OneofWrappers = []any{}
+	file_admit_storage_v1_policy_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_policy_proto_rawDesc), len(file_admit_storage_v1_policy_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
