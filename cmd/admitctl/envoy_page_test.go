@@ -11,12 +11,17 @@ import (
 	"github.com/admitd/admit/internal/policy"
 )
 
-// The policies of docs/envoy.md load, and its configuration becomes what it says.
+// The policies of the Envoy pages load, and their configuration becomes what they say.
 func TestTheEnvoyPageIsTrue(t *testing.T) {
 	page, err := os.ReadFile("../../docs/envoy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	migration, err := os.ReadFile("../../docs/envoy-migration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page = append(page, migration...)
 	policies, imported := 0, ""
 	for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(page, -1) {
 		switch text := string(block[1]); {

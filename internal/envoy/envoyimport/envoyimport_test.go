@@ -25,7 +25,7 @@ type service struct {
 
 func serve(t *testing.T, file string) *service {
 	t.Helper()
-	got, err := envoyimport.Read("config.yaml", []byte(file))
+	got, err := read(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -310,7 +310,7 @@ func TestWhatIsWrongIsTold(t *testing.T) {
 		"domain: my domain\ndescriptors: []":                                                                            "config.yaml:1:9: cannot be expressed in a policy: pools[0].name",
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: -1}, descriptors: 1, value: {}}]": "config.yaml:2:67: expected a whole number",
 	} {
-		_, err := envoyimport.Read("config.yaml", []byte(file))
+		_, err := read(file)
 		var fe *policy.FileError
 		if !errors.As(err, &fe) || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s\ntold %v\nwant %s", file, err, want)

@@ -1,36 +1,44 @@
 package envoyimport
 
 import (
-	"math"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/policy"
 )
 
+// domain is the descriptors of one domain, from all files.
+type domain struct {
+	at          place
+	name        string
+	descriptors []*configured
+}
+
 // configured is one descriptor of such a file, with those that are nested in it.
 type configured struct {
-	node *yaml.Node
-	key  string
+	at  place
+	key string
 	// value is empty for any.
 	value  string
 	limit  *limit
 	shadow bool
 	// shared says that all values for a `*` have one counter.
 	shared bool
-	// What has no equal, by the key that says it.
-	replaces, metric, quota *yaml.Node
-	nested                  []*configured
+	quota  bool
+	nested []*configured
 }
 
 // limit is what a descriptor is limited to.
 type limit struct {
-	unit      string
-	requests  int64
-	unlimited bool
-	name      string
+	at, unitAt place
+	unit       string
+	requests   int64
+	unlimited  bool
+	name       string
+	replaces   []string
 }
 
 // units are those of the reference service, with their lengths in seconds.
@@ -46,105 +54,172 @@ var (
 	rootKeys       = []string{"domain", "descriptors"}
 	descriptorKeys = []string{
 		"key", "value", "rate_limit", "descriptors", "shadow_mode", "detailed_metric", "value_to_metric", "share_threshold", "quota_mode",
+		"metadata",
 	}
 	limitKeys = []string{"unit", "requests_per_unit", "unlimited", "name", "replaces"}
+	allKeys   = slices.Concat(rootKeys, descriptorKeys, limitKeys)
 )
 
-// reader turns nodes into a config.
-type reader struct{ policy.Reader }
-
-// given returns the pairs of a mapping that have a value: without one a key is as if it
-// were not there.
-func (r *reader) given(node *yaml.Node, what string, names []string) []policy.Pair {
-	return slices.DeleteFunc(r.Known(node, what, "key", names), func(p policy.Pair) bool { return p.Value.Tag == "!!null" })
+// known returns the pairs of a mapping whose key is one of names. The reference service
+// accepts each of its keys in any mapping, and ignores those that are misplaced.
+func (r *reader) known(node *yaml.Node, what string, names []string) []pair {
+	return slices.DeleteFunc(r.pairs(node, what), func(p pair) bool {
+		switch key := p.key.Value; {
+		case slices.Contains(names, key):
+			return false
+		case slices.Contains(allKeys, key):
+			r.note(r.at(p.key), "%s has no effect in %s, as in envoyproxy/ratelimit", key, what)
+		case !r.stopped:
+			message, _ := policy.Unknown("key", key[:min(len(key), 80)], names)
+			r.fail(r.at(p.key), "%s", message)
+		}
+		return true
+	})
 }
 
-func (r *reader) root(node *yaml.Node) (domain *yaml.Node, list []*configured) {
-	for _, p := range r.given(node, "a mapping with domain and descriptors", rootKeys) {
-		switch p.Key.Value {
-		case "domain":
-			r.Text(p.Value)
-			domain = p.Value
-		case "descriptors":
-			list = r.descriptors(p.Value)
+// config reads one domain. Files with the same domain add up, as with the reference
+// service's MERGE_DOMAIN_CONFIG.
+func (r *reader) config(node *yaml.Node) {
+	d := &domain{at: r.at(node)}
+	for _, p := range r.known(node, "a mapping with domain and descriptors", rootKeys) {
+		if p.key.Value == "domain" {
+			d.at, d.name = r.at(p.value), r.text(p.value)
+		} else {
+			d.descriptors = r.list(p.value, 1)
 		}
 	}
-	if domain == nil {
-		r.Fail(node, "expected a domain")
+	switch i := slices.IndexFunc(r.domains, func(o *domain) bool { return o.name == d.name }); {
+	case d.name == "":
+		r.fail(d.at, "expected a domain")
+	case i >= 0:
+		r.note(d.at, "domain %q is merged with %s", d.name, r.domains[i].at)
+		r.domains[i].descriptors = append(r.domains[i].descriptors, d.descriptors...)
+	case len(r.domains) == admission.MaxPools:
+		r.stop(d.at, "expected at most %d domains", admission.MaxPools)
+	default:
+		r.domains = append(r.domains, d)
 	}
-	return domain, list
 }
 
-func (r *reader) descriptors(node *yaml.Node) (list []*configured) {
-	for _, item := range r.Items(node, "a list of descriptors") {
-		d := r.descriptor(item)
-		twin := func(o *configured) bool { return o.key == d.key && o.value == d.value }
-		if slices.ContainsFunc(list, twin) && d.key != "" {
-			r.Fail(item, "key %q with value %q is given twice", d.key, d.value)
+func (r *reader) list(node *yaml.Node, depth int) (list []*configured) {
+	for _, item := range r.items(node, "a list of descriptors") {
+		if r.descriptors++; r.descriptors > maxDescriptors {
+			r.stop(r.at(item), "expected at most %d descriptors with aliases expanded", maxDescriptors)
 		}
-		list = append(list, d)
+		if r.tooDeep(item, depth) {
+			break
+		}
+		list = append(list, r.descriptor(item, depth))
 	}
 	return list
 }
 
-func (r *reader) descriptor(node *yaml.Node) *configured {
-	d := &configured{node: node}
-	for _, p := range r.given(node, "a descriptor", descriptorKeys) {
-		switch p.Key.Value {
+// checkUnique reports descriptors that are given twice side by side.
+func (r *reader) checkUnique(list []*configured) {
+	seen := make(map[[2]string]place, len(list))
+	for _, d := range list {
+		id := [2]string{d.key, d.value}
+		if first, twice := seen[id]; twice && d.key != "" {
+			r.fail(d.at, "key %q with value %q is given twice, first at %s", d.key, d.value, first)
+		} else {
+			seen[id] = d.at
+		}
+		r.checkUnique(d.nested)
+	}
+}
+
+func (r *reader) descriptor(node *yaml.Node, depth int) *configured {
+	d := &configured{at: r.at(node)}
+	for _, p := range r.known(node, "a descriptor", descriptorKeys) {
+		switch p.key.Value {
 		case "key":
-			d.key = r.Text(p.Value)
+			d.key = r.text(p.value)
 		case "value":
-			d.value = r.Text(p.Value)
+			d.value = r.text(p.value)
 		case "rate_limit":
-			d.limit = r.limit(p.Value, d)
+			d.limit = r.limit(p.value, d.limit)
 		case "descriptors":
-			d.nested = r.descriptors(p.Value)
+			d.nested = r.list(p.value, depth+1)
 		case "shadow_mode":
-			d.shadow = r.Flag(p.Value)
+			d.shadow = r.flag(p.value)
 		case "share_threshold":
-			d.shared = r.Flag(p.Value)
-		case "detailed_metric", "value_to_metric":
-			if r.Flag(p.Value) {
-				d.metric = p.Key
-			}
+			d.shared = r.flag(p.value)
 		case "quota_mode":
-			if r.Flag(p.Value) {
-				d.quota = p.Key
+			d.quota = r.flag(p.value)
+		case "detailed_metric", "value_to_metric":
+			if r.flag(p.value) {
+				r.note(r.at(p.key), "%s is not supported: metrics are per rule", p.key.Value)
+			}
+		case "metadata":
+			if len(p.value.Content) > 0 {
+				r.note(r.at(p.key), "metadata is not supported: responses will not carry it")
 			}
 		}
 	}
-	if d.key == "" {
-		r.Fail(node, "expected a key")
+	if d.key == "" && node.Kind == yaml.MappingNode {
+		r.fail(d.at, "expected a key")
+	}
+	if d.limit != nil {
+		r.checkLimit(d.limit)
 	}
 	return d
 }
 
-func (r *reader) limit(node *yaml.Node, d *configured) *limit {
-	l := &limit{requests: -1}
-	for _, p := range r.given(node, "a rate limit", limitKeys) {
-		switch p.Key.Value {
+// limit reads a rate limit over l, which a merge key may have begun.
+func (r *reader) limit(node *yaml.Node, l *limit) *limit {
+	if node.Kind != yaml.MappingNode {
+		if !isNull(node) {
+			r.expected(node, "a rate limit")
+		}
+		return nil
+	}
+	if l == nil {
+		l = &limit{}
+	}
+	l.at = r.at(node)
+	for _, p := range r.known(node, "a rate limit", limitKeys) {
+		switch p.key.Value {
 		case "unit":
-			l.unit = strings.ToLower(r.Text(p.Value))
-			if units[l.unit] == 0 {
-				message, _ := policy.Unknown("unit", p.Value.Value, unitNames())
-				r.Fail(p.Value, "%s", message)
-			}
+			l.unitAt, l.unit = r.at(p.value), strings.ToLower(r.text(p.value))
 		case "requests_per_unit":
-			l.requests = r.Number(p.Value, 0, math.MaxUint32)
+			l.requests = r.number(p.value)
 		case "unlimited":
-			l.unlimited = r.Flag(p.Value)
+			l.unlimited = r.flag(p.value)
 		case "name":
-			l.name = r.Text(p.Value)
+			l.name = r.text(p.value)
 		case "replaces":
-			d.replaces = p.Key
+			l.replaces = r.replaces(p.value)
 		}
 	}
-	switch {
-	case l.unlimited && l.unit != "":
-		r.Fail(node, "unit cannot be combined with unlimited")
-	case !l.unlimited && l.unit == "":
-		r.Fail(node, "expected a unit")
-	}
-	l.requests = max(l.requests, 0) // as the reference service has it where none are given
 	return l
+}
+
+func (r *reader) replaces(node *yaml.Node) (names []string) {
+	for _, item := range r.items(node, "a list such as [{name: other}]") {
+		name := ""
+		for _, p := range r.known(item, "an entry such as {name: other}", []string{"name"}) {
+			name = r.text(p.value)
+		}
+		if name == "" && item.Kind == yaml.MappingNode {
+			r.fail(r.at(item), "expected the name of a limit to replace")
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+func (r *reader) checkLimit(l *limit) {
+	switch valid := units[l.unit] > 0; {
+	case l.unlimited && valid:
+		r.fail(l.at, "unit cannot be combined with unlimited")
+	case l.unlimited || valid:
+	case l.unit == "":
+		r.fail(l.at, "expected a unit")
+	default:
+		message, _ := policy.Unknown("unit", l.unit, unitNames())
+		r.fail(l.unitAt, "%s", message)
+	}
+	if l.name != "" && slices.Contains(l.replaces, l.name) {
+		r.fail(l.at, "limit %q cannot replace itself", l.name)
+	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/envoy/envoyimport"
 	"github.com/admitd/admit/internal/policy"
-	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 func (a *app) policyImportCommand() *cobra.Command {
@@ -28,55 +27,40 @@ func (a *app) policyImportEnvoyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "envoy-ratelimit FILE...",
 		Short: "Convert an envoyproxy/ratelimit configuration to a policy",
-		Long: `Convert envoyproxy/ratelimit configuration files ("-" for stdin) to a policy and
-print it. Each file becomes a pool named after its domain. Unsupported settings
-are reported on stderr with line and column. If a limit would behave
-differently, the policy is still printed but the exit code is 1.`,
-		Example: "  admitctl policy import envoy-ratelimit config/*.yaml > imported.yaml",
-		Args:    cobra.MinimumNArgs(1),
+		Long: `Convert envoyproxy/ratelimit configuration to a policy and print it. FILE is a
+file, a directory or "-" for stdin. A file can have several documents and
+Kubernetes ConfigMaps. Each domain becomes a pool. Unsupported settings are
+reported on stderr with line and column. If a limit would behave differently,
+the policy is still printed but the exit code is 1.`,
+		Example: `  admitctl policy import envoy-ratelimit config/ > imported.yaml
+  kubectl get configmap ratelimit -o yaml | admitctl policy import envoy-ratelimit -`,
+		Args: cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
-			all, lost := &admitv1.Policy{}, false
-			for _, file := range args {
-				got, err := a.importEnvoy(file)
-				if err != nil {
-					return err
-				}
-				lost = lost || len(got.Lost) > 0
-				for _, p := range got.Policy.GetPools() {
-					if slices.ContainsFunc(all.GetPools(), func(o *admitv1.Pool) bool { return o.GetName() == p.GetName() }) {
-						return fmt.Errorf("%s: domain %s also appears in an earlier file; merge the two files", cli.ShownName(file), p.GetName())
-					}
-					all.Pools = append(all.Pools, p)
-				}
-			}
-			file, err := cli.ToYAML(all)
+			got, err := envoyimport.Read(a.importFiles(args))
 			if err != nil {
 				return err
 			}
-			if err := a.Print(all, func(w io.Writer) { _, _ = w.Write(file) }); err != nil {
+			file, err := cli.ToYAML(got.Policy)
+			if err != nil {
 				return err
 			}
-			if lost {
+			if len(file) > policy.MaxFileBytes {
+				return fmt.Errorf("the policy would have %d bytes, and a policy file has at most %d: import fewer descriptors",
+					len(file), policy.MaxFileBytes)
+			}
+			for _, f := range slices.Concat(got.Lost, got.Notes) {
+				a.Say("%s", f)
+			}
+			if got.Omitted > 0 {
+				a.Say("and %d more", got.Omitted)
+			}
+			if err := a.Print(got.Policy, func(w io.Writer) { _, _ = w.Write(file) }); err != nil {
+				return err
+			}
+			if len(got.Lost) > 0 {
 				return &cli.CodeError{Code: cli.ExitFailure}
 			}
 			return nil
 		}),
 	}
-}
-
-// importEnvoy reads a file, and tells what in it has no equal.
-func (a *app) importEnvoy(file string) (*envoyimport.Imported, error) {
-	data, err := a.readFile(file)
-	if err != nil {
-		return nil, err
-	}
-	name := cli.ShownName(file)
-	got, err := envoyimport.Read(name, data)
-	if err != nil {
-		return nil, err
-	}
-	if told := policy.NewFileError(name, slices.Concat(got.Lost, got.Notes)); told != nil {
-		a.Say("%s", told)
-	}
-	return got, nil
 }

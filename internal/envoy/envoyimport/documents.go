@@ -1,0 +1,115 @@
+package envoyimport
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+var (
+	syntaxError = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
+	// The YAML parser lacks JSON's escape for a slash.
+	jsonSlashes = strings.NewReplacer(`\\`, `\\`, `\/`, `/`)
+	// configKey tells a configuration from the other entries of a ConfigMap.
+	configKey = regexp.MustCompile(`(?m)(^|[{,])\s*["']?(domain|descriptors)["']?\s*:`)
+)
+
+// documents calls read with each document of a text that is not empty.
+func (r *reader) documents(name, text string, read func(*yaml.Node)) {
+	defer func(outer string) { r.file = outer }(r.file)
+	r.file = name
+	if len(text) > MaxFileBytes {
+		r.stop(place{name, 1, 1}, "expected at most %d bytes", MaxFileBytes)
+	}
+	if r.stopped {
+		return
+	}
+	if json.Valid([]byte(text)) {
+		text = jsonSlashes.Replace(text)
+	}
+	for dec := yaml.NewDecoder(strings.NewReader(text)); !r.stopped; {
+		var doc yaml.Node
+		if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
+			return
+		} else if err != nil {
+			message, line := err.Error(), 0
+			if head := syntaxError.FindStringSubmatch(message); head != nil {
+				message = message[len(head[0]):]
+				line, _ = strconv.Atoi(head[1])
+			}
+			r.fail(place{name, max(line, 1), 1}, "not valid YAML: %.200s", message)
+			return
+		}
+		if root := r.resolve(doc.Content[0]); !isNull(root) {
+			read(root)
+		}
+	}
+}
+
+// spend counts a text toward the size limit of the import.
+func (r *reader) spend(at place, bytes int) bool {
+	if r.bytes += bytes; r.bytes > maxTotalBytes {
+		r.stop(at, "expected at most %d bytes in all files and ConfigMap entries together", maxTotalBytes)
+	}
+	return !r.stopped
+}
+
+// document reads a configuration or a Kubernetes object.
+func (r *reader) document(node *yaml.Node, depth int) {
+	if r.tooDeep(node, depth) {
+		return
+	}
+	if node.Kind != yaml.MappingNode {
+		r.expected(node, "a mapping with domain and descriptors, or a ConfigMap")
+		return
+	}
+	fields := map[string]*yaml.Node{}
+	for _, p := range r.pairs(node, "") {
+		if len(p.key.Value) <= maxTextBytes && !isNull(p.value) {
+			fields[p.key.Value] = p.value
+		}
+	}
+	if fields["kind"] == nil {
+		r.config(node)
+		return
+	}
+	switch kind := r.text(fields["kind"]); {
+	case kind == "ConfigMap":
+		r.configMap(fields["data"], fields["binaryData"])
+	case strings.HasSuffix(kind, "List") && fields["items"] != nil:
+		for _, item := range r.items(fields["items"], "a list of objects") {
+			r.document(item, depth+1)
+		}
+	case strings.Contains(strings.ToLower(kind), "ratelimit") || fields["descriptors"] != nil:
+		r.lose(r.at(node), "kind %q is not supported: import the envoyproxy/ratelimit configuration that it generates", kind)
+	default:
+		r.note(r.at(node), "skipped an object of kind %q", kind)
+	}
+}
+
+func (r *reader) configMap(data, binary *yaml.Node) {
+	if binary != nil {
+		r.lose(r.at(binary), "binaryData is not read: decode it and import the files")
+	}
+	if data == nil {
+		return
+	}
+	for _, p := range r.pairs(data, "a mapping of file names to their text") {
+		switch name, text := r.text(p.key), p.value.Value; {
+		case !r.spend(r.at(p.key), len(text)):
+			return
+		case p.value.Kind != yaml.ScalarNode:
+			r.expected(p.value, "a file's text, after |")
+		case configKey.MatchString(text):
+			r.documents(fmt.Sprintf("%s[%s]", r.file, name), text, r.config)
+		default:
+			r.note(r.at(p.key), "skipped %q, which has no domain or descriptors", name)
+		}
+	}
+}
