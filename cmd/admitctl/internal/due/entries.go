@@ -1,23 +1,26 @@
 package due
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/input"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// A file is held in memory, so that all of it is checked before any of it is sent.
+const (
+	maxFileBytes   = 64 << 20
+	maxFileEntries = 1_000_000
+	maxEntryLine   = 64 << 10 // far above what the longest entry takes
 )
 
 // namedEntry is an entry with the place it comes from, as `file:line: `, or "".
@@ -26,123 +29,114 @@ type namedEntry struct {
 	where string
 }
 
-// entrySource gives out entries in batches; one that is not full is the last.
-type entrySource interface {
-	next(most int) ([]namedEntry, error)
-	// read is which part of it was given out, 0 to 1, or below 0 if nobody knows.
-	read() float64
-	close()
+// fileFormat holds the options for what a file cannot say about itself.
+type fileFormat struct {
+	timeFormat
+	ignoredColumns []string
 }
 
-// oneEntry is an entry from flags.
-type oneEntry struct{ spec *admitv1.EntrySpec }
-
-func (o *oneEntry) next(int) ([]namedEntry, error) {
-	return []namedEntry{{spec: o.spec}}, nil
-}
-
-func (o *oneEntry) read() float64 { return 1 }
-
-func (o *oneEntry) close() {}
-
-// maxEntryLine is far above what the longest entry takes.
-const maxEntryLine = 64 << 10
-
-// entryFile is a file with an entry on each line.
+// entryFile is a JSON Lines or CSV file of entries.
 type entryFile struct {
-	name    string
-	defs    *admitv1.EntrySpec
-	lines   *bufio.Scanner
-	line    int
-	closing io.Closer
-	// size is the file's in bytes, 0 if it is not known, and got what was read of it.
-	size, got int64
+	name     string
+	defaults *admitv1.EntrySpec
+	format   fileFormat
+
+	rows     []entryRow
+	problems []string
+	// level2 names an option in the file that needs feature level 2.
+	level2 string
 }
 
-func (a *app) openEntries(name string, defs *admitv1.EntrySpec) (entrySource, error) {
-	f := &entryFile{name: cli.ShownName(name), defs: defs}
-	in := a.Stdin
-	if name != "-" {
-		file, err := os.Open(name)
-		if err != nil {
+// entryRow is an entry without the defaults, encoded because a message takes far more memory.
+type entryRow struct {
+	line int
+	spec []byte
+}
+
+var jsonArray = regexp.MustCompile(`^\[\s*[{\]]`)
+
+// parse fills rows and problems from the text of the file.
+func (f *entryFile) parse(data []byte) {
+	if !bytes.Contains(data, []byte("\n")) {
+		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n")) // Excel's Macintosh format
+	}
+	switch text := bytes.TrimSpace(data); {
+	case len(text) == 0:
+	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
+		f.fail(1, errors.New("this is a workbook or an archive; save the sheet as CSV UTF-8"))
+	case bytes.IndexByte(data[:min(len(data), 4)], 0) >= 0:
+		f.fail(1, errors.New("expected text in UTF-8, or in UTF-16 with a byte-order mark"))
+	case jsonArray.Match(text):
+		f.fail(1, errors.New("expected one JSON object per line, got an array; convert it with jq -c '.[]'"))
+	case !f.linesFit(data):
+	case text[0] == '{':
+		f.parseJSONLines(data)
+	default:
+		f.parseCSV(data)
+	}
+}
+
+func (f *entryFile) linesFit(data []byte) bool {
+	line := 0
+	for text := range bytes.Lines(data) {
+		if line++; len(text) > maxEntryLine {
+			f.fail(line, fmt.Errorf("the line exceeds the limit of %d bytes", maxEntryLine))
+			return false
+		}
+	}
+	return true
+}
+
+// fail records a problem, and reports whether to look for more.
+func (f *entryFile) fail(line int, err error) bool {
+	f.problems = append(f.problems, fmt.Sprintf("%s%v", f.where(line), err))
+	return len(f.problems) < input.MaxErrors
+}
+
+// add checks and keeps an entry, and reports whether to read on.
+func (f *entryFile) add(line int, spec *admitv1.EntrySpec) bool {
+	if len(f.rows) == maxFileEntries {
+		f.fail(line, fmt.Errorf("the file exceeds the limit of %d entries; split it", maxFileEntries))
+		return false
+	}
+	full := f.withDefaults(spec)
+	if err := checkEntry(full); err != nil {
+		return f.fail(line, err)
+	}
+	encoded, err := proto.Marshal(spec)
+	if err != nil {
+		return f.fail(line, err)
+	}
+	if f.level2 == "" {
+		f.level2 = level2Option(&admitv1.ScheduleRequest{Entries: []*admitv1.EntrySpec{full}})
+	}
+	f.rows = append(f.rows, entryRow{line, encoded})
+	return true
+}
+
+// entries decodes some of the file's rows.
+func (f *entryFile) entries(rows []entryRow) ([]namedEntry, error) {
+	batch := make([]namedEntry, len(rows))
+	for i, row := range rows {
+		spec := &admitv1.EntrySpec{}
+		if err := proto.Unmarshal(row.spec, spec); err != nil {
 			return nil, err
 		}
-		in, f.closing = file, file
-		if info, err := file.Stat(); err == nil {
-			f.size = info.Size()
-		}
-	}
-	f.lines = bufio.NewScanner(in)
-	f.lines.Buffer(nil, maxEntryLine)
-	return f, nil
-}
-
-func (f *entryFile) read() float64 {
-	if f.size == 0 {
-		return -1
-	}
-	return float64(f.got) / float64(f.size)
-}
-
-func (f *entryFile) close() {
-	if f.closing != nil {
-		_ = f.closing.Close() // only read from
-	}
-}
-
-func (f *entryFile) next(most int) ([]namedEntry, error) {
-	var batch []namedEntry
-	for len(batch) < most && f.lines.Scan() {
-		f.line++
-		f.got += int64(len(f.lines.Bytes())) + 1
-		text := bytes.TrimSpace(f.lines.Bytes())
-		if len(text) == 0 {
-			continue
-		}
-		where := fmt.Sprintf("%s:%d: ", f.name, f.line)
-		spec := &admitv1.EntrySpec{}
-		if err := protojson.Unmarshal(text, spec); err != nil {
-			return nil, fmt.Errorf("%s%s", where, jsonProblem(err))
-		}
-		f.fill(spec)
-		batch = append(batch, namedEntry{spec, where})
-	}
-	err := f.lines.Err()
-	if errors.Is(err, bufio.ErrTooLong) {
-		err = fmt.Errorf("the line exceeds the limit of %d bytes", maxEntryLine)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s:%d: %w", f.name, f.line+1, err)
+		batch[i] = namedEntry{f.withDefaults(spec), f.where(row.line)}
 	}
 	return batch, nil
 }
 
-// fill sets what the line left out from the flags.
-func (f *entryFile) fill(spec *admitv1.EntrySpec) {
-	merged := proto.CloneOf(f.defs)
+func (f *entryFile) where(line int) string { return fmt.Sprintf("%s:%d: ", f.name, line) }
+
+// withDefaults returns the entry with what it leaves out taken from the flags.
+func (f *entryFile) withDefaults(spec *admitv1.EntrySpec) *admitv1.EntrySpec {
+	merged := proto.CloneOf(f.defaults)
 	if spec.GetDeadline() != nil {
 		merged.Deadline = nil // Merge would mix the seconds of one with the nanoseconds of the other
 	}
 	proto.Merge(merged, spec)
-	proto.Reset(spec)
-	proto.Merge(spec, merged)
-}
-
-// jsonNoise is what protojson puts before a message: its name, and a space that
-// varies from build to build, so that nobody compares texts.
-var jsonNoise = regexp.MustCompile(`^proto:[\s\p{Z}]+(?:\(line \d+:(\d+)\): )?`)
-
-func jsonProblem(err error) string {
-	message := err.Error()
-	noise := jsonNoise.FindStringSubmatch(message)
-	if noise == nil {
-		return message
-	}
-	message = message[len(noise[0]):]
-	if noise[1] != "" {
-		message = "column " + noise[1] + ": " + message
-	}
-	return message
+	return merged
 }
 
 var entryField = regexp.MustCompile(`^entries\[(\d+)\]\.?`)

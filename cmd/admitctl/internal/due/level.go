@@ -1,6 +1,11 @@
 package due
 
-import admitv1 "github.com/admitd/admit/proto/admit/v1"
+import (
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/status"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
 
 // level2Option names an option of req that needs feature level 2, or returns "".
 func level2Option(req *admitv1.ScheduleRequest) string {
@@ -20,4 +25,13 @@ func level2Option(req *admitv1.ScheduleRequest) string {
 		return "--request-id"
 	}
 	return ""
+}
+
+func upgradeRequired(err error) bool {
+	for _, detail := range status.Convert(err).Details() {
+		if info, ok := detail.(*errdetails.ErrorInfo); ok {
+			return info.GetReason() == "UPGRADE_REQUIRED"
+		}
+	}
+	return false
 }

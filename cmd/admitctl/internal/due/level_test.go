@@ -32,7 +32,7 @@ func (n *lenientNode) ListMembers(context.Context, *admitv1.ListMembersRequest) 
 
 func (n *lenientNode) Schedule(context.Context, *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
 	n.schedules.Add(1)
-	return &admitv1.ScheduleResponse{}, nil
+	return &admitv1.ScheduleResponse{Results: []*admitv1.ScheduleResult{{}}}, nil
 }
 
 func TestScheduleChecksTheFeatureLevel(t *testing.T) {
@@ -71,7 +71,7 @@ func TestScheduleChecksTheFeatureLevel(t *testing.T) {
 
 			a := app{&cli.App{}}
 			a.Timeout = time.Minute
-			err = a.sendBatch(t.Context(), c, "jobs", tc.id, []namedEntry{{spec: tc.spec}}, &scheduled{})
+			_, _, err = a.sendBatch(t.Context(), c, "jobs", requestID{given: tc.id}, []namedEntry{{spec: tc.spec}})
 			if sent := tc.node.schedules.Load() > 0; sent != tc.sent || sent != (err == nil) {
 				t.Fatalf("sent = %t, want %t; error: %v", sent, tc.sent, err)
 			}

@@ -1,6 +1,7 @@
 package due
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,6 +33,9 @@ type scheduleFlags struct {
 	cost       int64
 	deadlineIn time.Duration
 	deadlineAt string
+	timeZone   string
+	format     fileFormat
+	restart    bool
 }
 
 func (a *app) dueScheduleCommand() *cobra.Command {
@@ -39,21 +43,28 @@ func (a *app) dueScheduleCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "schedule POOL {--tenant TENANT --key KEY | -f FILE}",
 		Short: "Schedule due work",
-		Long: `Schedule one entry from flags, or many from a JSON Lines file ("-" for stdin):
+		Long: `Schedule one entry from flags, or many from a file ("-" for stdin). The file is
+JSON Lines, or CSV with a header row. Both use the fields of the API's EntrySpec:
 
-  {"tenant": "acme", "key": "welcome-1", "category": "newsletter", "due_in": "600s"}
+  {"tenant": "acme", "key": "welcome-1", "category": "newsletter", "due_in": "10m"}
 
-Each line is an EntrySpec of the API. With a file, --tenant, --category,
---route, --group, --max-attempts, --cost, --costs (per meter) and the deadline
-flags set defaults; --dedupe and --rerun apply to every line. Entries are sent
-in order, in batches of 1000.
+  tenant,key,due_at
+  acme,welcome-2,2030-01-31 12:00Z
+
+With a file, --tenant, --category, --route, --group, --max-attempts, --cost,
+--costs (per meter) and the deadline flags set defaults; --dedupe and --rerun
+apply to every line. The whole file is checked first, and then sent in order, in
+batches of 1000. It can have up to 64 MiB and 1,000,000 entries.
+
+If a file is only partly accepted, run the command again on the same machine
+within 20 hours: it skips the accepted entries, unless you pass --restart.
+
+Otherwise, running the command again leaves queued entries unchanged, but
+schedules finished ones again. To prevent that, pass --dedupe or the same
+--request-id both times.
 
 An entry that is still queued at its deadline is dead-lettered without spending
-a token.
-
-Running the command again leaves queued entries unchanged, but schedules
-finished ones again. To prevent that, pass --dedupe or the same --request-id
-both times.`,
+a token.`,
 		Example: `  admitctl due schedule email --tenant acme --key welcome-1 --category newsletter --in 10m
   admitctl due schedule email --tenant acme --key nightly-digest --every 24h
   admitctl due schedule email -f campaign.jsonl`,
@@ -70,7 +81,11 @@ both times.`,
 	flags.StringVar(&f.dueAt, "at", "", "due time, such as 2030-01-31T12:00:00Z")
 	flags.DurationVar(&f.every, "every", 0, "repeat at this fixed interval from the due time, 1s to 8784h")
 	flags.StringVar(&f.cadence, "cadence", "", "repeat using the pool's cadence with this name")
-	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines file of entries, or - for stdin")
+	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines or CSV file of entries, or - for stdin")
+	flags.StringVar(&f.timeZone, "time-zone", "", "time zone of times that have none, such as UTC, Europe/Berlin or Local")
+	flags.StringVar(&f.format.dateOrder, "date-order", "", "how to read dates such as 01/02/2030: dmy or mdy")
+	flags.StringSliceVar(&f.format.ignoredColumns, "ignore-columns", nil, "CSV columns to skip, as `NAME,...`")
+	flags.BoolVar(&f.restart, "restart", false, "send the whole file, including entries that an earlier failed run got accepted")
 	flags.Int64Var(&f.cost, "cost", 1, "tokens that each claim takes from each bucket that charges COST, 1 to 2^53")
 	flags.StringToInt64Var(&f.spec.Costs, "costs", nil, "costs by meter, as `METER=N,...`; other meters are charged --cost")
 	flags.DurationVar(&f.deadlineIn, "deadline-in", 0, "deadline as a delay after the due time, 1ms to 8784h (default: none)")
@@ -85,43 +100,49 @@ both times.`,
 	cmd.MarkFlagsMutuallyExclusive("key", "file")
 	cmd.MarkFlagsOneRequired("key", "file")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
-		entries, err := f.source(a, cmd)
+		if err := f.resolve(cmd); err != nil {
+			return err
+		}
+		if f.file != "" {
+			return a.scheduleFile(ctx, args[0], &f)
+		}
+		c, err := a.Dial(client.WithRetryFor(cli.RetryFor))
 		if err != nil {
 			return err
 		}
-		return a.schedule(ctx, args[0], entries, f.batchID)
+		defer c.Close()
+		results, shedding, err := a.sendBatch(ctx, c, args[0], requestID{given: f.requestID}, []namedEntry{{spec: &f.spec}})
+		if err != nil {
+			return err
+		}
+		return a.printScheduled(&admitv1.ScheduleResponse{Results: results, Shedding: shedding})
 	})
 	return cmd
 }
 
-// batchID returns the request ID of the batch that starts at offset, or "" to generate one.
-func (f *scheduleFlags) batchID(offset int) string {
-	if f.requestID == "" || f.file == "" {
-		return f.requestID
+// resolve completes spec and format from the other flags.
+func (f *scheduleFlags) resolve(cmd *cobra.Command) error {
+	if err := f.format.resolve(f.timeZone); err != nil {
+		return &cli.UsageError{Problem: err.Error()}
 	}
-	return fmt.Sprintf("%s/%d", f.requestID, offset)
-}
-
-// source returns where the entries come from.
-func (f *scheduleFlags) source(a *app, cmd *cobra.Command) (entrySource, error) {
 	if cmd.Flags().Changed("cost") {
 		f.spec.Cost = &f.cost
 	}
 	switch {
 	case cmd.Flags().Changed("deadline-at"):
-		t, err := parseTime("--deadline-at", f.deadlineAt)
+		t, err := f.parseTime("--deadline-at", f.deadlineAt)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		f.spec.Deadline = &admitv1.EntrySpec_DeadlineAt{DeadlineAt: t}
 	case cmd.Flags().Changed("deadline-in"):
 		f.spec.Deadline = &admitv1.EntrySpec_DeadlineIn{DeadlineIn: durationpb.New(f.deadlineIn)}
 	}
 	if f.file != "" {
-		return a.openEntries(f.file, &f.spec)
+		return nil
 	}
 	if f.spec.Tenant == "" {
-		return nil, &cli.UsageError{Problem: "--key needs --tenant"}
+		return &cli.UsageError{Problem: "--key needs --tenant"}
 	}
 	switch {
 	case cmd.Flags().Changed("every"):
@@ -131,81 +152,54 @@ func (f *scheduleFlags) source(a *app, cmd *cobra.Command) (entrySource, error) 
 	}
 	switch {
 	case f.dueAt != "":
-		t, err := parseTime("--at", f.dueAt)
+		t, err := f.parseTime("--at", f.dueAt)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		f.spec.Due = &admitv1.EntrySpec_DueAt{DueAt: t}
 	case cmd.Flags().Changed("in"):
 		f.spec.Due = &admitv1.EntrySpec_DueIn{DueIn: durationpb.New(f.dueIn)}
 	}
-	return &oneEntry{spec: &f.spec}, nil
+	return nil
 }
 
-func parseTime(flag, text string) (*timestamppb.Timestamp, error) {
-	t, err := time.Parse(time.RFC3339Nano, text)
+func (f *scheduleFlags) parseTime(flag, text string) (*timestamppb.Timestamp, error) {
+	t, err := f.format.parse(text)
 	if err != nil {
-		return nil, &cli.UsageError{Problem: fmt.Sprintf("%s: expected a time such as 2030-01-31T12:00:00Z, got %q", flag, text)}
+		return nil, &cli.UsageError{Problem: fmt.Sprintf("%s: %v", flag, valueError(err, text))}
 	}
 	return timestamppb.New(t), nil
 }
 
-// scheduled counts what became of the entries.
-type scheduled struct {
-	byStatus map[admitv1.ScheduleResult_Status]int
-	replayed int
-	all      admitv1.ScheduleResponse
-}
+// requestID is the user's ID, which needs feature level 2, or ours, which level 1 does without.
+type requestID struct{ given, generated string }
 
-// schedule sends the entries in batches.
-func (a *app) schedule(ctx context.Context, pool string, entries entrySource, batchID func(offset int) string) error {
-	defer entries.close()
-	done := scheduled{byStatus: map[admitv1.ScheduleResult_Status]int{}}
-	c, err := a.Dial(client.WithRetryFor(cli.RetryFor))
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	bar := a.NewProgress()
-	defer bar.End()
-	for {
-		batch, err := entries.next(scheduleBatch)
-		if err == nil && len(batch) > 0 {
-			err = a.sendBatch(ctx, c, pool, batchID(len(done.all.GetResults())), batch, &done)
-		}
-		if err != nil {
-			if n := len(done.all.GetResults()); n > 0 {
-				a.Say("%d entries were sent before the error", n)
-			}
-			return err
-		}
-		if len(batch) < scheduleBatch {
-			bar.End()
-			return a.printScheduled(&done)
-		}
-		bar.At(entries.read(), fmt.Sprintf("%d entries sent", len(done.all.GetResults())))
-	}
-}
-
-func (a *app) sendBatch(ctx context.Context, c *client.Client, pool, id string, batch []namedEntry, done *scheduled) error {
+// sendBatch makes one call, and reports the entries that were not accepted.
+func (a *app) sendBatch(
+	ctx context.Context, c *client.Client, pool string, id requestID, batch []namedEntry,
+) ([]*admitv1.ScheduleResult, *admitv1.Shedding, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
-	req := &admitv1.ScheduleRequest{Pool: pool, RequestId: id, Entries: make([]*admitv1.EntrySpec, len(batch))}
+	req := &admitv1.ScheduleRequest{Pool: pool, RequestId: id.given, Entries: make([]*admitv1.EntrySpec, len(batch))}
 	for i, e := range batch {
 		req.Entries[i] = e.spec
 	}
 	if err := cli.RequireLevel2(ctx, c, level2Option(req)); err != nil {
-		return err
+		return nil, nil, err
 	}
+	req.RequestId = cmp.Or(id.given, id.generated)
 	resp, err := c.Schedule(ctx, req)
+	if id.generated != "" && upgradeRequired(err) {
+		req.RequestId = ""
+		resp, err = c.Schedule(ctx, req)
+	}
 	if err != nil {
-		return inFile(err, batch)
+		return nil, nil, inFile(err, batch)
+	}
+	if n := len(resp.GetResults()); n != len(batch) {
+		return nil, nil, fmt.Errorf("the node returned %d results for %d entries", n, len(batch))
 	}
 	for i, r := range resp.GetResults() {
-		done.byStatus[r.GetStatus()]++
-		if r.GetReplayed() {
-			done.replayed++
-		}
 		switch r.GetStatus() {
 		case admitv1.ScheduleResult_STATUS_SHED:
 			a.Say("%sshed: %s", batch[i].where, cli.APIName(r.GetReason(), "REASON_"))
@@ -213,16 +207,21 @@ func (a *app) sendBatch(ctx context.Context, c *client.Client, pool, id string, 
 			a.Say("%s%s (%s)", batch[i].where, r.GetError().GetMessage(), r.GetError().GetReason())
 		}
 	}
-	done.all.Results = append(done.all.Results, resp.GetResults()...)
-	done.all.Shedding = resp.GetShedding()
-	return nil
+	return resp.GetResults(), resp.GetShedding(), nil
 }
 
-func (a *app) printScheduled(done *scheduled) error {
-	err := a.Print(&done.all, func(w io.Writer) {
+func (a *app) printScheduled(all *admitv1.ScheduleResponse) error {
+	byStatus, replayed := map[admitv1.ScheduleResult_Status]int{}, 0
+	for _, r := range all.GetResults() {
+		byStatus[r.GetStatus()]++
+		if r.GetReplayed() {
+			replayed++
+		}
+	}
+	err := a.Print(all, func(w io.Writer) {
 		var parts []string
 		for status := admitv1.ScheduleResult_STATUS_SCHEDULED; status <= admitv1.ScheduleResult_STATUS_RERUN; status++ {
-			if n := done.byStatus[status]; n > 0 {
+			if n := byStatus[status]; n > 0 {
 				parts = append(parts, fmt.Sprintf("%d %s", n, strings.ToLower(cli.APIName(status, "STATUS_"))))
 			}
 		}
@@ -230,17 +229,17 @@ func (a *app) printScheduled(done *scheduled) error {
 			parts = []string{"no entries"}
 		}
 		summary := strings.Join(parts, ", ")
-		if done.replayed > 0 {
-			summary += fmt.Sprintf(" (%d replayed)", done.replayed)
+		if replayed > 0 {
+			summary += fmt.Sprintf(" (%d replayed)", replayed)
 		}
 		fmt.Fprintln(w, summary)
 	})
 	switch {
 	case err != nil:
 		return err
-	case done.byStatus[admitv1.ScheduleResult_STATUS_ERROR] > 0:
+	case byStatus[admitv1.ScheduleResult_STATUS_ERROR] > 0:
 		return &cli.CodeError{Code: cli.ExitFailure}
-	case done.byStatus[admitv1.ScheduleResult_STATUS_SHED] > 0:
+	case byStatus[admitv1.ScheduleResult_STATUS_SHED] > 0:
 		return &cli.CodeError{Code: cli.ExitShed}
 	}
 	return nil

@@ -1,0 +1,132 @@
+package due
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// The limits that EntrySpec states.
+const (
+	maxIDBytes   = 128
+	maxNameBytes = 64
+	maxAttempts  = 1000
+	maxCost      = 1 << 53
+	maxMeters    = 32
+	maxDelay     = 366 * 24 * time.Hour
+)
+
+// checkEntry returns the first rule of the API that an entry breaks. The node checks them
+// too, but one batch at a time, when earlier batches are already running.
+func checkEntry(e *admitv1.EntrySpec) error {
+	recurring := e.GetRecurrence() != nil
+	_, hasCadence := e.GetRecurrence().(*admitv1.EntrySpec_Cadence)
+	switch {
+	case e.GetTenant() == "":
+		return errors.New("tenant: is required; add it or pass --tenant")
+	case e.GetKey() == "":
+		return errors.New("key: is required")
+	case hasCadence && e.GetCadence() == "":
+		return errors.New("cadence: is empty; name a cadence or omit the field")
+	case e.GetDedupe() && (e.GetRerun() || recurring):
+		return errors.New("dedupe: cannot be combined with rerun, every or cadence; set only one")
+	case e.GetRerun() && recurring:
+		return errors.New("rerun: cannot be combined with every or cadence; set only one")
+	case e.GetDeadline() != nil && recurring:
+		return errors.New("deadline: cannot be combined with every or cadence; set only one")
+	}
+	return cmp.Or(
+		checkID("tenant", e.GetTenant()),
+		checkID("key", e.GetKey()),
+		checkID("route", e.GetRoute()),
+		checkID("group", e.GetGroup()),
+		checkLength("category", e.GetCategory(), maxIDBytes),
+		checkName("cadence", e.GetCadence()),
+		checkRange("max_attempts", int64(e.GetMaxAttempts()), 0, maxAttempts),
+		checkTime("due_at", e.GetDueAt(), time.Unix(0, 0)),
+		checkTime("deadline_at", e.GetDeadlineAt(), time.Unix(0, 1)),
+		checkDelay("due_in", e.GetDueIn(), 0),
+		checkDelay("every", e.GetEvery(), time.Second),
+		checkDelay("deadline_in", e.GetDeadlineIn(), time.Millisecond),
+		checkCosts(e),
+	)
+}
+
+func checkCosts(e *admitv1.EntrySpec) error {
+	if n := len(e.GetCosts()); n > maxMeters {
+		return fmt.Errorf("costs: has %d items, at most %d are allowed", n, maxMeters)
+	}
+	for _, meter := range slices.Sorted(maps.Keys(e.GetCosts())) {
+		if meter == "" {
+			return errors.New("costs: has an item without a name")
+		}
+		if err := cmp.Or(checkName("costs", meter), checkRange("costs["+meter+"]", e.GetCosts()[meter], 0, maxCost)); err != nil {
+			return err
+		}
+	}
+	if e.Cost == nil {
+		return nil
+	}
+	return checkRange("cost", e.GetCost(), 1, maxCost)
+}
+
+func checkID(field, v string) error {
+	return cmp.Or(checkLength(field, v, maxIDBytes), checkChars(field, v, "letters", "._:/-@+|=", func(r rune) bool {
+		return unicode.In(r, unicode.L, unicode.Nd, unicode.Mn, unicode.Mc, unicode.Nl) &&
+			!unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector) &&
+			!strings.ContainsRune("\U00013441\U00013442\U00016fe4", r) // invisible, but not default-ignorable
+	}))
+}
+
+func checkName(field, v string) error {
+	return cmp.Or(checkLength(field, v, maxNameBytes), checkChars(field, v, "ASCII letters", "._-", func(r rune) bool {
+		return r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
+	}))
+}
+
+func checkChars(field, v, letters, punctuation string, allowed func(rune) bool) error {
+	for _, r := range v {
+		if !allowed(r) && !strings.ContainsRune(punctuation, r) {
+			return fmt.Errorf("%s: %q contains %+q; use only %s, digits and %s", field, v, r, letters, punctuation)
+		}
+	}
+	return nil
+}
+
+func checkLength(field, v string, limit int) error {
+	if len(v) > limit {
+		return fmt.Errorf("%s: has %d bytes, at most %d are allowed", field, len(v), limit)
+	}
+	return nil
+}
+
+func checkRange(field string, v, low, high int64) error {
+	if v < low || v > high {
+		return fmt.Errorf("%s: is %d, must be from %d to %d", field, v, low, high)
+	}
+	return nil
+}
+
+func checkDelay(field string, d *durationpb.Duration, low time.Duration) error {
+	if v := d.AsDuration(); d != nil && (v < low || v > maxDelay) {
+		return fmt.Errorf("%s: is %s, must be from %s to 366d", field, v, low)
+	}
+	return nil
+}
+
+func checkTime(field string, t *timestamppb.Timestamp, earliest time.Time) error {
+	if t != nil && (!t.IsValid() || t.AsTime().Before(earliest)) {
+		return fmt.Errorf("%s: is %s, must be after the start of 1970 and before the year 10000", field, t.AsTime().Format(time.RFC3339))
+	}
+	return nil
+}

@@ -1,0 +1,168 @@
+package due
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// journalLife is under a day, so that a daily job does not resume yesterday's run.
+	journalLife = 20 * time.Hour
+
+	headerSize = 8                 // the start of the first run, in Unix nanoseconds
+	recordSize = len(digest{}) + 1 // an entry and its status
+	// maxJournalBytes leaves room for a full file and as many edits. A larger journal is discarded.
+	maxJournalBytes = headerSize + 2*maxFileEntries*recordSize
+)
+
+// digest identifies an entry with all its fields.
+type digest [16]byte
+
+func digestOf(spec *admitv1.EntrySpec) (digest, error) {
+	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(spec)
+	sum := sha256.Sum256(encoded)
+	return digest(sum[:]), err
+}
+
+// journal records the accepted entries of a file until all of it is accepted. Request IDs
+// alone would not do: they last 10 minutes, need feature level 2, do not survive an edit,
+// and cannot tell a retry from a file that is sent again on purpose.
+//
+// The zero journal records nothing.
+type journal struct {
+	file    *os.File
+	started time.Time
+	earlier map[digest]acceptance
+	// err is the first I/O error. It does not stop the run, which may have no home directory.
+	err error
+}
+
+// acceptance has a count because a file can contain an entry more than once.
+type acceptance struct {
+	status admitv1.ScheduleResult_Status
+	count  int32
+}
+
+// journalSource identifies a file across edits.
+func journalSource(arg string, file *entryFile) (string, error) {
+	if info, err := os.Stat(arg); arg != "-" && (err != nil || info.Mode().IsRegular()) {
+		return filepath.Abs(arg)
+	}
+	first, err := file.entries(file.rows[:1])
+	if err != nil {
+		return "", err
+	}
+	return first[0].spec.GetTenant() + " " + first[0].spec.GetKey(), nil
+}
+
+// openJournal continues the journal that the names identify, or starts one.
+func openJournal(restart bool, names ...string) *journal {
+	j := &journal{started: time.Now(), earlier: map[digest]acceptance{}}
+	j.err = j.open(restart, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", names))))
+	return j
+}
+
+func (j *journal) open(restart bool, name string) error {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return err
+	}
+	dir := filepath.Join(cache, "admitctl", "schedule")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	removeExpired(dir)
+	if j.file, err = os.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600); err != nil {
+		return err
+	}
+	data, err := io.ReadAll(io.LimitReader(j.file, int64(maxJournalBytes)+1))
+	if err != nil {
+		return err
+	}
+	if !restart && len(data) >= headerSize && len(data) <= maxJournalBytes {
+		if started := time.Unix(0, int64(binary.BigEndian.Uint64(data))); time.Since(started).Abs() < journalLife {
+			j.started = started
+			rest := data[headerSize:]
+			for ; len(rest) >= recordSize; rest = rest[recordSize:] {
+				d := digest(rest)
+				j.earlier[d] = acceptance{admitv1.ScheduleResult_Status(rest[recordSize-1]), j.earlier[d].count + 1}
+			}
+			return j.file.Truncate(int64(len(data) - len(rest))) // a crash can leave part of a record
+		}
+	}
+	if err := j.file.Truncate(0); err != nil {
+		return err
+	}
+	_, err = j.file.Write(binary.BigEndian.AppendUint64(nil, uint64(j.started.UnixNano())))
+	return err
+}
+
+// removeExpired deletes the journals of runs that nobody resumed, as far as it can.
+func removeExpired(dir string) {
+	files, _ := os.ReadDir(dir)
+	for _, f := range files {
+		if info, err := f.Info(); err == nil && time.Since(info.ModTime()) > journalLife {
+			_ = os.Remove(filepath.Join(dir, f.Name()))
+		}
+	}
+}
+
+// take uses up one acceptance of the entry by an earlier run.
+func (j *journal) take(d digest) (admitv1.ScheduleResult_Status, bool) {
+	a := j.earlier[d]
+	if a.count == 0 {
+		return 0, false
+	}
+	j.earlier[d] = acceptance{a.status, a.count - 1}
+	return a.status, true
+}
+
+// requestID is the same when a resumed run repeats a call whose response was lost.
+func (j *journal) requestID(offset int, batch []digest) string {
+	text := fmt.Appendf(nil, "%d %d ", j.started.UnixNano(), offset)
+	for _, d := range batch {
+		text = append(text, d[:]...)
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(text))
+}
+
+// record adds the accepted entries of a batch, and returns their number.
+func (j *journal) record(batch []digest, results []*admitv1.ScheduleResult) int {
+	var records []byte
+	for i, r := range results {
+		if s := r.GetStatus(); s != admitv1.ScheduleResult_STATUS_SHED && s != admitv1.ScheduleResult_STATUS_ERROR {
+			records = append(append(records, batch[i][:]...), byte(s))
+		}
+	}
+	if j.file != nil && j.err == nil {
+		_, j.err = j.file.Write(records)
+	}
+	return len(records) / recordSize
+}
+
+// close deletes the journal of a complete run, and keeps that of any other.
+func (j *journal) close(complete bool) error {
+	if j.file != nil {
+		j.err = errors.Join(j.err, j.file.Close())
+	}
+	if !complete {
+		return j.err
+	}
+	if j.file != nil {
+		if err := os.Remove(j.file.Name()); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}

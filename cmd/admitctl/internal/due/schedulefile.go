@@ -1,0 +1,150 @@
+package due
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/input"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// scheduleFile checks the whole file and then sends it in batches.
+func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) error {
+	file, err := a.readEntries(f)
+	if err != nil {
+		return err
+	}
+	if len(file.rows) == 0 {
+		return a.printScheduled(&admitv1.ScheduleResponse{})
+	}
+	c, err := a.Dial(client.WithRetryFor(cli.RetryFor))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	// An option in the last batch must not fail after the first was sent.
+	timed, cancel := context.WithTimeout(ctx, a.Timeout)
+	err = cli.RequireLevel2(timed, c, file.level2)
+	cancel()
+	if err != nil {
+		return err
+	}
+
+	s := &fileSender{app: a, client: c, pool: pool, requestID: f.requestID, journal: &journal{}}
+	if f.requestID == "" { // the user's IDs need the same batches in every run
+		source, err := journalSource(f.file, file)
+		if err != nil {
+			return err
+		}
+		s.journal = openJournal(f.restart, a.Addr, pool, source)
+	}
+	err = s.send(ctx, file)
+	complete := s.accepted == len(file.rows)
+	if closeErr := s.journal.close(complete); closeErr != nil && s.accepted > 0 {
+		a.Say("cannot keep track of the accepted entries, so the next run may repeat or skip them: %v", closeErr)
+	} else if !complete && s.accepted > 0 && f.requestID == "" {
+		a.Say("run the command again to send only the entries that were not accepted")
+	}
+	if s.skipped > 0 {
+		a.Say("skipped %d entries that an earlier run got accepted; --restart sends them again", s.skipped)
+	}
+	if err != nil {
+		if n := len(s.all.GetResults()); n > 0 {
+			a.Say("%d entries were sent before the error", n)
+		}
+		return err
+	}
+	return a.printScheduled(&s.all)
+}
+
+func (a *app) readEntries(f *scheduleFlags) (*entryFile, error) {
+	data, err := input.ReadArg(f.file, a.Stdin, maxFileBytes)
+	if err != nil {
+		return nil, err
+	}
+	file := &entryFile{name: cli.ShownName(f.file), defaults: &f.spec, format: f.format}
+	file.parse(data)
+	for _, problem := range file.problems {
+		a.Say("admitctl: %s", cli.Escape(problem))
+	}
+	switch n := len(file.problems); {
+	case n == 0:
+		return file, nil
+	case n >= input.MaxErrors:
+		a.Say("stopped after %d errors", n)
+	}
+	a.Say("nothing was sent")
+	return nil, &cli.CodeError{Code: cli.ExitFailure}
+}
+
+// fileSender sends the entries of a file that its journal does not have.
+type fileSender struct {
+	*app
+	client          *client.Client
+	pool, requestID string
+	journal         *journal
+
+	all               admitv1.ScheduleResponse
+	accepted, skipped int
+}
+
+func (s *fileSender) send(ctx context.Context, file *entryFile) error {
+	bar := s.NewProgress()
+	defer bar.End()
+	for rows := range slices.Chunk(file.rows, scheduleBatch) {
+		batch, err := file.entries(rows)
+		if err != nil {
+			return err
+		}
+		if err := s.sendNew(ctx, batch); err != nil {
+			return err
+		}
+		n := len(s.all.GetResults())
+		bar.At(float64(n)/float64(len(file.rows)), fmt.Sprintf("%d entries sent", n))
+	}
+	return nil
+}
+
+// sendNew adds a result for each entry of the batch, from the journal or else from the cluster.
+func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
+	results := make([]*admitv1.ScheduleResult, len(batch))
+	var (
+		fresh   []namedEntry
+		digests []digest
+		places  []int
+	)
+	for i, e := range batch {
+		d, err := digestOf(e.spec)
+		if err != nil {
+			return err
+		}
+		if status, ok := s.journal.take(d); ok {
+			results[i] = &admitv1.ScheduleResult{Status: status, Replayed: true}
+			s.accepted++
+			s.skipped++
+			continue
+		}
+		fresh, digests, places = append(fresh, e), append(digests, d), append(places, i)
+	}
+	if len(fresh) > 0 {
+		offset := len(s.all.GetResults())
+		id := requestID{generated: s.journal.requestID(offset, digests)}
+		if s.requestID != "" {
+			id = requestID{given: fmt.Sprintf("%s/%d", s.requestID, offset)}
+		}
+		sent, shedding, err := s.sendBatch(ctx, s.client, s.pool, id, fresh)
+		if err != nil {
+			return err
+		}
+		s.accepted += s.journal.record(digests, sent)
+		s.all.Shedding = shedding
+		for i, r := range sent {
+			results[places[i]] = r
+		}
+	}
+	s.all.Results = append(s.all.Results, results...)
+	return nil
+}

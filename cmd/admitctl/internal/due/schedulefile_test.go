@@ -1,0 +1,120 @@
+package due
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// lossyNode applies every call, and loses the response to the second.
+type lossyNode struct {
+	admitv1.UnimplementedDueWorkServiceServer
+	level1 bool
+
+	mu             sync.Mutex
+	ids            map[string]bool
+	calls, applied int
+}
+
+func (n *lossyNode) Schedule(_ context.Context, req *admitv1.ScheduleRequest) (*admitv1.ScheduleResponse, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	id := req.GetRequestId()
+	if n.level1 && id != "" {
+		st, _ := status.New(codes.FailedPrecondition, "level 1").WithDetails(&errdetails.ErrorInfo{Reason: "UPGRADE_REQUIRED"})
+		return nil, st.Err()
+	}
+	if id == "" || !n.ids[id] {
+		n.applied += len(req.GetEntries())
+	}
+	n.ids[id] = true
+	if n.calls++; n.calls == 2 {
+		return nil, status.Error(codes.DataLoss, "response lost")
+	}
+	resp := &admitv1.ScheduleResponse{}
+	for range req.GetEntries() {
+		resp.Results = append(resp.Results, &admitv1.ScheduleResult{Status: admitv1.ScheduleResult_STATUS_SCHEDULED})
+	}
+	return resp, nil
+}
+
+func useTempCache(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+}
+
+func TestResendAfterALostResponse(t *testing.T) {
+	useTempCache(t)
+	file := "key\n"
+	for i := range 2500 {
+		file += fmt.Sprintln(i)
+	}
+	// Without request IDs, only the batch whose response was lost is applied twice.
+	for level1, want := range map[bool]int{false: 2500, true: 3500} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		node, server := &lossyNode{level1: level1, ids: map[string]bool{}}, grpc.NewServer()
+		admitv1.RegisterDueWorkServiceServer(server, node)
+		go func() { _ = server.Serve(l) }()
+		t.Cleanup(server.Stop)
+
+		for _, fails := range []bool{true, false} {
+			var out bytes.Buffer
+			a := app{&cli.App{Stdin: strings.NewReader(file), Stdout: &out, Stderr: &out, Timeout: time.Minute, Output: cli.OutputText}}
+			a.Addr = l.Addr().String()
+			err := a.scheduleFile(t.Context(), "jobs", &scheduleFlags{file: "-", spec: admitv1.EntrySpec{Tenant: "t"}})
+			if (err != nil) != fails {
+				t.Fatalf("level 1 %t: error %v, output %s", level1, err, &out)
+			}
+		}
+		server.GracefulStop()
+		if node.applied != want {
+			t.Errorf("level 1 %t: %d entries applied, want %d", level1, node.applied, want)
+		}
+	}
+}
+
+func TestJournalExpiresAndSurvivesATornRecord(t *testing.T) {
+	useTempCache(t)
+	for age, want := range map[time.Duration]bool{journalLife - time.Hour: true, journalLife + time.Hour: false} {
+		j := openJournal(true, "name")
+		if err := j.close(false); err != nil {
+			t.Fatal(err)
+		}
+		data := binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(-age).UnixNano()))
+		if err := os.WriteFile(j.file.Name(), append(data, "torn"...), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for run := range 2 {
+			j = openJournal(false, "name")
+			if run == 0 {
+				j.record([]digest{{1}}, []*admitv1.ScheduleResult{{Status: admitv1.ScheduleResult_STATUS_SCHEDULED}})
+			} else if _, ok := j.take(digest{1}); !ok {
+				t.Errorf("age %s: the record is lost", age)
+			}
+			if resumed := time.Since(j.started) > time.Hour; resumed != want {
+				t.Errorf("age %s: resumed = %t", age, resumed)
+			}
+			if err := j.close(false); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
