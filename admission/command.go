@@ -223,9 +223,29 @@ type TakePart struct {
 	// back, at most what is missing.
 	Tokens int64
 	// Shadow has the part only say what would be: it refuses nothing, and takes nothing
-	// that is not there.
+	// that is not there, unless it overdraws.
 	Shadow bool
+	// Key selects one value of each KEY bucket; without it they are passed over. These
+	// values belong to no tenant, so no Acquire shares them.
+	Key      string
+	WhenFull WhenFull
+	// Overdraw charges the KEY buckets even if the Take is refused, down to a debt of one
+	// capacity. Zero tokens then ask whether there is a debt.
+	Overdraw bool
 }
+
+// WhenFull is what a KEY bucket that has limits.keys values does with another.
+type WhenFull uint8
+
+// The choices.
+const (
+	// FullDeny refuses the part.
+	FullDeny WhenFull = iota
+	// FullAllow treats the value's bucket as full and charges nothing.
+	FullAllow
+	// FullGrow exceeds the limit. It is for keys whose number the policy bounds.
+	FullGrow
+)
 
 // LeaseShare asks for tokens of every bucket that a permit of the tenant's charges, for
 // a sidecar to grant from. They are a permit that holds no slot, moves nobody's tag and

@@ -209,6 +209,9 @@ func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
 		}
 		p.buckets = append(p.buckets, b)
 	}
+	if cfg.EnvoyOptions.DescriptorLimits {
+		s.configureDescriptorLimits(p, oldKeyed)
+	}
 	p.meters = NewNames(meters)
 	for _, old := range oldKeyed {
 		if !slices.Contains(p.keyed, old) {

@@ -158,10 +158,13 @@ func (x *examination) selects(spec *bucketSpec) bool {
 // asks returns the tokens that are asked of the bucket.
 func (x *examination) asks(spec *bucketSpec) int64 {
 	n := spec.tokens(&x.need.usage)
-	if x.taking != nil {
-		n += x.taking.before(x.demand.tenant, spec)
+	if x.taking == nil {
+		return n
 	}
-	return n
+	if x.part.Overdraw && x.part.Tokens == 0 {
+		n = 0
+	}
+	return n + x.taking.before(x.demand.tenant, x.part, spec)
 }
 
 func (x *examination) duplicate() {

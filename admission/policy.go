@@ -81,6 +81,9 @@ type EnvoyRule struct {
 	DenyWhenFull bool
 }
 
+// EnvoyDomain returns the Envoy domain that the pool serves.
+func (p *PoolPolicy) EnvoyDomain() string { return firstOf(p.EnvoyOptions.Domain, p.Name) }
+
 // EnvoyEntry matches one entry of a descriptor. Each `*` in Value matches any text.
 type EnvoyEntry struct {
 	Key, Value string

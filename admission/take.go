@@ -22,12 +22,16 @@ type taking struct {
 	// become known by it.
 	asked     map[askedBucket]int64
 	newcomers []*tenant
+	// newKeys counts the rows that the parts so far add to each KEY bucket.
+	newKeys map[*keyBucket]int64
 }
 
 // askedBucket is a bucket by its name, of the pool where tenant is nil.
 type askedBucket struct {
 	tenant *tenant
 	bucket string
+	// key is set for a KEY bucket.
+	key string
 }
 
 // maxAsked bounds the sum that is asked of a bucket: none holds so much.
@@ -73,10 +77,11 @@ func (k *taking) examine(part *TakePart) *Shed {
 		x.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, never)
 	}
 	x.run()
+	k.examineKeys(x, part)
 	if part.Tokens > 0 && t.charged(part) {
 		k.enter(x, t, l)
 	}
-	if x.reason == ReasonNone || !k.watches(part) {
+	if x.reason == ReasonNone || !k.watches(part) || part.Overdraw {
 		k.note(part, t)
 	}
 	if x.reason == ReasonNone {
@@ -109,7 +114,7 @@ func (k *taking) note(part *TakePart, t *tenant) {
 	}
 	add := func(spec *bucketSpec) {
 		if part.takes(spec) {
-			k.asked[askedOf(t, spec)] = min(k.before(t, spec)+spec.charge(part.Tokens), maxAsked)
+			k.asked[askedOf(t, part, spec)] = min(k.before(t, part, spec)+spec.charge(part.Tokens), maxAsked)
 		}
 	}
 	for i := range k.pool.buckets {
@@ -118,19 +123,30 @@ func (k *taking) note(part *TakePart, t *tenant) {
 	for _, spec := range t.share.buckets {
 		add(spec)
 	}
+	for _, b := range k.pool.keyed {
+		if part.takes(b.bucketSpec) {
+			k.noteNewKey(b, part)
+			add(b.bucketSpec)
+		}
+	}
 	if t.charged(part) && !t.resident() && t.strange() && !slices.Contains(k.newcomers, t) {
 		k.newcomers = append(k.newcomers, t)
 	}
 }
 
 // before returns what the parts so far take of a bucket, t's own if it has that scope.
-func (k *taking) before(t *tenant, spec *bucketSpec) int64 { return k.asked[askedOf(t, spec)] }
+func (k *taking) before(t *tenant, part *TakePart, spec *bucketSpec) int64 {
+	return k.asked[askedOf(t, part, spec)]
+}
 
-func askedOf(t *tenant, spec *bucketSpec) askedBucket {
-	if spec.scope == ScopePool {
-		t = nil
+func askedOf(t *tenant, part *TakePart, spec *bucketSpec) askedBucket {
+	switch spec.scope {
+	case ScopeTenant:
+		return askedBucket{tenant: t, bucket: spec.name}
+	case ScopeKey:
+		return askedBucket{bucket: spec.name, key: part.Key}
 	}
-	return askedBucket{t, spec.name}
+	return askedBucket{bucket: spec.name}
 }
 
 // tenant returns the tenant of that id, the same each time.
@@ -157,8 +173,8 @@ func (t *tenant) laneOf(part *TakePart) (l *lane, known bool) {
 
 // takes says whether the part takes of the bucket.
 func (p *TakePart) takes(spec *bucketSpec) bool {
-	return slices.Contains(p.Buckets, spec.name) && (spec.scope == ScopePool || p.Tenant != "") &&
-		spec.applies(&usage{category: p.Category})
+	selected := spec.scope == ScopePool || spec.scope == ScopeTenant && p.Tenant != "" || spec.scope == ScopeKey && p.Key != ""
+	return selected && slices.Contains(p.Buckets, spec.name) && spec.applies(&usage{category: p.Category})
 }
 
 // charged says whether the part takes of the tenant's own buckets.
@@ -169,7 +185,15 @@ func (t *tenant) charged(part *TakePart) bool {
 // take decides a Take and charges it.
 func (s *State) take(op *Take) *TakeResult {
 	k := s.weigh(op, s.t)
-	if k.result.Err != nil || k.result.Refused {
+	if k.result.Err != nil {
+		return k.result
+	}
+	for i := range op.Parts {
+		if k.charges(i) {
+			k.chargeKeys(&op.Parts[i])
+		}
+	}
+	if k.result.Refused {
 		return k.result
 	}
 	for i := range op.Parts {
@@ -186,6 +210,12 @@ func (s *State) take(op *Take) *TakeResult {
 		s.settleSeats()
 	}
 	return k.result
+}
+
+// charges reports whether a part is charged to any bucket.
+func (k *taking) charges(i int) bool {
+	part := &k.op.Parts[i]
+	return part.Tokens > 0 && (part.Overdraw || k.result.Held[i] == nil && !k.result.Refused)
 }
 
 func (k *taking) charge(part *TakePart) {
@@ -252,6 +282,7 @@ func (s *State) giveBack(op *Take) {
 		if part.Tokens >= 0 {
 			continue
 		}
+		s.giveBackKeys(p, part)
 		t := p.tenant(part.Tenant)
 		s.eachBucket(t, part, func(spec *bucketSpec, b *bucketState) { b.giveBack(spec.charge(-part.Tokens)) })
 		if t.known() && t.charged(part) {
@@ -276,10 +307,10 @@ func (s *State) DecideTake(at Instant, op *Take) (r *TakeResult, stands bool) {
 	changes := false
 	for i := range op.Parts {
 		held := k.result.Held[i]
-		if held != nil && held.Reason == Cardinality && k.pool.idleBy(at) {
+		if held != nil && held.Reason == Cardinality && (k.pool.idleBy(at) || op.Parts[i].Key != "" && k.pool.keysDue(at)) {
 			return k.result, false // an entry would find room first
 		}
-		changes = changes || op.Parts[i].Tokens < 0 || op.Parts[i].Tokens > 0 && held == nil && !k.result.Refused
+		changes = changes || op.Parts[i].Tokens < 0 || k.charges(i)
 	}
 	return k.result, !changes
 }

@@ -15,6 +15,8 @@ type TakeLevel struct {
 	// FullIn is the time until it is full again, in whole milliseconds, rounded up; 0 if
 	// it is, and Absent if time alone does not fill it.
 	FullIn time.Duration
+	// NoRoom reports that a KEY bucket does not track the value and has no room for it.
+	NoRoom bool
 }
 
 // TakeLevels shows how the buckets of each part of a Take stand at an instant, in the
@@ -49,6 +51,11 @@ func (t *tenant) levelOf(part *TakePart, name string, l *lane, at Instant) (Take
 	for i, spec := range t.share.buckets {
 		if spec.name == name && part.takes(spec) {
 			return t.bucket(i, at).level(spec, 0, at), true
+		}
+	}
+	for _, b := range t.pool.keyed {
+		if b.name == name && part.takes(b.bucketSpec) {
+			return b.levelFor(part, at), true
 		}
 	}
 	return TakeLevel{}, false

@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/admitd/admit/internal/envoy/descriptor"
 	"github.com/admitd/admit/server/internal/envoy"
 )
 
@@ -12,6 +13,7 @@ type envoyMetrics struct {
 	descriptors *prometheus.CounterVec
 	unmatched   *prometheus.CounterVec
 	overrides   prometheus.Counter
+	tableFull   *prometheus.CounterVec
 }
 
 func newEnvoyMetrics() *envoyMetrics {
@@ -31,6 +33,10 @@ func newEnvoyMetrics() *envoyMetrics {
 			Name: "admit_envoy_overrides_ignored_total",
 			Help: "Envoy descriptors whose limit override was ignored.",
 		}),
+		tableFull: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "admit_envoy_table_full_total",
+			Help: "Envoy descriptors with a new value that a KEY bucket had no room for.",
+		}, []string{"pool", "rule"}),
 	}
 	m.unmatched.WithLabelValues("domain")
 	m.unmatched.WithLabelValues("descriptor")
@@ -38,15 +44,18 @@ func newEnvoyMetrics() *envoyMetrics {
 }
 
 func (m *envoyMetrics) collectors() []prometheus.Collector {
-	return []prometheus.Collector{m.descriptors, m.unmatched, m.overrides}
+	return []prometheus.Collector{m.descriptors, m.unmatched, m.overrides, m.tableFull}
 }
 
 // decided counts the descriptors of a request that was answered.
 func (m *envoyMetrics) decided(q *envoy.RateLimitQuery, rows []envoy.JudgedDescriptor) {
 	for i := range rows {
 		d := &rows[i]
-		if q.Descriptors[i].Overridden {
+		if q.Descriptors[i].Overridden && d.Rule != descriptor.LimitRule {
 			m.overrides.Inc()
+		}
+		if d.NoRoom {
+			m.tableFull.WithLabelValues(q.Op.Pool, d.Rule.Name).Inc()
 		}
 		decision := "ok"
 		switch {
@@ -63,6 +72,6 @@ func (m *envoyMetrics) decided(q *envoy.RateLimitQuery, rows []envoy.JudgedDescr
 		case d.Held != nil:
 			decision = "shadow_over_limit"
 		}
-		m.descriptors.WithLabelValues(q.Domain, d.Rule.Name, decision).Inc()
+		m.descriptors.WithLabelValues(q.Op.Pool, d.Rule.Name, decision).Inc()
 	}
 }

@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
+	"time"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
@@ -20,7 +22,13 @@ type envoyService struct {
 	store   Store
 	metrics *envoyMetrics
 	rules   envoyRules
+	log     *slog.Logger
+	// warned is when an unknown domain was last logged.
+	warned atomic.Pointer[time.Time]
 }
+
+// envoyHealthName is the gRPC health service that envoyproxy/ratelimit reports.
+const envoyHealthName = "ratelimit"
 
 func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.RateLimitRequest) (*ratelimitv3.RateLimitResponse, error) {
 	asked, err := envoy.ReadRateLimit(in)
@@ -40,7 +48,19 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 	}
 	rows := q.Judged(res, answer.Levels)
 	s.metrics.decided(q, rows)
-	return envoy.WriteRateLimit(rows), nil
+	if !q.Known {
+		s.warnUnknown(q.Domain)
+	}
+	return envoy.WriteRateLimit(rows, q.OmitHeaders), nil
+}
+
+// warnUnknown logs at most one domain a minute, because callers choose them.
+func (s *envoyService) warnUnknown(domain string) {
+	last, now := s.warned.Load(), time.Now()
+	if (last == nil || now.Sub(*last) >= time.Minute) && s.warned.CompareAndSwap(last, &now) {
+		s.log.Warn("no pool serves this Envoy domain, so its requests are allowed; add a pool with that name or envoy.domain",
+			"domain", domain[:min(len(domain), 256)])
+	}
 }
 
 // envoyRules keeps the rules of the policy in force, ready to be asked.
@@ -53,7 +73,7 @@ type compiledRules struct {
 	pools    map[string]*envoy.Domain
 }
 
-// of returns the rules of a domain, nil if it is no pool.
+// of returns the rules of a domain, nil if no pool serves it.
 func (r *envoyRules) of(store Replica, domain string) *envoy.Domain {
 	var policy admission.Policy
 	var now compiledRules
@@ -65,7 +85,7 @@ func (r *envoyRules) of(store Replica, domain string) *envoy.Domain {
 		now.pools = make(map[string]*envoy.Domain, len(policy.Pools))
 		for i := range policy.Pools {
 			p := &policy.Pools[i]
-			now.pools[p.Name] = envoy.NewDomain(p)
+			now.pools[p.EnvoyDomain()] = envoy.NewDomain(p)
 		}
 		last = &now
 		r.last.Store(last)

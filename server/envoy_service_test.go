@@ -111,7 +111,11 @@ func printed(resp *ratelimitv3.RateLimitResponse) string {
 	for _, s := range resp.GetStatuses() {
 		fmt.Fprintf(&b, " | %s", s.GetCode())
 		if l := s.GetCurrentLimit(); l != nil {
-			fmt.Fprintf(&b, " %s %d/%s", l.GetName(), l.GetRequestsPerUnit(), l.GetUnit())
+			fmt.Fprintf(&b, " %s %d/", l.GetName(), l.GetRequestsPerUnit())
+			if m := l.GetUnitMultiplier(); m != nil {
+				fmt.Fprintf(&b, "%d*", m.GetValue())
+			}
+			b.WriteString(l.GetUnit().String())
 		}
 		fmt.Fprintf(&b, " %d", s.GetLimitRemaining())
 		if d := s.GetDurationUntilReset(); d != nil {
@@ -150,7 +154,7 @@ func TestEnvoysRequests(t *testing.T) {
 	e.want(e.ask("edge", 0, back(hits(login("10.0.0.1"), 1<<60))), "OK | OK login 3/MINUTE 3")
 	e.want(e.ask("edge", 0, back(hits(login("10.0.0.1"), 0))), "OK | OK 0")
 	e.want(e.ask("edge", 0, hits(login("10.0.0.1"), math.MaxUint64)), "OVER_LIMIT | OVER_LIMIT login 3/MINUTE 3 1s")
-	e.want(e.ask("edge", 0, entries("odd", "x")), "OK | OK odd 80/HOUR 4 45s")
+	e.want(e.ask("edge", 0, entries("odd", "x")), "OK | OK odd 2/90*SECOND 4 45s")
 	e.want(e.ask("edge", 0, entries("often", "x")), "OK | OK often 50/SECOND 4 1s")
 	e.want(e.ask("edge", 0, entries("shut", "x")), "OVER_LIMIT | OVER_LIMIT shut 0/UNKNOWN 0 1s")
 	e.want(e.ask("edge", 0, entries("path", "/healthz"), entries("nobody", "knows")), "OK | OK 4294967295 | OK 0")

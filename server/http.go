@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -99,6 +100,13 @@ func newHTTPAPI(s *Server, guard Guard, maxWaiting int) *httpAPI {
 func (h *httpAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	method := r.URL.Path
 	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if method == envoyJSONPath {
+		method = ratelimitv3.RateLimitService_ShouldRateLimit_FullMethodName
+		// Its callers send any content type. Browsers still need a preflight.
+		if r.Header.Get("Origin") == "" {
+			mediaType = "application/json"
+		}
+	}
 	switch {
 	case h.routes[method] == nil:
 		http.NotFound(w, r)
@@ -134,12 +142,23 @@ func (h *httpAPI) serve(w http.ResponseWriter, r *http.Request, method string) e
 	// The API ignores media type parameters and Content-Encoding; connect would reject them.
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Del("Content-Encoding")
+	if r.URL.Path == envoyJSONPath {
+		return h.serveEnvoyJSON(w, r, method)
+	}
 	h.routes[method].ServeHTTP(capture, r)
 	return capture.err()
 }
 
-// call runs after the body has been read, so slow senders do not count against the limits.
 func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte, error) {
+	resp, err := h.invoke(ctx, method, body)
+	if err != nil {
+		return nil, err
+	}
+	return encodeJSON(method, resp)
+}
+
+// invoke runs after the body has been read, so slow senders do not count against the limits.
+func (h *httpAPI) invoke(ctx context.Context, method string, body []byte) (any, error) {
 	if waitingMethods[method] {
 		select {
 		case h.waiting <- struct{}{}:
@@ -154,14 +173,10 @@ func (h *httpAPI) call(ctx context.Context, method string, body []byte) ([]byte,
 		return nil, err
 	}
 	defer limiter.Leave(ctx)
-	resp, err := h.server.httpInFlight.run(context.WithValue(peer.NewContext(ctx, from), httpMethodKey{}, method), func(ctx context.Context) (any, error) {
+	return h.server.httpInFlight.run(context.WithValue(peer.NewContext(ctx, from), httpMethodKey{}, method), func(ctx context.Context) (any, error) {
 		m := h.server.api.methods[method]
 		return m.Handler(m.service, ctx, func(v any) error { return decodeJSON(body, v.(proto.Message)) }, h.interceptor)
 	})
-	if err != nil {
-		return nil, err
-	}
-	return encodeJSON(method, resp)
 }
 
 type httpMethodKey struct{}

@@ -148,3 +148,10 @@ tests:
   - {expr: *firing, eval_time: 23h}
   - {expr: *firing, eval_time: 25h, exp_samples: [{labels: '{alertname="AdmitUpgradePending", job="admit"}', value: 1}]}
   - {expr: *firing, eval_time: 26h}
+- name: an Envoy rule's table is full for ten minutes
+  interval: 1m
+  input_series:
+  - {series: 'admit_envoy_table_full_total{job="admit", instance="a", pool="edge", rule="address"}', values: '0+60x10 600x20'}
+  promql_expr_test:
+  - {expr: 'count(ALERTS{alertname="AdmitEnvoyTableFull", alertstate="firing"})', eval_time: 5m, exp_samples: [{value: 1}]}
+  - {expr: 'count(ALERTS{alertname="AdmitEnvoyTableFull"})', eval_time: 25m}

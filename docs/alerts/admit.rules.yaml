@@ -135,3 +135,11 @@ groups:
       summary: "The certificate of {{ $labels.instance }} for {{ $labels.side }} expires in {{ $value | humanizeDuration }}."
       cure: "Issue a new certificate with admitctl certs issue. The node reloads the files automatically."
       runbook: docs/runbook.md#admitcertificateexpires
+  - alert: AdmitEnvoyTableFull
+    expr: sum by (job, pool, rule) (rate(admit_envoy_table_full_total[5m])) > 0
+    for: 1m
+    labels: {severity: page}
+    annotations:
+      summary: "Envoy rule {{ $labels.rule }} of pool {{ $labels.pool }} has no room for new values. They are not limited, or all denied."
+      cure: "Raise the pool's limits.keys, or shorten the bucket's period."
+      runbook: docs/runbook.md#admitenvoytablefull

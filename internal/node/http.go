@@ -25,7 +25,8 @@ import (
 //   - /readyz: the node decides, or has the leader decide; 503 before that and once
 //     it drains,
 //   - /, the web UI, which holds no data,
-//   - /api/, the JSON API, with the same authentication as gRPC.
+//   - /api/, the JSON API, with the same authentication as gRPC,
+//   - /json and /healthcheck: ShouldRateLimit and /readyz as envoyproxy/ratelimit serves them.
 func (n *Node) serveHTTP(context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", n.guarded((*server.Permissions).MayScrape, "metrics, admin or an unscoped reader", promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{
@@ -37,6 +38,8 @@ func (n *Node) serveHTTP(context.Context) error {
 	}
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", n.readyz)
+	mux.HandleFunc("GET /healthcheck", n.healthcheck)
+	mux.HandleFunc("/json", n.serveAPI)
 	mux.Handle("/", page.Handler())
 	mux.Handle("/api/", http.StripPrefix("/api", http.HandlerFunc(n.serveAPI)))
 	srv := &http.Server{
@@ -84,6 +87,14 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	default:
 		say(w, http.StatusOK, "ready")
 	}
+}
+
+func (n *Node) healthcheck(w http.ResponseWriter, _ *http.Request) {
+	if n.draining.Load() || !n.opened.Load() || !n.store.Ready() {
+		w.WriteHeader(http.StatusInternalServerError)
+		return
+	}
+	_, _ = io.WriteString(w, "OK") // without a newline, for probes that compare the body
 }
 
 // serveAPI serves the API once the node has started.

@@ -69,6 +69,7 @@ func TestHTTPChecksHostAndOrigin(t *testing.T) {
 		}
 		check(healthRoute, "{}", want.read)
 		check(acquireRoute, acquireBody, want.write)
+		check("/json", `{"domain": "email", "descriptors": [{"entries": [{"key": "k"}]}]}`, want.write)
 		for _, route := range []string{"/", "/healthz", "/readyz", "/metrics"} {
 			check(route, "", http.StatusOK)
 		}

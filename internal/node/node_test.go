@@ -127,6 +127,9 @@ func TestTheHTTPSideTellsWhatIsTrue(t *testing.T) {
 	if code, body := get(t, n, "/readyz"); code != http.StatusOK || body != "ready\n" {
 		t.Errorf("got %d %s", code, body)
 	}
+	if code, body := get(t, n, "/healthcheck"); code != http.StatusOK || body != "OK" {
+		t.Errorf("got %d %s", code, body)
+	}
 	if code, body := get(t, n, "/metrics"); code != http.StatusOK || !strings.Contains(body, `admit_permits_active{lane="marketing",pool="email"} 0`) {
 		t.Errorf("got %d %s", code, body)
 	}
@@ -180,6 +183,9 @@ func TestADrainingNodeAnswersButIsNotReady(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	if code, body := get(t, n, "/readyz"); code != http.StatusServiceUnavailable || body != "draining\n" {
+		t.Errorf("got %d %s", code, body)
+	}
+	if code, body := get(t, n, "/healthcheck"); code != http.StatusInternalServerError {
 		t.Errorf("got %d %s", code, body)
 	}
 	// Callers that have not noticed yet are still served.

@@ -58,6 +58,8 @@ func (d *differ) message(at string, was, is protoreflect.Message) {
 			d.entries(name, f, was.Get(f).Map(), is.Get(f).Map())
 		case f.IsList() && f.Message() == nil:
 			d.value(name, listed(was.Get(f).List()), listed(is.Get(f).List()))
+		case f.IsList() && f.Message().Name() == "EnvoyEntry":
+			d.positional(name, f, was.Get(f).List(), is.Get(f).List())
 		case f.IsList():
 			d.named(name, f, was.Get(f).List(), is.Get(f).List())
 		case f.Message() != nil && f.Message().FullName() != durationName && was.Has(f) && is.Has(f):
@@ -100,6 +102,19 @@ func (d *differ) named(at string, f protoreflect.FieldDescriptor, was, is protor
 	}
 	if f.Name() == "lanes" || f.Name() == "rules" {
 		d.value(at, order(was, after), order(is, before))
+	}
+}
+
+// positional compares lists whose items have no names.
+func (d *differ) positional(at string, f protoreflect.FieldDescriptor, was, is protoreflect.List) {
+	item := func(list protoreflect.List, i int) protoreflect.Value {
+		if i >= list.Len() {
+			return protoreflect.Value{}
+		}
+		return list.Get(i)
+	}
+	for i := range max(was.Len(), is.Len()) {
+		d.pair(fmt.Sprintf("%s[%d]", at, i), f, item(was, i), item(is, i))
 	}
 }
 

@@ -1,6 +1,7 @@
 package policy_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/admitd/admit/internal/policy"
@@ -53,5 +54,29 @@ func TestEnvoysRulesAreCompared(t *testing.T) {
 	}
 	if len(got) != len(want) || got[0] != want[0] || got[1] != want[1] {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestEnvoyEntriesAreComparedAndLinted(t *testing.T) {
+	const file = `pools: [{name: edge, envoy: {domain: a/b, descriptor_limits: true, omit_headers: true, rules: [
+  {name: a, unlimited: true, entries: [{key: k, value: "x*", shared: true}], replaces: [b]},
+  {name: b, unlimited: true, entries: [{key: k, value: "y*z"}]}]}}]`
+	was, _, err := policy.Load("edge", []byte(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for value, unreachable := range map[string]int{"w*z": 0, "x*z": 1} {
+		changed := []byte(strings.Replace(file, "y*z", value, 1))
+		_, core, err := policy.Load("edge", changed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := policy.Change{Field: "pools[edge].envoy.rules[b].entries[0].value", Was: "y*z", Is: value}
+		if got := policy.Diff(was, policy.ToProto(core)); len(got) != 1 || got[0] != want {
+			t.Errorf("got %+v", got)
+		}
+		if advice, err := policy.Lint("edge", changed); err != nil || len(advice) != unreachable {
+			t.Errorf("%s: got %v, %v", value, advice, err)
+		}
 	}
 }

@@ -4,6 +4,7 @@
 package descriptor
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,8 @@ type Entry struct{ Key, Value string }
 type Rules struct {
 	// groups are the rules with the same keys.
 	groups map[string]*group
+	// ordered are the rules with entries, by their keys in order.
+	ordered map[string]*group
 }
 
 // group is rules with the same keys, in the order of the policy.
@@ -31,52 +34,55 @@ type group struct {
 type Rule struct {
 	admission.EnvoyRule
 	place int
-	// keys are those of Match, sorted; open those of them with a `*`.
-	keys, open []string
-	// owned says that it takes of TENANT buckets.
-	owned bool
+	// patterns are Entries, or Match sorted by key.
+	patterns []pattern
+	// owned says that it takes of TENANT buckets, keyed that it takes of KEY buckets.
+	owned, keyed bool
 }
 
 // Compile makes the rules of a valid pool ready.
 func Compile(p *admission.PoolPolicy) *Rules {
-	r := &Rules{groups: make(map[string]*group)}
+	r := &Rules{groups: make(map[string]*group), ordered: make(map[string]*group)}
 	for i := range p.Envoy {
-		r.add(newRule(p, i))
+		if rule := newRule(p, i); len(rule.Entries) > 0 {
+			add(r.ordered, rule)
+		} else {
+			add(r.groups, rule)
+		}
 	}
 	return r
 }
 
 func newRule(p *admission.PoolPolicy, place int) *Rule {
 	rule := &Rule{EnvoyRule: p.Envoy[place], place: place}
-	for key, value := range rule.Match {
-		rule.keys = append(rule.keys, key)
-		if strings.HasSuffix(value, "*") {
-			rule.open = append(rule.open, key)
-		}
+	for _, key := range slices.Sorted(maps.Keys(rule.Match)) {
+		rule.patterns = append(rule.patterns, prefixPattern(key, rule.Match[key]))
 	}
-	slices.Sort(rule.keys)
-	slices.Sort(rule.open)
+	for _, e := range rule.Entries {
+		rule.patterns = append(rule.patterns, pattern{key: e.Key, texts: strings.Split(e.Value, "*"), shared: e.Shared})
+	}
 	for _, b := range p.Buckets {
-		rule.owned = rule.owned || b.Scope == admission.ScopeTenant && slices.Contains(rule.Buckets, b.Name)
+		if slices.Contains(rule.Buckets, b.Name) {
+			rule.owned = rule.owned || b.Scope == admission.ScopeTenant
+			rule.keyed = rule.keyed || b.Scope == admission.ScopeKey
+		}
 	}
 	return rule
 }
 
-func (r *Rules) add(rule *Rule) {
-	keys := joined(rule.keys)
-	if r.groups[keys] == nil {
-		r.groups[keys] = &group{exact: make(map[string]*Rule)}
+func add(groups map[string]*group, rule *Rule) {
+	var keys, values []string
+	for _, p := range rule.patterns {
+		keys, values = append(keys, p.key), append(values, p.texts[0])
 	}
-	g := r.groups[keys]
-	if len(rule.open) > 0 {
+	g := groups[joined(keys)]
+	if g == nil {
+		g = &group{exact: make(map[string]*Rule)}
+		groups[joined(keys)] = g
+	}
+	if slices.ContainsFunc(rule.patterns, pattern.open) {
 		g.open = append(g.open, rule)
-		return
-	}
-	var values []string
-	for _, key := range rule.keys {
-		values = append(values, rule.Match[key])
-	}
-	if at := joined(values); g.exact[at] == nil {
+	} else if at := joined(values); g.exact[at] == nil {
 		g.exact[at] = rule
 	}
 }
@@ -94,14 +100,36 @@ func joined(texts []string) string {
 }
 
 // Match returns the first rule that matches the descriptor, or nil.
-func (r *Rules) Match(d []Entry) *Rule {
-	sorted := slices.Clone(d)
-	slices.SortFunc(sorted, func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
-	keys, values := make([]string, len(d)), make([]string, len(d))
-	for i, e := range sorted {
+func (r *Rules) Match(d []Entry) (found *Rule) {
+	if len(r.groups) > 0 {
+		found = first(r.groups, sorted(d))
+	}
+	if len(r.ordered) > 0 {
+		if rule := first(r.ordered, d); rule != nil && (found == nil || rule.place < found.place) {
+			return rule
+		}
+	}
+	return found
+}
+
+func sorted(d []Entry) []Entry {
+	d = slices.Clone(d)
+	slices.SortFunc(d, func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
+	return d
+}
+
+func split(d []Entry) (keys, values []string) {
+	keys, values = make([]string, len(d)), make([]string, len(d))
+	for i, e := range d {
 		keys[i], values[i] = e.Key, e.Value
 	}
-	g := r.groups[joined(keys)]
+	return keys, values
+}
+
+// first returns the first rule whose patterns match the entries one by one, or nil.
+func first(groups map[string]*group, d []Entry) *Rule {
+	keys, values := split(d)
+	g := groups[joined(keys)]
 	if g == nil {
 		return nil
 	}
@@ -110,19 +138,11 @@ func (r *Rules) Match(d []Entry) *Rule {
 		if found != nil && found.place < rule.place {
 			break
 		}
-		if rule.matches(sorted) {
+		if slices.EqualFunc(rule.patterns, values, pattern.matches) {
 			return rule
 		}
 	}
 	return found
-}
-
-// matches says whether the rule takes the values of a descriptor with its keys.
-func (r *Rule) matches(d []Entry) bool {
-	return !slices.ContainsFunc(d, func(e Entry) bool {
-		prefix, open := strings.CutSuffix(r.Match[e.Key], "*")
-		return open && !strings.HasPrefix(e.Value, prefix) || !open && e.Value != prefix
-	})
 }
 
 // Part returns what the rule has a descriptor take that it matches, for so many hits.
@@ -131,5 +151,18 @@ func (r *Rule) Part(d []Entry, hits int64) admission.TakePart {
 	if r.owned || r.Tenant != "" {
 		part.Tenant = r.tenant(d)
 	}
+	if r.keyed {
+		part.Key, part.WhenFull = r.id(d), r.whenFull()
+	}
 	return part
+}
+
+func (r *Rule) whenFull() admission.WhenFull {
+	switch {
+	case !slices.ContainsFunc(r.patterns, pattern.distinguishes):
+		return admission.FullGrow // the rule has one value, which other rules must not crowd out
+	case r.DenyWhenFull:
+		return admission.FullDeny
+	}
+	return admission.FullAllow
 }

@@ -19,10 +19,7 @@ const (
 func (r *Rule) tenant(d []Entry) string {
 	template := r.Tenant
 	if template == "" {
-		template = r.Name
-		for _, key := range r.open {
-			template += "/{" + key + "}"
-		}
+		return r.id(d)
 	}
 	several := strings.Count(template, "{") > 1
 	head, rest, any := strings.Cut(template, "{")
@@ -35,10 +32,34 @@ func (r *Rule) tenant(d []Entry) string {
 		id.WriteString(inID(valueOf(d, key), several))
 		id.WriteString(text)
 	}
-	if id.Len() <= maxID {
-		return id.String()
+	return shortened(head, id.String())
+}
+
+// id returns the rule's name and the wildcard values of a descriptor that it matches.
+func (r *Rule) id(d []Entry) string {
+	var values []string
+	for i, p := range r.patterns {
+		switch {
+		case !p.distinguishes():
+		case len(r.Entries) > 0:
+			values = append(values, d[i].Value)
+		default:
+			values = append(values, valueOf(d, p.key))
+		}
 	}
-	return head[:min(len(head), maxID-len(digest("")))] + digest(id.String())
+	id := r.Name
+	for _, v := range values {
+		id += "/" + inID(v, len(values) > 1)
+	}
+	return shortened(r.Name+"/", id)
+}
+
+// shortened hashes an id that is too long, and keeps its head readable.
+func shortened(head, id string) string {
+	if len(id) <= maxID {
+		return id
+	}
+	return head[:min(len(head), maxID-len(digest("")))] + digest(id)
 }
 
 func valueOf(d []Entry, key string) string {

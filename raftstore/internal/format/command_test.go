@@ -56,7 +56,7 @@ func level1Ops() []admission.Op {
 			Nonce: 9, Tenant: "acme", Batch: true, LaneLimits: map[string]int64{"a": 1}, Node: admission.Node{ID: "n", Owned: 1, Total: 2},
 		},
 		&admission.Take{Pool: "mail", Parts: []admission.TakePart{
-			{Tenant: "acme", Category: "otp", Buckets: []string{"a", "b"}, Tokens: -5, Shadow: true},
+			{Tenant: "acme", Category: "otp", Buckets: []string{"a", "b"}, Tokens: -5, Shadow: true, Key: "k", WhenFull: admission.FullGrow, Overdraw: true},
 		}},
 		&admission.LeaseShare{
 			Pool: "mail", Tenant: "acme", Category: "otp", Tokens: 5, Node: admission.Node{ID: "n", Owned: 1, Total: 2}, Nonce: 1<<63 + 2,

@@ -86,6 +86,7 @@ func takeToStorage(t *admission.Take) *storagev1.Take {
 		p := &t.Parts[i]
 		m.Parts[i] = &storagev1.TakePart{
 			Tenant: p.Tenant, Category: p.Category, Buckets: p.Buckets, Tokens: p.Tokens, Shadow: p.Shadow,
+			Key: p.Key, WhenFull: uint32(p.WhenFull), Overdraw: p.Overdraw,
 		}
 	}
 	return m
@@ -96,6 +97,7 @@ func takeFromStorage(m *storagev1.Take) *admission.Take {
 	for i, p := range m.GetParts() {
 		t.Parts[i] = admission.TakePart{
 			Tenant: p.GetTenant(), Category: p.GetCategory(), Buckets: p.GetBuckets(), Tokens: p.GetTokens(), Shadow: p.GetShadow(),
+			Key: p.GetKey(), WhenFull: admission.WhenFull(p.GetWhenFull()), Overdraw: p.GetOverdraw(),
 		}
 	}
 	return t

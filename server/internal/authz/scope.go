@@ -76,7 +76,7 @@ func (c *check) request(req any) {
 		c.read(r.GetPool(), r.GetTenant())
 		c.entries("key", r.GetPool(), &admitv1.EntrySpec{Tenant: r.GetTenant(), Key: r.GetKey()})
 	case *ratelimitv3.RateLimitRequest:
-		c.within("domain", c.Pools, r.GetDomain())
+		c.domain(r.GetDomain())
 		if len(c.Categories) > 0 {
 			c.deny("descriptors", "can match any category; use a credential without a category scope")
 		}
@@ -151,6 +151,26 @@ func (c *check) within(field string, scope access.Scope, value string) {
 	if !scope.Allows(value) {
 		c.deny(field, "is outside the scope of this credential; set it to "+strings.Join(scope, " or "))
 	}
+}
+
+// domain checks the pool that serves an Envoy domain. An unknown domain counts as a pool's name.
+func (c *check) domain(domain string) {
+	if len(c.Pools) == 0 {
+		return
+	}
+	pool := domain
+	c.lookUp(func(st *admission.State) (conclusive bool) {
+		policy, _, _ := st.Policy()
+		pool = domain
+		for i := range policy.Pools {
+			if p := &policy.Pools[i]; p.EnvoyDomain() == domain {
+				pool = p.Name
+				return c.Pools.Allows(pool)
+			}
+		}
+		return false
+	})
+	c.within("domain", c.Pools, pool)
 }
 
 func (c *check) read(pool, tenant string) {

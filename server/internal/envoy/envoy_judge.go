@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -15,6 +16,8 @@ type JudgedDescriptor struct {
 	// shadow says that it only watches: held is then why it would be refused.
 	shadow bool
 	Held   *admission.Shed
+	// NoRoom reports that a full KEY bucket does not track its value.
+	NoRoom bool
 	// level is how the bucket stands that decides: the one that holds it, else the one
 	// with the least left. It is nil where nothing limits.
 	level *admission.TakeLevel
@@ -41,6 +44,10 @@ func (q *RateLimitQuery) Judged(res *admission.TakeResult, levels [][]admission.
 		d.Held = res.Held[part]
 		if part < len(levels) {
 			d.level = q.withWindow(decisive(levels[part], d.Held))
+			d.NoRoom = slices.ContainsFunc(levels[part], func(l admission.TakeLevel) bool { return l.NoRoom })
+		}
+		if rule == descriptor.LimitRule && d.level != nil {
+			d.level = q.Descriptors[i].limit.InHits(*d.level)
 		}
 		d.measure(q.Descriptors[i].hits)
 	}

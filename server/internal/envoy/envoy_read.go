@@ -2,9 +2,11 @@ package envoy
 
 import (
 	"strconv"
+	"time"
 
 	ratelimitcommonv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/envoy/descriptor"
@@ -31,6 +33,19 @@ type askedDescriptor struct {
 	idle bool
 	// Overridden says that it brings a limit of its own.
 	Overridden bool
+	// limit is that limit. It has no unit if it cannot be enforced.
+	limit descriptor.Limit
+	// stated reports that the caller gave a hit count, as for a charge after the response.
+	stated bool
+}
+
+var limitUnits = map[typev3.RateLimitUnit]time.Duration{
+	typev3.RateLimitUnit_SECOND: time.Second,
+	typev3.RateLimitUnit_MINUTE: time.Minute,
+	typev3.RateLimitUnit_HOUR:   time.Hour,
+	typev3.RateLimitUnit_DAY:    24 * time.Hour,
+	typev3.RateLimitUnit_MONTH:  30 * 24 * time.Hour,
+	typev3.RateLimitUnit_YEAR:   365 * 24 * time.Hour,
 }
 
 func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (*rateLimitRequest, error) {
@@ -50,9 +65,12 @@ func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (*rateLimitRequest, error) 
 
 // readDescriptor reads one; addend is what the request says for those that say nothing.
 func readDescriptor(c convert.Checker, d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) askedDescriptor {
-	a := askedDescriptor{hits: max(int64(addend), 1), Overridden: d.GetLimit() != nil}
+	a := askedDescriptor{hits: max(int64(addend), 1), Overridden: d.GetLimit() != nil, stated: addend > 1}
 	if own := d.GetHitsAddend(); own != nil {
-		a.hits = int64(min(own.GetValue(), convert.MaxCost))
+		a.hits, a.stated = int64(min(own.GetValue(), convert.MaxCost)), true
+	}
+	if l := d.GetLimit(); l != nil && l.GetUnitMultiplier().GetValue() <= 1 {
+		a.limit = descriptor.Limit{Requests: int64(l.GetRequestsPerUnit()), Unit: limitUnits[l.GetUnit()]}
 	}
 	if d.GetIsNegativeHits() {
 		a.hits, a.idle = -a.hits, a.hits == 0
@@ -74,7 +92,9 @@ type RateLimitQuery struct {
 	*rateLimitRequest
 	// Known says that the domain is a pool, shadow that it only watches.
 	Known, shadow bool
-	windows       map[string]admission.Window
+	// OmitHeaders leaves out the response headers.
+	OmitHeaders bool
+	windows     map[string]admission.Window
 	// rules are by descriptor; nil is none.
 	rules []*descriptor.Rule
 	// Op is what they take together. A request that takes nothing has an empty one: a
@@ -90,24 +110,59 @@ func (r *rateLimitRequest) By(domain *Domain) *RateLimitQuery {
 	q := &RateLimitQuery{rateLimitRequest: r, rules: make([]*descriptor.Rule, n), parts: make([]int, n), Op: &admission.Take{Pool: r.Domain}}
 	if domain != nil {
 		q.Known, q.shadow, q.windows = true, domain.Shadow, domain.windows
+		q.Op.Pool, q.OmitHeaders = domain.pool, domain.options.OmitHeaders
+		for i := range r.Descriptors {
+			q.rules[i] = domain.ruleFor(&r.Descriptors[i])
+		}
 	}
+	replaced := q.replaced()
 	for i, d := range r.Descriptors {
-		if q.parts[i] = -1; domain == nil {
+		rule := q.rules[i]
+		if q.parts[i] = -1; rule == nil || rule.Unlimited || d.idle || replaced[rule.Name] {
 			continue
 		}
-		rule := domain.Match(d.entries)
-		if q.rules[i] = rule; rule == nil || rule.Unlimited || d.idle {
-			continue
+		var part admission.TakePart
+		if rule == descriptor.LimitRule {
+			part = d.limit.Part(d.entries, d.hits)
+		} else {
+			part = rule.Part(d.entries, d.hits)
 		}
+		// Charging every denied request would lock a busy caller out for good.
+		part.Overdraw = rule.Overdraw && d.stated
 		q.parts[i] = len(q.Op.Parts)
-		q.Op.Parts = append(q.Op.Parts, rule.Part(d.entries, d.hits))
+		q.Op.Parts = append(q.Op.Parts, part)
 	}
 	return q
+}
+
+// replaced returns the names of the rules that the matching ones switch off.
+func (q *RateLimitQuery) replaced() (names map[string]bool) {
+	for _, rule := range q.rules {
+		if rule == nil {
+			continue
+		}
+		for _, name := range rule.Replaces {
+			if names == nil {
+				names = map[string]bool{}
+			}
+			names[name] = true
+		}
+	}
+	return names
+}
+
+func (d *Domain) ruleFor(asked *askedDescriptor) *descriptor.Rule {
+	if d.options.DescriptorLimits && asked.limit.Unit != 0 {
+		return descriptor.LimitRule
+	}
+	return d.Match(asked.entries)
 }
 
 // Domain is a pool as Envoy's requests see it.
 type Domain struct {
 	*descriptor.Rules
+	pool    string
+	options admission.EnvoyOptions
 	// Shadow says that the pool only watches.
 	Shadow bool
 	// windows are those of the calendar buckets, by name.
@@ -116,7 +171,7 @@ type Domain struct {
 
 // NewDomain compiles the rules of a valid pool.
 func NewDomain(p *admission.PoolPolicy) *Domain {
-	d := &Domain{Rules: descriptor.Compile(p), Shadow: p.Shadow, windows: map[string]admission.Window{}}
+	d := &Domain{Rules: descriptor.Compile(p), pool: p.Name, options: p.EnvoyOptions, Shadow: p.Shadow, windows: map[string]admission.Window{}}
 	for _, b := range p.Buckets {
 		if b.Calendar.Window != 0 {
 			d.windows[b.Name] = b.Calendar.Window

@@ -10,11 +10,12 @@ import (
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/structpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/admitd/admit/admission"
 )
 
-func WriteRateLimit(rows []JudgedDescriptor) *ratelimitv3.RateLimitResponse {
+func WriteRateLimit(rows []JudgedDescriptor, omitHeaders bool) *ratelimitv3.RateLimitResponse {
 	out := &ratelimitv3.RateLimitResponse{OverallCode: ratelimitv3.RateLimitResponse_OK}
 	for i := range rows {
 		out.Statuses = append(out.Statuses, writeDescriptorStatus(&rows[i]))
@@ -22,7 +23,9 @@ func WriteRateLimit(rows []JudgedDescriptor) *ratelimitv3.RateLimitResponse {
 			out.OverallCode = ratelimitv3.RateLimitResponse_OVER_LIMIT
 		}
 	}
-	out.ResponseHeadersToAdd = rateLimitHeaders(rows)
+	if !omitHeaders {
+		out.ResponseHeadersToAdd = rateLimitHeaders(rows)
+	}
 	out.DynamicMetadata = rateLimitMetadata(rows)
 	return out
 }
@@ -64,24 +67,32 @@ var units = []struct {
 	{ratelimitv3.RateLimitResponse_RateLimit_YEAR, 365 * 24 * time.Hour},
 }
 
-// writeCurrentLimit tells the rate at which the bucket refills: in the unit that is its
-// period, else in the shortest in which it is a whole number.
+// writeCurrentLimit states the refill per period, as a multiple of the longest unit that
+// divides the period. A period with a fraction of a second is multiplied until it has none.
 func writeCurrentLimit(name string, l *admission.TakeLevel) *ratelimitv3.RateLimitResponse_RateLimit {
 	out := &ratelimitv3.RateLimitResponse_RateLimit{Name: name, RequestsPerUnit: clamp(l.Refill)}
-	for _, u := range units {
-		if l.Period == u.period {
-			out.Unit = u.unit
-			return out
-		}
+	if l.Period == 0 {
+		return out
 	}
-	for _, u := range units {
-		if l.Period > 0 && u.period%l.Period == 0 {
-			times := int64(u.period / l.Period)
-			out.Unit, out.RequestsPerUnit = u.unit, clamp(l.Refill*min(times, math.MaxUint32/max(l.Refill, 1)+1))
-			return out
+	common := gcd(l.Period, time.Second)
+	times, seconds := int64(time.Second/common), int64(l.Period/common)
+	out.RequestsPerUnit = clamp(int64(out.RequestsPerUnit) * times)
+	for _, u := range slices.Backward(units) {
+		if size := int64(u.period / time.Second); seconds%size == 0 {
+			if out.Unit = u.unit; seconds > size {
+				out.UnitMultiplier = wrapperspb.UInt32(clamp(seconds / size))
+			}
+			break
 		}
 	}
 	return out
+}
+
+func gcd(a, b time.Duration) time.Duration {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
 }
 
 // rateLimitHeaders are those that the client of Envoy's is shown: what limits there are

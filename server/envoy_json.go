@@ -1,0 +1,38 @@
+package server
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+
+	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/protobuf/encoding/protojson"
+)
+
+// envoyJSONPath is where envoyproxy/ratelimit serves ShouldRateLimit over HTTP.
+const envoyJSONPath = "/json"
+
+// serveEnvoyJSON answers as envoyproxy/ratelimit does: camelCase names, and 429 for OVER_LIMIT.
+func (h *httpAPI) serveEnvoyJSON(w http.ResponseWriter, r *http.Request, method string) error {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxReceiveBytes))
+	if err != nil {
+		return invalidRequest(fmt.Sprintf("read a body of at most %d bytes: %v", maxReceiveBytes, err))
+	}
+	answer, err := h.invoke(r.Context(), method, body)
+	if data, forwarded := answer.(encoded); forwarded && err == nil {
+		answer, err = decodeResponse(method, data)
+	}
+	if err != nil {
+		return err
+	}
+	resp := answer.(*ratelimitv3.RateLimitResponse)
+	if body, err = protojson.Marshal(resp); err != nil {
+		return fmt.Errorf("write JSON: %w", err)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	if resp.GetOverallCode() == ratelimitv3.RateLimitResponse_OVER_LIMIT {
+		w.WriteHeader(http.StatusTooManyRequests)
+	}
+	_, _ = w.Write(body) // a caller who left needs no answer
+	return nil
+}
