@@ -25,6 +25,9 @@ func everyOp() []admission.Op {
 			op.TenantOnly, op.ActualCosts, op.Observed = true, "in=1,", "b=2,"
 		case *admission.Acquire:
 			op.Costs, op.Keys = "in=3,", "user=2:u7,"
+		case *admission.Take:
+			part := &op.Parts[0]
+			part.Key, part.WhenFull, part.Overdraw = "k", admission.FullGrow, true
 		case admission.ApplyPolicy:
 			op.AppliedBy, op.Policy = "alice", fullPolicy()
 			ops[i] = op
@@ -56,7 +59,7 @@ func level1Ops() []admission.Op {
 			Nonce: 9, Tenant: "acme", Batch: true, LaneLimits: map[string]int64{"a": 1}, Node: admission.Node{ID: "n", Owned: 1, Total: 2},
 		},
 		&admission.Take{Pool: "mail", Parts: []admission.TakePart{
-			{Tenant: "acme", Category: "otp", Buckets: []string{"a", "b"}, Tokens: -5, Shadow: true, Key: "k", WhenFull: admission.FullGrow, Overdraw: true},
+			{Tenant: "acme", Category: "otp", Buckets: []string{"a", "b"}, Tokens: -5, Shadow: true},
 		}},
 		&admission.LeaseShare{
 			Pool: "mail", Tenant: "acme", Category: "otp", Tokens: 5, Node: admission.Node{ID: "n", Owned: 1, Total: 2}, Nonce: 1<<63 + 2,
@@ -85,6 +88,10 @@ func fullPolicy() admission.Policy {
 	pool.Fairness, pool.Limits.Keys = admission.FairnessPolicy{Unit: admission.UnitTime, Protect: true}, 13
 	b := &pool.Buckets[0]
 	b.Meter, b.Categories, b.Key, b.Calendar = "in", "otp,", "user", tokyoDay
+	pool.EnvoyOptions = admission.EnvoyOptions{Domain: "a/b", DescriptorLimits: true, OmitHeaders: true}
+	r := &pool.Envoy[0]
+	r.Entries = []admission.EnvoyEntry{{Key: "k", Value: "a*b", Shared: true}}
+	r.Overdraw, r.Replaces, r.DenyWhenFull = true, []string{"f"}, true
 	return p
 }
 
@@ -118,10 +125,8 @@ func level1Policy() admission.Policy {
 		Cadences:   []admission.CadencePolicy{{Name: "c", Base: 1, Factor: 2, Max: 3}},
 		Envoy: []admission.EnvoyRule{{
 			Name: "e", Match: map[string]string{"k": "*"}, Tenant: "{k}", Category: "otp", Buckets: []string{"b"},
-			Unlimited: true, Shadow: true, Overdraw: true, Replaces: []string{"f"}, DenyWhenFull: true,
-			Entries: []admission.EnvoyEntry{{Key: "k", Value: "a*b", Shared: true}},
+			Unlimited: true, Shadow: true,
 		}},
-		EnvoyOptions: admission.EnvoyOptions{Domain: "a/b", DescriptorLimits: true, OmitHeaders: true},
 		Limits: admission.LimitsPolicy{
 			Entries: 1, EntriesPerTenant: 2, Tenants: 3, RequestIDs: 4, EndedPermits: 5, Waiting: 6, WaitingPerTenant: 7,
 			DedupeKeys: 8, NewTenantsPerSecond: 9, TenantRows: 10, PausedGroups: 11, Shares: 12,
