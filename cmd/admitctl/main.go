@@ -81,6 +81,7 @@ Results go to stdout, diagnostics to stderr.`,
 	a.AddStaleFlag(root)
 	a.CompleteArguments(root)
 	cli.NameArguments(root)
+	cli.ParseValues(root)
 	root.SetFlagErrorFunc(cli.FlagError)
 	return root
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/admitd/admit/internal/buildinfo"
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/logging"
 	"github.com/admitd/admit/internal/node"
 )
@@ -70,6 +71,12 @@ func newCommand(lookup func(string) (string, bool)) *cobra.Command {
 	cmd.Flags().BoolVar(&check, "check-config", false, "check the configuration and the policy file, and exit")
 	config.AddFlags(cmd.Flags())
 	cmd.AddCommand(newLogCommand(), newRecoverCommand(), newRestoreCommand(), newSidecarCommand(lookup))
+	for _, c := range append([]*cobra.Command{cmd}, cmd.Commands()...) {
+		input.Flags(c.Flags())
+		if data := c.Flags().Lookup("data"); data != nil {
+			input.PathFlag(data)
+		}
+	}
 	return cmd
 }
 

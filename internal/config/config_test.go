@@ -129,7 +129,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte("data: &a [*a]"))
 	f.Fuzz(func(_ *testing.T, data []byte) {
 		cfg := DefaultConfig()
-		if decode(data, &cfg) == nil {
+		if decode(data, nodeForm.flags(&cfg)) == nil {
 			_ = cfg.Validate()
 		}
 	})

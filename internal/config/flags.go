@@ -1,23 +1,10 @@
 package config
 
 import (
-	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 )
-
-// decimal is an int flag. Unlike pflag's, it reads 010 as ten rather than as octal.
-type decimal int
-
-func (d *decimal) Type() string   { return "int" }
-func (d *decimal) String() string { return strconv.Itoa(int(*d)) }
-
-func (d *decimal) Set(v string) error {
-	n, err := strconv.Atoi(v)
-	*d = decimal(n)
-	return err
-}
 
 // addresses is a list flag. Unlike pflag's, it also splits at spaces, and a later value
 // replaces an earlier one.

@@ -1,16 +1,15 @@
 package config
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
-	"go.yaml.in/yaml/v3"
+
+	"github.com/admitd/admit/internal/input"
+	"github.com/admitd/admit/internal/logging"
 )
 
 // bindNode defines a flag for each field of c, with its current value as the default.
@@ -34,7 +33,7 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.StringVar(&c.PeerAdvertise, "peer-advertise", c.PeerAdvertise, "peer address advertised to other nodes (default: --peer-addr)")
 	f.StringVar(&c.GRPCAdvertise, "grpc-advertise", c.GRPCAdvertise, "gRPC address advertised to other nodes (default: --grpc-addr)")
 	f.Var((*addresses)(&c.Join), "join", "comma-separated peer addresses of the cluster to join or bootstrap")
-	f.Var((*decimal)(&c.BootstrapExpect), "bootstrap-expect", "number of nodes required to bootstrap a cluster; 0 waits to be added")
+	f.IntVar(&c.BootstrapExpect, "bootstrap-expect", c.BootstrapExpect, "number of nodes required to bootstrap a cluster; 0 waits to be added")
 	f.StringVar(&c.PeerCA, "peer-ca", c.PeerCA, "CA file for verifying the certificates of other nodes")
 	f.StringVar(&c.PeerCert, "peer-cert", c.PeerCert, "certificate file this node presents to other nodes")
 	f.StringVar(&c.PeerKey, "peer-key", c.PeerKey, "private key file for --peer-cert")
@@ -71,10 +70,27 @@ func (f form[C]) env(flag *pflag.Flag) string {
 	return f.prefix + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
 }
 
+// paths are the settings that name a file or a directory.
+var paths = []string{
+	"data", "policy-file", "tls-cert", "tls-key", "tls-client-ca", "tokens-file", "peer-ca", "peer-cert", "peer-key",
+	"ca-cert", "cert", "key", "token-file", "state-dir",
+}
+
 // flags returns flags that write to cfg.
 func (f form[C]) flags(cfg *C) *pflag.FlagSet {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.bind(flags, cfg)
+	flags.VisitAll(func(flag *pflag.Flag) {
+		switch {
+		case flag.Value.Type() == "int":
+			input.DecimalFlag(flag)
+		case slices.Contains(paths, flag.Name):
+			input.PathFlag(flag)
+		case flag.Name == "log-format":
+			input.EnumFlag(flag, logging.Formats...)
+		}
+	})
+	input.Flags(flags)
 	return flags
 }
 
@@ -89,11 +105,11 @@ func (f form[C]) addFlags(flags *pflag.FlagSet) {
 func (f form[C]) load(file string, lookup func(string) (string, bool), flags *pflag.FlagSet) (C, error) {
 	cfg := f.defaults()
 	if file != "" {
-		data, err := os.ReadFile(file)
+		data, err := input.ReadFile(file, maxFileBytes)
 		if err != nil {
 			return cfg, fmt.Errorf("read the configuration: %w", err)
 		}
-		if err := decode(data, &cfg); err != nil {
+		if err := decode(data, f.flags(&cfg)); err != nil {
 			return cfg, fmt.Errorf("read the configuration %s: %w", file, err)
 		}
 	}
@@ -114,41 +130,4 @@ func explain(name string, err error) error {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", name, err)
-}
-
-// decode reads a file over what cfg holds. Keys that nobody knows are errors,
-// and so is a second document, which would be ignored.
-func decode(data []byte, cfg any) error {
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	dec.KnownFields(true)
-	switch err := dec.Decode(cfg); {
-	case errors.Is(err, io.EOF):
-		return nil
-	case err != nil:
-		return readableYAML(err)
-	}
-	if err := dec.Decode(&yaml.Node{}); !errors.Is(err, io.EOF) {
-		return errors.New("has more than one document")
-	}
-	return nil
-}
-
-var (
-	typeName = regexp.MustCompile(` not found in type config\.\w+`)
-	noTime   = regexp.MustCompile("cannot unmarshal \\S+ (`.*`) into time\\.Duration")
-)
-
-// readableYAML puts what yaml says about a file into one line.
-func readableYAML(err error) error {
-	var types *yaml.TypeError
-	if !errors.As(err, &types) {
-		return err
-	}
-	lines := make([]string, len(types.Errors))
-	for i, line := range types.Errors {
-		lines[i] = strings.ReplaceAll(line, "field ", "unknown key ")
-		lines[i] = typeName.ReplaceAllString(lines[i], "")
-		lines[i] = noTime.ReplaceAllString(lines[i], "expected a duration such as 5s, got $1")
-	}
-	return errors.New(strings.Join(lines, "; "))
 }

@@ -44,6 +44,9 @@ func Flags(flags *pflag.FlagSet) {
 	})
 }
 
+// DecimalFlag makes an integer flag use Decimal. Call it before Flags.
+func DecimalFlag(f *pflag.Flag) { f.Value = flagValue{f.Value, canonical(Decimal)} }
+
 // PathFlag makes a string flag expand ~, which a shell leaves alone in --flag=~/file.
 func PathFlag(f *pflag.Flag) { f.Value = flagValue{f.Value, Path} }
 

@@ -37,7 +37,7 @@ func inspect(name string, data []byte, check func(*linter)) ([]Problem, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := newTree(root, msg.ProtoReflect().Descriptor())
+	t := newTree(root)
 	var advice []Problem
 	for i := range core.Pools {
 		l := linter{pool: &core.Pools[i], at: fmt.Sprintf("pools[%d]", i), say: func(field, message string) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 // Problem is one thing that is wrong in a file.
@@ -25,15 +27,18 @@ type FileError struct {
 	Problems []Problem
 }
 
-// Error returns a line for each problem: `file:line:column: field: message`.
+// Error returns a line for each problem, up to input.MaxErrors: `file:line:column: field: message`.
 func (e *FileError) Error() string {
-	lines := make([]string, len(e.Problems))
-	for i, p := range e.Problems {
+	lines := make([]string, min(len(e.Problems), input.MaxErrors))
+	for i, p := range e.Problems[:len(lines)] {
 		where := fmt.Sprintf("%s:%d:%d: ", e.Name, p.Line, p.Column)
 		if p.Field != "" {
 			where += p.Field + ": "
 		}
 		lines[i] = where + p.Message
+	}
+	if len(lines) < len(e.Problems) {
+		lines = append(lines, fmt.Sprintf("%s: only the first %d problems are shown", e.Name, len(lines)))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -47,7 +52,7 @@ func NewFileError(name string, problems []Problem) error {
 	slices.SortStableFunc(problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
-	return &FileError{Name: name, Problems: problems}
+	return &FileError{Name: name, Problems: slices.Compact(problems)}
 }
 
 // Unknown says that nothing of a kind has that name, and which one may have been

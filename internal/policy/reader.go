@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 // Reader turns the nodes of a file into values and collects what is wrong with
@@ -83,6 +85,14 @@ func (r *Reader) Text(node *yaml.Node) string {
 	return node.Value
 }
 
+// Word is Text that returns one of names if the scalar matches it in any letter case.
+func (r *Reader) Word(node *yaml.Node, names ...string) string {
+	if name, err := input.Enum(node.Value, names...); err == nil {
+		return name
+	}
+	return r.Text(node)
+}
+
 // Texts returns a list of scalars.
 func (r *Reader) Texts(node *yaml.Node) []string {
 	out := []string{}
@@ -94,9 +104,9 @@ func (r *Reader) Texts(node *yaml.Node) []string {
 
 // Number returns a whole number within bounds.
 func (r *Reader) Number(node *yaml.Node, least, most int64) int64 {
-	n, err := strconv.ParseInt(node.Value, 10, 64)
+	n, err := input.Decimal(node.Value)
 	if node.Kind != yaml.ScalarNode || err != nil || n < least || n > most {
-		r.Fail(node, "expected a whole number from %d to %d, got %s", least, most, Found(node))
+		r.Fail(node, "expected a whole number from %d to %d, got %s%s", least, most, Found(node), cause(err))
 		return least
 	}
 	return n
@@ -104,7 +114,7 @@ func (r *Reader) Number(node *yaml.Node, least, most int64) int64 {
 
 // Duration returns a duration within bounds.
 func (r *Reader) Duration(node *yaml.Node, least, most time.Duration) time.Duration {
-	d, err := time.ParseDuration(node.Value)
+	d, err := input.Duration(node.Value)
 	if node.Kind != yaml.ScalarNode || err != nil || d < least || d > most {
 		r.Fail(node, "expected a duration from %s to %s, got %s", Short(least), Short(most), Found(node))
 		return least
@@ -114,11 +124,12 @@ func (r *Reader) Duration(node *yaml.Node, least, most time.Duration) time.Durat
 
 // Flag returns a truth value.
 func (r *Reader) Flag(node *yaml.Node) bool {
-	if node.Kind != yaml.ScalarNode || node.Tag != "!!bool" {
+	b, err := input.Bool(node.Value)
+	if err != nil {
 		r.Fail(node, "expected true or false, got %s", Found(node))
 		return false
 	}
-	return strings.EqualFold(node.Value, "true") // YAML has True and TRUE, too
+	return b
 }
 
 // Short writes a duration without the zero units at its end: 1h instead of
@@ -140,6 +151,10 @@ func (r *Reader) Real(node *yaml.Node, least, most float64) float64 {
 	if node.Kind != yaml.ScalarNode || err != nil || !(least <= x && x <= most) {
 		r.Fail(node, "expected a number from %g to %g, got %s", least, most, Found(node))
 		return least
+	}
+	// 1.500 is ambiguous only where 1500 is allowed too.
+	if _, err := input.Decimal(node.Value); cause(err) != "" && x*1000 <= most {
+		r.Fail(node, "%s is ambiguous: write %g or %.0f", Found(node), x, x*1000)
 	}
 	return x
 }

@@ -141,6 +141,8 @@ func schemaOf(t *testing.T, source string) []byte {
 	desc := (&admitv1.Policy{}).ProtoReflect().Descriptor()
 	root := g.message(desc)
 	root["$schema"], root["$defs"] = "https://json-schema.org/draft/2020-12/schema", g.defs
+	root["properties"].(map[string]any)["$schema"] = map[string]any{"type": "string", "description": "The location of this schema, for editors."}
+	root["patternProperties"] = map[string]any{"^x-": map[string]any{"description": "Ignored. A place for YAML anchors."}}
 	root["title"] = "A policy of admit"
 	data, err := json.MarshalIndent(root, "", "  ")
 	if err != nil {
@@ -182,7 +184,7 @@ func (g *generator) single(f protoreflect.FieldDescriptor) map[string]any {
 	switch f.Kind() {
 	case protoreflect.MessageKind:
 		if f.Message().FullName() == "google.protobuf.Duration" {
-			return map[string]any{"type": "string", "pattern": `^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$`}
+			return map[string]any{"type": "string", "pattern": `^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d|w))+$`}
 		}
 		name := string(f.Message().Name())
 		if g.defs[name] == nil {

@@ -6,25 +6,32 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/admitd/admit/internal/input"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 const durationName = "google.protobuf.Duration"
 
-// tree checks the shape of a file against a message: keys that don't exist or
+// tree reads a file into a policy and checks its shape: keys that don't exist or
 // are given twice, and values of the wrong kind. On the way it learns where each
 // field stands, so that a broken rule can be shown in the file.
 type tree struct {
+	policy   *admitv1.Policy
 	nodes    map[string]*yaml.Node                       // by path key
 	fields   map[*yaml.Node]protoreflect.FieldDescriptor // of scalars
 	paths    map[*yaml.Node]path                         // of scalars
 	broken   map[*yaml.Node]bool                         // reported already
 	tainted  map[string]bool                             // path keys whose value is not known
 	around   map[string]bool                             // path keys of what encloses those
+	within   map[string]bool                             // path keys that are tainted or contain one that is
 	problems []Problem
 }
 
-func newTree(root *yaml.Node, desc protoreflect.MessageDescriptor) *tree {
+func newTree(root *yaml.Node) *tree {
 	t := &tree{
+		policy:  &admitv1.Policy{},
+		within:  map[string]bool{},
 		nodes:   map[string]*yaml.Node{},
 		fields:  map[*yaml.Node]protoreflect.FieldDescriptor{},
 		paths:   map[*yaml.Node]path{},
@@ -32,18 +39,22 @@ func newTree(root *yaml.Node, desc protoreflect.MessageDescriptor) *tree {
 		tainted: map[string]bool{},
 		around:  map[string]bool{},
 	}
-	t.message(path{}, root, desc)
+	t.message(path{}, root, t.policy.ProtoReflect())
 	return t
 }
 
-func (t *tree) message(p path, node *yaml.Node, desc protoreflect.MessageDescriptor) {
+// full reports that there are more problems than an error shows.
+func (t *tree) full() bool { return len(t.problems) > input.MaxErrors }
+
+func (t *tree) message(p path, node *yaml.Node, msg protoreflect.Message) {
+	desc := msg.Descriptor()
 	t.nodes[p.key] = node
 	if node.Kind != yaml.MappingNode {
 		t.report(p, node, "expected a mapping with %s, got %s", strings.Join(fieldNames(desc), ", "), Found(node))
 		return
 	}
 	given := map[protoreflect.Name]bool{}
-	for i := 0; i+1 < len(node.Content); i += 2 {
+	for i := 0; i+1 < len(node.Content) && !t.full(); i += 2 {
 		key, value := node.Content[i], node.Content[i+1]
 		field := findField(desc, key)
 		if field == nil {
@@ -56,35 +67,36 @@ func (t *tree) message(p path, node *yaml.Node, desc protoreflect.MessageDescrip
 			continue
 		}
 		given[field.Name()] = true
-		t.value(at, value, field)
+		t.value(at, value, field, msg)
 	}
 }
 
-func (t *tree) value(p path, node *yaml.Node, field protoreflect.FieldDescriptor) {
+func (t *tree) value(p path, node *yaml.Node, field protoreflect.FieldDescriptor, msg protoreflect.Message) {
 	t.nodes[p.key] = node
 	switch {
 	case field.IsMap():
-		t.entries(p, node, field)
+		t.entries(p, node, field, msg.Mutable(field).Map())
 	case field.IsList():
 		if node.Kind != yaml.SequenceNode {
 			t.report(p, node, "expected a list, got %s", Found(node))
 			return
 		}
-		for i, item := range node.Content {
-			t.single(p.index(i), item, field)
+		list := msg.Mutable(field).List()
+		for i := 0; i < len(node.Content) && !t.full(); i++ {
+			list.Append(t.single(p.index(i), node.Content[i], field, list.NewElement()))
 		}
 	default:
-		t.single(p, node, field)
+		msg.Set(field, t.single(p, node, field, msg.NewField(field)))
 	}
 }
 
-func (t *tree) entries(p path, node *yaml.Node, field protoreflect.FieldDescriptor) {
+func (t *tree) entries(p path, node *yaml.Node, field protoreflect.FieldDescriptor, into protoreflect.Map) {
 	if node.Kind != yaml.MappingNode {
 		t.report(p, node, "expected a mapping, got %s", Found(node))
 		return
 	}
 	given := map[string]bool{}
-	for i := 0; i+1 < len(node.Content); i += 2 {
+	for i := 0; i+1 < len(node.Content) && !t.full(); i += 2 {
 		key, value := node.Content[i], node.Content[i+1]
 		at := p.entry(key.Value)
 		switch {
@@ -94,32 +106,35 @@ func (t *tree) entries(p path, node *yaml.Node, field protoreflect.FieldDescript
 			t.report(at, key, "given twice")
 		default:
 			given[key.Value] = true
-			t.single(at, value, field.MapValue())
+			into.Set(protoreflect.ValueOfString(key.Value).MapKey(), t.single(at, value, field.MapValue(), into.NewValue()))
 		}
 	}
 }
 
-// single checks a value that is neither a list nor a map.
-func (t *tree) single(p path, node *yaml.Node, field protoreflect.FieldDescriptor) {
+// single reads a value that is neither a list nor a map. It returns empty for an unreadable one.
+func (t *tree) single(p path, node *yaml.Node, field protoreflect.FieldDescriptor, empty protoreflect.Value) protoreflect.Value {
 	t.nodes[p.key] = node
 	if m := field.Message(); m != nil && m.FullName() != durationName {
-		t.message(p, node, m)
-		return
+		t.message(p, node, empty.Message())
+		return empty
 	}
 	t.fields[node], t.paths[node] = field, p
-	if node.Kind != yaml.ScalarNode || node.Tag == "!!null" {
-		t.wrongValue(node)
+	value, err := parseScalar(node.Value, field)
+	if err != nil || node.Kind != yaml.ScalarNode || node.Tag == "!!null" {
+		t.wrongValue(node, err)
+		return empty
 	}
+	return value
 }
 
 // wrongValue reports a scalar that its field can't take. What else a message
 // needs may hang on a switch in it.
-func (t *tree) wrongValue(node *yaml.Node) {
+func (t *tree) wrongValue(node *yaml.Node, err error) {
 	if t.fields[node].Kind() == protoreflect.BoolKind {
 		around, _ := parent(t.paths[node].key)
 		t.taint(around)
 	}
-	t.report(t.paths[node], node, "expected %s, got %s", expected(t.fields[node]), Found(node))
+	t.report(t.paths[node], node, "expected %s, got %s%s", expected(t.fields[node]), Found(node), cause(err))
 }
 
 func (t *tree) unknown(p path, key *yaml.Node, desc protoreflect.MessageDescriptor) {
@@ -166,6 +181,9 @@ func (t *tree) taint(key string) {
 	if outer, ok := parent(key); ok {
 		t.around[outer] = true
 	}
+	for outer, ok := key, true; ok; outer, ok = parent(outer) {
+		t.within[outer] = true
+	}
 }
 
 // unsure says that a rule may seem broken at a place only because something
@@ -182,20 +200,25 @@ func (t *tree) unsure(key string) bool {
 	return false
 }
 
-// references names the list of a pool that holds what a field refers to.
-var references = map[string]string{
-	"leave_tokens": "buckets", "overrides": "buckets", "rules": "buckets", "categories": "lanes", "category": "categories",
+// references lists the fields that the rules for a field depend on.
+var references = map[string][]string{
+	"leave_tokens": {"buckets"}, "overrides": {"buckets"}, "rules": {"buckets"}, "categories": {"lanes"}, "category": {"categories"},
+	"leave_slots": {"max_active"}, "preferred_active": {"max_active"}, "max": {"capacity", "base"}, "idle_return": {"ttl"},
+	"safe": {"capacity", "on_loss"}, "resume": {"above"}, "resume_age": {"above_age"},
+	"refill": {"window"}, "period": {"window"}, "key": {"scope"}, "share": {"scope", "charge"},
 }
 
 // refers says whether a place, given by what encloses it and the rest of its
-// path, refers to a list in there whose value is not known.
+// path, depends on a field in there whose value is not fully known.
 func (t *tree) refers(outer, place string) bool {
 	for segment := range strings.SplitSeq(place, separator) {
-		if to, ok := references[segment]; ok && t.tainted[outer+separator+to] {
-			return true
+		for _, to := range references[segment] {
+			if t.within[outer+separator+to] {
+				return true
+			}
 		}
 	}
-	return strings.HasSuffix(place, separator+"lane") && t.tainted[outer+separator+"lanes"]
+	return strings.HasSuffix(place, separator+"lane") && t.within[outer+separator+"lanes"]
 }
 
 // findField finds a field by its name in the API or in its JSON form.
@@ -244,8 +267,6 @@ func Found(node *yaml.Node) string {
 		return "a mapping"
 	case yaml.SequenceNode:
 		return "a list"
-	case yaml.AliasNode:
-		return "an alias, which is not supported here"
 	}
 	if node.Tag == "!!null" {
 		return "nothing"

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
 )
 
@@ -105,7 +106,7 @@ func word(get func(o *outcome) string) func(*reader, *step, *yaml.Node) check {
 		want := r.Text(node)
 		return func(o *outcome) (string, string, bool) {
 			got := get(o)
-			return want, got, got == want
+			return want, got, strings.EqualFold(got, want)
 		}
 	}
 }
@@ -122,10 +123,10 @@ func wait(get func(o *outcome) time.Duration) func(*reader, *step, *yaml.Node) c
 }
 
 func (r *reader) wait(node *yaml.Node) time.Duration {
-	if node.Kind == yaml.ScalarNode && node.Value == "none" {
+	if node.Kind == yaml.ScalarNode && strings.EqualFold(node.Value, "none") {
 		return admission.Absent
 	}
-	if _, err := time.ParseDuration(node.Value); err != nil || node.Kind != yaml.ScalarNode {
+	if _, err := input.Duration(node.Value); err != nil || node.Kind != yaml.ScalarNode {
 		r.Fail(node, "expected a duration such as 1500ms, or none, got %s", policy.Found(node))
 		return 0
 	}

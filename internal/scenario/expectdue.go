@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -59,7 +60,7 @@ func readHeld(r *reader, _ *step, node *yaml.Node) check {
 		for _, p := range r.Known(tenant.Value, "reason, due, retry_after", "key", []string{"reason", "due", "retry_after"}) {
 			switch p.Key.Value {
 			case "reason":
-				w.reason = r.Text(p.Value)
+				w.reason = strings.ToUpper(r.Text(p.Value))
 			case "due":
 				w.due = new(r.bound(p.Value))
 			case "retry_after":

@@ -26,7 +26,7 @@ func readLimits(r *reader, s *step, node *yaml.Node) check {
 		for _, p := range r.Known(bucket.Value, "scope, capacity, remaining, full_in", "key", known) {
 			switch p.Key.Value {
 			case "scope":
-				fields["scope"] = r.Text(p.Value)
+				fields["scope"] = r.Word(p.Value, "POOL", "TENANT", "KEY")
 			case "full_in":
 				fields["full_in"] = waitText(r.wait(p.Value))
 			default:

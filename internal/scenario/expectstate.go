@@ -7,6 +7,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/input"
 )
 
 // health returns how a pool stands; one that is not known stands empty.
@@ -98,7 +99,7 @@ func flag(on bool) int64 {
 
 // boundOrFlag reads a bound, or true or false as flag has it.
 func (r *reader) boundOrFlag(node *yaml.Node) bound {
-	if node.Tag != "!!bool" {
+	if _, err := input.Bool(node.Value); err != nil {
 		return r.bound(node)
 	}
 	n := flag(r.Flag(node))

@@ -71,6 +71,7 @@ func (r *reader) steps(node *yaml.Node, prefix string) []*step {
 func (r *reader) step(node *yaml.Node, label string) *step {
 	s := &step{label: label, line: node.Line, times: 1}
 	own := map[string]*yaml.Node{}
+	problems := len(r.Problems)
 	var verbKey, verbNode *yaml.Node
 	keys := append([]string{"at", "times", "every", "expect", "repeat", "steps"}, verbNames()...)
 	for _, p := range r.Known(node, "a step", "verb", keys) {
@@ -91,25 +92,13 @@ func (r *reader) step(node *yaml.Node, label string) *step {
 	case own["steps"] != nil || own["repeat"] != nil:
 		r.group(s, node, own, verbKey)
 	case s.verb == nil:
-		if node.Kind == yaml.MappingNode && !r.complained(node) {
+		if node.Kind == yaml.MappingNode && len(r.Problems) == problems {
 			r.Fail(node, "expected a verb: %s", strings.Join(verbNames(), ", "))
 		}
 	default:
 		r.single(s, verbNode, own)
 	}
 	return s
-}
-
-// complained says whether something inside the node was found wrong already.
-func (r *reader) complained(node *yaml.Node) bool {
-	for _, p := range r.Problems {
-		for _, child := range node.Content {
-			if p.Line == child.Line && p.Column == child.Column {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 func (r *reader) moment(node *yaml.Node) *moment {
@@ -174,7 +163,7 @@ func expectsPolicyInvalid(expect *yaml.Node) bool {
 		return false
 	}
 	i := slices.IndexFunc(expect.Content, func(n *yaml.Node) bool { return n.Value == "error" })
-	return i >= 0 && i+1 < len(expect.Content) && expect.Content[i+1].Value == string(admission.PolicyInvalid)
+	return i >= 0 && i+1 < len(expect.Content) && strings.EqualFold(expect.Content[i+1].Value, string(admission.PolicyInvalid))
 }
 
 // call reads a verb's fields.

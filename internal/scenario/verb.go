@@ -1,6 +1,8 @@
 package scenario
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -256,7 +258,7 @@ var outcomes = map[string]admission.Outcome{
 }
 
 func asOutcome(r *reader, c *call, name string, node *yaml.Node) {
-	asText(r, c, name, node)
+	c.texts[name] = r.Word(node, slices.Collect(maps.Keys(outcomes))...)
 	if _, ok := outcomes[c.texts[name]]; !ok {
 		r.Fail(node, "expected one of %s, got %s",
 			strings.Join([]string{"DONE", "FAILED", "THROTTLED", "NOT_STARTED", "DEAD"}, ", "), policy.Found(node))
@@ -264,7 +266,7 @@ func asOutcome(r *reader, c *call, name string, node *yaml.Node) {
 }
 
 func asFinding(r *reader, c *call, name string, node *yaml.Node) {
-	asText(r, c, name, node)
+	c.texts[name] = r.Word(node, "hit", "miss")
 	if v := c.texts[name]; v != "hit" && v != "miss" {
 		r.Fail(node, "expected hit or miss, got %s", policy.Found(node))
 	}

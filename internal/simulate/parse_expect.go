@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
 )
 
@@ -25,7 +26,7 @@ func (r *parser) expectation(node *yaml.Node) {
 			line: p.Key.Line, name: p.Key.Value, kind: checks[p.Key.Value], lo: math.Inf(-1), hi: math.Inf(1),
 		}
 		if e.kind.law != nil {
-			if p.Value.Value != "true" {
+			if on, _ := input.Bool(p.Value.Value); !on {
 				r.Fail(p.Value, "expected true, got %s", policy.Found(p.Value))
 			}
 		} else {
@@ -90,6 +91,9 @@ func (r *parser) selects(p policy.Pair, e *expectation) string {
 		return strings.Join(e.of.streams, " ")
 	}
 	name := r.Text(p.Value)
+	if p.Key.Value == "reason" {
+		name = strings.ToUpper(name)
+	}
 	var known []string
 	switch p.Key.Value {
 	case "pool":

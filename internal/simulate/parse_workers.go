@@ -26,7 +26,7 @@ func (r *parser) workers(node *yaml.Node) {
 	}
 	for _, p := range pairs {
 		if p.Key.Value == "kind" {
-			g.kind = workerKinds[r.Text(p.Value)]
+			g.kind = workerKinds[r.Word(p.Value, slices.Collect(maps.Keys(workerKinds))...)]
 			if g.kind == 0 {
 				r.Fail(p.Value, "%s", unknown("kind of workers", p.Value.Value, slices.Sorted(maps.Keys(workerKinds))))
 				return

@@ -130,7 +130,7 @@ var layers = []layer{
 	{pkg: "./internal/node", why: "the composition root", may: []string{"./..."}},
 
 	{pkg: "./cmd/admitd/...", why: "a main package turns flags into a config and runs a node or a sidecar",
-		may:   []string{"./internal/node", "./internal/sidecar", "./internal/config", "./internal/logging", "./internal/buildinfo"},
+		may:   []string{"./internal/node", "./internal/sidecar", "./internal/config", "./internal/input", "./internal/logging", "./internal/buildinfo"},
 		tests: []string{"./internal/auth/certs"},
 		never: []ban{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},

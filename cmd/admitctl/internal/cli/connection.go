@@ -8,6 +8,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/auth/tokens"
+	"github.com/admitd/admit/internal/input"
 )
 
 // connection is how to reach a node.
@@ -32,6 +33,9 @@ func (c *connection) AddFlags(cmd *cobra.Command) {
 		value := f.otherwise
 		if v := os.Getenv(f.env); v != "" {
 			value = v
+			if path, err := input.Path(v); err == nil {
+				value = path
+			}
 		}
 		flags.StringVar(f.at, f.name, value, f.help+" (env "+f.env+")")
 	}

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 const (
@@ -42,12 +44,13 @@ func (f *OutputFlag) Set(s string) error {
 	return nil
 }
 
-// Complete offers values for a flag.
+// Complete offers values for a flag, which then accepts them in any letter case.
 func Complete(cmd *cobra.Command, flag string, values ...string) {
 	offer := cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)
 	if err := cmd.RegisterFlagCompletionFunc(flag, offer); err != nil {
 		panic(err) // the flag does not exist: a slip in this program
 	}
+	input.EnumFlag(cmd.Flag(flag), values...)
 }
 
 // Print writes a message in the format asked for; text writes it as text.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 // expected says what the flags of a type take.
@@ -26,11 +28,29 @@ func FlagError(_ *cobra.Command, err error) error {
 		return err
 	}
 	flag := invalid.GetFlag()
+	if ambiguous, ok := errors.AsType[*input.AmbiguousError](err); ok {
+		return &UsageError{fmt.Sprintf("--%s: %q is ambiguous: %v", flag.Name, invalid.GetValue(), ambiguous)}
+	}
 	want, ok := expected[flag.Value.Type()]
 	if !ok {
 		return &UsageError{fmt.Sprintf("--%s: %v, got %q", flag.Name, errors.Unwrap(invalid), invalid.GetValue())}
 	}
 	return &UsageError{fmt.Sprintf("--%s: expected %s, got %q", flag.Name, want, invalid.GetValue())}
+}
+
+// ParseValues makes the flags of cmd and its subcommands use the shared parsers.
+func ParseValues(cmd *cobra.Command) {
+	for _, flags := range []*pflag.FlagSet{cmd.Flags(), cmd.PersistentFlags()} {
+		input.Flags(flags)
+		for _, name := range []string{"file", "dir", "ca-cert", "cert", "cert-key", "token-file"} {
+			if flag := flags.Lookup(name); flag != nil {
+				input.PathFlag(flag)
+			}
+		}
+	}
+	for _, sub := range cmd.Commands() {
+		ParseValues(sub)
+	}
 }
 
 // NameArguments has all commands below say which argument is missing or too many.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/internal/auth/access"
 	"github.com/admitd/admit/internal/auth/tokens"
+	"github.com/admitd/admit/internal/input"
 )
 
 func (a *app) tokenCommand() *cobra.Command {
@@ -157,12 +157,8 @@ func (a *app) warnAboutUnlisted(set *tokens.Set) {
 // parseExpiry reads a number of days, a duration or a time.
 func parseExpiry(text string, now time.Time) (time.Time, error) {
 	var at time.Time
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		if n, err := strconv.ParseUint(days, 10, 16); err == nil {
-			at = now.UTC().AddDate(0, 0, int(n))
-		}
-	} else if d, err := time.ParseDuration(text); err == nil {
-		at = now.Add(d)
+	if d, err := input.Duration(text); err == nil {
+		at = now.UTC().Add(d)
 	} else if t, err := time.Parse(time.RFC3339, text); err == nil {
 		at = t
 	}

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -127,7 +127,7 @@ func (a *app) policyValidateCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "validate FILE...",
 		Short:   "Validate policy files offline",
-		Long:    `Validate policy files offline. Reports every error with its line and column.`,
+		Long:    `Validate policy files offline. Reports up to 100 errors, each with its line and column.`,
 		Example: "  admitctl policy validate policy.yaml",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
@@ -163,12 +163,5 @@ func (a *app) loadPolicy(name string) (*admitv1.Policy, error) {
 }
 
 func (a *app) readFile(name string) ([]byte, error) {
-	if name == "-" {
-		data, err := io.ReadAll(a.Stdin)
-		if err != nil {
-			return nil, fmt.Errorf("reading stdin: %w", err)
-		}
-		return data, nil
-	}
-	return os.ReadFile(name)
+	return input.ReadArg(name, a.Stdin, policy.MaxFileBytes)
 }

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
 	"github.com/admitd/admit/internal/scenario"
 )
@@ -64,7 +65,7 @@ type testFailure struct {
 }
 
 func (a *app) testFile(name string, report *testReport) error {
-	data, err := a.readFile(name)
+	data, err := input.ReadArg(name, a.Stdin, policy.MaxTestBytes)
 	if err != nil {
 		return err
 	}

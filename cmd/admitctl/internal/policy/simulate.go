@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/input"
 	"github.com/admitd/admit/internal/policy"
 	"github.com/admitd/admit/internal/simulate"
 )
@@ -79,7 +80,7 @@ func (a *app) readWorkload(policyFile, workloadFile string) (*simulate.Workload,
 	if err != nil {
 		return nil, err
 	}
-	if data, err = a.readFile(workloadFile); err != nil {
+	if data, err = input.ReadArg(workloadFile, a.Stdin, policy.MaxTestBytes); err != nil {
 		return nil, err
 	}
 	return simulate.Parse(cli.ShownName(workloadFile), data, core)

@@ -1,16 +1,16 @@
 package tenant
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/input"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -116,12 +116,15 @@ func bucketOverride(numbers string) (*admitv1.BucketOverride, error) {
 		key, value, _ := strings.Cut(part, "=")
 		switch key {
 		case "blocked":
-			if blocked, _ := strconv.ParseBool(value); value != "" && !blocked {
+			if blocked, _ := input.Bool(value); value != "" && !blocked {
 				return nil, fmt.Errorf(`expected blocked without a value, got %q; to unblock, use "tenant update --clear bucket:NAME"`, part)
 			}
 			own.Blocked = true
 		case "capacity", "refill":
-			n, err := strconv.ParseInt(value, 10, 64)
+			n, err := input.Decimal(value)
+			if _, ok := errors.AsType[*input.AmbiguousError](err); ok {
+				return nil, fmt.Errorf("%q is ambiguous: %w", part, err)
+			}
 			if err != nil {
 				return nil, fmt.Errorf("expected a number as %s, got %q", key, value)
 			}
@@ -131,7 +134,7 @@ func bucketOverride(numbers string) (*admitv1.BucketOverride, error) {
 				own.Refill = &n
 			}
 		case "period":
-			d, err := time.ParseDuration(value)
+			d, err := input.Duration(value)
 			if err != nil {
 				return nil, fmt.Errorf("expected a duration such as 1m as period, got %q", value)
 			}

@@ -1,2 +1,2 @@
-# line 2: expected a duration such as 5s, got `soon`
+# line 2: drain_delay: expected a duration such as 30s or 1h30m, got "soon"
 drain_delay: soon

@@ -1,2 +1,2 @@
-# line 2: cannot unmarshal !!seq into config.Config
+# line 2: expected settings such as log_level: info
 - data

@@ -1,4 +1,4 @@
-# has more than one document
+# line 3: expected the end of the file, got another document
 log_level: info
 ---
 log_level: warn

@@ -1,5 +1,5 @@
-# 5:15: pools[1].max_active: expected a whole number, got an alias, which is not supported here
+# 5:15: pools[1].max_active: expected a whole number, got "a"
 pools:
-- {name: a, max_active: &most 40}
+- {name: &first a}
 - name: b
-  max_active: *most
+  max_active: *first

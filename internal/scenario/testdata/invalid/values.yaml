@@ -10,7 +10,7 @@
 # 29:50: expected a list of names, got "top"
 # 29:87: expected two numbers, got 1
 # 30:36: expected one of DONE, FAILED, THROTTLED, NOT_STARTED, DEAD, got "FINE"
-# 30:56: expected true or false, got "yes"
+# 30:56: expected true or false, got "yep"
 # 31:37: a step takes one verb, and this one already has acquire
 # 32:5: expected a verb: acquire, next_due, schedule, unschedule, redrive, report_demand, renew, release, pause, resume, update_tenant, policy, tick, new_leader, set_clock, restore, state
 # 33:45: a group of steps cannot have every
@@ -27,7 +27,7 @@ tests:
   - {acquire: {pool: p, tenant: a, cost: -3}, times: 0}
   - {acquire: {pool: p, tenant: a}, expect: {granted: many, retry_after: later}}
   - {next_due: {pool: p, max_items: 2000, lanes: top}, expect: {claims: {a: {between: [1]}}}}
-  - {release: {permit: A, outcome: FINE}, expect: {ok: yes}}
+  - {release: {permit: A, outcome: FINE}, expect: {ok: yep}}
   - {acquire: {pool: p, tenant: a}, tick: {}}
   - {times: 3}
   - {repeat: 3, steps: [{tick: {}}], every: 1s}

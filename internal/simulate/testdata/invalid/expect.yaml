@@ -16,5 +16,5 @@ expect:
 - sheds: {reason: TOO_MUCH, at_most: 0}
 - {left: {at_most: 0}, lost: {at_most: 0}}
 - nothing
-- reclaim_bound: yes
+- reclaim_bound: yep
 - yield_switches: 3

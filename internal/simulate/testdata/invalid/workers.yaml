@@ -2,7 +2,7 @@ duration: 1s
 streams:
 - {name: a, pool: email, tenant: x, arrivals: {constant: {rate: 1}}}
 workers:
-- {name: a, pool: email, kind: long-poll}
+- {name: a, pool: email, kind: longpoll}
 - {name: b, pool: email, kind: poll}
 - {name: c, pool: email, kind: wait, count: 0, streams: [b]}
 - {name: d, pool: email, kind: long_poll, count: 1, interval: 1s, lanes: [hihg], max_items: 2000}

@@ -1,4 +1,4 @@
-package policy
+package input
 
 import (
 	"regexp"
@@ -10,17 +10,17 @@ import (
 
 var syntaxLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
-// syntaxProblem places an error of the YAML parser. The parser tells no column
+// syntaxError places an error of the YAML parser. The parser tells no column
 // and a line that counts from 0 or 1 depending on which of its stages failed, so
 // the place is that line's first character.
-func syntaxProblem(data []byte, err error) Problem {
+func syntaxError(data []byte, err error) *SyntaxError {
 	head := syntaxLine.FindStringSubmatch(err.Error())
 	if head == nil {
-		return Problem{Line: 1, Column: 1, Message: "not valid YAML: " + err.Error()}
+		return &SyntaxError{Line: 1, Column: 1, Message: "not valid YAML: " + err.Error()}
 	}
 	message := err.Error()[len(head[0]):]
 	if line, column, found := unreadable(data); found && head[1] == "" {
-		return Problem{Line: line, Column: column, Message: "not valid YAML: " + message}
+		return &SyntaxError{Line: line, Column: column, Message: "not valid YAML: " + message}
 	}
 	lines := strings.Split(string(data), "\n")
 	line, _ := strconv.Atoi(head[1])
@@ -33,8 +33,14 @@ func syntaxProblem(data []byte, err error) Problem {
 			line++
 		}
 	}
+	// The parser notices this invisible mistake on the following line.
+	for i := max(line-2, 0); i < line; i++ {
+		if before, _, found := strings.Cut(lines[i], ":\u00a0"); found {
+			return &SyntaxError{i + 1, utf8.RuneCountInString(before) + 2, "not valid YAML: expected a space after the colon, got a non-breaking space"}
+		}
+	}
 	column := 1 + len(indentation(lines[line-1]))
-	return Problem{Line: line, Column: column, Message: "not valid YAML: " + message}
+	return &SyntaxError{Line: line, Column: column, Message: "not valid YAML: " + message}
 }
 
 // unreadable returns the place of the first character that YAML does not take,

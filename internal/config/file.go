@@ -1,0 +1,90 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/admitd/admit/internal/input"
+)
+
+const maxFileBytes = 256 << 10
+
+// decode sets the flag of each key in a file, so that files and flags read values alike.
+func decode(data []byte, flags *pflag.FlagSet) error {
+	root, err := input.Document(data)
+	if root == nil || root.Tag == "!!null" {
+		return err
+	}
+	if root.Kind != yaml.MappingNode {
+		return fmt.Errorf("line %d: expected settings such as log_level: info", root.Line)
+	}
+	var wrong []string
+	given := map[string]bool{}
+	for pair := range slices.Chunk(root.Content, 2) {
+		key := pair[0].Value
+		var problem string
+		if flag := flags.Lookup(strings.ReplaceAll(key, "_", "-")); flag == nil || strings.Contains(key, "-") {
+			problem = "unknown key " + strings.Trim(fmt.Sprintf("%.60q", key), `"`)
+		} else if given[key] {
+			problem = key + " is given twice"
+		} else if err := set(flag, pair[1]); err != nil {
+			problem = fmt.Sprintf("%s: %v", key, err)
+		}
+		given[key] = true
+		if problem == "" {
+			continue
+		}
+		if len(wrong) == input.MaxErrors {
+			wrong = append(wrong, fmt.Sprintf("only the first %d problems are shown", input.MaxErrors))
+			break
+		}
+		wrong = append(wrong, fmt.Sprintf("line %d: %s", pair[0].Line, problem))
+	}
+	if wrong != nil {
+		return errors.New(strings.Join(wrong, "; "))
+	}
+	return nil
+}
+
+// set gives a flag a node's value. An empty value clears a list and leaves other settings unchanged.
+func set(flag *pflag.Flag, node *yaml.Node) error {
+	_, isList := flag.Value.(*addresses)
+	items := []*yaml.Node{node}
+	if isList && node.Kind == yaml.SequenceNode {
+		items = node.Content
+	}
+	var texts []string
+	for _, item := range items {
+		if item.Kind != yaml.ScalarNode {
+			return errors.New("expected a single value, got a list or a mapping")
+		}
+		if item.Tag != "!!null" {
+			texts = append(texts, item.Value)
+		}
+	}
+	if texts == nil && !isList {
+		return nil
+	}
+	text := strings.Join(texts, ",")
+	var err error
+	switch flag.Value.Type() {
+	case "int":
+		_, err = input.Int(text) // unlike a flag, YAML has octal numbers
+	case "float64":
+		if flag.Value.Set(text) != nil {
+			err = errors.New("expected a number such as 0.5")
+		}
+	}
+	if err == nil {
+		err = flag.Value.Set(text)
+	}
+	if err != nil {
+		return fmt.Errorf("%w, got %.60q", err, text)
+	}
+	return nil
+}

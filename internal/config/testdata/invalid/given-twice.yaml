@@ -1,0 +1,3 @@
+# line 3: data is given twice
+data: a
+data: b

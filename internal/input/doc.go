@@ -1,0 +1,3 @@
+// Package input reads files, values and flags the same way in every command.
+// It accepts common spellings and rejects ambiguous ones with the cause.
+package input
