@@ -41,7 +41,7 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 			}
 		}
 	}
-	if policies != 2 || imported == "" {
-		t.Errorf("the page has %d policies, want 2 and a configuration", policies)
+	if policies != 3 || imported == "" {
+		t.Errorf("the page has %d policies, want 3 and a configuration", policies)
 	}
 }

@@ -89,6 +89,9 @@ func Read(files iter.Seq2[File, error]) (*Imported, error) {
 	r.out.Policy = &admitv1.Policy{}
 	poolNames, size := names{}, 0
 	for _, d := range r.domains {
+		poolNames[d.name] = true
+	}
+	for _, d := range r.domains {
 		if r.checkUnique(d.descriptors); len(r.errors) > 0 {
 			return nil, r.err()
 		}

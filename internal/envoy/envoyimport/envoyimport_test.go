@@ -3,6 +3,7 @@ package envoyimport_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -184,7 +185,7 @@ descriptors:
 	s.want("b of another service", s.most(d("service=other", "user=user-b")), 20)
 }
 
-func TestReplacesHasNoEqual(t *testing.T) { // example 7
+func TestReplaces(t *testing.T) { // example 7
 	s := serve(t, `
 domain: example7
 descriptors:
@@ -199,12 +200,22 @@ descriptors:
         value: bkthomps
         rate_limit: {replaces: [{name: specific_limit}], requests_per_unit: 10, unit: second}
 `)
-	if len(s.Lost) != 1 || !strings.Contains(s.Lost[0].Message, "replaces") || s.Lost[0].Line != 13 {
-		t.Errorf("told %+v", s.Lost)
+	rule := s.rules.Match(d("key_2=value_2", "user=bkthomps"))
+	if len(s.Lost) > 0 || !slices.Equal(rule.Replaces, []string{"specific_limit"}) {
+		t.Errorf("told %+v, replaces %v", s.Lost, rule.Replaces)
 	}
-	// Both hold together: never more than there.
-	s.want("both", s.most(d("key_1=value_1", "user=bkthomps"), d("key_2=value_2", "user=bkthomps")), 5)
-	s.want("the second alone", s.most(d("key_2=value_2", "user=bkthomps")), 5)
+}
+
+// A name can stand for several limits, and need not be valid for a rule.
+func TestReplacesByLimitName(t *testing.T) {
+	s := serve(t, head+`
+- {key: a, rate_limit: {name: per user, unit: day, requests_per_unit: 1}}
+- {key: b, rate_limit: {name: per user, unit: day, requests_per_unit: 1}}
+- {key: c, rate_limit: {unlimited: true, replaces: [{name: per user}, {name: gone}, {name: per user}]}}
+`)
+	if got := s.rules.Match(d("c=1")).Replaces; !slices.Equal(got, []string{"per-user", "per-user-2"}) || len(s.Notes) != 1 {
+		t.Errorf("replaces %v, notes %v", got, s.Notes)
+	}
 }
 
 func TestDetailedMetricIsNoted(t *testing.T) { // example 8
@@ -282,20 +293,35 @@ descriptors:
 }
 
 // The reference service tells descriptors apart by the order of their keys.
-func TestKeysInAnotherOrderAreTold(t *testing.T) {
-	const nested = "descriptors: [{key: %s, rate_limit: {unit: day, requests_per_unit: 1}}]"
-	for file, lost := range map[string]int{
-		"{key: a, NESTED b}, {key: b, NESTED a}":                      1,
-		"{key: a, value: x, NESTED b}, {key: b, value: y, NESTED a}":  1,
-		"{key: a, NESTED b}, {key: b, NESTED c}":                      0,
-		"{key: a, value: x, NESTED b}, {key: a, value: z*, NESTED b}": 0,
-	} {
-		for _, key := range []string{"a", "b", "c"} {
-			file = strings.ReplaceAll(file, "NESTED "+key, fmt.Sprintf(nested, key))
-		}
-		if s := serve(t, "domain: d\ndescriptors: ["+file+"]\n"); len(s.Lost) != lost {
-			t.Errorf("%s: told %+v, want %d", file, s.Lost, lost)
-		}
+func TestOrderOfKeys(t *testing.T) {
+	s := serve(t, head+`
+- {key: a, descriptors: [{key: b, rate_limit: {unit: day, requests_per_unit: 1}}]}
+- key: b
+  descriptors:
+  - {key: a, rate_limit: {unit: day, requests_per_unit: 2}}
+  - {key: b, rate_limit: {unit: day, requests_per_unit: 3}}
+`)
+	s.want("one order", s.most(d("a=1", "b=1")), 1)
+	s.want("the other", s.most(d("b=1", "a=1")), 2)
+	s.want("a key twice", s.most(d("b=1", "b=1")), 3)
+	s.want("with another second value", s.most(d("b=1", "b=2")), 3)
+}
+
+func TestStarInsideAValue(t *testing.T) {
+	s := serve(t, head+"- {key: path, value: /orders/*/refund, rate_limit: "+twice+"}")
+	s.want("an order", s.most(d("path=/orders/7/refund")), 2)
+	s.want("another", s.most(d("path=/orders/8/refund")), 2)
+	s.want("another path", s.most(d("path=/orders/7")), free)
+}
+
+func TestDomainsThatAreNoPoolNames(t *testing.T) {
+	got, err := read("domain: ns/gateway", "domain: ns-gateway")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, b := got.Policy.GetPools()[0], got.Policy.GetPools()[1]
+	if a.GetName() != "ns-gateway-2" || a.GetEnvoy().GetDomain() != "ns/gateway" || b.GetName() != "ns-gateway" || b.GetEnvoy().GetDomain() != "" {
+		t.Errorf("got %v", got.Policy)
 	}
 }
 
@@ -307,7 +333,7 @@ func TestWhatIsWrongIsTold(t *testing.T) {
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: fortnight, requests_per_unit: 1}}]":                       `config.yaml:2:43: unknown unit "fortnight"`,
 		"domain: d\ndescriptors: [{key: k}, {key: k}]":                                                                  "config.yaml:2:25: key \"k\" with value \"\" is given twice",
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: day, unlimited: true}}]":                                  "config.yaml:2:36: unit cannot be combined with unlimited",
-		"domain: my domain\ndescriptors: []":                                                                            "config.yaml:1:9: cannot be expressed in a policy: pools[0].name",
+		"domain: d\ndescriptors: [{key: 'a[0]', rate_limit: {unlimited: true}}]":                                        "config.yaml:1:9: cannot be expressed in a policy",
 		"domain: d\ndescriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: -1}, descriptors: 1, value: {}}]": "config.yaml:2:67: expected a whole number",
 	} {
 		_, err := read(file)
@@ -315,10 +341,6 @@ func TestWhatIsWrongIsTold(t *testing.T) {
 		if !errors.As(err, &fe) || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s\ntold %v\nwant %s", file, err, want)
 		}
-	}
-	s := serve(t, "domain: d\ndescriptors: [{key: k, descriptors: [{key: k, quota_mode: true, rate_limit: {unit: day, requests_per_unit: 1}}]}]")
-	if len(s.Lost) != 2 || !strings.Contains(s.Lost[0].Message, "a repeated key") || !strings.Contains(s.Lost[1].Message, "quota_mode") {
-		t.Errorf("told %+v", s.Lost)
 	}
 }
 
@@ -337,15 +359,24 @@ func TestWhatIsNotSet(t *testing.T) {
 
 // There may be any number of rules with the same limit, and 32 different ones.
 func TestManyLimits(t *testing.T) {
-	var b strings.Builder
-	b.WriteString("domain: many\ndescriptors:\n")
-	for i := range 40 {
-		b.WriteString("- {key: k" + strings.Repeat("x", i) + ", rate_limit: {unit: day, requests_per_unit: " + strings.Repeat("1", 1+i%3) + "}}\n")
-	}
-	s := serve(t, b.String())
-	if n := len(s.Policy.GetPools()[0].GetBuckets()); n != 3 || len(s.Lost) > 0 {
+	s := serve(t, head+repeated(40, "- {key: k#, rate_limit: "+twice+"}\n")+"- {key: s, shadow_mode: true, rate_limit: "+twice+"}")
+	if n := len(s.Policy.GetPools()[0].GetBuckets()); n != admission.MaxBuckets || len(s.Lost) > 0 {
 		t.Errorf("%d buckets, lost %v", n, s.Lost)
 	}
-	s.want("each has its own", s.most(d("k=v")), 1)
-	s.want("each has its own", s.most(d("kxxx=v")), 1)
+	for i := range 40 {
+		s.want("each has its own count", s.most(d(fmt.Sprintf("k%d=v", i))), 2)
+	}
+	s = serve(t, head+repeated(33, "- {key: k#, rate_limit: {unit: day, requests_per_unit: 1#}}\n"))
+	if len(s.Lost) != 1 || s.Lost[0].Line != 35 {
+		t.Errorf("lost %v", s.Lost)
+	}
+}
+
+func TestNewAddressesPass(t *testing.T) {
+	s := serve(t, head+"- {key: remote_address, rate_limit: "+twice+"}")
+	for i := range 5000 {
+		if !s.passes(d(fmt.Sprint("remote_address=", i))) {
+			t.Fatalf("address %d is refused", i)
+		}
+	}
 }

@@ -2,6 +2,7 @@ package envoyimport_test
 
 import (
 	"fmt"
+	"path"
 	"strings"
 	"testing"
 
@@ -19,16 +20,16 @@ type given struct {
 	nested     []given
 }
 
-// keysInOrder are those that may be nested in one another, in this order alone: there it
-// counts, here it does not.
-const keysInOrder = "abc"
+var keys = rapid.SampledFrom([]string{"a", "b"})
+
+const deepest = 3
 
 // configuration draws descriptors side by side, each limit another.
-func configuration(t *rapid.T, from int, limits *int) (list []given) {
+func configuration(t *rapid.T, depth int, limits *int) (list []given) {
 	taken := map[string]bool{}
-	for range rapid.IntRange(min(from, 1), 3).Draw(t, "descriptors") {
-		at := rapid.IntRange(from, len(keysInOrder)-1).Draw(t, "key")
-		g := given{key: keysInOrder[at : at+1], value: rapid.SampledFrom([]string{"", "*", "x*", "xy*", "x", "xy", "z"}).Draw(t, "value")}
+	for range rapid.IntRange(1, 4).Draw(t, "descriptors") {
+		values := []string{"", "*", "x*", "xy*", "*z", "x*z", "*y*", "x", "xy", "z"}
+		g := given{key: keys.Draw(t, "key"), value: rapid.SampledFrom(values).Draw(t, "value")}
 		if taken[g.key+g.value] {
 			continue
 		}
@@ -37,8 +38,8 @@ func configuration(t *rapid.T, from int, limits *int) (list []given) {
 			*limits++
 			g.limit = *limits
 		}
-		if at+1 < len(keysInOrder) && rapid.Bool().Draw(t, "nested") {
-			g.nested = configuration(t, at+1, limits)
+		if depth < deepest && rapid.Bool().Draw(t, "nested") {
+			g.nested = configuration(t, depth+1, limits)
 		}
 		list = append(list, g)
 	}
@@ -58,14 +59,14 @@ func written(list []given) string {
 }
 
 // lookup finds the limit of a request's descriptor as the reference service does: at each
-// level the value, then the first beginning of it, then the key, and never back.
+// level the value, then the first pattern, then the key, and never back.
 func lookup(list []given, entries []descriptor.Entry) int {
 	var found *given
 	for _, fits := range []func(g *given, value string) bool{
 		func(g *given, value string) bool { return g.value != "" && g.value == value },
 		func(g *given, value string) bool {
-			head, open := strings.CutSuffix(g.value, "*")
-			return open && strings.HasPrefix(value, head)
+			matched, _ := path.Match(g.value, value)
+			return strings.Contains(g.value, "*") && matched
 		},
 		func(g *given, _ string) bool { return g.value == "" },
 	} {
@@ -88,19 +89,17 @@ func lookup(list []given, entries []descriptor.Entry) int {
 func TestEachDescriptorMeetsItsLimit(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		limits := 0
-		list := configuration(rt, 0, &limits)
+		list := configuration(rt, 1, &limits)
 		if limits > admission.MaxBuckets {
 			rt.Skip("more limits than a pool has buckets")
 		}
 		text := "domain: d\ndescriptors: " + written(list) + "\n"
 		s := serve(t, text)
-		for chosen := 1; chosen < 1<<len(keysInOrder); chosen++ {
+		for range 50 {
 			var entries []descriptor.Entry
-			for i := range len(keysInOrder) {
-				if chosen&(1<<i) != 0 {
-					value := rapid.SampledFrom([]string{"", "x", "xy", "xyz", "xz", "z", "q"}).Draw(rt, "asked")
-					entries = append(entries, descriptor.Entry{Key: keysInOrder[i : i+1], Value: value})
-				}
+			for range rapid.IntRange(1, deepest).Draw(rt, "entries") {
+				value := rapid.SampledFrom([]string{"", "x", "xy", "xyz", "xz", "z", "q"}).Draw(rt, "asked")
+				entries = append(entries, descriptor.Entry{Key: keys.Draw(rt, "key"), Value: value})
 			}
 			want, got := "", ""
 			if limit := lookup(list, entries); limit > 0 {

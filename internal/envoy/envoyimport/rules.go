@@ -2,13 +2,8 @@ package envoyimport
 
 import (
 	"cmp"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"time"
-
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/policy"
@@ -17,7 +12,12 @@ import (
 
 // convert returns the pool of a domain.
 func convert(d *domain, poolNames names, to *report) (*admitv1.Pool, error) {
-	m := &importer{report: to, pool: &admitv1.Pool{Name: d.name, Envoy: &admitv1.Envoy{}}, names: names{}}
+	// By default the reference service honors a descriptor's own limit and sends no headers.
+	pool := &admitv1.Pool{Name: d.name, Envoy: &admitv1.Envoy{DescriptorLimits: true, OmitHeaders: true}}
+	if !isName(d.name) {
+		pool.Name, pool.Envoy.Domain = poolNames.like(d.name), d.name
+	}
+	m := &importer{report: to, pool: pool, names: names{}}
 	limits := countLimits(d.descriptors)
 	if limits <= admission.MaxEnvoyRules {
 		m.level(nil, d.descriptors)
@@ -27,6 +27,8 @@ func convert(d *domain, poolNames names, to *report) (*admitv1.Pool, error) {
 			"replace values that have the same limit with one descriptor without a value",
 			d.name, max(limits, len(m.pool.Envoy.Rules)), admission.MaxEnvoyRules))
 	}
+	m.assignBuckets()
+	m.resolveReplaces()
 	core, violations := policy.FromProto(&admitv1.Policy{Pools: []*admitv1.Pool{m.pool}})
 	violations = append(violations, core.Validate()...)
 	if len(violations) == 0 {
@@ -53,14 +55,20 @@ type importer struct {
 	*report
 	pool  *admitv1.Pool
 	names names
-	// paths are those of the limits that have a rule.
-	paths [][]*configured
+	// limited are the rules that stand for a limit.
+	limited []limitRule
+}
+
+// limitRule is a rule with the limit that it stands for.
+type limitRule struct {
+	*admitv1.EnvoyRule
+	limit *limit
 }
 
 func (m *importer) full() bool { return len(m.pool.Envoy.Rules) > admission.MaxEnvoyRules }
 
 // level writes the rules of descriptors side by side, under those that they are nested
-// in. The reference service looks for the value first, then for a beginning of it, then
+// in. The reference service looks for the value first, then for a pattern, then
 // for the key alone, and never goes back; here the first rule that matches decides. So
 // they stand in that order, and where the more specific one leaves open what a later one
 // limits, a rule between them lets it pass.
@@ -71,7 +79,7 @@ func (m *importer) level(above []*configured, list []*configured) {
 		first[d.key] = i
 	}
 	slices.SortStableFunc(sorted, func(a, b *configured) int { return cmp.Or(first[a.key]-first[b.key], a.breadth()-b.breadth()) })
-	limits := make([][]map[string]string, len(sorted))
+	limits := make([][][]*configured, len(sorted))
 	// Only a descriptor that takes several values and has limits can need a shield.
 	broad := map[string][]int{}
 	for i, d := range sorted {
@@ -86,44 +94,19 @@ func (m *importer) level(above []*configured, list []*configured) {
 		}
 		m.level(path, d.nested)
 		for _, j := range broad[d.key] {
-			if value, both := d.common(sorted[j]); both && j > i && !m.full() {
-				limits[i] = m.shield(path, value, limits[i], limits[j])
+			if j > i && !m.full() && overlap(d.pattern(), sorted[j].pattern()) {
+				limits[i] = m.shield(path, limits[i], limits[j])
 			}
 		}
 		m.unequal(d)
 	}
 }
 
-// breadth is how much of a key's values a descriptor takes: one, some or all.
-func (d *configured) breadth() int {
-	switch {
-	case d.value == "":
-		return 2
-	case strings.HasSuffix(d.value, "*"):
-		return 1
-	}
-	return 0
-}
-
-// takes says whether the descriptor takes values of another's key.
-func (d *configured) takes(value string) bool {
-	prefix, open := strings.CutSuffix(d.value, "*")
-	return d.value == "" || open && strings.HasPrefix(value, prefix)
-}
-
-// common returns the values that two descriptors of a key both take, as match has them.
-func (d *configured) common(o *configured) (value string, both bool) {
-	if o.takes(d.value) {
-		return openValue(d.value), true
-	}
-	return openValue(o.value), d.takes(o.value)
-}
-
-// limitsOf returns the paths with a limit from a descriptor down, as match has them.
-func limitsOf(path []*configured) (all []map[string]string) {
+// limitsOf returns the paths with a limit from a descriptor down.
+func limitsOf(path []*configured) (all [][]*configured) {
 	last := path[len(path)-1]
-	if match := matchOf(path); last.limit != nil && len(match) == len(path) {
-		all = append(all, match)
+	if last.limit != nil {
+		all = append(all, path)
 	}
 	for _, d := range last.nested {
 		all = append(all, limitsOf(append(slices.Clone(path), d))...)
@@ -131,166 +114,62 @@ func limitsOf(path []*configured) (all []map[string]string) {
 	return all
 }
 
-// shield lets pass what a later descriptor limits and the last of path does not, of a
-// value that both take. It returns own, the matches from that one down, with those it adds.
-func (m *importer) shield(path []*configured, value string, own, later []map[string]string) []map[string]string {
-	for _, match := range later {
-		match = maps.Clone(match)
-		match[path[len(path)-1].key] = value
-		if slices.ContainsFunc(own, func(o map[string]string) bool { return policy.Covers(o, match) }) {
+// shield lets pass, below path, what a later descriptor limits and the last of path does
+// not. It returns own, the paths with a rule from that one down, with those it adds.
+func (m *importer) shield(path []*configured, own, later [][]*configured) [][]*configured {
+	for _, other := range later {
+		open := slices.Concat(path, other[len(path):])
+		if slices.ContainsFunc(own, func(o []*configured) bool { return slices.EqualFunc(o, open, (*configured).covers) }) {
 			continue
 		}
-		own = append(own, match)
-		m.pool.Envoy.Rules = append(m.pool.Envoy.Rules, &admitv1.EnvoyRule{
-			Name: m.names.like(pathName(path) + ".open"), Match: match, Unlimited: true,
-		})
+		own = append(own, open)
+		m.addRule(pathName(path)+".open", open).Unlimited = true
 	}
 	return own
 }
 
-func openValue(v string) string {
-	if v == "" {
-		return "*"
-	}
-	return v
-}
-
-func matchOf(path []*configured) map[string]string {
-	match := make(map[string]string, len(path))
+// addRule appends a rule for a path.
+func (m *importer) addRule(name string, path []*configured) *admitv1.EnvoyRule {
+	rule := &admitv1.EnvoyRule{Name: m.names.like(name)}
 	for _, d := range path {
-		match[d.key] = openValue(d.value)
+		rule.Entries = append(rule.Entries, &admitv1.EnvoyEntry{Key: d.key, Value: d.pattern(), Shared: d.shared && d.breadth() == 1})
 	}
-	return match
+	m.pool.Envoy.Rules = append(m.pool.Envoy.Rules, rule)
+	return rule
 }
 
 // rule writes the rule of a descriptor that has a limit.
 func (m *importer) rule(path []*configured, d *configured) {
-	match := matchOf(path)
-	if len(match) < len(path) {
-		m.lose(d.at, "a descriptor with a repeated key is not supported: it will not be limited")
-		return
-	}
-	name := d.limit.name
-	if name == "" {
-		name = pathName(path)
-	}
-	rule := &admitv1.EnvoyRule{Name: m.names.like(name), Match: match, Unlimited: d.limit.unlimited}
-	if !rule.Unlimited {
-		bucket, ok := m.bucket(d.limit)
-		if !ok {
-			m.lose(d.at, "a pool has at most %d different limits: this one will not be enforced", admission.MaxBuckets)
-			return
-		}
-		rule.Buckets, rule.Shadow, rule.Tenant = []string{bucket}, d.shadow, tenantOf(rule.Name, path)
-	}
-	if m.crossed(path) {
-		m.lose(d.at, "the same keys appear above in another order: the first matching limit applies to both")
-	}
-	m.paths = append(m.paths, path)
-	m.pool.Envoy.Rules = append(m.pool.Envoy.Rules, rule)
+	rule := m.addRule(cmp.Or(d.limit.name, pathName(path)), path)
+	rule.Unlimited, rule.Shadow = d.limit.unlimited, d.shadow && !d.limit.unlimited
+	m.limited = append(m.limited, limitRule{rule, d.limit})
 }
 
-// crossed says whether a rule is there for the same keys and values in another order: there
-// that is another descriptor.
-func (m *importer) crossed(path []*configured) bool {
-	return slices.ContainsFunc(m.paths, func(other []*configured) bool {
-		if len(other) != len(path) || slices.EqualFunc(other, path, sameKey) {
-			return false
-		}
-		return !slices.ContainsFunc(path, func(d *configured) bool {
-			return !slices.ContainsFunc(other, func(o *configured) bool {
-				_, both := d.common(o)
-				return sameKey(d, o) && (both || d.value == o.value)
-			})
-		})
-	})
-}
-
-func sameKey(a, b *configured) bool { return a.key == b.key }
-
-// tenantOf names whose bucket it is, where not all values with a `*` have their own.
-func tenantOf(rule string, path []*configured) string {
-	if !slices.ContainsFunc(path, func(d *configured) bool { return d.shared && d.breadth() == 1 }) {
-		return "" // which each has
+// resolveReplaces turns the names of limits, which need not be unique, into those of rules.
+func (m *importer) resolveReplaces() {
+	rules := map[string][]string{}
+	for _, r := range m.limited {
+		rules[r.limit.name] = append(rules[r.limit.name], r.Name)
 	}
-	tenant := rule
-	for _, d := range path {
-		if d.breadth() > 0 && !(d.shared && d.breadth() == 1) {
-			tenant += "/{" + d.key + "}"
+	for _, r := range m.limited {
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(r.limit.replaces))) {
+			if len(rules[name]) == 0 {
+				m.note(r.limit.at, "replaces has no effect: no limit of the domain is named %q", name)
+			}
+			r.Replaces = append(r.Replaces, rules[name]...)
 		}
 	}
-	return tenant
-}
-
-// bucket returns the name of the bucket with that limit: rules with equal ones share it,
-// and each has tenants of its own.
-func (m *importer) bucket(l *limit) (name string, ok bool) {
-	b := &admitv1.Bucket{Name: fmt.Sprintf("%d-per-%s", l.requests, l.unit), Scope: admitv1.Bucket_TENANT}
-	if l.requests == 0 {
-		b.Name, b.Blocked = "nothing", true
-	} else {
-		b.Capacity, b.Refill = &l.requests, &l.requests
-		b.Period = durationpb.New(time.Duration(units[l.unit]) * time.Second)
-	}
-	if slices.ContainsFunc(m.pool.Buckets, func(o *admitv1.Bucket) bool { return o.GetName() == b.GetName() }) {
-		return b.GetName(), true
-	}
-	if len(m.pool.Buckets) == admission.MaxBuckets {
-		return "", false
-	}
-	m.pool.Buckets = append(m.pool.Buckets, b)
-	return b.GetName(), true
 }
 
 // unequal tells what of a descriptor has no equal.
 func (m *importer) unequal(d *configured) {
-	if d.limit != nil && len(d.limit.replaces) > 0 {
-		m.lose(d.limit.at, "replaces is not supported: every limit that matches a request's descriptors applies")
-	}
 	if d.quota {
 		m.lose(d.at, "quota_mode is not supported: the limit will be enforced like any other")
-	}
-	if strings.Contains(strings.TrimSuffix(d.value, "*"), "*") {
-		m.lose(d.at, "a * inside a value is not supported as a wildcard: it is matched literally")
 	}
 	if d.value == "" && strings.HasSuffix(d.key, "*") {
 		m.lose(d.at, "a key ending in * is not supported as a wildcard: it is matched literally")
 	}
 	if d.shared && d.breadth() != 1 {
-		m.note(d.at, "share_threshold has no effect unless the value ends in *")
+		m.note(d.at, "share_threshold has no effect unless the value has a *")
 	}
-}
-
-// names are those in use, of rules or of pools.
-type names map[string]bool
-
-// like returns a valid, unused name that resembles the given one.
-func (used names) like(like string) string {
-	const most = 64
-	like = strings.Map(func(c rune) rune {
-		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.ContainsRune("._-", c) {
-			return c
-		}
-		return '-'
-	}, like)
-	name := like[:min(len(like), most)]
-	for n := 2; used[name]; n++ {
-		suffix := fmt.Sprintf("-%d", n)
-		name = like[:min(len(like), most-len(suffix))] + suffix
-	}
-	used[name] = true
-	return name
-}
-
-// pathName names a rule by the keys and values that lead to it.
-func pathName(path []*configured) string {
-	var parts []string
-	for _, d := range path {
-		part := d.key
-		if d.value != "" {
-			part += "_" + strings.TrimSuffix(d.value, "*")
-		}
-		parts = append(parts, part)
-	}
-	return strings.Join(parts, ".")
 }
