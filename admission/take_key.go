@@ -7,7 +7,7 @@ import "time"
 const DescriptorLimitCapacity = MaxTokens / 2
 
 // descriptorLimitPeriods are the units of Envoy's protocol.
-var descriptorLimitPeriods = []time.Duration{
+var descriptorLimitPeriods = [...]time.Duration{
 	time.Second, time.Minute, time.Hour, 24 * time.Hour, 30 * 24 * time.Hour, 365 * 24 * time.Hour,
 }
 
