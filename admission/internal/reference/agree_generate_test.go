@@ -80,6 +80,9 @@ func (g *generator) span() time.Duration {
 func (g *generator) entry() admission.Entry {
 	g.index += uint64(pick(g, "skip", 1, 1, 1, 2))
 	d := g.span()
+	if g.busy && !g.chance(6, "lull") {
+		d /= 50
+	}
 	if g.chance(30, "long") {
 		d = pick(g, "long span", 5*time.Minute, 10*time.Minute, 11*time.Minute, time.Hour)
 	}
@@ -96,6 +99,9 @@ func (g *generator) entry() admission.Entry {
 		e.T -= admission.Instant(g.span())
 	}
 	e.Ops = list(g, "ops", 0, pick(g, "most ops", 2, 1, 3, 8), g.op)
+	if g.busy {
+		e.Ops = append(e.Ops, list(g, "more ops", 0, 1, g.op)...)
+	}
 	if g.chance(40, "upgrade") {
 		e.Ops = append(e.Ops, admission.Upgrade{Level: admission.Level2})
 	}
@@ -234,7 +240,7 @@ func (g *generator) pool() string {
 	switch {
 	case g.chance(3, "not p") && len(g.policy.Pools) > 1:
 		return "q"
-	case g.chance(40, "no pool"):
+	case !g.busy && g.chance(40, "no pool"):
 		return "none"
 	}
 	return "p"

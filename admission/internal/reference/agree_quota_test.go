@@ -66,10 +66,11 @@ func (g *generator) addQuotas(p *admission.PoolPolicy) {
 	if g.uses("keys", 1) {
 		p.Limits.Keys = pick[int64](g, "keys", 0, 0, 2, 1)
 		for _, name := range []string{"k", "l"}[:pick(g, "key buckets", 1, 1, 2, 0)] {
-			b := g.drawBucket(name)
-			if b.Scope, b.Key = admission.ScopeKey, pick(g, "key", "user", "user", "user", "ip"); !b.OneShot {
-				p.Buckets = append(p.Buckets, b)
-			}
+			p.Buckets = append(p.Buckets, admission.BucketPolicy{
+				Name: name, Scope: admission.ScopeKey, Key: pick(g, "key", "user", "user", "user", "ip"),
+				Capacity: pick[int64](g, "capacity", 2, 3, 1), Refill: 1, PerPermit: g.chance(3, "per permit"),
+				Period: pick(g, "period", 7*time.Second, time.Second, time.Minute),
+			})
 		}
 	}
 	for i := range p.Buckets {
@@ -90,14 +91,14 @@ func (g *generator) clearTheWay(p *admission.PoolPolicy) {
 	}
 	for i := range p.Buckets {
 		if b := &p.Buckets[i]; b.Refill > 0 {
-			b.Capacity += 3
+			b.Capacity, b.Period = b.Capacity+2, max(b.Period, time.Second)
 		}
 	}
 }
 
 // busyOp draws what makes tenants contend.
 func (g *generator) busyOp() admission.Op {
-	switch pick(g, "busy op", "acquire", "release", "next", "acquire", "schedule", "acquire", "release", "renew") {
+	switch pick(g, "busy op", "acquire", "release", "next", "acquire", "schedule", "acquire", "release", "renew", "acquire") {
 	case "release":
 		return g.release()
 	case "next":
@@ -109,6 +110,10 @@ func (g *generator) busyOp() admission.Op {
 	}
 	op := g.acquire()
 	op.RequestID, op.LockKey, op.DedupeKey, op.IssuedAt, op.Backlog = "", "", "", 0, 0
+	op.Category, op.Cost = pick(g, "category", "otp", "", "news"), pick[int64](g, "cost", 1, 2, 1, 3)
+	if !g.chance(3, "does not wait") {
+		op.MaxWait = g.maxWait()
+	}
 	return op
 }
 
@@ -151,7 +156,7 @@ func (g *generator) costs(pool string) admission.Amounts {
 			return !slices.ContainsFunc(p.Buckets, func(b admission.BucketPolicy) bool { return b.Meter == meter })
 		})
 	}
-	return g.amounts(meters, 1, 0, 2, 3, 1, 5, 40)
+	return g.amounts(meters, 1, 0, 2, 3, 1, 2, 5)
 }
 
 func (g *generator) withUsage(op *admission.Acquire) *admission.Acquire {
