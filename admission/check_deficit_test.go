@@ -1,5 +1,7 @@
 package admission
 
+import "strings"
+
 // checkLayers checks that every layer belongs to a live permit and an existing bucket,
 // which bounds their number, and that each bucket knows their sum.
 func (c *census) checkLayers() {
@@ -21,6 +23,22 @@ func (c *census) checkLayers() {
 	for _, p := range c.pools.list {
 		for _, b := range p.buckets {
 			checkBucket(c.poolDeficit(p, b.bucketSpec, &b.bucketState))
+		}
+		for _, b := range p.keyed {
+			names := map[string]bool{}
+			for _, l := range c.layers.Items() {
+				if name, ok := strings.CutPrefix(l.bucket.name, b.name+keySeparator); ok && l.bucket.pool == p {
+					names[name] = true
+				}
+			}
+			for name := range b.layered.rows {
+				names[name] = true
+			}
+			for name := range names {
+				d := c.poolDeficit(p, b.bucketSpec, &bucketState{layered: b.layered.get(name)})
+				d.id.name += keySeparator + name
+				checkBucket(d)
+			}
 		}
 		for _, t := range p.tenants.rows {
 			for i, spec := range t.share.buckets {

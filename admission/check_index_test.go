@@ -218,7 +218,9 @@ func (c *census) checkSeat(where string, d *demand) {
 		if wakeAt == never {
 			wakeAt = 0
 		}
-		c.equal(where+" wakes", own.wakeAt, wakeAt)
+		if len(d.tenant.pool.calendars) == 0 { // a window's end moves with the wall clock
+			c.equal(where+" wakes", own.wakeAt, wakeAt)
+		}
 		if own.wakeAt != 0 {
 			_, ok := d.tenant.pool.wakeups(src).Get(wakeup{own.wakeAt, d, src})
 			c.equal(where+" waits for tokens", ok, true)
@@ -226,7 +228,7 @@ func (c *census) checkSeat(where string, d *demand) {
 		if !own.seat.ordered() || src >= orderedSources {
 			continue
 		}
-		class := &d.lane.classes[own.seat.class()]
+		class := d.class(own.seat.class())
 		at, ok := class.orders[src].Get(d.position(src))
 		c.equal(where+" is in the order", ok && at.demand == d && at.source == src, true)
 		if src == fromEntries {
@@ -273,13 +275,8 @@ func (c *census) checkLanes(p *pool) {
 		c.equal(where+" reserves", len(l.leaveTokens), len(p.buckets))
 		counted := &lane{}
 		listed, entitled := 0, 0
-		var ordered [classCount][orderedSources]int
 		for _, t := range p.tenants.rows {
-			for _, d := range t.demands {
-				if d.lane != l {
-					continue
-				}
-				counted.count(&d.row.standing, 1)
+			for d := range t.demandsIn(l) {
 				counted.depth += d.row.standing.depth
 				counted.kept += d.row.standing.kept
 				if d.row.standing.listed.demand != nil {
@@ -290,9 +287,6 @@ func (c *census) checkLanes(p *pool) {
 				}
 				for src := range sourceCount {
 					at := d.row.seats[src]
-					if at.seat.ordered() && src < orderedSources {
-						ordered[at.seat.class()][src]++
-					}
 					if at.wakeAt != 0 && p.wakeups(src) == p.rates {
 						rates++
 					} else if at.wakeAt != 0 {
@@ -302,22 +296,14 @@ func (c *census) checkLanes(p *pool) {
 				if d.row.reported != 0 {
 					reports++
 				}
-				for k := range l.classes {
-					c.equal(where+" top is the highest tag", d.row.tags[k] <= max(l.classes[k].top, l.classes[k].floor), true)
-				}
 			}
 		}
-		c.equal(where+" held", l.held, counted.held)
-		c.equal(where+" open", l.open, counted.open)
 		c.equal(where+" depth", l.depth, counted.depth)
 		c.equal(where+" kept", l.kept, counted.kept)
 		c.equal(where+" oldest", l.oldest.Len(), listed)
 		c.equal(where+" entitled", l.entitled.Len(), entitled)
-		for k := range l.classes {
-			for src, order := range l.classes[k].orders {
-				c.equal(where+" order", order.Len(), ordered[k][src])
-			}
-			c.equal(where+" is at rest", l.classes[k].stirred, false)
+		for _, tr := range l.tracks {
+			c.checkTrack(where+"/"+tr.category, tr)
 		}
 	}
 	c.equal("pool "+p.name+" rates", p.rates.Len(), rates)
@@ -399,7 +385,7 @@ func (c *census) checkIdle(where string, t *tenant) {
 		c.equal(where+" is spare", t.row.spare, false)
 		return
 	}
-	c.equal(where+" is full before it is forgotten", t.row.idleAt >= full, true)
+	c.equal(where+" is full before it is forgotten", t.row.idleAt >= full || len(t.pool.calendars) > 0, true)
 	place, index := idleness{t.row.idleAt, t}, t.pool.idle
 	if t.row.spare {
 		index = t.pool.spare

@@ -33,6 +33,7 @@ func check(t tester, s *State) {
 		c.checkLanes(p)
 		c.checkTenants(p)
 		c.checkMemory(p)
+		c.checkQuotas(p)
 	}
 	c.checkAtRest()
 }

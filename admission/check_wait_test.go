@@ -5,7 +5,7 @@ import "slices"
 // checkWaiters checks that each waiter stands where its row says: in its demand's
 // queue or at its lock while somebody listens, else nowhere.
 func (c *census) checkWaiters() {
-	type count struct{ queued, locked int64 }
+	type count struct{ queued, locked, parked int64 }
 	demands, pools, tenants, lanes := map[*demand]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
 	locks, ids, queued := map[*lock]int64{}, 0, 0
 	jobs := map[*job]int{}
@@ -38,8 +38,12 @@ func (c *census) checkWaiters() {
 			demands[d].queued++
 			c.equal(where+" that is queued is listened for", w.attached(), true)
 		}
+		_, parked := d.tenant.pool.parked.Get(deadline{row.parked, w})
+		if c.equal(where+" is parked while somebody listens", parked, row.parked != 0 && w.attached()); parked {
+			demands[d].parked++
+		}
 		if w.lock == nil {
-			c.equal(where+" without a lock is queued while somebody listens", w.queued, w.attached())
+			c.equal(where+" without a lock is queued while somebody listens", w.queued, w.attached() && !parked)
 			return true
 		}
 		locks[w.lock]++
@@ -47,7 +51,7 @@ func (c *census) checkWaiters() {
 		_, held := w.lock.held.Get(w)
 		c.equal(where+" has its lock", d.tenant.pool.locks.get(w.lock.name) == w.lock, true)
 		c.equal(where+" is let in by its lock if it is queued", open, w.queued)
-		c.equal(where+" waits for its lock if it is not", held, w.attached() && !w.queued)
+		c.equal(where+" waits for its lock if it is not", held, w.attached() && !w.queued && !parked)
 		if held {
 			demands[d].locked++
 		}
@@ -74,6 +78,7 @@ func (c *census) checkWaiters() {
 				}
 				c.equal("demand "+t.id+" queued", d.queued[0]+d.queued[1], want.queued)
 				c.equal("demand "+t.id+" waits for locks", d.locked, want.locked)
+				c.equal("demand "+t.id+" waits for keys", d.keyWaiters, want.parked)
 				c.checkHeads(d)
 			}
 		}

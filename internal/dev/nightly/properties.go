@@ -33,7 +33,8 @@ func (p property) pkg() string {
 
 // properties are the tests, with the invariants that each holds.
 var properties = []property{
-	{"TestHistories", byLaws, 200, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
+	{"TestHistories", byLaws, 150, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
+	{"TestQuotaLaws", byLaws, 50, "meters, categories, keys, windows, deadlines and fairness together"},
 	{"TestAgree", byNaive, 250, "all, by a second implementation"},
 	{"TestRefusalsLeaveNoTrace", byLaws, 50, "I6"},
 	{"TestNothingIsStranded", byLaws, 50, "I5"},

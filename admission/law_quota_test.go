@@ -1,0 +1,168 @@
+package admission
+
+import (
+	"math/big"
+	"slices"
+)
+
+// quotaAudit books what each bucket gave out, as the provider would count it: a cost that
+// is settled lower counts as lower from its grant on.
+type quotaAudit struct {
+	buckets []*auditedBucket
+	// of are the charges of each permit.
+	of map[Token][]*auditedCharge
+}
+
+// auditedBucket lasts while the policy leaves its bucket as it is.
+type auditedBucket struct {
+	BucketPolicy
+	highest Wall
+	// charges are by tenant and key value, as far as the scope tells them apart.
+	charges map[[2]string][]*auditedCharge
+}
+
+type auditedCharge struct {
+	at             Instant
+	window         Wall
+	tokens         int64
+	meter          string
+	metered, fixed bool
+}
+
+// follow notes the policy and the wall clock of an entry.
+func (a *quotaAudit) follow(p *PoolPolicy, w Wall) {
+	old := a.buckets
+	a.buckets = nil
+	for _, policy := range p.Buckets {
+		b := &auditedBucket{BucketPolicy: policy, charges: map[[2]string][]*auditedCharge{}}
+		if i := slices.IndexFunc(old, func(b *auditedBucket) bool { return b.BucketPolicy == policy }); i >= 0 {
+			b = old[i]
+		}
+		b.highest = max(b.highest, w)
+		a.buckets = append(a.buckets, b)
+	}
+}
+
+func (a *quotaAudit) settle(op *Release) {
+	for _, c := range a.of[op.Token] {
+		actual, named := op.ActualCosts.Get(c.meter)
+		if !named && !c.metered && op.ActualCost != Absent {
+			actual, named = op.ActualCost, true
+		}
+		if named && !c.fixed {
+			c.tokens = min(c.tokens, actual)
+		}
+	}
+	delete(a.of, op.Token)
+}
+
+// book charges a grant to the selected buckets that apply to it, and fails if one of them
+// has given out too much.
+func (a *quotaAudit) book(t tester, now Instant, p Permit, u usage, selected func(*auditedBucket) bool) {
+	for _, b := range a.buckets {
+		value, hasKey := u.keys.Get(b.Key)
+		if !selected(b) || b.Categories != "" && !b.Categories.Has(u.category) || b.Scope == ScopeKey && !hasKey {
+			continue
+		}
+		c := &auditedCharge{at: now, meter: b.Meter, fixed: b.PerPermit}
+		if c.tokens, c.metered = u.costs.Get(b.Meter); b.PerPermit {
+			c.tokens = 1
+		} else if !c.metered {
+			c.tokens = u.cost
+		}
+		if b.Calendar.Window != 0 {
+			c.window = b.highest / windowLength(b.Calendar)
+		}
+		owner := [2]string{p.Tenant, value}
+		if b.Scope == ScopePool {
+			owner = [2]string{}
+		}
+		b.charges[owner] = append(b.charges[owner], c)
+		a.of[p.Token] = append(a.of[p.Token], c)
+		b.verify(t, b.charges[owner])
+	}
+}
+
+// verify checks every interval that ends with the last charge.
+func (b *auditedBucket) verify(t tester, charges []*auditedCharge) {
+	last, sum := charges[len(charges)-1], int64(0)
+	for _, c := range slices.Backward(charges) {
+		if c.window != last.window {
+			return
+		}
+		allowed := big.NewInt(b.Refill)
+		allowed.Mul(allowed, big.NewInt(int64(last.at-c.at))).Quo(allowed, big.NewInt(max(int64(b.Period), 1)))
+		if sum += c.tokens; allowed.Add(allowed, big.NewInt(b.Capacity)).Cmp(big.NewInt(sum)) < 0 {
+			t.Fatalf("a bucket gave out too much: %s gave %d in %s, and allows %s", b.Name, sum, last.at.Sub(c.at), allowed)
+		}
+	}
+}
+
+// pendingWork is a waiter, a due entry or a call that was just refused.
+type pendingWork struct {
+	name     string
+	demand   *demand
+	usage    usage
+	slotless bool
+	// excused says that something other than slots and buckets may hold it.
+	excused bool
+}
+
+// pending returns the waiters that somebody listens for and, if asked, the due entries.
+func (s *State) pending(entries bool) (all []pendingWork) {
+	for _, row := range s.waiters.Items() {
+		if w := row.waiter; w.attached() {
+			all = append(all, pendingWork{"a waiter", w.demand, w.usage, w.slotless, w.lock != nil})
+		}
+	}
+	for _, i := range s.entries.Items() {
+		if e := i.row; entries && e.state == entryQueued {
+			// What was due before the wall clock stepped back keeps its place.
+			if due := max(e.first, e.due) <= s.w; due || e.queue.row != nil && e.place() == e.queue.headed {
+				all = append(all, pendingWork{"entry " + e.key, e.demand(), e.usage(), false, !due})
+			}
+		}
+	}
+	return all
+}
+
+// lacksKey reports whether one of its KEY buckets cannot give it its tokens.
+func (w *pendingWork) lacksKey(now Instant) bool {
+	at, _ := w.demand.tenant.keysReadyAt(&w.usage, now)
+	return at > now
+}
+
+// lacksWhatIsNeeded reports whether w lacks a POOL or TENANT bucket that other needs as well.
+func (w *pendingWork) lacksWhatIsNeeded(other *pendingWork, now Instant) bool {
+	t := w.demand.tenant
+	short := w.demand.lane.shortage(w.demand, &w.usage, now)
+	for i, b := range t.pool.buckets {
+		if short.has(i) && b.applies(&other.usage) {
+			return true
+		}
+	}
+	for i, spec := range t.share.buckets {
+		b := t.bucket(i, now)
+		if t == other.demand.tenant && spec.applies(&w.usage) && spec.applies(&other.usage) && b.readyAt(spec, spec.tokens(&w.usage), 0) > now {
+			return true
+		}
+	}
+	return false
+}
+
+// heldInVain reports whether w has all that it needs, and nothing among all that waits
+// for a bucket of w's.
+func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
+	d := w.demand
+	noSlot := !w.slotless && (d.capReason() != ReasonNone || !d.lane.slotFor(d.kind()))
+	if w.excused || d.tenant.paused() || d.lane.yielding || noSlot || w.lacksKey(s.t) || w.lacksWhatIsNeeded(w, s.t) {
+		return false
+	}
+	return !slices.ContainsFunc(all, func(other pendingWork) bool {
+		// Work from before a change of policy keeps its queue.
+		stale := other.demand.track.category != d.lane.pool.namedCategory(other.usage.category)
+		// A waiter that lacks its category's bucket is parked for a key only once it has that.
+		aside := other.lacksKey(s.t) && other.demand.lane.shortage(other.demand, &other.usage, s.t)&d.lane.pool.selective == 0
+		return stale || !aside && other.lacksWhatIsNeeded(w, s.t)
+	})
+}

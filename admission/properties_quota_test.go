@@ -1,0 +1,373 @@
+package admission
+
+import (
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// The laws of quotas hold where meters, categories, keys, windows, deadlines and fairness
+// are used together, and while the policy changes between them.
+func TestQuotaLaws(t *testing.T) {
+	n := NewTally()
+	rapid.Check(t, func(t *rapid.T) {
+		seed := rapid.Uint64().Draw(t, "seed")
+		var steps []uint64
+		for i, taken := range rapid.SliceOfN(rapid.Bool(), 80, 80).Draw(t, "steps") {
+			if taken { // shrinks to fewer steps
+				steps = append(steps, uint64(i))
+			}
+		}
+		runQuotas(t, n, seed, steps)
+	})
+	n.Report(t)
+}
+
+// quotaRun is one history of pool "p".
+type quotaRun struct {
+	tester
+	*State
+	tally Tally
+	// twin was restored from a snapshot, and is spared what was refused.
+	twin    *State
+	audit   quotaAudit
+	held    []Token
+	waiting map[WaiterKey]*Acquire
+	// left are the waiters that lost their leader. Nobody listens for their reason.
+	left map[WaiterKey]bool
+	// expiring are the deadlines of entries, by tenant and key.
+	expiring map[[2]string]Wall
+	// granted counts all grants so far.
+	granted int
+}
+
+func runQuotas(t tester, n Tally, seed uint64, steps []uint64) {
+	r := &quotaRun{
+		tester: t, State: NewAt(Level2), tally: n, audit: quotaAudit{of: map[Token][]*auditedCharge{}},
+		waiting: map[WaiterKey]*Acquire{}, left: map[WaiterKey]bool{}, expiring: map[[2]string]Wall{},
+	}
+	g := quotaDice{Rand: rand.New(rand.NewPCG(seed, 0))}
+	g.scale = pick[int64](g, 1, 1, 1, 1, 1<<50)
+	r.w = Wall(1400 * time.Second)
+	r.after(1, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{g.pool()}}, ExpectedRevision: AnyRevision})
+	if g.oneIn(4) {
+		r.age()
+	}
+	for _, step := range steps {
+		r.step(quotaDice{rand.New(rand.NewPCG(seed, step+1)), g.scale})
+	}
+	r.twin = restored(t, r.State)
+	r.runOut()
+	sameRows(t, r.State, r.twin)
+}
+
+// age moves the empty pool's tags to just before they start again from 0.
+func (r *quotaRun) age() {
+	r.Logf("tags are about to be rebased")
+	for _, tr := range r.pools.list[0].tracks {
+		for k := range classCount {
+			tr.classes[k].floor, tr.classes[k].top, tr.lane.clocks[k] = rebaseAt-2*unit, rebaseAt-2*unit, rebaseAt-2*unit
+		}
+	}
+}
+
+func (r *quotaRun) step(g quotaDice) {
+	p := &r.policy.Pools[0]
+	switch g.IntN(12) {
+	case 0:
+		r.twin = restored(r, r.State)
+	case 1, 2:
+		r.tryAlone(g.acquire(p))
+	case 3:
+		r.checkWorkConserved(g.oneIn(2))
+	default:
+		passed := pick(g, 0, 0, 0, 0, time.Millisecond, 300*time.Millisecond, time.Second, 4*time.Second)
+		e := Entry{Index: r.index + 1, T: r.t.Add(passed), W: r.w.Add(passed)}
+		if g.oneIn(15) {
+			e.W = e.W.Add(pick(g, 3*time.Second, 8*time.Second, -3*time.Second, -20*time.Second))
+		}
+		for range pick(g, 1, 1, 1, 2, 4) {
+			e.Ops = append(e.Ops, r.drawOp(g, p, e.W))
+		}
+		r.apply(e)
+	}
+}
+
+func (r *quotaRun) drawOp(g quotaDice, p *PoolPolicy, w Wall) Op {
+	var token Token
+	if back := g.IntN(4); len(r.held) > 0 {
+		token = r.held[max(len(r.held)-1-back, 0)]
+	}
+	switch n := g.IntN(44); {
+	case n < 16:
+		return g.acquire(p)
+	case n < 24:
+		return g.release(p, token)
+	case n < 30:
+		return &Schedule{Pool: "p", Entries: []EntrySpec{g.entry(p, w), g.entry(p, w)}[:1+g.IntN(2)]}
+	case n < 34:
+		return &NextDue{Pool: "p", MaxItems: pick(g, 1, 5), Batch: g.oneIn(2), Tenant: pick(g, "", "", "", "a"), Nonce: g.Uint64()}
+	case n < 36:
+		return ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{g.changed(*p)}}, ExpectedRevision: r.revision}
+	case n < 37:
+		return &Renew{Tokens: []Token{token}}
+	case n < 38:
+		return g.take(p)
+	case n < 40:
+		return &LeaseShare{Pool: "p", Tenant: "a", Category: pick(g, quotaCategories...), Tokens: 1, Node: Node{ID: "s", Owned: 1, Total: 1}}
+	case n < 41:
+		return pick(g, Pause{Pool: "p", Kind: TargetBucket, Name: "b0", Resume: g.oneIn(2)}, Pause{Pool: "p", Kind: TargetTenant, Name: "c", Resume: g.oneIn(2)})
+	}
+	return pick[Op](g, TermStart{}, &Redrive{Pool: "p", Limit: 2}, Unschedule{Pool: "p", Tenant: "a", Key: "k1"},
+		&ReportDemand{Pool: "p", Tenant: "b", Category: "x", Backlog: 2})
+}
+
+func (r *quotaRun) after(d time.Duration, ops ...Op) []Result {
+	return r.apply(Entry{Index: r.index + 1, T: r.t.Add(d), W: r.w.Add(d), Ops: ops})
+}
+
+// apply applies an entry as the leader would, and checks the laws that hold after each.
+func (r *quotaRun) apply(e Entry) []Result {
+	for _, c := range r.MissingBoundaries(e.W, e.Ops) {
+		e.Boundaries = append(e.Boundaries, Boundary{c, (e.W/windowLength(c) + 1) * windowLength(c)})
+	}
+	r.Logf("%v", step{e})
+	revision := r.revision
+	results := r.Apply(e)
+	for _, result := range results {
+		if res, ok := result.(*PolicyResult); ok && res.Err != nil && res.Err.Reason == PolicyInvalid {
+			r.Fatalf("the policy is invalid: %v", res.Err)
+		}
+	}
+	r.audit.follow(&r.policy.Pools[0], r.w)
+	for i, op := range e.Ops {
+		r.tally.Count(op, results[i])
+		r.noteChange(op, results[i])
+	}
+	for i, op := range e.Ops {
+		r.noteGrants(op, results[i], revision == r.revision)
+	}
+	for _, end := range r.Ended() {
+		r.tally.Ended(end)
+		if d := &end.Result.Decision; d.Granted() || !r.left[end.Waiter] {
+			r.noteDecision(r.waiting[end.Waiter], d)
+		}
+		delete(r.waiting, end.Waiter)
+	}
+	check(r, r.State)
+	r.checkTwin(e, results)
+	return results
+}
+
+// String prints the entry only if a failure needs it.
+func (s step) String() string { return describe(s.Entry) }
+
+// noteChange notes what an entry does before it grants.
+func (r *quotaRun) noteChange(op Op, result Result) {
+	switch op := op.(type) {
+	case *Release:
+		r.audit.settle(op)
+		r.held = slices.DeleteFunc(r.held, func(t Token) bool { return t == op.Token })
+	case TermStart:
+		for key := range r.waiting {
+			r.left[key] = true
+		}
+	case *Redrive:
+		clear(r.expiring)
+	case *Schedule:
+		for i, row := range result.(*ScheduleResult).Entries {
+			spec := op.Entries[i]
+			if spec.DeadlineIn > 0 {
+				spec.DeadlineAt = spec.DueAt.Add(spec.DeadlineIn)
+			}
+			if row.Status == Scheduled || row.Status == ScheduleReplaced {
+				r.expiring[[2]string{spec.Tenant, spec.Key}] = spec.DeadlineAt
+			}
+		}
+	}
+}
+
+func (r *quotaRun) noteGrants(op Op, result Result, samePolicy bool) {
+	switch op := op.(type) {
+	case *Acquire:
+		if res := result.(*AcquireResult); res.Err == nil && !res.Decision.Replayed {
+			r.noteDecision(op, &res.Decision)
+		}
+	case *NextDue:
+		batch := int32(0)
+		for _, c := range result.(*NextDueResult).Claims {
+			if at := r.expiring[[2]string{c.Permit.Tenant, c.Key}]; at != 0 && at <= r.w {
+				r.Fatalf("an entry was claimed after its deadline: %s, by %s", c.Key, r.w.Sub(at))
+			}
+			shared := c.Batch != 0 && c.Batch == batch
+			r.noteGrant(c.Permit, usage{cost: max(c.Cost, 1), category: c.Category, costs: c.Costs}, shared)
+			batch = c.Batch
+		}
+	case *Take:
+		if part := &op.Parts[0]; !result.(*TakeResult).Refused && samePolicy {
+			r.audit.book(r, r.t, Permit{Tenant: part.Tenant, Token: Token{Nonce: 1}}, usage{cost: part.Tokens, category: part.Category}, func(b *auditedBucket) bool {
+				return slices.Contains(part.Buckets, b.Name) && (b.Scope == ScopePool || part.Tenant != "")
+			})
+		}
+	}
+}
+
+func (r *quotaRun) noteDecision(op *Acquire, d *Decision) {
+	switch {
+	case d.Shed != nil:
+		r.Logf("\tshed %+v", d.Shed)
+		if d.Shed.Reason == ReasonNone || len(d.Shed.Blocking) == 0 {
+			r.Fatalf("a refusal has no reason: %+v", op)
+		}
+	case d.Granted():
+		r.noteGrant(d.Permit, op.usage(), false)
+	default:
+		r.Logf("\t%s waits", op.Tenant)
+		r.waiting[d.Waiter] = op
+	}
+}
+
+// noteGrant books a grant. shared says that it is a further part of a batch.
+func (r *quotaRun) noteGrant(p Permit, u usage, shared bool) {
+	r.Logf("\tgranted to %s: %+v", p.Tenant, u)
+	r.granted++
+	if p.State == PermitLive {
+		r.held = append(r.held, p.Token)
+	} else {
+		p.Token = Token{Nonce: 1} // no release names it
+	}
+	r.audit.book(r, r.t, p, u, func(b *auditedBucket) bool { return !shared || !b.PerPermit })
+}
+
+// checkTwin checks that a restored state goes on alike, and that a refusal leaves no trace.
+func (r *quotaRun) checkTwin(e Entry, results []Result) {
+	if r.twin == nil {
+		return
+	}
+	if len(e.Ops) == 1 {
+		if a, ok := e.Ops[0].(*Acquire); ok && a.MaxWait == 0 && results[0].(*AcquireResult).Decision.Shed != nil {
+			e.Ops = nil
+			r.twin.Apply(e)
+			sameRows(r, r.State, r.twin)
+			return
+		}
+	}
+	if theirs := r.twin.Apply(e); !reflect.DeepEqual(results, theirs) || !reflect.DeepEqual(r.Ended(), r.twin.Ended()) {
+		r.Fatalf("a restored state answers otherwise")
+	}
+	sameLooks(r, r.State, r.twin, nil)
+}
+
+// catchUp applies the entries that the state asks for now.
+func (r *quotaRun) catchUp() {
+	for range 20 {
+		r.after(0)
+		if wait, ok := r.nextTick(); !ok || wait > 0 {
+			return
+		}
+	}
+	r.Fatalf("Deadline or Due asks for entries in a hot loop")
+}
+
+func (r *quotaRun) nextTick() (wait time.Duration, ok bool) {
+	at, ok := r.Deadline()
+	if due, any := r.Due(); any {
+		at, ok = min(at, r.t.Add(due.Sub(r.w))), true
+	}
+	return max(at.Sub(r.t), 0), ok
+}
+
+// tryAlone checks that Decide and Explain agree with Apply, and that retry_after is exact.
+func (r *quotaRun) tryAlone(op *Acquire) {
+	op.MaxWait = 0
+	r.catchUp()
+	p := r.pools.list[0]
+	if p.yieldStale(r.t, r.w) {
+		return // only an entry can tell
+	}
+	decided := r.Decide(r.t, op).Decision.Shed
+	explained, err := r.Explain(r.t, r.w, &ExplainQuery{Request: *op})
+	shed := r.after(0, op)[0].(*AcquireResult).Decision.Shed
+	if !reflect.DeepEqual(decided, shed) {
+		r.Fatalf("Decide and Apply differ:\n%+v\n%+v", decided, shed)
+	}
+	if shed == nil {
+		return
+	}
+	if err != nil || !slices.ContainsFunc(explained.Limits, func(l Consulted) bool { return l.Reason == shed.Reason }) {
+		r.Fatalf("Explain does not name the reason: %s, %v, %+v", shed.Reason, err, explained)
+	}
+	t := p.tenant(op.Tenant)
+	l, _ := t.laneFor(op.Category)
+	excused := op.LockKey != "" || shed.Reason == Cardinality || !op.RateOnly && t.slotsReserved()
+	if r.heldInVain(&pendingWork{"", t.demandOn(l.trackOf(op.Category)), op.usage(), op.RateOnly, excused}, r.pending(false)) {
+		r.Fatalf("a call that fits is refused: %+v", shed)
+	}
+	if shed.RetryAfter == Absent || !p.quiet() {
+		return
+	}
+	if r.after(shed.RetryAfter-time.Millisecond, op)[0].(*AcquireResult).Decision.Shed == nil {
+		r.Fatalf("retry_after is too late: %+v", shed)
+	}
+	if again := r.after(time.Millisecond, op)[0].(*AcquireResult).Decision.Shed; again != nil {
+		r.Fatalf("retry_after does not come true:\n%+v\n%+v", shed, again)
+	}
+}
+
+var pollAll = &NextDue{Pool: "p", MaxItems: MaxItems}
+
+// checkWorkConserved checks that work which fits is not held up by work that lacks other buckets.
+func (r *quotaRun) checkWorkConserved(entries bool) {
+	for before := -1; before != r.granted; {
+		before = r.granted
+		if r.catchUp(); entries {
+			r.after(0, pollAll)
+		}
+	}
+	all := r.pending(entries)
+	for i, w := range all {
+		if r.heldInVain(&all[i], all) {
+			r.Fatalf("work that fits is held up: %s of %s, %+v", w.name, w.demand.tenant.id, w.usage)
+		}
+	}
+}
+
+// runOut lets time pass only as Deadline, Due and PollDelay ask. They must be neither late
+// nor ask again and again in vain.
+func (r *quotaRun) runOut() {
+	r.catchUp()
+	for fruitless, turns := 0, 0; turns < 40; turns++ {
+		wait, tick := r.nextTick()
+		delay, poll := r.PollDelay(r.t, r.w, pollAll)
+		switch {
+		case !tick && !poll:
+			wait = 24 * time.Hour
+		case !tick || poll && delay < wait:
+			wait = delay
+		}
+		before := r.granted
+		if wait > 0 {
+			fruitless = 0
+			if r.after(wait-1, pollAll); r.granted > before {
+				r.Fatalf("work was stranded: no entry was asked for in %s", wait)
+			}
+		}
+		if !tick && !poll {
+			want(r, "waiters without a deadline", len(r.waiting), 0)
+			return
+		}
+		var asked []Op
+		if poll && delay == wait {
+			asked = []Op{pollAll}
+		}
+		if r.after(min(wait, 1), asked...); r.granted > before {
+			fruitless = 0
+		} else if fruitless++; fruitless == 5 {
+			r.Fatalf("entries are asked for in a hot loop: by PollDelay %t", poll && delay == 0)
+		}
+	}
+}
