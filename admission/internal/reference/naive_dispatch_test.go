@@ -60,6 +60,9 @@ type naiveContest struct {
 	// them.
 	by   *naiveTurn
 	gate naiveGate
+	// missed were blocked when their class had its turn. If a later grant frees them, the
+	// next entry serves them.
+	missed []naiveBlocked
 }
 
 // dispatch answers all that an entry asks for, pool by pool in the order of the
@@ -274,18 +277,21 @@ func (n *naive) turnOf(p *naivePool, ask *naiveAsk) naiveTurn {
 // next decides whoever comes first among those that can be decided, and says
 // whether there was one. Nothing passes whoever reserves tokens.
 func (n *naive) next(c *naiveContest) bool {
-	blocked := n.blocked(c.pool, n.t)
+	blocked := append(n.blocked(c.pool, n.t), c.missed...)
 	for _, turn := range n.turns(c) {
+		served := false
 		switch {
 		case turn.ask != nil:
 			n.decide(c, turn)
-			return true
+			served = true
 		case c.by != nil:
 		case turn.source == dueSource:
-			if n.serveDue(c, turn) {
-				return true
-			}
-		case !inBlockedLine(blocked, turn) && n.serveOrReserve(c, turn, false):
+			served = n.serveDue(c, turn)
+		case !inBlockedLine(blocked, turn):
+			served = n.serveOrReserve(c, turn, false)
+		}
+		if served {
+			c.missed = deleteIf(blocked, func(b naiveBlocked) bool { return cmp.Or(b.rank-turn.rank, b.class-turn.class) >= 0 })
 			return true
 		}
 	}
