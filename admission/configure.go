@@ -271,6 +271,7 @@ func (s *State) reconfigureTenants(p *pool, oldFairUse []*bucketSpec) {
 	//unordered: each tenant is changed by itself, and seats are settled in order
 	for _, t := range p.tenants.rows {
 		s.dropLanes(t)
+		s.dropMarks(t)
 		s.reshare(t, oldFairUse)
 	}
 }

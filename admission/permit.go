@@ -258,7 +258,7 @@ func (s *State) takeTokens(d *demand, u *usage) {
 		if b := &t.pool.buckets[i]; b.applies(u) {
 			s.deficit(t, b.bucketSpec, &b.bucketState).settle(s.t)
 			b.take(b.tokens(u))
-			s.noteUse(d, b, b.tokens(u))
+			s.noteUse(d, b, b.tokens(u), true)
 		}
 	}
 	for _, b := range t.pool.keyed {

@@ -32,23 +32,27 @@ func (d *demand) marks() []mark {
 
 // lag returns how far the demand is behind the front of a bucket, and the most that counts.
 // That is half a bucket at its own weight, or at the weight of the tenant in front if that
-// is lower, whose grants would otherwise outrun it.
+// is lower, whose grants would otherwise outrun it. An overspend makes the lag negative.
 func (d *demand) lag(b *poolBucket) (lag, span int64) {
 	weight := d.tenant.share.weight
 	span = wholeBucket / 2 / min(weight, firstOf(b.front.Weight, weight))
 	for _, m := range d.marks() {
-		if lag = b.front.Mark - m.at; m.bucket == b.name && lag >= 0 {
+		if lag = b.front.Mark - m.at; m.bucket == b.name && lag > -maxLead { // else it is so old that it has wrapped
 			return min(lag, span), span
 		}
 	}
 	return span, span
 }
 
-// dip returns how many of the reserved tokens of a bucket the demand may take.
+// dip returns how many of the reserved tokens of a bucket the demand may take. If negative,
+// it must leave that many more.
 func (d *demand) dip(i int) int64 {
 	b := &d.lane.pool.buckets[i]
 	half := (b.capacity - d.lane.leaveTokens[i]) / 2
 	lag, span := d.lag(b)
+	if lag < 0 {
+		return -mulDiv(half, -lag, span, half)
+	}
 	return mulDiv(half, lag, span, half)
 }
 
@@ -79,8 +83,9 @@ func (d *demand) exempt(noWait bool, holder position, now Instant) bool {
 	return noWait && d.lane.pool.protected != 0 && d.overtakes(holder, holder.shortage(now))
 }
 
-// noteUse moves the demand's mark in a protected bucket by n tokens, or back by a refund.
-func (s *State) noteUse(d *demand, b *poolBucket, n int64) {
+// noteUse moves the demand's mark in a protected bucket by n tokens, or back by a refund. Only
+// a grant moves the front: after an overspend the tenant waits until the others catch up.
+func (s *State) noteUse(d *demand, b *poolBucket, n int64, granted bool) {
 	if !d.lane.pool.fairness.Protect || !b.protectable() || n == 0 {
 		return
 	}
@@ -91,7 +96,7 @@ func (s *State) noteUse(d *demand, b *poolBucket, n int64) {
 	}
 	lag, _ := d.lag(b)
 	at := b.front.Mark - lag + step
-	if step > lag {
+	if granted && step > lag {
 		b.front = FrontRow{Mark: at, Weight: weight}
 	}
 	own := d.tenant.demand(d.lane)
@@ -99,8 +104,33 @@ func (s *State) noteUse(d *demand, b *poolBucket, n int64) {
 	row := s.writeDemand(own)
 	// Images share the slice.
 	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
-		return m.bucket == b.name || d.lane.pool.bucket(m.bucket) == nil
+		return m.bucket == b.name
 	}), mark{b.name, at})
+}
+
+// dropMarks forgets the tenant's marks in buckets that are no longer protected, as their fronts are.
+func (s *State) dropMarks(t *tenant) {
+	stale := func(m mark) bool {
+		b := t.pool.bucket(m.bucket)
+		return b == nil || !t.pool.fairness.Protect || !b.protectable()
+	}
+	for _, d := range t.demands {
+		if slices.ContainsFunc(d.row.marks, stale) {
+			s.writeDemand(d).marks = slices.DeleteFunc(slices.Clone(d.row.marks), stale)
+		}
+	}
+}
+
+// spareFor returns what to leave of a POOL bucket when reporting how many single tokens the
+// demand may still take: each token of its dip also raises its reserve.
+func (d *demand) spareFor(i int, state *bucketState) int64 {
+	b, leave := &d.lane.pool.buckets[i], d.lane.leaveTokens[i]
+	if !d.lane.pool.protected.has(i) {
+		return leave
+	}
+	level := b.capacity - state.used
+	aboveHalf, now := level-leave-(b.capacity-leave)/2, level-d.lane.leave(d, i, 1)
+	return level - min(now, max(aboveHalf, (now+1)/2))
 }
 
 // leads reports whether forgetting the tenant would let it take more of a protected bucket.

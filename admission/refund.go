@@ -23,7 +23,7 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		}
 		d.settle(s.t)
 		if t.pool.protected != 0 && d.spec.scope == ScopePool {
-			s.noteUse(p.demand, t.pool.bucket(d.spec.name), actual-estimate)
+			s.noteUse(p.demand, t.pool.bucket(d.spec.name), actual-estimate, false)
 		}
 		switch {
 		case actual > estimate && d.spec.scope == ScopePool && s.tenantOnly(op):

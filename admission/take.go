@@ -241,7 +241,7 @@ func (k *taking) noteProtected(part *TakePart) {
 	}
 	for i := range k.pool.buckets {
 		if b := &k.pool.buckets[i]; part.takes(b.bucketSpec) {
-			k.noteUse(t.demand(l), b, b.charge(part.Tokens))
+			k.noteUse(t.demand(l), b, b.charge(part.Tokens), true)
 		}
 	}
 	if t.known() {

@@ -45,7 +45,8 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 func (t *tenant) levelOf(part *TakePart, name string, l *lane, at Instant) (TakeLevel, bool) {
 	for i := range t.pool.buckets {
 		if b := &t.pool.buckets[i]; b.name == name && part.takes(b.bucketSpec) {
-			return b.settled(b.bucketSpec, at).level(b.bucketSpec, l.leave(t.demand(l), i, 1), at), true
+			state := b.settled(b.bucketSpec, at)
+			return state.level(b.bucketSpec, t.demand(l).spareFor(i, &state), at), true
 		}
 	}
 	for i, spec := range t.share.buckets {
@@ -85,7 +86,8 @@ func (s *State) GrantLevels(at Instant, op *Acquire) (levels []TakeLevel) {
 	l, _ := t.laneOf(&TakePart{Category: op.Category})
 	for i := range p.buckets {
 		if b := &p.buckets[i]; b.applies(&u) {
-			levels = append(levels, b.settled(b.bucketSpec, at).level(b.bucketSpec, l.leave(t.demand(l), i, 1), at))
+			state := b.settled(b.bucketSpec, at)
+			levels = append(levels, state.level(b.bucketSpec, t.demand(l).spareFor(i, &state), at))
 		}
 	}
 	for i, spec := range t.share.buckets {

@@ -495,7 +495,7 @@ func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit
 		b.take(p.bucketTerms(i, permit.tenant), n.t, amount)
 		b.lows[permit.fence] = b.missing
 		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit})
-		n.markUse(p, i, turn.d, amount)
+		n.markUse(p, i, turn.d, amount, true)
 	}
 	n.countKeys(p)
 	n.charge(p, turn, service)

@@ -76,7 +76,7 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 			continue
 		}
 		delete(unused, b.Meter)
-		n.markUse(p.pool, i, p.demand(), actual-c.amount)
+		n.markUse(p.pool, i, p.demand(), actual-c.amount, false)
 		terms := p.pool.bucketTerms(i, p.tenant)
 		switch {
 		case actual > c.amount:

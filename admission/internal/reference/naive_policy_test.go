@@ -121,6 +121,7 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 			p.buckets[i].front = naiveFront{}
 		}
 	}
+	p.dropMarks()
 	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t, n.level)
 	for _, t := range p.tenants {
 		kept := t.demands[:0]

@@ -18,7 +18,7 @@ func (p *naivePool) protects(b admission.BucketPolicy) bool {
 	return p.policy.Fairness.Protect && b.Scope == admission.ScopePool && b.Refill > 0
 }
 
-// scale is a·b/c, rounded down.
+// scale is a·b/c, rounded towards zero.
 func scale(a, b, c int64) int64 {
 	product := new(big.Int).Mul(big.NewInt(a), big.NewInt(b))
 	return product.Quo(product, big.NewInt(c)).Int64()
@@ -30,7 +30,7 @@ func (p *naivePool) lag(i int, tenant, lane string) (lag, full int64) {
 	front, weight := p.buckets[i].front, p.terms(tenant).Weight
 	full = naiveWhole / 2 / min(weight, orElse(front.weight, weight))
 	mark, ok := p.tenant(tenant).demand(lane).marks[p.policy.Buckets[i].Name]
-	if !ok || mark > front.mark {
+	if !ok {
 		return full, full
 	}
 	return min(front.mark-mark, full), full
@@ -40,7 +40,7 @@ func (p *naivePool) lag(i int, tenant, lane string) (lag, full int64) {
 func (p *naivePool) dip(i int, tenant, lane string) int64 {
 	b := p.policy.Buckets[i]
 	lag, full := p.lag(i, tenant, lane)
-	return scale((b.Capacity-p.leave(lane, b.Name))/2, lag, full)
+	return scale((b.Capacity-p.leave(lane, b.Name))/2, max(lag, -full), full)
 }
 
 // fairReserve is what a tenant leaves to others in the i-th bucket when it asks for some
@@ -55,7 +55,7 @@ func (p *naivePool) fairReserve(i int, tenant, lane string, asked int64) int64 {
 }
 
 // markUse moves a tenant's mark in the i-th bucket by what it took or got back.
-func (n *naive) markUse(p *naivePool, i int, d *naiveDemand, tokens int64) {
+func (n *naive) markUse(p *naivePool, i int, d *naiveDemand, tokens int64, granted bool) {
 	b := p.policy.Buckets[i]
 	if !p.protects(b) || tokens == 0 {
 		return
@@ -67,16 +67,24 @@ func (n *naive) markUse(p *naivePool, i int, d *naiveDemand, tokens int64) {
 	}
 	lag, _ := p.lag(i, d.tenant.id, d.lane)
 	mark := front.mark - lag + step
-	if mark > front.mark {
+	if granted && mark > front.mark {
 		*front = naiveFront{mark, weight}
 	}
 	own := d.tenant.demand(d.lane)
-	maps.DeleteFunc(own.marks, func(name string, _ int64) bool {
-		j := p.bucketNamed(name)
-		return j < 0 || p.policy.Buckets[j].Scope != admission.ScopePool
-	})
 	own.marks[b.Name] = mark
 	n.introduce(p, d.tenant)
+}
+
+// dropMarks forgets the marks in buckets that the policy does not protect.
+func (p *naivePool) dropMarks() {
+	for _, t := range p.tenants {
+		for _, d := range t.demands {
+			maps.DeleteFunc(d.marks, func(name string, _ int64) bool {
+				i := p.bucketNamed(name)
+				return i < 0 || !p.protects(p.policy.Buckets[i])
+			})
+		}
+	}
 }
 
 // markPart does so for a part of a Take, if the pool has room for its tenant.
@@ -88,7 +96,7 @@ func (n *naive) markPart(p *naivePool, part admission.TakePart) {
 	t := p.tenant(part.Tenant)
 	for i, b := range p.policy.Buckets {
 		if takes(part, b) {
-			n.markUse(p, i, t.demand(lane), costIn(b, part.Tokens))
+			n.markUse(p, i, t.demand(lane), costIn(b, part.Tokens), true)
 		}
 	}
 	if t.known {

@@ -244,6 +244,11 @@ func (p *naivePool) levelOf(i int, tenant, lane string, keys admission.Keys, at 
 	}
 	if !terms.blocked && !b.paused(at) {
 		level.Left = max(0, terms.capacity-leave-b.used(terms, at))
+		if p.protects(policy) { // a token from the lower half also raises the reserve
+			room := terms.capacity - p.leave(lane, policy.Name)
+			aboveHalf := room - b.used(terms, at) - room/2
+			level.Left = min(level.Left, max(aboveHalf, (level.Left+1)/2))
+		}
 	}
 	if level.FullIn = millis(b.wait(terms, at, terms.capacity, 0)); terms.blocked {
 		level.FullIn = admission.Absent

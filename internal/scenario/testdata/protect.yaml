@@ -61,3 +61,17 @@ tests:
 - name: a tenant that waits can use every slot
   steps:
   - {acquire: {pool: slots, tenant: heavy, max_wait: 1m}, times: 81, expect: {granted: 80, waiting: 1}}
+
+- name: a tenant that understated waits until the others have caught up
+  steps:
+  - {acquire: {pool: api, tenant: honest}, times: 50, expect: {granted: 50}}
+  - {acquire: {pool: api, tenant: liar, as: L}, expect: {granted: 1}}
+  - {release: {permit: L, actual_cost: 60}, expect: {ok: true}}
+  # The level is -10 now. The liar is about 10 ahead, so it must leave that much more.
+  - {at: 61s, acquire: {pool: api, tenant: liar}, expect: {reason: FAIR_SHARE}}
+  - {acquire: {pool: api, tenant: honest}, expect: {granted: 1}}
+
+- name: remaining is what the tenant can still take
+  steps:
+  - {acquire: {pool: api, tenant: a, cost: 20, report_limits: true}, expect: {limits: {b: {remaining: 30}}}}
+  - {acquire: {pool: api, tenant: a}, times: 40, expect: {granted: 30}}

@@ -62,7 +62,7 @@ func TestShedText(t *testing.T) {
 				Blocking:   []*admitv1.Limit{{Name: "max_active", Used: 4, Capacity: 4}, {Name: "resend", Used: 9, Capacity: 10, Reserve: 2}},
 				RetryAfter: durationpb.New(1500 * time.Millisecond),
 			},
-			"POOL_RATE by max_active (4 of 4 used), resend (9 of 10 used, 2 kept for higher lanes); retry in 1.5s",
+			"POOL_RATE by max_active (4 of 4 used), resend (9 of 10 used, 2 reserved for others); retry in 1.5s",
 		},
 		"never": {
 			&admitv1.Shed{Reason: admitv1.Reason_REASON_NEVER_GRANTABLE, MaxGrantable: proto.Int64(8)},

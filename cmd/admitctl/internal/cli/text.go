@@ -41,7 +41,7 @@ func ShedText(s *admitv1.Shed) string {
 		case s.GetReason() == admitv1.Reason_REASON_FAIR_SHARE:
 			fmt.Fprintf(&b, ", %d kept for others", l.GetReserve())
 		default:
-			fmt.Fprintf(&b, ", %d kept for higher lanes", l.GetReserve())
+			fmt.Fprintf(&b, ", %d reserved for others", l.GetReserve())
 		}
 		b.WriteString(")")
 	}
