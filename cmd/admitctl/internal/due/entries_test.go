@@ -46,7 +46,7 @@ func TestFileSpellings(t *testing.T) {
 func TestFileProblems(t *testing.T) {
 	for text, want := range map[string]string{
 		`[{"key":"k"}]`:                          "f:1: expected one JSON object per line, got an array",
-		`{"key":"k"} x`:                          "f:1: expected one JSON object per line",
+		`{"key":"k"} x`:                          "f:1: expected one JSON object per line: column 13: ",
 		`{"key":1.5}`:                            "f:1: key: expected a string or a whole number, got 1.5",
 		`{"key":1,"key":2}`:                      "f:1: key: appears twice",
 		`{"key":1,"due_in":600}`:                 `f:1: due_in: expected a duration such as 30s or 1h30m, got "600"`,

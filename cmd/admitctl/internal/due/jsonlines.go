@@ -94,7 +94,7 @@ func (f *fileFormat) setJSON(spec *admitv1.EntrySpec, field protoreflect.FieldDe
 
 // jsonNoise is what protojson puts before a message: its name, and a space that
 // varies from build to build, so that nobody compares texts.
-var jsonNoise = regexp.MustCompile(`^proto:[\s\p{Z}]+(?:\(line \d+:(\d+)\): )?`)
+var jsonNoise = regexp.MustCompile(`^proto:[\s\p{Z}]+(?:(?:syntax error )?\(line \d+:(\d+)\): )?`)
 
 func jsonProblem(err error) string {
 	message := err.Error()
