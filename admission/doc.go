@@ -78,7 +78,8 @@
 //   - External backlogs and yielding: report.go, standing.go, yield.go,
 //     yield_backlog.go
 //   - Token buckets: bucket.go, charge.go, refund.go, deficit.go, throttle.go, take.go,
-//     take_level.go, usage.go, calendar.go, key_bucket.go, key_waiter.go, observed.go
+//     take_level.go, usage.go, calendar.go, key_bucket.go, key_waiter.go, observed.go,
+//     take_key.go
 //   - Tokens leased to sidecars: token_share.go, share_part.go, lent.go
 //   - Permits and locks: permit.go, lease.go, lock.go
 //   - Deduplication: memory.go, job.go, receipt.go, schedule_request.go
