@@ -132,7 +132,7 @@ func (f *entryFile) parseCSV(data []byte) {
 		if spec, err := f.format.csvEntry(h, cells); err != nil {
 			more = f.fail(line, err)
 		} else {
-			more = f.add(line, spec)
+			more = f.add(line, spec, maxCSVEntries)
 		}
 	}
 }

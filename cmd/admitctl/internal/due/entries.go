@@ -1,9 +1,12 @@
 package due
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"iter"
 	"regexp"
 	"strconv"
 	"strings"
@@ -16,11 +19,15 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// A file is held in memory, so that all of it is checked before any of it is sent.
-const (
-	maxFileBytes   = 64 << 20
-	maxFileEntries = 1_000_000
-	maxEntryLine   = 64 << 10 // far above what the longest entry takes
+const maxEntryLine = 64 << 10 // far above what the longest entry takes
+
+// The limits of a file are variables so that tests can lower them.
+var (
+	maxJSONEntries       = 10_000_000 // what a pool holds by default
+	maxJSONBytes   int64 = 4 << 30
+	maxCSVEntries        = 1_000_000
+	// maxHeldBytes limits a file that is parsed in memory, and the part of a spool that is there.
+	maxHeldBytes = 64 << 20
 )
 
 // namedEntry is an entry with the place it comes from, as `file:line: `, or "".
@@ -41,21 +48,38 @@ type entryFile struct {
 	defaults *admitv1.EntrySpec
 	format   fileFormat
 
-	rows     []entryRow
+	rows     spool
 	problems []string
 	// level2 names an option in the file that needs feature level 2.
 	level2 string
 }
 
-// entryRow is an entry without the defaults, encoded because a message takes far more memory.
-type entryRow struct {
-	line int
-	spec []byte
-}
-
 var jsonArray = regexp.MustCompile(`^\[\s*[{\]]`)
 
-// parse fills rows and problems from the text of the file.
+// read fills rows and problems. It streams JSON Lines in UTF-8, and holds anything else in memory.
+func (f *entryFile) read(r io.Reader) error {
+	buffered := bufio.NewReaderSize(r, maxEntryLine+1)
+	head, err := buffered.Peek(maxEntryLine)
+	switch {
+	case errors.Is(err, io.EOF): // reading on would wait for a second end of input from a terminal
+		buffered = bufio.NewReader(bytes.NewReader(head))
+	case err != nil:
+		return err
+	}
+	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\ufeff")))
+	if bytes.HasPrefix(text, []byte("{")) && !bytes.HasPrefix(text, []byte("{\x00")) && bytes.Contains(head, []byte("\n")) {
+		f.parseJSONLines(buffered)
+		return nil
+	}
+	data, err := input.Read(f.name, buffered, maxHeldBytes)
+	if err != nil {
+		return err
+	}
+	f.parse(data)
+	return nil
+}
+
+// parse is read for the whole text of a file.
 func (f *entryFile) parse(data []byte) {
 	if !bytes.Contains(data, []byte("\n")) {
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n")) // Excel's Macintosh format
@@ -70,17 +94,19 @@ func (f *entryFile) parse(data []byte) {
 		f.fail(1, errors.New("expected one JSON object per line, got an array; convert it with jq -c '.[]'"))
 	case !f.linesFit(data):
 	case text[0] == '{':
-		f.parseJSONLines(data)
+		f.parseJSONLines(bytes.NewReader(data))
 	default:
 		f.parseCSV(data)
 	}
 }
 
+var errLongLine = fmt.Errorf("the line exceeds the limit of %d bytes", maxEntryLine)
+
 func (f *entryFile) linesFit(data []byte) bool {
 	line := 0
 	for text := range bytes.Lines(data) {
 		if line++; len(text) > maxEntryLine {
-			f.fail(line, fmt.Errorf("the line exceeds the limit of %d bytes", maxEntryLine))
+			f.fail(line, errLongLine)
 			return false
 		}
 	}
@@ -94,9 +120,9 @@ func (f *entryFile) fail(line int, err error) bool {
 }
 
 // add checks and keeps an entry, and reports whether to read on.
-func (f *entryFile) add(line int, spec *admitv1.EntrySpec) bool {
-	if len(f.rows) == maxFileEntries {
-		f.fail(line, fmt.Errorf("the file exceeds the limit of %d entries; split it", maxFileEntries))
+func (f *entryFile) add(line int, spec *admitv1.EntrySpec, maxEntries int) bool {
+	if f.rows.count == maxEntries {
+		f.fail(line, fmt.Errorf("the file exceeds the limit of %d entries; split it", maxEntries))
 		return false
 	}
 	full := f.withDefaults(spec)
@@ -110,21 +136,37 @@ func (f *entryFile) add(line int, spec *admitv1.EntrySpec) bool {
 	if f.level2 == "" {
 		f.level2 = level2Option(&admitv1.ScheduleRequest{Entries: []*admitv1.EntrySpec{full}})
 	}
-	f.rows = append(f.rows, entryRow{line, encoded})
+	if err := f.rows.add(entryRow{line, encoded}); err != nil {
+		f.fail(line, err)
+		return false
+	}
 	return true
 }
 
-// entries decodes some of the file's rows.
-func (f *entryFile) entries(rows []entryRow) ([]namedEntry, error) {
-	batch := make([]namedEntry, len(rows))
-	for i, row := range rows {
-		spec := &admitv1.EntrySpec{}
-		if err := proto.Unmarshal(row.spec, spec); err != nil {
-			return nil, err
+// batches yields the entries from the first, size at a time, and stops after an error.
+func (f *entryFile) batches(size int) iter.Seq2[[]namedEntry, error] {
+	return func(yield func([]namedEntry, error) bool) {
+		var batch []namedEntry
+		for row, err := range f.rows.rows() {
+			spec := &admitv1.EntrySpec{}
+			if err == nil {
+				err = proto.Unmarshal(row.spec, spec)
+			}
+			if err != nil {
+				yield(nil, fmt.Errorf("cannot read the checked entries back: %w", err))
+				return
+			}
+			if batch = append(batch, namedEntry{f.withDefaults(spec), f.where(row.line)}); len(batch) == size {
+				if !yield(batch, nil) {
+					return
+				}
+				batch = nil
+			}
 		}
-		batch[i] = namedEntry{f.withDefaults(spec), f.where(row.line)}
+		if len(batch) > 0 {
+			yield(batch, nil)
+		}
 	}
-	return batch, nil
 }
 
 func (f *entryFile) where(line int) string { return fmt.Sprintf("%s:%d: ", f.name, line) }

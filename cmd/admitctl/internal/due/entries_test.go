@@ -14,7 +14,9 @@ import (
 
 func parseFile(text string) *entryFile {
 	f := &entryFile{name: "f", defaults: &admitv1.EntrySpec{Tenant: "t"}, format: fileFormat{ignoredColumns: []string{"notes"}}}
-	f.parse(input.Text([]byte(text)))
+	if err := f.read(strings.NewReader(text)); err != nil {
+		f.fail(0, err)
+	}
 	return f
 }
 
@@ -36,7 +38,11 @@ func TestFileSpellings(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := parseFile(text)
-		got, err := f.entries(f.rows)
+		var got []namedEntry
+		var err error
+		for got, err = range f.batches(2) {
+			break
+		}
 		if err != nil || len(f.problems) > 0 || len(got) != 1 || !proto.Equal(got[0].spec, &spec) {
 			t.Errorf("%q: got %v, %q, %v; want %s", text, got, f.problems, err, want)
 		}

@@ -1,6 +1,7 @@
 package due
 
 import (
+	"bufio"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -22,8 +23,6 @@ const (
 
 	headerSize = 8                 // the start of the first run, in Unix nanoseconds
 	recordSize = len(digest{}) + 1 // an entry and its status
-	// maxJournalBytes leaves room for a full file and as many edits. A larger journal is discarded.
-	maxJournalBytes = headerSize + 2*maxFileEntries*recordSize
 )
 
 // digest identifies an entry with all its fields.
@@ -59,11 +58,13 @@ func journalSource(arg string, file *entryFile) (string, error) {
 	if info, err := os.Stat(arg); arg != "-" && (err != nil || info.Mode().IsRegular()) {
 		return filepath.Abs(arg)
 	}
-	first, err := file.entries(file.rows[:1])
-	if err != nil {
-		return "", err
+	for first, err := range file.batches(1) {
+		if err != nil {
+			return "", err
+		}
+		return first[0].spec.GetTenant() + " " + first[0].spec.GetKey(), nil
 	}
-	return first[0].spec.GetTenant() + " " + first[0].spec.GetKey(), nil
+	return "", nil
 }
 
 // openJournal continues the journal that the names identify, or starts one.
@@ -86,19 +87,29 @@ func (j *journal) open(restart bool, name string) error {
 	if j.file, err = os.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600); err != nil {
 		return err
 	}
-	data, err := io.ReadAll(io.LimitReader(j.file, int64(maxJournalBytes)+1))
+	info, err := j.file.Stat()
 	if err != nil {
 		return err
 	}
-	if !restart && len(data) >= headerSize && len(data) <= maxJournalBytes {
-		if started := time.Unix(0, int64(binary.BigEndian.Uint64(data))); time.Since(started).Abs() < journalLife {
+	// There is room for a full file and as many edits. A larger journal is discarded.
+	records := (info.Size() - headerSize) / int64(recordSize)
+	if !restart && info.Size() >= headerSize && records <= 2*int64(maxJSONEntries) {
+		r := bufio.NewReader(j.file)
+		var nanos int64
+		if err := binary.Read(r, binary.BigEndian, &nanos); err != nil {
+			return err
+		}
+		if started := time.Unix(0, nanos); time.Since(started).Abs() < journalLife {
 			j.started = started
-			rest := data[headerSize:]
-			for ; len(rest) >= recordSize; rest = rest[recordSize:] {
-				d := digest(rest)
-				j.earlier[d] = acceptance{admitv1.ScheduleResult_Status(rest[recordSize-1]), j.earlier[d].count + 1}
+			record := make([]byte, recordSize)
+			for range records {
+				if _, err := io.ReadFull(r, record); err != nil {
+					return err
+				}
+				d := digest(record)
+				j.earlier[d] = acceptance{admitv1.ScheduleResult_Status(record[recordSize-1]), j.earlier[d].count + 1}
 			}
-			return j.file.Truncate(int64(len(data) - len(rest))) // a crash can leave part of a record
+			return j.file.Truncate(headerSize + records*int64(recordSize)) // a crash can leave part of a record
 		}
 	}
 	if err := j.file.Truncate(0); err != nil {

@@ -1,9 +1,12 @@
 package due
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"regexp"
 
 	"google.golang.org/protobuf/encoding/protojson"
@@ -12,16 +15,30 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func (f *entryFile) parseJSONLines(data []byte) {
-	line := 0
-	for text := range bytes.Lines(data) {
-		line++
+func (f *entryFile) parseJSONLines(r io.Reader) {
+	lines := bufio.NewReaderSize(r, maxEntryLine+1)
+	var size int64
+	for line, last := 1, false; !last; line++ {
+		text, err := lines.ReadSlice('\n')
+		size += int64(len(text))
+		switch {
+		case len(text) > maxEntryLine:
+			err = errLongLine
+		case size > maxJSONBytes:
+			err = fmt.Errorf("the file exceeds the limit of %d bytes; split it", maxJSONBytes)
+		case errors.Is(err, io.EOF):
+			last, err = true, nil
+		}
+		if err != nil {
+			f.fail(line, err)
+			return
+		}
 		// Concatenated files have a byte-order mark at the start of each.
 		if text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff"))); len(text) == 0 {
 			continue
 		}
 		spec, err := f.format.jsonEntry(text)
-		if err != nil && !f.fail(line, err) || err == nil && !f.add(line, spec) {
+		if err != nil && !f.fail(line, err) || err == nil && !f.add(line, spec, maxJSONEntries) {
 			return
 		}
 	}

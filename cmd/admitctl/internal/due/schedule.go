@@ -54,7 +54,9 @@ JSON Lines, or CSV with a header row. Both use the fields of the API's EntrySpec
 With a file, --tenant, --category, --route, --group, --max-attempts, --cost,
 --costs (per meter) and the deadline flags set defaults; --dedupe and --rerun
 apply to every line. The whole file is checked first, and then sent in order, in
-batches of 1000. It can have up to 64 MiB and 1,000,000 entries.
+batches of 1000. JSON Lines in UTF-8 can have up to 4 GiB and 10,000,000 entries;
+large files need temporary space in $TMPDIR. CSV can have up to 64 MiB and
+1,000,000 entries, and a file in UTF-16 up to 64 MiB.
 
 If a file is only partly accepted, run the command again on the same machine
 within 20 hours: it skips the accepted entries, unless you pass --restart.

@@ -1,9 +1,13 @@
 package due
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
+	"io"
+	"os"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -13,11 +17,12 @@ import (
 
 // scheduleFile checks the whole file and then sends it in batches.
 func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) error {
-	file, err := a.readEntries(f)
-	if err != nil {
+	file := &entryFile{name: cli.ShownName(f.file), defaults: &f.spec, format: f.format}
+	defer file.rows.close()
+	if err := a.readEntries(ctx, f.file, file); err != nil {
 		return err
 	}
-	if len(file.rows) == 0 {
+	if file.rows.count == 0 {
 		return a.printScheduled(&admitv1.ScheduleResponse{})
 	}
 	c, err := a.Dial(client.WithRetryFor(cli.RetryFor))
@@ -42,7 +47,7 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 		s.journal = openJournal(f.restart, a.Addr, pool, source)
 	}
 	err = s.send(ctx, file)
-	complete := s.accepted == len(file.rows)
+	complete := s.accepted == file.rows.count
 	if closeErr := s.journal.close(complete); closeErr != nil && s.accepted > 0 {
 		a.Say("cannot keep track of the accepted entries, so the next run may repeat or skip them: %v", closeErr)
 	} else if !complete && s.accepted > 0 && f.requestID == "" {
@@ -60,24 +65,48 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 	return a.printScheduled(&s.all)
 }
 
-func (a *app) readEntries(f *scheduleFlags) (*entryFile, error) {
-	data, err := input.ReadArg(f.file, a.Stdin, maxFileBytes)
-	if err != nil {
-		return nil, err
+// interruptible ends a long read when the user interrupts the command.
+type interruptible struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+func (i interruptible) Read(p []byte) (int, error) {
+	if err := i.ctx.Err(); err != nil {
+		return 0, err
 	}
-	file := &entryFile{name: cli.ShownName(f.file), defaults: &f.spec, format: f.format}
-	file.parse(data)
+	return i.r.Read(p)
+}
+
+// readEntries fills file from the path arg, or from stdin, and reports its problems.
+func (a *app) readEntries(ctx context.Context, arg string, file *entryFile) error {
+	r := a.Stdin
+	if arg != "-" {
+		path, err := input.Path(arg)
+		if err != nil {
+			return err
+		}
+		opened, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = opened.Close() }()
+		r = opened
+	}
+	if err := cmp.Or(file.read(interruptible{ctx, r}), ctx.Err()); err != nil {
+		return err
+	}
 	for _, problem := range file.problems {
 		a.Say("admitctl: %s", cli.Escape(problem))
 	}
 	switch n := len(file.problems); {
 	case n == 0:
-		return file, nil
+		return nil
 	case n >= input.MaxErrors:
 		a.Say("stopped after %d errors", n)
 	}
 	a.Say("nothing was sent")
-	return nil, &cli.CodeError{Code: cli.ExitFailure}
+	return &cli.CodeError{Code: cli.ExitFailure}
 }
 
 // fileSender sends the entries of a file that its journal does not have.
@@ -94,8 +123,7 @@ type fileSender struct {
 func (s *fileSender) send(ctx context.Context, file *entryFile) error {
 	bar := s.NewProgress()
 	defer bar.End()
-	for rows := range slices.Chunk(file.rows, scheduleBatch) {
-		batch, err := file.entries(rows)
+	for batch, err := range file.batches(scheduleBatch) {
 		if err != nil {
 			return err
 		}
@@ -103,7 +131,7 @@ func (s *fileSender) send(ctx context.Context, file *entryFile) error {
 			return err
 		}
 		n := len(s.all.GetResults())
-		bar.At(float64(n)/float64(len(file.rows)), fmt.Sprintf("%d entries sent", n))
+		bar.At(float64(n)/float64(file.rows.count), fmt.Sprintf("%d entries sent", n))
 	}
 	return nil
 }
@@ -145,6 +173,12 @@ func (s *fileSender) sendNew(ctx context.Context, batch []namedEntry) error {
 			results[places[i]] = r
 		}
 	}
-	s.all.Results = append(s.all.Results, results...)
+	for _, r := range results {
+		// Equal neighbors share a message, or millions of results would take a gigabyte.
+		if n := len(s.all.Results); n > 0 && proto.Equal(r, s.all.Results[n-1]) {
+			r = s.all.Results[n-1]
+		}
+		s.all.Results = append(s.all.Results, r)
+	}
 	return nil
 }

@@ -1,0 +1,91 @@
+package due
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+)
+
+// entryRow is an entry without the defaults, encoded because a message takes far more memory.
+type entryRow struct {
+	line int
+	spec []byte
+}
+
+// rowHeader is the size of a row's line and length in a spool.
+const rowHeader = 8 + 4
+
+// spool keeps checked rows until they are sent: the last in memory, the others in a
+// temporary file. Reading the input twice would not do, as it can change or be a pipe.
+type spool struct {
+	count int
+
+	file      *os.File
+	fileBytes int64
+	tail      []byte
+}
+
+func (s *spool) add(row entryRow) error {
+	if len(s.tail) >= maxHeldBytes {
+		if err := s.flush(); err != nil {
+			return fmt.Errorf("cannot keep the checked entries: %w; set TMPDIR to a writable directory with free space", err)
+		}
+	}
+	s.tail = binary.BigEndian.AppendUint64(s.tail, uint64(row.line))
+	s.tail = binary.BigEndian.AppendUint32(s.tail, uint32(len(row.spec)))
+	s.tail = append(s.tail, row.spec...)
+	s.count++
+	return nil
+}
+
+func (s *spool) flush() (err error) {
+	if s.file == nil {
+		if s.file, err = os.CreateTemp("", "admitctl-schedule-"); err != nil {
+			return err
+		}
+		// Without a name, not even a killed run leaves it behind. Windows waits for close.
+		_ = os.Remove(s.file.Name())
+	}
+	if _, err := s.file.Write(s.tail); err != nil {
+		return err
+	}
+	s.fileBytes += int64(len(s.tail))
+	s.tail = s.tail[:0]
+	return nil
+}
+
+// rows yields the rows from the first, and stops after an error.
+func (s *spool) rows() iter.Seq2[entryRow, error] {
+	return func(yield func(entryRow, error) bool) {
+		var r io.Reader = bytes.NewReader(s.tail)
+		if s.file != nil {
+			r = io.MultiReader(bufio.NewReader(io.NewSectionReader(s.file, 0, s.fileBytes)), r)
+		}
+		for range s.count {
+			if row, err := readRow(r); !yield(row, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+func readRow(r io.Reader) (entryRow, error) {
+	var header [rowHeader]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return entryRow{}, err
+	}
+	row := entryRow{int(binary.BigEndian.Uint64(header[:])), make([]byte, binary.BigEndian.Uint32(header[8:]))}
+	_, err := io.ReadFull(r, row.spec)
+	return row, err
+}
+
+func (s *spool) close() {
+	if s.file != nil {
+		_ = s.file.Close()
+		_ = os.Remove(s.file.Name())
+	}
+}
