@@ -33,7 +33,7 @@ Kubernetes ConfigMaps. Each domain becomes a pool. Unsupported settings are
 reported on stderr with line and column. If a limit would behave differently,
 the policy is still printed but the exit code is 1.`,
 		Example: `  admitctl policy import envoy-ratelimit config/ > imported.yaml
-  kubectl get configmap ratelimit -o yaml | admitctl policy import envoy-ratelimit -`,
+  admitctl policy import envoy-ratelimit - < ratelimit.yaml`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: a.Does(func(_ context.Context, _ *cobra.Command, args []string) error {
 			got, err := envoyimport.Read(a.importFiles(args))
