@@ -59,15 +59,16 @@ func TestPermitsReportTheServerSideWait(t *testing.T) {
 
 func TestALargeBatchFitsADefaultClient(t *testing.T) {
 	t.Parallel()
+	// Long names and large numbers keep the response well over the limit, whatever the times in it.
 	policy := "pools:\n- name: p\n  buckets:\n"
 	for i := range 32 {
-		policy += fmt.Sprintf("  - {name: b%063d, scope: POOL, capacity: 10000000, refill: 1, period: 1h}\n", i)
+		policy += fmt.Sprintf("  - {name: b%063d, scope: POOL, capacity: 1000000000000000, refill: 100000000, period: 1h}\n", i)
 	}
 	policy += "  lanes:\n"
 	for i := range 16 {
 		policy += fmt.Sprintf("  - {name: l%063d}\n", i)
 	}
-	reqs := slices.Repeat([]*admitv1.AcquireRequest{{Pool: "p", Tenant: "a", Cost: new(int64(1e6))}}, 1000)
+	reqs := slices.Repeat([]*admitv1.AcquireRequest{{Pool: "p", Tenant: "a", Cost: new(int64(1e14))}}, 1000)
 	stub := admitv1.NewAdmissionServiceClient(dial(t, startNode(t, withPolicy(t, policy))))
 	resp, err := stub.BatchAcquire(soon(t), &admitv1.BatchAcquireRequest{Requests: reqs})
 	var granted, truncated int
