@@ -45,9 +45,9 @@ func withKeys(b *testing.B, n int) (*bench, float64) {
 // firstKey makes all values equally long.
 const firstKey = 10_000_000
 
-func (s *bench) grantKey(b *testing.B, i int) {
+func (b *bench) grantKey(tb *testing.B, i int) {
 	op := &Acquire{Pool: "p", Tenant: "acme", Cost: 1, RateOnly: true, Keys: Keys("user=8:" + strconv.Itoa(firstKey+i) + ",")}
-	if r := s.apply(time.Microsecond, op)[0].(*AcquireResult); r.Err != nil || !r.Decision.Granted() {
-		b.Fatalf("not granted: %+v", r)
+	if r := b.apply(time.Microsecond, op)[0].(*AcquireResult); r.Err != nil || !r.Decision.Granted() {
+		tb.Fatalf("not granted: %+v", r)
 	}
 }

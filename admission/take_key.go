@@ -24,9 +24,9 @@ func (s *State) configureDescriptorLimits(p *pool, old []*keyBucket) {
 	}
 }
 
-func (t *Take) requiredLevel() (FeatureLevel, string) {
-	for i := range t.Parts {
-		if t.Parts[i].Key != "" || t.Parts[i].Overdraw {
+func (op *Take) requiredLevel() (FeatureLevel, string) {
+	for i := range op.Parts {
+		if op.Parts[i].Key != "" || op.Parts[i].Overdraw {
 			return Level2, "scope KEY"
 		}
 	}
