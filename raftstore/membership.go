@@ -228,7 +228,11 @@ type place struct{ nodeID, addr string }
 // ask asks nodes who they are, all at once, and returns what those say that answer
 // within an election timeout.
 func (m *membership) ask(ctx context.Context, places []place) []peer.Info {
-	ctx, cancel := context.WithTimeout(ctx, m.cfg.ElectionTimeout)
+	return m.askWithin(ctx, m.cfg.ElectionTimeout, places)
+}
+
+func (m *membership) askWithin(ctx context.Context, timeout time.Duration, places []place) []peer.Info {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	said := make([]peer.Info, len(places))
 	var asking sync.WaitGroup

@@ -29,7 +29,7 @@ func (m *membership) seek() ([]raft.Server, error) {
 	every := m.cfg.ElectionTimeout / 5
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	for {
+	for tries := 0; ; tries++ {
 		select {
 		case <-m.entered:
 			return nil, nil
@@ -37,7 +37,8 @@ func (m *membership) seek() ([]raft.Server, error) {
 			return nil, ErrShuttingDown
 		case <-timer.C:
 		}
-		voters, err := m.look()
+		// On a starved machine the TLS handshakes can outlast one election timeout, every time.
+		voters, err := m.look(m.cfg.ElectionTimeout * time.Duration(min(1+tries/3, transportTimeouts)))
 		if err != nil || voters != nil {
 			return voters, err
 		}
@@ -46,9 +47,9 @@ func (m *membership) seek() ([]raft.Server, error) {
 }
 
 // look looks around once.
-func (m *membership) look() ([]raft.Server, error) {
+func (m *membership) look(timeout time.Duration) ([]raft.Server, error) {
 	seeds, hosts := m.seeds()
-	others := slices.DeleteFunc(m.ask(m.ctx, seeds), func(in peer.Info) bool { return in.NodeID == m.s.nodeID })
+	others := slices.DeleteFunc(m.askWithin(m.ctx, timeout, seeds), func(in peer.Info) bool { return in.NodeID == m.s.nodeID })
 	m.mu.Lock()
 	m.sees = nil
 	for _, in := range others {
