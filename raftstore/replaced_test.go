@@ -17,10 +17,13 @@ func TestReplacedDiskRestoresFaultTolerance(t *testing.T) {
 	replaced.kill()
 	replaced.wipe()
 	replaced.comeBack()
-	c.eventually("the new disk votes", func() bool {
-		m, err := replaced.member(replaced.NodeID())
-		return err == nil && m.Suffrage == raft.Voter
-	})
+	// A member that has not heard of the promotion refuses the new disk its vote.
+	for _, n := range c.nodes {
+		c.eventually("every member knows that the new disk votes", func() bool {
+			m, err := n.member(replaced.NodeID())
+			return err == nil && m.Suffrage == raft.Voter
+		})
+	}
 	if members := replaced.servers(); len(members) != 3 {
 		t.Fatalf("members: %v, want three", members)
 	}
