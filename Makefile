@@ -30,6 +30,15 @@ python-sdk = @if [ "$$CI" = true ] || python3 -c 'import ensurepip, sys; sys.exi
 typescript-sdk = @if [ "$$CI" = true ] || command -v npm >/dev/null; \
 	then $(MAKE) -C client/typescript $(1); else echo "Skipping the TypeScript SDK: it needs Node.js and npm."; fi
 
+# All test clusters share one disk, so a slow fsync stalls every member at once and unseats
+# leaders. The checks for every change keep their files in memory where there is room
+# (4 GiB); the nightly checks use the disk.
+MEMORY_DIR := $(shell grep -qs '^tmpfs /dev/shm ' /proc/mounts && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
+	[ "$$(df -Pk /dev/shm | awk 'NR == 2 {print $$4}')" -ge 4194304 ] && echo /dev/shm)
+ifneq ($(MEMORY_DIR),)
+test race: export TMPDIR := $(MEMORY_DIR)
+endif
+
 .DEFAULT_GOAL := help
 
 ##@ Development
@@ -78,7 +87,7 @@ RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/
 
 .PHONY: race
 race: ## test the concurrent packages with the race detector
-	go test -race $(RACED)
+	go test -race -timeout 20m $(RACED)
 	go test -race -run '^TestScripts$$/^(exec|progress|signal|wait|work)' ./cmd/admitctl
 	go test -race -run '^TestImagesAreReadBesideApply$$' ./admission
 

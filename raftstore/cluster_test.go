@@ -15,10 +15,6 @@ import (
 	"github.com/admitd/admit/raftstore/internal/disk"
 )
 
-// testElectionTimeout is short for tests, and long for a machine that does much
-// else.
-const testElectionTimeout = 500 * time.Millisecond
-
 // testCluster is a cluster under test, of nodes on the loopback interface.
 type testCluster struct {
 	t     *testing.T
