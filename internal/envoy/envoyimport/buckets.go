@@ -14,34 +14,36 @@ import (
 
 // assignBuckets gives each limit a bucket. Rules with equal limits can share one, since
 // each has its own counts in it. They would also share its table of values, so a rule
-// that can fill the table gets its own bucket while the pool has room.
+// that can fill the table gets its own bucket while the pool has room. That bucket is
+// named after the rule, which keeps the counts when the limit or other rules change.
 func (m *importer) assignBuckets() {
-	used, filled := names{}, map[string]bool{}
-	var crowded []limitRule
+	var enforced []limitRule
+	sharing, used := map[string]int{}, names{}
 	for _, r := range m.limited {
-		if r.Unlimited {
-			continue
-		}
-		name := r.bucketName()
-		if !used[name] {
-			if len(m.pool.Buckets) == admission.MaxBuckets {
-				m.lose(r.limit.at, "a pool has at most %d different limits: this one will not be enforced", admission.MaxBuckets)
-				r.Unlimited, r.Shadow = true, false
-				continue
-			}
-			m.pool.Buckets = append(m.pool.Buckets, r.limit.bucket(used.like(name)))
-		}
-		r.Buckets, r.Overdraw = []string{name}, r.limit.requests > 0
-		if r.limit.requests > 0 && slices.ContainsFunc(r.Entries, countsEachValue) {
-			if filled[name] {
-				crowded = append(crowded, r)
-			}
-			filled[name] = true
+		switch name := r.bucketName(); {
+		case r.Unlimited:
+		case sharing[name] == 0 && len(sharing) == admission.MaxBuckets:
+			m.lose(r.limit.at, "a pool has at most %d different limits: this one will not be enforced", admission.MaxBuckets)
+			r.Unlimited, r.Shadow = true, false
+		default:
+			sharing[name]++
+			used[name] = true
+			enforced = append(enforced, r)
 		}
 	}
-	for _, r := range crowded[:min(len(crowded), admission.MaxBuckets-len(m.pool.Buckets))] {
-		r.Buckets[0] = used.like(r.Buckets[0])
-		m.pool.Buckets = append(m.pool.Buckets, r.limit.bucket(r.Buckets[0]))
+	room := admission.MaxBuckets - len(sharing)
+	for _, r := range enforced {
+		name := r.bucketName()
+		if alone := sharing[name] == 1; r.limit.requests > 0 && slices.ContainsFunc(r.Entries, countsEachValue) && (alone || room > 0) {
+			if sharing[name]--; !alone {
+				room--
+			}
+			name = used.like(r.Name, r.Name)
+		}
+		if !slices.ContainsFunc(m.pool.Buckets, func(b *admitv1.Bucket) bool { return b.Name == name }) {
+			m.pool.Buckets = append(m.pool.Buckets, r.limit.bucket(name))
+		}
+		r.Buckets, r.Overdraw = []string{name}, r.limit.requests > 0
 	}
 }
 

@@ -1,11 +1,13 @@
 package envoyimport
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,7 +17,8 @@ import (
 var (
 	syntaxError = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 	// The YAML parser lacks JSON's escape for a slash.
-	jsonSlashes = strings.NewReplacer(`\\`, `\\`, `\/`, `/`)
+	jsonSlashes  = strings.NewReplacer(`\\`, `\\`, `\/`, `/`)
+	rateLimitKey = regexp.MustCompile(`(?i)^rate_?limits?$`)
 	// configKey tells a configuration from the other entries of a ConfigMap.
 	configKey = regexp.MustCompile(`(?m)(^|[{,])\s*["']?(domain|descriptors)["']?\s*:`)
 )
@@ -86,11 +89,37 @@ func (r *reader) document(node *yaml.Node, depth int) {
 		for _, item := range r.items(fields["items"], "a list of objects") {
 			r.document(item, depth+1)
 		}
-	case strings.Contains(strings.ToLower(kind), "ratelimit") || fields["descriptors"] != nil:
+	case strings.Contains(strings.ToLower(kind), "ratelimit") || fields["descriptors"] != nil || hasRateLimits(fields["spec"]):
 		r.lose(r.at(node), "kind %q is not supported: import the envoyproxy/ratelimit configuration that it generates", kind)
+	case kind == "Secret" && (holdsConfig(fields["stringData"], false) || holdsConfig(fields["data"], true)):
+		r.lose(r.at(node), "a Secret is not read: decode its rate limit configuration and import the files")
 	default:
 		r.note(r.at(node), "skipped an object of kind %q", kind)
 	}
+}
+
+// hasRateLimits reports whether a gateway's custom resource configures rate limits.
+func hasRateLimits(node *yaml.Node) bool {
+	if node == nil {
+		return false
+	}
+	for i, child := range node.Content {
+		if node.Kind == yaml.MappingNode && i%2 == 0 && rateLimitKey.MatchString(child.Value) || hasRateLimits(child) {
+			return true
+		}
+	}
+	return false
+}
+
+// holdsConfig reports whether a value of a Secret's mapping is a configuration.
+func holdsConfig(data *yaml.Node, encoded bool) bool {
+	return data != nil && slices.ContainsFunc(data.Content, func(value *yaml.Node) bool {
+		text := []byte(value.Value)
+		if encoded {
+			text, _ = base64.StdEncoding.DecodeString(value.Value) // keys do not decode
+		}
+		return configKey.Match(text)
+	})
 }
 
 func (r *reader) configMap(data, binary *yaml.Node) {

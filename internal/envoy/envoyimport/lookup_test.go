@@ -3,6 +3,7 @@ package envoyimport_test
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/envoy/descriptor"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // given is a descriptor of a generated configuration. limit is how much it allows, by
@@ -101,15 +103,13 @@ func TestEachDescriptorMeetsItsLimit(t *testing.T) {
 				value := rapid.SampledFrom([]string{"", "x", "xy", "xyz", "xz", "z", "q"}).Draw(rt, "asked")
 				entries = append(entries, descriptor.Entry{Key: keys.Draw(rt, "key"), Value: value})
 			}
-			want, got := "", ""
-			if limit := lookup(list, entries); limit > 0 {
-				want = fmt.Sprintf("%d-per-day", limit)
-			}
+			want, got := lookup(list, entries), 0
 			if rule := s.rules.Match(entries); rule != nil && !rule.Unlimited {
-				got = rule.Buckets[0]
+				buckets := s.Policy.Pools[0].Buckets
+				got = int(buckets[slices.IndexFunc(buckets, func(b *admitv1.Bucket) bool { return b.Name == rule.Buckets[0] })].GetCapacity())
 			}
 			if got != want {
-				rt.Fatalf("%v meets %q, want %q\n%s", entries, got, want, text)
+				rt.Fatalf("%v meets a limit of %d, want %d\n%s", entries, got, want, text)
 			}
 		}
 	})

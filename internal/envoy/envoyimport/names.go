@@ -1,8 +1,11 @@
 package envoyimport
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"strings"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 const maxNameBytes = 64
@@ -21,16 +24,36 @@ func nameCharacters(s string) string {
 	}, s)
 }
 
-// like returns a valid, unused name that resembles the given one.
-func (used names) like(like string) string {
-	like = nameCharacters(like)
-	name := like[:min(len(like), maxNameBytes)]
-	for n := 2; used[name]; n++ {
-		suffix := fmt.Sprintf("-%d", n)
-		name = like[:min(len(like), maxNameBytes-len(suffix))] + suffix
+// like returns a valid, unused name for what identity identifies. Counts are stored by
+// name, so a name that had to change gets a hash of the identity and not a serial number:
+// it then means the same in every import.
+func (used names) like(like, identity string) string {
+	name := like
+	for salt := 0; !isName(name) || used[name]; salt++ {
+		sum := sha256.Sum256(fmt.Append(nil, salt, identity))
+		suffix := fmt.Sprintf("-%x", sum[:3])
+		name = nameCharacters(like)
+		name = name[:min(len(name), maxNameBytes-len(suffix))] + suffix
 	}
 	used[name] = true
 	return name
+}
+
+// nameRules replaces the name that each rule asks for with a valid and unique one. Where
+// several ask for the same, none gets it, so that their order does not matter.
+func nameRules(rules []*admitv1.EnvoyRule) {
+	used, asked := names{}, map[string]int{}
+	for _, r := range rules {
+		asked[r.Name]++
+		used[r.Name] = asked[r.Name] > 1
+	}
+	for _, r := range rules {
+		var identity []byte
+		for _, e := range r.Entries {
+			identity = fmt.Appendf(identity, "%q%q", e.Key, e.Value)
+		}
+		r.Name = used.like(r.Name, string(identity))
+	}
 }
 
 // pathName names a rule by the keys and values that lead to it.

@@ -55,6 +55,8 @@ func TestTakesWhatTheReferenceTakes(t *testing.T) {
 		"JSON":              {`{"domain":"d","descriptors":[{"key":"a\/b"},{"key":"user","rate_limit":{"unit":"day","requests_per_unit":2}}]}`, 2, 0},
 		"documents":         {"---\n" + head + "- {key: team}\n---\n---\n" + head + userTwice + "---\n", 2, 1},
 		"ConfigMap":         {"kind: Service\n---\n" + configMap, 2, 2},
+		"other objects":     {"{kind: Secret, data: {a: YQ==}}\n---\n{kind: Service, spec: {selector: {app: ratelimit}}}\n---\n" + head + userTwice, 2, 2},
+		"key given twice":   {head + "- {key: team}\ndescriptors:\n" + userTwice, 2, 1},
 		"List":              {"kind: List\nitems: [" + configMap + "]", 2, 1},
 		"long allow list":   {head + repeated(20_000, "- {key: team, value: t#}\n") + userTwice, 2, 0},
 	} {
@@ -69,7 +71,11 @@ func TestTakesWhatTheReferenceTakes(t *testing.T) {
 }
 
 func TestUnreadLimitsAreLost(t *testing.T) {
-	for _, object := range []string{"kind: RateLimitConfig", "{kind: ConfigMap, binaryData: {a: YQ==}}"} {
+	for _, object := range []string{
+		"kind: RateLimitConfig", "{kind: ConfigMap, binaryData: {a: YQ==}}",
+		"{kind: BackendTrafficPolicy, spec: {rateLimit: {type: Global}}}", "{kind: EnvoyFilter, spec: {patches: [{rate_limits: []}]}}",
+		"{kind: Secret, stringData: {a: 'domain: d'}}", "{kind: Secret, data: {a: ZG9tYWluOiBk}}",
+	} {
 		if s := serve(t, head+"---\n"+object); len(s.Lost) != 1 {
 			t.Errorf("%s: lost %v", object, s.Lost)
 		}

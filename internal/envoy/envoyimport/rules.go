@@ -15,9 +15,9 @@ func convert(d *domain, poolNames names, to *report) (*admitv1.Pool, error) {
 	// By default the reference service honors a descriptor's own limit and sends no headers.
 	pool := &admitv1.Pool{Name: d.name, Envoy: &admitv1.Envoy{DescriptorLimits: true, OmitHeaders: true}}
 	if !isName(d.name) {
-		pool.Name, pool.Envoy.Domain = poolNames.like(d.name), d.name
+		pool.Name, pool.Envoy.Domain = poolNames.like(nameCharacters(d.name), d.name), d.name
 	}
-	m := &importer{report: to, pool: pool, names: names{}}
+	m := &importer{report: to, pool: pool}
 	limits := countLimits(d.descriptors)
 	if limits <= admission.MaxEnvoyRules {
 		m.level(nil, d.descriptors)
@@ -27,6 +27,7 @@ func convert(d *domain, poolNames names, to *report) (*admitv1.Pool, error) {
 			"replace values that have the same limit with one descriptor without a value",
 			d.name, max(limits, len(m.pool.Envoy.Rules)), admission.MaxEnvoyRules))
 	}
+	nameRules(pool.Envoy.Rules)
 	m.assignBuckets()
 	m.resolveReplaces()
 	core, violations := policy.FromProto(&admitv1.Policy{Pools: []*admitv1.Pool{m.pool}})
@@ -53,8 +54,7 @@ func countLimits(list []*configured) (n int) {
 // importer writes the rules of one domain.
 type importer struct {
 	*report
-	pool  *admitv1.Pool
-	names names
+	pool *admitv1.Pool
 	// limited are the rules that stand for a limit.
 	limited []limitRule
 }
@@ -130,7 +130,7 @@ func (m *importer) shield(path []*configured, own, later [][]*configured) [][]*c
 
 // addRule appends a rule for a path.
 func (m *importer) addRule(name string, path []*configured) *admitv1.EnvoyRule {
-	rule := &admitv1.EnvoyRule{Name: m.names.like(name)}
+	rule := &admitv1.EnvoyRule{Name: name}
 	for _, d := range path {
 		rule.Entries = append(rule.Entries, &admitv1.EnvoyEntry{Key: d.key, Value: d.pattern(), Shared: d.shared && d.breadth() == 1})
 	}

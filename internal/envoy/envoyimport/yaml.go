@@ -105,10 +105,15 @@ func (r *reader) appendPairs(to []pair, node *yaml.Node, what string, depth int)
 		r.expected(node, what)
 		return to
 	}
+	seen := map[string]bool{}
 	for i := 0; i+1 < len(node.Content) && !r.tooDeep(node, depth); i += 2 {
 		key, value := r.resolve(node.Content[i]), r.resolve(node.Content[i+1])
 		switch {
 		case key.Tag != "!!merge":
+			if seen[key.Value] {
+				r.note(r.at(key), "%.80q is given twice: as in envoyproxy/ratelimit, the earlier value has no effect", key.Value)
+			}
+			seen[key.Value] = true
 			to = append(to, pair{key, value})
 		case value.Kind == yaml.SequenceNode:
 			merged := r.items(value, "")
