@@ -22,7 +22,7 @@ func DialEnv(opts ...Option) (*Client, error) {
 func securityFromEnv() ([]Option, error) {
 	token := os.Getenv("ADMIT_TOKEN")
 	if path := os.Getenv("ADMIT_TOKEN_FILE"); path != "" {
-		data, err := os.ReadFile(path)
+		data, err := readFile(path, maxTokenBytes)
 		if err != nil {
 			return nil, fmt.Errorf("read ADMIT_TOKEN_FILE: %w", err)
 		}

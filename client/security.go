@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -25,9 +24,9 @@ func WithToken(token string) Option {
 
 // LoadTLS returns a TLS configuration that trusts the PEM-encoded CA certificates in
 // caFile. certFile and keyFile add a client certificate for mutual TLS; leave both
-// empty to omit it.
+// empty to omit it. Each file can have up to 4 MiB.
 func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
-	authorities, err := os.ReadFile(caFile)
+	authorities, err := readFile(caFile, maxPEMBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA certificates: %w", err)
 	}
@@ -38,7 +37,7 @@ func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 	if certFile == "" && keyFile == "" {
 		return cfg, nil
 	}
-	own, err := tls.LoadX509KeyPair(certFile, keyFile)
+	own, err := readKeyPair(certFile, keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the certificate and its key: %w", err)
 	}

@@ -40,6 +40,17 @@ func syntaxError(data []byte, err error) *SyntaxError {
 		}
 	}
 	column := 1 + len(indentation(lines[line-1]))
+	switch first := strings.TrimSpace(lines[0]); {
+	case strings.HasPrefix(first, "```"):
+		line, column, message = 1, 1, "remove the Markdown fence (```) around the text"
+	case strings.HasPrefix(first, "//"), strings.HasPrefix(first, "/*"):
+		line, column, message = 1, 1, "a comment starts with #"
+	case !strings.Contains(message, "cannot start any token"):
+	case strings.Contains(indentation(lines[line-1]), "\t"):
+		message = "found a tab character in the indentation; use spaces"
+	default:
+		message += "; put a value that starts with @, % or ` in quotes"
+	}
 	return &SyntaxError{Line: line, Column: column, Message: "not valid YAML: " + message}
 }
 

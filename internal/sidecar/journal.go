@@ -2,10 +2,10 @@ package sidecar
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -16,6 +16,8 @@ import (
 
 const (
 	journalName = "permits.jsonl"
+	// maxJournalLine is far above the size of any record.
+	maxJournalLine = 64 << 10
 	// journalSlack is how many records the file may have beyond two per permit.
 	journalSlack = 10_000
 	// journalRetry is the minimum delay before writing again after an error.
@@ -81,23 +83,47 @@ func (j *journal) lock(wait time.Duration) error {
 	}
 }
 
+// load reads line by line, so that a damaged file of any size takes no more memory than its permits.
 func (j *journal) load() error {
-	data, err := os.ReadFile(j.path())
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	f, err := os.Open(j.path())
+	if errors.Is(err, fs.ErrNotExist) {
+		return j.compact()
+	} else if err != nil {
 		return err
 	}
-	for line := range bytes.Lines(data) {
-		var r record
-		switch err := json.Unmarshal(line, &r); {
-		case err == nil && r.Deleted:
-			delete(j.live, r.Token)
-		case err == nil && r.Token != "" && r.TTL > 0:
-			j.live[r.Token] = r
-		default:
-			j.log.Warn("skipping an incomplete record", "file", j.path())
+	defer func() { _ = f.Close() }()
+	skipped := 0
+	for lines := bufio.NewReaderSize(f, maxJournalLine); err == nil; {
+		var line []byte
+		line, err = lines.ReadSlice('\n')
+		if len(line) > 0 && !j.replay(line) {
+			skipped++
+		}
+		for errors.Is(err, bufio.ErrBufferFull) {
+			_, err = lines.ReadSlice('\n')
 		}
 	}
+	if !errors.Is(err, io.EOF) {
+		return err
+	}
+	if skipped > 0 {
+		j.log.Warn("skipping an incomplete record", "file", j.path(), "count", skipped)
+	}
 	return j.compact()
+}
+
+// replay applies one line, and reports whether it was a complete record.
+func (j *journal) replay(line []byte) bool {
+	var r record
+	switch err := json.Unmarshal(line, &r); {
+	case err == nil && r.Deleted:
+		delete(j.live, r.Token)
+	case err == nil && r.Token != "" && r.TTL > 0:
+		j.live[r.Token] = r
+	default:
+		return false
+	}
+	return true
 }
 
 // compact atomically replaces the file with one that has only the live records.

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/input"
 )
 
 // upstreamCredentials secure the connections to the nodes. The client certificate and
@@ -47,7 +47,7 @@ func (c *upstreamCredentials) load(cfg Config) error {
 	if cfg.Cert != "" {
 		loaded := &secured.Certificates[0]
 		secured.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			if own, err := tls.LoadX509KeyPair(cfg.Cert, cfg.Key); err == nil {
+			if own, err := input.KeyPair(cfg.Cert, cfg.Key); err == nil {
 				return &own, nil
 			}
 			return loaded, nil // the files may be half replaced
@@ -97,13 +97,9 @@ func (t *token) reload() error {
 }
 
 func (t *token) load(found os.FileInfo) error {
-	data, err := os.ReadFile(t.path)
+	text, err := input.Token(t.path)
 	if err != nil {
 		return err
-	}
-	text := strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff"))
-	if text == "" || strings.ContainsAny(text, " \t\r\n") {
-		return fmt.Errorf("%s must contain exactly one bearer token", t.path)
 	}
 	t.read, t.header = found, map[string]string{"authorization": "Bearer " + text}
 	return nil

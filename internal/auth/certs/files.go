@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"time"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 // The files of a directory: NAME.crt and NAME.key for each certificate.
@@ -146,7 +148,7 @@ func loadAuthority(dir string) (*authority, error) {
 
 // readCerts reads a file of at least one certificate.
 func readCerts(path string) ([]*x509.Certificate, error) {
-	data, err := os.ReadFile(path)
+	data, err := input.ReadFile(path, input.MaxPEMBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read certificates: %w", err)
 	}
@@ -168,7 +170,7 @@ func readCerts(path string) ([]*x509.Certificate, error) {
 }
 
 func readKey(path string) (crypto.PrivateKey, error) {
-	data, err := os.ReadFile(path)
+	data, err := input.ReadFile(path, input.MaxPEMBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read a key: %w", err)
 	}

@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 // NodeServerName is what a node asks for, as the name of the server, when it
@@ -86,7 +88,7 @@ func Pool(caFile string) (*x509.CertPool, error) {
 // Pair reads a certificate, with those between it and its authority if there are
 // any, and its key.
 func Pair(certFile, keyFile string) (tls.Certificate, error) {
-	own, err := tls.LoadX509KeyPair(certFile, keyFile)
+	own, err := input.KeyPair(certFile, keyFile)
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("read the certificate %s and its key: %w", certFile, err)
 	}

@@ -4,17 +4,15 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
+
+	"github.com/admitd/admit/internal/input"
 )
 
 const (
-	maxEntries   = 10_000
-	maxFileBytes = 16 << 20
-	// maxTokenFileBytes bounds the file in which a caller keeps its token.
-	maxTokenFileBytes = 16 << 10
-	byteOrderMark     = "\ufeff"
+	maxEntries    = 10_000
+	maxFileBytes  = 16 << 20
+	byteOrderMark = "\ufeff"
 )
 
 // Load reads a tokens file.
@@ -28,43 +26,11 @@ func Load(file string) (*Set, error) {
 
 // Read returns the text of a tokens file.
 func Read(file string) (string, error) {
-	text, err := readText(file, maxFileBytes)
+	data, err := input.ReadFile(file, maxFileBytes)
 	if err != nil {
 		return "", fmt.Errorf("read the tokens: %w", err)
 	}
-	return text, nil
-}
-
-// ReadToken returns the bearer token in a caller's file.
-func ReadToken(file string) (string, error) {
-	text, err := readText(file, maxTokenFileBytes)
-	if err != nil {
-		return "", fmt.Errorf("read the token: %w", err)
-	}
-	token := strings.TrimSpace(strings.TrimPrefix(text, byteOrderMark))
-	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", fmt.Errorf("%s must contain exactly one bearer token", file)
-	}
-	return token, nil
-}
-
-func readText(file string, limit int) (string, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
-	text := string(data)
-	switch {
-	case err != nil:
-		return "", err
-	case len(text) > limit:
-		return "", fmt.Errorf("%s is larger than the limit of %d bytes", file, limit)
-	case strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff"):
-		return "", fmt.Errorf("%s is in UTF-16: save it as UTF-8", file)
-	}
-	return text, nil
+	return string(data), nil
 }
 
 // Parse reads the text of a tokens file; file is its name in errors. Blank lines and lines

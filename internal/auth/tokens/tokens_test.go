@@ -90,10 +90,9 @@ func TestFilesThatAreRefused(t *testing.T) {
 		"a cert revoked\na cert role=admin":                        ":2: this certificate name is also on line 1",
 		"a cert revoked role=admin":                                `expected KEY=VALUE, got "revoked"`,
 		"# comment\r" + ci:                                         "carriage return",
-		"\xff\xfec\x00":                                            "UTF-16",
 		ci + "role=reader" + strings.Repeat(" pool=p", maxScope+1): "the limit is 256",
 		strings.Repeat(ci+"\n", maxEntries+1):                      ":10001: more than 10000 entries",
-		strings.Repeat("#", maxFileBytes+1):                        "larger than the limit",
+		strings.Repeat("#", maxFileBytes+1):                        "expected at most 16777216 bytes",
 	} {
 		_, err := load(t, text)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -127,20 +126,5 @@ func TestOptionsAreRead(t *testing.T) {
 	}
 	if n := testing.AllocsPerRun(10, func() { s.Token(token) }); n != 0 {
 		t.Errorf("a lookup allocates %v times", n)
-	}
-}
-
-func TestReadToken(t *testing.T) {
-	for text, want := range map[string]string{
-		"admit_x": "admit_x", byteOrderMark + "admit_x\r\n": "admit_x", "\n admit_x \n\n": "admit_x",
-		"": "", byteOrderMark: "", "a b": "", "a\nb": "", "a\x00": "", "\xff\xfea\x00": "", strings.Repeat("a", maxTokenFileBytes+1): "",
-	} {
-		file := filepath.Join(t.TempDir(), "token")
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := ReadToken(file); got != want || (err == nil) != (want != "") {
-			t.Errorf("%.20q: got %q, %v, want %q", text, got, err, want)
-		}
 	}
 }

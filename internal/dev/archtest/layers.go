@@ -53,9 +53,9 @@ var layers = []layer{
 	{pkg: "./internal/input", why: leafWhy},
 	{pkg: "./internal/logging", why: leafWhy},
 	{pkg: "./internal/buildinfo", why: leafWhy},
-	{pkg: "./internal/auth/certs", why: leafWhy},
+	{pkg: "./internal/auth/certs", why: "it reads and writes certificates, and no more", may: []string{"./internal/input"}},
 	{pkg: "./internal/auth/access", why: leafWhy},
-	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access"}},
+	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access", "./internal/input"}},
 	{pkg: "./internal/rpc/localaddr", why: leafWhy},
 	{pkg: "./internal/rpc/hangup", why: leafWhy},
 	{pkg: "./internal/rpc/sockopt/...", why: leafWhy},
@@ -117,7 +117,7 @@ var layers = []layer{
 		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
-		may: []string{"./client", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},
+		may: []string{"./client", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/auth/...", // to run beside a real node
 		},

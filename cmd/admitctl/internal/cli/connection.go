@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/input"
 )
 
@@ -88,5 +87,5 @@ func (c *connection) token() (string, error) {
 	if c.tokenAt == "" {
 		return os.Getenv("ADMIT_TOKEN"), nil
 	}
-	return tokens.ReadToken(c.tokenAt)
+	return input.Token(c.tokenAt)
 }
