@@ -79,7 +79,7 @@ func (c *checker) envoy(at string, p *PoolPolicy) {
 			c.add(at+".shadow", "false: an unlimited rule refuses nothing")
 		}
 		if r.DenyWhenFull && !slices.ContainsFunc(r.Buckets, p.isKeyBucket) {
-			c.add(at+".deny_when_full", "false: the rule has no KEY bucket")
+			c.given(p.validScopes(r.Buckets...)).add(at+".deny_when_full", "false: the rule has no KEY bucket")
 		}
 	}
 	c.envoyReplaces(at, p, names)

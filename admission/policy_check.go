@@ -39,12 +39,14 @@ const (
 type checker struct {
 	level FeatureLevel
 	found []Violation
+	// causesOnly omits what follows from another invalid field. Results keep it, for replays.
+	causesOnly bool
 }
 
 // Validate returns every rule that the policy breaks, each with the path of the
-// field and what was expected there.
+// field and what was expected there. A field is not compared with an invalid one.
 func (p Policy) Validate() []Violation {
-	found := p.violations(LatestLevel())
+	found := (&checker{level: LatestLevel(), causesOnly: true}).policy(p)
 	for i := range found {
 		found[i].Message = reworded(found[i].Message)
 	}
@@ -53,7 +55,10 @@ func (p Policy) Validate() []Violation {
 
 // violations is Validate in the fixed wording that results use; see reworded.
 func (p Policy) violations(level FeatureLevel) []Violation {
-	c := &checker{level: level}
+	return (&checker{level: level}).policy(p)
+}
+
+func (c *checker) policy(p Policy) []Violation {
 	c.count("pools", len(p.Pools), MaxPools)
 	names := map[string]bool{}
 	for i := range p.Pools {
@@ -68,6 +73,25 @@ func (p Policy) violations(level FeatureLevel) []Violation {
 
 func (c *checker) add(field, format string, args ...any) {
 	c.found = append(c.found, Violation{Field: field, Message: "expected " + fmt.Sprintf(format, args...)})
+}
+
+// given returns the checker for a rule that depends on other fields being valid.
+func (c *checker) given(valid bool) *checker {
+	if c.causesOnly && !valid {
+		return new(checker) // discarded
+	}
+	return c
+}
+
+func inRange[N ~int64](n, least, most N) bool { return least <= n && n <= most }
+
+func (b *BucketPolicy) validScope() bool {
+	return b.Scope == ScopePool || b.Scope == ScopeTenant || b.Scope == ScopeKey
+}
+
+// validScopes reports whether the pool's buckets with these names all have a valid scope.
+func (p *PoolPolicy) validScopes(names ...string) bool {
+	return !slices.ContainsFunc(p.Buckets, func(b BucketPolicy) bool { return !b.validScope() && slices.Contains(names, b.Name) })
 }
 
 func (c *checker) count(field string, n, most int) {
@@ -145,7 +169,7 @@ func (c *checker) buckets(at string, p *PoolPolicy) {
 		if slices.Contains([]string{"max_active", "leave_slots", "lane_max_active", "paused", "paused_group", "yield", "lock_key", "dedupe_key"}, b.Name) {
 			c.add(at+".name", reservedNameMsg)
 		}
-		if b.Scope != ScopePool && b.Scope != ScopeTenant && b.Scope != ScopeKey {
+		if !b.validScope() {
 			c.add(at+".scope", "POOL or TENANT")
 		}
 		c.bucketNumbers(at, b)
@@ -161,13 +185,15 @@ func (c *checker) tokenShare(at string, b *BucketPolicy) {
 		c.add(at, "none: the bucket is blocked or one_shot, or charges PERMIT")
 		return
 	}
+	sized := c.given(inRange(b.Capacity, 1, MaxTokens))
 	if t.Max < 1 || t.Max > b.Capacity {
-		c.add(at+".max", "1 to capacity, which is %d", b.Capacity)
+		sized.add(at+".max", "1 to capacity, which is %d", b.Capacity)
 	}
 	c.lasting(at+".ttl", t.TTL, MinTTL, maxShareTTL)
 	c.lasting(at+".idle_return", t.IdleReturn, minIdleReturn, maxShareTTL)
 	if ttl := t.withDefaults().TTL; t.IdleReturn > ttl {
-		c.add(at+".idle_return", "at most ttl, which is %s", short(ttl))
+		c.given(inRange(ttl, MinTTL, maxShareTTL) && inRange(t.IdleReturn, minIdleReturn, maxShareTTL)).
+			add(at+".idle_return", "at most ttl, which is %s", short(ttl))
 	}
 	switch {
 	case t.OnLoss > OnLossSafe:
@@ -175,7 +201,7 @@ func (c *checker) tokenShare(at string, b *BucketPolicy) {
 	case t.OnLoss != OnLossSafe && t.Safe != 0:
 		c.add(at+".safe", "none: on_loss is not SAFE")
 	case t.OnLoss == OnLossSafe && (t.Safe < 1 || t.Safe > b.Capacity):
-		c.add(at+".safe", "1 to capacity, which is %d", b.Capacity)
+		sized.add(at+".safe", "1 to capacity, which is %d", b.Capacity)
 	}
 }
 
@@ -224,7 +250,7 @@ func (c *checker) lanes(at string, p *PoolPolicy) {
 		case l.LeaveSlots > 0 && p.MaxActive == 0:
 			c.add(at+".leave_slots", "a max_active of the pool to leave slots of")
 		case l.LeaveSlots > 0 && l.LeaveSlots >= p.MaxActive:
-			c.add(at+".leave_slots", "0 to max_active - 1, which is %d", p.MaxActive-1)
+			c.given(p.MaxActive > 0).add(at+".leave_slots", "0 to max_active - 1, which is %d", p.MaxActive-1)
 		}
 		for _, name := range sortedKeys(l.LeaveTokens) {
 			c.leaveTokens(at+".leave_tokens["+name+"]", p, name, l.LeaveTokens[name])
@@ -250,7 +276,7 @@ func (c *checker) yield(at string, rank int, y *YieldPolicy) {
 	}
 	c.lasting(at+".above_age", y.AboveAge, time.Millisecond, MaxPeriod)
 	if y.AboveAge >= 0 && (y.ResumeAge < 0 || y.ResumeAge > y.AboveAge) {
-		c.add(at+".resume_age", "a duration of at most above_age")
+		c.given(y.AboveAge == 0 || inRange(y.AboveAge, time.Millisecond, MaxPeriod)).add(at+".resume_age", "a duration of at most above_age")
 	}
 }
 
@@ -266,11 +292,11 @@ func (c *checker) leaveTokens(at string, p *PoolPolicy, name string, n int64) {
 	i := slices.IndexFunc(p.Buckets, func(b BucketPolicy) bool { return b.Name == name && b.Scope == ScopePool })
 	switch {
 	case i < 0:
-		c.add(at, "the name of a POOL bucket of this pool")
+		c.given(p.validScopes(name)).add(at, "the name of a POOL bucket of this pool")
 	case p.Buckets[i].Blocked:
 		c.add(at, "a bucket that is not blocked")
 	case n < 0 || n >= p.Buckets[i].Capacity:
-		c.add(at, "0 to capacity - 1, which is %d", p.Buckets[i].Capacity-1)
+		c.given(p.Buckets[i].Capacity > 0).add(at, "0 to capacity - 1, which is %d", p.Buckets[i].Capacity-1)
 	}
 }
 
@@ -352,7 +378,7 @@ func (c *checker) tenant(at string, p *PoolPolicy, t *TenantPolicy) {
 func (c *checker) override(at string, p *PoolPolicy, name string, o BucketOverride) {
 	i := slices.IndexFunc(p.Buckets, func(b BucketPolicy) bool { return b.Name == name && b.Scope == ScopeTenant })
 	if i < 0 {
-		c.add(at, "the name of a TENANT bucket of this pool")
+		c.given(p.validScopes(name)).add(at, "the name of a TENANT bucket of this pool")
 		return
 	}
 	c.between(at+".capacity", o.Capacity, 1, MaxTokens)
@@ -371,7 +397,7 @@ func (c *checker) retry(at string, r *RetryPolicy) {
 	c.lasting(at+".base", r.Base, time.Millisecond, maxRetryBase)
 	c.lasting(at+".max", r.Max, time.Millisecond, maxRetryMax)
 	if d := r.withDefaults(); d.Max < d.Base {
-		c.add(at+".max", "at least base, which is %s", short(d.Base))
+		c.given(d.Base <= maxRetryBase && d.Max >= time.Millisecond).add(at+".max", "at least base, which is %s", short(d.Base))
 	}
 }
 
@@ -390,7 +416,7 @@ func (c *checker) cadences(at string, p *PoolPolicy) {
 		c.between(at+".factor", cad.Factor, 1, 1000)
 		c.lasting(at+".max", cad.Max, MinEvery, MaxPeriod)
 		if d := cad.withDefaults(); d.Max < d.Base {
-			c.add(at+".max", "at least base, which is %s", short(d.Base))
+			c.given(d.Base <= MaxPeriod && d.Max >= MinEvery).add(at+".max", "at least base, which is %s", short(d.Base))
 		}
 	}
 }

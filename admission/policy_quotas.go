@@ -89,7 +89,7 @@ func (c *checker) key(at string, b *BucketPolicy) {
 	case b.Scope == ScopeKey:
 		c.name(at+".key", b.Key)
 	case b.Key != "":
-		c.add(at+".key", "no key unless scope is KEY")
+		c.given(b.validScope()).add(at+".key", "no key unless scope is KEY")
 	}
 }
 
@@ -111,7 +111,7 @@ func (c *checker) window(at string, b *BucketPolicy) {
 func (c *checker) envoyQuota(field string, r *EnvoyRule, b *BucketPolicy) {
 	switch {
 	case r.Overdraw && b.Scope != ScopeKey:
-		c.add(field, "a KEY bucket, since the rule has overdraw, found %q", b.Name)
+		c.given(b.validScope()).add(field, "a KEY bucket, since the rule has overdraw, found %q", b.Name)
 	case b.Categories != "" && !b.Categories.Has(r.Category):
 		c.add(field, "a bucket for the rule's category %q, found %q", r.Category, b.Name)
 	}

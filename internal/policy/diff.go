@@ -24,23 +24,36 @@ type Change struct {
 // Diff returns what a policy has otherwise than another, in the order of the API's
 // fields. Named things are compared by name, wherever they stand; the order of lanes,
 // which is their priority, and that of rules are compared as fields of their own.
+//
+// A value that the cluster does not store, such as `charge: COST`, is no change from its absence.
 func Diff(was, is *admitv1.Policy) []Change {
-	var d differ
-	d.message("", canonical(was).ProtoReflect(), canonical(is).ProtoReflect())
-	return d.changes
-}
-
-// canonical sorts each bucket's categories and drops default fairness settings, as the
-// cluster does. Otherwise a file would differ from the policy that it was applied as.
-func canonical(p *admitv1.Policy) *admitv1.Policy {
-	p = proto.CloneOf(p)
-	for _, pool := range p.GetPools() {
-		pool.Fairness = fairnessMessage(new(converter).fairness("", pool.GetFairness()))
-		for _, b := range pool.GetBuckets() {
-			b.Categories = slices.Compact(slices.Sorted(slices.Values(b.GetCategories())))
+	changed := map[string]bool{}
+	for _, c := range compare(stored(was), stored(is)) {
+		changed[c.Field] = true
+	}
+	// The values come from the policies as written, so that SHADOW to ENFORCE names both.
+	var changes []Change
+	for _, c := range compare(was, is) {
+		for at := c.Field; at != ""; at = at[:max(strings.LastIndexAny(at, ".["), 0)] {
+			if changed[at] {
+				changes = append(changes, c)
+				break
+			}
 		}
 	}
-	return p
+	return changes
+}
+
+// stored returns a policy as the cluster would return it after applying it.
+func stored(p *admitv1.Policy) *admitv1.Policy {
+	core, _ := FromProto(p)
+	return ToProto(core)
+}
+
+func compare(was, is *admitv1.Policy) []Change {
+	var d differ
+	d.message("", was.ProtoReflect(), is.ProtoReflect())
+	return d.changes
 }
 
 type differ struct{ changes []Change }

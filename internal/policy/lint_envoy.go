@@ -42,7 +42,7 @@ func matchesMany(r *admission.EnvoyRule) bool {
 // ruleCovers reports whether a is known to match every descriptor that b does.
 func ruleCovers(a, b *admission.EnvoyRule) bool {
 	if len(a.Entries) == 0 && len(b.Entries) == 0 {
-		return Covers(a.Match, b.Match)
+		return matchCovers(a.Match, b.Match)
 	}
 	return slices.EqualFunc(a.Entries, b.Entries, func(x, y admission.EnvoyEntry) bool {
 		prefix, open := strings.CutSuffix(x.Value, "*")
@@ -61,9 +61,8 @@ func (l *linter) ofTenant(r *admission.EnvoyRule) bool {
 	return false
 }
 
-// Covers says whether a rule for Envoy with the one match matches all that one with the
-// other does.
-func Covers(a, b map[string]string) bool {
+// matchCovers reports whether match a accepts every descriptor that b does.
+func matchCovers(a, b map[string]string) bool {
 	if len(a) != len(b) {
 		return false
 	}

@@ -17,10 +17,18 @@ import (
 // is the least value allowed, so that reading goes on and all is reported at once.
 type Reader struct {
 	Problems []Problem
+	failed   map[*yaml.Node]bool
 }
 
-// Fail notes what is wrong with a node.
+// Fail notes what is wrong with a node. A single value gets only its first problem.
 func (r *Reader) Fail(node *yaml.Node, format string, args ...any) {
+	if r.failed[node] {
+		return
+	}
+	if r.failed == nil {
+		r.failed = map[*yaml.Node]bool{}
+	}
+	r.failed[node] = node.Kind == yaml.ScalarNode
 	r.Problems = append(r.Problems, Problem{Line: node.Line, Column: node.Column, Message: fmt.Sprintf(format, args...)})
 }
 

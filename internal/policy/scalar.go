@@ -36,6 +36,9 @@ func parseScalar(text string, field protoreflect.FieldDescriptor) (protoreflect.
 			}
 		}
 		n, err := parseInt32(text)
+		if err == nil && values.ByNumber(protoreflect.EnumNumber(n)) == nil {
+			err = errors.New("out of range")
+		}
 		return protoreflect.ValueOfEnum(protoreflect.EnumNumber(n)), err
 	case protoreflect.Int32Kind:
 		n, err := parseInt32(text)

@@ -205,7 +205,7 @@ var references = map[string][]string{
 	"leave_tokens": {"buckets"}, "overrides": {"buckets"}, "rules": {"buckets"}, "categories": {"lanes"}, "category": {"categories"},
 	"leave_slots": {"max_active"}, "preferred_active": {"max_active"}, "max": {"capacity", "base"}, "idle_return": {"ttl"},
 	"safe": {"capacity", "on_loss"}, "resume": {"above"}, "resume_age": {"above_age"},
-	"refill": {"window"}, "period": {"window"}, "key": {"scope"}, "share": {"scope", "charge"},
+	"refill": {"window"}, "period": {"window"}, "time_zone": {"window"}, "key": {"scope"}, "share": {"scope", "charge"},
 }
 
 // refers says whether a place, given by what encloses it and the rest of its

@@ -8,7 +8,6 @@
 # 30:5: pools[0].buckets[2].refill: expected 1 to 9007199254740992
 # 30:5: pools[0].buckets[2].period: expected a duration from 1ms to 8784h
 # 33:46: pools[0].lanes[1].leave_tokens[resend]: expected 0 to capacity - 1, which is 9
-# 33:56: pools[0].lanes[1].leave_tokens[fair]: expected the name of a POOL bucket of this pool
 # 33:80: pools[0].lanes[1].tenant_cycle_limit: expected 1 to 1000, got "2000"
 # 34:21: pools[0].categories[otp]: expected the name of a lane of this pool, found "urgent"
 # 34:36: pools[0].categories[a b]: expected a category of 1 to 128 characters from A-Z a-z 0-9 . _ : / -
@@ -20,6 +19,7 @@
 # 39:9: pools[1].name: expected each name once, found "email" again
 # 40:3: pools[2].name: expected 1 to 64 characters from A-Z a-z 0-9 . _ -
 # 40:14: pools[2].max_pause: expected a duration from 1s to 24h, got "100000000h"
+
 pools:
 - name: email
   max_active: 0
