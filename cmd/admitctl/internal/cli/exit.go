@@ -107,11 +107,14 @@ func ExitCode(err error) int {
 func ErrorText(cmd *cobra.Command, err error, addr string) string {
 	var (
 		shed *client.ShedError
+		full *KeysFullError
 		file *policy.FileError
 	)
 	switch {
 	case errors.As(err, &file):
 		return file.Error()
+	case errors.As(err, &full):
+		return "admitctl: shed: " + ShedText(full.Shed, full.Buckets...)
 	case errors.As(err, &shed):
 		return "admitctl: shed: " + ShedText(shed.Shed)
 	case err.Error() == "":

@@ -27,7 +27,8 @@ func PausedText(paused bool, rest string) string {
 }
 
 // ShedText says why a request was held back and when to come back.
-func ShedText(s *admitv1.Shed) string {
+// fullBuckets names the buckets of a shed by limits.keys, if they are known.
+func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 	var b strings.Builder
 	b.WriteString(APIName(s.GetReason(), "REASON_"))
 	for i, l := range s.GetBlocking() {
@@ -50,6 +51,8 @@ func ShedText(s *admitv1.Shed) string {
 		fmt.Fprintf(&b, "; the most that can be granted is %d", s.GetMaxGrantable())
 	case s.GetRetryAfter() != nil:
 		fmt.Fprintf(&b, "; retry in %s", Rough(s.GetRetryAfter()))
+	case KeysFull(s):
+		b.WriteString("; " + KeysFullText(fullBuckets))
 	case s.GetPollAfter() != nil:
 		fmt.Fprintf(&b, "; needs a release, retry in %s", Rough(s.GetPollAfter()))
 	}

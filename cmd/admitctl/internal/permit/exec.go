@@ -116,7 +116,7 @@ func (e *execution) admit(ctx context.Context, work client.Work) error {
 		// will use makes it find the permit, or not begin.
 		work.RequestID = client.NewRequestID()
 		if err := e.askOnce(ctx, c, work); err != nil {
-			return e.ended(ctx, err)
+			return e.ended(ctx, e.nameFullBuckets(started, c, work, err))
 		}
 	default:
 		// In line no longer than there is time for the answer.
@@ -129,7 +129,7 @@ func (e *execution) admit(ctx context.Context, work client.Work) error {
 		admitted()
 		return e.work(ctx, p)
 	})
-	return e.ended(ctx, err)
+	return e.ended(ctx, e.nameFullBuckets(started, c, work, err))
 }
 
 func (e *execution) askOnce(ctx context.Context, c *client.Client, work client.Work) error {

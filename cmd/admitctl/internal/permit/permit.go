@@ -91,7 +91,7 @@ unless --settle is set. Exits with 3 if the request is shed, or would be with
 		if err != nil {
 			return err
 		}
-		return a.printDecision(d)
+		return a.nameFullBuckets(ctx, c, work, a.printDecision(d))
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		a.Timeout += max(f.work.MaxWait, 0)

@@ -95,7 +95,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 	}
 	if s := e.GetShed(); s != nil {
 		fmt.Fprintf(w, "held: %s in lane %s\n", cli.APIName(s.GetReason(), "REASON_"), e.GetLane())
-		fmt.Fprintln(w, "freed by:", freedBy(s))
+		fmt.Fprintln(w, "freed by:", freedBy(s, e.GetLimits()))
 	} else if e.GetLine() != nil {
 		fmt.Fprintf(w, "not held in lane %s\n", e.GetLane())
 	}
@@ -114,7 +114,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 }
 
 // freedBy says what lets a refused request pass, and when.
-func freedBy(s *admitv1.Shed) string {
+func freedBy(s *admitv1.Shed, limits []*admitv1.ConsultedLimit) string {
 	text := "another policy, or nothing"
 	switch {
 	case s.MaxGrantable != nil:
@@ -123,6 +123,8 @@ func freedBy(s *admitv1.Shed) string {
 		return "time, in " + cli.Rough(s.GetRetryAfter())
 	case s.GetReason() == admitv1.Reason_REASON_PAUSED:
 		text = "an operator"
+	case cli.KeysFull(s):
+		return "time or another policy: " + cli.KeysFullText(cli.FullBuckets(limits))
 	case s.GetPollAfter() != nil:
 		text = "a release"
 	}
