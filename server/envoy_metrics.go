@@ -51,7 +51,7 @@ func (m *envoyMetrics) collectors() []prometheus.Collector {
 func (m *envoyMetrics) decided(q *envoy.RateLimitQuery, rows []envoy.JudgedDescriptor) {
 	for i := range rows {
 		d := &rows[i]
-		if q.Descriptors[i].Overridden && d.Rule != descriptor.LimitRule {
+		if asked := &q.Descriptors[i]; asked.Multiplied || asked.Overridden && d.Rule != descriptor.LimitRule {
 			m.overrides.Inc()
 		}
 		if d.NoRoom {

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/policy"
@@ -161,6 +162,7 @@ func TestEnvoyDescriptorLimit(t *testing.T) {
 	e.wantPasses(2, 10, gateway, own("user", "ann", 3))
 	e.wantPasses(7, 10, gateway, own("no", "rule", 7))
 	e.wantPasses(0, 2, gateway, own("user", "bob", 0))
+	e.wantPasses(0, 2, gateway, hits(own("user", "bob", 0), 0))
 	e.wantPasses(1, 1, gateway, hits(own("user", "eve", math.MaxUint32), math.MaxUint32))
 	e.wantPasses(0, 1, gateway, hits(own("user", "max", 5), math.MaxUint64))
 	e.store.at = e.store.at.Add(20 * time.Second)
@@ -171,6 +173,11 @@ func TestEnvoyDescriptorLimit(t *testing.T) {
 	noUnit.Limit.Unit = typev3.RateLimitUnit_UNKNOWN
 	e.want(e.ask(gateway, 0, noUnit), "OK | OK user 1000/DAY 999 1m27s")
 	e.wantMetric("admit_envoy_overrides_ignored_total 1")
+
+	multiplied := own("user", "kim", 3)
+	multiplied.Limit.UnitMultiplier = wrapperspb.UInt32(5)
+	e.want(e.ask(gateway, 0, multiplied), "OK | OK descriptor:limit 3/MINUTE 2 20s")
+	e.wantMetric("admit_envoy_overrides_ignored_total 2")
 }
 
 func TestEnvoyDomain(t *testing.T) {

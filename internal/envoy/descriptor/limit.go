@@ -8,7 +8,7 @@ import (
 
 // LimitRule stands for the rule of every descriptor that carries its own limit. No rule of a
 // policy can have its name.
-var LimitRule = &Rule{EnvoyRule: admission.EnvoyRule{Name: "descriptor:limit", Overdraw: true}}
+var LimitRule = &Rule{EnvoyRule: admission.EnvoyRule{Name: "descriptor:limit"}}
 
 // Limit is the limit that a descriptor carries. All limits with one unit use the same
 // built-in bucket, of which a hit costs one part in Requests.
@@ -27,6 +27,9 @@ func (l Limit) tokensPerHit() int64 {
 // Part returns what a descriptor with this limit takes for so many hits.
 func (l Limit) Part(d []Entry, hits int64) admission.TakePart {
 	keys, values := split(d)
+	if l.Requests == 0 && hits == 0 {
+		hits = 1 // a limit of 0 denies a check too, as a blocked bucket does
+	}
 	most := 2*l.Requests + 1 // exceeds the deepest debt, and keeps the product in range
 	return admission.TakePart{
 		Buckets: []string{admission.DescriptorLimitBucket(l.Unit)}, Tokens: max(min(hits, most), -most) * l.tokensPerHit(),

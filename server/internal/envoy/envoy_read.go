@@ -33,6 +33,8 @@ type askedDescriptor struct {
 	idle bool
 	// Overridden says that it brings a limit of its own.
 	Overridden bool
+	// Multiplied reports a unit_multiplier, which has no effect, as in envoyproxy/ratelimit.
+	Multiplied bool
 	// limit is that limit. It has no unit if it cannot be enforced.
 	limit descriptor.Limit
 	// stated reports that the caller gave a hit count, as for a charge after the response.
@@ -69,7 +71,8 @@ func readDescriptor(c convert.Checker, d *ratelimitcommonv3.RateLimitDescriptor,
 	if own := d.GetHitsAddend(); own != nil {
 		a.hits, a.stated = int64(min(own.GetValue(), convert.MaxCost)), true
 	}
-	if l := d.GetLimit(); l != nil && l.GetUnitMultiplier().GetValue() <= 1 {
+	if l := d.GetLimit(); l != nil {
+		a.Multiplied = l.GetUnitMultiplier().GetValue() > 1
 		a.limit = descriptor.Limit{Requests: int64(l.GetRequestsPerUnit()), Unit: limitUnits[l.GetUnit()]}
 	}
 	if d.GetIsNegativeHits() {
@@ -122,13 +125,14 @@ func (r *rateLimitRequest) By(domain *Domain) *RateLimitQuery {
 			continue
 		}
 		var part admission.TakePart
+		overdraw := rule.Overdraw
 		if rule == descriptor.LimitRule {
-			part = d.limit.Part(d.entries, d.hits)
+			part, overdraw = d.limit.Part(d.entries, d.hits), d.limit.Requests > 0
 		} else {
 			part = rule.Part(d.entries, d.hits)
 		}
 		// Charging every denied request would lock a busy caller out for good.
-		part.Overdraw = rule.Overdraw && d.stated
+		part.Overdraw = overdraw && d.stated
 		q.parts[i] = len(q.Op.Parts)
 		q.Op.Parts = append(q.Op.Parts, part)
 	}
