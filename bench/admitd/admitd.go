@@ -6,6 +6,7 @@ package admitd
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,7 +14,10 @@ import (
 	"strconv"
 	"strings"
 
+	"google.golang.org/grpc"
+
 	"github.com/admitd/admit/bench/system"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 //go:embed policy.yaml
@@ -37,6 +41,7 @@ func (p Programs) path(name string) string { return filepath.Join(p.dir, name) }
 // Admit is the system.
 type Admit struct {
 	programs  Programs
+	policy    []byte
 	nodes     int
 	commit    string
 	core      string // to which the nodes are kept, or empty
@@ -50,7 +55,13 @@ type Admit struct {
 
 // New returns admit with so many nodes. The commit is what its version is told as.
 func New(programs Programs, nodes int, commit string) *Admit {
-	return &Admit{programs: programs, nodes: nodes, commit: commit}
+	return &Admit{programs: programs, policy: policy, nodes: nodes, commit: commit}
+}
+
+// WithPolicy replaces the benchmark's policy.
+func (a *Admit) WithPolicy(file []byte) *Admit {
+	a.policy = file
+	return a
 }
 
 // OnCore keeps the nodes to that core.
@@ -80,7 +91,7 @@ func (a *Admit) Web() string { return a.web[0] }
 func (a *Admit) Data() string { return filepath.Join(a.dir, nodeName(0)) }
 
 func (a *Admit) Start(ctx context.Context, dir string) error {
-	if err := os.WriteFile(filepath.Join(dir, "policy.yaml"), policy, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "policy.yaml"), a.policy, 0o644); err != nil {
 		return fmt.Errorf("write the policy: %w", err)
 	}
 	addrs, err := system.FreeAddrs(3 * a.nodes)
@@ -119,7 +130,21 @@ func (a *Admit) launch(ctx context.Context) error {
 			return err
 		}
 	}
-	return a.findLeader(ctx)
+	if err := a.findLeader(ctx); err != nil {
+		return err
+	}
+	return a.processes[0].Await(ctx, a.hasPolicy)
+}
+
+// hasPolicy fails until the policy file is applied, which /readyz does not wait for.
+func (a *Admit) hasPolicy(ctx context.Context) error {
+	return with(a.leader, func(conn *grpc.ClientConn) error {
+		resp, err := admitv1.NewPolicyServiceClient(conn).GetPolicy(ctx, &admitv1.GetPolicyRequest{})
+		if err == nil && resp.GetRevision() == 0 {
+			return errors.New("no policy is applied")
+		}
+		return err
+	})
 }
 
 func (a *Admit) startNode(i int) (*system.Process, error) {

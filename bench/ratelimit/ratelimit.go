@@ -33,13 +33,20 @@ const (
 // Ratelimit is the system.
 type Ratelimit struct {
 	redis     *redis.Redis
+	configs   [][]byte
 	version   string
 	addr      string
 	processes system.Processes
 }
 
 // New returns the service with its Redis.
-func New() *Ratelimit { return &Ratelimit{redis: redis.NewInMemory()} }
+func New() *Ratelimit { return &Ratelimit{redis: redis.NewInMemory(), configs: [][]byte{limits}} }
+
+// WithConfigs replaces the benchmark's limits with these files, one for each domain.
+func (r *Ratelimit) WithConfigs(configs [][]byte) *Ratelimit {
+	r.configs = configs
+	return r
+}
 
 func (r *Ratelimit) Name() string     { return "envoyproxy/ratelimit, Redis" }
 func (r *Ratelimit) Version() string  { return r.version }
@@ -85,8 +92,10 @@ func (r *Ratelimit) Start(ctx context.Context, dir string) error {
 	if err := os.MkdirAll(config, 0o755); err != nil {
 		return fmt.Errorf("make a directory: %w", err)
 	}
-	if err := os.WriteFile(filepath.Join(config, "limits.yaml"), limits, 0o644); err != nil {
-		return fmt.Errorf("write the limits: %w", err)
+	for i, file := range r.configs {
+		if err := os.WriteFile(filepath.Join(config, fmt.Sprintf("limits-%d.yaml", i)), file, 0o644); err != nil {
+			return fmt.Errorf("write the limits: %w", err)
+		}
 	}
 	addrs, err := system.FreeAddrs(3)
 	if err != nil {
