@@ -23,6 +23,7 @@ type Envoy struct {
 
 // envoyConfig has two listeners that differ in what they do on failure. A request's
 // header x-limit is a descriptor by itself, the path and x-user together are another.
+// Under /budget, x-user is checked with zero hits and charged 600 after the response.
 var envoyConfig = template.Must(template.New("envoy.yaml").Funcs(template.FuncMap{"host": hostOf, "port": portOf}).Parse(`
 admin: {address: {socket_address: {address: {{host .Admin}}, port_value: {{port .Admin}}}}}
 static_resources:
@@ -41,6 +42,17 @@ static_resources:
             - name: all
               domains: ["*"]
               routes:
+              - match: {prefix: /budget}
+                route: {cluster: upstream, timeout: 0s}
+                typed_per_filter_config:
+                  envoy.filters.http.ratelimit:
+                    "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimitPerRoute
+                    rate_limits:
+                    - actions: [{request_headers: {header_name: x-user, descriptor_key: user}}]
+                      hits_addend: {number: 0}
+                    - actions: [{request_headers: {header_name: x-user, descriptor_key: user}}]
+                      hits_addend: {number: 600}
+                      apply_on_stream_done: true
               - match: {prefix: /}
                 route:
                   cluster: upstream
@@ -54,7 +66,7 @@ static_resources:
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
               domain: {{$.Domain}}
-              timeout: 2s
+              timeout: {{$.Patience}}s
               failure_mode_deny: {{$l.Deny}}
               enable_x_ratelimit_headers: DRAFT_VERSION_03
               rate_limit_service:
@@ -71,7 +83,7 @@ static_resources:
       endpoints: [{lb_endpoints: [{endpoint: {address: {socket_address: {address: {{host .Upstream}}, port_value: {{port .Upstream}}}}}}]}]
   - name: admit
     type: STATIC
-    connect_timeout: 1s
+    connect_timeout: {{.Connect}}s
     typed_extension_protocol_options:
       envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
         "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
@@ -99,6 +111,18 @@ func portOf(addr string) string {
 // domain, and waits until it serves.
 func StartEnvoy(t testing.TB, dir, domain, upstream string, nodes ...string) *Envoy {
 	t.Helper()
+	return startEnvoy(t, dir, domain, upstream, 2, nodes)
+}
+
+// StartPatientEnvoy is StartEnvoy for tests in which no node fails: Envoy waits out a
+// stalled machine.
+func StartPatientEnvoy(t testing.TB, dir, domain, upstream string, nodes ...string) *Envoy {
+	t.Helper()
+	return startEnvoy(t, dir, domain, upstream, 60, nodes)
+}
+
+func startEnvoy(t testing.TB, dir, domain, upstream string, timeoutSeconds int, nodes []string) *Envoy {
+	t.Helper()
 	program := FindEnvoy(t)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatalf("make Envoy's folder: %v", err)
@@ -116,6 +140,7 @@ func StartEnvoy(t testing.TB, dir, domain, upstream string, nodes ...string) *En
 	defer f.Close()
 	err = envoyConfig.Execute(f, map[string]any{
 		"Admin": e.admin, "Domain": domain, "Upstream": upstream, "Nodes": nodes,
+		"Patience": timeoutSeconds, "Connect": timeoutSeconds / 2,
 		"Listeners": []listener{{e.Open, false}, {e.Shut, true}},
 	})
 	if err != nil {
