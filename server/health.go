@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"sync"
 
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -17,9 +18,12 @@ type healthReporter struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	done   chan struct{}
+
+	mu       sync.Mutex // orders updates
+	starting bool
 }
 
-func newHealthReporter(store Store, services []string) *healthReporter {
+func newHealthReporter(store Store, services []string, starting bool) *healthReporter {
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &healthReporter{
 		server: health.NewServer(),
@@ -28,6 +32,8 @@ func newHealthReporter(store Store, services []string) *healthReporter {
 		ctx:    ctx,
 		cancel: cancel,
 		done:   make(chan struct{}),
+
+		starting: starting,
 	}
 	h.set(false)
 	return h
@@ -40,7 +46,7 @@ func (h *healthReporter) start() {
 		for {
 			// The channel is taken first, so that no change is missed.
 			changed := h.store.ReadyChanged()
-			h.set(h.store.Ready())
+			h.update()
 			select {
 			case <-changed:
 			case <-h.ctx.Done():
@@ -48,6 +54,20 @@ func (h *healthReporter) start() {
 			}
 		}
 	}()
+}
+
+func (h *healthReporter) update() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.set(!h.starting && h.store.Ready())
+}
+
+// Started lets health checks pass on a server that was created with Options.Starting.
+func (s *Server) Started() {
+	s.health.mu.Lock()
+	s.health.starting = false
+	s.health.mu.Unlock()
+	s.health.update()
 }
 
 func (h *healthReporter) set(ready bool) {

@@ -88,6 +88,8 @@ type Options struct {
 	// LeaderWait is the longest that a call is held while the cluster elects a leader.
 	// With 0, such calls fail at once.
 	LeaderWait time.Duration
+	// Starting makes health checks fail until Server.Started is called.
+	Starting bool
 }
 
 // New returns a server over a store. Its metrics go to reg; it is an error if
@@ -131,7 +133,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 		router.forwarder = forward.New(opts.Peers, opts.Addr, log, forwards)
 		forwardv1.RegisterForwardServiceServer(api, newForwardService(store, api, gate, drain, forwards))
 	}
-	s.health = newHealthReporter(store, slices.AppendSeq([]string{envoyHealthName}, maps.Keys(g.GetServiceInfo())))
+	s.health = newHealthReporter(store, slices.AppendSeq([]string{envoyHealthName}, maps.Keys(g.GetServiceInfo())), opts.Starting)
 	grpc_health_v1.RegisterHealthServer(g, s.health.server)
 	reflection.Register(g)
 	calls.InitializeMetrics(g)

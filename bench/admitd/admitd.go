@@ -6,7 +6,6 @@ package admitd
 import (
 	"context"
 	_ "embed"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,10 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"google.golang.org/grpc"
-
 	"github.com/admitd/admit/bench/system"
-	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 //go:embed policy.yaml
@@ -130,21 +126,7 @@ func (a *Admit) launch(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := a.findLeader(ctx); err != nil {
-		return err
-	}
-	return a.processes[0].Await(ctx, a.hasPolicy)
-}
-
-// hasPolicy fails until the policy file is applied, which /readyz does not wait for.
-func (a *Admit) hasPolicy(ctx context.Context) error {
-	return with(a.leader, func(conn *grpc.ClientConn) error {
-		resp, err := admitv1.NewPolicyServiceClient(conn).GetPolicy(ctx, &admitv1.GetPolicyRequest{})
-		if err == nil && resp.GetRevision() == 0 {
-			return errors.New("no policy is applied")
-		}
-		return err
-	})
+	return a.findLeader(ctx)
 }
 
 func (a *Admit) startNode(i int) (*system.Process, error) {

@@ -82,7 +82,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	switch {
 	case n.draining.Load():
 		say(w, http.StatusServiceUnavailable, "draining")
-	case !n.opened.Load() || !n.store.Ready():
+	case !n.started.Load() || !n.store.Ready():
 		say(w, http.StatusServiceUnavailable, "this node knows of no leader")
 	default:
 		say(w, http.StatusOK, "ready")
@@ -90,7 +90,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (n *Node) healthcheck(w http.ResponseWriter, _ *http.Request) {
-	if n.draining.Load() || !n.opened.Load() || !n.store.Ready() {
+	if n.draining.Load() || !n.started.Load() || !n.store.Ready() {
 		w.WriteHeader(http.StatusInternalServerError)
 		return
 	}

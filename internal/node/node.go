@@ -59,8 +59,8 @@ type Node struct {
 	failures chan error
 	// stopping is closed when the node begins to stop.
 	stopping chan struct{}
-	// opened says that store is set.
-	opened   atomic.Bool
+	// started says that store is set and has a policy. Without one, Envoy's calls pass unlimited.
+	started  atomic.Bool
 	draining atomic.Bool
 	stopOnce sync.Once
 }
@@ -115,6 +115,8 @@ func Start(ctx context.Context, cfg config.Config, log *slog.Logger) (*Node, err
 			return nil, err
 		}
 	}
+	n.started.Store(true)
+	n.server.Started()
 	log.Info("ready", "grpc_addr", n.GRPCAddr(), "http_addr", n.HTTPAddr(), "data", cfg.Data, "node_id", n.store.NodeID(),
 		"version", buildinfo.String())
 	return n, nil
@@ -131,7 +133,6 @@ func (n *Node) openStore(context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("data: %w", err)
 	}
-	n.opened.Store(true)
 	n.reg.MustRegister(newVoterCollector(n.store))
 	n.onStop(func(context.Context) {
 		if err := n.store.Close(); err != nil {
@@ -150,7 +151,7 @@ func (n *Node) openStore(context.Context) (err error) {
 }
 
 func (n *Node) serveGRPC(context.Context) (err error) {
-	opts := server.Options{TLS: n.security.grpcTLS(), Guard: n.security.guard}
+	opts := server.Options{TLS: n.security.grpcTLS(), Guard: n.security.guard, Starting: true}
 	if n.traces != nil {
 		opts.Traces = n.traces
 	}
