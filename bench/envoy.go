@@ -15,14 +15,12 @@ import (
 func envoyGroup(a *admitd.Admit) run.Group {
 	r := ratelimit.New()
 	leader := func() []string { return []string{a.Target()} }
-	sides := []envoy.Side{
-		{System: a, At: leader, Store: envoy.Store{
-			Killed: "the leader", At: a.Followers, Kill: a.KillLeader, Revive: a.Revive,
-		}},
-		{System: r, At: r.Targets, Store: envoy.Store{
-			Killed: "Redis", At: r.Targets, Kill: r.KillRedis, Revive: r.ReviveRedis, Down: time.Second,
-		}},
-	}
+	admit := envoy.Side{System: a, At: leader, Store: envoy.Store{
+		Killed: "the leader", At: a.Followers, Kill: a.KillLeader, Revive: a.Revive,
+	}}
+	reference := envoy.Side{System: r, At: r.Targets, Store: envoy.Store{
+		Killed: "Redis", At: r.Targets, Kill: r.KillRedis, Revive: r.ReviveRedis, Down: time.Second,
+	}}
 	return run.Group{
 		ID: "envoy", Title: "Envoy rate limit service",
 		Text: "Each request has two descriptors: one global and one per client address. Envoy's reference service uses one\n" +
@@ -38,7 +36,7 @@ func envoyGroup(a *admitd.Admit) run.Group {
 			Peer:  run.Side{System: r, Does: "the same messages", Open: envoy.Requests(r.Targets)},
 		}},
 		Measure: func(ctx context.Context, p *run.Plan) ([]result.Fact, []result.Check, error) {
-			return envoy.Measure(ctx, p, sides, a.CheckLeader)
+			return envoy.Measure(ctx, p, admit, reference, a.CheckLeader)
 		},
 		Check: a.CheckDecisions,
 	}

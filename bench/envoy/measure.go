@@ -2,17 +2,12 @@ package envoy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
-	"github.com/admitd/admit/bench/load"
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/run"
 	"github.com/admitd/admit/bench/system"
 )
-
-// callers is the concurrency at which peak throughput is measured.
-const callers = 256
 
 // Side is a system that is measured, admit or its peer.
 type Side struct {
@@ -21,23 +16,15 @@ type Side struct {
 	Store  Store
 }
 
-// Measure finds out what callers wait for at half of what a system can do, and then how
-// much passes while its store dies.
-func Measure(ctx context.Context, p *run.Plan, sides []Side, led func(context.Context) result.Check) ([]result.Fact, []result.Check, error) {
-	var facts []result.Fact
-	for _, s := range sides {
-		f := result.Fact{What: "p99 at half of peak throughput: " + s.System.Name(), Unit: "ms"}
-		for range p.Rounds {
-			p99, err := s.wait(ctx, p)
-			if err != nil {
-				return facts, nil, err
-			}
-			f.Rounds = append(f.Rounds, p99)
-		}
-		facts = append(facts, f)
+// Measure compares the latency of admit and its peer, and then how much each admits while
+// its store fails.
+func Measure(ctx context.Context, p *run.Plan, admit, peer Side, led func(context.Context) result.Check) ([]result.Fact, []result.Check, error) {
+	facts, err := compareLatency(ctx, p, admit, peer)
+	if err != nil {
+		return nil, nil, err
 	}
 	checks := []result.Check{led(ctx)} // until here none was killed
-	for _, s := range sides {
+	for _, s := range []Side{admit, peer} {
 		var rounds []killed
 		for round := range p.Rounds {
 			k, err := s.Store.kill(ctx, round)
@@ -53,20 +40,6 @@ func Measure(ctx context.Context, p *run.Plan, sides []Side, led func(context.Co
 		facts = append(facts, s.report(rounds)...)
 	}
 	return facts, checks, nil
-}
-
-// wait returns the 99th percentile at half the rate, in milliseconds.
-func (s Side) wait(ctx context.Context, p *run.Plan) (float64, error) {
-	op, err := Requests(s.At)(ctx, callers)
-	if err != nil {
-		return 0, err
-	}
-	most, err := run.Measure(ctx, s.System, op, load.Closed{Callers: callers, For: p.For})
-	if err != nil {
-		return 0, errors.Join(err, op.Close())
-	}
-	half, err := run.Measure(ctx, s.System, op, load.Open{Rate: most.Rate() / 2, Callers: callers, For: p.For})
-	return half.P99 / 1e3, errors.Join(err, op.Close())
 }
 
 // report tells for each limit how much of what it allows has passed, and of both how
