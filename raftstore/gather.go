@@ -19,6 +19,7 @@ const (
 // and cost every member a flush all the same, and they would wait for it and then for
 // their own. So it waits for nine tenths of what was under way, but no longer than an
 // entry takes, and never after one of few callers: an idle cluster adds no wait.
+// Evenly arriving calls gain nothing from skipping it on busy cores: the extra entries cost as much.
 func (t *term) gather(last []*item, took time.Duration) {
 	calls, rows := make([]*call, 0, crowd), t.queue.rows()
 	for _, it := range last {
