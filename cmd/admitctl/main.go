@@ -18,6 +18,8 @@ import (
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	"github.com/admitd/admit/cmd/admitctl/internal/cluster"
 	"github.com/admitd/admit/cmd/admitctl/internal/due"
+	"github.com/admitd/admit/cmd/admitctl/internal/events"
+	"github.com/admitd/admit/cmd/admitctl/internal/outbox"
 	"github.com/admitd/admit/cmd/admitctl/internal/permit"
 	"github.com/admitd/admit/cmd/admitctl/internal/policy"
 	"github.com/admitd/admit/cmd/admitctl/internal/status"
@@ -72,6 +74,8 @@ Results go to stdout, diagnostics to stderr.`,
 	root.AddCommand(bench.Commands(a)...)
 	root.AddCommand(cluster.Commands(a)...)
 	root.AddCommand(due.Commands(a)...)
+	root.AddCommand(events.Commands(a)...)
+	root.AddCommand(outbox.Commands(a)...)
 	root.AddCommand(permit.Commands(a)...)
 	root.AddCommand(policy.Commands(a)...)
 	root.AddCommand(status.Commands(a)...)

@@ -22,7 +22,7 @@ export interface ScheduleResponse { results: ScheduleResult[]; shedding?: Sheddi
 export interface UnscheduleRequest { pool: string; tenant: string; key: string }
 export interface UnscheduleResponse { wasClaimed: boolean; decided?: LogPosition }
 export interface Decision { permit?: Permit; shed?: Shed; wouldGrant?: WouldGrant; replayed: boolean; borrowed: boolean; wouldShed?: Shed }
-export interface Shedding { clusterTimeMs?: number; logIndex: number; policyRevision: number; lanes: LaneState[]; held: HeldTenant[]; totals: HeldTotal[]; more: boolean; ageMs?: number; truncated: boolean }
+export interface Shedding { clusterTimeMs?: number; logIndex: number; policyRevision: number; lanes: LaneState[]; held: HeldTenant[]; totals: HeldTotal[]; more: boolean; ageMs?: number; truncated: boolean; traffic?: TenantTraffic }
 export interface LogPosition { index: number; position?: number; waitEnd: boolean }
 export type DecisionSource = 'UNSPECIFIED' | 'CLUSTER' | 'SHARE' | 'FALLBACK';
 export interface BucketLimit { bucket: string; scope: LimitScope; capacity: number; remaining: number; fullInMs?: number }
@@ -40,12 +40,15 @@ export interface WouldGrant { lane: string }
 export interface LaneState { lane: string; depth: number; oldestAgeMs?: number; yielding: boolean }
 export interface HeldTenant { tenant: string; lane: string; reason: Reason; due: number; waiting: number; oldestAgeMs?: number; retryAfterMs?: number }
 export interface HeldTotal { reason: Reason; tenants: number }
+export interface TenantTraffic { tenant: string; lastMinute?: TrafficCounts; last_15Minutes?: TrafficCounts; weight: number }
 export type LimitScope = 'UNSPECIFIED' | 'POOL' | 'TENANT' | 'LANE' | 'KEY';
 export type ScheduleResultStatus = 'UNSPECIFIED' | 'SCHEDULED' | 'UNCHANGED' | 'REPLACED' | 'SHED' | 'ERROR' | 'DUPLICATE' | 'RERUN';
 export type Reason = 'UNSPECIFIED' | 'NEVER_GRANTABLE' | 'DUPLICATE' | 'PAUSED' | 'BLOCKED' | 'EXHAUSTED' | 'QUEUE_FULL' | 'CARDINALITY' | 'BATCH_ONLY' | 'TENANT_CAP' | 'LANE_CAP' | 'NODE_CAP' | 'LOCK_BUSY' | 'TENANT_RATE' | 'LANE_YIELD' | 'PROVIDER_PAUSED' | 'POOL_CAP' | 'POOL_RATE' | 'RECLAIM_WAIT' | 'CYCLE_CAP' | 'BATCH_FULL' | 'KEY_RATE' | 'FAIR_SHARE';
 export interface ItemError { reason: string; message: string; field: string }
 export type PermitState = 'UNSPECIFIED' | 'LIVE' | 'RELEASED' | 'LOST' | 'CANCELLED' | 'SPENT';
 export interface Limit { name: string; scope: LimitScope; capacity: number; used: number; asked: number; reserve: number; retryAfterMs?: number; holders: number }
+export interface TrafficCounts { granted: number; cost: number; refused: number; refusals: RefusalCount[]; usage: number; maxError: number; windowMs?: number }
+export interface RefusalCount { reason: Reason; count: number }
 export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"AcquireRequest":{"oneofs":{"_cost":{"oneof":["cost"]}},"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"category":{"type":"string","id":3},"cost":{"type":"int64","id":4,"options":{"proto3_optional":true}},"ttl":{"type":"google.protobuf.Duration","id":5},"maxWait":{"type":"google.protobuf.Duration","id":6},"lockKey":{"type":"string","id":7},"dedupeKey":{"type":"string","id":8},"requestId":{"type":"string","id":9},"issuedAt":{"type":"google.protobuf.Timestamp","id":10},"rateOnly":{"type":"bool","id":11},"settle":{"type":"bool","id":12},"backlog":{"type":"int64","id":13},"workerId":{"type":"string","id":14},"dryRun":{"type":"bool","id":15},"costs":{"keyType":"string","type":"int64","id":16},"keys":{"keyType":"string","type":"string","id":17},"reportLimits":{"type":"bool","id":18}}}}],
   ["admit.v1",{"AcquireResponse":{"fields":{"decision":{"type":"Decision","id":1},"shedding":{"type":"Shedding","id":2},"decided":{"type":"LogPosition","id":3},"source":{"type":"DecisionSource","id":4},"limits":{"rule":"repeated","type":"BucketLimit","id":5}}}}],
@@ -62,7 +65,7 @@ export const schema: [namespace: string, types: object][] = [
   ["google.protobuf",{"Duration":{"fields":{"seconds":{"type":"int64","id":1},"nanos":{"type":"int32","id":2}}}}],
   ["google.protobuf",{"Timestamp":{"fields":{"seconds":{"type":"int64","id":1},"nanos":{"type":"int32","id":2}}}}],
   ["admit.v1",{"Decision":{"oneofs":{"outcome":{"oneof":["permit","shed","wouldGrant"]}},"fields":{"permit":{"type":"Permit","id":1},"shed":{"type":"Shed","id":2},"wouldGrant":{"type":"WouldGrant","id":3},"replayed":{"type":"bool","id":4},"borrowed":{"type":"bool","id":5},"wouldShed":{"type":"Shed","id":6}}}}],
-  ["admit.v1",{"Shedding":{"fields":{"clusterTime":{"type":"google.protobuf.Duration","id":1},"logIndex":{"type":"uint64","id":2},"policyRevision":{"type":"int64","id":3},"lanes":{"rule":"repeated","type":"LaneState","id":4},"held":{"rule":"repeated","type":"HeldTenant","id":5},"totals":{"rule":"repeated","type":"HeldTotal","id":6},"more":{"type":"bool","id":7},"age":{"type":"google.protobuf.Duration","id":8},"truncated":{"type":"bool","id":9}}}}],
+  ["admit.v1",{"Shedding":{"fields":{"clusterTime":{"type":"google.protobuf.Duration","id":1},"logIndex":{"type":"uint64","id":2},"policyRevision":{"type":"int64","id":3},"lanes":{"rule":"repeated","type":"LaneState","id":4},"held":{"rule":"repeated","type":"HeldTenant","id":5},"totals":{"rule":"repeated","type":"HeldTotal","id":6},"more":{"type":"bool","id":7},"age":{"type":"google.protobuf.Duration","id":8},"truncated":{"type":"bool","id":9},"traffic":{"type":"TenantTraffic","id":10}}}}],
   ["admit.v1",{"LogPosition":{"oneofs":{"_position":{"oneof":["position"]}},"fields":{"index":{"type":"uint64","id":1},"position":{"type":"uint32","id":2,"options":{"proto3_optional":true}},"waitEnd":{"type":"bool","id":3}}}}],
   ["admit.v1",{"DecisionSource":{"values":{"DECISION_SOURCE_UNSPECIFIED":0,"DECISION_SOURCE_CLUSTER":1,"DECISION_SOURCE_SHARE":2,"DECISION_SOURCE_FALLBACK":3}}}],
   ["admit.v1",{"BucketLimit":{"fields":{"bucket":{"type":"string","id":1},"scope":{"type":"Limit.Scope","id":2},"capacity":{"type":"int64","id":3},"remaining":{"type":"int64","id":4},"fullIn":{"type":"google.protobuf.Duration","id":5}}}}],
@@ -80,8 +83,11 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"LaneState":{"fields":{"lane":{"type":"string","id":1},"depth":{"type":"int64","id":2},"oldestAge":{"type":"google.protobuf.Duration","id":3},"yielding":{"type":"bool","id":4}}}}],
   ["admit.v1",{"HeldTenant":{"fields":{"tenant":{"type":"string","id":1},"lane":{"type":"string","id":2},"reason":{"type":"Reason","id":3},"due":{"type":"int64","id":4},"waiting":{"type":"int64","id":5},"oldestAge":{"type":"google.protobuf.Duration","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7}}}}],
   ["admit.v1",{"HeldTotal":{"fields":{"reason":{"type":"Reason","id":1},"tenants":{"type":"int64","id":2}}}}],
+  ["admit.v1",{"TenantTraffic":{"fields":{"tenant":{"type":"string","id":1},"lastMinute":{"type":"TrafficCounts","id":2},"last_15Minutes":{"type":"TrafficCounts","id":3},"weight":{"type":"int64","id":4}}}}],
   ["admit.v1",{"Reason":{"values":{"REASON_UNSPECIFIED":0,"REASON_NEVER_GRANTABLE":1,"REASON_DUPLICATE":2,"REASON_PAUSED":3,"REASON_BLOCKED":4,"REASON_EXHAUSTED":5,"REASON_QUEUE_FULL":6,"REASON_CARDINALITY":7,"REASON_BATCH_ONLY":8,"REASON_TENANT_CAP":9,"REASON_LANE_CAP":10,"REASON_NODE_CAP":11,"REASON_LOCK_BUSY":12,"REASON_TENANT_RATE":13,"REASON_LANE_YIELD":14,"REASON_PROVIDER_PAUSED":15,"REASON_POOL_CAP":16,"REASON_POOL_RATE":17,"REASON_RECLAIM_WAIT":18,"REASON_CYCLE_CAP":19,"REASON_BATCH_FULL":20,"REASON_KEY_RATE":21,"REASON_FAIR_SHARE":22}}}],
   ["admit.v1",{"ItemError":{"fields":{"reason":{"type":"string","id":1},"message":{"type":"string","id":2},"field":{"type":"string","id":3}}}}],
   ["admit.v1",{"PermitState":{"values":{"PERMIT_STATE_UNSPECIFIED":0,"PERMIT_STATE_LIVE":1,"PERMIT_STATE_RELEASED":2,"PERMIT_STATE_LOST":3,"PERMIT_STATE_CANCELLED":4,"PERMIT_STATE_SPENT":5}}}],
   ["admit.v1",{"Limit":{"fields":{"name":{"type":"string","id":1},"scope":{"type":"Scope","id":2},"capacity":{"type":"int64","id":3},"used":{"type":"int64","id":4},"asked":{"type":"int64","id":5},"reserve":{"type":"int64","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"holders":{"type":"int64","id":8}},"nested":{"Scope":{"values":{"SCOPE_UNSPECIFIED":0,"SCOPE_POOL":1,"SCOPE_TENANT":2,"SCOPE_LANE":3,"SCOPE_KEY":4}}}}}],
+  ["admit.v1",{"TrafficCounts":{"fields":{"granted":{"type":"int64","id":1},"cost":{"type":"int64","id":2},"refused":{"type":"int64","id":3},"refusals":{"rule":"repeated","type":"RefusalCount","id":4},"usage":{"type":"int64","id":5},"maxError":{"type":"int64","id":6},"window":{"type":"google.protobuf.Duration","id":7}}}}],
+  ["admit.v1",{"RefusalCount":{"fields":{"reason":{"type":"Reason","id":1},"count":{"type":"int64","id":2}}}}],
 ];

@@ -44,6 +44,9 @@ func Safe(req any) bool {
 		*admitv1.WatchSheddingRequest, *admitv1.TopShedRequest, *admitv1.ExplainRequest, *forwardv1.ReadPointRequest,
 		*grpc_health_v1.HealthCheckRequest, *grpc_health_v1.HealthListRequest:
 		return true // reads
+	case *admitv1.PublishRequest, *admitv1.CommitOffsetRequest, *admitv1.DeleteConsumerRequest,
+		*admitv1.WatchEventsRequest, *admitv1.ListEventsRequest, *admitv1.ListConsumersRequest:
+		return true // events have IDs, and a committed offset never goes back
 	default:
 		return false
 	}

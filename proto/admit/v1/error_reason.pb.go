@@ -99,6 +99,14 @@ const (
 	// UNAVAILABLE. The credential's role or scope changed while the call was open.
 	// Call again.
 	ErrorReason_ERROR_REASON_PERMISSIONS_CHANGED ErrorReason = 29
+	// FAILED_PRECONDITION. The pool's policy has no `events`. Metadata: `pool`.
+	ErrorReason_ERROR_REASON_EVENTS_DISABLED ErrorReason = 30
+	// OUT_OF_RANGE. Events were dropped before they were read. Metadata: `pool`,
+	// `offset` (the one needed) and `first_offset` (the oldest retained).
+	ErrorReason_ERROR_REASON_EVENTS_EXPIRED ErrorReason = 31
+	// OUT_OF_RANGE. The offset is beyond the end of the stream, as after restoring an
+	// older backup. Metadata: `pool`, `offset`, `next_offset`.
+	ErrorReason_ERROR_REASON_OFFSET_AHEAD ErrorReason = 32
 )
 
 // Enum value maps for ErrorReason.
@@ -131,6 +139,9 @@ var (
 		27: "ERROR_REASON_UPGRADE_REQUIRED",
 		28: "ERROR_REASON_PERMISSION_DENIED",
 		29: "ERROR_REASON_PERMISSIONS_CHANGED",
+		30: "ERROR_REASON_EVENTS_DISABLED",
+		31: "ERROR_REASON_EVENTS_EXPIRED",
+		32: "ERROR_REASON_OFFSET_AHEAD",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED":         0,
@@ -160,6 +171,9 @@ var (
 		"ERROR_REASON_UPGRADE_REQUIRED":    27,
 		"ERROR_REASON_PERMISSION_DENIED":   28,
 		"ERROR_REASON_PERMISSIONS_CHANGED": 29,
+		"ERROR_REASON_EVENTS_DISABLED":     30,
+		"ERROR_REASON_EVENTS_EXPIRED":      31,
+		"ERROR_REASON_OFFSET_AHEAD":        32,
 	}
 )
 
@@ -194,7 +208,7 @@ var File_admit_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xfa\x06\n" +
+	"\x1badmit/v1/error_reason.proto\x12\badmit.v1*\xdc\a\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aERROR_REASON_INVALID_FIELD\x10\x01\x12!\n" +
@@ -223,7 +237,10 @@ const file_admit_v1_error_reason_proto_rawDesc = "" +
 	"\x17ERROR_REASON_NOT_SHARED\x10\x1a\x12!\n" +
 	"\x1dERROR_REASON_UPGRADE_REQUIRED\x10\x1b\x12\"\n" +
 	"\x1eERROR_REASON_PERMISSION_DENIED\x10\x1c\x12$\n" +
-	" ERROR_REASON_PERMISSIONS_CHANGED\x10\x1dB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	" ERROR_REASON_PERMISSIONS_CHANGED\x10\x1d\x12 \n" +
+	"\x1cERROR_REASON_EVENTS_DISABLED\x10\x1e\x12\x1f\n" +
+	"\x1bERROR_REASON_EVENTS_EXPIRED\x10\x1f\x12\x1d\n" +
+	"\x19ERROR_REASON_OFFSET_AHEAD\x10 B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_error_reason_proto_rawDescOnce sync.Once

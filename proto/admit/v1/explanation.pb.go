@@ -211,7 +211,10 @@ type Explanation struct {
 	// The entry that was asked about.
 	Entry *EntryStanding `protobuf:"bytes,12,opt,name=entry,proto3" json:"entry,omitempty"`
 	// The permit that was asked about, or under which the entry is claimed.
-	Permit        *PermitStanding `protobuf:"bytes,13,opt,name=permit,proto3" json:"permit,omitempty"`
+	Permit *PermitStanding `protobuf:"bytes,13,opt,name=permit,proto3" json:"permit,omitempty"`
+	// The tenant's recent traffic. Unset if none is counted, or the leader cannot be
+	// reached.
+	Traffic       *TenantTraffic `protobuf:"bytes,14,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -333,6 +336,13 @@ func (x *Explanation) GetEntry() *EntryStanding {
 func (x *Explanation) GetPermit() *PermitStanding {
 	if x != nil {
 		return x.Permit
+	}
+	return nil
+}
+
+func (x *Explanation) GetTraffic() *TenantTraffic {
+	if x != nil {
+		return x.Traffic
 	}
 	return nil
 }
@@ -937,7 +947,7 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\tKeysEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
-	"\x05_cost\"\x9f\x04\n" +
+	"\x05_cost\"\xd2\x04\n" +
 	"\vExplanation\x12<\n" +
 	"\fcluster_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12'\n" +
@@ -952,7 +962,8 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	" \x01(\v2\x16.admit.v1.LinePositionR\x04line\x12<\n" +
 	"\vreservation\x18\v \x01(\v2\x1a.admit.v1.TokenReservationR\vreservation\x12-\n" +
 	"\x05entry\x18\f \x01(\v2\x17.admit.v1.EntryStandingR\x05entry\x120\n" +
-	"\x06permit\x18\r \x01(\v2\x18.admit.v1.PermitStandingR\x06permit\"a\n" +
+	"\x06permit\x18\r \x01(\v2\x18.admit.v1.PermitStandingR\x06permit\x121\n" +
+	"\atraffic\x18\x0e \x01(\v2\x17.admit.v1.TenantTrafficR\atraffic\"a\n" +
 	"\x0eConsultedLimit\x12%\n" +
 	"\x05limit\x18\x01 \x01(\v2\x0f.admit.v1.LimitR\x05limit\x12(\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\"\xe9\x01\n" +
@@ -1024,10 +1035,11 @@ var file_admit_v1_explanation_proto_goTypes = []any{
 	nil,                         // 10: admit.v1.ExplainRequest.KeysEntry
 	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
 	(*Shed)(nil),                // 12: admit.v1.Shed
-	(*Limit)(nil),               // 13: admit.v1.Limit
-	(Reason)(0),                 // 14: admit.v1.Reason
-	(*Entry)(nil),               // 15: admit.v1.Entry
-	(*Permit)(nil),              // 16: admit.v1.Permit
+	(*TenantTraffic)(nil),       // 13: admit.v1.TenantTraffic
+	(*Limit)(nil),               // 14: admit.v1.Limit
+	(Reason)(0),                 // 15: admit.v1.Reason
+	(*Entry)(nil),               // 16: admit.v1.Entry
+	(*Permit)(nil),              // 17: admit.v1.Permit
 }
 var file_admit_v1_explanation_proto_depIdxs = []int32{
 	9,  // 0: admit.v1.ExplainRequest.costs:type_name -> admit.v1.ExplainRequest.CostsEntry
@@ -1040,18 +1052,19 @@ var file_admit_v1_explanation_proto_depIdxs = []int32{
 	6,  // 7: admit.v1.Explanation.reservation:type_name -> admit.v1.TokenReservation
 	7,  // 8: admit.v1.Explanation.entry:type_name -> admit.v1.EntryStanding
 	8,  // 9: admit.v1.Explanation.permit:type_name -> admit.v1.PermitStanding
-	13, // 10: admit.v1.ConsultedLimit.limit:type_name -> admit.v1.Limit
-	14, // 11: admit.v1.ConsultedLimit.reason:type_name -> admit.v1.Reason
-	5,  // 12: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
-	11, // 13: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
-	15, // 14: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
-	11, // 15: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
-	16, // 16: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
-	17, // [17:17] is the sub-list for method output_type
-	17, // [17:17] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	13, // 10: admit.v1.Explanation.traffic:type_name -> admit.v1.TenantTraffic
+	14, // 11: admit.v1.ConsultedLimit.limit:type_name -> admit.v1.Limit
+	15, // 12: admit.v1.ConsultedLimit.reason:type_name -> admit.v1.Reason
+	5,  // 13: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
+	11, // 14: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
+	16, // 15: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
+	11, // 16: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
+	17, // 17: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
+	18, // [18:18] is the sub-list for method output_type
+	18, // [18:18] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_explanation_proto_init() }

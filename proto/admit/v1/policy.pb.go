@@ -510,7 +510,10 @@ type Pool struct {
 	// unset, no descriptor matches.
 	Envoy *Envoy `protobuf:"bytes,16,opt,name=envoy,proto3" json:"envoy,omitempty"`
 	// What tenants' weights divide, and for whom. Requires feature level 2.
-	Fairness      *Fairness `protobuf:"bytes,17,opt,name=fairness,proto3" json:"fairness,omitempty"`
+	Fairness *Fairness `protobuf:"bytes,17,opt,name=fairness,proto3" json:"fairness,omitempty"`
+	// Keep a durable stream of the pool's events. Unset means none. Requires feature
+	// level 2.
+	Events        *Events `protobuf:"bytes,18,opt,name=events,proto3" json:"events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -660,6 +663,13 @@ func (x *Pool) GetEnvoy() *Envoy {
 func (x *Pool) GetFairness() *Fairness {
 	if x != nil {
 		return x.Fairness
+	}
+	return nil
+}
+
+func (x *Pool) GetEvents() *Events {
+	if x != nil {
+		return x.Events
 	}
 	return nil
 }
@@ -2093,13 +2103,68 @@ func (x *Fairness) GetProtect() bool {
 	return false
 }
 
+// Events bounds a pool's event stream. The oldest events are dropped at either limit.
+type Events struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The most events to retain, 1 to 1,000,000. Defaults to 100,000.
+	MaxCount *int64 `protobuf:"varint,1,opt,name=max_count,json=maxCount,proto3,oneof" json:"max_count,omitempty"`
+	// How long an event is retained, 1 min to 366 d of cluster time. Defaults to 7 d.
+	MaxAge        *durationpb.Duration `protobuf:"bytes,2,opt,name=max_age,json=maxAge,proto3" json:"max_age,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Events) Reset() {
+	*x = Events{}
+	mi := &file_admit_v1_policy_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Events) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Events) ProtoMessage() {}
+
+func (x *Events) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Events.ProtoReflect.Descriptor instead.
+func (*Events) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Events) GetMaxCount() int64 {
+	if x != nil && x.MaxCount != nil {
+		return *x.MaxCount
+	}
+	return 0
+}
+
+func (x *Events) GetMaxAge() *durationpb.Duration {
+	if x != nil {
+		return x.MaxAge
+	}
+	return nil
+}
+
 var File_admit_v1_policy_proto protoreflect.FileDescriptor
 
 const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\".\n" +
 	"\x06Policy\x12$\n" +
-	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xdc\a\n" +
+	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\x86\b\n" +
 	"\x04Pool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -2122,7 +2187,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\venforcement\x18\x0e \x01(\x0e2\x1a.admit.v1.Pool.EnforcementR\venforcement\x12@\n" +
 	"\x0edead_retention\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\rdeadRetention\x12%\n" +
 	"\x05envoy\x18\x10 \x01(\v2\x0f.admit.v1.EnvoyR\x05envoy\x12.\n" +
-	"\bfairness\x18\x11 \x01(\v2\x12.admit.v1.FairnessR\bfairness\x1a=\n" +
+	"\bfairness\x18\x11 \x01(\v2\x12.admit.v1.FairnessR\bfairness\x12(\n" +
+	"\x06events\x18\x12 \x01(\v2\x10.admit.v1.EventsR\x06events\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"C\n" +
@@ -2325,7 +2391,12 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x10UNIT_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05GRANT\x10\x01\x12\b\n" +
 	"\x04COST\x10\x02\x12\b\n" +
-	"\x04TIME\x10\x03B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x04TIME\x10\x03\"l\n" +
+	"\x06Events\x12 \n" +
+	"\tmax_count\x18\x01 \x01(\x03H\x00R\bmaxCount\x88\x01\x01\x122\n" +
+	"\amax_age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06maxAgeB\f\n" +
+	"\n" +
+	"_max_countB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_policy_proto_rawDescOnce sync.Once
@@ -2340,7 +2411,7 @@ func file_admit_v1_policy_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_policy_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_admit_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_admit_v1_policy_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_admit_v1_policy_proto_goTypes = []any{
 	(Pool_Enforcement)(0),       // 0: admit.v1.Pool.Enforcement
 	(Bucket_Scope)(0),           // 1: admit.v1.Bucket.Scope
@@ -2366,63 +2437,66 @@ var file_admit_v1_policy_proto_goTypes = []any{
 	(*Cadence)(nil),             // 21: admit.v1.Cadence
 	(*Limits)(nil),              // 22: admit.v1.Limits
 	(*Fairness)(nil),            // 23: admit.v1.Fairness
-	nil,                         // 24: admit.v1.Pool.CategoriesEntry
-	nil,                         // 25: admit.v1.EnvoyRule.MatchEntry
-	nil,                         // 26: admit.v1.Lane.LeaveTokensEntry
-	nil,                         // 27: admit.v1.Tenant.BucketsEntry
-	nil,                         // 28: admit.v1.Tenant.LaneMaxActiveEntry
-	(*durationpb.Duration)(nil), // 29: google.protobuf.Duration
+	(*Events)(nil),              // 24: admit.v1.Events
+	nil,                         // 25: admit.v1.Pool.CategoriesEntry
+	nil,                         // 26: admit.v1.EnvoyRule.MatchEntry
+	nil,                         // 27: admit.v1.Lane.LeaveTokensEntry
+	nil,                         // 28: admit.v1.Tenant.BucketsEntry
+	nil,                         // 29: admit.v1.Tenant.LaneMaxActiveEntry
+	(*durationpb.Duration)(nil), // 30: google.protobuf.Duration
 }
 var file_admit_v1_policy_proto_depIdxs = []int32{
 	8,  // 0: admit.v1.Policy.pools:type_name -> admit.v1.Pool
-	29, // 1: admit.v1.Pool.permit_ttl:type_name -> google.protobuf.Duration
+	30, // 1: admit.v1.Pool.permit_ttl:type_name -> google.protobuf.Duration
 	12, // 2: admit.v1.Pool.buckets:type_name -> admit.v1.Bucket
 	14, // 3: admit.v1.Pool.lanes:type_name -> admit.v1.Lane
-	24, // 4: admit.v1.Pool.categories:type_name -> admit.v1.Pool.CategoriesEntry
+	25, // 4: admit.v1.Pool.categories:type_name -> admit.v1.Pool.CategoriesEntry
 	17, // 5: admit.v1.Pool.tenants:type_name -> admit.v1.Tenants
 	20, // 6: admit.v1.Pool.retry:type_name -> admit.v1.Retry
-	29, // 7: admit.v1.Pool.max_pause:type_name -> google.protobuf.Duration
+	30, // 7: admit.v1.Pool.max_pause:type_name -> google.protobuf.Duration
 	22, // 8: admit.v1.Pool.limits:type_name -> admit.v1.Limits
 	21, // 9: admit.v1.Pool.cadences:type_name -> admit.v1.Cadence
-	29, // 10: admit.v1.Pool.done_retention:type_name -> google.protobuf.Duration
+	30, // 10: admit.v1.Pool.done_retention:type_name -> google.protobuf.Duration
 	0,  // 11: admit.v1.Pool.enforcement:type_name -> admit.v1.Pool.Enforcement
-	29, // 12: admit.v1.Pool.dead_retention:type_name -> google.protobuf.Duration
+	30, // 12: admit.v1.Pool.dead_retention:type_name -> google.protobuf.Duration
 	9,  // 13: admit.v1.Pool.envoy:type_name -> admit.v1.Envoy
 	23, // 14: admit.v1.Pool.fairness:type_name -> admit.v1.Fairness
-	10, // 15: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
-	25, // 16: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
-	11, // 17: admit.v1.EnvoyRule.entries:type_name -> admit.v1.EnvoyEntry
-	1,  // 18: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
-	29, // 19: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
-	3,  // 20: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
-	13, // 21: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
-	2,  // 22: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
-	29, // 23: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
-	29, // 24: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
-	4,  // 25: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
-	26, // 26: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
-	16, // 27: admit.v1.Lane.yield:type_name -> admit.v1.Yield
-	15, // 28: admit.v1.Lane.batch:type_name -> admit.v1.Batch
-	29, // 29: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
-	29, // 30: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
-	29, // 31: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
-	18, // 32: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
-	18, // 33: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
-	5,  // 34: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
-	27, // 35: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
-	28, // 36: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
-	29, // 37: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
-	29, // 38: admit.v1.Retry.base:type_name -> google.protobuf.Duration
-	29, // 39: admit.v1.Retry.max:type_name -> google.protobuf.Duration
-	29, // 40: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
-	29, // 41: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
-	6,  // 42: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
-	19, // 43: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
-	44, // [44:44] is the sub-list for method output_type
-	44, // [44:44] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	24, // 15: admit.v1.Pool.events:type_name -> admit.v1.Events
+	10, // 16: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
+	26, // 17: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
+	11, // 18: admit.v1.EnvoyRule.entries:type_name -> admit.v1.EnvoyEntry
+	1,  // 19: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
+	30, // 20: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
+	3,  // 21: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
+	13, // 22: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
+	2,  // 23: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
+	30, // 24: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
+	30, // 25: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
+	4,  // 26: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
+	27, // 27: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
+	16, // 28: admit.v1.Lane.yield:type_name -> admit.v1.Yield
+	15, // 29: admit.v1.Lane.batch:type_name -> admit.v1.Batch
+	30, // 30: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
+	30, // 31: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
+	30, // 32: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
+	18, // 33: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
+	18, // 34: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
+	5,  // 35: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
+	28, // 36: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
+	29, // 37: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
+	30, // 38: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
+	30, // 39: admit.v1.Retry.base:type_name -> google.protobuf.Duration
+	30, // 40: admit.v1.Retry.max:type_name -> google.protobuf.Duration
+	30, // 41: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
+	30, // 42: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
+	6,  // 43: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
+	30, // 44: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
+	19, // 45: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
+	46, // [46:46] is the sub-list for method output_type
+	46, // [46:46] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_proto_init() }
@@ -2441,13 +2515,14 @@ func file_admit_v1_policy_proto_init() {
 	file_admit_v1_policy_proto_msgTypes[13].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[14].OneofWrappers = []any{}
 	file_admit_v1_policy_proto_msgTypes[15].OneofWrappers = []any{}
+	file_admit_v1_policy_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_policy_proto_rawDesc), len(file_admit_v1_policy_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

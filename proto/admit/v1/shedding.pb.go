@@ -190,7 +190,10 @@ type Shedding struct {
 	Age *durationpb.Duration `protobuf:"bytes,8,opt,name=age,proto3" json:"age,omitempty"`
 	// Rows were removed from `held` to keep the response within 4 MiB. `more` is
 	// also set. `lanes` and `totals` are complete.
-	Truncated     bool `protobuf:"varint,9,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	Truncated bool `protobuf:"varint,9,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	// The recent traffic of the caller's tenant. Unset if the call names no tenant
+	// or none is counted for it.
+	Traffic       *TenantTraffic `protobuf:"bytes,10,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -286,6 +289,13 @@ func (x *Shedding) GetTruncated() bool {
 		return x.Truncated
 	}
 	return false
+}
+
+func (x *Shedding) GetTraffic() *TenantTraffic {
+	if x != nil {
+		return x.Traffic
+	}
+	return nil
 }
 
 // LaneState is the status of one lane.
@@ -520,11 +530,241 @@ func (x *HeldTotal) GetTenants() int64 {
 	return 0
 }
 
+// TenantTraffic is what one tenant was recently granted and refused.
+type TenantTraffic struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The tenant. Empty for Envoy descriptors that have none.
+	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The last minute.
+	LastMinute *TrafficCounts `protobuf:"bytes,2,opt,name=last_minute,json=lastMinute,proto3" json:"last_minute,omitempty"`
+	// The last 15 minutes.
+	Last_15Minutes *TrafficCounts `protobuf:"bytes,3,opt,name=last_15_minutes,json=last15Minutes,proto3" json:"last_15_minutes,omitempty"`
+	// The tenant's weight. 0 in Shedding.
+	Weight        int64 `protobuf:"varint,4,opt,name=weight,proto3" json:"weight,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantTraffic) Reset() {
+	*x = TenantTraffic{}
+	mi := &file_admit_v1_shedding_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantTraffic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantTraffic) ProtoMessage() {}
+
+func (x *TenantTraffic) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_shedding_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantTraffic.ProtoReflect.Descriptor instead.
+func (*TenantTraffic) Descriptor() ([]byte, []int) {
+	return file_admit_v1_shedding_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *TenantTraffic) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *TenantTraffic) GetLastMinute() *TrafficCounts {
+	if x != nil {
+		return x.LastMinute
+	}
+	return nil
+}
+
+func (x *TenantTraffic) GetLast_15Minutes() *TrafficCounts {
+	if x != nil {
+		return x.Last_15Minutes
+	}
+	return nil
+}
+
+func (x *TenantTraffic) GetWeight() int64 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
+}
+
+// TrafficCounts counts decisions in a recent period.
+type TrafficCounts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Requests granted, including claimed entries and allowed Envoy requests.
+	Granted int64 `protobuf:"varint,1,opt,name=granted,proto3" json:"granted,omitempty"`
+	// The cost of those grants.
+	Cost int64 `protobuf:"varint,2,opt,name=cost,proto3" json:"cost,omitempty"`
+	// Requests refused.
+	Refused int64 `protobuf:"varint,3,opt,name=refused,proto3" json:"refused,omitempty"`
+	// The refusals by reason, most frequent first.
+	Refusals []*RefusalCount `protobuf:"bytes,4,rep,name=refusals,proto3" json:"refusals,omitempty"`
+	// Usage in the pool's fairness unit: grants, cost, or milliseconds of slot time.
+	Usage int64 `protobuf:"varint,5,opt,name=usage,proto3" json:"usage,omitempty"`
+	// How many more requests a tenant may have made than are counted here, because
+	// only the busiest tenants are tracked. 0 means that the counts are exact.
+	MaxError int64 `protobuf:"varint,6,opt,name=max_error,json=maxError,proto3" json:"max_error,omitempty"`
+	// The time that the counts cover. Divide by it for rates. It is shorter than the
+	// period after a change of leader.
+	Window        *durationpb.Duration `protobuf:"bytes,7,opt,name=window,proto3" json:"window,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrafficCounts) Reset() {
+	*x = TrafficCounts{}
+	mi := &file_admit_v1_shedding_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrafficCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrafficCounts) ProtoMessage() {}
+
+func (x *TrafficCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_shedding_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrafficCounts.ProtoReflect.Descriptor instead.
+func (*TrafficCounts) Descriptor() ([]byte, []int) {
+	return file_admit_v1_shedding_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *TrafficCounts) GetGranted() int64 {
+	if x != nil {
+		return x.Granted
+	}
+	return 0
+}
+
+func (x *TrafficCounts) GetCost() int64 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
+func (x *TrafficCounts) GetRefused() int64 {
+	if x != nil {
+		return x.Refused
+	}
+	return 0
+}
+
+func (x *TrafficCounts) GetRefusals() []*RefusalCount {
+	if x != nil {
+		return x.Refusals
+	}
+	return nil
+}
+
+func (x *TrafficCounts) GetUsage() int64 {
+	if x != nil {
+		return x.Usage
+	}
+	return 0
+}
+
+func (x *TrafficCounts) GetMaxError() int64 {
+	if x != nil {
+		return x.MaxError
+	}
+	return 0
+}
+
+func (x *TrafficCounts) GetWindow() *durationpb.Duration {
+	if x != nil {
+		return x.Window
+	}
+	return nil
+}
+
+// RefusalCount counts the refusals for one reason.
+type RefusalCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The reason.
+	Reason Reason `protobuf:"varint,1,opt,name=reason,proto3,enum=admit.v1.Reason" json:"reason,omitempty"`
+	// Requests refused.
+	Count         int64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RefusalCount) Reset() {
+	*x = RefusalCount{}
+	mi := &file_admit_v1_shedding_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RefusalCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RefusalCount) ProtoMessage() {}
+
+func (x *RefusalCount) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_shedding_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RefusalCount.ProtoReflect.Descriptor instead.
+func (*RefusalCount) Descriptor() ([]byte, []int) {
+	return file_admit_v1_shedding_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *RefusalCount) GetReason() Reason {
+	if x != nil {
+		return x.Reason
+	}
+	return Reason_REASON_UNSPECIFIED
+}
+
+func (x *RefusalCount) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 var File_admit_v1_shedding_proto protoreflect.FileDescriptor
 
 const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\n" +
-	"\x17admit/v1/shedding.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xef\x02\n" +
+	"\x17admit/v1/shedding.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xa2\x03\n" +
 	"\bShedding\x12<\n" +
 	"\fcluster_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12'\n" +
@@ -534,7 +774,9 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"\x06totals\x18\x06 \x03(\v2\x13.admit.v1.HeldTotalR\x06totals\x12\x12\n" +
 	"\x04more\x18\a \x01(\bR\x04more\x12+\n" +
 	"\x03age\x18\b \x01(\v2\x19.google.protobuf.DurationR\x03age\x12\x1c\n" +
-	"\ttruncated\x18\t \x01(\bR\ttruncated\"\x8b\x01\n" +
+	"\ttruncated\x18\t \x01(\bR\ttruncated\x121\n" +
+	"\atraffic\x18\n" +
+	" \x01(\v2\x17.admit.v1.TenantTrafficR\atraffic\"\x8b\x01\n" +
 	"\tLaneState\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x14\n" +
 	"\x05depth\x18\x02 \x01(\x03R\x05depth\x128\n" +
@@ -554,7 +796,24 @@ const file_admit_v1_shedding_proto_rawDesc = "" +
 	"retryAfter\"O\n" +
 	"\tHeldTotal\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x18\n" +
-	"\atenants\x18\x02 \x01(\x03R\atenants*\x94\x04\n" +
+	"\atenants\x18\x02 \x01(\x03R\atenants\"\xba\x01\n" +
+	"\rTenantTraffic\x12\x16\n" +
+	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x128\n" +
+	"\vlast_minute\x18\x02 \x01(\v2\x17.admit.v1.TrafficCountsR\n" +
+	"lastMinute\x12?\n" +
+	"\x0flast_15_minutes\x18\x03 \x01(\v2\x17.admit.v1.TrafficCountsR\rlast15Minutes\x12\x16\n" +
+	"\x06weight\x18\x04 \x01(\x03R\x06weight\"\xf1\x01\n" +
+	"\rTrafficCounts\x12\x18\n" +
+	"\agranted\x18\x01 \x01(\x03R\agranted\x12\x12\n" +
+	"\x04cost\x18\x02 \x01(\x03R\x04cost\x12\x18\n" +
+	"\arefused\x18\x03 \x01(\x03R\arefused\x122\n" +
+	"\brefusals\x18\x04 \x03(\v2\x16.admit.v1.RefusalCountR\brefusals\x12\x14\n" +
+	"\x05usage\x18\x05 \x01(\x03R\x05usage\x12\x1b\n" +
+	"\tmax_error\x18\x06 \x01(\x03R\bmaxError\x121\n" +
+	"\x06window\x18\a \x01(\v2\x19.google.protobuf.DurationR\x06window\"N\n" +
+	"\fRefusalCount\x12(\n" +
+	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x03R\x05count*\x94\x04\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16REASON_NEVER_GRANTABLE\x10\x01\x12\x14\n" +
@@ -594,31 +853,40 @@ func file_admit_v1_shedding_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_shedding_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_shedding_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_admit_v1_shedding_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_admit_v1_shedding_proto_goTypes = []any{
 	(Reason)(0),                 // 0: admit.v1.Reason
 	(*Shedding)(nil),            // 1: admit.v1.Shedding
 	(*LaneState)(nil),           // 2: admit.v1.LaneState
 	(*HeldTenant)(nil),          // 3: admit.v1.HeldTenant
 	(*HeldTotal)(nil),           // 4: admit.v1.HeldTotal
-	(*durationpb.Duration)(nil), // 5: google.protobuf.Duration
+	(*TenantTraffic)(nil),       // 5: admit.v1.TenantTraffic
+	(*TrafficCounts)(nil),       // 6: admit.v1.TrafficCounts
+	(*RefusalCount)(nil),        // 7: admit.v1.RefusalCount
+	(*durationpb.Duration)(nil), // 8: google.protobuf.Duration
 }
 var file_admit_v1_shedding_proto_depIdxs = []int32{
-	5,  // 0: admit.v1.Shedding.cluster_time:type_name -> google.protobuf.Duration
+	8,  // 0: admit.v1.Shedding.cluster_time:type_name -> google.protobuf.Duration
 	2,  // 1: admit.v1.Shedding.lanes:type_name -> admit.v1.LaneState
 	3,  // 2: admit.v1.Shedding.held:type_name -> admit.v1.HeldTenant
 	4,  // 3: admit.v1.Shedding.totals:type_name -> admit.v1.HeldTotal
-	5,  // 4: admit.v1.Shedding.age:type_name -> google.protobuf.Duration
-	5,  // 5: admit.v1.LaneState.oldest_age:type_name -> google.protobuf.Duration
-	0,  // 6: admit.v1.HeldTenant.reason:type_name -> admit.v1.Reason
-	5,  // 7: admit.v1.HeldTenant.oldest_age:type_name -> google.protobuf.Duration
-	5,  // 8: admit.v1.HeldTenant.retry_after:type_name -> google.protobuf.Duration
-	0,  // 9: admit.v1.HeldTotal.reason:type_name -> admit.v1.Reason
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	8,  // 4: admit.v1.Shedding.age:type_name -> google.protobuf.Duration
+	5,  // 5: admit.v1.Shedding.traffic:type_name -> admit.v1.TenantTraffic
+	8,  // 6: admit.v1.LaneState.oldest_age:type_name -> google.protobuf.Duration
+	0,  // 7: admit.v1.HeldTenant.reason:type_name -> admit.v1.Reason
+	8,  // 8: admit.v1.HeldTenant.oldest_age:type_name -> google.protobuf.Duration
+	8,  // 9: admit.v1.HeldTenant.retry_after:type_name -> google.protobuf.Duration
+	0,  // 10: admit.v1.HeldTotal.reason:type_name -> admit.v1.Reason
+	6,  // 11: admit.v1.TenantTraffic.last_minute:type_name -> admit.v1.TrafficCounts
+	6,  // 12: admit.v1.TenantTraffic.last_15_minutes:type_name -> admit.v1.TrafficCounts
+	7,  // 13: admit.v1.TrafficCounts.refusals:type_name -> admit.v1.RefusalCount
+	8,  // 14: admit.v1.TrafficCounts.window:type_name -> google.protobuf.Duration
+	0,  // 15: admit.v1.RefusalCount.reason:type_name -> admit.v1.Reason
+	16, // [16:16] is the sub-list for method output_type
+	16, // [16:16] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_shedding_proto_init() }
@@ -632,7 +900,7 @@ func file_admit_v1_shedding_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_shedding_proto_rawDesc), len(file_admit_v1_shedding_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   4,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

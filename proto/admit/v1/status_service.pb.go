@@ -1257,7 +1257,11 @@ type TopShedRequest struct {
 	// `age` in the response reports the staleness.
 	Stale bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
 	// Filter by tenant. Empty means all.
-	Tenant        string `protobuf:"bytes,6,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	Tenant string `protobuf:"bytes,6,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Also return `traffic.samples`.
+	Samples bool `protobuf:"varint,7,opt,name=samples,proto3" json:"samples,omitempty"`
+	// Rank `traffic.tenants` by the last 15 minutes instead of the last minute.
+	LongWindow    bool `protobuf:"varint,8,opt,name=long_window,json=longWindow,proto3" json:"long_window,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1334,6 +1338,20 @@ func (x *TopShedRequest) GetTenant() string {
 	return ""
 }
 
+func (x *TopShedRequest) GetSamples() bool {
+	if x != nil {
+		return x.Samples
+	}
+	return false
+}
+
+func (x *TopShedRequest) GetLongWindow() bool {
+	if x != nil {
+		return x.LongWindow
+	}
+	return false
+}
+
 // TopShedResponse lists the tenants with the most held demand.
 type TopShedResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1345,7 +1363,12 @@ type TopShedResponse struct {
 	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	// With `stale`: time since the node last got the leader's log index (0 on the
 	// leader, unset if never). Unset for linearizable reads.
-	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	Age *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	// Recent traffic, which includes callers that do not wait: the `n` tenants with
+	// the most usage and the `n` with the most refusals, by descending requests. With
+	// `reason`, only tenants that were refused for it. `lane` does not apply. Unset if
+	// the leader cannot be reached.
+	Traffic       *PoolTraffic `protobuf:"bytes,5,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1404,6 +1427,13 @@ func (x *TopShedResponse) GetLogIndex() uint64 {
 func (x *TopShedResponse) GetAge() *durationpb.Duration {
 	if x != nil {
 		return x.Age
+	}
+	return nil
+}
+
+func (x *TopShedResponse) GetTraffic() *PoolTraffic {
+	if x != nil {
+		return x.Traffic
 	}
 	return nil
 }
@@ -2247,7 +2277,7 @@ var File_admit_v1_status_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\"]\n" +
+	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\"]\n" +
 	"\x10DebugPoolRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\"c\n" +
@@ -2341,19 +2371,23 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"_held_rows\"t\n" +
 	"\x15WatchSheddingResponse\x12.\n" +
 	"\bshedding\x18\x01 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12+\n" +
-	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x9e\x01\n" +
+	"\x03age\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xd9\x01\n" +
 	"\x0eTopShedRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x05R\x01n\x12\x12\n" +
 	"\x04lane\x18\x03 \x01(\tR\x04lane\x12(\n" +
 	"\x06reason\x18\x04 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12\x14\n" +
 	"\x05stale\x18\x05 \x01(\bR\x05stale\x12\x16\n" +
-	"\x06tenant\x18\x06 \x01(\tR\x06tenant\"\xc8\x01\n" +
+	"\x06tenant\x18\x06 \x01(\tR\x06tenant\x12\x18\n" +
+	"\asamples\x18\a \x01(\bR\asamples\x12\x1f\n" +
+	"\vlong_window\x18\b \x01(\bR\n" +
+	"longWindow\"\xf9\x01\n" +
 	"\x0fTopShedResponse\x12-\n" +
 	"\atenants\x18\x01 \x03(\v2\x13.admit.v1.TopTenantR\atenants\x12<\n" +
 	"\fcluster_time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +
 	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"c\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\x12/\n" +
+	"\atraffic\x18\x05 \x01(\v2\x15.admit.v1.PoolTrafficR\atraffic\"c\n" +
 	"\tTopTenant\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x03R\x05total\x12(\n" +
@@ -2485,11 +2519,12 @@ var file_admit_v1_status_service_proto_goTypes = []any{
 	(PermitState)(0),              // 30: admit.v1.PermitState
 	(Reason)(0),                   // 31: admit.v1.Reason
 	(*Shedding)(nil),              // 32: admit.v1.Shedding
-	(*HeldTenant)(nil),            // 33: admit.v1.HeldTenant
-	(*Explanation)(nil),           // 34: admit.v1.Explanation
-	(*PoolSample)(nil),            // 35: admit.v1.PoolSample
-	(*HeldTotal)(nil),             // 36: admit.v1.HeldTotal
-	(*ExplainRequest)(nil),        // 37: admit.v1.ExplainRequest
+	(*PoolTraffic)(nil),           // 33: admit.v1.PoolTraffic
+	(*HeldTenant)(nil),            // 34: admit.v1.HeldTenant
+	(*Explanation)(nil),           // 35: admit.v1.Explanation
+	(*PoolSample)(nil),            // 36: admit.v1.PoolSample
+	(*HeldTotal)(nil),             // 37: admit.v1.HeldTotal
+	(*ExplainRequest)(nil),        // 38: admit.v1.ExplainRequest
 }
 var file_admit_v1_status_service_proto_depIdxs = []int32{
 	28, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
@@ -2518,45 +2553,46 @@ var file_admit_v1_status_service_proto_depIdxs = []int32{
 	18, // 23: admit.v1.TopShedResponse.tenants:type_name -> admit.v1.TopTenant
 	28, // 24: admit.v1.TopShedResponse.cluster_time:type_name -> google.protobuf.Duration
 	28, // 25: admit.v1.TopShedResponse.age:type_name -> google.protobuf.Duration
-	33, // 26: admit.v1.TopTenant.held:type_name -> admit.v1.HeldTenant
-	34, // 27: admit.v1.ExplainResponse.explanation:type_name -> admit.v1.Explanation
-	28, // 28: admit.v1.ExplainResponse.age:type_name -> google.protobuf.Duration
-	24, // 29: admit.v1.QueueHealthResponse.pools:type_name -> admit.v1.PoolHealth
-	28, // 30: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
-	28, // 31: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
-	35, // 32: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
-	26, // 33: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
-	27, // 34: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
-	36, // 35: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
-	25, // 36: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
-	28, // 37: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
-	28, // 38: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
-	28, // 39: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
-	20, // 40: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
-	22, // 41: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
-	3,  // 42: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
-	5,  // 43: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
-	8,  // 44: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
-	12, // 45: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
-	14, // 46: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
-	16, // 47: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
-	37, // 48: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
-	1,  // 49: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
-	21, // 50: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
-	23, // 51: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
-	4,  // 52: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
-	6,  // 53: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
-	9,  // 54: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
-	13, // 55: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
-	15, // 56: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
-	17, // 57: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
-	19, // 58: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
-	2,  // 59: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
-	50, // [50:60] is the sub-list for method output_type
-	40, // [40:50] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	33, // 26: admit.v1.TopShedResponse.traffic:type_name -> admit.v1.PoolTraffic
+	34, // 27: admit.v1.TopTenant.held:type_name -> admit.v1.HeldTenant
+	35, // 28: admit.v1.ExplainResponse.explanation:type_name -> admit.v1.Explanation
+	28, // 29: admit.v1.ExplainResponse.age:type_name -> google.protobuf.Duration
+	24, // 30: admit.v1.QueueHealthResponse.pools:type_name -> admit.v1.PoolHealth
+	28, // 31: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
+	28, // 32: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
+	36, // 33: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
+	26, // 34: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
+	27, // 35: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
+	37, // 36: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
+	25, // 37: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
+	28, // 38: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
+	28, // 39: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
+	28, // 40: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
+	20, // 41: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
+	22, // 42: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
+	3,  // 43: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
+	5,  // 44: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
+	8,  // 45: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
+	12, // 46: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
+	14, // 47: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
+	16, // 48: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
+	38, // 49: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
+	1,  // 50: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
+	21, // 51: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
+	23, // 52: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
+	4,  // 53: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
+	6,  // 54: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
+	9,  // 55: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
+	13, // 56: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
+	15, // 57: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
+	17, // 58: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
+	19, // 59: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
+	2,  // 60: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
+	51, // [51:61] is the sub-list for method output_type
+	41, // [41:51] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_status_service_proto_init() }
@@ -2569,6 +2605,7 @@ func file_admit_v1_status_service_proto_init() {
 	file_admit_v1_permit_proto_init()
 	file_admit_v1_policy_proto_init()
 	file_admit_v1_shedding_proto_init()
+	file_admit_v1_traffic_proto_init()
 	file_admit_v1_status_service_proto_msgTypes[13].OneofWrappers = []any{}
 	file_admit_v1_status_service_proto_msgTypes[23].OneofWrappers = []any{}
 	type x struct{}

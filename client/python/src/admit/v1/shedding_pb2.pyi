@@ -60,7 +60,7 @@ REASON_KEY_RATE: Reason
 REASON_FAIR_SHARE: Reason
 
 class Shedding(_message.Message):
-    __slots__ = ("cluster_time", "log_index", "policy_revision", "lanes", "held", "totals", "more", "age", "truncated")
+    __slots__ = ("cluster_time", "log_index", "policy_revision", "lanes", "held", "totals", "more", "age", "truncated", "traffic")
     CLUSTER_TIME_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     POLICY_REVISION_FIELD_NUMBER: _ClassVar[int]
@@ -70,6 +70,7 @@ class Shedding(_message.Message):
     MORE_FIELD_NUMBER: _ClassVar[int]
     AGE_FIELD_NUMBER: _ClassVar[int]
     TRUNCATED_FIELD_NUMBER: _ClassVar[int]
+    TRAFFIC_FIELD_NUMBER: _ClassVar[int]
     cluster_time: _duration_pb2.Duration
     log_index: int
     policy_revision: int
@@ -79,7 +80,8 @@ class Shedding(_message.Message):
     more: bool
     age: _duration_pb2.Duration
     truncated: bool
-    def __init__(self, cluster_time: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., log_index: _Optional[int] = ..., policy_revision: _Optional[int] = ..., lanes: _Optional[_Iterable[_Union[LaneState, _Mapping]]] = ..., held: _Optional[_Iterable[_Union[HeldTenant, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[HeldTotal, _Mapping]]] = ..., more: _Optional[bool] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., truncated: _Optional[bool] = ...) -> None: ...
+    traffic: TenantTraffic
+    def __init__(self, cluster_time: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., log_index: _Optional[int] = ..., policy_revision: _Optional[int] = ..., lanes: _Optional[_Iterable[_Union[LaneState, _Mapping]]] = ..., held: _Optional[_Iterable[_Union[HeldTenant, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[HeldTotal, _Mapping]]] = ..., more: _Optional[bool] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., truncated: _Optional[bool] = ..., traffic: _Optional[_Union[TenantTraffic, _Mapping]] = ...) -> None: ...
 
 class LaneState(_message.Message):
     __slots__ = ("lane", "depth", "oldest_age", "yielding")
@@ -118,3 +120,41 @@ class HeldTotal(_message.Message):
     reason: Reason
     tenants: int
     def __init__(self, reason: _Optional[_Union[Reason, str]] = ..., tenants: _Optional[int] = ...) -> None: ...
+
+class TenantTraffic(_message.Message):
+    __slots__ = ("tenant", "last_minute", "last_15_minutes", "weight")
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    LAST_MINUTE_FIELD_NUMBER: _ClassVar[int]
+    LAST_15_MINUTES_FIELD_NUMBER: _ClassVar[int]
+    WEIGHT_FIELD_NUMBER: _ClassVar[int]
+    tenant: str
+    last_minute: TrafficCounts
+    last_15_minutes: TrafficCounts
+    weight: int
+    def __init__(self, tenant: _Optional[str] = ..., last_minute: _Optional[_Union[TrafficCounts, _Mapping]] = ..., last_15_minutes: _Optional[_Union[TrafficCounts, _Mapping]] = ..., weight: _Optional[int] = ...) -> None: ...
+
+class TrafficCounts(_message.Message):
+    __slots__ = ("granted", "cost", "refused", "refusals", "usage", "max_error", "window")
+    GRANTED_FIELD_NUMBER: _ClassVar[int]
+    COST_FIELD_NUMBER: _ClassVar[int]
+    REFUSED_FIELD_NUMBER: _ClassVar[int]
+    REFUSALS_FIELD_NUMBER: _ClassVar[int]
+    USAGE_FIELD_NUMBER: _ClassVar[int]
+    MAX_ERROR_FIELD_NUMBER: _ClassVar[int]
+    WINDOW_FIELD_NUMBER: _ClassVar[int]
+    granted: int
+    cost: int
+    refused: int
+    refusals: _containers.RepeatedCompositeFieldContainer[RefusalCount]
+    usage: int
+    max_error: int
+    window: _duration_pb2.Duration
+    def __init__(self, granted: _Optional[int] = ..., cost: _Optional[int] = ..., refused: _Optional[int] = ..., refusals: _Optional[_Iterable[_Union[RefusalCount, _Mapping]]] = ..., usage: _Optional[int] = ..., max_error: _Optional[int] = ..., window: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class RefusalCount(_message.Message):
+    __slots__ = ("reason", "count")
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    reason: Reason
+    count: int
+    def __init__(self, reason: _Optional[_Union[Reason, str]] = ..., count: _Optional[int] = ...) -> None: ...

@@ -1,0 +1,2 @@
+// Package events has the commands for a pool's event stream.
+package events

@@ -1,0 +1,2 @@
+// Package outbox has the commands for the PostgreSQL outbox.
+package outbox
