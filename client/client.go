@@ -20,9 +20,11 @@ type Client struct {
 	conn      *grpc.ClientConn
 	admission admitv1.AdmissionServiceClient
 	dueWork   admitv1.DueWorkServiceClient
+	events    admitv1.EventServiceClient
 	policy    admitv1.PolicyServiceClient
 	status    admitv1.StatusServiceClient
 	cluster   admitv1.ClusterServiceClient
+	nodes     *cluster // nil unless the address lists nodes
 	retryFor  time.Duration
 	// permits are the stub, or sessions where that is not nil.
 	permits  PermitCalls
@@ -90,9 +92,11 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		conn:      conn,
 		admission: admitv1.NewAdmissionServiceClient(conn),
 		dueWork:   admitv1.NewDueWorkServiceClient(conn),
+		events:    admitv1.NewEventServiceClient(conn),
 		policy:    admitv1.NewPolicyServiceClient(conn),
 		status:    admitv1.NewStatusServiceClient(conn),
 		cluster:   admitv1.NewClusterServiceClient(conn),
+		nodes:     nodes,
 		retryFor:  cfg.retryFor,
 	}
 	c.permits = c.admission
@@ -122,6 +126,9 @@ func (c *Client) Admission() admitv1.AdmissionServiceClient { return c.admission
 
 // DueWork returns the generated stub. Its calls are not retried.
 func (c *Client) DueWork() admitv1.DueWorkServiceClient { return c.dueWork }
+
+// Events returns the generated stub. Its calls are not retried.
+func (c *Client) Events() admitv1.EventServiceClient { return c.events }
 
 // Policy returns the generated stub. Its calls are not retried.
 func (c *Client) Policy() admitv1.PolicyServiceClient { return c.policy }
