@@ -14,6 +14,7 @@ import "slices"
 func (s *State) Apply(e Entry) []Result {
 	results := make([]Result, len(e.Ops))
 	s.advance(&e)
+	s.ageStreams()
 	s.finishDrains()
 	s.each(e.Ops, results, s.operate)
 	s.each(e.Ops, results, s.settleLease)
@@ -143,6 +144,12 @@ func (s *State) reindex(op Op) Result {
 		return s.redrive(op)
 	case *PurgeDead:
 		return s.purge(op)
+	case *Publish:
+		return s.publish(op)
+	case *CommitOffset:
+		return s.commitOffset(op)
+	case *DeleteConsumer:
+		return s.deleteConsumer(op)
 	}
 	return nil
 }

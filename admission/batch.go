@@ -193,6 +193,7 @@ func (s *State) end(p *permitRow) int {
 		if p.batch {
 			h.part = s.firstPart(p)
 		}
+		s.emitExpired(h)
 		if !h.cancelled() && h.entry() != "" {
 			s.finish(h, OutcomeExpired, false, ended)
 		}

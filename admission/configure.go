@@ -10,10 +10,11 @@ import (
 func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	res, left := s.tryPolicy(op)
 	if res.Changed {
+		previous := s.policy
 		s.supersede()
 		s.revision, s.appliedAt, s.appliedBy = res.Revision, s.w, op.AppliedBy
 		s.policy, s.draining = op.Policy, left
-		s.configure()
+		s.configure(&previous)
 	}
 	return res
 }
@@ -64,8 +65,9 @@ func (p *PoolPolicy) lanes() []LanePolicy {
 	return p.Lanes
 }
 
-// configure makes the pools what the policy says, and keeps what drains.
-func (s *State) configure() {
+// configure makes the pools what the policy says, and keeps what drains. previous is
+// as for reconfigurePool.
+func (s *State) configure(previous *Policy) {
 	old := s.pools.names
 	s.pools.list, s.pools.names = nil, make(map[string]*pool, len(s.policy.Pools))
 	for _, name := range s.poolNames() {
@@ -76,7 +78,7 @@ func (s *State) configure() {
 		}
 		delete(old, name)
 		s.addPool(p)
-		s.configurePool(p)
+		s.reconfigurePool(p, previous)
 	}
 	for _, name := range sortedKeys(old) {
 		s.dropPool(old[name])
@@ -114,6 +116,7 @@ func (s *State) configurePool(p *pool) {
 	p.lockMax, p.shadow = firstOf(cfg.LockMaxActive, 1), cfg.Shadow
 	p.doneRetention = firstOf(cfg.DoneRetention, defaultDoneRetention)
 	p.deadRetention = firstOf(cfg.DeadRetention, defaultDeadRetention)
+	p.configureStream(cfg.Events)
 	p.configureLanes(cfg)
 	for _, l := range p.lanes {
 		l.draining = own != nil && own.lane(l.name) == nil

@@ -24,6 +24,8 @@ func (s *State) die(e *entryRow) {
 	next := *e.past
 	next.diedAt, next.buriedAt = s.w, s.t
 	e.past = &next
+	t := e.demand().tenant
+	s.emit(t.pool, EventEntryDead, t.id, e.key)
 }
 
 // bury ends an entry that failed for good. A recurring one leaves a dead letter

@@ -99,7 +99,7 @@ func (s *State) finishDrains() {
 		return
 	}
 	s.draining, _ = s.leftBy(&s.policy)
-	s.configure()
+	s.configure(nil)
 }
 
 // drained says whether anything that drains is empty.

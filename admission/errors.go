@@ -23,6 +23,9 @@ const (
 	StaleRequest     ErrorReason = "STALE_REQUEST"
 	NotShared        ErrorReason = "NOT_SHARED"
 	UpgradeRequired  ErrorReason = "UPGRADE_REQUIRED"
+	EventsDisabled   ErrorReason = "EVENTS_DISABLED"
+	EventsExpired    ErrorReason = "EVENTS_EXPIRED"
+	OffsetAhead      ErrorReason = "OFFSET_AHEAD"
 )
 
 // Error is why an operation could not be decided. It changed nothing.

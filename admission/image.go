@@ -11,11 +11,12 @@ import (
 // Image is the state at one index, for as long as anybody holds it: copies of
 // the trees, made without copying a row. It may be read from any goroutine.
 type Image struct {
-	header Header
-	policy PolicyRow
-	past   []RevisionRow
-	pools  []PoolRow
-	keys   []keyImage
+	header  Header
+	policy  PolicyRow
+	past    []RevisionRow
+	pools   []PoolRow
+	keys    []keyImage
+	streams []streamImage
 	rows
 }
 
@@ -53,6 +54,9 @@ func (s *State) Snapshot() *Image {
 	}
 	for _, p := range s.pools.list {
 		im.pools = append(im.pools, p.row())
+		if p.stream != nil {
+			im.streams = append(im.streams, p.stream.image(p.name))
+		}
 		for _, b := range p.keyed {
 			im.keys = append(im.keys, keyImage{p.name, b.name, lazyCopy(b.rows)})
 		}
@@ -66,7 +70,8 @@ func (im *Image) Header() Header { return im.header }
 
 // Rows returns the image's rows in the order that Restore needs: the policy, those
 // before it, then pools, put rows, keys, tenants, paused groups, demands, queues, entries, permits, parts of
-// permits, layers, waiters, released permits, requests, jobs done, receipts, each sorted by key.
+// permits, layers, waiters, released permits, requests, jobs done, receipts, each sorted by key,
+// and last the event streams.
 func (im *Image) Rows() iter.Seq[Row] {
 	return im.rowsWith(func(i entryItem) Row { return i.export() })
 }
@@ -87,7 +92,11 @@ func (im *Image) Len() int64 {
 	for _, k := range im.keys {
 		keys += k.rows.Len()
 	}
-	return int64(1 + keys + len(im.past) + len(im.pools) + im.puts.Len() + im.tenants.Len() + im.pausedGroups.Len() +
+	streams := 0
+	for _, st := range im.streams {
+		streams += st.len()
+	}
+	return int64(1 + keys + streams + len(im.past) + len(im.pools) + im.puts.Len() + im.tenants.Len() + im.pausedGroups.Len() +
 		im.demands.Len() + im.dueQueues.Len() + im.entries.Len() + im.permits.Len() + im.parts.Len() + im.layers.Len() +
 		im.waiters.Len() + im.ended.Len() + im.requests.Len() + im.dones.Len() + im.receipts.Len())
 }
@@ -111,7 +120,8 @@ func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 			exportAll(im.ended, yield, endedItem.export) &&
 			exportAll(im.requests, yield, requestItem.export) &&
 			exportAll(im.dones, yield, (*doneRow).export) &&
-			exportAll(im.receipts, yield, (*receipt).export)
+			exportAll(im.receipts, yield, (*receipt).export) &&
+			!slices.ContainsFunc(im.streams, func(st streamImage) bool { return !st.export(yield) })
 	}
 }
 

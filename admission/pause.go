@@ -19,6 +19,7 @@ func (s *State) pause(op Pause) *PauseResult {
 	case TargetBucket:
 		if b := p.bucket(op.Name); b != nil {
 			s.pauseBucket(b, !op.Resume)
+			s.notePause(p, "", b.name, &b.bucketState)
 			return &PauseResult{}
 		}
 	}
@@ -57,6 +58,7 @@ func (s *State) pauseTenant(t *tenant, on bool) *Error {
 		if b := &row.buckets[i]; !on && b.paused(s.t) {
 			b.settle(spec, s.t)
 			b.resume(s.t)
+			s.notePause(t.pool, t.id, spec.name, b)
 		}
 	}
 	s.unsettleTenant(t)

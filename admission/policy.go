@@ -37,6 +37,7 @@ type PoolPolicy struct {
 	Envoy        []EnvoyRule
 	EnvoyOptions EnvoyOptions
 	Fairness     FairnessPolicy
+	Events       EventsPolicy
 }
 
 // FairnessPolicy says what weights divide, and for whom.

@@ -147,6 +147,8 @@ func (c *checker) pool(at string, p *PoolPolicy) {
 	c.between(at+".lock_max_active", p.LockMaxActive, 1, MaxSlots)
 	c.lasting(at+".done_retention", p.DoneRetention, time.Second, MaxPeriod)
 	c.lasting(at+".dead_retention", p.DeadRetention, time.Minute, MaxPeriod)
+	c.between(at+".events.max_count", p.Events.MaxCount, 1, maxEventCount)
+	c.lasting(at+".events.max_age", p.Events.MaxAge, time.Minute, MaxPeriod)
 	c.buckets(at, p)
 	c.lanes(at, p)
 	c.categories(at, p)

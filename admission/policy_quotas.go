@@ -15,6 +15,9 @@ func (p Policy) requiredLevel() (FeatureLevel, string) {
 		if pool.Fairness != (FairnessPolicy{}) {
 			return Level2, "fairness"
 		}
+		if pool.Events != (EventsPolicy{}) {
+			return Level2, "events"
+		}
 		if pool.Limits.Keys != 0 {
 			return Level2, "limits.keys"
 		}

@@ -26,6 +26,9 @@ type pool struct {
 	// featureLevel mirrors the state's, for rules that see only the pool.
 	featureLevel FeatureLevel
 
+	// stream is nil unless the pool has or had events.
+	stream *stream
+
 	keyed     []*keyBucket
 	calendars []*calendar
 	// meters and bucketCategories are those that any bucket names.

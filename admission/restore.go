@@ -102,6 +102,8 @@ func (r *restorer) add(row Row) error {
 		return r.addDone(row)
 	case ReceiptRow:
 		return r.addReceipt(row)
+	case StreamRow, EventRow, ConsumerRow, OpenPauseRow:
+		return r.addStreamRow(row)
 	}
 	return fmt.Errorf("unknown row")
 }

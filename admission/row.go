@@ -3,7 +3,7 @@ package admission
 import "time"
 
 // Row is one row of an Image. The set is closed: the types of this file,
-// KeyRow, LayerRow, RevisionRow and ReceiptRow.
+// those of event_rows.go, KeyRow, LayerRow, RevisionRow and ReceiptRow.
 type Row interface{ isRow() }
 
 // PolicyRow is the policy in force. Draining is what else there is until it is

@@ -174,11 +174,11 @@ func (s *State) Policy() (p Policy, revision int64, appliedAt Wall) {
 
 // Deadline returns the earliest instant at which time alone changes something for
 // somebody who holds or waits: a permit expires, a wait or a report ends, tokens
-// come. Time must move on then, if only by an entry without operations.
+// come, or an event stream changes. Time must move on then, if only by an entry without operations.
 func (s *State) Deadline() (at Instant, ok bool) {
 	at = never
 	for _, p := range s.pools.list {
-		at = min(at, s.deadline(p))
+		at = min(at, s.deadline(p), s.streamDeadline(p))
 	}
 	return at, at != never
 }

@@ -52,6 +52,11 @@ func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration
 			b.settle(spec, s.t)
 			b.throttle(spec, s.t, retryAfter, p.demand.tenant.pool.maxPause)
 			found = true
+			if t := p.demand.tenant; spec.scope == ScopePool {
+				s.notePause(t.pool, "", spec.name, b)
+			} else {
+				s.notePause(t.pool, t.id, spec.name, b)
+			}
 		}
 	})
 	return found

@@ -12,7 +12,7 @@ func (s *State) updateYields(p *pool, asks []*ask) {
 	fresh, above := s.freshDepths(p, asks), int64(0)
 	for _, l := range p.lanes {
 		if l.yield != nil {
-			l.yielding = l.shouldYield(above, s.t, s.w)
+			s.setYielding(l, l.shouldYield(above, s.t, s.w))
 		}
 		above += fresh[l.rank]
 	}

@@ -87,6 +87,8 @@ func sheddingQuery(op admission.Op, result admission.Result, it *item) admission
 		return admission.SheddingQuery{Pool: r.Pool, Tenant: r.Tenant}
 	case *admission.ReleaseResult:
 		return admission.SheddingQuery{Pool: r.Pool, Tenant: r.Tenant}
+	case *admission.PublishResult:
+		return ifKnown(r.Err, admission.SheddingQuery{Pool: it.flow.pool, Tenant: it.flow.tenant})
 	case *admission.ScheduleResult:
 		return ifKnown(r.Err, admission.SheddingQuery{Pool: it.flow.pool, Tenant: it.flow.tenant})
 	}

@@ -65,6 +65,15 @@ func classify(op admission.Op) (class, flowKey, int) {
 			return schedules, flowKey{pool: op.Pool}, 1
 		}
 		return schedules, flowKey{op.Pool, op.Entries[0].Tenant}, len(op.Entries)
+	case *admission.Publish:
+		if len(op.Events) == 0 {
+			return schedules, flowKey{pool: op.Pool}, 1
+		}
+		return schedules, flowKey{op.Pool, op.Events[0].Tenant}, len(op.Events)
+	case *admission.CommitOffset:
+		return schedules, flowKey{op.Pool, op.Consumer.Tenant}, 1
+	case *admission.DeleteConsumer:
+		return schedules, flowKey{op.Pool, op.Tenant}, 1
 	case *admission.Redrive:
 		return schedules, flowKey{op.Pool, op.Filter.Tenant}, admission.MaxRedrive
 	case *admission.PurgeDead:

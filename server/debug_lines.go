@@ -36,6 +36,12 @@ func describe(op admission.Op, result admission.Result) described {
 		d.pool = op.Pool
 	case *admission.PurgeDead:
 		d.pool = op.Pool
+	case *admission.Publish:
+		d.pool = op.Pool
+	case *admission.CommitOffset:
+		d.pool, d.tenant = op.Pool, op.Consumer.Tenant
+	case *admission.DeleteConsumer:
+		d.pool, d.tenant = op.Pool, op.Tenant
 	case *admission.PutTenants:
 		d.pool = op.Pool
 	case *admission.UpdateTenant:

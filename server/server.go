@@ -63,6 +63,7 @@ type Server struct {
 	drain       *drain
 	router      *router
 	past        *laneHistory
+	events      *eventHub
 	connections hangup.Connections
 
 	// For calls over HTTP.
@@ -125,6 +126,8 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	})
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares})
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))
+	s.events = newEventHub(store)
+	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug))
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
@@ -140,6 +143,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	s.health.start()
 	s.router.start()
 	s.past.start()
+	s.events.start(drain.ctx)
 	return s, nil
 }
 
@@ -209,5 +213,6 @@ func (s *Server) Stop(ctx context.Context) {
 	s.router.close()
 	s.router.debug.close()
 	s.past.close()
+	s.events.close()
 	s.health.close()
 }

@@ -163,8 +163,10 @@ func coreCode(r admission.ErrorReason) codes.Code {
 	case admission.PoolNotFound, admission.EntryNotFound, admission.RevisionNotFound, admission.TargetNotFound, admission.UnknownTenant:
 		return codes.NotFound
 	case admission.RevisionConflict, admission.RequestMismatch, admission.StaleRequest, admission.InUse,
-		admission.LimitReached, admission.NotShared, admission.UpgradeRequired:
+		admission.LimitReached, admission.NotShared, admission.UpgradeRequired, admission.EventsDisabled:
 		return codes.FailedPrecondition
+	case admission.EventsExpired, admission.OffsetAhead:
+		return codes.OutOfRange
 	default:
 		return codes.Internal
 	}
@@ -229,7 +231,7 @@ func writeHTTPError(w http.ResponseWriter, err error) {
 
 func httpCode(code codes.Code) int {
 	switch code {
-	case codes.InvalidArgument, codes.FailedPrecondition:
+	case codes.InvalidArgument, codes.FailedPrecondition, codes.OutOfRange:
 		return http.StatusBadRequest
 	case codes.Unauthenticated:
 		return http.StatusUnauthorized

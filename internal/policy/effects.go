@@ -44,6 +44,7 @@ func Effects(was, is admission.Policy, live map[string]Live) []Effect {
 			if was.Pools[j].Name == is.Pools[i].Name {
 				e := effects{was: &was.Pools[j], is: &is.Pools[i], live: live[is.Pools[i].Name]}
 				e.pool()
+				e.events()
 				e.buckets()
 				e.tenants()
 				all = append(all, e.all...)
@@ -81,6 +82,16 @@ func (e *effects) pool() {
 		e.add("", "fairness.protect is on: heavy tenants get smaller bursts and can be denied with FAIR_SHARE")
 	case was.Protect && !is.Protect:
 		e.add("", "fairness.protect is off: callers that do not wait are served in order of arrival")
+	}
+}
+
+func (e *effects) events() {
+	switch was, is := e.was.Events.WithDefaults(), e.is.Events.WithDefaults(); {
+	case !was.Enabled:
+	case !is.Enabled:
+		e.add("", "events are turned off: retained events are dropped and watchers are disconnected")
+	case is.MaxCount < was.MaxCount || is.MaxAge < was.MaxAge:
+		e.add("", "event retention shrinks: older events are dropped, even if consumers have not read them")
 	}
 }
 

@@ -53,7 +53,15 @@ func (c *converter) pool(path string, p *admitv1.Pool) admission.PoolPolicy {
 		Envoy:         convert(p.GetEnvoy().GetRules(), path+".envoy.rules", envoyRule),
 		EnvoyOptions:  envoyOptions(p.GetEnvoy()),
 		Fairness:      c.fairness(path+".fairness", p.GetFairness()),
+		Events:        events(p.GetEvents()),
 	}
+}
+
+func events(e *admitv1.Events) admission.EventsPolicy {
+	if e == nil {
+		return admission.EventsPolicy{}
+	}
+	return admission.EventsPolicy{Enabled: true, MaxCount: positive(e.MaxCount), MaxAge: duration(e.GetMaxAge())}
 }
 
 func (c *converter) fail(field, format string, args ...any) {

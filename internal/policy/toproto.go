@@ -35,7 +35,15 @@ func poolMessage(p admission.PoolPolicy) *admitv1.Pool {
 		Enforcement:   enforcement(p.Shadow),
 		Envoy:         envoyMessage(p.Envoy, p.EnvoyOptions),
 		Fairness:      fairnessMessage(p.Fairness),
+		Events:        eventsMessage(p.Events),
 	}
+}
+
+func eventsMessage(e admission.EventsPolicy) *admitv1.Events {
+	if !e.Enabled {
+		return nil
+	}
+	return &admitv1.Events{MaxCount: optional(e.MaxCount), MaxAge: optionalDuration(e.MaxAge)}
 }
 
 func fairnessMessage(f admission.FairnessPolicy) *admitv1.Fairness {

@@ -116,7 +116,8 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	admitv1.RegisterAdmissionServiceServer(s.grpc, answers)
 	admitv1alpha1.RegisterSessionServiceServer(s.grpc, &sessions{gate: s.gate, admission: answers})
 	for _, desc := range []*grpc.ServiceDesc{
-		&admitv1.DueWorkService_ServiceDesc, &admitv1.StatusService_ServiceDesc, &ratelimitv3.RateLimitService_ServiceDesc,
+		&admitv1.DueWorkService_ServiceDesc, &admitv1.StatusService_ServiceDesc, &admitv1.EventService_ServiceDesc,
+		&ratelimitv3.RateLimitService_ServiceDesc,
 	} {
 		passed, err := calls.pass(desc)
 		if err != nil {

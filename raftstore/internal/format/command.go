@@ -136,6 +136,14 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 		return &storagev1.Op{Kind: &storagev1.Op_Redrive{Redrive: redriveToStorage(op)}}, nil
 	case *admission.PurgeDead:
 		return &storagev1.Op{Kind: &storagev1.Op_PurgeDead{PurgeDead: purgeToStorage(op)}}, nil
+	case *admission.Publish:
+		return &storagev1.Op{Kind: &storagev1.Op_Publish{Publish: publishToStorage(op)}}, nil
+	case *admission.CommitOffset:
+		return &storagev1.Op{Kind: &storagev1.Op_CommitOffset{CommitOffset: consumerToStorage(op.Pool, op.Consumer)}}, nil
+	case *admission.DeleteConsumer:
+		return &storagev1.Op{Kind: &storagev1.Op_DeleteConsumer{DeleteConsumer: &storagev1.Consumer{
+			Pool: op.Pool, Tenant: op.Tenant, Name: op.Name,
+		}}}, nil
 	case admission.Detach:
 		return &storagev1.Op{Kind: &storagev1.Op_Detach{Detach: &storagev1.Detach{
 			Waiter: waiterKeyToStorage(op.Waiter),
@@ -190,6 +198,13 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 		return redriveFromStorage(k.Redrive), nil
 	case *storagev1.Op_PurgeDead:
 		return purgeFromStorage(k.PurgeDead), nil
+	case *storagev1.Op_Publish:
+		return publishFromStorage(k.Publish), nil
+	case *storagev1.Op_CommitOffset:
+		return &admission.CommitOffset{Pool: k.CommitOffset.GetPool(), Consumer: consumerFromStorage(k.CommitOffset)}, nil
+	case *storagev1.Op_DeleteConsumer:
+		c := k.DeleteConsumer
+		return &admission.DeleteConsumer{Pool: c.GetPool(), Tenant: c.GetTenant(), Name: c.GetName()}, nil
 	case *storagev1.Op_Detach:
 		d := k.Detach
 		return admission.Detach{Waiter: waiterKeyFromStorage(d.GetWaiter())}, nil

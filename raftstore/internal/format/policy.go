@@ -41,7 +41,8 @@ func poolToStorage(p *admission.PoolPolicy) *storagev1.PoolPolicy {
 		LockMaxActive: p.LockMaxActive, DoneRetention: int64(p.DoneRetention), Shadow: p.Shadow,
 		DeadRetention: int64(p.DeadRetention),
 		RefuseUnknown: p.RefuseUnknown,
-		FairnessUnit:  uint32(p.Fairness.Unit), FairnessProtect: p.Fairness.Protect,
+		Events:        p.Events.Enabled, EventsMaxCount: p.Events.MaxCount, EventsMaxAge: int64(p.Events.MaxAge),
+		FairnessUnit: uint32(p.Fairness.Unit), FairnessProtect: p.Fairness.Protect,
 		EnvoyDomain: p.EnvoyOptions.Domain, EnvoyDescriptorLimits: p.EnvoyOptions.DescriptorLimits, EnvoyOmitHeaders: p.EnvoyOptions.OmitHeaders,
 	}
 	for _, c := range p.Cadences {
@@ -115,6 +116,7 @@ func poolFromStorage(m *storagev1.PoolPolicy) admission.PoolPolicy {
 		DeadRetention: time.Duration(m.GetDeadRetention()),
 		RefuseUnknown: m.GetRefuseUnknown(),
 		Fairness:      admission.FairnessPolicy{Unit: admission.FairnessUnit(m.GetFairnessUnit()), Protect: m.GetFairnessProtect()},
+		Events:        admission.EventsPolicy{Enabled: m.GetEvents(), MaxCount: m.GetEventsMaxCount(), MaxAge: time.Duration(m.GetEventsMaxAge())},
 		EnvoyOptions: admission.EnvoyOptions{
 			Domain: m.GetEnvoyDomain(), DescriptorLimits: m.GetEnvoyDescriptorLimits(), OmitHeaders: m.GetEnvoyOmitHeaders(),
 		},

@@ -116,6 +116,16 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		return &storagev1.Row{Kind: &storagev1.Row_Receipt{Receipt: &storagev1.ReceiptRow{
 			Pool: r.Pool, Tenant: r.Tenant, Key: r.Key, Digest: r.Digest, Statuses: r.Statuses, At: int64(r.At), Seq: r.Seq,
 		}}}, nil
+	case admission.StreamRow:
+		return &storagev1.Row{Kind: &storagev1.Row_Stream{Stream: &storagev1.StreamRow{Pool: r.Pool, First: r.First}}}, nil
+	case admission.EventRow:
+		return &storagev1.Row{Kind: &storagev1.Row_Event{Event: eventRowToStorage(r)}}, nil
+	case admission.ConsumerRow:
+		return &storagev1.Row{Kind: &storagev1.Row_Consumer{Consumer: consumerToStorage(r.Pool, r.Consumer)}}, nil
+	case admission.OpenPauseRow:
+		return &storagev1.Row{Kind: &storagev1.Row_OpenPause{OpenPause: &storagev1.OpenPauseRow{
+			Pool: r.Pool, Tenant: r.Tenant, Bucket: r.Bucket, Until: int64(r.Until),
+		}}}, nil
 	case admission.DoneRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Done{Done: &storagev1.DoneRow{
 			Pool: r.Pool, Tenant: r.Tenant, Key: r.Key, At: int64(r.At), Seq: r.Seq,
@@ -200,6 +210,15 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 		return admission.ReceiptRow{
 			Pool: r.Pool, Tenant: r.Tenant, Key: r.Key, Digest: r.Digest, Statuses: r.Statuses, At: admission.Instant(r.At), Seq: r.Seq,
 		}, nil
+	case *storagev1.Row_Stream:
+		return admission.StreamRow{Pool: k.Stream.Pool, First: k.Stream.First}, nil
+	case *storagev1.Row_Event:
+		return eventRowFromStorage(k.Event), nil
+	case *storagev1.Row_Consumer:
+		return admission.ConsumerRow{Pool: k.Consumer.Pool, Consumer: consumerFromStorage(k.Consumer)}, nil
+	case *storagev1.Row_OpenPause:
+		p := k.OpenPause
+		return admission.OpenPauseRow{Pool: p.Pool, Tenant: p.Tenant, Bucket: p.Bucket, Until: admission.Instant(p.Until)}, nil
 	case *storagev1.Row_Done:
 		d := k.Done
 		return admission.DoneRow{

@@ -81,6 +81,8 @@ func (v tenantView) response(resp any) {
 		hideUsage(r.GetShed())
 	case *admitv1.ReportDemandResponse:
 		v.shedding(&r.Shedding)
+	case *admitv1.PublishResponse:
+		v.shedding(&r.Shedding)
 	case *admitv1.ScheduleResponse:
 		v.shedding(&r.Shedding)
 	case *admitv1.GetSheddingResponse:

@@ -52,6 +52,13 @@ var rules = map[string]Rule{
 	admitv1alpha1.SessionService_Session_FullMethodName:  work,
 	admitv1alpha1.ShareService_LeaseShare_FullMethodName: work,
 
+	admitv1.EventService_Publish_FullMethodName:        work,
+	admitv1.EventService_CommitOffset_FullMethodName:   work,
+	admitv1.EventService_DeleteConsumer_FullMethodName: unschedule,
+	admitv1.EventService_WatchEvents_FullMethodName:    read,
+	admitv1.EventService_ListEvents_FullMethodName:     read,
+	admitv1.EventService_ListConsumers_FullMethodName:  read,
+
 	ratelimitv3.RateLimitService_ShouldRateLimit_FullMethodName: proxy,
 
 	admitv1.DueWorkService_ListEntries_FullMethodName:  read,

@@ -81,6 +81,20 @@ func (c *check) request(req any) {
 			c.deny("descriptors", "can match any category; use a credential without a category scope")
 		}
 
+	case *admitv1.PublishRequest:
+		c.within("pool", c.Pools, r.GetPool())
+		each(c, "events", r.GetEvents(), func(e *admitv1.EventSpec) { c.within("tenant", c.Tenants, e.GetTenant()) })
+	case *admitv1.WatchEventsRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.ListEventsRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.CommitOffsetRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.ListConsumersRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.DeleteConsumerRequest:
+		c.filter(r.GetPool(), &r.Tenant)
+
 	case *admitv1.GetEntryRequest:
 		c.read(r.GetPool(), r.GetTenant())
 	case *admitv1.GetTenantRequest:

@@ -201,6 +201,9 @@ type Op struct {
 	//	*Op_PutTenants
 	//	*Op_UpdateTenant
 	//	*Op_Upgrade
+	//	*Op_Publish
+	//	*Op_CommitOffset
+	//	*Op_DeleteConsumer
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -405,6 +408,33 @@ func (x *Op) GetUpgrade() *Upgrade {
 	return nil
 }
 
+func (x *Op) GetPublish() *Publish {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_Publish); ok {
+			return x.Publish
+		}
+	}
+	return nil
+}
+
+func (x *Op) GetCommitOffset() *Consumer {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_CommitOffset); ok {
+			return x.CommitOffset
+		}
+	}
+	return nil
+}
+
+func (x *Op) GetDeleteConsumer() *Consumer {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_DeleteConsumer); ok {
+			return x.DeleteConsumer
+		}
+	}
+	return nil
+}
+
 type isOp_Kind interface {
 	isOp_Kind()
 }
@@ -499,6 +529,21 @@ type Op_Upgrade struct {
 	Upgrade *Upgrade `protobuf:"bytes,16,opt,name=upgrade,proto3,oneof"`
 }
 
+type Op_Publish struct {
+	// Appends events. Feature level 2.
+	Publish *Publish `protobuf:"bytes,26,opt,name=publish,proto3,oneof"`
+}
+
+type Op_CommitOffset struct {
+	// Stores a consumer's offset. Feature level 2.
+	CommitOffset *Consumer `protobuf:"bytes,27,opt,name=commit_offset,json=commitOffset,proto3,oneof"`
+}
+
+type Op_DeleteConsumer struct {
+	// Forgets a consumer. Feature level 2.
+	DeleteConsumer *Consumer `protobuf:"bytes,28,opt,name=delete_consumer,json=deleteConsumer,proto3,oneof"`
+}
+
 func (*Op_TermStart) isOp_Kind() {}
 
 func (*Op_ApplyPolicy) isOp_Kind() {}
@@ -534,6 +579,12 @@ func (*Op_PutTenants) isOp_Kind() {}
 func (*Op_UpdateTenant) isOp_Kind() {}
 
 func (*Op_Upgrade) isOp_Kind() {}
+
+func (*Op_Publish) isOp_Kind() {}
+
+func (*Op_CommitOffset) isOp_Kind() {}
+
+func (*Op_DeleteConsumer) isOp_Kind() {}
 
 // Upgrade raises the feature level.
 type Upgrade struct {
@@ -2719,7 +2770,7 @@ var File_admit_storage_v1_command_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/policy.proto\"\xd4\x01\n" +
+	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xd4\x01\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposal\x18\x01 \x01(\x06R\bproposal\x12\f\n" +
 	"\x01t\x18\x02 \x01(\x03R\x01t\x12\f\n" +
@@ -2731,7 +2782,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xae\b\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xef\t\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2757,7 +2808,10 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\vput_tenants\x18\x14 \x01(\v2\x1c.admit.storage.v1.PutTenantsH\x00R\n" +
 	"putTenants\x12E\n" +
 	"\rupdate_tenant\x18\x19 \x01(\v2\x1e.admit.storage.v1.UpdateTenantH\x00R\fupdateTenant\x125\n" +
-	"\aupgrade\x18\x10 \x01(\v2\x19.admit.storage.v1.UpgradeH\x00R\aupgradeB\x06\n" +
+	"\aupgrade\x18\x10 \x01(\v2\x19.admit.storage.v1.UpgradeH\x00R\aupgrade\x125\n" +
+	"\apublish\x18\x1a \x01(\v2\x19.admit.storage.v1.PublishH\x00R\apublish\x12A\n" +
+	"\rcommit_offset\x18\x1b \x01(\v2\x1a.admit.storage.v1.ConsumerH\x00R\fcommitOffset\x12E\n" +
+	"\x0fdelete_consumer\x18\x1c \x01(\v2\x1a.admit.storage.v1.ConsumerH\x00R\x0edeleteConsumerB\x06\n" +
 	"\x04kind\"\x1f\n" +
 	"\aUpgrade\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\"\x1d\n" +
@@ -2987,9 +3041,11 @@ var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*LeaseShare)(nil),   // 28: admit.storage.v1.LeaseShare
 	(*Boundary)(nil),     // 29: admit.storage.v1.Boundary
 	nil,                  // 30: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Policy)(nil),       // 31: admit.storage.v1.Policy
-	(*TenantPolicy)(nil), // 32: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),     // 33: admit.storage.v1.Calendar
+	(*Publish)(nil),      // 31: admit.storage.v1.Publish
+	(*Consumer)(nil),     // 32: admit.storage.v1.Consumer
+	(*Policy)(nil),       // 33: admit.storage.v1.Policy
+	(*TenantPolicy)(nil), // 34: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),     // 35: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
@@ -3013,28 +3069,31 @@ var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	6,  // 18: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
 	7,  // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
 	3,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
-	31, // 21: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	8,  // 22: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	32, // 23: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	32, // 24: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	11, // 25: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	30, // 26: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	15, // 27: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	18, // 28: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	18, // 29: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	20, // 30: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
-	22, // 31: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
-	23, // 32: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
-	22, // 33: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
-	23, // 34: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
-	27, // 35: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	15, // 36: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	33, // 37: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
-	38, // [38:38] is the sub-list for method output_type
-	38, // [38:38] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	31, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
+	32, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.Consumer
+	32, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.Consumer
+	33, // 24: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	8,  // 25: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	34, // 26: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	34, // 27: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	11, // 28: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	30, // 29: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	15, // 30: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	18, // 31: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	18, // 32: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	20, // 33: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
+	22, // 34: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
+	23, // 35: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
+	22, // 36: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
+	23, // 37: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
+	27, // 38: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	15, // 39: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	35, // 40: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	41, // [41:41] is the sub-list for method output_type
+	41, // [41:41] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -3042,6 +3101,7 @@ func file_admit_storage_v1_command_proto_init() {
 	if File_admit_storage_v1_command_proto != nil {
 		return
 	}
+	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	file_admit_storage_v1_command_proto_msgTypes[2].OneofWrappers = []any{
 		(*Op_TermStart)(nil),
@@ -3062,6 +3122,9 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_PutTenants)(nil),
 		(*Op_UpdateTenant)(nil),
 		(*Op_Upgrade)(nil),
+		(*Op_Publish)(nil),
+		(*Op_CommitOffset)(nil),
+		(*Op_DeleteConsumer)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

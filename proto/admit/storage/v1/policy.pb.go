@@ -117,8 +117,14 @@ type PoolPolicy struct {
 	EnvoyDescriptorLimits bool `protobuf:"varint,25,opt,name=envoy_descriptor_limits,json=envoyDescriptorLimits,proto3" json:"envoy_descriptor_limits,omitempty"`
 	// Whether Envoy responses have no headers. Level 2.
 	EnvoyOmitHeaders bool `protobuf:"varint,26,opt,name=envoy_omit_headers,json=envoyOmitHeaders,proto3" json:"envoy_omit_headers,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Whether the pool keeps an event stream. Level 2.
+	Events bool `protobuf:"varint,27,opt,name=events,proto3" json:"events,omitempty"`
+	// The most events to retain. Level 2.
+	EventsMaxCount int64 `protobuf:"varint,28,opt,name=events_max_count,json=eventsMaxCount,proto3" json:"events_max_count,omitempty"`
+	// How long events are retained. Level 2.
+	EventsMaxAge  int64 `protobuf:"varint,29,opt,name=events_max_age,json=eventsMaxAge,proto3" json:"events_max_age,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PoolPolicy) Reset() {
@@ -310,6 +316,27 @@ func (x *PoolPolicy) GetEnvoyOmitHeaders() bool {
 		return x.EnvoyOmitHeaders
 	}
 	return false
+}
+
+func (x *PoolPolicy) GetEvents() bool {
+	if x != nil {
+		return x.Events
+	}
+	return false
+}
+
+func (x *PoolPolicy) GetEventsMaxCount() int64 {
+	if x != nil {
+		return x.EventsMaxCount
+	}
+	return 0
+}
+
+func (x *PoolPolicy) GetEventsMaxAge() int64 {
+	if x != nil {
+		return x.EventsMaxAge
+	}
+	return 0
 }
 
 // EnvoyRule says what a descriptor of Envoy's takes.
@@ -1502,7 +1529,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x1dadmit/storage/v1/policy.proto\x12\x10admit.storage.v1\"<\n" +
 	"\x06Policy\x122\n" +
-	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xdb\b\n" +
+	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xc3\t\n" +
 	"\n" +
 	"PoolPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
@@ -1532,7 +1559,10 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x10fairness_protect\x18\x17 \x01(\bR\x0ffairnessProtect\x12!\n" +
 	"\fenvoy_domain\x18\x18 \x01(\tR\venvoyDomain\x126\n" +
 	"\x17envoy_descriptor_limits\x18\x19 \x01(\bR\x15envoyDescriptorLimits\x12,\n" +
-	"\x12envoy_omit_headers\x18\x1a \x01(\bR\x10envoyOmitHeaders\x1a=\n" +
+	"\x12envoy_omit_headers\x18\x1a \x01(\bR\x10envoyOmitHeaders\x12\x16\n" +
+	"\x06events\x18\x1b \x01(\bR\x06events\x12(\n" +
+	"\x10events_max_count\x18\x1c \x01(\x03R\x0eeventsMaxCount\x12$\n" +
+	"\x0eevents_max_age\x18\x1d \x01(\x03R\feventsMaxAge\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x03\n" +

@@ -93,6 +93,32 @@ func (m *PoolPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.EventsMaxAge != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EventsMaxAge))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xe8
+	}
+	if m.EventsMaxCount != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EventsMaxCount))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xe0
+	}
+	if m.Events {
+		i--
+		if m.Events {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xd8
+	}
 	if m.EnvoyOmitHeaders {
 		i--
 		if m.EnvoyOmitHeaders {
@@ -1429,6 +1455,15 @@ func (m *PoolPolicy) SizeVT() (n int) {
 	if m.EnvoyOmitHeaders {
 		n += 3
 	}
+	if m.Events {
+		n += 3
+	}
+	if m.EventsMaxCount != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.EventsMaxCount))
+	}
+	if m.EventsMaxAge != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.EventsMaxAge))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2665,6 +2700,64 @@ func (m *PoolPolicy) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.EnvoyOmitHeaders = bool(v != 0)
+		case 27:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Events", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Events = bool(v != 0)
+		case 28:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EventsMaxCount", wireType)
+			}
+			m.EventsMaxCount = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.EventsMaxCount |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 29:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EventsMaxAge", wireType)
+			}
+			m.EventsMaxAge = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.EventsMaxAge |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

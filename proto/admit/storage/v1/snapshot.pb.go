@@ -249,6 +249,10 @@ type Row struct {
 	//	*Row_PausedGroup
 	//	*Row_Layer
 	//	*Row_Receipt
+	//	*Row_Stream
+	//	*Row_Event
+	//	*Row_Consumer
+	//	*Row_OpenPause
 	Kind          isRow_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -453,6 +457,42 @@ func (x *Row) GetReceipt() *ReceiptRow {
 	return nil
 }
 
+func (x *Row) GetStream() *StreamRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Stream); ok {
+			return x.Stream
+		}
+	}
+	return nil
+}
+
+func (x *Row) GetEvent() *EventRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Event); ok {
+			return x.Event
+		}
+	}
+	return nil
+}
+
+func (x *Row) GetConsumer() *Consumer {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_Consumer); ok {
+			return x.Consumer
+		}
+	}
+	return nil
+}
+
+func (x *Row) GetOpenPause() *OpenPauseRow {
+	if x != nil {
+		if x, ok := x.Kind.(*Row_OpenPause); ok {
+			return x.OpenPause
+		}
+	}
+	return nil
+}
+
 type isRow_Kind interface {
 	isRow_Kind()
 }
@@ -547,6 +587,26 @@ type Row_Receipt struct {
 	Receipt *ReceiptRow `protobuf:"bytes,15,opt,name=receipt,proto3,oneof"`
 }
 
+type Row_Stream struct {
+	// A pool's event stream. Level 2.
+	Stream *StreamRow `protobuf:"bytes,22,opt,name=stream,proto3,oneof"`
+}
+
+type Row_Event struct {
+	// A retained event. Level 2.
+	Event *EventRow `protobuf:"bytes,16,opt,name=event,proto3,oneof"`
+}
+
+type Row_Consumer struct {
+	// A consumer of a stream. Level 2.
+	Consumer *Consumer `protobuf:"bytes,23,opt,name=consumer,proto3,oneof"`
+}
+
+type Row_OpenPause struct {
+	// A pause whose end is still to be reported. Level 2.
+	OpenPause *OpenPauseRow `protobuf:"bytes,24,opt,name=open_pause,json=openPause,proto3,oneof"`
+}
+
 func (*Row_Policy) isRow_Kind() {}
 
 func (*Row_Revision) isRow_Kind() {}
@@ -582,6 +642,14 @@ func (*Row_PausedGroup) isRow_Kind() {}
 func (*Row_Layer) isRow_Kind() {}
 
 func (*Row_Receipt) isRow_Kind() {}
+
+func (*Row_Stream) isRow_Kind() {}
+
+func (*Row_Event) isRow_Kind() {}
+
+func (*Row_Consumer) isRow_Kind() {}
+
+func (*Row_OpenPause) isRow_Kind() {}
 
 // PolicyRow is the policy in force.
 type PolicyRow struct {
@@ -2186,7 +2254,7 @@ var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/policy.proto\x1a admit/storage/v1/work_rows.proto\"\xdc\x02\n" +
+	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a admit/storage/v1/work_rows.proto\"\xdc\x02\n" +
 	"\x0eSnapshotHeader\x12%\n" +
 	"\x0eformat_version\x18\x01 \x01(\rR\rformatVersion\x12#\n" +
 	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel\x12\x14\n" +
@@ -2204,7 +2272,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_at\x18\f \x01(\x03R\tappliedAt\x12\x18\n" +
 	"\aresults\x18\r \x01(\x06R\aresults\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xd7\a\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xbd\t\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
@@ -2224,7 +2292,12 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x04part\x18\f \x01(\v2\x19.admit.storage.v1.PartRowH\x00R\x04part\x12E\n" +
 	"\fpaused_group\x18\r \x01(\v2 .admit.storage.v1.PausedGroupRowH\x00R\vpausedGroup\x122\n" +
 	"\x05layer\x18\x12 \x01(\v2\x1a.admit.storage.v1.LayerRowH\x00R\x05layer\x128\n" +
-	"\areceipt\x18\x0f \x01(\v2\x1c.admit.storage.v1.ReceiptRowH\x00R\areceiptB\x06\n" +
+	"\areceipt\x18\x0f \x01(\v2\x1c.admit.storage.v1.ReceiptRowH\x00R\areceipt\x125\n" +
+	"\x06stream\x18\x16 \x01(\v2\x1b.admit.storage.v1.StreamRowH\x00R\x06stream\x122\n" +
+	"\x05event\x18\x10 \x01(\v2\x1a.admit.storage.v1.EventRowH\x00R\x05event\x128\n" +
+	"\bconsumer\x18\x17 \x01(\v2\x1a.admit.storage.v1.ConsumerH\x00R\bconsumer\x12?\n" +
+	"\n" +
+	"open_pause\x18\x18 \x01(\v2\x1e.admit.storage.v1.OpenPauseRowH\x00R\topenPauseB\x06\n" +
 	"\x04kind\"\x92\x01\n" +
 	"\tPolicyRow\x120\n" +
 	"\x06policy\x18\x01 \x01(\v2\x18.admit.storage.v1.PolicyR\x06policy\x124\n" +
@@ -2403,9 +2476,13 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*DoneRow)(nil),        // 25: admit.storage.v1.DoneRow
 	(*PartRow)(nil),        // 26: admit.storage.v1.PartRow
 	(*ReceiptRow)(nil),     // 27: admit.storage.v1.ReceiptRow
-	(*Policy)(nil),         // 28: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 29: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 30: admit.storage.v1.Calendar
+	(*StreamRow)(nil),      // 28: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 29: admit.storage.v1.EventRow
+	(*Consumer)(nil),       // 30: admit.storage.v1.Consumer
+	(*OpenPauseRow)(nil),   // 31: admit.storage.v1.OpenPauseRow
+	(*Policy)(nil),         // 32: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 33: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 34: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	3,  // 0: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
@@ -2426,27 +2503,31 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	15, // 15: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
 	10, // 16: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
 	27, // 17: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	28, // 18: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	28, // 19: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	28, // 20: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	29, // 21: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	8,  // 22: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	9,  // 23: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 24: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	9,  // 25: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 26: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	16, // 27: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	17, // 28: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	18, // 29: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	6,  // 30: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	9,  // 31: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	13, // 32: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	30, // 33: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	34, // [34:34] is the sub-list for method output_type
-	34, // [34:34] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	28, // 18: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	29, // 19: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	30, // 20: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.Consumer
+	31, // 21: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	32, // 22: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	32, // 23: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	32, // 24: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	33, // 25: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	8,  // 26: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	9,  // 27: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 28: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	9,  // 29: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 30: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	16, // 31: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	17, // 32: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	18, // 33: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	6,  // 34: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	9,  // 35: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	13, // 36: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	34, // 37: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	38, // [38:38] is the sub-list for method output_type
+	38, // [38:38] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -2454,6 +2535,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 	if File_admit_storage_v1_snapshot_proto != nil {
 		return
 	}
+	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	file_admit_storage_v1_work_rows_proto_init()
 	file_admit_storage_v1_snapshot_proto_msgTypes[2].OneofWrappers = []any{
@@ -2475,6 +2557,10 @@ func file_admit_storage_v1_snapshot_proto_init() {
 		(*Row_PausedGroup)(nil),
 		(*Row_Layer)(nil),
 		(*Row_Receipt)(nil),
+		(*Row_Stream)(nil),
+		(*Row_Event)(nil),
+		(*Row_Consumer)(nil),
+		(*Row_OpenPause)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
