@@ -31,7 +31,7 @@ func (s *admissionService) Acquire(ctx context.Context, in *admitv1.AcquireReque
 	if err != nil {
 		return nil, s.drain.explain(ctx, err)
 	}
-	return answerAcquire(timer, in.GetPool(), answers[0])
+	return answerAcquire(timer, req.Op.(*admission.Acquire), answers[0])
 }
 
 func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
@@ -53,10 +53,12 @@ func (s *admissionService) BatchAcquire(ctx context.Context, in *admitv1.BatchAc
 		if err != nil {
 			return nil, err
 		}
-		if res.Err == nil {
-			timer.acquired(a, in.GetRequests()[i].GetPool(), res.Decision)
+		item := writeBatchAcquire(i, a, res)
+		if op := reqs[i].Op.(*admission.Acquire); res.Err == nil {
+			timer.acquired(a, op.Pool, res.Decision)
+			s.metrics.traffic.acquired(op, &a, res, item.GetResponse())
 		}
-		out.Results = append(out.Results, writeBatchAcquire(i, a, res))
+		out.Results = append(out.Results, item)
 	}
 	trim.Response(out)
 	return out, nil
@@ -76,7 +78,9 @@ func (s *admissionService) ReportDemand(ctx context.Context, in *admitv1.ReportD
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	return &admitv1.ReportDemandResponse{Shedding: convert.ShowShedding(answer.Shedding), Decided: convert.WritePlace(answer.Place)}, nil
+	out := &admitv1.ReportDemandResponse{Shedding: convert.ShowShedding(answer.Shedding), Decided: convert.WritePlace(answer.Place)}
+	s.metrics.traffic.show(&out.Shedding, in.GetPool(), in.GetTenant())
+	return out, nil
 }
 
 func (s *admissionService) Renew(ctx context.Context, in *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
@@ -88,7 +92,7 @@ func (s *admissionService) Renew(ctx context.Context, in *admitv1.RenewRequest) 
 	if err != nil {
 		return nil, err
 	}
-	return answerRenew(answers[0])
+	return answerRenew(s.metrics.traffic, op, answers[0])
 }
 
 func (s *admissionService) Release(ctx context.Context, in *admitv1.ReleaseRequest) (*admitv1.ReleaseResponse, error) {
@@ -100,7 +104,7 @@ func (s *admissionService) Release(ctx context.Context, in *admitv1.ReleaseReque
 	if err != nil {
 		return nil, err
 	}
-	return answerRelease(answers[0])
+	return answerRelease(s.metrics.traffic, op, answers[0])
 }
 
 func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchReleaseRequest) (*admitv1.BatchReleaseResponse, error) {
@@ -119,7 +123,11 @@ func (s *admissionService) BatchRelease(ctx context.Context, in *admitv1.BatchRe
 		if err != nil {
 			return nil, err
 		}
-		out.Results = append(out.Results, writeBatchRelease(i, a, res))
+		item := writeBatchRelease(i, a, res)
+		if res.Err == nil {
+			s.metrics.traffic.released(reqs[i].Op.(*admission.Release), res, item.GetResponse())
+		}
+		out.Results = append(out.Results, item)
 	}
 	trim.Response(out)
 	return out, nil
@@ -144,7 +152,9 @@ func (s *admissionService) NextDue(ctx context.Context, in *admitv1.NextDueReque
 		return nil, res.Err
 	}
 	s.metrics.claimed(in.GetPool(), res)
+	s.metrics.traffic.claimed(in.GetPool(), &answer, res)
 	out := convert.WriteNextDue(answer, res)
+	s.metrics.traffic.show(&out.Shedding, in.GetPool(), in.GetTenant())
 	trim.Response(out)
 	return out, nil
 }

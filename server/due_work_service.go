@@ -53,7 +53,9 @@ func (s *dueWorkService) Schedule(ctx context.Context, in *admitv1.ScheduleReque
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	return convert.WriteSchedule(answer, res), nil
+	out := convert.WriteSchedule(answer, res)
+	s.reads.router.traffic.show(&out.Shedding, in.GetPool(), in.GetEntries()[0].GetTenant())
+	return out, nil
 }
 
 func (s *dueWorkService) Unschedule(ctx context.Context, in *admitv1.UnscheduleRequest) (*admitv1.UnscheduleResponse, error) {

@@ -21,6 +21,7 @@ type envoyService struct {
 	ratelimitv3.UnsafeRateLimitServiceServer
 	store   Store
 	metrics *envoyMetrics
+	traffic *trafficCounter
 	rules   envoyRules
 	log     *slog.Logger
 	// warned is when an unknown domain was last logged.
@@ -48,6 +49,7 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 	}
 	rows := q.Judged(res, answer.Levels)
 	s.metrics.decided(q, rows)
+	s.traffic.took(q.Op, res)
 	if !q.Known {
 		s.warnUnknown(q.Domain)
 	}

@@ -26,5 +26,7 @@ func (s *statusService) Explain(ctx context.Context, in *admitv1.ExplainRequest)
 	if failed != nil {
 		return nil, failed
 	}
-	return &admitv1.ExplainResponse{Explanation: convert.WriteExplanation(e), Age: old}, nil
+	out := convert.WriteExplanation(e)
+	out.Traffic = s.reads.router.tenantTraffic(ctx, in.GetStale(), e.Pool, e.Tenant)
+	return &admitv1.ExplainResponse{Explanation: out, Age: old}, nil
 }

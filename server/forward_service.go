@@ -26,10 +26,11 @@ type forwardService struct {
 	forwardv1.UnsafeForwardServiceServer
 	*forward.Receiver
 	replica Replica
+	traffic *trafficCounter
 }
 
-func newForwardService(store Store, api *dispatcher, gate checkpoint, drain *drain, m *forward.Metrics) *forwardService {
-	return &forwardService{replica: store, Receiver: &forward.Receiver{
+func newForwardService(store Store, traffic *trafficCounter, api *dispatcher, gate checkpoint, drain *drain, m *forward.Metrics) *forwardService {
+	return &forwardService{replica: store, traffic: traffic, Receiver: &forward.Receiver{
 		Admit:      gate.admitNode,
 		Answer:     api.answer,
 		Overloaded: statusError(&raftstore.OverloadedError{Queue: forwardQueue, RetryAfter: retryLater}, true),

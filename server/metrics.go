@@ -16,10 +16,13 @@ type metrics struct {
 	decisions *prometheus.CounterVec
 	seconds   *prometheus.HistogramVec
 	waits     *prometheus.HistogramVec
+	// traffic counts the same decisions by tenant.
+	traffic *trafficCounter
 }
 
-func newMetrics() *metrics {
+func newMetrics(traffic *trafficCounter) *metrics {
 	return &metrics{
+		traffic: traffic,
 		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_decisions_total",
 			Help: "Acquire decisions (excluding dry runs) and NextDue claims. decision is granted, replayed, shed " +
@@ -43,7 +46,7 @@ func newMetrics() *metrics {
 }
 
 func (m *metrics) collectors() []prometheus.Collector {
-	return []prometheus.Collector{m.decisions, m.seconds, m.waits}
+	return []prometheus.Collector{m.decisions, m.seconds, m.waits, newTrafficCollector(m.traffic)}
 }
 
 // timer measures the decisions of one call.

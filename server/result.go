@@ -20,7 +20,7 @@ func result[R admission.Result](a raftstore.Answer) (R, error) {
 }
 
 // answerAcquire counts a decision and writes it.
-func answerAcquire(t timer, pool string, a raftstore.Answer) (*admitv1.AcquireResponse, error) {
+func answerAcquire(t timer, op *admission.Acquire, a raftstore.Answer) (*admitv1.AcquireResponse, error) {
 	res, err := result[*admission.AcquireResult](a)
 	switch {
 	case err != nil:
@@ -28,19 +28,23 @@ func answerAcquire(t timer, pool string, a raftstore.Answer) (*admitv1.AcquireRe
 	case res.Err != nil:
 		return nil, res.Err
 	}
-	t.acquired(a, pool, res.Decision)
-	return convert.WriteAcquire(a, res), nil
+	out := convert.WriteAcquire(a, res)
+	t.acquired(a, op.Pool, res.Decision)
+	t.m.traffic.acquired(op, &a, res, out)
+	return out, nil
 }
 
-func answerRenew(a raftstore.Answer) (*admitv1.RenewResponse, error) {
+func answerRenew(t *trafficCounter, op *admission.Renew, a raftstore.Answer) (*admitv1.RenewResponse, error) {
 	res, err := result[*admission.RenewResult](a)
 	if err != nil {
 		return nil, err
 	}
-	return convert.WriteRenew(a, res), nil
+	out := convert.WriteRenew(a, res)
+	t.renewed(op, res, out)
+	return out, nil
 }
 
-func answerRelease(a raftstore.Answer) (*admitv1.ReleaseResponse, error) {
+func answerRelease(t *trafficCounter, op *admission.Release, a raftstore.Answer) (*admitv1.ReleaseResponse, error) {
 	res, err := result[*admission.ReleaseResult](a)
 	switch {
 	case err != nil:
@@ -48,7 +52,9 @@ func answerRelease(a raftstore.Answer) (*admitv1.ReleaseResponse, error) {
 	case res.Err != nil:
 		return nil, res.Err
 	}
-	return convert.WriteRelease(a, res), nil
+	out := convert.WriteRelease(a, res)
+	t.released(op, res, out)
+	return out, nil
 }
 
 func writeBatchAcquire(i int, a raftstore.Answer, r *admission.AcquireResult) *admitv1.BatchAcquireResult {

@@ -27,11 +27,12 @@ const leaderTrailer = "admit-leader"
 // having done anything. Then the call goes to the leader, once: a node that was sent
 // it, and does not lead either, refuses it.
 type router struct {
-	store  Store
-	drain  *drain
-	traces *traces
-	debug  *debugger
-	holder *holder
+	store   Store
+	drain   *drain
+	traces  *traces
+	debug   *debugger
+	holder  *holder
+	traffic *trafficCounter
 	// forwarder is nil where the node is alone.
 	forwarder *forward.Forwarder
 	following sync.WaitGroup
@@ -44,6 +45,7 @@ func (r *router) follow() {
 		leader := r.store.Leader()
 		r.forwarder.Lead(leader.GRPCAddr)
 		r.holder.setLeader(leader.NodeID)
+		r.traffic.setLeading(leader.NodeID == r.store.NodeID())
 		if leader.NodeID != r.store.NodeID() {
 			r.debug.endAll("this node does not lead any more")
 		}

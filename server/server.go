@@ -99,7 +99,8 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	audit := &auditLog{handler: log.Handler()}
 	drain, gate, overload := newDrain(), checkpoint{opts.Guard, audit}, limiter.New(errTooManyCalls)
 	calls := grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
-	decisions, sessions := newMetrics(), newSessionMetrics()
+	traffic := newTrafficCounter(store)
+	decisions, sessions := newMetrics(traffic), newSessionMetrics()
 	forwards, overHTTP := forward.NewMetrics(), newHTTPCounter()
 	past, envoy, shares := newLaneHistory(store), newEnvoyMetrics(), newShareMetrics()
 	collectors := slices.Concat(decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
@@ -113,7 +114,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	if traces != nil {
 		store = tracedStore{store}
 	}
-	router := &router{store: store, drain: drain, traces: traces, debug: debug, holder: newHolder(opts.LeaderWait, drain.ctx.Done())}
+	router := &router{store: store, drain: drain, traces: traces, debug: debug, traffic: traffic, holder: newHolder(opts.LeaderWait, drain.ctx.Done())}
 	reads := reads{store, router}
 	chains := &middleware{log: log, calls: calls, drain: drain, router: router, traces: traces, authorizer: newAuthorizer(reads, audit)}
 	g := grpc.NewServer(slices.Concat(transportLimits(), encryption(opts.TLS), chains.options(gate),
@@ -124,17 +125,17 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	admitv1alpha1.RegisterSessionServiceServer(api, &sessionService{
 		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug, authorizer: chains.authorizer,
 	})
-	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares})
+	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares, traffic: traffic})
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))
 	s.events = newEventHub(store)
 	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug))
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
-	ratelimitv3.RegisterRateLimitServiceServer(api, &envoyService{store: store, metrics: envoy, log: log})
+	ratelimitv3.RegisterRateLimitServiceServer(api, &envoyService{store: store, metrics: envoy, traffic: traffic, log: log})
 	if opts.Peers != nil {
 		router.forwarder = forward.New(opts.Peers, opts.Addr, log, forwards)
-		forwardv1.RegisterForwardServiceServer(api, newForwardService(store, api, gate, drain, forwards))
+		forwardv1.RegisterForwardServiceServer(api, newForwardService(store, traffic, api, gate, drain, forwards))
 	}
 	s.health = newHealthReporter(store, slices.AppendSeq([]string{envoyHealthName}, maps.Keys(g.GetServiceInfo())), opts.Starting)
 	grpc_health_v1.RegisterHealthServer(g, s.health.server)
@@ -144,6 +145,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	s.router.start()
 	s.past.start()
 	s.events.start(drain.ctx)
+	traffic.start(drain.ctx)
 	return s, nil
 }
 
@@ -212,6 +214,7 @@ func (s *Server) Stop(ctx context.Context) {
 	s.httpInFlight.stop(ctx)
 	s.router.close()
 	s.router.debug.close()
+	s.router.traffic.close()
 	s.past.close()
 	s.events.close()
 	s.health.close()

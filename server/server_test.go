@@ -367,7 +367,7 @@ func TestReflectionListsTheServices(t *testing.T) {
 
 func TestNewRefusesARegistryInUse(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(newMetrics().collectors()...)
+	reg.MustRegister(newMetrics(newTrafficCounter(newFakeStore())).collectors()...)
 	if _, err := New(newFakeStore(), Options{}, discard(), reg); err == nil {
 		t.Error("two servers share a registry")
 	}

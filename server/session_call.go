@@ -182,19 +182,19 @@ func payload(out *admitv1alpha1.SessionAnswer) any {
 // result writes what the store decided.
 func (c *sessionCall) result(out *admitv1alpha1.SessionAnswer) (err error) {
 	defer recovered(&err)
-	switch c.Op.(type) {
+	switch op := c.Op.(type) {
 	case *admission.Acquire:
 		a := &admitv1alpha1.SessionAnswer_Acquire{}
 		out.Outcome = a
-		a.Acquire, err = answerAcquire(c.timer, c.in.GetAcquire().GetPool(), c.decided)
+		a.Acquire, err = answerAcquire(c.timer, op, c.decided)
 	case *admission.Renew:
 		a := &admitv1alpha1.SessionAnswer_Renew{}
 		out.Outcome = a
-		a.Renew, err = answerRenew(c.decided)
+		a.Renew, err = answerRenew(c.timer.m.traffic, op, c.decided)
 	case *admission.Release:
 		a := &admitv1alpha1.SessionAnswer_Release{}
 		out.Outcome = a
-		a.Release, err = answerRelease(c.decided)
+		a.Release, err = answerRelease(c.timer.m.traffic, op, c.decided)
 	}
 	return err
 }

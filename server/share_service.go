@@ -14,6 +14,7 @@ type shareService struct {
 	admitv1alpha1.UnsafeShareServiceServer
 	store   Store
 	metrics *shareMetrics
+	traffic *trafficCounter
 }
 
 func (s *shareService) LeaseShare(ctx context.Context, in *admitv1alpha1.LeaseShareRequest) (*admitv1alpha1.LeaseShareResponse, error) {
@@ -29,7 +30,10 @@ func (s *shareService) LeaseShare(ctx context.Context, in *admitv1alpha1.LeaseSh
 		return nil, res.Err
 	}
 	s.metrics.leased(in.GetPool(), res)
-	return convert.WriteLeaseShare(answer, res), nil
+	s.traffic.leased(op, &answer, res)
+	out := convert.WriteLeaseShare(answer, res)
+	s.traffic.show(&out.Shedding, in.GetPool(), in.GetTenant())
+	return out, nil
 }
 
 // shareMetrics counts what was leased to sidecars.

@@ -52,6 +52,7 @@ func (s *statusService) GetShedding(in *admitv1.GetSheddingRequest, stream grpc.
 	}
 	defer done()
 	out := &admitv1.GetSheddingResponse{Shedding: convert.WriteShedding(&p.Shedding), Age: old}
+	out.Shedding.Traffic = s.reads.router.ownTraffic(stream.Context(), in.GetStale(), q.Pool, q.Filter.Tenant)
 	for row := range p.All(q.Filter) {
 		if len(out.Shedding.Held) == sheddingChunk {
 			out.Shedding.More = true
@@ -70,13 +71,22 @@ func (s *statusService) TopShed(ctx context.Context, in *admitv1.TopShedRequest)
 	if err != nil {
 		return nil, err
 	}
-	p, old, done, err := s.picture(ctx, in.GetStale(), q.Pool)
+	out, err := s.topHeld(ctx, in.GetStale(), q.Pool, q.Filter, n)
+	if err != nil {
+		return nil, err
+	}
+	out.Traffic = s.reads.router.poolTraffic(ctx, in)
+	return out, nil
+}
+
+func (s *statusService) topHeld(ctx context.Context, stale bool, pool string, f admission.HeldFilter, n int) (*admitv1.TopShedResponse, error) {
+	p, old, done, err := s.picture(ctx, stale, pool)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	out := &admitv1.TopShedResponse{ClusterTime: durationpb.New(time.Duration(p.At)), LogIndex: p.Index, Age: old}
-	for _, t := range p.Top(n, q.Filter) {
+	for _, t := range p.Top(n, f) {
 		row := &admitv1.TopTenant{Tenant: t.Tenant, Total: t.Due + t.Waiting}
 		for _, h := range t.Held {
 			row.Held = append(row.Held, convert.WriteHeld(h))
@@ -101,6 +111,7 @@ func (s *statusService) WatchShedding(in *admitv1.WatchSheddingRequest, stream g
 		}
 		if news := timeless(now); told == nil || !proto.Equal(news, told) {
 			told = news
+			now.Traffic = s.reads.router.ownTraffic(stream.Context(), in.GetStale(), q.Pool, q.Tenant)
 			if err := stream.Send(&admitv1.WatchSheddingResponse{Shedding: now, Age: old}); err != nil {
 				return err
 			}

@@ -33,7 +33,7 @@ func TestReportsReachTheStore(t *testing.T) {
 
 // What waited is measured apart, and what changed nothing is no decision.
 func TestWaitsAndDryRunsInTheMetrics(t *testing.T) {
-	m := newMetrics()
+	m := newMetrics(newTrafficCounter(newFakeStore()))
 	granted := admission.Decision{Permit: admission.Permit{Lane: "l"}}
 	let := admission.Decision{Permit: admission.Permit{Lane: "l"}, WouldShed: &admission.Shed{Reason: admission.PoolCap}}
 	m.start().acquired(raftstore.Answer{Waited: time.Second}, "p", granted)

@@ -72,11 +72,15 @@ func shrinkRelease(item *admitv1.BatchReleaseResult, limit int) {
 }
 
 func shrinkShedding(s *admitv1.Shedding, excess int) *admitv1.Shedding {
-	if len(s.GetHeld()) == 0 {
+	if len(s.GetHeld()) == 0 && s.GetTraffic() == nil {
 		return s
 	}
 	s = proto.CloneOf(s)
-	s.Held, s.More, s.Truncated = dropLast(s.Held, excess), true, true
+	excess -= s.Traffic.SizeVT()
+	s.Traffic = nil
+	if excess > 0 && len(s.Held) > 0 {
+		s.Held, s.More, s.Truncated = dropLast(s.Held, excess), true, true
+	}
 	return s
 }
 

@@ -618,6 +618,7 @@ type TrafficCounts struct {
 	Usage int64 `protobuf:"varint,5,opt,name=usage,proto3" json:"usage,omitempty"`
 	// How many more requests a tenant may have made than are counted here, because
 	// only the busiest tenants are tracked. 0 means that the counts are exact.
+	// Always 0 for tenant-scoped callers, because it depends on other tenants.
 	MaxError int64 `protobuf:"varint,6,opt,name=max_error,json=maxError,proto3" json:"max_error,omitempty"`
 	// The time that the counts cover. Divide by it for rates. It is shorter than the
 	// period after a change of leader.

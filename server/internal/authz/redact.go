@@ -91,17 +91,41 @@ func (v tenantView) response(resp any) {
 		v.shedding(&r.Shedding)
 	case *admitv1.ExplainResponse:
 		v.explanation(r.GetExplanation())
+	case *admitv1.TopShedResponse:
+		if all := r.GetTraffic(); all != nil {
+			r.Traffic = &admitv1.PoolTraffic{Unit: all.Unit}
+			for _, row := range all.Tenants {
+				if own := v.traffic(row); own != nil {
+					r.Traffic.Tenants = append(r.Traffic.Tenants, own)
+				}
+			}
+		}
 	}
+}
+
+// traffic returns a row of the caller's without its error bounds, which measure other
+// tenants' traffic. Rows are never shared between responses.
+func (v tenantView) traffic(row *admitv1.TenantTraffic) *admitv1.TenantTraffic {
+	if row.GetTenant() == "" || !access.Scope(v).Allows(row.Tenant) {
+		return nil
+	}
+	for _, counts := range []*admitv1.TrafficCounts{row.LastMinute, row.Last_15Minutes} {
+		if counts != nil {
+			counts.MaxError = 0
+		}
+	}
+	return row
 }
 
 // shedding replaces the message instead of editing it, because responses share it.
 func (v tenantView) shedding(field **admitv1.Shedding) {
 	all := *field
-	if all == nil || len(all.Held)+len(all.Totals) == 0 && !all.More && !slices.ContainsFunc(all.Lanes, hasBacklog) {
+	if all == nil || all.Traffic == nil && len(all.Held)+len(all.Totals) == 0 && !all.More && !slices.ContainsFunc(all.Lanes, hasBacklog) {
 		return
 	}
 	own := &admitv1.Shedding{
 		ClusterTime: all.ClusterTime, LogIndex: all.LogIndex, PolicyRevision: all.PolicyRevision, Age: all.Age, Truncated: all.Truncated,
+		Traffic: v.traffic(all.Traffic),
 	}
 	for _, l := range all.Lanes {
 		own.Lanes = append(own.Lanes, &admitv1.LaneState{Lane: l.Lane, Yielding: l.Yielding})
@@ -131,6 +155,9 @@ func (v tenantView) explanation(e *admitv1.Explanation) {
 				l.Used = l.Capacity
 			}
 		}
+	}
+	if e.GetTraffic() != nil {
+		e.Traffic = v.traffic(e.Traffic)
 	}
 	if e.GetLine() != nil {
 		e.Line = &admitv1.LinePosition{Own: e.Line.Own}

@@ -99,6 +99,7 @@ var rules = map[string]Rule{
 
 	forwardv1.ForwardService_Forward_FullMethodName:   node,
 	forwardv1.ForwardService_ReadPoint_FullMethodName: node,
+	forwardv1.ForwardService_Traffic_FullMethodName:   node,
 }
 
 // RuleFor returns the rule of a method, or false if it has none.

@@ -56,6 +56,16 @@ func ShowShedding(s *admission.Shedding) *admitv1.Shedding {
 	return out
 }
 
+// SetTraffic replaces a Shedding, which other tenants' responses may share, by a copy with a row.
+func SetTraffic(field **admitv1.Shedding, row *admitv1.TenantTraffic) {
+	if s := *field; s != nil && row != nil {
+		*field = &admitv1.Shedding{
+			ClusterTime: s.ClusterTime, LogIndex: s.LogIndex, PolicyRevision: s.PolicyRevision, Lanes: s.Lanes, Held: s.Held,
+			Totals: s.Totals, More: s.More, Age: s.Age, Truncated: s.Truncated, Traffic: row,
+		}
+	}
+}
+
 func WriteShedding(s *admission.Shedding) *admitv1.Shedding {
 	if s == nil {
 		return nil

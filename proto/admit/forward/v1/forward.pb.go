@@ -7,6 +7,7 @@
 package forwardv1
 
 import (
+	v1 "github.com/admitd/admit/proto/admit/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	anypb "google.golang.org/protobuf/types/known/anypb"
@@ -23,6 +24,98 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// TrafficRequest asks for the `traffic` of a TopShed.
+type TrafficRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool and the filters.
+	Query         *v1.TopShedRequest `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrafficRequest) Reset() {
+	*x = TrafficRequest{}
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrafficRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrafficRequest) ProtoMessage() {}
+
+func (x *TrafficRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrafficRequest.ProtoReflect.Descriptor instead.
+func (*TrafficRequest) Descriptor() ([]byte, []int) {
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *TrafficRequest) GetQuery() *v1.TopShedRequest {
+	if x != nil {
+		return x.Query
+	}
+	return nil
+}
+
+// TrafficResponse has the leader's counts.
+type TrafficResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Unset if the node does not lead or the pool does not exist.
+	Traffic       *v1.PoolTraffic `protobuf:"bytes,1,opt,name=traffic,proto3" json:"traffic,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrafficResponse) Reset() {
+	*x = TrafficResponse{}
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrafficResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrafficResponse) ProtoMessage() {}
+
+func (x *TrafficResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrafficResponse.ProtoReflect.Descriptor instead.
+func (*TrafficResponse) Descriptor() ([]byte, []int) {
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *TrafficResponse) GetTraffic() *v1.PoolTraffic {
+	if x != nil {
+		return x.Traffic
+	}
+	return nil
+}
+
 // ForwardRequest begins calls and ends others.
 type ForwardRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -37,7 +130,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[0]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -49,7 +142,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[0]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -62,7 +155,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{0}
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ForwardRequest) GetCalls() []*Call {
@@ -102,7 +195,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[1]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -114,7 +207,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[1]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -127,7 +220,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{1}
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Call) GetId() uint64 {
@@ -183,7 +276,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[2]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -195,7 +288,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[2]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -208,7 +301,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{2}
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ForwardResponse) GetAnswers() []*Answer {
@@ -236,7 +329,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[3]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -248,7 +341,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[3]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -261,7 +354,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{3}
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Answer) GetId() uint64 {
@@ -329,7 +422,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[4]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -341,7 +434,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[4]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -354,7 +447,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{4}
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Failure) GetCode() int32 {
@@ -387,7 +480,7 @@ type ReadPointRequest struct {
 
 func (x *ReadPointRequest) Reset() {
 	*x = ReadPointRequest{}
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[5]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -399,7 +492,7 @@ func (x *ReadPointRequest) String() string {
 func (*ReadPointRequest) ProtoMessage() {}
 
 func (x *ReadPointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[5]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -412,7 +505,7 @@ func (x *ReadPointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPointRequest.ProtoReflect.Descriptor instead.
 func (*ReadPointRequest) Descriptor() ([]byte, []int) {
-	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{5}
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{7}
 }
 
 // ReadPointResponse is a moment of the cluster, after the call began and before it
@@ -431,7 +524,7 @@ type ReadPointResponse struct {
 
 func (x *ReadPointResponse) Reset() {
 	*x = ReadPointResponse{}
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[6]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -443,7 +536,7 @@ func (x *ReadPointResponse) String() string {
 func (*ReadPointResponse) ProtoMessage() {}
 
 func (x *ReadPointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_forward_v1_forward_proto_msgTypes[6]
+	mi := &file_admit_forward_v1_forward_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -456,7 +549,7 @@ func (x *ReadPointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPointResponse.ProtoReflect.Descriptor instead.
 func (*ReadPointResponse) Descriptor() ([]byte, []int) {
-	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{6}
+	return file_admit_forward_v1_forward_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReadPointResponse) GetLogIndex() uint64 {
@@ -484,7 +577,11 @@ var File_admit_forward_v1_forward_proto protoreflect.FileDescriptor
 
 const file_admit_forward_v1_forward_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/forward/v1/forward.proto\x12\x10admit.forward.v1\x1a\x19google/protobuf/any.proto\x1a\x1egoogle/protobuf/duration.proto\"\\\n" +
+	"\x1eadmit/forward/v1/forward.proto\x12\x10admit.forward.v1\x1a\x1dadmit/v1/status_service.proto\x1a\x16admit/v1/traffic.proto\x1a\x19google/protobuf/any.proto\x1a\x1egoogle/protobuf/duration.proto\"@\n" +
+	"\x0eTrafficRequest\x12.\n" +
+	"\x05query\x18\x01 \x01(\v2\x18.admit.v1.TopShedRequestR\x05query\"B\n" +
+	"\x0fTrafficResponse\x12/\n" +
+	"\atraffic\x18\x01 \x01(\v2\x15.admit.v1.PoolTrafficR\atraffic\"\\\n" +
 	"\x0eForwardRequest\x12,\n" +
 	"\x05calls\x18\x01 \x03(\v2\x16.admit.forward.v1.CallR\x05calls\x12\x1c\n" +
 	"\tabandoned\x18\x02 \x03(\x04R\tabandoned\"\xbd\x01\n" +
@@ -510,10 +607,11 @@ const file_admit_forward_v1_forward_proto_rawDesc = "" +
 	"\x11ReadPointResponse\x12\x1b\n" +
 	"\tlog_index\x18\x01 \x01(\x04R\blogIndex\x12<\n" +
 	"\fcluster_time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x12\n" +
-	"\x04wall\x18\x03 \x01(\x03R\x04wall2\xba\x01\n" +
+	"\x04wall\x18\x03 \x01(\x03R\x04wall2\x8a\x02\n" +
 	"\x0eForwardService\x12R\n" +
 	"\aForward\x12 .admit.forward.v1.ForwardRequest\x1a!.admit.forward.v1.ForwardResponse(\x010\x01\x12T\n" +
-	"\tReadPoint\x12\".admit.forward.v1.ReadPointRequest\x1a#.admit.forward.v1.ReadPointResponseB:Z8github.com/admitd/admit/proto/admit/forward/v1;forwardv1b\x06proto3"
+	"\tReadPoint\x12\".admit.forward.v1.ReadPointRequest\x1a#.admit.forward.v1.ReadPointResponse\x12N\n" +
+	"\aTraffic\x12 .admit.forward.v1.TrafficRequest\x1a!.admit.forward.v1.TrafficResponseB:Z8github.com/admitd/admit/proto/admit/forward/v1;forwardv1b\x06proto3"
 
 var (
 	file_admit_forward_v1_forward_proto_rawDescOnce sync.Once
@@ -527,34 +625,42 @@ func file_admit_forward_v1_forward_proto_rawDescGZIP() []byte {
 	return file_admit_forward_v1_forward_proto_rawDescData
 }
 
-var file_admit_forward_v1_forward_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_admit_forward_v1_forward_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_admit_forward_v1_forward_proto_goTypes = []any{
-	(*ForwardRequest)(nil),      // 0: admit.forward.v1.ForwardRequest
-	(*Call)(nil),                // 1: admit.forward.v1.Call
-	(*ForwardResponse)(nil),     // 2: admit.forward.v1.ForwardResponse
-	(*Answer)(nil),              // 3: admit.forward.v1.Answer
-	(*Failure)(nil),             // 4: admit.forward.v1.Failure
-	(*ReadPointRequest)(nil),    // 5: admit.forward.v1.ReadPointRequest
-	(*ReadPointResponse)(nil),   // 6: admit.forward.v1.ReadPointResponse
-	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
-	(*anypb.Any)(nil),           // 8: google.protobuf.Any
+	(*TrafficRequest)(nil),      // 0: admit.forward.v1.TrafficRequest
+	(*TrafficResponse)(nil),     // 1: admit.forward.v1.TrafficResponse
+	(*ForwardRequest)(nil),      // 2: admit.forward.v1.ForwardRequest
+	(*Call)(nil),                // 3: admit.forward.v1.Call
+	(*ForwardResponse)(nil),     // 4: admit.forward.v1.ForwardResponse
+	(*Answer)(nil),              // 5: admit.forward.v1.Answer
+	(*Failure)(nil),             // 6: admit.forward.v1.Failure
+	(*ReadPointRequest)(nil),    // 7: admit.forward.v1.ReadPointRequest
+	(*ReadPointResponse)(nil),   // 8: admit.forward.v1.ReadPointResponse
+	(*v1.TopShedRequest)(nil),   // 9: admit.v1.TopShedRequest
+	(*v1.PoolTraffic)(nil),      // 10: admit.v1.PoolTraffic
+	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
+	(*anypb.Any)(nil),           // 12: google.protobuf.Any
 }
 var file_admit_forward_v1_forward_proto_depIdxs = []int32{
-	1, // 0: admit.forward.v1.ForwardRequest.calls:type_name -> admit.forward.v1.Call
-	7, // 1: admit.forward.v1.Call.timeout:type_name -> google.protobuf.Duration
-	3, // 2: admit.forward.v1.ForwardResponse.answers:type_name -> admit.forward.v1.Answer
-	4, // 3: admit.forward.v1.Answer.failure:type_name -> admit.forward.v1.Failure
-	8, // 4: admit.forward.v1.Failure.details:type_name -> google.protobuf.Any
-	7, // 5: admit.forward.v1.ReadPointResponse.cluster_time:type_name -> google.protobuf.Duration
-	0, // 6: admit.forward.v1.ForwardService.Forward:input_type -> admit.forward.v1.ForwardRequest
-	5, // 7: admit.forward.v1.ForwardService.ReadPoint:input_type -> admit.forward.v1.ReadPointRequest
-	2, // 8: admit.forward.v1.ForwardService.Forward:output_type -> admit.forward.v1.ForwardResponse
-	6, // 9: admit.forward.v1.ForwardService.ReadPoint:output_type -> admit.forward.v1.ReadPointResponse
-	8, // [8:10] is the sub-list for method output_type
-	6, // [6:8] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	9,  // 0: admit.forward.v1.TrafficRequest.query:type_name -> admit.v1.TopShedRequest
+	10, // 1: admit.forward.v1.TrafficResponse.traffic:type_name -> admit.v1.PoolTraffic
+	3,  // 2: admit.forward.v1.ForwardRequest.calls:type_name -> admit.forward.v1.Call
+	11, // 3: admit.forward.v1.Call.timeout:type_name -> google.protobuf.Duration
+	5,  // 4: admit.forward.v1.ForwardResponse.answers:type_name -> admit.forward.v1.Answer
+	6,  // 5: admit.forward.v1.Answer.failure:type_name -> admit.forward.v1.Failure
+	12, // 6: admit.forward.v1.Failure.details:type_name -> google.protobuf.Any
+	11, // 7: admit.forward.v1.ReadPointResponse.cluster_time:type_name -> google.protobuf.Duration
+	2,  // 8: admit.forward.v1.ForwardService.Forward:input_type -> admit.forward.v1.ForwardRequest
+	7,  // 9: admit.forward.v1.ForwardService.ReadPoint:input_type -> admit.forward.v1.ReadPointRequest
+	0,  // 10: admit.forward.v1.ForwardService.Traffic:input_type -> admit.forward.v1.TrafficRequest
+	4,  // 11: admit.forward.v1.ForwardService.Forward:output_type -> admit.forward.v1.ForwardResponse
+	8,  // 12: admit.forward.v1.ForwardService.ReadPoint:output_type -> admit.forward.v1.ReadPointResponse
+	1,  // 13: admit.forward.v1.ForwardService.Traffic:output_type -> admit.forward.v1.TrafficResponse
+	11, // [11:14] is the sub-list for method output_type
+	8,  // [8:11] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_admit_forward_v1_forward_proto_init() }
@@ -562,7 +668,7 @@ func file_admit_forward_v1_forward_proto_init() {
 	if File_admit_forward_v1_forward_proto != nil {
 		return
 	}
-	file_admit_forward_v1_forward_proto_msgTypes[3].OneofWrappers = []any{
+	file_admit_forward_v1_forward_proto_msgTypes[5].OneofWrappers = []any{
 		(*Answer_Response)(nil),
 		(*Answer_Failure)(nil),
 	}
@@ -572,7 +678,7 @@ func file_admit_forward_v1_forward_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_forward_v1_forward_proto_rawDesc), len(file_admit_forward_v1_forward_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

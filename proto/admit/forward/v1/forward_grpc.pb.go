@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	ForwardService_Forward_FullMethodName   = "/admit.forward.v1.ForwardService/Forward"
 	ForwardService_ReadPoint_FullMethodName = "/admit.forward.v1.ForwardService/ReadPoint"
+	ForwardService_Traffic_FullMethodName   = "/admit.forward.v1.ForwardService/Traffic"
 )
 
 // ForwardServiceClient is the client API for ForwardService service.
@@ -43,6 +44,11 @@ type ForwardServiceClient interface {
 	// Errors: UNAVAILABLE (NOT_LEADER, NO_QUORUM); PERMISSION_DENIED where it comes by
 	// itself.
 	ReadPoint(ctx context.Context, in *ReadPointRequest, opts ...grpc.CallOption) (*ReadPointResponse, error)
+	// Traffic returns a pool's recent traffic, which only the leader counts. It comes
+	// by way of Forward only.
+	//
+	// Errors: INVALID_ARGUMENT; PERMISSION_DENIED where it comes by itself.
+	Traffic(ctx context.Context, in *TrafficRequest, opts ...grpc.CallOption) (*TrafficResponse, error)
 }
 
 type forwardServiceClient struct {
@@ -76,6 +82,16 @@ func (c *forwardServiceClient) ReadPoint(ctx context.Context, in *ReadPointReque
 	return out, nil
 }
 
+func (c *forwardServiceClient) Traffic(ctx context.Context, in *TrafficRequest, opts ...grpc.CallOption) (*TrafficResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TrafficResponse)
+	err := c.cc.Invoke(ctx, ForwardService_Traffic_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ForwardServiceServer is the server API for ForwardService service.
 // All implementations must embed UnimplementedForwardServiceServer
 // for forward compatibility.
@@ -96,6 +112,11 @@ type ForwardServiceServer interface {
 	// Errors: UNAVAILABLE (NOT_LEADER, NO_QUORUM); PERMISSION_DENIED where it comes by
 	// itself.
 	ReadPoint(context.Context, *ReadPointRequest) (*ReadPointResponse, error)
+	// Traffic returns a pool's recent traffic, which only the leader counts. It comes
+	// by way of Forward only.
+	//
+	// Errors: INVALID_ARGUMENT; PERMISSION_DENIED where it comes by itself.
+	Traffic(context.Context, *TrafficRequest) (*TrafficResponse, error)
 	mustEmbedUnimplementedForwardServiceServer()
 }
 
@@ -111,6 +132,9 @@ func (UnimplementedForwardServiceServer) Forward(grpc.BidiStreamingServer[Forwar
 }
 func (UnimplementedForwardServiceServer) ReadPoint(context.Context, *ReadPointRequest) (*ReadPointResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadPoint not implemented")
+}
+func (UnimplementedForwardServiceServer) Traffic(context.Context, *TrafficRequest) (*TrafficResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Traffic not implemented")
 }
 func (UnimplementedForwardServiceServer) mustEmbedUnimplementedForwardServiceServer() {}
 func (UnimplementedForwardServiceServer) testEmbeddedByValue()                        {}
@@ -158,6 +182,24 @@ func _ForwardService_ReadPoint_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ForwardService_Traffic_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TrafficRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ForwardServiceServer).Traffic(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ForwardService_Traffic_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ForwardServiceServer).Traffic(ctx, req.(*TrafficRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ForwardService_ServiceDesc is the grpc.ServiceDesc for ForwardService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -168,6 +210,10 @@ var ForwardService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReadPoint",
 			Handler:    _ForwardService_ReadPoint_Handler,
+		},
+		{
+			MethodName: "Traffic",
+			Handler:    _ForwardService_Traffic_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -1,0 +1,179 @@
+package traffic
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// ranks are a tenant's grants, refusals and usage: the three ways to be busy.
+type ranks [3]int64
+
+func (r ranks) requests() int64 { return r[0] + r[1] }
+
+// period is the current time slice and the complete ones before it.
+type period struct {
+	width   time.Duration
+	slices  []slice
+	current *slice
+	total   counts
+	rows    map[string]*row
+	// missed is the most requests that a tenant without a row can have made.
+	missed int64
+}
+
+type slice struct {
+	number int64
+	total  counts
+	cells  []*cell
+	// floor is the most that a tenant without a cell can have had in this slice.
+	floor ranks
+}
+
+// row is the sum of a tenant's cells.
+type row struct {
+	counts
+	tenant string
+	latest *cell
+	cells  int
+	// known is the sum of its cells' known.
+	known int64
+}
+
+// cell is what a tenant had in one slice since it was last evicted from it.
+type cell struct {
+	counts
+	// row is nil once the cell is dropped.
+	row    *row
+	number int64
+	// base is the slice's floor when the cell was made: what it may have missed.
+	base ranks
+	// known is how far the floor has risen since, in requests. The cell missed none of those.
+	known int64
+}
+
+// upper bounds the tenant's true counts in the slice.
+func (c *cell) upper() ranks {
+	return ranks{c.base[0] + c.granted, c.base[1] + c.refused, c.base[2] + c.usage}
+}
+
+func newPeriod(length, width time.Duration) period {
+	p := period{width: width, slices: make([]slice, length/width+1), rows: map[string]*row{}}
+	p.current = &p.slices[0]
+	return p
+}
+
+func (p *period) slice(number int64) *slice { return &p.slices[number%int64(len(p.slices))] }
+
+// advance drops the slices that are too old.
+func (p *period) advance(now time.Duration) {
+	if now < time.Duration(p.current.number+1)*p.width {
+		return
+	}
+	last := int64(now / p.width)
+	for n := max(p.current.number+1, last-int64(len(p.slices))+1); n <= last; n++ {
+		s := p.slice(n)
+		for _, c := range s.cells {
+			p.drop(c)
+		}
+		p.total.subtract(&s.total)
+		p.missed -= s.floor.requests()
+		*s = slice{number: n}
+		p.current = s
+	}
+}
+
+// start is when the oldest slice began.
+func (p *period) start() time.Duration {
+	return time.Duration(p.current.number-int64(len(p.slices))+1) * p.width
+}
+
+// add counts an event in the current slice, which may have up to limit cells.
+func (p *period) add(tenant string, e event, limit int) *cell {
+	s, r := p.current, p.rows[tenant]
+	if r == nil || r.latest == nil || r.latest.number != s.number {
+		if len(s.cells) >= limit {
+			p.evict(limit / 4)
+		}
+		if r == nil { // an existing row has only older cells, which evict leaves alone
+			r = &row{tenant: strings.Clone(tenant)} // a decoded string can share a whole request's memory
+			p.rows[r.tenant] = r
+		}
+		r.latest = &cell{row: r, number: s.number, base: s.floor}
+		r.cells++
+		s.cells = append(s.cells, r.latest)
+	}
+	p.total.add(e)
+	s.total.add(e)
+	r.add(e)
+	r.latest.add(e)
+	return r.latest
+}
+
+// refund takes back usage that was counted in c, if its slice is still in the period.
+func (p *period) refund(c *cell, usage int64) {
+	if s := p.slice(c.number); s.number == c.number {
+		s.total.usage -= usage
+		p.total.usage -= usage
+	}
+	if c.row != nil {
+		c.usage -= usage
+		c.row.usage -= usage
+	}
+}
+
+// evict keeps at most the top keep cells of each rank. A floor rises only if more than keep
+// cells are at or above it, so it never exceeds the slice's total divided by keep+1.
+func (p *period) evict(keep int) {
+	s := p.current
+	var cut ranks
+	values := make([]int64, len(s.cells))
+	for k := range cut {
+		for i, c := range s.cells {
+			values[i] = c.upper()[k]
+		}
+		slices.Sort(values)
+		cut[k] = values[len(values)-1-keep]
+	}
+	before := s.floor.requests()
+	s.cells = slices.DeleteFunc(s.cells, func(c *cell) bool {
+		upper := c.upper()
+		if upper[0] > cut[0] || upper[1] > cut[1] || upper[2] > cut[2] {
+			return false
+		}
+		for k := range upper {
+			s.floor[k] = max(s.floor[k], upper[k])
+		}
+		p.drop(c)
+		return true
+	})
+	rise := s.floor.requests() - before
+	p.missed += rise
+	for _, c := range s.cells {
+		c.known += rise
+		c.row.known += rise
+	}
+}
+
+func (p *period) drop(c *cell) {
+	r := c.row
+	c.row = nil
+	if r.cells--; r.cells == 0 {
+		delete(p.rows, r.tenant)
+		return
+	}
+	r.subtract(&c.counts)
+	r.known -= c.known
+	if r.latest == c {
+		r.latest = nil
+	}
+}
+
+// read copies a row, which is nil for a tenant that has none.
+func (p *period) read(r *row, into *reading) {
+	into.maxError = p.missed
+	if r != nil {
+		into.counts = r.counts
+		into.maxError -= r.known
+	}
+}

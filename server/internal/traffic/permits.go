@@ -1,0 +1,156 @@
+package traffic
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// maxPermits bounds the live permits whose usage is followed, in all pools.
+const maxPermits = 1 << 16
+
+type kind uint8
+
+const (
+	costPermit kind = iota
+	slotPermit
+	tokenLease
+)
+
+// permit is a grant whose usage is not final. A release's result has neither the
+// estimate nor the time of the grant, and cannot gain them without changing digests.
+type permit struct {
+	kind   kind
+	pool   *pool
+	tenant string
+	cost   int64
+	// cells are where the cost was counted.
+	cells [numPeriods]*cell
+	// billed is the time up to which its slot has been counted.
+	billed, expires time.Duration
+}
+
+// unbilled returns the slot time that has not been counted, in milliseconds, and marks it as counted.
+func (p *permit) unbilled(now time.Duration) int64 {
+	d := max(min(now, p.expires)-p.billed, 0).Truncate(time.Millisecond)
+	p.billed += d
+	return d.Milliseconds()
+}
+
+type ledger struct {
+	// size spares the lock where no pool needs the ledger.
+	size atomic.Int64
+	mu   sync.Mutex
+	open map[admission.Token]*permit
+}
+
+func (l *ledger) add(token admission.Token, p *permit) bool {
+	p.tenant = strings.Clone(p.tenant)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.open) >= maxPermits {
+		return false
+	}
+	l.open[token] = p
+	l.size.Store(int64(len(l.open)))
+	return true
+}
+
+func (l *ledger) removeLocked(token admission.Token) {
+	delete(l.open, token)
+	l.size.Store(int64(len(l.open)))
+}
+
+func (l *ledger) clear() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.open)
+	l.size.Store(0)
+}
+
+// Renew notes that a permit now expires after ttl.
+func (r *Recorder) Renew(token admission.Token, ttl time.Duration) {
+	l := &r.permits
+	if l.size.Load() == 0 {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p := l.open[token]; p != nil {
+		p.expires = r.now() + ttl
+	}
+}
+
+// Release counts the rest of a permit's usage. actualCost may be admission.Absent.
+func (r *Recorder) Release(token admission.Token, actualCost int64) {
+	l := &r.permits
+	if l.size.Load() == 0 {
+		return
+	}
+	l.mu.Lock()
+	p := l.open[token]
+	l.removeLocked(token)
+	l.mu.Unlock()
+	if p != nil {
+		r.end(p, actualCost, r.now())
+	}
+}
+
+// Settle counts the slot time of live permits, ends the expired ones and frees the
+// memory of idle pools. Call it once every SampleInterval.
+func (r *Recorder) Settle() {
+	l, now := &r.permits, r.now()
+	l.mu.Lock()
+	for token, p := range l.open {
+		var held int64
+		expired := p.expires <= now
+		if expired {
+			l.removeLocked(token)
+		} else if p.kind == slotPermit {
+			held = p.unbilled(now)
+		}
+		l.mu.Unlock() // decisions never wait for the whole loop
+		if expired {
+			r.end(p, admission.Absent, now)
+		} else if held > 0 {
+			r.add(p.pool, p.tenant, event{usage: held}, now)
+		}
+		l.mu.Lock()
+	}
+	l.mu.Unlock()
+	for _, p := range r.table.Load().pools {
+		p.lock(now)
+		p.mu.Unlock()
+	}
+}
+
+// end counts what is left of a permit that is no longer in the ledger.
+func (r *Recorder) end(p *permit, actualCost int64, now time.Duration) {
+	cost := p.cost
+	if actualCost != admission.Absent {
+		cost = min(actualCost, maxCost)
+	}
+	var e event
+	switch {
+	case p.kind == slotPermit:
+		e.usage = p.unbilled(now)
+	case p.kind == tokenLease:
+		spent := min(cost, p.cost)
+		e = event{granted: spent, cost: spent, usage: spent}
+	case cost >= p.cost:
+		e.usage = cost - p.cost
+	default:
+		// A refund goes to the grant's own slice, so that usage is never negative.
+		p.pool.lock(now)
+		for i, c := range p.cells {
+			p.pool.periods[i].refund(c, p.cost-cost)
+		}
+		p.pool.mu.Unlock()
+	}
+	if e != (event{}) {
+		r.add(p.pool, p.tenant, e, now)
+	}
+}

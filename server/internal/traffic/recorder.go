@@ -1,0 +1,156 @@
+package traffic
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// All pools share totalCells tenants per time slice equally, up to maxCells each.
+	totalCells = 8192
+	maxCells   = 1024
+	minCells   = totalCells / admission.MaxPools
+
+	// maxCost is the most that one grant counts as, as in the fair order. It keeps sums from overflowing.
+	maxCost = 1 << 32
+)
+
+// Recorder counts the traffic of all pools. It is safe for concurrent use.
+type Recorder struct {
+	clock  func() time.Time
+	origin time.Time
+	// since is when this node began to lead. All times are relative to origin.
+	since atomic.Int64
+
+	configuring sync.Mutex
+	table       atomic.Pointer[table]
+	permits     ledger
+}
+
+// table is never modified once it is published.
+type table struct {
+	pools map[string]*pool
+	// limit is the most tenants in a time slice.
+	limit int
+}
+
+// New returns a recorder without pools. The clock must be monotonic.
+func New(clock func() time.Time) *Recorder {
+	r := &Recorder{clock: clock, origin: clock()}
+	r.table.Store(&table{})
+	r.permits.open = map[admission.Token]*permit{}
+	return r
+}
+
+func (r *Recorder) now() time.Duration { return r.clock().Sub(r.origin) }
+
+// Configure sets the pools to count, with their fairness units. A pool whose unit
+// changes starts again, because its usage cannot be converted.
+func (r *Recorder) Configure(units map[string]admitv1.Fairness_Unit) {
+	r.configuring.Lock()
+	defer r.configuring.Unlock()
+	old := r.table.Load().pools
+	t := &table{pools: make(map[string]*pool, len(units)), limit: min(max(totalCells/max(len(units), 1), minCells), maxCells)}
+	for name, unit := range units {
+		p := old[name]
+		switch {
+		case p == nil:
+			p = newPool(unit, 0) // it has had no traffic so far
+		case p.unit != unit:
+			p = newPool(unit, r.now())
+		}
+		t.pools[name] = p
+	}
+	r.table.Store(t)
+}
+
+// Begin notes that the counts cover no time before now.
+func (r *Recorder) Begin() { r.since.Store(int64(r.now())) }
+
+// Clear forgets all counts.
+func (r *Recorder) Clear() {
+	r.configuring.Lock()
+	defer r.configuring.Unlock()
+	old := r.table.Load()
+	t := &table{pools: make(map[string]*pool, len(old.pools)), limit: old.limit}
+	for name, p := range old.pools {
+		t.pools[name] = newPool(p.unit, 0)
+	}
+	r.table.Store(t)
+	r.permits.clear()
+}
+
+// Refuse counts a refusal, and returns the tenant's row.
+func (r *Recorder) Refuse(pool, tenant string, reason admitv1.Reason) *admitv1.TenantTraffic {
+	t := r.table.Load()
+	p := t.pools[pool]
+	if p == nil {
+		return nil
+	}
+	var rows [numPeriods]reading
+	p.lock(r.now())
+	p.add(tenant, event{reason: reason}, t.limit)
+	p.read(tenant, time.Duration(r.since.Load()), &rows)
+	p.mu.Unlock()
+	return tenantMessage(tenant, &rows)
+}
+
+// Grant is a granted request.
+type Grant struct {
+	Pool, Tenant string
+	Cost         int64
+	// Token is its permit, which expires after TTL. It is zero if there is nothing to release.
+	Token admission.Token
+	TTL   time.Duration
+	// Slot says that the permit holds a slot.
+	Slot bool
+}
+
+// Grant counts a grant.
+func (r *Recorder) Grant(g Grant) {
+	t := r.table.Load()
+	p := t.pools[g.Pool]
+	if p == nil {
+		return
+	}
+	now, e := r.now(), event{granted: 1, cost: min(g.Cost, maxCost), usage: 1}
+	follow := func(k kind, cells [numPeriods]*cell) bool {
+		return r.permits.add(g.Token, &permit{
+			kind: k, pool: p, tenant: g.Tenant, cost: e.cost, cells: cells, billed: now, expires: now + g.TTL,
+		})
+	}
+	switch {
+	case p.unit == admitv1.Fairness_COST:
+		e.usage = e.cost
+	case p.unit == admitv1.Fairness_TIME && g.Slot && !follow(slotPermit, [numPeriods]*cell{}):
+		e.usage = time.Second.Milliseconds() // the fair order's first estimate
+	}
+	cells := r.add(p, g.Tenant, e, now)
+	if p.unit == admitv1.Fairness_COST && g.Token != (admission.Token{}) {
+		follow(costPermit, cells)
+	}
+}
+
+// Lend notes a lease of g.Cost tokens to a sidecar. The tokens count as grants when the
+// lease ends, because only then is it known how many were spent.
+func (r *Recorder) Lend(g Grant) {
+	p := r.table.Load().pools[g.Pool]
+	if p == nil {
+		return
+	}
+	now := r.now()
+	lease := &permit{kind: tokenLease, pool: p, tenant: g.Tenant, cost: min(g.Cost, maxCost), expires: now + g.TTL}
+	if !r.permits.add(g.Token, lease) {
+		r.end(lease, admission.Absent, now)
+	}
+}
+
+func (r *Recorder) add(p *pool, tenant string, e event, now time.Duration) [numPeriods]*cell {
+	p.lock(now)
+	defer p.mu.Unlock()
+	return p.add(tenant, e, r.table.Load().limit)
+}

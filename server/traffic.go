@@ -1,0 +1,189 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/admitd/admit/admission"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/traffic"
+)
+
+// trafficCounter counts what this node decides, by tenant.
+type trafficCounter struct {
+	store    Store
+	recorder *traffic.Recorder
+	// revision is that of the policy which the recorder has.
+	revision    atomic.Int64
+	configuring sync.Mutex
+	// waitEnds are recently counted results of waits. A retry that joins a waiting request
+	// gets the same result, which is not marked as replayed.
+	waitEnds [1024]atomic.Pointer[admission.AcquireResult]
+	// leading belongs to the goroutine that calls setLeading.
+	leading  bool
+	settling sync.WaitGroup
+}
+
+func newTrafficCounter(store Store) *trafficCounter {
+	return &trafficCounter{store: store, recorder: traffic.New(time.Now)}
+}
+
+// start settles permits until ctx ends.
+func (t *trafficCounter) start(ctx context.Context) {
+	t.settling.Go(func() {
+		tick := time.NewTicker(traffic.SampleInterval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+				t.recorder.Settle()
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+}
+
+// close waits for what start began. Its context has ended.
+func (t *trafficCounter) close() { t.settling.Wait() }
+
+// setLeading clears the counts when a term ends. Doing so when one begins would race with its first decisions.
+func (t *trafficCounter) setLeading(leading bool) {
+	switch {
+	case leading == t.leading:
+	case leading:
+		t.recorder.Begin()
+	default:
+		t.recorder.Clear()
+	}
+	t.leading = leading
+}
+
+var fairnessUnits = map[admission.FairnessUnit]admitv1.Fairness_Unit{
+	admission.UnitGrant: admitv1.Fairness_GRANT,
+	admission.UnitCost:  admitv1.Fairness_COST,
+	admission.UnitTime:  admitv1.Fairness_TIME,
+}
+
+// configure gives the recorder the current policy's pools.
+func (t *trafficCounter) configure() {
+	var policy admission.Policy
+	var revision int64
+	t.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) {
+		policy, revision, _ = st.Policy()
+	})
+	if revision <= t.revision.Load() {
+		return
+	}
+	t.configuring.Lock()
+	defer t.configuring.Unlock()
+	if revision <= t.revision.Load() {
+		return
+	}
+	units := make(map[string]admitv1.Fairness_Unit, len(policy.Pools))
+	for i := range policy.Pools {
+		units[policy.Pools[i].Name] = fairnessUnits[policy.Pools[i].Fairness.Unit]
+	}
+	t.recorder.Configure(units)
+	t.revision.Store(revision)
+}
+
+// follow is configure for an answer, which tells without a lock whether the policy has changed.
+func (t *trafficCounter) follow(a *raftstore.Answer) {
+	if a.Shedding == nil || a.Shedding.Revision > t.revision.Load() {
+		t.configure()
+	}
+}
+
+// show puts a tenant's row into a response's Shedding.
+func (t *trafficCounter) show(field **admitv1.Shedding, pool, tenant string) {
+	if *field != nil && tenant != "" {
+		convert.SetTraffic(field, t.recorder.Row(pool, tenant))
+	}
+}
+
+// acquired counts the decision of an Acquire, and adds the tenant's row to out.
+func (t *trafficCounter) acquired(op *admission.Acquire, a *raftstore.Answer, res *admission.AcquireResult, out *admitv1.AcquireResponse) {
+	t.follow(a)
+	switch d := &res.Decision; {
+	case a.DryRun || d.Replayed:
+	case a.WaitEnd && t.waitEnds[(a.Index*61+uint64(a.Position))%uint64(len(t.waitEnds))].Swap(res) == res:
+	case d.Shed != nil:
+		convert.SetTraffic(&out.Shedding, t.recorder.Refuse(op.Pool, op.Tenant, convert.Reasons[d.Shed.Reason]))
+		return
+	default:
+		g := traffic.Grant{Pool: op.Pool, Tenant: op.Tenant, Cost: op.Cost}
+		if d.Permit.State == admission.PermitLive {
+			g.Token, g.TTL, g.Slot = d.Permit.Token, d.Permit.ExpiresIn, !op.RateOnly
+		}
+		t.recorder.Grant(g)
+	}
+	t.show(&out.Shedding, op.Pool, op.Tenant)
+}
+
+// claimed counts the claims of a NextDue.
+func (t *trafficCounter) claimed(pool string, a *raftstore.Answer, res *admission.NextDueResult) {
+	if res.Replayed {
+		return
+	}
+	t.follow(a)
+	for i, c := range res.Claims {
+		// A batch holds one slot, which its last claim stands for.
+		last := c.Batch == 0 || i == len(res.Claims)-1 || res.Claims[i+1].Batch != c.Batch
+		t.recorder.Grant(traffic.Grant{
+			Pool: pool, Tenant: c.Permit.Tenant, Cost: max(c.Cost, 1), Token: c.Permit.Token, TTL: c.Permit.ExpiresIn, Slot: last,
+		})
+	}
+}
+
+func (t *trafficCounter) renewed(op *admission.Renew, res *admission.RenewResult, out *admitv1.RenewResponse) {
+	for i, r := range res.Renewals {
+		if r.Result == admission.LeaseRenewed {
+			t.recorder.Renew(op.Tokens[i], r.ExpiresIn)
+		}
+	}
+	t.show(&out.Shedding, res.Pool, res.Tenant)
+}
+
+func (t *trafficCounter) released(op *admission.Release, res *admission.ReleaseResult, out *admitv1.ReleaseResponse) {
+	if res.Result == admission.LeaseReleased || res.Result == admission.LeaseCancelled {
+		t.recorder.Release(op.Token, op.ActualCost)
+	}
+	t.show(&out.Shedding, res.Pool, res.Tenant)
+}
+
+// leased notes the tokens that a sidecar got. A refused lease is not counted, because the
+// sidecar then forwards each request.
+func (t *trafficCounter) leased(op *admission.LeaseShare, a *raftstore.Answer, res *admission.LeaseShareResult) {
+	if res.Shed == nil {
+		t.follow(a)
+		t.recorder.Lend(traffic.Grant{Pool: op.Pool, Tenant: op.Tenant, Cost: res.Tokens, Token: res.Permit.Token, TTL: res.Permit.ExpiresIn})
+	}
+}
+
+// took counts an Envoy request once, however many descriptors it has: for the tenant of
+// the descriptor that refused it, or else for the first tenant that it names.
+func (t *trafficCounter) took(op *admission.Take, res *admission.TakeResult) {
+	if res.Err != nil {
+		return
+	}
+	t.configure()
+	g := traffic.Grant{Pool: op.Pool, Cost: -1}
+	for _, part := range op.Parts {
+		g.Tenant, g.Cost = cmp.Or(g.Tenant, part.Tenant), max(g.Cost, part.Tokens)
+	}
+	for i, part := range op.Parts {
+		if res.Refused && res.Held[i] != nil && !part.Shadow {
+			t.recorder.Refuse(op.Pool, cmp.Or(part.Tenant, g.Tenant), convert.Reasons[res.Held[i].Reason])
+			return
+		}
+	}
+	if g.Cost >= 0 { // otherwise it matched no limit, or only gave tokens back
+		t.recorder.Grant(g)
+	}
+}
