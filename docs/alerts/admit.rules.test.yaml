@@ -75,6 +75,33 @@ tests:
     - {labels: '{alertname="AdmitDiskFull"}', value: 1}
     - {labels: '{alertname="AdmitClockOffset"}', value: 1}
     - {labels: '{alertname="AdmitCertificateExpires"}', value: 1}
+- name: a busy tenant is noisy only if it exceeds its weight and others keep being refused
+  interval: 1m
+  input_series:
+  - {series: 'admit_top_tenant_usage_ratio{job="admit", instance="a", pool="noisy"}', values: '0.95x30'}
+  - {series: 'admit_top_tenant_weight_ratio{job="admit", instance="a", pool="noisy"}', values: '0.5x30'}
+  - {series: 'admit_other_tenants_refused_ratio{job="admit", instance="a", pool="noisy"}', values: '0.9x30'}
+  - {series: 'admit_top_tenant_usage_ratio{job="admit", instance="a", pool="heavy-by-weight"}', values: '0.9x30'}
+  - {series: 'admit_top_tenant_weight_ratio{job="admit", instance="a", pool="heavy-by-weight"}', values: '0.9x30'}
+  - {series: 'admit_other_tenants_refused_ratio{job="admit", instance="a", pool="heavy-by-weight"}', values: '0.9x30'}
+  - {series: 'admit_top_tenant_usage_ratio{job="admit", instance="a", pool="spare-capacity"}', values: '0.95x30'}
+  - {series: 'admit_top_tenant_weight_ratio{job="admit", instance="a", pool="spare-capacity"}', values: '0.5x30'}
+  - {series: 'admit_other_tenants_refused_ratio{job="admit", instance="a", pool="spare-capacity"}', values: '0x30'}
+  - {series: 'admit_top_tenant_usage_ratio{job="admit", instance="a", pool="alone"}', values: '1x30'}
+  - {series: 'admit_top_tenant_weight_ratio{job="admit", instance="a", pool="alone"}', values: '1x30'}
+  - {series: 'admit_other_tenants_refused_ratio{job="admit", instance="a", pool="alone"}', values: '0x30'}
+  - {series: 'admit_top_tenant_usage_ratio{job="admit", instance="a", pool="burst"}', values: '0.95x30'}
+  - {series: 'admit_top_tenant_weight_ratio{job="admit", instance="a", pool="burst"}', values: '0.5x30'}
+  - {series: 'admit_other_tenants_refused_ratio{job="admit", instance="a", pool="burst"}', values: '0x24 0.9x5'}
+  alert_rule_test:
+  - eval_time: 30m
+    alertname: AdmitNoisyNeighbor
+    exp_alerts:
+    - exp_labels: {job: admit, pool: noisy, severity: ticket}
+      exp_annotations:
+        summary: "One tenant has 95% of the usage of pool noisy, far above its weight, while others are refused."
+        cure: "Run admitctl shed noisy to find the tenant. Set fairness.protect, or give the tenant a limit."
+        runbook: docs/runbook.md#admitnoisyneighbor
 - name: a short restart, a single node and other jobs fire no alerts
   interval: 1m
   input_series:

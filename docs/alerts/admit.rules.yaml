@@ -80,6 +80,19 @@ groups:
       summary: "{{ $value | humanizePercentage }} of requests to pool {{ $labels.pool }} are shed with {{ $labels.reason }}."
       cure: "Run admitctl shed {{ $labels.pool }} --reason {{ $labels.reason }} to list affected tenants. See docs/errors.md for fixes."
       runbook: docs/runbook.md#admitshedratio
+  - alert: AdmitNoisyNeighbor
+    expr: |
+      max by (job, pool) (
+        admit_top_tenant_usage_ratio
+        and (1 - admit_top_tenant_usage_ratio) < (1 - admit_top_tenant_weight_ratio) / 2
+        and admit_other_tenants_refused_ratio > 0.1
+      )
+    for: 10m
+    labels: {severity: ticket}
+    annotations:
+      summary: "One tenant has {{ $value | humanizePercentage }} of the usage of pool {{ $labels.pool }}, far above its weight, while others are refused."
+      cure: "Run admitctl shed {{ $labels.pool }} to find the tenant. Set fairness.protect, or give the tenant a limit."
+      runbook: docs/runbook.md#admitnoisyneighbor
   - alert: AdmitProviderPaused
     expr: max by (job, pool, bucket) (admit_bucket_paused) == 1
     for: 15m
