@@ -35,7 +35,9 @@ func (s *eventService) Publish(ctx context.Context, in *admitv1.PublishRequest) 
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	return convert.WritePublish(answer, res), nil
+	out := convert.WritePublish(answer, res)
+	s.reads.router.traffic.show(&out.Shedding, in.GetPool(), in.GetEvents()[0].GetTenant())
+	return out, nil
 }
 
 func (s *eventService) CommitOffset(ctx context.Context, in *admitv1.CommitOffsetRequest) (*admitv1.CommitOffsetResponse, error) {

@@ -108,6 +108,9 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 	if r := e.GetReservation(); r != nil {
 		reservationText(w, r)
 	}
+	if t := e.GetTraffic(); t != nil {
+		tenantTrafficText(w, t)
+	}
 	if len(e.GetLimits()) > 0 {
 		limitsText(w, e.GetLimits())
 	}

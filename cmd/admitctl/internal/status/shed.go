@@ -17,9 +17,12 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// maxTop is the most tenants that TopShed ranks.
+const maxTop = 100
+
 // shedFlags select what of a pool's shedding is shown.
 type shedFlags struct {
-	all, watch           bool
+	all, watch, long     bool
 	top                  int32
 	interval             time.Duration
 	tenant, lane, reason string
@@ -29,22 +32,25 @@ func (a *app) shedCommand() *cobra.Command {
 	var f shedFlags
 	cmd := &cobra.Command{
 		Use:   "shed POOL",
-		Short: "Show which tenants are held back, and why",
-		Long: `Show the tenants with the most held work in a pool, and why it is held. --all
-shows lanes, totals by reason and every held tenant at one point in time.
---watch prints updates until interrupted.`,
+		Short: "Show which tenants are held back or refused, and why",
+		Long: `Show the tenants with the most held work in a pool, and why it is held. Below
+that, show the tenants with the most usage and refusals in the last minute, in all
+lanes. --all shows lanes, totals by reason and every held tenant at one point in
+time. --watch prints updates of the held work until interrupted.`,
 		Example: "  admitctl shed email --top 5",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.all, "all", false, "show every held tenant")
 	flags.BoolVar(&f.watch, "watch", false, "print updates until interrupted")
+	flags.BoolVar(&f.long, "long-window", false, "show the traffic of the last 15 minutes")
 	flags.Int32Var(&f.top, "top", 0, "number of tenants to show, most held work first, 1 to 100 (default 10)")
 	flags.DurationVar(&f.interval, "interval", time.Second, "with --watch: minimum time between updates, 100ms to 60s")
 	flags.StringVar(&f.tenant, "tenant", "", "filter by tenant; implies --all")
 	flags.StringVar(&f.lane, "lane", "", "filter by lane")
 	flags.StringVar(&f.reason, "reason", "", "filter by shed reason, such as POOL_CAP")
 	cmd.MarkFlagsMutuallyExclusive("all", "watch", "top")
+	cmd.MarkFlagsMutuallyExclusive("long-window", "watch")
 	cli.Complete(cmd, "reason", reasonNames()...)
 	short := a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
 		return a.shedNow(ctx, c, args[0], &f)
@@ -86,14 +92,25 @@ func (a *app) shedNow(ctx context.Context, c *client.Client, pool string, f *she
 	if err != nil {
 		return err
 	}
+	req := &admitv1.TopShedRequest{Pool: pool, N: f.top, Tenant: f.tenant, Lane: f.lane, Reason: why, LongWindow: f.long}
 	if f.all || f.tenant != "" {
 		all, err := allShed(ctx, c, &admitv1.GetSheddingRequest{Pool: pool, Tenant: f.tenant, Lane: f.lane, Reason: why})
 		if err != nil {
 			return err
 		}
-		return a.Print(all, func(w io.Writer) { shedPage(w, all) })
+		var top *admitv1.TopShedResponse
+		if a.Output == cli.OutputText {
+			req.N = maxTop
+			if top, err = c.Status().TopShed(ctx, req); err != nil {
+				return err
+			}
+		}
+		return a.Print(all, func(w io.Writer) {
+			shedPage(w, all)
+			trafficView{top.GetTraffic(), f.long}.write(w)
+		})
 	}
-	top, err := c.Status().TopShed(ctx, &admitv1.TopShedRequest{Pool: pool, N: f.top, Lane: f.lane, Reason: why})
+	top, err := c.Status().TopShed(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -103,6 +120,7 @@ func (a *app) shedNow(ctx context.Context, c *client.Client, pool string, f *she
 				heldRows(row, t.GetHeld())
 			}
 		})
+		trafficView{top.GetTraffic(), f.long}.write(w)
 	})
 }
 

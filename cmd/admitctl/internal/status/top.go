@@ -34,8 +34,9 @@ func (a *app) topCommand() *cobra.Command {
 		Use:   "top [POOL]",
 		Short: "Show a live dashboard of pools and held tenants",
 		Long: `Show a live 80x24 version of the web UI until interrupted: a summary of the
-pools, and the lanes, buckets and most-held tenants of POOL (default: the first
-pool). If stdout is not a terminal, frames are separated by blank lines.`,
+pools, and the lanes, buckets, most-held tenants and last minute of traffic of
+POOL (default: the first pool). If stdout is not a terminal, frames are separated
+by blank lines.`,
 		Example: "  admitctl top email --once",
 		Args:    cobra.MaximumNArgs(1),
 	}
@@ -103,6 +104,7 @@ type topView struct {
 	health  *admitv1.QueueHealthResponse
 	pool    *admitv1.PoolHealth
 	held    []*admitv1.TopTenant
+	traffic trafficView
 	members *admitv1.ListMembersResponse
 	// trouble says that all this is old, and why.
 	trouble string
@@ -128,7 +130,7 @@ func (a *app) look(ctx context.Context, c *client.Client, pool string) (v topVie
 		if err != nil {
 			return v, err
 		}
-		v.held = top.GetTenants()
+		v.held, v.traffic.PoolTraffic = top.GetTenants(), top.GetTraffic()
 	}
 	v.members, err = c.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
 	return v, err
@@ -168,7 +170,7 @@ func (v topView) frame() string {
 				gauge(b.GetLevel(), b.GetCapacity(), 24), cli.PausedText(b.GetPaused(), brief(b.GetPausedFor().AsDuration())))
 		}
 		add("")
-		lines = append(lines, v.heldLines(frameHeight-len(lines))...)
+		lines = append(lines, v.tenantLines(frameHeight-len(lines))...)
 	}
 	for i, line := range lines {
 		lines[i] = strings.TrimRight(clip(line, frameWidth), " ")
@@ -176,11 +178,20 @@ func (v topView) frame() string {
 	return strings.Join(lines[:min(len(lines), frameHeight)], "\n") + "\n"
 }
 
+// tenantLines divide the room between held work and recent traffic.
+func (v topView) tenantLines(room int) []string {
+	var lines []string
+	switch {
+	case len(v.held) > 0:
+		lines = v.heldLines(max(room/2, room-len(v.traffic.lines(room))))
+	case v.traffic.PoolTraffic != nil && !v.traffic.refusing():
+		lines = []string{"nobody is held back"}
+	}
+	return append(lines, v.traffic.lines(room-len(lines))...)
+}
+
 // heldLines show who is held, as many as there is room for.
 func (v topView) heldLines(room int) []string {
-	if len(v.held) == 0 {
-		return []string{"nobody is held back"}
-	}
 	lines := []string{fmt.Sprintf("%-20s %-14s %-15s %7s %7s %6s %5s", "HELD TENANT", "LANE", "REASON", "DUE", "IN LINE", "OLDEST", "FREE")}
 	for _, t := range v.held {
 		for _, h := range t.GetHeld() {

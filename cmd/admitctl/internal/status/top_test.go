@@ -45,7 +45,38 @@ func busyTop() topView {
 			Due: 1234567, Waiting: 1000, OldestAge: durationpb.New(time.Hour), RetryAfter: durationpb.New(1500 * time.Millisecond),
 		}}})
 	}
+	v.traffic.PoolTraffic = &admitv1.PoolTraffic{LastMinute: &admitv1.TrafficCounts{Granted: 180, Usage: 180, Refused: 30_000_000}}
+	for i := range 30 {
+		v.traffic.Tenants = append(v.traffic.Tenants, &admitv1.TenantTraffic{
+			Tenant: fmt.Sprintf("refused-%d-of-a-very-long-name", i), Weight: 1000, LastMinute: &admitv1.TrafficCounts{
+				Refused: 1_000_000, Refusals: []*admitv1.RefusalCount{
+					{Reason: admitv1.Reason_REASON_PROVIDER_PAUSED, Count: 900_000}, {Reason: admitv1.Reason_REASON_POOL_CAP, Count: 100_000},
+				},
+			},
+		})
+	}
+	v.traffic.Tenants = append(v.traffic.Tenants, &admitv1.TenantTraffic{
+		Tenant: "hog", Weight: 1, LastMinute: &admitv1.TrafficCounts{Granted: 180, Usage: 180},
+	})
 	return v
+}
+
+func TestTopSaysNobodyIsHeldBackOnlyIfItKnows(t *testing.T) {
+	refused := &admitv1.TrafficCounts{Refused: 1}
+	for name, c := range map[string]struct {
+		traffic *admitv1.PoolTraffic
+		says    bool
+	}{
+		"grants only":     {&admitv1.PoolTraffic{LastMinute: &admitv1.TrafficCounts{Granted: 1}}, true},
+		"refusals":        {&admitv1.PoolTraffic{LastMinute: refused}, false},
+		"scoped refusals": {&admitv1.PoolTraffic{Tenants: []*admitv1.TenantTraffic{{Tenant: "acme", LastMinute: refused}}}, false},
+		"no leader":       {nil, false},
+	} {
+		frame := topView{pool: &admitv1.PoolHealth{}, traffic: trafficView{PoolTraffic: c.traffic}}.frame()
+		if strings.Contains(frame, "nobody is held back") != c.says {
+			t.Errorf("%s:\n%s", name, frame)
+		}
+	}
 }
 
 // A frame fits 80 columns and 24 lines, whatever there is.

@@ -1,0 +1,144 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const noTraffic = "recent refusals are unknown: the leader did not report them"
+
+// trafficView is a pool's traffic in one of its two periods.
+type trafficView struct {
+	*admitv1.PoolTraffic
+	long bool
+}
+
+type periods interface {
+	GetLastMinute() *admitv1.TrafficCounts
+	GetLast_15Minutes() *admitv1.TrafficCounts
+}
+
+func (v trafficView) counts(p periods) *admitv1.TrafficCounts {
+	if v.long {
+		return p.GetLast_15Minutes()
+	}
+	return p.GetLastMinute()
+}
+
+// headline has the pool's totals, unless they are hidden from a tenant-scoped caller.
+func (v trafficView) headline() string {
+	text := "last minute:"
+	if v.long {
+		text = "last 15 minutes:"
+	}
+	if total := v.counts(v); total != nil {
+		text += fmt.Sprintf(" %d granted, %d refused in the pool", total.GetGranted(), total.GetRefused())
+	} else if len(v.GetTenants()) == 0 {
+		text += " no requests"
+	}
+	return text
+}
+
+func (v trafficView) refusing() bool {
+	return v.counts(v).GetRefused() > 0 ||
+		slices.ContainsFunc(v.GetTenants(), func(t *admitv1.TenantTraffic) bool { return v.counts(t).GetRefused() > 0 })
+}
+
+// share is a tenant's part of the pool's usage, or empty if that is unknown.
+func (v trafficView) share(c *admitv1.TrafficCounts) string {
+	total := v.counts(v).GetUsage()
+	if total <= 0 {
+		return ""
+	}
+	percent := min(100*float64(c.GetUsage())/float64(total), 100)
+	if c.GetUsage() > 0 && percent < 1 {
+		return "<1%"
+	}
+	return fmt.Sprintf("%.0f%%", percent)
+}
+
+func (v trafficView) write(w io.Writer) {
+	if v.PoolTraffic == nil {
+		fmt.Fprintln(w, "\n"+noTraffic)
+		return
+	}
+	fmt.Fprintln(w, "\n"+v.headline())
+	if len(v.GetTenants()) == 0 {
+		return
+	}
+	var maxError int64
+	cli.Table(w, "TENANT GRANTED COST SHARE WEIGHT REFUSED REASONS", func(row func(...any)) {
+		for _, t := range v.GetTenants() {
+			c := v.counts(t)
+			maxError = max(maxError, c.GetMaxError())
+			row(tenantName(t), c.GetGranted(), c.GetCost(), v.share(c), weightText(t), c.GetRefused(), reasonsText(c))
+		}
+	})
+	if maxError > 0 {
+		fmt.Fprintf(w, "each tenant may have made up to %d more requests\n", maxError)
+	}
+}
+
+// lines is the traffic for a frame. The tenants with the most usage and the most
+// refusals come first, because there may be room for no others.
+func (v trafficView) lines(room int) []string {
+	if v.PoolTraffic == nil {
+		return []string{noTraffic}
+	}
+	lines := []string{v.headline()}
+	rows := slices.Clone(v.GetTenants())
+	if len(rows) == 0 {
+		return lines
+	}
+	for _, key := range []func(*admitv1.TrafficCounts) int64{(*admitv1.TrafficCounts).GetRefused, (*admitv1.TrafficCounts).GetUsage} {
+		most := slices.MaxFunc(rows, func(a, b *admitv1.TenantTraffic) int { return cmp.Compare(key(v.counts(a)), key(v.counts(b))) })
+		i := slices.Index(rows, most)
+		rows = slices.Insert(slices.Delete(rows, i, i+1), 0, most)
+	}
+	const format = "%-20s %9v %5s %6s %9v  %s"
+	lines = append(lines, fmt.Sprintf(format, "TENANT", "GRANTED", "SHARE", "WEIGHT", "REFUSED", "REASONS"))
+	for _, t := range rows {
+		c := v.counts(t)
+		lines = append(lines, fmt.Sprintf(format, clip(tenantName(t), 20), c.GetGranted(), v.share(c), weightText(t), c.GetRefused(), reasonsText(c)))
+	}
+	return lines[:min(room, len(lines))]
+}
+
+func tenantName(t *admitv1.TenantTraffic) string { return cmp.Or(t.GetTenant(), "(no tenant)") }
+
+func weightText(t *admitv1.TenantTraffic) string {
+	if t.GetWeight() == 0 {
+		return ""
+	}
+	return fmt.Sprint(t.GetWeight())
+}
+
+func reasonsText(c *admitv1.TrafficCounts) string {
+	var parts []string
+	for _, r := range c.GetRefusals() {
+		parts = append(parts, fmt.Sprint(cli.APIName(r.GetReason(), "REASON_"), " ", r.GetCount()))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// tenantTrafficText writes a line for each period.
+func tenantTrafficText(w io.Writer, t *admitv1.TenantTraffic) {
+	line := func(period string, c *admitv1.TrafficCounts) {
+		fmt.Fprintf(w, "last %s: %d granted, cost %d, %d refused", period, c.GetGranted(), c.GetCost(), c.GetRefused())
+		if c.GetRefused() > 0 {
+			fmt.Fprintf(w, " (%s)", reasonsText(c))
+		}
+		if c.GetMaxError() > 0 {
+			fmt.Fprintf(w, ", and up to %d more requests", c.GetMaxError())
+		}
+		fmt.Fprintln(w)
+	}
+	line("minute", t.GetLastMinute())
+	line("15 minutes", t.GetLast_15Minutes())
+}
