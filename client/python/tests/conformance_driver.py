@@ -6,7 +6,7 @@ import os
 import sys
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import aclosing, closing, contextmanager
 from datetime import datetime, timedelta, timezone
 
 import admit
@@ -33,6 +33,8 @@ def report(name):
     except admit.ShedError as e:
         details = f"limit={e.limits[0].name} retry={e.retry_after / 3600:.0f}h lanes={len(e.shedding.lanes)}"
         emit(name, "shed", e.reason, details)
+    except admit.EventsExpired as e:
+        emit(name, f"expired offset={e.offset} first={e.first_offset}")
     except Exception as e:
         known = {admit.LeaseLost: "lost", admit.Throttled: "throttled", Failed: "failed"}
         emit(name, known.get(type(e), f"error {e!r}"))
@@ -56,6 +58,11 @@ def call(client, command, job):
             return client.work(POOL, handle, command["concurrency"], ttl=ttl, stop=stop)
         case "batch":
             return client.work_batches(POOL, lambda claims: handle(*claims), size=command["concurrency"], stop=stop)
+        case "publish":
+            return client.publish(POOL, command["type"], tenant="acme", key=command["id"])
+        case "watch":
+            start = {"from_offset": command.get("from"), "consumer": command.get("consumer")}
+            return client.events(POOL, types=[command["type"]], tenant="acme", stop=stop, **start)
 
 
 def finished(name):
@@ -81,7 +88,7 @@ def main_sync():
         interrupted = False
         while not finished(name):
             time.sleep(0.02)
-            if permit.lost.is_set() and not interrupted:
+            if permit and permit.lost.is_set() and not interrupted:
                 interrupted = True
                 emit(name, "interrupted")
 
@@ -91,6 +98,10 @@ def main_sync():
             if command["op"] == "permit":
                 with result as permit:
                     job(command["id"], permit)
+            elif command["op"] == "watch":
+                with closing(result):
+                    for event in result:
+                        job(f"{event.key}@{event.offset}", None)
 
     with admit.Client() as client:
         read_commands(lambda command: threading.Thread(target=run, args=[command]).start())
@@ -111,6 +122,10 @@ async def main_asyncio():
             if command["op"] == "permit":
                 async with result as permit:
                     await job(command["id"], permit)
+            elif command["op"] == "watch":
+                async with aclosing(result):
+                    async for event in result:
+                        await job(f"{event.key}@{event.offset}", None)
             else:
                 await result
 

@@ -14,3 +14,5 @@ pools:
   max_active: 100
   lanes: [{name: bulk, batch: {size: 3}}]
   tenants: {defaults: {max_active: 100}}
+- name: stream
+  events: {}

@@ -45,6 +45,15 @@ def test_quick_start_after_install(source, start_node, spawn, tmp_path):
     assert run(python, "aio.py", cwd=tmp_path) == "TENANT_CAP max_active\n"
 
 
+def test_events_example(start_node, spawn, tmp_path):
+    (tmp_path / "policy.yaml").write_text("pools: [{name: email, events: {}}]")
+    start_node("--policy-file", "policy.yaml")
+    save_examples("docs/python.md", tmp_path)
+    with admit.Client() as client:
+        client.schedule("email", "acme", "welcome", deadline_in=0.01)
+    spawn(sys.executable, "alerts.py").expect("gave up on welcome for acme")
+
+
 def test_asgi_example(start_node, spawn, tmp_path):
     start_node()
     save_examples("docs/python.md", tmp_path)

@@ -5,12 +5,13 @@ import protobuf from 'protobufjs';
 const services = {
   AdmissionService: ['Acquire', 'Renew', 'Release', 'NextDue'],
   DueWorkService: ['Schedule', 'Unschedule'],
+  EventService: ['Publish', 'WatchEvents', 'CommitOffset'],
 };
 const native = { Duration: 'number', Timestamp: 'Date' };
 
 const root = new protobuf.Root();
 root.resolvePath = (_, file) => fileURLToPath(new URL(`../../../proto/${file}`, import.meta.url));
-root.loadSync(['admit/v1/admission_service.proto', 'admit/v1/due_work_service.proto']).resolveAll();
+root.loadSync(['admit/v1/admission_service.proto', 'admit/v1/due_work_service.proto', 'admit/v1/event_service.proto']).resolveAll();
 
 const types = new Set();
 function nameOf(type) {

@@ -2,8 +2,9 @@ import { acquire, type PermitOptions, permitRules, type TakeOptions, takeRules }
 import { check, checkOptions, either, is, required } from './check';
 import { Cluster } from './cluster';
 import { loadCredentials, type SecurityOptions } from './credentials';
-import { rejected, RpcError, ScheduleError, ShedError } from './errors';
-import type { ScheduleResult } from './generated';
+import { PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
+import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } from './events';
+import type { PublishResult, ScheduleResult } from './generated';
 import { Keeper } from './keeper';
 import type { Grant, Permit } from './lease';
 import { type Entry, schedule } from './schedule';
@@ -21,6 +22,7 @@ export class Client {
   /** @internal */
   readonly keeper: Keeper;
   private readonly workers = new Set<Worker>();
+  private readonly watches = new Set<Watch>();
 
   /** @param addresses Nodes of one cluster as `host:port`, in an array or comma-separated, or a sidecar's `unix:PATH`. */
   constructor(addresses: string | string[] = process.env.ADMIT_ADDR || '127.0.0.1:7420', options: ClientOptions = {}) {
@@ -76,6 +78,27 @@ export class Client {
     });
   }
 
+  /** Appends an event to the pool's stream. Throws PublishError if its ID was used for another event. */
+  publish(pool: string, event: EventSpec): Promise<PublishResult>;
+  /** Appends events in order, 1,000 per call. Throws PublishError if any is rejected. */
+  publish(pool: string, events: EventSpec[]): Promise<PublishResult[]>;
+  async publish(pool: string, events: EventSpec | EventSpec[]): Promise<PublishResult | PublishResult[]> {
+    check('pool', pool, is.string);
+    const many = Array.isArray(events);
+    const results = await publish(this.keeper.cluster, pool, many ? events : [events]);
+    if (results.some(({ error }) => error)) throw new PublishError(results);
+    return many ? results : results[0];
+  }
+
+  /**
+   * Yields events in order until `signal` aborts or the client closes, reconnecting as needed. Can throw EventsExpired.
+   * With a `consumer`, an event counts as processed when the loop asks for the next one.
+   */
+  events(pool: string, options: EventsOptions = {}): AsyncGenerator<AdmitEvent, void, undefined> {
+    check('pool', pool, is.string);
+    return new Watch(this.keeper.cluster, pool, options).run(this.watches);
+  }
+
   /** Handles due entries until `signal` aborts or the client closes. A number is the concurrency. */
   async work(pool: string, handler: (claim: Claim) => unknown, options: WorkOptions | number = {}): Promise<void> {
     check('handler', handler, is.work);
@@ -98,10 +121,11 @@ export class Client {
     await worker.done.finally(() => this.workers.delete(worker));
   }
 
-  /** Stops workers, waits for their handlers and disconnects. Running `permit` calls lose their leases. */
+  /** Stops workers and event loops, waits for the workers' handlers and disconnects. Running `permit` calls lose their leases. */
   async close(): Promise<void> {
     this.workers.forEach((worker) => worker.stop());
     await Promise.allSettled([...this.workers].map((worker) => worker.done));
+    await Promise.all([...this.watches].map((watch) => watch.close()));
     this.keeper.close();
     this.keeper.cluster.close();
   }

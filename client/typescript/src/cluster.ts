@@ -21,7 +21,7 @@ interface CallOptions {
 export class Cluster {
   private readonly nodes: Connection[];
   private current: Connection;
-  private closed = false;
+  closed = false;
 
   constructor(private readonly addresses: string[], private readonly credentials: Credentials, private readonly retryForMs: number) {
     this.nodes = addresses.map((address) => this.connect(address));
@@ -48,11 +48,38 @@ export class Cluster {
       } catch (error) {
         signal?.throwIfAborted();
         if (!(error instanceof RpcError && error.transient)) throw error;
-        if (error.reason !== 'OVERLOADED') this.avoid(node);
-        if (error.metadata.leader_addr) this.prefer(error.metadata.leader_addr);
-        const delay = (error.retryAfterMs ?? 0) + Math.random() * Math.min(50 * 2 ** attempt, 1000);
+        const delay = this.failed(node, error, attempt);
         // An attempt that was queued ends a run of failures.
         if (giveUp === undefined || now() - sent > attemptMs) giveUp = Math.min(now(), waitUntil) + retryForMs;
+        if (now() + delay > giveUp) throw error;
+        await sleep(delay, signal);
+      }
+    }
+  }
+
+  /**
+   * Yields a stream's responses until the signal aborts. `request` says where each attempt starts.
+   * After the first response, transient failures are retried without a limit.
+   */
+  async *stream<M extends keyof Methods>(
+    method: M,
+    request: () => Input<Methods[M]['request']>,
+    signal: AbortSignal,
+  ): AsyncGenerator<Methods[M]['response'], void, undefined> {
+    let giveUp = now() + this.retryForMs;
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      if (this.closed) throw new AdmitError('the client is closed');
+      const node = this.current;
+      try {
+        for await (const response of node.stream(stubs[method], request(), signal)) {
+          [attempt, giveUp] = [0, Infinity];
+          yield response as Methods[M]['response'];
+        }
+        throw new RpcError('UNAVAILABLE', 'the stream was closed');
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!(error instanceof RpcError && error.transient)) throw error;
+        const delay = this.failed(node, error, attempt);
         if (now() + delay > giveUp) throw error;
         await sleep(delay, signal);
       }
@@ -70,6 +97,13 @@ export class Cluster {
 
   private connect(address: string): Connection {
     return new Connection(address, this.credentials, (leader) => this.prefer(leader));
+  }
+
+  /** Chooses the node for the next attempt, and returns the delay before it. */
+  private failed(node: Connection, error: RpcError, attempt: number): number {
+    if (error.reason !== 'OVERLOADED') this.avoid(node);
+    if (error.metadata.leader_addr) this.prefer(error.metadata.leader_addr);
+    return (error.retryAfterMs ?? 0) + Math.random() * Math.min(50 * 2 ** attempt, 1000);
   }
 
   private avoid(node: Connection): void {

@@ -1,4 +1,4 @@
-import { Client, type ClientUnaryCall, connectivityState } from '@grpc/grpc-js';
+import { Client, connectivityState, type ServiceError } from '@grpc/grpc-js';
 import type { Stub } from './codec';
 import type { Credentials } from './credentials';
 import type { RpcError } from './errors';
@@ -7,6 +7,8 @@ import { toRpcError } from './status';
 /** How long a node may take to respond, beyond any wait that the request allows. */
 export const ATTEMPT_MS = 3000;
 const PROBE_MS = 2000;
+/** How long a stream may be silent. Nodes respond at least every 10 s. */
+const SILENCE_MS = 15_000;
 
 const health: Stub = { path: '/grpc.health.v1.Health/Check', encode: () => Buffer.alloc(0), decode: () => ({}) };
 
@@ -26,7 +28,7 @@ const channelOptions = {
 /** The connection to one node. */
 export class Connection {
   private readonly client: Client;
-  private readonly longCalls = new Set<ClientUnaryCall>();
+  private readonly longCalls = new Set<{ cancel(): void }>();
   private readonly prober = setInterval(() => this.probe(), PROBE_MS).unref();
 
   constructor(
@@ -59,6 +61,30 @@ export class Connection {
       signal?.addEventListener('abort', cancel);
       if (timeoutMs > ATTEMPT_MS) this.longCalls.add(call);
     });
+  }
+
+  /** Yields the responses of a server stream. It fails with CANCELLED if the node goes silent. */
+  async *stream({ path, encode, decode }: Stub, request: object, signal: AbortSignal): AsyncGenerator<unknown, void, undefined> {
+    const call = this.client.makeServerStreamRequest(path, encode, decode, request, this.credentials.metadata);
+    call.on('error', () => {}); // cancelling emits one after the loop has ended
+    const cancel = () => call.cancel();
+    let silence = setTimeout(cancel, ATTEMPT_MS);
+    signal.addEventListener('abort', cancel);
+    this.longCalls.add(call);
+    try {
+      for await (const response of call) {
+        clearTimeout(silence); // the caller may take any time
+        yield response;
+        silence = setTimeout(cancel, SILENCE_MS);
+      }
+    } catch (error) {
+      throw toRpcError(error as ServiceError);
+    } finally {
+      clearTimeout(silence);
+      signal.removeEventListener('abort', cancel);
+      this.longCalls.delete(call);
+      cancel();
+    }
   }
 
   // A frozen node looks like a long poll. Keepalive takes 15 s to notice, and does not cover the handshake.

@@ -1,6 +1,6 @@
 import type { status } from '@grpc/grpc-js';
 import { checkOptions, is } from './check';
-import type { Limit, Reason, ScheduleResult, Shed, Shedding } from './generated';
+import type { Limit, PublishResult, Reason, ScheduleResult, Shed, Shedding } from './generated';
 
 /** The base class of the SDK's errors. */
 export class AdmitError extends Error {
@@ -23,6 +23,22 @@ export class RpcError extends AdmitError {
     return this.reason === 'OVERLOADED' ||
       ['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'ABORTED', 'CANCELLED'].includes(this.code) ||
       (this.code === 'INTERNAL' && !this.reason); // grpc-js reports a reset stream this way
+  }
+}
+
+/** Events were dropped before they were read. To accept the loss, continue with `fromStart`. */
+export class EventsExpired extends RpcError {
+  /** The offset that was needed. */
+  readonly offset: number;
+  /** The oldest retained offset. */
+  readonly firstOffset: number;
+
+  constructor({ code, reason, metadata }: RpcError) {
+    super(code, `event ${metadata.offset} is no longer retained; the oldest is ${metadata.first_offset}`);
+    this.reason = reason;
+    this.metadata = metadata;
+    this.offset = Number(metadata.offset);
+    this.firstOffset = Number(metadata.first_offset);
   }
 }
 
@@ -52,6 +68,14 @@ export class ScheduleError extends AdmitError {
   constructor(readonly results: ScheduleResult[]) {
     const failed = results.filter(rejected);
     super(`${failed.length} of ${results.length} entries were rejected: ${failed[0].error?.message ?? failed[0].reason}`);
+  }
+}
+
+/** Some events were rejected and the others were published. `results` is in event order. */
+export class PublishError extends AdmitError {
+  constructor(readonly results: PublishResult[]) {
+    const failed = results.filter(({ error }) => error);
+    super(`${failed.length} of ${results.length} events were rejected: ${failed[0].error?.message}`);
   }
 }
 

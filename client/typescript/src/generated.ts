@@ -7,8 +7,11 @@ export interface Methods {
   NextDue: { request: NextDueRequest; response: NextDueResponse };
   Schedule: { request: ScheduleRequest; response: ScheduleResponse };
   Unschedule: { request: UnscheduleRequest; response: UnscheduleResponse };
+  Publish: { request: PublishRequest; response: PublishResponse };
+  WatchEvents: { request: WatchEventsRequest; response: WatchEventsResponse };
+  CommitOffset: { request: CommitOffsetRequest; response: CommitOffsetResponse };
 }
-export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule"};
+export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset"};
 export interface AcquireRequest { pool: string; tenant: string; category: string; cost?: number; ttlMs?: number; maxWaitMs?: number; lockKey: string; dedupeKey: string; requestId: string; issuedAt?: Date; rateOnly: boolean; settle: boolean; backlog: number; workerId: string; dryRun: boolean; costs: Record<string, number>; keys: Record<string, string>; reportLimits: boolean }
 export interface AcquireResponse { decision?: Decision; shedding?: Shedding; decided?: LogPosition; source: DecisionSource; limits: BucketLimit[] }
 export interface RenewRequest { tokens: string[]; ttlMs?: number }
@@ -21,6 +24,12 @@ export interface ScheduleRequest { pool: string; entries: EntrySpec[]; requestId
 export interface ScheduleResponse { results: ScheduleResult[]; shedding?: Shedding; decided: LogPosition[] }
 export interface UnscheduleRequest { pool: string; tenant: string; key: string }
 export interface UnscheduleResponse { wasClaimed: boolean; decided?: LogPosition }
+export interface PublishRequest { pool: string; events: EventSpec[] }
+export interface PublishResponse { results: PublishResult[]; shedding?: Shedding }
+export interface WatchEventsRequest { pool: string; types: string[]; tenant: string; fromOffset?: number; fromStart?: boolean; consumer?: string }
+export interface WatchEventsResponse { events: Event[]; nextOffset: number }
+export interface CommitOffsetRequest { pool: string; consumer: string; tenant: string; offset: number }
+export interface CommitOffsetResponse { offset: number }
 export interface Decision { permit?: Permit; shed?: Shed; wouldGrant?: WouldGrant; replayed: boolean; borrowed: boolean; wouldShed?: Shed }
 export interface Shedding { clusterTimeMs?: number; logIndex: number; policyRevision: number; lanes: LaneState[]; held: HeldTenant[]; totals: HeldTotal[]; more: boolean; ageMs?: number; truncated: boolean; traffic?: TenantTraffic }
 export interface LogPosition { index: number; position?: number; waitEnd: boolean }
@@ -34,6 +43,9 @@ export interface NodeShare { id: string; owned: number; total: number }
 export interface Claim { permit?: Permit; key: string; category: string; route: string; group: string; dueAt?: Date; attempt: number; catchUp: boolean; batch: number; cost: number; costs: Record<string, number> }
 export interface EntrySpec { tenant: string; key: string; category: string; route: string; group: string; dueAt?: Date; dueInMs?: number; maxAttempts: number; everyMs?: number; cadence?: string; dedupe: boolean; rerun: boolean; cost?: number; costs: Record<string, number>; deadlineAt?: Date; deadlineInMs?: number }
 export interface ScheduleResult { status: ScheduleResultStatus; reason: Reason; error?: ItemError; replayed: boolean }
+export interface EventSpec { id: string; type: string; tenant: string; key: string }
+export interface PublishResult { offset: number; duplicate: boolean; error?: ItemError }
+export interface Event { offset: number; time?: Date; type: string; tenant: string; key: string; id: string }
 export interface Permit { token: string; fence: number; expiresInMs?: number; pool: string; tenant: string; lane: string; state: PermitState; waitedMs?: number }
 export interface Shed { reason: Reason; blocking: Limit[]; retryAfterMs?: number; pollAfterMs?: number; earliestExpiryMs?: number; maxGrantable?: number; lane: string; truncated: boolean }
 export interface WouldGrant { lane: string }
@@ -62,6 +74,12 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"ScheduleResponse":{"fields":{"results":{"rule":"repeated","type":"ScheduleResult","id":1},"shedding":{"type":"Shedding","id":2},"decided":{"rule":"repeated","type":"LogPosition","id":3}}}}],
   ["admit.v1",{"UnscheduleRequest":{"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"key":{"type":"string","id":3}}}}],
   ["admit.v1",{"UnscheduleResponse":{"fields":{"wasClaimed":{"type":"bool","id":1},"decided":{"type":"LogPosition","id":2}}}}],
+  ["admit.v1",{"PublishRequest":{"fields":{"pool":{"type":"string","id":1},"events":{"rule":"repeated","type":"EventSpec","id":2}}}}],
+  ["admit.v1",{"PublishResponse":{"fields":{"results":{"rule":"repeated","type":"PublishResult","id":1},"shedding":{"type":"Shedding","id":2}}}}],
+  ["admit.v1",{"WatchEventsRequest":{"oneofs":{"start":{"oneof":["fromOffset","fromStart","consumer"]}},"fields":{"pool":{"type":"string","id":1},"types":{"rule":"repeated","type":"string","id":2},"tenant":{"type":"string","id":3},"fromOffset":{"type":"uint64","id":4},"fromStart":{"type":"bool","id":5},"consumer":{"type":"string","id":6}}}}],
+  ["admit.v1",{"WatchEventsResponse":{"fields":{"events":{"rule":"repeated","type":"Event","id":1},"nextOffset":{"type":"uint64","id":2}}}}],
+  ["admit.v1",{"CommitOffsetRequest":{"fields":{"pool":{"type":"string","id":1},"consumer":{"type":"string","id":2},"tenant":{"type":"string","id":3},"offset":{"type":"uint64","id":4}}}}],
+  ["admit.v1",{"CommitOffsetResponse":{"fields":{"offset":{"type":"uint64","id":1}}}}],
   ["google.protobuf",{"Duration":{"fields":{"seconds":{"type":"int64","id":1},"nanos":{"type":"int32","id":2}}}}],
   ["google.protobuf",{"Timestamp":{"fields":{"seconds":{"type":"int64","id":1},"nanos":{"type":"int32","id":2}}}}],
   ["admit.v1",{"Decision":{"oneofs":{"outcome":{"oneof":["permit","shed","wouldGrant"]}},"fields":{"permit":{"type":"Permit","id":1},"shed":{"type":"Shed","id":2},"wouldGrant":{"type":"WouldGrant","id":3},"replayed":{"type":"bool","id":4},"borrowed":{"type":"bool","id":5},"wouldShed":{"type":"Shed","id":6}}}}],
@@ -77,6 +95,9 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"Claim":{"fields":{"permit":{"type":"Permit","id":1},"key":{"type":"string","id":2},"category":{"type":"string","id":3},"route":{"type":"string","id":4},"group":{"type":"string","id":5},"dueAt":{"type":"google.protobuf.Timestamp","id":6},"attempt":{"type":"int32","id":7},"catchUp":{"type":"bool","id":8},"batch":{"type":"int32","id":9},"cost":{"type":"int64","id":10},"costs":{"keyType":"string","type":"int64","id":11}}}}],
   ["admit.v1",{"EntrySpec":{"oneofs":{"due":{"oneof":["dueAt","dueIn"]},"recurrence":{"oneof":["every","cadence"]},"_cost":{"oneof":["cost"]},"deadline":{"oneof":["deadlineAt","deadlineIn"]}},"fields":{"tenant":{"type":"string","id":1},"key":{"type":"string","id":2},"category":{"type":"string","id":3},"route":{"type":"string","id":4},"group":{"type":"string","id":5},"dueAt":{"type":"google.protobuf.Timestamp","id":6},"dueIn":{"type":"google.protobuf.Duration","id":7},"maxAttempts":{"type":"int32","id":8},"every":{"type":"google.protobuf.Duration","id":9},"cadence":{"type":"string","id":10},"dedupe":{"type":"bool","id":11},"rerun":{"type":"bool","id":12},"cost":{"type":"int64","id":13,"options":{"proto3_optional":true}},"costs":{"keyType":"string","type":"int64","id":14},"deadlineAt":{"type":"google.protobuf.Timestamp","id":15},"deadlineIn":{"type":"google.protobuf.Duration","id":16}}}}],
   ["admit.v1",{"ScheduleResult":{"fields":{"status":{"type":"Status","id":1},"reason":{"type":"Reason","id":2},"error":{"type":"ItemError","id":3},"replayed":{"type":"bool","id":4}},"nested":{"Status":{"values":{"STATUS_UNSPECIFIED":0,"STATUS_SCHEDULED":1,"STATUS_UNCHANGED":2,"STATUS_REPLACED":3,"STATUS_SHED":4,"STATUS_ERROR":5,"STATUS_DUPLICATE":6,"STATUS_RERUN":7}}}}}],
+  ["admit.v1",{"EventSpec":{"fields":{"id":{"type":"string","id":1},"type":{"type":"string","id":2},"tenant":{"type":"string","id":3},"key":{"type":"string","id":4}}}}],
+  ["admit.v1",{"PublishResult":{"fields":{"offset":{"type":"uint64","id":1},"duplicate":{"type":"bool","id":2},"error":{"type":"ItemError","id":3}}}}],
+  ["admit.v1",{"Event":{"fields":{"offset":{"type":"uint64","id":1},"time":{"type":"google.protobuf.Timestamp","id":2},"type":{"type":"string","id":3},"tenant":{"type":"string","id":4},"key":{"type":"string","id":5},"id":{"type":"string","id":6}}}}],
   ["admit.v1",{"Permit":{"fields":{"token":{"type":"string","id":1},"fence":{"type":"int64","id":2},"expiresIn":{"type":"google.protobuf.Duration","id":3},"pool":{"type":"string","id":4},"tenant":{"type":"string","id":5},"lane":{"type":"string","id":6},"state":{"type":"PermitState","id":7},"waited":{"type":"google.protobuf.Duration","id":8}}}}],
   ["admit.v1",{"Shed":{"oneofs":{"_maxGrantable":{"oneof":["maxGrantable"]}},"fields":{"reason":{"type":"Reason","id":1},"blocking":{"rule":"repeated","type":"Limit","id":2},"retryAfter":{"type":"google.protobuf.Duration","id":3},"pollAfter":{"type":"google.protobuf.Duration","id":4},"earliestExpiry":{"type":"google.protobuf.Duration","id":5},"maxGrantable":{"type":"int64","id":6,"options":{"proto3_optional":true}},"lane":{"type":"string","id":7},"truncated":{"type":"bool","id":8}}}}],
   ["admit.v1",{"WouldGrant":{"fields":{"lane":{"type":"string","id":1}}}}],

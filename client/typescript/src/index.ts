@@ -1,7 +1,10 @@
 export type { PermitOptions, TakeOptions } from './acquire';
 export { Client, type ClientOptions } from './client';
-export { AdmitError, Dead, Drained, LeaseLost, NothingFound, NotStarted, RpcError, ScheduleError, ShedError, Throttled } from './errors';
-export type { BucketLimit, Limit, Reason, ScheduleResult, Shedding } from './generated';
+export {
+  AdmitError, Dead, Drained, EventsExpired, LeaseLost, NothingFound, NotStarted, PublishError, RpcError, ScheduleError, ShedError, Throttled,
+} from './errors';
+export type { AdmitEvent, EventsOptions, EventSpec } from './events';
+export type { BucketLimit, Limit, PublishResult, Reason, ScheduleResult, Shedding } from './generated';
 export type { Grant, Permit } from './lease';
 export type { Entry } from './schedule';
 export type { Claim, WorkOptions } from './worker';

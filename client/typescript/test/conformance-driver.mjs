@@ -1,7 +1,7 @@
 // The driver for e2e/conformance. Usage: conformance-driver.mjs POOL
 import { EventEmitter, once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { Client, LeaseLost, ShedError, Throttled } from '../dist/index.js';
+import { Client, EventsExpired, LeaseLost, ShedError, Throttled } from '../dist/index.js';
 
 const [pool, tenant] = [process.argv[2], 'acme'];
 const client = new Client();
@@ -21,7 +21,11 @@ async function job(name, { signal }) {
 
 const handle = (claims) => job(claims.map(({ key, attempt }) => `${key}#${attempt}`).sort().join('+'), claims[0]);
 
-function call({ op, id, ttl, wait, at, concurrency }) {
+async function watch(options) {
+  for await (const { key, offset } of client.events(pool, options)) await job(`${key}@${offset}`, new AbortController());
+}
+
+function call({ op, id, ttl, wait, at, concurrency, type, from, consumer }) {
   const [ttlMs, maxWaitMs] = [ttl && ttl * 1000, wait * 1000];
   const worker = { concurrency, ttlMs, signal: stop.signal };
   switch (op) {
@@ -30,6 +34,8 @@ function call({ op, id, ttl, wait, at, concurrency }) {
     case 'schedule': return client.schedule(pool, { tenant, key: id, dueAt: new Date(at * 1000) });
     case 'work': return client.work(pool, (claim) => handle([claim]), worker);
     case 'batch': return client.workBatches(pool, handle, worker);
+    case 'publish': return client.publish(pool, { type, tenant, key: id });
+    case 'watch': return watch({ types: [type], tenant, fromOffset: from, consumer, signal: stop.signal });
   }
 }
 
@@ -38,6 +44,7 @@ function describe(error) {
     const hours = Math.round(error.retryAfterMs / 3_600_000);
     return `shed ${error.reason} limit=${error.limits[0].name} retry=${hours}h lanes=${error.shedding.lanes.length}`;
   }
+  if (error instanceof EventsExpired) return `expired offset=${error.offset} first=${error.firstOffset}`;
   if (error instanceof LeaseLost) return 'lost';
   if (error instanceof Throttled) return 'throttled';
   return error === failed ? 'failed' : `error ${error}`;

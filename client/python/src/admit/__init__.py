@@ -2,9 +2,20 @@
 
 from ._async_client import AsyncClient
 from ._client import Client
-from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, ShedError, Throttled
+from ._errors import (
+    AdmitError,
+    Dead,
+    EventsExpired,
+    LeaseLost,
+    NothingFound,
+    NotStarted,
+    RpcError,
+    ShedError,
+    Throttled,
+)
+from ._events import Event
 from ._limits import BucketLimit
-from ._options import Entry
+from ._options import Entry, EventSpec
 from ._permit import Claim, Permit
 
 __all__ = [
@@ -15,6 +26,9 @@ __all__ = [
     "Client",
     "Dead",
     "Entry",
+    "Event",
+    "EventSpec",
+    "EventsExpired",
     "LeaseLost",
     "NotStarted",
     "NothingFound",

@@ -2,14 +2,24 @@
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import _AsyncGeneratorContextManager, asynccontextmanager, contextmanager, suppress
 from typing import Any, Self, Unpack
 
-from . import _schedule
+from . import _events, _schedule
 from ._connection import BaseClient
 from ._errors import AdmitError, LeaseLost
-from ._options import Entry, PermitOptions, ScheduleOptions, TakeOptions, WorkOptions, parse
+from ._options import (
+    Entry,
+    EventSpec,
+    PermitOptions,
+    PublishOptions,
+    ScheduleOptions,
+    TakeOptions,
+    WatchOptions,
+    WorkOptions,
+    parse,
+)
 from ._permit import Claim, Permit
 from ._worker import Worker
 
@@ -60,6 +70,33 @@ class AsyncClient(BaseClient):
     async def unschedule(self, pool: str, tenant: str, key: str) -> None:
         """Remove a due entry if it exists, and cancel its claim."""
         await _schedule.unschedule(self._connection.aio.rpc, pool, tenant, key)
+
+    async def publish(self, pool: str, type: str, **options: Unpack[PublishOptions]) -> int:
+        """Append an event and return its offset. An `id` that is still retained is not appended again."""
+        return await _events.publish(self._connection.aio.rpc, pool, dict(options, type=type))
+
+    async def publish_many(self, pool: str, events: Iterable[EventSpec]) -> list[int | AdmitError]:
+        """Append up to 1,000 events. Returns the offset or the error of each, in order."""
+        return await _events.publish_many(self._connection.aio.rpc, pool, events)
+
+    def events(self, pool: str, **options: Unpack[WatchOptions]) -> AsyncGenerator[_events.Event, None]:
+        """Yield events in order until `stop` is set, reconnecting as needed. Can raise EventsExpired.
+
+        With a `consumer`, an event counts as processed when the loop asks for the next one.
+        """
+        return self._follow(_events.Watch(self._connection.aio.rpc, pool, options))
+
+    async def _follow(self, watch: _events.Watch) -> AsyncGenerator[_events.Event, None]:
+        watches = self._connection.async_watches
+        watches.add(watch)
+        try:
+            while event := await watch.next():
+                yield event
+        finally:
+            try:
+                await watch.close()
+            finally:
+                watches.discard(watch)
 
     async def work(
         self,

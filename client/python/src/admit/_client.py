@@ -2,14 +2,24 @@
 
 import functools
 import inspect
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine, Generator, Iterable
 from concurrent import futures
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
-from . import _schedule
+from . import _events, _schedule
 from ._connection import BaseClient
 from ._errors import AdmitError
-from ._options import Entry, PermitOptions, ScheduleOptions, TakeOptions, WorkOptions, parse
+from ._options import (
+    Entry,
+    EventSpec,
+    PermitOptions,
+    PublishOptions,
+    ScheduleOptions,
+    TakeOptions,
+    WatchOptions,
+    WorkOptions,
+    parse,
+)
 from ._permit import Claim, Permit
 from ._transport import run_blocking
 from ._worker import Worker
@@ -46,6 +56,31 @@ class Client(BaseClient):
     def unschedule(self, pool: str, tenant: str, key: str) -> None:
         """Remove a due entry if it exists, and cancel its claim."""
         run_blocking(_schedule.unschedule(self._connection.blocking.rpc, pool, tenant, key))
+
+    def publish(self, pool: str, type: str, **options: Unpack[PublishOptions]) -> int:
+        """Append an event and return its offset. An `id` that is still retained is not appended again."""
+        return run_blocking(_events.publish(self._connection.blocking.rpc, pool, dict(options, type=type)))
+
+    def publish_many(self, pool: str, events: Iterable[EventSpec]) -> list[int | AdmitError]:
+        """Append up to 1,000 events. Returns the offset or the error of each, in order."""
+        return run_blocking(_events.publish_many(self._connection.blocking.rpc, pool, events))
+
+    def events(self, pool: str, **options: Unpack[WatchOptions]) -> Generator[_events.Event, None, None]:
+        """Yield events in order until `stop` is set, reconnecting as needed. Can raise EventsExpired.
+
+        With a `consumer`, an event counts as processed when the loop asks for the next one.
+        """
+        return self._follow(_events.Watch(self._connection.blocking.rpc, pool, options))
+
+    def _follow(self, watch: _events.Watch) -> Generator[_events.Event, None, None]:
+        watches = self._connection.blocking_watches
+        watches.add(watch)
+        try:
+            while event := run_blocking(watch.next()):
+                yield event
+        finally:
+            watches.discard(watch)
+            run_blocking(watch.close())
 
     def work(
         self, pool: str, handler: Callable[[Claim], object], concurrency: int = 1, **options: Unpack[WorkOptions]

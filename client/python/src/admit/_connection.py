@@ -5,11 +5,12 @@ from collections.abc import Sequence
 from typing import Unpack
 
 from ._config import Config
+from ._events import Watch
 from ._leases import Leases
 from ._options import ClientOptions
 from ._renewer import Renewer
 from ._rpc import Nodes, Rpc
-from ._transport import AsyncTransport, BlockingTransport
+from ._transport import AsyncTransport, BlockingTransport, run_blocking
 
 
 class Connection:
@@ -20,12 +21,19 @@ class Connection:
         self._renewer = Renewer(rpc)
         self.blocking = Leases(rpc, self._renewer)
         self.aio = Leases(Rpc(config, nodes, self._async_transport), self._renewer)
+        # A loop that was left commits when its generator is finalized, which can be after the client closes.
+        self.blocking_watches: set[Watch] = set()
+        self.async_watches: set[Watch] = set()
 
     def close(self) -> None:
+        for watch in list(self.blocking_watches):
+            run_blocking(watch.flush())
         self._renewer.close()
         self._blocking_transport.close()
 
     async def aclose(self) -> None:
+        for watch in list(self.async_watches):
+            await watch.flush()
         self.close()
         await self._async_transport.close()
 

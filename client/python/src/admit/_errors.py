@@ -29,6 +29,13 @@ class RpcError(AdmitError):
         return f"{self.reason or self.code}: {self.message}"
 
 
+class EventsExpired(RpcError):
+    """The event at `offset` was dropped before it was read. `first_offset` is the oldest retained."""
+
+    offset: int
+    first_offset: int
+
+
 class ShedError(AdmitError):
     """A request was denied. `retry_after` is in seconds, or None if the server suggests no retry."""
 

@@ -83,6 +83,27 @@ class WorkOptions(TypedDict, total=False):
     drain_timeout: Duration | None
 
 
+class PublishOptions(TypedDict, total=False):
+    tenant: str | None
+    key: str | None
+    id: str | None
+
+
+class EventSpec(PublishOptions):
+    """One item of publish_many."""
+
+    type: str
+
+
+class WatchOptions(TypedDict, total=False):
+    types: list[str] | tuple[str, ...] | None
+    tenant: str | None
+    consumer: str | None
+    from_offset: int | None
+    from_start: bool
+    stop: Event | None
+
+
 def check_type(name: str, value: object, *types: type) -> None:
     if not isinstance(value, types) or (isinstance(value, bool) and bool not in types):
         expected = " or ".join(t.__name__ for t in types if t is not type(None))

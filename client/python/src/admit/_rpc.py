@@ -9,7 +9,7 @@ import grpc
 from google.rpc import error_details_pb2, status_pb2
 
 from ._config import Config
-from ._errors import RpcError
+from ._errors import EventsExpired, RpcError
 from ._transport import Transport
 
 ATTEMPT_TIMEOUT = 3.0
@@ -58,7 +58,7 @@ class Rpc:
             try:
                 response, trailers = await self.transport.send(address, request, remaining + timeout)
             except grpc.RpcError as failure:
-                error = _decode(failure)
+                error = decode(failure)
             else:
                 for name, value in trailers or ():
                     if name == "admit-leader":
@@ -77,11 +77,15 @@ class Rpc:
             backoff = min(backoff * 2, 1)
 
 
-def _decode(failure: Any) -> RpcError:
+def decode(failure: Any) -> RpcError:
     info, retry = error_details_pb2.ErrorInfo(), error_details_pb2.RetryInfo()
     for name, value in failure.trailing_metadata() or ():
         if name == "grpc-status-details-bin":
             for detail in status_pb2.Status.FromString(value).details:
                 if not detail.Unpack(info):
                     detail.Unpack(retry)
+    if info.reason == "EVENTS_EXPIRED":
+        expired = EventsExpired(failure.code().name, info.reason, failure.details())
+        expired.offset, expired.first_offset = int(info.metadata["offset"]), int(info.metadata["first_offset"])
+        return expired
     return RpcError(failure.code().name, info.reason, failure.details(), retry.retry_delay.ToNanoseconds() / 1e9)

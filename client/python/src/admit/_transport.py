@@ -6,9 +6,10 @@ never suspend, so run_blocking runs them without an event loop.
 
 import asyncio
 import gc
+import threading
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar, cast
 
 import grpc
@@ -18,11 +19,12 @@ from google.protobuf.message_factory import GetMessageClass
 from ._config import Config
 from ._errors import AdmitError
 from ._fork import guard
-from .v1 import admission_service_pb2, due_work_service_pb2
+from .v1 import admission_service_pb2, due_work_service_pb2, event_service_pb2
 
 T = TypeVar("T")
 
 _TRAILER_INTERVAL = 0.1  # trailers only name the leader, and are costly to read from a blocking call
+_GIVE_UP_INTERVAL = 0.1
 
 _CHANNEL_OPTIONS = (
     ("grpc.keepalive_time_ms", 12_000),  # nodes allow one ping per 10 s
@@ -38,7 +40,7 @@ _CHANNEL_OPTIONS = (
 
 _METHOD_BY_REQUEST = {
     method.input_type: method
-    for module in (admission_service_pb2, due_work_service_pb2)
+    for module in (admission_service_pb2, due_work_service_pb2, event_service_pb2)
     for service in module.DESCRIPTOR.services_by_name.values()
     for method in service.methods
 }
@@ -69,6 +71,14 @@ class Transport(ABC):
         """Call the method that takes this request. Return the response and its trailers."""
 
     @abstractmethod
+    def open_stream(self, address: str, request: Message) -> Any:
+        """Start the server-streaming method that takes this request. The caller must cancel the call."""
+
+    @abstractmethod
+    async def read(self, call: Any, give_up: Callable[[], bool]) -> Any:
+        """Return the next response of a stream, or None once it has ended or `give_up` returns true."""
+
+    @abstractmethod
     async def sleep(self, seconds: float) -> None: ...
 
     def _stub(self, address: str, request: Message) -> Any:
@@ -78,7 +88,8 @@ class Transport(ABC):
         if key not in self._stubs:
             channel = self._channels.get(address) or self._channels.setdefault(address, self._connect(address))
             method = _METHOD_BY_REQUEST[request.DESCRIPTOR]
-            self._stubs[key] = channel.unary_unary(
+            make = channel.unary_stream if method.server_streaming else channel.unary_unary
+            self._stubs[key] = make(
                 f"/{method.containing_service.full_name}/{method.name}",
                 type(request).SerializeToString,
                 GetMessageClass(method.output_type).FromString,
@@ -120,6 +131,40 @@ class BlockingTransport(Transport):
             finally:
                 guard.end_call(self)
 
+    def open_stream(self, address: str, request: Message) -> Any:
+        while True:
+            disconnects, open_call = self.disconnects, False
+            guard.begin_call(self)
+            try:
+                call = self._stub(address, request)(request, metadata=self._config.metadata)
+                # An open stream keeps a thread inside gRPC, also between reads.
+                open_call = call.add_callback(lambda: guard.end_call(self))
+                return call
+            except ValueError:
+                if self.disconnects == disconnects:
+                    raise
+            finally:
+                if not open_call:
+                    guard.end_call(self)
+
+    async def read(self, call: Any, give_up: Callable[[], bool]) -> Any:
+        done = threading.Event()
+
+        def watchdog() -> None:  # a blocking read has no timeout
+            while not done.wait(_GIVE_UP_INTERVAL):
+                if give_up():
+                    call.cancel()
+
+        threading.Thread(target=watchdog, name="admit-events", daemon=True).start()
+        try:
+            return next(call, None)
+        except grpc.RpcError:
+            if call.cancelled():
+                return None
+            raise
+        finally:
+            done.set()
+
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
@@ -139,13 +184,31 @@ class AsyncTransport(Transport):
     _grpc = grpc.aio
     _loop: asyncio.AbstractEventLoop | None = None
 
-    async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
+    def _stub(self, address: str, request: Message) -> Any:
         loop = asyncio.get_running_loop()
         if loop is not self._loop:  # a channel works only in the loop that opened it
             guard.add_poller(self)
             self._loop, self._channels, self._stubs = loop, {}, {}
+        return super()._stub(address, request)
+
+    async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
         call = self._stub(address, request)(request, timeout=timeout, metadata=self._config.metadata)
         return await call, await call.trailing_metadata()
+
+    def open_stream(self, address: str, request: Message) -> Any:
+        return self._stub(address, request)(request, metadata=self._config.metadata)
+
+    async def read(self, call: Any, give_up: Callable[[], bool]) -> Any:
+        reading = asyncio.ensure_future(call.read())
+        try:
+            while not reading.done():
+                if give_up():
+                    return None
+                await asyncio.wait([reading], timeout=_GIVE_UP_INTERVAL)
+        finally:
+            reading.cancel()
+        response = None if reading.cancelled() else reading.result()
+        return response if isinstance(response, Message) else None
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
