@@ -82,11 +82,12 @@ func NameArguments(cmd *cobra.Command) {
 }
 
 // inRequest leads to the one thing that a command asks for, where requests have lists.
-var inRequest = regexp.MustCompile(`^(rows\[0\]\.tenant|tenant|entries\[0\])\.`)
+var inRequest = regexp.MustCompile(`^(rows\[0\]\.tenant|tenant|entries\[0\]|events\[0\])\.`)
 
 // typedAs are the flags whose names are not those of the API's fields.
 var typedAs = map[string]string{
 	"lock_key": "lock", "dedupe_key": "dedupe", "max_wait": "wait", "due_in": "in", "due_at": "at", "buckets": "bucket",
+	"types": "type",
 }
 
 // typed is a field of a request as a user of the command typed it: the name of a flag,

@@ -6,5 +6,12 @@ import (
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 )
 
+type app struct{ *cli.App }
+
 // Commands returns the package's top-level commands.
-func Commands(*cli.App) []*cobra.Command { return nil }
+func Commands(shared *cli.App) []*cobra.Command {
+	a := &app{shared}
+	cmd := a.watchCommand()
+	cmd.AddCommand(a.publishCommand(), a.consumersCommand(), a.deleteConsumerCommand())
+	return []*cobra.Command{cmd}
+}

@@ -1,0 +1,50 @@
+package events
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const timeLayout = "2006-01-02T15:04:05.000Z"
+
+// printEvent writes one line, or one YAML document.
+func (a *app) printEvent(e *admitv1.Event) error {
+	switch a.Output {
+	case cli.OutputJSON:
+		data, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(e)
+		if err != nil {
+			return fmt.Errorf("writing JSON: %w", err)
+		}
+		out := json.NewEncoder(cli.JSONWriter(a.Stdout)) // removes the spaces that protojson varies
+		out.SetEscapeHTML(false)
+		return out.Encode(json.RawMessage(data))
+	case cli.OutputYAML:
+		data, err := cli.ToYAML(e)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintf(a.Stdout, "---\n%s", data)
+		return err
+	}
+	_, err := fmt.Fprintln(a.Stdout, e.GetOffset(), e.GetTime().AsTime().Format(timeLayout), field(e.GetType()), field(e.GetTenant()), field(e.GetKey()))
+	return err
+}
+
+// field quotes a value that could pass for several fields or none, or control the terminal.
+func field(s string) string {
+	switch {
+	case s == "":
+		return "-"
+	case s == "-" || strings.ContainsFunc(s, func(r rune) bool { return r == ' ' || r == '"' || !unicode.IsPrint(r) }):
+		return strconv.Quote(s)
+	}
+	return s
+}
