@@ -15,7 +15,7 @@ import (
 // the output with what the page shows.
 func TestDocsSingleNode(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"fairness.md", "quotas.md", "recipes.md", "sidecar.md"} {
+	for _, page := range []string{"events.md", "fairness.md", "quotas.md", "recipes.md", "sidecar.md"} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			o := newNodeOperator(t, page)

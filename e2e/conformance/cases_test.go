@@ -29,8 +29,8 @@ const (
 
 // cases lists the slowest first.
 var cases = []testCase{
-	{"frozen leader", leaderFault((*harness.Node).Freeze), longLeases, failover},
-	{"killed leader", leaderFault((*harness.Node).Kill), longLeases, failover},
+	{"frozen leader", leaderFault((*harness.Node).Freeze), longLeases + "events: {}", failover},
+	{"killed leader", leaderFault((*harness.Node).Kill), longLeases + "events: {}", failover},
 	{"late claim", singleNode, oneSlot, lateClaim},
 	{"late permit", singleNode, oneSlot, latePermit},
 	{"long wait", singleNode, oneSlot, longWait},
@@ -41,15 +41,18 @@ var cases = []testCase{
 	{"lost responses", singleNode, oneSlot + twoTokens, lostResponses},
 	{"claim outcomes", singleNode, oneSlot + manyTokens + slowRetry, claimOutcomes},
 	{"batch", singleNode, oneSlot + "lanes: [{name: bulk, batch: {size: 3, only: true}}]", batch},
+	{"event consumer over TLS", secureNode, "events: {max_count: 5}", eventConsumer},
+	{"lost publish response", singleNode, "events: {}", lostPublishResponse},
 	{"denial over TLS", secureNode, twoTokens, denial},
 	{"permit outcomes by socket", sidecarSocket, oneSlot + manyTokens, permitOutcomes},
 }
 
-// A held permit, an open poll and new calls all survive the loss of the leader.
+// A held permit, an open poll, an event stream and new calls all survive the loss of the leader.
 func failover(f *fixture) {
 	const ttl = 24
 	f.do(command{Op: "work", ID: "worker", Concurrency: 2})
 	f.do(scheduleNow("before"), "before ok", "before#1 started")
+	continueWatch := f.startWatch()
 	f.do(command{Op: "permit", ID: "held", TTL: ttl}, "held started")
 	firstLeaseOver := time.After(ttl * time.Second)
 
@@ -59,9 +62,10 @@ func failover(f *fixture) {
 	f.do(command{Op: "permit", ID: "new"}, "new started", "after ok", "after#1 started")
 	f.finish("new", "done", "new ok")
 	f.finish("after#1", "done")
+	continueWatch()
 	<-firstLeaseOver
 	f.finish("held", "done", "held ok")
-	f.stopWorker()
+	f.do(command{Op: "stop"}, "stopping", "worker ok", "watch ok")
 	f.expectEntry("before", "gone")
 	f.expectEntry("after", "gone")
 }

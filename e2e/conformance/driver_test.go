@@ -19,6 +19,9 @@ type command struct {
 	Wait        int    `json:"wait"`
 	At          int64  `json:"at"`
 	Concurrency int    `json:"concurrency"`
+	Type        string `json:"type,omitempty"`
+	Consumer    string `json:"consumer,omitempty"`
+	From        uint64 `json:"from,omitempty"`
 }
 
 // driver is a process that calls one SDK on command and prints what happens.

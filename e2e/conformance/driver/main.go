@@ -21,8 +21,9 @@ import (
 )
 
 type command struct {
-	Op, ID, Outcome            string
-	TTL, Wait, At, Concurrency int
+	Op, ID, Outcome, Type, Consumer string
+	TTL, Wait, At, Concurrency      int
+	From                            uint64
 }
 
 var (
@@ -76,12 +77,29 @@ func (d *driver) run(ctx context.Context, cmd command) error {
 			Tenant: "acme", Key: cmd.ID, Due: &admitv1.EntrySpec_DueAt{DueAt: timestamppb.New(time.Unix(int64(cmd.At), 0))},
 		}}})
 		return err
+	case "publish":
+		_, err := d.client.Publish(ctx, &admitv1.PublishRequest{Pool: d.pool, Events: []*admitv1.EventSpec{{Type: cmd.Type, Tenant: "acme", Key: cmd.ID}}})
+		return err
+	case "watch":
+		return d.watch(ctx, client.Watch{Pool: d.pool, Tenant: "acme", Types: []string{cmd.Type}, FromOffset: cmd.From, Consumer: cmd.Consumer})
 	case "work":
 		worker.Handler = func(ctx context.Context, c *client.Claim) error { return d.job(ctx, jobName(c)) }
 	case "batch":
 		worker.BatchHandler = func(ctx context.Context, batch []*client.Claim) error { return d.job(ctx, jobName(batch...)) }
 	}
 	return worker.Run(ctx)
+}
+
+func (d *driver) watch(ctx context.Context, w client.Watch) error {
+	for e, err := range d.client.WatchEvents(ctx, w) {
+		if err != nil {
+			return err
+		}
+		if err := d.job(context.WithoutCancel(ctx), fmt.Sprintf("%s@%d", e.GetKey(), e.GetOffset())); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (d *driver) job(ctx context.Context, name string) error {
@@ -106,6 +124,7 @@ func jobName(claims ...*client.Claim) string {
 
 func describe(err error) string {
 	var shed *client.ShedError
+	var expired *client.EventsExpiredError
 	switch {
 	case err == nil:
 		return "ok"
@@ -113,6 +132,8 @@ func describe(err error) string {
 		wait, _ := shed.RetryAfter()
 		reason := strings.TrimPrefix(shed.Shed.GetReason().String(), "REASON_")
 		return fmt.Sprintf("shed %s limit=%s retry=%.0fh lanes=%d", reason, shed.Shed.GetBlocking()[0].GetName(), wait.Hours(), len(shed.Shedding.GetLanes()))
+	case errors.As(err, &expired):
+		return fmt.Sprintf("expired offset=%d first=%d", expired.Offset, expired.FirstOffset)
 	case errors.Is(err, client.ErrPermitLost):
 		return "lost"
 	case errors.As(err, new(client.Throttled)):
