@@ -91,6 +91,8 @@
 //     explain.go, explain_held.go, explanation.go
 //   - Other reads: health.go, limit_use.go, list.go, list_permits.go, lookup.go,
 //     picture.go, tenant_status.go
+//   - Event streams: event.go, event_transitions.go, event_publish.go, event_consumer.go,
+//     event_read.go, event_rows.go
 //   - Snapshots: row.go, row_export.go, image.go, restore.go, fork.go
 //   - Containers: firsts.go, ordered.go, table.go
 //

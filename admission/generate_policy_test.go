@@ -32,6 +32,7 @@ func drawPool(t *rapid.T, name string) PoolPolicy {
 	}
 	p.LockMaxActive, p.DoneRetention = one[int64](t, "lock_max_active", 0, 0, 2), one(t, "done_retention", 0, time.Second, time.Minute)
 	p.Shadow = odds(t, "shadow", 16)
+	p.Events = drawEvents(t)
 	drawBuckets(t, &p)
 	drawLanes(t, &p)
 	drawShares(t, &p)

@@ -142,6 +142,7 @@ var opKinds = func() (kinds []string) {
 	often := map[string]int{
 		"acquire": 12, "next_due": 10, "schedule": 12, "release": 12, "renew": 5, "again": 6,
 		"unschedule": 3, "redrive": 3, "purge": 1, "pause": 3, "policy": 2, "tenants": 3, "term": 1, "detach": 3, "report": 3, "take": 6, "share": 6,
+		"event": 3,
 	}
 	for _, kind := range slices.Sorted(maps.Keys(often)) {
 		kinds = append(kinds, slices.Repeat([]string{kind}, often[kind])...)
@@ -186,6 +187,8 @@ func (h *history) drawOp(t *rapid.T, wall Wall) Op {
 		return Unschedule{Pool: h.drawPoolName(t), Tenant: one(t, "tenant", tenantNames...), Key: one(t, "key", keyNames...)}
 	case "redrive":
 		return h.drawRedrive(t)
+	case "event":
+		return h.drawEventOp(t)
 	case "purge":
 		return h.drawPurge(t)
 	case "pause":

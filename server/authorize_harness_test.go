@@ -92,7 +92,7 @@ func startGuarded(t *testing.T) *guarded {
 	g := &guarded{t: t, guard: newRoleGuard(), store: newFakeStore()}
 	follow := newFakeStore()
 	policy := admission.ApplyPolicy{ExpectedRevision: admission.AnyRevision, Policy: admission.Policy{Pools: []admission.PoolPolicy{{
-		Name: "email", MaxActive: 1000,
+		Name: "email", MaxActive: 1000, Events: admission.EventsPolicy{Enabled: true},
 		Lanes:      []admission.LanePolicy{{Name: "transactional"}, {Name: "marketing"}},
 		Categories: map[string]string{"otp": "transactional", "ads": "marketing"},
 		Buckets:    []admission.BucketPolicy{{Name: "provider", Scope: admission.ScopePool, Capacity: 100_000, Refill: 1, Period: time.Hour}},
@@ -158,7 +158,7 @@ func (g *guarded) request(desc protoreflect.MessageDescriptor, tenant string) pr
 		f := desc.Fields().Get(i)
 		var v protoreflect.Value
 		switch name := f.Name(); {
-		case f.Kind() == protoreflect.MessageKind && (name == "requests" || name == "entries" || name == "filter"):
+		case f.Kind() == protoreflect.MessageKind && (name == "requests" || name == "entries" || name == "events" || name == "filter"):
 			v = protoreflect.ValueOfMessage(g.request(f.Message(), tenant).ProtoReflect())
 		case f.Kind() != protoreflect.StringKind:
 			continue
@@ -166,7 +166,7 @@ func (g *guarded) request(desc protoreflect.MessageDescriptor, tenant string) pr
 			v = protoreflect.ValueOfString("email")
 		case name == "tenant":
 			v = protoreflect.ValueOfString(tenant)
-		case name == "key":
+		case name == "key" || name == "consumer" || desc.Name() == "EventSpec":
 			v = protoreflect.ValueOfString("job")
 		case name == "token" || name == "tokens":
 			v = protoreflect.ValueOfString(g.permit(tenant, "otp"))

@@ -100,6 +100,8 @@ func (f *fakeStore) apply(r raftstore.Request) raftstore.Answer {
 	case *admission.NextDue:
 		q.Pool, q.Call = op.Pool, results[0].(*admission.NextDueResult)
 		a.NextDueIn = f.state.NextDueIn(op.Pool, f.wall)
+	case *admission.Publish:
+		q.Pool, q.Tenant = op.Pool, op.Events[0].Tenant
 	case *admission.Take:
 		a.Levels = f.state.TakeLevels(f.at, op)
 		return a

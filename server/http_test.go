@@ -33,6 +33,11 @@ func post(h http.Handler, method, body string, header ...string) *httptest.Respo
 func TestReadsOverHTTP(t *testing.T) {
 	h, _ := startWithPolicy(t)
 	handler := h.server.HTTP(nil)
+	withEvents := testPolicy()
+	withEvents.Pools[0].Events = &admitv1.Events{}
+	if _, err := h.policy.ApplyPolicy(soon(t), &admitv1.ApplyPolicyRequest{Policy: withEvents}); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := h.Acquire(soon(t), &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", Category: "otp"}); err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +52,7 @@ func TestReadsOverHTTP(t *testing.T) {
 	}
 	for method := range uiMethods { //unordered: each by itself
 		body := `{}`
-		if strings.Contains(method, "StatusService") && !strings.HasSuffix(method, "QueueHealth") {
+		if strings.Contains(method, "StatusService") && !strings.HasSuffix(method, "QueueHealth") || strings.Contains(method, "EventService") {
 			body = `{"pool": "email"}`
 		}
 		if strings.HasSuffix(method, "GetTenant") || strings.HasSuffix(method, "Explain") {

@@ -94,6 +94,8 @@ func TestEffectsOfQuotas(t *testing.T) {
 		}},
 		{bucket("scope: KEY, key: user, " + steady), bucket("scope: KEY, key: ip, " + steady), []string{"bucket b has key ip, was user"}},
 		{"max_active: 8", "max_active: 8, fairness: {unit: TIME, protect: true}", []string{"weights now divide slot time, not grants", "fairness.protect is on"}},
+		{"events: {}", "max_active: 8", []string{"events are turned off"}},
+		{"events: {}", "events: {max_count: 10}", []string{"event retention shrinks"}},
 		{"fairness: {protect: true}, max_active: 8", "max_active: 8", []string{"fairness.protect is off"}},
 	} {
 		_, was, err := policy.Load("was", pool(c.was))

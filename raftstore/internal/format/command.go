@@ -139,9 +139,11 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 	case *admission.Publish:
 		return &storagev1.Op{Kind: &storagev1.Op_Publish{Publish: publishToStorage(op)}}, nil
 	case *admission.CommitOffset:
-		return &storagev1.Op{Kind: &storagev1.Op_CommitOffset{CommitOffset: consumerToStorage(op.Pool, op.Consumer)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_CommitOffset{CommitOffset: &storagev1.CommitOffset{
+			Pool: op.Pool, Tenant: op.Consumer.Tenant, Name: op.Consumer.Name, Offset: op.Consumer.Offset,
+		}}}, nil
 	case *admission.DeleteConsumer:
-		return &storagev1.Op{Kind: &storagev1.Op_DeleteConsumer{DeleteConsumer: &storagev1.Consumer{
+		return &storagev1.Op{Kind: &storagev1.Op_DeleteConsumer{DeleteConsumer: &storagev1.DeleteConsumer{
 			Pool: op.Pool, Tenant: op.Tenant, Name: op.Name,
 		}}}, nil
 	case admission.Detach:
@@ -201,7 +203,8 @@ func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 	case *storagev1.Op_Publish:
 		return publishFromStorage(k.Publish), nil
 	case *storagev1.Op_CommitOffset:
-		return &admission.CommitOffset{Pool: k.CommitOffset.GetPool(), Consumer: consumerFromStorage(k.CommitOffset)}, nil
+		c := k.CommitOffset
+		return &admission.CommitOffset{Pool: c.GetPool(), Consumer: admission.Consumer{Tenant: c.GetTenant(), Name: c.GetName(), Offset: c.GetOffset()}}, nil
 	case *storagev1.Op_DeleteConsumer:
 		c := k.DeleteConsumer
 		return &admission.DeleteConsumer{Pool: c.GetPool(), Tenant: c.GetTenant(), Name: c.GetName()}, nil

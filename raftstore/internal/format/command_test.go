@@ -33,7 +33,11 @@ func everyOp() []admission.Op {
 			ops[i] = op
 		}
 	}
-	return ops
+	return append(ops,
+		&admission.Publish{Pool: "mail", Events: []admission.EventSpec{{ID: "i", Type: "paid", Tenant: "acme", Key: "k"}}},
+		&admission.CommitOffset{Pool: "mail", Consumer: admission.Consumer{Tenant: "acme", Name: "audit", Offset: 1 << 63}},
+		&admission.DeleteConsumer{Pool: "mail", Tenant: "acme", Name: "audit"},
+	)
 }
 
 // level1Ops is one of each level 1 operation, as the golden command holds them.
@@ -86,6 +90,7 @@ func fullPolicy() admission.Policy {
 	p := level1Policy()
 	pool := &p.Pools[0]
 	pool.Fairness, pool.Limits.Keys = admission.FairnessPolicy{Unit: admission.UnitTime, Protect: true}, 13
+	pool.Events = admission.EventsPolicy{Enabled: true, MaxCount: 14, MaxAge: time.Hour}
 	b := &pool.Buckets[0]
 	b.Meter, b.Categories, b.Key, b.Calendar = "in", "otp,", "user", tokyoDay
 	pool.EnvoyOptions = admission.EnvoyOptions{Domain: "a/b", DescriptorLimits: true, OmitHeaders: true}

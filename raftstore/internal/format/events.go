@@ -29,14 +29,6 @@ func eventSpecFromStorage(m *storagev1.EventSpec) admission.EventSpec {
 	return admission.EventSpec{ID: m.GetId(), Type: m.GetType(), Tenant: m.GetTenant(), Key: m.GetKey()}
 }
 
-func consumerToStorage(pool string, c admission.Consumer) *storagev1.Consumer {
-	return &storagev1.Consumer{Pool: pool, Tenant: c.Tenant, Name: c.Name, Offset: c.Offset}
-}
-
-func consumerFromStorage(m *storagev1.Consumer) admission.Consumer {
-	return admission.Consumer{Tenant: m.GetTenant(), Name: m.GetName(), Offset: m.GetOffset()}
-}
-
 func eventRowToStorage(r admission.EventRow) *storagev1.EventRow {
 	e := r.Event
 	return &storagev1.EventRow{Pool: r.Pool, Offset: e.Offset, Time: int64(e.Time), At: int64(e.At), Spec: eventSpecToStorage(e.EventSpec)}

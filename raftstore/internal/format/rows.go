@@ -121,7 +121,9 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 	case admission.EventRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Event{Event: eventRowToStorage(r)}}, nil
 	case admission.ConsumerRow:
-		return &storagev1.Row{Kind: &storagev1.Row_Consumer{Consumer: consumerToStorage(r.Pool, r.Consumer)}}, nil
+		return &storagev1.Row{Kind: &storagev1.Row_Consumer{Consumer: &storagev1.ConsumerRow{
+			Pool: r.Pool, Tenant: r.Consumer.Tenant, Name: r.Consumer.Name, Offset: r.Consumer.Offset,
+		}}}, nil
 	case admission.OpenPauseRow:
 		return &storagev1.Row{Kind: &storagev1.Row_OpenPause{OpenPause: &storagev1.OpenPauseRow{
 			Pool: r.Pool, Tenant: r.Tenant, Bucket: r.Bucket, Until: int64(r.Until),
@@ -215,7 +217,8 @@ func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.
 	case *storagev1.Row_Event:
 		return eventRowFromStorage(k.Event), nil
 	case *storagev1.Row_Consumer:
-		return admission.ConsumerRow{Pool: k.Consumer.Pool, Consumer: consumerFromStorage(k.Consumer)}, nil
+		c := k.Consumer
+		return admission.ConsumerRow{Pool: c.Pool, Consumer: admission.Consumer{Tenant: c.Tenant, Name: c.Name, Offset: c.Offset}}, nil
 	case *storagev1.Row_OpenPause:
 		p := k.OpenPause
 		return admission.OpenPauseRow{Pool: p.Pool, Tenant: p.Tenant, Bucket: p.Bucket, Until: admission.Instant(p.Until)}, nil

@@ -81,6 +81,22 @@ func addKeys(st *admission.State, n int) {
 	}
 }
 
+// addEvents adds a pool with an event stream to a state at level 2.
+func addEvents(st *admission.State) {
+	p, _, _ := st.Policy()
+	p.Pools = append(slices.Clone(p.Pools), admission.PoolPolicy{
+		Name: "shop", Events: admission.EventsPolicy{Enabled: true, MaxCount: 2},
+		Buckets: []admission.BucketPolicy{{Name: "b", Scope: admission.ScopePool, Capacity: 1, Refill: 1, Period: time.Hour}},
+	})
+	at, wall := st.Now()
+	st.Apply(admission.Entry{Index: st.Index() + 1, T: at, W: wall, Ops: []admission.Op{
+		admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision},
+		admission.Pause{Pool: "shop", Kind: admission.TargetBucket, Name: "b"},
+		&admission.Publish{Pool: "shop", Events: []admission.EventSpec{{ID: "i", Type: "paid"}}},
+		&admission.CommitOffset{Pool: "shop", Consumer: admission.Consumer{Name: "audit", Offset: 2}},
+	}})
+}
+
 func snapshotBytes(t testing.TB, st *admission.State) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -98,6 +114,7 @@ func TestSnapshotsRestoreTheState(t *testing.T) {
 		&admission.Schedule{Pool: "mail", RequestID: "r", Entries: []admission.EntrySpec{{Tenant: "t0", Key: "k0", Rerun: true}}},
 	}})
 	addKeys(st, 3)
+	addEvents(st)
 	kinds := map[string]int{}
 	for row := range st.Snapshot().Rows() {
 		kinds[fmt.Sprintf("%T", row)]++
@@ -172,6 +189,12 @@ func TestRowsSurviveStorage(t *testing.T) {
 			AskedAt: 7, Until: 8, DetachedUntil: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", ParkedUntil: 10,
 		},
 		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2},
+		admission.StreamRow{Pool: "p", First: 1},
+		admission.EventRow{Pool: "p", Event: admission.Event{
+			Offset: 1, Time: 2, At: 3, EventSpec: admission.EventSpec{ID: "i", Type: "paid", Tenant: "t", Key: "k"},
+		}},
+		admission.ConsumerRow{Pool: "p", Consumer: admission.Consumer{Tenant: "t", Name: "c", Offset: 1}},
+		admission.OpenPauseRow{Pool: "p", Tenant: "t", Bucket: "b", Until: 1},
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
 		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true},
 		admission.RequestRow{

@@ -266,7 +266,7 @@ type origin struct {
 
 var batchMethods = [...]string{
 	admitv1.AdmissionService_BatchAcquire_FullMethodName, admitv1.AdmissionService_BatchRelease_FullMethodName,
-	admitv1.DueWorkService_Schedule_FullMethodName,
+	admitv1.DueWorkService_Schedule_FullMethodName, admitv1.EventService_Publish_FullMethodName,
 }
 
 // CountedListener has connections come from origins.

@@ -417,7 +417,7 @@ func (x *Op) GetPublish() *Publish {
 	return nil
 }
 
-func (x *Op) GetCommitOffset() *Consumer {
+func (x *Op) GetCommitOffset() *CommitOffset {
 	if x != nil {
 		if x, ok := x.Kind.(*Op_CommitOffset); ok {
 			return x.CommitOffset
@@ -426,7 +426,7 @@ func (x *Op) GetCommitOffset() *Consumer {
 	return nil
 }
 
-func (x *Op) GetDeleteConsumer() *Consumer {
+func (x *Op) GetDeleteConsumer() *DeleteConsumer {
 	if x != nil {
 		if x, ok := x.Kind.(*Op_DeleteConsumer); ok {
 			return x.DeleteConsumer
@@ -536,12 +536,12 @@ type Op_Publish struct {
 
 type Op_CommitOffset struct {
 	// Stores a consumer's offset. Feature level 2.
-	CommitOffset *Consumer `protobuf:"bytes,27,opt,name=commit_offset,json=commitOffset,proto3,oneof"`
+	CommitOffset *CommitOffset `protobuf:"bytes,27,opt,name=commit_offset,json=commitOffset,proto3,oneof"`
 }
 
 type Op_DeleteConsumer struct {
 	// Forgets a consumer. Feature level 2.
-	DeleteConsumer *Consumer `protobuf:"bytes,28,opt,name=delete_consumer,json=deleteConsumer,proto3,oneof"`
+	DeleteConsumer *DeleteConsumer `protobuf:"bytes,28,opt,name=delete_consumer,json=deleteConsumer,proto3,oneof"`
 }
 
 func (*Op_TermStart) isOp_Kind() {}
@@ -2782,7 +2782,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xef\t\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xf9\t\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
 	"term_start\x18\x01 \x01(\v2\x1b.admit.storage.v1.TermStartH\x00R\ttermStart\x12B\n" +
@@ -2809,9 +2809,9 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"putTenants\x12E\n" +
 	"\rupdate_tenant\x18\x19 \x01(\v2\x1e.admit.storage.v1.UpdateTenantH\x00R\fupdateTenant\x125\n" +
 	"\aupgrade\x18\x10 \x01(\v2\x19.admit.storage.v1.UpgradeH\x00R\aupgrade\x125\n" +
-	"\apublish\x18\x1a \x01(\v2\x19.admit.storage.v1.PublishH\x00R\apublish\x12A\n" +
-	"\rcommit_offset\x18\x1b \x01(\v2\x1a.admit.storage.v1.ConsumerH\x00R\fcommitOffset\x12E\n" +
-	"\x0fdelete_consumer\x18\x1c \x01(\v2\x1a.admit.storage.v1.ConsumerH\x00R\x0edeleteConsumerB\x06\n" +
+	"\apublish\x18\x1a \x01(\v2\x19.admit.storage.v1.PublishH\x00R\apublish\x12E\n" +
+	"\rcommit_offset\x18\x1b \x01(\v2\x1e.admit.storage.v1.CommitOffsetH\x00R\fcommitOffset\x12K\n" +
+	"\x0fdelete_consumer\x18\x1c \x01(\v2 .admit.storage.v1.DeleteConsumerH\x00R\x0edeleteConsumerB\x06\n" +
 	"\x04kind\"\x1f\n" +
 	"\aUpgrade\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\"\x1d\n" +
@@ -3010,42 +3010,43 @@ func file_admit_storage_v1_command_proto_rawDescGZIP() []byte {
 
 var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_admit_storage_v1_command_proto_goTypes = []any{
-	(*Command)(nil),      // 0: admit.storage.v1.Command
-	(*Check)(nil),        // 1: admit.storage.v1.Check
-	(*Op)(nil),           // 2: admit.storage.v1.Op
-	(*Upgrade)(nil),      // 3: admit.storage.v1.Upgrade
-	(*TermStart)(nil),    // 4: admit.storage.v1.TermStart
-	(*ApplyPolicy)(nil),  // 5: admit.storage.v1.ApplyPolicy
-	(*PutTenants)(nil),   // 6: admit.storage.v1.PutTenants
-	(*UpdateTenant)(nil), // 7: admit.storage.v1.UpdateTenant
-	(*TenantPut)(nil),    // 8: admit.storage.v1.TenantPut
-	(*Pause)(nil),        // 9: admit.storage.v1.Pause
-	(*Acquire)(nil),      // 10: admit.storage.v1.Acquire
-	(*WaiterKey)(nil),    // 11: admit.storage.v1.WaiterKey
-	(*Detach)(nil),       // 12: admit.storage.v1.Detach
-	(*ReportDemand)(nil), // 13: admit.storage.v1.ReportDemand
-	(*NextDue)(nil),      // 14: admit.storage.v1.NextDue
-	(*Node)(nil),         // 15: admit.storage.v1.Node
-	(*Renew)(nil),        // 16: admit.storage.v1.Renew
-	(*Release)(nil),      // 17: admit.storage.v1.Release
-	(*Token)(nil),        // 18: admit.storage.v1.Token
-	(*Schedule)(nil),     // 19: admit.storage.v1.Schedule
-	(*EntrySpec)(nil),    // 20: admit.storage.v1.EntrySpec
-	(*Unschedule)(nil),   // 21: admit.storage.v1.Unschedule
-	(*DeadFilter)(nil),   // 22: admit.storage.v1.DeadFilter
-	(*DeadCursor)(nil),   // 23: admit.storage.v1.DeadCursor
-	(*Redrive)(nil),      // 24: admit.storage.v1.Redrive
-	(*PurgeDead)(nil),    // 25: admit.storage.v1.PurgeDead
-	(*Take)(nil),         // 26: admit.storage.v1.Take
-	(*TakePart)(nil),     // 27: admit.storage.v1.TakePart
-	(*LeaseShare)(nil),   // 28: admit.storage.v1.LeaseShare
-	(*Boundary)(nil),     // 29: admit.storage.v1.Boundary
-	nil,                  // 30: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Publish)(nil),      // 31: admit.storage.v1.Publish
-	(*Consumer)(nil),     // 32: admit.storage.v1.Consumer
-	(*Policy)(nil),       // 33: admit.storage.v1.Policy
-	(*TenantPolicy)(nil), // 34: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),     // 35: admit.storage.v1.Calendar
+	(*Command)(nil),        // 0: admit.storage.v1.Command
+	(*Check)(nil),          // 1: admit.storage.v1.Check
+	(*Op)(nil),             // 2: admit.storage.v1.Op
+	(*Upgrade)(nil),        // 3: admit.storage.v1.Upgrade
+	(*TermStart)(nil),      // 4: admit.storage.v1.TermStart
+	(*ApplyPolicy)(nil),    // 5: admit.storage.v1.ApplyPolicy
+	(*PutTenants)(nil),     // 6: admit.storage.v1.PutTenants
+	(*UpdateTenant)(nil),   // 7: admit.storage.v1.UpdateTenant
+	(*TenantPut)(nil),      // 8: admit.storage.v1.TenantPut
+	(*Pause)(nil),          // 9: admit.storage.v1.Pause
+	(*Acquire)(nil),        // 10: admit.storage.v1.Acquire
+	(*WaiterKey)(nil),      // 11: admit.storage.v1.WaiterKey
+	(*Detach)(nil),         // 12: admit.storage.v1.Detach
+	(*ReportDemand)(nil),   // 13: admit.storage.v1.ReportDemand
+	(*NextDue)(nil),        // 14: admit.storage.v1.NextDue
+	(*Node)(nil),           // 15: admit.storage.v1.Node
+	(*Renew)(nil),          // 16: admit.storage.v1.Renew
+	(*Release)(nil),        // 17: admit.storage.v1.Release
+	(*Token)(nil),          // 18: admit.storage.v1.Token
+	(*Schedule)(nil),       // 19: admit.storage.v1.Schedule
+	(*EntrySpec)(nil),      // 20: admit.storage.v1.EntrySpec
+	(*Unschedule)(nil),     // 21: admit.storage.v1.Unschedule
+	(*DeadFilter)(nil),     // 22: admit.storage.v1.DeadFilter
+	(*DeadCursor)(nil),     // 23: admit.storage.v1.DeadCursor
+	(*Redrive)(nil),        // 24: admit.storage.v1.Redrive
+	(*PurgeDead)(nil),      // 25: admit.storage.v1.PurgeDead
+	(*Take)(nil),           // 26: admit.storage.v1.Take
+	(*TakePart)(nil),       // 27: admit.storage.v1.TakePart
+	(*LeaseShare)(nil),     // 28: admit.storage.v1.LeaseShare
+	(*Boundary)(nil),       // 29: admit.storage.v1.Boundary
+	nil,                    // 30: admit.storage.v1.NextDue.LaneLimitsEntry
+	(*Publish)(nil),        // 31: admit.storage.v1.Publish
+	(*CommitOffset)(nil),   // 32: admit.storage.v1.CommitOffset
+	(*DeleteConsumer)(nil), // 33: admit.storage.v1.DeleteConsumer
+	(*Policy)(nil),         // 34: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 35: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 36: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
@@ -3070,12 +3071,12 @@ var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	7,  // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
 	3,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
 	31, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
-	32, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.Consumer
-	32, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.Consumer
-	33, // 24: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	32, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
+	33, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
+	34, // 24: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
 	8,  // 25: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	34, // 26: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	34, // 27: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	35, // 26: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	35, // 27: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
 	11, // 28: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
 	30, // 29: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
 	15, // 30: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
@@ -3088,7 +3089,7 @@ var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	23, // 37: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
 	27, // 38: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
 	15, // 39: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	35, // 40: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	36, // 40: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
 	41, // [41:41] is the sub-list for method output_type
 	41, // [41:41] is the sub-list for method input_type
 	41, // [41:41] is the sub-list for extension type_name

@@ -4765,7 +4765,7 @@ func (m *Op) UnmarshalVT(dAtA []byte) error {
 					return err
 				}
 			} else {
-				v := &Consumer{}
+				v := &CommitOffset{}
 				if err := v.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 					return err
 				}
@@ -4806,7 +4806,7 @@ func (m *Op) UnmarshalVT(dAtA []byte) error {
 					return err
 				}
 			} else {
-				v := &Consumer{}
+				v := &DeleteConsumer{}
 				if err := v.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 					return err
 				}

@@ -149,35 +149,35 @@ func (x *Publish) GetEvents() []*EventSpec {
 	return nil
 }
 
-// Consumer is a named position in a stream: a snapshot row, or the subject of an operation.
-type Consumer struct {
+// CommitOffset stores a consumer's offset.
+type CommitOffset struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// The tenant, or empty.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The name.
+	// The consumer's name.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	// The last processed offset. Unused in a deletion.
+	// The last processed offset.
 	Offset        uint64 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Consumer) Reset() {
-	*x = Consumer{}
+func (x *CommitOffset) Reset() {
+	*x = CommitOffset{}
 	mi := &file_admit_storage_v1_events_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Consumer) String() string {
+func (x *CommitOffset) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Consumer) ProtoMessage() {}
+func (*CommitOffset) ProtoMessage() {}
 
-func (x *Consumer) ProtoReflect() protoreflect.Message {
+func (x *CommitOffset) ProtoReflect() protoreflect.Message {
 	mi := &file_admit_storage_v1_events_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -189,33 +189,170 @@ func (x *Consumer) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Consumer.ProtoReflect.Descriptor instead.
-func (*Consumer) Descriptor() ([]byte, []int) {
+// Deprecated: Use CommitOffset.ProtoReflect.Descriptor instead.
+func (*CommitOffset) Descriptor() ([]byte, []int) {
 	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{2}
 }
 
-func (x *Consumer) GetPool() string {
+func (x *CommitOffset) GetPool() string {
 	if x != nil {
 		return x.Pool
 	}
 	return ""
 }
 
-func (x *Consumer) GetTenant() string {
+func (x *CommitOffset) GetTenant() string {
 	if x != nil {
 		return x.Tenant
 	}
 	return ""
 }
 
-func (x *Consumer) GetName() string {
+func (x *CommitOffset) GetName() string {
 	if x != nil {
 		return x.Name
 	}
 	return ""
 }
 
-func (x *Consumer) GetOffset() uint64 {
+func (x *CommitOffset) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+// DeleteConsumer forgets a consumer.
+type DeleteConsumer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant, or empty.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The consumer's name.
+	Name          string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteConsumer) Reset() {
+	*x = DeleteConsumer{}
+	mi := &file_admit_storage_v1_events_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteConsumer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteConsumer) ProtoMessage() {}
+
+func (x *DeleteConsumer) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_events_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteConsumer.ProtoReflect.Descriptor instead.
+func (*DeleteConsumer) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DeleteConsumer) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *DeleteConsumer) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *DeleteConsumer) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// ConsumerRow is a named position in a stream.
+type ConsumerRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The tenant, or empty.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The consumer's name.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// The last processed offset.
+	Offset        uint64 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConsumerRow) Reset() {
+	*x = ConsumerRow{}
+	mi := &file_admit_storage_v1_events_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConsumerRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConsumerRow) ProtoMessage() {}
+
+func (x *ConsumerRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_events_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConsumerRow.ProtoReflect.Descriptor instead.
+func (*ConsumerRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ConsumerRow) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *ConsumerRow) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *ConsumerRow) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ConsumerRow) GetOffset() uint64 {
 	if x != nil {
 		return x.Offset
 	}
@@ -235,7 +372,7 @@ type StreamRow struct {
 
 func (x *StreamRow) Reset() {
 	*x = StreamRow{}
-	mi := &file_admit_storage_v1_events_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_events_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -247,7 +384,7 @@ func (x *StreamRow) String() string {
 func (*StreamRow) ProtoMessage() {}
 
 func (x *StreamRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_events_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_events_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -260,7 +397,7 @@ func (x *StreamRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamRow.ProtoReflect.Descriptor instead.
 func (*StreamRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{3}
+	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StreamRow) GetPool() string {
@@ -296,7 +433,7 @@ type EventRow struct {
 
 func (x *EventRow) Reset() {
 	*x = EventRow{}
-	mi := &file_admit_storage_v1_events_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_events_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -308,7 +445,7 @@ func (x *EventRow) String() string {
 func (*EventRow) ProtoMessage() {}
 
 func (x *EventRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_events_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_events_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -321,7 +458,7 @@ func (x *EventRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventRow.ProtoReflect.Descriptor instead.
 func (*EventRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{4}
+	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *EventRow) GetPool() string {
@@ -376,7 +513,7 @@ type OpenPauseRow struct {
 
 func (x *OpenPauseRow) Reset() {
 	*x = OpenPauseRow{}
-	mi := &file_admit_storage_v1_events_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_events_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -388,7 +525,7 @@ func (x *OpenPauseRow) String() string {
 func (*OpenPauseRow) ProtoMessage() {}
 
 func (x *OpenPauseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_events_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_events_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -401,7 +538,7 @@ func (x *OpenPauseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenPauseRow.ProtoReflect.Descriptor instead.
 func (*OpenPauseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_events_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OpenPauseRow) GetPool() string {
@@ -444,8 +581,17 @@ const file_admit_storage_v1_events_proto_rawDesc = "" +
 	"\x03key\x18\x04 \x01(\tR\x03key\"R\n" +
 	"\aPublish\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x123\n" +
-	"\x06events\x18\x02 \x03(\v2\x1b.admit.storage.v1.EventSpecR\x06events\"b\n" +
-	"\bConsumer\x12\x12\n" +
+	"\x06events\x18\x02 \x03(\v2\x1b.admit.storage.v1.EventSpecR\x06events\"f\n" +
+	"\fCommitOffset\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
+	"\x06offset\x18\x04 \x01(\x04R\x06offset\"P\n" +
+	"\x0eDeleteConsumer\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"e\n" +
+	"\vConsumerRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
@@ -477,14 +623,16 @@ func file_admit_storage_v1_events_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_events_proto_rawDescData
 }
 
-var file_admit_storage_v1_events_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_admit_storage_v1_events_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_admit_storage_v1_events_proto_goTypes = []any{
-	(*EventSpec)(nil),    // 0: admit.storage.v1.EventSpec
-	(*Publish)(nil),      // 1: admit.storage.v1.Publish
-	(*Consumer)(nil),     // 2: admit.storage.v1.Consumer
-	(*StreamRow)(nil),    // 3: admit.storage.v1.StreamRow
-	(*EventRow)(nil),     // 4: admit.storage.v1.EventRow
-	(*OpenPauseRow)(nil), // 5: admit.storage.v1.OpenPauseRow
+	(*EventSpec)(nil),      // 0: admit.storage.v1.EventSpec
+	(*Publish)(nil),        // 1: admit.storage.v1.Publish
+	(*CommitOffset)(nil),   // 2: admit.storage.v1.CommitOffset
+	(*DeleteConsumer)(nil), // 3: admit.storage.v1.DeleteConsumer
+	(*ConsumerRow)(nil),    // 4: admit.storage.v1.ConsumerRow
+	(*StreamRow)(nil),      // 5: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 6: admit.storage.v1.EventRow
+	(*OpenPauseRow)(nil),   // 7: admit.storage.v1.OpenPauseRow
 }
 var file_admit_storage_v1_events_proto_depIdxs = []int32{
 	0, // 0: admit.storage.v1.Publish.events:type_name -> admit.storage.v1.EventSpec
@@ -507,7 +655,7 @@ func file_admit_storage_v1_events_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_events_proto_rawDesc), len(file_admit_storage_v1_events_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -475,7 +475,7 @@ func (x *Row) GetEvent() *EventRow {
 	return nil
 }
 
-func (x *Row) GetConsumer() *Consumer {
+func (x *Row) GetConsumer() *ConsumerRow {
 	if x != nil {
 		if x, ok := x.Kind.(*Row_Consumer); ok {
 			return x.Consumer
@@ -599,7 +599,7 @@ type Row_Event struct {
 
 type Row_Consumer struct {
 	// A consumer of a stream. Level 2.
-	Consumer *Consumer `protobuf:"bytes,23,opt,name=consumer,proto3,oneof"`
+	Consumer *ConsumerRow `protobuf:"bytes,23,opt,name=consumer,proto3,oneof"`
 }
 
 type Row_OpenPause struct {
@@ -2272,7 +2272,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_at\x18\f \x01(\x03R\tappliedAt\x12\x18\n" +
 	"\aresults\x18\r \x01(\x06R\aresults\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
-	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xbd\t\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xc0\t\n" +
 	"\x03Row\x125\n" +
 	"\x06policy\x18\x01 \x01(\v2\x1b.admit.storage.v1.PolicyRowH\x00R\x06policy\x12;\n" +
 	"\brevision\x18\x15 \x01(\v2\x1d.admit.storage.v1.RevisionRowH\x00R\brevision\x12/\n" +
@@ -2294,8 +2294,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05layer\x18\x12 \x01(\v2\x1a.admit.storage.v1.LayerRowH\x00R\x05layer\x128\n" +
 	"\areceipt\x18\x0f \x01(\v2\x1c.admit.storage.v1.ReceiptRowH\x00R\areceipt\x125\n" +
 	"\x06stream\x18\x16 \x01(\v2\x1b.admit.storage.v1.StreamRowH\x00R\x06stream\x122\n" +
-	"\x05event\x18\x10 \x01(\v2\x1a.admit.storage.v1.EventRowH\x00R\x05event\x128\n" +
-	"\bconsumer\x18\x17 \x01(\v2\x1a.admit.storage.v1.ConsumerH\x00R\bconsumer\x12?\n" +
+	"\x05event\x18\x10 \x01(\v2\x1a.admit.storage.v1.EventRowH\x00R\x05event\x12;\n" +
+	"\bconsumer\x18\x17 \x01(\v2\x1d.admit.storage.v1.ConsumerRowH\x00R\bconsumer\x12?\n" +
 	"\n" +
 	"open_pause\x18\x18 \x01(\v2\x1e.admit.storage.v1.OpenPauseRowH\x00R\topenPauseB\x06\n" +
 	"\x04kind\"\x92\x01\n" +
@@ -2478,7 +2478,7 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*ReceiptRow)(nil),     // 27: admit.storage.v1.ReceiptRow
 	(*StreamRow)(nil),      // 28: admit.storage.v1.StreamRow
 	(*EventRow)(nil),       // 29: admit.storage.v1.EventRow
-	(*Consumer)(nil),       // 30: admit.storage.v1.Consumer
+	(*ConsumerRow)(nil),    // 30: admit.storage.v1.ConsumerRow
 	(*OpenPauseRow)(nil),   // 31: admit.storage.v1.OpenPauseRow
 	(*Policy)(nil),         // 32: admit.storage.v1.Policy
 	(*TenantPolicy)(nil),   // 33: admit.storage.v1.TenantPolicy
@@ -2505,7 +2505,7 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	27, // 17: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
 	28, // 18: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
 	29, // 19: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	30, // 20: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.Consumer
+	30, // 20: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
 	31, // 21: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
 	32, // 22: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
 	32, // 23: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy

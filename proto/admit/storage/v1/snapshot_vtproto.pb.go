@@ -4485,7 +4485,7 @@ func (m *Row) UnmarshalVT(dAtA []byte) error {
 					return err
 				}
 			} else {
-				v := &Consumer{}
+				v := &ConsumerRow{}
 				if err := v.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 					return err
 				}

@@ -1,0 +1,135 @@
+package admission
+
+import (
+	"maps"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+func drawEvents(t *rapid.T) EventsPolicy {
+	if odds(t, "no events", 3) {
+		return EventsPolicy{}
+	}
+	return EventsPolicy{Enabled: true, MaxCount: one[int64](t, "max_count", 0, 0, 0, 20), MaxAge: one(t, "max_age", 0, time.Minute)}
+}
+
+func (h *history) drawEventOp(t *rapid.T) Op {
+	pool, tenant := h.drawPoolName(t), one(t, "tenant", "", "a")
+	switch name := one(t, "name", keyNames[:3]...); number(t, "event op", 0, 3) {
+	case 0:
+		return &CommitOffset{Pool: pool, Consumer: Consumer{tenant, name, uint64(number(t, "offset", 0, 6))}}
+	case 1:
+		return &DeleteConsumer{Pool: pool, Tenant: tenant, Name: name}
+	default:
+		return &Publish{Pool: pool, Events: []EventSpec{{ID: name, Type: one(t, "type", "x", "x", "y"), Tenant: tenant}}}
+	}
+}
+
+// streams is the law that a watcher who has read every event knows what is paused, which
+// lanes yield and which entries have died, and that offsets have no gaps [I17].
+type streams map[*pool]*watcher
+
+// watcher is what a pool's events have told so far.
+type watcher struct {
+	next     uint64
+	underWay map[EventSpec]bool
+	graves   map[uint64]bool
+	swept    int64
+}
+
+func (all streams) see(h *history, e Entry, _ []Result) {
+	for _, p := range h.pools.list {
+		if p.stream == nil {
+			continue
+		}
+		st, was := p.stream, all[p]
+		now := &watcher{next: st.next, underWay: underWay(h.State, p), graves: map[uint64]bool{}, swept: p.swept}
+		for _, g := range p.graves.Items() {
+			now.graves[g.seq] = true
+		}
+		all[p] = now
+		for i, event := range st.events.Items() {
+			want(h, "offset", event.Offset, st.first()+uint64(i))
+			want(h, "an event is within max_age", h.t.Sub(event.At) < st.MaxAge || changesPolicy(e), true)
+		}
+		if was == nil {
+			continue
+		}
+		want(h, "offsets never go back", st.next >= was.next, true)
+		if st.Enabled && st.first() <= was.next && !reenabled(e) {
+			was.follow(h, e, p, now)
+		}
+	}
+}
+
+func changesPolicy(e Entry) bool { return countOps[ApplyPolicy](e) > 0 }
+
+// reenabled says that events may have been turned off and on again within the entry.
+func reenabled(e Entry) bool { return countOps[ApplyPolicy](e) > 1 }
+
+func countOps[T Op](e Entry) (n int) {
+	for _, op := range e.Ops {
+		if _, ok := op.(T); ok {
+			n++
+		}
+	}
+	return n
+}
+
+// underWay returns the start events of the pauses and yields that have not ended.
+func underWay(s *State, p *pool) map[EventSpec]bool {
+	started := map[EventSpec]bool{}
+	note := func(on bool, eventType, tenant, key string) {
+		if on && p.hasEvents() {
+			started[EventSpec{Type: eventType, Tenant: tenant, Key: key}] = true
+		}
+	}
+	for _, l := range p.lanes {
+		note(l.yielding, EventLaneYielding, "", l.name)
+	}
+	for _, b := range p.buckets {
+		note(b.paused(s.t), EventProviderPaused, "", b.name)
+	}
+	for _, t := range p.named.Items() {
+		for i, spec := range t.share.buckets {
+			note(t.row.buckets[i].paused(s.t), EventProviderPaused, t.id, spec.name)
+		}
+	}
+	return started
+}
+
+func (w *watcher) follow(h *history, e Entry, p *pool, now *watcher) {
+	starts := map[string]string{EventProviderResumed: EventProviderPaused, EventLaneResumed: EventLaneYielding}
+	unmatched := map[EventSpec]int{}
+	ascend(p.stream.events, &Event{Offset: w.next}, func(event *Event) bool {
+		h.tally["event "+event.Type]++
+		switch spec := event.EventSpec; spec.Type {
+		case EventEntryDead:
+			unmatched[spec]++
+		case EventProviderPaused, EventLaneYielding:
+			want(h, spec.Type+" repeats for "+spec.Key, w.underWay[spec], false)
+			w.underWay[spec] = true
+		case EventProviderResumed, EventLaneResumed:
+			spec.Type = starts[spec.Type]
+			want(h, event.Type+" follows a start for "+spec.Key, w.underWay[spec], true)
+			delete(w.underWay, spec)
+		}
+		return true
+	})
+	if !maps.Equal(w.underWay, now.underWay) {
+		h.Errorf("events say that %v are under way, but %v are", w.underWay, now.underWay)
+	}
+	for _, g := range p.graves.Items() {
+		if !w.graves[g.seq] {
+			unmatched[EventSpec{Type: EventEntryDead, Tenant: g.entry.demand().tenant.id, Key: g.entry.key}]--
+		}
+	}
+	// These can remove a dead letter in the log entry that made it.
+	removals := countOps[*Schedule](e) + countOps[Unschedule](e) + countOps[*Redrive](e) + countOps[*PurgeDead](e) + int(now.swept-w.swept)
+	for spec, n := range unmatched {
+		if n < 0 || n > 0 && removals == 0 {
+			h.Errorf("%+v: events minus new dead letters is %d", spec, n)
+		}
+	}
+}
