@@ -35,13 +35,14 @@ func newTrafficCounter(store Store) *trafficCounter {
 
 // start settles permits until ctx ends.
 func (t *trafficCounter) start(ctx context.Context) {
+	recorder := t.recorder
 	t.settling.Go(func() {
 		tick := time.NewTicker(traffic.SampleInterval)
 		defer tick.Stop()
 		for {
 			select {
 			case <-tick.C:
-				t.recorder.Settle()
+				recorder.Settle()
 			case <-ctx.Done():
 				return
 			}

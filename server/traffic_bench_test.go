@@ -19,11 +19,12 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/traffic"
 )
 
 // BenchmarkTrafficCost compares refusal throughput with and without counting, on a real
 // store over loopback. An iteration is a pair of rounds, one of each kind, and "ratio" is
-// the median over the pairs. The callers run in this process, so decoding the row counts too.
+// the median over the pairs. The callers run in this process, so decoding rows counts too.
 func BenchmarkTrafficCost(b *testing.B) {
 	for _, c := range []struct {
 		name    string
@@ -41,14 +42,15 @@ func BenchmarkTrafficCost(b *testing.B) {
 			next := func() *admitv1.AcquireRequest {
 				return &admitv1.AcquireRequest{Pool: "full", Tenant: "tenant-" + strconv.FormatInt(serial.Add(1)%c.tenants, 10)}
 			}
+			// A recorder without pools counts nothing and returns no rows.
+			on, off := counter.recorder, newTrafficCounter(counter.store).recorder
 			round := func(counting bool) float64 {
-				counter.recorder.Configure(nil) // without pools, it counts nothing and returns no rows
-				if counting {
-					counter.recorder.Configure(map[string]admitv1.Fairness_Unit{"full": admitv1.Fairness_GRANT})
+				if counter.recorder = off; counting {
+					counter.recorder = on
 				}
 				start := time.Now()
 				c.refuse(b, conn, c.calls, next, func(r *admitv1.AcquireResponse) {
-					if r.GetDecision().GetShed() == nil || (r.GetShedding().GetTraffic() != nil) != counting {
+					if r.GetDecision().GetShed() == nil || r.GetShedding().GetTraffic() != nil && !counting {
 						b.Errorf("counting is %v, got %v", counting, r)
 					}
 				})
@@ -63,6 +65,9 @@ func BenchmarkTrafficCost(b *testing.B) {
 					without, with = round(false), round(true)
 				}
 				ratios, rates = append(ratios, without/with), append(rates, float64(c.calls)/with)
+			}
+			if on.Report("full", traffic.Query{}).GetLastMinute().GetRefused() == 0 {
+				b.Fatal("nothing was counted")
 			}
 			slices.Sort(ratios)
 			slices.Sort(rates)

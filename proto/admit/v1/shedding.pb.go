@@ -192,7 +192,9 @@ type Shedding struct {
 	// also set. `lanes` and `totals` are complete.
 	Truncated bool `protobuf:"varint,9,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	// The recent traffic of the caller's tenant. Unset if the call names no tenant
-	// or none is counted for it.
+	// or none is counted for it. While the pool refuses over 1,000 requests a second,
+	// a tenant with over 64 refusals in the last minute may get it with only every
+	// 64th refusal.
 	Traffic       *TenantTraffic `protobuf:"bytes,10,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -52,16 +52,22 @@ func (p *pool) add(tenant string, e event, limit int) (cells [numPeriods]*cell) 
 	for i := range p.periods {
 		cells[i] = p.periods[i].add(tenant, e, limit)
 	}
-	n := int64(p.now / SampleInterval)
-	s := &p.samples[n%int64(len(p.samples))]
-	if s.number != n {
-		*s = sample{number: n}
-	}
+	s := p.sample()
 	s.granted += e.granted
 	if e.reason != 0 {
 		s.refused++
 	}
 	return cells
+}
+
+// sample returns the interval in progress.
+func (p *pool) sample() *sample {
+	n := int64(p.now / SampleInterval)
+	s := &p.samples[n%int64(len(p.samples))]
+	if s.number != n {
+		*s = sample{number: n}
+	}
+	return s
 }
 
 // window is the time that a period covers, in whole seconds, which are short on the wire.

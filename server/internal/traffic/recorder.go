@@ -15,6 +15,11 @@ const (
 	maxCells   = 1024
 	minCells   = totalCells / admission.MaxPools
 
+	// Sending a row costs several times more than counting. So after stormRefusals in a
+	// sample interval, a tenant with more than stormEvery refusals gets one in stormEvery rows.
+	stormRefusals = 5000
+	stormEvery    = 64
+
 	// maxCost is the most that one grant counts as, as in the fair order. It keeps sums from overflowing.
 	maxCost = 1 << 32
 )
@@ -84,16 +89,20 @@ func (r *Recorder) Clear() {
 	r.permits.clear()
 }
 
-// Refuse counts a refusal, and returns the tenant's row.
+// Refuse counts a refusal, and returns the tenant's row. In a storm it mostly returns nil.
 func (r *Recorder) Refuse(pool, tenant string, reason admitv1.Reason) *admitv1.TenantTraffic {
 	t := r.table.Load()
 	p := t.pools[pool]
 	if p == nil {
 		return nil
 	}
-	var rows [numPeriods]reading
 	p.lock(r.now())
-	p.add(tenant, event{reason: reason}, t.limit)
+	own := p.add(tenant, event{reason: reason}, t.limit)[short].row.refused
+	if p.sample().refused > stormRefusals && own > stormEvery && own%stormEvery != 0 {
+		p.mu.Unlock()
+		return nil
+	}
+	var rows [numPeriods]reading
 	p.read(tenant, time.Duration(r.since.Load()), &rows)
 	p.mu.Unlock()
 	return tenantMessage(tenant, &rows)

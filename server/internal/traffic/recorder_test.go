@@ -139,6 +139,26 @@ func TestBothSidesShowBesideAFlood(t *testing.T) {
 	}
 }
 
+func TestAStormThinsOutOnlyTheRowsOfItsOwnTenants(t *testing.T) {
+	f := newFixture(1, admitv1.Fairness_GRANT)
+	rows := func(tenant string, refusals int) (n int) {
+		for range refusals {
+			if f.Refuse("0", tenant, poolCap) != nil {
+				n++
+			}
+		}
+		return n
+	}
+	before, during, quiet := rows("storm", 5000), rows("storm", 640), rows("quiet", 64)
+	f.elapsed += SampleInterval
+	if got := [4]int{before, during, quiet, rows("storm", 10)}; got != [4]int{5000, 10, 64, 10} {
+		t.Errorf("got %v rows", got)
+	}
+	if got := f.Row("0", "storm").LastMinute.Refused; got != 5650 {
+		t.Errorf("counted %d refusals", got)
+	}
+}
+
 func TestSamplesAndWindows(t *testing.T) {
 	f := newFixture(1, admitv1.Fairness_GRANT)
 	f.elapsed = time.Hour
