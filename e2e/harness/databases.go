@@ -20,12 +20,33 @@ func StartRedis(t testing.TB) string {
 	dir, addr := Folder(t), freeAddr(t, "127.0.0.1")
 	host, port, _ := net.SplitHostPort(addr)
 	url := "redis://" + addr
-	serveDatabase(t, dir, exec.Command(server, "--bind", host, "--port", port, "--dir", dir, "--save", ""), client, "-u", url, "ping")
+	p := launchDatabase(t, dir, exec.Command(server, "--bind", host, "--port", port, "--dir", dir, "--save", ""), client, "-u", url, "ping")
+	t.Cleanup(func() { p.Stop(time.Minute) })
 	return url
 }
 
 // StartPostgres runs an empty PostgreSQL server until the test ends and returns its URL.
 func StartPostgres(t testing.TB) string {
+	t.Helper()
+	return StartPostgresWith(t).URL
+}
+
+// Postgres is a PostgreSQL server that can be crashed.
+type Postgres struct {
+	URL     string
+	process *Process
+	serve   func() *Process
+}
+
+// Crash stops the server without a checkpoint, and starts it again at the same address.
+func (p *Postgres) Crash() {
+	p.process.signal(syscall.SIGQUIT)
+	<-p.process.exited
+	p.process = p.serve()
+}
+
+// StartPostgresWith is StartPostgres with more server arguments. fsync is off unless they set it.
+func StartPostgresWith(t testing.TB, args ...string) *Postgres {
 	t.Helper()
 	client := findDatabaseTool(t, "psql")
 	dir := Folder(t)
@@ -41,18 +62,24 @@ func StartPostgres(t testing.TB) string {
 	addr := freeAddr(t, "127.0.0.1")
 	host, port, _ := net.SplitHostPort(addr)
 	url := "postgres://postgres@" + addr + "/postgres"
-	serveDatabase(t, dir, command("postgres", "-D", "data", "-h", host, "-p", port, "-k", "", "-F"), client, url, "-Xc", "SELECT 1")
-	return url
+	args = append([]string{"-D", "data", "-h", host, "-p", port, "-k", "", "-F"}, args...)
+	p := &Postgres{URL: url, serve: func() *Process {
+		return launchDatabase(t, dir, command("postgres", args...), client, url, "-Xc", "SELECT 1")
+	}}
+	p.process = p.serve()
+	t.Cleanup(func() { p.process.Stop(time.Minute) })
+	return p
 }
 
-// serveDatabase starts a server and waits until the probe command succeeds.
-func serveDatabase(t testing.TB, dir string, server *exec.Cmd, probe ...string) {
+// launchDatabase starts a server and waits until the probe command succeeds. The caller stops it.
+func launchDatabase(t testing.TB, dir string, server *exec.Cmd, probe ...string) *Process {
 	t.Helper()
 	p := start(t, filepath.Join(dir, "log"), server)
-	t.Cleanup(func() { p.Stop(time.Minute) })
 	if err := p.waitReady(time.Minute, func() bool { return exec.Command(probe[0], probe[1:]...).Run() == nil }); err != nil {
+		p.Kill()
 		t.Fatal(err)
 	}
+	return p
 }
 
 func findDatabaseTool(t testing.TB, name string) string {

@@ -126,6 +126,9 @@ var layers = []layer{
 			{pkg: "./raftstore/...", why: "it asks nodes, it is none"},
 		}},
 
+	{pkg: "./internal/outbox", why: "the relay is a client that reads a table",
+		may: []string{"./client", "./proto/admit/v1"}},
+
 	{pkg: "./internal/config", why: "the composition root's settings", may: []string{"./..."}},
 	{pkg: "./internal/node", why: "the composition root", may: []string{"./..."}},
 
@@ -136,7 +139,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "internal/node puts the parts together"},
 		}},
 	{pkg: "./cmd/admitctl/...", why: "the tool is a client, with the core's scenarios and simulations built in",
-		may: []string{"./client", "./internal/input", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/..."},
+		may: []string{"./client", "./internal/input", "./internal/scenario", "./internal/simulate", "./internal/policy", "./internal/envoy/envoyimport", "./proto/admit/v1", "./internal/buildinfo", "./internal/auth/...", "./internal/outbox"},
 		tests: []string{
 			"./internal/node", "./internal/config", // to run against a real node
 		},
@@ -164,6 +167,8 @@ var everywhere = []ban{
 		why: "internal/node/tracing alone sends spans"},
 	{pkg: "go.opentelemetry.io/otel", why: "it is what is global of OpenTelemetry; a provider is passed on like a logger"},
 	{pkg: "./internal/dev/...", except: "./internal/dev/...", tests: true, why: "development tools must not ship"},
+	{pkg: "github.com/jackc/...", except: "./internal/outbox", tests: true, why: "only the outbox relay talks to PostgreSQL"},
+	{pkg: "./internal/outbox", except: "./cmd/admitctl/...", why: "only admitctl may depend on pgx"},
 	{pkg: "./cmd/...", except: "./cmd/...", why: "main packages are the top"},
 	{pkg: "gopkg.in/yaml.v3", why: "go.yaml.in/yaml/v3 is the one that is maintained"},
 }

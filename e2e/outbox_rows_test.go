@@ -1,0 +1,191 @@
+package e2e
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/e2e/harness"
+)
+
+// setAside requires that the table has only rows with these keys and the start of these errors.
+func (o *outboxRig) setAside(want map[string]string) {
+	o.t.Helper()
+	rows, err := o.db.Query(background, "SELECT DISTINCT key, coalesce(error, '') FROM admit_outbox")
+	o.check(err)
+	var key, text string
+	found := make(map[string]bool)
+	_, err = pgx.ForEachRow(rows, []any{&key, &text}, func() error {
+		if found[key] = true; want[key] == "" || !strings.HasPrefix(text, want[key]) {
+			o.t.Errorf("row %q has the error %q, want %q", key, text, want[key])
+		}
+		return nil
+	})
+	o.check(err)
+	if len(found) != len(want) {
+		o.t.Errorf("rows left: %v, want %v", found, want)
+	}
+}
+
+func (o *outboxRig) requireEntries(pool string, want ...string) {
+	o.t.Helper()
+	if got := slices.Sorted(maps.Keys(o.entries(pool))); !slices.Equal(got, want) {
+		o.t.Errorf("pool %s has %v, want %v", pool, got, want)
+	}
+}
+
+func TestOutboxColumns(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	// The SQL is run twice, for a name that needs quoting.
+	const table, quoted = `My App.out"box'; $$ --`, `"My App"."out""box'; $$ --"`
+	schema := o.admitctl("outbox", "schema", "--table", table)
+	o.exec(`CREATE SCHEMA "My App"; ` + schema + schema + strings.ReplaceAll(`
+		INSERT INTO @ (pool, tenant, key, category, route, group_name, due_at, max_attempts, dedupe, cost, deadline_in)
+			VALUES ('jobs', 'acme', 'all', 'news', 'eu', 'june', '2100-01-01 00:00Z', 7, true, 3, '90.5 s');
+		INSERT INTO @ (pool, tenant, key, costs) VALUES ('metered', 'acme', 'costs', '{"input": 30}');
+		INSERT INTO @ (pool, tenant, key, due_in, every) VALUES ('jobs', 'acme', 'every', '2 days', '1 hour');
+		INSERT INTO @ (pool, tenant, key, cadence) VALUES ('jobs', 'acme', 'cadence', 'poll');
+		INSERT INTO @ (pool, tenant, key, deadline_at, rerun) VALUES ('jobs', 'acme', 'deadline', '2100-01-01 00:00Z', true);
+		INSERT INTO @ (pool, tenant, key, route) SELECT 'jobs', 'acme', 'hot', i FROM generate_series(1, 20) i`, "@", quoted))
+	o.drain(0, "--table", table)
+	got, year2100 := o.entries("jobs"), time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
+	maps.Copy(got, o.entries("metered"))
+	all, every := got["acme/all"], got["acme/every"]
+	for key, ok := range map[string]bool{
+		"all": all.GetCategory() == "news" && all.GetRoute() == "eu" && all.GetGroup() == "june" && all.GetDueAt().AsTime().Equal(year2100) &&
+			all.GetMaxAttempts() == 7 && all.GetDedupe() && all.GetCost() == 3 &&
+			all.GetDeadlineAt().AsTime().Sub(year2100) == 90500*time.Millisecond,
+		"every":    every.GetEvery().AsDuration() == time.Hour && time.Until(every.GetDueAt().AsTime()).Round(24*time.Hour) == 48*time.Hour,
+		"costs":    got["acme/costs"].GetCosts()["input"] == 30,
+		"cadence":  got["acme/cadence"].GetCadence() == "poll",
+		"deadline": got["acme/deadline"].GetDeadlineAt().AsTime().Equal(year2100),
+		"hot":      got["acme/hot"].GetRoute() == "20",
+	} {
+		if !ok {
+			t.Errorf("entry %s: %v", key, got["acme/"+key])
+		}
+	}
+
+	// The relay does not wait for a table or a user that is not there, nor print the password.
+	for want, args := range map[string][]string{
+		"admitctl outbox schema": {"--table", "missing"},
+		`"nobody"`:               {"--database", strings.Replace(o.postgres.URL, "postgres@", "nobody:hunter2@", 1)},
+	} {
+		r := o.relay(args...)
+		if code, out := r.ExitCode(outboxLimit), r.Output(); code != 1 || !strings.Contains(out, want) || strings.Contains(out, "hunter2") {
+			t.Errorf("relay %v exited with %d:\n%s", args, code, out)
+		}
+	}
+}
+
+func TestOutboxSetsInvalidRowsAside(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.insert("jobs", "acme", "first", 1)
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key) SELECT 'jobs', 'bad tenant ' || i, 'many' FROM generate_series(1, 1100) i`)
+	want := map[string]string{"many": "INVALID_FIELD: tenant"}
+	for _, c := range []struct{ key, pool, columns, values, want string }{
+		{"bad key", "jobs", "route", "'a'", "INVALID_FIELD: key"},
+		{"pool", "nowhere", "route", "'a'", "POOL_NOT_FOUND"},
+		{"pool-name", "", "route", "'a'", "INVALID_FIELD: pool"},
+		{"category", "jobs", "category", "'unknown'", "UNKNOWN_CATEGORY"},
+		{"cadence", "jobs", "cadence", "'unknown'", "INVALID_FIELD"},
+		{"both-dues", "jobs", "due_at, due_in", "now(), '1s'", "INVALID_FIELD: due_at"},
+		{"infinity", "jobs", "due_at", "'infinity'", "INVALID_FIELD: due_at"},
+		{"far", "jobs", "due_at", "'200000-01-01'", "INVALID_FIELD: due_at"},
+		{"long", "jobs", "due_in", "'100000 years'", "INVALID_FIELD: due_in"},
+		{"costs", "jobs", "costs", `'{"input": "x"}'`, "INVALID_FIELD: costs"},
+		{"modes", "jobs", "dedupe, rerun", "true, true", "INVALID_FIELD: dedupe"},
+		{"mixed", "jobs", "event_type, due_in", "'order.paid', '1s'", "INVALID_FIELD: event_type"},
+		{"utf8", "jobs", "route", `E'\xff'`, "INVALID_FIELD: a text column"},
+		{"costly", "metered", "costs", `'{"input": 101}'`, "NEVER_GRANTABLE"},
+	} {
+		o.exec("INSERT INTO admit_outbox (pool, tenant, key, "+c.columns+") VALUES ($1, 'acme', $2, "+c.values+")", c.pool, c.key)
+		want[c.key] = c.want
+	}
+	o.insert("jobs", "acme", "last", 1)
+	o.drain(1)
+	o.setAside(want)
+	o.requireEntries("jobs", "acme/first1", "acme/last1")
+	o.drain(0)
+}
+
+func TestOutboxRetriesShedRows(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.insert("small", "full", "a", 2)
+	o.exec(`INSERT INTO admit_outbox (pool, tenant, key, route) VALUES ('small', 'full', 'late', 'old')`)
+	o.insert("small", "full", "filler", 1500)
+	o.insert("small", "other", "b", 1)
+	o.insert("jobs", "full", "c", 1)
+	o.drain(3)
+	o.requireEntries("small", "full/a1", "full/a2", "other/b1")
+	o.requireEntries("jobs", "full/c1")
+	o.await(1501, "admit_outbox WHERE error IS NULL AND retry_at IS NOT NULL")
+
+	// Now there is room, but a newer row must not pass the one that waits.
+	o.exec(`DELETE FROM admit_outbox WHERE key <> 'late'; UPDATE admit_outbox SET retry_at = now() + interval '1 day';
+		INSERT INTO admit_outbox (pool, tenant, key, route) VALUES ('small', 'full', 'late', 'new')`)
+	o.admitctl("due", "cancel", "small", "--tenant", "full", "--key", "a1", "--timeout", outboxLimit.String())
+	o.drain(3)
+	o.requireEntries("small", "full/a2", "other/b1")
+	o.exec(`UPDATE admit_outbox SET retry_at = now() + interval '1 second' WHERE route = 'old'`)
+	o.relay("--poll", "24h")
+	o.await(0, "admit_outbox")
+	if got := o.entries("small")["full/late"]; got.GetRoute() != "new" {
+		t.Errorf("the entry is %v, want the newer row's", got)
+	}
+}
+
+func TestOutboxScope(t *testing.T) {
+	t.Parallel()
+	dir, setup := harness.Folder(t), &outboxRig{t: t}
+	file := func(name string) string { return filepath.Join(dir, "certs", name) }
+	setup.admitctl("certs", "init", "--dir", file(""), "node=127.0.0.1")
+	admin := setup.admitctl("token", "new", "admin", "--file", file("tokens"), "--role", "admin")
+	scoped := setup.admitctl("token", "new", "relay", "--file", file("tokens"), "--role", "worker", "--pool", "jobs", "--tenant", "acme", "--category", "mail")
+	node := harness.NewNode(t, dir)
+	harness.With("--tls-cert", file("node.crt"), "--tls-key", file("node.key"), "--tokens-file", file("tokens"))(node)
+	cfg, err := client.LoadTLS(file("ca.crt"), "", "")
+	setup.check(err)
+	cfg.ServerName = "127.0.0.1"
+	node.Launch()
+	node.AwaitReadyWith(outboxLimit, client.WithTLS(cfg))
+	o := newOutboxFor(t, node.Dial(client.WithTLS(cfg), client.WithToken(admin)),
+		[]string{"ADMIT_ADDR=" + node.Addr(), "ADMIT_CA_CERT=" + file("ca.crt"), "ADMIT_TOKEN=" + admin})
+	const insert = "INSERT INTO admit_outbox (pool, tenant, key, category) VALUES "
+	o.exec(insert + "('jobs', 'acme', 'taken', 'news')")
+	o.drain(0)
+	o.exec(insert + "('jobs', 'acme', 'sent', 'news')")
+	o.crashAfterSend()
+	o.exec(insert + `('jobs', 'acme', 'a', 'mail'), ('jobs', 'globex', 'tenant', 'mail'), ('jobs', 'globex', 'tenant2', 'mail'),
+		('jobs', 'acme', 'b', 'mail'), ('small', 'acme', 'pool', 'mail'), ('jobs', 'acme', 'category', 'news'),
+		('jobs', 'acme', 'taken', 'mail'), ('jobs', 'acme', 'c', 'mail')`)
+
+	// A wrong token is not the fault of the rows.
+	o.env = append(o.env, "ADMIT_TOKEN=wrong")
+	o.drain(1, "--timeout", "100ms")
+	o.await(0, "admit_outbox WHERE error IS NOT NULL")
+
+	o.env = append(o.env, "ADMIT_TOKEN="+scoped)
+	o.drain(1)
+	o.setAside(map[string]string{
+		"tenant": "PERMISSION_DENIED: tenant is outside", "tenant2": "PERMISSION_DENIED: tenant is outside", "pool": "PERMISSION_DENIED: pool",
+		"category": "PERMISSION_DENIED: category", "taken": "PERMISSION_DENIED: entries names", "sent": "OUTCOME_UNKNOWN",
+	})
+	o.requireEntries("jobs", "acme/a", "acme/b", "acme/c", "acme/sent", "acme/taken")
+}
+
+func TestDocsOutbox(t *testing.T) {
+	t.Parallel()
+	o := newNodeOperator(t, "outbox.md")
+	o.shell.export(t, "DATABASE_URL="+harness.StartPostgres(t))
+	followPage(t, "docs/outbox.md", o.follow)
+}

@@ -1,0 +1,137 @@
+package outbox
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// row is a row of the table. Exactly one of entry, event and invalid is set.
+type row struct {
+	id      int64
+	pool    string
+	entry   *admitv1.EntrySpec
+	event   *admitv1.EventSpec
+	invalid error
+}
+
+// selectList matches readRows. Intervals are read as seconds.
+const selectList = `id, pool, tenant, key, category, route, group_name, cadence,
+	event_type, CASE WHEN event_type IS NOT NULL THEN event_id END,
+	due_at, deadline_at, date_part('epoch', due_in), date_part('epoch', deadline_in), date_part('epoch', every),
+	max_attempts, cost, dedupe, rerun, costs::text`
+
+// columns holds a row as the application wrote it.
+type columns struct {
+	id                                           int64
+	pool                                         string
+	tenant, key, category, route, group, cadence pgtype.Text
+	eventType, eventID, costs                    pgtype.Text
+	dueAt, deadlineAt                            pgtype.Timestamptz
+	dueIn, deadlineIn, every                     pgtype.Float8
+	maxAttempts                                  pgtype.Int4
+	cost                                         pgtype.Int8
+	dedupe, rerun                                pgtype.Bool
+}
+
+func readRows(result pgx.Rows) (rows []row, err error) {
+	var c columns
+	_, err = pgx.ForEachRow(result, []any{
+		&c.id, &c.pool, &c.tenant, &c.key, &c.category, &c.route, &c.group, &c.cadence, &c.eventType, &c.eventID,
+		&c.dueAt, &c.deadlineAt, &c.dueIn, &c.deadlineIn, &c.every, &c.maxAttempts, &c.cost, &c.dedupe, &c.rerun, &c.costs,
+	}, func() error {
+		rows = append(rows, c.row())
+		return nil
+	})
+	return rows, err
+}
+
+// row checks only what a request cannot express. admit checks the rest.
+func (c *columns) row() row {
+	r := row{id: c.id, pool: c.pool}
+	entry, err := c.entry()
+	switch {
+	case !c.validText():
+		r.invalid = errors.New("a text column is not valid UTF-8")
+	case err != nil:
+		r.invalid = err
+	case !c.eventType.Valid:
+		r.entry = entry
+	case !proto.Equal(entry, &admitv1.EntrySpec{Tenant: entry.Tenant, Key: entry.Key}):
+		r.invalid = errors.New("event_type: cannot be combined with an entry's columns; insert two rows")
+	default:
+		r.event = &admitv1.EventSpec{Id: c.eventID.String, Type: c.eventType.String, Tenant: entry.Tenant, Key: entry.Key}
+	}
+	return r
+}
+
+// validText can be false in a database with the SQL_ASCII encoding.
+func (c *columns) validText() bool {
+	return !slices.ContainsFunc([]string{
+		c.pool, c.tenant.String, c.key.String, c.category.String, c.route.String, c.group.String,
+		c.cadence.String, c.eventType.String, c.eventID.String,
+	}, func(s string) bool { return !utf8.ValidString(s) })
+}
+
+func (c *columns) entry() (e *admitv1.EntrySpec, err error) {
+	e = &admitv1.EntrySpec{
+		Tenant: c.tenant.String, Key: c.key.String, Category: c.category.String, Route: c.route.String, Group: c.group.String,
+		MaxAttempts: c.maxAttempts.Int32, Dedupe: c.dedupe.Bool, Rerun: c.rerun.Bool,
+	}
+	if c.cost.Valid {
+		e.Cost = proto.Int64(c.cost.Int64)
+	}
+	if c.costs.Valid && json.Unmarshal([]byte(c.costs.String), &e.Costs) != nil {
+		err = errors.New(`costs: must be an object of integers, such as {"input": 3000}`)
+	}
+	moment := func(column string, t pgtype.Timestamptz) *timestamppb.Timestamp {
+		if t.InfinityModifier != pgtype.Finite {
+			err = fmt.Errorf("%s: is %v; use a time from 1970 to 9999, or NULL", column, t.InfinityModifier)
+		}
+		return timestamppb.New(t.Time)
+	}
+	duration := func(column string, seconds pgtype.Float8) *durationpb.Duration {
+		if math.Abs(seconds.Float64) > float64(math.MaxInt64/time.Second) {
+			err = fmt.Errorf("%s: is %g seconds; use at most 366 days", column, seconds.Float64)
+			return nil
+		}
+		return durationpb.New(time.Duration(math.Round(seconds.Float64*1e6)) * time.Microsecond)
+	}
+	switch {
+	case c.dueAt.Valid && c.dueIn.Valid:
+		return e, errors.New("due_at: cannot be combined with due_in; set only one")
+	case c.dueAt.Valid:
+		e.Due = &admitv1.EntrySpec_DueAt{DueAt: moment("due_at", c.dueAt)}
+	case c.dueIn.Valid:
+		e.Due = &admitv1.EntrySpec_DueIn{DueIn: duration("due_in", c.dueIn)}
+	}
+	switch {
+	case c.deadlineAt.Valid && c.deadlineIn.Valid:
+		return e, errors.New("deadline_at: cannot be combined with deadline_in; set only one")
+	case c.deadlineAt.Valid:
+		e.Deadline = &admitv1.EntrySpec_DeadlineAt{DeadlineAt: moment("deadline_at", c.deadlineAt)}
+	case c.deadlineIn.Valid:
+		e.Deadline = &admitv1.EntrySpec_DeadlineIn{DeadlineIn: duration("deadline_in", c.deadlineIn)}
+	}
+	switch {
+	case c.every.Valid && c.cadence.Valid:
+		return e, errors.New("every: cannot be combined with cadence; set only one")
+	case c.every.Valid:
+		e.Recurrence = &admitv1.EntrySpec_Every{Every: duration("every", c.every)}
+	case c.cadence.Valid:
+		e.Recurrence = &admitv1.EntrySpec_Cadence{Cadence: c.cadence.String}
+	}
+	return e, err
+}
