@@ -2,6 +2,7 @@ package admission
 
 import (
 	"maps"
+	"testing"
 	"time"
 
 	"pgregory.net/rapid"
@@ -132,4 +133,18 @@ func (w *watcher) follow(h *history, e Entry, p *pool, now *watcher) {
 			h.Errorf("%+v: events minus new dead letters is %d", spec, n)
 		}
 	}
+}
+
+// A stream must not make an idle leader propose ticks without end.
+func TestStreamsComeToRest(t *testing.T) {
+	probe(t, func(t *rapid.T, h *history) {
+		for range 3 {
+			h.apply(h.later(0))
+		}
+		for _, p := range h.pools.list {
+			if at := h.streamDeadline(p); at <= h.t {
+				t.Fatalf("pool %s still wants a tick at %d, now is %d", p.name, at, h.t)
+			}
+		}
+	})
 }

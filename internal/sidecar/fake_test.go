@@ -384,6 +384,7 @@ func onALonelyMachine(t *testing.T, opts Options, test func(t *testing.T, m *mac
 		admitv1.RegisterAdmissionServiceServer(node, m.node)
 		admitv1.RegisterDueWorkServiceServer(node, m.node)
 		admitv1.RegisterStatusServiceServer(node, m.node)
+		admitv1.RegisterEventServiceServer(node, fakeEvents{})
 		admitv1alpha1.RegisterSessionServiceServer(node, fakeSessions{f: m.node})
 		admitv1alpha1.RegisterShareServiceServer(node, fakeShares{f: m.node})
 		ratelimitv3.RegisterRateLimitServiceServer(node, fakeEnvoy{f: m.node})
