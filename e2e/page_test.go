@@ -28,10 +28,20 @@ func TestPage(t *testing.T) {
 	node := cluster.Nodes[(leader+1)%len(cluster.Nodes)]
 	holdSomeBack(t, cluster.Dial())
 
+	runBrowser(t, python, "page.py", []string{chromium, harness.Binary(t, "admitctl"), node.Addr(), "http://" + node.HTTPAddr() + "/", dir},
+		map[string]func(){
+			"kill":            cluster.Nodes[leader].Kill,
+			"kill the quorum": cluster.Nodes[(leader+2)%len(cluster.Nodes)].Kill,
+		})
+}
+
+// runBrowser runs a script of e2e/python. When the script prints the name of a step, it
+// runs the step and answers with an empty line.
+func runBrowser(t *testing.T, python, script string, args []string, steps map[string]func()) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	look := exec.CommandContext(ctx, python, filepath.Join(harness.Root(t), "e2e", "python", "page.py"),
-		chromium, harness.Binary(t, "admitctl"), node.Addr(), "http://"+node.HTTPAddr()+"/", dir)
+	look := exec.CommandContext(ctx, python, append([]string{filepath.Join(harness.Root(t), "e2e", "python", script)}, args...)...)
 	look.Stderr = os.Stderr
 	in, err := look.StdinPipe()
 	if err != nil {
@@ -45,8 +55,8 @@ func TestPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if lines.Text() == "kill" {
-			cluster.Nodes[leader].Kill()
+		if step := steps[lines.Text()]; step != nil {
+			step()
 			if _, err := in.Write([]byte("\n")); err != nil {
 				t.Error(err)
 			}

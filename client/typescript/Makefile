@@ -15,9 +15,10 @@ generate: deps
 generate-check: deps
 	node scripts/generate.mjs | diff src/generated.ts -
 
-# The build is the type check.
+# The build is the type check. The web UI has no tools of its own, so it is linted here.
 lint: build
 	node_modules/.bin/eslint .
+	cd ../../internal/node/page && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" assets
 
 test: build
 	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test test/*.test.mjs

@@ -1,8 +1,8 @@
 """Looks at the page in a real Chromium, as a person would.
 
 page.py CHROMIUM ADMITCTL ADDR URL FOLDER: the page is at URL, ADDR is the API that
-admitctl asks to compare. It says `kill` when the leader is to die, and goes on when a
-line comes back. Screenshots are left in FOLDER.
+admitctl asks to compare. It prints `kill` or `kill the quorum` when a node is to die, and
+goes on when a line comes back. Screenshots are left in FOLDER.
 """
 
 import json
@@ -29,7 +29,7 @@ def equal_to_the_api(page):
     """The page's values are the API's."""
     pool = next(p for p in api("health")["pools"] if p["pool"] == "email")
     card = page.locator("[data-pool=email]")
-    expect(card.locator(".big")).to_have_text(f"{pool['active']} of {pool['max_active']} permits")
+    expect(card.locator("[data-field=active]")).to_have_text(f"{pool['active']} of {pool['max_active']} permits")
     for lane in pool["lanes"]:
         for field in ("depth", "waiting", "active"):
             expect(page.locator(f"[data-lane={lane['lane']}] [data-field={field}]")).to_have_text(str(lane.get(field, 0)))
@@ -43,7 +43,7 @@ def equal_to_the_api(page):
             expect(row.locator("td").nth(2)).to_have_text(held.get("due", "0"))
     for tenant in api("tenant", "list", "email")["tenants"]:
         row = page.locator(f".shares [data-key={tenant['share']['id']}]")
-        expect(row.locator("td").first).to_contain_text(tenant.get("active", "0"))
+        expect(row.locator("[data-field=active]")).to_contain_text(tenant.get("active", "0"))
     bucket = pool["buckets"][0]
     expect(page.locator(f".buckets [data-key={bucket['bucket']}]")).to_contain_text(f"of {bucket['capacity']}")
     ages = sum(int(n.replace(",", "")) for n in page.locator(".ages .n").all_inner_texts())
@@ -109,6 +109,26 @@ def shows_the_past(page):
     assert back > open_for + 1, f"the chart goes {back} s back, and the page is open for {open_for} s"
 
 
+def shows_the_leaders_traffic(page):
+    """A refusal shows on any node. It is repeated, because a new leader counts from zero."""
+    until = time.monotonic() + 60
+    while "TENANT_CAP" not in page.locator(".shares [data-key=trial]").inner_text():
+        assert time.monotonic() < until, "the refusals of trial are not shown"
+        subprocess.run([admitctl, "--addr", addr, "acquire", "email", "--tenant", "trial"], capture_output=True)
+        page.wait_for_timeout(500)
+
+
+def works_without_a_leader(page):
+    """Local state stays, and missing traffic does not look like no traffic."""
+    expect(page.locator("#trouble")).to_contain_text("The cluster has no leader", timeout=90000)
+    expect(page.locator(".summary")).to_contain_text("counted by the leader")
+    expect(page.locator("[data-pool=email]")).to_contain_text("traffic unknown")
+    expect(page.locator(".shares [data-key=trial] [data-field=active]")).to_have_text("1 of 1")
+    expect(page.locator(".shares [data-field=share]")).to_have_count(0)
+    page.set_viewport_size({"width": 1280, "height": 900})
+    page.screenshot(path=f"{folder}/no-leader.png", full_page=True)
+
+
 def look(browser):
     page = browser.new_page(viewport={"width": 1280, "height": 1400}, color_scheme="light")
     wrong = []
@@ -118,6 +138,7 @@ def look(browser):
     expect(page.locator(".members tbody tr").first).to_be_visible()
     shows_the_past(page)
     equal_to_the_api(page)
+    shows_the_leaders_traffic(page)
     page.screenshot(path=f"{folder}/light.png")
     with_the_keyboard(page)
     goes_on_by_itself(page, "first")
@@ -138,6 +159,11 @@ def look(browser):
     goes_on_by_itself(page, "second", patience=20)
     expect(page.locator(".members .gone")).to_have_count(1)
     expect(page.locator(".live")).to_have_class("live on")
+    shows_the_leaders_traffic(page)
+
+    print("kill the quorum", flush=True)
+    sys.stdin.readline()
+    works_without_a_leader(page)
     assert not wrong, wrong
 
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 )
 
+const uPlot = "assets/uplot/uPlot.iife.min.js"
+
 func get(path string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
 	Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
@@ -23,7 +25,7 @@ func TestThePageMayLoadNothingFromElsewhere(t *testing.T) {
 	if got := w.Header().Get("Content-Security-Policy"); !strings.HasPrefix(got, "default-src 'none'; script-src 'self';") {
 		t.Errorf("it may load %q", got)
 	}
-	for name, kind := range map[string]string{"/main.js": "text/javascript", "/style.css": "text/css", "/icon.svg": "image/svg+xml"} {
+	for name, kind := range map[string]string{"/main.js": "text/javascript", "/style.css": "text/css", "/icon.svg": "image/svg+xml", "/uplot/LICENSE": "text/plain"} {
 		if w := get(name); w.Code != http.StatusOK || !strings.HasPrefix(w.Header().Get("Content-Type"), kind) {
 			t.Errorf("%s: got %d %s", name, w.Code, w.Header())
 		}
@@ -41,6 +43,14 @@ func TestNothingIsPutOnThePageAsMarkup(t *testing.T) {
 			return err
 		}
 		text, err := embedded.ReadFile(path)
+		if path == uPlot {
+			// The library is minified, and its first line names its home page.
+			code, pinned := strings.CutPrefix(string(text), "/*! https://github.com/leeoniya/uPlot (v1.6.32) */")
+			if found := markup.FindString(code); !pinned || found != "" {
+				t.Errorf("%s: pinned version: %t, markup or URL: %q", path, pinned, found)
+			}
+			return err
+		}
 		for i, line := range strings.Split(string(text), "\n") {
 			if markup.MatchString(strings.ReplaceAll(line, "http://www.w3.org/2000/svg", "")) {
 				t.Errorf("%s:%d: %s", path, i+1, line)

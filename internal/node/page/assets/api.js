@@ -12,10 +12,11 @@ export function setToken(text) {
 
 // Failure is an answer that is none.
 export class Failure extends Error {
-  constructor(status, message, reason) {
+  constructor(status, message, reason, fromAPI) {
     super(message);
     this.status = status;
     this.reason = reason;
+    this.fromAPI = fromAPI; // not from a proxy or the Host check
   }
 }
 
@@ -33,7 +34,7 @@ async function post(method, request) {
   const answer = await response.json().catch(() => ({}));
   if (response.ok) return answer;
   const reason = answer.details?.find((d) => d.reason)?.reason;
-  throw new Failure(response.status, answer.message ?? response.statusText, reason);
+  throw new Failure(response.status, answer.message ?? response.statusText, reason, answer.code !== undefined);
 }
 
 // read asks for what is true now, or while no node leads for what this one has.

@@ -1,26 +1,104 @@
+// Time charts, drawn by uPlot.
+
 import { h } from "./dom.js";
-import { count } from "./words.js";
+import { clock, compact } from "./words.js";
 
-const wide = 300, high = 44;
+const shortest = 60; // seconds that the time axis covers at least
+const dark = matchMedia("(prefers-color-scheme: dark)");
 
-// chart draws a lane over the last fifteen minutes: what waits as an area, permits as a
-// line, each against its own most.
-export function chart(lane, past) {
-  const most = (of) => Math.max(1, ...past.map((s) => s[of]));
-  const depth = most("depth"), active = most("active");
-  const whole = Math.max(60, past[0]?.ago ?? 0); // seconds that are drawn
-  const x = (s) => (wide - s.ago / whole * wide).toFixed(1);
-  const at = (s, of, top) => `${x(s)},${(high - 2 - s[of] / top * (high - 6)).toFixed(1)}`;
-  const line = (of, top) => "M" + past.map((s) => at(s, of, top)).join("L");
-  const last = past[past.length - 1];
-  const told = last ? `${lane}: ${count(last.depth)} ready now, ${count(Math.max(...past.map((s) => s.depth)))} at peak; ` +
-    `${count(last.active)} permits now, ${count(Math.max(...past.map((s) => s.active)))} at peak` : lane;
-  return h("svg", { class: "chart", role: "img", "aria-label": told, "data-goes-back": Math.round(past[0]?.ago ?? 0), viewBox: `0 0 ${wide} ${high}`, preserveAspectRatio: "none" },
-    h("title", {}, told),
-    h("line", { class: "base", x1: 0, x2: wide, y1: high - 2, y2: high - 2 }),
-    past.length > 1 && [
-      h("path", { class: "area", d: `${line("depth", depth)}L${x(last)},${high - 2}L${x(past[0])},${high - 2}Z` }),
-      h("path", { class: "depth", d: line("depth", depth) }),
-      h("path", { class: "active", d: line("active", active) }),
-    ]);
+// chart returns a chart element. `times` are Unix seconds, and each of `series` has a name,
+// values, format (for a value) and color (a CSS variable). A series can be dashed, or use
+// the right axis. With `whole`, the axes count whole numbers.
+export function chart(label, model) {
+  const { times } = model;
+  const node = h("time-chart", {
+    class: "chart", role: "group", tabindex: 0, "aria-label": label + ". The arrow keys show values.",
+    "data-goes-back": Math.round(times.length ? times.at(-1) - times[0] : 0),
+  });
+  node.model = model;
+  return node;
+}
+
+// TimeChart keeps its plot, and so the cursor, while the page around it is redrawn.
+class TimeChart extends HTMLElement {
+  #model;
+  #plot;
+  #tip;
+  #size = new ResizeObserver(() => this.#plot?.setSize({ width: this.clientWidth, height: this.clientHeight }));
+  #rebuild = () => { this.disconnectedCallback(); this.connectedCallback(); };
+
+  get model() { return this.#model; }
+
+  set model(model) {
+    this.#model = model;
+    this.#plot?.setData(columns(model));
+  }
+
+  connectedCallback() {
+    this.#tip = h("div", { class: "tip", hidden: true });
+    this.#plot = new uPlot(options(this, (plot) => this.#showValues(plot)), columns(this.#model), this);
+    this.#plot.over.append(this.#tip);
+    this.#size.observe(this);
+    this.onkeydown = (event) => this.#step(event);
+    this.onblur = () => this.#plot?.setCursor({ left: -10, top: -10 });
+    dark.addEventListener("change", this.#rebuild); // a canvas does not follow CSS
+  }
+
+  disconnectedCallback() {
+    dark.removeEventListener("change", this.#rebuild);
+    this.#size.disconnect();
+    this.#plot?.destroy();
+    this.#plot = undefined;
+  }
+
+  #showValues(plot) {
+    const { idx, left } = plot.cursor, { times, series } = this.#model;
+    this.#tip.hidden = times[idx] === undefined;
+    if (this.#tip.hidden) return;
+    this.#tip.replaceChildren(h("b", {}, clock(times[idx])), ...series.map((s) =>
+      h("span", { class: "key " + s.color }, s.name, " ", h("b", {}, s.format(s.values[idx])))));
+    const width = this.#tip.offsetWidth;
+    this.#tip.style.left = Math.max(0, left + 12 + width > plot.over.clientWidth ? left - 12 - width : left + 12) + "px";
+  }
+
+  #step(event) {
+    const { times } = this.#model, last = times.length - 1, at = this.#plot.cursor.idx ?? times.length;
+    const to = { ArrowLeft: at - 1, ArrowRight: at + 1, Home: 0, End: last }[event.key];
+    if (to === undefined || last < 0 || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    this.#plot.setCursor({ left: Math.max(0, this.#plot.valToPos(times[Math.max(0, Math.min(last, to))], "x")), top: 0 });
+  }
+}
+customElements.define("time-chart", TimeChart);
+
+const columns = (model) => [model.times, ...model.series.map((s) => s.values)];
+
+function options(node, onCursor) {
+  const style = getComputedStyle(node), color = (name) => style.getPropertyValue("--" + name).trim();
+  const { series, whole } = node.model, right = series.find((s) => s.right);
+  const axis = { stroke: color("soft"), font: "11px " + style.fontFamily, ticks: { show: false }, grid: { stroke: color("line"), width: 1 } };
+  const valueAxis = { ...axis, size: 44, space: whole ? 20 : 36, values: (_, ticks) => ticks.map(compact) };
+  if (whole) valueAxis.incrs = Array.from({ length: 16 }, (_, power) => [1, 2, 5].map((n) => n * 10 ** power)).flat();
+  const fromZero = { range: (_, low, high) => [0, high > 0 ? uPlot.rangeNum(0, high, 0.1, true)[1] : 1] };
+  return {
+    width: node.clientWidth, height: node.clientHeight, padding: [8, right ? 0 : 24, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false, y: false } },
+    hooks: { setCursor: [onCursor] },
+    scales: { x: { range: () => timeRange(node.model.times) }, y: fromZero, right: fromZero },
+    axes: [
+      { ...axis, size: 22, space: 90, grid: { show: false }, values: (_, ticks, __, ___, step) => ticks.map((t) => clock(t, step < 60)) },
+      right ? { ...valueAxis, stroke: color(series[0].color) } : valueAxis,
+      right && { ...valueAxis, scale: "right", side: 1, stroke: color(right.color), grid: { show: false } },
+    ].filter(Boolean),
+    series: [{}, ...series.map((s) => ({
+      scale: s.right ? "right" : "y", stroke: color(s.color), width: 2, dash: s.dashed ? [5, 3] : undefined,
+      fill: s.dashed ? undefined : color(s.color) + "14", points: { show: (plot) => plot.data[0].length === 1 },
+    }))],
+  };
+}
+
+function timeRange(times) {
+  const end = times.at(-1) ?? Date.now() / 1000;
+  return [Math.min(times[0] ?? end, end - shortest), end];
 }

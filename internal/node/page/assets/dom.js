@@ -1,6 +1,6 @@
 // Elements, and how those on the page become like new ones without losing the focus.
 
-const svgTags = new Set(["svg", "path", "line", "rect", "title"]);
+const svgTags = new Set(["svg", "line", "rect"]);
 
 // h makes an element. Attributes that are null or false are left out; on* are listeners.
 export function h(tag, attributes = {}, ...children) {
@@ -51,7 +51,8 @@ function same(at, like) {
   at.onclick = like.onclick;
   at.oninput = like.oninput;
   at.onsubmit = like.onsubmit;
-  if (at.nodeName !== "INPUT") become(at, like);
+  if (like.model) at.model = like.model; // a chart draws its own content
+  else if (at.nodeName !== "INPUT") become(at, like);
 }
 
 // table makes one whose cells carry their column's name, for narrow windows.
@@ -77,5 +78,5 @@ export function bar(value, whole, label, mark, tone) {
   return h("svg", { class: "bar " + (tone ?? ""), role: "img", "aria-label": label, viewBox: "0 0 100 8", preserveAspectRatio: "none" },
     h("rect", { class: "whole", width: 100, height: 8 }),
     h("rect", { class: "used", width: share(value).toFixed(2), height: 8 }),
-    mark !== undefined && h("line", { class: "mark", x1: share(mark).toFixed(2), x2: share(mark).toFixed(2), y1: 0, y2: 8 }));
+    mark !== undefined && h("line", { class: "mark", x1: share(mark).toFixed(2), x2: share(mark).toFixed(2), y1: -3, y2: 11 }));
 }

@@ -27,7 +27,7 @@ export function recall(pool, samples, now) {
   pools.set(pool, [...before.filter((s) => seen.length === 0 || s.at < seen[0].at), ...seen]);
 }
 
-// past returns one lane's numbers, the oldest first, with how many seconds ago.
-export function past(pool, lane, now) {
-  return (pools.get(pool) ?? []).filter((s) => s.lanes[lane]).map((s) => ({ ago: (now - s.at) / 1000, ...s.lanes[lane] }));
+// past returns one lane's samples, oldest first, with times in Unix seconds.
+export function past(pool, lane) {
+  return (pools.get(pool) ?? []).filter((s) => s.lanes[lane]).map((s) => ({ time: s.at / 1000, ...s.lanes[lane] }));
 }

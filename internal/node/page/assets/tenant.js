@@ -1,15 +1,18 @@
 import { read } from "./api.js";
-import { h, become, table, bar } from "./dom.js";
+import { h, become, table } from "./dom.js";
 import { count, number, span, reason, because, short, frees } from "./words.js";
+import { counts, periods } from "./traffic.js";
+import { mainReason } from "./shares.js";
+import { gauge } from "./quota.js";
 
 const dialog = document.getElementById("tenant");
 let open = null;
 
 // openTenant shows one tenant of a pool: what it may have, and for each lane every
 // limit that was consulted, what frees it, and when.
-export function openTenant(pool, name, lanes, health) {
+export function openTenant(pool, name, lanes, health, policy) {
   const all = health.pools.find((p) => p.pool === pool)?.lanes?.map((l) => l.lane) ?? [];
-  open = { pool, name, lanes: [...lanes, ...all.filter((l) => !lanes.includes(l))], status: null, whys: new Map(), failure: "" };
+  open = { pool, name, policy, lanes: [...lanes, ...all.filter((l) => !lanes.includes(l))], status: null, whys: new Map(), failure: "" };
   dialog.replaceChildren();
   show();
   dialog.showModal();
@@ -26,9 +29,9 @@ export async function refreshTenant() {
   try {
     const { pool, name: tenant } = at;
     at.status = (await read("StatusService/GetTenant", { pool, tenant })).tenant;
-    at.categories ??= await categories(pool);
+    at.traffic = (await read("StatusService/TopShed", { pool, tenant })).traffic;
     for (const lane of at.lanes) {
-      const category = lane === at.status.share.lane ? "" : at.categories.get(lane);
+      const category = lane === at.status.share.lane ? "" : categories(at.policy).get(lane);
       if (category === undefined) continue; // nobody can ask for work in it
       at.whys.set(lane, (await read("StatusService/Explain", { pool, tenant, category })).explanation);
     }
@@ -40,11 +43,7 @@ export async function refreshTenant() {
 }
 
 // categories returns one category that leads to each lane.
-async function categories(pool) {
-  const policy = (await read("PolicyService/GetPolicy")).policy;
-  const mapped = policy?.pools?.find((p) => p.name === pool)?.categories ?? {};
-  return new Map(Object.entries(mapped).map(([category, lane]) => [lane, category]));
-}
+const categories = (policy) => new Map(Object.entries(policy?.categories ?? {}).map(([category, lane]) => [lane, category]));
 
 function show() {
   become(dialog, h("dialog", {},
@@ -52,6 +51,9 @@ function show() {
       h("button", { type: "button", class: "chip", "aria-label": "Close", onclick: () => dialog.close() }, "Close")),
     open.failure && h("p", { class: "trouble", role: "alert" }, open.failure),
     open.status && standing(open.status),
+    open.traffic && recent(open.traffic.tenants?.[0]),
+    open.status?.buckets && h("section", { "data-key": "quota", class: "why" }, h("h3", {}, "Quota left", h("small", {}, "tokens")),
+      h("ul", { class: "gauges" }, open.status.buckets.map((b) => gauge(b, open.policy, open.status)))),
     open.lanes.filter((lane) => open.whys.has(lane)).map((lane) => explained(lane, open.whys.get(lane)))));
 }
 
@@ -65,10 +67,17 @@ function standing(t) {
       h("div", {}, h("dt", {}, "weight"), h("dd", {}, count(s.weight))),
       h("div", {}, h("dt", {}, "entries"), h("dd", {}, count(t.entries))),
       number(t.debt) > 0 && h("div", {}, h("dt", {}, "over cap by"), h("dd", { class: "bad" }, count(t.debt)))),
-    h("p", {}, t.paused && h("span", { class: "tag bad" }, "paused"), "Settings come from ", source[short(t.source, "SOURCE_")] ?? "an unknown source", "."),
-    (t.buckets ?? []).length > 0 && h("ul", { class: "gauges" }, t.buckets.map((b) => h("li", {}, h("span", {}, b.bucket),
-      h("span", { class: "n" }, count(b.level), h("small", {}, " of " + count(b.capacity))),
-      bar(number(b.level), number(b.capacity), `${count(b.level)} of ${count(b.capacity)} tokens`, undefined, number(b.level) <= 0 ? "bad" : "")))));
+    h("p", {}, t.paused && h("span", { class: "tag bad" }, "paused"), "Settings come from ", source[short(t.source, "SOURCE_")] ?? "an unknown source", "."));
+}
+
+function recent(traffic) {
+  const rows = Object.values(periods).map((period) => {
+    const c = counts(traffic, period), atLeast = c.maxError > 0 ? "≥ " : "";
+    return { key: period.field, cells: ["last " + period.name, atLeast + count(c.granted), atLeast + count(c.refused), mainReason(c)] };
+  });
+  return h("section", { "data-key": "traffic", class: "why" }, h("h3", {}, "Traffic"),
+    table("Traffic", [{ name: "period" }, { name: "granted", class: "n" }, { name: "refused", class: "n" }, { name: "main reason" }],
+      traffic ? rows : [], "No recent calls are counted for this tenant."));
 }
 
 // explained tells why one more request in a lane would wait, and what for.
@@ -77,7 +86,7 @@ function explained(lane, e) {
   const limits = (e.limits ?? []).map((l) => ({ ...l.limit, blocks: reason(l.reason) !== "" && reason(l.reason) !== "UNSPECIFIED" }));
   return h("section", { "data-key": "why " + lane, "data-why": lane, class: "why" },
     h("h3", {}, "Lane ", lane, shed ? h("span", { class: "tag warn" }, reason(shed.reason)) : h("span", { class: "tag good" }, "available")),
-    h("p", {}, shed ? because(shed.reason) + " " + when(shed) : "The next request would be admitted now.", " ", line(e)),
+    h("p", {}, shed ? because(shed.reason) + " " + when(shed) : "A request of cost 1 would be admitted now.", " ", line(e)),
     table("Limits in lane " + lane, [{ name: "limit" }, { name: "used", class: "n" }, { name: "capacity", class: "n" }, { name: "reserved", class: "n" }, { name: "cleared by" }],
       limits.map((l) => ({
         key: l.name + l.scope, class: l.blocks ? "blocks" : "",

@@ -6,6 +6,29 @@ export const number = (v) => Number(v ?? 0);
 const grouped = new Intl.NumberFormat("en");
 export const count = (v) => grouped.format(number(v));
 
+const threeDigits = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+export const compact = (v) => threeDigits.format(v);
+
+// rate and percent never round something to nothing, or a part to the whole.
+export const rate = (v) => v >= 10 ? count(Math.round(v)) : String(Number(v.toPrecision(2)));
+
+export function percent(v) {
+  if (v > 0 && v < 0.01) return "<1%";
+  return Math.min(Math.round(v * 100), v < 1 ? 99 : 100) + "%";
+}
+
+// clock writes Unix seconds as the local time of day.
+export const clock = (time, withSeconds = true) => new Date(time * 1000).toTimeString().slice(0, withSeconds ? 8 : 5);
+
+// moment writes a timestamp, with its date unless that is today.
+export function moment(timestamp) {
+  const date = new Date(timestamp), today = date.toDateString() === new Date().toDateString();
+  return (today ? "" : date.toLocaleDateString("en", { month: "short", day: "numeric" }) + " ") + clock(date / 1000, today);
+}
+
+// An Envoy descriptor may have no tenant.
+export const tenantName = (id) => id || "(no tenant)";
+
 // seconds reads a duration, or null if it is absent.
 export const seconds = (v) => v === undefined || v === null ? null : parseFloat(v);
 

@@ -1,0 +1,112 @@
+package e2e
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// No bucket whose level the test checks refills while it runs.
+const pageTrafficPolicy = `
+pools:
+- name: api
+  events: {}
+  buckets:
+  - {name: provider, scope: POOL, capacity: 181, refill: 1, period: 8760h}
+  tenants:
+    overrides: [{id: quiet, weight: 2}]
+- name: llm
+  fairness: {unit: COST}
+  buckets:
+  - {name: monthly, scope: POOL, capacity: 1000000, window: MONTH, time_zone: Europe/Berlin}
+  - {name: credit, scope: TENANT, capacity: 1000, one_shot: true}
+- name: crowd
+  limits: {new_tenants_per_second: 10000}
+`
+
+// The web UI shows who uses a pool and who is refused when no caller ever waits, to a
+// reader token on a read-only HTTP port.
+func TestPageTraffic(t *testing.T) {
+	t.Parallel()
+	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	dir := harness.Folder(t)
+	policy, tokens := filepath.Join(dir, "policy.yaml"), filepath.Join(dir, "tokens")
+	if err := os.WriteFile(policy, []byte(pageTrafficPolicy), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	admitctl := func(args ...string) string {
+		out, err := exec.Command(harness.Binary(t, "admitctl"), args...).Output()
+		if err != nil {
+			t.Fatalf("admitctl %v: %v", args, err)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	admin := admitctl("token", "new", "admin", "--file", tokens, "--role", "admin")
+	reader := admitctl("token", "new", "reader", "--file", tokens, "--role", "reader")
+	scoped := admitctl("token", "new", "scoped", "--file", tokens, "--role", "reader", "--tenant", "quiet")
+	certs := filepath.Join(dir, "certs")
+	admitctl("certs", "init", "--dir", certs, "node")
+	ca, err := os.ReadFile(filepath.Join(certs, "ca.crt"))
+	roots := x509.NewCertPool()
+	if err != nil || !roots.AppendCertsFromPEM(ca) {
+		t.Fatalf("read the CA: %v", err)
+	}
+	withTLS := client.WithTLS(&tls.Config{RootCAs: roots, ServerName: "localhost"})
+
+	node := harness.NewNode(t, dir)
+	harness.With("--policy-file", policy, "--tokens-file", tokens, "--http-read-only",
+		"--tls-cert", filepath.Join(certs, "node.crt"), "--tls-key", filepath.Join(certs, "node.key"))(node)
+	node.Launch()
+	node.AwaitReadyWith(time.Minute, withTLS)
+	c := node.Dial(withTLS, client.WithToken(admin))
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	call := func(pool, tenant string, cost int64, times int, granted bool) {
+		for range times {
+			resp, err := c.Admission().Acquire(ctx, &admitv1.AcquireRequest{Pool: pool, Tenant: tenant, Cost: &cost, RateOnly: true})
+			if err != nil || (resp.GetDecision().GetShed() == nil) != granted {
+				t.Fatalf("%s in %s: got %v, %v; want granted: %t", tenant, pool, resp, err, granted)
+			}
+		}
+	}
+
+	runBrowser(t, python, "page_traffic.py", []string{chromium, "https://" + node.HTTPAddr() + "/", reader, scoped, dir}, map[string]func(){
+		"flood": func() {
+			call("api", "quiet", 1, 1, true)
+			call("api", "bulk", 1, 180, true)
+			call("api", "bulk", 1, 300, false)
+			call("api", "quiet", 1, 100, false)
+			call("api", "shop", 1, 25, false)
+			call("llm", "long", 900, 1, true)
+			call("llm", "short", 10, 10, true)
+			event := &admitv1.EventSpec{Id: "1", Type: "order.paid", Tenant: "shop", Key: `<img src=icon.svg> & "more"`}
+			if _, err := c.Publish(ctx, &admitv1.PublishRequest{Pool: "api", Events: []*admitv1.EventSpec{event}}); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"crowd": func() { // more tenants than the leader tracks
+			for batch := range 4 {
+				req := &admitv1.BatchAcquireRequest{}
+				for i := range 1000 {
+					req.Requests = append(req.Requests, &admitv1.AcquireRequest{Pool: "crowd", Tenant: fmt.Sprint("t", batch, "-", i), RateOnly: true})
+				}
+				if _, err := c.Admission().BatchAcquire(ctx, req); err != nil {
+					t.Fatal(err)
+				}
+			}
+			call("crowd", "late", 1, 20, true)
+		},
+		"refuse": func() { call("api", "shop", 1, 1, false) },
+	})
+}

@@ -1,0 +1,166 @@
+"""Checks the web UI's view of callers that never wait, in a real Chromium.
+
+page_traffic.py CHROMIUM URL READER_TOKEN SCOPED_TOKEN FOLDER. It prints the name of a step
+for page_traffic_test.go to run, and continues when a line comes back. Screenshots are left
+in FOLDER. Counts are checked over 15 minutes, so that a slow machine loses none.
+"""
+
+import re
+import sys
+import time
+
+from playwright.sync_api import Page, expect, sync_playwright
+
+chromium, url, reader, scoped, folder = sys.argv[1:]
+
+
+def step(name: str) -> None:
+    print(name, flush=True)
+    sys.stdin.readline()
+
+
+def sign_in(page: Page) -> None:
+    for token, prompt in ((scoped, "Authentication required"), (reader, "without a tenant scope")):
+        expect(page.get_by_role("dialog")).to_contain_text(prompt)
+        page.get_by_label("Bearer token").fill(token)
+        page.keyboard.press("Enter")
+    expect(page.locator(".summary")).to_contain_text("No calls were granted or refused")
+
+
+def expect_shares(page: Page, rows: dict[str, list[str]]) -> None:
+    """Each row is the share, the fair share, the usage and the refusals."""
+    for tenant, cells in rows.items():
+        expect(page.locator(f".shares [data-key={tenant}] [data-field]:not([data-field=active])")).to_have_text(cells)
+    expect(page.locator(".shares tbody th")).to_have_text(list(rows))
+
+
+def shows_the_noisy_neighbour(page: Page) -> None:
+    expect_shares(page, {"bulk": ["99%", "25%", "180", "300"], "quiet": ["<1%", "50%", "1", "100"], "shop": ["0%", "25%", "0", "25"]})
+    expect(page.locator(".shares .reason")).to_have_text(["POOL_RATE"] * 3)
+    expect(page.locator(".shares tr:has(.bar.over) th")).to_have_text(["bulk"])
+    summary = page.locator(".summary.refusing")
+    expect(summary).to_contain_text("bulk accounts for 99% of the grants, with 25% of the weight. 425 of 606 calls were refused")
+    expect(summary).to_contain_text("below their fair share: quiet (99% of its calls), shop (100% of its calls).")
+    expect(page.locator(".traffic [data-field]")).to_have_text(["181", "425"])
+    expect(page.locator(".held")).to_contain_text("calls were refused: 425")
+    expect(page.locator(".buckets [data-key=provider] .n")).to_have_text("0 of 181")
+    expect(page.locator(".note")).not_to_contain_text("approximate")
+
+
+def shows_events_as_text(page: Page) -> None:
+    event = page.locator(".events li").first
+    expect(event).to_contain_text("order.paid")
+    expect(event).to_contain_text('shop · <img src=icon.svg> & "more"')
+    expect(page.locator("main img")).to_have_count(0)
+
+
+def chart_shows_values(page: Page) -> None:
+    """The keyboard reaches the API's busiest sample, and the pointer shows values too."""
+    until = time.monotonic() + 60
+    while True:
+        response = page.request.post(
+            url + "api/admit.v1.StatusService/TopShed", data={"pool": "api", "samples": True}, headers={"Authorization": "Bearer " + reader}
+        )
+        samples = response.json()["traffic"].get("samples", [])
+        if sum(int(s.get("refused", 0)) for s in samples) == 425:
+            break
+        assert time.monotonic() < until, f"the samples lack refusals: {samples}"
+        page.wait_for_timeout(500)
+    peak = max(samples, key=lambda s: int(s.get("refused", 0)))
+
+    chart, tip = page.locator(".traffic .chart"), page.locator(".traffic .tip")
+    wanted = int(peak["refused"]) / float(peak["interval"].removesuffix("s"))
+    text, until = "", time.monotonic() + 60
+    chart.press("Home")
+    while not (shown := re.search(r"refused ([\d.]+)/s", text)) or abs(float(shown[1]) - wanted) > 0.5:
+        assert time.monotonic() < until, f"the chart has no sample with {wanted} refused/s"
+        before, text = text, tip.text_content() or ""
+        chart.press("Home" if text == before else "ArrowRight")
+    chart.blur()
+    expect(tip).to_be_hidden()
+    chart.hover()
+    expect(tip).to_be_visible()
+    page.screenshot(path=f"{folder}/hover.png")
+
+
+def search_keeps_the_focus(page: Page) -> None:
+    field = page.get_by_label("Find a tenant")
+    field.focus()
+    page.keyboard.type("quix")
+    expect(page.locator(".shares")).to_contain_text("No matching tenants")
+    page.keyboard.press("Backspace")
+    expect_shares(page, {"quiet": ["<1%", "50%", "1", "100"]})
+    field.fill("")
+
+
+def fits_a_phone(page: Page) -> None:
+    for width in (320, 390):
+        page.set_viewport_size({"width": width, "height": 800})
+        expect(page.locator("html")).to_have_js_property("scrollWidth", width)
+    page.screenshot(path=f"{folder}/phone.png", full_page=True)
+    page.set_viewport_size({"width": 1280, "height": 1000})
+
+
+def divides_cost(page: Page) -> None:
+    page.locator("[data-pool=llm]").click()
+    expect_shares(page, {"long": ["90%", "50%", "900", "0"], "short": ["10%", "50%", "100", "0"]})
+    expect(page.locator(".shares thead")).to_contain_text("share of cost")
+    expect(page.locator(".shares .bar.over")).to_have_count(0)  # nobody goes short
+    expect(page.locator(".buckets [data-key=monthly]")).to_contain_text("resets on the 1st (Europe/Berlin)")
+    expect(page.locator(".buckets [data-key='long credit'] .n")).to_have_text("100 of 1,000")
+    expect(page.locator(".events")).to_contain_text("Add events: {} to the pool’s policy")
+    page.locator(".shares [data-tenant=short]").press("Enter")
+    dialog = page.get_by_role("dialog", name="short")
+    expect(dialog.locator("[data-key='short credit']")).to_contain_text("900 of 1,000")
+    expect(dialog.locator("[data-key=last_15_minutes] td")).to_have_text(["10", "0", "–"])
+    page.keyboard.press("Escape")
+
+
+def admits_approximation(page: Page) -> None:
+    step("crowd")
+    page.locator("[data-pool=crowd]").click()
+    expect(page.locator(".shares [data-key=late] [data-field=usage]")).to_have_text("≥ 20")
+    expect(page.locator(".note")).to_contain_text(re.compile("approximate.*busiest tenants only"))
+    used, fair = page.locator(".shares [data-key=late] .bar").evaluate("b => [b.children[1].width.baseVal.value, b.children[2].x1.baseVal.value]")
+    assert used > fair, f"20 times the usage of any other tenant is drawn at {used}, and its fair share at {fair}"
+    expect(page.locator(".shares tbody th").last).to_have_text("others")
+    page.screenshot(path=f"{folder}/crowd.png")
+
+
+def card_warns(page: Page) -> None:
+    """The card of a pool that is not open warns too. Cards cover a minute, so keep refusing."""
+    until = time.monotonic() + 60
+    while not page.locator("[data-pool=api] .tag.warn", has_text="% refused").count():
+        assert time.monotonic() < until, "the card does not show refusals"
+        step("refuse")
+        page.wait_for_timeout(500)
+    expect(page.locator("[data-pool=llm] .warn")).to_have_count(0)
+
+
+def look(page: Page) -> None:
+    wrong: list[str] = []
+    page.on("pageerror", lambda error: wrong.append(str(error)))
+    page.on("console", lambda line: wrong.append(line.text) if "Content Security Policy" in line.text else None)
+    page.on("request", lambda request: None if request.url.startswith(url) else wrong.append(request.url))
+    page.goto(url)
+    sign_in(page)
+    step("flood")
+    page.get_by_role("button", name="15 minutes").press("Enter")
+    shows_the_noisy_neighbour(page)
+    shows_events_as_text(page)
+    chart_shows_values(page)
+    search_keeps_the_focus(page)
+    fits_a_phone(page)
+    divides_cost(page)
+    admits_approximation(page)
+    page.reload()  # forget the traffic of the first pool
+    card_warns(page)
+    expect(page.locator("#trouble")).to_be_hidden()
+    assert not wrong, wrong
+
+
+with sync_playwright() as playwright:
+    chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
+    expect.set_options(timeout=30000)
+    look(chrome.new_page(viewport={"width": 1280, "height": 1000}, ignore_https_errors=True))  # the test's own CA
+    chrome.close()

@@ -1,0 +1,122 @@
+// Who uses a pool, compared with the weights, and who is refused.
+
+import { h, part, table, bar } from "./dom.js";
+import { because, count, number, percent, reason, span, tenantName } from "./words.js";
+import { counts, during, periods } from "./traffic.js";
+
+export const mostTenants = 100; // that TopShed returns by usage
+const mostRows = 12;
+
+const units = {
+  GRANT: { name: "grants", format: count },
+  COST: { name: "cost", format: count },
+  TIME: { name: "slot time", format: (ms) => ms ? span(ms / 1000) : "0" },
+};
+
+// Other tenants' usage can cause these refusals.
+const sharedReasons = new Set(["POOL_RATE", "POOL_CAP", "EXHAUSTED", "PROVIDER_PAUSED", "RECLAIM_WAIT"]);
+
+// compare works out each tenant's share of the pool's usage, and its weight's share among
+// the tenants that wanted something.
+export function compare(seen) {
+  const traffic = seen.traffic.get(seen.pool), total = counts(traffic, seen.period);
+  const listed = new Map((seen.tenants?.tenants ?? []).map((t) => [t.share.id, t]));
+  const counted = new Map((traffic?.tenants ?? []).map((t) => [t.tenant ?? "", t]));
+  const tenants = [...new Set([...counted.keys(), ...listed.keys()])].map((id) => {
+    const c = counts(counted.get(id), seen.period), status = listed.get(id);
+    return {
+      ...c, id, status, counted: counted.has(id), weight: number(counted.get(id)?.weight ?? status?.share.weight),
+      share: total.usage > 0 ? Math.min(1, c.usage / total.usage) : 0, competes: c.calls > 0 || c.usage > 0 || seen.waiting.has(id),
+    };
+  }).sort((a, b) => b.usage - a.usage || b.refused - a.refused || number(b.status?.active) - number(a.status?.active) || (a.id < b.id ? -1 : 1));
+
+  // The API returns the busiest tenants only. If there are more, their weights are unknown,
+  // so the known weights divide only what the known tenants used.
+  const partial = sum(tenants, "calls") < total.calls && counted.size >= mostTenants;
+  const divided = partial && sum(tenants, "share") || 1;
+  const competing = traffic ? tenants.filter((t) => t.competes) : [], weights = sum(competing, "weight");
+  for (const t of competing) if (t.weight) t.fair = divided * t.weight / weights;
+  const crowdedOut = competing.filter((t) => t.share < t.fair * 0.8 && t.refusals.some((r) => sharedReasons.has(reason(r.reason))));
+  // Using spare capacity is fine, so a tenant is marked only while others go short.
+  for (const t of competing) t.over = crowdedOut.length > 0 && t.share > t.fair * 1.25;
+  return { traffic, total, tenants, partial, crowdedOut, period: seen.period, unit: units[traffic?.unit] ?? units.GRANT };
+}
+
+const sum = (rows, field) => rows.reduce((n, row) => n + row[field], 0);
+
+// summary answers in words who uses the pool and who is refused.
+export function summary({ traffic, total, tenants, partial, crowdedOut, period, unit }) {
+  const say = (tone, ...words) => h("p", { class: "summary " + tone, "data-key": "summary" }, words);
+  if (!traffic) return say("", traffic === null ? "Traffic is counted by the leader, and this node cannot get it now." : "Loading…");
+  const earlier = counts(traffic, periods.long), name = (t) => h("b", {}, tenantName(t.id));
+  const before = !total.refused && earlier.refused > 0 && ` Refused ${during(earlier, periods.long)}: ${count(earlier.refused)}.`;
+  if (!total.calls && !total.usage) return say("", `No calls were granted or refused ${during(total, period)}.`, before);
+
+  const top = tenants.find((t) => t.over) ?? tenants[0];
+  const used = top?.usage > 0 && [name(top), ` accounts for ${percent(top.share)} of the ${unit.name}`, !partial && top.fair < 1 && `, with ${percent(top.fair)} of the weight`, ". "];
+  if (!total.refused) return say("", used, `No calls were refused ${during(total, period)}.`, before);
+
+  const refused = (crowdedOut.length ? crowdedOut : tenants.filter((t) => t.refused)).toSorted((a, b) => b.refused - a.refused);
+  return say("refusing", used, h("b", {}, `${count(total.refused)} of ${count(total.calls)} calls`),
+    ` ${total.refused === 1 ? "was" : "were"} refused ${during(total, period)}. `,
+    refused.length > 0 && [crowdedOut.length ? "Refused while below their fair share: " : "Most refused: ",
+      refused.slice(0, 3).map((t, i) => [i > 0 && ", ", name(t), ` (${percent(t.refused / t.calls)} of its calls)`]),
+      refused.length > 3 && " and others", "."]);
+}
+
+// pick keeps the heaviest users and the most refused, in the order of usage.
+function pick(tenants) {
+  const refused = tenants.filter((t) => t.refused).sort((a, b) => b.refused - a.refused);
+  const picked = new Set([...new Set([...tenants.slice(0, mostRows / 2), ...refused, ...tenants])].slice(0, mostRows));
+  return tenants.filter((t) => picked.has(t));
+}
+
+export const tenantButton = (id, act, lanes = []) => id === "" ? tenantName(id) :
+  h("button", { type: "button", class: "link", "data-tenant": id, title: "Show all limits for " + id, onclick: () => act.tenant(id, lanes) }, id);
+
+// mainReason shows the most frequent reason for refusals, and all of them on hover.
+export function mainReason(c) {
+  const title = c.refusals.map((r) => `${count(r.count)} ${reason(r.reason)}: ${because(r.reason)}`).join("\n");
+  return c.refusals.length ? h("span", { class: "reason", title }, reason(c.refusals[0].reason)) : "–";
+}
+
+export function shares({ traffic, total, tenants, partial, period, unit }, seen, act) {
+  const find = seen.find.toLowerCase(), shown = pick(tenants.filter((t) => t.id.toLowerCase().includes(find)));
+  const scale = Math.min(1, 2 * Math.max(0.01, ...shown.map((t) => Math.max(t.share, t.fair ?? 0)))); // small shares stay visible
+  const allListed = seen.tenants && !seen.tenants.next_page_token;
+  const row = (t, name) => ({
+    key: t.id,
+    cells: [name, ...!traffic ? [count(t.weight)] : partial && !t.counted ? Array(5).fill("–") : [
+      h("span", { class: "with-bar" },
+        bar(t.share, scale, `${percent(t.share)} of the ${unit.name}${t.fair ? `, fair share ${percent(t.fair)}` : ""}`, t.fair, t.over ? "over" : ""),
+        h("b", { class: t.over ? "warn" : null, "data-field": "share" }, percent(t.share))),
+      h("span", { "data-field": "fair", title: t.weight ? "weight " + count(t.weight) : null }, t.fair ? percent(t.fair) : "–"),
+      h("span", { "data-field": "usage" }, t.maxError > 0 && "≥ ", unit.format(t.usage)),
+      h("span", { class: t.refused ? "warn" : null, "data-field": "refused" }, t.maxError > 0 && total.refused > 0 && "≥ ", count(t.refused)),
+      mainReason(t),
+    ], t.status ? permits(t.status) : allListed && t.weight ? "0" : "–"],
+  });
+  const rows = shown.map((t) => row(t, [tenantButton(t.id, act), t.status?.paused && h("span", { class: "tag bad" }, "paused")]));
+  const rest = (field) => Math.max(0, total[field] - sum(shown, field));
+  if (!find && rest("calls") > 0) {
+    rows.push(row({ id: "(others)", counted: true, usage: rest("usage"), refused: rest("refused"), share: rest("usage") / (total.usage || 1), refusals: [] }, h("i", {}, "others")));
+  }
+  const n = (name) => ({ name, class: "n" });
+  const columns = traffic ? [{ name: "share of " + unit.name, class: "wide" }, n("fair share"), n(unit.name), n("refused"), { name: "main reason" }] : [n("weight")];
+  return part("shares", "Fair shares", traffic && during(total, period),
+    h("div", { class: "find" }, h("input", {
+      type: "search", "aria-label": "Find a tenant", placeholder: "Find a tenant", autocomplete: "off", spellcheck: "false", oninput: (e) => act.find(e.target.value),
+    }), seen.find && h("button", { type: "button", class: "chip", onclick: () => act.tenant(seen.find, []) }, "Show “" + seen.find + "”")),
+    table("Shares", [{ name: "tenant" }, ...columns, n("permits")], rows, find ? "No matching tenants." : "No tenants yet."),
+    traffic && rows.length > 0 && note(shown, partial));
+}
+
+const permits = (t) => h("span", { class: number(t.debt) ? "bad" : null, "data-field": "active" },
+  count(t.active), t.share.max_active !== undefined && h("small", {}, " of " + count(t.share.max_active)));
+
+function note(shown, partial) {
+  const error = Math.max(0, ...shown.map((t) => t.maxError));
+  return h("p", { class: "note" }, "The mark is the fair share: the tenant’s weight among the tenants that wanted capacity. ",
+    error > 0 && `Counts with ≥ are approximate: only the busiest tenants are tracked, and each may have made up to ${count(error)} more calls. `,
+    partial && "Fair shares divide the usage of the busiest tenants only.");
+}
