@@ -113,7 +113,8 @@ func TestGrantsReportLimits(t *testing.T) {
 	waits.MaxWait = time.Minute
 	go func() { done <- remaining(Request{Op: waits, ReportLimits: true}) }()
 	n.waitWaiting(1, 1)
-	n.waitsEnd(clk, time.Second)
+	clk.Advance(time.Second) // exactly one token; waitsEnd could run on until a second one
+	n.mustLogEntry()
 	if got, want := <-done, []int64{17, 0}; !slices.Equal(got, want) {
 		t.Errorf("after a wait: remaining %v, want %v", got, want)
 	}
