@@ -150,6 +150,7 @@ func TestOutboxScope(t *testing.T) {
 	file := func(name string) string { return filepath.Join(dir, "certs", name) }
 	setup.admitctl("certs", "init", "--dir", file(""), "node=127.0.0.1")
 	admin := setup.admitctl("token", "new", "admin", "--file", file("tokens"), "--role", "admin")
+	reader := setup.admitctl("token", "new", "reader", "--file", file("tokens"), "--role", "reader")
 	scoped := setup.admitctl("token", "new", "relay", "--file", file("tokens"), "--role", "worker", "--pool", "jobs", "--tenant", "acme", "--category", "mail")
 	node := harness.NewNode(t, dir)
 	harness.With("--tls-cert", file("node.crt"), "--tls-key", file("node.key"), "--tokens-file", file("tokens"))(node)
@@ -169,10 +170,12 @@ func TestOutboxScope(t *testing.T) {
 		('jobs', 'acme', 'b', 'mail'), ('small', 'acme', 'pool', 'mail'), ('jobs', 'acme', 'category', 'news'),
 		('jobs', 'acme', 'taken', 'mail'), ('jobs', 'acme', 'c', 'mail')`)
 
-	// A wrong token is not the fault of the rows.
-	o.env = append(o.env, "ADMIT_TOKEN=wrong")
-	o.drain(1, "--timeout", "100ms")
-	o.await(0, "admit_outbox WHERE error IS NOT NULL")
+	// A wrong token or role is not the fault of the rows.
+	for _, token := range []string{"wrong", reader} {
+		o.env = append(o.env, "ADMIT_TOKEN="+token)
+		o.drain(1, "--timeout", "100ms")
+		o.await(0, "admit_outbox WHERE error IS NOT NULL")
+	}
 
 	o.env = append(o.env, "ADMIT_TOKEN="+scoped)
 	o.drain(1)

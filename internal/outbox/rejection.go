@@ -37,7 +37,7 @@ func (f failure) text() string { return f.reason + ": " + f.Message() }
 func (f failure) rejected() bool {
 	switch f.Code() {
 	case codes.InvalidArgument, codes.NotFound, codes.PermissionDenied, codes.FailedPrecondition:
-		return f.reason != "" && f.reason != "UPGRADE_REQUIRED"
+		return f.reason != "" && !f.undecided()
 	}
 	return false
 }
@@ -47,6 +47,8 @@ func (f failure) undecided() bool {
 	switch f.reason {
 	case "NOT_LEADER", "NO_QUORUM", "OVERLOADED", "SHUTTING_DOWN", "UNAUTHENTICATED", "UPGRADE_REQUIRED":
 		return true
+	case "PERMISSION_DENIED":
+		return f.field == "" // the credential's role is at fault, not a row
 	}
 	return false
 }

@@ -50,6 +50,7 @@ type relay struct {
 	stop         context.Context
 	totals       Totals
 	connected    bool
+	active       bool // as last logged
 	failingSince time.Time
 	loggedShed   time.Time
 }
@@ -105,7 +106,8 @@ func (r *relay) serve(ctx context.Context) error {
 	if active, err := r.standBy(r.stop, s); !active || err != nil {
 		return err
 	}
-	if r.failingSince.IsZero() {
+	if !r.active { // it takes the lock again after every failure
+		r.active = true
 		r.Log.Info("relay active", "table", r.Table.name())
 	}
 	if err := r.resend(ctx, s); err != nil {
@@ -162,6 +164,7 @@ func (r *relay) standBy(ctx context.Context, s *session) (active bool, err error
 			return active, err
 		}
 		if first {
+			r.active = false
 			r.Log.Info("relay on standby", "table", r.Table.name())
 		}
 		evicted, err := s.evict(ctx, r.Takeover)
