@@ -263,12 +263,14 @@ func TestInvalidEventRequestsNameTheirFields(t *testing.T) {
 	_, publish := n.Publish(soon(t), &admitv1.PublishRequest{Pool: "email", Events: []*admitv1.EventSpec{
 		{Id: "1", Type: "good"}, {Type: "admit.entry.dead"}, {Id: "2", Type: "a b", Tenant: "a b", Key: strings.Repeat("k", 257)},
 	}})
-	_, list := n.ListEvents(soon(t), &admitv1.ListEventsRequest{Pool: "email", Types: []string{"*", "*.paid", ""}, Limit: 1001})
+	_, list := n.ListEvents(soon(t), &admitv1.ListEventsRequest{Pool: "email", Types: []string{"*", "*.paid", "", "admit.entry.daed", "admit.lane.*"}, Limit: 1001})
 	_, commit := n.CommitOffset(soon(t), &admitv1.CommitOffsetRequest{})
 	_, watch := n.watch(&admitv1.WatchEventsRequest{Start: &admitv1.WatchEventsRequest_FromOffset{}}).Recv()
 	for want, err := range map[string]error{
 		"events[1].id events[1].type events[2].type events[2].tenant events[2].key": publish,
-		"types[1] types[2] limit": list, "pool consumer": commit, "from_offset": watch,
+		"types[1] types[2] types[3] limit":                                          list,
+		"pool consumer":                                                             commit,
+		"from_offset":                                                               watch,
 	} {
 		if got := tell(t, err); got.code != codes.InvalidArgument || got.fields != want {
 			t.Errorf("got %+v, want fields %s", got, want)

@@ -75,10 +75,21 @@ func (f EventFilter) Matches(e *admission.Event) bool {
 	if f.Tenant != "" && f.Tenant != e.Tenant {
 		return false
 	}
-	return len(f.Types) == 0 || slices.ContainsFunc(f.Types, func(pattern string) bool {
-		prefix, wildcard := strings.CutSuffix(pattern, "*")
-		return pattern == e.Type || wildcard && strings.HasPrefix(e.Type, prefix)
-	})
+	return len(f.Types) == 0 || slices.ContainsFunc(f.Types, func(pattern string) bool { return matchesType(pattern, e.Type) })
+}
+
+var builtInTypes = []string{
+	admission.EventEntryDead, admission.EventPermitExpired, admission.EventProviderPaused, admission.EventProviderResumed,
+	admission.EventLaneYielding, admission.EventLaneResumed, admission.EventPolicyChanged,
+}
+
+func matchesBuiltIn(pattern string) bool {
+	return slices.ContainsFunc(builtInTypes, func(t string) bool { return matchesType(pattern, t) })
+}
+
+func matchesType(pattern, eventType string) bool {
+	prefix, wildcard := strings.CutSuffix(pattern, "*")
+	return pattern == eventType || wildcard && strings.HasPrefix(eventType, prefix)
 }
 
 func (c Checker) eventFilter(pool, tenant string, types []string) EventFilter {
@@ -91,6 +102,9 @@ func (c Checker) eventFilter(pool, tenant string, types []string) EventFilter {
 		case pattern == "*":
 		case len(prefix) <= maxName && strings.Contains(prefix, "*"):
 			c.Fail(field, "%q has a * before its end; only a prefix such as order.* can be matched", pattern)
+		case strings.HasPrefix(prefix, reservedPrefix) && !matchesBuiltIn(pattern):
+			// A consumer with a mistyped filter would commit past the events that it wants.
+			c.Fail(field, "%.80q matches none of admit's own types: %s", pattern, strings.Join(builtInTypes, ", "))
 		default:
 			c.name(field, prefix)
 		}
