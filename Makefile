@@ -39,6 +39,9 @@ ifneq ($(MEMORY_DIR),)
 test race: export TMPDIR := $(MEMORY_DIR)
 endif
 
+# Property tests draw the same inputs in every run of these checks.
+test race: export RAPID_SEED ?= 1
+
 .DEFAULT_GOAL := help
 
 ##@ Development
