@@ -138,6 +138,9 @@ func statusLine(cmd *cobra.Command, st *status.Status, addr string) string {
 		line = strings.Join(d.fields, "; ")
 	case st.Code() == codes.Unavailable && d.reason == "":
 		line = fmt.Sprintf("can't reach %s: %s", addr, innermost(st.Message()))
+		if strings.Contains(st.Message(), "error reading server preface") {
+			line += "; if it uses TLS, pass --ca-cert"
+		}
 	case st.Code() == codes.DeadlineExceeded && d.reason == "":
 		line = fmt.Sprintf("no response from %s within the timeout", addr)
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -33,16 +34,29 @@ func (v trafficView) counts(p periods) *admitv1.TrafficCounts {
 
 // headline has the pool's totals, unless they are hidden from a tenant-scoped caller.
 func (v trafficView) headline() string {
-	text := "last minute:"
-	if v.long {
-		text = "last 15 minutes:"
+	covered := v.counts(v)
+	if covered == nil && len(v.GetTenants()) > 0 {
+		covered = v.counts(v.GetTenants()[0])
 	}
+	text := "last " + periodText(v.long, covered) + ":"
 	if total := v.counts(v); total != nil {
 		text += fmt.Sprintf(" %d granted, %d refused in the pool", total.GetGranted(), total.GetRefused())
 	} else if len(v.GetTenants()) == 0 {
 		text += " no requests"
 	}
 	return text
+}
+
+// periodText names a period, or the shorter time that a new leader has counted for.
+func periodText(long bool, c *admitv1.TrafficCounts) string {
+	name, length := "minute", time.Minute
+	if long {
+		name, length = "15 minutes", 15*time.Minute
+	}
+	if window := c.GetWindow().AsDuration(); window > 0 && window < length {
+		return window.String()
+	}
+	return name
 }
 
 func (v trafficView) refusing() bool {
@@ -127,7 +141,7 @@ func reasonsText(c *admitv1.TrafficCounts) string {
 	return strings.Join(parts, ", ")
 }
 
-// tenantTrafficText writes a line for each period.
+// tenantTrafficText writes a line for each period, or one if both cover the same time.
 func tenantTrafficText(w io.Writer, t *admitv1.TenantTraffic) {
 	line := func(period string, c *admitv1.TrafficCounts) {
 		fmt.Fprintf(w, "last %s: %d granted, cost %d, %d refused", period, c.GetGranted(), c.GetCost(), c.GetRefused())
@@ -139,6 +153,9 @@ func tenantTrafficText(w io.Writer, t *admitv1.TenantTraffic) {
 		}
 		fmt.Fprintln(w)
 	}
-	line("minute", t.GetLastMinute())
-	line("15 minutes", t.GetLast_15Minutes())
+	short, long := periodText(false, t.GetLastMinute()), periodText(true, t.GetLast_15Minutes())
+	line(short, t.GetLastMinute())
+	if long != short {
+		line(long, t.GetLast_15Minutes())
+	}
 }
