@@ -19,7 +19,11 @@ generate-check: deps
 	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && $(call protoc,"$$out") && \
 	diff -r -q --exclude='__*' "$$out/admit/v1" src/admit/v1
 
+# The other scripts in e2e/python are older than this check.
+E2E_SCRIPTS := ../../e2e/python/page_traffic.py
+
 lint: deps
+	$(BIN)/ruff check --config pyproject.toml $(E2E_SCRIPTS)
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy

@@ -35,11 +35,16 @@ def expect_shares(page: Page, rows: dict[str, list[str]]) -> None:
 
 
 def shows_the_noisy_neighbour(page: Page) -> None:
-    expect_shares(page, {"bulk": ["99%", "25%", "180", "300"], "quiet": ["<1%", "50%", "1", "100"], "shop": ["0%", "25%", "0", "25"]})
+    expect_shares(
+        page,
+        {"bulk": ["99%", "25%", "180", "300"], "quiet": ["<1%", "50%", "1", "100"], "shop": ["0%", "25%", "0", "25"]},
+    )
     expect(page.locator(".shares .reason")).to_have_text(["POOL_RATE"] * 3)
     expect(page.locator(".shares tr:has(.bar.over) th")).to_have_text(["bulk"])
     summary = page.locator(".summary.refusing")
-    expect(summary).to_contain_text("bulk accounts for 99% of the grants, with 25% of the weight. 425 of 606 calls were refused")
+    expect(summary).to_contain_text(
+        "bulk accounts for 99% of the grants, with 25% of the weight. 425 of 606 calls were refused"
+    )
     expect(summary).to_contain_text("below their fair share: quiet (99% of its calls), shop (100% of its calls).")
     expect(page.locator(".traffic [data-field]")).to_have_text(["181", "425"])
     expect(page.locator(".held")).to_contain_text("calls were refused: 425")
@@ -59,7 +64,9 @@ def chart_shows_values(page: Page) -> None:
     until = time.monotonic() + 60
     while True:
         response = page.request.post(
-            url + "api/admit.v1.StatusService/TopShed", data={"pool": "api", "samples": True}, headers={"Authorization": "Bearer " + reader}
+            url + "api/admit.v1.StatusService/TopShed",
+            data={"pool": "api", "samples": True},
+            headers={"Authorization": "Bearer " + reader},
         )
         samples = response.json()["traffic"].get("samples", [])
         if sum(int(s.get("refused", 0)) for s in samples) == 425:
@@ -108,11 +115,11 @@ def divides_cost(page: Page) -> None:
     expect(page.locator(".shares .bar.over")).to_have_count(0)  # nobody goes short
     expect(page.locator(".buckets [data-key=monthly]")).to_contain_text("resets on the 1st (Europe/Berlin)")
     expect(page.locator(".buckets [data-key='long credit'] .n")).to_have_text("100 of 1,000")
-    expect(page.locator(".events")).to_contain_text("Add events: {} to the pool’s policy")
+    expect(page.locator(".events")).to_contain_text("Add events: {} to the pool\u2019s policy")
     page.locator(".shares [data-tenant=short]").press("Enter")
     dialog = page.get_by_role("dialog", name="short")
     expect(dialog.locator("[data-key='short credit']")).to_contain_text("900 of 1,000")
-    expect(dialog.locator("[data-key=last_15_minutes] td")).to_have_text(["10", "0", "–"])
+    expect(dialog.locator("[data-key=last_15_minutes] td")).to_have_text(["10", "0", "\u2013"])
     page.keyboard.press("Escape")
 
 
@@ -121,7 +128,9 @@ def admits_approximation(page: Page) -> None:
     page.locator("[data-pool=crowd]").click()
     expect(page.locator(".shares [data-key=late] [data-field=usage]")).to_have_text("≥ 20")
     expect(page.locator(".note")).to_contain_text(re.compile("approximate.*busiest tenants only"))
-    used, fair = page.locator(".shares [data-key=late] .bar").evaluate("b => [b.children[1].width.baseVal.value, b.children[2].x1.baseVal.value]")
+    used, fair = page.locator(".shares [data-key=late] .bar").evaluate(
+        "b => [b.children[1].width.baseVal.value, b.children[2].x1.baseVal.value]"
+    )
     assert used > fair, f"20 times the usage of any other tenant is drawn at {used}, and its fair share at {fair}"
     expect(page.locator(".shares tbody th").last).to_have_text("others")
     page.screenshot(path=f"{folder}/crowd.png")
