@@ -177,9 +177,11 @@ func (tr *trial) collect(n *harness.Node) {
 // logs stops the members and returns their log, which must be one.
 func (tr *trial) logs() []logline.Line {
 	tr.t.Helper()
+	for _, n := range tr.cluster.Nodes {
+		n.Kill() // all before any log is read, or the survivors elect another leader
+	}
 	var longest []logline.Line
 	for _, n := range tr.cluster.Nodes {
-		n.Kill()
 		log := n.Log(0)
 		tr.agree(log, longest)
 		if len(longest) == 0 || len(log) > 0 && log[len(log)-1].Entry.Index > longest[len(longest)-1].Entry.Index {
