@@ -313,7 +313,9 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	if r.after(shed.RetryAfter-time.Millisecond, op)[0].(*AcquireResult).Decision.Shed == nil {
 		r.Fatalf("retry_after is too late: %+v", shed)
 	}
-	if again := r.after(time.Millisecond, op)[0].(*AcquireResult).Decision.Shed; again != nil {
+	// Granted waiters can overfill a key table. A key that refills completely then loses its place.
+	overfull := slices.ContainsFunc(p.keyed, func(b *keyBucket) bool { return int64(b.rows.Len()) > p.limits.Keys })
+	if again := r.after(time.Millisecond, op)[0].(*AcquireResult).Decision.Shed; again != nil && (!overfull || again.Reason != Cardinality) {
 		r.Fatalf("retry_after does not come true:\n%+v\n%+v", shed, again)
 	}
 }
