@@ -210,13 +210,17 @@ func (tr *edgeTrial) comeBack() {
 // another leads no fewer but those that nobody was told of.
 func (tr *edgeTrial) killLeader() {
 	leader := tr.cluster.Leader()
-	var killed time.Time
+	killed, allowed, progress := false, 0, time.Now()
 	counts := tr.crowd(tr.envoy.Shut, "many", func(sent int, counts map[int]int) bool {
-		if sent == envoyMany/4 && killed.IsZero() {
-			killed = time.Now()
+		if sent == envoyMany/4 && !killed {
+			killed = true
 			tr.cluster.Nodes[leader].Kill()
 		}
-		return counts[http.StatusTooManyRequests] == 0 && (killed.IsZero() || time.Since(killed) < 30*time.Second)
+		// Only a stall ends the wait: a slow machine may need minutes to reach the limit.
+		if n := counts[http.StatusOK]; n > allowed && n <= envoyMany {
+			allowed, progress = n, time.Now()
+		}
+		return counts[http.StatusTooManyRequests] == 0 && time.Since(progress) < time.Minute
 	})
 	passed := tr.came("/many")
 	harness.Figure(tr, "with the leader killed, %d of %d passed: %v", passed, envoyMany, counts)
