@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
+	"time"
 )
 
 // InjectFlushFault applies an strace fault, such as "error=EIO", to the node's fsync
@@ -46,6 +47,8 @@ func (n *Node) traceFlushes(fault string, markers ...string) (stop func()) {
 	}
 	return func() {
 		_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have ended with the node
+		// strace cannot detach from a node that is exiting while a thread is held.
+		defer time.AfterFunc(5*time.Second, func() { _ = p.cmd.Process.Kill() }).Stop()
 		<-p.exited
 	}
 }
