@@ -30,7 +30,7 @@ python-sdk = @if [ "$$CI" = true ] || python3 -c 'import ensurepip, sys; sys.exi
 typescript-sdk = @if [ "$$CI" = true ] || command -v npm >/dev/null; \
 	then $(MAKE) -C client/typescript $(1); else echo "Skipping the TypeScript SDK: it needs Node.js and npm."; fi
 
-# All test clusters share one disk, so a slow fsync stalls every member at once and unseats
+# All test clusters share one disk, so a slow fsync can stall every member at once and unseat
 # leaders. The checks for every change keep their files in memory where there is room
 # (4 GiB); the nightly checks use the disk.
 MEMORY_DIR := $(shell grep -qs '^tmpfs /dev/shm ' /proc/mounts && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \

@@ -36,7 +36,8 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 	if err != nil {
 		return nil, err
 	}
-	q := asked.By(s.rules.of(s.store, in.GetDomain()))
+	rules := s.rules.current(s.store)
+	q := asked.By(rules.pools[in.GetDomain()])
 	answer, res, err := do[*admission.TakeResult](ctx, s.store, q.Op)
 	if err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 	}
 	rows := q.Judged(res, answer.Levels)
 	s.metrics.decided(q, rows)
-	s.traffic.took(q.Op, res)
+	s.traffic.took(q.Op, rules.revision, res)
 	if !q.Known {
 		s.warnUnknown(q.Domain)
 	}
@@ -72,11 +73,11 @@ type envoyRules struct{ last atomic.Pointer[compiledRules] }
 type compiledRules struct {
 	revision int64
 	applied  admission.Wall
-	pools    map[string]*envoy.Domain
+	pools    map[string]*envoy.Domain // by domain
 }
 
-// of returns the rules of a domain, nil if no pool serves it.
-func (r *envoyRules) of(store Replica, domain string) *envoy.Domain {
+// current returns the rules of the policy in force.
+func (r *envoyRules) current(store Replica) *compiledRules {
 	var policy admission.Policy
 	var now compiledRules
 	store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, _ admission.Instant, _ admission.Wall) {
@@ -92,5 +93,5 @@ func (r *envoyRules) of(store Replica, domain string) *envoy.Domain {
 		last = &now
 		r.last.Store(last)
 	}
-	return last.pools[domain]
+	return last
 }

@@ -8,9 +8,8 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 )
 
-// healthReporter tells grpc.health.v1 what is true: every service, and the
-// server as a whole under the empty name, serves exactly while the store is
-// ready, until shutDown.
+// healthReporter reports every service, and the whole server under the empty name,
+// as serving while startup is complete and the store is ready, until shutDown.
 type healthReporter struct {
 	server *health.Server
 	store  Store

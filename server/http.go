@@ -46,7 +46,6 @@ var uiMethods = map[string]bool{
 	admitv1.StatusService_TopShed_FullMethodName:      true,
 	admitv1.StatusService_Explain_FullMethodName:      true,
 	admitv1.EventService_ListEvents_FullMethodName:    true,
-	admitv1.EventService_ListConsumers_FullMethodName: true,
 	admitv1.PolicyService_GetPolicy_FullMethodName:    true,
 	admitv1.ClusterService_ListMembers_FullMethodName: true,
 }

@@ -169,11 +169,13 @@ func (t *trafficCounter) leased(op *admission.LeaseShare, a *raftstore.Answer, r
 
 // took counts an Envoy request once, however many descriptors it has: for the tenant of
 // the descriptor that refused it, or else for the first tenant that it names.
-func (t *trafficCounter) took(op *admission.Take, res *admission.TakeResult) {
+func (t *trafficCounter) took(op *admission.Take, revision int64, res *admission.TakeResult) {
 	if res.Err != nil {
 		return
 	}
-	t.configure()
+	if revision > t.revision.Load() {
+		t.configure()
+	}
 	g := traffic.Grant{Pool: op.Pool, Cost: -1}
 	for _, part := range op.Parts {
 		g.Tenant, g.Cost = cmp.Or(g.Tenant, part.Tenant), max(g.Cost, part.Tokens)

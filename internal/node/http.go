@@ -82,7 +82,9 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	switch {
 	case n.draining.Load():
 		say(w, http.StatusServiceUnavailable, "draining")
-	case !n.started.Load() || !n.store.Ready():
+	case !n.started.Load():
+		say(w, http.StatusServiceUnavailable, "starting")
+	case !n.store.Ready():
 		say(w, http.StatusServiceUnavailable, "this node knows of no leader")
 	default:
 		say(w, http.StatusOK, "ready")

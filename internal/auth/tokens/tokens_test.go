@@ -36,6 +36,21 @@ func TestHoldersAreKnownByTheirTokens(t *testing.T) {
 	}
 }
 
+// Windows PowerShell writes UTF-16 when output is redirected to a file.
+func TestAFileInUTF16IsRead(t *testing.T) {
+	token, text := New(), []byte{0xff, 0xfe}
+	for _, ascii := range []byte(Line("ci", token)) {
+		text = append(text, ascii, 0)
+	}
+	s, err := load(t, string(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if e := s.Token(token); e == nil || e.Name != "ci" {
+		t.Errorf("got %v, want the entry of ci", e)
+	}
+}
+
 // The file is of no use to who reads it: neither has it the token, nor is what it
 // has one.
 func TestTheFileDoesNotGiveTokensAway(t *testing.T) {

@@ -376,7 +376,8 @@ type WatchEventsRequest struct {
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// Filter by type, at most 32. `order.*` matches a prefix. Empty means all.
 	Types []string `protobuf:"bytes,2,rep,name=types,proto3" json:"types,omitempty"`
-	// Filter by tenant. Empty means all. Required for tenant-scoped callers.
+	// Filter by tenant. Empty means all, or a tenant-scoped caller's only tenant.
+	// A caller with several tenants in scope must name one.
 	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Where to start.
 	//
@@ -564,7 +565,8 @@ type ListEventsRequest struct {
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
 	// Filter by type, as in WatchEventsRequest.
 	Types []string `protobuf:"bytes,2,rep,name=types,proto3" json:"types,omitempty"`
-	// Filter by tenant. Empty means all. Required for tenant-scoped callers.
+	// Filter by tenant. Empty means all, or a tenant-scoped caller's only tenant.
+	// A caller with several tenants in scope must name one.
 	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Maximum events to return, 1 to 1000. 0 means 100.
 	Limit int32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -828,7 +830,8 @@ type ListConsumersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The pool. Required.
 	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Filter by tenant. Empty means all. Required for tenant-scoped callers.
+	// Filter by tenant. Empty means all, or a tenant-scoped caller's only tenant.
+	// A caller with several tenants in scope must name one.
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// Read local state without contacting the leader.
 	Stale         bool `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
