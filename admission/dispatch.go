@@ -285,8 +285,13 @@ func (d *dispatch) begin(dm *demand, e *entryRow) *entryRow {
 // set aside wait for the end of the dispatch.
 func (s *State) reseatTenant(t *tenant) {
 	for _, d := range t.demands {
-		if d.stands() {
+		switch {
+		case !d.stands():
+		case s.featureLevel < Level2:
 			s.reseat(d)
+		default: // categories of one lane can tie: enter them together, oldest first
+			s.leaveSeats(d)
 		}
 	}
+	s.enter()
 }

@@ -46,3 +46,23 @@ func TestWorkIsWokenWhenOneOfTwoReservationsEnds(t *testing.T) {
 	}
 	want(t, "served", s.Ended()[0].Tenant, "b")
 }
+
+// A grant in another lane turns all of a tenant's waiters into borrowers at once.
+func TestTheOlderWaiterWinsATieBetweenCategories(t *testing.T) {
+	for _, arrival := range [][2]string{{"x", "y"}, {"y", "x"}} {
+		pool := withCategories(perCategory("of-x", time.Second, "x"), perCategory("of-y", time.Second, "y"))
+		pool.Lanes, pool.Categories["otp"] = []LanePolicy{{Name: "urgent"}, {Name: "all"}}, "urgent"
+		pool.MaxActive, pool.Defaults.PreferredActive = 2, new(int64(1))
+		s := tell(t, pool)
+		wait := func(category string) WaiterKey {
+			return s.acquire(&Acquire{Pool: "p", Tenant: "a", Category: category, MaxWait: time.Minute}).Waiter
+		}
+		first := s.acquire(&Acquire{Pool: "p", Tenant: "b", Category: "otp"}).Permit
+		second := s.acquire(&Acquire{Pool: "p", Tenant: "c", Category: "otp"}).Permit
+		older, _, urgent := wait(arrival[0]), wait(arrival[1]), wait("otp")
+		s.release(first.Token)
+		want(t, "the first slot goes to", s.Ended()[0].Waiter, urgent)
+		s.release(second.Token)
+		want(t, "with "+arrival[0]+" waiting longer, the second slot goes to", s.Ended()[0].Waiter, older)
+	}
+}
