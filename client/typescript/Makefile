@@ -21,7 +21,7 @@ lint: build
 	cd ../../internal/node/page && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" assets
 
 test: build
-	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node --test test/*.test.mjs
+	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) sh -c 'node --test test/*.test.mjs && BULLMQ=bullmq6 node --test test/bullmq.test.mjs'
 
 bench: build
 	@bin=$$(mktemp -d) && trap 'rm -rf "$$bin"' EXIT && $(WITH_BINARIES) node scripts/bench.mjs

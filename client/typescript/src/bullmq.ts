@@ -32,7 +32,7 @@ export class FairQueue {
     check('name', name, is.string);
     checkOptions(options, jobRules);
     const key = timeOrderedId();
-    const redis = await this.queue.client;
+    const redis = await this.redis();
     await redis.hset(this.payloads, { [key]: JSON.stringify({ name, data }) });
     try {
       await this.client.schedule(this.pool, { ...options, key });
@@ -63,13 +63,21 @@ export class FairQueue {
       const held = Object.assign(lease.permit, claim, { dueAt: new Date(claim.dueAt) });
       const { value, results } = await keeper.hold([lease], () => process(job, held));
       // Only a confirmed DONE means that no retry needs the payload.
-      if (results[0] === 'RELEASED') await (await this.queue.client).hdel(this.payloads, claim.key);
+      if (results[0] === 'RELEASED') await (await this.redis()).hdel(this.payloads, claim.key);
       return value;
     };
   }
 
+  /** BullMQ 6 keeps the Redis client on the queue's backend, BullMQ 5 on the queue. */
+  private redis(): Queue['client'] {
+    const { backend } = this.queue as { backend?: Partial<Pick<Queue, 'client'>> };
+    const client = (backend ?? this.queue).client;
+    if (!client) throw new AdmitError(`queue ${this.queue.name} is not stored in Redis; use BullMQ's Redis backend`);
+    return client;
+  }
+
   private async deliver(claim: Claim, stopping: AbortSignal): Promise<never> {
-    const redis = await this.queue.client;
+    const redis = await this.redis();
     const payload = await redis.hget(this.payloads, claim.key);
     if (payload === null) throw new Dead(`no payload in ${this.payloads}; use one pool for each queue`);
     const { name, data } = JSON.parse(payload);

@@ -1,8 +1,8 @@
 // A dispatcher, or a worker whose jobs never end, for tests to kill.
 import { Client } from '@admitd/client';
 import { FairQueue } from '@admitd/client/bullmq';
-import { Queue, Worker } from 'bullmq';
 
+const { Queue, Worker } = await import(process.env.BULLMQ ?? 'bullmq');
 const [role, address, url, name] = process.argv.slice(2);
 const connection = { url };
 const fair = new FairQueue(new Client(address), name, new Queue(name, { connection }));

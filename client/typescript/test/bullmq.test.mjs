@@ -5,9 +5,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@admitd/client';
 import { FairQueue } from '@admitd/client/bullmq';
-import { Queue, Worker } from 'bullmq';
+import { Redis } from 'ioredis';
 import { noRedis as skip, start, startNode, startRedis, until } from './servers.mjs';
 
+// make test runs this file again with BULLMQ=bullmq6.
+const { Queue, Worker } = await import(process.env.BULLMQ ?? 'bullmq');
 const name = 'jobs';
 const script = fileURLToPath(new URL('bullmq-process.mjs', import.meta.url));
 const ids = (tenant, count) => Array.from({ length: count }, (_, i) => tenant + i);
@@ -17,12 +19,14 @@ async function setUp(t) {
   const client = new Client(node.address);
   const queue = new Queue(name, { connection: { url } });
   const fair = new FairQueue(client, name, queue);
+  const redis = new Redis(url);
   const done = [];
   let worker;
   t.after(async () => {
     await worker?.close();
     await client.close();
     await queue.close();
+    redis.disconnect();
   });
   return {
     fair, queue, done,
@@ -39,7 +43,7 @@ async function setUp(t) {
     spawn: (role) => start(process.execPath, [script, role, node.address, url, name], { stdio: ['ignore', 'pipe', 'inherit'] }),
     queued: (count) => until(async () => (await queue.getWaitingCount()) === count),
     async finished(expected) {
-      await until(async () => !(await (await queue.client).exists(`bull:${name}:admit:payloads`)));
+      await until(async () => !(await redis.exists(`bull:${name}:admit:payloads`)));
       assert.deepEqual(await node.entries(name), []);
       assert.deepEqual(done.sort(), expected);
     },

@@ -1,7 +1,7 @@
 // Installs the tarball outside the checkout and runs the code in the docs.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -52,8 +52,13 @@ test('the types work from ESM and CommonJS', async () => {
   assert.equal(await run(join(source, 'node_modules/.bin/tsc'), [...flags, ...files]), '');
 });
 
-test('BullMQ example', { skip: noRedis }, async () => {
-  symlinkSync(join(source, 'node_modules/bullmq'), join(dir, 'node_modules/bullmq'));
-  process.env.REDIS_URL = await startRedis();
-  assert.equal((await startAndRead('mail.mjs')).output, 'acme welcome ada@example.com\n');
-});
+for (const bullmq of ['bullmq', 'bullmq6']) {
+  test(`BullMQ example with ${bullmq}`, { skip: noRedis }, async () => {
+    const link = join(dir, 'node_modules/bullmq');
+    rmSync(link, { force: true });
+    symlinkSync(join(source, 'node_modules', bullmq), link);
+    process.env.REDIS_URL = await startRedis();
+    process.env.ADMIT_ADDR = (await startNode()).address; // the other example's dispatcher still runs
+    assert.equal((await startAndRead('mail.mjs')).output, 'acme welcome ada@example.com\n');
+  });
+}
