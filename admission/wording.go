@@ -8,7 +8,8 @@ import (
 // Text returns the message to show to users. It may be reworded in any release.
 func (e *Error) Text() string {
 	if e.Reason == InUse {
-		return strings.Replace(e.Message, " is to go, but has ", " cannot be removed: it has ", 1)
+		return strings.Replace(e.Message, " is to go, but has ", " cannot be removed: it has ", 1) +
+			"; keep it, or use `admitctl policy apply --drain` to remove it once it is empty"
 	}
 	switch pool := e.meta("pool"); e.Message {
 	case "there is no such pool":

@@ -120,6 +120,9 @@ func (a *app) shedNow(ctx context.Context, c *client.Client, pool string, f *she
 				heldRows(row, t.GetHeld())
 			}
 		})
+		if len(top.GetTenants()) == 0 {
+			fmt.Fprintln(w, "(no queued work is held)")
+		}
 		trafficView{top.GetTraffic(), f.long}.write(w)
 	})
 }

@@ -146,11 +146,11 @@ func (v topView) frame() string {
 			answer++
 		}
 	}
-	add("admit   %d of %d nodes answer   policy %d   log %d   up %s", answer, len(v.members.GetMembers()),
+	add("admit   %d of %d nodes answer   policy %d   log %d   cluster time %s", answer, len(v.members.GetMembers()),
 		v.health.GetPolicyRevision(), v.health.GetLogIndex(), v.health.GetClusterTime().AsDuration().Round(time.Second))
 	add("%s", v.trouble)
 	const most = 4 // rows of pools, lanes and buckets each: the rest is for who is held
-	add("%-24s %17s %9s %8s %8s %8s", "POOL", "PERMITS", "COULD RUN", "IN LINE", "HELD", "DEAD")
+	add("%-24s %17s %9s %8s %8s %8s", "POOL", "PERMITS", "READY", "WAITING", "HELD", "DEAD")
 	pools := v.health.GetPools()
 	for _, p := range pools[:min(most, len(pools))] {
 		add("%-24s %17s %9d %8d %8d %8d", clip(p.GetPool(), 24), slots(p), depth(p), p.GetWaiting(), heldPairs(p), p.GetDead())
@@ -160,7 +160,7 @@ func (v topView) frame() string {
 	}
 	if v.pool != nil {
 		add("")
-		add("%-24s %17s %9s %8s %8s %8s", clip("LANES OF "+v.pool.GetPool(), 24), "PERMITS", "COULD RUN", "IN LINE", "OLDEST", "STATE")
+		add("%-24s %17s %9s %8s %8s %8s", clip("LANES OF "+v.pool.GetPool(), 24), "PERMITS", "READY", "WAITING", "OLDEST", "STATE")
 		lanes := v.pool.GetLanes()
 		for _, l := range lanes[:min(most, len(lanes))] {
 			add("%-24s %17d %9d %8d %8s %8s", clip(l.GetLane(), 24), l.GetActive(), l.GetDepth(), l.GetWaiting(), brief(l.GetOldestAge().AsDuration()), laneText(l))
@@ -192,7 +192,7 @@ func (v topView) tenantLines(room int) []string {
 
 // heldLines show who is held, as many as there is room for.
 func (v topView) heldLines(room int) []string {
-	lines := []string{fmt.Sprintf("%-20s %-14s %-15s %7s %7s %6s %5s", "HELD TENANT", "LANE", "REASON", "DUE", "IN LINE", "OLDEST", "FREE")}
+	lines := []string{fmt.Sprintf("%-20s %-14s %-15s %7s %7s %6s %5s", "HELD TENANT", "LANE", "REASON", "DUE", "WAITING", "OLDEST", "FREE")}
 	for _, t := range v.held {
 		for _, h := range t.GetHeld() {
 			free := ""

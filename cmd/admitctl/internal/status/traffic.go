@@ -156,6 +156,9 @@ func tenantTrafficText(w io.Writer, t *admitv1.TenantTraffic) {
 	short, long := periodText(false, t.GetLastMinute()), periodText(true, t.GetLast_15Minutes())
 	line(short, t.GetLastMinute())
 	if long != short {
+		if long != "15 minutes" {
+			long += " (of the 15-minute window)"
+		}
 		line(long, t.GetLast_15Minutes())
 	}
 }
