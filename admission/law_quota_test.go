@@ -106,20 +106,22 @@ type pendingWork struct {
 	slotless bool
 	// excused says that something other than slots and buckets may hold it.
 	excused bool
+	// inLine says that it is a waiter and not parked.
+	inLine bool
 }
 
 // pending returns the waiters that somebody listens for and, if asked, the due entries.
 func (s *State) pending(entries bool) (all []pendingWork) {
 	for _, row := range s.waiters.Items() {
 		if w := row.waiter; w.attached() {
-			all = append(all, pendingWork{"a waiter", w.demand, w.usage, w.slotless, w.lock != nil})
+			all = append(all, pendingWork{"a waiter", w.demand, w.usage, w.slotless, w.lock != nil, w.row.parked == 0})
 		}
 	}
 	for _, i := range s.entries.Items() {
 		if e := i.row; entries && e.state == entryQueued {
 			// What was due before the wall clock stepped back keeps its place.
 			if due := max(e.first, e.due) <= s.w; due || e.queue.row != nil && e.place() == e.queue.headed {
-				all = append(all, pendingWork{"entry " + e.key, e.demand(), e.usage(), false, !due})
+				all = append(all, pendingWork{"entry " + e.key, e.demand(), e.usage(), false, !due, false})
 			}
 		}
 	}
@@ -161,8 +163,10 @@ func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
 	return !slices.ContainsFunc(all, func(other pendingWork) bool {
 		// Work from before a change of policy keeps its queue.
 		stale := other.demand.track.category != d.lane.pool.namedCategory(other.usage.category)
-		// A waiter that lacks its category's bucket is parked for a key only once it has that.
-		aside := other.lacksKey(s.t) && other.demand.lane.shortage(other.demand, &other.usage, s.t)&d.lane.pool.selective == 0
+		// A waiter in line is parked for a key only once it has its category's and its tenant's tokens.
+		tenantLacks, _ := other.demand.tenant.rateReason(&other.usage, s.t)
+		aside := other.lacksKey(s.t) && other.demand.lane.shortage(other.demand, &other.usage, s.t)&d.lane.pool.selective == 0 &&
+			(!other.inLine || tenantLacks == ReasonNone)
 		return stale || !aside && other.lacksWhatIsNeeded(w, s.t)
 	})
 }

@@ -304,7 +304,7 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	t := p.tenant(op.Tenant)
 	l, _ := t.laneFor(op.Category)
 	excused := op.LockKey != "" || shed.Reason == Cardinality || !op.RateOnly && t.slotsReserved()
-	if r.heldInVain(&pendingWork{"", t.demandOn(l.trackOf(op.Category)), op.usage(), op.RateOnly, excused}, r.pending(false)) {
+	if r.heldInVain(&pendingWork{"", t.demandOn(l.trackOf(op.Category)), op.usage(), op.RateOnly, excused, false}, r.pending(false)) {
 		r.Fatalf("a call that fits is refused: %+v", shed)
 	}
 	if shed.RetryAfter == Absent || !p.quiet() {

@@ -227,7 +227,9 @@ func (n *naive) comesAfter(p *naivePool, d *naiveDemand, seq uint64, by *naiveTu
 		queue := n.queue(d, by.source)
 		return len(queue) > 0 && seq > queue[0].seq
 	}
-	return byTurn(n.newTurn(p, d, math.MaxUint64, slotSource), *by) > 0
+	other := *by
+	other.class = n.share(p, by.d) // a policy of this entry may have changed it
+	return byTurn(n.newTurn(p, d, math.MaxUint64, slotSource), other) > 0
 }
 
 func (n *naive) endShed(w *naiveWaiter) { n.end(w, n.refusal(w)) }
