@@ -310,7 +310,12 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	if shed.RetryAfter == Absent || !p.quiet() {
 		return
 	}
+	// A tenant that is forgotten meanwhile comes back as new, and may take the protected tokens.
+	forgettable := p.protected != 0 && t.known() && t.strange()
 	if r.after(shed.RetryAfter-time.Millisecond, op)[0].(*AcquireResult).Decision.Shed == nil {
+		if forgettable && slices.ContainsFunc(shed.Blocking, func(l Limit) bool { return l.Reserve > 0 }) && p.tenant(op.Tenant) != t {
+			return
+		}
 		r.Fatalf("retry_after is too late: %+v", shed)
 	}
 	// Granted waiters can overfill a key table. A key that refills completely then loses its place.

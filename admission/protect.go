@@ -5,7 +5,8 @@ import "slices"
 // fairness.protect reserves the lower half of each refilling POOL bucket. A tenant may dip
 // into it by as much as it lags behind the heaviest tenants, by weight. So the heaviest keep
 // the level at the half, take turns there, and leave the rest to those that ask for less.
-// Only grants move anything: refusals need no log entry, and retry_after is exact.
+// Only grants move anything: refusals need no log entry, and retry_after is exact unless
+// the tenant is forgotten first.
 
 // wholeBucket is a bucket's capacity in the units of marks. Marks wrap around; only their
 // distance from the front counts.

@@ -96,7 +96,20 @@ func (d *demand) goesAfter(n need, p position) bool {
 		return d.passed(p)
 	}
 	first := d.headWaiter(p.source) // nil where it has just ended
-	return first != nil && n.seq > first.seq
+	return first != nil && (n.seq > first.seq || d.seatedAfter(n, p.source))
+}
+
+// seatedAfter reports whether a waiter's queue entered the order after the demand's other
+// queue. That puts it behind newer waiters, such as rate-only ones while it was at a cap.
+func (d *demand) seatedAfter(n need, other source) bool {
+	if d.lane.pool.featureLevel < Level2 || !n.single {
+		return false
+	}
+	own := &d.row.seats[fromWaiters]
+	if n.slotless {
+		own = &d.row.seats[fromRateWaiters]
+	}
+	return own.seat.ordered() && own.seq > d.row.seats[other].seq
 }
 
 // positionAfter says whether a position comes after another of its pool.

@@ -195,3 +195,19 @@ func TestTagsThatMoveWithTheFloorCountAmongThoseWhoAsk(t *testing.T) {
 	b, a := asked[0].(*AcquireResult).Decision.Waiter, asked[1].(*AcquireResult).Decision.Waiter
 	want(t, "a, who has no entries, is asked first", a.Position < b.Position, true)
 }
+
+// A waiter that was at its tenant's cap enters the order behind a later rate-only one.
+func TestAWaiterBehindALaterOneOfItsTenantIsToldWhy(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 5), Defaults: TenantPolicy{MaxActive: 1}})
+	held := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5}).Permit
+	key := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: 2 * time.Second}).Waiter
+	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5, MaxWait: time.Minute, RateOnly: true})
+	s.release(held.Token)
+	s.wait(2 * time.Second)
+	ended := s.Ended()
+	if len(ended) != 1 || ended[0].Waiter != key || ended[0].Result.Decision.Shed == nil {
+		t.Fatalf("ended: %+v, want the first wait, refused", ended)
+	}
+	want(t, "why", ended[0].Result.Decision.Shed.Reason, PoolRate)
+	want(t, "retry after", ended[0].Result.Decision.Shed.RetryAfter, Absent)
+}

@@ -225,11 +225,23 @@ func (n *naive) isBehind(w *naiveWaiter, by *naiveTurn) bool {
 func (n *naive) comesAfter(p *naivePool, d *naiveDemand, seq uint64, by *naiveTurn) bool {
 	if d == by.d {
 		queue := n.queue(d, by.source)
-		return len(queue) > 0 && seq > queue[0].seq
+		return len(queue) > 0 && (seq > queue[0].seq || n.level >= admission.Level2 && n.enteredAfter(seq, by))
 	}
 	other := *by
 	other.class = n.share(p, by.d) // a policy of this entry may have changed it
 	return byTurn(n.newTurn(p, d, math.MaxUint64, slotSource), other) > 0
+}
+
+// enteredAfter reports whether the source of the waiter with that seq got its place after another
+// source of its demand.
+func (n *naive) enteredAfter(seq uint64, by *naiveTurn) bool {
+	return slices.ContainsFunc(n.waiters, func(w *naiveWaiter) bool {
+		own := w.d.places[slotSource]
+		if w.op.RateOnly {
+			own = w.d.places[rateSource]
+		}
+		return w.seq == seq && own.class != noClass && own.seq > by.d.places[by.source].seq
+	})
 }
 
 func (n *naive) endShed(w *naiveWaiter) { n.end(w, n.refusal(w)) }
