@@ -9,7 +9,7 @@ import (
 func (e *Error) Text() string {
 	if e.Reason == InUse {
 		return strings.Replace(e.Message, " is to go, but has ", " cannot be removed: it has ", 1) +
-			"; keep it, or use `admitctl policy apply --drain` to remove it once it is empty"
+			"; keep it until it is empty, or drain it with `admitctl policy apply --drain`"
 	}
 	switch pool := e.meta("pool"); e.Message {
 	case "there is no such pool":

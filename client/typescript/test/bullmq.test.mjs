@@ -102,3 +102,12 @@ test('a failure spends an attempt, but queueing and a dispatcher restart do not'
   await finished(['A0']);
   assert.deepEqual(attempts, [1, 2]);
 });
+
+test('a queue without a Redis client is refused before anything is scheduled', async (t) => {
+  const node = await startNode([{ name }]);
+  const client = new Client(node.address);
+  t.after(() => client.close());
+  const fair = new FairQueue(client, name, { name, toKey: String, backend: {} });
+  await assert.rejects(fair.add('send', {}, { tenant: 'A' }), /queue jobs is not stored in Redis/);
+  assert.deepEqual(await node.entries(name), []);
+});

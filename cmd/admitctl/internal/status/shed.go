@@ -121,7 +121,7 @@ func (a *app) shedNow(ctx context.Context, c *client.Client, pool string, f *she
 			}
 		})
 		if len(top.GetTenants()) == 0 {
-			fmt.Fprintln(w, "(no queued work is held)")
+			fmt.Fprintln(w, "(no held work matches)")
 		}
 		trafficView{top.GetTraffic(), f.long}.write(w)
 	})
