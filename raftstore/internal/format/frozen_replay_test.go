@@ -15,16 +15,28 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// TestLevel1Replay replays logs recorded with the level 1 release. A failure means
-// that stored data now replays differently: gate the change on the feature level.
-// See testdata/level1/README.md.
-func TestLevel1Replay(t *testing.T) {
-	for _, set := range []string{"budgets", "corrected", "scenarios", "random"} {
-		for _, log := range readFrozenLogs(t, filepath.Join("testdata", "level1", set)) {
-			t.Run(set+"/"+log.name, func(t *testing.T) {
-				t.Run("continuous", func(t *testing.T) { log.replay(t, false) })
-				t.Run("restored", func(t *testing.T) { log.replay(t, true) })
-			})
+// frozenSets lists the sets of logs in each release's directory under testdata.
+var frozenSets = []struct {
+	dir  string
+	sets []string
+}{
+	{"level1", []string{"budgets", "corrected", "scenarios", "random"}},
+	{"level2", []string{"budgets", "cases", "directed", "random", "reference", "scenarios", "upgrades"}},
+}
+
+// TestFrozenLogsReplay replays logs recorded with each release. A failure means that
+// stored data now replays differently: gate the change on the feature level.
+// See README.md in testdata/level1 and testdata/level2.
+func TestFrozenLogsReplay(t *testing.T) {
+	for _, release := range frozenSets {
+		for _, set := range release.sets {
+			for _, log := range readFrozenLogs(t, filepath.Join("testdata", release.dir, set)) {
+				t.Run(release.dir+"/"+set+"/"+log.name, func(t *testing.T) {
+					t.Parallel()
+					t.Run("continuous", func(t *testing.T) { log.replay(t, false) })
+					t.Run("restored", func(t *testing.T) { log.replay(t, true) })
+				})
+			}
 		}
 	}
 }
@@ -48,6 +60,9 @@ func (l frozenLog) replay(t *testing.T, restore bool) {
 	state := admission.New()
 	for i, command := range l.commands {
 		index := uint64(i + 1)
+		if len(command) == 0 { // one of Raft's own entries
+			continue
+		}
 		entry, _, err := DecodeCommand(index, command)
 		if err != nil {
 			t.Fatalf("entry %d: %v", index, err)
