@@ -21,7 +21,7 @@ var frozenSets = []struct {
 	sets []string
 }{
 	{"level1", []string{"budgets", "corrected", "scenarios", "random"}},
-	{"level2", []string{"budgets", "cases", "directed", "random", "reference", "scenarios", "upgrades"}},
+	{"level2", []string{"budgets", "cases", "directed", "mixed", "node", "random", "reference", "rules", "scenarios", "upgrades"}},
 }
 
 // TestFrozenLogsReplay replays logs recorded with each release. A failure means that

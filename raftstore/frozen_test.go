@@ -1,0 +1,152 @@
+package raftstore
+
+import (
+	"archive/tar"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/clock"
+)
+
+// The released binaries wrote the files that these tests open. Never regenerate them:
+// see internal/format/testdata/level2/README.md.
+
+// afterRecording is a fixed time after the last entry in every frozen file.
+var afterRecording = time.Date(2026, 12, 26, 9, 0, 0, 0, time.UTC)
+
+// A level 2 directory has a digest file, so the node also refuses to start if its log
+// replays to other results than the release acknowledged.
+func TestFrozenDataDirectoriesOpen(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"level1-datadir", "level2-datadir", "level2-reader-datadir"} {
+		t.Run(name, func(t *testing.T) {
+			dir := unpack(t, filepath.Join("testdata", name+".tar.zst"))
+			n := startNode(t, Config{Dir: dir}, clock.NewManual(afterRecording))
+			wantFrozen(t, name, n.contents())
+		})
+	}
+}
+
+func TestFrozenBackupsRestore(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"level1-backup", "level2-backup"} {
+		t.Run(name, func(t *testing.T) {
+			cfg := SeedConfig{Dir: t.TempDir(), Now: afterRecording}
+			res, err := Restore(t.Context(), cfg, filepath.Join("internal", "format", "testdata", "level2", name+".bin"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			summary := fmt.Sprintf("restored index %d: %d entries, %d requeued, %d dead letters, %d permits dropped, first fence %d\n",
+				res.Index, res.Entries, res.Requeued, res.DeadLetters, res.Permits, res.FirstFence)
+			n := startNode(t, Config{Dir: cfg.Dir}, clock.NewManual(afterRecording))
+			wantFrozen(t, name, summary+n.contents())
+		})
+	}
+}
+
+// contents lists what an operator would look for after a restart or a restore.
+func (n *node) contents() string {
+	n.t.Helper()
+	var b strings.Builder
+	check := func(err *admission.Error) {
+		if err != nil {
+			n.t.Errorf("read the state: %v", err)
+		}
+	}
+	image := n.Image()
+	n.View(func(st *admission.State, at admission.Instant, _ admission.Wall) {
+		policy, revision, _ := st.Policy()
+		fmt.Fprintf(&b, "feature level %d, policy revision %d, last fence %d\n", st.FeatureLevel(), revision, st.LastFence())
+		for _, pool := range policy.Pools {
+			fmt.Fprintf(&b, "pool %s\n", pool.Name)
+			entries, err := image.ListEntries(admission.ListFilter{Pool: pool.Name}, 0, 0, 100)
+			check(err)
+			dead, err := image.ListDead(pool.Name, admission.DeadFilter{}, admission.DeadPlace{}, 100)
+			check(err)
+			for _, e := range append(entries, dead...) {
+				fmt.Fprintf(&b, "  entry %s/%s: due %d, attempts %d, claimed %t, dead %t, rerun %t, cost %d %q, deadline %d\n",
+					e.Tenant, e.Key, e.DueAt, e.Attempts, e.Claimed, e.Dead, e.RerunPending, e.Cost, e.Costs, e.Deadline)
+			}
+			permits, err := image.ListPermits(at, admission.PermitFilter{Pool: pool.Name}, admission.PermitPlace{}, 100)
+			check(err)
+			for _, p := range permits {
+				fmt.Fprintf(&b, "  permit of %s: fence %d\n", p.Tenant, p.Fence)
+			}
+			if !pool.Events.Enabled {
+				continue
+			}
+			events, err := st.Events(pool.Name, 1, 100)
+			check(err)
+			for _, e := range events {
+				fmt.Fprintf(&b, "  event %d: %s %q %q\n", e.Offset, e.Type, e.Tenant, e.Key)
+			}
+			consumers, err := st.Consumers(pool.Name, "")
+			check(err)
+			for _, c := range consumers {
+				fmt.Fprintf(&b, "  consumer %s: offset %d\n", c.Name, c.Offset)
+			}
+		}
+	})
+	return b.String()
+}
+
+func wantFrozen(t *testing.T, name, got string) {
+	t.Helper()
+	path := filepath.Join("testdata", name+".txt")
+	want, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got != string(want) {
+		t.Errorf("the contents differ from %s\ngot:\n%s\nwant:\n%s", path, got, want)
+	}
+}
+
+// unpack extracts the regular files of a .tar.zst archive into a temporary directory.
+func unpack(t *testing.T, path string) string {
+	t.Helper()
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	decoder, err := zstd.NewReader(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer decoder.Close()
+	dir, archive := t.TempDir(), tar.NewReader(decoder)
+	for {
+		header, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			return dir
+		}
+		if err == nil && header.Typeflag == tar.TypeReg {
+			err = writeFile(filepath.Join(dir, header.Name), archive)
+		}
+		if err != nil {
+			t.Fatalf("unpack %s: %v", path, err)
+		}
+	}
+}
+
+func writeFile(path string, content io.Reader) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(file, content)
+	return errors.Join(err, file.Close())
+}
