@@ -1,5 +1,10 @@
 package admission
 
+import (
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
 // hear prepares an ask for dispatch. It returns false when the answer needs
 // none: an error, a replay, or a place in line that it has already.
 func (s *State) hear(a *ask, now Instant) bool {
@@ -9,7 +14,7 @@ func (s *State) hear(a *ask, now Instant) bool {
 		a.result.Err = poolNotFound(op.Pool)
 		return false
 	}
-	if op.IssuedAt != 0 && s.w.Sub(op.IssuedAt) >= memoryWindow {
+	if op.IssuedAt != 0 && s.w.Sub(op.IssuedAt) >= idempotency.Window {
 		a.result.Err = staleRequest()
 		return false
 	}
@@ -32,7 +37,7 @@ func (s *State) recall(a *ask, now Instant) bool {
 	if id == "" {
 		return false
 	}
-	if w := s.waitersByID.get(requestKey{d.tenant.pool.num, d.tenant.id, id}); w != nil {
+	if w := s.waitersByID.Get(requestKey{d.tenant.pool.num, d.tenant.id, id}); w != nil {
 		if w.digest != a.op.digest() {
 			a.result.Err = requestMismatch()
 		} else {
@@ -40,7 +45,7 @@ func (s *State) recall(a *ask, now Instant) bool {
 		}
 		return true
 	}
-	seen, err := s.request(d.tenant.pool, a.op.Tenant, id, a.op.digest(), now)
+	seen, err := d.tenant.pool.request(a.op.Tenant, id, a.op.digest(), now)
 	if err != nil {
 		a.result.Err = err
 		return true
@@ -54,7 +59,7 @@ func (s *State) recall(a *ask, now Instant) bool {
 }
 
 // presentState returns the permit of a remembered Acquire as it is now.
-func (s *State) presentState(seen *requestRow, d *demand, now Instant) (v Permit, borrowed bool) {
+func (s *State) presentState(seen *grantRecord, d *demand, now Instant) (v Permit, borrowed bool) {
 	v = Permit{
 		Fence: seen.fence, State: PermitSpent,
 		Pool: d.tenant.pool.name, Tenant: d.tenant.id, Lane: d.lane.name,
@@ -95,7 +100,7 @@ func (d *dispatch) answer(a *ask) {
 		d.await(a)
 		if !d.reserved && x.onlyPoolTokens {
 			d.reserved = true
-			d.holder = position{demand: a.demand, source: d.waiter(a.result.Decision.Waiter).source()}
+			d.holder = position{Flow: a.demand, Source: d.waiter(a.result.Decision.Waiter).source()}
 		}
 	default:
 		a.result.Decision.Shed = x.shed()
@@ -116,7 +121,7 @@ func (s *State) admit(a *ask) {
 	d, op := a.demand, a.op
 	s.leaveOrders(d)
 	p := s.grant(d, order{
-		usage: op.usage(), ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID,
+		Usage: op.usage(), ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID,
 		lock: op.LockKey, job: op.DedupeKey, slotless: op.RateOnly, settle: op.Settle,
 	})
 	s.granted(p, op.RequestID, op.digest(), &a.result.Decision)
@@ -126,11 +131,11 @@ func (s *State) admit(a *ask) {
 func (s *State) granted(p *permitRow, id string, digest uint64, to *Decision) {
 	t := p.demand.tenant
 	if id != "" {
-		r := &requestRow{pool: t.pool, tenant: t.id, id: id, digest: digest, fence: p.fence}
+		r := grantRecord{fence: p.fence}
 		if p.token != (Token{}) {
 			r.tokens = []Token{p.token}
 		}
-		s.noteRequest(r)
+		s.noteRequest(t.pool, t.id, id, digest, r)
 	}
 	to.Permit, to.Borrowed = s.view(p, s.t), p.borrowed
 	s.reseatTenant(t)
@@ -148,7 +153,7 @@ func (s *State) letThrough(a *ask, shed *Shed) {
 		return
 	}
 	s.registerDemand(d)
-	p := s.newPermit(d, order{usage: usage{cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
+	p := s.newPermit(d, order{Usage: limit.Usage{Cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
 	p.uncounted = true
 	s.hold(p)
 	id := op.RequestID
@@ -185,7 +190,7 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	}
 	var x examination
 	s.explain(&x, a, at, holder, reserved)
-	if x.reason == Cardinality && op.Keys != "" && t.pool.keysDue(at) {
+	if x.reason == Cardinality && op.Keys != "" && t.pool.buckets.SweepDue(at) {
 		return a.result // an entry would make room first
 	}
 	if op.MaxWait == 0 || x.final {

@@ -126,7 +126,7 @@ func (s *State) passTime() {
 		s.forgetOld(p)
 		s.forgetDone(p)
 		s.forgetIdle(p)
-		s.forgetKeys(p)
+		p.buckets.SweepKeys(s.t, forgetLimit)
 		s.unpark(p, s.t, wakeLimit)
 	}
 }

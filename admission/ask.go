@@ -136,7 +136,7 @@ func (q *askLines) advance() {
 // before says whether the line goes before a demand of its class that waits in
 // the order. On equal tags whoever waited before this entry comes first.
 func (line *askLine) before(p position) bool {
-	return line.place.tag < p.tag || line.place.tag == p.tag && p.seq > line.place.seq
+	return line.place.tag < p.Tag || line.place.tag == p.Tag && p.Seq > line.place.seq
 }
 
 // seq is the place after which the line comes on equal tags. It passes no waiter

@@ -1,5 +1,10 @@
 package admission
 
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
 // A batch is one permit for several entries of one tenant: one slot, one call of
 // the provider. Each entry has its part of it, with a token and an outcome of its
 // own. The parts stand in State.parts, those of one permit side by side; the slot
@@ -34,7 +39,7 @@ func (s *State) part(k permitKey) *partRow {
 // firstPart returns the first part of a batch's permit, or nil if none is left.
 func (s *State) firstPart(p *permitRow) (first *partRow) {
 	key := p.token.key()
-	ascend(s.parts, partItem{permitKey: key}, func(i partItem) bool {
+	collection.Ascend(s.parts, partItem{permitKey: key}, func(i partItem) bool {
 		if i.row.permit == key {
 			first = i.row
 		}
@@ -118,15 +123,9 @@ func (d *dispatch) roomIn(q *poll, dm *demand, first *entryRow) int64 {
 	}
 	u := first.usage()
 	n := min(dm.lane.batch.Size, int64(q.op.MaxItems-len(q.result.Claims)))
-	t := dm.tenant
-	for i := range t.pool.buckets {
-		if b := &t.pool.buckets[i]; b.applies(&u) {
-			n = min(n, b.settled(b.bucketSpec, d.t).left(b.bucketSpec, dm.lane.leave(dm, i, 1)))
-		}
-	}
-	for i, spec := range t.share.buckets {
-		if spec.applies(&u) {
-			n = min(n, t.bucket(i, d.t).left(spec, 0))
+	for b := range dm.tenant.buckets(d.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
+		if !b.PerPermit() {
+			n = min(n, b.Available()-dm.lane.leaveFor(dm, &b, 1))
 		}
 	}
 	return n
@@ -138,18 +137,10 @@ func (s *State) joinsBatch(e, first *entryRow) bool {
 	return !e.terms().costly() && !s.overdue(e) && p.namedCategory(e.category) == p.namedCategory(first.category)
 }
 
-// left returns how many entries the settled bucket has tokens for, above leave.
-func (b bucketState) left(spec *bucketSpec, leave int64) int64 {
-	if spec.perPermit {
-		return MaxItems
-	}
-	return spec.capacity - b.used - leave
-}
-
 // claimBatch grants one permit for all the entries to the poll.
 func (d *dispatch) claimBatch(q *poll, dm *demand, entries []*entryRow) {
-	p := d.grant(dm, order{usage: usage{cost: int64(len(entries)), category: entries[0].category}, ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID})
-	p.batch, p.cost = true, 1 // what each part cost
+	p := d.grant(dm, order{Usage: limit.Usage{Cost: int64(len(entries)), Category: entries[0].category}, ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID})
+	p.batch, p.Cost = true, 1 // what each part cost
 	q.count(dm)
 	q.lastBatch++
 	for _, e := range entries {
@@ -198,7 +189,7 @@ func (s *State) end(p *permitRow) int {
 			s.finish(h, OutcomeExpired, false, ended)
 		}
 		s.letGo(h, false)
-		if s.featureLevel >= Level2 {
+		if s.featureLevel.has(rememberExpiredPermits) {
 			s.remember(h, true)
 		}
 		if s.permit(p.token.key()) == nil {

@@ -30,7 +30,7 @@ func (s *story) due(tenant string, from, n int) {
 
 func (s *story) used() string {
 	b := s.pools.byName("p").buckets
-	return fmt.Sprint(s.pools.byName("p").active, " ", b[0].used, " ", b[1].used)
+	return fmt.Sprint(s.pools.byName("p").active, " ", b.Row().Pool[0].Used, " ", b.Row().Pool[1].Used)
 }
 
 // One slot, one call, a token for each entry; one tag: the other tenant is next.

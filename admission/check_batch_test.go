@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/collection"
+
 // holds says whether the claim on an entry is by a live permit, or a live part,
 // that names it.
 func (c *census) holds(e *entryRow) bool {
@@ -12,7 +14,7 @@ func (c *census) holds(e *entryRow) bool {
 
 // checkParts checks that every part belongs to a batch, and counts the claims.
 func (c *census) checkParts(fences map[int64]bool) (claimed int) {
-	scan(c.parts, func(i partItem) bool {
+	collection.Scan(c.parts, func(i partItem) bool {
 		part := i.row
 		where := "part " + part.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, part.token.key())
@@ -32,7 +34,7 @@ func (c *census) checkParts(fences map[int64]bool) (claimed int) {
 // checkLingering checks which demands wait for a whole batch, and until when.
 func (c *census) checkLingering() {
 	lingering := map[*pool]int{}
-	scan(c.demands, func(i demandItem) bool {
+	collection.Scan(c.demands, func(i demandItem) bool {
 		row := i.row
 		if row.lingers == 0 {
 			return true

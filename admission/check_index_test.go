@@ -1,8 +1,14 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // checkQueues checks where each queue stands: with its head due among those that
@@ -14,7 +20,7 @@ func (c *census) checkQueues() {
 	for q := range c.everyQueue {
 		d := q.route.demand
 		where := fmt.Sprintf("queue %s/%s/%q/%q", d.tenant.id, d.lane.name, q.route.name, q.group)
-		c.equal(where+" is of a known route", c.routes.get(routeKey{d, q.route.name}) == q.route, true)
+		c.equal(where+" is of a known route", c.routes.Get(routeKey{d, q.route.name}) == q.route, true)
 		c.equal(where+" queued", q.queued, c.queued[q])
 		c.equal(where+" retries", q.retries, c.retries[q])
 		c.equal(where+" is needed", q.queued > 0, true)
@@ -56,7 +62,7 @@ func (c *census) checkQueues() {
 // everyQueue yields those without a group, then those of groups, each of which is keyed by
 // its names.
 func (c *census) everyQueue(yield func(*queue) bool) {
-	for key, r := range c.routes.rows {
+	for key, r := range c.routes.Unordered() {
 		if r.ungrouped == nil {
 			continue
 		}
@@ -65,7 +71,7 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 			return
 		}
 	}
-	for key, q := range c.groupQueues.rows {
+	for key, q := range c.groupQueues.Unordered() {
 		c.equal(fmt.Sprintf("queue %q/%q is keyed by its names", key.route, key.group), key, q.key())
 		if !yield(q) {
 			return
@@ -77,7 +83,7 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 // be served, and that one of those keeps its turn.
 func (c *census) checkRoutes(queues map[*route]int) {
 	c.turning = map[*demand]int{}
-	for key, r := range c.routes.rows {
+	for key, r := range c.routes.Unordered() {
 		where := fmt.Sprintf("route %s/%s/%q", r.demand.tenant.id, r.demand.lane.name, r.name)
 		c.equal(where+" is keyed by its names", key, routeKey{r.demand, r.name})
 		c.equal(where+" queues", r.queues, queues[r])
@@ -115,7 +121,7 @@ func (c *census) soonest(q *queue, first spot, any bool) queueDue {
 	if any {
 		at = queueDue{first.at, q}
 	}
-	scan(c.delayed, func(d spot) bool {
+	collection.Scan(c.delayed, func(d spot) bool {
 		if d.queue == q.num && (at.queue == nil || d.at.compare(at.at) < 0) {
 			at = queueDue{d.at, q}
 		}
@@ -127,7 +133,7 @@ func (c *census) soonest(q *queue, first spot, any bool) queueDue {
 func (c *census) checkReady(where string, q *queue, inLine spot, anyInLine bool) {
 	ripe := int64(0)
 	next, anyNext := spot{}, false
-	scan(c.line, func(s spot) bool {
+	collection.Scan(c.line, func(s spot) bool {
 		if s.queue == q.num {
 			if s.at.compare(q.row.ripe) <= 0 {
 				ripe++
@@ -151,25 +157,25 @@ func (c *census) checkReady(where string, q *queue, inLine spot, anyInLine bool)
 // of those that are paused.
 func (c *census) checkGroups() {
 	grouped := 0
-	for key, queues := range c.grouped.rows {
+	for key, queues := range c.grouped.Unordered() {
 		c.equal("group "+key.name+" has queues", len(queues) > 0, true)
 		for i, q := range queues {
 			grouped++
 			c.equal("group "+key.name+" knows its queues", q.sibling == i && q.group == key.name && q.route.demand.tenant == key.tenant, true)
-			c.equal("group "+key.name+" has living queues", c.groupQueues.get(q.key()) == q, true)
+			c.equal("group "+key.name+" has living queues", c.groupQueues.Get(q.key()) == q, true)
 		}
 	}
-	c.equal("queues of groups", grouped, c.groupQueues.len())
+	c.equal("queues of groups", grouped, c.groupQueues.Len())
 	tenants, pools := map[*tenant]int{}, map[*pool]int64{}
-	scan(c.pausedGroups, func(g pausedGroup) bool {
+	collection.Scan(c.pausedGroups, func(g pausedGroup) bool {
 		tenants[g.tenant]++
 		pools[g.tenant.pool]++
-		c.equal("paused group "+g.name+" is of a known tenant", g.tenant.pool.tenants.get(g.tenant.id) == g.tenant, true)
+		c.equal("paused group "+g.name+" is of a known tenant", g.tenant.pool.tenants.Get(g.tenant.id) == g.tenant, true)
 		return true
 	})
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" paused groups", p.pausedGroups, pools[p])
-		for _, t := range p.tenants.rows {
+		for _, t := range p.tenants.Unordered() {
 			c.equal("tenant "+t.id+" paused groups", t.pausedGroups, tenants[t])
 		}
 	}
@@ -177,7 +183,7 @@ func (c *census) checkGroups() {
 
 // checkDemands checks each demand's ring, counts and seat.
 func (c *census) checkDemands() {
-	scan(c.demands, func(i demandItem) bool {
+	collection.Scan(c.demands, func(i demandItem) bool {
 		row := i.row
 		d := row.demand
 		where := "demand " + d.tenant.id + "/" + d.lane.name
@@ -215,10 +221,10 @@ func (c *census) checkSeat(where string, d *demand) {
 		own, where := d.row.seats[src], fmt.Sprintf("%s source %d", where, src)
 		to, wakeAt := c.classify(d, src)
 		c.equal(where+" seat", own.seat, to)
-		if wakeAt == never {
+		if wakeAt == logtime.Never {
 			wakeAt = 0
 		}
-		if len(d.tenant.pool.calendars) == 0 { // a window's end moves with the wall clock
+		if !hasWindows(d.tenant.pool) { // a window's end moves with the wall clock
 			c.equal(where+" wakes", own.wakeAt, wakeAt)
 		}
 		if own.wakeAt != 0 {
@@ -229,12 +235,14 @@ func (c *census) checkSeat(where string, d *demand) {
 			continue
 		}
 		class := d.class(own.seat.class())
-		at, ok := class.orders[src].Get(d.position(src))
-		c.equal(where+" is in the order", ok && at.demand == d && at.source == src, true)
-		if src == fromEntries {
-			at.tag += class.shift
-		}
-		c.equal(where+" tag is at the floor or above", at.tag >= class.floor, true)
+		at, found := d.position(src), false
+		at.Tag = class.Tag(src, at.Tag)
+		class.Scan(src, func(p position) bool {
+			found = p == at
+			return !found
+		})
+		c.equal(where+" is in the order", found, true)
+		c.equal(where+" tag is at the floor or above", at.Tag >= class.Floor(), true)
 	}
 	c.equal(where+" stands", d.row.standing, c.standingOf(d))
 	if d.row.seats[fromEntries].seat.ordered() {
@@ -272,10 +280,10 @@ func (c *census) checkLanes(p *pool) {
 		where := "lane " + p.name + "/" + l.name
 		c.equal(where+" rank", l.rank, rank)
 		c.equal(where+" is of its pool", l.pool == p, true)
-		c.equal(where+" reserves", len(l.leaveTokens), len(p.buckets))
+		c.equal(where+" reserves", len(l.leaveTokens), p.buckets.Len(ScopePool))
 		counted := &lane{}
 		listed, entitled := 0, 0
-		for _, t := range p.tenants.rows {
+		for _, t := range p.tenants.Unordered() {
 			for d := range t.demandsIn(l) {
 				counted.depth += d.row.standing.depth
 				counted.kept += d.row.standing.kept
@@ -315,14 +323,14 @@ func (c *census) checkLanes(p *pool) {
 func (c *census) checkTenants(p *pool) {
 	strangers, wanting, idle, spare := int64(0), 0, 0, 0
 	mostEntries, mostWaiting := int64(0), int64(0)
-	for id, t := range p.tenants.rows {
+	for id, t := range p.tenants.Unordered() {
 		where := "tenant " + p.name + "/" + id
 		found, ok := c.tenants.Get(tenantItem{num: t.num})
 		c.equal(where+" is known", ok && found.row == t.row && t.id == id && t.pool == p, true)
 		c.equal(where+" share", *t.share, *p.shareOf(id))
 		named, ok := p.named.Get(t)
 		c.equal(where+" is named", ok && named == t, true)
-		c.equal(where+" buckets", len(t.row.buckets), len(p.fairUse))
+		c.equal(where+" buckets", len(t.row.account.Rows()), p.buckets.Len(ScopeTenant))
 		if p.overrides[id] == nil && p.puts[id] == nil && !t.row.spare {
 			strangers++
 		}
@@ -350,13 +358,13 @@ func (c *census) checkTenants(p *pool) {
 		case t.row.idleAt != 0:
 			idle++
 		}
-		for i, spec := range t.share.buckets {
-			c.checkBucket(where+" bucket "+spec.name, spec, &t.row.buckets[i], t.shares)
+		for b := range t.buckets(c.t).All(limit.TenantScope) {
+			c.equal(where+" bucket "+b.Name()+" lent", b.Lent(), c.lentOf(&b, t.shares))
 		}
 	}
-	c.equal("pool "+p.name+" named", p.named.Len(), p.tenants.len())
+	c.equal("pool "+p.name+" named", p.named.Len(), p.tenants.Len())
 	puts := 0
-	scan(c.puts, func(r *putRow) bool {
+	collection.Scan(c.puts, func(r *putRow) bool {
 		if r.pool == p {
 			puts++
 			c.equal("pool "+p.name+" row of "+r.tenant.ID, p.puts[r.tenant.ID] == r, true)
@@ -375,17 +383,14 @@ func (c *census) checkTenants(p *pool) {
 // checkIdle checks that a tenant will be forgotten exactly if nothing keeps it,
 // and not before its buckets are full; and that a spare one is like a new one.
 func (c *census) checkIdle(where string, t *tenant) {
-	full := Instant(0)
-	for i, spec := range t.share.buckets {
-		full = max(full, t.row.buckets[i].fullAt(spec))
-	}
-	kept := t.permits > 0 || t.entries > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || full == never
+	full := t.row.account.FullAt(t.share.plan)
+	kept := t.permits > 0 || t.entries > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || full == logtime.Never
 	c.equal(where+" will be forgotten", t.row.idleAt != 0, !kept)
 	if kept {
 		c.equal(where+" is spare", t.row.spare, false)
 		return
 	}
-	c.equal(where+" is full before it is forgotten", t.row.idleAt >= full || len(t.pool.calendars) > 0, true)
+	c.equal(where+" is full before it is forgotten", t.row.idleAt >= full || hasWindows(t.pool), true)
 	place, index := idleness{t.row.idleAt, t}, t.pool.idle
 	if t.row.spare {
 		index = t.pool.spare
@@ -399,67 +404,58 @@ func (c *census) checkIdle(where string, t *tenant) {
 func (c *census) checkPool(p *pool) {
 	c.equal("pool "+p.name+" is under its name", c.pools.names[p.name] == p, true)
 	c.equal("pools by name", len(c.pools.names), len(c.pools.list))
-	for i := range p.buckets {
-		c.checkBucket("bucket "+p.name+"/"+p.buckets[i].name, p.buckets[i].bucketSpec, &p.buckets[i].bucketState, p.shares)
+	for b := range p.buckets.View(c.t).All(limit.PoolScope) {
+		c.equal("bucket "+p.name+"/"+b.Name()+" lent", b.Lent(), c.lentOf(&b, p.shares))
 	}
 }
 
-func (c *census) checkBucket(where string, spec *bucketSpec, b *bucketState, shares ordered[expiry]) {
-	c.equal(where+" lent what live shares hold of it", b.lent, c.lentOf(spec, shares))
-	c.equal(where+" used what it lent", b.used >= b.lent, true)
-	c.equal(where+" holds no more than its capacity", b.used >= 0, true)
-	c.equal(where+" owes at most one capacity", spec.blocked || b.used <= max(b.debtLimit(spec), b.lent), true)
-	c.equal(where+" keeps no older debt limit if it refills", spec.refill == 0 || b.usedLimit == 0, true)
-	c.equal(where+" carries less than a token", b.rem >= 0 && b.rem < max(int64(spec.period), 1), true)
-	c.equal(where+" carries nothing when nothing comes back", b.used > b.lent || b.rem == 0, true)
-}
+func hasWindows(p *pool) bool { return len(slices.Collect(p.buckets.Windows())) > 0 }
 
-func (c *census) lentOf(spec *bucketSpec, shares ordered[expiry]) (lent int64) {
+func (c *census) lentOf(b *limit.Bucket, shares collection.Tree[expiry]) (lent int64) {
 	if shares == nil {
 		return 0
 	}
 	for _, e := range shares.Items() {
-		if p := c.permit(e.permit); p.holdsOf(spec) {
-			lent += p.cost
+		if p := c.permit(e.permit); p.holdsOf(b) {
+			lent += p.Cost
 		}
 	}
 	return lent
 }
 
-// checkMemory checks that what is remembered can be found, and is forgotten in
-// the order in which it came.
+// checkMemory checks that what is remembered can be found, and is forgotten oldest first.
 func (c *census) checkMemory(p *pool) {
-	var ended, requests []uint64
-	scan(c.ended, func(i endedItem) bool {
+	var ended, endedLine []uint64
+	for _, i := range c.ended.Items() {
 		if i.row.pool == p {
 			ended = append(ended, i.row.seq)
 		}
-		return true
-	})
-	scan(c.requests, func(i requestItem) bool {
-		if i.row.pool == p {
-			requests = append(requests, i.row.seq)
-		}
-		return true
-	})
-	slices.Sort(ended)
-	slices.Sort(requests)
-	var endedLine, requestLine []uint64
-	for _, e := range p.ended.items[p.ended.head:] {
-		endedLine = append(endedLine, e.seq)
 	}
-	for _, r := range p.requests.items[p.requests.head:] {
-		requestLine = append(requestLine, r.seq)
+	slices.Sort(ended)
+	for i := range p.ended.Len() {
+		endedLine = append(endedLine, p.ended.At(i).seq)
 	}
 	c.equal("pool "+p.name+" released permits", endedLine, ended)
-	c.equal("pool "+p.name+" request ids", requestLine, requests)
+	requests := slices.SortedFunc(p.seen.Snapshot().Requests, func(a, b *idempotency.Request[grantRecord]) int { return cmp.Compare(a.Seq, b.Seq) })
+	c.equal("pool "+p.name+" request ids", p.seen.Requests(), len(requests))
+	for i, r := range requests {
+		c.equal("pool "+p.name+" end of a request id", p.seen.RoomAt(len(requests)-i), r.At.Add(idempotency.Window))
+	}
+}
+
+// requestIDs counts the request IDs that all pools store.
+func (s *State) requestIDs() (n int) {
+	for _, p := range s.pools.list {
+		n += len(slices.Collect(p.seen.Snapshot().Requests))
+	}
+	return n
 }
 
 // checkAtRest checks that nothing is left half done between entries.
 func (c *census) checkAtRest() {
 	c.equal("demands to be seated", len(c.unsettled), 0)
 	c.equal("classes to be put to rest", len(c.stirred), 0)
-	scan(c.demands, func(i demandItem) bool {
+	collection.Scan(c.demands, func(i demandItem) bool {
 		row := i.row
 		c.equal("demand "+row.tenant.id+"/"+row.lane.name+" is settled", row.unsettled || row.aside, false)
 		return true

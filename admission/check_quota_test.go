@@ -7,7 +7,7 @@ func (c *census) checkTrack(where string, tr *track) {
 	p, counted := tr.lane.pool, &track{}
 	c.equal(where+" is at its index", p.tracks[tr.index] == tr, true)
 	var inOrder [classCount][orderedSources]int
-	for _, t := range p.tenants.rows {
+	for _, t := range p.tenants.Unordered() {
 		d := t.demandOn(tr)
 		if d.row == nil {
 			continue
@@ -20,17 +20,18 @@ func (c *census) checkTrack(where string, tr *track) {
 			}
 		}
 		for k, tag := range d.row.tags {
-			c.equal(where+" top is the highest tag", tag >= 0 && tag <= max(tr.classes[k].top, tr.classes[k].floor), true)
+			c.equal(where+" top is the highest tag", tag >= 0 && tag <= max(tr.classes[k].Top(), tr.classes[k].Floor()), true)
 		}
 	}
 	c.equal(where+" demands", tr.demands, counted.demands)
 	c.equal(where+" held", tr.held, counted.held)
 	c.equal(where+" open", tr.open, counted.open)
 	for k := range tr.classes {
-		for src, order := range tr.classes[k].orders {
-			c.equal(where+" order", order.Len(), inOrder[k][src])
+		queue := tr.classes[k].Queue
+		for src := range orderedSources {
+			c.equal(where+" order", queue.Len(src), inOrder[k][src])
 		}
-		c.equal(where+" is at rest", tr.classes[k].stirred, false)
+		c.equal(where+" is between rounds", queue.BeginRound(), true)
 	}
 }
 
@@ -38,7 +39,7 @@ func (c *census) checkTrack(where string, tr *track) {
 func (c *census) checkQuotas(p *pool) {
 	where := "pool " + p.name
 	var weight, parked, costly int64
-	for _, t := range p.tenants.rows {
+	for _, t := range p.tenants.Unordered() {
 		if t.active > 0 {
 			weight += t.share.weight
 		}
@@ -67,16 +68,4 @@ func (c *census) checkQuotas(p *pool) {
 	}
 	c.equal(where+" costly entries", p.costlyEntries, costly)
 	c.equal(where+" entry deadlines", p.entryDeadlines.Len(), deadlines)
-	for _, b := range p.keyed {
-		c.equal(where+" checks of "+b.name, b.checks.Len(), b.rows.Len())
-		for _, row := range b.rows.Items() {
-			_, ok := b.checks.Get(keyCheck{row.checkAt, row.hash})
-			c.equal(where+" will check each key", ok, true)
-			state := row.state(b.bucketSpec)
-			if b.calendar != nil { // a window keeps what was used under a higher capacity
-				state.usedLimit = state.used
-			}
-			c.checkBucket(where+" key of "+b.name, b.bucketSpec, &state, nil)
-		}
-	}
 }

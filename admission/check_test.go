@@ -4,6 +4,8 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // tester is what the checks need of testing.T and rapid.T.
@@ -46,7 +48,7 @@ func checkPrompt(t tester, s *State) {
 		if first, ok := p.expiries.Min(); ok && first.at <= s.lease() {
 			t.Errorf("pool %s: a permit that expired at %d lives at %d", p.name, first.at, s.lease())
 		}
-		for _, tree := range []ordered[wakeup]{p.rates, p.waiterRates} {
+		for _, tree := range []collection.Tree[wakeup]{p.rates, p.waiterRates} {
 			if first, ok := tree.Min(); ok && first.at <= s.t {
 				t.Errorf("pool %s: a demand whose tokens came at %d still waits at %d", p.name, first.at, s.t)
 			}
@@ -88,23 +90,23 @@ func (c *census) equal(what string, got, want any) {
 
 // checkRows checks that the trees hold the rows that are in force.
 func (c *census) checkRows() {
-	scan(c.tenants, func(i tenantItem) bool {
+	collection.Scan(c.tenants, func(i tenantItem) bool {
 		row := i.row
-		c.equal("tenant "+row.id+" has its row", row.tenant.row == row && row.pool.tenants.get(row.id) == row.tenant, true)
+		c.equal("tenant "+row.id+" has its row", row.tenant.row == row && row.pool.tenants.Get(row.id) == row.tenant, true)
 		c.equal("tenant "+row.id+" has a pool", c.pools.byName(row.pool.name) == row.pool, true)
 		return true
 	})
-	scan(c.demands, func(i demandItem) bool {
+	collection.Scan(c.demands, func(i demandItem) bool {
 		row := i.row
 		where := "demand " + row.tenant.id + "/" + row.lane.name
 		c.equal(where+" has its row", row.demand.row == row && slices.Contains(row.tenant.demands, row.demand), true)
-		c.equal(where+" has a tenant", row.tenant.pool.tenants.get(row.tenant.id) == row.tenant, true)
+		c.equal(where+" has a tenant", row.tenant.pool.tenants.Get(row.tenant.id) == row.tenant, true)
 		c.equal(where+" has a lane", row.tenant.pool.lane(row.lane.name) == row.lane, true)
 		return true
 	})
 	n := 0
 	for _, p := range c.pools.list {
-		for _, t := range p.tenants.rows {
+		for _, t := range p.tenants.Unordered() {
 			n += len(t.demands)
 		}
 	}
@@ -118,7 +120,7 @@ func (c *census) checkEntries() {
 	tenants, lanes := map[*tenant]int64{}, map[*lane]int64{}
 	categories := map[*pool]map[string]int64{}
 	inLine, delayed := 0, 0
-	scan(c.entries, func(i entryItem) bool {
+	collection.Scan(c.entries, func(i entryItem) bool {
 		e, d := i.row, i.row.demand()
 		where := "entry " + d.tenant.id + "/" + e.key
 		c.equal(where+" is keyed by its names", entryItem{i.tenant, i.key, i.letter, e}, e.item())
@@ -164,7 +166,7 @@ func (c *census) checkEntries() {
 		for _, l := range p.lanes {
 			c.equal("lane "+l.name+" entries", l.entries, lanes[l])
 		}
-		for _, t := range p.tenants.rows {
+		for _, t := range p.tenants.Unordered() {
 			c.equal("tenant "+t.id+" entries", t.entries, tenants[t])
 		}
 	}
@@ -188,7 +190,7 @@ func (c *census) checkPermits() {
 	claimed := 0
 	nodes := map[nodeHolding]int64{}
 	fences := map[int64]bool{}
-	scan(c.permits, func(i permitItem) bool {
+	collection.Scan(c.permits, func(i permitItem) bool {
 		p, d := i.row, i.row.demand
 		where := "permit " + p.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, p.token.key())
@@ -249,7 +251,7 @@ func (c *census) checkPermits() {
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" active", p.active, pools[p])
 		debt := int64(0)
-		for _, t := range p.tenants.rows {
+		for _, t := range p.tenants.Unordered() {
 			debt += t.debt()
 		}
 		c.equal("pool "+p.name+" debt", p.debt, debt)
@@ -260,7 +262,7 @@ func (c *census) checkPermits() {
 			c.equal("lane "+l.name+" borrowed", l.borrowed, borrowed[l])
 			c.equal("lane "+l.name+" slots", int64(l.slots.Len()), lanes[l])
 		}
-		for _, t := range p.tenants.rows {
+		for _, t := range p.tenants.Unordered() {
 			c.equal("tenant "+t.id+" active", t.active, tenants[t])
 			if c.equal("tenant "+t.id+" has shares", t.shares != nil, tenantShares[t] > 0); t.shares != nil {
 				c.equal("tenant "+t.id+" shares", t.shares.Len(), tenantShares[t])

@@ -1,6 +1,10 @@
 package admission
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
 
 // checkWaiters checks that each waiter stands where its row says: in its demand's
 // queue or at its lock while somebody listens, else nowhere.
@@ -9,7 +13,7 @@ func (c *census) checkWaiters() {
 	demands, pools, tenants, lanes := map[*demand]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
 	locks, ids, queued := map[*lock]int64{}, 0, 0
 	jobs := map[*job]int{}
-	scan(c.waiters, func(row *waiterRow) bool {
+	collection.Scan(c.waiters, func(row *waiterRow) bool {
 		w := row.waiter
 		d := w.demand
 		where := "waiter of " + d.tenant.id + "/" + d.lane.name
@@ -25,7 +29,7 @@ func (c *census) checkWaiters() {
 		c.equal(where+" has a deadline", ok, true)
 		if w.requestID != "" {
 			ids++
-			c.equal(where+" is found by its id", c.waitersByID.get(requestKey{d.tenant.pool.num, d.tenant.id, w.requestID}) == w, true)
+			c.equal(where+" is found by its id", c.waitersByID.Get(requestKey{d.tenant.pool.num, d.tenant.id, w.requestID}) == w, true)
 		}
 		if w.job != nil {
 			jobs[w.job]++
@@ -49,7 +53,7 @@ func (c *census) checkWaiters() {
 		locks[w.lock]++
 		_, open := w.lock.open.Get(w)
 		_, held := w.lock.held.Get(w)
-		c.equal(where+" has its lock", d.tenant.pool.locks.get(w.lock.name) == w.lock, true)
+		c.equal(where+" has its lock", d.tenant.pool.locks.Get(w.lock.name) == w.lock, true)
 		c.equal(where+" is let in by its lock if it is queued", open, w.queued)
 		c.equal(where+" waits for its lock if it is not", held, w.attached() && !w.queued && !parked)
 		if held {
@@ -57,7 +61,7 @@ func (c *census) checkWaiters() {
 		}
 		return true
 	})
-	c.equal("waiters by id", c.waitersByID.len(), ids)
+	c.equal("waiters by id", c.waitersByID.Len(), ids)
 	c.equal("queues", c.queues.Len(), queued)
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" waiting", p.waiting, pools[p])
@@ -69,7 +73,7 @@ func (c *census) checkWaiters() {
 		for _, l := range p.lanes {
 			c.equal("lane "+l.name+" waiters", l.waiters, lanes[l])
 		}
-		for _, t := range p.tenants.rows {
+		for _, t := range p.tenants.Unordered() {
 			c.equal("tenant "+t.id+" waiting", t.waiting, tenants[t])
 			for _, d := range t.demands {
 				want := demands[d]
@@ -90,7 +94,7 @@ func (c *census) checkWaiters() {
 func (c *census) checkHeads(d *demand) {
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
 		var first *waiter
-		ascend(c.queues, queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
+		collection.Ascend(c.queues, queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
 			if q.demand == d.num && q.source == src {
 				first = q.waiter
 			}
@@ -103,7 +107,7 @@ func (c *census) checkHeads(d *demand) {
 // checkKeys checks locks and jobs against the permits that hold them [I4].
 func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) {
 	held, live := map[lockName]int64{}, map[jobName]int64{}
-	scan(c.permits, func(i permitItem) bool {
+	collection.Scan(c.permits, func(i permitItem) bool {
 		if t := i.row.demand.tenant; t.pool == p {
 			if i.row.lock != "" {
 				held[lockName{t, i.row.lock}]++
@@ -114,7 +118,7 @@ func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) 
 		}
 		return true
 	})
-	for name, l := range p.locks.rows {
+	for name, l := range p.locks.Unordered() {
 		where := "lock " + name.tenant.id + "/" + name.key
 		c.equal(where+" is under its name", l.name, name)
 		c.equal(where+" holders", l.active, held[name])
@@ -130,7 +134,7 @@ func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) 
 	}
 	c.equal("locks of permits that are not known", len(held), 0)
 	done := 0
-	for name, j := range p.jobs.rows {
+	for name, j := range p.jobs.Unordered() {
 		where := "job " + name.tenant + "/" + name.key
 		c.equal(where+" is live", j.live, live[name] > 0)
 		c.equal(where+" is live once", live[name] <= 1, true)
@@ -142,5 +146,5 @@ func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) 
 		delete(live, name)
 	}
 	c.equal("jobs of permits that are not known", len(live), 0)
-	c.equal("pool "+p.name+" jobs done", p.dones.len(), done)
+	c.equal("pool "+p.name+" jobs done", p.dones.Len(), done)
 }

@@ -198,9 +198,6 @@ const (
 	OutcomeDeadlineExceeded
 )
 
-// Absent stands for "not given" in fields where 0 has a meaning.
-const Absent = -1
-
 // Take takes tokens of buckets by their names, for all of its parts together or for
 // none. There is no permit, no turn and no wait: who asks is told at once. Its result
 // is a *TakeResult.

@@ -3,6 +3,10 @@ package admission
 import (
 	"slices"
 	"strconv"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // applyPolicy puts a policy into force. Identities outlive it: pools, lanes and
@@ -35,10 +39,10 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 		res.Err = revisionConflict(op.ExpectedRevision, s.revision)
 		return res, Policy{}
 	}
-	if s.revision > 0 && s.policy.equal(op.Policy) {
+	if s.revision > 0 && policy.Equal(s.policy, op.Policy) {
 		return res, Policy{}
 	}
-	if bad := op.Policy.violations(s.featureLevel); len(bad) > 0 {
+	if bad := policy.Check(op.Policy, s.featureLevel.has(extendedIDs)); len(bad) > 0 {
 		res.Err = &Error{Reason: PolicyInvalid, Field: "policy." + bad[0].Field, Message: bad[0].Message}
 		return res, Policy{}
 	}
@@ -57,14 +61,6 @@ func revisionConflict(expected, actual int64) *Error {
 	}
 }
 
-// lanes returns the pool's lanes, highest first.
-func (p *PoolPolicy) lanes() []LanePolicy {
-	if len(p.Lanes) == 0 {
-		return []LanePolicy{{Name: defaultLane}}
-	}
-	return p.Lanes
-}
-
 // configure makes the pools what the policy says, and keeps what drains. previous is
 // as for reconfigurePool.
 func (s *State) configure(previous *Policy) {
@@ -80,7 +76,7 @@ func (s *State) configure(previous *Policy) {
 		s.addPool(p)
 		s.reconfigurePool(p, previous)
 	}
-	for _, name := range sortedKeys(old) {
+	for _, name := range collection.SortedKeys(old) {
 		s.dropPool(old[name])
 	}
 }
@@ -92,7 +88,7 @@ func (s *State) poolNames() []string {
 		names = append(names, s.policy.Pools[i].Name)
 	}
 	for i := range s.draining.Pools {
-		if name := s.draining.Pools[i].Name; s.policy.pool(name) == nil {
+		if name := s.draining.Pools[i].Name; policy.FindPool(&s.policy, name) == nil {
 			names = append(names, name)
 		}
 	}
@@ -106,47 +102,41 @@ func (s *State) addPool(p *pool) {
 
 // configurePool makes the pool what the policy says of it.
 func (s *State) configurePool(p *pool) {
-	own, cfg := s.policy.pool(p.name), s.present(p)
-	p.draining, p.refuseUnknown = own == nil, cfg.RefuseUnknown
-	retry := cfg.Retry.withDefaults()
-	p.maxActive, p.retry = cfg.MaxActive, &retry
-	s.configureLimits(p, cfg)
-	p.permitTTL = firstOf(cfg.PermitTTL, defaultTTL)
-	p.maxPause = firstOf(cfg.MaxPause, defaultMaxPause)
-	p.lockMax, p.shadow = firstOf(cfg.LockMaxActive, 1), cfg.Shadow
-	p.doneRetention = firstOf(cfg.DoneRetention, defaultDoneRetention)
-	p.deadRetention = firstOf(cfg.DeadRetention, defaultDeadRetention)
-	p.configureStream(cfg.Events)
+	own, cfg := policy.FindPool(&s.policy, p.name), policy.WithDefaults(s.present(p))
+	p.draining, p.refuseUnknown, p.shadow = own == nil, cfg.RefuseUnknown, cfg.Shadow
+	p.maxActive, p.lockMax, p.limits, p.retry = cfg.MaxActive, cfg.LockMaxActive, cfg.Limits, new(cfg.Retry)
+	p.permitTTL, p.maxPause, p.doneRetention, p.deadRetention = cfg.PermitTTL, cfg.MaxPause, cfg.DoneRetention, cfg.DeadRetention
+	p.newTenants.SetRate("limits.new_tenants_per_second", cfg.Limits.NewTenantsPerSecond, s.t)
+	p.seen.SetDoneRetention(cfg.DoneRetention)
+	p.events.Configure(cfg.Events)
 	p.configureLanes(cfg)
 	for _, l := range p.lanes {
-		l.draining = own != nil && own.lane(l.name) == nil
+		l.draining = own != nil && policy.FindLane(own, l.name) == nil
 	}
 	p.cadences = make(map[string]*CadencePolicy, len(cfg.Cadences))
 	for _, c := range cfg.Cadences {
-		c = c.withDefaults()
 		p.cadences[c.Name] = &c
 	}
-	oldFairUse := p.fairUse
 	s.configureFairness(p, cfg)
 	s.configureBuckets(p, cfg)
 	p.configureTracks(cfg)
 	p.configureShares(cfg)
-	s.reconfigureTenants(p, oldFairUse)
+	s.reconfigureTenants(p)
 	s.recountLent(p)
 	s.indexWaiterCosts(p)
 	//unordered: each lock lets in its own
-	for _, l := range p.locks.rows {
+	for _, l := range p.locks.Unordered() {
 		s.relock(l)
 	}
-	s.unpark(p, never, p.parked.Len())
+	s.unpark(p, logtime.Never, p.parked.Len())
 	s.endExhausted(p)
 	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p })
 }
 
 func (p *pool) configureLanes(cfg *PoolPolicy) {
-	lanes := make([]*lane, 0, len(cfg.lanes()))
+	lanes := make([]*lane, 0, len(cfg.Lanes))
 	p.yields = false
-	for rank, lc := range cfg.lanes() {
+	for rank, lc := range cfg.Lanes {
 		l := p.lane(lc.Name)
 		if l == nil {
 			l = newLane(p, lc.Name)
@@ -168,86 +158,18 @@ func (p *pool) configureLanes(cfg *PoolPolicy) {
 	}
 	p.lanes = lanes
 	p.categories = make(map[string]*lane, len(cfg.Categories))
-	for _, category := range sortedKeys(cfg.Categories) {
+	for _, category := range collection.SortedKeys(cfg.Categories) {
 		p.categories[category] = p.lane(cfg.Categories[category])
 	}
 }
 
-// configureBuckets keeps the state of buckets whose name and scope stay.
 func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
-	oldPool, oldFairUse, oldKeyed, oldCalendars := p.buckets, p.fairUse, p.keyed, p.calendars
-	p.buckets, p.fairUse, p.keyed, p.calendars, p.selective, p.protected = nil, nil, nil, nil, 0, 0
-	var meters []string
-	for i := range cfg.Buckets {
-		spec := cfg.Buckets[i].spec()
-		spec.calendar = s.calendarFor(p, cfg.Buckets[i].Calendar, oldCalendars)
-		if spec.meter != "" {
-			meters = append(meters, spec.meter)
-		}
-		if spec.scope == ScopeKey {
-			p.keyed = append(p.keyed, s.configureKeyBucket(p, spec, oldKeyed))
-			continue
-		}
-		if spec.scope == ScopeTenant {
-			spec.charging = p.charging(spec, specNamed(oldFairUse, spec.name))
-			p.fairUse = append(p.fairUse, spec)
-			continue
-		}
-		b := poolBucket{bucketSpec: spec}
-		var was *bucketSpec
-		for j := range oldPool {
-			if oldPool[j].name == spec.name {
-				was, b.bucketState, b.front = oldPool[j].bucketSpec, oldPool[j].bucketState, oldPool[j].front
-				s.poolDeficit(p, was, &b.bucketState).reshape(spec, s.t, s.featureLevel)
-			}
-		}
-		spec.charging = p.charging(spec, was)
-		if spec.categories != "" {
-			p.selective |= 1 << len(p.buckets)
-		}
-		if p.fairness.Protect && spec.protectable() {
-			p.protected |= 1 << len(p.buckets)
-		} else {
-			b.front = FrontRow{}
-		}
-		p.buckets = append(p.buckets, b)
-	}
+	buckets := cfg.Buckets
 	if cfg.EnvoyOptions.DescriptorLimits {
-		s.configureDescriptorLimits(p, oldKeyed)
+		buckets = withDescriptorLimits(buckets)
 	}
-	p.meters = NewNames(meters)
-	for _, old := range oldKeyed {
-		if !slices.Contains(p.keyed, old) {
-			s.dropKeyLayers(old)
-		}
-	}
-	for _, old := range oldPool {
-		if p.bucket(old.name) == nil {
-			s.poolDeficit(p, old.bucketSpec, &old.bucketState).clear()
-		}
-	}
-}
-
-func specNamed(specs []*bucketSpec, name string) *bucketSpec {
-	for _, spec := range specs {
-		if spec.name == name {
-			return spec
-		}
-	}
-	return nil
-}
-
-func (b *BucketPolicy) spec() *bucketSpec {
-	spec := &bucketSpec{
-		name: b.Name, scope: b.Scope, capacity: b.Capacity, refill: b.Refill, period: b.Period,
-		perPermit: b.PerPermit, blocked: b.Blocked, oneShot: b.OneShot,
-		meter: b.Meter, key: b.Key, categories: b.Categories,
-	}
-	if b.Share.Max > 0 {
-		terms := b.Share.withDefaults()
-		spec.shared = &terms
-	}
-	return spec
+	p.buckets.Configure(buckets, s.moment(), s.featureLevel.has(keepFixedUsage))
+	p.configureProtection(s.t)
 }
 
 // configureShares resolves what each tenant gets.
@@ -258,7 +180,7 @@ func (p *pool) configureShares(cfg *PoolPolicy) {
 			lowest = l
 		}
 	}
-	p.defaults = p.share(&cfg.Defaults, &share{weight: 1, lane: lowest, buckets: p.fairUse}, FromDefault)
+	p.defaults = p.share(&cfg.Defaults, &share{weight: 1, lane: lowest, plan: p.buckets.Plan(nil)}, FromDefault)
 	p.overrides = make(map[string]*share, len(cfg.Overrides))
 	p.overridden = p.overridden[:0]
 	for i := range cfg.Overrides {
@@ -270,18 +192,17 @@ func (p *pool) configureShares(cfg *PoolPolicy) {
 
 // reconfigureTenants gives every known tenant its new share and carries its
 // buckets over.
-func (s *State) reconfigureTenants(p *pool, oldFairUse []*bucketSpec) {
+func (s *State) reconfigureTenants(p *pool) {
 	//unordered: each tenant is changed by itself, and seats are settled in order
-	for _, t := range p.tenants.rows {
+	for _, t := range p.tenants.Unordered() {
 		s.dropLanes(t)
 		s.dropMarks(t)
-		s.reshare(t, oldFairUse)
+		s.reshare(t)
 	}
 }
 
-// reshare gives a known tenant the share that it has now. oldFairUse are the
-// TENANT buckets that its present ones stand for.
-func (s *State) reshare(t *tenant, oldFairUse []*bucketSpec) {
+// reshare gives a known tenant its current settings, and carries its buckets over.
+func (s *State) reshare(t *tenant) {
 	was, debt := t.share, t.debt()
 	s.setIdle(t, 0, false)
 	t.pool.countStranger(t, -1)
@@ -290,22 +211,7 @@ func (s *State) reshare(t *tenant, oldFairUse []*bucketSpec) {
 	t.pool.holderWeight += t.holdingWeight()
 	t.pool.countStranger(t, 1)
 	t.pool.debt += t.debt() - debt
-	row := s.writeTenant(t)
-	states := make([]bucketState, len(t.pool.fairUse))
-	for i, spec := range t.share.buckets {
-		for j := range oldFairUse {
-			if oldFairUse[j].name == spec.name {
-				states[i] = row.buckets[j]
-				s.deficit(t, was.buckets[j], &states[i]).reshape(spec, s.t, s.featureLevel)
-			}
-		}
-	}
-	for j, old := range was.buckets {
-		if specNamed(t.share.buckets, old.name) == nil {
-			s.deficit(t, old, &row.buckets[j]).clear()
-		}
-	}
-	row.buckets = states
+	s.writeTenant(t).account.Migrate(was.plan, t.share.plan, s.t, s.featureLevel.has(keepFixedUsage))
 	t.markCharged()
 	s.unsettleTenant(t)
 	s.noteIdle(t)
@@ -337,18 +243,13 @@ func (s *State) dropPool(p *pool) {
 		s.dropPut(row)
 	}
 	//unordered: each tenant is forgotten by itself
-	for _, t := range p.tenants.rows {
+	for _, t := range p.tenants.Unordered() {
 		s.forget(t)
 	}
-	for p.ended.len() > 0 {
+	for p.ended.Len() > 0 {
 		s.forgetEnded(p)
 	}
-	for p.requests.len() > 0 {
-		s.requests.Delete(p.requests.pop().item())
+	for p.dones.Len() > 0 {
+		s.dropDone(p.dones.Pop())
 	}
-	for p.dones.len() > 0 {
-		s.dropDone(p.dones.pop())
-	}
-	s.dropReceipts(p.scheduleIDs, p.scheduleIDs.Len(), anyReceipt)
-	s.dropReceipts(p.doneEntries, p.doneEntries.Len(), anyReceipt)
 }

@@ -204,7 +204,7 @@ func TestPoolsComeAndGo(t *testing.T) {
 	s.release(s.acquire(ask).Permit.Token)
 	want(t, "error", s.policyError(AnyRevision, PoolPolicy{Name: "q"}), "")
 	for what, n := range map[string]int{
-		"tenants": s.tenants.Len(), "demands": s.demands.Len(), "requests": s.requests.Len(), "ended": s.ended.Len(),
+		"tenants": s.tenants.Len(), "demands": s.demands.Len(), "requests": s.requestIDs(), "ended": s.ended.Len(),
 	} {
 		want(t, what, n, 0)
 	}
@@ -232,4 +232,19 @@ func TestAWaitEndsAsItsLaneOrPoolIsDropped(t *testing.T) {
 			restored(t, s.State)
 		})
 	}
+}
+
+// Blocking a bucket for a while gives nothing back: what was used before is used
+// after, less what is refilled from then on.
+func TestBlockingDoesNotFillABucket(t *testing.T) {
+	bucket := BucketPolicy{Name: "b", Scope: ScopePool, Capacity: 3, Refill: 1, Period: time.Hour}
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{bucket}})
+	for range 3 {
+		s.granted("a")
+	}
+	s.shed("a", PoolRate)
+	s.put(PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Blocked: true}}})
+	s.shed("a", Blocked)
+	s.put(PoolPolicy{Buckets: []BucketPolicy{bucket}})
+	s.shed("a", PoolRate)
 }

@@ -3,6 +3,8 @@ package admission
 import (
 	"strings"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // Dead entries wait for an operator: in the index, and in pool.graves in the
@@ -79,7 +81,7 @@ func (s *State) occurrences(t *tenant, key string) (all []*entryRow) {
 	if !t.known() {
 		return nil
 	}
-	ascend(s.entries, entryItem{tenant: t.num, key: key}, func(i entryItem) bool {
+	collection.Ascend(s.entries, entryItem{tenant: t.num, key: key}, func(i entryItem) bool {
 		same := i.tenant == t.num && i.key == key
 		if same {
 			all = append(all, i.row)
@@ -183,7 +185,7 @@ func (s *State) visit(pool string, f DeadFilter, limit int, from DeadCursor) vis
 	}
 	v, looked := visit{}, 0
 	limit = min(max(limit, 1), MaxRedrive)
-	ascend(p.graves, grave{seq: from.After + 1}, func(g grave) bool {
+	collection.Ascend(p.graves, grave{seq: from.After + 1}, func(g grave) bool {
 		if g.seq > from.Until {
 			return false
 		}

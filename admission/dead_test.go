@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -21,7 +22,7 @@ func (s *story) pool() *pool { return s.pools.byName("p") }
 
 func (s *story) redrive(op Redrive) *DeadResult {
 	s.Helper()
-	op.Pool, op.Limit = "p", firstOf(op.Limit, MaxRedrive)
+	op.Pool, op.Limit = "p", cmp.Or(op.Limit, MaxRedrive)
 	return s.do(&op)[0].(*DeadResult)
 }
 

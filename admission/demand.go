@@ -3,6 +3,11 @@ package admission
 import (
 	"cmp"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // demand is what one tenant wants in one track of a lane. Its identity is stable while the
@@ -15,13 +20,13 @@ type demand struct {
 
 	num    uint64 // only of this process, given when it is registered
 	active int64
-	slots  firsts[*slot] // of its permits, by when they end
-	ring   ring          // routes with due entries that may be served, in turn
-	heads  firsts[*route]
+	slots  collection.Heap[*slot] // of its permits, by when they end
+	ring   ring                   // routes with due entries that may be served, in turn
+	heads  collection.Heap[*route]
 	due    int64 // entries counted as due, but those of paused groups
 	// parked is a heap of the ready queues of paused groups, by their heads; parkedDue
 	// counts their entries that are counted as due.
-	parked    firsts[*queue]
+	parked    collection.Heap[*queue]
 	parkedDue int64
 	// queued counts the waiters in line, by whether they take tokens only; locked
 	// those that wait for a lock first.
@@ -101,17 +106,17 @@ type seating struct {
 	wakeAt Instant
 }
 
-// source is where a demand comes from. Each has a seat of its own: what holds
-// the one need not hold the other. All share the demand's tags.
-type source uint8
+// source is where a flow's demand comes from. Each is queued by itself, since what holds one
+// need not hold another. All share the flow's tags.
+type source = fairqueue.Source
 
 const (
-	fromEntries source = iota
+	fromEntries source = iota // must be fairqueue.Polled
 	fromWaiters
 	fromRateWaiters // they take tokens only
 	fromReports     // never served, only counted
 	sourceCount
-	orderedSources = fromReports // those before it stand in the order
+	orderedSources = fairqueue.Sources // all but reports
 )
 
 func (d *demand) key() demandKey { return demandKey{d.tenant.num, d.lane.name, d.track.category} }
@@ -240,40 +245,36 @@ func (d *demand) has(src source) bool {
 // they come.
 func (s *State) classify(d *demand, src source) (seat, Instant) {
 	if !d.has(src) {
-		return unseated, never
+		return unseated, logtime.Never
 	}
 	t := d.tenant
 	u := s.headUsage(d, src)
 	why, at := t.rateReason(&u, s.t)
 	switch {
 	case t.paused() || d.lane.paused, src == fromEntries && !d.serves(): // all of paused groups
-		return heldSeat(Paused), never
-	case src == fromEntries && t.pool.costlyEntries > 0 && !d.grantable(&u): // or it would hold up all behind it
-		return heldSeat(NeverGrantable), never
+		return heldSeat(Paused), logtime.Never
+	case src == fromEntries && t.pool.costlyEntries > 0 && !d.grantable(&u, s.t): // or it would hold up all behind it
+		return heldSeat(NeverGrantable), logtime.Never
 	case why == Blocked || why == Exhausted:
-		return heldSeat(why), never
+		return heldSeat(why), logtime.Never
 	case src != fromRateWaiters && d.capReason() != ReasonNone:
-		return heldSeat(d.capReason()), never
+		return heldSeat(d.capReason()), logtime.Never
 	case why != ReasonNone:
 		return heldSeat(why), at
 	}
 	if before := s.shortBefore(d, src); before != nil {
-		why, at = t.rateReason(&before.usage, s.t)
+		why, at = t.rateReason(&before.Usage, s.t)
 		return heldSeat(why), at
 	}
-	return seatOf(d.kind()), never
+	return seatOf(d.kind()), logtime.Never
 }
 
 // rateReason returns the first reason for which the tenant's own buckets refuse
 // a usage, and the instant from which none does for that reason.
-func (t *tenant) rateReason(u *usage, now Instant) (Reason, Instant) {
+func (t *tenant) rateReason(u *limit.Usage, now Instant) (Reason, Instant) {
 	why, at := ReasonNone, now
-	for i, spec := range t.share.buckets {
-		if !spec.applies(u) {
-			continue
-		}
-		b, n := t.bucket(i, now), spec.tokens(u)
-		r := b.refusal(spec, n, 0, TenantRate, now)
+	for b := range t.buckets(now).Buckets(limit.TenantScope, u) {
+		r := refusal(&b, b.Charge(), 0, TenantRate)
 		if r == ReasonNone {
 			continue
 		}
@@ -281,27 +282,32 @@ func (t *tenant) rateReason(u *usage, now Instant) (Reason, Instant) {
 			why, at = r, now
 		}
 		if r == why {
-			at = max(at, b.readyAt(spec, n, 0))
+			at = max(at, b.ReadyAt(b.Charge(), 0))
 		}
 	}
 	return why, at
 }
 
-// refusal returns why the settled bucket would not give n tokens above leave;
-// rate is the word for too few of them.
-func (b *bucketState) refusal(spec *bucketSpec, n, leave int64, rate Reason, now Instant) Reason {
-	short := spec.capacity-b.used-leave < n
-	switch {
-	case spec.blocked:
+// refusal returns why the bucket would not give n tokens above leave. rate is the reason for a
+// temporary shortage.
+func refusal(b *limit.Bucket, n, leave int64, rate Reason) Reason {
+	switch short := b.Shortage(n, leave); short {
+	case limit.Blocked:
 		return Blocked
-	case short && spec.oneShot:
+	case limit.Exhausted:
 		return Exhausted
-	case short && rate < ProviderPaused:
-		return rate
-	case b.paused(now):
-		return ProviderPaused
-	case short:
-		return rate
+	default:
+		return firstReason(onlyIf(short == limit.Temporary, rate), onlyIf(b.Paused(), ProviderPaused))
 	}
-	return ReasonNone
+}
+
+// rateReasonOf returns the reason for a temporary shortage of the bucket.
+func rateReasonOf(b *limit.Bucket) Reason {
+	switch b.Scope() {
+	case ScopeTenant:
+		return TenantRate
+	case ScopeKey:
+		return KeyRate
+	}
+	return PoolRate
 }

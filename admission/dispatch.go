@@ -1,6 +1,10 @@
 package admission
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // dispatch is the one algorithm: it answers the asks of an entry, admits who
 // waits in line, and serves the due entries that the polls have room for, in one
@@ -56,7 +60,7 @@ func (d *dispatch) serveAll(p *pool) {
 			p.lines[l.rank].order()
 			ordered++
 		}
-		if p.featureLevel >= Level2 { // a poll for other lanes must not hold this floor back
+		if p.featureLevel.has(pollsCountByLane) {
 			d.polled = slices.ContainsFunc(d.polls, func(q *poll) bool { return q.lanes[l.rank] })
 		}
 		d.overtaken = false
@@ -94,11 +98,11 @@ func (d *dispatch) serve(l *lane, k classKind) {
 // serveNext serves what stands at a position, or notes why it cannot be. due says that the
 // position is that of due entries, even if a waiter of the same demand takes the turn.
 func (d *dispatch) serveNext(next position, due bool) {
-	dm, entries := next.demand, next.source == fromEntries
-	u := d.headUsage(dm, next.source)
+	dm, entries := next.Flow, next.Source == fromEntries
+	u := d.headUsage(dm, next.Source)
 	short := dm.lane.shortage(dm, &u, d.t)
 	switch {
-	case u.keys != "" && d.parks(next):
+	case u.Keys != "" && d.parks(next):
 	case due && d.gate.passesOver(next, &u, short, d.t):
 		d.passedOver = append(d.passedOver, dm.track)
 	case short != 0 && entries:
@@ -121,8 +125,8 @@ func (d *dispatch) next(l *lane, k classKind) (first position, due, ok bool) {
 	}
 	first, ok = l.firstWaiter(k, d.t)
 	if len(d.polls) > 0 && !d.short && !l.yielding && l.slotFor(k) {
-		if at, any := d.nextDue(l, k); any && (!ok || positionLess(at, first)) {
-			return at.demand.waiterOr(at, k), true, true
+		if at, any := d.nextDue(l, k); any && (!ok || at.Before(first)) {
+			return at.Flow.waiterOr(at, k), true, true
 		}
 	}
 	return first, false, ok
@@ -133,11 +137,11 @@ func (d *dispatch) next(l *lane, k classKind) (first position, due, ok bool) {
 func (d *demand) waiterOr(due position, k classKind) position {
 	own := due
 	for src := fromWaiters; src < orderedSources; src++ {
-		if d.row.seats[src].seat == seatOf(k) && (own == due || positionLess(d.position(src), own)) {
+		if d.row.seats[src].seat == seatOf(k) && (own == due || d.position(src).Before(own)) {
 			own = d.position(src)
 		}
 	}
-	due.source = own.source
+	due.Source = own.Source
 	return due
 }
 
@@ -148,7 +152,7 @@ func (d *dispatch) nextDue(l *lane, k classKind) (first position, any bool) {
 			continue
 		}
 		for _, tr := range l.tracks {
-			if at, ok := q.first(tr, k); ok && (!any || positionLess(at, first)) && !slices.Contains(d.passedOver, tr) {
+			if at, ok := q.first(tr, k); ok && (!any || at.Before(first)) && !slices.Contains(d.passedOver, tr) {
 				first, any = at, true
 			}
 		}
@@ -158,8 +162,8 @@ func (d *dispatch) nextDue(l *lane, k classKind) (first position, any bool) {
 
 // serveWaiter grants what the first waiter at the position asked for.
 func (d *dispatch) serveWaiter(at position) {
-	dm := at.demand
-	w := dm.headWaiter(at.source)
+	dm := at.Flow
+	w := dm.headWaiter(at.Source)
 	if w == nil { // its lock was taken, or its job, by another grant
 		d.reseat(dm)
 		return
@@ -167,7 +171,7 @@ func (d *dispatch) serveWaiter(at position) {
 	d.leaveOrders(dm)
 	n := w.need()
 	order := order{
-		usage: w.usage, ttl: w.ttl, nonce: w.nonce, worker: w.worker,
+		Usage: w.Usage, ttl: w.ttl, nonce: w.nonce, worker: w.worker,
 		lock: n.lock, job: n.job, slotless: w.slotless, settle: w.settle,
 	}
 	d.served++
@@ -180,7 +184,7 @@ func (d *dispatch) serveWaiter(at position) {
 // demand whose cycle is full for every poll is set aside until the end, and so is one
 // with more overdue entries than this log entry may bury. checked is the usage that the
 // pool has tokens for.
-func (d *dispatch) serveDue(dm *demand, checked *usage) {
+func (d *dispatch) serveDue(dm *demand, checked *limit.Usage) {
 	to := d.pollFor(dm)
 	if to == nil || d.buried == overdueLimit && d.overdue(d.firstEntry(dm)) {
 		d.leaveSeat(dm, fromEntries)
@@ -259,7 +263,7 @@ func (d *dispatch) claim(q *poll, dm *demand, e *entryRow) {
 	}
 	e = entries[0]
 	p := d.grant(dm, order{
-		usage: u, ttl: q.op.TTL, nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID, entry: e.key, letter: e.letter,
+		Usage: u, ttl: q.op.TTL, nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID, entry: e.key, letter: e.letter,
 	})
 	e.claim = p.token.key()
 	q.count(dm)
@@ -281,15 +285,15 @@ func (d *dispatch) begin(dm *demand, e *entryRow) *entryRow {
 	return e
 }
 
-// reseatTenant seats the tenant's demands anew after a grant; the entries of those
-// set aside wait for the end of the dispatch.
+// reseatTenant queues the tenant's flows again after a grant. Entries that were set aside wait
+// for the end of the dispatch.
 func (s *State) reseatTenant(t *tenant) {
+	if !s.featureLevel.has(oldestBreaksTies) {
+		s.legacyReseatTenant(t)
+		return
+	}
 	for _, d := range t.demands {
-		switch {
-		case !d.stands():
-		case s.featureLevel < Level2:
-			s.reseat(d)
-		default: // categories of one lane can tie: enter them together, oldest first
+		if d.stands() {
 			s.leaveSeats(d)
 		}
 	}

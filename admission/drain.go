@@ -3,6 +3,9 @@ package admission
 import (
 	"slices"
 	"strconv"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // What the policy has no more and is in use still drains: it takes nothing new,
@@ -18,28 +21,11 @@ func (r *registry) open(name string) *pool {
 	return nil
 }
 
-// pool returns the policy's pool of that name, or nil.
-func (p *Policy) pool(name string) *PoolPolicy {
-	if i := slices.IndexFunc(p.Pools, func(q PoolPolicy) bool { return q.Name == name }); i >= 0 {
-		return &p.Pools[i]
-	}
-	return nil
-}
-
-// lane returns the pool's lane of that name, or nil.
-func (p *PoolPolicy) lane(name string) *LanePolicy {
-	lanes := p.lanes()
-	if i := slices.IndexFunc(lanes, func(l LanePolicy) bool { return l.Name == name }); i >= 0 {
-		return &lanes[i]
-	}
-	return nil
-}
-
 // leftBy returns what is in use and not in the next policy, as the pools that
 // drain and as what to tell of them.
 func (s *State) leftBy(next *Policy) (left Policy, told []Draining) {
 	for _, p := range s.pools.list {
-		cfg := next.pool(p.name)
+		cfg := policy.FindPool(next, p.name)
 		if cfg == nil {
 			if n := p.use(); n != (use{}) {
 				left.Pools = append(left.Pools, *s.present(p))
@@ -49,8 +35,8 @@ func (s *State) leftBy(next *Policy) (left Policy, told []Draining) {
 		}
 		gone := PoolPolicy{Name: p.name}
 		for _, l := range p.lanes {
-			if n := l.use(); cfg.lane(l.name) == nil && n != (use{}) {
-				gone.Lanes = append(gone.Lanes, *s.present(p).lane(l.name))
+			if n := l.use(); policy.FindLane(cfg, l.name) == nil && n != (use{}) {
+				gone.Lanes = append(gone.Lanes, *policy.FindLane(s.present(p), l.name))
 				told = append(told, n.draining(p.name, l.name))
 			}
 		}
@@ -64,7 +50,7 @@ func (s *State) leftBy(next *Policy) (left Policy, told []Draining) {
 // present returns what a pool is configured by: the policy, with the lanes that
 // drain below all others. A pool that drains as a whole is no more in the policy.
 func (s *State) present(p *pool) *PoolPolicy {
-	cfg, left := s.policy.pool(p.name), s.draining.pool(p.name)
+	cfg, left := policy.FindPool(&s.policy, p.name), policy.FindPool(&s.draining, p.name)
 	switch {
 	case cfg == nil:
 		return left
@@ -72,25 +58,11 @@ func (s *State) present(p *pool) *PoolPolicy {
 		return cfg
 	}
 	both := *cfg
-	both.Lanes = slices.Clone(cfg.lanes())
+	both.Lanes = slices.Clone(policy.Lanes(cfg))
 	for _, l := range left.Lanes {
-		both.Lanes = append(both.Lanes, l.within(cfg))
+		both.Lanes = append(both.Lanes, drainingLane(l, cfg))
 	}
 	return &both
-}
-
-// within returns the lane with no more to leave than a pool has: a lane that may
-// never be served would never be empty.
-func (l LanePolicy) within(p *PoolPolicy) LanePolicy {
-	l.LeaveSlots = max(0, min(l.LeaveSlots, p.MaxActive-1))
-	leave := map[string]int64{}
-	for _, b := range p.Buckets {
-		if n := min(l.LeaveTokens[b.Name], b.Capacity-1); n > 0 {
-			leave[b.Name] = n
-		}
-	}
-	l.LeaveTokens = leave
-	return l
 }
 
 // finishDrains drops the pools and lanes that have nothing left to finish.
@@ -123,7 +95,7 @@ func (s *State) drained() bool {
 func (s *State) refusesToLeave(op *ApplyPolicy, left Policy) *Error {
 	for i := range left.Pools {
 		p := s.pools.byName(left.Pools[i].Name)
-		if op.Policy.pool(p.name) == nil {
+		if policy.FindPool(&op.Policy, p.name) == nil {
 			if !p.draining && !op.Drain || len(left.Pools) > MaxPools {
 				return inUse(p, "", "", p.use())
 			}
@@ -139,8 +111,8 @@ func (s *State) refusesToLeave(op *ApplyPolicy, left Policy) *Error {
 		return nil // entries keep the lane that their category meant
 	}
 	for _, p := range s.pools.list {
-		cfg := op.Policy.pool(p.name)
-		for _, category := range sortedKeys(p.categories) {
+		cfg := policy.FindPool(&op.Policy, p.name)
+		for _, category := range collection.SortedKeys(p.categories) {
 			if cfg != nil && cfg.Categories[category] == "" && p.categoryUse[category] > 0 {
 				return inUse(p, "category", category, use{entries: p.categoryUse[category]})
 			}
@@ -181,4 +153,18 @@ func inUse(p *pool, kind, name string, n use) *Error {
 		Reason: InUse, Field: "policy", Meta: meta,
 		Message: message + " is to go, but has " + meta[3] + " live permits, " + meta[5] + " entries and " + meta[7] + " waiting",
 	}
+}
+
+// drainingLane caps a removed lane's reserves at what the pool now has. A lane that can never be
+// served would never drain.
+func drainingLane(l LanePolicy, p *PoolPolicy) LanePolicy {
+	l.LeaveSlots = max(0, min(l.LeaveSlots, p.MaxActive-1))
+	leave := map[string]int64{}
+	for _, b := range p.Buckets {
+		if n := min(l.LeaveTokens[b.Name], b.Capacity-1); n > 0 {
+			leave[b.Name] = n
+		}
+	}
+	l.LeaveTokens = leave
+	return l
 }

@@ -3,6 +3,8 @@ package admission
 import (
 	"hash/fnv"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
 // entryState is where an entry is; in exactly one of these.
@@ -153,7 +155,7 @@ func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
 	e := s.claimed(h)
 	if outcome == OutcomeDone && e.dedupe {
 		t := e.demand().tenant
-		s.issueReceipt(&receipt{pool: t.pool, tenant: t.id, key: e.key})
+		s.issueReceipt(t.pool, &idempotency.Receipt{Tenant: t.id, Key: e.key})
 	}
 	if r := e.pendingRerun(); r != nil {
 		s.startRerun(e, r)

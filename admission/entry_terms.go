@@ -3,6 +3,8 @@ package admission
 import (
 	"cmp"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // terms are an entry's costs and deadline, as scheduled. Most entries have none.
@@ -19,8 +21,8 @@ func (spec *EntrySpec) terms() terms {
 
 func (t terms) costly() bool { return t.cost > 1 || t.costs != "" }
 
-func (t terms) usage(category string) usage {
-	return usage{cost: max(t.cost, 1), category: category, costs: t.costs}
+func (t terms) usage(category string) limit.Usage {
+	return limit.Usage{Cost: max(t.cost, 1), Category: category, Costs: t.costs}
 }
 
 func (e *entryRow) terms() terms {
@@ -38,24 +40,24 @@ func pastOf(t terms) *past {
 	return &past{terms: t}
 }
 
-func (e *entryRow) usage() usage { return e.terms().usage(e.category) }
+func (e *entryRow) usage() limit.Usage { return e.terms().usage(e.category) }
 
 // weighsEntries reports whether entries can differ in the tokens that they take.
 func (p *pool) weighsEntries() bool { return p.costlyEntries > 0 || p.bucketCategories != "" }
 
 // headUsage returns the usage of what the source wants first.
-func (s *State) headUsage(d *demand, src source) usage {
+func (s *State) headUsage(d *demand, src source) limit.Usage {
 	if w := d.headWaiter(src); w != nil {
-		return w.usage
+		return w.Usage
 	}
 	if src == fromEntries && d.lane.pool.weighsEntries() && !d.ring.empty() {
 		return s.firstEntry(d).usage()
 	}
-	return usage{cost: 1, category: d.track.category}
+	return limit.Usage{Cost: 1, Category: d.track.category}
 }
 
 // checkTerms returns the status of an entry whose costs cannot be scheduled, if so.
-func (d *demand) checkTerms(spec *EntrySpec) (_ ScheduledEntry, ok bool) {
+func (d *demand) checkTerms(spec *EntrySpec, now Instant) (_ ScheduledEntry, ok bool) {
 	t := spec.terms()
 	if !t.costly() {
 		return ScheduledEntry{}, true
@@ -68,7 +70,7 @@ func (d *demand) checkTerms(spec *EntrySpec) (_ ScheduledEntry, ok bool) {
 		return ScheduledEntry{Status: ScheduleError, Err: err}, false
 	}
 	u := t.usage(spec.Category)
-	return ScheduledEntry{Status: ScheduleShed, Reason: NeverGrantable}, d.grantable(&u)
+	return ScheduledEntry{Status: ScheduleShed, Reason: NeverGrantable}, d.grantable(&u, now)
 }
 
 // deadline returns when the entry becomes a dead letter if it is queued, or 0. A redrive

@@ -43,14 +43,6 @@ type Error struct {
 // Error returns the message.
 func (e *Error) Error() string { return string(e.Reason) + ": " + e.Text() }
 
-// Violation is one rule that a policy breaks.
-type Violation struct {
-	// Field is the path in the policy, for example `pools[0].buckets[1].name`.
-	Field string
-	// Message says what was expected.
-	Message string
-}
-
 func poolNotFound(pool string) *Error {
 	return &Error{Reason: PoolNotFound, Field: "pool", Message: "there is no such pool", Meta: []string{"pool", pool}}
 }
@@ -118,4 +110,8 @@ func staleRequest() *Error {
 
 func requestMismatch() *Error {
 	return &Error{Reason: RequestMismatch, Field: "request_id", Message: "the request_id was used for another request"}
+}
+
+func bucketNotCharged() *Error {
+	return &Error{Reason: InvalidField, Field: "bucket", Message: "is not a bucket that the permit charged"}
 }

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"fmt"
 	"strconv"
 )
@@ -11,16 +10,6 @@ const (
 	MaxConsumers          = 1000
 	MaxConsumersPerTenant = 100
 )
-
-// Consumer is a named position in a stream. Offset is the last one that it has processed.
-type Consumer struct {
-	Tenant, Name string
-	Offset       uint64
-}
-
-func consumerLess(a, b Consumer) bool {
-	return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Name, b.Name)) < 0
-}
 
 // CommitOffset creates a consumer or moves it forward. Its result is a *ConsumerResult.
 type CommitOffset struct {
@@ -49,24 +38,22 @@ func (*CommitOffset) requiredLevel() (FeatureLevel, string)   { return Level2, "
 func (*DeleteConsumer) requiredLevel() (FeatureLevel, string) { return Level2, "DeleteConsumer" }
 
 func (s *State) commitOffset(op *CommitOffset) *ConsumerResult {
-	st, err := streamOf(s.pools.byName(op.Pool), op.Pool)
+	log, err := streamOf(s.pools.byName(op.Pool), op.Pool)
 	if err != nil {
 		return &ConsumerResult{Err: err}
 	}
 	c := op.Consumer
-	old, known := st.consumers.Get(c)
-	switch {
-	case c.Offset >= st.next:
-		return &ConsumerResult{Err: offsetAhead(op.Pool, c.Offset, st.next)}
+	_, next := log.Range()
+	switch _, known := log.Consumer(c.Tenant, c.Name); {
+	case c.Offset >= next:
+		return &ConsumerResult{Err: offsetAhead(op.Pool, c.Offset, next)}
 	case known:
-		c.Offset = max(c.Offset, old.Offset)
-	case st.consumers.Len() >= MaxConsumers:
+	case log.ConsumerCount() >= MaxConsumers:
 		return &ConsumerResult{Err: tooManyConsumers(op.Pool, "consumers", MaxConsumers)}
-	case c.Tenant != "" && len(st.consumersOf(c.Tenant)) >= MaxConsumersPerTenant:
+	case c.Tenant != "" && len(log.Consumers(c.Tenant)) >= MaxConsumersPerTenant:
 		return &ConsumerResult{Err: tooManyConsumers(op.Pool, "consumers_per_tenant", MaxConsumersPerTenant)}
 	}
-	st.consumers.Set(c)
-	return &ConsumerResult{Offset: c.Offset}
+	return &ConsumerResult{Offset: log.Commit(c)}
 }
 
 func tooManyConsumers(pool, limit string, capacity int) *Error {
@@ -77,22 +64,9 @@ func tooManyConsumers(pool, limit string, capacity int) *Error {
 }
 
 func (s *State) deleteConsumer(op *DeleteConsumer) *ConsumerResult {
-	st, err := streamOf(s.pools.byName(op.Pool), op.Pool)
+	log, err := streamOf(s.pools.byName(op.Pool), op.Pool)
 	if err != nil {
 		return &ConsumerResult{Err: err}
 	}
-	_, deleted := st.consumers.Delete(Consumer{Tenant: op.Tenant, Name: op.Name})
-	return &ConsumerResult{Deleted: deleted}
-}
-
-// consumersOf returns a tenant's consumers, or all of them if tenant is empty.
-func (st *stream) consumersOf(tenant string) (found []Consumer) {
-	ascend(st.consumers, Consumer{Tenant: tenant}, func(c Consumer) bool {
-		if tenant != "" && c.Tenant != tenant {
-			return false
-		}
-		found = append(found, c)
-		return true
-	})
-	return found
+	return &ConsumerResult{Deleted: log.DeleteConsumer(op.Tenant, op.Name)}
 }

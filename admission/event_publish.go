@@ -1,6 +1,10 @@
 package admission
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/admitd/admit/admission/internal/eventlog"
+)
 
 // Publish appends an application's events in order, except those whose tenant and ID are
 // still retained. Its result is a *PublishResult.
@@ -28,15 +32,15 @@ func (*Publish) isOp() {}
 func (*Publish) requiredLevel() (FeatureLevel, string) { return Level2, "Publish" }
 
 func (s *State) publish(op *Publish) *PublishResult {
-	st, err := streamOf(s.pools.open(op.Pool), op.Pool)
+	log, err := streamOf(s.pools.open(op.Pool), op.Pool)
 	if err != nil {
 		return &PublishResult{Err: err}
 	}
 	res := &PublishResult{Events: make([]PublishedEvent, len(op.Events))}
 	for i, spec := range op.Events {
-		switch old := st.published.get(eventID{spec.Tenant, spec.ID}); {
+		switch old := log.Published(spec.Tenant, spec.ID); {
 		case old == nil:
-			res.Events[i].Offset = s.appendEvent(st, spec).Offset
+			res.Events[i].Offset = log.Append(spec, s.t, s.w)
 		case old.EventSpec == spec:
 			res.Events[i] = PublishedEvent{Offset: old.Offset, Duplicate: true}
 		default:
@@ -48,15 +52,15 @@ func (s *State) publish(op *Publish) *PublishResult {
 }
 
 // streamOf returns the enabled stream of a pool, which is nil if the name is unknown.
-func streamOf(p *pool, name string) (*stream, *Error) {
+func streamOf(p *pool, name string) (*eventlog.Log, *Error) {
 	switch {
 	case p == nil:
 		return nil, poolNotFound(name)
-	case !p.hasEvents():
+	case !p.events.Enabled():
 		return nil, &Error{
 			Reason: EventsDisabled, Meta: []string{"pool", name},
 			Message: fmt.Sprintf("pool %q keeps no events; add `events: {}` to the pool in the policy", name),
 		}
 	}
-	return p.stream, nil
+	return &p.events, nil
 }

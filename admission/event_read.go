@@ -15,15 +15,16 @@ type StreamRange struct {
 // EventRange returns the retained range of a pool's stream. It fails with UpgradeRequired,
 // PoolNotFound or EventsDisabled, as do the other reads of a stream.
 func (s *State) EventRange(pool string) (StreamRange, *Error) {
-	if err := s.featureLevel.Require(Level2, "events"); err != nil {
+	if err := s.featureLevel.Require(ruleLevels[eventStreams], "events"); err != nil {
 		return StreamRange{}, err
 	}
 	p := s.pools.byName(pool)
-	st, err := streamOf(p, pool)
+	log, err := streamOf(p, pool)
 	if err != nil {
 		return StreamRange{}, err
 	}
-	return StreamRange{p.num, st.first(), st.next}, nil
+	first, next := log.Range()
+	return StreamRange{p.num, first, next}, nil
 }
 
 // Events returns up to limit events from an offset on. It fails with EventsExpired or
@@ -42,14 +43,7 @@ func (s *State) Events(pool string, from uint64, limit int) ([]*Event, *Error) {
 	case from > r.Next:
 		return nil, offsetAhead(pool, from, r.Next)
 	}
-	events := make([]*Event, 0, min(r.Next-from, uint64(max(limit, 0))))
-	ascend(s.pools.byName(pool).stream.events, &Event{Offset: from}, func(e *Event) bool {
-		if len(events) < limit {
-			events = append(events, e)
-		}
-		return len(events) < limit
-	})
-	return events, nil
+	return s.pools.byName(pool).events.Read(from, limit), nil
 }
 
 // Consumers returns a tenant's consumers, or all if tenant is empty, by tenant and name.
@@ -57,16 +51,16 @@ func (s *State) Consumers(pool, tenant string) ([]Consumer, *Error) {
 	if _, err := s.EventRange(pool); err != nil {
 		return nil, err
 	}
-	return s.pools.byName(pool).stream.consumersOf(tenant), nil
+	return s.pools.byName(pool).events.Consumers(tenant), nil
 }
 
 // CommittedOffset returns a consumer's offset, or false if there is no such consumer.
 func (s *State) CommittedOffset(pool, tenant, name string) (uint64, bool) {
 	p := s.pools.byName(pool)
-	if p == nil || !p.hasEvents() {
+	if p == nil || !p.events.Enabled() {
 		return 0, false
 	}
-	c, ok := p.stream.consumers.Get(Consumer{Tenant: tenant, Name: name})
+	c, ok := p.events.Consumer(tenant, name)
 	return c.Offset, ok
 }
 

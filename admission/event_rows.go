@@ -1,6 +1,10 @@
 package admission
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/admitd/admit/admission/internal/eventlog"
+)
 
 // StreamRow is the stream of a pool that has or had events. It precedes the stream's other rows.
 type StreamRow struct {
@@ -32,62 +36,38 @@ func (EventRow) isRow()     {}
 func (ConsumerRow) isRow()  {}
 func (OpenPauseRow) isRow() {}
 
-// streamImage is a stream in an Image.
-type streamImage struct {
-	StreamRow
-	events    ordered[*Event]
-	consumers ordered[Consumer]
-	pauses    ordered[openPause]
-}
-
-func (st *stream) image(pool string) streamImage {
-	return streamImage{StreamRow{pool, st.first()}, lazyCopy(st.events), lazyCopy(st.consumers), lazyCopy(st.pauses)}
-}
-
-func (im streamImage) len() int { return 1 + im.events.Len() + im.consumers.Len() + im.pauses.Len() }
-
-func (im streamImage) export(yield func(Row) bool) bool {
-	return yield(im.StreamRow) &&
-		exportAll(im.events, yield, func(e *Event) EventRow { return EventRow{im.Pool, *e} }) &&
-		exportAll(im.consumers, yield, func(c Consumer) ConsumerRow { return ConsumerRow{im.Pool, c} }) &&
-		exportAll(im.pauses, yield, func(p openPause) OpenPauseRow { return OpenPauseRow{im.Pool, p.tenant, p.bucket, p.until} })
+// exportStream yields the rows of a pool's stream, and reports whether to go on.
+func (p *poolImage) exportStream(yield func(Row) bool) bool {
+	if p.events == nil {
+		return true
+	}
+	return yield(StreamRow{p.name, p.events.First()}) &&
+		exportSeq(p.events.Events, yield, func(e *Event) EventRow { return EventRow{p.name, *e} }) &&
+		exportSeq(p.events.Consumers, yield, func(c Consumer) ConsumerRow { return ConsumerRow{p.name, c} }) &&
+		exportSeq(p.events.Pauses, yield, func(o eventlog.Pause) OpenPauseRow { return OpenPauseRow{p.name, o.Tenant, o.Bucket, o.Until} })
 }
 
 func (r *restorer) addStreamRow(row Row) error {
 	switch row := row.(type) {
 	case StreamRow:
-		p, err := r.pool(row.Pool)
-		if err != nil {
-			return err
-		}
-		if p.stream == nil { // its events are disabled
-			p.stream = newStream()
-		}
-		if row.First == 0 || p.stream.events.Len() > 0 {
-			return fmt.Errorf("the stream of pool %q cannot start at offset %d", row.Pool, row.First)
-		}
-		p.stream.next = row.First
+		return r.inPool(row.Pool, func(p *pool) error { return p.events.Restore(row.First) })
 	case EventRow:
-		st, err := streamOf(r.pools.byName(row.Pool), row.Pool)
-		if err != nil {
+		if _, err := streamOf(r.pools.byName(row.Pool), row.Pool); err != nil {
 			return err
 		}
-		if row.Event.Offset != st.next {
-			return fmt.Errorf("pool %q has event %d, expected %d", row.Pool, row.Event.Offset, st.next)
-		}
-		st.add(new(row.Event))
+		return r.inPool(row.Pool, func(p *pool) error { return p.events.RestoreEvent(row.Event) })
 	case ConsumerRow:
 		p := r.pools.byName(row.Pool)
-		if p == nil || p.stream == nil {
+		if p == nil || !p.events.Exists() {
 			return fmt.Errorf("pool %q has no stream", row.Pool)
 		}
-		p.stream.consumers.Set(row.Consumer)
+		p.events.Commit(row.Consumer)
 	case OpenPauseRow:
-		st, err := streamOf(r.pools.byName(row.Pool), row.Pool)
+		log, err := streamOf(r.pools.byName(row.Pool), row.Pool)
 		if err != nil {
 			return err
 		}
-		st.addPause(openPause{row.Tenant, row.Bucket, row.Until})
+		log.RestorePause(eventlog.Pause{Tenant: row.Tenant, Bucket: row.Bucket, Until: row.Until})
 	}
 	return nil
 }

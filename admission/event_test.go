@@ -60,7 +60,7 @@ func (s *story) publishAll(events ...EventSpec) []PublishedEvent {
 
 func (s *story) commit(tenant, name string, offset uint64) ConsumerResult {
 	s.Helper()
-	return *s.do(&CommitOffset{Pool: "p", Consumer: Consumer{tenant, name, offset}})[0].(*ConsumerResult)
+	return *s.do(&CommitOffset{Pool: "p", Consumer: Consumer{Tenant: tenant, Name: name, Offset: offset}})[0].(*ConsumerResult)
 }
 
 func numbered(n int) (events []EventSpec) {
@@ -227,6 +227,6 @@ func TestAPoolWithoutEventsHasNoStream(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.granted("a")
 	s.tick()
-	want(s, "stream", s.pools.byName("p").stream, nil)
+	want(s, "stream", s.pools.byName("p").events.Exists(), false)
 	want(s, "level 1", Level1.Check(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Events: withEvents}}}}).meta("feature"), "events")
 }

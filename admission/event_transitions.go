@@ -1,9 +1,13 @@
 package admission
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // The start and end events of a pause or a yield alternate. What is under way when events
@@ -12,70 +16,14 @@ import (
 // resumeLimit bounds the pauses whose end one log entry reports; the next goes on.
 const resumeLimit = 1000
 
-// openPause is a bucket's pause that was reported. tenant is empty for a POOL bucket, and
-// until is never for an operator's pause.
-type openPause struct {
-	tenant, bucket string
-	until          Instant
-}
-
-func pauseLess(a, b openPause) bool {
-	return cmp.Or(cmp.Compare(a.tenant, b.tenant), cmp.Compare(a.bucket, b.bucket)) < 0
-}
-
-func pauseEndLess(a, b openPause) bool {
-	if a.until != b.until {
-		return a.until < b.until
+// notePause reports a change of a bucket's pause, if there was one. tenant counts only for a TENANT bucket.
+func (s *State) notePause(p *pool, tenant string, b *limit.Bucket) {
+	if b.Scope() != ScopeTenant {
+		tenant = ""
 	}
-	return pauseLess(a, b)
-}
-
-// notePause reports a change of the bucket's pause, if there was one.
-func (s *State) notePause(p *pool, tenant, bucket string, b *bucketState) {
-	if !p.hasEvents() {
-		return
+	if p.events.Enabled() {
+		p.events.SetPause(eventlog.Pause{Tenant: tenant, Bucket: b.Name(), Until: b.PausedUntil()}, s.t, s.w)
 	}
-	pause := openPause{tenant, bucket, b.pausedUntil}
-	if b.pausedByHand {
-		pause.until = never
-	}
-	old, open := p.stream.pauses.Get(pause)
-	if open && (old.until <= s.t || pause.until <= s.t) {
-		s.closePause(p, old)
-		open = false
-	}
-	switch {
-	case pause.until <= s.t:
-		return
-	case open:
-		p.stream.pauseEnds.Delete(old)
-	default:
-		s.emit(p, EventProviderPaused, tenant, bucket)
-	}
-	p.stream.addPause(pause)
-}
-
-func (st *stream) addPause(pause openPause) {
-	st.pauses.Set(pause)
-	st.pauseEnds.Set(pause)
-}
-
-func (s *State) closePause(p *pool, pause openPause) {
-	p.stream.pauses.Delete(pause)
-	p.stream.pauseEnds.Delete(pause)
-	s.emit(p, EventProviderResumed, pause.tenant, pause.bucket)
-}
-
-// endPauses reports the pauses that have run out, and returns what is left of the budget.
-func (s *State) endPauses(p *pool, budget int) int {
-	for ; budget > 0; budget-- {
-		first, ok := p.stream.pauseEnds.Min()
-		if !ok || first.until > s.t {
-			break
-		}
-		s.closePause(p, first)
-	}
-	return budget
 }
 
 func (s *State) setYielding(l *lane, yielding bool) {
@@ -92,14 +40,14 @@ func (s *State) setYielding(l *lane, yielding bool) {
 // reconfigurePool is configurePool with the events that follow from it. previous is the
 // policy that was just replaced, or nil if only a drain has ended.
 func (s *State) reconfigurePool(p *pool, previous *Policy) {
-	hadEvents, reported := p.hasEvents(), p.reportedYields()
+	hadEvents, reported := p.events.Enabled(), p.reportedYields()
 	s.configurePool(p)
-	if !p.hasEvents() {
+	if !p.events.Enabled() {
 		return
 	}
 	if previous != nil {
-		was, is := previous.pool(p.name), s.policy.pool(p.name)
-		if (was == nil) != (is == nil) || was != nil && !was.equal(*is) {
+		was, is := policy.FindPool(previous, p.name), policy.FindPool(&s.policy, p.name)
+		if (was == nil) != (is == nil) || was != nil && !policy.PoolsEqual(*was, *is) {
 			s.emit(p, EventPolicyChanged, "", strconv.FormatInt(s.revision, 10))
 		}
 	}
@@ -109,9 +57,10 @@ func (s *State) reconfigurePool(p *pool, previous *Policy) {
 			s.emit(p, EventLaneResumed, "", name)
 		}
 	}
-	for _, pause := range p.stream.pauses.Items() {
-		if pause.tenant == "" && p.bucket(pause.bucket) == nil || pause.tenant != "" && specNamed(p.fairUse, pause.bucket) == nil {
-			s.closePause(p, pause)
+	for _, pause := range p.events.Pauses() {
+		if pause.Tenant == "" && !p.buckets.Has(ScopePool, pause.Bucket) || pause.Tenant != "" && !p.buckets.Has(ScopeTenant, pause.Bucket) {
+			pause.Until = 0
+			p.events.SetPause(pause, s.t, s.w)
 		}
 	}
 	if !hadEvents {
@@ -121,7 +70,7 @@ func (s *State) reconfigurePool(p *pool, previous *Policy) {
 
 func (p *pool) reportedYields() (lanes []string) {
 	for _, l := range p.lanes {
-		if l.yielding && p.hasEvents() {
+		if l.yielding && p.events.Enabled() {
 			lanes = append(lanes, l.name)
 		}
 	}
@@ -132,12 +81,12 @@ func (s *State) reportUnderWay(p *pool) {
 	for _, name := range p.reportedYields() {
 		s.emit(p, EventLaneYielding, "", name)
 	}
-	for i := range p.buckets {
-		s.notePause(p, "", p.buckets[i].name, &p.buckets[i].bucketState)
+	for b := range p.buckets.View(s.t).All(limit.PoolScope) {
+		s.notePause(p, "", &b)
 	}
-	scan(p.named, func(t *tenant) bool {
-		for i, spec := range t.share.buckets {
-			s.notePause(p, t.id, spec.name, &t.row.buckets[i])
+	collection.Scan(p.named, func(t *tenant) bool {
+		for b := range t.buckets(s.t).All(limit.TenantScope) {
+			s.notePause(p, t.id, &b)
 		}
 		return true
 	})

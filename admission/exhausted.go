@@ -3,6 +3,9 @@ package admission
 import (
 	"cmp"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // A request for more than a one_shot bucket has left is refused on arrival. From level 2
@@ -31,7 +34,7 @@ func (w *waiter) indexCost(add bool) {
 	if index == nil {
 		return
 	}
-	for _, key := range []waiterCost{{d.lane.name, 0, w.cost, w.seq, w}, {"", d.tenant.num, w.cost, w.seq, w}} {
+	for _, key := range []waiterCost{{d.lane.name, 0, w.Cost, w.seq, w}, {"", d.tenant.num, w.Cost, w.seq, w}} {
 		if add {
 			index.Set(key)
 		} else {
@@ -43,13 +46,11 @@ func (w *waiter) indexCost(add bool) {
 // indexWaiterCosts rebuilds pool.waiterCosts after the policy or the level has changed.
 func (s *State) indexWaiterCosts(p *pool) {
 	p.waiterCosts, p.charged = nil, nil
-	oneShot := slices.ContainsFunc(p.buckets, func(b poolBucket) bool { return b.oneShot }) ||
-		slices.ContainsFunc(p.fairUse, func(b *bucketSpec) bool { return b.oneShot })
-	if !oneShot || s.featureLevel < Level2 {
+	if !p.buckets.Exhaustible() || !s.featureLevel.has(shedExhaustedWaiters) {
 		return
 	}
-	p.waiterCosts = newTree(waiterCostLess)
-	scan(p.deadlines, func(d deadline) bool {
+	p.waiterCosts = collection.NewTree(waiterCostLess)
+	collection.Scan(p.deadlines, func(d deadline) bool {
 		d.waiter.indexCost(true)
 		d.waiter.demand.tenant.markCharged()
 		return true
@@ -68,15 +69,15 @@ func (s *State) endExhausted(p *pool) (ended []*waiter) {
 	if len(p.charged) == 0 {
 		return nil
 	}
-	for i, b := range p.buckets {
+	for b := range p.buckets.View(s.t).All(limit.PoolScope) {
 		for _, l := range p.lanes {
-			ended = p.appendExhausted(ended, waiterCost{lane: l.name}, b.bucketSpec, b.used+l.leaveTokens[i])
+			ended = p.appendExhausted(ended, waiterCost{lane: l.name}, &b, l.leave(&b))
 		}
 	}
 	slices.SortFunc(p.charged, func(a, b *tenant) int { return cmp.Compare(a.num, b.num) })
 	for _, t := range slices.Compact(p.charged) {
-		for i, spec := range t.share.buckets {
-			ended = p.appendExhausted(ended, waiterCost{tenant: t.num}, spec, t.bucket(i, s.t).used)
+		for b := range t.buckets(s.t).All(limit.TenantScope) {
+			ended = p.appendExhausted(ended, waiterCost{tenant: t.num}, &b, 0)
 		}
 	}
 	p.charged = nil
@@ -86,15 +87,14 @@ func (s *State) endExhausted(p *pool) (ended []*waiter) {
 	return ended
 }
 
-// appendExhausted appends the waiters of one lane or tenant that need more than the bucket
-// has left, if it is one_shot.
-func (p *pool) appendExhausted(to []*waiter, of waiterCost, spec *bucketSpec, unavailable int64) []*waiter {
-	left := spec.capacity - unavailable
-	if !spec.oneShot || spec.perPermit && left > 0 {
+// appendExhausted appends the waiters of one lane or tenant for which the bucket is exhausted.
+func (p *pool) appendExhausted(to []*waiter, of waiterCost, b *limit.Bucket, leave int64) []*waiter {
+	most, ok := b.CostCeiling(leave)
+	if !ok {
 		return to
 	}
-	of.cost = left + 1
-	ascend(p.waiterCosts, of, func(c waiterCost) bool {
+	of.cost = most + 1
+	collection.Ascend(p.waiterCosts, of, func(c waiterCost) bool {
 		if c.lane != of.lane || c.tenant != of.tenant {
 			return false
 		}

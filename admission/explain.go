@@ -1,6 +1,11 @@
 package admission
 
-import "time"
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
 
 // explain says in the zero examination x why the ask is held back: every limit that blocks it, the first
 // reason by precedence, and when a lone retry would succeed. With reserved it
@@ -22,22 +27,22 @@ func (x *examination) consider(a *ask) {
 		x.add(Cardinality, door.limit, door.opensAt)
 	}
 	if a.op.RequestID != "" {
-		ids := int64(x.pool.requests.len())
+		ids := int64(x.pool.seen.Requests())
 		limit := l.memory("limits.request_ids", ScopePool, limits.RequestIDs, ids)
 		x.consult(onlyIf(a.forgets(now), Cardinality), limit, x.pool.requestsFreeAt(l))
 	}
 	if a.op.DedupeKey != "" {
-		limit := l.memory("limits.dedupe_keys", ScopePool, limits.DedupeKeys, int64(x.pool.jobs.len()))
-		x.consult(onlyIf(a.jobsFull(), Cardinality), limit, never)
+		limit := l.memory("limits.dedupe_keys", ScopePool, limits.DedupeKeys, int64(x.pool.jobs.Len()))
+		x.consult(onlyIf(a.jobsFull(), Cardinality), limit, logtime.Never)
 	}
 	x.readyAt = t.returnsAt(l, x.readyAt)
 	if a.op.MaxWait == 0 || x.reason == ReasonNone || x.final {
 		return // it would not wait
 	}
 	all := l.memory("limits.waiting", ScopePool, limits.Waiting, x.pool.waiting)
-	x.consult(onlyIf(all.full(), QueueFull), all, never)
+	x.consult(onlyIf(all.full(), QueueFull), all, logtime.Never)
 	own := l.memory("limits.waiting_per_tenant", ScopeTenant, limits.WaitingPerTenant, t.waiting)
-	x.consult(onlyIf(own.full(), QueueFull), own, never)
+	x.consult(onlyIf(own.full(), QueueFull), own, logtime.Never)
 }
 
 // examination collects what blocks one permit.
@@ -52,6 +57,8 @@ type examination struct {
 	holder *position
 	// reservers are the waiters before it that reserve buckets of its category.
 	reservers []head
+	// ownShort is an earlier waiter of its flow that lacks the tenant's tokens, or nil.
+	ownShort *waiter
 
 	reason   Reason
 	blocking []Limit
@@ -60,7 +67,9 @@ type examination struct {
 	// what blocks, or never.
 	expires Instant
 	most    int64 // the greatest cost that can ever pass
-	// onlyPoolTokens says that all it lacks is tokens of POOL buckets without categories.
+	// commonShort counts the POOL buckets without categories that block it.
+	commonShort int
+	// onlyPoolTokens means that nothing else does.
 	onlyPoolTokens bool
 	// final says that something blocks for which waiting can't help.
 	final bool
@@ -82,7 +91,7 @@ func (s *State) newExamination(d *demand, n need, now Instant) *examination {
 }
 
 func (x *examination) begin(s *State, d *demand, now Instant) {
-	x.state, x.pool, x.demand, x.now, x.readyAt, x.expires, x.most = s, d.tenant.pool, d, now, now, never, Absent
+	x.state, x.pool, x.demand, x.now, x.readyAt, x.expires, x.most = s, d.tenant.pool, d, now, now, logtime.Never, Absent
 }
 
 // examine tests one permit against every limit.
@@ -99,72 +108,26 @@ func (x *examination) run() {
 	x.duplicate()
 	x.pauses()
 	if rules := x.demand.lane.batch; rules.Only {
-		x.consult(onlyIf(x.need.single, BatchOnly), Limit{Name: "batch.only", Scope: ScopeLane, Capacity: rules.Size, Asked: 1}, never)
+		x.consult(onlyIf(x.need.single, BatchOnly), Limit{Name: "batch.only", Scope: ScopeLane, Capacity: rules.Size, Asked: 1}, logtime.Never)
 	}
 	x.slots()
 	x.lockBusy()
 	if l := x.demand.lane; l.yield != nil || l.yielding {
-		x.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, never)
+		x.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, logtime.Never)
 	}
-	before := len(x.blocking)
-	if x.pool.selective != 0 {
+	if x.pool.buckets.Selective() != 0 {
 		x.reservers = x.demand.reservers(&x.need, x.now)
 	}
-	selective := false
-	for i := range x.pool.buckets {
-		if b := &x.pool.buckets[i]; x.names(b.bucketSpec) {
-			blocking := len(x.blocking)
-			x.poolBucket(i, b.bucketSpec, b.settled(b.bucketSpec, x.now))
-			selective = selective || x.pool.selective.has(i) && len(x.blocking) > blocking
-		}
+	x.ownShort = x.demand.shortWaiter(x.need.seq, x.now)
+	if x.part == nil {
+		x.buckets(limit.AllScopes)
+	} else {
+		x.buckets(limit.PoolScope | limit.TenantScope) // a Take lists its KEY buckets last
 	}
-	after := len(x.blocking)
-	x.fairUse()
-	if x.need.keys != "" {
-		x.keyBuckets()
+	x.onlyPoolTokens = x.commonShort > 0 && x.commonShort == len(x.blocking)
+	if h := x.holder; h != nil && x.reason == ReasonNone && shortageAt(*h, x.now) == 0 {
+		x.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, logtime.Never)
 	}
-	x.onlyPoolTokens = before == 0 && after > 0 && after == len(x.blocking) && !selective
-	if h := x.holder; h != nil && x.reason == ReasonNone && h.shortage(x.now) == 0 {
-		x.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, never)
-	}
-}
-
-// fairUse tests the tenant's own buckets. What came before in its own line and
-// lacks tokens goes first.
-func (x *examination) fairUse() {
-	short := x.demand.shortWaiter(x.need.seq, x.now)
-	for i, spec := range x.demand.tenant.share.buckets {
-		if !x.names(spec) {
-			continue
-		}
-		b := x.demand.tenant.bucket(i, x.now)
-		held := ReasonNone
-		if short != nil && spec.applies(&short.usage) {
-			held = b.refusal(spec, spec.tokens(&short.usage), 0, TenantRate, x.now)
-		}
-		x.bucket(spec, b, 0, 0, TenantRate, held)
-	}
-}
-
-// names says whether the bucket is one of those that are charged.
-func (x *examination) names(spec *bucketSpec) bool {
-	return spec.categories == "" && x.part == nil || x.selects(spec)
-}
-
-func (x *examination) selects(spec *bucketSpec) bool {
-	return spec.applies(&x.need.usage) && (x.part == nil || x.part.takes(spec))
-}
-
-// asks returns the tokens that are asked of the bucket.
-func (x *examination) asks(spec *bucketSpec) int64 {
-	n := spec.tokens(&x.need.usage)
-	if x.taking == nil {
-		return n
-	}
-	if x.part.Overdraw && x.part.Tokens == 0 {
-		n = 0
-	}
-	return n + x.taking.before(x.demand.tenant, x.part, spec)
 }
 
 func (x *examination) duplicate() {
@@ -233,10 +196,10 @@ func (r Reason) lasts() bool {
 
 func (x *examination) pauses() {
 	if x.demand.tenant.paused() {
-		x.add(Paused, Limit{Name: "paused", Scope: ScopeTenant, Asked: 1}, never)
+		x.add(Paused, Limit{Name: "paused", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 	}
 	if x.demand.lane.paused {
-		x.add(Paused, Limit{Name: "paused", Scope: ScopeLane, Asked: 1}, never)
+		x.add(Paused, Limit{Name: "paused", Scope: ScopeLane, Asked: 1}, logtime.Never)
 	}
 }
 
@@ -287,48 +250,89 @@ func slotLimit(name string, scope Scope, capacity, used int64) Limit {
 	return Limit{Name: name, Scope: scope, Capacity: capacity, Used: used, Asked: 1, Holders: used}
 }
 
-// poolBucket tests one of the pool's buckets. Where a waiter reserves it, time
-// alone frees nothing.
-func (x *examination) poolBucket(i int, spec *bucketSpec, b bucketState) {
-	held := ReasonNone
-	if x.holder != nil {
-		held = x.state.lacks(*x.holder, i, x.now)
-	}
-	for _, h := range x.reservers {
-		if h.lacks.has(i) {
-			held = firstReason(held, x.state.lacks(h.position, i, x.now))
+// buckets tests the buckets of some scopes.
+func (x *examination) buckets(scopes limit.Scopes) {
+	view := x.demand.tenant.buckets(x.now)
+	if part := x.part; part != nil {
+		for b := range view.Named(scopes&part.scopes(), &x.need.Usage, part.Buckets, part.Key) {
+			x.takeBucket(&b)
 		}
-	}
-	var reserve int64
-	if x.pool.protected.has(i) {
-		reserve = x.demand.reserve(i, x.asks(spec))
-	}
-	x.bucket(spec, b, x.demand.lane.leaveTokens[i], reserve, PoolRate, held)
-}
-
-// bucket tests a bucket of which the lane leaves a part, and the tenant a reserve on top.
-// held is why it refuses somebody who goes first.
-func (x *examination) bucket(spec *bucketSpec, b bucketState, leave, reserve int64, rate, held Reason) {
-	asked := x.asks(spec)
-	l := Limit{Name: spec.name, Scope: spec.scope, Capacity: spec.capacity, Used: b.used, Asked: asked, Reserve: leave + reserve}
-	if most := spec.capacity - leave; !spec.blocked && asked > most {
-		if x.most == Absent || most < x.most {
-			x.most = most
-		}
-		x.add(NeverGrantable, l, never)
 		return
 	}
-	why, readyAt := b.refusal(spec, asked, leave, rate, x.now), b.readyAt(spec, asked, leave+reserve)
-	if why == ReasonNone && reserve > 0 {
-		why = b.refusal(spec, asked, leave+reserve, FairShare, x.now)
+	for b := range view.Buckets(scopes, &x.need.Usage) {
+		x.bucket(&b, b.Charge())
+		if x.need.seq == notInLine && x.pool.keysFull(&b) { // waiters have a limit of their own
+			x.noRoomForKey(&b)
+		}
 	}
-	if held != ReasonNone {
-		why, readyAt = firstReason(why, held), never
+}
+
+// takeBucket tests a bucket for one part of a Take, on top of what the parts before it take.
+func (x *examination) takeBucket(b *limit.Bucket) {
+	asked, before := b.Charge(), x.taking.before(x.demand.tenant, x.part, b)
+	if x.part.Overdraw && x.part.Tokens == 0 {
+		asked = 0
 	}
-	x.consult(why, l, readyAt)
-	if lacks := asked > spec.capacity-b.lent-leave; lacks && why != ReasonNone && !spec.blocked && !spec.oneShot {
-		x.expires = min(x.expires, x.state.firstShare(x.demand.tenant, spec))
+	x.bucket(b, asked+before)
+	keys, isNew := b.NewKey()
+	if isNew && x.part.WhenFull == FullDeny && before == 0 && !x.pool.roomFor(x.part, keys+x.taking.newKeys[b.Name()]) {
+		x.noRoomForKey(b)
 	}
+}
+
+func (x *examination) noRoomForKey(b *limit.Bucket) {
+	keys, _ := b.NewKey()
+	x.add(Cardinality, Limit{Name: "limits.keys", Scope: ScopePool, Capacity: x.pool.limits.Keys, Used: keys, Asked: 1}, logtime.Never)
+}
+
+// reservedBy returns why the bucket refuses a waiter that goes first, if it does. Time alone
+// then frees nothing.
+func (x *examination) reservedBy(b *limit.Bucket) (why Reason) {
+	switch {
+	case b.Scope() == ScopeTenant && x.ownShort != nil:
+		if n, applies := b.ChargeFor(&x.ownShort.Usage); applies {
+			why = refusal(b, n, 0, TenantRate)
+		}
+	case b.Scope() == ScopePool:
+		if x.holder != nil {
+			why = lacks(*x.holder, b)
+		}
+		for _, h := range x.reservers {
+			if h.lacks&b.Mask() != 0 {
+				why = firstReason(why, lacks(h.position, b))
+			}
+		}
+	}
+	return why
+}
+
+// bucket tests one bucket, of which the lane leaves a part, and the tenant a reserve on top.
+func (x *examination) bucket(b *limit.Bucket, asked int64) {
+	leave, reserve := x.demand.lane.leave(b), x.demand.reserve(b, asked)
+	why, readyAt := NeverGrantable, logtime.Never
+	if b.TooSmall(asked, leave) {
+		if most := b.Capacity() - leave; x.most == Absent || most < x.most {
+			x.most = most
+		}
+	} else {
+		if why = refusal(b, asked, leave, rateReasonOf(b)); why == ReasonNone && reserve > 0 {
+			why = refusal(b, asked, leave+reserve, FairShare)
+		}
+		if reserved := x.reservedBy(b); reserved != ReasonNone {
+			why = firstReason(why, reserved)
+		} else if why != ReasonNone {
+			readyAt = b.ReadyAt(asked, leave+reserve)
+		}
+		if why != ReasonNone && b.AwaitsLoan(asked, leave) {
+			x.expires = min(x.expires, x.state.firstShare(x.demand.tenant, b))
+		}
+	}
+	if why != ReasonNone && b.Mask()&^x.pool.buckets.Selective() != 0 {
+		x.commonShort++
+	}
+	x.consult(why, Limit{
+		Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: leave + reserve,
+	}, readyAt)
 }
 
 // shed returns the examination's outcome as an answer.
@@ -337,7 +341,7 @@ func (x *examination) shed() *Shed {
 		Reason: x.reason, Lane: x.demand.lane.name, Blocking: x.blocking, MaxGrantable: x.most,
 		RetryAfter: untilMillis(x.now, x.readyAt), PollAfter: Absent, EarliestExpiry: Absent,
 	}
-	if x.expires != never {
+	if x.expires != logtime.Never {
 		shed.EarliestExpiry = ceilMillis(max(x.expires.Sub(x.now.Add(-x.state.leaseOffset)), 0))
 	}
 	if shed.RetryAfter == Absent && !x.hopeless {
@@ -351,3 +355,19 @@ func (x *examination) shed() *Shed {
 
 // longestPoll is the advice where nothing better is known.
 const longestPoll = time.Second
+
+// untilMillis returns the time from now to at, rounded up to at least a millisecond, or Absent
+// if that is Never.
+func untilMillis(now, at Instant) time.Duration {
+	if at == logtime.Never {
+		return Absent
+	}
+	return ceilMillis(max(at.Sub(now), 1))
+}
+
+func ceilMillis(d time.Duration) time.Duration {
+	if r := d % time.Millisecond; r > 0 {
+		return d - r + time.Millisecond
+	}
+	return d
+}

@@ -1,6 +1,11 @@
 package admission
 
-import "time"
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
 
 // EntryState is how an entry stands.
 type EntryState struct {
@@ -44,9 +49,9 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	switch row.state {
 	case entryQueued:
 		e.Entry.Ahead, e.Entry.RoutesAhead = s.turnOf(row)
-		x := s.wholeExamination(e, d, need{usage: row.usage()}, fromEntries)
+		x := s.wholeExamination(e, d, need{Usage: row.usage()}, fromEntries)
 		if row.queue.paused {
-			x.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, never)
+			x.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 		}
 		x.run()
 		e.conclude(x)
@@ -65,8 +70,8 @@ func (s *State) turnOf(e *entryRow) (entries, routes int64) {
 		return 0, 0
 	}
 	for _, q := range r.ready[:min(len(r.ready), maxRoutesAhead)] {
-		entries += rank(s.line, spot{queue: q.num, at: e.place()}, spotLess) -
-			rank(s.line, spot{queue: q.num, at: place{first: beginning}}, spotLess)
+		entries += collection.Rank(s.line, spot{queue: q.num, at: e.place()}, spotLess) -
+			collection.Rank(s.line, spot{queue: q.num, at: place{first: beginning}}, spotLess)
 	}
 	for at := r.demand.ring.front; at != r && routes < maxRoutesAhead; at = at.next {
 		routes++
@@ -102,7 +107,7 @@ func (s *State) claimOn(e *entryRow) holding {
 func (s *State) permitInfo(h holding, now Instant) *PermitInfo {
 	p := h.permit
 	return &PermitInfo{
-		Permit: s.viewOf(h, now), Entry: h.entry(), Worker: p.worker, Cost: p.cost,
+		Permit: s.viewOf(h, now), Entry: h.entry(), Worker: p.worker, Cost: p.Cost,
 		Borrowed: p.borrowed, Uncounted: p.uncounted,
 	}
 }

@@ -3,8 +3,9 @@ package admission
 import (
 	"math"
 	"slices"
-	"sort"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // An Explanation says why something waits, and what it waits for. It comes from the
@@ -112,7 +113,7 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	if p == nil {
 		return poolNotFound(op.Pool)
 	}
-	if w := s.waitersByID.get(requestKey{p.num, op.Tenant, op.RequestID}); w != nil && op.RequestID != "" {
+	if w := s.waitersByID.Get(requestKey{p.num, op.Tenant, op.RequestID}); w != nil && op.RequestID != "" {
 		s.explainNeed(e, w.demand, w.need(), w.source())
 		return nil
 	}
@@ -150,13 +151,13 @@ func (s *State) wholeExamination(e *Explanation, d *demand, n need, src source) 
 	x := s.newExamination(d, n, e.At)
 	x.whole = true
 	if holder, ok := s.reservation(x.pool, e.At); ok {
-		before := d.passed(holder) && (src == sourceCount || holder.demand != d) && !d.exempt(n.noWait, holder, e.At)
+		before := d.passed(holder) && (src == sourceCount || holder.Flow != d) && !d.exempt(n.noWait, holder, e.At)
 		if before {
 			x.holder = &holder
 		}
 		e.Reserved = &Reservation{
-			Tenant: holder.demand.tenant.id, Lane: holder.demand.lane.name, Cost: holder.usage().cost, Before: before,
-			TokensIn: untilMillis(e.At, holder.tokensAt(e.At)),
+			Tenant: holder.Flow.tenant.id, Lane: holder.Flow.lane.name, Cost: usageAt(holder).Cost, Before: before,
+			TokensIn: untilMillis(e.At, tokensReadyAt(holder, e.At)),
 		}
 	}
 	e.describe(d)
@@ -199,22 +200,18 @@ func (d *demand) seqOf(src source) uint64 {
 // place among equal tags.
 func (s *State) lineOf(d *demand, seq uint64) LineState {
 	k := d.kind()
-	at := LineState{Tag: d.tagIn(k), Floor: d.class(k).floor}
+	at := LineState{Tag: d.tagIn(k), Floor: d.class(k).Floor()}
 	for of := entitled; of <= k; of++ {
 		c := d.class(of)
 		first := []position(nil)
 		for src := range orderedSources {
-			shift := int64(0)
-			if src == fromEntries {
-				shift = c.shift
-			}
-			end := position{tag: at.Tag - shift, seq: seq}
-			before := int64(c.orders[src].Len())
+			end := position{Tag: c.Key(src, at.Tag), Seq: seq}
+			before := int64(c.Len(src))
 			if of == k {
-				before = rank(c.orders[src], end, positionLess)
+				before = c.Rank(src, at.Tag, seq)
 			}
-			first = append(first, firstOfOrder(c.orders[src], before, shift, d)...)
-			if of == k && d.row != nil && d.row.seats[src].seat == seatOf(k) && positionLess(d.position(src), end) {
+			first = append(first, c.firstOthers(src, before, d)...)
+			if of == k && d.row != nil && d.row.seats[src].seat == seatOf(k) && d.position(src).Before(end) {
 				before-- // its own
 			}
 			if src == fromEntries {
@@ -223,21 +220,19 @@ func (s *State) lineOf(d *demand, seq uint64) LineState {
 				at.Waiting += before
 			}
 		}
-		slices.SortFunc(first, position.compare)
+		slices.SortFunc(first, position.Compare)
 		at.name(first, of)
 	}
 	return at
 }
 
-// firstOfOrder returns the first of the n that stand before, the demand itself
-// aside, with tags that are shifted.
-func firstOfOrder(order ordered[position], n, shift int64, own *demand) (first []position) {
-	scan(order, func(p position) bool {
+// firstOthers returns the first few of a source's first n positions, except those of one flow.
+func (c *class) firstOthers(src source, n int64, own *demand) (first []position) {
+	c.Scan(src, func(p position) bool {
 		if n--; n < 0 {
 			return false
 		}
-		if p.demand != own {
-			p.tag += shift
+		if p.Flow != own {
 			first = append(first, p)
 		}
 		return len(first) < aheadShown
@@ -251,7 +246,7 @@ func (l *LineState) name(first []position, k classKind) {
 		if len(l.First) == aheadShown {
 			return
 		}
-		d := p.demand
+		d := p.Flow
 		l.First = append(l.First, Ahead{
 			Tenant: d.tenant.id, Entitled: k == entitled, Due: d.due, Waiting: d.queued[0] + d.queued[1] + d.locked,
 		})
@@ -263,16 +258,8 @@ func (l *LineState) name(first []position, k classKind) {
 func (s *State) ownAhead(d *demand, seq uint64) int64 {
 	n := int64(0)
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
-		n += rank(s.queues, queueSpot{demand: d.num, source: src, seq: seq}, queueSpotLess) -
-			rank(s.queues, queueSpot{demand: d.num, source: src}, queueSpotLess)
+		n += collection.Rank(s.queues, queueSpot{demand: d.num, source: src, seq: seq}, queueSpotLess) -
+			collection.Rank(s.queues, queueSpot{demand: d.num, source: src}, queueSpotLess)
 	}
 	return n
-}
-
-// rank counts the items of a tree that are less than one.
-func rank[T any](tree ordered[T], item T, less func(a, b T) bool) int64 {
-	return int64(sort.Search(tree.Len(), func(i int) bool {
-		at, _ := tree.GetAt(i)
-		return !less(at, item)
-	}))
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
 )
 
 func (s *story) explain(q ExplainQuery) *Explanation {
@@ -72,7 +74,7 @@ func TestExplainTellsWhoIsAhead(t *testing.T) {
 	wait("b", "b2", 1)
 	s.plan(in(0, "c", "1"), in(0, "c", "2"), in(time.Hour, "c", "3"))
 	e := s.explain(ExplainQuery{Request: Acquire{Tenant: "b", RequestID: "b2"}})
-	want(t, "line", fmt.Sprintf("%+v", e.Line), fmt.Sprintf("%+v", LineState{Tag: unit, Floor: unit, Own: 1, Waiting: 1, First: []Ahead{{Tenant: "a", Waiting: 1}}}))
+	want(t, "line", fmt.Sprintf("%+v", e.Line), fmt.Sprintf("%+v", LineState{Tag: fairqueue.Unit, Floor: fairqueue.Unit, Own: 1, Waiting: 1, First: []Ahead{{Tenant: "a", Waiting: 1}}}))
 	want(t, "reason", e.Shed.Reason, PoolCap)
 	if e.Reserved != nil {
 		t.Errorf("%+v reserves tokens where it lacks a slot, too", e.Reserved)

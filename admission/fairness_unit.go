@@ -1,25 +1,14 @@
 package admission
 
-import "time"
+import (
+	"cmp"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
+)
 
 // With the units COST and TIME a grant advances a tag by an estimate, which is corrected
 // when the truth is known. DESIGN.md derives the bounds.
-
-const (
-	// costUnit is what one token advances a tag of weight 1 by; a microsecond does by 1.
-	costUnit = int64(1) << 10
-	// maxFairCost keeps tags far from overflow. A greater cost counts as this.
-	maxFairCost = int64(1) << 32
-	// firstEstimate is the slot time expected where nothing has ended yet, and slotlessTime
-	// what a rate-only grant counts as.
-	firstEstimate = int64(time.Second / time.Microsecond)
-	slotlessTime  = int64(time.Millisecond / time.Microsecond)
-
-	// Tags start again from 0 above rebaseAt, keeping a lead of up to maxLead.
-	maxTag   = int64(1) << 61
-	rebaseAt = int64(1) << 59
-	maxLead  = int64(1) << 56
-)
 
 func costAmount(cost int64) int64 { return min(cost, maxFairCost) * costUnit }
 
@@ -27,14 +16,14 @@ func costAmount(cost int64) int64 { return min(cost, maxFairCost) * costUnit }
 func (d *demand) amountOf(o *order, k classKind) int64 {
 	switch d.lane.pool.fairness.Unit {
 	case UnitCost:
-		return costAmount(o.cost)
+		return costAmount(o.Cost)
 	case UnitTime:
 		if o.slotless {
 			return slotlessTime
 		}
-		return firstOf(d.row.estimate, d.class(k).step, firstEstimate)
+		return cmp.Or(d.row.estimate, d.class(k).Step(), firstEstimate)
 	}
-	return unit
+	return fairqueue.Unit
 }
 
 // spendCredit returns what is left of an amount after what the demand was charged too much.
@@ -46,14 +35,6 @@ func (s *State) spendCredit(d *demand, amount int64) int64 {
 	return amount - spent
 }
 
-// movingAverage gives a new sample a quarter of the weight. An average of 0 has no sample yet.
-func movingAverage(average, sample int64) int64 {
-	if average == 0 {
-		return max(sample, 1)
-	}
-	return max(average+(sample-average)/4, 1)
-}
-
 // billedIn reports whether the permit was charged in the unit that the pool has now.
 func (p *permitRow) billedIn(u FairnessUnit) bool {
 	return p.billedUnit == u && p.demand.lane.pool.fairness.Unit == u
@@ -62,7 +43,7 @@ func (p *permitRow) billedIn(u FairnessUnit) bool {
 // billCost corrects the tag by a permit's actual cost.
 func (s *State) billCost(p *permitRow, actual int64) {
 	if p.billedIn(UnitCost) {
-		s.correct(p, costAmount(actual)-costAmount(p.cost))
+		s.correct(p, costAmount(actual)-costAmount(p.Cost))
 	}
 }
 
@@ -81,7 +62,7 @@ func (s *State) billEnd(p *permitRow) {
 	if p.billedIn(UnitTime) {
 		s.correct(p, s.heldFor(p)-p.billed)
 		row := s.writeDemand(p.demand)
-		row.estimate = movingAverage(row.estimate, s.heldFor(p))
+		row.estimate = fairqueue.MovingAverage(row.estimate, s.heldFor(p))
 	}
 }
 
@@ -105,16 +86,16 @@ func (s *State) correct(p *permitRow, amount int64) {
 		}
 	}
 	s.unsettle(d)
-	tag := max(d.row.tags[k], c.floor, 1) // 0 would mean that it has none
+	tag := max(d.row.tags[k], c.Floor(), 1) // 0 would mean that it has none
 	if amount > 0 {
 		s.advanceTag(d, k, tag, s.spendCredit(d, amount))
 		return
 	}
 	weight, row := d.tenant.share.weight, s.writeDemand(d)
-	back := min(-amount/weight, tag-max(c.floor, 1))
+	back := min(-amount/weight, tag-max(c.Floor(), 1))
 	row.tags[k] = tag - back
 	row.credit = min(row.credit-amount-back*weight, maxLead)
-	c.top = max(c.top, row.tags[k])
+	c.RaiseTop(row.tags[k])
 	if len(d.lane.tracks) > 1 {
 		s.addToTotal(d, k, -back)
 	}
@@ -130,12 +111,12 @@ func (s *State) configureFairness(p *pool, cfg *PoolPolicy) {
 		for k := range classCount {
 			s.rebase(l, k, 0)
 			for _, tr := range l.tracks {
-				tr.classes[k].step, tr.classes[k].startStep = 0, 0
+				tr.classes[k].ResetStep()
 			}
 		}
 	}
 	//unordered: each demand is reset by itself
-	for _, t := range p.tenants.rows {
+	for _, t := range p.tenants.Unordered() {
 		for _, d := range t.demands {
 			row := s.writeDemand(d)
 			row.credit, row.estimate = 0, 0
@@ -143,34 +124,43 @@ func (s *State) configureFairness(p *pool, cfg *PoolPolicy) {
 	}
 }
 
-// rebase moves the floors of a lane's class to 0, and cuts every lead over them to at most lead.
+// rebase moves the virtual times of a lane's class to 0, and cuts every lead over them to at most lead.
 func (s *State) rebase(l *lane, k classKind, lead int64) {
-	within := func(n int64) int64 { return min(max(n, 0), lead) }
 	for _, tr := range l.tracks {
-		for src := range orderedSources {
-			tr.classes[k].orders[src] = newTree(positionLess)
-		}
+		tr.classes[k].Clear()
 	}
-	//unordered: each demand keeps its own key and place among equals
-	for _, t := range l.pool.tenants.rows {
+	//unordered: each flow keeps its own key and place among equals
+	for _, t := range l.pool.tenants.Unordered() {
 		for d := range t.demandsIn(l) {
 			c, row := d.class(k), s.writeDemand(d)
-			row.tags[k], row.totals[k] = within(row.tags[k]-c.floor), within(row.totals[k]-l.clocks[k])
+			row.tags[k], row.totals[k] = c.Rebased(row.tags[k], lead), min(max(row.totals[k]-l.clocks[k], 0), lead)
 			for src := range orderedSources {
 				if own := &row.seats[src]; own.seat == seatOf(k) {
-					if src == fromEntries {
-						own.key += c.shift
-					}
-					own.key = within(own.key - c.floor)
-					c.orders[src].Set(d.position(src))
+					own.key = c.Rebased(c.Tag(src, own.key), lead)
+					c.Insert(d.position(src))
 				}
 			}
 		}
 	}
 	for _, tr := range l.tracks {
-		c := &tr.classes[k]
-		c.offset, c.top = within(c.floor+c.offset-l.clocks[k]), within(c.top-c.floor)
-		c.floor, c.shift, c.startFloor, c.startTop = 0, 0, 0, c.top
+		tr.classes[k].Rebase(l.clocks[k], lead)
 	}
 	l.clocks[k] = 0
 }
+
+// Tags start again from 0 above rebaseAt, keeping a lead of up to maxLead.
+const (
+	rebaseAt = fairqueue.MaxTag >> 2
+	maxLead  = fairqueue.MaxTag >> 5
+)
+
+const (
+	// costUnit is what one token advances a tag of weight 1 by; a microsecond does by 1.
+	costUnit = int64(1) << 10
+	// maxFairCost keeps tags far from overflow. A greater cost counts as this.
+	maxFairCost = int64(1) << 32
+	// firstEstimate is the slot time expected where nothing has ended yet, and slotlessTime
+	// what a rate-only grant counts as.
+	firstEstimate = int64(time.Second / time.Microsecond)
+	slotlessTime  = int64(time.Millisecond / time.Microsecond)
+)

@@ -45,8 +45,11 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 	for _, p := range s.pools.list {
 		p.featureLevel = s.featureLevel
 	}
-	if from < Level2 && s.featureLevel >= Level2 {
-		s.seedLayers()
+	gains := func(r rule) bool { return !from.has(r) && s.featureLevel.has(r) }
+	if gains(boundedRefunds) {
+		s.backfillRefunds()
+	}
+	if gains(shedExhaustedWaiters) {
 		for _, p := range s.pools.list {
 			s.indexWaiterCosts(p)
 			s.endExhausted(p)
@@ -65,7 +68,7 @@ type gatedOp interface {
 // cannot replay such an operation, so the caller must reject it below that level.
 func RequiredLevel(op Op) (level FeatureLevel, feature string) {
 	if field, id := extendedID(op); id != "" {
-		return Level2, field + ` "` + id + `"`
+		return ruleLevels[extendedIDs], field + ` "` + id + `"`
 	}
 	if gated, ok := op.(gatedOp); ok {
 		return gated.requiredLevel()

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -133,7 +134,7 @@ func drawOverride(t *rapid.T, p *PoolPolicy, id string) TenantPolicy {
 	own := drawShare(t, p)
 	own.ID = id
 	if own.PreferredActive != nil {
-		if limit := firstOf(own.MaxActive, p.Defaults.MaxActive); limit > 0 {
+		if limit := cmp.Or(own.MaxActive, p.Defaults.MaxActive); limit > 0 {
 			*own.PreferredActive = min(*own.PreferredActive, limit)
 		}
 	}

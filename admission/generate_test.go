@@ -6,6 +6,10 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // The names of made-up histories. They are few, so that things collide.
@@ -221,7 +225,7 @@ func (h *history) drawOp(t *rapid.T, wall Wall) Op {
 // drawPut draws rows that mostly fit the policy in force.
 func (h *history) drawPut(t *rapid.T) *PutTenants {
 	op := &PutTenants{Pool: h.drawPoolName(t)}
-	cfg := h.policy.pool(op.Pool)
+	cfg := policy.FindPool(&h.policy, op.Pool)
 	if cfg == nil {
 		cfg = &PoolPolicy{}
 	}
@@ -250,7 +254,7 @@ func (h *history) drawLaneName(t *rapid.T, pool string) string {
 // drawCategory draws a category that the pool maps, none, or seldom a wrong one.
 func (h *history) drawCategory(t *rapid.T, pool string) string {
 	if p := h.pools.byName(pool); p != nil && !odds(t, "no category", 20) {
-		return one(t, "category", append(sortedKeys(p.categories), "")...)
+		return one(t, "category", append(collection.SortedKeys(p.categories), "")...)
 	}
 	return one(t, "category", categoryNames...)
 }
@@ -272,7 +276,7 @@ func (h *history) drawAcquire(t *rapid.T) *Acquire {
 		a.Settle = rapid.Bool().Draw(t, "settle")
 	}
 	if odds(t, "issued", 12) {
-		a.IssuedAt = h.w.Add(-one(t, "issued_at", 0, memoryWindow-1, memoryWindow, time.Hour))
+		a.IssuedAt = h.w.Add(-one(t, "issued_at", 0, idempotency.Window-1, idempotency.Window, time.Hour))
 	}
 	h.sent = append(h.sent, a)
 	return a

@@ -1,6 +1,10 @@
 package admission
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
 
 // A group is a set of entries of one tenant that can be paused together: one run,
 // one campaign. What is replicated of it is that it is paused, known or not by an
@@ -36,24 +40,24 @@ func (s *State) groupPaused(t *tenant, name string) bool {
 
 // joinGroup enters a new queue of a named group among those.
 func (s *State) joinGroup(q *queue) {
-	s.groupQueues.set(q.key(), q)
+	s.groupQueues.Set(q.key(), q)
 	t := q.route.demand.tenant
 	q.paused = s.groupPaused(t, q.group)
 	key := groupKey{t, q.group}
-	q.sibling = len(s.grouped.get(key))
-	s.grouped.set(key, append(s.grouped.get(key), q))
+	q.sibling = len(s.grouped.Get(key))
+	s.grouped.Set(key, append(s.grouped.Get(key), q))
 }
 
 // leaveGroup takes a queue out of those of its group.
 func (s *State) leaveGroup(q *queue) {
-	s.groupQueues.drop(q.key())
+	s.groupQueues.Delete(q.key())
 	key := groupKey{q.route.demand.tenant, q.group}
-	queues := s.grouped.get(key)
+	queues := s.grouped.Get(key)
 	last := len(queues) - 1
 	queues[last].sibling = q.sibling
 	queues[q.sibling], queues[last] = queues[last], nil
-	if s.grouped.set(key, queues[:last]); last == 0 {
-		s.grouped.drop(key)
+	if s.grouped.Set(key, queues[:last]); last == 0 {
+		s.grouped.Delete(key)
 	}
 }
 
@@ -78,7 +82,7 @@ func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
 	} else {
 		s.forgetPausedGroup(pausedGroup{t, name})
 	}
-	queues := slices.Clone(s.grouped.get(groupKey{t, name}))
+	queues := slices.Clone(s.grouped.Get(groupKey{t, name}))
 	slices.SortFunc(queues, func(a, b *queue) int { return a.headed.compare(b.headed) })
 	for _, q := range queues { // routes that have turns again come in this order
 		s.setPaused(q, on)
@@ -102,7 +106,7 @@ func (s *State) forgetPausedGroup(g pausedGroup) {
 // forgetPausedGroups forgets those of a tenant that goes with its pool.
 func (s *State) forgetPausedGroups(t *tenant) {
 	var paused []pausedGroup
-	ascend(s.pausedGroups, pausedGroup{tenant: t}, func(g pausedGroup) bool {
+	collection.Ascend(s.pausedGroups, pausedGroup{tenant: t}, func(g pausedGroup) bool {
 		if g.tenant == t {
 			paused = append(paused, g)
 		}

@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/limit"
+
 // Health shows the pool of that name, or every pool if it is empty, in the order
 // of the policy. A pool that does not exist shows nothing.
 func (s *State) Health(at Instant, w Wall, pool string) []PoolHealth {
@@ -15,7 +17,7 @@ func (s *State) Health(at Instant, w Wall, pool string) []PoolHealth {
 func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 	v := s.shedView(p, at, w)
 	h := PoolHealth{
-		Pool: p.name, MaxActive: p.maxActive, Active: p.active, Waiting: p.waiting, Tenants: int64(p.tenants.len()),
+		Pool: p.name, MaxActive: p.maxActive, Active: p.active, Waiting: p.waiting, Tenants: int64(p.tenants.Len()),
 		Entries: p.entries - int64(p.graves.Len()), Dead: int64(p.graves.Len()), Swept: p.swept, Skipped: p.skipped, Held: v.totals(),
 		Expired: p.expired, TenantDebt: p.debt, Draining: p.draining,
 	}
@@ -34,10 +36,8 @@ func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 		}
 		h.Lanes = append(h.Lanes, lh)
 	}
-	for i := range p.buckets {
-		b := &p.buckets[i]
-		state := b.settled(b.bucketSpec, at)
-		h.Buckets = append(h.Buckets, state.health(b.bucketSpec, at))
+	for b := range p.buckets.View(at).All(limit.PoolScope) {
+		h.Buckets = append(h.Buckets, bucketHealth(&b, at))
 	}
 	return h
 }
@@ -65,8 +65,8 @@ func (s *State) Tenant(at Instant, pool, tenant string) TenantHealth {
 	}
 	t := p.tenant(tenant)
 	h := TenantHealth{Active: t.active, Debt: t.debt()}
-	for i, spec := range t.share.buckets {
-		h.Levels = append(h.Levels, BucketLevel{spec.name, spec.capacity - t.bucket(i, max(at, s.t)).used})
+	for b := range t.buckets(max(at, s.t)).All(limit.TenantScope) {
+		h.Levels = append(h.Levels, BucketLevel{b.Name(), b.Available()})
 	}
 	return h
 }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
 // crowd is how many tenants come once in a test of the heap, and how many of them
@@ -68,8 +70,8 @@ const (
 // forgetAll lets time pass until everything that can be is forgotten.
 func (s *story) forgetAll() {
 	s.Helper()
-	known := func() int { return s.tenants.Len() + s.requests.Len() + s.ended.Len() + s.dones.Len() }
-	s.wait(memoryWindow)
+	known := func() int { return s.tenants.Len() + s.requestIDs() + s.ended.Len() + s.dones.Len() }
+	s.wait(idempotency.Window)
 	for before := known(); before > 0; {
 		s.wait(2 * time.Second)
 		now := known()

@@ -1,44 +1,24 @@
 package admission
 
-import (
-	"sort"
-	"strings"
-	"unicode/utf8"
-)
+import "github.com/admitd/admit/admission/internal/ident"
 
 // IDPunctuation is what an identifier may contain besides letters and digits.
-const IDPunctuation = "._:/-@+|="
+const IDPunctuation = ident.Punctuation
 
 // IDRule describes a valid identifier, for error messages.
-const IDRule = "1 to 128 bytes of letters, digits and " + IDPunctuation
+const IDRule = ident.Rule
 
 // ValidID reports whether s is a valid tenant, key, route or group at the latest feature level.
-func ValidID(s string) bool {
-	return s != "" && len(s) <= maxIDLength && !strings.ContainsFunc(s, func(r rune) bool { return !IsIDRune(r) })
-}
+func ValidID(s string) bool { return ident.Valid(s) }
 
 // IsIDRune reports whether an identifier may contain r at the latest feature level.
-func IsIDRune(r rune) bool {
-	if 0 <= r && r < utf8.RuneSelf {
-		return isNameByte(byte(r)) || strings.ContainsRune(IDPunctuation, r)
-	}
-	i := sort.Search(len(idRanges), func(i int) bool { return r <= idRanges[i][1] })
-	return i < len(idRanges) && r >= idRanges[i][0]
-}
-
-// basicID is the rule for identifiers at level 1, and for categories and Envoy tenant
-// templates at every level.
-func basicID(s string) bool {
-	return len(s) > 0 && len(s) <= maxIDLength && every(s, func(b byte) bool {
-		return isNameByte(b) || b == ':' || b == '/'
-	})
-}
+func IsIDRune(r rune) bool { return ident.ValidRune(r) }
 
 // extendedID returns the first identifier in op that is valid only from level 2 on, and
 // its field. Both are empty if there is none.
 func extendedID(op Op) (field, id string) {
 	check := func(name, value string) {
-		if id == "" && !basicID(value) && ValidID(value) {
+		if id == "" && !ident.ValidBasic(value) && ident.Valid(value) {
 			field, id = name, value
 		}
 	}

@@ -3,6 +3,8 @@ package admission
 import (
 	"math"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 const (
@@ -41,11 +43,8 @@ func (p *pool) idleBy(now Instant) bool {
 func (s *State) noteIdle(t *tenant) {
 	at := Instant(0)
 	if t.permits == 0 && t.entries == 0 && t.waiting == 0 && t.reports == 0 && !t.row.paused && t.pausedGroups == 0 {
-		at = s.t.Add(1) // not in this very entry
-		for i := range t.row.buckets {
-			at = max(at, t.row.buckets[i].fullAt(t.share.buckets[i]))
-		}
-		if at == never {
+		at = max(s.t.Add(1), t.row.account.FullAt(t.share.plan)) // not in this log entry
+		if at == logtime.Never {
 			at = 0 // a used one_shot bucket is never forgotten
 		}
 	}
@@ -90,7 +89,7 @@ func (s *State) forgetIdle(p *pool) {
 			break
 		}
 		switch t := next.tenant; {
-		case t.usesWindow(s.t): // its end was a prediction, and the wall clock has stepped back
+		case t.row.account.FullLate(t.share.plan, s.t):
 			s.noteIdle(t)
 		case t.ahead():
 			s.setIdle(t, s.t+min(idleRecheck, math.MaxInt64-s.t), false)
@@ -121,33 +120,14 @@ func (s *State) makeRoom(p *pool) {
 	}
 }
 
-// ahead reports whether an idle tenant must stay resident because of its tags.
-//
-// At level 1, forgetting a tag above the floor would move the tenant forward. From
-// level 2 it would not, so tags never occupy a place in limits.tenants. Tenants with an
+// ahead reports whether an idle tenant must stay resident because of its tags. Forgetting a tag
+// gains a tenant nothing, so tags never occupy a place in limits.tenants. Tenants with an
 // override are outside that limit and are never spare, so they stay to keep their turn.
 func (t *tenant) ahead() bool {
-	if t.pool.featureLevel >= Level2 {
-		return !t.strange() && (t.awaitsTurn() || t.leads())
+	if !t.pool.featureLevel.has(evictDespiteTags) {
+		return t.legacyAhead()
 	}
-	for _, d := range t.demands {
-		for c := range d.row.tags {
-			if d.row.tags[c] > d.track.classes[c].floor {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// usesWindow reports whether the tenant has used any of its current windows.
-func (t *tenant) usesWindow(now Instant) bool {
-	for i, spec := range t.share.buckets {
-		if spec.calendar != nil && t.bucket(i, now).used > 0 {
-			return true
-		}
-	}
-	return false
+	return !t.strange() && (t.awaitsTurn() || t.leads())
 }
 
 func (s *State) forget(t *tenant) {
@@ -159,7 +139,7 @@ func (s *State) forget(t *tenant) {
 		s.forgetDemand(d)
 	}
 	s.tenants.Delete(tenantItem{num: t.num})
-	t.pool.tenants.drop(t.id)
+	t.pool.tenants.Delete(t.id)
 	t.pool.named.Delete(t)
 	t.pool.countStranger(t, -1)
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // A few tenants that come and go are new once, however short their permits are and
@@ -49,7 +51,7 @@ func TestWhoComesBackLateIsNew(t *testing.T) {
 func TestWhoIsSpareLongestMakesRoom(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Tenants: 3}})
 	known := func() (all string) {
-		scan(s.pools.byName("p").named, func(t *tenant) bool {
+		collection.Scan(s.pools.byName("p").named, func(t *tenant) bool {
 			all += t.id
 			return true
 		})

@@ -1,23 +1,47 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // Image is the state at one index, for as long as anybody holds it: copies of
 // the trees, made without copying a row. It may be read from any goroutine.
 type Image struct {
-	header  Header
-	policy  PolicyRow
-	past    []RevisionRow
-	pools   []PoolRow
-	keys    []keyImage
-	streams []streamImage
+	header Header
+	policy PolicyRow
+	past   []RevisionRow
+	pools  []PoolRow
+	// perPool is in the order of pools.
+	perPool []poolImage
 	rows
+}
+
+// poolImage holds the rows that a pool's own parts store.
+type poolImage struct {
+	name    string
+	num     uint32
+	buckets limit.Snapshot
+	seen    idempotency.Snapshot[grantRecord]
+	events  *eventlog.Snapshot // nil if the pool never had events
+}
+
+func (p *pool) image() poolImage {
+	im := poolImage{name: p.name, num: p.num, buckets: p.buckets.Snapshot(p.name), seen: p.seen.Snapshot()}
+	if p.events.Exists() {
+		im.events = new(p.events.Snapshot())
+	}
+	return im
 }
 
 // Header is what an Image knows beside its rows.
@@ -53,13 +77,7 @@ func (s *State) Snapshot() *Image {
 		rows:   s.rows.copy(),
 	}
 	for _, p := range s.pools.list {
-		im.pools = append(im.pools, p.row())
-		if p.stream != nil {
-			im.streams = append(im.streams, p.stream.image(p.name))
-		}
-		for _, b := range p.keyed {
-			im.keys = append(im.keys, keyImage{p.name, b.name, lazyCopy(b.rows)})
-		}
+		im.pools, im.perPool = append(im.pools, p.row()), append(im.perPool, p.image())
 	}
 	s.version++
 	return im
@@ -88,26 +106,24 @@ func (im *Image) Stream() iter.Seq[Row] {
 
 // Len returns the number of rows.
 func (im *Image) Len() int64 {
-	keys := 0
-	for _, k := range im.keys {
-		keys += k.rows.Len()
+	n := 1 + len(im.past) + len(im.pools) + im.puts.Len() + im.tenants.Len() + im.pausedGroups.Len() + im.demands.Len() +
+		im.dueQueues.Len() + im.entries.Len() + im.permits.Len() + im.parts.Len() + im.waiters.Len() + im.ended.Len() + im.dones.Len()
+	for _, p := range im.perPool {
+		if n += p.buckets.Len() + p.seen.Len(); p.events != nil {
+			n += 1 + p.events.Len()
+		}
 	}
-	streams := 0
-	for _, st := range im.streams {
-		streams += st.len()
-	}
-	return int64(1 + keys + streams + len(im.past) + len(im.pools) + im.puts.Len() + im.tenants.Len() + im.pausedGroups.Len() +
-		im.demands.Len() + im.dueQueues.Len() + im.entries.Len() + im.permits.Len() + im.parts.Len() + im.layers.Len() +
-		im.waiters.Len() + im.ended.Len() + im.requests.Len() + im.dones.Len() + im.receipts.Len())
+	return int64(n)
 }
 
 func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
+	byNum := slices.SortedFunc(slices.Values(im.perPool), func(a, b poolImage) int { return cmp.Compare(a.num, b.num) })
 	return func(yield func(Row) bool) {
 		_ = yield(im.policy) &&
 			all(im.past, yield) &&
 			all(im.pools, yield) &&
 			exportAll(im.puts, yield, (*putRow).export) &&
-			!slices.ContainsFunc(im.keys, func(k keyImage) bool { return !exportAll(k.rows, yield, k.export) }) &&
+			exportPools(im.perPool, yield, (*poolImage).exportKeys) &&
 			exportAll(im.tenants, yield, tenantItem.export) &&
 			exportAll(im.pausedGroups, yield, pausedGroup.export) &&
 			exportAll(im.demands, yield, demandItem.export) &&
@@ -115,13 +131,13 @@ func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 			exportAll(im.entries, yield, entry) &&
 			exportAll(im.permits, yield, permitItem.export) &&
 			exportAll(im.parts, yield, partItem.export) &&
-			exportAll(im.layers, yield, layer.export) &&
+			exportPools(byNum, yield, (*poolImage).exportLayers) &&
 			exportAll(im.waiters, yield, (*waiterRow).export) &&
 			exportAll(im.ended, yield, endedItem.export) &&
-			exportAll(im.requests, yield, requestItem.export) &&
+			exportPools(byNum, yield, (*poolImage).exportRequests) &&
 			exportAll(im.dones, yield, (*doneRow).export) &&
-			exportAll(im.receipts, yield, (*receipt).export) &&
-			!slices.ContainsFunc(im.streams, func(st streamImage) bool { return !st.export(yield) })
+			exportPools(byNum, yield, (*poolImage).exportReceipts) &&
+			exportPools(im.perPool, yield, (*poolImage).exportStream)
 	}
 }
 
@@ -134,14 +150,27 @@ func all[R Row](rows []R, yield func(Row) bool) bool {
 	return true
 }
 
-// exportAll yields every row of a tree, and says whether to go on.
-func exportAll[T any, R Row](tree ordered[T], yield func(Row) bool, export func(T) R) bool {
-	more := true
-	scan(tree, func(item T) bool {
-		more = yield(export(item))
-		return more
-	})
-	return more
+// exportAll yields every row of a tree, and reports whether to go on.
+func exportAll[T any, R Row](tree collection.Tree[T], yield func(Row) bool, export func(T) R) bool {
+	return exportSeq(func(visit func(T) bool) { collection.Scan(tree, visit) }, yield, export)
+}
+
+func exportSeq[T any, R Row](items iter.Seq[T], yield func(Row) bool, export func(T) R) bool {
+	for item := range items {
+		if !yield(export(item)) {
+			return false
+		}
+	}
+	return true
+}
+
+func exportPools(pools []poolImage, yield func(Row) bool, export func(*poolImage, func(Row) bool) bool) bool {
+	for i := range pools {
+		if !export(&pools[i], yield) {
+			return false
+		}
+	}
+	return true
 }
 
 // Digest names the image's content: two states that would answer alike have the
@@ -152,16 +181,16 @@ func (im *Image) Digest() uint64 {
 	for row := range im.Rows() {
 		switch row := row.(type) {
 		case PolicyRow:
-			row.Policy.describe(h)
+			policy.Describe(h, row.Policy)
 			fmt.Fprintln(h, "draining")
-			row.Draining.describe(h)
+			policy.Describe(h, row.Draining)
 			fmt.Fprint(h, row.AppliedBy)
 		case RevisionRow:
 			fmt.Fprintf(h, "%d %d %s", row.Revision, row.AppliedAt, row.AppliedBy)
-			row.Policy.describe(h)
+			policy.Describe(h, row.Policy)
 		case PutRow:
 			fmt.Fprintf(h, "%T %s ", row, row.Pool)
-			row.Tenant.describe(h)
+			policy.DescribeTenant(h, row.Tenant)
 		default:
 			fmt.Fprintf(h, "%T %+v\n", row, row)
 		}

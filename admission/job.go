@@ -1,9 +1,6 @@
 package admission
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 // A job is what a dedupe key names: of each tenant's key at most one permit is
 // live, and none is granted for as long as the key is remembered as done.
@@ -46,10 +43,10 @@ func (s *State) jobFor(t *tenant, key string) *job {
 		return nil
 	}
 	name := jobName{t.id, key}
-	j := t.pool.jobs.get(name)
+	j := t.pool.jobs.Get(name)
 	if j == nil {
 		j = &job{}
-		t.pool.jobs.set(name, j)
+		t.pool.jobs.Set(name, j)
 	}
 	return j
 }
@@ -83,11 +80,11 @@ func (s *State) freeJob(t *tenant, key string, done bool) {
 
 func (s *State) adoptDone(r *doneRow) {
 	s.dones.Set(r)
-	r.pool.dones.push(r)
-	j := r.pool.jobs.get(r.name)
+	r.pool.dones.Push(r)
+	j := r.pool.jobs.Get(r.name)
 	if j == nil {
 		j = &job{}
-		r.pool.jobs.set(r.name, j)
+		r.pool.jobs.Set(r.name, j)
 	}
 	j.done = r
 }
@@ -102,28 +99,28 @@ func (s *State) leaveJob(w *waiter) {
 }
 
 func (p *pool) dropJob(name jobName) {
-	if j := p.jobs.get(name); j != nil && !j.live && j.done == nil && len(j.waiters) == 0 {
-		p.jobs.drop(name)
+	if j := p.jobs.Get(name); j != nil && !j.live && j.done == nil && len(j.waiters) == 0 {
+		p.jobs.Delete(name)
 	}
 }
 
 // forgetDone drops jobs that were done long enough ago.
 func (s *State) forgetDone(p *pool) {
 	past := s.t.Add(-p.doneRetention)
-	for n := 0; n < forgetBatch && p.dones.len() > 0 && p.dones.front().at <= past; n++ {
-		s.dropDone(p.dones.pop())
+	for n := 0; n < forgetBatch && p.dones.Len() > 0 && p.dones.Front().at <= past; n++ {
+		s.dropDone(p.dones.Pop())
 	}
 }
 
 func (s *State) dropDone(r *doneRow) {
 	s.dones.Delete(r)
-	r.pool.jobs.get(r.name).done = nil
+	r.pool.jobs.Get(r.name).done = nil
 	r.pool.dropJob(r.name)
 }
 
 // duplicate says whether the tenant's key is live or done at that moment.
 func (t *tenant) duplicate(key string, now Instant) (live, done bool) {
-	j := t.pool.jobs.get(jobName{t.id, key})
+	j := t.pool.jobs.Get(jobName{t.id, key})
 	if key == "" || j == nil {
 		return false, false
 	}
@@ -134,7 +131,5 @@ func (t *tenant) duplicate(key string, now Instant) (live, done bool) {
 func (a *ask) jobsFull() bool {
 	p, l := a.demand.tenant.pool, a.demand.lane
 	name := jobName{a.demand.tenant.id, a.op.DedupeKey}
-	return name.key != "" && p.jobs.get(name) == nil && int64(p.jobs.len()) >= l.partOf(p.limits.DedupeKeys)
+	return name.key != "" && p.jobs.Get(name) == nil && int64(p.jobs.Len()) >= l.partOf(p.limits.DedupeKeys)
 }
-
-const defaultDoneRetention = 24 * time.Hour

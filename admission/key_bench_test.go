@@ -17,7 +17,7 @@ func BenchmarkKeys(b *testing.B) {
 	rounds := 0
 	for ; b.Loop(); rounds++ {
 		for i, s := range []*bench{few, many} {
-			keys, began := s.pools.list[0].keyed[0].rows.Len(), time.Now()
+			keys, began := int(s.pools.list[0].buckets.MostKeys()), time.Now()
 			for j := range round {
 				s.grantKey(b, (rounds*round+j)*7919%keys)
 			}

@@ -1,14 +1,19 @@
 package admission
 
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/packed"
+)
+
 // A waiter that lacks the tokens of a KEY bucket is parked outside its queue until they come,
 // so that one user of a tenant holds up none of the others. It keeps its place in line.
 
 // parksUntil returns until when a waiter is to be parked, or 0.
 func (s *State) parksUntil(w *waiter) Instant {
-	if w.keys == "" {
+	if w.Keys == "" {
 		return 0
 	}
-	if at, _ := w.demand.tenant.keysReadyAt(&w.usage, s.t); at > s.t {
+	if at := w.demand.tenant.keysReadyAt(&w.Usage, s.t); at > s.t {
 		return at
 	}
 	return 0
@@ -50,8 +55,8 @@ func (s *State) unpark(p *pool, until Instant, limit int) {
 func (s *State) unparkRefunded(p *permitRow) {
 	t := p.demand.tenant
 	var sharing []*waiter
-	ascend(t.pool.parkedByTenant, waiterCost{tenant: t.num}, func(parked waiterCost) bool {
-		if parked.tenant == t.num && parked.waiter.keys.overlap(p.keys) {
+	collection.Ascend(t.pool.parkedByTenant, waiterCost{tenant: t.num}, func(parked waiterCost) bool {
+		if parked.tenant == t.num && packed.Overlap(parked.waiter.Keys, p.Keys) {
 			sharing = append(sharing, parked.waiter)
 		}
 		return parked.tenant == t.num
@@ -63,12 +68,12 @@ func (s *State) unparkRefunded(p *permitRow) {
 
 // parks parks the waiter at a position if an earlier grant has taken its key's tokens.
 func (d *dispatch) parks(at position) bool {
-	w := at.demand.headWaiter(at.source)
+	w := at.Flow.headWaiter(at.Source)
 	if w == nil || d.parksUntil(w) == 0 {
 		return false
 	}
 	d.park(w, d.parksUntil(w))
-	d.reseatTenant(at.demand.tenant)
-	d.moved(at.demand.tenant)
+	d.reseatTenant(at.Flow.tenant)
+	d.moved(at.Flow.tenant)
 	return true
 }

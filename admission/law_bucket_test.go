@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"fmt"
 	"math/big"
 	"slices"
@@ -123,7 +124,7 @@ func (r *rates) charged(h *history, g given) map[string]*bucketHistory {
 func (r *rates) bucket(h *history, pool string, b BucketPolicy, tenant string) *bucketHistory {
 	key := bucketKey(pool, b, tenant)
 	if r.buckets[key] == nil {
-		r.buckets[key] = &bucketHistory{spec: h.poolPolicy(pool).bucketOf(b, tenant)}
+		r.buckets[key] = &bucketHistory{spec: bucketOf(h.poolPolicy(pool), b, tenant)}
 	}
 	return r.buckets[key]
 }
@@ -136,7 +137,7 @@ func bucketKey(pool string, b BucketPolicy, tenant string) string {
 }
 
 // bucketOf returns the numbers of a bucket for a tenant.
-func (p *PoolPolicy) bucketOf(b BucketPolicy, tenant string) BucketPolicy {
+func bucketOf(p *PoolPolicy, b BucketPolicy, tenant string) BucketPolicy {
 	i := slices.IndexFunc(p.Overrides, func(o TenantPolicy) bool { return o.ID == tenant })
 	if i < 0 || b.Scope == ScopePool {
 		return b
@@ -145,7 +146,7 @@ func (p *PoolPolicy) bucketOf(b BucketPolicy, tenant string) BucketPolicy {
 	if !ok {
 		return b
 	}
-	b.Capacity, b.Refill, b.Period = firstOf(own.Capacity, b.Capacity), firstOf(own.Refill, b.Refill), firstOf(own.Period, b.Period)
+	b.Capacity, b.Refill, b.Period = cmp.Or(own.Capacity, b.Capacity), cmp.Or(own.Refill, b.Refill), cmp.Or(own.Period, b.Period)
 	b.Blocked = own.Blocked || b.Blocked && own.Capacity == 0
 	return b
 }
@@ -165,13 +166,13 @@ func (r *rates) adoptRows(op *PutTenants) {
 func (r *rates) adoptPolicy(now Instant) {
 	kept := map[string]bool{}
 	for i := range r.policy.Pools {
-		p := r.policy.Pools[i].withRows(r.rows[r.policy.Pools[i].Name])
+		p := withRows(&r.policy.Pools[i], r.rows[r.policy.Pools[i].Name])
 		for _, b := range p.Buckets {
 			for _, tenant := range tenantNames {
 				key := bucketKey(p.Name, b, tenant)
 				kept[key] = true
 				if old := r.buckets[key]; old != nil {
-					old.adopt(p.bucketOf(b, tenant), now)
+					old.adopt(bucketOf(p, b, tenant), now)
 				}
 			}
 		}

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -92,7 +93,7 @@ func (l *lives) trim(h *history, letter *life) {
 // sweeps follows what is too old, by the clock that no wall moves.
 func (l *lives) sweeps(h *history) {
 	for _, p := range h.policy.Pools {
-		l.retention[p.Name] = firstOf(p.DeadRetention, 7*24*time.Hour)
+		l.retention[p.Name] = cmp.Or(p.DeadRetention, 7*24*time.Hour)
 	}
 	for pool, graves := range l.graves {
 		for _, x := range slices.Clone(graves) {

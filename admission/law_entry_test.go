@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // lives is the law of entries: each is queued, claimed or dead as what happened
@@ -206,9 +208,9 @@ func (h *history) begun(key lifeKey, spec EntrySpec) *life {
 	pool := h.poolPolicy(key.pool)
 	retry := pool.Retry
 	x := &life{
-		lifeKey: key, rhythm: pool.rhythm(spec),
-		state: entryQueued, first: spec.DueAt, most: firstOf(spec.MaxAttempts, retry.MaxAttempts, 5),
-		base: firstOf(retry.Base, time.Second), max: firstOf(retry.Max, time.Hour),
+		lifeKey: key, rhythm: rhythmOf(pool, spec),
+		state: entryQueued, first: spec.DueAt, most: cmp.Or(spec.MaxAttempts, retry.MaxAttempts, 5),
+		base: cmp.Or(retry.Base, time.Second), max: cmp.Or(retry.Max, time.Hour),
 	}
 	if spec.Relative {
 		x.first = h.w.Add(spec.DueIn)
@@ -249,7 +251,7 @@ func (l *lives) compare(h *history) {
 		want(h, "skipped by "+p.name, p.skipped, l.skipped[p])
 		want(h, "swept by "+p.name, p.swept, l.swept[p.name])
 	}
-	scan(h.entries, func(i entryItem) bool {
+	collection.Scan(h.entries, func(i entryItem) bool {
 		e := i.row
 		t := e.demand().tenant
 		where := "entry " + t.pool.name + "/" + t.id + "/" + e.key

@@ -2,10 +2,14 @@ package admission
 
 import (
 	"maps"
+	"math"
+	"slices"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 func drawEvents(t *rapid.T) EventsPolicy {
@@ -19,7 +23,7 @@ func (h *history) drawEventOp(t *rapid.T) Op {
 	pool, tenant := h.drawPoolName(t), one(t, "tenant", "", "a")
 	switch name := one(t, "name", keyNames[:3]...); number(t, "event op", 0, 3) {
 	case 0:
-		return &CommitOffset{Pool: pool, Consumer: Consumer{tenant, name, uint64(number(t, "offset", 0, 6))}}
+		return &CommitOffset{Pool: pool, Consumer: Consumer{Tenant: tenant, Name: name, Offset: uint64(number(t, "offset", 0, 6))}}
 	case 1:
 		return &DeleteConsumer{Pool: pool, Tenant: tenant, Name: name}
 	default:
@@ -41,24 +45,25 @@ type watcher struct {
 
 func (all streams) see(h *history, e Entry, _ []Result) {
 	for _, p := range h.pools.list {
-		if p.stream == nil {
+		if !p.events.Exists() {
 			continue
 		}
-		st, was := p.stream, all[p]
-		now := &watcher{next: st.next, underWay: underWay(h.State, p), graves: map[uint64]bool{}, swept: p.swept}
+		first, next := p.events.Range()
+		was := all[p]
+		now := &watcher{next: next, underWay: underWay(h.State, p), graves: map[uint64]bool{}, swept: p.swept}
 		for _, g := range p.graves.Items() {
 			now.graves[g.seq] = true
 		}
 		all[p] = now
-		for i, event := range st.events.Items() {
-			want(h, "offset", event.Offset, st.first()+uint64(i))
-			want(h, "an event is within max_age", h.t.Sub(event.At) < st.MaxAge || changesPolicy(e), true)
+		for i, event := range slices.Collect(p.events.Snapshot().Events) {
+			want(h, "offset", event.Offset, first+uint64(i))
+			want(h, "an event is within max_age", h.t.Sub(event.At) < h.present(p).Events.WithDefaults().MaxAge || changesPolicy(e), true)
 		}
 		if was == nil {
 			continue
 		}
-		want(h, "offsets never go back", st.next >= was.next, true)
-		if st.Enabled && st.first() <= was.next && !reenabled(e) {
+		want(h, "offsets never go back", next >= was.next, true)
+		if p.events.Enabled() && first <= was.next && !reenabled(e) {
 			was.follow(h, e, p, now)
 		}
 	}
@@ -82,19 +87,19 @@ func countOps[T Op](e Entry) (n int) {
 func underWay(s *State, p *pool) map[EventSpec]bool {
 	started := map[EventSpec]bool{}
 	note := func(on bool, eventType, tenant, key string) {
-		if on && p.hasEvents() {
+		if on && p.events.Enabled() {
 			started[EventSpec{Type: eventType, Tenant: tenant, Key: key}] = true
 		}
 	}
 	for _, l := range p.lanes {
 		note(l.yielding, EventLaneYielding, "", l.name)
 	}
-	for _, b := range p.buckets {
-		note(b.paused(s.t), EventProviderPaused, "", b.name)
+	for b := range p.buckets.View(s.t).All(limit.PoolScope) {
+		note(b.Paused(), EventProviderPaused, "", b.Name())
 	}
 	for _, t := range p.named.Items() {
-		for i, spec := range t.share.buckets {
-			note(t.row.buckets[i].paused(s.t), EventProviderPaused, t.id, spec.name)
+		for b := range t.buckets(s.t).All(limit.TenantScope) {
+			note(b.Paused(), EventProviderPaused, t.id, b.Name())
 		}
 	}
 	return started
@@ -103,7 +108,7 @@ func underWay(s *State, p *pool) map[EventSpec]bool {
 func (w *watcher) follow(h *history, e Entry, p *pool, now *watcher) {
 	starts := map[string]string{EventProviderResumed: EventProviderPaused, EventLaneResumed: EventLaneYielding}
 	unmatched := map[EventSpec]int{}
-	ascend(p.stream.events, &Event{Offset: w.next}, func(event *Event) bool {
+	for _, event := range p.events.Read(w.next, math.MaxInt) {
 		h.tally["event "+event.Type]++
 		switch spec := event.EventSpec; spec.Type {
 		case EventEntryDead:
@@ -116,8 +121,7 @@ func (w *watcher) follow(h *history, e Entry, p *pool, now *watcher) {
 			want(h, event.Type+" follows a start for "+spec.Key, w.underWay[spec], true)
 			delete(w.underWay, spec)
 		}
-		return true
-	})
+	}
 	if !maps.Equal(w.underWay, now.underWay) {
 		h.Errorf("events say that %v are under way, but %v are", w.underWay, now.underWay)
 	}

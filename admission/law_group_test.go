@@ -3,6 +3,9 @@ package admission
 import (
 	"fmt"
 	"maps"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // groups is the law of paused groups: one is paused from when an operator said so
@@ -12,7 +15,7 @@ type groups map[[3]string]bool
 
 func (g groups) see(h *history, e Entry, results []Result) {
 	paused := groups{}
-	scan(h.pausedGroups, func(p pausedGroup) bool {
+	collection.Scan(h.pausedGroups, func(p pausedGroup) bool {
 		paused[[3]string{p.tenant.pool.name, p.tenant.id, p.name}] = true
 		return true
 	})
@@ -21,7 +24,7 @@ func (g groups) see(h *history, e Entry, results []Result) {
 		case Pause:
 			g.follow(h, op, results[i].(*PauseResult).Err)
 		case ApplyPolicy: // a pool that it leaves out may have gone, and have come again since
-			g.forget(func(key [3]string) bool { return op.Policy.pool(key[0]) == nil && !paused[key] })
+			g.forget(func(key [3]string) bool { return policy.FindPool(&op.Policy, key[0]) == nil && !paused[key] })
 		}
 	}
 	g.forget(func(key [3]string) bool { return h.pools.byName(key[0]) == nil })

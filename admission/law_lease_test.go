@@ -1,6 +1,9 @@
 package admission
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // leases is the law of holders: a permit lives as long as its holder was told,
 // gaps without a leader apart, and not an entry longer; a Renew or Release does
@@ -67,7 +70,7 @@ func (l *leases) renew(h *history, now Instant, token Token, ttl time.Duration, 
 	case p.cancelled || p.share:
 		want(h, "renewing a cancelled permit, or a share", got, Renewal{Result: LeaseCancelled})
 	default:
-		if p.until = max(p.until, now.Add(firstOf(ttl, p.ttl))); got != (Renewal{LeaseRenewed, p.until.Sub(now)}) {
+		if p.until = max(p.until, now.Add(cmp.Or(ttl, p.ttl))); got != (Renewal{LeaseRenewed, p.until.Sub(now)}) {
 			h.Errorf("renewing a live permit: %+v, want it renewed for %s", got, p.until.Sub(now))
 		}
 	}

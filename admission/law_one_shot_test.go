@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -14,7 +15,7 @@ func TestOneShotUsageIsNeverForgiven(t *testing.T) {
 		b := BucketPolicy{Name: "b", Scope: one(t, "scope", ScopePool, ScopeTenant), Capacity: 40, OneShot: true}
 		l, override := newLedger(t, b), int64(0)
 		actions := l.actions(func() int64 {
-			left := firstOf(override, b.Capacity)
+			left := cmp.Or(override, b.Capacity)
 			for _, booked := range l.bookings {
 				left -= booked.cost
 			}

@@ -3,6 +3,8 @@ package admission
 import (
 	"math/big"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // quotaAudit books what each bucket gave out, as the provider would count it: a cost that
@@ -58,17 +60,17 @@ func (a *quotaAudit) settle(op *Release) {
 
 // book charges a grant to the selected buckets that apply to it, and fails if one of them
 // has given out too much.
-func (a *quotaAudit) book(t tester, now Instant, p Permit, u usage, selected func(*auditedBucket) bool) {
+func (a *quotaAudit) book(t tester, now Instant, p Permit, u limit.Usage, selected func(*auditedBucket) bool) {
 	for _, b := range a.buckets {
-		value, hasKey := u.keys.Get(b.Key)
-		if !selected(b) || b.Categories != "" && !b.Categories.Has(u.category) || b.Scope == ScopeKey && !hasKey {
+		value, hasKey := u.Keys.Get(b.Key)
+		if !selected(b) || b.Categories != "" && !b.Categories.Has(u.Category) || b.Scope == ScopeKey && !hasKey {
 			continue
 		}
 		c := &auditedCharge{at: now, meter: b.Meter, fixed: b.PerPermit}
-		if c.tokens, c.metered = u.costs.Get(b.Meter); b.PerPermit {
+		if c.tokens, c.metered = u.Costs.Get(b.Meter); b.PerPermit {
 			c.tokens = 1
 		} else if !c.metered {
-			c.tokens = u.cost
+			c.tokens = u.Cost
 		}
 		if b.Calendar.Window != 0 {
 			c.window = b.highest / windowLength(b.Calendar)
@@ -102,7 +104,7 @@ func (b *auditedBucket) verify(t tester, charges []*auditedCharge) {
 type pendingWork struct {
 	name     string
 	demand   *demand
-	usage    usage
+	usage    limit.Usage
 	slotless bool
 	// excused says that something other than slots and buckets may hold it.
 	excused bool
@@ -114,7 +116,7 @@ type pendingWork struct {
 func (s *State) pending(entries bool) (all []pendingWork) {
 	for _, row := range s.waiters.Items() {
 		if w := row.waiter; w.attached() {
-			all = append(all, pendingWork{"a waiter", w.demand, w.usage, w.slotless, w.lock != nil, w.row.parked == 0})
+			all = append(all, pendingWork{"a waiter", w.demand, w.Usage, w.slotless, w.lock != nil, w.row.parked == 0})
 		}
 	}
 	for _, i := range s.entries.Items() {
@@ -130,22 +132,16 @@ func (s *State) pending(entries bool) (all []pendingWork) {
 
 // lacksKey reports whether one of its KEY buckets cannot give it its tokens.
 func (w *pendingWork) lacksKey(now Instant) bool {
-	at, _ := w.demand.tenant.keysReadyAt(&w.usage, now)
-	return at > now
+	return w.demand.tenant.keysReadyAt(&w.usage, now) > now
 }
 
 // lacksWhatIsNeeded reports whether w lacks a POOL or TENANT bucket that other needs as well.
 func (w *pendingWork) lacksWhatIsNeeded(other *pendingWork, now Instant) bool {
 	t := w.demand.tenant
 	short := w.demand.lane.shortage(w.demand, &w.usage, now)
-	for i, b := range t.pool.buckets {
-		if short.has(i) && b.applies(&other.usage) {
-			return true
-		}
-	}
-	for i, spec := range t.share.buckets {
-		b := t.bucket(i, now)
-		if t == other.demand.tenant && spec.applies(&w.usage) && spec.applies(&other.usage) && b.readyAt(spec, spec.tokens(&w.usage), 0) > now {
+	for b := range t.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, &w.usage) {
+		ownShort := b.Scope() == ScopeTenant && t == other.demand.tenant && b.ReadyAt(b.Charge(), 0) > now
+		if _, needed := b.ChargeFor(&other.usage); needed && (short&b.Mask() != 0 || ownShort) {
 			return true
 		}
 	}
@@ -162,10 +158,10 @@ func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
 	}
 	return !slices.ContainsFunc(all, func(other pendingWork) bool {
 		// Work from before a change of policy keeps its queue.
-		stale := other.demand.track.category != d.lane.pool.namedCategory(other.usage.category)
+		stale := other.demand.track.category != d.lane.pool.namedCategory(other.usage.Category)
 		// A waiter in line is parked for a key only once it has its category's and its tenant's tokens.
 		tenantLacks, _ := other.demand.tenant.rateReason(&other.usage, s.t)
-		aside := other.lacksKey(s.t) && other.demand.lane.shortage(other.demand, &other.usage, s.t)&d.lane.pool.selective == 0 &&
+		aside := other.lacksKey(s.t) && other.demand.lane.shortage(other.demand, &other.usage, s.t)&d.lane.pool.buckets.Selective() == 0 &&
 			(!other.inLine || tenantLacks == ReasonNone)
 		return stale || !aside && other.lacksWhatIsNeeded(w, s.t)
 	})

@@ -31,7 +31,7 @@ func (reclaims) see(h *history, e Entry, results []Result) {
 		for _, d := range r.leftEntitled(e, results) {
 			h.tally["entitled demand left over"]++
 			for i, g := range grants {
-				below := r.policy.rank(g.Lane) - r.policy.rank(d.lane)
+				below := rankOf(r.policy, g.Lane) - rankOf(r.policy, d.lane)
 				inItsWay := g.takesSlot() || d.slotless
 				if inItsWay && (below > 0 || below == 0 && classes[i] == borrowing) {
 					h.Errorf("%s was granted in %s, class %d, while %s is entitled to more in %s: %+v", g.Tenant, g.Lane, classes[i], d.tenant, d.lane, g.op)
@@ -68,7 +68,7 @@ func (r *recount) leftEntitled(e Entry, results []Result) (left []leftOver) {
 // wants says whether nothing of the tenant's own holds a permit of that cost to
 // which it is entitled.
 func (r *recount) wants(tenant, lane string, cost int64, slotless bool) bool {
-	if !r.policy.entitled(r.active, tenant, lane) || r.pool.lane(lane).yielding {
+	if !isEntitled(r.policy, r.active, tenant, lane) || r.pool.lane(lane).yielding {
 		return false
 	}
 	why := r.reasonFor(tenant, lane, cost)

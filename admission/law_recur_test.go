@@ -1,6 +1,9 @@
 package admission
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // rhythm is how an entry comes back, worked out from what was told of it.
 type rhythm struct {
@@ -14,13 +17,13 @@ type rhythm struct {
 
 func (r *rhythm) recurs() bool { return r.every > 0 || r.cadence.Name != "" }
 
-// rhythm is what a spec means under the policy.
-func (p *PoolPolicy) rhythm(spec EntrySpec) rhythm {
+// rhythmOf is what a spec means under the policy.
+func rhythmOf(p *PoolPolicy, spec EntrySpec) rhythm {
 	r := rhythm{every: spec.Every}
 	for _, c := range p.Cadences {
 		if c.Name == spec.Cadence {
 			r.cadence = c
-			r.cadence.Factor, r.cadence.Max = firstOf(c.Factor, 2), firstOf(c.Max, time.Hour)
+			r.cadence.Factor, r.cadence.Max = cmp.Or(c.Factor, 2), cmp.Or(c.Max, time.Hour)
 		}
 	}
 	return r

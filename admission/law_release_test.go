@@ -1,6 +1,11 @@
 package admission
 
-import "time"
+import (
+	"cmp"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // throttling is the law of 429s: a claim's THROTTLED is never rejected, so it cannot
 // cost an attempt, and without a bucket name it stops every POOL bucket.
@@ -24,8 +29,8 @@ func (l throttling) see(h *history, e Entry, results []Result) {
 		}
 		chargedAll := g.revision == h.revision && !g.free
 		if p := h.pools.byName(res.Pool); p != nil && chargedAll && res.Result == LeaseReleased && op.Bucket == "" && op.RetryAfter != 0 {
-			for _, b := range p.buckets {
-				want(h, "bucket "+b.name+" is paused after a 429", b.paused(h.t), true)
+			for b := range p.buckets.View(h.t).All(limit.PoolScope) {
+				want(h, "bucket "+b.Name()+" is paused after a 429", b.Paused(), true)
 			}
 		}
 	}
@@ -42,7 +47,7 @@ func (x *life) throttled(h *history) {
 		return
 	}
 	policy := h.poolPolicy(x.pool)
-	x.latest = max(x.latest, h.w.Add(firstOf(policy.MaxPause, 15*time.Minute)))
+	x.latest = max(x.latest, h.w.Add(cmp.Or(policy.MaxPause, 15*time.Minute)))
 	if len(policy.Buckets) == 0 {
 		x.soonest = max(x.soonest, h.w.Add(time.Second))
 	}

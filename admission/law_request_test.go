@@ -3,6 +3,8 @@ package admission
 import (
 	"fmt"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
 // once is the law that a request id has the effect of one call: within the
@@ -38,7 +40,7 @@ func (o *once) see(h *history, e Entry, results []Result) {
 		}
 		if op, ok := op.(*Acquire); ok && results[i].(*AcquireResult).Decision.WouldShed != nil {
 			// It was charged nothing: where there is no room to remember it, no harm.
-			if row, _ := h.request(h.pools.byName(op.Pool), op.Tenant, op.RequestID, op.digest(), h.t); row != nil {
+			if row, _ := h.pools.byName(op.Pool).request(op.Tenant, op.RequestID, op.digest(), h.t); row != nil {
 				o.seen[key] = onceGranted{h.t, asked, tokens}
 			}
 			continue
@@ -46,7 +48,7 @@ func (o *once) see(h *history, e Entry, results []Result) {
 		if fresh[key]++; fresh[key] > 1 {
 			h.Fatalf("%v was granted twice in one entry", key)
 		}
-		if old, ok := o.seen[key]; ok && h.t.Sub(old.at) < memoryWindow {
+		if old, ok := o.seen[key]; ok && h.t.Sub(old.at) < idempotency.Window {
 			h.Fatalf("%v was granted again %s after the first time", key, h.t.Sub(old.at))
 		}
 		o.seen[key] = onceGranted{h.t, asked, tokens}
@@ -59,7 +61,7 @@ func (o *once) see(h *history, e Entry, results []Result) {
 		case err != nil && err.Reason == RequestMismatch:
 			want(h, "only another request is a mismatch", known && old.asked != asked || h.inLine(key, asked), true)
 		case replayed:
-			want(h, "a replay repeats a request", known && old.asked == asked && h.t.Sub(old.at) < memoryWindow, true)
+			want(h, "a replay repeats a request", known && old.asked == asked && h.t.Sub(old.at) < idempotency.Window, true)
 			for _, token := range tokens {
 				want(h, "a replay tells of what was granted", slices.Contains(old.tokens, token), true)
 			}

@@ -3,6 +3,8 @@ package admission
 import (
 	"fmt"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // sheds is the law of what is held: every (tenant, lane) with something due that
@@ -94,10 +96,10 @@ func (r *recount) callReason(key [2]string, why Reason, call *NextDueResult) Rea
 		return why
 	}
 	why = firstReason(why, call.refused)
-	if most := r.policy.partOf(call.op.Node, key[0]); most > 0 && r.h.onNode(r.policy.Name, key[0], call.op.Node.ID) >= most {
+	if most := nodePartOf(r.policy, call.op.Node, key[0]); most > 0 && r.h.onNode(r.policy.Name, key[0], call.op.Node.ID) >= most {
 		why = firstReason(why, NodeCap)
 	}
-	if r.policy.lanes()[r.policy.rank(key[1])].Batch.Only && !call.op.Batch {
+	if policy.Lanes(r.policy)[rankOf(r.policy, key[1])].Batch.Only && !call.op.Batch {
 		why = firstReason(why, BatchOnly)
 	}
 	if why != ReasonNone {
@@ -118,7 +120,7 @@ func (r *recount) callReason(key [2]string, why Reason, call *NextDueResult) Rea
 	}
 	limit := int64(0)
 	if len(r.policy.Lanes) > 0 {
-		limit = r.policy.Lanes[r.policy.rank(key[1])].TenantCycleLimit
+		limit = r.policy.Lanes[rankOf(r.policy, key[1])].TenantCycleLimit
 	}
 	switch {
 	case limit > 0 && got >= limit:
@@ -133,7 +135,7 @@ func (r *recount) callReason(key [2]string, why Reason, call *NextDueResult) Rea
 
 // asks says whether the call asks for what the tenant has due in the lane.
 func (r *recount) asks(key [2]string, call *NextDueResult) bool {
-	return call != nil && call.lanes[r.policy.rank(key[1])] && (call.op.Tenant == "" || call.op.Tenant == key[0])
+	return call != nil && call.lanes[rankOf(r.policy, key[1])] && (call.op.Tenant == "" || call.op.Tenant == key[0])
 }
 
 // checkHeldLists checks that shorter lists are parts of the whole one.
@@ -178,7 +180,7 @@ func (h *history) checkSorted(p *PoolPolicy, e Entry, grants []given) {
 		if letIn(g, grants[:i]) {
 			continue
 		}
-		rank, class := p.rank(g.Lane), classes[i]
+		rank, class := rankOf(p, g.Lane), classes[i]
 		if len(polls) <= 1 && (rank < last || rank == last && class < lastClass) {
 			h.Errorf("%s was granted in lane %d and class %d after lane %d and class %d", g.Tenant, rank, class, last, lastClass)
 		}
@@ -207,7 +209,7 @@ func (h *history) classesOf(p *PoolPolicy, grants []given) (classes []classKind)
 	}
 	for _, g := range grants {
 		class := borrowing
-		if p.entitled(active, g.Tenant, g.Lane) {
+		if isEntitled(p, active, g.Tenant, g.Lane) {
 			class = entitled
 		}
 		classes = append(classes, class)
@@ -218,13 +220,13 @@ func (h *history) classesOf(p *PoolPolicy, grants []given) (classes []classKind)
 	return classes
 }
 
-// entitled says whether one more permit in the lane would be among those that the
+// isEntitled says whether one more permit in the lane would be among those that the
 // tenant prefers to have there and above.
-func (p *PoolPolicy) entitled(active actives, tenant, lane string) bool {
+func isEntitled(p *PoolPolicy, active actives, tenant, lane string) bool {
 	inHigher := int64(0)
-	for _, l := range p.lanes()[:p.rank(lane)+1] {
+	for _, l := range policy.Lanes(p)[:rankOf(p, lane)+1] {
 		inHigher += active.count(p.Name, l.Name, tenant)
 	}
-	_, preferred, _ := p.shareOf(tenant)
+	_, preferred, _ := settingsOf(p, tenant)
 	return preferred > inHigher
 }

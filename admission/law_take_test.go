@@ -182,7 +182,7 @@ func TestATakeOfNothingOnlyAsks(t *testing.T) {
 	s.taken(part("a", 2, "each"))
 	want(t, "there is none to ask for", s.taken(part("a", 0, "each")).Refused, true)
 	want(t, "b has some", s.taken(part("b", 0, "each")).Refused, false)
-	want(t, "asking makes nobody known", s.pools.byName("p").tenants.len(), 1)
+	want(t, "asking makes nobody known", s.pools.byName("p").tenants.Len(), 1)
 	s.taken(part("a", -50, "each"))
 	want(t, "full again", s.left("a", "each"), 2)
 	s.taken(part("", -1, "all"), part("a", 5, "each"))

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // wait is an Acquire in line, as its caller knows it.
@@ -102,7 +104,7 @@ func (g *given) turnless() bool {
 type waits struct{}
 
 func (waits) see(h *history, _ Entry, _ []Result) {
-	scan(h.waiters, func(row *waiterRow) bool {
+	collection.Scan(h.waiters, func(row *waiterRow) bool {
 		want(h, "who waits was told so", h.waits[row.key] != nil, true)
 		return true
 	})
@@ -146,7 +148,7 @@ func (k *exclusive) see(h *history, e Entry, results []Result) {
 	}
 	k.ends(h, e, results)
 	locks := map[[3]string]int64{}
-	scan(h.permits, func(i permitItem) bool {
+	collection.Scan(h.permits, func(i permitItem) bool {
 		t := i.row.demand.tenant
 		locks[[3]string{t.pool.name, t.id, i.row.lock}]++
 		return true
@@ -167,7 +169,7 @@ func (k *exclusive) see(h *history, e Entry, results []Result) {
 		if token, runs := k.jobs[job]; runs && h.holder(token).permit != nil {
 			h.Errorf("job %v was begun while it runs", job)
 		}
-		if at, done := k.done[job]; done && h.t.Sub(at) < firstOf(p.DoneRetention, defaultDoneRetention) {
+		if at, done := k.done[job]; done && h.t.Sub(at) < cmp.Or(p.DoneRetention, 24*time.Hour) {
 			h.Errorf("job %v was begun %s after it was done", job, h.t.Sub(at))
 		}
 		k.jobs[job] = g.Token
@@ -191,7 +193,7 @@ func (k *exclusive) ends(h *history, e Entry, results []Result) {
 	retention := map[string]time.Duration{}
 	for job, at := range k.done {
 		p := h.poolPolicy(job[0])
-		if p == nil || h.t.Sub(at) >= firstOf(k.retention[job[0]], defaultDoneRetention) {
+		if p == nil || h.t.Sub(at) >= cmp.Or(k.retention[job[0]], 24*time.Hour) {
 			delete(k.done, job)
 			continue
 		}

@@ -1,9 +1,13 @@
 package admission
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // given is a permit that an entry granted, with what it was asked for.
@@ -26,18 +30,18 @@ func (h *history) poolPolicy(pool string) *PoolPolicy {
 		return nil
 	}
 	var rows []TenantPolicy
-	scan(h.puts, func(r *putRow) bool {
+	collection.Scan(h.puts, func(r *putRow) bool {
 		if r.pool == p {
 			rows = append(rows, r.tenant)
 		}
 		return true
 	})
-	return h.present(p).withRows(rows)
+	return withRows(h.present(p), rows)
 }
 
 // withRows returns the pool with these in place of overrides, less the numbers
 // that do not fit its buckets.
-func (p *PoolPolicy) withRows(rows []TenantPolicy) *PoolPolicy {
+func withRows(p *PoolPolicy, rows []TenantPolicy) *PoolPolicy {
 	q := *p
 	q.Overrides = slices.DeleteFunc(slices.Clone(p.Overrides), func(o TenantPolicy) bool {
 		return slices.ContainsFunc(rows, func(r TenantPolicy) bool { return r.ID == o.ID })
@@ -56,8 +60,8 @@ func (p *PoolPolicy) withRows(rows []TenantPolicy) *PoolPolicy {
 	return &q
 }
 
-// laneCaps returns a tenant's caps by lane: its own, else the default's.
-func (p *PoolPolicy) laneCaps(id string) map[string]int64 {
+// laneCapsOf returns a tenant's caps by lane: its own, else the default's.
+func laneCapsOf(p *PoolPolicy, id string) map[string]int64 {
 	for _, o := range p.Overrides {
 		if o.ID == id && len(o.LaneMaxActive) > 0 {
 			return o.LaneMaxActive
@@ -66,23 +70,23 @@ func (p *PoolPolicy) laneCaps(id string) map[string]int64 {
 	return p.Defaults.LaneMaxActive
 }
 
-// laneCapped says whether one more permit of the tenant in the lane would be more
+// laneCapReached says whether one more permit of the tenant in the lane would be more
 // than a cap of its own allows, of n live ones.
-func (p *PoolPolicy) laneCapped(n actives, tenant, lane string) bool {
-	lanes, used := p.lanes(), int64(0)
+func laneCapReached(p *PoolPolicy, n actives, tenant, lane string) bool {
+	lanes, used := policy.Lanes(p), int64(0)
 	for rank := len(lanes) - 1; rank >= 0; rank-- {
 		used += n.count(p.Name, lanes[rank].Name, tenant)
-		if limit := p.laneCaps(tenant)[lanes[rank].Name]; limit > 0 && rank <= p.rank(lane) && used >= limit {
+		if limit := laneCapsOf(p, tenant)[lanes[rank].Name]; limit > 0 && rank <= rankOf(p, lane) && used >= limit {
 			return true
 		}
 	}
 	return false
 }
 
-// shareOf returns what a tenant gets by the policy: its override over the
+// settingsOf returns what a tenant gets by the policy: its override over the
 // defaults, with words for what is absent.
-func (p *PoolPolicy) shareOf(id string) (maxActive, preferred, weight int64) {
-	maxActive, weight = p.Defaults.MaxActive, firstOf(p.Defaults.Weight, 1)
+func settingsOf(p *PoolPolicy, id string) (maxActive, preferred, weight int64) {
+	maxActive, weight = p.Defaults.MaxActive, cmp.Or(p.Defaults.Weight, 1)
 	if p.Defaults.PreferredActive != nil {
 		preferred = *p.Defaults.PreferredActive
 	}
@@ -90,7 +94,7 @@ func (p *PoolPolicy) shareOf(id string) (maxActive, preferred, weight int64) {
 		if o.ID != id {
 			continue
 		}
-		maxActive, weight = firstOf(o.MaxActive, maxActive), firstOf(o.Weight, weight)
+		maxActive, weight = cmp.Or(o.MaxActive, maxActive), cmp.Or(o.Weight, weight)
 		if o.PreferredActive != nil {
 			preferred = *o.PreferredActive
 		}
@@ -98,8 +102,8 @@ func (p *PoolPolicy) shareOf(id string) (maxActive, preferred, weight int64) {
 	return maxActive, preferred, weight
 }
 
-func (p *PoolPolicy) rank(lane string) int {
-	return slices.IndexFunc(p.lanes(), func(l LanePolicy) bool { return l.Name == lane })
+func rankOf(p *PoolPolicy, lane string) int {
+	return slices.IndexFunc(policy.Lanes(p), func(l LanePolicy) bool { return l.Name == lane })
 }
 
 // actives are live permits that hold a slot, by pool, lane and tenant, counted
@@ -108,7 +112,7 @@ type actives map[[3]string]int64
 
 func (h *history) actives() actives {
 	n := actives{}
-	scan(h.permits, func(i permitItem) bool {
+	collection.Scan(h.permits, func(i permitItem) bool {
 		d := i.row.demand
 		if i.row.uncounted {
 			return true
@@ -222,11 +226,11 @@ func (caps) see(h *history, e Entry, results []Result) {
 				h.Errorf("%s of %s: granted with %d live permits where %d may be", what, g.Pool, active, most)
 			}
 		}
-		if maxActive, _, _ := p.shareOf(g.Tenant); maxActive > 0 {
+		if maxActive, _, _ := settingsOf(p, g.Tenant); maxActive > 0 {
 			atMost("max_active of "+g.Tenant, n.count(g.Pool, "", g.Tenant), maxActive)
 		}
 		n[[3]string{g.Pool, g.Lane, g.Tenant}]--
-		if p.laneCapped(n, g.Tenant, g.Lane) {
+		if laneCapReached(p, n, g.Tenant, g.Lane) {
 			h.Errorf("lane_max_active of %s: granted beyond it in %s", g.Tenant, g.Lane)
 		}
 		n[[3]string{g.Pool, g.Lane, g.Tenant}]++
@@ -235,9 +239,9 @@ func (caps) see(h *history, e Entry, results []Result) {
 		}
 		atMost("max_active", n.count(g.Pool, "", ""), p.MaxActive)
 		lower := int64(0)
-		for rank := len(p.lanes()) - 1; rank >= 0; rank-- {
-			l := p.lanes()[rank]
-			if lower += n.count(g.Pool, l.Name, ""); rank <= p.rank(g.Lane) && l.LeaveSlots > 0 {
+		for rank := len(policy.Lanes(p)) - 1; rank >= 0; rank-- {
+			l := policy.Lanes(p)[rank]
+			if lower += n.count(g.Pool, l.Name, ""); rank <= rankOf(p, g.Lane) && l.LeaveSlots > 0 {
 				atMost("lanes from "+l.Name+" down", lower, p.MaxActive-l.LeaveSlots)
 			}
 		}
@@ -266,7 +270,7 @@ func (scopes) see(h *history, e Entry, results []Result) {
 			held, most := h.onNode(op.Pool, c.Permit.Tenant, op.Node.ID), int64(0)
 			for _, other := range e.Ops { // the same node may poll twice, with other parts
 				if n, ok := other.(*NextDue); ok && n.Pool == op.Pool && n.Node.ID == op.Node.ID {
-					most = max(most, h.poolPolicy(op.Pool).partOf(n.Node, c.Permit.Tenant))
+					most = max(most, nodePartOf(h.poolPolicy(op.Pool), n.Node, c.Permit.Tenant))
 				}
 			}
 			if most > 0 && held > most {
@@ -289,7 +293,7 @@ func (n *NextDue) limits(lane string, taken int64) bool {
 
 // onNode counts a tenant's live permits of a node from the rows.
 func (h *history) onNode(pool, tenant, node string) (n int64) {
-	scan(h.permits, func(i permitItem) bool {
+	collection.Scan(h.permits, func(i permitItem) bool {
 		if t := i.row.demand.tenant; t.pool.name == pool && t.id == tenant && i.row.node == node {
 			n++
 		}
@@ -298,10 +302,10 @@ func (h *history) onNode(pool, tenant, node string) (n int64) {
 	return n
 }
 
-// partOf is the least whole number that is no less than the node's part of the
+// nodePartOf is the least whole number that is no less than the node's part of the
 // tenant's max_active, 0 for any number.
-func (p *PoolPolicy) partOf(n Node, tenant string) int64 {
-	maxActive, _, _ := p.shareOf(tenant)
+func nodePartOf(p *PoolPolicy, n Node, tenant string) int64 {
+	maxActive, _, _ := settingsOf(p, tenant)
 	if n.ID == "" || maxActive == 0 {
 		return 0
 	}
@@ -345,10 +349,10 @@ func (f floors) see(h *history, _ Entry, _ []Result) {
 		for _, l := range p.lanes {
 			for k := range l.classes {
 				c := &l.classes[k]
-				if c.floor < f[c] {
-					h.Errorf("floor of %s/%s fell from %d to %d", p.name, l.name, f[c], c.floor)
+				if c.Floor() < f[c] {
+					h.Errorf("floor of %s/%s fell from %d to %d", p.name, l.name, f[c], c.Floor())
 				}
-				f[c] = c.floor
+				f[c] = c.Floor()
 			}
 		}
 	}

@@ -99,7 +99,9 @@ func (op *Release) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
-func (s *State) tenantOnly(op *Release) bool { return op.TenantOnly && s.featureLevel >= Level2 }
+func (s *State) tenantOnly(op *Release) bool {
+	return op.TenantOnly && s.featureLevel.has(tenantOnlyReleases)
+}
 
 // MaxExpiries bounds the permits that end by themselves in one log entry; the
 // next goes on. Until then they still count, which only admits less.
@@ -116,25 +118,4 @@ func (s *State) expire(p *pool, budget int) int {
 		budget -= s.end(s.permit(next.permit))
 	}
 	return budget
-}
-
-// eachCharged calls fn for every bucket that charged the permit and still is, with
-// whether that charged 1 whatever the cost.
-func (s *State) eachCharged(p *permitRow, fn func(spec *bucketSpec, b *bucketState, perPermit bool)) {
-	t := p.demand.tenant
-	for i := range t.pool.buckets {
-		b := &t.pool.buckets[i]
-		if perPermit, ok := p.chargedBy(b.bucketSpec); ok {
-			fn(b.bucketSpec, &b.bucketState, perPermit)
-		}
-	}
-	if len(t.share.buckets) == 0 {
-		return
-	}
-	row := s.writeTenant(t)
-	for i, spec := range t.share.buckets {
-		if perPermit, ok := p.chargedBy(spec); ok {
-			fn(spec, &row.buckets[i], perPermit)
-		}
-	}
 }

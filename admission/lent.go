@@ -1,85 +1,79 @@
 package admission
 
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
 // What sidecars hold of a bucket is counted in its state, and follows from the permits
 // that are shares.
 
-// lend counts a share among what its buckets lent.
+// lend marks the tokens of a permit that is a token lease as lent.
 func (s *State) lend(p *permitRow) {
-	s.eachLent(p, func(_ *bucketSpec, b *bucketState) { b.lent += p.cost })
+	s.eachLent(p, func(b limit.Bucket) { b.Lend(p.Cost) })
 }
 
-// lapse ends the lending of a share: its tokens refill from now on like all that were
-// spent.
+// lapse ends the loan, if the permit is a token lease. Its tokens refill from now on.
 func (s *State) lapse(p *permitRow) {
-	s.eachLent(p, func(spec *bucketSpec, b *bucketState) {
-		s.deficit(p.demand.tenant, spec, b).settle(s.t)
-		b.lapse(spec, p.cost)
-	})
+	s.eachLent(p, func(b limit.Bucket) { b.EndLoan(p.Cost) })
 }
 
-// eachLent calls fn for every bucket of which the permit, if it is a share, holds tokens.
-func (s *State) eachLent(p *permitRow, fn func(*bucketSpec, *bucketState)) {
+func (s *State) eachLent(p *permitRow, fn func(limit.Bucket)) {
 	if p.wanted == 0 {
 		return
 	}
-	s.eachCharged(p, func(spec *bucketSpec, b *bucketState, perPermit bool) {
-		if !perPermit {
-			fn(spec, b)
+	for b := range s.writeBuckets(p.demand.tenant).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
+		if !b.PerPermit() {
+			fn(b)
 		}
-	})
+	}
 }
 
-// holdsOf says whether the share holds tokens of the bucket.
-func (p *permitRow) holdsOf(b *bucketSpec) bool {
-	perPermit, ok := p.chargedBy(b)
-	return ok && !perPermit
-}
+// holdsOf reports whether the token lease holds tokens of the bucket.
+func (p *permitRow) holdsOf(b *limit.Bucket) bool { return b.ChargedCost(&p.Usage, p.generation) }
 
-// recountLent counts anew what the pool's buckets lent, after they changed: one that has
-// forgotten which permits it charged has lent nothing to them any more.
+// recountLent recomputes the lent tokens after a policy change. A bucket that has forgotten
+// which permits it charged has lent nothing to them.
 func (s *State) recountLent(p *pool) {
-	if p.shares.Len() == 0 {
-		return
-	}
-	for i := range p.buckets {
-		p.buckets[i].lent = 0
-	}
-	scan(p.shares, func(e expiry) bool {
-		t := s.permit(e.permit).demand.tenant
-		row := s.writeTenant(t)
-		for i := range row.buckets {
-			row.buckets[i].lent = 0
+	collection.Scan(p.shares, func(e expiry) bool {
+		for b := range s.writeBuckets(s.permit(e.permit).demand.tenant).All(limit.AllScopes) {
+			b.Lend(-b.Lent())
 		}
 		return true
 	})
-	scan(p.shares, func(e expiry) bool {
+	collection.Scan(p.shares, func(e expiry) bool {
 		s.lend(s.permit(e.permit))
 		return true
 	})
 }
 
-// firstShare returns when, on the lease clock, the first share of the bucket ends, or
-// never where there is none.
-func (s *State) firstShare(t *tenant, spec *bucketSpec) Instant {
-	shares, first := t.pool.shares, never
-	if spec.scope == ScopeTenant {
-		shares = t.shares
-	}
-	if shares != nil {
-		scan(shares, func(e expiry) bool {
-			if s.permit(e.permit).holdsOf(spec) {
+// firstShare returns when, on the lease clock, the bucket's first token lease ends, or Never.
+func (s *State) firstShare(t *tenant, b *limit.Bucket) Instant {
+	first := logtime.Never
+	if shares := t.sharesOf(b); shares != nil {
+		collection.Scan(shares, func(e expiry) bool {
+			if s.permit(e.permit).holdsOf(b) {
 				first = e.at
 			}
-			return first == never
+			return first == logtime.Never
 		})
 	}
 	return first
 }
 
+// sharesOf returns the token leases that may hold tokens of the bucket, or nil.
+func (t *tenant) sharesOf(b *limit.Bucket) collection.Tree[expiry] {
+	if b.Scope() == ScopeTenant {
+		return t.shares
+	}
+	return t.pool.shares
+}
+
 func (t *tenant) addShare(e expiry) {
 	t.pool.shares.Set(e)
 	if t.shares == nil {
-		t.shares = newTree(expiryLess)
+		t.shares = collection.NewTree(expiryLess)
 	}
 	t.shares.Set(e)
 }

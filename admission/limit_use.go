@@ -16,29 +16,25 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 	if p == nil {
 		return nil
 	}
-	fresh := p.newTenants.settled(p.newcomers, max(at, s.t))
+	fresh := p.newTenants.At(max(at, s.t))
 	all := []LimitUse{
 		{"entries", p.entries, p.limits.Entries},
 		{"entries_per_tenant", p.mostEntries.most, p.limits.EntriesPerTenant},
 		{"tenants", p.strangers, p.limits.Tenants},
-		{"new_tenants_per_second", fresh.used, p.limits.NewTenantsPerSecond},
+		{"new_tenants_per_second", fresh.Capacity() - fresh.Available(), p.limits.NewTenantsPerSecond},
 		{"tenant_rows", int64(len(p.puts)), p.limits.TenantRows},
-		{"request_ids", int64(max(p.requests.len(), p.scheduleIDs.Len())), p.limits.RequestIDs},
-		{"ended_permits", int64(p.ended.len()), p.limits.EndedPermits},
+		{"request_ids", int64(max(p.seen.Requests(), p.seen.ScheduleIDs())), p.limits.RequestIDs},
+		{"ended_permits", int64(p.ended.Len()), p.limits.EndedPermits},
 		{"waiting", p.waiting, p.limits.Waiting},
 		{"waiting_per_tenant", p.mostWaiting.most, p.limits.WaitingPerTenant},
-		{"dedupe_keys", max(int64(p.jobs.len()), p.entryDedupeKeys()), p.limits.DedupeKeys},
+		{"dedupe_keys", max(int64(p.jobs.Len()), p.entryDedupeKeys()), p.limits.DedupeKeys},
 		{"paused_groups", p.pausedGroups, p.limits.PausedGroups},
 		{"shares", int64(p.shares.Len()), p.limits.Shares},
 	}
-	if len(p.keyed) == 0 {
+	if p.buckets.Len(ScopeKey) == 0 {
 		return all
 	}
-	keys := 0
-	for _, b := range p.keyed {
-		keys = max(keys, b.rows.Len())
-	}
-	return append(all, LimitUse{"keys", int64(keys), p.limits.Keys})
+	return append(all, LimitUse{"keys", p.buckets.MostKeys(), p.limits.Keys})
 }
 
 // peak is the most of something that any tenant has, while each has one more or

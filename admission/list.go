@@ -4,6 +4,8 @@ import (
 	"container/heap"
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // ListFilter selects entries of a pool. Empty fields select all.
@@ -152,7 +154,7 @@ func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*entryRo
 			from = DeadPlace{Tenant: only}
 		}
 	}
-	ascend(im.entries, entryItem{tenant: from.Tenant, key: from.Key, letter: from.Letter}, func(i entryItem) bool {
+	collection.Ascend(im.entries, entryItem{tenant: from.Tenant, key: from.Key, letter: from.Letter}, func(i entryItem) bool {
 		if only != 0 && i.tenant != only {
 			return false
 		}
@@ -167,7 +169,7 @@ func (im *Image) hasPool(name string) bool {
 
 // tenantNumber returns the number of a pool's tenant, 0 if it is not known.
 func (im *Image) tenantNumber(pool, id string) (num uint64) {
-	scan(im.tenants, func(i tenantItem) bool {
+	collection.Scan(im.tenants, func(i tenantItem) bool {
 		if t := i.row; t.pool.name == pool && t.id == id {
 			num = i.num
 		}

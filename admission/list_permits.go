@@ -3,6 +3,8 @@ package admission
 import (
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // PermitFilter selects live permits of a pool. An empty tenant selects all.
@@ -62,7 +64,7 @@ func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limi
 	}
 	var rows []ListedPermit
 	from := permitKey{after.Index, after.Position + 1}
-	ascend(im.permits, permitItem{permitKey: from}, func(i permitItem) bool {
+	collection.Ascend(im.permits, permitItem{permitKey: from}, func(i permitItem) bool {
 		if len(rows) < limit && i.row.meantBy(&f) {
 			rows = append(rows, im.listedPermit(i.row, at))
 		}
@@ -76,7 +78,7 @@ func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limi
 func (im *Image) PermitsByAge(at Instant, f PermitFilter) (counts PermitsByAge) {
 	at = max(at, im.header.T)
 	ages := PermitAges()
-	scan(im.permits, func(i permitItem) bool {
+	collection.Scan(im.permits, func(i permitItem) bool {
 		if i.row.meantBy(&f) {
 			class, exact := slices.BinarySearch(ages[:], at.Sub(i.row.granted))
 			if exact {
@@ -99,7 +101,7 @@ func (im *Image) listedPermit(p *permitRow, at Instant) ListedPermit {
 	return ListedPermit{
 		Fence: p.fence, Tenant: p.demand.tenant.id, Lane: p.demand.lane.name,
 		HeldFor: at.Sub(p.granted), ExpiresIn: max(p.expires.Sub(at.Add(-im.header.LeaseOffset)), 0),
-		Cost: p.cost, Worker: p.worker, Entry: p.entry, LockKey: p.lock, Cancelled: p.cancelled, Borrowed: p.borrowed,
+		Cost: p.Cost, Worker: p.worker, Entry: p.entry, LockKey: p.lock, Cancelled: p.cancelled, Borrowed: p.borrowed,
 		Uncounted: p.uncounted, Batch: p.batch, Share: p.wanted > 0, Place: PermitPlace{p.token.Index, p.token.Position},
 	}
 }

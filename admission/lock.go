@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/collection"
+
 // A lock is a key of a tenant that only so many permits may hold. Of the waiters
 // that need it the first so many as there is room for stand in their demands'
 // queues; the others wait for the lock and hold up nothing else.
@@ -10,8 +12,8 @@ type lock struct {
 	waiters int64
 	// open are those in their queues, held those that wait for the lock, by place
 	// in line.
-	open, held ordered[*waiter]
-	permits    ordered[expiry] // that hold it, by expiry
+	open, held collection.Tree[*waiter]
+	permits    collection.Tree[expiry] // that hold it, by expiry
 }
 
 type lockName struct {
@@ -28,10 +30,10 @@ func (s *State) lockFor(t *tenant, key string) *lock {
 		return nil
 	}
 	name := lockName{t, key}
-	l := t.pool.locks.get(name)
+	l := t.pool.locks.Get(name)
 	if l == nil {
-		l = &lock{name: name, open: newTree(seqLess), held: newTree(seqLess), permits: newTree(expiryLess)}
-		t.pool.locks.set(name, l)
+		l = &lock{name: name, open: collection.NewTree(seqLess), held: collection.NewTree(seqLess), permits: collection.NewTree(expiryLess)}
+		t.pool.locks.Set(name, l)
 	}
 	return l
 }
@@ -96,7 +98,7 @@ func (s *State) leaveLock(w *waiter) {
 
 func (s *State) dropLock(l *lock) {
 	if l.active == 0 && l.waiters == 0 {
-		l.name.tenant.pool.locks.drop(l.name)
+		l.name.tenant.pool.locks.Delete(l.name)
 	}
 }
 
@@ -106,13 +108,13 @@ func (t *tenant) lockBusy(key string, seq uint64) bool {
 	if key == "" {
 		return false
 	}
-	l := t.pool.locks.get(lockName{t, key})
+	l := t.pool.locks.Get(lockName{t, key})
 	if l == nil {
 		return false
 	}
 	ahead := int64(0)
-	for _, waiting := range []ordered[*waiter]{l.open, l.held} {
-		scan(waiting, func(w *waiter) bool {
+	for _, waiting := range []collection.Tree[*waiter]{l.open, l.held} {
+		collection.Scan(waiting, func(w *waiter) bool {
 			if w.seq >= seq {
 				return false
 			}
@@ -125,7 +127,7 @@ func (t *tenant) lockBusy(key string, seq uint64) bool {
 
 // lockHolders counts the live permits that hold the tenant's key.
 func (t *tenant) lockHolders(key string) int64 {
-	if l := t.pool.locks.get(lockName{t, key}); l != nil {
+	if l := t.pool.locks.Get(lockName{t, key}); l != nil {
 		return l.active
 	}
 	return 0

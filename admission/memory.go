@@ -2,14 +2,11 @@ package admission
 
 import (
 	"hash/fnv"
-	"slices"
 	"strconv"
-	"time"
-)
 
-// memoryWindow is how long request ids and ended permits are remembered, in
-// cluster time. Both are bounded in number too.
-const memoryWindow = 10 * time.Minute
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/idempotency"
+)
 
 // forgetBatch bounds what one log entry forgets of each kind.
 const forgetBatch = 2000
@@ -38,18 +35,18 @@ func (s *State) remember(h holding, expired bool) {
 	t := h.permit.demand.tenant
 	pool := t.pool
 	s.adoptEnded(&endedRow{token: h.token(), pool: pool, tenant: t.id, at: s.t, seq: s.seq, expired: expired})
-	for int64(pool.ended.len()) > pool.limits.EndedPermits {
+	for int64(pool.ended.Len()) > pool.limits.EndedPermits {
 		s.forgetEnded(pool)
 	}
 }
 
 func (s *State) adoptEnded(e *endedRow) {
 	s.ended.Set(endedItem{e.token.key(), e})
-	e.pool.ended.push(e)
+	e.pool.ended.Push(e)
 }
 
 func (s *State) forgetEnded(p *pool) {
-	s.ended.Delete(endedItem{permitKey: p.ended.pop().token.key()})
+	s.ended.Delete(endedItem{permitKey: p.ended.Pop().token.key()})
 }
 
 // released returns the released permit that the token names, or nil.
@@ -69,88 +66,51 @@ func (s *State) endedPermit(t Token) *endedRow {
 	return found.row
 }
 
-// requestRow is a request id together with what it was granted.
-type requestRow struct {
-	pool   *pool
-	tenant string // empty for NextDue
-	id     string
-	digest uint64
+// grantRecord is what a request ID was granted.
+type grantRecord struct {
 	tokens []Token
 	fence  int64 // of an Acquire
-	at     Instant
-	seq    uint64
 }
 
-// requestItem keys a request in State.requests.
-type requestItem struct {
-	pool   uint32
-	tenant string
-	id     string
-	row    *requestRow
-}
-
-func requestLess(a, b requestItem) bool {
-	if a.pool != b.pool {
-		return a.pool < b.pool
-	}
-	if a.tenant != b.tenant {
-		return a.tenant < b.tenant
-	}
-	return a.id < b.id
-}
-
-func (r *requestRow) item() requestItem { return requestItem{r.pool.num, r.tenant, r.id, r} }
-
-// request returns what was granted to the id within the window before now, or
-// nil. Another request under the same id is an error.
-func (s *State) request(p *pool, tenant, id string, digest uint64, now Instant) (*requestRow, *Error) {
+// request returns what the ID was granted, or nil. Another request under the same ID is an error.
+func (p *pool) request(tenant, id string, digest uint64, now Instant) (*grantRecord, *Error) {
 	if id == "" {
 		return nil, nil
 	}
-	found, ok := s.requests.Get(requestItem{pool: p.num, tenant: tenant, id: id})
-	if !ok || now.Sub(found.row.at) >= memoryWindow {
+	switch r := p.seen.Request(tenant, id, now); {
+	case r == nil:
 		return nil, nil
-	}
-	if found.row.digest != digest {
+	case r.Digest != digest:
 		return nil, requestMismatch()
+	default:
+		return &r.Result, nil
 	}
-	return found.row, nil
 }
 
-// noteRequest remembers what was granted to an id.
-func (s *State) noteRequest(r *requestRow) {
+// noteRequest remembers what an ID was granted.
+func (s *State) noteRequest(p *pool, tenant, id string, digest uint64, granted grantRecord) {
 	s.seq++
-	r.at, r.seq = s.t, s.seq
-	s.adoptRequest(r)
+	p.seen.AddRequest(&idempotency.Request[grantRecord]{Tenant: tenant, ID: id, Digest: digest, Result: granted, At: s.t, Seq: s.seq})
 }
 
-func (s *State) adoptRequest(r *requestRow) {
-	s.requests.Set(r.item())
-	r.pool.requests.push(r)
+// issueReceipt stores a receipt as of now.
+func (s *State) issueReceipt(p *pool, r *idempotency.Receipt) {
+	s.seq++
+	r.At, r.Seq = s.t, s.seq
+	p.seen.AddReceipt(r)
 }
 
-// requestsFreeAt returns when the pool can remember one more id for the lane: when
-// the window has passed enough of them.
+// requestsFreeAt returns when the pool can remember one more ID for the lane.
 func (p *pool) requestsFreeAt(l *lane) Instant {
-	over := p.requests.len() - int(l.partOf(p.limits.RequestIDs))
-	if over < 0 {
-		return 0
-	}
-	return p.requests.at(over).at.Add(memoryWindow)
+	return p.seen.RoomAt(int(l.partOf(p.limits.RequestIDs)))
 }
 
-// forgetOld drops what the window has passed.
+// forgetOld drops the request IDs, receipts and ended permits that are too old.
 func (s *State) forgetOld(p *pool) {
-	s.expireReceipts(p)
-	past := s.t.Add(-memoryWindow)
-	for n := 0; n < forgetBatch && p.ended.len() > 0 && p.ended.front().at <= past; n++ {
+	p.seen.Expire(s.t, forgetBatch)
+	past := s.t.Add(-idempotency.Window)
+	for n := 0; n < forgetBatch && p.ended.Len() > 0 && p.ended.Front().at <= past; n++ {
 		s.forgetEnded(p)
-	}
-	for n := 0; n < forgetBatch && p.requests.len() > 0 && p.requests.front().at <= past; n++ {
-		r := p.requests.pop()
-		if found, ok := s.requests.Get(r.item()); ok && found.row == r {
-			s.requests.Delete(r.item())
-		}
 	}
 }
 
@@ -176,7 +136,7 @@ func (n *NextDue) digest() uint64 {
 		n.Node.ID, strconv.FormatInt(n.Node.Owned, 10), strconv.FormatInt(n.Node.Total, 10),
 		strconv.FormatBool(n.Batch), strconv.Itoa(len(n.LaneLimits)),
 	}
-	for _, lane := range sortedKeys(n.LaneLimits) {
+	for _, lane := range collection.SortedKeys(n.LaneLimits) {
 		fields = append(fields, lane, strconv.FormatInt(n.LaneLimits[lane], 10))
 	}
 	return digestOf(append(fields, n.Lanes...)...)
@@ -192,32 +152,4 @@ func digestOf(fields ...string) uint64 {
 	h := fnv.New64a()
 	h.Write(text)
 	return h.Sum64()
-}
-
-// fifo is a queue.
-type fifo[T any] struct {
-	items []T
-	head  int
-}
-
-func (q *fifo[T]) len() int   { return len(q.items) - q.head }
-func (q *fifo[T]) front() T   { return q.items[q.head] }
-func (q *fifo[T]) at(i int) T { return q.items[q.head+i] }
-func (q *fifo[T]) push(v T)   { q.items = append(q.items, v) }
-func (q *fifo[T]) pop() T {
-	var zero T
-	v := q.items[q.head]
-	q.items[q.head] = zero
-	if q.head++; q.head <= len(q.items)/2 {
-		return v
-	}
-	left := q.items[q.head:]
-	if q.head = 0; cap(q.items) > 8*(len(left)+1) { // give back what it needs no more
-		q.items = slices.Clone(left)
-		return v
-	}
-	n := copy(q.items, left)
-	clear(q.items[n:])
-	q.items = q.items[:n]
-	return v
 }

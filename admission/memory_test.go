@@ -3,6 +3,8 @@ package admission
 import (
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
 // A released permit is known as such for ten minutes; then its token says no more
@@ -11,7 +13,7 @@ func TestReleasedPermitsAreRememberedForTheWindow(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	p := s.granted("a")
 	s.release(p.Token)
-	s.wait(memoryWindow - 1)
+	s.wait(idempotency.Window - 1)
 	want(t, "just inside the window", s.release(p.Token).Result, LeaseAlreadyReleased)
 	renewed := s.do(&Renew{Tokens: []Token{p.Token}})[0].(*RenewResult)
 	want(t, "renewing it", renewed.Renewals[0].Result, LeaseAlreadyReleased)
@@ -46,36 +48,13 @@ func TestForgettingIsBounded(t *testing.T) {
 		asks = append(asks, &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: string(rune('a'+i%26)) + string(rune('0'+i/26))})
 	}
 	s.do(asks...)
-	s.wait(memoryWindow)
-	want(t, "ids after one entry", s.requests.Len(), 10)
+	s.wait(idempotency.Window)
+	want(t, "ids after one entry", s.requestIDs(), 10)
 	last := asks[len(asks)-1].(*Acquire)
 	s.wait(0)
-	want(t, "ids after two", s.requests.Len(), 0)
+	want(t, "ids after two", s.requestIDs(), 0)
 	want(t, "replayed", s.acquire(last).Replayed, false)
 	check(t, s.State)
-}
-
-// A queue gives back what it was given, in order, and keeps no more room than it
-// needs.
-func TestFifo(t *testing.T) {
-	var q fifo[int]
-	next, taken := 0, 0
-	for round := range 1000 {
-		for range round % 7 {
-			q.push(next)
-			next++
-		}
-		for range round % 5 {
-			if q.len() == 0 {
-				break
-			}
-			want(t, "front", q.front(), taken)
-			want(t, "pop", q.pop(), taken)
-			taken++
-		}
-		want(t, "length", q.len(), next-taken)
-		want(t, "room", len(q.items) <= 2*q.len()+1, true)
-	}
 }
 
 // A request id whose time is over may be used again before it is forgotten.
@@ -83,8 +62,8 @@ func TestAnIDOfBeforeIsReplaced(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}
 	s.acquire(ask)
-	s.wait(memoryWindow + time.Second)
+	s.wait(idempotency.Window + time.Second)
 	want(t, "replayed", s.acquire(ask).Replayed, false)
-	s.wait(memoryWindow - 1)
+	s.wait(idempotency.Window - 1)
 	want(t, "replayed within its own window", s.acquire(ask).Replayed, true)
 }

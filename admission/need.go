@@ -1,11 +1,15 @@
 package admission
 
-import "math"
+import (
+	"math"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // need is what somebody needs to be granted a permit, besides what the demand
 // says already.
 type need struct {
-	usage
+	limit.Usage
 	// noWait says that it is refused rather than queued.
 	noWait bool
 	// slotless says that it takes tokens only.
@@ -23,34 +27,29 @@ type need struct {
 const notInLine = math.MaxUint64
 
 func (a *Acquire) need() need {
-	return need{single: true, usage: a.usage(), noWait: a.MaxWait == 0, slotless: a.RateOnly, lock: a.LockKey, job: a.DedupeKey, seq: notInLine}
+	return need{single: true, Usage: a.usage(), noWait: a.MaxWait == 0, slotless: a.RateOnly, lock: a.LockKey, job: a.DedupeKey, seq: notInLine}
 }
 
 func (w *waiter) need() need {
-	n := need{single: true, usage: w.usage, slotless: w.slotless, job: w.jobKey, seq: w.seq}
+	n := need{single: true, Usage: w.Usage, slotless: w.slotless, job: w.jobKey, seq: w.seq}
 	if w.lock != nil {
 		n.lock = w.lock.name.key
 	}
 	return n
 }
 
-// fits says whether the demand may be granted that now: slots, reserves, buckets,
-// caps, keys and pauses, all together.
+// fits reports whether the flow may be granted that now: slots, reserves, buckets, caps, keys
+// and pauses, all together.
 func (s *State) fits(d *demand, n need, now Instant) bool {
 	t, l := d.tenant, d.lane
-	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only || l.shortage(d, &n.usage, now) != 0 {
+	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
 		return false
 	}
 	if !n.slotless && (d.capReason() != ReasonNone || !l.slotFor(d.kind()) || n.noWait && t.slotsReserved()) {
 		return false
 	}
-	if why, _ := t.rateReason(&n.usage, now); why != ReasonNone || t.pool.selective != 0 && len(d.reservers(&n, now)) > 0 {
+	if !d.hasTokens(&n.Usage, now) || t.pool.buckets.Selective() != 0 && len(d.reservers(&n, now)) > 0 {
 		return false
-	}
-	if n.keys != "" {
-		if at, crowded := t.keysReadyAt(&n.usage, now); at > now || crowded {
-			return false
-		}
 	}
 	live, done := t.duplicate(n.job, now)
 	return !live && !done && !t.lockBusy(n.lock, n.seq) && d.shortWaiter(n.seq, now) == nil

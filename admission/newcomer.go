@@ -1,6 +1,6 @@
 package admission
 
-import "time"
+import "github.com/admitd/admit/admission/internal/logtime"
 
 // partOf returns what of one of the pool's limits the lane may fill: the top lane
 // all, the others a tenth less, so that a flood below never shuts out what is
@@ -20,17 +20,6 @@ func (l *lane) memory(name string, scope Scope, capacity, used int64) Limit {
 
 // full says whether nothing is left of the limit for what is asked.
 func (l *Limit) full() bool { return l.Used+l.Asked > l.Capacity-l.Reserve }
-
-// configureLimits keeps what is used of limits.new_tenants_per_second.
-func (s *State) configureLimits(p *pool, cfg *PoolPolicy) {
-	was := p.newcomers
-	p.limits = cfg.Limits.withDefaults()
-	rate := p.limits.NewTenantsPerSecond
-	p.newcomers = &bucketSpec{name: "limits.new_tenants_per_second", capacity: rate, refill: rate, period: time.Second}
-	if was != nil {
-		p.newTenants.reshape(was, p.newcomers, s.t)
-	}
-}
 
 // closedDoor is a limit that keeps a new tenant out.
 type closedDoor struct {
@@ -52,15 +41,15 @@ func (t *tenant) closedBeside(others, fresh int64, l *lane, now Instant) (doors 
 		return nil
 	}
 	if p.strangers+others >= l.partOf(p.limits.Tenants) {
-		doors = append(doors, closedDoor{l.memory("limits.tenants", ScopePool, p.limits.Tenants, p.strangers+others), never})
+		doors = append(doors, closedDoor{l.memory("limits.tenants", ScopePool, p.limits.Tenants, p.strangers+others), logtime.Never})
 	}
 	if t.known() {
 		return doors
 	}
-	spec, b := p.newcomers, p.newTenants.settled(p.newcomers, now)
-	limit := l.memory(spec.name, ScopePool, spec.capacity, b.used+fresh)
-	if b.refusal(spec, 1+fresh, limit.Reserve, Cardinality, now) != ReasonNone {
-		doors = append(doors, closedDoor{limit, b.readyAt(spec, 1+fresh, limit.Reserve)})
+	b := p.newTenants.At(now)
+	rate := l.memory(b.Name(), ScopePool, b.Capacity(), b.Capacity()-b.Available()+fresh)
+	if !b.Gives(1+fresh, rate.Reserve) {
+		doors = append(doors, closedDoor{rate, b.ReadyAt(1+fresh, rate.Reserve)})
 	}
 	return doors
 }
@@ -69,7 +58,7 @@ func (t *tenant) closedBeside(others, fresh int64, l *lane, now Instant) (doors 
 // One that is idle needs a place again by then: where there are too many already that
 // is not foretold. After its spareTime it is forgotten, and new.
 func (t *tenant) returnsAt(l *lane, at Instant) Instant {
-	if at == never || !t.known() || !t.strange() || t.row.idleAt == 0 || t.row.idleAt > at || t.ahead() {
+	if at == logtime.Never || !t.known() || !t.strange() || t.row.idleAt == 0 || t.row.idleAt > at || t.ahead() {
 		return at
 	}
 	others := t.pool.strangers
@@ -77,13 +66,13 @@ func (t *tenant) returnsAt(l *lane, at Instant) Instant {
 		others--
 	}
 	if others >= l.partOf(t.pool.limits.Tenants) {
-		return never
+		return logtime.Never
 	}
 	if at.Sub(t.row.idleAt) < spareTime {
 		return at
 	}
-	spec := t.pool.newcomers
-	return max(at, t.pool.newTenants.readyAt(spec, 1, spec.capacity-l.partOf(spec.capacity)))
+	b := t.pool.newTenants.At(at)
+	return max(at, b.ReadyAt(1, b.Capacity()-l.partOf(b.Capacity())))
 }
 
 // mayRegister says whether the pool's limits let the tenant in.
@@ -93,14 +82,14 @@ func (t *tenant) mayRegister(l *lane, now Instant) bool { return len(t.closedTo(
 // find idle ones first.
 func (t *tenant) mayEnter(l *lane, at Instant) bool {
 	doors := t.closedTo(l, at)
-	crowded := len(doors) == 1 && doors[0].opensAt == never
+	crowded := len(doors) == 1 && doors[0].opensAt == logtime.Never
 	return len(doors) == 0 || crowded && t.pool.idleBy(at)
 }
 
 // admitNewcomer counts a tenant of which the pool has no word as new.
 func (s *State) admitNewcomer(t *tenant) {
 	if t.strange() {
-		t.pool.newTenants.settle(t.pool.newcomers, s.t)
-		t.pool.newTenants.take(1)
+		b := t.pool.newTenants.At(s.t)
+		b.Take(1)
 	}
 }

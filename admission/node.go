@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/collection"
+
 // A fleet of machines that each own a part of the work polls with that part: a
 // node holds no more than its part of what a tenant may have, rounded up. So one
 // machine can't take all of a tenant's permits while the others stand idle.
@@ -64,7 +66,7 @@ func (s *State) fullOn(n Node, p *pool, fn func(*tenant)) {
 	if n.ID == "" {
 		return
 	}
-	ascend(s.nodes, nodeHolding{pool: p.num, node: n.ID, tenant: &tenant{}}, func(h nodeHolding) bool {
+	collection.Ascend(s.nodes, nodeHolding{pool: p.num, node: n.ID, tenant: &tenant{}}, func(h nodeHolding) bool {
 		if h.pool != p.num || h.node != n.ID {
 			return false
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
 )
 
 // A tenant of weight w moves on by exactly one unit in w grants, for every weight
@@ -15,9 +17,9 @@ func TestWeightsAreExact(t *testing.T) {
 			d := s.pools.byName("p").tenant("a").demand(s.pools.byName("p").lanes[0])
 			s.registerDemand(d)
 			for range 3 * weight {
-				s.charge(d, borrowing, unit)
+				s.charge(d, borrowing, fairqueue.Unit)
 			}
-			want(t, "tag", d.row.tags[borrowing], 3*unit)
+			want(t, "tag", d.row.tags[borrowing], 3*fairqueue.Unit)
 			want(t, "carried", d.row.rems[borrowing], 0)
 		})
 	}
@@ -28,12 +30,12 @@ func TestAWeightChanges(t *testing.T) {
 	policy := PoolPolicy{Overrides: []TenantPolicy{{ID: "a", Weight: 3}}}
 	s := tell(t, policy)
 	s.granted("a")
-	d := s.pools.byName("p").tenants.get("a").demands[0]
-	want(t, "carried", d.row.rems[borrowing], unit%3)
+	d := s.pools.byName("p").tenants.Get("a").demands[0]
+	want(t, "carried", d.row.rems[borrowing], fairqueue.Unit%3)
 	policy.Overrides = []TenantPolicy{{ID: "a", Weight: 4}}
 	s.put(policy)
 	s.granted("a")
-	want(t, "tag", d.row.tags[borrowing], unit/3+unit/4)
+	want(t, "tag", d.row.tags[borrowing], fairqueue.Unit/3+fairqueue.Unit/4)
 	want(t, "carried", d.row.rems[borrowing], 0)
 }
 

@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/limit"
+
 // pause holds a tenant, a lane, a POOL bucket or a group, or lets it go.
 func (s *State) pause(op Pause) *PauseResult {
 	p := s.pools.byName(op.Pool)
@@ -17,9 +19,7 @@ func (s *State) pause(op Pause) *PauseResult {
 			return &PauseResult{}
 		}
 	case TargetBucket:
-		if b := p.bucket(op.Name); b != nil {
-			s.pauseBucket(b, !op.Resume)
-			s.notePause(p, "", b.name, &b.bucketState)
+		if s.pauseBucket(p, op.Name, !op.Resume) {
 			return &PauseResult{}
 		}
 	}
@@ -52,13 +52,11 @@ func (s *State) pauseTenant(t *tenant, on bool) *Error {
 	if err := s.introduce(t); err != nil {
 		return err
 	}
-	row := s.writeTenant(t)
-	row.paused = on
-	for i, spec := range t.share.buckets {
-		if b := &row.buckets[i]; !on && b.paused(s.t) {
-			b.settle(spec, s.t)
-			b.resume(s.t)
-			s.notePause(t.pool, t.id, spec.name, b)
+	s.writeTenant(t).paused = on
+	for b := range s.writeBuckets(t).All(limit.TenantScope) {
+		if !on && b.Paused() {
+			b.Resume()
+			s.notePause(t.pool, t.id, &b)
 		}
 	}
 	s.unsettleTenant(t)
@@ -67,31 +65,25 @@ func (s *State) pauseTenant(t *tenant, on bool) *Error {
 }
 
 func (s *State) pauseLane(l *lane, on bool) {
-	if l.paused == on {
-		return
-	}
-	l.paused = on
-	scan(l.pool.wanting, func(w wish) bool {
-		s.unsettleTenant(w.tenant)
-		return true
-	})
-}
-
-func (s *State) pauseBucket(b *poolBucket, on bool) {
-	b.settle(b.bucketSpec, s.t)
-	if on {
-		b.pauseByHand()
-	} else {
-		b.resume(s.t)
+	if l.paused != on {
+		l.paused = on
+		s.unsettlePool(l.pool)
 	}
 }
 
-// bucket returns the POOL bucket of that name, or nil.
-func (p *pool) bucket(name string) *poolBucket {
-	for i := range p.buckets {
-		if p.buckets[i].name == name {
-			return &p.buckets[i]
+// pauseBucket pauses or resumes a POOL bucket, and reports whether there is one of that name.
+func (s *State) pauseBucket(p *pool, name string, on bool) (found bool) {
+	for b := range p.buckets.View(s.t).All(limit.PoolScope) {
+		if b.Name() != name {
+			continue
 		}
+		if on {
+			b.Pause()
+		} else {
+			b.Resume()
+		}
+		s.notePause(p, "", &b)
+		return true
 	}
-	return nil
+	return false
 }

@@ -1,8 +1,10 @@
 package admission
 
 import (
-	"container/heap"
+	"cmp"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // permitKey is where in the log a permit was granted.
@@ -24,16 +26,16 @@ func (t Token) key() permitKey { return permitKey{t.Index, t.Position} }
 type permitRow struct {
 	version   uint32
 	cancelled bool
-	// buckets is the last id of the buckets that charged the permit.
-	buckets uint32
-	token   Token
-	fence   int64
-	demand  *demand
-	granted Instant
+	// generation finds the buckets that charged the permit.
+	generation limit.Generation
+	token      Token
+	fence      int64
+	demand     *demand
+	granted    Instant
 	// expires is on the lease clock.
 	expires Instant
 	ttl     time.Duration
-	usage
+	limit.Usage
 	// billed is the slot time that its tag has been charged, where billedUnit is UnitTime.
 	billed     int64
 	billedUnit FairnessUnit
@@ -87,8 +89,8 @@ type slot struct {
 	index int // in demand.slots
 }
 
-func (s *slot) before(o *slot) bool { return s.ends < o.ends }
-func (s *slot) put(index int)       { s.index = index }
+func (s *slot) Before(o *slot) bool { return s.ends < o.ends }
+func (s *slot) SetIndex(index int)  { s.index = index }
 
 // lease returns the lease clock: cluster time less the gaps in which nobody led,
 // so that no holder pays for time in which it could not renew.
@@ -113,7 +115,7 @@ func (s *State) writePermit(p *permitRow) *permitRow {
 
 // order is what a grant is to be like.
 type order struct {
-	usage
+	limit.Usage
 	ttl       time.Duration
 	nonce     uint64
 	worker    string
@@ -132,7 +134,7 @@ func (s *State) grant(d *demand, o order) *permitRow {
 	s.registerDemand(d)
 	kind := d.kind()
 	amount := d.amountOf(&o, kind)
-	s.takeTokens(d, &o.usage)
+	s.takeTokens(d, &o.Usage)
 	s.charge(d, kind, amount)
 	p := s.newPermit(d, o)
 	switch unit := d.lane.pool.fairness.Unit; {
@@ -141,14 +143,16 @@ func (s *State) grant(d *demand, o order) *permitRow {
 	case unit == UnitTime && !o.slotless:
 		p.billedUnit, p.billed = unit, amount
 	}
-	p.buckets, p.borrowed = d.tenant.pool.bucketIDs, kind == borrowing
+	p.generation, p.borrowed = d.tenant.pool.buckets.Generation(), kind == borrowing
 	if p.uncounted = o.slotless; o.slotless && !o.settle {
 		p.token = Token{}
 		s.noteIdle(d.tenant)
 		return p
 	}
 	s.hold(p)
-	s.pushLayers(p)
+	if s.featureLevel.has(boundedRefunds) {
+		s.writeBuckets(d.tenant).OpenRefund(&p.Usage, p.fence)
+	}
 	return p
 }
 
@@ -156,8 +160,8 @@ func (s *State) grant(d *demand, o order) *permitRow {
 func (s *State) newPermit(d *demand, o order) *permitRow {
 	s.grants++
 	s.positions++
-	o.category = d.lane.pool.namedCategory(o.category)
-	ttl := firstOf(o.ttl, d.tenant.pool.permitTTL)
+	o.Category = d.lane.pool.namedCategory(o.Category)
+	ttl := cmp.Or(o.ttl, d.tenant.pool.permitTTL)
 	return &permitRow{
 		version: s.version,
 		token:   Token{Epoch: s.epoch, Index: s.index, Position: s.positions, Nonce: o.nonce},
@@ -165,7 +169,7 @@ func (s *State) newPermit(d *demand, o order) *permitRow {
 		demand:  d,
 		granted: s.t,
 		expires: s.lease().Add(ttl),
-		ttl:     ttl, usage: o.usage, entry: o.entry, letter: o.letter, worker: o.worker, node: o.node, lock: o.lock, job: o.job,
+		ttl:     ttl, Usage: o.Usage, entry: o.entry, letter: o.letter, worker: o.worker, node: o.node, lock: o.lock, job: o.job,
 	}
 }
 
@@ -190,7 +194,7 @@ func (s *State) hold(p *permitRow) {
 func (s *State) drop(p *permitRow, done bool) {
 	s.permits.Delete(permitItem{permitKey: p.token.key()})
 	s.removeExpiry(p)
-	s.mergeLayers(p)
+	s.writeBuckets(p.demand.tenant).CloseRefund(&p.Usage, p.fence)
 	s.billEnd(p)
 	p.count(-1)
 	s.countOnNode(p, -1)
@@ -229,7 +233,7 @@ func (s *State) addExpiry(p *permitRow) {
 	if !p.uncounted {
 		p.demand.lane.slots.Load(p.expiry())
 		p.slot = &slot{ends: p.expires}
-		heap.Push(&p.demand.slots, p.slot)
+		p.demand.slots.Push(p.slot)
 	}
 	if p.wanted > 0 {
 		p.demand.tenant.addShare(p.expiry())
@@ -243,7 +247,7 @@ func (s *State) removeExpiry(p *permitRow) {
 	}
 	if !p.uncounted {
 		p.demand.lane.slots.Delete(p.expiry())
-		heap.Remove(&p.demand.slots, p.slot.index)
+		p.demand.slots.Remove(p.slot.index)
 	}
 	if p.wanted > 0 {
 		p.demand.tenant.removeShare(p.expiry())
@@ -251,30 +255,11 @@ func (s *State) removeExpiry(p *permitRow) {
 }
 
 // takeTokens charges every bucket that applies to the usage.
-func (s *State) takeTokens(d *demand, u *usage) {
-	t := d.tenant
-	t.markCharged()
-	for i := range t.pool.buckets {
-		if b := &t.pool.buckets[i]; b.applies(u) {
-			s.deficit(t, b.bucketSpec, &b.bucketState).settle(s.t)
-			b.take(b.tokens(u))
-			s.noteUse(d, b, b.tokens(u), true)
-		}
-	}
-	for _, b := range t.pool.keyed {
-		if name, ok := b.nameOf(t, u); ok {
-			s.writeKey(b, name, func(d deficit) { d.state.take(b.tokens(u)) })
-		}
-	}
-	if len(t.share.buckets) == 0 {
-		return
-	}
-	row := s.writeTenant(t)
-	for i, spec := range t.share.buckets {
-		if spec.applies(u) {
-			s.deficit(t, spec, &row.buckets[i]).settle(s.t)
-			row.buckets[i].take(spec.tokens(u))
-		}
+func (s *State) takeTokens(d *demand, u *limit.Usage) {
+	d.tenant.markCharged()
+	for b := range s.writeBuckets(d.tenant).Buckets(limit.AllScopes, u) {
+		b.Take(b.Charge())
+		s.noteUse(d, &b, b.Charge(), true)
 	}
 }
 

@@ -6,6 +6,9 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // A Picture is a pool's shedding at one index, for as long as anybody holds it: it
@@ -16,7 +19,7 @@ type Picture struct {
 	Shedding
 	pool    *pool
 	w       Wall
-	demands ordered[demandItem]
+	demands collection.Tree[demandItem]
 	tracks  map[*track]laneView
 	// oneRate says that tenants have one bucket each at most: when its tokens come,
 	// nothing of the tenant's own holds entries that wait for them.
@@ -48,7 +51,7 @@ func (s *State) Picture(at Instant, w Wall, pool string) (*Picture, *Error) {
 	v := s.shedView(p, at, w)
 	pic := &Picture{
 		Shedding: Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()},
-		pool:     p, w: w, demands: lazyCopy(s.demands), tracks: map[*track]laneView{}, oneRate: len(p.fairUse) == 1,
+		pool:     p, w: w, demands: collection.Clone(s.demands), tracks: map[*track]laneView{}, oneRate: p.buckets.Len(ScopeTenant) == 1,
 	}
 	s.version++
 	for _, tr := range p.tracks {
@@ -61,23 +64,12 @@ func (v *shedView) laneView(tr *track) laneView {
 	l, view := tr.lane, laneView{laneReasons: v.tracks[tr.index]}
 	alike := !l.pool.weighsEntries() && l.pool.protected == 0 // else the time depends on the entry
 	for k := range classCount {
-		view.readyAt[k] = never
-		if alike && !l.yielding && !l.paused && l.slotFor(k) && !v.behind(l, k) && l.grants(1) {
+		view.readyAt[k] = logtime.Never
+		if alike && !l.yielding && !l.paused && l.slotFor(k) && !v.behind(l, k) {
 			view.readyAt[k] = l.tokensAt(nil, tr.oneItem(), v.at)
 		}
 	}
 	return view
-}
-
-// grants says whether the lane can ever have so many tokens of each POOL bucket.
-func (l *lane) grants(cost int64) bool {
-	for i := range l.pool.buckets {
-		b := &l.pool.buckets[i]
-		if b.charge(cost) > b.capacity-l.leaveTokens[i] {
-			return false
-		}
-	}
-	return true
 }
 
 // All returns the held rows that the filter selects: tenants in the order in which
@@ -85,7 +77,7 @@ func (l *lane) grants(cost int64) bool {
 // than in State.Shedding: of demand that waits in line it is not told.
 func (p *Picture) All(f HeldFilter) iter.Seq[HeldTenant] {
 	return func(yield func(HeldTenant) bool) {
-		scan(p.demands, func(i demandItem) bool {
+		collection.Scan(p.demands, func(i demandItem) bool {
 			r := i.row
 			if r.tenant.pool != p.pool || !r.standing.wants ||
 				f.Tenant != "" && f.Tenant != r.tenant.id || f.Lane != "" && f.Lane != r.lane.name {
@@ -106,7 +98,7 @@ func (p *Picture) All(f HeldFilter) iter.Seq[HeldTenant] {
 // retryAfter returns the time after which one more of the demand's entries could be
 // served, where the row alone tells.
 func (p *Picture) retryAfter(r *demandRow, view *laneView) time.Duration {
-	at, readyAt := r.seats[fromEntries], never
+	at, readyAt := r.seats[fromEntries], logtime.Never
 	switch {
 	case r.standing.waiting > 0:
 	case at.seat.ordered():

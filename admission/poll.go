@@ -3,6 +3,8 @@ package admission
 import (
 	"math"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // poll is a NextDue that is being served: room for due entries of this very
@@ -76,7 +78,7 @@ func (p *pool) laneLimits(named map[string]int64) ([]int64, *Error) {
 	for _, l := range p.lanes {
 		most[l.rank] = math.MaxInt64
 	}
-	for _, name := range sortedKeys(named) {
+	for _, name := range collection.SortedKeys(named) {
 		l := p.lane(name)
 		if l == nil {
 			return nil, unknownLane(p.name, "lane_limits", name)
@@ -89,7 +91,7 @@ func (p *pool) laneLimits(named map[string]int64) ([]int64, *Error) {
 // replayPoll answers a poll whose request id claimed entries before with those
 // of its claims that still live.
 func (s *State) replayPoll(q *poll) bool {
-	seen, err := s.request(q.pool, "", q.op.RequestID, q.op.digest(), s.t)
+	seen, err := q.pool.request("", q.op.RequestID, q.op.digest(), s.t)
 	if err != nil {
 		q.result.Err = err
 		return true
@@ -143,14 +145,14 @@ func (q *poll) mayServe(t *tenant) bool { return q.tenant == nil || q.tenant == 
 // asks for one tenant alone, that is wherever the tenant stands.
 func (q *poll) first(tr *track, k classKind) (position, bool) {
 	if q.tenant == nil {
-		return tr.classes[k].front(fromEntries)
+		return tr.classes[k].Front(fromEntries)
 	}
 	d := q.tenant.demandOn(tr)
 	if d.row == nil || d.row.seats[fromEntries].seat != seatOf(k) {
 		return position{}, false
 	}
-	at := d.position(fromEntries)
-	at.tag += tr.classes[k].shift + tr.classes[k].offset
+	at, c := d.position(fromEntries), d.class(k)
+	at.Tag = c.Shared(c.Tag(fromEntries, at.Tag))
 	return at, true
 }
 
@@ -199,7 +201,7 @@ func (s *State) conclude(q *poll) {
 		}
 	}
 	if q.op.RequestID != "" && len(q.tokens) > 0 {
-		s.noteRequest(&requestRow{pool: q.pool, id: q.op.RequestID, digest: q.op.digest(), tokens: q.tokens})
+		s.noteRequest(q.pool, "", q.op.RequestID, q.op.digest(), grantRecord{tokens: q.tokens})
 	}
 }
 

@@ -3,6 +3,9 @@ package admission
 import (
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // Remembers says whether the NextDue has the request id of an earlier one: its
@@ -12,8 +15,7 @@ func (s *State) Remembers(op *NextDue) bool {
 	if p == nil || op.RequestID == "" {
 		return false
 	}
-	_, seen := s.requests.Get(requestItem{pool: p.num, id: op.RequestID})
-	return seen
+	return p.seen.HasRequest("", op.RequestID)
 }
 
 // Idle is what a NextDue is answered that claims nothing: pass it to
@@ -31,7 +33,7 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 	if q == nil {
 		return 0, true // to be told
 	}
-	at, soonest := max(at, s.t), never
+	at, soonest := max(at, s.t), logtime.Never
 	if ends, any := q.nextLinger(); any {
 		soonest = min(soonest, at.Add(max(ends.Sub(w), 0)))
 	}
@@ -54,7 +56,7 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 			}
 		}
 	}
-	if soonest == never {
+	if soonest == logtime.Never {
 		return 0, false
 	}
 	return max(soonest.Sub(at), 0), true
@@ -132,7 +134,7 @@ func (q *poll) nextDue(l *lane) (due Wall, any bool) {
 // be early.
 func firstDue(queues queuesDue, matters func(*demand) bool) (due Wall, any bool) {
 	looked := 0
-	scan(queues, func(next queueDue) bool {
+	collection.Scan(queues, func(next queueDue) bool {
 		looked++
 		due, any = next.at.first, looked == dormantLook || matters(next.queue.route.demand)
 		return !any
@@ -180,7 +182,7 @@ func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (pos
 	if q.tenant != nil {
 		return first, !s.nodeFull(q.op.Node, q.tenant)
 	}
-	n := tr.classes[k].orders[fromEntries].Len()
+	n := tr.classes[k].Len(fromEntries)
 	s.fullOn(q.op.Node, q.pool, func(t *tenant) {
 		if d := t.demandOn(tr); d.row != nil && d.row.seats[fromEntries].seat == seatOf(k) {
 			n--
@@ -200,20 +202,20 @@ func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, ho
 			firsts = append(firsts, first)
 		}
 	}
-	slices.SortFunc(firsts, position.compare)
-	soonest := never
+	slices.SortFunc(firsts, position.Compare)
+	soonest := logtime.Never
 	for _, first := range firsts {
-		first = first.demand.waiterOr(first, k)
-		u := s.headUsage(first.demand, first.source)
+		first = first.Flow.waiterOr(first, k)
+		u := s.headUsage(first.Flow, first.Source)
 		if !gate.reserved(first, &u, now) {
-			soonest = min(soonest, l.tokensAt(first.demand, &u, now))
+			soonest = min(soonest, l.tokensAt(first.Flow, &u, now))
 		}
-		short := l.shortage(first.demand, &u, now)
-		soonest = min(soonest, l.firstTokensAt(first.demand, &u, short&l.pool.selective, now)) // frees those behind it
+		short := l.shortage(first.Flow, &u, now)
+		soonest = min(soonest, l.firstTokensAt(first.Flow, &u, short&l.pool.buckets.Selective(), now)) // frees those behind it
 		if !gate.passesOver(first, &u, short, now) {
 			if short != 0 {
 				gate.lacksCommon(&u)
-				gate.closed = gate.closed || first.source != fromEntries // a waiter reserves the pool
+				gate.closed = gate.closed || first.Source != fromEntries // a waiter reserves the pool
 			}
 			break
 		}

@@ -1,130 +1,132 @@
 package admission
 
-import "time"
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // pool is a capacity domain: everything that a decision consults lives in it.
 type pool struct {
-	name      string
-	num       uint32
-	maxActive int64 // 0: no cap
-	permitTTL time.Duration
-	maxPause  time.Duration
-	retry     *RetryPolicy
-	cadences  map[string]*CadencePolicy
-	limits    LimitsPolicy
-	// deadRetention is how long dead entries are kept.
-	deadRetention time.Duration
-	lanes         []*lane // by rank, highest first
-	categories    map[string]*lane
-	buckets       []poolBucket
-	fairUse       []*bucketSpec // the TENANT buckets
-	defaults      *share
-	overrides     map[string]*share
-	overridden    []string // those with an override, sorted
-	// bucketIDs is the last id given to a bucket of either scope.
-	bucketIDs uint32
+	name string
+	num  uint32
 	// featureLevel mirrors the state's, for rules that see only the pool.
 	featureLevel FeatureLevel
-
-	// stream is nil unless the pool has or had events.
-	stream *stream
-
-	keyed     []*keyBucket
-	calendars []*calendar
-	// meters and bucketCategories are those that any bucket names.
-	meters, bucketCategories Names
-	// selective are the POOL buckets with categories, protected those with a reserve.
-	selective, protected bucketSet
+	poolConfig
+	lanes []*lane // by rank, highest first
 	// tracks are those of all lanes.
-	tracks   []*track
-	fairness FairnessPolicy
-	// holderWeight is the weight of the tenants that hold a slot.
-	holderWeight int64
-	// costlyEntries counts the entries that have costs. entryDeadlines are those of queued ones.
-	costlyEntries  int64
-	entryDeadlines ordered[entryDeadline]
-	// parked are the waiters that wait for a KEY bucket, by when its tokens come.
-	parked         ordered[deadline]
-	parkedByTenant ordered[waiterCost]
+	tracks []*track
 
-	// refuseUnknown says that tenants without a word of their own are refused.
+	buckets *limit.Set
+	events  eventlog.Log
+	seen    *idempotency.Store[grantRecord]
+	protection
+
+	poolTenants
+	poolPermits
+	poolFlows
+	poolWaiters
+	poolEntries
+}
+
+// poolConfig is a pool's policy with its defaults, resolved for lookup.
+type poolConfig struct {
+	maxActive int64 // 0: no cap
+	// lockMax is how many permits may hold one lock key.
+	lockMax                      int64
+	permitTTL, maxPause          time.Duration
+	doneRetention, deadRetention time.Duration
+	retry                        *RetryPolicy
+	cadences                     map[string]*CadencePolicy
+	limits                       LimitsPolicy
+	fairness                     FairnessPolicy
+	categories                   map[string]*lane
+	// bucketCategories are those that any bucket names.
+	bucketCategories Names
+	defaults         *share
+	overrides        map[string]*share
+	overridden       []string // the keys of overrides, sorted
+	// refuseUnknown refuses tenants that have no override.
 	refuseUnknown bool
-	// draining says that the policy has it no more: it goes when it is empty.
+	// draining means that the policy no longer has the pool. It is removed once it is empty.
 	draining bool
-	// newTenants is what is missing from limits.new_tenants_per_second.
-	newTenants bucketState
-	newcomers  *bucketSpec
+	shadow   bool
+	yields   bool // some lane does
+}
 
-	tenants table[string, *tenant]
-	named   ordered[*tenant]   // the tenants by id
-	puts    map[string]*putRow // the rows that tenants have of their own
-	// strangers counts the tenants without an override or a row of their own, those
-	// that are spare aside.
+// poolTenants indexes a pool's tenants.
+type poolTenants struct {
+	tenants collection.Map[string, *tenant]
+	named   collection.Tree[*tenant] // by ID
+	puts    map[string]*putRow       // runtime overrides
+	// strangers counts the tenants without an override, except spare ones.
 	strangers int64
-	active    int64
-	entries   int64 // dead ones included
-	// mostEntries and mostWaiting are the most entries, and Acquires in line, of any
-	// tenant.
-	mostEntries, mostWaiting peak
-	// swept counts the dead entries that were dropped for their age or number.
-	swept int64
-	// expired counts the permits that ended by themselves.
-	expired int64
+	// newTenants enforces limits.new_tenants_per_second.
+	newTenants limit.Single
+	idle       collection.Tree[idleness] // tenants that want and hold nothing, by when to check them
+	spare      collection.Tree[idleness] // tenants that are equal to new ones, by since when
+}
+
+// poolPermits indexes and counts a pool's permits.
+type poolPermits struct {
+	active int64
 	// debt is by how much permits exceed the caps of their tenants.
 	debt int64
-	// pausedGroups counts those of its tenants.
-	pausedGroups int64
-	// skipped counts the boundaries of fixed grids that were missed for good.
-	skipped  int64
-	ended    fifo[*endedRow]   // released permits, oldest first
-	requests fifo[*requestRow] // remembered ids, oldest first
-	// categoryUse counts the entries of each category.
-	categoryUse map[string]int64
+	// expired counts the permits that have expired so far.
+	expired  int64
+	expiries collection.Tree[expiry]     // live permits by expiry on the lease clock
+	shares   collection.Tree[expiry]     // those of them that are token leases
+	ended    collection.Queue[*endedRow] // oldest first
+	locks    collection.Map[lockName, *lock]
+	jobs     collection.Map[jobName, *job]
+	dones    collection.Queue[*doneRow] // oldest first
+}
 
-	expiries ordered[expiry] // live permits by expiry on the lease clock
-	shares   ordered[expiry] // those of them that are shares of sidecars
-	rates    ordered[wakeup] // entries and reports that wait for tokens, by the instant they come
-	// waiterRates are the same of waiters.
-	waiterRates ordered[wakeup]
-	idle        ordered[idleness] // tenants that want and hold nothing, by when to look at them
-	spare       ordered[idleness] // tenants that are like new ones, by since when
-	graves      ordered[grave]    // dead entries, by the order of their deaths
-	wanting     ordered[wish]     // tenants with due demand, in the order of their hash
-	// lingering are the demands whose entries wait for more, by when that ends.
-	lingering ordered[lingerEnd]
-	// waiting counts the Acquires in line; deadlines are when they end.
-	waiting   int64
-	deadlines ordered[deadline]
-	reports   ordered[reportEnd] // demands with a report, by when it ends
-	locks     table[lockName, *lock]
-	jobs      table[jobName, *job]
-	dones     fifo[*doneRow] // jobs done, oldest first
-	// scheduleIDs and doneEntries are the two kinds of receipt, oldest first.
-	scheduleIDs, doneEntries ordered[*receipt]
-	// dedupeEntries counts the entries in the index that were scheduled with dedupe.
-	dedupeEntries int64
-	// waiterCosts indexes the waiters by cost; nil without a one_shot bucket. charged are
-	// the tenants that endExhausted has yet to check.
-	waiterCosts ordered[waiterCost]
-	charged     []*tenant
-	// lockMax is how many permits may hold one lock key.
-	lockMax       int64
-	doneRetention time.Duration
-	shadow        bool
-	yields        bool // some lane does
-	// lines are the asks of a dispatch, by rank; empty otherwise.
+// poolFlows indexes a pool's flows by what will next change them.
+type poolFlows struct {
+	wanting collection.Tree[wish] // tenants with demand, in the order of their hash
+	// rates are the entries and reports that wait for their tenant's tokens, and waiterRates the waiters.
+	rates, waiterRates collection.Tree[wakeup]
+	lingering          collection.Tree[lingerEnd] // flows whose entries wait for a whole batch
+	reports            collection.Tree[reportEnd] // flows with a report, by when it ends
+	// lines are the Acquires of a dispatch, by rank; empty otherwise.
 	lines []askLines
-	// reserved says, from a dispatch to the end of its entry, that reserver held the
-	// pool's tokens when it was over.
+	// reserved means, from a dispatch to the end of its log entry, that reserver held the pool's
+	// tokens when the dispatch ended.
 	reserved bool
 	reserver position
 }
 
-// poolBucket is a POOL bucket.
-type poolBucket struct {
-	*bucketSpec
-	bucketState
-	front FrontRow
+// poolWaiters indexes and counts a pool's queued Acquires.
+type poolWaiters struct {
+	waiting     int64
+	mostWaiting peak // of any tenant
+	deadlines   collection.Tree[deadline]
+	// parked are the waiters that wait for a KEY bucket, by when its tokens come.
+	parked         collection.Tree[deadline]
+	parkedByTenant collection.Tree[waiterCost]
+	// waiterCosts indexes the waiters by cost; nil unless a bucket can be exhausted. charged are
+	// the tenants that endExhausted has yet to check.
+	waiterCosts collection.Tree[waiterCost]
+	charged     []*tenant
+}
+
+// poolEntries indexes and counts a pool's due entries.
+type poolEntries struct {
+	entries     int64 // dead ones included
+	mostEntries peak  // of any tenant
+	// costlyEntries counts those with costs, and dedupeEntries those scheduled with dedupe.
+	costlyEntries, dedupeEntries int64
+	categoryUse                  map[string]int64
+	entryDeadlines               collection.Tree[entryDeadline] // of queued ones
+	graves                       collection.Tree[grave]         // dead letters, oldest first
+	pausedGroups                 int64
+	// swept counts the dead letters that were dropped for their age or number, and skipped the
+	// boundaries of recurring entries that never ran.
+	swept, skipped int64
 }
 
 // lane is a strict priority class of a pool. Its identity outlives policies;
@@ -134,7 +136,7 @@ type lane struct {
 	name        string
 	rank        int
 	leaveSlots  int64
-	leaveTokens []int64 // for each of pool.buckets
+	leaveTokens []int64 // for each POOL bucket
 	cycleLimit  int64   // 0: none
 	batch       BatchPolicy
 	paused      bool
@@ -154,49 +156,44 @@ type lane struct {
 	depth, kept int64
 	// oldest are the demands that could be served, by since when, entitled those of them
 	// that want slots to which they are entitled.
-	oldest, entitled ordered[oldestDemand]
+	oldest, entitled collection.Tree[oldestDemand]
 
 	yield    *YieldPolicy
 	yielding bool
 	// pressing are the demands that lower lanes may yield to, by the start of their age.
-	pressing ordered[oldestDemand]
+	pressing collection.Tree[oldestDemand]
 
-	slots    ordered[expiry] // permits that hold a slot, by expiry
-	dormant  queuesDue       // queues that are not ready, by the due time of their head
-	ripening queuesDue       // ready queues with entries not counted as due yet
+	slots    collection.Tree[expiry] // permits that hold a slot, by expiry
+	dormant  queuesDue               // queues that are not ready, by the due time of their head
+	ripening queuesDue               // ready queues with entries not counted as due yet
 }
 
 func newPool(name string, num uint32, level FeatureLevel) *pool {
 	return &pool{
-		name: name, num: num, featureLevel: level,
-		named:       newTree(nameLess),
-		puts:        map[string]*putRow{},
-		categoryUse: map[string]int64{},
-		expiries:    newTree(expiryLess),
-		shares:      newTree(expiryLess),
-		rates:       newTree(wakeupLess),
-		waiterRates: newTree(wakeupLess),
-		deadlines:   newTree(deadlineLess),
-		reports:     newTree(reportLess),
-		idle:        newTree(idlenessLess),
-		spare:       newTree(idlenessLess),
-		lingering:   newTree(lingerEndLess),
-		graves:      newTree(graveLess),
-		scheduleIDs: newTree(receiptOlder),
-		doneEntries: newTree(receiptOlder),
-		wanting:     newTree(wishLess),
-		parked:      newTree(deadlineLess),
-
-		parkedByTenant: newTree(waiterCostLess),
-		entryDeadlines: newTree(entryDeadlineLess),
+		name: name, num: num, featureLevel: level, buckets: limit.NewSet(), seen: idempotency.New[grantRecord](),
+		poolTenants: poolTenants{
+			named: collection.NewTree(nameLess), puts: map[string]*putRow{},
+			idle: collection.NewTree(idlenessLess), spare: collection.NewTree(idlenessLess),
+		},
+		poolPermits: poolPermits{expiries: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess)},
+		poolFlows: poolFlows{
+			wanting: collection.NewTree(wishLess), rates: collection.NewTree(wakeupLess), waiterRates: collection.NewTree(wakeupLess),
+			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(reportLess),
+		},
+		poolWaiters: poolWaiters{
+			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),
+		},
+		poolEntries: poolEntries{
+			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), graves: collection.NewTree(graveLess),
+		},
 	}
 }
 
 func newLane(p *pool, name string) *lane {
 	l := &lane{
-		pool: p, name: name, oldest: newTree(oldestDemandLess), entitled: newTree(oldestDemandLess),
-		slots: newTree(expiryLess), dormant: newTree(queueDueLess), ripening: newTree(queueDueLess),
-		pressing: newTree(oldestDemandLess),
+		pool: p, name: name, oldest: collection.NewTree(oldestDemandLess), entitled: collection.NewTree(oldestDemandLess),
+		slots: collection.NewTree(expiryLess), dormant: collection.NewTree(queueDueLess), ripening: collection.NewTree(queueDueLess),
+		pressing: collection.NewTree(oldestDemandLess),
 	}
 	l.init(l, "")
 	return l

@@ -5,6 +5,10 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // A refusal tells when the first of the permits expires that hold what blocks it:
@@ -23,7 +27,7 @@ func TestEarliestExpiryAndPollAfter(t *testing.T) {
 			if l.Holders == 0 && !h.lentAway(op, l) {
 				continue
 			}
-			scan(h.permits, func(i permitItem) bool {
+			collection.Scan(h.permits, func(i permitItem) bool {
 				left := ceilMillis(max(i.row.expires.Sub(h.lease()), 0))
 				if h.holdsLimit(i.row, op, shed.Lane, l) && (at == Absent || left < at) {
 					at = left
@@ -47,14 +51,14 @@ func TestEarliestExpiryAndPollAfter(t *testing.T) {
 
 // lentAway says whether a bucket lacks tokens as long as sidecars hold some.
 func (h *history) lentAway(op *Acquire, l Limit) bool {
-	spec := h.bucketNamed(op, l)
-	if spec == nil || spec.blocked || spec.oneShot || l.Asked > l.Capacity-l.Reserve {
+	b := h.bucketNamed(op, l)
+	if b == nil || b.Shortage(l.Capacity+1, 0) != limit.Temporary || l.Asked > l.Capacity-l.Reserve {
 		return false
 	}
 	lent := int64(0)
-	scan(h.permits, func(i permitItem) bool {
-		if t := i.row.demand.tenant; i.row.wanted > 0 && t.pool.name == op.Pool && (spec.scope == ScopePool || t.id == op.Tenant) && i.row.holdsOf(spec) {
-			lent += i.row.cost
+	collection.Scan(h.permits, func(i permitItem) bool {
+		if t := i.row.demand.tenant; i.row.wanted > 0 && t.pool.name == op.Pool && (b.Scope() == ScopePool || t.id == op.Tenant) && i.row.holdsOf(b) {
+			lent += i.row.Cost
 		}
 		return true
 	})
@@ -62,13 +66,11 @@ func (h *history) lentAway(op *Acquire, l Limit) bool {
 }
 
 // bucketNamed returns the bucket that a limit is of, or nil.
-func (h *history) bucketNamed(op *Acquire, l Limit) *bucketSpec {
-	p := h.pools.byName(op.Pool)
-	if l.Scope == ScopeTenant {
-		return specNamed(p.tenant(op.Tenant).share.buckets, l.Name)
-	}
-	if b := p.bucket(l.Name); b != nil && l.Scope == ScopePool {
-		return b.bucketSpec
+func (h *history) bucketNamed(op *Acquire, l Limit) *limit.Bucket {
+	for b := range h.pools.byName(op.Pool).tenant(op.Tenant).buckets(h.t).All(limit.AllScopes) {
+		if b.Name() == l.Name && b.Scope() == l.Scope {
+			return &b
+		}
 	}
 	return nil
 }
@@ -82,7 +84,7 @@ func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bo
 	}
 	active := h.actives()
 	from := func(tenant string, rank int) (n int64) {
-		for _, below := range cfg.lanes()[rank:] {
+		for _, below := range policy.Lanes(cfg)[rank:] {
 			n += active.count(op.Pool, below.Name, tenant)
 		}
 		return n
@@ -98,10 +100,10 @@ func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bo
 	case "max_active", "preferred_active":
 		return !p.uncounted
 	}
-	for rank, above := range cfg.lanes()[:cfg.rank(lane)+1] {
-		counts := !p.uncounted && cfg.rank(p.demand.lane.name) >= rank
+	for rank, above := range policy.Lanes(cfg)[:rankOf(cfg, lane)+1] {
+		counts := !p.uncounted && rankOf(cfg, p.demand.lane.name) >= rank
 		leaves := l.Name == "leave_slots" && above.LeaveSlots == l.Reserve && from("", rank) == l.Used
-		capped := l.Name == "lane_max_active" && cfg.laneCaps(op.Tenant)[above.Name] == l.Capacity && from(op.Tenant, rank) == l.Used
+		capped := l.Name == "lane_max_active" && laneCapsOf(cfg, op.Tenant)[above.Name] == l.Capacity && from(op.Tenant, rank) == l.Used
 		if counts && (leaves || capped) {
 			return true
 		}
@@ -118,7 +120,7 @@ func (h *history) hopeless(op *Acquire, shed *Shed) bool {
 			return true
 		}
 		for _, b := range cfg.Buckets {
-			own := cfg.bucketOf(b, op.Tenant)
+			own := bucketOf(cfg, b, op.Tenant)
 			short := l.Used+l.Asked+l.Reserve > l.Capacity
 			if b.Name == l.Name && (own.Blocked || own.OneShot && short || l.Asked > l.Capacity-l.Reserve) {
 				return true

@@ -45,7 +45,7 @@ func (h *history) checkAhead(t tester, e *Explanation) {
 	p := h.pools.byName(e.Pool)
 	own := p.tenant(e.Tenant).demand(p.lane(e.Lane))
 	var due, waiting int64
-	for _, other := range p.tenants.rows {
+	for _, other := range p.tenants.Unordered() {
 		d := other.demand(own.lane)
 		if d == own || d.row == nil {
 			continue
@@ -57,7 +57,7 @@ func (h *history) checkAhead(t tester, e *Explanation) {
 			}
 			tag := d.row.seats[src].key
 			if src == fromEntries {
-				tag += d.lane.classes[at.class()].shift
+				tag = d.lane.classes[at.class()].Tag(fromEntries, tag)
 			}
 			if at.class() == own.kind() && tag > e.Line.Tag {
 				continue

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // probe runs a history and looks at it between entries.
@@ -63,7 +66,7 @@ func inLine(s *State, op Op) bool {
 	if !ok || a.RequestID == "" || s.pools.byName(a.Pool) == nil {
 		return false
 	}
-	return s.waitersByID.get(requestKey{s.pools.byName(a.Pool).num, a.Tenant, a.RequestID}) != nil
+	return s.waitersByID.Get(requestKey{s.pools.byName(a.Pool).num, a.Tenant, a.RequestID}) != nil
 }
 
 // toldTwice says whether two Acquires of the entry have one request id and a backlog
@@ -166,7 +169,7 @@ func (h *history) lone(op *Acquire) bool {
 // tokens come.
 func (p *pool) quiet() bool {
 	quiet := p.waiting == 0 && !p.yields
-	scan(p.rates, func(next wakeup) bool {
+	collection.Scan(p.rates, func(next wakeup) bool {
 		quiet = quiet && next.source != fromReports
 		return quiet
 	})
@@ -239,7 +242,7 @@ func TestNothingIsStranded(t *testing.T) {
 		for _, pool := range s.pools.list {
 			p := s.present(pool) // with what drains
 			open.Pools = append(open.Pools, PoolPolicy{Name: p.Name, Lanes: p.Lanes, Categories: p.Categories})
-			lanes := open.Pools[len(open.Pools)-1].lanes()
+			lanes := policy.Lanes(&open.Pools[len(open.Pools)-1])
 			free := make([]LanePolicy, len(lanes))
 			for i, l := range lanes {
 				free[i].Name = l.Name
@@ -259,7 +262,7 @@ func TestNothingIsStranded(t *testing.T) {
 		e.W = h.highest.Add(100 * time.Hour)
 		s.Apply(e)
 		check(t, s)
-		scan(s.entries, func(i entryItem) bool {
+		collection.Scan(s.entries, func(i entryItem) bool {
 			if i.row.state == entryQueued {
 				t.Errorf("entry %s of %s is still queued", i.row.key, i.row.demand().tenant.id)
 			}

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // The laws of quotas hold where meters, categories, keys, windows, deadlines and fairness
@@ -70,7 +73,9 @@ func (r *quotaRun) age() {
 	r.Logf("tags are about to be rebased")
 	for _, tr := range r.pools.list[0].tracks {
 		for k := range classCount {
-			tr.classes[k].floor, tr.classes[k].top, tr.lane.clocks[k] = rebaseAt-2*unit, rebaseAt-2*unit, rebaseAt-2*unit
+			const near = rebaseAt - 2*fairqueue.Unit
+			tr.classes[k].Restore(fairqueue.Row{Floor: near, Top: near})
+			tr.lane.clocks[k] = near
 		}
 	}
 }
@@ -133,7 +138,7 @@ func (r *quotaRun) after(d time.Duration, ops ...Op) []Result {
 // apply applies an entry as the leader would, and checks the laws that hold after each.
 func (r *quotaRun) apply(e Entry) []Result {
 	for _, c := range r.MissingBoundaries(e.W, e.Ops) {
-		e.Boundaries = append(e.Boundaries, Boundary{c, (e.W/windowLength(c) + 1) * windowLength(c)})
+		e.Boundaries = append(e.Boundaries, Boundary{Calendar: c, End: (e.W/windowLength(c) + 1) * windowLength(c)})
 	}
 	r.Logf("%v", step{e})
 	revision := r.revision
@@ -204,12 +209,12 @@ func (r *quotaRun) noteGrants(op Op, result Result, samePolicy bool) {
 				r.Fatalf("an entry was claimed after its deadline: %s, by %s", c.Key, r.w.Sub(at))
 			}
 			shared := c.Batch != 0 && c.Batch == batch
-			r.noteGrant(c.Permit, usage{cost: max(c.Cost, 1), category: c.Category, costs: c.Costs}, shared)
+			r.noteGrant(c.Permit, limit.Usage{Cost: max(c.Cost, 1), Category: c.Category, Costs: c.Costs}, shared)
 			batch = c.Batch
 		}
 	case *Take:
 		if part := &op.Parts[0]; !result.(*TakeResult).Refused && samePolicy {
-			r.audit.book(r, r.t, Permit{Tenant: part.Tenant, Token: Token{Nonce: 1}}, usage{cost: part.Tokens, category: part.Category}, func(b *auditedBucket) bool {
+			r.audit.book(r, r.t, Permit{Tenant: part.Tenant, Token: Token{Nonce: 1}}, limit.Usage{Cost: part.Tokens, Category: part.Category}, func(b *auditedBucket) bool {
 				return slices.Contains(part.Buckets, b.Name) && (b.Scope == ScopePool || part.Tenant != "")
 			})
 		}
@@ -232,7 +237,7 @@ func (r *quotaRun) noteDecision(op *Acquire, d *Decision) {
 }
 
 // noteGrant books a grant. shared says that it is a further part of a batch.
-func (r *quotaRun) noteGrant(p Permit, u usage, shared bool) {
+func (r *quotaRun) noteGrant(p Permit, u limit.Usage, shared bool) {
 	r.Logf("\tgranted to %s: %+v", p.Tenant, u)
 	r.granted++
 	if p.State == PermitLive {
@@ -319,7 +324,7 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 		r.Fatalf("retry_after is too late: %+v", shed)
 	}
 	// Granted waiters can overfill a key table. A key that refills completely then loses its place.
-	overfull := slices.ContainsFunc(p.keyed, func(b *keyBucket) bool { return int64(b.rows.Len()) > p.limits.Keys })
+	overfull := p.buckets.MostKeys() > p.limits.Keys
 	if again := r.after(time.Millisecond, op)[0].(*AcquireResult).Decision.Shed; again != nil && (!overfull || again.Reason != Cardinality) {
 		r.Fatalf("retry_after does not come true:\n%+v\n%+v", shed, again)
 	}

@@ -61,7 +61,7 @@ func TestWaitIsBounded(t *testing.T) {
 		for i := range number(r, "backlogged tenants", 1, 3) {
 			policy.Overrides = append(policy.Overrides, TenantPolicy{ID: shareName(int(i)), Weight: weights.Draw(r, "weight")})
 		}
-		weight := func(tenant string) int64 { _, _, w := policy.shareOf(tenant); return w }
+		weight := func(tenant string) int64 { _, _, w := settingsOf(&policy, tenant); return w }
 		waiter := rapid.SampledFrom(one(r, "sources", []bool{false}, []bool{true}, []bool{false, true}))
 		s, waits := newOneSlot(t, policy), map[string]*observedWait{}
 		startWait := func(tenant string) {

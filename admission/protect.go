@@ -1,6 +1,11 @@
 package admission
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // fairness.protect reserves the lower half of each refilling POOL bucket. A tenant may dip
 // into it by as much as it lags behind the heaviest tenants, by weight. So the heaviest keep
@@ -12,14 +17,44 @@ import "slices"
 // distance from the front counts.
 const wholeBucket = int64(1) << 40
 
+// protection is a pool's state for fairness.protect.
+type protection struct {
+	// protected are the POOL buckets that have a reserve.
+	protected limit.Mask
+	// fronts has one item for each POOL bucket.
+	fronts []front
+	// holderWeight is the weight of the tenants that hold a slot.
+	holderWeight int64
+}
+
+// front is how far the heaviest tenants have used a bucket. It is zero unless that is protected.
+type front struct {
+	bucket    string
+	protected bool
+	FrontRow
+}
+
+// configureProtection keeps the fronts of the buckets that stay protected.
+func (p *pool) configureProtection(now Instant) {
+	old := p.fronts
+	p.protected, p.fronts = 0, nil
+	for b := range p.buckets.View(now).All(limit.PoolScope) {
+		f := front{bucket: b.Name(), protected: p.fairness.Protect && b.Refills()}
+		if f.protected {
+			p.protected |= b.Mask()
+			if i := slices.IndexFunc(old, func(o front) bool { return o.bucket == f.bucket }); i >= 0 {
+				f.FrontRow = old[i].FrontRow
+			}
+		}
+		p.fronts = append(p.fronts, f)
+	}
+}
+
 // mark is how far a tenant has used a protected bucket in one lane, over its weight.
 type mark struct {
 	bucket string
 	at     int64
 }
-
-// protectable reports whether a reserve in the bucket would ever be handed out.
-func (b *bucketSpec) protectable() bool { return b.refill > 0 }
 
 // marks returns those of the demand's tenant and lane, which the lane's own track keeps.
 func (d *demand) marks() []mark {
@@ -34,11 +69,11 @@ func (d *demand) marks() []mark {
 // lag returns how far the demand is behind the front of a bucket, and the most that counts.
 // That is half a bucket at its own weight, or at the weight of the tenant in front if that
 // is lower, whose grants would otherwise outrun it. An overspend makes the lag negative.
-func (d *demand) lag(b *poolBucket) (lag, span int64) {
+func (d *demand) lag(f *front) (lag, span int64) {
 	weight := d.tenant.share.weight
-	span = wholeBucket / 2 / min(weight, firstOf(b.front.Weight, weight))
+	span = wholeBucket / 2 / min(weight, cmp.Or(f.Weight, weight))
 	for _, m := range d.marks() {
-		if lag = b.front.Mark - m.at; m.bucket == b.name && lag > -maxLead { // else it is so old that it has wrapped
+		if lag = f.Mark - m.at; m.bucket == f.bucket && lag > -maxLead { // else it is so old that it has wrapped
 			return min(lag, span), span
 		}
 	}
@@ -47,10 +82,9 @@ func (d *demand) lag(b *poolBucket) (lag, span int64) {
 
 // dip returns how many of the reserved tokens of a bucket the demand may take. If negative,
 // it must leave that many more.
-func (d *demand) dip(i int) int64 {
-	b := &d.lane.pool.buckets[i]
-	half := (b.capacity - d.lane.leaveTokens[i]) / 2
-	lag, span := d.lag(b)
+func (d *demand) dip(b *limit.Bucket) int64 {
+	half := (b.Capacity() - d.lane.leave(b)) / 2
+	lag, span := d.lag(&d.lane.pool.fronts[b.Index()])
 	if lag < 0 {
 		return -mulDiv(half, -lag, span, half)
 	}
@@ -59,20 +93,23 @@ func (d *demand) dip(i int) int64 {
 
 // reserve returns the tokens that the demand must leave to others when it takes n. A full
 // bucket never refuses it.
-func (d *demand) reserve(i int, n int64) int64 {
-	room := d.lane.pool.buckets[i].capacity - d.lane.leaveTokens[i]
-	return max(min(room/2-d.dip(i), room-n), 0)
+func (d *demand) reserve(b *limit.Bucket, n int64) int64 {
+	if d.lane.pool.protected&b.Mask() == 0 {
+		return 0
+	}
+	room := b.Capacity() - d.lane.leave(b)
+	return max(min(room/2-d.dip(b), room-n), 0)
 }
 
 // overtakes reports whether a call that does not wait may pass a waiter that lacks these
 // buckets. Without that, a heavy tenant that waits would shut out a quiet one that does not.
-func (d *demand) overtakes(waiter position, lacks bucketSet) bool {
+func (d *demand) overtakes(waiter position, lacks limit.Mask, now Instant) bool {
 	p := d.lane.pool
-	if lacks == 0 || lacks&^p.protected != 0 || d.lane != waiter.demand.lane {
+	if lacks == 0 || lacks&^p.protected != 0 || d.lane != waiter.Flow.lane {
 		return false
 	}
-	for i := range p.buckets {
-		if lacks.has(i) && d.dip(i) <= waiter.demand.dip(i) {
+	for b := range p.buckets.View(now).All(limit.PoolScope) {
+		if lacks&b.Mask() != 0 && d.dip(&b) <= waiter.Flow.dip(&b) {
 			return false
 		}
 	}
@@ -81,39 +118,38 @@ func (d *demand) overtakes(waiter position, lacks bucketSet) bool {
 
 // exempt reports whether a need is free of the reservation of the whole pool.
 func (d *demand) exempt(noWait bool, holder position, now Instant) bool {
-	return noWait && d.lane.pool.protected != 0 && d.overtakes(holder, holder.shortage(now))
+	return noWait && d.lane.pool.protected != 0 && d.overtakes(holder, shortageAt(holder, now), now)
 }
 
 // noteUse moves the demand's mark in a protected bucket by n tokens, or back by a refund. Only
 // a grant moves the front: after an overspend the tenant waits until the others catch up.
-func (s *State) noteUse(d *demand, b *poolBucket, n int64, granted bool) {
-	if !d.lane.pool.fairness.Protect || !b.protectable() || n == 0 {
+func (s *State) noteUse(d *demand, b *limit.Bucket, n int64, granted bool) {
+	if d.lane.pool.protected&b.Mask() == 0 || n == 0 {
 		return
 	}
-	weight := d.tenant.share.weight
-	step := (mulDiv(max(n, -n), wholeBucket, b.capacity, 2*wholeBucket) + weight - 1) / weight
+	f, weight := &d.lane.pool.fronts[b.Index()], d.tenant.share.weight
+	step := (mulDiv(max(n, -n), wholeBucket, b.Capacity(), 2*wholeBucket) + weight - 1) / weight
 	if n < 0 {
 		step = -step
 	}
-	lag, _ := d.lag(b)
-	at := b.front.Mark - lag + step
+	lag, _ := d.lag(f)
+	at := f.Mark - lag + step
 	if granted && step > lag {
-		b.front = FrontRow{Mark: at, Weight: weight}
+		f.FrontRow = FrontRow{Mark: at, Weight: weight}
 	}
 	own := d.tenant.demand(d.lane)
 	s.registerDemand(own)
 	row := s.writeDemand(own)
 	// Images share the slice.
 	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
-		return m.bucket == b.name
-	}), mark{b.name, at})
+		return m.bucket == f.bucket
+	}), mark{f.bucket, at})
 }
 
 // dropMarks forgets the tenant's marks in buckets that are no longer protected, as their fronts are.
 func (s *State) dropMarks(t *tenant) {
 	stale := func(m mark) bool {
-		b := t.pool.bucket(m.bucket)
-		return b == nil || !t.pool.fairness.Protect || !b.protectable()
+		return !slices.ContainsFunc(t.pool.fronts, func(f front) bool { return f.protected && f.bucket == m.bucket })
 	}
 	for _, d := range t.demands {
 		if slices.ContainsFunc(d.row.marks, stale) {
@@ -122,23 +158,23 @@ func (s *State) dropMarks(t *tenant) {
 	}
 }
 
-// spareFor returns what to leave of a POOL bucket when reporting how many single tokens the
-// demand may still take: each token of its dip also raises its reserve.
-func (d *demand) spareFor(i int, state *bucketState) int64 {
-	b, leave := &d.lane.pool.buckets[i], d.lane.leaveTokens[i]
-	if !d.lane.pool.protected.has(i) {
+// spareFor returns what to leave of a bucket when reporting how many single tokens the tenant
+// may still take in a lane. Each token of its dip also raises its reserve.
+func (t *tenant) spareFor(l *lane, b *limit.Bucket) int64 {
+	leave := l.leave(b)
+	if t.pool.protected&b.Mask() == 0 {
 		return leave
 	}
-	level := b.capacity - state.used
-	aboveHalf, now := level-leave-(b.capacity-leave)/2, level-d.lane.leave(d, i, 1)
+	level := b.Available()
+	aboveHalf, now := level-leave-(b.Capacity()-leave)/2, level-l.leaveFor(t.demand(l), b, 1)
 	return level - min(now, max(aboveHalf, (now+1)/2))
 }
 
 // leads reports whether forgetting the tenant would let it take more of a protected bucket.
 func (t *tenant) leads() bool {
-	for i := range t.pool.buckets {
+	for i := range t.pool.fronts {
 		for _, d := range t.demands {
-			if lag, span := d.lag(&t.pool.buckets[i]); t.pool.protected.has(i) && lag < span {
+			if lag, span := d.lag(&t.pool.fronts[i]); t.pool.fronts[i].protected && lag < span {
 				return true
 			}
 		}
@@ -177,8 +213,8 @@ func exportMarks(marks []mark) Amounts {
 	return NewAmounts(m)
 }
 
-func restoreMarks(packed Amounts) (marks []mark) {
-	for bucket, at := range packed.All() {
+func restoreMarks(amounts Amounts) (marks []mark) {
+	for bucket, at := range amounts.All() {
 		marks = append(marks, mark{bucket, at})
 	}
 	return marks

@@ -1,6 +1,10 @@
 package admission
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/admitd/admit/admission/internal/policy"
+)
 
 // putRow is a tenant's row of its own. It is replaced, never changed.
 type putRow struct {
@@ -17,14 +21,17 @@ func putLess(a, b *putRow) bool {
 
 func (r *putRow) export() PutRow { return PutRow{Pool: r.pool.name, Tenant: r.tenant} }
 
-// putTenants puts all rows or none.
+// putTenants stores all overrides or none.
 func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
 	p := s.pools.open(op.Pool)
 	if p == nil {
 		return &PutTenantsResult{Err: poolNotFound(op.Pool)}
 	}
-	if bad := s.policy.pool(op.Pool).checkRows(op.Rows, s.featureLevel); len(bad) > 0 {
-		return &PutTenantsResult{Err: &Error{Reason: InvalidField, Field: bad[0].Field, Message: bad[0].Message}}
+	cfg, ids := policy.FindPool(&s.policy, op.Pool), make(map[string]bool, len(op.Rows))
+	for i := range op.Rows {
+		if bad := policy.CheckOverride(cfg, &op.Rows[i].Tenant, ids, s.featureLevel.has(extendedIDs)); len(bad) > 0 {
+			return &PutTenantsResult{Err: &Error{Reason: InvalidField, Field: "rows[" + strconv.Itoa(i) + "].tenant" + bad[0].Field, Message: bad[0].Message}}
+		}
 	}
 	return s.putRows(p, op.Rows)
 }
@@ -41,7 +48,7 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 			continue
 		}
 		res.Changed++
-		if t := p.tenants.get(rows[i].Tenant.ID); t != nil {
+		if t := p.tenants.Get(rows[i].Tenant.ID); t != nil {
 			reshared[t] = true
 			waiting += t.waiting
 		}
@@ -49,21 +56,6 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 	s.endExhausted(p)
 	s.reviewWaiters(waiting, func(t *tenant) bool { return reshared[t] })
 	return res
-}
-
-// checkRows returns every rule that the rows break under this policy.
-func (p *PoolPolicy) checkRows(rows []TenantPut, level FeatureLevel) []Violation {
-	c := &checker{level: level}
-	ids := make(map[string]bool, len(rows))
-	for i := range rows {
-		before := len(c.found)
-		c.named("", p, &rows[i].Tenant, ids)
-		for j := range c.found[before:] { // paths are made only where something is wrong
-			v := &c.found[before+j]
-			v.Field = "rows[" + strconv.Itoa(i) + "].tenant" + v.Field
-		}
-	}
-	return c.found
 }
 
 // added counts by how many the pool's rows would grow.
@@ -85,15 +77,15 @@ func (s *State) putTenant(p *pool, put *TenantPut) bool {
 	id := put.Tenant.ID
 	old := p.puts[id]
 	switch {
-	case put.Remove && old == nil, !put.Remove && old != nil && old.tenant.equal(put.Tenant):
+	case put.Remove && old == nil, !put.Remove && old != nil && policy.TenantsEqual(old.tenant, put.Tenant):
 		return false
 	case put.Remove:
 		s.dropPut(old)
 	default:
 		s.adoptPut(&putRow{p, put.Tenant})
 	}
-	if t := p.tenants.get(id); t != nil {
-		s.reshare(t, p.fairUse)
+	if t := p.tenants.Get(id); t != nil {
+		s.reshare(t)
 	}
 	return true
 }

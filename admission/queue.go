@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/collection"
+
 // queue is the entries of one group in a route. They stand in State.line by their
 // place in line: the first due time, then the order of arrival. Those that wait
 // for a retry stand in State.delayed by when they come due again and return to
@@ -62,7 +64,7 @@ func queueLess(a, b queueItem) bool {
 }
 
 // spots is queued entries by queue and place.
-type spots = ordered[spot]
+type spots = collection.Tree[spot]
 
 // spot is an entry's key in State.line or State.delayed.
 type spot struct {
@@ -93,7 +95,7 @@ func (s *State) queueOf(key queueKey) *queue {
 	r := s.routeOf(key.demand, key.route)
 	q := r.ungrouped
 	if key.group != "" {
-		q = s.groupQueues.get(key)
+		q = s.groupQueues.Get(key)
 	}
 	if q != nil {
 		return q
@@ -117,7 +119,7 @@ func (s *State) dropQueue(q *queue) {
 		s.leaveGroup(q)
 	}
 	if q.route.queues--; q.route.queues == 0 {
-		s.routes.drop(routeKey{q.route.demand, q.route.name})
+		s.routes.Delete(routeKey{q.route.demand, q.route.name})
 	}
 }
 
@@ -126,7 +128,7 @@ func (q *queue) firstIn(tree spots) (spot, bool) { return q.firstAfter(tree, pla
 
 // firstAfter returns the first entry of the queue at or after a place.
 func (q *queue) firstAfter(tree spots, at place) (found spot, ok bool) {
-	ascend(tree, spot{queue: q.num, at: at}, func(s spot) bool {
+	collection.Ascend(tree, spot{queue: q.num, at: at}, func(s spot) bool {
 		found, ok = s, s.queue == q.num
 		return false
 	})

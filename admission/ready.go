@@ -1,7 +1,9 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/collection"
+
 // queuesDue is queues by when they next have something due.
-type queuesDue = ordered[queueDue]
+type queuesDue = collection.Tree[queueDue]
 
 // queueDue is a queue's key in lane.dormant or lane.ripening.
 type queueDue struct {
@@ -177,7 +179,7 @@ func (s *State) ripen(q *queue, budget int) int {
 // how many it did.
 func (s *State) countUp(q *queue, most int) int {
 	counted, at := 0, q.row.ripe
-	ascend(s.line, spot{queue: q.num, at: place{at.first, at.seq + 1}}, func(next spot) bool {
+	collection.Ascend(s.line, spot{queue: q.num, at: place{at.first, at.seq + 1}}, func(next spot) bool {
 		if counted >= most || next.queue != q.num || next.at.first > s.w {
 			return false
 		}

@@ -1,6 +1,12 @@
 package admission
 
-import "math/big"
+import (
+	"math/big"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
+)
 
 // recount says why a pool holds what is due, from rows, policy and exact
 // fractions alone.
@@ -25,7 +31,7 @@ func (r *recount) plain() bool {
 func (r *recount) due() (n, paused map[[2]string]int64) {
 	n, paused = map[[2]string]int64{}, map[[2]string]int64{}
 	oldest := map[[2]string]Wall{}
-	scan(r.h.entries, func(i entryItem) bool {
+	collection.Scan(r.h.entries, func(i entryItem) bool {
 		e, d := i.row, i.row.demand()
 		if d.tenant.pool == r.pool && e.state == entryQueued && max(e.first, e.due) <= r.h.w {
 			key := [2]string{d.tenant.id, d.lane.name}
@@ -38,7 +44,7 @@ func (r *recount) due() (n, paused map[[2]string]int64) {
 		return true
 	})
 	for key, due := range n {
-		if rules := r.policy.lanes()[r.policy.rank(key[1])].Batch; due < rules.Size && oldest[key].Add(rules.Linger) > r.h.w {
+		if rules := policy.Lanes(r.policy)[rankOf(r.policy, key[1])].Batch; due < rules.Size && oldest[key].Add(rules.Linger) > r.h.w {
 			if paused[key] > 0 { // told with them
 				paused[key] += due
 			}
@@ -59,37 +65,31 @@ func (r *recount) reasonFor(tenant, lane string, cost int64) Reason {
 			why = reason
 		}
 	}
-	t := r.pool.tenants.get(tenant)
+	t := r.pool.tenants.Get(tenant)
 	because(t != nil && t.row.paused || r.pool.lane(lane).paused, Paused)
-	maxActive, _, _ := r.policy.shareOf(tenant)
+	maxActive, _, _ := settingsOf(r.policy, tenant)
 	because(maxActive > 0 && r.active.count(r.policy.Name, "", tenant) >= maxActive, TenantCap)
-	because(r.policy.laneCapped(r.active, tenant, lane), LaneCap)
+	because(laneCapReached(r.policy, r.active, tenant, lane), LaneCap)
 	because(r.slotsTaken(lane), PoolCap)
 	for _, b := range r.policy.Buckets {
-		state, leave, rate := bucketState{}, int64(0), TenantRate
-		switch {
-		case b.Scope == ScopePool:
-			rate, state = PoolRate, r.pool.bucket(b.Name).bucketState
-			for rank := range r.policy.Lanes[:min(r.policy.rank(lane)+1, len(r.policy.Lanes))] {
+		state, lent := r.stored(tenant, b.Name)
+		leave, rate := int64(0), TenantRate
+		if b.Scope == ScopePool {
+			rate = PoolRate
+			for rank := range r.policy.Lanes[:min(rankOf(r.policy, lane)+1, len(r.policy.Lanes))] {
 				leave = max(leave, r.policy.Lanes[rank].LeaveTokens[b.Name])
 			}
-		case t != nil:
-			for i, spec := range r.pool.fairUse {
-				if spec.name == b.Name {
-					state = t.row.buckets[i]
-				}
-			}
 		}
-		own := r.policy.bucketOf(b, tenant)
+		own := bucketOf(r.policy, b, tenant)
 		asked := cost
 		if b.PerPermit {
 			asked = 1
 		}
-		short := r.level(own, state)-leave < asked
+		short := r.level(own, state, lent)-leave < asked
 		because(own.Blocked, Blocked)
 		because(short && own.OneShot, Exhausted)
 		because(short && !own.OneShot && !own.Blocked, rate)
-		because(state.pausedByHand || r.h.t < state.pausedUntil, ProviderPaused)
+		because(state.PausedByHand || r.h.t < state.PausedUntil, ProviderPaused)
 	}
 	return why
 }
@@ -101,33 +101,48 @@ func (r *recount) slotsTaken(lane string) bool {
 	}
 	taken := r.active.count(r.policy.Name, "", "") >= r.policy.MaxActive
 	used := int64(0)
-	for rank := len(r.policy.lanes()) - 1; rank >= 0; rank-- {
-		l := r.policy.lanes()[rank]
+	for rank := len(policy.Lanes(r.policy)) - 1; rank >= 0; rank-- {
+		l := policy.Lanes(r.policy)[rank]
 		used += r.active.count(r.policy.Name, l.Name, "")
-		if rank <= r.policy.rank(lane) && l.LeaveSlots > 0 && used >= r.policy.MaxActive-l.LeaveSlots {
+		if rank <= rankOf(r.policy, lane) && l.LeaveSlots > 0 && used >= r.policy.MaxActive-l.LeaveSlots {
 			taken = true
 		}
 	}
 	return taken
 }
 
+// stored returns the row of a POOL or TENANT bucket, and what it has lent.
+func (r *recount) stored(tenant, name string) (row BucketRow, lent int64) {
+	t := r.pool.tenant(tenant)
+	for b := range t.buckets(r.h.t).All(limit.AllScopes) {
+		switch {
+		case b.Name() != name:
+		case b.Scope() == ScopePool:
+			return r.pool.buckets.Row().Pool[b.Index()], b.Lent()
+		case t.known():
+			return t.row.account.Rows()[b.Index()], b.Lent()
+		}
+	}
+	return BucketRow{}, 0
+}
+
 // level returns the whole tokens in a bucket now.
-func (r *recount) level(spec BucketPolicy, b bucketState) int64 {
+func (r *recount) level(spec BucketPolicy, b BucketRow, lent int64) int64 {
 	if spec.Blocked {
 		return 0
 	}
-	used := new(big.Rat).SetInt64(b.used - b.lent)
+	used := new(big.Rat).SetInt64(b.Used - lent)
 	if period := int64(spec.Period); period > 0 {
-		back := big.NewRat(b.rem, period)
-		if r.h.t > b.at && !b.pausedByHand {
-			refilled := new(big.Rat).Mul(big.NewRat(int64(r.h.t-b.at), period), new(big.Rat).SetInt64(spec.Refill))
+		back := big.NewRat(b.Rem, period)
+		if r.h.t > b.At && !b.PausedByHand {
+			refilled := new(big.Rat).Mul(big.NewRat(int64(r.h.t-b.At), period), new(big.Rat).SetInt64(spec.Refill))
 			back.Add(back, refilled)
 		}
 		used.Sub(used, back)
 	}
 	if used.Sign() <= 0 {
-		return spec.Capacity - b.lent
+		return spec.Capacity - lent
 	}
 	whole := new(big.Int).Add(used.Num(), new(big.Int).Sub(used.Denom(), big.NewInt(1))) // round up
-	return spec.Capacity - b.lent - whole.Div(whole, used.Denom()).Int64()
+	return spec.Capacity - lent - whole.Div(whole, used.Denom()).Int64()
 }

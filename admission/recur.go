@@ -46,7 +46,7 @@ func (r recurrence) following(boundary Wall, hit bool, at Wall) (next recurrence
 		if hit {
 			r.misses = 0
 		}
-		return r, at.Add(r.cadence.delay(r.misses))
+		return r, at.Add(cadenceDelay(r.cadence, r.misses))
 	}
 	if r.behind == 1 {
 		return recurrence{every: r.every}, r.resume
@@ -55,9 +55,9 @@ func (r recurrence) following(boundary Wall, hit bool, at Wall) (next recurrence
 	return r, boundary.Add(r.every)
 }
 
-// delay is base after a hit, and base·factor^n after the n-th miss in a row, at
+// cadenceDelay is base after a hit, and base·factor^n after the n-th miss in a row, at
 // most max.
-func (c *CadencePolicy) delay(misses int32) time.Duration {
+func cadenceDelay(c *CadencePolicy, misses int32) time.Duration {
 	d := c.Base
 	for range misses {
 		if d >= c.Max/time.Duration(c.Factor) {

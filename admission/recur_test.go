@@ -11,16 +11,16 @@ import (
 func TestCadenceDelays(t *testing.T) {
 	c := &CadencePolicy{Base: 30 * time.Second, Factor: 2, Max: 5 * time.Minute}
 	for misses, want := range []time.Duration{30 * time.Second, time.Minute, 2 * time.Minute, 4 * time.Minute, 5 * time.Minute, 5 * time.Minute} {
-		if got := c.delay(int32(misses)); got != want {
+		if got := cadenceDelay(c, int32(misses)); got != want {
 			t.Errorf("after %d misses: %v, want %v", misses, got, want)
 		}
 	}
 	steady := &CadencePolicy{Base: time.Minute, Factor: 1, Max: time.Hour}
-	if got := steady.delay(1 << 30); got != time.Minute {
+	if got := cadenceDelay(steady, 1<<30); got != time.Minute {
 		t.Errorf("a factor of 1 backs off to %v", got)
 	}
 	steep := &CadencePolicy{Base: MaxPeriod, Factor: 1000, Max: MaxPeriod}
-	if got := steep.delay(1 << 30); got != MaxPeriod {
+	if got := cadenceDelay(steep, 1<<30); got != MaxPeriod {
 		t.Errorf("the steepest cadence backs off to %v", got)
 	}
 }

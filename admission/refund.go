@@ -1,42 +1,35 @@
 package admission
 
-import "slices"
+import (
+	"slices"
 
-// settleCost corrects the estimates in the COST buckets that charged them, and reports
-// whether the release named a meter that none of them has. If it is tenant-only, POOL buckets
-// get refunds but no extra charge.
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// settleCost corrects the estimates in the COST buckets that charged them, and reports whether
+// the release named a meter that none of them has.
 func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
-	t := p.demand.tenant
 	if op.ActualCost != Absent {
 		s.billCost(p, op.ActualCost)
 	}
 	var settled []string
-	s.eachEstimated(p, func(d deficit) {
-		estimate := d.spec.estimate(&p.usage)
-		actual, named := op.ActualCosts.Get(d.spec.meter)
-		if named {
-			settled = append(settled, d.spec.meter)
-		} else if _, metered := p.costs.Get(d.spec.meter); metered || op.ActualCost == Absent {
-			return
-		} else {
-			actual = op.ActualCost
+	for b := range s.writeBuckets(p.demand.tenant).Charged(limit.AllScopes, &p.Usage, p.generation) {
+		if b.PerPermit() {
+			continue
 		}
-		d.settle(s.t)
-		if t.pool.protected != 0 && d.spec.scope == ScopePool {
-			s.noteUse(p.demand, t.pool.bucket(d.spec.name), actual-estimate, false)
-		}
-		switch {
-		case actual > estimate && d.spec.scope == ScopePool && s.tenantOnly(op):
-		case actual > estimate:
-			d.state.overspend(d.spec, actual-estimate)
-			t.markCharged()
-		case p.wanted > 0 || s.featureLevel < Level2: // a share's tokens have not refilled
-			d.state.giveBack(estimate - actual)
+		actual, named := op.ActualCosts.Get(b.Meter())
+		switch _, metered := p.Costs.Get(b.Meter()); {
+		case named:
+			settled = append(settled, b.Meter())
+			s.settleBucket(p, op, &b, actual)
+		case metered || op.ActualCost == Absent:
+			b.Skip()
 		default:
-			d.refund(p.fence, estimate-actual)
+			s.settleBucket(p, op, &b, op.ActualCost)
 		}
-	})
-	if p.keys != "" {
+	}
+	if p.Keys != "" {
 		s.unparkRefunded(p)
 	}
 	for meter := range op.ActualCosts.All() {
@@ -45,102 +38,52 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 	return ignored
 }
 
-// eachEstimated calls fn for every bucket that charged the permit's cost.
-func (s *State) eachEstimated(p *permitRow, fn func(deficit)) {
-	s.eachCharged(p, func(spec *bucketSpec, b *bucketState, perPermit bool) {
-		if !perPermit {
-			fn(s.deficit(p.demand.tenant, spec, b))
-		}
-	})
-	if p.keys != "" {
-		s.eachChargedKey(p, func(b *keyBucket, name string, perPermit bool) {
-			if !perPermit {
-				s.writeKey(b, name, fn)
-			}
-		})
+func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual int64) {
+	s.noteUse(p.demand, b, actual-b.Charge(), false)
+	if b.Scope() == ScopePool && s.tenantOnly(op) {
+		actual = min(actual, b.Charge())
 	}
+	if actual > b.Charge() {
+		p.demand.tenant.markCharged()
+	}
+	fence := p.fence
+	if p.wanted > 0 || !s.featureLevel.has(boundedRefunds) { // leased tokens have not refilled
+		fence = limit.Untracked
+	}
+	b.Settle(actual, fence)
 }
 
-// eachChargedKey is eachCharged for the KEY buckets.
-func (s *State) eachChargedKey(p *permitRow, fn func(b *keyBucket, name string, perPermit bool)) {
+// observe lowers the buckets that a permit charged to the levels that the provider reported.
+// It reports whether one of them was ignored.
+func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 	t := p.demand.tenant
-	for _, b := range t.pool.keyed {
-		name, has := b.nameOf(t, &p.usage)
-		if perPermit, charged := p.chargedBy(b.bucketSpec); has && charged {
-			fn(b, name, perPermit)
-		}
-	}
-}
-
-// pushLayers records the charge of a permit that was just granted.
-func (s *State) pushLayers(p *permitRow) {
-	if s.featureLevel >= Level2 {
-		s.eachEstimated(p, func(d deficit) { d.push(p.fence) })
-	}
-}
-
-// mergeLayers removes the layers of a permit that has ended. It visits every bucket,
-// since one may have forgotten that it charged the permit (see keptFlips).
-func (s *State) mergeLayers(p *permitRow) {
-	if s.layers.Len() == 0 {
-		return
-	}
-	t := p.demand.tenant
-	for i := range t.pool.buckets {
-		b := &t.pool.buckets[i]
-		s.deficit(t, b.bucketSpec, &b.bucketState).merge(p.fence)
-	}
-	for i, spec := range t.share.buckets {
-		s.deficit(t, spec, &s.writeTenant(t).buckets[i]).merge(p.fence)
-	}
-	for _, b := range t.pool.keyed {
-		if value, ok := p.keys.Get(b.key); ok {
-			s.keyDeficit(b, t.id+keySeparator+value, &bucketState{}, func(d deficit) { d.merge(p.fence) })
-		}
-	}
-}
-
-// seedLayers gives layers to the permits granted at level 1, which kept no history. It
-// replays them as if nothing else had been charged, which errs towards smaller refunds.
-func (s *State) seedLayers() {
-	var buckets []deficit
-	replays := map[bucketID]deficit{}
-	scan(s.permits, func(i permitItem) bool {
-		p := i.row
-		if p.wanted > 0 {
-			return true
-		}
-		s.eachEstimated(p, func(d deficit) {
-			replay, ok := replays[d.id]
-			if !ok {
-				replay = deficit{d.layers, d.id, d.spec, &bucketState{}}
-				replays[d.id], buckets = replay, append(buckets, d)
+	for name, level := range op.Observed.All() {
+		found := false
+		for b := range s.writeBuckets(t).Charged(limit.AllScopes, &p.Usage, p.generation) {
+			if b.Name() != name || b.Scope() == ScopePool && s.tenantOnly(op) {
+				b.Skip()
+				continue
 			}
-			replay.settle(p.granted)
-			replay.state.take(min(s.unsettledCost(p), 2*MaxTokens-replay.state.used))
-			replay.push(p.fence)
-		})
-		return true
-	})
-	for _, d := range buckets {
-		replay := replays[d.id]
-		replay.settle(s.t)
-		d.state.layered = replay.state.layered
-		d.settle(s.t)
+			if found = true; b.Observe(level) {
+				t.markCharged()
+			}
+		}
+		ignored = ignored || !found
 	}
+	return ignored
 }
 
 // unsettledCost returns the permit's cost; for a batch, that of its live parts.
 func (s *State) unsettledCost(p *permitRow) (cost int64) {
 	if !p.batch {
-		return p.cost
+		return p.Cost
 	}
 	key := p.token.key()
-	ascend(s.parts, partItem{permitKey: key}, func(i partItem) bool {
+	collection.Ascend(s.parts, partItem{permitKey: key}, func(i partItem) bool {
 		if i.row.permit != key {
 			return false
 		}
-		cost += p.cost
+		cost += p.Cost
 		return true
 	})
 	return cost

@@ -1,6 +1,9 @@
 package admission
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // defaultReportTTL is how long a report of demand holds.
 const defaultReportTTL = 5 * time.Second
@@ -45,7 +48,7 @@ func (s *State) report(d *demand, backlog int64, ttl time.Duration) {
 	s.registerDemand(d)
 	until := Instant(0)
 	if backlog > 0 {
-		until = s.t.Add(firstOf(ttl, defaultReportTTL))
+		until = s.t.Add(cmp.Or(ttl, defaultReportTTL))
 	}
 	s.setReport(d, backlog, until)
 }

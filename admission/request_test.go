@@ -3,6 +3,8 @@ package admission
 import (
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
 // A poll that is sent twice, both in one entry, claims once: the second is told
@@ -39,7 +41,7 @@ func TestRequestIDsAreRememberedForTheWindow(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", TTL: time.Hour}
 	first := s.acquire(ask)
-	s.wait(memoryWindow - 1)
+	s.wait(idempotency.Window - 1)
 	want(t, "replayed just inside the window", s.acquire(ask).Replayed, true)
 	other := *ask
 	other.Tenant = "b"
@@ -101,7 +103,7 @@ func TestFullMemoryOfRequestIDsRefusesForATime(t *testing.T) {
 	s.acquire(ask("one"))
 	s.wait(time.Minute)
 	shed := s.acquire(ask("two")).Shed
-	if shed == nil || shed.Reason != Cardinality || shed.RetryAfter != memoryWindow-time.Minute {
+	if shed == nil || shed.Reason != Cardinality || shed.RetryAfter != idempotency.Window-time.Minute {
 		t.Fatalf("second id: %+v, want it shed until the first is forgotten", shed)
 	}
 	s.granted("a")

@@ -1,6 +1,10 @@
 package admission
 
-import "math"
+import (
+	"math"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // The first in the order that lacks nothing but the pool's tokens reserves them:
 // whatever comes after it would take them too, and waits until it is served, ends
@@ -15,20 +19,20 @@ func (s *State) reservation(p *pool, now Instant) (holder position, ok bool) {
 	if !waits || s.outdated(first) {
 		return first, false
 	}
-	return first, first.shortage(now) != 0
+	return first, shortageAt(first, now) != 0
 }
 
 // outdated says whether a waiter has just ended, or belongs elsewhere since an operation
 // of this entry: who comes first is known again once all are seated anew.
 func (s *State) outdated(p position) bool {
-	if p.demand.headWaiter(p.source) == nil {
+	if p.Flow.headWaiter(p.Source) == nil {
 		return true
 	}
-	if !p.demand.unsettled {
+	if !p.Flow.unsettled {
 		return false
 	}
-	to, _ := s.classify(p.demand, p.source)
-	return to != p.demand.row.seats[p.source].seat
+	to, _ := s.classify(p.Flow, p.Source)
+	return to != p.Flow.row.seats[p.Source].seat
 }
 
 // firstWaiter returns the first waiter of the pool that lacks at most its tokens.
@@ -56,53 +60,53 @@ func (l *lane) firstWaiter(k classKind, now Instant) (first position, ok bool) {
 		return first, false
 	}
 	if l.pool.hasTracks() {
-		return l.pool.firstHead(now, func(h *head) bool { return h.demand.lane == l && h.class == k })
+		return l.pool.firstHead(now, func(h *head) bool { return h.Flow.lane == l && h.class == k })
 	}
 	c := &l.classes[k]
-	first, ok = c.front(fromRateWaiters)
-	if p, any := c.front(fromWaiters); any && l.slotFor(k) && (!ok || positionLess(p, first)) {
+	first, ok = c.Front(fromRateWaiters)
+	if p, any := c.Front(fromWaiters); any && l.slotFor(k) && (!ok || p.Before(first)) {
 		return p, true
 	}
 	return first, ok
 }
 
-// usage returns that of the waiter at a position.
-func (p position) usage() *usage {
-	if w := p.demand.headWaiter(p.source); w != nil {
-		return &w.usage
+// usageAt returns the usage of the waiter at a position.
+func usageAt(p position) *limit.Usage {
+	if w := p.Flow.headWaiter(p.Source); w != nil {
+		return &w.Usage
 	}
-	return p.demand.track.oneItem() // it has just ended
+	return p.Flow.track.oneItem() // it has just ended
 }
 
-// shortage returns the POOL buckets that the waiter at a position lacks.
-func (p position) shortage(now Instant) bucketSet {
-	return p.demand.lane.shortage(p.demand, p.usage(), now)
+// shortageAt returns the POOL buckets that the waiter at a position lacks.
+func shortageAt(p position, now Instant) limit.Mask {
+	return p.Flow.lane.shortage(p.Flow, usageAt(p), now)
 }
 
-// tokensAt returns when that waiter will have the pool's tokens.
-func (p position) tokensAt(now Instant) Instant {
-	return p.demand.lane.tokensAt(p.demand, p.usage(), now)
+// tokensReadyAt returns when that waiter will have the pool's tokens.
+func tokensReadyAt(p position, now Instant) Instant {
+	return p.Flow.lane.tokensAt(p.Flow, usageAt(p), now)
 }
 
 // passed says whether something new of the demand's would come after a position.
 func (d *demand) passed(p position) bool {
-	return positionAfter(position{tag: d.laneTag(d.kind()), seq: math.MaxUint64, demand: d}, p)
+	return positionAfter(position{Tag: d.laneTag(d.kind()), Seq: math.MaxUint64, Flow: d}, p)
 }
 
 // goesAfter says whether what the demand needs comes after who stands at a
 // position, which may be a waiter of its own.
 func (d *demand) goesAfter(n need, p position) bool {
-	if d != p.demand {
+	if d != p.Flow {
 		return d.passed(p)
 	}
-	first := d.headWaiter(p.source) // nil where it has just ended
-	return first != nil && (n.seq > first.seq || d.seatedAfter(n, p.source))
+	first := d.headWaiter(p.Source) // nil where it has just ended
+	return first != nil && (n.seq > first.seq || d.seatedAfter(n, p.Source))
 }
 
 // seatedAfter reports whether a waiter's queue entered the order after the demand's other
 // queue. That puts it behind newer waiters, such as rate-only ones while it was at a cap.
 func (d *demand) seatedAfter(n need, other source) bool {
-	if d.lane.pool.featureLevel < Level2 || !n.single {
+	if !d.lane.pool.featureLevel.has(blameNewerWaiter) || !n.single {
 		return false
 	}
 	own := &d.row.seats[fromWaiters]
@@ -114,22 +118,20 @@ func (d *demand) seatedAfter(n need, other source) bool {
 
 // positionAfter says whether a position comes after another of its pool.
 func positionAfter(p, o position) bool {
-	if p.demand.lane != o.demand.lane {
-		return p.demand.lane.rank > o.demand.lane.rank
+	if p.Flow.lane != o.Flow.lane {
+		return p.Flow.lane.rank > o.Flow.lane.rank
 	}
-	if k, of := p.demand.kind(), o.demand.kind(); k != of {
+	if k, of := p.Flow.kind(), o.Flow.kind(); k != of {
 		return k > of
 	}
-	return positionLess(o, p)
+	return o.Before(p)
 }
 
-// lacks says whether the position's cost is more than the bucket gives to its
-// lane at that moment.
-func (s *State) lacks(p position, bucket int, now Instant) Reason {
-	b := &p.demand.tenant.pool.buckets[bucket]
-	if !b.applies(p.usage()) {
+// lacks returns why a POOL bucket refuses the waiter at a position, if it does.
+func lacks(p position, b *limit.Bucket) Reason {
+	n, applies := b.ChargeFor(usageAt(p))
+	if !applies {
 		return ReasonNone
 	}
-	state, n := b.settled(b.bucketSpec, now), b.tokens(p.usage())
-	return state.refusal(b.bucketSpec, n, p.demand.lane.leave(p.demand, bucket, n), PoolRate, now)
+	return refusal(b, n, p.Flow.lane.leaveFor(p.Flow, b, n), PoolRate)
 }

@@ -1,6 +1,11 @@
 package admission
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
 
 // A waiter that lacks a POOL bucket of its category reserves only that bucket: work that does
 // not need it passes. Like the reservation of the whole pool, this follows from who waits.
@@ -11,7 +16,7 @@ type head struct {
 	class classKind
 	// lacks are the category buckets that it reserves. blocked says that it lacks one, or
 	// needs one that is reserved before it.
-	lacks   bucketSet
+	lacks   limit.Mask
 	blocked bool
 }
 
@@ -25,19 +30,19 @@ func (p *pool) heads(now Instant) (all []head) {
 			from := len(all)
 			for _, tr := range l.tracks {
 				for src := fromWaiters; src <= fromRateWaiters && !l.yielding; src++ {
-					if at, ok := tr.classes[k].front(src); ok && (src == fromRateWaiters || l.slotFor(k)) {
+					if at, ok := tr.classes[k].Front(src); ok && (src == fromRateWaiters || l.slotFor(k)) {
 						all = append(all, head{position: at, class: k})
 					}
 				}
 			}
-			slices.SortFunc(all[from:], func(a, b head) int { return a.compare(b.position) })
+			slices.SortFunc(all[from:], func(a, b head) int { return a.Compare(b.position) })
 		}
 	}
-	var reserved bucketSet
+	var reserved limit.Mask
 	for i := range all {
 		h := &all[i]
-		h.lacks = h.shortage(now) & p.selective
-		h.blocked = h.lacks != 0 || p.needs(h.usage())&reserved != 0
+		h.lacks = shortageAt(h.position, now) & p.buckets.Selective()
+		h.blocked = h.lacks != 0 || p.buckets.SelectiveFor(usageAt(h.position))&reserved != 0
 		reserved |= h.lacks
 	}
 	return all
@@ -57,38 +62,28 @@ func (p *pool) firstHead(now Instant, selected func(*head) bool) (position, bool
 
 // categoryTokensAt returns when the first reservation of a category bucket ends.
 func (p *pool) categoryTokensAt(now Instant) Instant {
-	at := never
-	if p.selective == 0 {
+	at := logtime.Never
+	if p.buckets.Selective() == 0 {
 		return at
 	}
 	for _, h := range p.heads(now) {
-		at = min(at, h.demand.lane.firstTokensAt(h.demand, h.usage(), h.lacks, now))
+		at = min(at, h.Flow.lane.firstTokensAt(h.Flow, usageAt(h.position), h.lacks, now))
 	}
 	return at
-}
-
-// needs returns the category buckets that apply to a usage.
-func (p *pool) needs(u *usage) (set bucketSet) {
-	for i := range p.buckets {
-		if p.selective.has(i) && p.buckets[i].applies(u) {
-			set |= 1 << i
-		}
-	}
-	return set
 }
 
 // reservers returns the waiters that reserve a category bucket which the demand needs, and
 // that go before it.
 func (d *demand) reservers(n *need, now Instant) []head {
 	p := d.lane.pool
-	needs := p.needs(&n.usage)
+	needs := p.buckets.SelectiveFor(&n.Usage)
 	return slices.DeleteFunc(p.heads(now), func(h head) bool {
-		return h.lacks&needs == 0 || !d.goesAfter(*n, h.position) || n.noWait && d.overtakes(h.position, h.lacks&needs)
+		return h.lacks&needs == 0 || !d.goesAfter(*n, h.position) || n.noWait && d.overtakes(h.position, h.lacks&needs, now)
 	})
 }
 
 // reservedBefore returns the category buckets that waiters before a position reserve.
-func (p *pool) reservedBefore(at position, now Instant) (reserved bucketSet) {
+func (p *pool) reservedBefore(at position, now Instant) (reserved limit.Mask) {
 	for _, h := range p.heads(now) {
 		if positionAfter(at, h.position) {
 			reserved |= h.lacks
@@ -101,28 +96,28 @@ func (p *pool) reservedBefore(at position, now Instant) (reserved bucketSet) {
 // reserve nothing against Acquires, because a poll that waits is not in the log.
 type entryGate struct {
 	// held are the category buckets that an entry lacks.
-	held bucketSet
+	held limit.Mask
 	// closed says that an entry with costs lacks a bucket that all need.
 	closed bool
 }
 
 // passesOver reports whether the due work at a position is blocked by a category bucket.
-func (g *entryGate) passesOver(at position, u *usage, short bucketSet, now Instant) bool {
-	p := at.demand.lane.pool
-	if p.selective == 0 {
+func (g *entryGate) passesOver(at position, u *limit.Usage, short limit.Mask, now Instant) bool {
+	p := at.Flow.lane.pool
+	if p.buckets.Selective() == 0 {
 		return false
 	}
-	blocked := g.reserved(at, u, now) || short&p.selective != 0
-	g.held |= short & p.selective
+	blocked := g.reserved(at, u, now) || short&p.buckets.Selective() != 0
+	g.held |= short & p.buckets.Selective()
 	return blocked
 }
 
 // reserved reports whether a category bucket that the usage needs is reserved before a position.
-func (g *entryGate) reserved(at position, u *usage, now Instant) bool {
-	p := at.demand.lane.pool
-	return p.selective != 0 && p.needs(u)&(g.held|p.reservedBefore(at, now)) != 0
+func (g *entryGate) reserved(at position, u *limit.Usage, now Instant) bool {
+	p := at.Flow.lane.pool
+	return p.buckets.Selective() != 0 && p.buckets.SelectiveFor(u)&(g.held|p.reservedBefore(at, now)) != 0
 }
 
 // lacksCommon notes an entry that lacks a bucket which all need. One without costs need not
 // close the gate: no later entry takes less.
-func (g *entryGate) lacksCommon(u *usage) { g.closed = g.closed || u.cost > 1 || u.costs != "" }
+func (g *entryGate) lacksCommon(u *limit.Usage) { g.closed = g.closed || u.Cost > 1 || u.Costs != "" }

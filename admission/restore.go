@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // Restore builds a state from an image's header and rows, in the order of
@@ -45,7 +48,7 @@ type restorer struct {
 	seated  []*demand
 	ready   []*queueRow
 	ended   []*endedRow
-	request []*requestRow
+	request []pendingRequest
 	dones   []*doneRow
 	retries map[RetryPolicy]*RetryPolicy
 	// cadences are shared like retries.
@@ -73,7 +76,7 @@ func (r *restorer) add(row Row) error {
 	case PutRow:
 		return r.addPut(row)
 	case KeyRow:
-		return r.addKey(row)
+		return r.inPool(row.Pool, func(p *pool) error { return p.buckets.RestoreKey(limit.KeyRow(row)) })
 	case TenantRow:
 		return r.addTenant(row)
 	case DemandRow:
@@ -125,23 +128,23 @@ func (r *restorer) buildPools() error {
 		p := newPool(name, row.Num, r.featureLevel)
 		r.addPool(p)
 		r.configurePool(p)
-		if err := p.restore(r.present(p), row); err != nil {
+		if err := p.restore(r.present(p), row, r.moment()); err != nil {
 			return fmt.Errorf("pool %q: %w", name, err)
-		}
-		for _, c := range p.calendars {
-			r.turnCalendar(c)
 		}
 	}
 	return nil
 }
 
-// restore fills a pool that was configured with what it had.
-func (p *pool) restore(cfg *PoolPolicy, row PoolRow) error {
-	if len(row.Lanes) != len(p.lanes) || len(row.Buckets) != len(p.buckets) || len(row.Fair) != len(p.fairUse) ||
-		len(row.Keyed) != len(p.keyed) || len(row.Calendars) != len(p.calendars) || len(row.Fronts) > len(p.buckets) {
+// restore fills a pool that was just configured from its row.
+func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
+	if len(row.Lanes) != len(p.lanes) || len(row.Fronts) > len(p.fronts) {
 		return fmt.Errorf("lanes or buckets are not those of the policy")
 	}
-	p.bucketIDs, p.skipped, p.swept, p.expired = row.BucketIDs, row.Skipped, row.Swept, row.Expired
+	buckets := limit.SetRow{Generation: row.BucketIDs, Pool: row.Buckets, Tenant: row.Fair, Keyed: row.Keyed, Calendars: row.Calendars}
+	if err := p.buckets.Restore(buckets, at); err != nil {
+		return err
+	}
+	p.skipped, p.swept, p.expired = row.Skipped, row.Swept, row.Expired
 	for i, lr := range row.Lanes {
 		l := p.lanes[i]
 		l.paused, l.yielding, l.clocks = lr.Paused, lr.Yielding, lr.Clocks
@@ -155,23 +158,10 @@ func (p *pool) restore(cfg *PoolPolicy, row PoolRow) error {
 	}
 	p.indexTracks()
 	for i, front := range row.Fronts {
-		p.buckets[i].front = front
+		p.fronts[i].FrontRow = front
 	}
-	for i, charge := range row.Keyed {
-		p.keyed[i].charging = charge.charging()
-	}
-	for i, c := range row.Calendars {
-		p.calendars[i].CalendarRow = c
-	}
-	for i, br := range row.Buckets {
-		p.buckets[i].bucketState = br.state()
-		p.buckets[i].charging = br.Charge.charging()
-	}
-	for i, charge := range row.Fair {
-		p.fairUse[i].charging = charge.charging()
-	}
-	p.newTenants = row.NewTenants.state()
-	p.configureShares(cfg) // overrides carry the charging
+	p.newTenants.Restore(row.NewTenants)
+	p.configureShares(cfg) // the plans must follow the restored buckets
 	return nil
 }
 
@@ -180,6 +170,38 @@ func (r *restorer) pool(name string) (*pool, error) {
 		return p, nil
 	}
 	return nil, fmt.Errorf("unknown pool %q", name)
+}
+
+// inPool runs add on a pool, and names the pool in its error.
+func (r *restorer) inPool(name string, add func(*pool) error) error {
+	p, err := r.pool(name)
+	if err != nil {
+		return err
+	}
+	if err := add(p); err != nil {
+		return fmt.Errorf("pool %q: %w", name, err)
+	}
+	return nil
+}
+
+func (r *restorer) addLayer(row LayerRow) error {
+	return r.inPool(row.Pool, func(p *pool) error {
+		view := p.buckets.View(r.t)
+		if t := r.tenants[row.Tenant]; t != nil {
+			view = t.buckets(r.t)
+		}
+		return view.RestoreLayer(limit.LayerRow(row))
+	})
+}
+
+func (r *restorer) addReceipt(row ReceiptRow) error {
+	p, err := r.pool(row.Pool)
+	if err == nil {
+		p.seen.AddReceipt(&idempotency.Receipt{
+			Tenant: row.Tenant, Key: row.Key, Digest: row.Digest, Statuses: string(row.Statuses), At: row.At, Seq: row.Seq,
+		})
+	}
+	return err
 }
 
 func (r *restorer) addPut(row PutRow) error {
@@ -195,15 +217,12 @@ func (r *restorer) addTenant(row TenantRow) error {
 	if err != nil {
 		return err
 	}
-	if len(row.Buckets) != len(p.fairUse) {
-		return fmt.Errorf("tenant %q: %d buckets, the policy has %d", row.ID, len(row.Buckets), len(p.fairUse))
+	account, err := p.buckets.RestoreAccount(row.Num, row.Buckets)
+	if err != nil {
+		return fmt.Errorf("tenant %q: %w", row.ID, err)
 	}
 	t := p.tenant(row.ID)
-	own := &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, spare: row.Spare}
-	for _, b := range row.Buckets {
-		own.buckets = append(own.buckets, b.state())
-	}
-	r.adopt(t, own, row.Num)
+	r.adopt(t, &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, spare: row.Spare, account: account}, row.Num)
 	t.indexIdle()
 	r.tenants[row.Num] = t
 	return nil
@@ -357,10 +376,10 @@ func (r *restorer) addPermit(row PermitRow) error {
 		return err
 	}
 	p := &permitRow{
-		cancelled: row.Cancelled, buckets: row.BucketIDs, token: row.Token, fence: row.Fence, demand: d,
+		cancelled: row.Cancelled, generation: row.BucketIDs, token: row.Token, fence: row.Fence, demand: d,
 		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, letter: row.Letter, worker: row.Worker, node: row.Node,
 		lock: row.LockKey, job: row.DedupeKey, uncounted: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
-		wanted: row.Wanted, usage: usage{row.Cost, row.Category, row.Costs, row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
+		wanted: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
 	}
 	if p.entry != "" && !p.cancelled && r.claimed(holding{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
@@ -391,7 +410,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		return err
 	}
 	w := &waiter{
-		key: row.Key, seq: row.Seq, demand: d, usage: usage{row.Cost, row.Category, row.Costs, row.Keys},
+		key: row.Key, seq: row.Seq, demand: d, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys},
 		ttl: row.TTL, settle: row.Settle, slotless: row.RateOnly,
 		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
 		lock: r.lockFor(d.tenant, row.LockKey), job: r.jobFor(d.tenant, row.DedupeKey), jobKey: row.DedupeKey,
@@ -412,12 +431,17 @@ func (r *restorer) addEnded(row EndedRow) error {
 	return err
 }
 
+// pendingRequest is a request ID that is added once all are read, in the order of their age.
+type pendingRequest struct {
+	pool *pool
+	*idempotency.Request[grantRecord]
+}
+
 func (r *restorer) addRequest(row RequestRow) error {
 	p, err := r.pool(row.Pool)
-	r.request = append(r.request, &requestRow{
-		pool: p, tenant: row.Tenant, id: row.ID, digest: row.Digest, tokens: row.Tokens,
-		fence: row.Fence, at: row.At, seq: row.Seq,
-	})
+	r.request = append(r.request, pendingRequest{p, &idempotency.Request[grantRecord]{
+		Tenant: row.Tenant, ID: row.ID, Digest: row.Digest, Result: grantRecord{row.Tokens, row.Fence}, At: row.At, Seq: row.Seq,
+	}})
 	return err
 }
 
@@ -434,13 +458,13 @@ func (r *restorer) buildIndexes() error {
 		r.offer(row.queue)
 	}
 	//unordered: each queue is placed by itself
-	for _, route := range r.routes.rows {
+	for _, route := range r.routes.Unordered() {
 		if route.ungrouped != nil {
 			r.place(route.ungrouped)
 		}
 	}
 	//unordered: each queue is placed by itself
-	for _, q := range r.groupQueues.rows {
+	for _, q := range r.groupQueues.Unordered() {
 		r.place(q)
 	}
 	r.unsettled = nil
@@ -456,9 +480,9 @@ func (r *restorer) buildIndexes() error {
 	for _, d := range r.dones {
 		r.adoptDone(d)
 	}
-	slices.SortFunc(r.request, func(a, b *requestRow) int { return cmp.Compare(a.seq, b.seq) })
+	slices.SortFunc(r.request, func(a, b pendingRequest) int { return cmp.Compare(a.Seq, b.Seq) })
 	for _, q := range r.request {
-		r.adoptRequest(q)
+		q.pool.seen.AddRequest(q.Request)
 	}
 	return nil
 }

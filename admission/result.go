@@ -111,17 +111,6 @@ type Shed struct {
 	MaxGrantable int64
 }
 
-// Scope says what a limit belongs to.
-type Scope uint8
-
-// The scopes. Buckets have all but ScopeLane.
-const (
-	ScopePool Scope = iota + 1
-	ScopeTenant
-	ScopeLane
-	ScopeKey
-)
-
 // Limit is one limit that blocks a request.
 type Limit struct {
 	Name     string

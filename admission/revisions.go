@@ -3,6 +3,8 @@ package admission
 import (
 	"slices"
 	"strconv"
+
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // keptRevisions bounds the policies that are kept beside the one in force.
@@ -21,7 +23,10 @@ func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
 	if op.AppliedBy != "" {
 		return Level2, "applied_by"
 	}
-	return op.Policy.requiredLevel()
+	if field := policy.Level2Field(op.Policy); field != "" {
+		return Level2, field
+	}
+	return Level1, ""
 }
 
 func (s *State) currentRevision() RevisionRow {
@@ -62,21 +67,4 @@ func (s *State) RevisionOf(revision int64) (RevisionRow, *Error) {
 		Reason: RevisionNotFound, Field: "revision", Message: "no policy of that revision is kept",
 		Meta: []string{"revision", strconv.FormatInt(revision, 10)},
 	}
-}
-
-// ChangedPools names the pools of either policy that the other does not have, or has
-// otherwise, those of this one first.
-func (p Policy) ChangedPools(since Policy) []string {
-	var names []string
-	for i := range p.Pools {
-		if was := since.pool(p.Pools[i].Name); was == nil || !was.equal(p.Pools[i]) {
-			names = append(names, p.Pools[i].Name)
-		}
-	}
-	for i := range since.Pools {
-		if p.pool(since.Pools[i].Name) == nil {
-			names = append(names, since.Pools[i].Name)
-		}
-	}
-	return names
 }

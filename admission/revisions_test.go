@@ -2,6 +2,7 @@ package admission
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 )
@@ -21,7 +22,7 @@ func TestPoliciesThatWereInForceAreKept(t *testing.T) {
 		want(t, "the oldest", all[0].Revision, int64(applied+1-keptRevisions))
 		for n := all[0].Revision; n <= applied+1; n++ {
 			r, err := st.RevisionOf(n)
-			want(t, "its policy", err == nil && r.Policy.equal(policy(n-1)), true)
+			want(t, "its policy", err == nil && reflect.DeepEqual(r.Policy, policy(n-1)), true)
 			want(t, "who applied it", r.AppliedBy, fmt.Sprint("admin", n-1))
 		}
 		_, err := st.RevisionOf(all[0].Revision - 1)

@@ -2,8 +2,9 @@ package admission
 
 import (
 	"cmp"
-	"container/heap"
 	"math"
+
+	"github.com/admitd/admit/admission/internal/collection"
 )
 
 // A route is a tenant's sub-queue in a lane: those that have something due take
@@ -17,7 +18,7 @@ type route struct {
 	queues    int
 	ungrouped *queue
 	// ready is a heap of those that may be served, by their heads.
-	ready firsts[*queue]
+	ready collection.Heap[*queue]
 	// turns is the ready queue whose row keeps the route's turn, nil while the
 	// route is in no ring.
 	turns *queue
@@ -55,10 +56,10 @@ type routeKey struct {
 // with its last queue.
 func (s *State) routeOf(d *demand, name string) *route {
 	key := routeKey{d, name}
-	r := s.routes.get(key)
+	r := s.routes.Get(key)
 	if r == nil {
 		r = &route{demand: d, name: name}
-		s.routes.set(key, r)
+		s.routes.Set(key, r)
 	}
 	return r
 }
@@ -68,10 +69,10 @@ func (s *State) routeOf(d *demand, name string) *route {
 func (s *State) offer(q *queue) {
 	r := q.route
 	if q.paused {
-		heap.Push(&r.demand.parked, q)
+		r.demand.parked.Push(q)
 		return
 	}
-	heap.Push(&r.ready, q)
+	r.ready.Push(q)
 	if r.turns == nil {
 		r.turns = q
 		if q.row.turn == 0 {
@@ -87,10 +88,10 @@ func (s *State) offer(q *queue) {
 func (s *State) retract(q *queue) {
 	r := q.route
 	if q.paused {
-		heap.Remove(&r.demand.parked, q.at)
+		r.demand.parked.Remove(q.at)
 		return
 	}
-	heap.Remove(&r.ready, q.at)
+	r.ready.Remove(q.at)
 	if r.turns == q {
 		s.passTurn(r)
 	}
@@ -129,11 +130,11 @@ func (s *State) movedHead(q *queue, to place) {
 		s.unsettle(d)
 	}
 	if d := q.route.demand; q.paused {
-		heap.Fix(&d.parked, q.at)
+		d.parked.Fix(q.at)
 		s.stand(d)
 		return
 	}
-	heap.Fix(&q.route.ready, q.at)
+	q.route.ready.Fix(q.at)
 	s.setHead(q.route)
 }
 
@@ -145,21 +146,21 @@ func (s *State) setHead(r *route) {
 	case len(r.ready) == 0 && !in:
 		return
 	case len(r.ready) == 0:
-		heap.Remove(&d.heads, r.top)
+		d.heads.Remove(r.top)
 		r.headed, r.top = place{}, 0
 	case !in:
 		r.headed = r.ready[0].headed
-		heap.Push(&d.heads, r)
+		d.heads.Push(r)
 	default:
 		if r.headed = r.ready[0].headed; r.headed == was {
 			return
 		}
-		heap.Fix(&d.heads, r.top)
+		d.heads.Fix(r.top)
 	}
 	s.stand(d)
 }
 
-func (q *queue) before(o *queue) bool { return q.headed.compare(o.headed) < 0 }
-func (q *queue) put(index int)        { q.at = index }
-func (r *route) before(o *route) bool { return r.headed.compare(o.headed) < 0 }
-func (r *route) put(index int)        { r.top = index }
+func (q *queue) Before(o *queue) bool { return q.headed.compare(o.headed) < 0 }
+func (q *queue) SetIndex(index int)   { q.at = index }
+func (r *route) Before(o *route) bool { return r.headed.compare(o.headed) < 0 }
+func (r *route) SetIndex(index int)   { r.top = index }

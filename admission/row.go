@@ -1,6 +1,10 @@
 package admission
 
-import "time"
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // Row is one row of an Image. The set is closed: the types of this file,
 // those of event_rows.go, KeyRow, LayerRow, RevisionRow and ReceiptRow.
@@ -39,13 +43,6 @@ type PoolRow struct {
 	Fronts []FrontRow
 }
 
-// CalendarRow is the current window of a calendar. End is 0 until the log has told it.
-type CalendarRow struct {
-	Calendar Calendar
-	Window   uint64
-	End      Wall
-}
-
 // TrackRow is the fair order of one category in a lane. The arrays are by class.
 type TrackRow struct {
 	Lane, Category                       string
@@ -55,12 +52,6 @@ type TrackRow struct {
 // FrontRow is how far the heaviest tenants have used a protected bucket.
 type FrontRow struct {
 	Mark, Weight int64
-}
-
-// ChargeRow is since when a bucket charges permits, and where its charge changed.
-type ChargeRow struct {
-	ID    uint32
-	Flips []uint32
 }
 
 // LaneRow is what a lane has beside its policy. Floors, Tops and Shifts are by
@@ -78,20 +69,15 @@ type LaneRow struct {
 	Offsets, Steps, Clocks [2]int64
 }
 
-// BucketRow is what is missing from a bucket. Charge is that of a POOL bucket.
-type BucketRow struct {
-	Charge       ChargeRow
-	Used         int64
-	Rem          int64
-	At           Instant
-	PausedUntil  Instant
-	PausedByHand bool
-	Throttles    uint32
-	// UsedLimit is how high earlier capacities of a one_shot bucket let Used go, or 0.
-	UsedLimit int64
-	// Window is the calendar window that Used counts in, or 0.
-	Window uint64
-}
+// The stored state of buckets.
+type (
+	// BucketRow is the state of one bucket.
+	BucketRow = limit.BucketRow
+	// ChargeRow is since when a bucket charges permits, and when its charge changed.
+	ChargeRow = limit.ChargeRow
+	// CalendarRow is the current window of a calendar.
+	CalendarRow = limit.CalendarRow
+)
 
 // TenantRow is a tenant of a pool.
 type TenantRow struct {
@@ -104,14 +90,23 @@ type TenantRow struct {
 	Buckets []BucketRow
 }
 
-// KeyRow is what is missing from the KEY bucket of one tenant and value.
-type KeyRow struct {
-	Pool, Bucket, Tenant, Value string
-	// Used and At are as in BucketRow. Rem is its Rem, or with a calendar its Window.
-	Used, Rem int64
-	At        Instant
-	// CheckAt is when to see whether the bucket is full again.
-	CheckAt Instant
+// KeyRow is the state of the KEY bucket of one tenant and value.
+type KeyRow limit.KeyRow
+
+// LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
+type LayerRow limit.LayerRow
+
+// ReceiptRow is a remembered Schedule request ID or, with a Tenant, the key of a finished
+// dedupe entry.
+type ReceiptRow struct {
+	Pool   string
+	Tenant string
+	Key    string
+	Digest uint64
+	// Statuses holds one ScheduleStatus per entry of the request, or 0.
+	Statuses []byte
+	At       Instant
+	Seq      uint64
 }
 
 // PutRow is a tenant's row of its own.
@@ -348,3 +343,5 @@ func (EndedRow) isRow()       {}
 func (RequestRow) isRow()     {}
 func (WaiterRow) isRow()      {}
 func (DoneRow) isRow()        {}
+func (LayerRow) isRow()       {}
+func (ReceiptRow) isRow()     {}

@@ -1,7 +1,16 @@
 package admission
 
+import (
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
 func (p *pool) row() PoolRow {
-	r := PoolRow{Name: p.name, Num: p.num, BucketIDs: p.bucketIDs, Skipped: p.skipped, Swept: p.swept, Expired: p.expired}
+	b := p.buckets.Row()
+	r := PoolRow{
+		Name: p.name, Num: p.num, Skipped: p.skipped, Swept: p.swept, Expired: p.expired, NewTenants: p.newTenants.Row(),
+		BucketIDs: b.Generation, Buckets: b.Pool, Fair: b.Tenant, Keyed: b.Keyed, Calendars: b.Calendars,
+	}
 	for _, l := range p.lanes {
 		own := l.track.row()
 		r.Lanes = append(r.Lanes, LaneRow{
@@ -12,48 +21,17 @@ func (p *pool) row() PoolRow {
 			r.Tracks = append(r.Tracks, tr.row())
 		}
 	}
-	for i := range p.buckets {
-		br := p.buckets[i].bucketState.row()
-		br.Charge = p.buckets[i].charging.row()
-		r.Buckets = append(r.Buckets, br)
-		if p.fairness.Protect {
-			r.Fronts = append(r.Fronts, p.buckets[i].front)
+	if p.fairness.Protect {
+		for _, f := range p.fronts {
+			r.Fronts = append(r.Fronts, f.FrontRow)
 		}
 	}
-	for _, b := range p.keyed {
-		r.Keyed = append(r.Keyed, b.charging.row())
-	}
-	for _, c := range p.calendars {
-		r.Calendars = append(r.Calendars, c.CalendarRow)
-	}
-	for _, spec := range p.fairUse {
-		r.Fair = append(r.Fair, spec.charging.row())
-	}
-	r.NewTenants = p.newTenants.row()
 	return r
-}
-
-func (b bucketState) row() BucketRow {
-	return BucketRow{
-		Used: b.used, Rem: b.rem, At: b.at, UsedLimit: b.usedLimit, Window: b.window,
-		PausedUntil: b.pausedUntil, PausedByHand: b.pausedByHand, Throttles: b.throttles,
-	}
-}
-
-func (r BucketRow) state() bucketState {
-	return bucketState{
-		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit, window: r.Window,
-		pausedUntil: r.PausedUntil, pausedByHand: r.PausedByHand, throttles: r.Throttles,
-	}
 }
 
 func (i tenantItem) export() TenantRow {
 	t := i.row
-	r := TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.spare}
-	for _, b := range t.buckets {
-		r.Buckets = append(r.Buckets, b.row())
-	}
-	return r
+	return TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.spare, Buckets: t.account.Rows()}
 }
 
 func (i demandItem) export() DemandRow {
@@ -112,10 +90,10 @@ func (i permitItem) export() PermitRow {
 	p := i.row
 	return PermitRow{
 		Token: p.token, Fence: p.fence, Tenant: p.demand.tenant.num, Lane: p.demand.lane.name,
-		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.cost, BucketIDs: p.buckets,
+		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.Cost, BucketIDs: p.generation,
 		Cancelled: p.cancelled, Entry: p.entry, Letter: p.letter, Worker: p.worker, Node: p.node,
 		LockKey: p.lock, DedupeKey: p.job, Uncounted: p.uncounted, Borrowed: p.borrowed, Batch: p.batch,
-		Wanted: p.wanted, Track: p.demand.track.category, Category: p.category, Costs: p.costs, Keys: p.keys,
+		Wanted: p.wanted, Track: p.demand.track.category, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
 		Billed: p.billed, BilledIn: p.billedUnit,
 	}
 }
@@ -128,10 +106,10 @@ func (i partItem) export() PartRow {
 func (r *waiterRow) export() WaiterRow {
 	n := r.need()
 	return WaiterRow{
-		Key: r.key, Seq: r.seq, Tenant: r.demand.tenant.num, Lane: r.demand.lane.name, Cost: r.cost, TTL: r.ttl,
+		Key: r.key, Seq: r.seq, Tenant: r.demand.tenant.num, Lane: r.demand.lane.name, Cost: r.Cost, TTL: r.ttl,
 		LockKey: n.lock, DedupeKey: n.job, RequestID: r.requestID, Digest: r.digest, RateOnly: r.slotless,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detached,
-		Track: r.demand.track.category, Category: r.category, Costs: r.costs, Keys: r.keys, ParkedUntil: r.parked,
+		Track: r.demand.track.category, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parked,
 	}
 }
 
@@ -144,10 +122,24 @@ func (i endedItem) export() EndedRow {
 	return EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired}
 }
 
-func (i requestItem) export() RequestRow {
-	r := i.row
-	return RequestRow{
-		Pool: r.pool.name, Tenant: r.tenant, ID: r.id, Digest: r.digest, Tokens: r.tokens,
-		Fence: r.fence, At: r.at, Seq: r.seq,
-	}
+func (p *poolImage) exportKeys(yield func(Row) bool) bool {
+	return exportSeq(p.buckets.Keys, yield, func(r limit.KeyRow) KeyRow { return KeyRow(r) })
+}
+
+func (p *poolImage) exportLayers(yield func(Row) bool) bool {
+	return exportSeq(p.buckets.Layers, yield, func(r limit.LayerRow) LayerRow { return LayerRow(r) })
+}
+
+func (p *poolImage) exportRequests(yield func(Row) bool) bool {
+	return exportSeq(p.seen.Requests, yield, func(r *idempotency.Request[grantRecord]) RequestRow {
+		return RequestRow{
+			Pool: p.name, Tenant: r.Tenant, ID: r.ID, Digest: r.Digest, Tokens: r.Result.tokens, Fence: r.Result.fence, At: r.At, Seq: r.Seq,
+		}
+	})
+}
+
+func (p *poolImage) exportReceipts(yield func(Row) bool) bool {
+	return exportSeq(p.seen.Receipts, yield, func(r *idempotency.Receipt) ReceiptRow {
+		return ReceiptRow{Pool: p.name, Tenant: r.Tenant, Key: r.Key, Digest: r.Digest, Statuses: []byte(r.Statuses), At: r.At, Seq: r.Seq}
+	})
 }

@@ -23,7 +23,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	switch {
 	case old != nil && old.sameAs(spec) && (!spec.Rerun || old.state == entryQueued):
 		return ScheduledEntry{Status: ScheduleUnchanged}
-	case spec.Dedupe && (running || s.receipt(p, spec.Tenant, spec.Key) != nil):
+	case spec.Dedupe && (running || p.seen.Receipt(spec.Tenant, spec.Key, s.t) != nil):
 		return ScheduledEntry{Status: ScheduleDuplicate}
 	}
 	lane, err := t.laneFor(spec.Category)
@@ -35,7 +35,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 		return ScheduledEntry{Status: ScheduleError, Err: err}
 	}
 	d := t.demandOn(lane.trackOf(spec.Category))
-	if refused, ok := d.checkTerms(spec); !ok {
+	if refused, ok := d.checkTerms(spec, s.t); !ok {
 		return refused
 	}
 	switch {
@@ -57,7 +57,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 }
 
 // entryDedupeKeys counts unfinished dedupe entries too, so each has room for its receipt.
-func (p *pool) entryDedupeKeys() int64 { return p.dedupeEntries + int64(p.doneEntries.Len()) }
+func (p *pool) entryDedupeKeys() int64 { return p.dedupeEntries + int64(p.seen.DoneKeys()) }
 
 // queueEntry adds a new entry to the index and to its queue.
 func (s *State) queueEntry(d *demand, spec *EntrySpec, due Wall, recur *recurrence) {

@@ -1,6 +1,10 @@
 package admission
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
+)
 
 func (op *Schedule) requiredLevel() (FeatureLevel, string) {
 	for i := range op.Entries {
@@ -64,11 +68,11 @@ func (op *Schedule) digest() uint64 {
 // and replays the status of the others.
 func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
 	digest, before := op.digest(), ""
-	if r := s.receipt(p, "", op.RequestID); r != nil {
-		if r.digest != digest {
+	if r := p.seen.Receipt("", op.RequestID, s.t); r != nil {
+		if r.Digest != digest {
 			return &ScheduleResult{Err: requestMismatch()}
 		}
-		before = r.statuses
+		before = r.Statuses
 	}
 	statuses := make([]byte, max(len(before), int(op.Offset)+len(op.Entries)))
 	copy(statuses, before)
@@ -85,10 +89,9 @@ func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
 		}
 	}
 	if accepted {
-		s.issueReceipt(&receipt{pool: p, key: op.RequestID, digest: digest, statuses: string(statuses)})
+		s.issueReceipt(p, &idempotency.Receipt{Key: op.RequestID, Digest: digest, Statuses: string(statuses)})
 		// Clients add IDs on their own, so a full table evicts instead of refusing work.
-		excess := p.scheduleIDs.Len() - int(p.limits.RequestIDs)
-		s.dropReceipts(p.scheduleIDs, min(excess, forgetBatch), anyReceipt)
+		p.seen.EvictScheduleIDs(int(p.limits.RequestIDs), forgetBatch)
 	}
 	return res
 }

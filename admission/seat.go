@@ -1,6 +1,11 @@
 package admission
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
 
 // Seats follow from the state: a source of demand is in an order exactly when its
 // class says so. Whatever changes a demand marks it; the marked are seated
@@ -117,7 +122,7 @@ func (s *State) leaveSeat(d *demand, src source) {
 	if from.ordered() && src < orderedSources {
 		c := d.class(from.class())
 		s.raiseTag(d, from.class())
-		c.orders[src].Delete(d.position(src))
+		c.Remove(d.position(src))
 		s.stir(c)
 	}
 	s.writeDemand(d).seats[src].seat = unseated
@@ -149,24 +154,21 @@ func (s *State) takeSeat(d *demand, src source, to seat) {
 	s.seq++
 	s.raiseTag(d, to.class())
 	own := &s.writeDemand(d).seats[src]
-	own.seat, own.key, own.seq = to, d.row.tags[to.class()], s.seq
-	if src == fromEntries {
-		own.key -= d.class(to.class()).shift
-	}
+	own.seat, own.key, own.seq = to, d.class(to.class()).Key(src, d.row.tags[to.class()]), s.seq
 	s.enterOrder(d, src)
 }
 
 // enterOrder puts an ordered source at the position that its row says.
 func (s *State) enterOrder(d *demand, src source) {
 	k := d.row.seats[src].seat.class()
-	d.class(k).orders[src].Set(d.position(src))
+	d.class(k).Insert(d.position(src))
 	s.overtaken = s.overtaken || d.lane.turn(k) < s.turn
 }
 
 // position returns the key of an ordered source.
 func (d *demand) position(src source) position {
 	own := &d.row.seats[src]
-	return position{own.key, own.seq, d, src}
+	return position{Tag: own.key, Seq: own.seq, Flow: d, Source: src}
 }
 
 // wakeup is the place in a pool's wakeups of a source that waits for tokens.
@@ -188,7 +190,7 @@ func wakeupLess(a, b wakeup) bool {
 
 // wakeups are those of the source: what waits for nobody's poll is kept apart,
 // since time must move on for it.
-func (p *pool) wakeups(src source) ordered[wakeup] {
+func (p *pool) wakeups(src source) collection.Tree[wakeup] {
 	if src == fromWaiters || src == fromRateWaiters {
 		return p.waiterRates
 	}
@@ -197,7 +199,7 @@ func (p *pool) wakeups(src source) ordered[wakeup] {
 
 // setWake keeps the wakeups true; never takes the source out.
 func (s *State) setWake(d *demand, src source, at Instant) {
-	if at == never {
+	if at == logtime.Never {
 		at = 0
 	}
 	if at == d.row.seats[src].wakeAt {
@@ -218,14 +220,22 @@ const wakeLimit = 2000
 
 // wake marks the demands whose tokens have come.
 func (s *State) wake(p *pool) {
-	for _, tree := range []ordered[wakeup]{p.waiterRates, p.rates} {
+	for _, tree := range []collection.Tree[wakeup]{p.waiterRates, p.rates} {
 		for range wakeLimit {
 			next, ok := tree.Min()
 			if !ok || next.at > s.t {
 				break
 			}
-			s.setWake(next.demand, next.source, never)
+			s.setWake(next.demand, next.source, logtime.Never)
 			s.unsettle(next.demand)
 		}
 	}
+}
+
+// unsettlePool is unsettleTenant for every tenant that has demand.
+func (s *State) unsettlePool(p *pool) {
+	collection.Scan(p.wanting, func(w wish) bool {
+		s.unsettleTenant(w.tenant)
+		return true
+	})
 }

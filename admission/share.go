@@ -1,5 +1,11 @@
 package admission
 
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
 // share is what a tenant gets.
 type share struct {
 	source    ShareSource
@@ -7,8 +13,8 @@ type share struct {
 	preferred int64
 	maxActive int64 // 0: no cap
 	lane      *lane
-	laneMax   []int64       // by rank, 0: no cap; nil if none has one
-	buckets   []*bucketSpec // for each of pool.fairUse
+	laneMax   []int64 // by rank, 0: no cap; nil if none has one
+	plan      limit.Plan
 }
 
 // ShareSource is where a tenant's numbers come from.
@@ -39,8 +45,8 @@ func (p *pool) shareOf(id string) *share {
 func (p *pool) share(t *TenantPolicy, base *share, source ShareSource) *share {
 	sh := *base
 	sh.source = source
-	sh.weight = firstOf(t.Weight, base.weight)
-	sh.maxActive = firstOf(t.MaxActive, base.maxActive)
+	sh.weight = cmp.Or(t.Weight, base.weight)
+	sh.maxActive = cmp.Or(t.MaxActive, base.maxActive)
 	if t.PreferredActive != nil {
 		sh.preferred = *t.PreferredActive
 	}
@@ -54,42 +60,9 @@ func (p *pool) share(t *TenantPolicy, base *share, source ShareSource) *share {
 		}
 	}
 	if len(t.Buckets) > 0 {
-		sh.buckets = make([]*bucketSpec, len(p.fairUse))
-		for i, spec := range p.fairUse {
-			sh.buckets[i] = spec
-			if o, ok := t.Buckets[spec.name]; ok {
-				sh.buckets[i] = spec.override(o)
-			}
-		}
+		sh.plan = p.buckets.Plan(t.Buckets)
 	}
 	return &sh
-}
-
-// override returns the bucket with a tenant's own numbers, if they fit it.
-func (b *bucketSpec) override(o BucketOverride) *bucketSpec {
-	if _, wrong := o.misfit(b.blocked, b.fixed()); wrong != "" {
-		return b
-	}
-	own := *b
-	own.blocked = o.Blocked || b.blocked && o.Capacity == 0
-	own.capacity = firstOf(o.Capacity, b.capacity)
-	own.refill = firstOf(o.Refill, b.refill)
-	own.period = firstOf(o.Period, b.period)
-	return &own
-}
-
-// misfit says what a bucket of that kind expects of a tenant's own numbers instead
-// of these, and in which field; nothing if they fit.
-func (o BucketOverride) misfit(blocked, oneShot bool) (field, expected string) {
-	switch {
-	case o.Blocked && (o.Capacity != 0 || o.Refill != 0 || o.Period != 0):
-		return ".blocked", "no capacity, refill or period beside it"
-	case blocked && !o.Blocked && (o.Capacity == 0 || o.Refill == 0 || o.Period == 0):
-		return "", "capacity, refill and period, since the bucket itself is blocked"
-	case oneShot && (o.Refill != 0 || o.Period != 0):
-		return "", "no refill or period, since the bucket is one_shot"
-	}
-	return "", ""
 }
 
 // laneFull says whether a cap of the tenant's on the lane, or on one above it

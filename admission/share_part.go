@@ -5,6 +5,9 @@ import (
 	"math/bits"
 	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // nodeWant is what a sidecar holds of a bucket, and would use beside that by its latest
@@ -20,24 +23,24 @@ func (w *nodeWant) wants() int64 { return w.held + w.unmet }
 // partOf returns how many tokens of the bucket the node that asks for so many may hold
 // more: of what is left of share.max, its max-min fair part of that, no more than its
 // part of the fleet.
-func (s *State) partOf(n Node, asked int64, b *sharedBucket) int64 {
-	most := b.spec.shared.Max
-	own, others := s.wantsOf(n.ID, b)
+func (s *State) partOf(n Node, asked int64, b *limit.Bucket, shares collection.Tree[expiry]) int64 {
+	most := b.Share().Max
+	own, others := s.wantsOf(n.ID, b, shares)
 	own.unmet = asked
 	level := min(fairLevel(append(others, own), most), n.ceiling(most))
-	return min(most-b.state.lent, level-own.held)
+	return min(most-b.Lent(), level-own.held)
 }
 
 // wantsOf returns what the node and what the others hold and want of the bucket.
-func (s *State) wantsOf(node string, b *sharedBucket) (own nodeWant, others []nodeWant) {
+func (s *State) wantsOf(node string, b *limit.Bucket, shares collection.Tree[expiry]) (own nodeWant, others []nodeWant) {
 	own.node = node
-	if b.shares == nil {
+	if shares == nil {
 		return own, nil
 	}
 	at := map[string]int{}
-	scan(b.shares, func(e expiry) bool {
+	collection.Scan(shares, func(e expiry) bool {
 		p := s.permit(e.permit)
-		if !p.holdsOf(b.spec) {
+		if !p.holdsOf(b) {
 			return true
 		}
 		w := &own
@@ -49,9 +52,9 @@ func (s *State) wantsOf(node string, b *sharedBucket) (own nodeWant, others []no
 			}
 			w = &others[i]
 		}
-		w.held += p.cost
+		w.held += p.Cost
 		if w.latest.less(e.permit) {
-			w.latest, w.unmet = e.permit, p.wanted-p.cost
+			w.latest, w.unmet = e.permit, p.wanted-p.Cost
 		}
 		return true
 	})

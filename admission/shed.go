@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // Shedding shows who is held back in a pool, and why. It is no part of any result
@@ -32,7 +35,7 @@ func (s *State) Wants(pool, tenant string) bool {
 	if p == nil {
 		return false
 	}
-	t := p.tenants.get(tenant)
+	t := p.tenants.Get(tenant)
 	return t != nil && slices.ContainsFunc(t.demands, func(d *demand) bool { return d.row != nil && d.row.standing.wants })
 }
 
@@ -63,7 +66,7 @@ type laneReasons struct {
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	v := &shedView{State: s, pool: p, at: max(at, s.t), w: w}
 	v.holder, v.reserved = s.reservation(p, v.at)
-	if p.selective != 0 {
+	if p.buckets.Selective() != 0 {
 		v.heads = p.heads(v.at)
 	}
 	for _, tr := range p.tracks {
@@ -105,7 +108,7 @@ func (l *lane) state(w Wall) LaneState {
 }
 
 // oldestAge is how long the first has been there, 0 if there is none.
-func oldestAge(list ordered[oldestDemand], w Wall) time.Duration {
+func oldestAge(list collection.Tree[oldestDemand], w Wall) time.Duration {
 	if first, ok := list.Min(); ok {
 		return max(w.Sub(first.since), 0)
 	}
@@ -163,28 +166,24 @@ func (v *shedView) laneReason(tr *track, k classKind, slotless bool) Reason {
 	case l.reclaimed(k):
 		why = ReclaimWait
 	}
-	u, first := usage{cost: 1, category: tr.category}, position{}
+	u, first := limit.Usage{Cost: 1, Category: tr.category}, position{}
 	if !slotless && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry holds up the others
-		if first, _ = tr.classes[k].first(fromEntries); first.demand != nil {
-			u = v.headUsage(first.demand, fromEntries)
+		if first, _ = tr.classes[k].First(fromEntries); first.Flow != nil {
+			u = v.headUsage(first.Flow, fromEntries)
 		}
 	}
-	for i := range l.pool.buckets {
-		b := &l.pool.buckets[i]
-		if !b.applies(&u) {
-			continue
-		}
-		state, n := b.settled(b.bucketSpec, v.at), b.tokens(&u)
-		why = firstReason(why, state.refusal(b.bucketSpec, n, l.leaveTokens[i], PoolRate, v.at))
-		if first.demand != nil {
-			why = firstReason(why, state.refusal(b.bucketSpec, n, l.leave(first.demand, i, n), FairShare, v.at))
+	for b := range l.pool.buckets.View(v.at).Buckets(limit.PoolScope, &u) {
+		n := b.Charge()
+		why = firstReason(why, refusal(&b, n, l.leave(&b), PoolRate))
+		if first.Flow != nil {
+			why = firstReason(why, refusal(&b, n, l.leaveFor(first.Flow, &b, n), FairShare))
 		}
 		if v.behind(l, k) {
-			why = firstReason(why, v.lacks(v.holder, i, v.at))
+			why = firstReason(why, lacks(v.holder, &b))
 		}
 		for _, h := range v.heads {
-			if h.lacks.has(i) && h.demand.lane.turn(h.class) <= l.turn(k) {
-				why = firstReason(why, v.lacks(h.position, i, v.at))
+			if h.lacks&b.Mask() != 0 && h.Flow.lane.turn(h.class) <= l.turn(k) {
+				why = firstReason(why, lacks(h.position, &b))
 			}
 		}
 	}
@@ -197,7 +196,7 @@ func (v *shedView) behind(l *lane, k classKind) bool {
 	if !v.reserved {
 		return false
 	}
-	by := v.holder.demand
+	by := v.holder.Flow
 	return l.rank > by.lane.rank || l == by.lane && k >= by.kind()
 }
 
@@ -236,9 +235,9 @@ func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
 		}
 		return visit(w.tenant)
 	}
-	ascend(v.pool.wanting, start, bounded)
+	collection.Ascend(v.pool.wanting, start, bounded)
 	if !more {
-		ascend(v.pool.wanting, wish{}, func(w wish) bool { return wishLess(w, start) && bounded(w) })
+		collection.Ascend(v.pool.wanting, wish{}, func(w wish) bool { return wishLess(w, start) && bounded(w) })
 	}
 	return rows, more
 }
@@ -291,7 +290,7 @@ func (v *shedView) retryAfter(d *demand) time.Duration {
 	if d.row.standing.held == Paused {
 		return Absent
 	}
-	n := need{usage: v.headUsage(d, fromEntries)}
+	n := need{Usage: v.headUsage(d, fromEntries)}
 	if !d.has(fromEntries) {
 		for src := fromWaiters; src <= fromRateWaiters; src++ {
 			if w := d.headWaiter(src); w != nil {
@@ -300,7 +299,7 @@ func (v *shedView) retryAfter(d *demand) time.Duration {
 		}
 	}
 	x := v.newExamination(d, n, v.at)
-	if v.behind(d.lane, d.kind()) && v.holder.demand != d {
+	if v.behind(d.lane, d.kind()) && v.holder.Flow != d {
 		x.holder = &v.holder
 	}
 	x.run()

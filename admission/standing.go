@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/collection"
+
 // standing is what of a demand is counted elsewhere: in its lane's totals and
 // depth, among the slots kept for reports, and in its tenant. It follows from the
 // demand's seats.
@@ -54,7 +56,7 @@ func (as *standing) entitled() oldestDemand {
 }
 
 // relist puts a demand that is listed, or not, where it is now.
-func relist(list ordered[oldestDemand], was, now oldestDemand) {
+func relist(list collection.Tree[oldestDemand], was, now oldestDemand) {
 	if was == now {
 		return
 	}

@@ -3,7 +3,8 @@ package admission
 import (
 	"time"
 
-	"github.com/tidwall/btree"
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // State is everything that admission knows. It changes through Apply alone; its
@@ -41,15 +42,15 @@ type State struct {
 	version uint32
 
 	line, delayed spots
-	nodes         ordered[nodeHolding]
-	queues        ordered[queueSpot]
-	waitersByID   table[requestKey, *waiter]
-	routes        table[routeKey, *route]
-	groupQueues   table[queueKey, *queue]
+	nodes         collection.Tree[nodeHolding]
+	queues        collection.Tree[queueSpot]
+	waitersByID   collection.Map[requestKey, *waiter]
+	routes        collection.Map[routeKey, *route]
+	groupQueues   collection.Map[queueKey, *queue]
 	// grouped are the queues of each named group.
-	grouped table[groupKey, []*queue]
+	grouped collection.Map[groupKey, []*queue]
 	// lastPut is where in puts the last row went: those of a call are often neighbours.
-	lastPut btree.PathHint
+	lastPut collection.Hint
 	// locals gives out numbers to what only this process knows.
 	locals uint64
 	// unsettled are the demands to be seated anew.
@@ -77,59 +78,50 @@ type State struct {
 // part of a key stands beside the row: a search that read each row that it passes would
 // miss the cache each time.
 type rows struct {
-	puts      ordered[*putRow]
-	tenants   ordered[tenantItem]
-	demands   ordered[demandItem]
-	dueQueues ordered[queueItem]
+	puts      collection.Tree[*putRow]
+	tenants   collection.Tree[tenantItem]
+	demands   collection.Tree[demandItem]
+	dueQueues collection.Tree[queueItem]
 	// pausedGroups are rows that never change.
-	pausedGroups ordered[pausedGroup]
-	entries      ordered[entryItem]
-	permits      ordered[permitItem]
-	parts        ordered[partItem]
-	layers       ordered[layer]
-	ended        ordered[endedItem]
-	requests     ordered[requestItem]
-	waiters      ordered[*waiterRow]
-	dones        ordered[*doneRow]
-	receipts     ordered[*receipt]
+	pausedGroups collection.Tree[pausedGroup]
+	entries      collection.Tree[entryItem]
+	permits      collection.Tree[permitItem]
+	parts        collection.Tree[partItem]
+	ended        collection.Tree[endedItem]
+	waiters      collection.Tree[*waiterRow]
+	dones        collection.Tree[*doneRow]
 }
 
 func newRows() rows {
 	return rows{
-		puts:         newTree(putLess),
-		tenants:      newTree(tenantLess),
-		demands:      newTree(demandItemLess),
-		dueQueues:    newTree(queueLess),
-		pausedGroups: newTree(pausedGroupLess),
-		entries:      newTree(entryLess),
-		permits:      newTree(permitLess),
-		parts:        newTree(partLess),
-		layers:       newTree(layerLess),
-		ended:        newTree(endedLess),
-		requests:     newTree(requestLess),
-		waiters:      newTree(waiterLess),
-		dones:        newTree(doneLess),
-		receipts:     newTree(receiptLess),
+		puts:         collection.NewTree(putLess),
+		tenants:      collection.NewTree(tenantLess),
+		demands:      collection.NewTree(demandItemLess),
+		dueQueues:    collection.NewTree(queueLess),
+		pausedGroups: collection.NewTree(pausedGroupLess),
+		entries:      collection.NewTree(entryLess),
+		permits:      collection.NewTree(permitLess),
+		parts:        collection.NewTree(partLess),
+		ended:        collection.NewTree(endedLess),
+		waiters:      collection.NewTree(waiterLess),
+		dones:        collection.NewTree(doneLess),
 	}
 }
 
 // copy returns the trees as they are, without copying a row.
 func (r *rows) copy() rows {
 	return rows{
-		puts:         lazyCopy(r.puts),
-		tenants:      lazyCopy(r.tenants),
-		demands:      lazyCopy(r.demands),
-		dueQueues:    lazyCopy(r.dueQueues),
-		pausedGroups: lazyCopy(r.pausedGroups),
-		entries:      lazyCopy(r.entries),
-		permits:      lazyCopy(r.permits),
-		parts:        lazyCopy(r.parts),
-		layers:       lazyCopy(r.layers),
-		ended:        lazyCopy(r.ended),
-		requests:     lazyCopy(r.requests),
-		waiters:      lazyCopy(r.waiters),
-		dones:        lazyCopy(r.dones),
-		receipts:     lazyCopy(r.receipts),
+		puts:         collection.Clone(r.puts),
+		tenants:      collection.Clone(r.tenants),
+		demands:      collection.Clone(r.demands),
+		dueQueues:    collection.Clone(r.dueQueues),
+		pausedGroups: collection.Clone(r.pausedGroups),
+		entries:      collection.Clone(r.entries),
+		permits:      collection.Clone(r.permits),
+		parts:        collection.Clone(r.parts),
+		ended:        collection.Clone(r.ended),
+		waiters:      collection.Clone(r.waiters),
+		dones:        collection.Clone(r.dones),
 	}
 }
 
@@ -150,10 +142,10 @@ func New() *State {
 
 		pools:   registry{names: map[string]*pool{}},
 		rows:    newRows(),
-		line:    newTree(spotLess),
-		delayed: newTree(spotLess),
-		nodes:   newTree(nodeHoldingLess),
-		queues:  newTree(queueSpotLess),
+		line:    collection.NewTree(spotLess),
+		delayed: collection.NewTree(spotLess),
+		nodes:   collection.NewTree(nodeHoldingLess),
+		queues:  collection.NewTree(queueSpotLess),
 	}
 }
 
@@ -176,15 +168,15 @@ func (s *State) Policy() (p Policy, revision int64, appliedAt Wall) {
 // somebody who holds or waits: a permit expires, a wait or a report ends, tokens
 // come, or an event stream changes. Time must move on then, if only by an entry without operations.
 func (s *State) Deadline() (at Instant, ok bool) {
-	at = never
+	at = logtime.Never
 	for _, p := range s.pools.list {
 		at = min(at, s.deadline(p), s.streamDeadline(p))
 	}
-	return at, at != never
+	return at, at != logtime.Never
 }
 
 func (s *State) deadline(p *pool) Instant {
-	at := never
+	at := logtime.Never
 	if first, any := p.expiries.Min(); any {
 		at = first.at.Add(s.leaseOffset)
 	}
@@ -204,7 +196,7 @@ func (s *State) deadline(p *pool) Instant {
 		at = min(at, first.at)
 	}
 	if first, waits := p.firstWaiter(s.t); waits { // what it waited behind may have ended
-		at = min(at, first.tokensAt(s.t))
+		at = min(at, tokensReadyAt(first, s.t))
 	}
 	return min(at, p.categoryTokensAt(s.t))
 }
@@ -221,7 +213,7 @@ func (s *State) Due() (w Wall, ok bool) {
 		if first, any := p.lingering.Min(); any && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}
-		for _, c := range p.calendars { // what waits for a window only has a prediction of its end
+		for c := range p.buckets.Windows() { // what waits for a window only has a prediction of its end
 			if p.waiting+p.entries > 0 && c.End > s.w && (!ok || c.End < w) {
 				w, ok = c.End, true
 			}

@@ -3,6 +3,8 @@ package admission
 import (
 	"cmp"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // Surplus says of Acquires that would each be granted alone, and are to share an entry with
@@ -77,7 +79,7 @@ func (s *State) contenders(at Instant, ops []*Acquire) (lines []*askLine) {
 // that is about to expire.
 func (s *State) foreseeable(p *pool, at Instant) bool {
 	first, any := p.expiries.Min()
-	uniform := p.meters == "" && p.bucketCategories == "" && len(p.keyed) == 0 && !p.fairness.Protect
+	uniform := p.buckets.Meters() == "" && p.bucketCategories == "" && p.buckets.Len(ScopeKey) == 0 && !p.fairness.Protect
 	return !p.shadow && uniform && (!any || first.at > at.Add(-s.leaseOffset))
 }
 
@@ -94,8 +96,8 @@ func (u uptake) with(op *Acquire) uptake {
 }
 
 // tokens returns what they take of a bucket.
-func (u uptake) tokens(b *bucketSpec) int64 {
-	if b.perPermit {
+func (u uptake) tokens(b *limit.Bucket) int64 {
+	if b.PerPermit() {
 		return u.permits
 	}
 	return u.cost
@@ -110,14 +112,12 @@ func (a *ask) outrun(ofPool, ofTenant uptake, freed int64, now Instant) bool {
 	if over(t.pool.active+ofPool.slots, t.pool.maxActive) || over(t.active+ofTenant.slots, t.share.maxActive) {
 		return true
 	}
-	for i := range t.pool.buckets {
-		b := &t.pool.buckets[i]
-		if b.capacity-b.settled(b.bucketSpec, now).used-l.leaveTokens[i] < ofPool.tokens(b.bucketSpec) {
-			return true
+	for b := range t.buckets(now).All(limit.AllScopes) {
+		taken := ofPool
+		if b.Scope() == ScopeTenant {
+			taken = ofTenant
 		}
-	}
-	for i, spec := range t.share.buckets {
-		if spec.capacity-t.bucket(i, now).used < ofTenant.tokens(spec) {
+		if b.Available()-l.leave(&b) < taken.tokens(&b) {
 			return true
 		}
 	}

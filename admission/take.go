@@ -1,6 +1,11 @@
 package admission
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
 
 // A Take is decided after all else of its entry: what waits in line has gone before,
 // and who still waits for tokens of the pool holds up who comes after him. It takes no
@@ -23,7 +28,7 @@ type taking struct {
 	asked     map[askedBucket]int64
 	newcomers []*tenant
 	// newKeys counts the rows that the parts so far add to each KEY bucket.
-	newKeys map[*keyBucket]int64
+	newKeys map[string]int64
 }
 
 // askedBucket is a bucket by its name, of the pool where tenant is nil.
@@ -67,18 +72,18 @@ func (k *taking) examine(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
 	x := k.newExamination(t.demandOn(l.trackOf(part.Category)), need{
-		usage: usage{cost: max(part.Tokens, 1), category: part.Category}, noWait: true, slotless: true, single: true, seq: notInLine,
+		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, slotless: true, single: true, seq: notInLine,
 	}, k.at)
 	x.taking, x.part = k, part
 	if k.reserved && x.demand.goesAfter(x.need, k.holder) && !x.demand.exempt(true, k.holder, k.at) {
 		x.holder = &k.holder
 	}
 	if !known {
-		x.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, never)
+		x.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 	}
 	x.run()
-	k.examineKeys(x, part)
-	if part.Tokens > 0 && t.charged(part) {
+	x.buckets(limit.KeyScope)
+	if part.Tokens > 0 && t.charged(part, k.at) {
 		k.enter(x, t, l)
 	}
 	if x.reason == ReasonNone || !k.watches(part) || part.Overdraw {
@@ -112,41 +117,36 @@ func (k *taking) note(part *TakePart, t *tenant) {
 	if part.Tokens == 0 {
 		return
 	}
-	add := func(spec *bucketSpec) {
-		if part.takes(spec) {
-			k.asked[askedOf(t, part, spec)] = min(k.before(t, part, spec)+spec.charge(part.Tokens), maxAsked)
+	charged := false
+	for b := range t.buckets(k.at).Named(part.scopes(), part.usage(), part.Buckets, part.Key) {
+		id := askedOf(t, part, &b)
+		if _, isNew := b.NewKey(); isNew && k.asked[id] == 0 {
+			if k.newKeys == nil {
+				k.newKeys = map[string]int64{}
+			}
+			k.newKeys[b.Name()]++
 		}
+		k.asked[id] = min(k.asked[id]+b.Charge(), maxAsked)
+		charged = charged || b.Scope() == ScopeTenant
 	}
-	for i := range k.pool.buckets {
-		add(k.pool.buckets[i].bucketSpec)
-	}
-	for _, spec := range t.share.buckets {
-		add(spec)
-	}
-	for _, b := range k.pool.keyed {
-		if part.takes(b.bucketSpec) {
-			k.noteNewKey(b, part)
-			add(b.bucketSpec)
-		}
-	}
-	if t.charged(part) && !t.resident() && t.strange() && !slices.Contains(k.newcomers, t) {
+	if charged && !t.resident() && t.strange() && !slices.Contains(k.newcomers, t) {
 		k.newcomers = append(k.newcomers, t)
 	}
 }
 
-// before returns what the parts so far take of a bucket, t's own if it has that scope.
-func (k *taking) before(t *tenant, part *TakePart, spec *bucketSpec) int64 {
-	return k.asked[askedOf(t, part, spec)]
+// before returns what the parts so far take of a bucket.
+func (k *taking) before(t *tenant, part *TakePart, b *limit.Bucket) int64 {
+	return k.asked[askedOf(t, part, b)]
 }
 
-func askedOf(t *tenant, part *TakePart, spec *bucketSpec) askedBucket {
-	switch spec.scope {
+func askedOf(t *tenant, part *TakePart, b *limit.Bucket) askedBucket {
+	switch b.Scope() {
 	case ScopeTenant:
-		return askedBucket{tenant: t, bucket: spec.name}
+		return askedBucket{tenant: t, bucket: b.Name()}
 	case ScopeKey:
-		return askedBucket{bucket: spec.name, key: part.Key}
+		return askedBucket{bucket: b.Name(), key: part.Key}
 	}
-	return askedBucket{bucket: spec.name}
+	return askedBucket{bucket: b.Name()}
 }
 
 // tenant returns the tenant of that id, the same each time.
@@ -171,15 +171,34 @@ func (t *tenant) laneOf(part *TakePart) (l *lane, known bool) {
 	return t.share.lane, known
 }
 
-// takes says whether the part takes of the bucket.
-func (p *TakePart) takes(spec *bucketSpec) bool {
-	selected := spec.scope == ScopePool || spec.scope == ScopeTenant && p.Tenant != "" || spec.scope == ScopeKey && p.Key != ""
-	return selected && slices.Contains(p.Buckets, spec.name) && spec.applies(&usage{category: p.Category})
+// scopes returns those of the buckets that the part can take from.
+func (p *TakePart) scopes() limit.Scopes {
+	scopes := limit.PoolScope
+	if p.Tenant != "" {
+		scopes |= limit.TenantScope
+	}
+	if p.Key != "" {
+		scopes |= limit.KeyScope
+	}
+	return scopes
 }
 
-// charged says whether the part takes of the tenant's own buckets.
-func (t *tenant) charged(part *TakePart) bool {
-	return slices.ContainsFunc(t.share.buckets, func(spec *bucketSpec) bool { return part.takes(spec) })
+// usage returns what the part takes, or returns if its tokens are negative.
+func (p *TakePart) usage() *limit.Usage {
+	return &limit.Usage{Cost: max(p.Tokens, -p.Tokens), Category: p.Category}
+}
+
+// roomFor reports whether the part may add a key to a bucket that has so many.
+func (p *pool) roomFor(part *TakePart, keys int64) bool {
+	return part.WhenFull == FullGrow || keys < p.limits.Keys
+}
+
+// charged reports whether the part takes from the tenant's own buckets.
+func (t *tenant) charged(part *TakePart, now Instant) bool {
+	for range t.buckets(now).Named(part.scopes()&limit.TenantScope, part.usage(), part.Buckets, "") {
+		return true
+	}
+	return false
 }
 
 // take decides a Take and charges it.
@@ -218,14 +237,27 @@ func (k *taking) charges(i int) bool {
 	return part.Tokens > 0 && (part.Overdraw || k.result.Held[i] == nil && !k.result.Refused)
 }
 
+// chargeKeys charges the part's KEY buckets, except those that have no room for it.
+func (k *taking) chargeKeys(part *TakePart) {
+	for b := range k.pool.buckets.View(k.t).Named(part.scopes()&limit.KeyScope, part.usage(), part.Buckets, part.Key) {
+		if keys, isNew := b.NewKey(); !isNew || k.pool.roomFor(part, keys) {
+			b.Overdraw(b.Charge())
+		}
+	}
+}
+
+// charge charges the part's other buckets.
 func (k *taking) charge(part *TakePart) {
 	t := k.tenant(part.Tenant)
-	if t.charged(part) {
+	own := t.charged(part, k.t)
+	if own {
 		k.register(t)
 	}
-	k.eachBucket(t, part, func(spec *bucketSpec, b *bucketState) { b.take(spec.charge(part.Tokens)) })
+	for b := range k.writeBuckets(t).Named(part.scopes()&^limit.KeyScope, part.usage(), part.Buckets, "") {
+		b.Take(b.Charge())
+	}
 	t.markCharged()
-	if t.charged(part) {
+	if own {
 		k.noteIdle(t)
 		k.reseatTenant(t)
 	}
@@ -239,34 +271,11 @@ func (k *taking) noteProtected(part *TakePart) {
 	if part.Tenant == "" || !t.mayRegister(l, k.at) {
 		return
 	}
-	for i := range k.pool.buckets {
-		if b := &k.pool.buckets[i]; part.takes(b.bucketSpec) {
-			k.noteUse(t.demand(l), b, b.charge(part.Tokens), true)
-		}
+	for b := range k.pool.buckets.View(k.t).Named(limit.PoolScope, part.usage(), part.Buckets, "") {
+		k.noteUse(t.demand(l), &b, b.Charge(), true)
 	}
 	if t.known() {
 		k.noteIdle(t)
-	}
-}
-
-// eachBucket calls fn for every settled bucket that the part names; those of a tenant
-// that is not known are full, and are passed over.
-func (s *State) eachBucket(t *tenant, part *TakePart, fn func(*bucketSpec, *bucketState)) {
-	for i := range t.pool.buckets {
-		if b := &t.pool.buckets[i]; part.takes(b.bucketSpec) {
-			s.deficit(t, b.bucketSpec, &b.bucketState).settle(s.t)
-			fn(b.bucketSpec, &b.bucketState)
-		}
-	}
-	if !t.known() || !t.charged(part) {
-		return
-	}
-	row := s.writeTenant(t)
-	for i, spec := range t.share.buckets {
-		if part.takes(spec) {
-			s.deficit(t, spec, &row.buckets[i]).settle(s.t)
-			fn(spec, &row.buckets[i])
-		}
 	}
 }
 
@@ -282,10 +291,11 @@ func (s *State) giveBack(op *Take) {
 		if part.Tokens >= 0 {
 			continue
 		}
-		s.giveBackKeys(p, part)
 		t := p.tenant(part.Tenant)
-		s.eachBucket(t, part, func(spec *bucketSpec, b *bucketState) { b.giveBack(spec.charge(-part.Tokens)) })
-		if t.known() && t.charged(part) {
+		for b := range s.writeBuckets(t).Named(part.scopes(), part.usage(), part.Buckets, part.Key) {
+			b.Credit(b.Charge())
+		}
+		if t.known() && t.charged(part, s.t) {
 			s.unsettleTenant(t)
 			s.noteIdle(t)
 		}
@@ -307,7 +317,7 @@ func (s *State) DecideTake(at Instant, op *Take) (r *TakeResult, stands bool) {
 	changes := false
 	for i := range op.Parts {
 		held := k.result.Held[i]
-		if held != nil && held.Reason == Cardinality && (k.pool.idleBy(at) || op.Parts[i].Key != "" && k.pool.keysDue(at)) {
+		if held != nil && held.Reason == Cardinality && (k.pool.idleBy(at) || op.Parts[i].Key != "" && k.pool.buckets.SweepDue(at)) {
 			return k.result, false // an entry would find room first
 		}
 		changes = changes || op.Parts[i].Tokens < 0 || k.charges(i)

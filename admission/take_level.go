@@ -1,6 +1,10 @@
 package admission
 
-import "time"
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // TakeLevel is how a bucket stands for who takes of it.
 type TakeLevel struct {
@@ -32,8 +36,11 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 		part := &op.Parts[i]
 		t := p.tenant(part.Tenant)
 		l, _ := t.laneOf(part)
-		for _, name := range part.Buckets {
-			if level, ok := t.levelOf(part, name, l, at); ok {
+		for j := range part.Buckets {
+			for b := range t.buckets(at).Named(part.scopes(), part.usage(), part.Buckets[j:j+1], part.Key) {
+				level := t.level(l, &b, at)
+				keys, isNew := b.NewKey()
+				level.NoRoom = isNew && !p.roomFor(part, keys)
 				rows[i] = append(rows[i], level)
 			}
 		}
@@ -41,41 +48,21 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 	return rows
 }
 
-// levelOf returns how the bucket of that name stands for the part's tenant in a lane.
-func (t *tenant) levelOf(part *TakePart, name string, l *lane, at Instant) (TakeLevel, bool) {
-	for i := range t.pool.buckets {
-		if b := &t.pool.buckets[i]; b.name == name && part.takes(b.bucketSpec) {
-			state := b.settled(b.bucketSpec, at)
-			return state.level(b.bucketSpec, t.demand(l).spareFor(i, &state), at), true
-		}
+// level describes a bucket to the tenant in a lane.
+func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
+	n := b.Numbers()
+	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: n.Capacity, Refill: n.Refill, Period: n.Period}
+	if !n.Blocked && !b.Paused() {
+		v.Left = max(b.Available()-t.spareFor(l, b), 0)
 	}
-	for i, spec := range t.share.buckets {
-		if spec.name == name && part.takes(spec) {
-			return t.bucket(i, at).level(spec, 0, at), true
-		}
-	}
-	for _, b := range t.pool.keyed {
-		if b.name == name && part.takes(b.bucketSpec) {
-			return b.levelFor(part, at), true
-		}
-	}
-	return TakeLevel{}, false
-}
-
-// level describes the settled bucket, of which leave is for others.
-func (b bucketState) level(spec *bucketSpec, leave int64, at Instant) TakeLevel {
-	v := TakeLevel{Bucket: spec.name, Scope: spec.scope, Capacity: spec.capacity, Refill: spec.refill, Period: spec.period}
-	if !spec.blocked && !b.paused(at) {
-		v.Left = max(spec.capacity-b.used-leave, 0)
-	}
-	if full := b.readyAt(spec, spec.capacity, 0); full > at {
+	if full := b.ReadyAt(n.Capacity, 0); full > at {
 		v.FullIn = untilMillis(at, full)
 	}
 	return v
 }
 
-// GrantLevels shows how the buckets that an Acquire is charged to stand at an instant: first
-// the POOL buckets, then the TENANT buckets, then the KEY buckets.
+// GrantLevels returns the levels at an instant of the buckets that an Acquire is charged to:
+// first the POOL buckets, then the TENANT buckets, then the KEY buckets.
 func (s *State) GrantLevels(at Instant, op *Acquire) (levels []TakeLevel) {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -84,22 +71,8 @@ func (s *State) GrantLevels(at Instant, op *Acquire) (levels []TakeLevel) {
 	at = max(at, s.t)
 	t, u := p.tenant(op.Tenant), op.usage()
 	l, _ := t.laneOf(&TakePart{Category: op.Category})
-	for i := range p.buckets {
-		if b := &p.buckets[i]; b.applies(&u) {
-			state := b.settled(b.bucketSpec, at)
-			levels = append(levels, state.level(b.bucketSpec, t.demand(l).spareFor(i, &state), at))
-		}
-	}
-	for i, spec := range t.share.buckets {
-		if spec.applies(&u) {
-			levels = append(levels, t.bucket(i, at).level(spec, 0, at))
-		}
-	}
-	for _, b := range p.keyed {
-		if name, ok := b.nameOf(t, &u); ok {
-			state, _ := b.settledKey(name, at)
-			levels = append(levels, state.level(b.bucketSpec, 0, at))
-		}
+	for b := range t.buckets(at).Buckets(limit.AllScopes, &u) {
+		levels = append(levels, t.level(l, &b, at))
 	}
 	return levels
 }

@@ -2,6 +2,9 @@ package admission
 
 import (
 	"hash/fnv"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // tenant is a unit of fairness in a pool. Its identity is stable while it is
@@ -24,19 +27,19 @@ type tenant struct {
 	// pausedGroups counts its rows in State.pausedGroups.
 	pausedGroups int
 	// shares are its live permits that are shares of sidecars, nil while there are none.
-	shares ordered[expiry]
+	shares collection.Tree[expiry]
 }
 
-// tenantRow is what is replicated of a tenant.
+// tenantRow is the replicated part of a tenant.
 type tenantRow struct {
 	version uint32
-	*tenant
 	paused  bool
-	buckets []bucketState // for each of pool.fairUse
+	// spare means that it is equal to a new tenant, except that it does not count as new.
+	spare bool
+	*tenant
+	account limit.Account
 	// idleAt is its key in pool.idle or pool.spare, or 0 when it is in neither.
 	idleAt Instant
-	// spare says that nothing tells it from a new tenant but that it was here.
-	spare bool
 }
 
 // tenantItem keys a tenant in State.tenants.
@@ -73,7 +76,7 @@ func hashOf(s string) uint32 {
 // tenant returns the tenant of that id. One that is not known is made up for
 // looking at and leaves no trace unless it is registered.
 func (p *pool) tenant(id string) *tenant {
-	if t := p.tenants.get(id); t != nil {
+	if t := p.tenants.Get(id); t != nil {
 		return t
 	}
 	return &tenant{pool: p, id: id, share: p.shareOf(id)}
@@ -102,36 +105,28 @@ func (s *State) register(t *tenant) {
 	}
 	s.admitNewcomer(t)
 	s.seq++
-	s.adopt(t, &tenantRow{version: s.version, tenant: t, buckets: make([]bucketState, len(t.pool.fairUse))}, s.seq)
+	s.adopt(t, &tenantRow{version: s.version, tenant: t, account: t.pool.buckets.NewAccount(s.seq)}, s.seq)
 }
 
 // adopt enters a tenant with its row into the state.
 func (s *State) adopt(t *tenant, row *tenantRow, num uint64) {
 	t.num, t.hash, t.row = num, hashOf(t.id), row
-	t.pool.tenants.set(t.id, t)
+	t.pool.tenants.Set(t.id, t)
 	t.pool.named.Set(t)
 	t.pool.countStranger(t, 1)
 	s.tenants.Set(tenantItem{num, row})
 }
 
-// write returns the tenant's row for writing.
+// writeTenant returns the tenant's row for writing.
 func (s *State) writeTenant(t *tenant) *tenantRow {
 	if t.row.version != s.version {
 		row := *t.row
 		row.version = s.version
-		row.buckets = append([]bucketState(nil), row.buckets...)
+		row.account = row.account.Clone()
 		t.row = &row
 		s.tenants.Set(tenantItem{t.num, &row})
 	}
 	return t.row
-}
-
-// bucket returns the settled state of the tenant's i-th bucket.
-func (t *tenant) bucket(i int, now Instant) bucketState {
-	if !t.known() {
-		return bucketState{}
-	}
-	return t.row.buckets[i].settled(t.share.buckets[i], now)
 }
 
 // paused says whether an operator paused the tenant.

@@ -2,7 +2,9 @@ package admission
 
 import (
 	"slices"
-	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // TenantStatus is how one tenant of a pool stands.
@@ -59,8 +61,8 @@ func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 		}
 		return false
 	}
-	ascend(p.named, &tenant{id: from}, func(t *tenant) bool { return found(t.id) })
-	ascend(s.puts, &putRow{pool: p, tenant: TenantPolicy{ID: from}}, func(r *putRow) bool {
+	collection.Ascend(p.named, &tenant{id: from}, func(t *tenant) bool { return found(t.id) })
+	collection.Ascend(s.puts, &putRow{pool: p, tenant: TenantPolicy{ID: from}}, func(r *putRow) bool {
 		return r.pool == p && found(r.tenant.ID)
 	})
 	if i, _ := slices.BinarySearch(p.overridden, from); i < len(p.overridden) {
@@ -76,21 +78,20 @@ func (t *tenant) status(now Instant) TenantStatus {
 		Source: sh.source, Paused: t.paused(), Active: t.active, Debt: t.debt(), Entries: t.entries,
 		Unknown: !t.known() && t.strange(),
 	}
-	for rank, limit := range sh.laneMax {
-		if limit > 0 {
+	for rank, most := range sh.laneMax {
+		if most > 0 {
 			if st.Share.LaneMaxActive == nil {
 				st.Share.LaneMaxActive = map[string]int64{}
 			}
-			st.Share.LaneMaxActive[t.pool.lanes[rank].name] = limit
+			st.Share.LaneMaxActive[t.pool.lanes[rank].name] = most
 		}
 	}
-	if len(sh.buckets) > 0 {
-		st.Share.Buckets = make(map[string]BucketOverride, len(sh.buckets))
+	if n := t.pool.buckets.Len(ScopeTenant); n > 0 {
+		st.Share.Buckets = make(map[string]BucketOverride, n)
 	}
-	for i, spec := range sh.buckets {
-		st.Share.Buckets[spec.name] = spec.numbers()
-		state := t.bucket(i, now)
-		st.Buckets = append(st.Buckets, state.health(spec, now))
+	for b := range t.buckets(now).All(limit.TenantScope) {
+		st.Share.Buckets[b.Name()] = b.Numbers()
+		st.Buckets = append(st.Buckets, bucketHealth(&b, now))
 	}
 	return st
 }
@@ -103,18 +104,13 @@ func (t *tenant) debt() int64 {
 	return max(t.active-t.share.maxActive, 0)
 }
 
-func (b *bucketSpec) numbers() BucketOverride {
-	return BucketOverride{Capacity: b.capacity, Refill: b.refill, Period: b.period, Blocked: b.blocked}
-}
-
-// health shows a settled bucket.
-func (b *bucketState) health(spec *bucketSpec, now Instant) BucketHealth {
+func bucketHealth(b *limit.Bucket, now Instant) BucketHealth {
 	h := BucketHealth{
-		Bucket: spec.name, Level: spec.capacity - b.used, Capacity: spec.capacity, Lent: b.lent,
-		Paused: spec.blocked || b.paused(now), PausedFor: Absent,
+		Bucket: b.Name(), Level: b.Available(), Capacity: b.Capacity(), Lent: b.Lent(),
+		Paused: b.Numbers().Blocked || b.Paused(), PausedFor: Absent,
 	}
-	if !b.pausedByHand && now < b.pausedUntil {
-		h.PausedFor = ceilMillis(time.Duration(b.pausedUntil - now))
+	if b.Paused() {
+		h.PausedFor = untilMillis(now, b.PausedUntil())
 	}
 	return h
 }

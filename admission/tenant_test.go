@@ -39,7 +39,7 @@ func TestOneOffTenantsLeaveNothing(t *testing.T) {
 	}
 	for what, n := range map[string]int{
 		"tenants": s.tenants.Len(), "demands": s.demands.Len(), "permits": s.permits.Len(),
-		"tenants by name": p.tenants.len(), "strangers": int(p.strangers), "idle": p.idle.Len(), "spare": p.spare.Len(), "expiries": p.expiries.Len(),
+		"tenants by name": p.tenants.Len(), "strangers": int(p.strangers), "idle": p.idle.Len(), "spare": p.spare.Len(), "expiries": p.expiries.Len(),
 	} {
 		want(t, what, n, 0)
 	}
@@ -55,7 +55,7 @@ func TestTenantsAreKeptForAReason(t *testing.T) {
 		},
 		Overrides: []TenantPolicy{{ID: "free", Buckets: map[string]BucketOverride{"once": {Capacity: 9}}}},
 	}
-	known := func(s *story, tenant string) bool { return s.pools.byName("p").tenants.get(tenant) != nil }
+	known := func(s *story, tenant string) bool { return s.pools.byName("p").tenants.Get(tenant) != nil }
 	t.Run("a used one_shot bucket is for ever", func(t *testing.T) {
 		s := tell(t, policy)
 		s.release(s.granted("a").Token)

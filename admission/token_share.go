@@ -2,8 +2,10 @@ package admission
 
 import (
 	"math"
-	"slices"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // A share is tokens that a sidecar holds, to grant from without asking. It is a permit
@@ -21,16 +23,6 @@ type shareTerms struct {
 	safePeriod      time.Duration
 }
 
-// sharedBucket is a settled bucket that a share would charge.
-type sharedBucket struct {
-	spec  *bucketSpec
-	state bucketState
-	leave int64
-	rate  Reason // the word for too few tokens
-	// shares are those live ones that may be of it.
-	shares ordered[expiry]
-}
-
 // appraise decides a LeaseShare, changing nothing, and returns whose it is.
 func (s *State) appraise(op *LeaseShare, at Instant) (*demand, shareTerms, *LeaseShareResult) {
 	res := &LeaseShareResult{Revision: s.revision}
@@ -46,7 +38,11 @@ func (s *State) appraise(op *LeaseShare, at Instant) (*demand, shareTerms, *Leas
 		return nil, shareTerms{}, res
 	}
 	d := t.demandOn(l.trackOf(op.Category))
-	buckets := t.sharedBuckets(l, &usage{category: op.Category}, at)
+	var room [4]limit.Bucket
+	buckets := room[:0]
+	for b := range t.buckets(at).Buckets(limit.PoolScope|limit.TenantScope, &limit.Usage{Category: op.Category}) {
+		buckets = append(buckets, b)
+	}
 	if res.Err = t.unshared(buckets); res.Err != nil {
 		return d, shareTerms{}, res
 	}
@@ -62,21 +58,8 @@ func (s *State) appraise(op *LeaseShare, at Instant) (*demand, shareTerms, *Leas
 	return d, terms, res
 }
 
-// sharedBuckets are all the buckets that a permit of the tenant's in the lane charges.
-func (t *tenant) sharedBuckets(l *lane, u *usage, at Instant) []sharedBucket {
-	all := make([]sharedBucket, 0, len(t.pool.buckets)+len(t.share.buckets))
-	for i := range t.pool.buckets {
-		b := &t.pool.buckets[i]
-		all = append(all, sharedBucket{b.bucketSpec, b.settled(b.bucketSpec, at), l.leaveTokens[i], PoolRate, t.pool.shares})
-	}
-	for i, spec := range t.share.buckets {
-		all = append(all, sharedBucket{spec, t.bucket(i, at), 0, TenantRate, t.shares})
-	}
-	return slices.DeleteFunc(all, func(b sharedBucket) bool { return !b.spec.applies(u) })
-}
-
 // unshared says why sidecars may hold no tokens for the tenant, or nothing.
-func (t *tenant) unshared(buckets []sharedBucket) *Error {
+func (t *tenant) unshared(buckets []limit.Bucket) *Error {
 	switch {
 	case t.pool.shadow:
 		return notShared(t.pool.name, "the pool only watches")
@@ -84,8 +67,8 @@ func (t *tenant) unshared(buckets []sharedBucket) *Error {
 		return notShared(t.pool.name, "the pool has no bucket")
 	}
 	for i := range buckets {
-		if spec := buckets[i].spec; spec.shared == nil || spec.blocked {
-			return notShared(t.pool.name, "bucket "+spec.name+" has no share, or is blocked")
+		if b := &buckets[i]; b.Share() == nil {
+			return notShared(t.pool.name, "bucket "+b.Name()+" has no share, or is blocked")
 		}
 	}
 	return nil
@@ -98,45 +81,44 @@ func (s *State) explainShare(op *LeaseShare, d *demand, at Instant) *examination
 	holder, reserved := s.reservation(p, at)
 	var x examination
 	s.explain(&x, &ask{op: one, demand: d}, at, holder, reserved && d.goesAfter(one.need(), holder))
-	limit := d.lane.memory("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
-	first := never
+	shares := d.lane.memory("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
+	first := logtime.Never
 	if next, any := p.shares.Min(); any {
 		first = next.at
 	}
-	x.held(onlyIf(limit.full(), Cardinality), limit, first)
+	x.held(onlyIf(shares.full(), Cardinality), shares, first)
 	return &x
 }
 
 // asked is the number of tokens that it asks for.
 func (op *LeaseShare) asked() int64 { return min(max(op.Tokens, 1), MaxTokens) }
 
-// shareOut returns how many tokens of every bucket the sidecar may hold more. Where that
-// is none, the examination has a reason and no limit: others hold them.
-func (s *State) shareOut(x *examination, op *LeaseShare, buckets []sharedBucket) int64 {
-	n := op.asked()
+// shareOut returns how many more tokens of every bucket the sidecar may hold. If that is none,
+// the check gets a reason and no limit: other sidecars hold them.
+func (s *State) shareOut(x *examination, op *LeaseShare, buckets []limit.Bucket) int64 {
+	n, t := op.asked(), x.demand.tenant
 	for i := range buckets {
 		b := &buckets[i]
-		n = min(n, b.spec.capacity-b.leave-b.state.used)
-		part := s.partOf(op.Node, op.asked(), b)
-		if n = min(n, part); part < 1 {
-			x.reason, x.readyAt = firstReason(x.reason, b.rate), never
-			x.expires = min(x.expires, s.firstShare(x.demand.tenant, b.spec))
+		part := s.partOf(op.Node, op.asked(), b, t.sharesOf(b))
+		if n = min(n, b.Available()-x.demand.lane.leave(b), part); part < 1 {
+			x.reason, x.readyAt = firstReason(x.reason, rateReasonOf(b)), logtime.Never
+			x.expires = min(x.expires, s.firstShare(t, b))
 		}
 	}
 	return n
 }
 
 // termsOf returns the strictest of what the buckets say.
-func termsOf(buckets []sharedBucket) shareTerms {
+func termsOf(buckets []limit.Bucket) shareTerms {
 	terms := shareTerms{ttl: math.MaxInt64, idleReturn: math.MaxInt64, onLoss: OnLossOpen}
 	for i := range buckets {
-		spec, own := buckets[i].spec, buckets[i].spec.shared
+		period, own := buckets[i].Numbers().Period, buckets[i].Share()
 		terms.ttl, terms.idleReturn = min(terms.ttl, own.TTL), min(terms.idleReturn, own.IdleReturn)
 		if own.OnLoss == OnLossClosed || terms.onLoss == OnLossOpen {
 			terms.onLoss = own.OnLoss
 		}
-		if own.OnLoss == OnLossSafe && (terms.safe == 0 || slower(own.Safe, spec.period, terms.safe, terms.safePeriod)) {
-			terms.safe, terms.safePeriod = own.Safe, spec.period
+		if own.OnLoss == OnLossSafe && (terms.safe == 0 || slower(own.Safe, period, terms.safe, terms.safePeriod)) {
+			terms.safe, terms.safePeriod = own.Safe, period
 		}
 	}
 	if terms.onLoss != OnLossSafe {
@@ -152,10 +134,10 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 		return res
 	}
 	s.registerDemand(d)
-	u := usage{cost: res.Tokens, category: op.Category}
+	u := limit.Usage{Cost: res.Tokens, Category: op.Category}
 	s.takeTokens(d, &u)
-	p := s.newPermit(d, order{usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
-	p.buckets, p.uncounted, p.wanted = d.tenant.pool.bucketIDs, true, op.asked()
+	p := s.newPermit(d, order{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
+	p.generation, p.uncounted, p.wanted = d.tenant.pool.buckets.Generation(), true, op.asked()
 	s.hold(p)
 	res.Permit = s.view(p, s.t)
 	s.reseatTenant(d.tenant)

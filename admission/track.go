@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // A track is one fair order of a lane. Each category that a bucket names has its own, and
@@ -29,9 +33,7 @@ func (tr *track) init(l *lane, category string) {
 	for k := range classCount {
 		c := &tr.classes[k]
 		c.lane, c.kind = l, k
-		for src := range c.orders {
-			c.orders[src] = newTree(positionLess)
-		}
+		c.Clear()
 	}
 	i, _ := slices.BinarySearchFunc(l.tracks, category, func(o *track, name string) int { return cmp.Compare(o.category, name) })
 	l.tracks = slices.Insert(l.tracks, i, tr)
@@ -60,7 +62,7 @@ func (l *lane) addTrack(category string) *track {
 // configureTracks gives each category that a bucket names a track. One that is no longer
 // named stays while it has demands.
 func (p *pool) configureTracks(cfg *PoolPolicy) {
-	named := cfg.bucketCategories()
+	named := policy.BucketCategories(cfg)
 	for _, l := range p.lanes {
 		l.tracks = slices.DeleteFunc(l.tracks, func(tr *track) bool {
 			return tr.category != "" && tr.demands == 0 && (p.categories[tr.category] != l || !named.Has(tr.category))
@@ -82,15 +84,6 @@ func (p *pool) indexTracks() {
 	}
 }
 
-// bucketCategories returns the categories that any bucket names.
-func (p *PoolPolicy) bucketCategories() Names {
-	var all []string
-	for i := range p.Buckets {
-		all = slices.AppendSeq(all, p.Buckets[i].Categories.All())
-	}
-	return NewNames(all)
-}
-
 // namedCategory returns the category if a bucket names it, and else "", which is charged the same.
 func (p *pool) namedCategory(category string) string {
 	if p.bucketCategories.Has(category) {
@@ -100,22 +93,14 @@ func (p *pool) namedCategory(category string) string {
 }
 
 // oneItem is the usage of an entry of the track that has no costs.
-func (tr *track) oneItem() *usage { return &usage{cost: 1, category: tr.category} }
+func (tr *track) oneItem() *limit.Usage { return &limit.Usage{Cost: 1, Category: tr.category} }
 
-// keepUp moves the other tracks on with the lane's clock, after a class was
-// served: one with a queue to the front, an idle one to the back, where arrivals belong.
+// keepUp moves the lane's other tracks along after a class was served.
 func (s *State) keepUp(served *class) {
 	l, k := served.lane, served.kind
-	back := l.clocks[k] + min(served.top-served.floor, firstOf(served.step, unit))
 	for _, tr := range l.tracks {
-		c := &tr.classes[k]
-		if c == served {
-			continue
-		}
-		if lowest, waits := c.lowest(s.polled); waits {
-			c.offset = max(c.offset, l.clocks[k]-lowest)
-		} else {
-			c.offset = max(c.offset, back-c.floor)
+		if c := &tr.classes[k]; c != served {
+			c.KeepUp(&served.Queue, l.clocks[k], s.polled)
 		}
 	}
 }
@@ -138,7 +123,7 @@ func (s *State) addToTotal(d *demand, k classKind, step int64) int64 {
 	for own := range d.tenant.demandsIn(d.lane) {
 		total = max(total, own.row.totals[k])
 	}
-	total = min(total+step, maxTag)
+	total = min(total+step, fairqueue.MaxTag)
 	for own := range d.tenant.demandsIn(d.lane) {
 		s.writeDemand(own).totals[k] = total
 	}
@@ -147,15 +132,15 @@ func (s *State) addToTotal(d *demand, k classKind, step int64) int64 {
 
 func (tr *track) row() TrackRow {
 	r := TrackRow{Lane: tr.lane.name, Category: tr.category}
-	for k, c := range tr.classes {
-		r.Floors[k], r.Tops[k], r.Shifts[k], r.Offsets[k], r.Steps[k] = c.floor, c.top, c.shift, c.offset, c.step
+	for k := range tr.classes {
+		c := tr.classes[k].Row()
+		r.Floors[k], r.Tops[k], r.Shifts[k], r.Offsets[k], r.Steps[k] = c.Floor, c.Top, c.Shift, c.Offset, c.Step
 	}
 	return r
 }
 
 func (tr *track) restore(r TrackRow) {
 	for k := range tr.classes {
-		c := &tr.classes[k]
-		c.floor, c.top, c.shift, c.offset, c.step = r.Floors[k], r.Tops[k], r.Shifts[k], r.Offsets[k], r.Steps[k]
+		tr.classes[k].Restore(fairqueue.Row{Floor: r.Floors[k], Top: r.Tops[k], Shift: r.Shifts[k], Offset: r.Offsets[k], Step: r.Steps[k]})
 	}
 }

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -30,12 +31,12 @@ func TestUpdateChangesOnlyWhatItNames(t *testing.T) {
 			}
 			was, is := before.Share, after.Share
 			want(t, "paused", after.Paused, before.Paused)
-			want(t, "weight", is.Weight, firstOf(patch.Weight, was.Weight))
-			want(t, "preferred_active", *is.PreferredActive, *firstOf(patch.PreferredActive, was.PreferredActive))
-			want(t, "max_active", is.MaxActive, firstOf(patch.MaxActive, was.MaxActive))
-			want(t, "lane", is.Lane, firstOf(patch.Lane, was.Lane))
+			want(t, "weight", is.Weight, cmp.Or(patch.Weight, was.Weight))
+			want(t, "preferred_active", *is.PreferredActive, *cmp.Or(patch.PreferredActive, was.PreferredActive))
+			want(t, "max_active", is.MaxActive, cmp.Or(patch.MaxActive, was.MaxActive))
+			want(t, "lane", is.Lane, cmp.Or(patch.Lane, was.Lane))
 			for _, l := range h.pools.byName(put.Pool).lanes {
-				want(t, "cap of lane "+l.name, is.LaneMaxActive[l.name], firstOf(patch.LaneMaxActive[l.name], was.LaneMaxActive[l.name]))
+				want(t, "cap of lane "+l.name, is.LaneMaxActive[l.name], cmp.Or(patch.LaneMaxActive[l.name], was.LaneMaxActive[l.name]))
 			}
 			for name, b := range is.Buckets {
 				switch given, named := patch.Buckets[name]; {
@@ -46,7 +47,7 @@ func TestUpdateChangesOnlyWhatItNames(t *testing.T) {
 				case !was.Buckets[name].Blocked:
 					old := was.Buckets[name]
 					want(t, "bucket "+name, b, BucketOverride{
-						Capacity: firstOf(given.Capacity, old.Capacity), Refill: firstOf(given.Refill, old.Refill), Period: firstOf(given.Period, old.Period),
+						Capacity: cmp.Or(given.Capacity, old.Capacity), Refill: cmp.Or(given.Refill, old.Refill), Period: cmp.Or(given.Period, old.Period),
 					})
 				}
 			}

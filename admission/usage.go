@@ -4,17 +4,31 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// usage is what a request or entry is charged by.
-type usage struct {
-	cost     int64
-	category string
-	costs    Amounts
-	keys     Keys
+// buckets returns the pool's buckets as the tenant sees them, for reading.
+func (t *tenant) buckets(now Instant) limit.View {
+	var account *limit.Account
+	if t.row != nil {
+		account = &t.row.account
+	}
+	return t.pool.buckets.TenantView(t.id, t.share.plan, account, now)
 }
 
-func (a *Acquire) usage() usage { return usage{a.Cost, a.Category, a.Costs, a.Keys} }
+// writeBuckets returns them for writing.
+func (s *State) writeBuckets(t *tenant) limit.View {
+	if t.known() && t.pool.buckets.Len(ScopeTenant) > 0 {
+		s.writeTenant(t)
+	}
+	return t.buckets(s.t)
+}
+
+func (a *Acquire) usage() limit.Usage {
+	return limit.Usage{Cost: a.Cost, Category: a.Category, Costs: a.Costs, Keys: a.Keys}
+}
 
 func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 	switch {
@@ -26,100 +40,97 @@ func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
-// applies reports whether the bucket is for the usage's category.
-func (b *bucketSpec) applies(u *usage) bool {
-	return b.categories == "" || b.categories.Has(u.category)
-}
-
-// tokens returns what the usage takes of a bucket that applies to it.
-func (b *bucketSpec) tokens(u *usage) int64 {
-	if b.meter != "" { // never with perPermit
-		return b.estimate(u)
-	}
-	return b.charge(u.cost)
-}
-
-// estimate returns the usage's cost in the bucket's meter.
-func (b *bucketSpec) estimate(u *usage) int64 {
-	if n, ok := u.costs.Get(b.meter); ok {
-		return n
-	}
-	return u.cost
-}
-
-// bucketSet is a set of POOL buckets, by their index. It has room for MaxBuckets.
-type bucketSet uint32
-
-func (s bucketSet) has(i int) bool { return s&(1<<i) != 0 }
-
-// shortage returns the POOL buckets that cannot give the usage to the lane now. With a
-// demand, it counts what that must leave to other tenants too.
-func (l *lane) shortage(d *demand, u *usage, now Instant) (short bucketSet) {
-	for i := range l.pool.buckets {
-		b := &l.pool.buckets[i]
-		if !b.applies(u) {
-			continue
+// hasTokens reports whether every bucket, of any scope, gives the usage to the flow now.
+func (d *demand) hasTokens(u *limit.Usage, now Instant) bool {
+	for b := range d.tenant.buckets(now).Buckets(limit.AllScopes, u) {
+		if !b.Gives(b.Charge(), d.lane.leaveFor(d, &b, b.Charge())) || d.lane.pool.keysFull(&b) {
+			return false
 		}
-		state, n := b.settled(b.bucketSpec, now), b.tokens(u)
-		if b.blocked || state.paused(now) || b.capacity-state.used-l.leave(d, i, n) < n {
-			short |= 1 << i
+	}
+	return true
+}
+
+// shortage returns the POOL buckets that cannot give the usage to the lane now. d is as in leaveFor.
+func (l *lane) shortage(d *demand, u *limit.Usage, now Instant) (short limit.Mask) {
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		if !b.Gives(b.Charge(), l.leaveFor(d, &b, b.Charge())) {
+			short |= b.Mask()
 		}
 	}
 	return short
 }
 
-// leave returns the tokens that must remain in a POOL bucket after n are taken.
-func (l *lane) leave(d *demand, i int, n int64) int64 {
-	if d == nil || !l.pool.protected.has(i) {
-		return l.leaveTokens[i]
+// leave returns the tokens that the lane must leave in a bucket for higher lanes.
+func (l *lane) leave(b *limit.Bucket) int64 {
+	if b.Scope() != ScopePool {
+		return 0
 	}
-	return l.leaveTokens[i] + d.reserve(i, n)
+	return l.leaveTokens[b.Index()]
+}
+
+// leaveFor adds what a flow must leave to other tenants when it takes n. d may be nil.
+func (l *lane) leaveFor(d *demand, b *limit.Bucket, n int64) int64 {
+	if d == nil || l.pool.protected == 0 {
+		return l.leave(b)
+	}
+	return l.leave(b) + d.reserve(b, n)
 }
 
 // tokensAt returns when the shortage will be over, if nothing else takes tokens.
-func (l *lane) tokensAt(d *demand, u *usage, now Instant) Instant {
+func (l *lane) tokensAt(d *demand, u *limit.Usage, now Instant) Instant {
 	at := now
-	for i := range l.pool.buckets {
-		if b := &l.pool.buckets[i]; b.applies(u) {
-			state, n := b.settled(b.bucketSpec, now), b.tokens(u)
-			at = max(at, state.readyAt(b.bucketSpec, n, l.leave(d, i, n)))
-		}
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		at = max(at, b.ReadyAt(b.Charge(), l.leaveFor(d, &b, b.Charge())))
 	}
 	return at
 }
 
 // firstTokensAt returns when the first of the POOL buckets that the usage lacks will have its tokens.
-func (l *lane) firstTokensAt(d *demand, u *usage, lacks bucketSet, now Instant) Instant {
-	at := never
-	for i := range l.pool.buckets {
-		if b := &l.pool.buckets[i]; lacks.has(i) {
-			state, n := b.settled(b.bucketSpec, now), b.tokens(u)
-			at = min(at, state.readyAt(b.bucketSpec, n, l.leave(d, i, n)))
+func (l *lane) firstTokensAt(d *demand, u *limit.Usage, lacks limit.Mask, now Instant) Instant {
+	at := logtime.Never
+	if lacks == 0 {
+		return at
+	}
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		if lacks&b.Mask() != 0 {
+			at = min(at, b.ReadyAt(b.Charge(), l.leaveFor(d, &b, b.Charge())))
 		}
 	}
 	return at
 }
 
-// grantable reports whether the usage fits into the POOL and TENANT buckets when they are full.
-func (d *demand) grantable(u *usage) bool {
-	exceeds := func(b *bucketSpec, leave int64) bool {
-		return !b.blocked && b.applies(u) && b.tokens(u) > b.capacity-leave
+// keysReadyAt returns when the KEY buckets will have the usage's tokens.
+func (t *tenant) keysReadyAt(u *limit.Usage, now Instant) Instant {
+	at := now
+	for b := range t.buckets(now).Buckets(limit.KeyScope, u) {
+		at = max(at, b.ReadyAt(b.Charge(), 0))
 	}
-	for i := range d.lane.pool.buckets {
-		if exceeds(d.lane.pool.buckets[i].bucketSpec, d.lane.leaveTokens[i]) {
+	return at
+}
+
+// keysFull reports whether a charge needs a new key, for which limits.keys has no room.
+func (p *pool) keysFull(b *limit.Bucket) bool {
+	keys, isNew := b.NewKey()
+	return isNew && keys >= p.limits.Keys && b.Charge() > 0
+}
+
+// grantable reports whether the usage fits into the POOL and TENANT buckets when they are full.
+func (d *demand) grantable(u *limit.Usage, now Instant) bool {
+	for b := range d.tenant.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, u) {
+		if b.TooSmall(b.Charge(), d.lane.leave(&b)) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(d.tenant.share.buckets, func(b *bucketSpec) bool { return exceeds(b, 0) })
+	return true
 }
 
 // checkMeters rejects a meter that no bucket has: its tokens would go uncounted.
 func (p *pool) checkMeters(costs Amounts) *Error {
 	for meter := range costs.All() {
-		if !p.meters.Has(meter) {
+		if !p.buckets.Meters().Has(meter) {
 			return &Error{
 				Reason: InvalidField, Field: "costs", Meta: []string{"pool", p.name, "meter", meter},
-				Message: fmt.Sprintf("expected a meter of pool %q, which has %q; got %q", p.name, slices.Collect(p.meters.All()), meter),
+				Message: fmt.Sprintf("expected a meter of pool %q, which has %q; got %q", p.name, slices.Collect(p.buckets.Meters().All()), meter),
 			}
 		}
 	}

@@ -3,6 +3,10 @@ package admission
 import (
 	"cmp"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // A waiter is an Acquire in line. It stands in the queue of its demand by its
@@ -12,7 +16,7 @@ type waiter struct {
 	key    WaiterKey
 	seq    uint64
 	demand *demand
-	usage
+	limit.Usage
 	ttl    time.Duration
 	settle bool
 	// slotless says that it takes tokens only.
@@ -101,7 +105,7 @@ func (d *demand) shortWaiter(seq uint64, now Instant) *waiter {
 		if w == nil || w.seq >= seq {
 			continue
 		}
-		if why, _ := d.tenant.rateReason(&w.usage, now); why != ReasonNone {
+		if why, _ := d.tenant.rateReason(&w.Usage, now); why != ReasonNone {
 			return w
 		}
 	}
@@ -136,12 +140,12 @@ func (s *State) await(a *ask) {
 	s.positions++
 	s.seq++
 	w := &waiter{
-		key: WaiterKey{s.index, s.positions}, seq: s.seq, demand: d, usage: op.usage(), ttl: op.TTL, settle: op.Settle,
+		key: WaiterKey{s.index, s.positions}, seq: s.seq, demand: d, Usage: op.usage(), ttl: op.TTL, settle: op.Settle,
 		slotless: op.RateOnly, requestID: op.RequestID, digest: op.digest(), worker: op.WorkerID, nonce: op.Nonce,
 		askedAt: s.w, lock: s.lockFor(d.tenant, op.LockKey), job: s.jobFor(d.tenant, op.DedupeKey), jobKey: op.DedupeKey,
 	}
-	if s.featureLevel < Level2 {
-		w.category = "" // its row has no such field yet
+	if !s.featureLevel.has(waitersKeepCategory) {
+		w.Category = ""
 	}
 	s.adoptWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parked: s.parksUntil(w)})
 	a.result.Decision.Waiter = w.key
@@ -160,7 +164,7 @@ func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
 	w.indexCost(true)
 	t.pool.deadlines.Set(deadline{w.ends(), w})
 	if w.requestID != "" {
-		s.waitersByID.set(requestKey{t.pool.num, t.id, w.requestID}, w)
+		s.waitersByID.Set(requestKey{t.pool.num, t.id, w.requestID}, w)
 	}
 	if w.lock != nil {
 		w.lock.waiters++
@@ -229,7 +233,7 @@ func (s *State) unqueue(w *waiter) {
 	if d.queued[k]--; d.queued[k] == 0 {
 		d.firstQueued[k] = nil
 	} else if d.firstQueued[k] == w {
-		ascend(s.queues, w.spot(), func(next queueSpot) bool {
+		collection.Ascend(s.queues, w.spot(), func(next queueSpot) bool {
 			d.firstQueued[k] = next.waiter
 			return false
 		})
@@ -285,7 +289,7 @@ func (s *State) setDeadline(w *waiter, until, detached Instant) {
 // detachAll is for a new leader, to whom nobody listens yet.
 func (s *State) detachAll() {
 	var all []*waiter
-	scan(s.waiters, func(row *waiterRow) bool {
+	collection.Scan(s.waiters, func(row *waiterRow) bool {
 		all = append(all, row.waiter)
 		return true
 	})
@@ -317,7 +321,7 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	w.indexCost(false)
 	t.pool.deadlines.Delete(deadline{w.ends(), w})
 	if w.requestID != "" {
-		s.waitersByID.drop(requestKey{t.pool.num, t.id, w.requestID})
+		s.waitersByID.Delete(requestKey{t.pool.num, t.id, w.requestID})
 	}
 	s.leaveLock(w)
 	s.leaveJob(w)
@@ -333,13 +337,13 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 func (s *State) refusalOf(w *waiter) Decision {
 	x := s.examine(w.demand, w.need(), s.t)
 	if p := x.pool; x.reason == ReasonNone && p.reserved &&
-		(w.demand.goesAfter(w.need(), p.reserver) || p.reserver.demand.headWaiter(p.reserver.source) == w) {
+		(w.demand.goesAfter(w.need(), p.reserver) || p.reserver.Flow.headWaiter(p.reserver.Source) == w) {
 		x = s.newExamination(w.demand, w.need(), s.t)
 		x.holder = &p.reserver
 		x.run()
 	}
 	if x.reason == ReasonNone && (w.row.parked != 0 || x.pool.hasTracks()) { // it has only just become free to go
-		x.add(firstOf(onlyIf(w.row.parked != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, never)
+		x.add(cmp.Or(onlyIf(w.row.parked != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
 	}
 	return Decision{Shed: x.shed()}
 }
@@ -351,7 +355,7 @@ func (s *State) reviewWaiters(left int64, whose func(*tenant) bool) {
 		return
 	}
 	var lost []*waiter
-	scan(s.waiters, func(row *waiterRow) bool {
+	collection.Scan(s.waiters, func(row *waiterRow) bool {
 		w := row.waiter
 		if !whose(w.demand.tenant) {
 			return true
@@ -397,7 +401,7 @@ func (s *State) endWaits() {
 // left.
 func (s *State) endWaitsOf(p *pool, budget int) int {
 	var over []*waiter
-	scan(p.deadlines, func(next deadline) bool {
+	collection.Scan(p.deadlines, func(next deadline) bool {
 		if budget == 0 || next.at > s.lease() {
 			return false
 		}

@@ -3,6 +3,8 @@ package admission
 import (
 	"fmt"
 	"strings"
+
+	"github.com/admitd/admit/admission/internal/policy"
 )
 
 // Text returns the message to show to users. It may be reworded in any release.
@@ -21,7 +23,7 @@ func (e *Error) Text() string {
 	case "the pool has no such cadence":
 		return fmt.Sprintf("pool %q has no cadence %q; correct the name or add it to the pool's cadences", pool, e.meta("cadence"))
 	}
-	return reworded(e.Message)
+	return policy.Reworded(e.Message)
 }
 
 func (e *Error) meta(name string) string {
@@ -31,57 +33,4 @@ func (e *Error) meta(name string) string {
 		}
 	}
 	return ""
-}
-
-// reworded returns the current wording of a released message. Nodes compare a digest of
-// their results, including Error.Message, so editing a message at its source would make
-// old and new nodes appear to diverge. Reword it here.
-func reworded(message string) string {
-	switch message {
-	case "the pool admits no tenant that it has no word of":
-		return "unknown tenant: the pool accepts only configured tenants"
-	case "the request is older than what is remembered of requests":
-		return "the request is older than the deduplication window"
-	case "the policy in force is another revision":
-		return "the current policy revision differs from expected_revision"
-	case "no policy of that revision is kept":
-		return "that revision is not in the policy history"
-	case "the pool only watches":
-		return "the pool is in shadow mode"
-	case "expected " + reservedNameMsg:
-		return "expected another name: max_active, leave_slots, lane_max_active, paused, paused_group, yield, lock_key and dedupe_key are reserved"
-	case "expected 1 to 64 of A-Z a-z 0-9 . _ -":
-		return "expected 1 to 64 characters from A-Z a-z 0-9 . _ -"
-	case "expected 1 to 128 of A-Z a-z 0-9 . _ : / -":
-		return "expected 1 to 128 characters from A-Z a-z 0-9 . _ : / -"
-	case "expected a category of 1 to 128 of A-Z a-z 0-9 . _ : / -":
-		return "expected a category of 1 to 128 characters from A-Z a-z 0-9 . _ : / -"
-	case "expected none: the bucket is blocked or one_shot, or charges PERMIT":
-		return "expected no share on a bucket that is blocked, one_shot or charged per PERMIT"
-	case "expected none: on_loss is not SAFE":
-		return "expected no value unless on_loss is SAFE"
-	case "expected no capacity, refill, period or one_shot beside it":
-		return "expected no capacity, refill, period or one_shot on a blocked bucket"
-	case "expected no capacity, refill or period beside it":
-		return "expected no capacity, refill or period on a blocked bucket"
-	case "expected no refill or period beside it":
-		return "expected no refill or period on a one_shot bucket"
-	case "expected a max_active of the pool to leave slots of":
-		return "expected no leave_slots unless the pool sets max_active"
-	case "expected none: there is no lane above this one":
-		return "expected no yield on the highest-priority lane"
-	case "expected POOL or TENANT":
-		return "expected POOL, TENANT or KEY"
-	case "expected 0 to above":
-		return "expected 0 to the value of yield.above"
-	case "expected no id: the defaults are everybody's":
-		return "expected no id: defaults apply to all tenants"
-	case "expected none: the defaults of a TENANT bucket are the bucket's own numbers":
-		return "expected no buckets here: set the defaults on the TENANT bucket itself"
-	case "expected none beside unlimited":
-		return "expected no buckets on an unlimited rule"
-	case "expected a / between two {key}":
-		return "expected a / between {key} placeholders"
-	}
-	return message
 }

@@ -41,7 +41,7 @@ func (l *lane) shouldYield(fresh int64, now Instant, w Wall) bool {
 		depth, age = depth+up.depth, max(age, oldestAge(up.oldest, w))
 	}
 	// Tenant limits only lower these totals, so most calls need not look at tenants.
-	if yields := l.yield.next(l.yielding, depth, age); !yields || l.pool.featureLevel < Level2 {
+	if yields := nextYield(l.yield, l.yielding, depth, age); !yields || !l.pool.featureLevel.has(yieldToAdmissible) {
 		return yields
 	}
 	depth, age = fresh, 0
@@ -49,7 +49,7 @@ func (l *lane) shouldYield(fresh int64, now Instant, w Wall) bool {
 		depth += up.admissibleDepth(l.yield.Above-depth, now)
 		age = max(age, up.uncappedAge(w))
 	}
-	return l.yield.next(l.yielding, depth, age)
+	return nextYield(l.yield, l.yielding, depth, age)
 }
 
 // freshDepths returns, by lane rank, how many of the asks count as waiting.
@@ -62,7 +62,7 @@ func (s *State) freshDepths(p *pool, asks []*ask) []int64 {
 		}
 		d := a.demand
 		key := lineKey{d.tenant.id, d.track}
-		if p.featureLevel < Level2 || d.admissible(s.t)+counted[key] < d.headroom(a.op.need(), s.t) {
+		if !p.featureLevel.has(yieldToAdmissible) || d.admissible(s.t)+counted[key] < d.headroom(a.op.need(), s.t) {
 			counted[key]++
 			fresh[d.lane.rank]++
 		}
@@ -72,12 +72,7 @@ func (s *State) freshDepths(p *pool, asks []*ask) []int64 {
 
 // setYield gives the lane its marks. One that has none does not yield.
 func (l *lane) setYield(y *YieldPolicy) {
-	if l.yield = nil; y == nil {
-		l.yielding = false
-		return
-	}
-	marks := y.withDefaults()
-	l.yield = &marks
+	l.yield, l.yielding = y, l.yielding && y != nil
 }
 
 // serviceable says whether nothing of the tenant's own holds the ask.
@@ -85,7 +80,7 @@ func (s *State) serviceable(a *ask) bool {
 	t := a.demand.tenant
 	u := a.op.usage()
 	why, _ := t.rateReason(&u, s.t)
-	if at, _ := t.keysReadyAt(&u, s.t); at > s.t {
+	if t.keysReadyAt(&u, s.t) > s.t {
 		return false
 	}
 	live, done := t.duplicate(a.op.DedupeKey, s.t)
@@ -94,9 +89,9 @@ func (s *State) serviceable(a *ask) bool {
 		!live && !done && !t.lockBusy(a.op.LockKey, s.seq+1)
 }
 
-// next says whether a lane yields, given whether it did and what waits above:
+// nextYield says whether a lane yields, given whether it did and what waits above:
 // between the marks it goes on as it did.
-func (y *YieldPolicy) next(yielding bool, depth int64, age time.Duration) bool {
+func nextYield(y *YieldPolicy, yielding bool, depth int64, age time.Duration) bool {
 	if y.Above != Absent && depth > y.Above || y.AboveAge > 0 && age > y.AboveAge {
 		return true
 	}

@@ -3,6 +3,9 @@ package admission
 import (
 	"math"
 	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // From level 2, a lane does not yield to backlog that a tenant's own limits hold back:
@@ -21,7 +24,7 @@ const (
 // cannot be kept as a running total.
 func (l *lane) admissibleDepth(mark int64, now Instant) int64 {
 	depth, unexamined, examined := int64(0), l.depth, 0
-	scan(l.pressing, func(at oldestDemand) bool {
+	collection.Scan(l.pressing, func(at oldestDemand) bool {
 		depth += at.demand.admissible(now)
 		unexamined -= at.demand.row.standing.depth
 		examined++
@@ -41,7 +44,7 @@ func (d *demand) admissible(now Instant) int64 {
 		if !d.row.seats[src].seat.ordered() {
 			continue
 		}
-		n := need{usage: *d.track.oneItem(), single: src != fromEntries}
+		n := need{Usage: *d.track.oneItem(), single: src != fromEntries}
 		if w := d.headWaiter(src); w != nil {
 			n = w.need()
 		}
@@ -58,13 +61,12 @@ func (d *demand) headroom(n need, now Instant) int64 {
 	if !n.slotless {
 		permits = d.freeSlots()
 	}
-	for i, spec := range t.share.buckets {
-		switch tokens := spec.capacity - t.bucket(i, now).used; {
-		case !spec.applies(&n.usage):
-		case spec.perPermit:
-			permits = min(permits, tokens)
-		case spec.tokens(&n.usage) > 0:
-			items = min(items, tokens/spec.tokens(&n.usage))
+	for b := range t.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
+		switch {
+		case b.PerPermit():
+			permits = min(permits, b.Available())
+		case b.Charge() > 0:
+			items = min(items, b.Available()/b.Charge())
 		}
 	}
 	if !n.single {
@@ -109,7 +111,7 @@ func (d *demand) pressingKey(listed oldestDemand) oldestDemand {
 // about to enter the order.
 func (s *State) noteUncapped(d *demand, src source) {
 	why := d.row.seats[src].seat.reason()
-	if p := d.lane.pool; p.featureLevel >= Level2 && p.yields && why != ReasonNone && why != Paused {
+	if p := d.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && why != ReasonNone && why != Paused {
 		s.writeDemand(d).uncappedAt = s.w
 	}
 }

@@ -55,9 +55,13 @@ func f(p admission.Policy, s *admission.State) {
 func vocabulary(t *testing.T) (words, methods map[string]bool) {
 	t.Helper()
 	words, methods = make(map[string]bool), make(map[string]bool)
-	files, err := filepath.Glob("../../*.go")
-	if err != nil {
-		t.Fatal(err)
+	var files []string
+	for _, dir := range []string{"../..", "../logtime", "../packed", "../policy"} { // the last three define aliased types
+		found, err := filepath.Glob(dir + "/*.go")
+		if err != nil || len(found) == 0 {
+			t.Fatalf("%s has %v, %v", dir, found, err)
+		}
+		files = append(files, found...)
 	}
 	for _, name := range files {
 		if strings.HasSuffix(name, "_test.go") {

@@ -1,0 +1,62 @@
+package collection
+
+import (
+	"sort"
+
+	"github.com/tidwall/btree"
+)
+
+// Tree is a B-tree whose copies share their nodes. It is an interface to keep builds fast:
+// Go compiles every method of a generic type again in each package that can reach it.
+type Tree[T any] interface {
+	Len() int
+	Get(key T) (T, bool)
+	GetAt(rank int) (T, bool)
+	Min() (T, bool)
+	Max() (T, bool)
+	Set(item T) (T, bool)
+	SetHint(item T, hint *Hint) (T, bool)
+	// Load is Set, but needs no search if the item sorts last.
+	Load(item T) (T, bool)
+	Delete(key T) (T, bool)
+	PopMin() (T, bool)
+	PopMax() (T, bool)
+	Items() []T
+}
+
+// Hint remembers where SetHint last wrote, which speeds up writes of neighbouring keys.
+type Hint = btree.PathHint
+
+// NewTree returns an empty tree. It has no locks: other goroutines must read a Clone.
+func NewTree[T any](less func(a, b T) bool) Tree[T] {
+	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
+}
+
+// Scan visits the items in order until visit returns false. As a method of the interface it
+// would allocate the closure.
+func Scan[T any](tree Tree[T], visit func(T) bool) { tree.(*btree.BTreeG[T]).Scan(visit) }
+
+// Ascend is Scan for the items that are not less than from.
+func Ascend[T any](tree Tree[T], from T, visit func(T) bool) {
+	tree.(*btree.BTreeG[T]).Ascend(from, visit)
+}
+
+// AtOrBefore returns the last item that is not greater than key.
+func AtOrBefore[T any](tree Tree[T], key T) (last T, ok bool) {
+	tree.(*btree.BTreeG[T]).Descend(key, func(item T) bool {
+		last, ok = item, true
+		return false
+	})
+	return last, ok
+}
+
+// Rank counts the items that are less than item. less must be the tree's order.
+func Rank[T any](tree Tree[T], item T, less func(a, b T) bool) int64 {
+	return int64(sort.Search(tree.Len(), func(i int) bool {
+		at, _ := tree.GetAt(i)
+		return !less(at, item)
+	}))
+}
+
+// Clone copies a tree in constant time. The two share their nodes until one is written.
+func Clone[T any](tree Tree[T]) Tree[T] { return tree.(*btree.BTreeG[T]).Copy() }

@@ -1,0 +1,175 @@
+// Package eventlog stores one pool's event stream: the retained events, the consumers' offsets
+// and the pauses whose end is still to be reported. No admission decision reads it.
+package eventlog
+
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Event is one item of a stream. It never changes, so readers may keep it.
+type Event struct {
+	Offset uint64
+	// Time is shown to users; At is the cluster time that its age counts from.
+	Time logtime.Wall
+	At   logtime.Instant
+	EventSpec
+}
+
+// EventSpec is the content of an event. ID is empty for admit's own, and Tenant for an
+// event of the whole pool.
+type EventSpec struct {
+	ID, Type, Tenant, Key string
+}
+
+func eventLess(a, b *Event) bool { return a.Offset < b.Offset }
+
+type eventID struct{ tenant, id string }
+
+// Log is a stream. It outlives the policy that enabled it, so that offsets are not reused while
+// consumers remember them. The zero Log has never been enabled.
+type Log struct {
+	policy    policy.Events
+	next      uint64
+	events    collection.Tree[*Event]
+	published collection.Map[eventID, *Event]
+	consumers collection.Tree[Consumer]
+	// pauseEnds indexes pauses by time.
+	pauses, pauseEnds collection.Tree[Pause]
+}
+
+// Configure sets the retention, which must have its defaults. Disabling a log drops its events
+// and keeps its consumers.
+func (l *Log) Configure(p policy.Events) {
+	switch {
+	case p.Enabled && !l.Exists():
+		l.create()
+	case !p.Enabled && l.Exists():
+		l.clear()
+	}
+	l.policy = p
+}
+
+func (l *Log) create() {
+	l.next, l.consumers = 1, collection.NewTree(consumerLess)
+	l.clear()
+}
+
+func (l *Log) clear() {
+	l.events, l.published = collection.NewTree(eventLess), collection.Map[eventID, *Event]{}
+	l.pauses, l.pauseEnds = collection.NewTree(pauseLess), collection.NewTree(pauseEndLess)
+}
+
+// Enabled reports whether the log keeps events. Unless a method says otherwise, it must.
+func (l *Log) Enabled() bool { return l.policy.Enabled }
+
+// Exists reports whether the log is or was enabled.
+func (l *Log) Exists() bool { return l.next != 0 }
+
+// Range returns the retained offsets: first up to but excluding next.
+func (l *Log) Range() (first, next uint64) { return l.next - uint64(l.events.Len()), l.next }
+
+// Append adds an event and returns its offset. A full log drops its oldest event.
+func (l *Log) Append(spec EventSpec, t logtime.Instant, w logtime.Wall) uint64 {
+	if int64(l.events.Len()) >= l.policy.MaxCount {
+		l.dropOldest()
+	}
+	l.add(&Event{Offset: l.next, Time: w, At: t, EventSpec: spec})
+	return l.next - 1
+}
+
+func (l *Log) add(e *Event) {
+	l.next = e.Offset + 1
+	l.events.Load(e)
+	if e.ID != "" {
+		l.published.Set(eventID{e.Tenant, e.ID}, e)
+	}
+}
+
+func (l *Log) dropOldest() {
+	if e, _ := l.events.PopMin(); e.ID != "" {
+		l.published.Delete(eventID{e.Tenant, e.ID})
+	}
+}
+
+// Published returns the retained event with that tenant and ID, or nil.
+func (l *Log) Published(tenant, id string) *Event { return l.published.Get(eventID{tenant, id}) }
+
+// Read returns up to limit events from an offset within Range.
+func (l *Log) Read(from uint64, limit int) []*Event {
+	events := make([]*Event, 0, min(l.next-from, uint64(max(limit, 0))))
+	collection.Ascend(l.events, &Event{Offset: from}, func(e *Event) bool {
+		if len(events) < limit {
+			events = append(events, e)
+		}
+		return len(events) < limit
+	})
+	return events
+}
+
+// Trim drops events that are too old or too many, and returns what is left of the budget.
+func (l *Log) Trim(now logtime.Instant, budget int) int {
+	for ; budget > 0 && l.TrimAt() <= now; budget-- {
+		l.dropOldest()
+	}
+	return budget
+}
+
+// TrimAt returns when Trim will next drop an event.
+func (l *Log) TrimAt() logtime.Instant {
+	oldest, ok := l.events.Min()
+	switch {
+	case !ok:
+		return logtime.Never
+	case int64(l.events.Len()) > l.policy.MaxCount:
+		return oldest.At
+	}
+	return oldest.At.Add(l.policy.MaxAge)
+}
+
+// Consumer is a named position in a stream. Offset is the last one that it has processed.
+type Consumer struct {
+	Tenant, Name string
+	Offset       uint64
+}
+
+func consumerLess(a, b Consumer) bool {
+	return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Name, b.Name)) < 0
+}
+
+// Consumer returns a consumer, if it exists.
+func (l *Log) Consumer(tenant, name string) (Consumer, bool) {
+	return l.consumers.Get(Consumer{Tenant: tenant, Name: name})
+}
+
+// Commit creates a consumer or moves it forward, and returns its offset. The log must exist.
+func (l *Log) Commit(c Consumer) uint64 {
+	old, _ := l.consumers.Get(c)
+	c.Offset = max(c.Offset, old.Offset)
+	l.consumers.Set(c)
+	return c.Offset
+}
+
+// DeleteConsumer reports whether there was such a consumer.
+func (l *Log) DeleteConsumer(tenant, name string) bool {
+	_, deleted := l.consumers.Delete(Consumer{Tenant: tenant, Name: name})
+	return deleted
+}
+
+// ConsumerCount returns the number of consumers of all tenants.
+func (l *Log) ConsumerCount() int { return l.consumers.Len() }
+
+// Consumers returns a tenant's consumers, or all of them if tenant is empty.
+func (l *Log) Consumers(tenant string) (found []Consumer) {
+	collection.Ascend(l.consumers, Consumer{Tenant: tenant}, func(c Consumer) bool {
+		if tenant != "" && c.Tenant != tenant {
+			return false
+		}
+		found = append(found, c)
+		return true
+	})
+	return found
+}

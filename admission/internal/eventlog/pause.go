@@ -1,0 +1,79 @@
+package eventlog
+
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// The types of the events that report a bucket's pause. They alternate for each bucket.
+const (
+	ProviderPaused  = "admit.provider.paused"
+	ProviderResumed = "admit.provider.resumed"
+)
+
+// Pause is a bucket's pause. Tenant is empty for a POOL bucket, and Until is Never for an
+// operator's pause.
+type Pause struct {
+	Tenant, Bucket string
+	Until          logtime.Instant
+}
+
+func pauseLess(a, b Pause) bool {
+	return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Bucket, b.Bucket)) < 0
+}
+
+func pauseEndLess(a, b Pause) bool {
+	if a.Until != b.Until {
+		return a.Until < b.Until
+	}
+	return pauseLess(a, b)
+}
+
+// SetPause records a bucket's current pause, which may be over, and appends an event if one
+// has started or ended. A pause that runs out changes no bucket, so the log keeps it for EndPauses.
+func (l *Log) SetPause(p Pause, t logtime.Instant, w logtime.Wall) {
+	old, open := l.pauses.Get(p)
+	if open && (old.Until <= t || p.Until <= t) {
+		l.endPause(old, t, w)
+		open = false
+	}
+	switch {
+	case p.Until <= t:
+		return
+	case open:
+		l.pauseEnds.Delete(old)
+	default:
+		l.Append(EventSpec{Type: ProviderPaused, Tenant: p.Tenant, Key: p.Bucket}, t, w)
+	}
+	l.RestorePause(p)
+}
+
+func (l *Log) endPause(p Pause, t logtime.Instant, w logtime.Wall) {
+	l.pauses.Delete(p)
+	l.pauseEnds.Delete(p)
+	l.Append(EventSpec{Type: ProviderResumed, Tenant: p.Tenant, Key: p.Bucket}, t, w)
+}
+
+// Pauses returns the pauses whose end has not been reported, by tenant and bucket.
+func (l *Log) Pauses() []Pause { return l.pauses.Items() }
+
+// NextPauseEnd returns when the first of them runs out.
+func (l *Log) NextPauseEnd() logtime.Instant {
+	if first, ok := l.pauseEnds.Min(); ok {
+		return first.Until
+	}
+	return logtime.Never
+}
+
+// EndPauses reports the pauses that have run out, and returns what is left of the budget.
+func (l *Log) EndPauses(t logtime.Instant, w logtime.Wall, budget int) int {
+	for ; budget > 0; budget-- {
+		first, ok := l.pauseEnds.Min()
+		if !ok || first.Until > t {
+			break
+		}
+		l.endPause(first, t, w)
+	}
+	return budget
+}

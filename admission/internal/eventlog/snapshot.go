@@ -1,0 +1,63 @@
+package eventlog
+
+import (
+	"fmt"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// Snapshot is a point-in-time view of a log. Any goroutine may read it.
+type Snapshot struct {
+	first     uint64
+	events    collection.Tree[*Event]
+	consumers collection.Tree[Consumer]
+	pauses    collection.Tree[Pause]
+}
+
+// Snapshot returns a view of a log that exists. It copies no rows.
+func (l *Log) Snapshot() Snapshot {
+	first, _ := l.Range()
+	return Snapshot{first, collection.Clone(l.events), collection.Clone(l.consumers), collection.Clone(l.pauses)}
+}
+
+// First returns the offset of the first event, or of the next one if there is none.
+func (s Snapshot) First() uint64 { return s.first }
+
+// Len returns the number of events, consumers and pauses.
+func (s Snapshot) Len() int { return s.events.Len() + s.consumers.Len() + s.pauses.Len() }
+
+// Events yields the events in order.
+func (s Snapshot) Events(yield func(*Event) bool) { collection.Scan(s.events, yield) }
+
+// Consumers yields the consumers. Commit restores one.
+func (s Snapshot) Consumers(yield func(Consumer) bool) { collection.Scan(s.consumers, yield) }
+
+// Pauses yields the pauses whose end has not been reported.
+func (s Snapshot) Pauses(yield func(Pause) bool) { collection.Scan(s.pauses, yield) }
+
+// Restore starts a configured log, enabled or not, at a snapshot's First.
+func (l *Log) Restore(first uint64) error {
+	if !l.Exists() {
+		l.create()
+	}
+	if first == 0 || l.events.Len() > 0 {
+		return fmt.Errorf("the stream cannot start at offset %d", first)
+	}
+	l.next = first
+	return nil
+}
+
+// RestoreEvent adds the next event of a snapshot.
+func (l *Log) RestoreEvent(e Event) error {
+	if e.Offset != l.next {
+		return fmt.Errorf("found event %d, expected %d", e.Offset, l.next)
+	}
+	l.add(&e)
+	return nil
+}
+
+// RestorePause adds a pause without an event.
+func (l *Log) RestorePause(p Pause) {
+	l.pauses.Set(p)
+	l.pauseEnds.Set(p)
+}

@@ -1,0 +1,134 @@
+package fairqueue
+
+import "cmp"
+
+// clock is a queue's virtual time and the arithmetic on tags.
+type clock struct {
+	// floor is the virtual time. It never decreases, and no queued tag is below it.
+	floor int64
+	// top is the highest tag ever issued.
+	top int64
+	// shift is how far the tags of the Polled source have moved along with the floor. They all
+	// move together, so their order stays.
+	shift int64
+	// offset is added to tags to compare them with those of sibling queues.
+	offset int64
+	// step is the average amount of a grant, or 0 if none was sampled.
+	step int64
+	// startFloor, startTop and startStep are as the round found them. They are valid while inRound.
+	inRound                         bool
+	startFloor, startTop, startStep int64
+}
+
+// Floor returns the virtual time.
+func (c *clock) Floor() int64 { return c.floor }
+
+// Top returns the highest tag ever issued.
+func (c *clock) Top() int64 { return c.top }
+
+// Step returns the average amount of a grant, or 0.
+func (c *clock) Step() int64 { return c.step }
+
+// Key converts a tag to the key that a position is stored under, which stays the same while it is queued.
+func (c *clock) Key(src Source, tag int64) int64 {
+	if src == Polled {
+		return tag - c.shift
+	}
+	return tag
+}
+
+// Tag is the inverse of Key.
+func (c *clock) Tag(src Source, key int64) int64 {
+	if src == Polled {
+		return key + c.shift
+	}
+	return key
+}
+
+// Shared converts a tag to one that compares across sibling queues.
+func (c *clock) Shared(tag int64) int64 { return tag + c.offset }
+
+// Local is the inverse of Shared.
+func (c *clock) Local(shared int64) int64 { return shared - c.offset }
+
+// BeginRound must be called before a flow leaves or is charged. It reports whether the queue
+// was not in a round yet, in which case the caller owes an EndRound.
+func (c *clock) BeginRound() (began bool) {
+	if c.inRound {
+		return false
+	}
+	c.inRound, c.startFloor, c.startTop, c.startStep = true, c.floor, c.top, c.step
+	return true
+}
+
+// atRoundStart returns the clock before the grants of the current round. Its requests arrive
+// together, so a grant to one must not push the others back.
+func (c *clock) atRoundStart() (floor, top, step int64) {
+	if c.inRound {
+		return c.startFloor, c.startTop, c.startStep
+	}
+	return c.floor, c.top, c.step
+}
+
+// ArrivalTag returns the tag of an arriving flow: behind every tag issued, so that a stream of
+// arrivals starves nobody, but at most one of its own turns above the floor, which preserves
+// the pairwise bound.
+func (c *clock) ArrivalTag(weight int64) int64 {
+	floor, top, step := c.atRoundStart()
+	turn := (cmp.Or(step, Unit) + weight - 1) / weight // rounded up, as a carried remainder can be
+	return max(c.floor, min(top, floor+turn))
+}
+
+// Current reports whether a flow that left with this tag has not missed its turn since. If it
+// has, it arrives again. 0 is no tag.
+func (c *clock) Current(tag int64) bool {
+	floor, _, _ := c.atRoundStart()
+	return tag > 0 && tag >= floor
+}
+
+// Advance returns a flow's tag after a grant. The remainder of the division is carried to the
+// next grant, so that weights stay exact.
+func (c *clock) Advance(tag, carry, amount, weight int64) (next, nextCarry int64) {
+	amount += carry
+	next = min(tag+amount/weight, MaxTag)
+	c.RaiseTop(next)
+	return next, amount % weight
+}
+
+// RaiseTop records a tag that the owner has set itself.
+func (c *clock) RaiseTop(tag int64) { c.top = max(c.top, tag) }
+
+// Sample adds a grant's amount to the average, which places arrivals where amounts differ.
+func (c *clock) Sample(amount int64) { c.step = MovingAverage(c.step, amount) }
+
+// ResetStep forgets the average.
+func (c *clock) ResetStep() { c.step, c.startStep = 0, 0 }
+
+// MovingAverage gives a new sample a quarter of the weight. An average of 0 has no sample yet.
+func MovingAverage(average, sample int64) int64 {
+	if average == 0 {
+		return max(sample, 1)
+	}
+	return max(average+(sample-average)/4, 1)
+}
+
+// Rebased returns what a tag becomes in Rebase: its lead over the floor, at most maxLead.
+func (c *clock) Rebased(tag, maxLead int64) int64 { return min(max(tag-c.floor, 0), maxLead) }
+
+// Rebase moves the virtual time, and that of the siblings, to 0. The owner first clears the
+// queue and inserts every position again with its Rebased tag.
+func (c *clock) Rebase(sharedTime, maxLead int64) {
+	c.offset, c.top = min(max(c.floor+c.offset-sharedTime, 0), maxLead), c.Rebased(c.top, maxLead)
+	c.floor, c.shift, c.startFloor, c.startTop = 0, 0, 0, c.top
+}
+
+// Row is what a snapshot stores of a queue. The positions follow from the flows.
+type Row struct{ Floor, Top, Shift, Offset, Step int64 }
+
+// Row returns the queue's row. It must not be in a round.
+func (c *clock) Row() Row { return Row{c.floor, c.top, c.shift, c.offset, c.step} }
+
+// Restore is the inverse of Row.
+func (c *clock) Restore(r Row) {
+	c.floor, c.top, c.shift, c.offset, c.step = r.Floor, r.Top, r.Shift, r.Offset, r.Step
+}

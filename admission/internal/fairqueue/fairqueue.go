@@ -1,0 +1,154 @@
+// Package fairqueue implements start-time fair queueing (Goyal, Vin, Cheng 1996) over opaque flows.
+//
+// Each flow has a tag, which its owner stores. The flow with the lowest tag goes next, and a
+// grant advances its tag by the grant's amount over its weight. While two flows are both queued,
+// their amounts by weight differ by at most one grant of each. admission/DESIGN.md has the proofs.
+//
+// To grant, the owner removes the flow and calls [Queue.Serve] and [Queue.Advance]. After a round
+// of concurrent grants, which is one log entry, it calls [Queue.EndRound].
+package fairqueue
+
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// Unit is the amount of a grant where all grants count the same.
+const Unit = int64(1) << 20
+
+// MaxTag bounds all tags. The owner calls Rebase long before they reach it.
+const MaxTag = int64(1) << 61
+
+// Source tells apart the places that one flow can have in a queue. They share its tag.
+type Source uint8
+
+const (
+	// Polled is the source that can be served only while a consumer asks for it. Otherwise it
+	// neither holds the virtual time back nor earns credit.
+	Polled Source = 0
+	// Sources is the number of sources.
+	Sources Source = 3
+)
+
+// Position is a flow's place in a queue: the lowest Tag first, then the lowest Seq.
+type Position[F any] struct {
+	Tag    int64
+	Seq    uint64
+	Flow   F
+	Source Source
+}
+
+// Before reports whether p is served before o.
+func (p Position[F]) Before(o Position[F]) bool {
+	if p.Tag != o.Tag {
+		return p.Tag < o.Tag
+	}
+	return p.Seq < o.Seq
+}
+
+// Compare orders positions as Before does.
+func (p Position[F]) Compare(o Position[F]) int {
+	return cmp.Or(cmp.Compare(p.Tag, o.Tag), cmp.Compare(p.Seq, o.Seq))
+}
+
+// Queue is one instance of the fair order. Call Clear before first use.
+type Queue[F any] struct {
+	// sources hold positions whose Tag is a key; see Key.
+	sources [Sources]collection.Tree[Position[F]]
+	clock
+}
+
+// Clear removes all flows and keeps the virtual time.
+func (q *Queue[F]) Clear() {
+	for src := range q.sources {
+		q.sources[src] = collection.NewTree(func(a, b Position[F]) bool {
+			return a.Tag < b.Tag || a.Tag == b.Tag && a.Seq < b.Seq
+		})
+	}
+}
+
+// Insert adds a position whose Tag is a Key.
+func (q *Queue[F]) Insert(p Position[F]) { q.sources[p.Source].Set(p) }
+
+// Remove deletes what Insert added.
+func (q *Queue[F]) Remove(p Position[F]) { q.sources[p.Source].Delete(p) }
+
+// Len returns the number of positions of a source.
+func (q *Queue[F]) Len(src Source) int { return q.sources[src].Len() }
+
+// First returns the first position of a source.
+func (q *Queue[F]) First(src Source) (Position[F], bool) {
+	first, ok := q.sources[src].Min()
+	if ok {
+		first.Tag = q.Tag(src, first.Tag)
+	}
+	return first, ok
+}
+
+// Front is First with a tag that compares across sibling queues.
+func (q *Queue[F]) Front(src Source) (Position[F], bool) {
+	first, ok := q.First(src)
+	first.Tag = q.Shared(first.Tag)
+	return first, ok
+}
+
+// Scan visits the positions of a source in order, until visit returns false.
+func (q *Queue[F]) Scan(src Source, visit func(Position[F]) bool) {
+	collection.Scan(q.sources[src], func(p Position[F]) bool {
+		p.Tag = q.Tag(src, p.Tag)
+		return visit(p)
+	})
+}
+
+// Rank counts the positions of a source that are before a tag and sequence number.
+func (q *Queue[F]) Rank(src Source, tag int64, seq uint64) int64 {
+	return collection.Rank(q.sources[src], Position[F]{Tag: q.Key(src, tag), Seq: seq}, Position[F].Before)
+}
+
+// lowest returns the lowest queued tag. The Polled source counts only if polled.
+func (q *Queue[F]) lowest(polled bool) (tag int64, ok bool) {
+	for src := range Sources {
+		if src == Polled && !polled {
+			continue
+		}
+		if first, found := q.First(src); found && (!ok || first.Tag < tag) {
+			tag, ok = first.Tag, true
+		}
+	}
+	return tag, ok
+}
+
+// Serve raises the virtual time to the tag of a flow that was removed for a grant, but not past
+// any other flow that could be served. polled says whether those of the Polled source can.
+func (q *Queue[F]) Serve(tag int64, polled bool) {
+	if lowest, ok := q.lowest(polled); ok {
+		tag = min(tag, lowest)
+	}
+	q.floor = max(q.floor, tag)
+	if first, ok := q.First(Polled); ok && first.Tag < q.floor {
+		q.shift += q.floor - first.Tag
+		last, _ := q.sources[Polled].Max()
+		q.RaiseTop(last.Tag + q.shift)
+	}
+}
+
+// EndRound ends what BeginRound began. If nothing is queued, the busy period is over and the
+// virtual time rises to the highest tag, which levels all flows.
+func (q *Queue[F]) EndRound() {
+	if _, queued := q.lowest(true); !queued {
+		q.floor = q.top
+	}
+	q.inRound = false
+}
+
+// KeepUp moves a queue along with a sibling that was served, so that it earns no credit: to the
+// siblings' virtual time if it has flows, and else to the back, where arrivals belong.
+func (q *Queue[F]) KeepUp(served *Queue[F], sharedTime int64, polled bool) {
+	if lowest, queued := q.lowest(polled); queued {
+		q.offset = max(q.offset, sharedTime-lowest)
+	} else {
+		back := sharedTime + min(served.top-served.floor, cmp.Or(served.step, Unit))
+		q.offset = max(q.offset, back-q.floor)
+	}
+}

@@ -1,0 +1,73 @@
+package limit
+
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Plan is the TENANT buckets with one tenant's numbers. It is immutable, so tenants share it.
+type Plan struct{ specs []*spec }
+
+// Plan returns the plan of a tenant with these overrides. It skips those that do not suit
+// their bucket. It is valid until the next Configure or Restore.
+func (s *Set) Plan(overrides map[string]policy.BucketOverride) Plan {
+	if len(overrides) == 0 {
+		return Plan{s.tenant}
+	}
+	specs := slices.Clone(s.tenant)
+	for i, b := range specs {
+		if o, ok := overrides[b.name]; ok {
+			specs[i] = b.override(o)
+		}
+	}
+	return Plan{specs}
+}
+
+// Account is the state of one tenant's TENANT buckets.
+type Account struct {
+	// num identifies the tenant in refund layers.
+	num    uint64
+	states []state
+}
+
+// NewAccount returns full buckets for a tenant. num must be unique and not 0.
+func (s *Set) NewAccount(num uint64) Account { return Account{num, make([]state, len(s.tenant))} }
+
+// Clone returns a copy that can be written while the original is being read.
+func (a *Account) Clone() Account { return Account{a.num, append([]state(nil), a.states...)} }
+
+// Migrate carries the buckets over from one plan to the next, by name. keepUsage is as in Configure.
+func (a *Account) Migrate(from, to Plan, now logtime.Instant, keepUsage bool) {
+	states := make([]state, len(to.specs))
+	for i, was := range from.specs {
+		b := Bucket{spec: was, now: now, home: &a.states[i], account: a.num}
+		if next := specNamed(to.specs, was.name); next != nil {
+			states[next.index] = b.reshape(next, keepUsage)
+		} else {
+			b.stack().clear()
+		}
+	}
+	a.states = states
+}
+
+// FullAt returns when the account will be equal to a new one if nothing happens, or Never.
+func (a *Account) FullAt(p Plan) (at logtime.Instant) {
+	for i := range a.states {
+		at = max(at, a.states[i].fullAt(p.specs[i]))
+	}
+	return at
+}
+
+// FullLate reports whether the account has usage that FullAt may have expected to be gone. The
+// end of a window is a prediction, which is early if the wall clock steps back.
+func (a *Account) FullLate(p Plan, now logtime.Instant) bool {
+	for i, s := range p.specs {
+		st := a.states[i]
+		if st.advance(s, now); s.calendar != nil && st.used > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,194 @@
+package limit
+
+import (
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Bucket is one token bucket at an instant, together with what one usage is charged in it.
+// It holds a copy of the state, so it is valid only until the bucket is written through
+// another value. A write to the TENANT bucket of a tenant without an Account is dropped.
+type Bucket struct {
+	spec *spec
+	// state is advanced to now.
+	state     state
+	now       logtime.Instant
+	charge    int64
+	perPermit bool
+
+	// home is where a POOL or TENANT bucket is stored, and account numbers the tenant of the latter.
+	home    *state
+	account uint64
+	// key locates a KEY bucket.
+	key keyRef
+}
+
+// Available returns the tokens that the bucket holds. It is negative while the bucket is in debt.
+func (b *Bucket) Available() int64 { return b.spec.capacity - b.state.used }
+
+// ReadyAt returns when the bucket will give n tokens and still hold leave, if nothing else takes
+// any. That is at most now if it does already, and Never if time alone does not help.
+func (b *Bucket) ReadyAt(n, leave int64) logtime.Instant {
+	if b.spec.blocked {
+		return logtime.Never
+	}
+	return b.state.readyAt(b.spec, n, leave)
+}
+
+// Accumulates reports whether holding others back brings ReadyAt nearer. That is true of a
+// refilling bucket, but not of a window, a one_shot bucket or one that is paused or blocked.
+func (b *Bucket) Accumulates() bool { return b.Refills() && !b.spec.blocked && !b.Paused() }
+
+// Take charges n tokens. The caller has checked that the bucket gives them.
+func (b *Bucket) Take(n int64) {
+	b.open()
+	b.state.used += n
+	b.store()
+}
+
+// Untracked is the fence to Settle a grant that had no OpenRefund. Its refund is limited only
+// by the current deficit.
+const Untracked = 0
+
+// Settle corrects the charge of the grant with that fence to its actual cost. An overspend puts
+// the bucket in debt by at most its capacity. A refund leaves out what has refilled since the grant.
+func (b *Bucket) Settle(actual, fence int64) {
+	b.open()
+	switch {
+	case actual > b.charge:
+		b.state.overdraw(b.spec, actual-b.charge)
+	case fence == Untracked:
+		b.state.credit(b.charge - actual)
+	default:
+		b.refund(fence, b.charge-actual)
+	}
+	b.store()
+}
+
+// Shortage is why a bucket does not give an amount.
+type Shortage uint8
+
+// The shortages.
+const (
+	None Shortage = iota
+	// Temporary ends with time or with a sidecar's lease, if the amount fits the capacity.
+	Temporary
+	// Exhausted and Blocked last until the policy changes.
+	Exhausted
+	Blocked
+)
+
+// Shortage returns why the bucket lacks n tokens above leave. It ignores pauses.
+func (b *Bucket) Shortage(n, leave int64) Shortage {
+	switch {
+	case b.spec.blocked:
+		return Blocked
+	case b.Available()-leave >= n:
+		return None
+	case b.spec.oneShot:
+		return Exhausted
+	}
+	return Temporary
+}
+
+// Gives reports whether n tokens can be taken now, leaving leave.
+func (b *Bucket) Gives(n, leave int64) bool { return b.Shortage(n, leave) == None && !b.Paused() }
+
+// TooSmall reports whether n tokens above leave are more than the bucket holds when it is full.
+func (b *Bucket) TooSmall(n, leave int64) bool { return !b.spec.blocked && n > b.spec.capacity-leave }
+
+// CostCeiling returns the highest cost that is not Exhausted, if there is such a limit.
+func (b *Bucket) CostCeiling(leave int64) (cost int64, ok bool) {
+	left := b.Available() - leave
+	return left, b.spec.oneShot && !(b.spec.perPermit && left > 0)
+}
+
+// Charge returns the tokens that the usage takes, or took if the bucket came from View.Charged.
+func (b *Bucket) Charge() int64 { return b.charge }
+
+// PerPermit reports whether the charge is 1 for each permit, whatever its cost.
+func (b *Bucket) PerPermit() bool { return b.perPermit }
+
+// ChargeFor returns what another usage takes of the bucket, if the bucket applies to it.
+func (b *Bucket) ChargeFor(u *Usage) (n int64, applies bool) {
+	return b.spec.charge(u, b.spec.perPermit), b.spec.applies(u)
+}
+
+// ChargedCost reports whether a grant of that usage and generation was charged its cost here.
+func (b *Bucket) ChargedCost(u *Usage, g Generation) bool {
+	return b.spec.history.since <= g && b.spec.applies(u) && !b.spec.perPermitIn(g)
+}
+
+// Name returns the bucket's name in the policy.
+func (b *Bucket) Name() string { return b.spec.name }
+
+// Scope returns whose bucket it is.
+func (b *Bucket) Scope() policy.Scope { return b.spec.scope }
+
+// Index returns its position among the pool's buckets of the same scope.
+func (b *Bucket) Index() int { return b.spec.index }
+
+// Meter returns the name of the cost that it charges, or "".
+func (b *Bucket) Meter() string { return b.spec.meter }
+
+// Capacity returns the tokens that it holds when it is full.
+func (b *Bucket) Capacity() int64 { return b.spec.capacity }
+
+// Refills reports whether tokens come back continuously while the bucket is not paused.
+func (b *Bucket) Refills() bool { return b.spec.refill > 0 }
+
+// Numbers returns the configuration in force, with a tenant's override, for display.
+func (b *Bucket) Numbers() policy.BucketOverride { return b.spec.numbers() }
+
+// Overdraw charges n tokens that may not be there, down to a debt of one capacity.
+func (b *Bucket) Overdraw(n int64) {
+	b.open()
+	b.state.overdraw(b.spec, n)
+	b.store()
+}
+
+// Credit returns n tokens that belong to no grant, at most until the bucket is full.
+func (b *Bucket) Credit(n int64) {
+	b.open()
+	b.state.credit(n)
+	b.store()
+}
+
+// Observe lowers the bucket to the level that the provider reported, and reports whether that
+// changed it. It creates no debt.
+func (b *Bucket) Observe(level int64) (lowered bool) {
+	b.open()
+	// Lent tokens are still to be spent, on top of what the provider has seen.
+	if used := b.spec.capacity - level + b.state.lent; used > b.state.used {
+		b.state.used, b.state.rem, lowered = min(used, max(b.spec.capacity, b.state.used)), 0, true
+	}
+	b.store()
+	return lowered
+}
+
+// Skip is for a bucket that a release reaches and does not change. A KEY bucket's row is
+// rewritten as of now all the same, which shows in snapshots and so must not change.
+func (b *Bucket) Skip() {
+	if b.spec.keys != nil {
+		b.open()
+		b.store()
+	}
+}
+
+// open prepares a write. It trims the refund layers to the current deficit, which must happen
+// before the deficit grows, or its low point is lost.
+func (b *Bucket) open() {
+	if b.spec.keys != nil {
+		b.state.layered = b.spec.keys.layered.Get(b.key.name)
+	}
+	b.trimLayers()
+}
+
+// store writes the state back.
+func (b *Bucket) store() {
+	if b.home != nil {
+		*b.home = b.state
+	} else if b.spec.keys != nil {
+		b.spec.keys.store(b)
+	}
+}

@@ -1,0 +1,94 @@
+package limit
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// A bucket with a calendar resets at the boundaries of its windows. The engine has no time
+// zone database, so the leader puts each boundary into the log. Windows are numbered, and the
+// number only grows: a wall clock that steps back reopens none.
+
+// Boundary is the end of the window that contains the wall time of its log entry.
+type Boundary struct {
+	Calendar policy.Calendar
+	End      logtime.Wall
+}
+
+// calendar is the current window of a policy.Calendar in one pool.
+type calendar struct {
+	CalendarRow
+	// endsAt is End in cluster time as of the last log entry, or Never if it is not known.
+	endsAt logtime.Instant
+}
+
+// windowAt returns the window of an instant, which may be later than the last log entry.
+func (c *calendar) windowAt(now logtime.Instant) uint64 {
+	if now >= c.endsAt {
+		return c.Window + 1
+	}
+	return c.Window
+}
+
+// advance takes the next boundary if the window is over or had no known end, and reports
+// whether it did.
+func (c *calendar) advance(at Moment) (turned bool) {
+	for _, b := range at.Boundaries {
+		if b.Calendar == c.Calendar && at.W >= c.End && b.End > at.W {
+			if c.End != 0 {
+				c.Window++
+			}
+			c.End, turned = b.End, true
+		}
+	}
+	if c.endsAt = logtime.Never; c.End > at.W {
+		c.endsAt = at.T.Add(c.End.Sub(at.W))
+	}
+	return turned
+}
+
+// Advance moves the set to the time of a log entry. It reports whether any bucket was reset,
+// and whether a TENANT bucket was: earlier results of ReadyAt may then be too late.
+func (s *Set) Advance(at Moment) (reset, tenantReset bool) {
+	for _, c := range s.calendars {
+		if c.advance(at) {
+			reset = true
+			tenantReset = tenantReset || slices.ContainsFunc(s.tenant, func(b *spec) bool { return b.calendar == c })
+		}
+	}
+	return reset, tenantReset
+}
+
+// Windows yields each calendar in use with the end of its current window, or 0 if the log has
+// not carried one yet.
+func (s *Set) Windows() iter.Seq[Boundary] {
+	return func(yield func(Boundary) bool) {
+		for _, c := range s.calendars {
+			if !yield(Boundary{c.Calendar, c.End}) {
+				return
+			}
+		}
+	}
+}
+
+// calendarFor returns the calendar for a bucket, or nil if it has no window. It keeps one that
+// the last policy had.
+func (s *Set) calendarFor(of policy.Calendar, old []*calendar, at Moment) *calendar {
+	if of.Window == 0 {
+		return nil
+	}
+	same := func(c *calendar) bool { return c.Calendar == of }
+	if i := slices.IndexFunc(s.calendars, same); i >= 0 {
+		return s.calendars[i]
+	}
+	c := &calendar{CalendarRow: CalendarRow{Calendar: of, Window: 1}}
+	if i := slices.IndexFunc(old, same); i >= 0 {
+		c = old[i]
+	}
+	c.advance(at)
+	s.calendars = append(s.calendars, c)
+	return c
+}

@@ -1,0 +1,216 @@
+package limit
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// keyTable stores a KEY bucket: one bucket for each tenant and value of its key. Only those that
+// are not full have a row, and rows are values in the tree, so that millions of them fit.
+type keyTable struct {
+	rows collection.Tree[keyRow]
+	// checks indexes the rows by checkAt. A grant only delays when a bucket is full, so it need
+	// not touch this index.
+	checks collection.Tree[keyCheck]
+	// layered is state.layered of the few rows that have live permits.
+	layered collection.Map[string, amount]
+}
+
+// keyRow is the compact form of a state. Its name comes from keyName.
+type keyRow struct {
+	hash uint64
+	name string
+	// rem is the window instead, if the bucket has a calendar.
+	used, rem int64
+	// checkAt is when to see whether the bucket is full again.
+	at, checkAt logtime.Instant
+}
+
+// keyRowLess compares hashes first, which saves a cache miss for each name on the way.
+func keyRowLess(a, b keyRow) bool { return a.hash < b.hash || a.hash == b.hash && a.name < b.name }
+
+type keyCheck struct {
+	at   logtime.Instant
+	hash uint64
+}
+
+func keyCheckLess(a, b keyCheck) bool { return a.at < b.at || a.at == b.at && a.hash < b.hash }
+
+// keyRef is what a Bucket needs to write its row. checkAt is valid if stored.
+type keyRef struct {
+	name    string
+	hash    uint64
+	checkAt logtime.Instant
+	stored  bool
+}
+
+const (
+	// keySeparator is in no tenant's name.
+	keySeparator = "\x00"
+	// longestKeyCheck covers changes of policy or wall clock that fill a bucket sooner.
+	longestKeyCheck = time.Hour
+)
+
+func keyName(tenant, value string) string { return tenant + keySeparator + value }
+
+// hashKey is FNV-1a.
+func hashKey(name string) uint64 {
+	hash := uint64(14695981039346656037)
+	for i := range len(name) {
+		hash = (hash ^ uint64(name[i])) * 1099511628211
+	}
+	return hash
+}
+
+func (r *keyRow) state(s *spec) state {
+	if s.calendar != nil {
+		return state{used: r.used, at: r.at, window: uint64(r.rem)}
+	}
+	return state{used: r.used, at: r.at, rem: r.rem}
+}
+
+func (r *keyRow) setState(b *state) { r.used, r.at, r.rem = b.used, b.at, b.rem+int64(b.window) }
+
+// loadKey reads a KEY bucket's state as of now.
+func (b *Bucket) loadKey(name string) {
+	row := keyRow{hash: hashKey(name), name: name}
+	found, stored := b.spec.keys.rows.Get(row)
+	if stored {
+		row = found
+	}
+	b.loadRow(&row, stored)
+}
+
+func (b *Bucket) loadRow(row *keyRow, stored bool) {
+	b.key, b.state = keyRef{row.name, row.hash, row.checkAt, stored}, row.state(b.spec)
+	b.state.advance(b.spec, b.now)
+}
+
+// NewKey reports whether a charge would add a row to a KEY bucket, and how many rows it has.
+func (b *Bucket) NewKey() (rows int64, isNew bool) {
+	if b.spec.keys == nil || b.key.stored {
+		return 0, false
+	}
+	return int64(b.spec.keys.rows.Len()), true
+}
+
+func (t *keyTable) store(b *Bucket) {
+	t.setLayered(b.key.name, b.state.layered)
+	if !b.key.stored {
+		if b.state.used <= 0 {
+			return
+		}
+		b.key.stored, b.key.checkAt = true, min(b.state.fullAt(b.spec), b.now.Add(longestKeyCheck))
+		t.checks.Load(keyCheck{b.key.checkAt, b.key.hash})
+	}
+	row := keyRow{hash: b.key.hash, name: b.key.name, checkAt: b.key.checkAt}
+	row.setState(&b.state)
+	t.rows.Set(row)
+}
+
+func (t *keyTable) setLayered(name string, sum amount) {
+	if sum == (amount{}) {
+		t.layered.Delete(name)
+	} else {
+		t.layered.Set(name, sum)
+	}
+}
+
+// SweepKeys drops the rows of KEY buckets that are full again. It runs up to budget checks in each.
+func (s *Set) SweepKeys(now logtime.Instant, budget int) {
+	for _, b := range s.keyed {
+		for range budget {
+			next, ok := b.keys.checks.Min()
+			if !ok || next.at > now {
+				break
+			}
+			b.keys.checks.Delete(next)
+			for _, row := range b.keys.rowsOf(next) {
+				b.recheck(&row, now)
+			}
+		}
+	}
+}
+
+// rowsOf returns the rows that a check is for. There are several only if hashes collide.
+func (t *keyTable) rowsOf(c keyCheck) (rows []keyRow) {
+	collection.Ascend(t.rows, keyRow{hash: c.hash}, func(row keyRow) bool {
+		if row.hash == c.hash && row.checkAt == c.at {
+			rows = append(rows, row)
+		}
+		return row.hash == c.hash
+	})
+	return rows
+}
+
+// recheck drops a row whose check has been removed, or schedules its next check.
+func (s *spec) recheck(row *keyRow, now logtime.Instant) {
+	b := Bucket{spec: s, now: now}
+	b.loadRow(row, false)
+	b.open()
+	b.store()
+	if !b.key.stored {
+		s.keys.rows.Delete(*row)
+	}
+}
+
+// SweepDue reports whether SweepKeys could make room at that instant.
+func (s *Set) SweepDue(now logtime.Instant) bool {
+	return slices.ContainsFunc(s.keyed, func(b *spec) bool {
+		next, ok := b.keys.checks.Min()
+		return ok && next.at <= now
+	})
+}
+
+// MostKeys returns the number of rows of the fullest KEY bucket.
+func (s *Set) MostKeys() (rows int64) {
+	for _, b := range s.keyed {
+		rows = max(rows, int64(b.keys.rows.Len()))
+	}
+	return rows
+}
+
+// addKeyed adds a KEY bucket, with the rows of its predecessor if that has the same key.
+func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
+	if was != nil && was.key != next.key {
+		was = nil
+	}
+	next.index, next.history = len(s.keyed), s.historyOf(next, was)
+	s.keyed = append(s.keyed, next)
+	if was == nil {
+		next.keys = &keyTable{rows: collection.NewTree(keyRowLess), checks: collection.NewTree(keyCheckLess)}
+		return
+	}
+	next.keys = was.keys
+	if was.numbers() == next.numbers() && was.calendar == next.calendar {
+		return
+	}
+	was.dropKeyLayers() // live permits lose their refunds, which only admits less
+	collection.Scan(collection.Clone(next.keys.rows), func(row keyRow) bool {
+		st := row.state(was)
+		st.keepUsage(was, next)
+		st.reshape(was, next, now)
+		row.setState(&st)
+		next.keys.rows.Set(row)
+		return true
+	})
+}
+
+// dropKeyLayers deletes the refund layers of all values of a KEY bucket.
+func (s *spec) dropKeyLayers() {
+	var all []layer
+	collection.Ascend(s.layers, layer{bucket: bucketID{name: s.name, key: keySeparator}, empty: true}, func(l layer) bool {
+		own := l.bucket.account == 0 && l.bucket.name == s.name
+		if own {
+			all = append(all, l)
+		}
+		return own
+	})
+	for _, l := range all {
+		s.layers.Delete(l)
+	}
+	s.keys.layered = collection.Map[string, amount]{}
+}

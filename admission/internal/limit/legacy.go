@@ -1,0 +1,47 @@
+package limit
+
+import (
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Backfill gives refund layers to the permits granted at feature level 1, which kept none. It
+// replays them as if nothing else had been charged, which errs towards smaller refunds.
+// The zero Backfill is ready for use.
+type Backfill struct {
+	replays []*replay
+	byHome  map[*state]*replay
+}
+
+// replay is a bucket together with its state under the replayed grants alone.
+type replay struct{ real, alone Bucket }
+
+// Add replays one grant in a POOL or TENANT bucket. Grants must come in the order of their fences.
+func (f *Backfill) Add(b Bucket, fence, cost int64, granted logtime.Instant) {
+	r := f.byHome[b.home]
+	if r == nil {
+		if f.byHome == nil {
+			f.byHome = map[*state]*replay{}
+		}
+		r = &replay{b, Bucket{spec: b.spec, account: b.account}}
+		f.byHome[b.home], f.replays = r, append(f.replays, r)
+	}
+	r.advance(granted)
+	r.alone.state.used += min(cost, 2*policy.MaxTokens-r.alone.state.used)
+	r.alone.pushLayer(fence)
+}
+
+func (r *replay) advance(now logtime.Instant) {
+	r.alone.state.advance(r.alone.spec, now)
+	r.alone.trimLayers()
+}
+
+// Finish hands the layers to the real buckets.
+func (f *Backfill) Finish() {
+	for _, r := range f.replays {
+		r.advance(r.real.now)
+		r.real.state.layered = r.alone.state.layered
+		r.real.trimLayers()
+		r.real.store()
+	}
+}

@@ -1,0 +1,63 @@
+package limit
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// FirstBackoff is the first pause after a provider's refusal that named no time.
+const FirstBackoff = time.Second
+
+// Paused reports whether a provider or an operator has paused the bucket.
+func (b *Bucket) Paused() bool { return b.state.pausedByHand || b.now < b.state.pausedUntil }
+
+// PausedUntil returns when the last pause ends or ended: Never for an operator's, 0 if there was none.
+func (b *Bucket) PausedUntil() logtime.Instant {
+	if b.state.pausedByHand {
+		return logtime.Never
+	}
+	return b.state.pausedUntil
+}
+
+// Throttle pauses a POOL or TENANT bucket because its provider refused a call, for at most
+// longest. If retryAfter is policy.Absent, the pause doubles with each refusal until one period
+// passes without any. Reports during a pause do not add up.
+func (b *Bucket) Throttle(retryAfter, longest time.Duration) {
+	b.state.throttle(b.spec, b.now, retryAfter, longest)
+	b.store()
+}
+
+func (b *state) throttle(s *spec, now logtime.Instant, retryAfter, longest time.Duration) {
+	if now >= b.pausedUntil.Add(s.period) {
+		b.throttles = 0
+	}
+	if retryAfter == policy.Absent {
+		if now < b.pausedUntil {
+			return
+		}
+		retryAfter = longest
+		if b.throttles < 32 {
+			retryAfter = min(FirstBackoff<<b.throttles, longest)
+		}
+		b.throttles++
+	}
+	b.pausedUntil = max(b.pausedUntil, now.Add(min(retryAfter, longest)))
+	b.at = max(b.at, b.pausedUntil) // no refill while paused
+}
+
+// Pause stops a POOL or TENANT bucket, and its refill, until Resume.
+func (b *Bucket) Pause() {
+	b.state.pausedByHand = true
+	b.store()
+}
+
+// Resume lifts every pause and resets the backoff.
+func (b *Bucket) Resume() {
+	if b.Paused() {
+		b.state.at = b.now
+	}
+	b.state.pausedByHand, b.state.pausedUntil, b.state.throttles = false, 0, 0
+	b.store()
+}

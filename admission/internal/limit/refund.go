@@ -1,0 +1,221 @@
+package limit
+
+import (
+	"math"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// A bucket's deficit is kept as a stack of layers, one for each live permit, in grant order.
+// Refill removes tokens from the top, so the layers up to a permit's add up to the lowest
+// deficit since its grant. That is the most it may get back; admission/DESIGN.md has the proof.
+// Charges that cannot be refunded join the next layer above them.
+
+// OpenRefund starts to track how much of a grant can be refunded. It must directly follow the
+// grant's Take in every bucket. Fences must increase.
+func (v View) OpenRefund(u *Usage, fence int64) {
+	for b := range v.Buckets(AllScopes, u) {
+		if !b.perPermit {
+			b.open()
+			b.pushLayer(fence)
+			b.store()
+		}
+	}
+}
+
+// CloseRefund stops tracking a grant that has ended. It visits every bucket, since one may
+// have forgotten that it charged the grant (see keptFlips).
+func (v View) CloseRefund(u *Usage, fence int64) {
+	if v.set.layers.Len() == 0 {
+		return
+	}
+	for i, s := range v.set.pool {
+		st := &v.set.states[i]
+		st.layered = s.mergeLayer(bucketID{name: s.name}, st.layered, fence)
+	}
+	for i, s := range v.plan.specs {
+		st := &v.account.states[i]
+		st.layered = s.mergeLayer(bucketID{account: v.account.num, name: s.name}, st.layered, fence)
+	}
+	for _, s := range v.set.keyed {
+		if value, ok := u.Keys.Get(s.key); ok {
+			name := keyName(v.tenant, value)
+			s.keys.setLayered(name, s.mergeLayer(bucketID{name: s.name, key: name}, s.keys.layered.Get(name), fence))
+		}
+	}
+}
+
+// amount is an exact number of tokens: whole + fraction/period, with the bucket's period in nanoseconds.
+type amount struct{ whole, fraction int64 }
+
+func (a amount) less(b amount) bool {
+	return a.whole < b.whole || a.whole == b.whole && a.fraction < b.fraction
+}
+
+func (s *spec) add(x, y amount) amount {
+	sum := amount{x.whole + y.whole, x.fraction + y.fraction}
+	if s.period > 0 && sum.fraction >= int64(s.period) {
+		return amount{sum.whole + 1, sum.fraction - int64(s.period)}
+	}
+	return sum
+}
+
+func (s *spec) sub(x, y amount) amount {
+	if x.fraction < y.fraction {
+		x = amount{x.whole - 1, x.fraction + int64(s.period)}
+	}
+	return amount{x.whole - y.whole, x.fraction - y.fraction}
+}
+
+// bucketID identifies a bucket across policy changes. account is set for a TENANT bucket, and
+// key for a KEY bucket.
+type bucketID struct {
+	account   uint64
+	name, key string
+}
+
+// layer is the part of a deficit that belongs to the permit with that fence.
+type layer struct {
+	bucket bucketID
+	// empty layers sort apart from the others, so that remove never has to skip them.
+	empty  bool
+	fence  int64
+	tokens amount
+}
+
+// topFence sorts above every layer of a bucket.
+const topFence = math.MaxInt64
+
+func layerLess(a, b layer) bool {
+	switch x, y := &a.bucket, &b.bucket; {
+	case x.account != y.account:
+		return x.account < y.account
+	case x.name != y.name:
+		return x.name < y.name
+	case x.key != y.key:
+		return x.key < y.key
+	case a.empty != b.empty:
+		return a.empty
+	}
+	return a.fence < b.fence
+}
+
+// deficit leaves out lent tokens, which do not refill.
+func (b *Bucket) deficit() amount {
+	return b.spec.sub(amount{whole: b.state.used - b.state.lent}, amount{fraction: b.state.rem})
+}
+
+func (b *Bucket) stack() *stack {
+	return &stack{b.spec, bucketID{b.account, b.spec.name, b.key.name}, b.state.layered}
+}
+
+// trimLayers takes what has refilled off the top of the stack.
+func (b *Bucket) trimLayers() {
+	if deficit := b.deficit(); deficit.less(b.state.layered) {
+		s := b.stack()
+		s.remove(topFence, b.spec.sub(s.sum, deficit))
+		b.state.layered = s.sum
+	}
+}
+
+// pushLayer makes everything above the top layer a new layer.
+func (b *Bucket) pushLayer(fence int64) {
+	s := b.stack()
+	s.put(fence, b.spec.sub(b.deficit(), s.sum))
+	b.state.layered = s.sum
+}
+
+// refund returns up to n tokens of a permit.
+func (b *Bucket) refund(fence, n int64) {
+	s := b.stack()
+	back := b.spec.add(s.remove(fence, amount{whole: n}), amount{fraction: b.state.rem})
+	b.state.layered, b.state.rem = s.sum, back.fraction
+	b.state.credit(back.whole)
+}
+
+// stack is the layers of one bucket, with their sum. It holds the sum by value, because a pointer
+// would move every Bucket to the heap, so the caller stores it after a change.
+type stack struct {
+	spec *spec
+	id   bucketID
+	sum  amount
+}
+
+func (s *stack) put(fence int64, tokens amount) {
+	s.spec.layers.Set(layer{s.id, tokens == amount{}, fence, tokens})
+	s.sum = s.spec.add(s.sum, tokens)
+}
+
+func (s *stack) delete(fence int64) (tokens amount) {
+	l, ok := s.spec.layers.Delete(layer{bucket: s.id, fence: fence})
+	if !ok {
+		s.spec.layers.Delete(layer{bucket: s.id, empty: true, fence: fence})
+	}
+	s.sum = s.spec.sub(s.sum, l.tokens)
+	return l.tokens
+}
+
+// resize replaces the tokens of an existing layer.
+func (s *stack) resize(l layer, tokens amount) {
+	if l.empty != (tokens == amount{}) { // its key changes
+		s.spec.layers.Delete(l)
+	}
+	s.sum = s.spec.sub(s.sum, l.tokens)
+	s.put(l.fence, tokens)
+}
+
+// remove takes up to n tokens out of the layers from fence down, and returns how many.
+func (s *stack) remove(fence int64, n amount) (removed amount) {
+	for removed.less(n) {
+		l, ok := collection.AtOrBefore(s.spec.layers, layer{bucket: s.id, fence: fence})
+		if !ok || l.bucket != s.id || l.empty {
+			break
+		}
+		var rest amount
+		if removed = s.spec.add(removed, l.tokens); n.less(removed) {
+			rest, removed = s.spec.sub(removed, n), n
+		}
+		s.resize(l, rest)
+	}
+	return removed
+}
+
+// mergeLayer joins the layer of a permit that has ended to the one above it, and returns the new sum.
+func (s *spec) mergeLayer(id bucketID, sum amount, fence int64) amount {
+	layers := stack{s, id, sum}
+	if tokens := layers.delete(fence); tokens != (amount{}) {
+		if next, ok := layers.above(fence); ok {
+			layers.resize(next, s.add(next.tokens, tokens))
+		}
+	}
+	return layers.sum
+}
+
+// above returns the next layer after fence, empty or not.
+func (s *stack) above(fence int64) (next layer, ok bool) {
+	for _, empty := range []bool{false, true} {
+		collection.Ascend(s.spec.layers, layer{bucket: s.id, empty: empty, fence: fence + 1}, func(l layer) bool {
+			if l.bucket == s.id && l.empty == empty && (!ok || l.fence < next.fence) {
+				next, ok = l, true
+			}
+			return false
+		})
+	}
+	return next, ok
+}
+
+// roundDown moves all fractions up the stack, because they hold only for one period.
+func (s *stack) roundDown() {
+	var sum amount
+	for l, ok := s.above(0); ok; l, ok = s.above(l.fence) {
+		sum = s.spec.add(s.delete(l.fence), amount{fraction: sum.fraction})
+		s.put(l.fence, amount{whole: sum.whole})
+	}
+}
+
+// clear deletes the layers of a bucket that the policy no longer has.
+func (s *stack) clear() {
+	for l, ok := s.above(0); ok; l, ok = s.above(l.fence) {
+		s.delete(l.fence)
+	}
+}

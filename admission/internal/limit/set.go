@@ -1,0 +1,177 @@
+package limit
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/packed"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Set is all the buckets of one pool. It stores the POOL and KEY buckets. Each tenant's TENANT
+// buckets are in its Account, so that they are copied on write with the tenant.
+type Set struct {
+	// The specs by scope, in the order of the policy. states are those of pool.
+	pool, tenant, keyed []*spec
+	states              []state
+	calendars           []*calendar
+	layers              collection.Tree[layer]
+	generation          Generation
+	// meters and selective follow from the specs.
+	meters    packed.Names
+	selective Mask
+}
+
+// NewSet returns a set without buckets.
+func NewSet() *Set { return &Set{layers: collection.NewTree(layerLess)} }
+
+// Moment is the time of a log entry, with the window boundaries that it carries.
+type Moment struct {
+	T          logtime.Instant
+	W          logtime.Wall
+	Boundaries []Boundary
+}
+
+// Configure replaces the buckets. One that keeps its name and scope keeps its state; the
+// caller must then Migrate every Account. With keepUsage, a lower capacity forgives none of
+// a fixed allowance.
+func (s *Set) Configure(buckets []policy.Bucket, at Moment, keepUsage bool) {
+	old := *s
+	*s = Set{layers: old.layers, generation: old.generation}
+	var meters []string
+	for i := range buckets {
+		next := newSpec(&buckets[i])
+		next.calendar, next.layers = s.calendarFor(buckets[i].Calendar, old.calendars, at), s.layers
+		if next.meter != "" {
+			meters = append(meters, next.meter)
+		}
+		switch next.scope {
+		case policy.ScopeKey:
+			s.addKeyed(next, specNamed(old.keyed, next.name), at.T)
+		case policy.ScopeTenant:
+			next.index, next.history = len(s.tenant), s.historyOf(next, specNamed(old.tenant, next.name))
+			s.tenant = append(s.tenant, next)
+		default:
+			s.addPool(next, &old, at.T, keepUsage)
+		}
+	}
+	s.meters = packed.NewNames(meters)
+	for _, was := range old.keyed {
+		if next := specNamed(s.keyed, was.name); next == nil || next.keys != was.keys {
+			was.dropKeyLayers()
+		}
+	}
+	for _, was := range old.pool {
+		if specNamed(s.pool, was.name) == nil {
+			(&Bucket{spec: was}).stack().clear()
+		}
+	}
+}
+
+func (s *Set) addPool(next *spec, old *Set, now logtime.Instant, keepUsage bool) {
+	var st state
+	was := specNamed(old.pool, next.name)
+	if was != nil {
+		st = (&Bucket{spec: was, now: now, home: &old.states[was.index]}).reshape(next, keepUsage)
+	}
+	next.index, next.history = len(s.pool), s.historyOf(next, was)
+	if next.categories != "" {
+		s.selective |= 1 << next.index
+	}
+	s.pool, s.states = append(s.pool, next), append(s.states, st)
+}
+
+// reshape returns the state of a POOL or TENANT bucket under its next spec.
+func (b *Bucket) reshape(next *spec, keepUsage bool) state {
+	b.load().trimLayers()
+	if next.period != b.spec.period {
+		s := b.stack()
+		s.roundDown()
+		b.state.layered = s.sum
+	}
+	if keepUsage {
+		b.state.keepUsage(b.spec, next)
+	}
+	b.state.reshape(b.spec, next, b.now)
+	b.spec = next
+	b.state.advance(next, b.now)
+	b.trimLayers()
+	return b.state
+}
+
+// Generation returns what a permit that is granted now must remember for View.Charged.
+func (s *Set) Generation() Generation { return s.generation }
+
+// Meters returns the meters that any bucket names.
+func (s *Set) Meters() packed.Names { return s.meters }
+
+// Len returns the number of buckets of a scope.
+func (s *Set) Len(scope policy.Scope) int { return len(s.specs(scope)) }
+
+// Has reports whether there is a bucket with that scope and name.
+func (s *Set) Has(scope policy.Scope, name string) bool {
+	return specNamed(s.specs(scope), name) != nil
+}
+
+func (s *Set) specs(scope policy.Scope) []*spec {
+	switch scope {
+	case policy.ScopeTenant:
+		return s.tenant
+	case policy.ScopeKey:
+		return s.keyed
+	}
+	return s.pool
+}
+
+// Exhaustible reports whether any bucket can have a CostCeiling.
+func (s *Set) Exhaustible() bool {
+	oneShot := func(s *spec) bool { return s.oneShot }
+	return slices.ContainsFunc(s.pool, oneShot) || slices.ContainsFunc(s.tenant, oneShot)
+}
+
+// Mask is a set of POOL buckets, by Index. It has room for policy.MaxBuckets.
+type Mask uint32
+
+// Mask returns the set of just this bucket. It is empty unless the scope is POOL.
+func (b *Bucket) Mask() Mask {
+	if b.spec.scope != policy.ScopePool {
+		return 0
+	}
+	return 1 << b.spec.index
+}
+
+// Selective returns the POOL buckets that apply only to some categories.
+func (s *Set) Selective() Mask { return s.selective }
+
+// SelectiveFor returns those of Selective that apply to a usage.
+func (s *Set) SelectiveFor(u *Usage) (m Mask) {
+	for i, b := range s.pool {
+		if b.categories != "" && b.applies(u) {
+			m |= 1 << i
+		}
+	}
+	return m
+}
+
+// Single is a refilling bucket outside any policy's list, such as a pool's rate of new tenants.
+type Single struct {
+	spec  *spec
+	state state
+}
+
+// SetRate makes the bucket hold and refill that many tokens a second. It keeps its usage.
+func (s *Single) SetRate(name string, perSecond int64, now logtime.Instant) {
+	next := &spec{name: name, capacity: perSecond, refill: perSecond, period: time.Second, layers: collection.NewTree(layerLess)}
+	if s.spec != nil {
+		s.state.reshape(s.spec, next, now)
+	}
+	s.spec = next
+}
+
+// At returns the bucket at an instant.
+func (s *Single) At(now logtime.Instant) Bucket {
+	b := Bucket{spec: s.spec, now: now, home: &s.state}
+	return *b.load()
+}

@@ -1,0 +1,249 @@
+package limit
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// BucketRow is the stored state of a bucket. Charge is set for a POOL bucket.
+type BucketRow struct {
+	Charge       ChargeRow
+	Used         int64
+	Rem          int64
+	At           logtime.Instant
+	PausedUntil  logtime.Instant
+	PausedByHand bool
+	Throttles    uint32
+	// UsedLimit is how high earlier capacities of a one_shot bucket let Used go, or 0.
+	UsedLimit int64
+	// Window is the calendar window that Used counts in, or 0.
+	Window uint64
+}
+
+// ChargeRow is the first generation that a bucket charged, and those at which its charge changed.
+type ChargeRow struct {
+	ID    Generation
+	Flips []Generation
+}
+
+// CalendarRow is the current window of a calendar. End is 0 until the log has carried it.
+type CalendarRow struct {
+	Calendar policy.Calendar
+	Window   uint64
+	End      logtime.Wall
+}
+
+// KeyRow is the stored state of the KEY bucket of one tenant and value.
+type KeyRow struct {
+	Pool, Bucket, Tenant, Value string
+	// Used and At are as in BucketRow. Rem is its Rem, or with a calendar its Window.
+	Used, Rem int64
+	At        logtime.Instant
+	// CheckAt is when to see whether the bucket is full again.
+	CheckAt logtime.Instant
+}
+
+// LayerRow is one permit's layer of a bucket's deficit, which bounds refunds. Tenant is 0
+// for a POOL bucket. Fraction is in units of one token over the period in nanoseconds.
+type LayerRow struct {
+	Pool     string
+	Tenant   uint64
+	Bucket   string
+	Fence    int64
+	Tokens   int64
+	Fraction int64
+	// KeyTenant and KeyValue select a KEY bucket.
+	KeyTenant, KeyValue string
+}
+
+// SetRow is the part of a Set whose size the policy bounds. The lists are in the policy's order.
+type SetRow struct {
+	Generation    Generation
+	Pool          []BucketRow
+	Tenant, Keyed []ChargeRow
+	Calendars     []CalendarRow
+}
+
+func (b *state) row() BucketRow {
+	return BucketRow{
+		Used: b.used, Rem: b.rem, At: b.at, UsedLimit: b.usedLimit, Window: b.window,
+		PausedUntil: b.pausedUntil, PausedByHand: b.pausedByHand, Throttles: b.throttles,
+	}
+}
+
+func stateOf(r BucketRow) state {
+	return state{
+		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit, window: r.Window,
+		pausedUntil: r.PausedUntil, pausedByHand: r.PausedByHand, throttles: r.Throttles,
+	}
+}
+
+func (h chargeHistory) row() ChargeRow { return ChargeRow{ID: h.since, Flips: h.flips} }
+
+func historyFrom(r ChargeRow) chargeHistory { return chargeHistory{since: r.ID, flips: r.Flips} }
+
+// Row returns the set's row.
+func (s *Set) Row() SetRow {
+	r := SetRow{Generation: s.generation}
+	for i, b := range s.pool {
+		row := s.states[i].row()
+		row.Charge = b.history.row()
+		r.Pool = append(r.Pool, row)
+	}
+	for _, b := range s.tenant {
+		r.Tenant = append(r.Tenant, b.history.row())
+	}
+	for _, b := range s.keyed {
+		r.Keyed = append(r.Keyed, b.history.row())
+	}
+	for _, c := range s.calendars {
+		r.Calendars = append(r.Calendars, c.CalendarRow)
+	}
+	return r
+}
+
+// Restore fills a set that was just configured with the snapshot's policy. The caller must
+// then Lend the tokens of the live leases again.
+func (s *Set) Restore(r SetRow, at Moment) error {
+	if len(r.Pool) != len(s.pool) || len(r.Tenant) != len(s.tenant) || len(r.Keyed) != len(s.keyed) || len(r.Calendars) != len(s.calendars) {
+		return errors.New("buckets are not those of the policy")
+	}
+	s.generation = r.Generation
+	for i, row := range r.Pool {
+		s.states[i], s.pool[i].history = stateOf(row), historyFrom(row.Charge)
+	}
+	for i, row := range r.Tenant {
+		s.tenant[i].history = historyFrom(row)
+	}
+	for i, row := range r.Keyed {
+		s.keyed[i].history = historyFrom(row)
+	}
+	for i, row := range r.Calendars {
+		s.calendars[i].CalendarRow = row
+		s.calendars[i].advance(at)
+	}
+	return nil
+}
+
+// Row returns the bucket's row.
+func (s *Single) Row() BucketRow { return s.state.row() }
+
+// Restore is the inverse of Row.
+func (s *Single) Restore(r BucketRow) { s.state = stateOf(r) }
+
+// Rows returns one row for each bucket.
+func (a *Account) Rows() (rows []BucketRow) {
+	for i := range a.states {
+		rows = append(rows, a.states[i].row())
+	}
+	return rows
+}
+
+// RestoreAccount is the inverse of Account.Rows.
+func (s *Set) RestoreAccount(num uint64, rows []BucketRow) (Account, error) {
+	if len(rows) != len(s.tenant) {
+		return Account{}, fmt.Errorf("%d buckets, the policy has %d", len(rows), len(s.tenant))
+	}
+	a := s.NewAccount(num)
+	for i, row := range rows {
+		a.states[i] = stateOf(row)
+	}
+	return a, nil
+}
+
+// Snapshot is a point-in-time view of a set's keys and refund layers. Any goroutine may read it.
+type Snapshot struct {
+	pool   string
+	keys   []keySnapshot
+	layers collection.Tree[layer]
+}
+
+type keySnapshot struct {
+	bucket string
+	rows   collection.Tree[keyRow]
+}
+
+// Snapshot returns a view whose rows name the pool. It copies no rows.
+func (s *Set) Snapshot(pool string) Snapshot {
+	snap := Snapshot{pool: pool, layers: collection.Clone(s.layers)}
+	for _, b := range s.keyed {
+		snap.keys = append(snap.keys, keySnapshot{b.name, collection.Clone(b.keys.rows)})
+	}
+	return snap
+}
+
+// Len returns the number of key and layer rows.
+func (s Snapshot) Len() int {
+	n := s.layers.Len()
+	for _, k := range s.keys {
+		n += k.rows.Len()
+	}
+	return n
+}
+
+// Keys yields the rows of all KEY buckets.
+func (s Snapshot) Keys(yield func(KeyRow) bool) {
+	more := true
+	for i := 0; i < len(s.keys) && more; i++ {
+		collection.Scan(s.keys[i].rows, func(r keyRow) bool {
+			tenant, value, _ := strings.Cut(r.name, keySeparator)
+			more = yield(KeyRow{
+				Pool: s.pool, Bucket: s.keys[i].bucket, Tenant: tenant, Value: value, Used: r.used, Rem: r.rem, At: r.at, CheckAt: r.checkAt,
+			})
+			return more
+		})
+	}
+}
+
+// Layers yields the refund layers.
+func (s Snapshot) Layers(yield func(LayerRow) bool) {
+	collection.Scan(s.layers, func(l layer) bool {
+		keyTenant, keyValue, _ := strings.Cut(l.bucket.key, keySeparator)
+		return yield(LayerRow{
+			Pool: s.pool, Tenant: l.bucket.account, Bucket: l.bucket.name, KeyTenant: keyTenant, KeyValue: keyValue,
+			Fence: l.fence, Tokens: l.tokens.whole, Fraction: l.tokens.fraction,
+		})
+	})
+}
+
+// RestoreKey adds a row of Snapshot.Keys.
+func (s *Set) RestoreKey(r KeyRow) error {
+	b := specNamed(s.keyed, r.Bucket)
+	if b == nil {
+		return fmt.Errorf("unknown KEY bucket %q", r.Bucket)
+	}
+	name := keyName(r.Tenant, r.Value)
+	hash := hashKey(name)
+	b.keys.rows.Load(keyRow{hash: hash, name: name, used: r.Used, rem: r.Rem, at: r.At, checkAt: r.CheckAt})
+	b.keys.checks.Set(keyCheck{r.CheckAt, hash})
+	return nil
+}
+
+// RestoreLayer adds a row of Snapshot.Layers. For a TENANT bucket the view must be the tenant's.
+func (v View) RestoreLayer(r LayerRow) error {
+	tokens := amount{r.Tokens, r.Fraction}
+	if r.KeyTenant != "" {
+		s, name := specNamed(v.set.keyed, r.Bucket), keyName(r.KeyTenant, r.KeyValue)
+		if s == nil {
+			return fmt.Errorf("unknown KEY bucket %q", r.Bucket)
+		}
+		layers := stack{s, bucketID{name: s.name, key: name}, s.keys.layered.Get(name)}
+		layers.put(r.Fence, tokens)
+		s.keys.setLayered(name, layers.sum)
+		return nil
+	}
+	for b := range v.All(AllScopes) {
+		if b.Name() == r.Bucket && b.account == r.Tenant {
+			layers := b.stack()
+			layers.put(r.Fence, tokens)
+			b.home.layered = layers.sum // the stored instant must not move
+			return nil
+		}
+	}
+	return fmt.Errorf("unknown bucket %q of tenant %d", r.Bucket, r.Tenant)
+}

@@ -1,0 +1,167 @@
+package limit
+
+import (
+	"math/bits"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// state is a bucket's deficit as of the instant at: used tokens, of which rem/period of one
+// has already refilled. The zero state is a full bucket, so a full one needs no storage.
+type state struct {
+	used int64
+	rem  int64
+	at   logtime.Instant
+	// lent is the part of used that sidecars hold. It does not refill, because nobody knows
+	// when it is spent. It is derived from the live leases.
+	lent int64
+	// layered is the sum of the bucket's refund layers.
+	layered amount
+	// usedLimit is the highest debtLimit that a fixed allowance had under earlier capacities, or 0.
+	usedLimit int64
+	// window is the calendar window that used counts in, or 0.
+	window uint64
+	// The bucket gives nothing before pausedUntil, nor while pausedByHand.
+	pausedUntil  logtime.Instant
+	pausedByHand bool
+	// throttles counts the provider's refusals since the last quiet period.
+	throttles uint32
+}
+
+// advance adds the tokens that time has brought. Many small steps equal one large one, to the
+// last fraction of a token.
+func (b *state) advance(s *spec, now logtime.Instant) {
+	if c := s.calendar; c != nil && c.windowAt(now) != b.window {
+		b.window, b.used, b.rem, b.usedLimit = c.windowAt(now), b.lent, 0, 0
+	}
+	if b.pausedByHand || now <= b.at {
+		return // a pause moves at to its end
+	}
+	elapsed := uint64(now - b.at)
+	b.at = now
+	if b.used == b.lent || s.refill == 0 {
+		return
+	}
+	hi, lo := bits.Mul64(elapsed, uint64(s.refill))
+	lo, carry := bits.Add64(lo, uint64(b.rem), 0)
+	hi += carry
+	period := uint64(s.period)
+	if hi >= period {
+		b.used, b.rem = b.lent, 0
+		return
+	}
+	back, rem := bits.Div64(hi, lo, period)
+	if back >= uint64(b.used-b.lent) {
+		b.used, b.rem = b.lent, 0
+		return
+	}
+	b.used -= int64(back)
+	b.rem = int64(rem)
+}
+
+// readyAt is the inverse of advance: when the bucket will hold n tokens above leave if nothing
+// takes any. It ignores whether the bucket is blocked.
+func (b *state) readyAt(s *spec, n, leave int64) logtime.Instant {
+	if b.pausedByHand || n > s.capacity-leave {
+		return logtime.Never
+	}
+	short := b.used + n + leave - s.capacity
+	if short <= 0 {
+		return max(b.pausedUntil, 0)
+	}
+	switch c := s.calendar; {
+	case short > b.used-b.lent: // a lease must end first
+		return logtime.Never
+	case c != nil && b.window == c.Window:
+		return max(c.endsAt, b.pausedUntil)
+	case c != nil: // not advanced since its window ended
+		return max(b.pausedUntil, 0)
+	case s.refill == 0:
+		return logtime.Never
+	}
+	hi, lo := bits.Mul64(uint64(short), uint64(s.period))
+	lo, borrow := bits.Sub64(lo, uint64(b.rem), 0)
+	hi -= borrow
+	lo, carry := bits.Add64(lo, uint64(s.refill-1), 0) // round up
+	hi += carry
+	if hi >= uint64(s.refill) {
+		return logtime.Never
+	}
+	wait, _ := bits.Div64(hi, lo, uint64(s.refill))
+	if wait > uint64(logtime.Never-b.at) {
+		return logtime.Never
+	}
+	return max(b.at+logtime.Instant(wait), b.pausedUntil)
+}
+
+// fullAt returns when the bucket will be equal to a new one if nothing happens, or Never.
+func (b *state) fullAt(s *spec) logtime.Instant {
+	quiet := logtime.Instant(0)
+	if b.throttles > 0 {
+		quiet = b.pausedUntil.Add(s.period)
+	}
+	if b.used == 0 {
+		if b.pausedByHand {
+			return logtime.Never
+		}
+		return max(b.pausedUntil, quiet)
+	}
+	return max(b.readyAt(s, s.capacity, 0), quiet)
+}
+
+// credit returns n tokens that were charged and not spent.
+func (b *state) credit(n int64) {
+	if b.used -= n; b.used <= b.lent {
+		b.used, b.rem = b.lent, 0
+	}
+}
+
+// overdraw charges n tokens, up to the debt limit.
+func (b *state) overdraw(s *spec, n int64) { b.used = max(b.used, min(b.used+n, b.debtLimit(s))) }
+
+// debtLimit returns how high an overspend can raise used.
+func (b *state) debtLimit(s *spec) int64 { return max(2*s.capacity, b.usedLimit) }
+
+// endLoan counts n lent tokens as spent, so they start to refill. The debt limit applies
+// again, since the capacity may have been lowered meanwhile.
+func (b *state) endLoan(s *spec, n int64) {
+	b.lent -= n
+	if most := max(b.debtLimit(s), b.lent); s.capacity > 0 && b.used > most {
+		b.used, b.rem = most, 0
+	}
+}
+
+// keepUsage runs before reshape, so that lowering or blocking a fixed allowance forgives
+// neither past usage nor an overspend that is reported later.
+func (b *state) keepUsage(old, next *spec) {
+	if b.used > 0 && (next.fixed() || old.fixed() && next.capacity == 0) {
+		b.usedLimit = max(b.debtLimit(old), b.used)
+	}
+}
+
+// reshape carries the state over to a new spec. Usage is kept, but cut to a lower capacity,
+// and lent tokens stay lent. A blocked bucket without numbers has no capacity to cut to, so it
+// is not full when it is unblocked.
+func (b *state) reshape(old, next *spec, now logtime.Instant) {
+	b.advance(old, now)
+	if b.window = 0; next.calendar != nil {
+		b.window = next.calendar.Window
+	}
+	lowered := next.capacity < old.capacity || old.capacity == 0
+	if next.refill > 0 {
+		lowered = lowered || 2*next.capacity < b.usedLimit
+		b.usedLimit = 0
+	} else if b.usedLimit > 0 { // see keepUsage
+		lowered = false
+	}
+	if most := max(next.capacity, b.lent); lowered && next.capacity > 0 && b.used > most {
+		b.used, b.rem = most, 0
+	}
+	if b.used == b.lent || next.period == 0 || old.period == 0 {
+		b.rem = 0
+	} else if next.period != old.period {
+		hi, lo := bits.Mul64(uint64(b.rem), uint64(next.period))
+		rem, _ := bits.Div64(hi, lo, uint64(old.period)) // rem < old.period, so it fits
+		b.rem = int64(rem)
+	}
+}

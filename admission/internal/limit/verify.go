@@ -1,0 +1,78 @@
+package limit
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// Verify recomputes what the view's buckets keep twice and checks their invariants. It is for
+// tests, which cannot see the state. It returns the number of refund layers that it found:
+// over all views, that must be the number in a Snapshot.
+func (v View) Verify(scopes Scopes) (layers int, err error) {
+	var c verifier
+	for b := range v.All(scopes) {
+		c.state(b.spec, b.home)
+		c.stack(b.stack())
+	}
+	if scopes&KeyScope != 0 {
+		for _, s := range v.set.keyed {
+			c.keys(s)
+		}
+	}
+	return c.layers, c.err
+}
+
+type verifier struct {
+	layers int
+	err    error
+}
+
+func (c *verifier) require(s *spec, ok bool, invariant string) {
+	if !ok {
+		c.err = errors.Join(c.err, fmt.Errorf("bucket %s: violates %q", s.name, invariant))
+	}
+}
+
+func (c *verifier) state(s *spec, b *state) {
+	c.require(s, b.used >= b.lent && b.used >= 0, "lent tokens are used, and the level is at most the capacity")
+	c.require(s, s.blocked || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
+	c.require(s, s.refill == 0 || b.usedLimit == 0, "a refilling bucket keeps no older debt limit")
+	c.require(s, b.rem >= 0 && b.rem < max(int64(s.period), 1), "the remainder is less than a token")
+	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")
+}
+
+func (c *verifier) stack(s *stack) {
+	var sum amount
+	for l, ok := s.above(0); ok; l, ok = s.above(l.fence) {
+		c.require(s.spec, amount{}.less(l.tokens) != l.empty, "a layer holds tokens unless it is empty")
+		sum = s.spec.add(sum, l.tokens)
+		c.layers++
+	}
+	c.require(s.spec, sum == s.sum, "layered is the sum of the layers")
+}
+
+func (c *verifier) keys(s *spec) {
+	c.require(s, s.keys.checks.Len() == s.keys.rows.Len(), "there is one check for each key")
+	for _, row := range s.keys.rows.Items() {
+		_, ok := s.keys.checks.Get(keyCheck{row.checkAt, row.hash})
+		c.require(s, ok, "each key will be checked")
+		st := row.state(s)
+		if s.calendar != nil { // a window keeps what was used under a higher capacity
+			st.usedLimit = st.used
+		}
+		c.state(s, &st)
+	}
+	sums := map[string]amount{}
+	for _, l := range s.layers.Items() {
+		if l.bucket.name == s.name && l.bucket.key != "" {
+			sums[l.bucket.key] = amount{}
+		}
+	}
+	maps.Copy(sums, s.keys.layered.Unordered())
+	for _, name := range collection.SortedKeys(sums) {
+		c.stack(&stack{s, bucketID{name: s.name, key: name}, sums[name]})
+	}
+}

@@ -1,0 +1,106 @@
+package policy
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/ident"
+)
+
+func (c *checker) tenants(at string, p *Pool) {
+	defaults := at + ".tenants.defaults"
+	if p.Defaults.ID != "" {
+		c.add(defaults+".id", "no id: the defaults are everybody's")
+	}
+	if len(p.Defaults.Buckets) > 0 {
+		c.add(defaults+".buckets", "none: the defaults of a TENANT bucket are the bucket's own numbers")
+	}
+	c.tenant(defaults, p, &p.Defaults)
+	c.count(at+".tenants.overrides", len(p.Overrides), MaxOverrides)
+	ids := map[string]bool{}
+	for i := range p.Overrides {
+		t := &p.Overrides[i]
+		at := fmt.Sprintf("%s.tenants.overrides[%d]", at, i)
+		c.tenantOverride(at, p, t, ids)
+	}
+}
+
+// tenantOverride checks what one tenant has of its own; ids are those of the others.
+func (c *checker) tenantOverride(at string, p *Pool, t *Tenant, ids map[string]bool) {
+	switch {
+	case c.extendedIDs && !ident.Valid(t.ID):
+		c.add(at+".id", ident.Rule)
+	case !c.extendedIDs && !ident.ValidBasic(t.ID):
+		c.add(at+".id", "1 to %d of A-Z a-z 0-9 . _ : / -", ident.MaxLength)
+	}
+	c.once(ids, at+".id", t.ID)
+	c.tenant(at, p, t)
+	for _, name := range collection.SortedKeys(t.Buckets) {
+		c.bucketOverride(at+".buckets["+name+"]", p, name, t.Buckets[name])
+	}
+}
+
+func (c *checker) tenant(at string, p *Pool, t *Tenant) {
+	c.between(at+".weight", t.Weight, 1, MaxWeight)
+	c.between(at+".max_active", t.MaxActive, 1, MaxSlots)
+	if t.PreferredActive != nil {
+		most := int64(MaxSlots)
+		if limit := cmp.Or(t.MaxActive, p.Defaults.MaxActive); limit > 0 {
+			most = limit
+		}
+		if n := *t.PreferredActive; n < 0 || n > most {
+			c.add(at+".preferred_active", "0 to %d", most)
+		}
+	}
+	if t.Lane != "" {
+		c.laneName(at+".lane", p, t.Lane)
+	}
+	for _, name := range collection.SortedKeys(t.LaneMaxActive) {
+		field := at + ".lane_max_active[" + name + "]"
+		c.laneName(field, p, name)
+		if n := t.LaneMaxActive[name]; n < 1 || n > MaxSlots {
+			c.add(field, "1 to %d", int64(MaxSlots))
+		}
+	}
+}
+
+func (c *checker) bucketOverride(at string, p *Pool, name string, o BucketOverride) {
+	i := slices.IndexFunc(p.Buckets, func(b Bucket) bool { return b.Name == name && b.Scope == ScopeTenant })
+	if i < 0 {
+		c.given(p.validScopes(name)).add(at, "the name of a TENANT bucket of this pool")
+		return
+	}
+	c.between(at+".capacity", o.Capacity, 1, MaxTokens)
+	c.between(at+".refill", o.Refill, 1, MaxTokens)
+	c.duration(at+".period", o.Period, time.Millisecond, MaxPeriod)
+	if p.Buckets[i].Calendar.Window != 0 && !o.Blocked && (o.Refill != 0 || o.Period != 0) {
+		c.add(at, "no refill or period, since the bucket has a window")
+	}
+	if field, expected := o.misfit(p.Buckets[i].Blocked, p.Buckets[i].OneShot); expected != "" {
+		c.add(at+field, "%s", expected)
+	}
+}
+
+// misfit returns the field of an override that does not suit a bucket of this kind, and what
+// was expected there. expected is empty if it suits.
+func (o BucketOverride) misfit(blocked, oneShot bool) (field, expected string) {
+	switch {
+	case o.Blocked && (o.Capacity != 0 || o.Refill != 0 || o.Period != 0):
+		return ".blocked", "no capacity, refill or period beside it"
+	case blocked && !o.Blocked && (o.Capacity == 0 || o.Refill == 0 || o.Period == 0):
+		return "", "capacity, refill and period, since the bucket itself is blocked"
+	case oneShot && (o.Refill != 0 || o.Period != 0):
+		return "", "no refill or period, since the bucket is one_shot"
+	}
+	return "", ""
+}
+
+// OverrideFits reports whether an override suits a bucket that is blocked, or has a fixed
+// allowance instead of a refill. A runtime override can outlive the bucket it was made for.
+func OverrideFits(o BucketOverride, blocked, fixed bool) bool {
+	_, expected := o.misfit(blocked, fixed)
+	return expected == ""
+}

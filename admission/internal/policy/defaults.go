@@ -1,0 +1,89 @@
+package policy
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// defaultLane is the only lane of a pool that names none.
+const defaultLane = "default"
+
+// WithDefaults returns a copy of the pool with every default filled in, except the tenants'.
+func WithDefaults(pool *Pool) *Pool {
+	p := *pool
+	p.PermitTTL = cmp.Or(p.PermitTTL, 30*time.Second)
+	p.MaxPause = cmp.Or(p.MaxPause, 15*time.Minute)
+	p.LockMaxActive = cmp.Or(p.LockMaxActive, 1)
+	p.DoneRetention = cmp.Or(p.DoneRetention, 24*time.Hour)
+	p.DeadRetention = cmp.Or(p.DeadRetention, 7*24*time.Hour)
+	p.Retry, p.Limits, p.Events = p.Retry.withDefaults(), p.Limits.withDefaults(), p.Events.WithDefaults()
+	p.Buckets, p.Lanes, p.Cadences = slices.Clone(p.Buckets), slices.Clone(Lanes(pool)), slices.Clone(p.Cadences)
+	for i, b := range p.Buckets {
+		if b.Share.Max > 0 {
+			p.Buckets[i].Share = b.Share.withDefaults()
+		}
+	}
+	for i, l := range p.Lanes {
+		if l.Yield != nil {
+			p.Lanes[i].Yield = new(l.Yield.withDefaults())
+		}
+	}
+	for i, c := range p.Cadences {
+		p.Cadences[i] = c.withDefaults()
+	}
+	return &p
+}
+
+func (r Retry) withDefaults() Retry {
+	return Retry{
+		MaxAttempts: cmp.Or(r.MaxAttempts, 5),
+		Base:        cmp.Or(r.Base, time.Second),
+		Max:         cmp.Or(r.Max, max(time.Hour, r.Base)),
+	}
+}
+
+func (c Cadence) withDefaults() Cadence {
+	c.Factor = cmp.Or(c.Factor, 2)
+	c.Max = cmp.Or(c.Max, max(time.Hour, c.Base))
+	return c
+}
+
+func (l Limits) withDefaults() Limits {
+	entries := cmp.Or(l.Entries, 10_000_000)
+	return Limits{
+		Entries:             entries,
+		EntriesPerTenant:    cmp.Or(l.EntriesPerTenant, max(entries/10, 1)),
+		Tenants:             cmp.Or(l.Tenants, 100_000),
+		NewTenantsPerSecond: cmp.Or(l.NewTenantsPerSecond, 1000),
+		TenantRows:          cmp.Or(l.TenantRows, 100_000),
+		RequestIDs:          cmp.Or(l.RequestIDs, 1_000_000),
+		EndedPermits:        cmp.Or(l.EndedPermits, 100_000),
+		Waiting:             cmp.Or(l.Waiting, 10_000),
+		WaitingPerTenant:    cmp.Or(l.WaitingPerTenant, 1_000),
+		DedupeKeys:          cmp.Or(l.DedupeKeys, 1_000_000),
+		PausedGroups:        cmp.Or(l.PausedGroups, 10_000),
+		Shares:              cmp.Or(l.Shares, 10_000),
+		Keys:                cmp.Or(l.Keys, 2_000_000),
+	}
+}
+
+func (t TokenShare) withDefaults() TokenShare {
+	t.TTL = cmp.Or(t.TTL, 10*time.Second)
+	t.IdleReturn = cmp.Or(t.IdleReturn, min(2*time.Second, t.TTL))
+	t.OnLoss = cmp.Or(t.OnLoss, OnLossClosed)
+	return t
+}
+
+func (y Yield) withDefaults() Yield {
+	if y.Above != Absent && y.Resume == Absent {
+		y.Resume = y.Above / 2
+	}
+	y.ResumeAge = cmp.Or(y.ResumeAge, y.AboveAge/2)
+	return y
+}
+
+// WithDefaults returns the limits in force.
+func (p Events) WithDefaults() Events {
+	return Events{p.Enabled, cmp.Or(p.MaxCount, 100_000), cmp.Or(p.MaxAge, 7*24*time.Hour)}
+}

@@ -1,0 +1,91 @@
+package policy
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+)
+
+// Equal reports whether two policies have the same fields.
+func Equal(p, q Policy) bool { return slices.EqualFunc(p.Pools, q.Pools, PoolsEqual) }
+
+// ChangedPools returns the pools that were added, removed or changed since another policy,
+// those of p first.
+func (p Policy) ChangedPools(since Policy) []string {
+	var names []string
+	for i := range p.Pools {
+		if was := FindPool(&since, p.Pools[i].Name); was == nil || !PoolsEqual(*was, p.Pools[i]) {
+			names = append(names, p.Pools[i].Name)
+		}
+	}
+	for i := range since.Pools {
+		if FindPool(&p, since.Pools[i].Name) == nil {
+			names = append(names, since.Pools[i].Name)
+		}
+	}
+	return names
+}
+
+// PoolsEqual is Equal for pools.
+func PoolsEqual(p, q Pool) bool {
+	return p.Name == q.Name && p.MaxActive == q.MaxActive && p.PermitTTL == q.PermitTTL &&
+		p.MaxPause == q.MaxPause && p.Retry == q.Retry && p.Limits == q.Limits &&
+		p.LockMaxActive == q.LockMaxActive && p.DoneRetention == q.DoneRetention && p.DeadRetention == q.DeadRetention && p.Shadow == q.Shadow &&
+		p.RefuseUnknown == q.RefuseUnknown && p.Fairness == q.Fairness && p.Events == q.Events && p.EnvoyOptions == q.EnvoyOptions &&
+		slices.Equal(p.Buckets, q.Buckets) && slices.Equal(p.Cadences, q.Cadences) && slices.EqualFunc(p.Lanes, q.Lanes, Lane.equal) &&
+		maps.Equal(p.Categories, q.Categories) && TenantsEqual(p.Defaults, q.Defaults) &&
+		slices.EqualFunc(p.Overrides, q.Overrides, TenantsEqual) && slices.EqualFunc(p.Envoy, q.Envoy, EnvoyRule.equal)
+}
+
+func (r EnvoyRule) equal(s EnvoyRule) bool {
+	return r.Name == s.Name && r.Tenant == s.Tenant && r.Category == s.Category && r.Unlimited == s.Unlimited && r.Shadow == s.Shadow &&
+		maps.Equal(r.Match, s.Match) && slices.Equal(r.Buckets, s.Buckets) && slices.Equal(r.Entries, s.Entries) &&
+		r.Overdraw == s.Overdraw && slices.Equal(r.Replaces, s.Replaces) && r.DenyWhenFull == s.DenyWhenFull
+}
+
+func (l Lane) equal(m Lane) bool {
+	yields := l.Yield == nil && m.Yield == nil || l.Yield != nil && m.Yield != nil && *l.Yield == *m.Yield
+	return yields && l.Name == m.Name && l.LeaveSlots == m.LeaveSlots && l.TenantCycleLimit == m.TenantCycleLimit && l.Batch == m.Batch &&
+		maps.Equal(l.LeaveTokens, m.LeaveTokens)
+}
+
+// TenantsEqual is Equal for tenants.
+func TenantsEqual(t, u Tenant) bool {
+	same := t.PreferredActive == nil && u.PreferredActive == nil ||
+		t.PreferredActive != nil && u.PreferredActive != nil && *t.PreferredActive == *u.PreferredActive
+	return same && t.ID == u.ID && t.Weight == u.Weight && t.MaxActive == u.MaxActive && t.Lane == u.Lane &&
+		maps.Equal(t.LaneMaxActive, u.LaneMaxActive) && maps.Equal(t.Buckets, u.Buckets)
+}
+
+// Describe writes a text that is the same for equal policies, for digests.
+func Describe(w io.Writer, p Policy) {
+	for _, pool := range p.Pools {
+		tenants := append([]Tenant{pool.Defaults}, pool.Overrides...)
+		lanes := pool.Lanes
+		pool.Defaults, pool.Overrides, pool.Lanes = Tenant{}, nil, nil
+		fmt.Fprintf(w, "%+v\n", pool)
+		for _, l := range lanes {
+			yield := Yield{}
+			if l.Yield != nil {
+				yield = *l.Yield
+			}
+			fmt.Fprintf(w, "%t %+v ", l.Yield != nil, yield)
+			l.Yield = nil
+			fmt.Fprintf(w, "%+v\n", l)
+		}
+		for _, t := range tenants {
+			DescribeTenant(w, t)
+		}
+	}
+}
+
+// DescribeTenant is Describe for a tenant.
+func DescribeTenant(w io.Writer, t Tenant) {
+	preferred := int64(Absent)
+	if t.PreferredActive != nil {
+		preferred = *t.PreferredActive
+	}
+	t.PreferredActive = nil
+	fmt.Fprintf(w, "%+v %d\n", t, preferred)
+}

@@ -1,0 +1,62 @@
+package policy
+
+import "cmp"
+
+// Level2Field returns the first field in use that needs feature level 2, or "".
+func Level2Field(p Policy) string {
+	for i := range p.Pools {
+		if field := cmp.Or(p.Pools[i].level2Field(), p.Pools[i].level2EnvoyField()); field != "" {
+			return field
+		}
+	}
+	return ""
+}
+
+func (p *Pool) level2Field() string {
+	switch {
+	case p.Fairness != (Fairness{}):
+		return "fairness"
+	case p.Events != (Events{}):
+		return "events"
+	case p.Limits.Keys != 0:
+		return "limits.keys"
+	}
+	for _, b := range p.Buckets {
+		switch {
+		case b.Meter != "":
+			return "meter"
+		case b.Categories != "":
+			return "a bucket's categories"
+		case b.Scope == ScopeKey || b.Key != "":
+			return "scope KEY"
+		case b.Calendar != Calendar{}:
+			return "window"
+		}
+	}
+	return ""
+}
+
+// level2EnvoyField returns the first Envoy field in use that needs level 2, if any.
+func (p *Pool) level2EnvoyField() string {
+	switch o := p.EnvoyOptions; {
+	case o.Domain != "":
+		return "envoy.domain"
+	case o.DescriptorLimits:
+		return "envoy.descriptor_limits"
+	case o.OmitHeaders:
+		return "envoy.omit_headers"
+	}
+	for i := range p.Envoy {
+		switch r := &p.Envoy[i]; {
+		case len(r.Entries) > 0:
+			return "a rule's entries"
+		case r.Overdraw:
+			return "overdraw"
+		case len(r.Replaces) > 0:
+			return "replaces"
+		case r.DenyWhenFull:
+			return "deny_when_full"
+		}
+	}
+	return ""
+}
