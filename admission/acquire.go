@@ -37,7 +37,7 @@ func (s *State) recall(a *ask, now Instant) bool {
 	if id == "" {
 		return false
 	}
-	if w := s.waitersByID.Get(requestKey{d.tenant.pool.num, d.tenant.id, id}); w != nil {
+	if w := s.waitList.waitersByID.Get(requestKey{d.tenant.pool.num, d.tenant.id, id}); w != nil {
 		if w.digest != a.op.digest() {
 			a.result.Err = requestMismatch()
 		} else {
@@ -68,10 +68,10 @@ func (s *State) presentState(seen *grantRecord, d *demand, now Instant) (v Permi
 		return v, false
 	}
 	v.Token, v.State = seen.tokens[0], PermitLost
-	if h := s.holder(v.Token); h.permit != nil {
-		return s.view(h.permit, now), h.permit.borrowed
+	if h := s.permitTable.holder(v.Token); h.permit != nil {
+		return s.permitTable.view(h.permit, now), h.permit.borrowed
 	}
-	if s.released(v.Token) != nil {
+	if s.permitTable.released(v.Token) != nil {
 		v.State = PermitReleased
 	}
 	return v, false
@@ -81,7 +81,7 @@ func (s *State) presentState(seen *grantRecord, d *demand, now Instant) (v Permi
 // is shed if not.
 func (d *dispatch) answer(a *ask) {
 	if d.recall(a, d.t) { // by an earlier ask of this entry
-		if w := d.waiter(a.result.Decision.Waiter); w != nil {
+		if w := d.waitList.waiter(a.result.Decision.Waiter); w != nil {
 			d.comeBack(w, a.op, &a.result)
 		}
 		return
@@ -100,7 +100,7 @@ func (d *dispatch) answer(a *ask) {
 		d.await(a)
 		if !d.reserved && x.onlyPoolTokens {
 			d.reserved = true
-			d.holder = position{Flow: a.demand, Source: d.waiter(a.result.Decision.Waiter).source()}
+			d.holder = position{Flow: a.demand, Source: d.waitList.waiter(a.result.Decision.Waiter).source()}
 		}
 	default:
 		a.result.Decision.Shed = x.shed()
@@ -119,7 +119,7 @@ func (r Reason) final() bool { return r != ReasonNone && r != Paused && r <= Bat
 // admit grants the ask.
 func (s *State) admit(a *ask) {
 	d, op := a.demand, a.op
-	s.leaveOrders(d)
+	s.fair.leaveOrders(d)
 	p := s.grant(d, order{
 		Usage: op.usage(), ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID,
 		lock: op.LockKey, job: op.DedupeKey, slotless: op.RateOnly, settle: op.Settle,
@@ -137,8 +137,8 @@ func (s *State) granted(p *permitRow, id string, digest uint64, to *Decision) {
 		}
 		s.noteRequest(t.pool, t.id, id, digest, r)
 	}
-	to.Permit, to.Borrowed = s.view(p, s.t), p.borrowed
-	s.reseatTenant(t)
+	to.Permit, to.Borrowed = s.permitTable.view(p, s.t), p.borrowed
+	s.fair.reseatTenant(t)
 }
 
 // letThrough grants what a pool that only watches would have shed. It is charged
@@ -153,7 +153,7 @@ func (s *State) letThrough(a *ask, shed *Shed) {
 		return
 	}
 	s.registerDemand(d)
-	p := s.newPermit(d, order{Usage: limit.Usage{Cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
+	p := s.permitTable.newPermit(d, order{Usage: limit.Usage{Cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
 	p.uncounted = true
 	s.hold(p)
 	id := op.RequestID
@@ -182,7 +182,7 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	if t.pool.shadow || t.pool.yieldStale(at, s.w.Add(at.Sub(s.t))) {
 		return a.result
 	}
-	holder, reserved := s.reservation(t.pool, at)
+	holder, reserved := s.fair.reservation(t.pool, at)
 	reserved = reserved && a.demand.passed(holder) && !a.demand.exempt(op.MaxWait == 0, holder, at)
 	room := t.mayEnter(a.demand.lane, at)
 	if room && !reserved && !a.forgets(at) && !a.jobsFull() && s.fits(a.demand, op.need(), at) {

@@ -28,13 +28,13 @@ func (s *State) Apply(e Entry) []Result {
 	}
 	s.promoteAll()
 	for _, p := range s.pools.list {
-		s.endLingering(p)
+		s.fair.endLingering(p)
 	}
-	s.settleSeats()
+	s.fair.settleSeats()
 	s.decide(e.Ops, results)
 	s.endWaits()
 	s.each(e.Ops, results, s.takeLast)
-	s.rest()
+	s.fair.rest()
 	for _, p := range s.pools.list {
 		s.makeRoom(p)
 	}
@@ -83,7 +83,7 @@ func (s *State) operate(op Op) Result {
 	case Pause:
 		return s.pause(op)
 	case Detach:
-		if w := s.waiter(op.Waiter); w != nil {
+		if w := s.waitList.waiter(op.Waiter); w != nil {
 			s.detach(w)
 		}
 	}
@@ -122,12 +122,12 @@ func (s *State) passTime() {
 		budget = s.expire(p, budget)
 		s.endReports(p)
 		sweeps = s.sweep(p, sweeps)
-		s.wake(p)
+		s.fair.wake(p)
 		s.forgetOld(p)
 		s.forgetDone(p)
 		s.forgetIdle(p)
 		p.buckets.SweepKeys(s.t, forgetLimit)
-		s.unpark(p, s.t, wakeLimit)
+		s.waitList.unpark(p, s.t, wakeLimit)
 	}
 }
 
@@ -172,7 +172,7 @@ func (s *State) decide(ops []Op, results []Result) {
 			results[i] = &a.result
 			if s.hear(a, s.t) {
 				s.contest(a.demand.tenant.pool).ask(s, a)
-			} else if w := s.waiter(a.result.Decision.Waiter); w != nil {
+			} else if w := s.waitList.waiter(a.result.Decision.Waiter); w != nil {
 				s.comeBack(w, op, &a.result)
 			}
 		case *NextDue:
@@ -183,7 +183,7 @@ func (s *State) decide(ops []Op, results []Result) {
 			}
 		}
 	}
-	s.settleSeats()
+	s.fair.settleSeats()
 	for _, p := range s.pools.list {
 		if p.waiting > 0 || p.yields {
 			s.contest(p)
@@ -206,7 +206,7 @@ func (s *State) decide(ops []Op, results []Result) {
 // comeBack is for an Acquire of which an earlier try is in line.
 func (s *State) comeBack(w *waiter, op *Acquire, res *AcquireResult) {
 	if op.MaxWait > 0 {
-		s.attach(w, op.MaxWait)
+		s.waitList.attach(w, op.MaxWait)
 	} else {
 		s.lookIn(w, res)
 	}

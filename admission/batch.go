@@ -31,13 +31,13 @@ type partItem struct {
 func partLess(a, b partItem) bool { return a.less(b.permitKey) }
 
 // part returns the live part, or nil.
-func (s *State) part(k permitKey) *partRow {
+func (s *permitTable) part(k permitKey) *partRow {
 	found, _ := s.parts.Get(partItem{permitKey: k})
 	return found.row
 }
 
 // firstPart returns the first part of a batch's permit, or nil if none is left.
-func (s *State) firstPart(p *permitRow) (first *partRow) {
+func (s *permitTable) firstPart(p *permitRow) (first *partRow) {
 	key := p.token.key()
 	collection.Ascend(s.parts, partItem{permitKey: key}, func(i partItem) bool {
 		if i.row.permit == key {
@@ -56,7 +56,7 @@ type holding struct {
 
 // holder returns what the token names. Nobody is given the token of a batch's
 // permit: it names nothing.
-func (s *State) holder(t Token) holding {
+func (s *permitTable) holder(t Token) holding {
 	if p := s.permit(t.key()); p != nil && p.token == t && !p.batch {
 		return holding{permit: p}
 	}
@@ -88,7 +88,7 @@ func (h holding) letter() uint64 {
 }
 
 // claimed returns the entry that is claimed by what is held and not cancelled.
-func (s *State) claimed(h holding) *entryRow {
+func (s *dueIndex) claimed(h holding) *entryRow {
 	return s.occurrence(h.permit.demand.tenant, h.entry(), h.letter())
 }
 
@@ -100,7 +100,7 @@ func (h holding) cancelled() bool {
 }
 
 // cancel marks a claim whose entry is gone. It keeps its slot.
-func (s *State) cancel(claim permitKey) {
+func (s *permitTable) cancel(claim permitKey) {
 	if p := s.permit(claim); p != nil {
 		s.writePermit(p).cancelled = true
 		return
@@ -132,7 +132,7 @@ func (d *dispatch) roomIn(q *poll, dm *demand, first *entryRow) int64 {
 }
 
 // joinsBatch reports whether an entry takes the same tokens as the first of a batch.
-func (s *State) joinsBatch(e, first *entryRow) bool {
+func (s *dueIndex) joinsBatch(e, first *entryRow) bool {
 	p := e.demand().lane.pool
 	return !e.terms().costly() && !s.overdue(e) && p.namedCategory(e.category) == p.namedCategory(first.category)
 }
@@ -152,7 +152,7 @@ func (d *dispatch) claimBatch(q *poll, dm *demand, entries []*entryRow) {
 			fence:   int64(d.epoch)<<fenceBits | d.grants,
 			permit:  p.token.key(), entry: e.key, letter: e.letter,
 		}
-		d.parts.Set(partItem{part.token.key(), part})
+		d.permitTable.parts.Set(partItem{part.token.key(), part})
 		e.claim = part.token.key()
 		c := d.claimOf(holding{p, part}, e)
 		c.Batch = q.lastBatch
@@ -164,9 +164,9 @@ func (d *dispatch) claimBatch(q *poll, dm *demand, entries []*entryRow) {
 // last part.
 func (s *State) letGo(h holding, done bool) {
 	if h.part != nil {
-		s.parts.Delete(partItem{permitKey: h.part.token.key()})
-		if s.firstPart(h.permit) != nil {
-			s.unsettleTenant(h.permit.demand.tenant) // what was told may have moved its buckets
+		s.permitTable.parts.Delete(partItem{permitKey: h.part.token.key()})
+		if s.permitTable.firstPart(h.permit) != nil {
+			s.fair.unsettleTenant(h.permit.demand.tenant) // what was told may have moved its buckets
 			return
 		}
 	}
@@ -182,7 +182,7 @@ func (s *State) end(p *permitRow) int {
 	n := 0
 	for h := (holding{permit: p}); ; n++ {
 		if p.batch {
-			h.part = s.firstPart(p)
+			h.part = s.permitTable.firstPart(p)
 		}
 		s.emitExpired(h)
 		if !h.cancelled() && h.entry() != "" {
@@ -190,9 +190,9 @@ func (s *State) end(p *permitRow) int {
 		}
 		s.letGo(h, false)
 		if s.featureLevel.has(rememberExpiredPermits) {
-			s.remember(h, true)
+			s.permitTable.remember(h, true)
 		}
-		if s.permit(p.token.key()) == nil {
+		if s.permitTable.permit(p.token.key()) == nil {
 			return n + 1
 		}
 	}

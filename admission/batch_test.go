@@ -95,7 +95,7 @@ func TestBatchHasNoTokenOfItsOwn(t *testing.T) {
 	s.due("a", 1, 2)
 	part := s.claimFor(2, inBatches).Claims[0].Permit.Token
 	whole := Token{Epoch: part.Epoch, Index: part.Index, Position: part.Position - 1}
-	want(t, "is there", s.permit(whole.key()) != nil, true)
+	want(t, "is there", s.permitTable.permit(whole.key()) != nil, true)
 	want(t, "released", s.release(whole).Result, LeaseLost)
 }
 

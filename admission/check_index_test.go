@@ -20,14 +20,14 @@ func (c *census) checkQueues() {
 	for q := range c.everyQueue {
 		d := q.route.demand
 		where := fmt.Sprintf("queue %s/%s/%q/%q", d.tenant.id, d.lane.name, q.route.name, q.group)
-		c.equal(where+" is of a known route", c.routes.Get(routeKey{d, q.route.name}) == q.route, true)
+		c.equal(where+" is of a known route", c.due.routes.Get(routeKey{d, q.route.name}) == q.route, true)
 		c.equal(where+" queued", q.queued, c.queued[q])
 		c.equal(where+" retries", q.retries, c.retries[q])
 		c.equal(where+" is needed", q.queued > 0, true)
-		_, paused := c.pausedGroups.Get(pausedGroup{d.tenant, q.group})
+		_, paused := c.due.pausedGroups.Get(pausedGroup{d.tenant, q.group})
 		c.equal(where+" is paused", q.paused, paused)
 		queues[q.route]++
-		inLine, anyInLine := q.firstIn(c.line)
+		inLine, anyInLine := q.firstIn(c.due.line)
 		if q.row == nil {
 			dormant[d.lane]++
 			c.equal(where+" sleeps until", q.sleeps, c.soonest(q, inLine, anyInLine))
@@ -37,7 +37,7 @@ func (c *census) checkQueues() {
 			continue
 		}
 		ready++
-		found, ok := c.dueQueues.Get(q.row.item())
+		found, ok := c.due.dueQueues.Get(q.row.item())
 		c.equal(where+" has its row", ok && found.row == q.row, true)
 		c.checkReady(where, q, inLine, anyInLine)
 		if q.sleeps.queue != nil {
@@ -49,7 +49,7 @@ func (c *census) checkQueues() {
 		}
 		c.offered[q.route] = append(c.offered[q.route], q)
 	}
-	c.equal("ready queues", c.dueQueues.Len(), ready)
+	c.equal("ready queues", c.due.dueQueues.Len(), ready)
 	c.checkRoutes(queues)
 	for _, p := range c.pools.list {
 		for _, l := range p.lanes {
@@ -62,7 +62,7 @@ func (c *census) checkQueues() {
 // everyQueue yields those without a group, then those of groups, each of which is keyed by
 // its names.
 func (c *census) everyQueue(yield func(*queue) bool) {
-	for key, r := range c.routes.Unordered() {
+	for key, r := range c.due.routes.Unordered() {
 		if r.ungrouped == nil {
 			continue
 		}
@@ -71,7 +71,7 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 			return
 		}
 	}
-	for key, q := range c.groupQueues.Unordered() {
+	for key, q := range c.due.groupQueues.Unordered() {
 		c.equal(fmt.Sprintf("queue %q/%q is keyed by its names", key.route, key.group), key, q.key())
 		if !yield(q) {
 			return
@@ -83,7 +83,7 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 // be served, and that one of those keeps its turn.
 func (c *census) checkRoutes(queues map[*route]int) {
 	c.turning = map[*demand]int{}
-	for key, r := range c.routes.Unordered() {
+	for key, r := range c.due.routes.Unordered() {
 		where := fmt.Sprintf("route %s/%s/%q", r.demand.tenant.id, r.demand.lane.name, r.name)
 		c.equal(where+" is keyed by its names", key, routeKey{r.demand, r.name})
 		c.equal(where+" queues", r.queues, queues[r])
@@ -121,7 +121,7 @@ func (c *census) soonest(q *queue, first spot, any bool) queueDue {
 	if any {
 		at = queueDue{first.at, q}
 	}
-	collection.Scan(c.delayed, func(d spot) bool {
+	collection.Scan(c.due.delayed, func(d spot) bool {
 		if d.queue == q.num && (at.queue == nil || d.at.compare(at.at) < 0) {
 			at = queueDue{d.at, q}
 		}
@@ -133,7 +133,7 @@ func (c *census) soonest(q *queue, first spot, any bool) queueDue {
 func (c *census) checkReady(where string, q *queue, inLine spot, anyInLine bool) {
 	ripe := int64(0)
 	next, anyNext := spot{}, false
-	collection.Scan(c.line, func(s spot) bool {
+	collection.Scan(c.due.line, func(s spot) bool {
 		if s.queue == q.num {
 			if s.at.compare(q.row.ripe) <= 0 {
 				ripe++
@@ -157,17 +157,17 @@ func (c *census) checkReady(where string, q *queue, inLine spot, anyInLine bool)
 // of those that are paused.
 func (c *census) checkGroups() {
 	grouped := 0
-	for key, queues := range c.grouped.Unordered() {
+	for key, queues := range c.due.grouped.Unordered() {
 		c.equal("group "+key.name+" has queues", len(queues) > 0, true)
 		for i, q := range queues {
 			grouped++
 			c.equal("group "+key.name+" knows its queues", q.sibling == i && q.group == key.name && q.route.demand.tenant == key.tenant, true)
-			c.equal("group "+key.name+" has living queues", c.groupQueues.Get(q.key()) == q, true)
+			c.equal("group "+key.name+" has living queues", c.due.groupQueues.Get(q.key()) == q, true)
 		}
 	}
-	c.equal("queues of groups", grouped, c.groupQueues.Len())
+	c.equal("queues of groups", grouped, c.due.groupQueues.Len())
 	tenants, pools := map[*tenant]int{}, map[*pool]int64{}
-	collection.Scan(c.pausedGroups, func(g pausedGroup) bool {
+	collection.Scan(c.due.pausedGroups, func(g pausedGroup) bool {
 		tenants[g.tenant]++
 		pools[g.tenant.pool]++
 		c.equal("paused group "+g.name+" is of a known tenant", g.tenant.pool.tenants.Get(g.tenant.id) == g.tenant, true)
@@ -183,7 +183,7 @@ func (c *census) checkGroups() {
 
 // checkDemands checks each demand's ring, counts and seat.
 func (c *census) checkDemands() {
-	collection.Scan(c.demands, func(i demandItem) bool {
+	collection.Scan(c.fair.demands, func(i demandItem) bool {
 		row := i.row
 		d := row.demand
 		where := "demand " + d.tenant.id + "/" + d.lane.name
@@ -219,7 +219,7 @@ func (c *census) checkDemands() {
 func (c *census) checkSeat(where string, d *demand) {
 	for src := range sourceCount {
 		own, where := d.row.seats[src], fmt.Sprintf("%s source %d", where, src)
-		to, wakeAt := c.classify(d, src)
+		to, wakeAt := c.fair.classify(d, src)
 		c.equal(where+" seat", own.seat, to)
 		if wakeAt == logtime.Never {
 			wakeAt = 0
@@ -244,7 +244,7 @@ func (c *census) checkSeat(where string, d *demand) {
 		c.equal(where+" is in the order", found, true)
 		c.equal(where+" tag is at the floor or above", at.Tag >= class.Floor(), true)
 	}
-	c.equal(where+" stands", d.row.standing, c.standingOf(d))
+	c.equal(where+" stands", d.row.standing, c.fair.standingOf(d))
 	if d.row.seats[fromEntries].seat.ordered() {
 		oldest, _ := d.oldestDue()
 		c.equal(where+" oldest due entry", oldest, c.firstInRing(d))
@@ -416,7 +416,7 @@ func (c *census) lentOf(b *limit.Bucket, shares collection.Tree[expiry]) (lent i
 		return 0
 	}
 	for _, e := range shares.Items() {
-		if p := c.permit(e.permit); p.holdsOf(b) {
+		if p := c.permitTable.permit(e.permit); p.holdsOf(b) {
 			lent += p.Cost
 		}
 	}
@@ -426,7 +426,7 @@ func (c *census) lentOf(b *limit.Bucket, shares collection.Tree[expiry]) (lent i
 // checkMemory checks that what is remembered can be found, and is forgotten oldest first.
 func (c *census) checkMemory(p *pool) {
 	var ended, endedLine []uint64
-	for _, i := range c.ended.Items() {
+	for _, i := range c.permitTable.ended.Items() {
 		if i.row.pool == p {
 			ended = append(ended, i.row.seq)
 		}
@@ -453,9 +453,9 @@ func (s *State) requestIDs() (n int) {
 
 // checkAtRest checks that nothing is left half done between entries.
 func (c *census) checkAtRest() {
-	c.equal("demands to be seated", len(c.unsettled), 0)
-	c.equal("classes to be put to rest", len(c.stirred), 0)
-	collection.Scan(c.demands, func(i demandItem) bool {
+	c.equal("demands to be seated", len(c.fair.unsettled), 0)
+	c.equal("classes to be put to rest", len(c.fair.stirred), 0)
+	collection.Scan(c.fair.demands, func(i demandItem) bool {
 		row := i.row
 		c.equal("demand "+row.tenant.id+"/"+row.lane.name+" is settled", row.unsettled || row.aside, false)
 		return true

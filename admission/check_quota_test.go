@@ -52,7 +52,7 @@ func (c *census) checkQuotas(p *pool) {
 	c.equal(where+" parked waiters", int64(p.parked.Len()), parked)
 	c.equal(where+" parked waiters by tenant", int64(p.parkedByTenant.Len()), parked)
 	deadlines := 0
-	for _, i := range c.entries.Items() {
+	for _, i := range c.due.entries.Items() {
 		e := i.row
 		if e.demand().lane.pool != p {
 			continue

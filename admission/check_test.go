@@ -96,7 +96,7 @@ func (c *census) checkRows() {
 		c.equal("tenant "+row.id+" has a pool", c.pools.byName(row.pool.name) == row.pool, true)
 		return true
 	})
-	collection.Scan(c.demands, func(i demandItem) bool {
+	collection.Scan(c.fair.demands, func(i demandItem) bool {
 		row := i.row
 		where := "demand " + row.tenant.id + "/" + row.lane.name
 		c.equal(where+" has its row", row.demand.row == row && slices.Contains(row.tenant.demands, row.demand), true)
@@ -110,7 +110,7 @@ func (c *census) checkRows() {
 			n += len(t.demands)
 		}
 	}
-	c.equal("demands", c.demands.Len(), n)
+	c.equal("demands", c.fair.demands.Len(), n)
 }
 
 // checkEntries checks that each entry is in exactly one of queued, claimed and
@@ -120,7 +120,7 @@ func (c *census) checkEntries() {
 	tenants, lanes := map[*tenant]int64{}, map[*lane]int64{}
 	categories := map[*pool]map[string]int64{}
 	inLine, delayed := 0, 0
-	collection.Scan(c.entries, func(i entryItem) bool {
+	collection.Scan(c.due.entries, func(i entryItem) bool {
 		e, d := i.row, i.row.demand()
 		where := "entry " + d.tenant.id + "/" + e.key
 		c.equal(where+" is keyed by its names", entryItem{i.tenant, i.key, i.letter, e}, e.item())
@@ -157,8 +157,8 @@ func (c *census) checkEntries() {
 		}
 		return true
 	})
-	c.equal("entries in line", c.line.Len(), inLine)
-	c.equal("entries delayed", c.delayed.Len(), delayed)
+	c.equal("entries in line", c.due.line.Len(), inLine)
+	c.equal("entries delayed", c.due.delayed.Len(), delayed)
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" entries", p.entries, entries[p])
 		c.equal("pool "+p.name+" dead", int64(p.graves.Len()), dead[p])
@@ -174,10 +174,10 @@ func (c *census) checkEntries() {
 
 // checkQueued checks that a queued entry stands in its queue and nowhere else.
 func (c *census) checkQueued(where string, e *entryRow) {
-	c.equal(where+" is in the queue of its names", c.queueOf(e.queue.key()) == e.queue, true)
+	c.equal(where+" is in the queue of its names", c.due.queueOf(e.queue.key()) == e.queue, true)
 	c.equal(where+" is delayed only for a retry", !e.delayed || e.due > e.first, true)
-	inLine, _ := c.line.Get(spot{queue: e.queue.num, at: e.place()})
-	late, _ := c.delayed.Get(spot{queue: e.queue.num, at: place{e.due, e.seq}})
+	inLine, _ := c.due.line.Get(spot{queue: e.queue.num, at: e.place()})
+	late, _ := c.due.delayed.Get(spot{queue: e.queue.num, at: place{e.due, e.seq}})
 	c.equal(where+" is in line", inLine.entry == e, !e.delayed)
 	c.equal(where+" is delayed", late.entry == e, e.delayed)
 }
@@ -190,7 +190,7 @@ func (c *census) checkPermits() {
 	claimed := 0
 	nodes := map[nodeHolding]int64{}
 	fences := map[int64]bool{}
-	collection.Scan(c.permits, func(i permitItem) bool {
+	collection.Scan(c.permitTable.permits, func(i permitItem) bool {
 		p, d := i.row, i.row.demand
 		where := "permit " + p.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, p.token.key())
@@ -222,19 +222,19 @@ func (c *census) checkPermits() {
 		}
 		_, held := d.lane.slots.Get(p.expiry())
 		c.equal(where+" holds a slot of its lane", held, !p.uncounted)
-		if l := c.lockFor(d.tenant, p.lock); l != nil {
+		if l := d.tenant.lockFor(p.lock); l != nil {
 			_, held = l.permits.Get(p.expiry())
 			c.equal(where+" is among its lock's", held, true)
 		}
 		if p.job != "" {
-			c.equal(where+" does its job", c.jobFor(d.tenant, p.job).permit, i.permitKey)
+			c.equal(where+" does its job", d.tenant.jobFor(p.job).permit, i.permitKey)
 		}
 		c.equal(where+" has a fence of its own", !fences[p.fence] && p.fence <= int64(c.epoch)<<fenceBits|c.grants, true)
 		fences[p.fence] = true
 		if p.node != "" {
 			nodes[nodeHolding{pool: d.tenant.pool.num, node: p.node, tenant: d.tenant}]++
 		}
-		c.equal(where+" of a batch has parts", p.batch, c.firstPart(p) != nil)
+		c.equal(where+" of a batch has parts", p.batch, c.permitTable.firstPart(p) != nil)
 		if p.entry != "" && !p.cancelled {
 			claimed++
 			c.equal(where+" holds the claim of its entry", c.claims[i.permitKey] != nil, true)
@@ -243,9 +243,9 @@ func (c *census) checkPermits() {
 	})
 	claimed += c.checkParts(fences)
 	c.equal("claims", len(c.claims), claimed)
-	c.equal("nodes", c.nodes.Len(), len(nodes))
+	c.equal("nodes", c.permitTable.nodes.Len(), len(nodes))
 	for key, n := range nodes {
-		now, _ := c.nodes.Get(key)
+		now, _ := c.permitTable.nodes.Get(key)
 		c.equal("permits of "+key.tenant.id+" on node "+key.node, now.held, n)
 	}
 	for _, p := range c.pools.list {

@@ -13,7 +13,7 @@ func (c *census) checkWaiters() {
 	demands, pools, tenants, lanes := map[*demand]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
 	locks, ids, queued := map[*lock]int64{}, 0, 0
 	jobs := map[*job]int{}
-	collection.Scan(c.waiters, func(row *waiterRow) bool {
+	collection.Scan(c.waitList.waiters, func(row *waiterRow) bool {
 		w := row.waiter
 		d := w.demand
 		where := "waiter of " + d.tenant.id + "/" + d.lane.name
@@ -29,13 +29,13 @@ func (c *census) checkWaiters() {
 		c.equal(where+" has a deadline", ok, true)
 		if w.requestID != "" {
 			ids++
-			c.equal(where+" is found by its id", c.waitersByID.Get(requestKey{d.tenant.pool.num, d.tenant.id, w.requestID}) == w, true)
+			c.equal(where+" is found by its id", c.waitList.waitersByID.Get(requestKey{d.tenant.pool.num, d.tenant.id, w.requestID}) == w, true)
 		}
 		if w.job != nil {
 			jobs[w.job]++
 			c.equal(where+" is among its job's", slices.Contains(w.job.waiters, w), true)
 		}
-		at, inQueue := c.queues.Get(w.spot())
+		at, inQueue := c.waitList.queues.Get(w.spot())
 		c.equal(where+" is queued", inQueue && at.waiter == w, w.queued)
 		if w.queued {
 			queued++
@@ -61,8 +61,8 @@ func (c *census) checkWaiters() {
 		}
 		return true
 	})
-	c.equal("waiters by id", c.waitersByID.Len(), ids)
-	c.equal("queues", c.queues.Len(), queued)
+	c.equal("waiters by id", c.waitList.waitersByID.Len(), ids)
+	c.equal("queues", c.waitList.queues.Len(), queued)
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" waiting", p.waiting, pools[p])
 		c.equal("pool "+p.name+" deadlines", int64(p.deadlines.Len()), pools[p])
@@ -94,7 +94,7 @@ func (c *census) checkWaiters() {
 func (c *census) checkHeads(d *demand) {
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
 		var first *waiter
-		collection.Ascend(c.queues, queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
+		collection.Ascend(c.waitList.queues, queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
 			if q.demand == d.num && q.source == src {
 				first = q.waiter
 			}
@@ -107,7 +107,7 @@ func (c *census) checkHeads(d *demand) {
 // checkKeys checks locks and jobs against the permits that hold them [I4].
 func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) {
 	held, live := map[lockName]int64{}, map[jobName]int64{}
-	collection.Scan(c.permits, func(i permitItem) bool {
+	collection.Scan(c.permitTable.permits, func(i permitItem) bool {
 		if t := i.row.demand.tenant; t.pool == p {
 			if i.row.lock != "" {
 				held[lockName{t, i.row.lock}]++

@@ -117,7 +117,7 @@ func (s *State) configurePool(p *pool) {
 	for _, c := range cfg.Cadences {
 		p.cadences[c.Name] = &c
 	}
-	s.configureFairness(p, cfg)
+	s.fair.configureFairness(p, cfg)
 	s.configureBuckets(p, cfg)
 	p.configureTracks(cfg)
 	p.configureShares(cfg)
@@ -126,9 +126,9 @@ func (s *State) configurePool(p *pool) {
 	s.indexWaiterCosts(p)
 	//unordered: each lock lets in its own
 	for _, l := range p.locks.Unordered() {
-		s.relock(l)
+		s.waitList.relock(l)
 	}
-	s.unpark(p, logtime.Never, p.parked.Len())
+	s.waitList.unpark(p, logtime.Never, p.parked.Len())
 	s.endExhausted(p)
 	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p })
 }
@@ -196,7 +196,7 @@ func (s *State) reconfigureTenants(p *pool) {
 	//unordered: each tenant is changed by itself, and seats are settled in order
 	for _, t := range p.tenants.Unordered() {
 		s.dropLanes(t)
-		s.dropMarks(t)
+		s.fair.dropMarks(t)
 		s.reshare(t)
 	}
 }
@@ -213,7 +213,7 @@ func (s *State) reshare(t *tenant) {
 	t.pool.debt += t.debt() - debt
 	s.writeTenant(t).account.Migrate(was.plan, t.share.plan, s.t, s.featureLevel.has(keepFixedUsage))
 	t.markCharged()
-	s.unsettleTenant(t)
+	s.fair.unsettleTenant(t)
 	s.noteIdle(t)
 }
 
@@ -228,9 +228,9 @@ func (s *State) dropLanes(t *tenant) {
 		if d.row.reported != 0 {
 			s.setReport(d, 0, 0)
 		}
-		s.reseat(d)
-		s.setLinger(d, 0)
-		s.forgetDemand(d)
+		s.fair.reseat(d)
+		s.fair.setLinger(d, 0)
+		s.fair.forgetDemand(d)
 	}
 	clear(t.demands[len(kept):])
 	t.demands = kept
@@ -247,7 +247,7 @@ func (s *State) dropPool(p *pool) {
 		s.forget(t)
 	}
 	for p.ended.Len() > 0 {
-		s.forgetEnded(p)
+		s.permitTable.forgetEnded(p)
 	}
 	for p.dones.Len() > 0 {
 		s.dropDone(p.dones.Pop())

@@ -204,7 +204,7 @@ func TestPoolsComeAndGo(t *testing.T) {
 	s.release(s.acquire(ask).Permit.Token)
 	want(t, "error", s.policyError(AnyRevision, PoolPolicy{Name: "q"}), "")
 	for what, n := range map[string]int{
-		"tenants": s.tenants.Len(), "demands": s.demands.Len(), "requests": s.requestIDs(), "ended": s.ended.Len(),
+		"tenants": s.tenants.Len(), "demands": s.fair.demands.Len(), "requests": s.requestIDs(), "ended": s.permitTable.ended.Len(),
 	} {
 		want(t, what, n, 0)
 	}

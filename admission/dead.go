@@ -41,9 +41,9 @@ func (s *State) bury(e *entryRow, at Wall) {
 	letter := *e
 	letter.letter, letter.recur = e.seq, nil
 	s.die(&letter)
-	s.insertEntry(&letter)
+	s.due.insertEntry(&letter)
 	s.trimLetters(e)
-	s.recur(e, false, at)
+	s.due.recur(e, false, at)
 }
 
 // keptLetters is how many occurrences that died are kept of one key, redriven
@@ -56,7 +56,7 @@ const keptLetters = 64
 func (s *State) trimLetters(e *entryRow) {
 	var oldest *entryRow
 	kept := 0
-	for _, o := range s.occurrences(e.demand().tenant, e.key) {
+	for _, o := range s.due.occurrences(e.demand().tenant, e.key) {
 		if o.letter == 0 {
 			continue
 		}
@@ -77,7 +77,7 @@ func (d *demand) crowded() bool {
 }
 
 // occurrences returns the tenant's entry of that key and all letters of it.
-func (s *State) occurrences(t *tenant, key string) (all []*entryRow) {
+func (s *dueIndex) occurrences(t *tenant, key string) (all []*entryRow) {
 	if !t.known() {
 		return nil
 	}
@@ -134,7 +134,7 @@ func (s *State) redrive(op *Redrive) *DeadResult {
 		return start.Add(time.Duration(n) * time.Second / time.Duration(op.PerSecond))
 	}
 	for n, e := range v.found {
-		s.revive(e, after(n))
+		s.due.revive(e, after(n))
 	}
 	if v.Next != (DeadCursor{}) && op.PerSecond > 0 {
 		v.Next.Due = after(len(v.found))
@@ -143,7 +143,7 @@ func (s *State) redrive(op *Redrive) *DeadResult {
 }
 
 // revive queues a dead entry, due at that time.
-func (s *State) revive(e *entryRow, due Wall) {
+func (s *dueIndex) revive(e *entryRow, due Wall) {
 	e.demand().tenant.pool.graves.Delete(grave{seq: e.seq})
 	next := *e.past
 	next.redriven, next.cameDue = true, e.cameDue()

@@ -93,7 +93,7 @@ func TestTheDeadAreSweptByAge(t *testing.T) {
 	want(t, "swept", s.Health(s.t, s.w, "p")[0].Swept, 1)
 	policy.DeadRetention = time.Minute
 	s.put(policy)
-	want(t, "entries under a shorter retention", s.entries.Len(), 0)
+	want(t, "entries under a shorter retention", s.State.due.entries.Len(), 0)
 	want(t, "swept", s.Health(s.t, s.w, "p")[0].Swept, 2)
 }
 
@@ -181,7 +181,7 @@ func TestRedriveAndPurgeFilter(t *testing.T) {
 			}
 			want(t, "listed but not redriven", len(names), 0)
 			purged := s.do(&PurgeDead{Pool: "p", Filter: DeadFilter{Tenant: c.filter.Tenant}, Limit: 9})[0].(*DeadResult)
-			want(t, "left", s.entries.Len(), 4-purged.Count)
+			want(t, "left", s.State.due.entries.Len(), 4-purged.Count)
 		})
 	}
 	s := tell(t, policy)
@@ -247,7 +247,7 @@ func TestRedriveAnOccurrence(t *testing.T) {
 	s.redrive(Redrive{})
 	s.release(s.poll(1)[0].Permit.Token)
 	s.release(claims[0].Permit.Token)
-	want(t, "entries when both are done", s.entries.Len(), 1)
+	want(t, "entries when both are done", s.State.due.entries.Len(), 1)
 	want(t, "the next boundary", s.found("a", "k").due, birth.Add(2*time.Hour))
 }
 
@@ -264,7 +264,7 @@ func TestUnscheduleWithRedrivenOccurrences(t *testing.T) {
 	r := s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})[0].(*UnscheduleResult)
 	want(t, "was claimed", r.WasClaimed, true)
 	want(t, "the redriven claim", s.release(claimed.Permit.Token).Result, LeaseCancelled)
-	want(t, "entries", s.entries.Len(), 1)
+	want(t, "entries", s.State.due.entries.Len(), 1)
 	want(t, "dead", s.pool().graves.Len(), 1)
 	again := s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})[0].(*UnscheduleResult)
 	want(t, "again, with the dead alone", again.Err.Reason, EntryNotFound)
@@ -284,7 +284,7 @@ func TestRedrivenOccurrencesAreKept(t *testing.T) {
 	s.wait(time.Second)
 	next := s.poll(1)[0] // the entry itself: it came due before them
 	s.release(next.Permit.Token, with(OutcomeFailed))
-	want(t, "occurrences and the entry", s.entries.Len(), keptLetters+1)
+	want(t, "occurrences and the entry", s.State.due.entries.Len(), keptLetters+1)
 	want(t, "dead", s.pool().graves.Len(), 0)
 	want(t, "swept", s.pool().swept, 1)
 }
@@ -311,14 +311,14 @@ func TestLettersKeepWithinTheLimits(t *testing.T) {
 				}
 			}
 			fail(10)
-			want(t, "entries", s.entries.Len(), 4)
+			want(t, "entries", s.State.due.entries.Len(), 4)
 			latest, _ := s.pool().graves.Max()
 			want(t, "the latest letter", latest.entry.first, birth.Add(9*time.Second))
 			want(t, "dropped", s.pool().swept, 7)
 			s.do(&PurgeDead{Pool: "p", Limit: 10})
 			s.plan(every("l"), every("m"), every("n"))
 			fail(1)
-			want(t, "entries where they alone have room", s.entries.Len(), 4)
+			want(t, "entries where they alone have room", s.State.due.entries.Len(), 4)
 			want(t, "letters then", s.pool().graves.Len(), 0)
 		})
 	}

@@ -170,11 +170,11 @@ func (s *State) registerDemand(d *demand) {
 		return
 	}
 	s.register(d.tenant)
-	s.adoptDemand(d, &demandRow{version: s.version, demand: d, weight: d.tenant.share.weight})
+	s.fair.adoptDemand(d, &demandRow{version: s.version, demand: d, weight: d.tenant.share.weight})
 }
 
 // adoptDemand enters a demand with its row into the state.
-func (s *State) adoptDemand(d *demand, row *demandRow) {
+func (s *scheduler) adoptDemand(d *demand, row *demandRow) {
 	s.locals++
 	d.num, d.row = s.locals, row
 	t := d.tenant // places in line must not depend on which lane was known first
@@ -185,7 +185,7 @@ func (s *State) adoptDemand(d *demand, row *demandRow) {
 }
 
 // writeDemand returns the demand's row for writing.
-func (s *State) writeDemand(d *demand) *demandRow {
+func (s *scheduler) writeDemand(d *demand) *demandRow {
 	if d.row.version != s.version {
 		row := *d.row
 		row.version = s.version
@@ -243,7 +243,7 @@ func (d *demand) has(src source) bool {
 
 // classify says where a source belongs, and for one that waits for tokens, when
 // they come.
-func (s *State) classify(d *demand, src source) (seat, Instant) {
+func (s *scheduler) classify(d *demand, src source) (seat, Instant) {
 	if !d.has(src) {
 		return unseated, logtime.Never
 	}

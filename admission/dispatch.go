@@ -40,11 +40,11 @@ const serveLimit = 250
 func (s *State) dispatch(p *pool, asks []*ask, polls []*poll) {
 	s.updateYields(p, asks)
 	d := dispatch{State: s, polls: polls}
-	s.polled = len(polls) > 0
+	s.fair.polled = len(polls) > 0
 	p.lineUp(asks, s.seq)
 	d.serveAll(p)
 	p.reserved, p.reserver = d.reserved, d.holder
-	s.settleSeats() // those set aside
+	s.fair.settleSeats() // those set aside
 	for _, q := range polls {
 		s.conclude(q)
 	}
@@ -54,22 +54,22 @@ func (s *State) dispatch(p *pool, asks []*ask, polls []*poll) {
 // who waits for the lock that it frees: then the first turn comes again.
 func (d *dispatch) serveAll(p *pool) {
 	ordered := 0
-	for d.turn = 0; d.turn < len(p.lanes)*int(classCount); d.turn++ {
-		l, k := p.lanes[d.turn/int(classCount)], classKind(d.turn%int(classCount))
+	for d.fair.turn = 0; d.fair.turn < len(p.lanes)*int(classCount); d.fair.turn++ {
+		l, k := p.lanes[d.fair.turn/int(classCount)], classKind(d.fair.turn%int(classCount))
 		if l.rank == ordered {
 			p.lines[l.rank].order()
 			ordered++
 		}
 		if p.featureLevel.has(pollsCountByLane) {
-			d.polled = slices.ContainsFunc(d.polls, func(q *poll) bool { return q.lanes[l.rank] })
+			d.fair.polled = slices.ContainsFunc(d.polls, func(q *poll) bool { return q.lanes[l.rank] })
 		}
-		d.overtaken = false
+		d.fair.overtaken = false
 		d.serve(l, k)
-		if d.overtaken {
-			d.turn = -1
+		if d.fair.overtaken {
+			d.fair.turn = -1
 		}
 	}
-	d.turn = 0
+	d.fair.turn = 0
 }
 
 // serve goes through one class of one lane until nothing in it can be served, every
@@ -77,7 +77,7 @@ func (d *dispatch) serveAll(p *pool) {
 func (d *dispatch) serve(l *lane, k classKind) {
 	lines := &l.pool.lines[l.rank]
 	d.short, d.passedOver = d.gate.closed, d.passedOver[:0]
-	for !d.overtaken {
+	for !d.fair.overtaken {
 		line := lines.first(k)
 		next, due, any := d.next(l, k)
 		switch {
@@ -99,7 +99,7 @@ func (d *dispatch) serve(l *lane, k classKind) {
 // position is that of due entries, even if a waiter of the same demand takes the turn.
 func (d *dispatch) serveNext(next position, due bool) {
 	dm, entries := next.Flow, next.Source == fromEntries
-	u := d.headUsage(dm, next.Source)
+	u := d.fair.headUsage(dm, next.Source)
 	short := dm.lane.shortage(dm, &u, d.t)
 	switch {
 	case u.Keys != "" && d.parks(next):
@@ -165,10 +165,10 @@ func (d *dispatch) serveWaiter(at position) {
 	dm := at.Flow
 	w := dm.headWaiter(at.Source)
 	if w == nil { // its lock was taken, or its job, by another grant
-		d.reseat(dm)
+		d.fair.reseat(dm)
 		return
 	}
-	d.leaveOrders(dm)
+	d.fair.leaveOrders(dm)
 	n := w.need()
 	order := order{
 		Usage: w.Usage, ttl: w.ttl, nonce: w.nonce, worker: w.worker,
@@ -186,23 +186,23 @@ func (d *dispatch) serveWaiter(at position) {
 // pool has tokens for.
 func (d *dispatch) serveDue(dm *demand, checked *limit.Usage) {
 	to := d.pollFor(dm)
-	if to == nil || d.buried == overdueLimit && d.overdue(d.firstEntry(dm)) {
-		d.leaveSeat(dm, fromEntries)
-		d.stand(dm)
+	if to == nil || d.buried == overdueLimit && d.due.overdue(d.fair.firstEntry(dm)) {
+		d.fair.leaveSeat(dm, fromEntries)
+		d.fair.stand(dm)
 		dm.aside = true
-		d.unsettle(dm)
+		d.fair.unsettle(dm)
 		return
 	}
 	switch e, ok := d.head(dm); {
 	case !ok, dm.lane.pool.weighsEntries() && e.usage() != *checked: // the wall clock stepped back
-	case d.overdue(e):
+	case d.due.overdue(e):
 		d.buried = min(d.buried+1, overdueLimit)
 		d.missDeadline(e)
 	default:
-		d.leaveOrders(dm)
+		d.fair.leaveOrders(dm)
 		d.claim(to, dm, e)
 	}
-	d.reseatTenant(dm.tenant)
+	d.fair.reseatTenant(dm.tenant)
 	d.moved(dm.tenant)
 }
 
@@ -218,7 +218,7 @@ func (d *dispatch) moved(t *tenant) {
 // pollFor returns the first poll that takes the demand's next entry, or nil.
 func (d *dispatch) pollFor(dm *demand) *poll {
 	for _, q := range d.polls {
-		if q.takes(dm) && !d.nodeFull(q.op.Node, dm.tenant) {
+		if q.takes(dm) && !d.permitTable.nodeFull(q.op.Node, dm.tenant) {
 			return q
 		}
 	}
@@ -231,17 +231,17 @@ func (d *dispatch) pollFor(dm *demand) *poll {
 func (d *dispatch) head(dm *demand) (*entryRow, bool) {
 	for !dm.ring.empty() {
 		q := dm.ring.front.ready[0]
-		if first, _ := d.firstInLine(q); first.at.first <= d.w {
+		if first, _ := d.due.firstInLine(q); first.at.first <= d.w {
 			return first.entry, true
 		}
-		d.unready(q)
+		d.due.unready(q)
 	}
 	return nil, false
 }
 
 // firstEntry is head without a look at the wall clock. The ring must not be empty.
-func (s *State) firstEntry(d *demand) *entryRow {
-	first, _ := s.firstInLine(d.ring.front.ready[0])
+func (s *scheduler) firstEntry(d *demand) *entryRow {
+	first, _ := d.ring.front.ready[0].firstIn(s.line)
 	return first.entry
 }
 
@@ -252,7 +252,7 @@ func (d *dispatch) claim(q *poll, dm *demand, e *entryRow) {
 	entries := []*entryRow{d.begin(dm, e)}
 	for room := d.roomIn(q, dm, e); int64(len(entries)) < room; {
 		e, ok := d.head(dm)
-		if !ok || !d.joinsBatch(e, entries[0]) {
+		if !ok || !d.due.joinsBatch(e, entries[0]) {
 			break
 		}
 		entries = append(entries, d.begin(dm, e))
@@ -272,9 +272,9 @@ func (d *dispatch) claim(q *poll, dm *demand, e *entryRow) {
 
 // begin takes the entry out of its queue for another attempt.
 func (d *dispatch) begin(dm *demand, e *entryRow) *entryRow {
-	d.rotate(dm.ring.front)
-	d.dequeue(e)
-	e = d.writeEntry(e)
+	d.due.rotate(dm.ring.front)
+	d.due.dequeue(e)
+	e = d.due.writeEntry(e)
 	e.state = entryClaimed
 	e.attempts++
 	if e.recur != nil {
@@ -287,7 +287,7 @@ func (d *dispatch) begin(dm *demand, e *entryRow) *entryRow {
 
 // reseatTenant queues the tenant's flows again after a grant. Entries that were set aside wait
 // for the end of the dispatch.
-func (s *State) reseatTenant(t *tenant) {
+func (s *scheduler) reseatTenant(t *tenant) {
 	if !s.featureLevel.has(oldestBreaksTies) {
 		s.legacyReseatTenant(t)
 		return

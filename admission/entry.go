@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 	"time"
 
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
@@ -80,11 +81,11 @@ func (e *entryRow) place() place    { return place{e.first, e.seq} }
 func (e *entryRow) demand() *demand { return e.queue.route.demand }
 
 // entry returns the tenant's entry of that key, or nil.
-func (s *State) entry(t *tenant, key string) *entryRow { return s.occurrence(t, key, 0) }
+func (s *dueIndex) entry(t *tenant, key string) *entryRow { return s.occurrence(t, key, 0) }
 
 // occurrence returns the entry, or with a letter one that died of its
 // occurrences, or nil.
-func (s *State) occurrence(t *tenant, key string, letter uint64) *entryRow {
+func (s *dueIndex) occurrence(t *tenant, key string, letter uint64) *entryRow {
 	if !t.known() {
 		return nil
 	}
@@ -94,7 +95,7 @@ func (s *State) occurrence(t *tenant, key string, letter uint64) *entryRow {
 
 // writeEntry returns the entry for writing. While it is queued its keys must not
 // change.
-func (s *State) writeEntry(e *entryRow) *entryRow {
+func (s *dueIndex) writeEntry(e *entryRow) *entryRow {
 	if e.version == s.version {
 		return e
 	}
@@ -105,7 +106,7 @@ func (s *State) writeEntry(e *entryRow) *entryRow {
 }
 
 // insertEntry adds a row that is not in the index.
-func (s *State) insertEntry(e *entryRow) {
+func (s *dueIndex) insertEntry(e *entryRow) {
 	s.entries.Load(e.item()) // Set, without a search for what comes last: all of a snapshot does
 	d := e.demand()
 	p := d.tenant.pool
@@ -127,7 +128,7 @@ func (s *State) insertEntry(e *entryRow) {
 
 // removeEntry drops a row that is in no queue.
 func (s *State) removeEntry(e *entryRow) {
-	s.entries.Delete(e.item())
+	s.due.entries.Delete(e.item())
 	d := e.demand()
 	p := d.tenant.pool
 	p.entries--
@@ -152,7 +153,7 @@ func (s *State) removeEntry(e *entryRow) {
 // finish ends a claim on an entry as its worker, or its absence, says. at is
 // when the attempt ended.
 func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
-	e := s.claimed(h)
+	e := s.due.claimed(h)
 	if outcome == OutcomeDone && e.dedupe {
 		t := e.demand().tenant
 		s.issueReceipt(t.pool, &idempotency.Receipt{Tenant: t.id, Key: e.key})
@@ -165,7 +166,7 @@ func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
 		s.removeEntry(e)
 		return
 	}
-	e = s.writeEntry(e)
+	e = s.due.writeEntry(e)
 	e.claim = permitKey{}
 	if outcome != OutcomeThrottled {
 		e.throttles = 0
@@ -174,17 +175,17 @@ func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
 		if e.unstarted < freeReturns {
 			e.unstarted++
 			e.attempts--
-			s.requeue(e, e.due)
+			s.due.requeue(e, e.due)
 			return
 		}
 		outcome = OutcomeFailed
 	}
 	switch {
 	case outcome == OutcomeDone:
-		s.recur(e, hit, at)
+		s.due.recur(e, hit, at)
 	case outcome == OutcomeThrottled:
 		e.attempts--
-		s.requeue(e, e.due)
+		s.due.requeue(e, e.due)
 	default:
 		e.noteFailure(Attempt{Number: e.attempts, Outcome: outcome, EndedAt: at, WorkerID: h.permit.worker})
 		s.retry(e, outcome, at)
@@ -197,20 +198,20 @@ func (s *State) retry(e *entryRow, outcome Outcome, at Wall) {
 		s.bury(e, at)
 		return
 	}
-	s.requeue(e, at.Add(backoff(e.retry, e.key, e.attempts)))
+	s.due.requeue(e, at.Add(backoff(e.retry, e.key, e.attempts)))
 }
 
 // freeReturns is how often an entry may be given back unstarted.
 const freeReturns = 3
 
-func (s *State) requeue(e *entryRow, due Wall) {
+func (s *dueIndex) requeue(e *entryRow, due Wall) {
 	e.state, e.due = entryQueued, due
 	s.enqueue(e)
 }
 
 // recur queues the next occurrence of a recurring entry whose claim ended at that
 // time.
-func (s *State) recur(e *entryRow, hit bool, at Wall) {
+func (s *dueIndex) recur(e *entryRow, hit bool, at Wall) {
 	next, due := e.recur.following(e.first, hit, at)
 	e.recur = &next
 	s.seq++
@@ -233,4 +234,29 @@ func backoff(r *RetryPolicy, key string, n int32) time.Duration {
 	h.Write([]byte{byte(n), byte(n >> 8), byte(n >> 16), byte(n >> 24)})
 	spread := uint64(d - d/2)
 	return d/2 + time.Duration(h.Sum64()%(spread+1))
+}
+
+// dueIndex stores the due entries of all pools, in their queues and routes. It tells the
+// scheduler when a flow's due work changes.
+type dueIndex struct {
+	*counters
+	fair    *scheduler
+	entries collection.Tree[entryItem]
+	// line has the queued entries by queue and place, and delayed those that wait for a retry.
+	line, delayed spots
+	// dueQueues are the rows of the ready queues.
+	dueQueues   collection.Tree[queueItem]
+	routes      collection.Map[routeKey, *route]
+	groupQueues collection.Map[queueKey, *queue]
+	// grouped are the queues of each named group.
+	grouped      collection.Map[groupKey, []*queue]
+	pausedGroups collection.Tree[pausedGroup]
+}
+
+func newDueIndex(c *counters, fair *scheduler) dueIndex {
+	return dueIndex{
+		counters: c, fair: fair, entries: collection.NewTree(entryLess),
+		line: collection.NewTree(spotLess), delayed: collection.NewTree(spotLess),
+		dueQueues: collection.NewTree(queueLess), pausedGroups: collection.NewTree(pausedGroupLess),
+	}
 }

@@ -46,7 +46,7 @@ func (e *entryRow) usage() limit.Usage { return e.terms().usage(e.category) }
 func (p *pool) weighsEntries() bool { return p.costlyEntries > 0 || p.bucketCategories != "" }
 
 // headUsage returns the usage of what the source wants first.
-func (s *State) headUsage(d *demand, src source) limit.Usage {
+func (s *scheduler) headUsage(d *demand, src source) limit.Usage {
 	if w := d.headWaiter(src); w != nil {
 		return w.Usage
 	}
@@ -120,12 +120,12 @@ func (s *State) buryOverdue(p *pool) {
 	}
 }
 
-func (s *State) overdue(e *entryRow) bool { return e.deadline() != 0 && e.deadline() <= s.w }
+func (s *dueIndex) overdue(e *entryRow) bool { return e.deadline() != 0 && e.deadline() <= s.w }
 
 func (s *State) missDeadline(e *entryRow) {
-	s.dequeue(e)
-	s.unsettle(e.demand())
-	e = s.writeEntry(e)
+	s.due.dequeue(e)
+	s.fair.unsettle(e.demand())
+	e = s.due.writeEntry(e)
 	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: OutcomeDeadlineExceeded, EndedAt: e.deadline()})
 	s.bury(e, s.w)
 }

@@ -116,11 +116,11 @@ func (d *dispatch) shedExhausted(p *pool) {
 	for _, t := range tenants {
 		for _, dm := range t.demands { // a freed lock can admit a waiter of another lane
 			if dm.stands() {
-				d.leaveSeats(dm)
+				d.fair.leaveSeats(dm)
 			}
 		}
 	}
-	d.enter()
+	d.fair.enter()
 	for _, t := range tenants {
 		d.moved(t)
 	}

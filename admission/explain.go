@@ -97,7 +97,7 @@ func (x *examination) begin(s *State, d *demand, now Instant) {
 // examine tests one permit against every limit.
 func (s *State) examine(d *demand, n need, now Instant) *examination {
 	x := s.newExamination(d, n, now)
-	if holder, ok := s.reservation(x.pool, now); ok && d.goesAfter(n, holder) {
+	if holder, ok := s.fair.reservation(x.pool, now); ok && d.goesAfter(n, holder) {
 		x.holder = new(holder)
 	}
 	x.run()
@@ -142,7 +142,7 @@ func (x *examination) duplicate() {
 	if live {
 		l.Holders = 1
 	}
-	x.held(onlyIf(live || done, Duplicate), l, x.state.jobEnds(x.demand.tenant, x.need.job))
+	x.held(onlyIf(live || done, Duplicate), l, x.state.permitTable.jobEnds(x.demand.tenant, x.need.job))
 	x.hopeless = x.hopeless || done && !live
 }
 
@@ -324,7 +324,7 @@ func (x *examination) bucket(b *limit.Bucket, asked int64) {
 			readyAt = b.ReadyAt(asked, leave+reserve)
 		}
 		if why != ReasonNone && b.AwaitsLoan(asked, leave) {
-			x.expires = min(x.expires, x.state.firstShare(x.demand.tenant, b))
+			x.expires = min(x.expires, x.state.permitTable.firstShare(x.demand.tenant, b))
 		}
 	}
 	if why != ReasonNone && b.Mask()&^x.pool.buckets.Selective() != 0 {

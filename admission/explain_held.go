@@ -40,7 +40,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	if p == nil {
 		return poolNotFound(q.Request.Pool)
 	}
-	row := s.entry(p.tenant(q.Request.Tenant), q.Key)
+	row := s.due.entry(p.tenant(q.Request.Tenant), q.Key)
 	if row == nil {
 		return entryNotFound(q.Request.Pool, q.Request.Tenant, q.Key)
 	}
@@ -48,7 +48,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	e.Entry = &EntryState{ListedEntry: row.listed(), DueIn: row.due.Sub(w)}
 	switch row.state {
 	case entryQueued:
-		e.Entry.Ahead, e.Entry.RoutesAhead = s.turnOf(row)
+		e.Entry.Ahead, e.Entry.RoutesAhead = s.due.turnOf(row)
 		x := s.wholeExamination(e, d, need{Usage: row.usage()}, fromEntries)
 		if row.queue.paused {
 			x.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, logtime.Never)
@@ -57,14 +57,14 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 		e.conclude(x)
 		return nil
 	case entryClaimed:
-		e.Permit = s.permitInfo(s.claimOn(row), e.At)
+		e.Permit = s.permitTable.permitInfo(s.permitTable.claimOn(row), e.At)
 	}
 	e.describe(d)
 	return nil
 }
 
 // turnOf tells what goes before a queued entry within its demand.
-func (s *State) turnOf(e *entryRow) (entries, routes int64) {
+func (s *dueIndex) turnOf(e *entryRow) (entries, routes int64) {
 	r := e.queue.route
 	if e.queue.row == nil || e.queue.paused || e.delayed {
 		return 0, 0
@@ -80,9 +80,9 @@ func (s *State) turnOf(e *entryRow) (entries, routes int64) {
 }
 
 func (s *State) explainPermit(e *Explanation, t Token) *Error {
-	h := s.holder(t)
+	h := s.permitTable.holder(t)
 	if h.permit == nil {
-		ended := s.released(t)
+		ended := s.permitTable.released(t)
 		if ended == nil {
 			e.Permit = &PermitInfo{Permit: Permit{Token: t, State: PermitLost}}
 			return nil
@@ -91,20 +91,20 @@ func (s *State) explainPermit(e *Explanation, t Token) *Error {
 		e.Permit = &PermitInfo{Permit: Permit{Token: t, Pool: e.Pool, Tenant: e.Tenant, State: PermitReleased}}
 		return nil
 	}
-	e.Permit = s.permitInfo(h, e.At)
+	e.Permit = s.permitTable.permitInfo(h, e.At)
 	e.describe(h.permit.demand)
 	return nil
 }
 
 // claimOn returns under what the entry is claimed.
-func (s *State) claimOn(e *entryRow) holding {
+func (s *permitTable) claimOn(e *entryRow) holding {
 	if part := s.part(e.claim); part != nil {
 		return holding{s.permit(part.permit), part}
 	}
 	return holding{permit: s.permit(e.claim)}
 }
 
-func (s *State) permitInfo(h holding, now Instant) *PermitInfo {
+func (s *permitTable) permitInfo(h holding, now Instant) *PermitInfo {
 	p := h.permit
 	return &PermitInfo{
 		Permit: s.viewOf(h, now), Entry: h.entry(), Worker: p.worker, Cost: p.Cost,

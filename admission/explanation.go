@@ -113,7 +113,7 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	if p == nil {
 		return poolNotFound(op.Pool)
 	}
-	if w := s.waitersByID.Get(requestKey{p.num, op.Tenant, op.RequestID}); w != nil && op.RequestID != "" {
+	if w := s.waitList.waitersByID.Get(requestKey{p.num, op.Tenant, op.RequestID}); w != nil && op.RequestID != "" {
 		s.explainNeed(e, w.demand, w.need(), w.source())
 		return nil
 	}
@@ -150,7 +150,7 @@ func (s *State) explainNeed(e *Explanation, d *demand, n need, src source) {
 func (s *State) wholeExamination(e *Explanation, d *demand, n need, src source) *examination {
 	x := s.newExamination(d, n, e.At)
 	x.whole = true
-	if holder, ok := s.reservation(x.pool, e.At); ok {
+	if holder, ok := s.fair.reservation(x.pool, e.At); ok {
 		before := d.passed(holder) && (src == sourceCount || holder.Flow != d) && !d.exempt(n.noWait, holder, e.At)
 		if before {
 			x.holder = &holder
@@ -163,7 +163,7 @@ func (s *State) wholeExamination(e *Explanation, d *demand, n need, src source) 
 	e.describe(d)
 	e.Line = s.lineOf(d, d.seqOf(src))
 	if d.row != nil && src != fromEntries {
-		e.Line.Own = s.ownAhead(d, n.seq)
+		e.Line.Own = s.waitList.ownAhead(d, n.seq)
 	}
 	return x
 }
@@ -255,7 +255,7 @@ func (l *LineState) name(first []position, k classKind) {
 
 // ownAhead counts the tenant's own waiters in the lane's queues before a place in
 // line.
-func (s *State) ownAhead(d *demand, seq uint64) int64 {
+func (s *waitList) ownAhead(d *demand, seq uint64) int64 {
 	n := int64(0)
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
 		n += collection.Rank(s.queues, queueSpot{demand: d.num, source: src, seq: seq}, queueSpotLess) -

@@ -27,7 +27,7 @@ func (d *demand) amountOf(o *order, k classKind) int64 {
 }
 
 // spendCredit returns what is left of an amount after what the demand was charged too much.
-func (s *State) spendCredit(d *demand, amount int64) int64 {
+func (s *scheduler) spendCredit(d *demand, amount int64) int64 {
 	spent := min(d.row.credit, amount)
 	if spent > 0 {
 		s.writeDemand(d).credit -= spent
@@ -41,7 +41,7 @@ func (p *permitRow) billedIn(u FairnessUnit) bool {
 }
 
 // billCost corrects the tag by a permit's actual cost.
-func (s *State) billCost(p *permitRow, actual int64) {
+func (s *scheduler) billCost(p *permitRow, actual int64) {
 	if p.billedIn(UnitCost) {
 		s.correct(p, costAmount(actual)-costAmount(p.Cost))
 	}
@@ -50,15 +50,15 @@ func (s *State) billCost(p *permitRow, actual int64) {
 // billRenewal charges the time by which a permit has outlived its estimate.
 func (s *State) billRenewal(p *permitRow) *permitRow {
 	if p.billedIn(UnitTime) && s.heldFor(p) > p.billed {
-		p = s.writePermit(p)
-		s.correct(p, s.heldFor(p)-p.billed)
+		p = s.permitTable.writePermit(p)
+		s.fair.correct(p, s.heldFor(p)-p.billed)
 		p.billed = s.heldFor(p)
 	}
 	return p
 }
 
 // billEnd corrects the tag by how long a permit held its slot.
-func (s *State) billEnd(p *permitRow) {
+func (s *scheduler) billEnd(p *permitRow) {
 	if p.billedIn(UnitTime) {
 		s.correct(p, s.heldFor(p)-p.billed)
 		row := s.writeDemand(p.demand)
@@ -66,11 +66,11 @@ func (s *State) billEnd(p *permitRow) {
 	}
 }
 
-func (s *State) heldFor(p *permitRow) int64 { return int64(s.t.Sub(p.granted) / time.Microsecond) }
+func (s *counters) heldFor(p *permitRow) int64 { return int64(s.t.Sub(p.granted) / time.Microsecond) }
 
 // correct moves the tag that a permit was charged to. It cannot fall below the floor, so the
 // rest of a refund is kept as credit for the next grants.
-func (s *State) correct(p *permitRow, amount int64) {
+func (s *scheduler) correct(p *permitRow, amount int64) {
 	d, k := p.demand, entitled
 	if p.borrowed {
 		k = borrowing
@@ -102,7 +102,7 @@ func (s *State) correct(p *permitRow, amount int64) {
 }
 
 // configureFairness levels all tenants when the unit changes: their tags mean nothing in the new one.
-func (s *State) configureFairness(p *pool, cfg *PoolPolicy) {
+func (s *scheduler) configureFairness(p *pool, cfg *PoolPolicy) {
 	was := p.fairness.Unit
 	if p.fairness = cfg.Fairness; p.fairness.Unit == was {
 		return
@@ -125,7 +125,7 @@ func (s *State) configureFairness(p *pool, cfg *PoolPolicy) {
 }
 
 // rebase moves the virtual times of a lane's class to 0, and cuts every lead over them to at most lead.
-func (s *State) rebase(l *lane, k classKind, lead int64) {
+func (s *scheduler) rebase(l *lane, k classKind, lead int64) {
 	for _, tr := range l.tracks {
 		tr.classes[k].Clear()
 	}

@@ -22,17 +22,17 @@ func (s *State) LastFence() int64 { return int64(s.epoch)<<fenceBits | s.grants 
 // from epoch 32 a fence no longer fits a double. Old permit tokens differ by their nonce.
 func (s *State) Fork(minFence int64) ForkSummary {
 	s.grants = max(s.grants, minFence-1)
-	for _, row := range s.waiters.Items() {
+	for _, row := range s.waitList.waiters.Items() {
 		s.endWait(row.waiter, Decision{})
 	}
 	s.waitEnds = nil
 	var res ForkSummary
-	for _, item := range s.permits.Items() {
+	for _, item := range s.permitTable.permits.Items() {
 		res.Permits++
 		res.Requeued += s.revoke(item.row)
 	}
-	s.settleSeats()
-	s.rest()
+	s.fair.settleSeats()
+	s.fair.rest()
 	for _, p := range s.pools.list {
 		dead := int64(p.graves.Len())
 		res.DeadLetters += dead
@@ -44,13 +44,13 @@ func (s *State) Fork(minFence int64) ForkSummary {
 // revoke drops a permit with all its parts and returns how many entries it requeued.
 func (s *State) revoke(p *permitRow) (requeued int64) {
 	s.lapse(p)
-	for s.permit(p.token.key()) != nil {
+	for s.permitTable.permit(p.token.key()) != nil {
 		h := holding{permit: p}
 		if p.batch {
-			h.part = s.firstPart(p)
+			h.part = s.permitTable.firstPart(p)
 		}
 		if !h.cancelled() && h.entry() != "" {
-			s.unclaim(s.claimed(h))
+			s.unclaim(s.due.claimed(h))
 			requeued++
 		}
 		s.letGo(h, false)
@@ -64,8 +64,8 @@ func (s *State) unclaim(e *entryRow) {
 		s.startRerun(e, r)
 		return
 	}
-	e = s.writeEntry(e)
+	e = s.due.writeEntry(e)
 	e.claim = permitKey{}
 	e.attempts--
-	s.requeue(e, e.due)
+	s.due.requeue(e, e.due)
 }

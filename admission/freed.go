@@ -47,7 +47,7 @@ func (t *tenant) lockEnds(key string) Instant {
 }
 
 // jobEnds returns when the permit ends that does the tenant's job.
-func (s *State) jobEnds(t *tenant, key string) Instant {
+func (s *permitTable) jobEnds(t *tenant, key string) Instant {
 	if j := t.pool.jobs.Get(jobName{t.id, key}); j != nil && j.live {
 		return s.permit(j.permit).expires
 	}

@@ -13,7 +13,7 @@ type glance struct {
 func (s *State) lookIn(w *waiter, r *AcquireResult) {
 	s.glances = append(s.glances, glance{r, w, w.row.detached})
 	if !w.attached() {
-		s.attach(w, 0)
+		s.waitList.attach(w, 0)
 	}
 }
 
@@ -32,19 +32,19 @@ func (s *State) endGlances() {
 	}
 	for _, g := range s.glances {
 		if g.detached != 0 && g.waiter.end == nil {
-			s.setDeadline(g.waiter, g.waiter.row.until, g.detached)
-			s.goOut(g.waiter)
+			s.waitList.setDeadline(g.waiter, g.waiter.row.until, g.detached)
+			s.waitList.goOut(g.waiter)
 		}
 	}
 	clear(s.glances)
 	s.glances = s.glances[:0]
-	s.settleSeats()
+	s.fair.settleSeats()
 }
 
 // foresee replaces the place in line of an Acquire that would not wait by what it would
 // be told at that moment: why it is refused, or nothing if it would be granted.
 func (s *State) foresee(r *AcquireResult, op *Acquire, at Instant) {
-	w := s.waiter(r.Decision.Waiter)
+	w := s.waitList.waiter(r.Decision.Waiter)
 	if w == nil || op.MaxWait > 0 {
 		return
 	}

@@ -30,7 +30,7 @@ func pausedGroupLess(a, b pausedGroup) bool {
 }
 
 // groupPaused says whether the tenant's group of that name is paused.
-func (s *State) groupPaused(t *tenant, name string) bool {
+func (s *dueIndex) groupPaused(t *tenant, name string) bool {
 	if t.pausedGroups == 0 {
 		return false
 	}
@@ -39,7 +39,7 @@ func (s *State) groupPaused(t *tenant, name string) bool {
 }
 
 // joinGroup enters a new queue of a named group among those.
-func (s *State) joinGroup(q *queue) {
+func (s *dueIndex) joinGroup(q *queue) {
 	s.groupQueues.Set(q.key(), q)
 	t := q.route.demand.tenant
 	q.paused = s.groupPaused(t, q.group)
@@ -49,7 +49,7 @@ func (s *State) joinGroup(q *queue) {
 }
 
 // leaveGroup takes a queue out of those of its group.
-func (s *State) leaveGroup(q *queue) {
+func (s *dueIndex) leaveGroup(q *queue) {
 	s.groupQueues.Delete(q.key())
 	key := groupKey{q.route.demand.tenant, q.group}
 	queues := s.grouped.Get(key)
@@ -64,7 +64,7 @@ func (s *State) leaveGroup(q *queue) {
 // pauseGroup holds a group of the tenant, or lets it go. The cost goes by the
 // queues that the group has, not by its entries.
 func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
-	if s.groupPaused(t, name) == on {
+	if s.due.groupPaused(t, name) == on {
 		if t.resident() {
 			return nil
 		}
@@ -78,33 +78,33 @@ func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
 		return err
 	}
 	if on {
-		s.adoptPausedGroup(pausedGroup{t, name})
+		s.due.adoptPausedGroup(pausedGroup{t, name})
 	} else {
-		s.forgetPausedGroup(pausedGroup{t, name})
+		s.due.forgetPausedGroup(pausedGroup{t, name})
 	}
-	queues := slices.Clone(s.grouped.Get(groupKey{t, name}))
+	queues := slices.Clone(s.due.grouped.Get(groupKey{t, name}))
 	slices.SortFunc(queues, func(a, b *queue) int { return a.headed.compare(b.headed) })
 	for _, q := range queues { // routes that have turns again come in this order
-		s.setPaused(q, on)
+		s.due.setPaused(q, on)
 	}
 	s.noteIdle(t)
 	return nil
 }
 
-func (s *State) adoptPausedGroup(g pausedGroup) {
+func (s *dueIndex) adoptPausedGroup(g pausedGroup) {
 	s.pausedGroups.Set(g)
 	g.tenant.pausedGroups++
 	g.tenant.pool.pausedGroups++
 }
 
-func (s *State) forgetPausedGroup(g pausedGroup) {
+func (s *dueIndex) forgetPausedGroup(g pausedGroup) {
 	s.pausedGroups.Delete(g)
 	g.tenant.pausedGroups--
 	g.tenant.pool.pausedGroups--
 }
 
 // forgetPausedGroups forgets those of a tenant that goes with its pool.
-func (s *State) forgetPausedGroups(t *tenant) {
+func (s *dueIndex) forgetPausedGroups(t *tenant) {
 	var paused []pausedGroup
 	collection.Ascend(s.pausedGroups, pausedGroup{tenant: t}, func(g pausedGroup) bool {
 		if g.tenant == t {
@@ -118,7 +118,7 @@ func (s *State) forgetPausedGroups(t *tenant) {
 }
 
 // setPaused moves a queue between what is served and what is held.
-func (s *State) setPaused(q *queue, on bool) {
+func (s *dueIndex) setPaused(q *queue, on bool) {
 	if q.row == nil {
 		q.paused = on
 		return
@@ -129,5 +129,5 @@ func (s *State) setPaused(q *queue, on bool) {
 	q.paused = on
 	s.offer(q)
 	s.countDue(q, n)
-	s.unsettle(q.route.demand)
+	s.fair.unsettle(q.route.demand)
 }

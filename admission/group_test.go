@@ -145,7 +145,7 @@ func TestPausedGroupsGoWithTheirPool(t *testing.T) {
 	s.setGroup("g", false)
 	s.setGroup("h", false)
 	s.do(ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Name: "q"}}}, ExpectedRevision: AnyRevision})
-	want(t, "paused groups", s.pausedGroups.Len(), 0)
+	want(t, "paused groups", s.State.due.pausedGroups.Len(), 0)
 	s.put(PoolPolicy{})
 	s.plan(of("g", in(0, "a", "k")))
 	s.claim(1, "[k]")

@@ -133,10 +133,10 @@ func (t *tenant) ahead() bool {
 func (s *State) forget(t *tenant) {
 	s.setIdle(t, 0, false)
 	if t.pausedGroups > 0 {
-		s.forgetPausedGroups(t)
+		s.due.forgetPausedGroups(t)
 	}
 	for _, d := range t.demands {
-		s.forgetDemand(d)
+		s.fair.forgetDemand(d)
 	}
 	s.tenants.Delete(tenantItem{num: t.num})
 	t.pool.tenants.Delete(t.id)
@@ -146,7 +146,7 @@ func (s *State) forget(t *tenant) {
 
 // forgetDemand drops the row of a demand that wants nothing, and any mark to be seated
 // anew: it would be written again.
-func (s *State) forgetDemand(d *demand) {
+func (s *scheduler) forgetDemand(d *demand) {
 	d.unsettled = false
 	d.track.demands--
 	s.demands.Delete(d.row.item())

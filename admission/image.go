@@ -74,7 +74,7 @@ func (s *State) Snapshot() *Image {
 		},
 		policy: PolicyRow{s.policy, s.draining, s.appliedBy},
 		past:   s.past,
-		rows:   s.rows.copy(),
+		rows:   s.cloneRows(),
 	}
 	for _, p := range s.pools.list {
 		im.pools, im.perPool = append(im.pools, p.row()), append(im.perPool, p.image())
@@ -196,4 +196,37 @@ func (im *Image) Digest() uint64 {
 		}
 	}
 	return h.Sum64()
+}
+
+// rows are an Image's copies of the trees. In a large tree each item has the first part of its
+// key beside the row, because a search that read every row on its way would miss the cache.
+type rows struct {
+	puts         collection.Tree[*putRow]
+	tenants      collection.Tree[tenantItem]
+	demands      collection.Tree[demandItem]
+	dueQueues    collection.Tree[queueItem]
+	pausedGroups collection.Tree[pausedGroup]
+	entries      collection.Tree[entryItem]
+	permits      collection.Tree[permitItem]
+	parts        collection.Tree[partItem]
+	ended        collection.Tree[endedItem]
+	waiters      collection.Tree[*waiterRow]
+	dones        collection.Tree[*doneRow]
+}
+
+// cloneRows copies the trees without copying a row.
+func (s *State) cloneRows() rows {
+	return rows{
+		puts:         collection.Clone(s.puts),
+		tenants:      collection.Clone(s.tenants),
+		demands:      collection.Clone(s.fair.demands),
+		dueQueues:    collection.Clone(s.due.dueQueues),
+		pausedGroups: collection.Clone(s.due.pausedGroups),
+		entries:      collection.Clone(s.due.entries),
+		permits:      collection.Clone(s.permitTable.permits),
+		parts:        collection.Clone(s.permitTable.parts),
+		ended:        collection.Clone(s.permitTable.ended),
+		waiters:      collection.Clone(s.waitList.waiters),
+		dones:        collection.Clone(s.dones),
+	}
 }

@@ -38,7 +38,7 @@ func doneLess(a, b *doneRow) bool {
 
 // jobFor returns the job of that key, made on first use, or nil where there is no
 // key.
-func (s *State) jobFor(t *tenant, key string) *job {
+func (t *tenant) jobFor(key string) *job {
 	if key == "" {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (s *State) jobFor(t *tenant, key string) *job {
 // takeJob notes that the permit does its job; whoever waited to do the same
 // is told.
 func (s *State) takeJob(p *permitRow) {
-	j := s.jobFor(p.demand.tenant, p.job)
+	j := p.demand.tenant.jobFor(p.job)
 	if j == nil {
 		return
 	}
@@ -66,7 +66,7 @@ func (s *State) takeJob(p *permitRow) {
 
 // freeJob notes that the key's permit ended, and whether its job is done.
 func (s *State) freeJob(t *tenant, key string, done bool) {
-	j := s.jobFor(t, key)
+	j := t.jobFor(key)
 	if j == nil {
 		return
 	}
@@ -89,7 +89,7 @@ func (s *State) adoptDone(r *doneRow) {
 	j.done = r
 }
 
-func (s *State) leaveJob(w *waiter) {
+func (w *waiter) leaveJob() {
 	if w.job == nil {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 // so that one user of a tenant holds up none of the others. It keeps its place in line.
 
 // parksUntil returns until when a waiter is to be parked, or 0.
-func (s *State) parksUntil(w *waiter) Instant {
+func (s *waitList) parksUntil(w *waiter) Instant {
 	if w.Keys == "" {
 		return 0
 	}
@@ -20,14 +20,14 @@ func (s *State) parksUntil(w *waiter) Instant {
 }
 
 // park moves a waiter out of its queue until then, or back into it with 0.
-func (s *State) park(w *waiter, until Instant) {
+func (s *waitList) park(w *waiter, until Instant) {
 	s.goOut(w)
 	s.writeWaiter(w).parked = until
 	s.comeIn(w)
 }
 
 // countParked enters a parked waiter into the indexes, or removes it.
-func (s *State) countParked(w *waiter, n int64) {
+func (s *waitList) countParked(w *waiter, n int64) {
 	d := w.demand
 	if d.keyWaiters += n; n > 0 {
 		d.lane.pool.parked.Set(deadline{w.row.parked, w})
@@ -36,11 +36,11 @@ func (s *State) countParked(w *waiter, n int64) {
 		d.lane.pool.parked.Delete(deadline{w.row.parked, w})
 		d.lane.pool.parkedByTenant.Delete(waiterCost{tenant: d.tenant.num, seq: w.seq})
 	}
-	s.unsettle(d)
+	s.fair.unsettle(d)
 }
 
 // unpark returns up to limit waiters to their queues that were parked until at most that instant.
-func (s *State) unpark(p *pool, until Instant, limit int) {
+func (s *waitList) unpark(p *pool, until Instant, limit int) {
 	for range limit {
 		next, ok := p.parked.Min()
 		if !ok || next.at > until {
@@ -52,7 +52,7 @@ func (s *State) unpark(p *pool, until Instant, limit int) {
 
 // unparkRefunded looks again at the parked waiters that share a key with a permit which was
 // settled: they may have their tokens sooner.
-func (s *State) unparkRefunded(p *permitRow) {
+func (s *waitList) unparkRefunded(p *permitRow) {
 	t := p.demand.tenant
 	var sharing []*waiter
 	collection.Ascend(t.pool.parkedByTenant, waiterCost{tenant: t.num}, func(parked waiterCost) bool {
@@ -69,11 +69,11 @@ func (s *State) unparkRefunded(p *permitRow) {
 // parks parks the waiter at a position if an earlier grant has taken its key's tokens.
 func (d *dispatch) parks(at position) bool {
 	w := at.Flow.headWaiter(at.Source)
-	if w == nil || d.parksUntil(w) == 0 {
+	if w == nil || d.waitList.parksUntil(w) == 0 {
 		return false
 	}
-	d.park(w, d.parksUntil(w))
-	d.reseatTenant(at.Flow.tenant)
+	d.waitList.park(w, d.waitList.parksUntil(w))
+	d.fair.reseatTenant(at.Flow.tenant)
 	d.moved(at.Flow.tenant)
 	return true
 }

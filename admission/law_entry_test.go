@@ -227,7 +227,7 @@ func (l *lives) newClaims(h *history, e Entry, results []Result) {
 			continue
 		}
 		for _, c := range r.Claims {
-			letter := h.holder(c.Permit.Token).letter()
+			letter := h.permitTable.holder(c.Permit.Token).letter()
 			x := l.entries[lifeKey{op.(*NextDue).Pool, c.Permit.Tenant, c.Key, letter}]
 			if x == nil || x.state != entryQueued {
 				h.Fatalf("claimed what is not queued: %+v", c)
@@ -251,7 +251,7 @@ func (l *lives) compare(h *history) {
 		want(h, "skipped by "+p.name, p.skipped, l.skipped[p])
 		want(h, "swept by "+p.name, p.swept, l.swept[p.name])
 	}
-	collection.Scan(h.entries, func(i entryItem) bool {
+	collection.Scan(h.due.entries, func(i entryItem) bool {
 		e := i.row
 		t := e.demand().tenant
 		where := "entry " + t.pool.name + "/" + t.id + "/" + e.key
@@ -275,5 +275,5 @@ func (l *lives) compare(h *history) {
 		}
 		return true
 	})
-	want(h, "entries", h.entries.Len(), len(l.entries))
+	want(h, "entries", h.due.entries.Len(), len(l.entries))
 }

@@ -15,7 +15,7 @@ type groups map[[3]string]bool
 
 func (g groups) see(h *history, e Entry, results []Result) {
 	paused := groups{}
-	collection.Scan(h.pausedGroups, func(p pausedGroup) bool {
+	collection.Scan(h.due.pausedGroups, func(p pausedGroup) bool {
 		paused[[3]string{p.tenant.pool.name, p.tenant.id, p.name}] = true
 		return true
 	})

@@ -114,12 +114,12 @@ type pendingWork struct {
 
 // pending returns the waiters that somebody listens for and, if asked, the due entries.
 func (s *State) pending(entries bool) (all []pendingWork) {
-	for _, row := range s.waiters.Items() {
+	for _, row := range s.waitList.waiters.Items() {
 		if w := row.waiter; w.attached() {
 			all = append(all, pendingWork{"a waiter", w.demand, w.Usage, w.slotless, w.lock != nil, w.row.parked == 0})
 		}
 	}
-	for _, i := range s.entries.Items() {
+	for _, i := range s.due.entries.Items() {
 		if e := i.row; entries && e.state == entryQueued {
 			// What was due before the wall clock stepped back keeps its place.
 			if due := max(e.first, e.due) <= s.w; due || e.queue.row != nil && e.place() == e.queue.headed {

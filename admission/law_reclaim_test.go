@@ -47,7 +47,7 @@ func (r *recount) leftEntitled(e Entry, results []Result) (left []leftOver) {
 		return nil
 	}
 	for key, w := range r.h.waits {
-		row := r.h.waiter(key)
+		row := r.h.waitList.waiter(key)
 		if w.op.Pool != r.policy.Name || !row.attached() || w.op.LockKey != "" || r.lostWait(w.op.Tenant) {
 			continue
 		}
@@ -86,7 +86,7 @@ func (r *recount) lostWait(tenant string) bool {
 // firstOfItsOwn says whether the tenant has no earlier wait in the lane.
 func (r *recount) firstOfItsOwn(key WaiterKey, w *wait, lane string) bool {
 	for other, o := range r.h.waits {
-		if o.op.Pool == w.op.Pool && o.op.Tenant == w.op.Tenant && r.h.waiter(other).demand.lane.name == lane && other.compare(key) < 0 {
+		if o.op.Pool == w.op.Pool && o.op.Tenant == w.op.Tenant && r.h.waitList.waiter(other).demand.lane.name == lane && other.compare(key) < 0 {
 			return false
 		}
 	}

@@ -92,7 +92,7 @@ func (r *rates) endShares(h *history, e Entry, results []Result) {
 		}
 	}
 	for token, p := range r.permits {
-		if len(p.lent) > 0 && h.permit(token.key()) == nil {
+		if len(p.lent) > 0 && h.permitTable.permit(token.key()) == nil {
 			r.endShare(h, p, p.cost)
 		}
 	}

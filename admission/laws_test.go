@@ -112,7 +112,7 @@ type actives map[[3]string]int64
 
 func (h *history) actives() actives {
 	n := actives{}
-	collection.Scan(h.permits, func(i permitItem) bool {
+	collection.Scan(h.permitTable.permits, func(i permitItem) bool {
 		d := i.row.demand
 		if i.row.uncounted {
 			return true
@@ -149,7 +149,7 @@ func (answers) see(h *history, e Entry, results []Result) {
 			}
 			for _, c := range r.Claims {
 				h.checkGranted(c.Permit)
-				want(h, "claim "+c.Key+" is due", r.Replayed || h.claimed(h.holder(c.Permit.Token)).first <= h.w, true)
+				want(h, "claim "+c.Key+" is due", r.Replayed || h.due.claimed(h.permitTable.holder(c.Permit.Token)).first <= h.w, true)
 			}
 		case *TakeResult:
 			h.checkTake(op.(*Take), r)
@@ -185,9 +185,9 @@ func (h *history) checkDecision(op *Acquire, r *AcquireResult) {
 
 // checkGranted checks that a permit answered as live is.
 func (h *history) checkGranted(p Permit) {
-	held := h.holder(p.Token)
+	held := h.permitTable.holder(p.Token)
 	row := held.permit
-	if row == nil || h.viewOf(held, h.t).Fence != p.Fence || p.State != PermitLive || p.ExpiresIn <= 0 {
+	if row == nil || h.permitTable.viewOf(held, h.t).Fence != p.Fence || p.State != PermitLive || p.ExpiresIn <= 0 {
 		h.Fatalf("granted, but does not live: %+v", p)
 	}
 	want(h, "lane of a permit", p.Lane, row.demand.lane.name)
@@ -293,7 +293,7 @@ func (n *NextDue) limits(lane string, taken int64) bool {
 
 // onNode counts a tenant's live permits of a node from the rows.
 func (h *history) onNode(pool, tenant, node string) (n int64) {
-	collection.Scan(h.permits, func(i permitItem) bool {
+	collection.Scan(h.permitTable.permits, func(i permitItem) bool {
 		if t := i.row.demand.tenant; t.pool.name == pool && t.id == tenant && i.row.node == node {
 			n++
 		}

@@ -6,10 +6,10 @@ import "time"
 func (s *State) renew(op *Renew) *RenewResult {
 	res := &RenewResult{Renewals: make([]Renewal, len(op.Tokens))}
 	for i, token := range op.Tokens {
-		h := s.holder(token)
+		h := s.permitTable.holder(token)
 		res.Renewals[i] = s.renewOne(h, token, op.TTL)
 		if res.Pool == "" {
-			res.Pool, res.Tenant = s.whose(h.permit, token)
+			res.Pool, res.Tenant = s.permitTable.whose(h.permit, token)
 		}
 	}
 	return res
@@ -20,7 +20,7 @@ func (s *State) renew(op *Renew) *RenewResult {
 func (s *State) renewOne(h holding, token Token, ttl time.Duration) Renewal {
 	p := h.permit
 	switch {
-	case p == nil && s.released(token) != nil:
+	case p == nil && s.permitTable.released(token) != nil:
 		return Renewal{Result: LeaseAlreadyReleased}
 	case p == nil || p.expires <= s.lease():
 		return Renewal{Result: LeaseLost}
@@ -32,16 +32,16 @@ func (s *State) renewOne(h holding, token Token, ttl time.Duration) Renewal {
 	}
 	p = s.billRenewal(p)
 	if until := s.lease().Add(ttl); until > p.expires {
-		s.removeExpiry(p)
-		p = s.writePermit(p)
+		s.permitTable.removeExpiry(p)
+		p = s.permitTable.writePermit(p)
 		p.expires = until
-		s.addExpiry(p)
+		s.permitTable.addExpiry(p)
 	}
 	return Renewal{Result: LeaseRenewed, ExpiresIn: p.expires.Sub(s.lease())}
 }
 
 // whose returns the pool and the tenant of a permit that is live or ended recently.
-func (s *State) whose(p *permitRow, token Token) (pool, tenant string) {
+func (s *permitTable) whose(p *permitRow, token Token) (pool, tenant string) {
 	if p != nil {
 		return p.demand.tenant.pool.name, p.demand.tenant.id
 	}
@@ -54,12 +54,12 @@ func (s *State) whose(p *permitRow, token Token) (pool, tenant string) {
 // release gives a permit back: its tokens are settled, a refusing provider's
 // bucket pauses, its entry goes on as the outcome says, and its slot is free.
 func (s *State) release(op *Release) *ReleaseResult {
-	h := s.holder(op.Token)
+	h := s.permitTable.holder(op.Token)
 	p := h.permit
 	res := &ReleaseResult{Result: LeaseLost}
-	res.Pool, res.Tenant = s.whose(p, op.Token)
+	res.Pool, res.Tenant = s.permitTable.whose(p, op.Token)
 	if p == nil {
-		if s.released(op.Token) != nil {
+		if s.permitTable.released(op.Token) != nil {
 			res.Result = LeaseAlreadyReleased
 		}
 		return res
@@ -83,7 +83,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 		s.finish(h, op.Outcome, !op.Miss, s.w)
 	}
 	s.letGo(h, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
-	s.remember(h, false)
+	s.permitTable.remember(h, false)
 	return res
 }
 
@@ -99,7 +99,7 @@ func (op *Release) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
-func (s *State) tenantOnly(op *Release) bool {
+func (s *counters) tenantOnly(op *Release) bool {
 	return op.TenantOnly && s.featureLevel.has(tenantOnlyReleases)
 }
 
@@ -115,7 +115,7 @@ func (s *State) expire(p *pool, budget int) int {
 		if !ok || next.at > s.lease() {
 			break
 		}
-		budget -= s.end(s.permit(next.permit))
+		budget -= s.end(s.permitTable.permit(next.permit))
 	}
 	return budget
 }

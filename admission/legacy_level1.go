@@ -35,7 +35,7 @@ func (t *tenant) legacyAhead() bool {
 }
 
 // legacyReseatTenant is reseatTenant without oldestBreaksTies.
-func (s *State) legacyReseatTenant(t *tenant) {
+func (s *scheduler) legacyReseatTenant(t *tenant) {
 	for _, d := range t.demands {
 		if d.stands() {
 			s.reseat(d)
@@ -47,11 +47,11 @@ func (s *State) legacyReseatTenant(t *tenant) {
 // backfillRefunds gives refund layers to the permits that were granted without boundedRefunds.
 func (s *State) backfillRefunds() {
 	var backfill limit.Backfill
-	collection.Scan(s.permits, func(i permitItem) bool {
+	collection.Scan(s.permitTable.permits, func(i permitItem) bool {
 		if p := i.row; p.wanted == 0 {
 			for b := range s.writeBuckets(p.demand.tenant).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
 				if !b.PerPermit() {
-					backfill.Add(b, p.fence, s.unsettledCost(p), p.granted)
+					backfill.Add(b, p.fence, s.permitTable.unsettledCost(p), p.granted)
 				}
 			}
 		}

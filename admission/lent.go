@@ -37,19 +37,19 @@ func (p *permitRow) holdsOf(b *limit.Bucket) bool { return b.ChargedCost(&p.Usag
 // which permits it charged has lent nothing to them.
 func (s *State) recountLent(p *pool) {
 	collection.Scan(p.shares, func(e expiry) bool {
-		for b := range s.writeBuckets(s.permit(e.permit).demand.tenant).All(limit.AllScopes) {
+		for b := range s.writeBuckets(s.permitTable.permit(e.permit).demand.tenant).All(limit.AllScopes) {
 			b.Lend(-b.Lent())
 		}
 		return true
 	})
 	collection.Scan(p.shares, func(e expiry) bool {
-		s.lend(s.permit(e.permit))
+		s.lend(s.permitTable.permit(e.permit))
 		return true
 	})
 }
 
 // firstShare returns when, on the lease clock, the bucket's first token lease ends, or Never.
-func (s *State) firstShare(t *tenant, b *limit.Bucket) Instant {
+func (s *permitTable) firstShare(t *tenant, b *limit.Bucket) Instant {
 	first := logtime.Never
 	if shares := t.sharesOf(b); shares != nil {
 		collection.Scan(shares, func(e expiry) bool {

@@ -21,7 +21,7 @@ func lingerEndLess(a, b lingerEnd) bool {
 func (d *demand) lingers() bool { return d.row.lingers != 0 }
 
 // relinger decides anew until when the demand's entries wait for more of them.
-func (s *State) relinger(d *demand) {
+func (s *scheduler) relinger(d *demand) {
 	until := Wall(0)
 	if rules := d.lane.batch; rules.Linger > 0 && d.due < rules.Size && !d.ring.empty() {
 		oldest, _ := d.oldestDue()
@@ -33,7 +33,7 @@ func (s *State) relinger(d *demand) {
 }
 
 // setLinger keeps pool.lingering true; 0 takes the demand out.
-func (s *State) setLinger(d *demand, until Wall) {
+func (s *scheduler) setLinger(d *demand, until Wall) {
 	if until == d.row.lingers {
 		return
 	}
@@ -48,7 +48,7 @@ func (s *State) setLinger(d *demand, until Wall) {
 }
 
 // endLingering marks the demands that have waited long enough for more.
-func (s *State) endLingering(p *pool) {
+func (s *scheduler) endLingering(p *pool) {
 	for range wakeLimit {
 		next, ok := p.lingering.Min()
 		if !ok || next.at > s.w {

@@ -67,7 +67,7 @@ func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
 	if p == nil {
 		return ListedEntry{}, poolNotFound(pool)
 	}
-	e := s.entry(p.tenant(tenant), key)
+	e := s.due.entry(p.tenant(tenant), key)
 	if e == nil {
 		return ListedEntry{}, entryNotFound(pool, tenant, key)
 	}

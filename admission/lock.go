@@ -25,7 +25,7 @@ func seqLess(a, b *waiter) bool { return a.seq < b.seq }
 
 // lockFor returns the tenant's lock of that key, made on first use and dropped
 // when nothing needs it, or nil where there is no key.
-func (s *State) lockFor(t *tenant, key string) *lock {
+func (t *tenant) lockFor(key string) *lock {
 	if key == "" {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (s *State) lockFor(t *tenant, key string) *lock {
 }
 
 // relock lets in as many waiters as there is room for, first come first served.
-func (s *State) relock(l *lock) {
+func (s *waitList) relock(l *lock) {
 	room := int(max(l.name.tenant.pool.lockMax-l.active, 0))
 	for l.open.Len() > room {
 		s.lockOut(l)
@@ -58,14 +58,14 @@ func (s *State) relock(l *lock) {
 	}
 }
 
-func (s *State) letIn(l *lock) {
+func (s *waitList) letIn(l *lock) {
 	w, _ := l.held.PopMin()
 	w.demand.locked--
 	l.open.Set(w)
 	s.queueUp(w)
 }
 
-func (s *State) lockOut(l *lock) {
+func (s *waitList) lockOut(l *lock) {
 	w, _ := l.open.PopMax()
 	s.unqueue(w)
 	w.demand.locked++
@@ -73,30 +73,30 @@ func (s *State) lockOut(l *lock) {
 }
 
 // takeLock counts a permit that holds the key.
-func (s *State) takeLock(t *tenant, key string) {
-	if l := s.lockFor(t, key); l != nil {
+func (s *waitList) takeLock(t *tenant, key string) {
+	if l := t.lockFor(key); l != nil {
 		l.active++
 		s.relock(l)
 	}
 }
 
 // freeLock counts a permit that held the key out.
-func (s *State) freeLock(t *tenant, key string) {
-	if l := s.lockFor(t, key); l != nil {
+func (s *waitList) freeLock(t *tenant, key string) {
+	if l := t.lockFor(key); l != nil {
 		l.active--
 		s.relock(l)
-		s.dropLock(l)
+		l.dropLock()
 	}
 }
 
-func (s *State) leaveLock(w *waiter) {
+func (w *waiter) leaveLock() {
 	if w.lock != nil {
 		w.lock.waiters--
-		s.dropLock(w.lock)
+		w.lock.dropLock()
 	}
 }
 
-func (s *State) dropLock(l *lock) {
+func (l *lock) dropLock() {
 	if l.active == 0 && l.waiters == 0 {
 		l.name.tenant.pool.locks.Delete(l.name)
 	}

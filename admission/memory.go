@@ -30,7 +30,7 @@ type endedItem struct {
 func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
 
 // remember keeps a permit that just ended.
-func (s *State) remember(h holding, expired bool) {
+func (s *permitTable) remember(h holding, expired bool) {
 	s.seq++
 	t := h.permit.demand.tenant
 	pool := t.pool
@@ -40,17 +40,17 @@ func (s *State) remember(h holding, expired bool) {
 	}
 }
 
-func (s *State) adoptEnded(e *endedRow) {
+func (s *permitTable) adoptEnded(e *endedRow) {
 	s.ended.Set(endedItem{e.token.key(), e})
 	e.pool.ended.Push(e)
 }
 
-func (s *State) forgetEnded(p *pool) {
+func (s *permitTable) forgetEnded(p *pool) {
 	s.ended.Delete(endedItem{permitKey: p.ended.Pop().token.key()})
 }
 
 // released returns the released permit that the token names, or nil.
-func (s *State) released(t Token) *endedRow {
+func (s *permitTable) released(t Token) *endedRow {
 	if e := s.endedPermit(t); e != nil && !e.expired {
 		return e
 	}
@@ -58,7 +58,7 @@ func (s *State) released(t Token) *endedRow {
 }
 
 // endedPermit returns the released or expired permit that the token names, or nil.
-func (s *State) endedPermit(t Token) *endedRow {
+func (s *permitTable) endedPermit(t Token) *endedRow {
 	found, _ := s.ended.Get(endedItem{permitKey: t.key()})
 	if found.row == nil || found.row.token != t {
 		return nil
@@ -110,7 +110,7 @@ func (s *State) forgetOld(p *pool) {
 	p.seen.Expire(s.t, forgetBatch)
 	past := s.t.Add(-idempotency.Window)
 	for n := 0; n < forgetBatch && p.ended.Len() > 0 && p.ended.Front().at <= past; n++ {
-		s.forgetEnded(p)
+		s.permitTable.forgetEnded(p)
 	}
 }
 

@@ -26,7 +26,7 @@ func nodeHoldingLess(a, b nodeHolding) bool {
 }
 
 // countOnNode keeps State.nodes true as a permit comes or goes.
-func (s *State) countOnNode(p *permitRow, n int64) {
+func (s *permitTable) countOnNode(p *permitRow, n int64) {
 	if p.node == "" {
 		return
 	}
@@ -51,7 +51,7 @@ func (t *tenant) partOf(n Node) int64 {
 }
 
 // nodeFull says whether the node holds its whole part of the tenant's permits.
-func (s *State) nodeFull(n Node, t *tenant) bool {
+func (s *permitTable) nodeFull(n Node, t *tenant) bool {
 	most := t.partOf(n)
 	if most == 0 || !t.known() {
 		return false
@@ -62,7 +62,7 @@ func (s *State) nodeFull(n Node, t *tenant) bool {
 
 // fullOn calls fn with the tenants of which the node holds its whole part, as many
 // at most as it holds permits.
-func (s *State) fullOn(n Node, p *pool, fn func(*tenant)) {
+func (s *permitTable) fullOn(n Node, p *pool, fn func(*tenant)) {
 	if n.ID == "" {
 		return
 	}

@@ -59,7 +59,7 @@ func (d *demand) inLine(k classKind) bool {
 
 // raiseTag brings the demand's tag up to the floor: nobody saves up while it
 // wants nothing.
-func (s *State) raiseTag(d *demand, k classKind) {
+func (s *scheduler) raiseTag(d *demand, k classKind) {
 	if tag := d.tagIn(k); tag != d.row.tags[k] {
 		s.writeDemand(d).tags[k] = tag
 	}
@@ -67,7 +67,7 @@ func (s *State) raiseTag(d *demand, k classKind) {
 
 // charge books one grant to the demand, which is in no order, and moves the
 // floor on to the tag that was served, though never past somebody's who waits.
-func (s *State) charge(d *demand, k classKind, amount int64) {
+func (s *scheduler) charge(d *demand, k classKind, amount int64) {
 	c := d.class(k)
 	tag := d.tagIn(k)
 	if d.row.credit > 0 && !d.keepsTag(k) { // nobody saves up while it is away
@@ -90,7 +90,7 @@ func (s *State) charge(d *demand, k classKind, amount int64) {
 }
 
 // advanceTag sets the demand's tag to an amount over its weight beyond tag.
-func (s *State) advanceTag(d *demand, k classKind, tag, amount int64) {
+func (s *scheduler) advanceTag(d *demand, k classKind, tag, amount int64) {
 	c, row := d.class(k), s.writeDemand(d)
 	if w := d.tenant.share.weight; row.weight != w {
 		row.weight, row.rems = w, [classCount]int64{}
@@ -103,7 +103,7 @@ func (s *State) advanceTag(d *demand, k classKind, tag, amount int64) {
 }
 
 // stir marks the class for rest. It must be called before floor or top change.
-func (s *State) stir(c *class) {
+func (s *scheduler) stir(c *class) {
 	if c.BeginRound() {
 		s.stirred = append(s.stirred, c)
 	}
@@ -111,7 +111,7 @@ func (s *State) stir(c *class) {
 
 // rest ends busy periods: where somebody was served or left and nobody waits any
 // more, everybody is level again.
-func (s *State) rest() {
+func (s *scheduler) rest() {
 	for _, c := range s.stirred {
 		c.EndRound()
 		if max(c.Top(), c.lane.clocks[c.kind]) > rebaseAt {

@@ -17,7 +17,7 @@ func TestWeightsAreExact(t *testing.T) {
 			d := s.pools.byName("p").tenant("a").demand(s.pools.byName("p").lanes[0])
 			s.registerDemand(d)
 			for range 3 * weight {
-				s.charge(d, borrowing, fairqueue.Unit)
+				s.fair.charge(d, borrowing, fairqueue.Unit)
 			}
 			want(t, "tag", d.row.tags[borrowing], 3*fairqueue.Unit)
 			want(t, "carried", d.row.rems[borrowing], 0)

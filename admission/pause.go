@@ -15,7 +15,7 @@ func (s *State) pause(op Pause) *PauseResult {
 		return &PauseResult{Err: s.pauseGroup(p.tenant(op.Tenant), op.Name, !op.Resume)}
 	case TargetLane:
 		if l := p.lane(op.Name); l != nil {
-			s.pauseLane(l, !op.Resume)
+			s.fair.pauseLane(l, !op.Resume)
 			return &PauseResult{}
 		}
 	case TargetBucket:
@@ -59,12 +59,12 @@ func (s *State) pauseTenant(t *tenant, on bool) *Error {
 			s.notePause(t.pool, t.id, &b)
 		}
 	}
-	s.unsettleTenant(t)
+	s.fair.unsettleTenant(t)
 	s.noteIdle(t)
 	return nil
 }
 
-func (s *State) pauseLane(l *lane, on bool) {
+func (s *scheduler) pauseLane(l *lane, on bool) {
 	if l.paused != on {
 		l.paused = on
 		s.unsettlePool(l.pool)

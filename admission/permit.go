@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
@@ -94,16 +95,16 @@ func (s *slot) SetIndex(index int)  { s.index = index }
 
 // lease returns the lease clock: cluster time less the gaps in which nobody led,
 // so that no holder pays for time in which it could not renew.
-func (s *State) lease() Instant { return s.t.Add(-s.leaseOffset) }
+func (s *counters) lease() Instant { return s.t.Add(-s.leaseOffset) }
 
 // permit returns the live permit, or nil.
-func (s *State) permit(k permitKey) *permitRow {
+func (s *permitTable) permit(k permitKey) *permitRow {
 	found, _ := s.permits.Get(permitItem{permitKey: k})
 	return found.row
 }
 
 // writePermit returns the permit for writing.
-func (s *State) writePermit(p *permitRow) *permitRow {
+func (s *permitTable) writePermit(p *permitRow) *permitRow {
 	if p.version == s.version {
 		return p
 	}
@@ -135,8 +136,8 @@ func (s *State) grant(d *demand, o order) *permitRow {
 	kind := d.kind()
 	amount := d.amountOf(&o, kind)
 	s.takeTokens(d, &o.Usage)
-	s.charge(d, kind, amount)
-	p := s.newPermit(d, o)
+	s.fair.charge(d, kind, amount)
+	p := s.permitTable.newPermit(d, o)
 	switch unit := d.lane.pool.fairness.Unit; {
 	case unit == UnitCost:
 		p.billedUnit = unit
@@ -157,7 +158,7 @@ func (s *State) grant(d *demand, o order) *permitRow {
 }
 
 // newPermit makes a permit that nothing was charged for.
-func (s *State) newPermit(d *demand, o order) *permitRow {
+func (s *permitTable) newPermit(d *demand, o order) *permitRow {
 	s.grants++
 	s.positions++
 	o.Category = d.lane.pool.namedCategory(o.Category)
@@ -179,29 +180,29 @@ const fenceBits = 48
 // hold enters a live permit into the state. What is in use is counted here and in
 // drop, nowhere else.
 func (s *State) hold(p *permitRow) {
-	s.permits.Load(permitItem{p.token.key(), p})
-	s.addExpiry(p)
+	s.permitTable.permits.Load(permitItem{p.token.key(), p})
+	s.permitTable.addExpiry(p)
 	s.lend(p)
 	p.count(1)
-	s.countOnNode(p, 1)
+	s.permitTable.countOnNode(p, 1)
 	t := p.demand.tenant
-	s.takeLock(t, p.lock)
+	s.waitList.takeLock(t, p.lock)
 	s.takeJob(p)
 	s.setIdle(t, 0, false)
 }
 
 // drop takes a permit out of the state, with its job done or not.
 func (s *State) drop(p *permitRow, done bool) {
-	s.permits.Delete(permitItem{permitKey: p.token.key()})
-	s.removeExpiry(p)
+	s.permitTable.permits.Delete(permitItem{permitKey: p.token.key()})
+	s.permitTable.removeExpiry(p)
 	s.writeBuckets(p.demand.tenant).CloseRefund(&p.Usage, p.fence)
-	s.billEnd(p)
+	s.fair.billEnd(p)
 	p.count(-1)
-	s.countOnNode(p, -1)
+	s.permitTable.countOnNode(p, -1)
 	t := p.demand.tenant
-	s.freeLock(t, p.lock)
+	s.waitList.freeLock(t, p.lock)
 	s.freeJob(t, p.job, done)
-	s.unsettleTenant(t)
+	s.fair.unsettleTenant(t)
 	s.noteIdle(t)
 }
 
@@ -225,9 +226,9 @@ func (p *permitRow) count(n int64) {
 }
 
 // addExpiry uses Load, which is Set without a search for what comes last, as most do.
-func (s *State) addExpiry(p *permitRow) {
+func (s *permitTable) addExpiry(p *permitRow) {
 	p.demand.tenant.pool.expiries.Load(p.expiry())
-	if l := s.lockFor(p.demand.tenant, p.lock); l != nil {
+	if l := p.demand.tenant.lockFor(p.lock); l != nil {
 		l.permits.Set(p.expiry())
 	}
 	if !p.uncounted {
@@ -240,9 +241,9 @@ func (s *State) addExpiry(p *permitRow) {
 	}
 }
 
-func (s *State) removeExpiry(p *permitRow) {
+func (s *permitTable) removeExpiry(p *permitRow) {
 	p.demand.tenant.pool.expiries.Delete(p.expiry())
-	if l := s.lockFor(p.demand.tenant, p.lock); l != nil {
+	if l := p.demand.tenant.lockFor(p.lock); l != nil {
 		l.permits.Delete(p.expiry())
 	}
 	if !p.uncounted {
@@ -264,7 +265,7 @@ func (s *State) takeTokens(d *demand, u *limit.Usage) {
 }
 
 // view returns the permit as its holder sees it.
-func (s *State) view(p *permitRow, now Instant) Permit {
+func (s *permitTable) view(p *permitRow, now Instant) Permit {
 	v := Permit{
 		Token: p.token, Fence: p.fence, State: PermitLive,
 		ExpiresIn: max(p.expires.Sub(now.Add(-s.leaseOffset)), 0),
@@ -280,7 +281,7 @@ func (s *State) view(p *permitRow, now Instant) Permit {
 }
 
 // viewOf returns what a claim holds as its holder sees it.
-func (s *State) viewOf(h holding, now Instant) Permit {
+func (s *permitTable) viewOf(h holding, now Instant) Permit {
 	v := s.view(h.permit, now)
 	if h.part != nil {
 		v.Token, v.Fence = h.part.token, h.part.fence
@@ -289,4 +290,21 @@ func (s *State) viewOf(h holding, now Instant) Permit {
 		}
 	}
 	return v
+}
+
+// permitTable stores the permits of all pools, live or recently ended, and finds them by token.
+type permitTable struct {
+	*counters
+	permits collection.Tree[permitItem]
+	// parts are the entries' parts of batch permits.
+	parts collection.Tree[partItem]
+	ended collection.Tree[endedItem]
+	nodes collection.Tree[nodeHolding]
+}
+
+func newPermitTable(c *counters) permitTable {
+	return permitTable{
+		counters: c, permits: collection.NewTree(permitLess), parts: collection.NewTree(partLess),
+		ended: collection.NewTree(endedLess), nodes: collection.NewTree(nodeHoldingLess),
+	}
 }

@@ -51,7 +51,7 @@ func (s *State) Picture(at Instant, w Wall, pool string) (*Picture, *Error) {
 	v := s.shedView(p, at, w)
 	pic := &Picture{
 		Shedding: Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()},
-		pool:     p, w: w, demands: collection.Clone(s.demands), tracks: map[*track]laneView{}, oneRate: p.buckets.Len(ScopeTenant) == 1,
+		pool:     p, w: w, demands: collection.Clone(s.fair.demands), tracks: map[*track]laneView{}, oneRate: p.buckets.Len(ScopeTenant) == 1,
 	}
 	s.version++
 	for _, tr := range p.tracks {

@@ -102,11 +102,11 @@ func (s *State) replayPoll(q *poll) bool {
 	q.result.Replayed = true
 	var batch *permitRow
 	for _, token := range seen.tokens {
-		h := s.holder(token)
+		h := s.permitTable.holder(token)
 		if h.permit == nil || h.cancelled() {
 			continue
 		}
-		c := s.claimOf(h, s.claimed(h))
+		c := s.claimOf(h, s.due.claimed(h))
 		if h.part != nil {
 			if h.permit != batch {
 				batch = h.permit
@@ -123,7 +123,7 @@ func (s *State) replayPoll(q *poll) bool {
 func (s *State) claimOf(h holding, e *entryRow) Claim {
 	return Claim{
 		CatchUp: e.recur != nil && e.recur.behind > 1,
-		Permit:  s.viewOf(h, s.t), Key: e.key, Category: e.category, Route: e.queue.route.name, Group: e.queue.group,
+		Permit:  s.permitTable.viewOf(h, s.t), Key: e.key, Category: e.category, Route: e.queue.route.name, Group: e.queue.group,
 		DueAt: e.cameDue(), Attempt: e.attempts, Cost: e.terms().cost, Costs: e.terms().costs,
 	}
 }

@@ -41,7 +41,7 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 		soonest = min(soonest, woken)
 	}
 	var holder *position
-	if first, reserved := s.reservation(q.pool, at); reserved {
+	if first, reserved := s.fair.reservation(q.pool, at); reserved {
 		holder = &first
 	}
 	var gate entryGate
@@ -100,7 +100,7 @@ func (s *State) HasRoom(at Instant, op *NextDue) bool {
 	if q == nil {
 		return false
 	}
-	if _, reserved := s.reservation(q.pool, max(at, s.t)); reserved {
+	if _, reserved := s.fair.reservation(q.pool, max(at, s.t)); reserved {
 		return false
 	}
 	for _, tr := range q.pool.tracks {
@@ -180,10 +180,10 @@ func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (pos
 		return first, false
 	}
 	if q.tenant != nil {
-		return first, !s.nodeFull(q.op.Node, q.tenant)
+		return first, !s.permitTable.nodeFull(q.op.Node, q.tenant)
 	}
 	n := tr.classes[k].Len(fromEntries)
-	s.fullOn(q.op.Node, q.pool, func(t *tenant) {
+	s.permitTable.fullOn(q.op.Node, q.pool, func(t *tenant) {
 		if d := t.demandOn(tr); d.row != nil && d.row.seats[fromEntries].seat == seatOf(k) {
 			n--
 		}
@@ -206,7 +206,7 @@ func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, ho
 	soonest := logtime.Never
 	for _, first := range firsts {
 		first = first.Flow.waiterOr(first, k)
-		u := s.headUsage(first.Flow, first.Source)
+		u := s.fair.headUsage(first.Flow, first.Source)
 		if !gate.reserved(first, &u, now) {
 			soonest = min(soonest, l.tokensAt(first.Flow, &u, now))
 		}

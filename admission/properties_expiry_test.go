@@ -27,7 +27,7 @@ func TestEarliestExpiryAndPollAfter(t *testing.T) {
 			if l.Holders == 0 && !h.lentAway(op, l) {
 				continue
 			}
-			collection.Scan(h.permits, func(i permitItem) bool {
+			collection.Scan(h.permitTable.permits, func(i permitItem) bool {
 				left := ceilMillis(max(i.row.expires.Sub(h.lease()), 0))
 				if h.holdsLimit(i.row, op, shed.Lane, l) && (at == Absent || left < at) {
 					at = left
@@ -56,7 +56,7 @@ func (h *history) lentAway(op *Acquire, l Limit) bool {
 		return false
 	}
 	lent := int64(0)
-	collection.Scan(h.permits, func(i permitItem) bool {
+	collection.Scan(h.permitTable.permits, func(i permitItem) bool {
 		if t := i.row.demand.tenant; i.row.wanted > 0 && t.pool.name == op.Pool && (b.Scope() == ScopePool || t.id == op.Tenant) && i.row.holdsOf(b) {
 			lent += i.row.Cost
 		}

@@ -66,7 +66,7 @@ func inLine(s *State, op Op) bool {
 	if !ok || a.RequestID == "" || s.pools.byName(a.Pool) == nil {
 		return false
 	}
-	return s.waitersByID.Get(requestKey{s.pools.byName(a.Pool).num, a.Tenant, a.RequestID}) != nil
+	return s.waitList.waitersByID.Get(requestKey{s.pools.byName(a.Pool).num, a.Tenant, a.RequestID}) != nil
 }
 
 // toldTwice says whether two Acquires of the entry have one request id and a backlog
@@ -262,7 +262,7 @@ func TestNothingIsStranded(t *testing.T) {
 		e.W = h.highest.Add(100 * time.Hour)
 		s.Apply(e)
 		check(t, s)
-		collection.Scan(s.entries, func(i entryItem) bool {
+		collection.Scan(s.due.entries, func(i entryItem) bool {
 			if i.row.state == entryQueued {
 				t.Errorf("entry %s of %s is still queued", i.row.key, i.row.demand().tenant.id)
 			}

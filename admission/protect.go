@@ -139,7 +139,7 @@ func (s *State) noteUse(d *demand, b *limit.Bucket, n int64, granted bool) {
 	}
 	own := d.tenant.demand(d.lane)
 	s.registerDemand(own)
-	row := s.writeDemand(own)
+	row := s.fair.writeDemand(own)
 	// Images share the slice.
 	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
 		return m.bucket == f.bucket
@@ -147,7 +147,7 @@ func (s *State) noteUse(d *demand, b *limit.Bucket, n int64, granted bool) {
 }
 
 // dropMarks forgets the tenant's marks in buckets that are no longer protected, as their fronts are.
-func (s *State) dropMarks(t *tenant) {
+func (s *scheduler) dropMarks(t *tenant) {
 	stale := func(m mark) bool {
 		return !slices.ContainsFunc(t.pool.fronts, func(f front) bool { return f.protected && f.bucket == m.bucket })
 	}

@@ -91,7 +91,7 @@ func (q *queue) key() queueKey { return queueKey{q.route.demand, q.route.name, q
 
 // queueOf returns the queue of those names, made on first use and dropped with its
 // last entry.
-func (s *State) queueOf(key queueKey) *queue {
+func (s *dueIndex) queueOf(key queueKey) *queue {
 	r := s.routeOf(key.demand, key.route)
 	q := r.ungrouped
 	if key.group != "" {
@@ -112,7 +112,7 @@ func (s *State) queueOf(key queueKey) *queue {
 }
 
 // dropQueue forgets a queue that has no entry, and its route with its last queue.
-func (s *State) dropQueue(q *queue) {
+func (s *dueIndex) dropQueue(q *queue) {
 	if q.group == "" {
 		q.route.ungrouped = nil
 	} else {
@@ -136,7 +136,7 @@ func (q *queue) firstAfter(tree spots, at place) (found spot, ok bool) {
 }
 
 // firstInLine returns the first entry of the queue in line.
-func (s *State) firstInLine(q *queue) (spot, bool) {
+func (s *dueIndex) firstInLine(q *queue) (spot, bool) {
 	if q.queued == q.retries {
 		return spot{}, false
 	}
@@ -144,7 +144,7 @@ func (s *State) firstInLine(q *queue) (spot, bool) {
 }
 
 // firstRetry returns the first entry of the queue in delayed.
-func (s *State) firstRetry(q *queue) (spot, bool) {
+func (s *dueIndex) firstRetry(q *queue) (spot, bool) {
 	if q.retries == 0 {
 		return spot{}, false
 	}
@@ -154,7 +154,7 @@ func (s *State) firstRetry(q *queue) (spot, bool) {
 // enqueue puts a queued entry into its queue. A retry waits until it is promoted,
 // though it be due: so the order in which queues become ready depends on when
 // that is, not on when it was found out.
-func (s *State) enqueue(e *entryRow) {
+func (s *dueIndex) enqueue(e *entryRow) {
 	e.queue = s.queueOf(e.queue.key())
 	e.delayed = e.due > e.first
 	s.link(e)
@@ -162,7 +162,7 @@ func (s *State) enqueue(e *entryRow) {
 }
 
 // link puts a queued entry into line or delayed.
-func (s *State) link(e *entryRow) {
+func (s *dueIndex) link(e *entryRow) {
 	q := e.queue
 	q.queued++
 	e.indexDeadline(true)
@@ -178,7 +178,7 @@ func (s *State) link(e *entryRow) {
 }
 
 // dequeue takes a queued entry out of its queue.
-func (s *State) dequeue(e *entryRow) {
+func (s *dueIndex) dequeue(e *entryRow) {
 	q := e.queue
 	s.unlink(e)
 	s.refresh(q)
@@ -188,7 +188,7 @@ func (s *State) dequeue(e *entryRow) {
 }
 
 // unlink takes the entry out of line or delayed.
-func (s *State) unlink(e *entryRow) {
+func (s *dueIndex) unlink(e *entryRow) {
 	q := e.queue
 	q.queued--
 	e.indexDeadline(false)
@@ -204,21 +204,21 @@ func (s *State) unlink(e *entryRow) {
 }
 
 // countDue keeps the counts of due entries.
-func (s *State) countDue(q *queue, n int64) {
+func (s *dueIndex) countDue(q *queue, n int64) {
 	q.ripe += n
 	d := q.route.demand
 	if q.paused {
 		d.parkedDue += n
 		if d.row.standing.held == Paused {
-			s.writeDemand(d).standing.due += n
+			s.fair.writeDemand(d).standing.due += n
 		}
 		return
 	}
 	d.due += n
 	if d.lane.batch.Linger > 0 {
-		s.unsettle(d)
+		s.fair.unsettle(d)
 	}
-	row := s.writeDemand(d)
+	row := s.fair.writeDemand(d)
 	row.standing.due += n
 	if row.seats[fromEntries].seat.ordered() {
 		row.standing.depth += n

@@ -14,7 +14,7 @@ type queueDue struct {
 func queueDueLess(a, b queueDue) bool { return a.at.compare(b.at) < 0 }
 
 // refresh keeps all that depends on the queue's entries true after they changed.
-func (s *State) refresh(q *queue) {
+func (s *dueIndex) refresh(q *queue) {
 	inLine, any := s.firstInLine(q)
 	if q.row != nil && (!any || inLine.at.first > s.w) {
 		s.unready(q)
@@ -24,12 +24,12 @@ func (s *State) refresh(q *queue) {
 }
 
 // place keeps the queue's head and its key among the dormant or ripening true.
-func (s *State) place(q *queue) {
+func (s *dueIndex) place(q *queue) {
 	inLine, any := s.firstInLine(q)
 	s.placeBy(q, inLine, any)
 }
 
-func (s *State) placeBy(q *queue, inLine spot, any bool) {
+func (s *dueIndex) placeBy(q *queue, inLine spot, any bool) {
 	if q.row == nil {
 		s.sleep(q, s.headDue(q, inLine, any))
 		return
@@ -39,7 +39,7 @@ func (s *State) placeBy(q *queue, inLine spot, any bool) {
 }
 
 // headDue returns when the dormant queue's first entry comes due.
-func (s *State) headDue(q *queue, inLine spot, anyInLine bool) queueDue {
+func (s *dueIndex) headDue(q *queue, inLine spot, anyInLine bool) queueDue {
 	if d, ok := s.firstRetry(q); ok && (!anyInLine || d.at.compare(inLine.at) < 0) {
 		return queueDue{d.at, q}
 	}
@@ -50,7 +50,7 @@ func (s *State) headDue(q *queue, inLine spot, anyInLine bool) queueDue {
 }
 
 // nextRipe returns when the ready queue's next uncounted entry comes due.
-func (s *State) nextRipe(q *queue) queueDue {
+func (s *dueIndex) nextRipe(q *queue) queueDue {
 	if q.ripe == q.queued-q.retries {
 		return s.headDue(q, spot{}, false)
 	}
@@ -61,7 +61,7 @@ func (s *State) nextRipe(q *queue) queueDue {
 }
 
 // sleep keeps the queue's key among the dormant or ripening true.
-func (s *State) sleep(q *queue, at queueDue) {
+func (s *dueIndex) sleep(q *queue, at queueDue) {
 	if q.sleeps == at {
 		return
 	}
@@ -79,18 +79,18 @@ func (s *State) sleep(q *queue, at queueDue) {
 }
 
 // unready takes the queue out of service; it goes dormant if it has entries.
-func (s *State) unready(q *queue) {
+func (s *dueIndex) unready(q *queue) {
 	s.sleep(q, queueDue{})
 	s.countDue(q, -q.ripe)
 	s.retract(q)
 	s.dueQueues.Delete(q.row.item())
 	q.row = nil
-	s.unsettle(q.route.demand)
+	s.fair.unsettle(q.route.demand)
 	s.place(q)
 }
 
 // writeQueue returns the ready queue's row for writing.
-func (s *State) writeQueue(q *queue) *queueRow {
+func (s *dueIndex) writeQueue(q *queue) *queueRow {
 	if q.row.version != s.version {
 		row := *q.row
 		row.version = s.version
@@ -115,7 +115,7 @@ func (s *State) promoteAll() {
 	n := len(s.pools.list)
 	for i := range n {
 		for _, l := range s.pools.list[(int(s.index%uint64(n))+i)%n].lanes {
-			budget = s.promote(l, budget)
+			budget = s.due.promote(l, budget)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func (s *State) promoteAll() {
 // promote makes the lane's queues ready whose head is due, oldest first, and goes
 // on counting the due entries of those that are. It returns the budget that is
 // left.
-func (s *State) promote(l *lane, budget int) int {
+func (s *dueIndex) promote(l *lane, budget int) int {
 	for ; budget > 0; budget -= moveCost {
 		next, ok := l.dormant.Min()
 		if !ok || next.at.first > s.w {
@@ -142,7 +142,7 @@ func (s *State) promote(l *lane, budget int) int {
 }
 
 // ready puts a dormant queue whose head is due into service.
-func (s *State) ready(q *queue) {
+func (s *dueIndex) ready(q *queue) {
 	s.sleep(q, queueDue{})
 	first, any := s.firstInLine(q)
 	if !any || first.at.first > s.w {
@@ -156,13 +156,13 @@ func (s *State) ready(q *queue) {
 	s.offer(q)
 	s.countUp(q, moveCost) // a short queue is done with at one go
 	s.sleep(q, s.nextRipe(q))
-	s.unsettle(q.route.demand)
+	s.fair.unsettle(q.route.demand)
 }
 
 // ripen counts a ready queue's entries that have come due, as far as the budget
 // goes, and returns what is left of it. Those that waited for a retry return to
 // their place in line first.
-func (s *State) ripen(q *queue, budget int) int {
+func (s *dueIndex) ripen(q *queue, budget int) int {
 	for ; budget > 0; budget -= moveCost {
 		back, ok := s.firstRetry(q)
 		if !ok || back.at.first > s.w {
@@ -177,7 +177,7 @@ func (s *State) ripen(q *queue, budget int) int {
 
 // countUp counts up to most further entries of a ready queue as due, and returns
 // how many it did.
-func (s *State) countUp(q *queue, most int) int {
+func (s *dueIndex) countUp(q *queue, most int) int {
 	counted, at := 0, q.row.ripe
 	collection.Ascend(s.line, spot{queue: q.num, at: place{at.first, at.seq + 1}}, func(next spot) bool {
 		if counted >= most || next.queue != q.num || next.at.first > s.w {
@@ -195,7 +195,7 @@ func (s *State) countUp(q *queue, most int) int {
 }
 
 // rejoin moves an entry whose retry has come due from delayed into line.
-func (s *State) rejoin(e *entryRow) {
+func (s *dueIndex) rejoin(e *entryRow) {
 	s.unlink(e)
 	e = s.writeEntry(e)
 	e.delayed = false

@@ -56,7 +56,7 @@ func TestABlastComesDueInBoundedSteps(t *testing.T) {
 					t.Fatalf("%d more were counted in one entry", grown)
 				}
 			}
-			want(t, "ready", s.dueQueues.Len() > 0, true)
+			want(t, "ready", s.State.due.dueQueues.Len() > 0, true)
 			check(t, s.State)
 			checkPrompt(t, s.State)
 		})
@@ -74,7 +74,7 @@ func TestRoutesBecomeReadyInDueOrder(t *testing.T) {
 	s.plan(EntrySpec{Tenant: "later", Key: "k", Category: "bulk", DueAt: s.w.Add(time.Second + 1)})
 	for _, ready := range []int{perEntry, 2 * perEntry, n + 1, n + 1} {
 		s.wait(2 * time.Second)
-		want(t, "ready", s.dueQueues.Len(), ready)
+		want(t, "ready", s.State.due.dueQueues.Len(), ready)
 		later := s.pools.byName("p").tenants.Get("later")
 		want(t, "the last one is ready", !later.demands[0].ring.empty(), ready > n)
 	}

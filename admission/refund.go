@@ -11,7 +11,7 @@ import (
 // the release named a meter that none of them has.
 func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 	if op.ActualCost != Absent {
-		s.billCost(p, op.ActualCost)
+		s.fair.billCost(p, op.ActualCost)
 	}
 	var settled []string
 	for b := range s.writeBuckets(p.demand.tenant).Charged(limit.AllScopes, &p.Usage, p.generation) {
@@ -30,7 +30,7 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		}
 	}
 	if p.Keys != "" {
-		s.unparkRefunded(p)
+		s.waitList.unparkRefunded(p)
 	}
 	for meter := range op.ActualCosts.All() {
 		ignored = ignored || !slices.Contains(settled, meter)
@@ -74,7 +74,7 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 }
 
 // unsettledCost returns the permit's cost; for a batch, that of its live parts.
-func (s *State) unsettledCost(p *permitRow) (cost int64) {
+func (s *permitTable) unsettledCost(p *permitRow) (cost int64) {
 	if !p.batch {
 		return p.Cost
 	}

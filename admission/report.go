@@ -54,7 +54,7 @@ func (s *State) report(d *demand, backlog int64, ttl time.Duration) {
 }
 
 func (s *State) setReport(d *demand, backlog int64, until Instant) {
-	row := s.writeDemand(d)
+	row := s.fair.writeDemand(d)
 	t := d.tenant
 	if row.reported != 0 {
 		t.pool.reports.Delete(reportEnd{row.reported, d})
@@ -65,7 +65,7 @@ func (s *State) setReport(d *demand, backlog int64, until Instant) {
 		t.pool.reports.Set(reportEnd{until, d})
 		t.reports++
 	}
-	s.unsettle(d)
+	s.fair.unsettle(d)
 	s.noteIdle(t)
 }
 

@@ -14,7 +14,7 @@ import (
 
 // reservation returns who reserves the pool's tokens at that moment, if anybody
 // does.
-func (s *State) reservation(p *pool, now Instant) (holder position, ok bool) {
+func (s *scheduler) reservation(p *pool, now Instant) (holder position, ok bool) {
 	first, waits := p.firstWaiter(now)
 	if !waits || s.outdated(first) {
 		return first, false
@@ -24,7 +24,7 @@ func (s *State) reservation(p *pool, now Instant) (holder position, ok bool) {
 
 // outdated says whether a waiter has just ended, or belongs elsewhere since an operation
 // of this entry: who comes first is known again once all are seated anew.
-func (s *State) outdated(p position) bool {
+func (s *scheduler) outdated(p position) bool {
 	if p.Flow.headWaiter(p.Source) == nil {
 		return true
 	}

@@ -268,7 +268,7 @@ func (r *restorer) addDemand(row DemandRow) error {
 			return fmt.Errorf("unknown seat %d", at.Seat)
 		}
 	}
-	r.adoptDemand(d, own)
+	r.fair.adoptDemand(d, own)
 	if own.reported != 0 {
 		d.tenant.pool.reports.Set(reportEnd{own.reported, d})
 		d.tenant.reports++
@@ -285,7 +285,7 @@ func (r *restorer) addPausedGroup(row PausedGroupRow) error {
 	if t == nil || row.Group == "" {
 		return fmt.Errorf("group %q of tenant %d, which is unknown or has no such", row.Group, row.Tenant)
 	}
-	r.adoptPausedGroup(pausedGroup{t, row.Group})
+	r.due.adoptPausedGroup(pausedGroup{t, row.Group})
 	return nil
 }
 
@@ -294,9 +294,9 @@ func (r *restorer) addQueue(row QueueRow) error {
 	if err != nil {
 		return err
 	}
-	q := r.queueOf(queueKey{d, row.Route, row.Group})
+	q := r.due.queueOf(queueKey{d, row.Route, row.Group})
 	q.row = &queueRow{queue: q, turn: row.Turn, ripe: place{row.RipeFirst, row.RipeSeq}}
-	r.dueQueues.Set(q.row.item())
+	r.due.dueQueues.Set(q.row.item())
 	r.ready = append(r.ready, q.row)
 	return nil
 }
@@ -328,12 +328,12 @@ func (r *restorer) addEntry(row *EntryRow) error {
 	key := queueKey{d, row.Route, row.Group}
 	if e.state != entryQueued {
 		e.queue = r.named(key)
-		r.insertEntry(e)
+		r.due.insertEntry(e)
 		return nil
 	}
-	e.queue = r.queueOf(key)
-	r.insertEntry(e)
-	r.link(e)
+	e.queue = r.due.queueOf(key)
+	r.due.insertEntry(e)
+	r.due.link(e)
 	return nil
 }
 
@@ -381,7 +381,7 @@ func (r *restorer) addPermit(row PermitRow) error {
 		lock: row.LockKey, job: row.DedupeKey, uncounted: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
 		wanted: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
 	}
-	if p.entry != "" && !p.cancelled && r.claimed(holding{permit: p}) == nil {
+	if p.entry != "" && !p.cancelled && r.due.claimed(holding{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
 	}
 	r.hold(p)
@@ -393,14 +393,14 @@ func (r *restorer) addPart(row PartRow) error {
 		cancelled: row.Cancelled, token: row.Token, fence: row.Fence, entry: row.Entry, letter: row.Letter,
 		permit: permitKey{row.Token.Index, row.Permit},
 	}
-	p := r.permit(part.permit)
+	p := r.permitTable.permit(part.permit)
 	if p == nil || !p.batch {
 		return fmt.Errorf("no batch at position %d", row.Permit)
 	}
-	if !part.cancelled && r.claimed(holding{p, part}) == nil {
+	if !part.cancelled && r.due.claimed(holding{p, part}) == nil {
 		return fmt.Errorf("claims unknown entry %q", part.entry)
 	}
-	r.parts.Set(partItem{part.token.key(), part})
+	r.permitTable.parts.Set(partItem{part.token.key(), part})
 	return nil
 }
 
@@ -413,7 +413,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		key: row.Key, seq: row.Seq, demand: d, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys},
 		ttl: row.TTL, settle: row.Settle, slotless: row.RateOnly,
 		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
-		lock: r.lockFor(d.tenant, row.LockKey), job: r.jobFor(d.tenant, row.DedupeKey), jobKey: row.DedupeKey,
+		lock: d.tenant.lockFor(row.LockKey), job: d.tenant.jobFor(row.DedupeKey), jobKey: row.DedupeKey,
 	}
 	r.adoptWaiter(w, &waiterRow{waiter: w, until: row.Until, detached: row.DetachedUntil, parked: row.ParkedUntil})
 	return nil
@@ -450,31 +450,31 @@ func (r *restorer) buildIndexes() error {
 	// Those that keep no turn last: their routes are in a ring then.
 	slices.SortFunc(r.ready, func(a, b *queueRow) int { return cmp.Compare(a.turn-1, b.turn-1) })
 	for _, row := range r.ready {
-		first, any := row.firstIn(r.line)
+		first, any := row.firstIn(r.due.line)
 		if !any {
 			return fmt.Errorf("ready queue %q/%q has no entry in line", row.route.name, row.group)
 		}
 		row.headed = first.at
-		r.offer(row.queue)
+		r.due.offer(row.queue)
 	}
 	//unordered: each queue is placed by itself
-	for _, route := range r.routes.Unordered() {
+	for _, route := range r.due.routes.Unordered() {
 		if route.ungrouped != nil {
-			r.place(route.ungrouped)
+			r.due.place(route.ungrouped)
 		}
 	}
 	//unordered: each queue is placed by itself
-	for _, q := range r.groupQueues.Unordered() {
-		r.place(q)
+	for _, q := range r.due.groupQueues.Unordered() {
+		r.due.place(q)
 	}
-	r.unsettled = nil
+	r.fair.unsettled = nil
 	for _, d := range r.seated {
 		d.unsettled = false
-		r.reseatAs(d)
+		r.fair.reseatAs(d)
 	}
 	slices.SortFunc(r.ended, func(a, b *endedRow) int { return cmp.Compare(a.seq, b.seq) })
 	for _, e := range r.ended {
-		r.adoptEnded(e)
+		r.permitTable.adoptEnded(e)
 	}
 	slices.SortFunc(r.dones, func(a, b *doneRow) int { return cmp.Compare(a.seq, b.seq) })
 	for _, d := range r.dones {
@@ -488,7 +488,7 @@ func (r *restorer) buildIndexes() error {
 }
 
 // reseatAs gives a demand the seats and places that its row says.
-func (s *State) reseatAs(d *demand) {
+func (s *scheduler) reseatAs(d *demand) {
 	for src, own := range d.row.seats {
 		if own.seat.ordered() && source(src) < orderedSources {
 			s.enterOrder(d, source(src))

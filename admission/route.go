@@ -54,7 +54,7 @@ type routeKey struct {
 
 // routeOf returns the demand's route of that name, made on first use and dropped
 // with its last queue.
-func (s *State) routeOf(d *demand, name string) *route {
+func (s *dueIndex) routeOf(d *demand, name string) *route {
 	key := routeKey{d, name}
 	r := s.routes.Get(key)
 	if r == nil {
@@ -66,7 +66,7 @@ func (s *State) routeOf(d *demand, name string) *route {
 
 // offer lets a ready queue be served; one of a paused group only shows that it
 // could be.
-func (s *State) offer(q *queue) {
+func (s *dueIndex) offer(q *queue) {
 	r := q.route
 	if q.paused {
 		r.demand.parked.Push(q)
@@ -85,7 +85,7 @@ func (s *State) offer(q *queue) {
 }
 
 // retract takes back an offer. The last one takes the route out of the ring.
-func (s *State) retract(q *queue) {
+func (s *dueIndex) retract(q *queue) {
 	r := q.route
 	if q.paused {
 		r.demand.parked.Remove(q.at)
@@ -100,7 +100,7 @@ func (s *State) retract(q *queue) {
 
 // passTurn has another queue keep the route's turn, or takes the route out of the
 // ring if there is none.
-func (s *State) passTurn(r *route) {
+func (s *dueIndex) passTurn(r *route) {
 	was := s.writeQueue(r.turns)
 	if len(r.ready) == 0 {
 		r.turns = nil
@@ -113,7 +113,7 @@ func (s *State) passTurn(r *route) {
 }
 
 // rotate sends the ring's head to its end.
-func (s *State) rotate(r *route) {
+func (s *dueIndex) rotate(r *route) {
 	s.seq++
 	s.writeQueue(r.turns).turn = s.seq
 	r.demand.ring.remove(r)
@@ -121,17 +121,17 @@ func (s *State) rotate(r *route) {
 }
 
 // movedHead keeps an offer true after the queue's head became another.
-func (s *State) movedHead(q *queue, to place) {
+func (s *dueIndex) movedHead(q *queue, to place) {
 	if q.headed == to {
 		return
 	}
 	q.headed = to
 	if d := q.route.demand; d.lane.pool.weighsEntries() { // its seat depends on its first entry
-		s.unsettle(d)
+		s.fair.unsettle(d)
 	}
 	if d := q.route.demand; q.paused {
 		d.parked.Fix(q.at)
-		s.stand(d)
+		s.fair.stand(d)
 		return
 	}
 	q.route.ready.Fix(q.at)
@@ -139,7 +139,7 @@ func (s *State) movedHead(q *queue, to place) {
 }
 
 // setHead keeps the route's place among the heads of its demand true.
-func (s *State) setHead(r *route) {
+func (s *dueIndex) setHead(r *route) {
 	d, was := r.demand, r.headed
 	in := r.top < len(d.heads) && d.heads[r.top] == r
 	switch {
@@ -157,7 +157,7 @@ func (s *State) setHead(r *route) {
 		}
 		d.heads.Fix(r.top)
 	}
-	s.stand(d)
+	s.fair.stand(d)
 }
 
 func (q *queue) Before(o *queue) bool { return q.headed.compare(o.headed) < 0 }

@@ -18,7 +18,7 @@ func (s *State) schedule(op *Schedule) *ScheduleResult {
 
 func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	t := p.tenant(spec.Tenant)
-	old := s.entry(t, spec.Key)
+	old := s.due.entry(t, spec.Key)
 	running := old != nil && old.state == entryClaimed
 	switch {
 	case old != nil && old.sameAs(spec) && (!spec.Rerun || old.state == entryQueued):
@@ -40,7 +40,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	}
 	switch {
 	case spec.Rerun && running:
-		s.writeEntry(old).setRerun(*spec, spec.due(s.w))
+		s.due.writeEntry(old).setRerun(*spec, spec.due(s.w))
 		return ScheduledEntry{Status: ScheduleRerun}
 	case spec.Dedupe && (old == nil || !old.dedupe) && p.entryDedupeKeys() >= lane.partOf(p.limits.DedupeKeys):
 		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
@@ -63,14 +63,14 @@ func (p *pool) entryDedupeKeys() int64 { return p.dedupeEntries + int64(p.seen.D
 func (s *State) queueEntry(d *demand, spec *EntrySpec, due Wall, recur *recurrence) {
 	s.registerDemand(d)
 	s.setIdle(d.tenant, 0, false)
-	e := s.newEntry(d, spec, due)
+	e := s.due.newEntry(d, spec, due)
 	e.recur = recur
-	s.insertEntry(e)
-	s.enqueue(e)
+	s.due.insertEntry(e)
+	s.due.enqueue(e)
 }
 
 // newEntry resolves a spec. Lane and retry are those of this moment for good.
-func (s *State) newEntry(d *demand, spec *EntrySpec, due Wall) *entryRow {
+func (s *dueIndex) newEntry(d *demand, spec *EntrySpec, due Wall) *entryRow {
 	p := d.tenant.pool
 	attempts := spec.MaxAttempts
 	if attempts == 0 {
@@ -165,9 +165,9 @@ func (t *tenant) laneFor(category string) (*lane, *Error) {
 func (s *State) withdraw(e *entryRow) (wasClaimed bool) {
 	switch e.state {
 	case entryQueued:
-		s.dequeue(e)
+		s.due.dequeue(e)
 	case entryClaimed:
-		s.cancel(e.claim)
+		s.permitTable.cancel(e.claim)
 		wasClaimed = true
 	}
 	s.removeEntry(e)
@@ -182,7 +182,7 @@ func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 		return &UnscheduleResult{Err: poolNotFound(op.Pool)}
 	}
 	res, found := &UnscheduleResult{}, false
-	for _, e := range s.occurrences(p.tenant(op.Tenant), op.Key) {
+	for _, e := range s.due.occurrences(p.tenant(op.Tenant), op.Key) {
 		if e.letter == 0 || e.state != entryDead {
 			found = true
 			res.WasClaimed = s.withdraw(e) || res.WasClaimed

@@ -32,7 +32,7 @@ func TestScheduleAgain(t *testing.T) {
 			changed := given
 			change(&changed)
 			want(t, "changed", s.status(changed), ScheduledEntry{Status: ScheduleReplaced})
-			want(t, "entries", s.entries.Len(), 1)
+			want(t, "entries", s.State.due.entries.Len(), 1)
 			want(t, "as it was given before", s.status(given), ScheduledEntry{Status: ScheduleReplaced})
 			want(t, "due from then", s.found("a", "k").due, birth.Add(70*time.Second))
 		})
@@ -41,7 +41,7 @@ func TestScheduleAgain(t *testing.T) {
 
 // found returns a tenant's entry.
 func (s *story) found(tenant, key string) *entryRow {
-	return s.State.entry(s.pools.byName("p").tenant(tenant), key)
+	return s.State.due.entry(s.pools.byName("p").tenant(tenant), key)
 }
 
 // Replacing a claimed entry cancels the claim, whose slot stays taken, and queues

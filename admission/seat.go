@@ -14,7 +14,7 @@ import (
 // named.
 
 // unsettle marks the demand to be seated anew.
-func (s *State) unsettle(d *demand) {
+func (s *scheduler) unsettle(d *demand) {
 	if !d.unsettled {
 		d.unsettled = true
 		s.unsettled = append(s.unsettled, d)
@@ -22,7 +22,7 @@ func (s *State) unsettle(d *demand) {
 }
 
 // unsettleTenant marks every demand of the tenant that has or wants a seat.
-func (s *State) unsettleTenant(t *tenant) {
+func (s *scheduler) unsettleTenant(t *tenant) {
 	for _, d := range t.demands {
 		if d.stands() {
 			s.unsettle(d)
@@ -49,7 +49,7 @@ type entrant struct {
 
 // settleSeats seats the marked demands: those that enter an order by their
 // head's due or asked time, then by its place in line.
-func (s *State) settleSeats() {
+func (s *scheduler) settleSeats() {
 	if len(s.unsettled) == 0 {
 		return
 	}
@@ -67,13 +67,13 @@ func (s *State) settleSeats() {
 
 // reseat seats the demand at once; within a dispatch the order of grants decides
 // who comes first among equals.
-func (s *State) reseat(d *demand) {
+func (s *scheduler) reseat(d *demand) {
 	s.leaveSeats(d)
 	s.enter()
 }
 
 // leaveSeats seats what of the demand is in no order, and lines up what enters one.
-func (s *State) leaveSeats(d *demand) {
+func (s *scheduler) leaveSeats(d *demand) {
 	s.relinger(d)
 	for src := range sourceCount {
 		if src == fromEntries && d.aside {
@@ -92,7 +92,7 @@ func (s *State) leaveSeats(d *demand) {
 }
 
 // enter seats those that enter an order.
-func (s *State) enter() {
+func (s *scheduler) enter() {
 	slices.SortFunc(s.entering, func(a, b entrant) int { return a.at.compare(b.at) })
 	for _, e := range s.entering {
 		to, wakeAt := s.classify(e.demand, e.source)
@@ -105,7 +105,7 @@ func (s *State) enter() {
 
 // seatAt moves a source to a seat. One that enters an order gets a place behind
 // its equals; one that stays keeps its place.
-func (s *State) seatAt(d *demand, src source, to seat, wakeAt Instant) {
+func (s *scheduler) seatAt(d *demand, src source, to seat, wakeAt Instant) {
 	if to != d.row.seats[src].seat {
 		s.leaveSeat(d, src)
 		s.takeSeat(d, src, to)
@@ -114,7 +114,7 @@ func (s *State) seatAt(d *demand, src source, to seat, wakeAt Instant) {
 }
 
 // leaveSeat takes a source out of wherever it sits.
-func (s *State) leaveSeat(d *demand, src source) {
+func (s *scheduler) leaveSeat(d *demand, src source) {
 	from := d.row.seats[src].seat
 	if from == unseated {
 		return
@@ -130,7 +130,7 @@ func (s *State) leaveSeat(d *demand, src source) {
 
 // leaveOrders takes every source of the demand out of its order: its tag is about
 // to change.
-func (s *State) leaveOrders(d *demand) {
+func (s *scheduler) leaveOrders(d *demand) {
 	if d.row == nil {
 		return
 	}
@@ -143,7 +143,7 @@ func (s *State) leaveOrders(d *demand) {
 }
 
 // takeSeat seats a source that has no seat.
-func (s *State) takeSeat(d *demand, src source, to seat) {
+func (s *scheduler) takeSeat(d *demand, src source, to seat) {
 	if to == unseated {
 		return
 	}
@@ -159,7 +159,7 @@ func (s *State) takeSeat(d *demand, src source, to seat) {
 }
 
 // enterOrder puts an ordered source at the position that its row says.
-func (s *State) enterOrder(d *demand, src source) {
+func (s *scheduler) enterOrder(d *demand, src source) {
 	k := d.row.seats[src].seat.class()
 	d.class(k).Insert(d.position(src))
 	s.overtaken = s.overtaken || d.lane.turn(k) < s.turn
@@ -198,7 +198,7 @@ func (p *pool) wakeups(src source) collection.Tree[wakeup] {
 }
 
 // setWake keeps the wakeups true; never takes the source out.
-func (s *State) setWake(d *demand, src source, at Instant) {
+func (s *scheduler) setWake(d *demand, src source, at Instant) {
 	if at == logtime.Never {
 		at = 0
 	}
@@ -219,7 +219,7 @@ func (s *State) setWake(d *demand, src source, at Instant) {
 const wakeLimit = 2000
 
 // wake marks the demands whose tokens have come.
-func (s *State) wake(p *pool) {
+func (s *scheduler) wake(p *pool) {
 	for _, tree := range []collection.Tree[wakeup]{p.waiterRates, p.rates} {
 		for range wakeLimit {
 			next, ok := tree.Min()
@@ -233,9 +233,33 @@ func (s *State) wake(p *pool) {
 }
 
 // unsettlePool is unsettleTenant for every tenant that has demand.
-func (s *State) unsettlePool(p *pool) {
+func (s *scheduler) unsettlePool(p *pool) {
 	collection.Scan(p.wanting, func(w wish) bool {
 		s.unsettleTenant(w.tenant)
 		return true
 	})
+}
+
+// scheduler keeps every flow where it belongs: in a fair queue, or held with a reason and a wakeup.
+// It grants nothing itself; dispatch does.
+type scheduler struct {
+	*counters
+	demands collection.Tree[demandItem]
+	// line is the dueIndex's. It is read here for the cost of a flow's first entry.
+	line spots
+	// unsettled are the flows to be requeued, and entering their sources that enter a fair queue.
+	unsettled []*demand
+	entering  []entrant
+	// stirred are the fair queues that are in a round.
+	stirred []*class
+	// polled means that the current dispatch serves polls.
+	polled bool
+	// turn is the lane and class that the current dispatch serves. overtaken means that a flow
+	// has entered an earlier one.
+	turn      int
+	overtaken bool
+}
+
+func newScheduler(c *counters, line spots) scheduler {
+	return scheduler{counters: c, demands: collection.NewTree(demandItemLess), line: line}
 }

@@ -23,7 +23,7 @@ func (w *nodeWant) wants() int64 { return w.held + w.unmet }
 // partOf returns how many tokens of the bucket the node that asks for so many may hold
 // more: of what is left of share.max, its max-min fair part of that, no more than its
 // part of the fleet.
-func (s *State) partOf(n Node, asked int64, b *limit.Bucket, shares collection.Tree[expiry]) int64 {
+func (s *permitTable) partOf(n Node, asked int64, b *limit.Bucket, shares collection.Tree[expiry]) int64 {
 	most := b.Share().Max
 	own, others := s.wantsOf(n.ID, b, shares)
 	own.unmet = asked
@@ -32,7 +32,7 @@ func (s *State) partOf(n Node, asked int64, b *limit.Bucket, shares collection.T
 }
 
 // wantsOf returns what the node and what the others hold and want of the bucket.
-func (s *State) wantsOf(node string, b *limit.Bucket, shares collection.Tree[expiry]) (own nodeWant, others []nodeWant) {
+func (s *permitTable) wantsOf(node string, b *limit.Bucket, shares collection.Tree[expiry]) (own nodeWant, others []nodeWant) {
 	own.node = node
 	if shares == nil {
 		return own, nil

@@ -65,7 +65,7 @@ type laneReasons struct {
 
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	v := &shedView{State: s, pool: p, at: max(at, s.t), w: w}
-	v.holder, v.reserved = s.reservation(p, v.at)
+	v.holder, v.reserved = s.fair.reservation(p, v.at)
 	if p.buckets.Selective() != 0 {
 		v.heads = p.heads(v.at)
 	}
@@ -169,7 +169,7 @@ func (v *shedView) laneReason(tr *track, k classKind, slotless bool) Reason {
 	u, first := limit.Usage{Cost: 1, Category: tr.category}, position{}
 	if !slotless && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry holds up the others
 		if first, _ = tr.classes[k].First(fromEntries); first.Flow != nil {
-			u = v.headUsage(first.Flow, fromEntries)
+			u = v.fair.headUsage(first.Flow, fromEntries)
 		}
 	}
 	for b := range l.pool.buckets.View(v.at).Buckets(limit.PoolScope, &u) {
@@ -290,7 +290,7 @@ func (v *shedView) retryAfter(d *demand) time.Duration {
 	if d.row.standing.held == Paused {
 		return Absent
 	}
-	n := need{Usage: v.headUsage(d, fromEntries)}
+	n := need{Usage: v.fair.headUsage(d, fromEntries)}
 	if !d.has(fromEntries) {
 		for src := fromWaiters; src <= fromRateWaiters; src++ {
 			if w := d.headWaiter(src); w != nil {

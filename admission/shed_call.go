@@ -17,7 +17,7 @@ func (v *shedView) callReason(d *demand, why Reason) Reason {
 	if !v.asked(d) || !d.has(fromEntries) {
 		return why
 	}
-	if v.nodeFull(v.call.op.Node, d.tenant) {
+	if v.permitTable.nodeFull(v.call.op.Node, d.tenant) {
 		why = firstReason(why, NodeCap)
 	}
 	if why == ReasonNone && v.call.refused == ReasonNone && v.cycleCapped(d) {
@@ -78,7 +78,7 @@ func (v *shedView) callTotals(l *lane, n *[reasonCount]heldCount) {
 	if v.call.op.Tenant != "" {
 		moveAll(v.pool.tenant(v.call.op.Tenant))
 	} else {
-		v.fullOn(v.call.op.Node, v.pool, moveAll)
+		v.permitTable.fullOn(v.call.op.Node, v.pool, moveAll)
 		for _, key := range v.call.cycleCapped {
 			if key.lane == l.name {
 				move(v.demandOf(key))

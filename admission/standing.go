@@ -30,7 +30,7 @@ type standing struct {
 }
 
 // stand counts the demand as it stands now.
-func (s *State) stand(d *demand) {
+func (s *scheduler) stand(d *demand) {
 	was, now := d.row.standing, s.standingOf(d)
 	if was == now {
 		return
@@ -90,7 +90,7 @@ func (tr *track) count(as *standing, n int64) {
 	}
 }
 
-func (s *State) standingOf(d *demand) (now standing) {
+func (s *scheduler) standingOf(d *demand) (now standing) {
 	now.wants = d.locked+d.keyWaiters > 0
 	now.due, now.waiting = d.due, d.queued[0]+d.queued[1]+d.locked+d.keyWaiters
 	oldest, any := d.oldestDue()
@@ -147,7 +147,7 @@ func (d *demand) size(src source) int64 {
 }
 
 // oldest returns since when the source wants what it wants first.
-func (s *State) oldest(d *demand, src source) (since Wall, ok bool) {
+func (s *scheduler) oldest(d *demand, src source) (since Wall, ok bool) {
 	if src == fromEntries {
 		return d.oldestDue()
 	}
@@ -175,7 +175,7 @@ func oldestDemandLess(a, b oldestDemand) bool {
 }
 
 // noteWant keeps pool.wanting true.
-func (s *State) noteWant(d *demand, wanted, wants bool) {
+func (s *scheduler) noteWant(d *demand, wanted, wants bool) {
 	if wants == wanted {
 		return
 	}

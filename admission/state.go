@@ -7,122 +7,60 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// State is everything that admission knows. It changes through Apply alone; its
-// other methods look. It has no lock: one goroutine at a time may apply, and none
-// may look meanwhile.
+// State is everything that admission knows. Only Apply changes it; its other methods read. It
+// has no lock: one goroutine at a time may apply, and none may read meanwhile.
 //
-// What is replicated stands in rows, in copy-on-write trees. A row is written in
-// place unless a snapshot still holds it: then it is copied first (see the
-// version that each row carries, and the write methods). All else is index: it
-// follows from the rows, and Restore builds it anew.
+// Replicated state is rows in copy-on-write trees. A row is written in place unless a snapshot
+// still holds it; the write methods then copy it first. Everything else is an index, which
+// Restore rebuilds from the rows.
 type State struct {
-	index       uint64
-	t           Instant
-	w           Wall
-	leaseOffset time.Duration
-	epoch       uint16
-
-	featureLevel FeatureLevel
-	// grants counts permits, for fences; positions those of the present entry;
-	// seq gives out places in line.
-	grants    int64
-	positions uint32
-	seq       uint64
+	counters
 
 	policy    Policy
-	draining  Policy // what else there is until it is empty
+	draining  Policy // removed pools and lanes that are not empty yet
 	revision  int64
 	appliedAt Wall
 	appliedBy string
-	past      []RevisionRow // the policies before, oldest first
+	past      []RevisionRow // earlier policies, oldest first
 	pools     registry
 
-	rows
+	tenants collection.Tree[tenantItem]
+	puts    collection.Tree[*putRow]
+	// lastPut speeds up the writes of one call, which are often neighbours.
+	lastPut collection.Hint
+	dones   collection.Tree[*doneRow]
+
+	// These parts own their rows and indexes, and cannot reach the State.
+	fair        scheduler
+	due         dueIndex
+	waitList    waitList
+	permitTable permitTable
+
+	// These belong to the log entry that is being applied, or was applied last.
+	boundaries []Boundary
+	contests   []contest
+	glances    []glance
+	waitEnds   []WaitEnd
+}
+
+// counters are the clocks and sequence numbers that all parts of a State share.
+type counters struct {
+	index uint64
+	t     Instant
+	w     Wall
+	// leaseOffset is the total time without a leader; see lease.
+	leaseOffset  time.Duration
+	epoch        uint16
+	featureLevel FeatureLevel
+	// grants counts permits, for fences, and positions those of the current log entry.
+	grants    int64
+	positions uint32
+	// seq breaks ties by arrival.
+	seq uint64
+	// locals numbers what only this process knows.
+	locals uint64
 	// version is that of rows that no snapshot holds.
 	version uint32
-
-	line, delayed spots
-	nodes         collection.Tree[nodeHolding]
-	queues        collection.Tree[queueSpot]
-	waitersByID   collection.Map[requestKey, *waiter]
-	routes        collection.Map[routeKey, *route]
-	groupQueues   collection.Map[queueKey, *queue]
-	// grouped are the queues of each named group.
-	grouped collection.Map[groupKey, []*queue]
-	// lastPut is where in puts the last row went: those of a call are often neighbours.
-	lastPut collection.Hint
-	// locals gives out numbers to what only this process knows.
-	locals uint64
-	// unsettled are the demands to be seated anew.
-	unsettled []*demand
-	// polled says that the present dispatch serves polls.
-	polled bool
-	// turn is whose it is in the present dispatch, and overtaken says that somebody
-	// entered an order whose turn it was before.
-	turn      int
-	overtaken bool
-	entering  []entrant
-	// waitEnds are those of the last entry.
-	waitEnds []WaitEnd
-	// stirred are the classes marked for rest.
-	stirred []*class
-	// contests are those of the entry that is being applied.
-	contests []contest
-	// boundaries are those of the entry that is being applied.
-	boundaries []Boundary
-	// glances are those of the entry that is being applied.
-	glances []glance
-}
-
-// rows are the copy-on-write trees, sorted by key. Where there are many rows the first
-// part of a key stands beside the row: a search that read each row that it passes would
-// miss the cache each time.
-type rows struct {
-	puts      collection.Tree[*putRow]
-	tenants   collection.Tree[tenantItem]
-	demands   collection.Tree[demandItem]
-	dueQueues collection.Tree[queueItem]
-	// pausedGroups are rows that never change.
-	pausedGroups collection.Tree[pausedGroup]
-	entries      collection.Tree[entryItem]
-	permits      collection.Tree[permitItem]
-	parts        collection.Tree[partItem]
-	ended        collection.Tree[endedItem]
-	waiters      collection.Tree[*waiterRow]
-	dones        collection.Tree[*doneRow]
-}
-
-func newRows() rows {
-	return rows{
-		puts:         collection.NewTree(putLess),
-		tenants:      collection.NewTree(tenantLess),
-		demands:      collection.NewTree(demandItemLess),
-		dueQueues:    collection.NewTree(queueLess),
-		pausedGroups: collection.NewTree(pausedGroupLess),
-		entries:      collection.NewTree(entryLess),
-		permits:      collection.NewTree(permitLess),
-		parts:        collection.NewTree(partLess),
-		ended:        collection.NewTree(endedLess),
-		waiters:      collection.NewTree(waiterLess),
-		dones:        collection.NewTree(doneLess),
-	}
-}
-
-// copy returns the trees as they are, without copying a row.
-func (r *rows) copy() rows {
-	return rows{
-		puts:         collection.Clone(r.puts),
-		tenants:      collection.Clone(r.tenants),
-		demands:      collection.Clone(r.demands),
-		dueQueues:    collection.Clone(r.dueQueues),
-		pausedGroups: collection.Clone(r.pausedGroups),
-		entries:      collection.Clone(r.entries),
-		permits:      collection.Clone(r.permits),
-		parts:        collection.Clone(r.parts),
-		ended:        collection.Clone(r.ended),
-		waiters:      collection.Clone(r.waiters),
-		dones:        collection.Clone(r.dones),
-	}
 }
 
 // registry is the pools, in the order of the policy.
@@ -137,23 +75,23 @@ func (r *registry) byName(name string) *pool { return r.names[name] }
 
 // New returns an empty state: no policy, no pools, at instant 0 and feature level 1.
 func New() *State {
-	return &State{
-		featureLevel: Level1,
-
-		pools:   registry{names: map[string]*pool{}},
-		rows:    newRows(),
-		line:    collection.NewTree(spotLess),
-		delayed: collection.NewTree(spotLess),
-		nodes:   collection.NewTree(nodeHoldingLess),
-		queues:  collection.NewTree(queueSpotLess),
+	s := &State{
+		counters: counters{featureLevel: Level1},
+		pools:    registry{names: map[string]*pool{}},
+		tenants:  collection.NewTree(tenantLess), puts: collection.NewTree(putLess), dones: collection.NewTree(doneLess),
 	}
+	s.due = newDueIndex(&s.counters, &s.fair)
+	s.fair = newScheduler(&s.counters, s.due.line)
+	s.waitList = newWaitList(&s.counters, &s.fair)
+	s.permitTable = newPermitTable(&s.counters)
+	return s
 }
 
 // Index returns the index of the last entry that was applied.
 func (s *State) Index() uint64 { return s.index }
 
 // EntryCount returns how many due-work entries all pools hold, claimed and dead ones included.
-func (s *State) EntryCount() int { return s.entries.Len() }
+func (s *State) EntryCount() int { return s.due.entries.Len() }
 
 // Now returns the moment of the last entry that was applied.
 func (s *State) Now() (Instant, Wall) { return s.t, s.w }

@@ -52,7 +52,7 @@ func (s *State) weigh(op *Take, at Instant) *taking {
 	}
 	k.result.Held = make([]*Shed, len(op.Parts))
 	k.asked = make(map[askedBucket]int64, len(op.Parts))
-	k.holder, k.reserved = s.reservation(k.pool, at)
+	k.holder, k.reserved = s.fair.reservation(k.pool, at)
 	for _, watches := range []bool{false, true} {
 		for i := range op.Parts {
 			if part := &op.Parts[i]; part.Tokens >= 0 && k.watches(part) == watches {
@@ -226,7 +226,7 @@ func (s *State) take(op *Take) *TakeResult {
 		}
 	}
 	if len(s.endExhausted(k.pool)) > 0 {
-		s.settleSeats()
+		s.fair.settleSeats()
 	}
 	return k.result
 }
@@ -259,7 +259,7 @@ func (k *taking) charge(part *TakePart) {
 	t.markCharged()
 	if own {
 		k.noteIdle(t)
-		k.reseatTenant(t)
+		k.fair.reseatTenant(t)
 	}
 }
 
@@ -296,7 +296,7 @@ func (s *State) giveBack(op *Take) {
 			b.Credit(b.Charge())
 		}
 		if t.known() && t.charged(part, s.t) {
-			s.unsettleTenant(t)
+			s.fair.unsettleTenant(t)
 			s.noteIdle(t)
 		}
 	}

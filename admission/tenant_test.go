@@ -38,7 +38,7 @@ func TestOneOffTenantsLeaveNothing(t *testing.T) {
 		s.wait(0)
 	}
 	for what, n := range map[string]int{
-		"tenants": s.tenants.Len(), "demands": s.demands.Len(), "permits": s.permits.Len(),
+		"tenants": s.tenants.Len(), "demands": s.fair.demands.Len(), "permits": s.permitTable.permits.Len(),
 		"tenants by name": p.tenants.Len(), "strangers": int(p.strangers), "idle": p.idle.Len(), "spare": p.spare.Len(), "expiries": p.expiries.Len(),
 	} {
 		want(t, what, n, 0)

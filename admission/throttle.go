@@ -30,7 +30,7 @@ func (s *State) throttle(h holding, op *Release) (bucketIgnored bool, err *Error
 	}
 	paused := !tenantOnly && s.pauseCharged(p, "", op.RetryAfter)
 	if !paused && h.entry() != "" && !h.cancelled() {
-		s.delayThrottled(h, op.RetryAfter)
+		s.due.delayThrottled(h, op.RetryAfter)
 	}
 	return op.Bucket != "", nil
 }
@@ -51,7 +51,7 @@ func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration
 
 // delayThrottled moves a claimed entry's due time, so that workers do not retry it in a
 // hot loop when no bucket holds them back.
-func (s *State) delayThrottled(h holding, retryAfter time.Duration) {
+func (s *dueIndex) delayThrottled(h holding, retryAfter time.Duration) {
 	e := s.writeEntry(s.claimed(h))
 	if retryAfter == Absent {
 		retryAfter = limit.FirstBackoff << e.throttles

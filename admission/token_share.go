@@ -78,7 +78,7 @@ func (t *tenant) unshared(buckets []limit.Bucket) *Error {
 func (s *State) explainShare(op *LeaseShare, d *demand, at Instant) *examination {
 	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true, Settle: true}
 	p := d.tenant.pool
-	holder, reserved := s.reservation(p, at)
+	holder, reserved := s.fair.reservation(p, at)
 	var x examination
 	s.explain(&x, &ask{op: one, demand: d}, at, holder, reserved && d.goesAfter(one.need(), holder))
 	shares := d.lane.memory("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
@@ -99,10 +99,10 @@ func (s *State) shareOut(x *examination, op *LeaseShare, buckets []limit.Bucket)
 	n, t := op.asked(), x.demand.tenant
 	for i := range buckets {
 		b := &buckets[i]
-		part := s.partOf(op.Node, op.asked(), b, t.sharesOf(b))
+		part := s.permitTable.partOf(op.Node, op.asked(), b, t.sharesOf(b))
 		if n = min(n, b.Available()-x.demand.lane.leave(b), part); part < 1 {
 			x.reason, x.readyAt = firstReason(x.reason, rateReasonOf(b)), logtime.Never
-			x.expires = min(x.expires, s.firstShare(t, b))
+			x.expires = min(x.expires, s.permitTable.firstShare(t, b))
 		}
 	}
 	return n
@@ -136,11 +136,11 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 	s.registerDemand(d)
 	u := limit.Usage{Cost: res.Tokens, Category: op.Category}
 	s.takeTokens(d, &u)
-	p := s.newPermit(d, order{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
+	p := s.permitTable.newPermit(d, order{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
 	p.generation, p.uncounted, p.wanted = d.tenant.pool.buckets.Generation(), true, op.asked()
 	s.hold(p)
-	res.Permit = s.view(p, s.t)
-	s.reseatTenant(d.tenant)
+	res.Permit = s.permitTable.view(p, s.t)
+	s.fair.reseatTenant(d.tenant)
 	return res
 }
 

@@ -96,7 +96,7 @@ func (p *pool) namedCategory(category string) string {
 func (tr *track) oneItem() *limit.Usage { return &limit.Usage{Cost: 1, Category: tr.category} }
 
 // keepUp moves the lane's other tracks along after a class was served.
-func (s *State) keepUp(served *class) {
+func (s *scheduler) keepUp(served *class) {
 	l, k := served.lane, served.kind
 	for _, tr := range l.tracks {
 		if c := &tr.classes[k]; c != served {
@@ -118,7 +118,7 @@ func (t *tenant) demandsIn(l *lane) iter.Seq[*demand] {
 
 // addToTotal moves the tenant's total over all tracks of the lane, and returns it. A track's
 // next turn is never before the total, so using more tracks gains a tenant nothing.
-func (s *State) addToTotal(d *demand, k classKind, step int64) int64 {
+func (s *scheduler) addToTotal(d *demand, k classKind, step int64) int64 {
 	total := d.lane.clocks[k]
 	for own := range d.tenant.demandsIn(d.lane) {
 		total = max(total, own.row.totals[k])

@@ -89,7 +89,7 @@ func (d *demand) headWaiter(src source) *waiter {
 
 // shortBefore returns the head of the demand's other queue, if it came before the
 // source's own and lacks tokens of the tenant: both need them.
-func (s *State) shortBefore(d *demand, src source) *waiter {
+func (s *scheduler) shortBefore(d *demand, src source) *waiter {
 	own := d.headWaiter(src)
 	if own == nil {
 		return nil
@@ -142,20 +142,20 @@ func (s *State) await(a *ask) {
 	w := &waiter{
 		key: WaiterKey{s.index, s.positions}, seq: s.seq, demand: d, Usage: op.usage(), ttl: op.TTL, settle: op.Settle,
 		slotless: op.RateOnly, requestID: op.RequestID, digest: op.digest(), worker: op.WorkerID, nonce: op.Nonce,
-		askedAt: s.w, lock: s.lockFor(d.tenant, op.LockKey), job: s.jobFor(d.tenant, op.DedupeKey), jobKey: op.DedupeKey,
+		askedAt: s.w, lock: d.tenant.lockFor(op.LockKey), job: d.tenant.jobFor(op.DedupeKey), jobKey: op.DedupeKey,
 	}
 	if !s.featureLevel.has(waitersKeepCategory) {
 		w.Category = ""
 	}
-	s.adoptWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parked: s.parksUntil(w)})
+	s.adoptWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parked: s.waitList.parksUntil(w)})
 	a.result.Decision.Waiter = w.key
-	s.reseat(d)
+	s.fair.reseat(d)
 }
 
 // adoptWaiter enters a waiter with its row into the state.
 func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
 	w.row = row
-	s.waiters.Load(row)
+	s.waitList.waiters.Load(row)
 	t := w.demand.tenant
 	t.pool.waiting++
 	t.pool.mostWaiting.move(t.waiting, t.waiting+1)
@@ -164,7 +164,7 @@ func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
 	w.indexCost(true)
 	t.pool.deadlines.Set(deadline{w.ends(), w})
 	if w.requestID != "" {
-		s.waitersByID.Set(requestKey{t.pool.num, t.id, w.requestID}, w)
+		s.waitList.waitersByID.Set(requestKey{t.pool.num, t.id, w.requestID}, w)
 	}
 	if w.lock != nil {
 		w.lock.waiters++
@@ -174,12 +174,12 @@ func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
 	}
 	s.setIdle(t, 0, false)
 	if w.attached() {
-		s.comeIn(w)
+		s.waitList.comeIn(w)
 	}
 }
 
 // comeIn lets a waiter into its demand's queue, or to its lock.
-func (s *State) comeIn(w *waiter) {
+func (s *waitList) comeIn(w *waiter) {
 	if w.row.parked != 0 {
 		s.countParked(w, 1)
 		return
@@ -191,11 +191,11 @@ func (s *State) comeIn(w *waiter) {
 	w.lock.held.Set(w)
 	w.demand.locked++
 	s.relock(w.lock)
-	s.unsettle(w.demand)
+	s.fair.unsettle(w.demand)
 }
 
 // goOut takes a waiter out of its demand's queue, or from its lock.
-func (s *State) goOut(w *waiter) {
+func (s *waitList) goOut(w *waiter) {
 	if w.row.parked != 0 {
 		s.countParked(w, -1)
 		return
@@ -213,20 +213,20 @@ func (s *State) goOut(w *waiter) {
 		w.demand.locked--
 	}
 	s.relock(w.lock)
-	s.unsettle(w.demand)
+	s.fair.unsettle(w.demand)
 }
 
-func (s *State) queueUp(w *waiter) {
+func (s *waitList) queueUp(w *waiter) {
 	w.queued = true
 	s.queues.Set(w.spot())
 	d, k := w.demand, w.source()-fromWaiters
 	if d.queued[k]++; d.queued[k] == 1 || w.seq < d.firstQueued[k].seq {
 		d.firstQueued[k] = w
 	}
-	s.unsettle(w.demand)
+	s.fair.unsettle(w.demand)
 }
 
-func (s *State) unqueue(w *waiter) {
+func (s *waitList) unqueue(w *waiter) {
 	w.queued = false
 	s.queues.Delete(w.spot())
 	d, k := w.demand, w.source()-fromWaiters
@@ -238,11 +238,11 @@ func (s *State) unqueue(w *waiter) {
 			return false
 		})
 	}
-	s.unsettle(w.demand)
+	s.fair.unsettle(w.demand)
 }
 
 // writeWaiter returns the waiter's row for writing.
-func (s *State) writeWaiter(w *waiter) *waiterRow {
+func (s *waitList) writeWaiter(w *waiter) *waiterRow {
 	if w.row.version != s.version {
 		row := *w.row
 		row.version = s.version
@@ -263,13 +263,13 @@ func (s *State) detach(w *waiter) {
 		return
 	}
 	if w.attached() {
-		s.setDeadline(w, w.row.until, s.lease().Add(detachedFor))
-		s.goOut(w)
+		s.waitList.setDeadline(w, w.row.until, s.lease().Add(detachedFor))
+		s.waitList.goOut(w)
 	}
 }
 
 // attach notes that somebody listens again, and for how long.
-func (s *State) attach(w *waiter, maxWait time.Duration) {
+func (s *waitList) attach(w *waiter, maxWait time.Duration) {
 	was := w.attached()
 	s.setDeadline(w, max(w.row.until, s.lease().Add(maxWait)), 0)
 	if !was {
@@ -278,7 +278,7 @@ func (s *State) attach(w *waiter, maxWait time.Duration) {
 	}
 }
 
-func (s *State) setDeadline(w *waiter, until, detached Instant) {
+func (s *waitList) setDeadline(w *waiter, until, detached Instant) {
 	deadlines := w.demand.tenant.pool.deadlines
 	deadlines.Delete(deadline{w.ends(), w})
 	row := s.writeWaiter(w)
@@ -289,7 +289,7 @@ func (s *State) setDeadline(w *waiter, until, detached Instant) {
 // detachAll is for a new leader, to whom nobody listens yet.
 func (s *State) detachAll() {
 	var all []*waiter
-	collection.Scan(s.waiters, func(row *waiterRow) bool {
+	collection.Scan(s.waitList.waiters, func(row *waiterRow) bool {
 		all = append(all, row.waiter)
 		return true
 	})
@@ -299,7 +299,7 @@ func (s *State) detachAll() {
 }
 
 // waiter returns the waiter of that key, or nil.
-func (s *State) waiter(key WaiterKey) *waiter {
+func (s *waitList) waiter(key WaiterKey) *waiter {
 	row, ok := s.waiters.Get(&waiterRow{waiter: &waiter{key: key}})
 	if !ok {
 		return nil
@@ -310,10 +310,10 @@ func (s *State) waiter(key WaiterKey) *waiter {
 // endWait takes the waiter out of the state and tells how its wait ended.
 func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	if w.attached() {
-		s.goOut(w)
+		s.waitList.goOut(w)
 	}
 	t := w.demand.tenant
-	s.waiters.Delete(w.row)
+	s.waitList.waiters.Delete(w.row)
 	t.pool.waiting--
 	t.pool.mostWaiting.move(t.waiting, t.waiting-1)
 	t.waiting--
@@ -321,10 +321,10 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	w.indexCost(false)
 	t.pool.deadlines.Delete(deadline{w.ends(), w})
 	if w.requestID != "" {
-		s.waitersByID.Delete(requestKey{t.pool.num, t.id, w.requestID})
+		s.waitList.waitersByID.Delete(requestKey{t.pool.num, t.id, w.requestID})
 	}
-	s.leaveLock(w)
-	s.leaveJob(w)
+	w.leaveLock()
+	w.leaveJob()
 	s.noteIdle(t)
 	w.end = &AcquireResult{Decision: d}
 	s.waitEnds = append(s.waitEnds, WaitEnd{w.key, t.pool.name, t.id, w.end})
@@ -355,7 +355,7 @@ func (s *State) reviewWaiters(left int64, whose func(*tenant) bool) {
 		return
 	}
 	var lost []*waiter
-	collection.Scan(s.waiters, func(row *waiterRow) bool {
+	collection.Scan(s.waitList.waiters, func(row *waiterRow) bool {
 		w := row.waiter
 		if !whose(w.demand.tenant) {
 			return true
@@ -394,7 +394,7 @@ func (s *State) endWaits() {
 		budget = s.endWaitsOf(p, budget)
 		p.reserved, p.reserver = false, position{}
 	}
-	s.settleSeats()
+	s.fair.settleSeats()
 }
 
 // endWaitsOf ends those of one pool, oldest first, and returns the budget that is
@@ -422,4 +422,19 @@ type requestKey struct {
 	pool   uint32
 	tenant string
 	id     string
+}
+
+// waitList stores the waiters of all pools, and moves each between its flow's queue, its lock
+// and parking. It tells the scheduler when a flow's waiters change.
+type waitList struct {
+	*counters
+	fair    *scheduler
+	waiters collection.Tree[*waiterRow]
+	// queues has the queued ones by flow, source and arrival.
+	queues      collection.Tree[queueSpot]
+	waitersByID collection.Map[requestKey, *waiter]
+}
+
+func newWaitList(c *counters, fair *scheduler) waitList {
+	return waitList{counters: c, fair: fair, waiters: collection.NewTree(waiterLess), queues: collection.NewTree(queueSpotLess)}
 }

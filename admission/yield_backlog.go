@@ -109,7 +109,7 @@ func (d *demand) pressingKey(listed oldestDemand) oldestDemand {
 
 // noteUncapped restarts the demand's age if a limit of its tenant held a source that is
 // about to enter the order.
-func (s *State) noteUncapped(d *demand, src source) {
+func (s *scheduler) noteUncapped(d *demand, src source) {
 	why := d.row.seats[src].seat.reason()
 	if p := d.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && why != ReasonNone && why != Paused {
 		s.writeDemand(d).uncappedAt = s.w

@@ -42,11 +42,11 @@ func (a *Account) Clone() Account { return Account{a.num, append([]state(nil), a
 func (a *Account) Migrate(from, to Plan, now logtime.Instant, keepUsage bool) {
 	states := make([]state, len(to.specs))
 	for i, was := range from.specs {
-		b := Bucket{spec: was, now: now, home: &a.states[i], account: a.num}
 		if next := specNamed(to.specs, was.name); next != nil {
+			b := Bucket{spec: was, now: now, home: &a.states[i], account: a.num}
 			states[next.index] = b.reshape(next, keepUsage)
 		} else {
-			b.stack().clear()
+			was.dropLayers(a.num)
 		}
 	}
 	a.states = states

@@ -2,6 +2,7 @@ package limit
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -48,7 +49,7 @@ type keyRef struct {
 }
 
 const (
-	// keySeparator is in no tenant's name.
+	// keySeparator is in no tenant's or bucket's name.
 	keySeparator = "\x00"
 	// longestKeyCheck covers changes of policy or wall clock that fill a bucket sooner.
 	longestKeyCheck = time.Hour
@@ -202,8 +203,9 @@ func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
 // dropKeyLayers deletes the refund layers of all values of a KEY bucket.
 func (s *spec) dropKeyLayers() {
 	var all []layer
-	collection.Ascend(s.layers, layer{bucket: bucketID{name: s.name, key: keySeparator}, empty: true}, func(l layer) bool {
-		own := l.bucket.account == 0 && l.bucket.name == s.name
+	first := s.keyID("")
+	collection.Ascend(s.layers, layer{bucket: first, empty: true}, func(l layer) bool {
+		own := l.bucket.account == 0 && strings.HasPrefix(l.bucket.name, first.name)
 		if own {
 			all = append(all, l)
 		}

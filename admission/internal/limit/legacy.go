@@ -40,7 +40,7 @@ func (r *replay) advance(now logtime.Instant) {
 func (f *Backfill) Finish() {
 	for _, r := range f.replays {
 		r.advance(r.real.now)
-		r.real.state.layered = r.alone.state.layered
+		r.real.state.layered, r.real.state.hadLayers = r.alone.state.layered, true
 		r.real.trimLayers()
 		r.real.store()
 	}

@@ -30,17 +30,19 @@ func (v View) CloseRefund(u *Usage, fence int64) {
 		return
 	}
 	for i, s := range v.set.pool {
-		st := &v.set.states[i]
-		st.layered = s.mergeLayer(bucketID{name: s.name}, st.layered, fence)
+		if st := &v.set.states[i]; st.hadLayers {
+			st.layered = s.mergeLayer(bucketID{name: s.name}, st.layered, fence)
+		}
 	}
 	for i, s := range v.plan.specs {
-		st := &v.account.states[i]
-		st.layered = s.mergeLayer(bucketID{account: v.account.num, name: s.name}, st.layered, fence)
+		if st := &v.account.states[i]; st.hadLayers {
+			st.layered = s.mergeLayer(bucketID{v.account.num, s.name}, st.layered, fence)
+		}
 	}
 	for _, s := range v.set.keyed {
 		if value, ok := u.Keys.Get(s.key); ok {
 			name := keyName(v.tenant, value)
-			s.keys.setLayered(name, s.mergeLayer(bucketID{name: s.name, key: name}, s.keys.layered.Get(name), fence))
+			s.keys.setLayered(name, s.mergeLayer(s.keyID(name), s.keys.layered.Get(name), fence))
 		}
 	}
 }
@@ -67,12 +69,14 @@ func (s *spec) sub(x, y amount) amount {
 	return amount{x.whole - y.whole, x.fraction - y.fraction}
 }
 
-// bucketID identifies a bucket across policy changes. account is set for a TENANT bucket, and
-// key for a KEY bucket.
+// bucketID identifies a bucket across policy changes. account is set for a TENANT bucket.
 type bucketID struct {
-	account   uint64
-	name, key string
+	account uint64
+	name    string
 }
+
+// keyID returns the ID of one row of a KEY bucket.
+func (s *spec) keyID(row string) bucketID { return bucketID{name: s.name + keySeparator + row} }
 
 // layer is the part of a deficit that belongs to the permit with that fence.
 type layer struct {
@@ -92,8 +96,6 @@ func layerLess(a, b layer) bool {
 		return x.account < y.account
 	case x.name != y.name:
 		return x.name < y.name
-	case x.key != y.key:
-		return x.key < y.key
 	case a.empty != b.empty:
 		return a.empty
 	}
@@ -105,8 +107,11 @@ func (b *Bucket) deficit() amount {
 	return b.spec.sub(amount{whole: b.state.used - b.state.lent}, amount{fraction: b.state.rem})
 }
 
-func (b *Bucket) stack() *stack {
-	return &stack{b.spec, bucketID{b.account, b.spec.name, b.key.name}, b.state.layered}
+func (b *Bucket) stack() stack {
+	if b.spec.keys != nil {
+		return stack{b.spec, b.spec.keyID(b.key.name), b.state.layered}
+	}
+	return stack{b.spec, bucketID{b.account, b.spec.name}, b.state.layered}
 }
 
 // trimLayers takes what has refilled off the top of the stack.
@@ -122,7 +127,7 @@ func (b *Bucket) trimLayers() {
 func (b *Bucket) pushLayer(fence int64) {
 	s := b.stack()
 	s.put(fence, b.spec.sub(b.deficit(), s.sum))
-	b.state.layered = s.sum
+	b.state.layered, b.state.hadLayers = s.sum, true
 }
 
 // refund returns up to n tokens of a permit.
@@ -213,9 +218,10 @@ func (s *stack) roundDown() {
 	}
 }
 
-// clear deletes the layers of a bucket that the policy no longer has.
-func (s *stack) clear() {
-	for l, ok := s.above(0); ok; l, ok = s.above(l.fence) {
-		s.delete(l.fence)
+// dropLayers deletes the layers of a POOL or TENANT bucket that the policy no longer has.
+func (s *spec) dropLayers(account uint64) {
+	layers := stack{spec: s, id: bucketID{account, s.name}}
+	for l, ok := layers.above(0); ok; l, ok = layers.above(l.fence) {
+		layers.delete(l.fence)
 	}
 }

@@ -65,7 +65,7 @@ func (s *Set) Configure(buckets []policy.Bucket, at Moment, keepUsage bool) {
 	}
 	for _, was := range old.pool {
 		if specNamed(s.pool, was.name) == nil {
-			(&Bucket{spec: was}).stack().clear()
+			was.dropLayers(0)
 		}
 	}
 }
@@ -85,7 +85,8 @@ func (s *Set) addPool(next *spec, old *Set, now logtime.Instant, keepUsage bool)
 
 // reshape returns the state of a POOL or TENANT bucket under its next spec.
 func (b *Bucket) reshape(next *spec, keepUsage bool) state {
-	b.load().trimLayers()
+	b.load(b.home)
+	b.trimLayers()
 	if next.period != b.spec.period {
 		s := b.stack()
 		s.roundDown()
@@ -172,6 +173,7 @@ func (s *Single) SetRate(name string, perSecond int64, now logtime.Instant) {
 
 // At returns the bucket at an instant.
 func (s *Single) At(now logtime.Instant) Bucket {
-	b := Bucket{spec: s.spec, now: now, home: &s.state}
-	return *b.load()
+	b := Bucket{spec: s.spec, now: now}
+	b.load(&s.state)
+	return b
 }

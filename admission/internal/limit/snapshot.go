@@ -203,9 +203,10 @@ func (s Snapshot) Keys(yield func(KeyRow) bool) {
 // Layers yields the refund layers.
 func (s Snapshot) Layers(yield func(LayerRow) bool) {
 	collection.Scan(s.layers, func(l layer) bool {
-		keyTenant, keyValue, _ := strings.Cut(l.bucket.key, keySeparator)
+		bucket, key, _ := strings.Cut(l.bucket.name, keySeparator)
+		keyTenant, keyValue, _ := strings.Cut(key, keySeparator)
 		return yield(LayerRow{
-			Pool: s.pool, Tenant: l.bucket.account, Bucket: l.bucket.name, KeyTenant: keyTenant, KeyValue: keyValue,
+			Pool: s.pool, Tenant: l.bucket.account, Bucket: bucket, KeyTenant: keyTenant, KeyValue: keyValue,
 			Fence: l.fence, Tokens: l.tokens.whole, Fraction: l.tokens.fraction,
 		})
 	})
@@ -232,7 +233,7 @@ func (v View) RestoreLayer(r LayerRow) error {
 		if s == nil {
 			return fmt.Errorf("unknown KEY bucket %q", r.Bucket)
 		}
-		layers := stack{s, bucketID{name: s.name, key: name}, s.keys.layered.Get(name)}
+		layers := stack{s, s.keyID(name), s.keys.layered.Get(name)}
 		layers.put(r.Fence, tokens)
 		s.keys.setLayered(name, layers.sum)
 		return nil
@@ -241,7 +242,7 @@ func (v View) RestoreLayer(r LayerRow) error {
 		if b.Name() == r.Bucket && b.account == r.Tenant {
 			layers := b.stack()
 			layers.put(r.Fence, tokens)
-			b.home.layered = layers.sum // the stored instant must not move
+			b.home.layered, b.home.hadLayers = layers.sum, true // the stored instant must not move
 			return nil
 		}
 	}

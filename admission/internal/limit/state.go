@@ -24,6 +24,8 @@ type state struct {
 	// The bucket gives nothing before pausedUntil, nor while pausedByHand.
 	pausedUntil  logtime.Instant
 	pausedByHand bool
+	// hadLayers saves CloseRefund a search in a bucket that never charged a cost.
+	hadLayers bool
 	// throttles counts the provider's refusals since the last quiet period.
 	throttles uint32
 }

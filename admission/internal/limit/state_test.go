@@ -215,7 +215,9 @@ func TestReshape(t *testing.T) {
 }
 
 func bucketAt(s *spec, home *state, now logtime.Instant) *Bucket {
-	return (&Bucket{spec: s, home: home, now: now}).load()
+	b := &Bucket{spec: s, now: now}
+	b.load(home)
+	return b
 }
 
 // want fails unless got is what was wanted.

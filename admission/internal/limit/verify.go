@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 
 	"github.com/admitd/admit/admission/internal/collection"
 )
@@ -44,7 +45,7 @@ func (c *verifier) state(s *spec, b *state) {
 	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")
 }
 
-func (c *verifier) stack(s *stack) {
+func (c *verifier) stack(s stack) {
 	var sum amount
 	for l, ok := s.above(0); ok; l, ok = s.above(l.fence) {
 		c.require(s.spec, amount{}.less(l.tokens) != l.empty, "a layer holds tokens unless it is empty")
@@ -67,12 +68,12 @@ func (c *verifier) keys(s *spec) {
 	}
 	sums := map[string]amount{}
 	for _, l := range s.layers.Items() {
-		if l.bucket.name == s.name && l.bucket.key != "" {
-			sums[l.bucket.key] = amount{}
+		if name, ok := strings.CutPrefix(l.bucket.name, s.keyID("").name); ok {
+			sums[name] = amount{}
 		}
 	}
 	maps.Copy(sums, s.keys.layered.Unordered())
 	for _, name := range collection.SortedKeys(sums) {
-		c.stack(&stack{s, bucketID{name: s.name, key: name}, sums[name]})
+		c.stack(stack{s, s.keyID(name), sums[name]})
 	}
 }

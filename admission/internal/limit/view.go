@@ -68,21 +68,30 @@ type filter struct {
 // each is the body of every range. The iterators only call it, so that they are inlined and
 // the loop's closure stays on the stack.
 func (v *View) each(scopes Scopes, u *Usage, f *filter, yield func(Bucket) bool) {
+	var b Bucket
+	b.now = v.now
 	if scopes&PoolScope != 0 {
 		for i, s := range v.set.pool {
-			b := Bucket{spec: s, now: v.now, home: &v.set.states[i]}
-			if b.selected(u, f) && !yield(*b.load()) {
-				return
+			if b.selects(s, u, f) {
+				b.load(&v.set.states[i])
+				if !yield(b) {
+					return
+				}
 			}
 		}
 	}
 	if scopes&TenantScope != 0 {
 		for i, s := range v.plan.specs {
-			b := Bucket{spec: s, now: v.now}
-			if v.account != nil {
-				b.home, b.account = &v.account.states[i], v.account.num
+			if !b.selects(s, u, f) {
+				continue
 			}
-			if b.selected(u, f) && !yield(*b.load()) {
+			if v.account != nil {
+				b.account = v.account.num
+				b.load(&v.account.states[i])
+			} else {
+				b.home, b.state = nil, state{}
+			}
+			if !yield(b) {
 				return
 			}
 		}
@@ -94,8 +103,8 @@ func (v *View) each(scopes Scopes, u *Usage, f *filter, yield func(Bucket) bool)
 
 func (v *View) eachKey(u *Usage, f *filter, yield func(Bucket) bool) {
 	for _, s := range v.set.keyed {
-		b := Bucket{spec: s, now: v.now}
-		if !b.selected(u, f) {
+		b := Bucket{now: v.now}
+		if !b.selects(s, u, f) {
 			continue
 		}
 		if f != nil && f.named {
@@ -111,10 +120,9 @@ func (v *View) eachKey(u *Usage, f *filter, yield func(Bucket) bool) {
 	}
 }
 
-// selected reports whether a range includes the bucket, and if so sets its charge.
-func (b *Bucket) selected(u *Usage, f *filter) bool {
-	s := b.spec
-	b.perPermit = s.perPermit
+// selects reports whether a range includes a spec, and if so makes b its bucket with its charge.
+func (b *Bucket) selects(s *spec, u *Usage, f *filter) bool {
+	b.spec, b.perPermit = s, s.perPermit
 	switch {
 	case u == nil:
 		return true
@@ -135,10 +143,7 @@ func (b *Bucket) selected(u *Usage, f *filter) bool {
 }
 
 // load reads a POOL or TENANT bucket's state as of now.
-func (b *Bucket) load() *Bucket {
-	if b.home != nil {
-		b.state = *b.home
-		b.state.advance(b.spec, b.now)
-	}
-	return b
+func (b *Bucket) load(home *state) {
+	b.home, b.state = home, *home
+	b.state.advance(b.spec, b.now)
 }
