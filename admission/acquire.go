@@ -5,9 +5,9 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// hear prepares an ask for dispatch. It returns false when the answer needs
+// prepareAcquire prepares an ask for dispatch. It returns false when the answer needs
 // none: an error, a replay, or a place in line that it has already.
-func (s *State) hear(a *ask, now Instant) bool {
+func (s *State) prepareAcquire(a *pendingAcquire, now Instant) bool {
 	op := a.op
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -27,17 +27,17 @@ func (s *State) hear(a *ask, now Instant) bool {
 		a.result.Err = err
 		return false
 	}
-	a.demand = t.demandOn(lane.trackOf(op.Category))
-	return !s.recall(a, now)
+	a.flow = t.flowOn(lane.trackOf(op.Category))
+	return !s.replayAcquire(a, now)
 }
 
-// recall answers an ask whose request id was granted before or is in line.
-func (s *State) recall(a *ask, now Instant) bool {
-	d, id := a.demand, a.op.RequestID
+// replayAcquire answers an ask whose request id was granted before or is in line.
+func (s *State) replayAcquire(a *pendingAcquire, now Instant) bool {
+	f, id := a.flow, a.op.RequestID
 	if id == "" {
 		return false
 	}
-	if w := s.waitList.waitersByID.Get(requestKey{d.tenant.pool.num, d.tenant.id, id}); w != nil {
+	if w := s.waiters.byID.Get(requestKey{f.tenant.pool.num, f.tenant.id, id}); w != nil {
 		if w.digest != a.op.digest() {
 			a.result.Err = requestMismatch()
 		} else {
@@ -45,7 +45,7 @@ func (s *State) recall(a *ask, now Instant) bool {
 		}
 		return true
 	}
-	seen, err := d.tenant.pool.request(a.op.Tenant, id, a.op.digest(), now)
+	seen, err := f.tenant.pool.request(a.op.Tenant, id, a.op.digest(), now)
 	if err != nil {
 		a.result.Err = err
 		return true
@@ -54,82 +54,82 @@ func (s *State) recall(a *ask, now Instant) bool {
 		return false
 	}
 	a.result.Decision.Replayed = true
-	a.result.Decision.Permit, a.result.Decision.Borrowed = s.presentState(seen, d, now)
+	a.result.Decision.Permit, a.result.Decision.Borrowed = s.replayedPermit(seen, f, now)
 	return true
 }
 
-// presentState returns the permit of a remembered Acquire as it is now.
-func (s *State) presentState(seen *grantRecord, d *demand, now Instant) (v Permit, borrowed bool) {
+// replayedPermit returns the permit of a remembered Acquire as it is now.
+func (s *State) replayedPermit(seen *grantRecord, f *flow, now Instant) (v Permit, borrowed bool) {
 	v = Permit{
 		Fence: seen.fence, State: PermitSpent,
-		Pool: d.tenant.pool.name, Tenant: d.tenant.id, Lane: d.lane.name,
+		Pool: f.tenant.pool.name, Tenant: f.tenant.id, Lane: f.lane.name,
 	}
 	if len(seen.tokens) == 0 {
 		return v, false
 	}
 	v.Token, v.State = seen.tokens[0], PermitLost
-	if h := s.permitTable.holder(v.Token); h.permit != nil {
-		return s.permitTable.view(h.permit, now), h.permit.borrowed
+	if ref := s.permits.lookup(v.Token); ref.permit != nil {
+		return s.permits.view(ref.permit, now), ref.permit.borrowed
 	}
-	if s.permitTable.released(v.Token) != nil {
+	if s.permits.released(v.Token) != nil {
 		v.State = PermitReleased
 	}
 	return v, false
 }
 
-// answer grants the ask if everything lets it pass; else it waits if it may, and
+// decideAcquire grants the ask if everything lets it pass; else it waits if it may, and
 // is shed if not.
-func (d *dispatch) answer(a *ask) {
-	if d.recall(a, d.t) { // by an earlier ask of this entry
-		if w := d.waitList.waiter(a.result.Decision.Waiter); w != nil {
-			d.comeBack(w, a.op, &a.result)
+func (d *dispatch) decideAcquire(a *pendingAcquire) {
+	if d.replayAcquire(a, d.t) { // by an earlier ask of this entry
+		if w := d.waiters.get(a.result.Decision.Waiter); w != nil {
+			d.retryWaiter(w, a.op, &a.result)
 		}
 		return
 	}
-	reserved := d.reserved && !a.demand.exempt(a.op.MaxWait == 0, d.holder, d.t)
-	if !reserved && d.mayPass(a, d.t) {
-		d.admit(a)
+	reserved := d.reserved && !a.flow.exempt(a.op.MaxWait == 0, d.holder, d.t)
+	if !reserved && d.canGrant(a, d.t) {
+		d.grantAcquire(a)
 		return
 	}
-	var x examination
-	d.explain(&x, a, d.t, d.holder, reserved)
+	var c limitCheck
+	d.checkAcquire(&c, a, d.t, d.holder, reserved)
 	switch {
-	case a.demand.tenant.pool.shadow:
-		d.letThrough(a, x.shed())
-	case a.op.MaxWait > 0 && !x.final:
-		d.await(a)
-		if !d.reserved && x.onlyPoolTokens {
+	case a.flow.tenant.pool.shadow:
+		d.grantShadowed(a, c.shed())
+	case a.op.MaxWait > 0 && !c.final:
+		d.addWaiter(a)
+		if !d.reserved && c.onlyPoolTokens {
 			d.reserved = true
-			d.holder = position{Flow: a.demand, Source: d.waitList.waiter(a.result.Decision.Waiter).source()}
+			d.holder = position{Flow: a.flow, Source: d.waiters.get(a.result.Decision.Waiter).source()}
 		}
 	default:
-		a.result.Decision.Shed = x.shed()
+		a.result.Decision.Shed = c.shed()
 	}
 }
 
-// mayPass says whether the ask may be granted, nobody being before it.
-func (s *State) mayPass(a *ask, now Instant) bool {
-	return a.demand.tenant.mayRegister(a.demand.lane, now) && !a.forgets(now) && !a.jobsFull() && s.fits(a.demand, a.op.need(), now)
+// canGrant says whether the ask may be granted, nobody being before it.
+func (s *State) canGrant(a *pendingAcquire, now Instant) bool {
+	return a.flow.tenant.mayRegister(a.flow.lane, now) && !a.requestIDsFull(now) && !a.jobsFull() && s.fits(a.flow, a.op.need(), now)
 }
 
 // final says whether waiting can't help: it is told at once, however long the
 // caller would wait.
 func (r Reason) final() bool { return r != ReasonNone && r != Paused && r <= BatchOnly }
 
-// admit grants the ask.
-func (s *State) admit(a *ask) {
-	d, op := a.demand, a.op
-	s.fair.leaveOrders(d)
-	p := s.grant(d, order{
+// grantAcquire grants the ask.
+func (s *State) grantAcquire(a *pendingAcquire) {
+	f, op := a.flow, a.op
+	s.fair.dequeueAll(f)
+	p := s.grant(f, grantSpec{
 		Usage: op.usage(), ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID,
-		lock: op.LockKey, job: op.DedupeKey, slotless: op.RateOnly, settle: op.Settle,
+		lock: op.LockKey, job: op.DedupeKey, rateOnly: op.RateOnly, settle: op.Settle,
 	})
-	s.granted(p, op.RequestID, op.digest(), &a.result.Decision)
+	s.recordGrant(p, op.RequestID, op.digest(), &a.result.Decision)
 }
 
-// granted notes a grant under its request id, and tells it.
-func (s *State) granted(p *permitRow, id string, digest uint64, to *Decision) {
-	t := p.demand.tenant
+// recordGrant notes a grant under its request id, and tells it.
+func (s *State) recordGrant(p *permitRow, id string, digest uint64, to *Decision) {
+	t := p.flow.tenant
 	if id != "" {
 		r := grantRecord{fence: p.fence}
 		if p.token != (Token{}) {
@@ -137,35 +137,35 @@ func (s *State) granted(p *permitRow, id string, digest uint64, to *Decision) {
 		}
 		s.noteRequest(t.pool, t.id, id, digest, r)
 	}
-	to.Permit, to.Borrowed = s.permitTable.view(p, s.t), p.borrowed
-	s.fair.reseatTenant(t)
+	to.Permit, to.Borrowed = s.permits.view(p, s.t), p.borrowed
+	s.fair.requeueTenant(t)
 }
 
-// letThrough grants what a pool that only watches would have shed. It is charged
+// grantShadowed grants what a pool that only watches would have shed. It is charged
 // nothing and counts in no cap.
-func (s *State) letThrough(a *ask, shed *Shed) {
-	d, op := a.demand, a.op
+func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
+	f, op := a.flow, a.op
 	a.result.Decision.WouldShed = shed
-	if op.RateOnly || !d.tenant.mayRegister(d.lane, s.t) {
+	if op.RateOnly || !f.tenant.mayRegister(f.lane, s.t) {
 		a.result.Decision.Permit = Permit{
-			Pool: op.Pool, Tenant: op.Tenant, Lane: d.lane.name, State: PermitSpent,
+			Pool: op.Pool, Tenant: op.Tenant, Lane: f.lane.name, State: PermitSpent,
 		}
 		return
 	}
-	s.registerDemand(d)
-	p := s.permitTable.newPermit(d, order{Usage: limit.Usage{Cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
+	s.registerFlow(f)
+	p := s.permits.newPermit(f, grantSpec{Usage: limit.Usage{Cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
 	p.uncounted = true
-	s.hold(p)
+	s.insertPermit(p)
 	id := op.RequestID
-	if a.forgets(s.t) {
+	if a.requestIDsFull(s.t) {
 		id = ""
 	}
-	s.granted(p, id, op.digest(), &a.result.Decision)
+	s.recordGrant(p, id, op.digest(), &a.result.Decision)
 }
 
-// forgets says whether the ask has an id that the pool could not remember.
-func (a *ask) forgets(now Instant) bool {
-	return a.op.RequestID != "" && now < a.demand.tenant.pool.requestsFreeAt(a.demand.lane)
+// requestIDsFull says whether the ask has an id that the pool could not remember.
+func (a *pendingAcquire) requestIDsFull(now Instant) bool {
+	return a.op.RequestID != "" && now < a.flow.tenant.pool.requestsFreeAt(a.flow.lane)
 }
 
 // Decide returns what the Acquire would get at an instant, changing nothing. A
@@ -173,28 +173,28 @@ func (a *ask) forgets(now Instant) bool {
 // or would have to wait, is not refused.
 func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	at = max(at, s.t)
-	a := &ask{op: op}
-	if !s.hear(a, at) {
-		s.foresee(&a.result, op, at)
+	a := &pendingAcquire{op: op}
+	if !s.prepareAcquire(a, at) {
+		s.predictProbe(&a.result, op, at)
 		return a.result
 	}
-	t := a.demand.tenant
+	t := a.flow.tenant
 	if t.pool.shadow || t.pool.yieldStale(at, s.w.Add(at.Sub(s.t))) {
 		return a.result
 	}
 	holder, reserved := s.fair.reservation(t.pool, at)
-	reserved = reserved && a.demand.passed(holder) && !a.demand.exempt(op.MaxWait == 0, holder, at)
-	room := t.mayEnter(a.demand.lane, at)
-	if room && !reserved && !a.forgets(at) && !a.jobsFull() && s.fits(a.demand, op.need(), at) {
+	reserved = reserved && a.flow.passed(holder) && !a.flow.exempt(op.MaxWait == 0, holder, at)
+	room := t.mayEnter(a.flow.lane, at)
+	if room && !reserved && !a.requestIDsFull(at) && !a.jobsFull() && s.fits(a.flow, op.need(), at) {
 		return a.result
 	}
-	var x examination
-	s.explain(&x, a, at, holder, reserved)
-	if x.reason == Cardinality && op.Keys != "" && t.pool.buckets.SweepDue(at) {
+	var c limitCheck
+	s.checkAcquire(&c, a, at, holder, reserved)
+	if c.reason == Cardinality && op.Keys != "" && t.pool.buckets.SweepDue(at) {
 		return a.result // an entry would make room first
 	}
-	if op.MaxWait == 0 || x.final {
-		a.result.Decision.Shed = x.shed()
+	if op.MaxWait == 0 || c.final {
+		a.result.Decision.Shed = c.shed()
 	}
 	return a.result
 }

@@ -16,33 +16,33 @@ func (s *State) Apply(e Entry) []Result {
 	s.advance(&e)
 	s.ageStreams()
 	s.finishDrains()
-	s.each(e.Ops, results, s.operate)
-	s.each(e.Ops, results, s.settleLease)
+	s.applyStage(e.Ops, results, s.applyAdminOp)
+	s.applyStage(e.Ops, results, s.applyHolderOp)
 	for _, p := range s.pools.list {
 		s.endExhausted(p)
 	}
-	s.passTime()
-	s.each(e.Ops, results, s.reindex)
+	s.runTimers()
+	s.applyStage(e.Ops, results, s.applyProducerOp)
 	for _, p := range s.pools.list {
-		s.buryOverdue(p)
+		s.deadLetterOverdue(p)
 	}
 	s.promoteAll()
 	for _, p := range s.pools.list {
 		s.fair.endLingering(p)
 	}
-	s.fair.settleSeats()
+	s.fair.requeueDirty()
 	s.decide(e.Ops, results)
 	s.endWaits()
-	s.each(e.Ops, results, s.takeLast)
-	s.fair.rest()
+	s.applyStage(e.Ops, results, s.applyTokenOp)
+	s.fair.endRounds()
 	for _, p := range s.pools.list {
-		s.makeRoom(p)
+		s.evictExcess(p)
 	}
 	return results
 }
 
-// each runs the operations that the stage is for.
-func (s *State) each(ops []Op, results []Result, stage func(Op) Result) {
+// applyStage runs the operations that the stage is for.
+func (s *State) applyStage(ops []Op, results []Result, stage func(Op) Result) {
 	for i, op := range ops {
 		if r := stage(op); r != nil {
 			results[i] = r
@@ -67,8 +67,8 @@ func (s *State) advance(e *Entry) {
 	}
 }
 
-// operate runs what leaders and operators log.
-func (s *State) operate(op Op) Result {
+// applyAdminOp runs what leaders and operators log.
+func (s *State) applyAdminOp(op Op) Result {
 	switch op := op.(type) {
 	case TermStart:
 		s.detachAll()
@@ -83,28 +83,28 @@ func (s *State) operate(op Op) Result {
 	case Pause:
 		return s.pause(op)
 	case Detach:
-		if w := s.waitList.waiter(op.Waiter); w != nil {
+		if w := s.waiters.get(op.Waiter); w != nil {
 			s.detach(w)
 		}
 	}
 	return nil
 }
 
-// settleLease runs what holders say.
-func (s *State) settleLease(op Op) Result {
+// applyHolderOp runs what holders say.
+func (s *State) applyHolderOp(op Op) Result {
 	switch op := op.(type) {
 	case *Renew:
 		return s.renew(op)
 	case *Release:
 		return s.release(op)
 	case *Take:
-		s.giveBack(op)
+		s.creditTake(op)
 	}
 	return nil
 }
 
-// takeLast runs what takes tokens and no turn.
-func (s *State) takeLast(op Op) Result {
+// applyTokenOp runs what takes tokens and no turn.
+func (s *State) applyTokenOp(op Op) Result {
 	switch op := op.(type) {
 	case *Take:
 		return s.take(op)
@@ -114,9 +114,9 @@ func (s *State) takeLast(op Op) Result {
 	return nil
 }
 
-// passTime lets time alone do its work: permits expire, reports end, tokens come,
+// runTimers lets time alone do its work: permits expire, reports end, tokens come,
 // what is old is forgotten.
-func (s *State) passTime() {
+func (s *State) runTimers() {
 	budget, sweeps := MaxExpiries, sweepLimit
 	for _, p := range s.pools.list {
 		budget = s.expire(p, budget)
@@ -127,12 +127,12 @@ func (s *State) passTime() {
 		s.forgetDone(p)
 		s.forgetIdle(p)
 		p.buckets.SweepKeys(s.t, forgetLimit)
-		s.waitList.unpark(p, s.t, wakeLimit)
+		s.waiters.unpark(p, s.t, wakeLimit)
 	}
 }
 
-// reindex runs what producers say.
-func (s *State) reindex(op Op) Result {
+// applyProducerOp runs what producers say.
+func (s *State) applyProducerOp(op Op) Result {
 	switch op := op.(type) {
 	case *Schedule:
 		return s.schedule(op)
@@ -154,13 +154,13 @@ func (s *State) reindex(op Op) Result {
 	return nil
 }
 
-// contest is what is asked of one pool in an entry.
-type contest struct {
-	pool  *pool
-	asks  []*ask
-	polls []*poll
-	// echoes are polls with the request id of one before them.
-	echoes []*poll
+// poolBatch is what is asked of one pool in an entry.
+type poolBatch struct {
+	pool     *pool
+	acquires []*pendingAcquire
+	polls    []*poll
+	// duplicates are polls with the request id of one before them.
+	duplicates []*poll
 }
 
 // decide dispatches what is asked for and what waits in line, pool by pool.
@@ -168,89 +168,89 @@ func (s *State) decide(ops []Op, results []Result) {
 	for i, op := range ops {
 		switch op := op.(type) {
 		case *Acquire:
-			a := &ask{op: op}
+			a := &pendingAcquire{op: op}
 			results[i] = &a.result
-			if s.hear(a, s.t) {
-				s.contest(a.demand.tenant.pool).ask(s, a)
-			} else if w := s.waitList.waiter(a.result.Decision.Waiter); w != nil {
-				s.comeBack(w, op, &a.result)
+			if s.prepareAcquire(a, s.t) {
+				s.batchFor(a.flow.tenant.pool).addAcquire(s, a)
+			} else if w := s.waiters.get(a.result.Decision.Waiter); w != nil {
+				s.retryWaiter(w, op, &a.result)
 			}
 		case *NextDue:
-			q, res := s.attend(op)
+			q, res := s.preparePoll(op)
 			results[i] = res
 			if q != nil {
-				s.contest(q.pool).join(q)
+				s.batchFor(q.pool).addPoll(q)
 			}
 		}
 	}
-	s.fair.settleSeats()
+	s.fair.requeueDirty()
 	for _, p := range s.pools.list {
 		if p.waiting > 0 || p.yields {
-			s.contest(p)
+			s.batchFor(p)
 		}
 	}
-	for i := range s.contests {
-		c := &s.contests[i]
-		s.dispatch(c.pool, c.asks, c.polls)
-		for _, q := range c.echoes {
+	for i := range s.batches {
+		b := &s.batches[i]
+		s.dispatch(b.pool, b.acquires, b.polls)
+		for _, q := range b.duplicates {
 			s.replayPoll(q)
 		}
-		clear(c.asks)
-		clear(c.polls)
-		clear(c.echoes)
+		clear(b.acquires)
+		clear(b.polls)
+		clear(b.duplicates)
 	}
-	s.contests = s.contests[:0]
-	s.endGlances()
+	s.batches = s.batches[:0]
+	s.finishProbes()
 }
 
-// comeBack is for an Acquire of which an earlier try is in line.
-func (s *State) comeBack(w *waiter, op *Acquire, res *AcquireResult) {
+// retryWaiter is for an Acquire of which an earlier try is in line.
+func (s *State) retryWaiter(w *waiter, op *Acquire, res *AcquireResult) {
 	if op.MaxWait > 0 {
-		s.waitList.attach(w, op.MaxWait)
+		s.waiters.attach(w, op.MaxWait)
 	} else {
-		s.lookIn(w, res)
+		s.startProbe(w, res)
 	}
 }
 
-// ask adds an Acquire, with what waits behind it. One with the request id of one
+// addAcquire adds an Acquire, with what waits behind it. One with the request id of one
 // before it is a replay of that, or an error, and reports nothing.
-func (c *contest) ask(s *State, a *ask) {
-	same := func(other *ask) bool {
+func (b *poolBatch) addAcquire(s *State, a *pendingAcquire) {
+	same := func(other *pendingAcquire) bool {
 		return other.op.RequestID == a.op.RequestID && other.op.Tenant == a.op.Tenant
 	}
-	told := a.op.Backlog > 0 && !(a.op.RequestID != "" && slices.ContainsFunc(c.asks, same))
-	if c.asks = append(c.asks, a); !told {
+	reported := a.op.Backlog > 0 && !(a.op.RequestID != "" && slices.ContainsFunc(b.acquires, same))
+	if b.acquires = append(b.acquires, a); !reported {
 		return
 	}
-	if d := a.demand; d.row == nil { // another ask may have made it known
-		a.demand = c.pool.tenant(d.tenant.id).demandOn(d.track)
+	if f := a.flow; f.row == nil { // another ask may have made it known
+		a.flow = b.pool.tenant(f.tenant.id).flowOn(f.track)
 	}
-	s.report(a.demand, a.op.Backlog, 0)
+	s.report(a.flow, a.op.Backlog, 0)
 }
 
-// join adds a poll. One that is sent twice in one entry is to claim once.
-func (c *contest) join(q *poll) {
+// addPoll adds a poll. One that is sent twice in one entry is to claim once.
+func (b *poolBatch) addPoll(q *poll) {
 	same := func(other *poll) bool { return other.op.RequestID == q.op.RequestID }
-	if q.op.RequestID != "" && slices.ContainsFunc(c.polls, same) {
-		c.echoes = append(c.echoes, q)
+	if q.op.RequestID != "" && slices.ContainsFunc(b.polls, same) {
+		b.duplicates = append(b.duplicates, q)
 		return
 	}
-	c.polls = append(c.polls, q)
+	b.polls = append(b.polls, q)
 }
 
-// contest returns the pool's contest of this entry.
-func (s *State) contest(p *pool) *contest {
-	for i := range s.contests {
-		if s.contests[i].pool == p {
-			return &s.contests[i]
+// batchFor returns the pool's contest of this entry.
+func (s *State) batchFor(p *pool) *poolBatch {
+	for i := range s.batches {
+		if s.batches[i].pool == p {
+			return &s.batches[i]
 		}
 	}
-	if n := len(s.contests); n < cap(s.contests) { // its slices serve again
-		s.contests = s.contests[:n+1]
-		c := &s.contests[n]
-		c.pool, c.asks, c.polls, c.echoes = p, c.asks[:0], c.polls[:0], c.echoes[:0]
-		return c
+	if n := len(s.batches); n < cap(s.batches) { // its slices serve again
+		s.batches = s.batches[:n+1]
+		b := &s.batches[n]
+		b.pool, b.acquires, b.polls, b.duplicates = p, b.acquires[:0], b.polls[:0], b.duplicates[:0]
+		return b
 	}
-	s.contests = append(s.contests, contest{pool: p})
-	return &s.contests[len(s.contests)-1]
+	s.batches = append(s.batches, poolBatch{pool: p})
+	return &s.batches[len(s.batches)-1]
 }

@@ -6,20 +6,20 @@ package admission
 
 // keepsTag reports whether the demand is queued in the class, or left it and has not
 // missed its turn since. Otherwise it counts as arriving.
-func (d *demand) keepsTag(k classKind) bool {
-	return d.row != nil && (d.class(k).Current(d.row.tags[k]) || d.granting || d.queuedIn(k))
+func (f *flow) keepsTag(k classKind) bool {
+	return f.row != nil && (f.class(k).Current(f.row.tags[k]) || f.granting || f.queuedIn(k))
 }
 
 // queuedIn reports whether any source of the demand is in the order of the class.
-func (d *demand) queuedIn(k classKind) bool {
-	return d.row.seats[fromEntries].seat == seatOf(k) || d.inLine(k)
+func (f *flow) queuedIn(k classKind) bool {
+	return f.row.sources[fromEntries].state == queuedAs(k) || f.hasQueuedWaiters(k)
 }
 
 // awaitsTurn reports whether the tenant keeps a tag in a round that is still running.
 func (t *tenant) awaitsTurn() bool {
-	for _, d := range t.demands {
+	for _, f := range t.flows {
 		for k := range classCount {
-			if c := d.class(k); c.Floor() < c.Top() && d.keepsTag(k) {
+			if c := f.class(k); c.Floor() < c.Top() && f.keepsTag(k) {
 				return true
 			}
 		}

@@ -20,8 +20,8 @@ func mailing(batch BatchPolicy) PoolPolicy {
 
 func inBatches(n *NextDue) { n.Batch = true }
 
-// due schedules n entries that are due now.
-func (s *story) due(tenant string, from, n int) {
+// scheduleNow schedules n entries that are due now.
+func (s *story) scheduleNow(tenant string, from, n int) {
 	s.Helper()
 	for i := from; i < from+n; i++ {
 		s.plan(in(0, tenant, fmt.Sprint("k", i)))
@@ -36,8 +36,8 @@ func (s *story) used() string {
 // One slot, one call, a token for each entry; one tag: the other tenant is next.
 func TestBatchIsOnePermit(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{}))
-	s.due("a", 1, 7)
-	s.due("b", 8, 1)
+	s.scheduleNow("a", 1, 7)
+	s.scheduleNow("b", 8, 1)
 	claims := s.claimFor(20, inBatches).Claims
 	want(t, "claims", fmt.Sprint(keys(claims)), "[k1 k2 k3 k8 k4 k5 k6 k7]")
 	var batches []int32
@@ -52,7 +52,7 @@ func TestBatchIsCut(t *testing.T) {
 	p := mailing(BatchPolicy{})
 	p.Buckets[1].Capacity = 5
 	s := tell(t, p)
-	s.due("a", 1, 9)
+	s.scheduleNow("a", 1, 9)
 	want(t, "by what is left of max_items", len(s.claimFor(2, inBatches).Claims), 2)
 	want(t, "by tokens", len(s.claimFor(9, inBatches).Claims), 3)
 	want(t, "active and used", s.used(), "2 2 5")
@@ -65,7 +65,7 @@ func TestBatchLeavesTokens(t *testing.T) {
 	p.Buckets[1].Capacity = 4
 	p.Lanes = []LanePolicy{{Name: "high"}, {Name: "low", LeaveTokens: map[string]int64{"mails": 2}, Batch: BatchPolicy{Size: 3}}}
 	s := tell(t, p)
-	s.due("a", 1, 9)
+	s.scheduleNow("a", 1, 9)
 	want(t, "claims", len(s.claimFor(9, inBatches).Claims), 2)
 	want(t, "active and used", s.used(), "1 1 2")
 }
@@ -73,7 +73,7 @@ func TestBatchLeavesTokens(t *testing.T) {
 // Each entry has its own end; the slot is free with the last.
 func TestPartsEndOneByOne(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{}))
-	s.due("a", 1, 3)
+	s.scheduleNow("a", 1, 3)
 	claims := s.claimFor(3, inBatches).Claims
 	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k2"})
 	token := func(i int) Token { return claims[i].Permit.Token }
@@ -92,16 +92,16 @@ func TestPartsEndOneByOne(t *testing.T) {
 // The token of the permit itself was given to nobody, and names nothing.
 func TestBatchHasNoTokenOfItsOwn(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{}))
-	s.due("a", 1, 2)
+	s.scheduleNow("a", 1, 2)
 	part := s.claimFor(2, inBatches).Claims[0].Permit.Token
 	whole := Token{Epoch: part.Epoch, Index: part.Index, Position: part.Position - 1}
-	want(t, "is there", s.permitTable.permit(whole.key()) != nil, true)
+	want(t, "is there", s.permits.get(whole.key()) != nil, true)
 	want(t, "released", s.release(whole).Result, LeaseLost)
 }
 
 func TestRenewingOnePartRenewsAll(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{}))
-	s.due("a", 1, 3)
+	s.scheduleNow("a", 1, 3)
 	claims := s.claimFor(3, inBatches).Claims
 	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k3"})
 	s.wait(9 * time.Second)
@@ -119,7 +119,7 @@ func TestRenewingOnePartRenewsAll(t *testing.T) {
 
 func TestBatchIsReplayed(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{}))
-	s.due("a", 1, 7)
+	s.scheduleNow("a", 1, 7)
 	op := NextDue{Pool: "p", MaxItems: 9, Batch: true, RequestID: "r"}
 	claims := s.do(&op)[0].(*NextDueResult).Claims
 	s.release(claims[1].Permit.Token)
@@ -133,7 +133,7 @@ func TestBatchIsReplayed(t *testing.T) {
 
 func TestOnlyBatches(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{Only: true}))
-	s.due("a", 1, 2)
+	s.scheduleNow("a", 1, 2)
 	shed := s.shed("a", BatchOnly)
 	want(t, "no time to come back", shed.RetryAfter == Absent && shed.PollAfter == Absent, true)
 	single := s.claimFor(9, func(*NextDue) {})
@@ -149,7 +149,7 @@ func TestOnlyBatches(t *testing.T) {
 // A partial batch waits for more, or until its oldest entry has waited enough.
 func TestPartialBatchLingers(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{Linger: time.Minute}))
-	s.due("a", 1, 2)
+	s.scheduleNow("a", 1, 2)
 	op := NextDue{Pool: "p", MaxItems: 9, Batch: true}
 	want(t, "two", len(s.claimFor(9, inBatches).Claims), 0)
 	wait, _ := s.PollDelay(s.t, s.w, &op)
@@ -157,13 +157,13 @@ func TestPartialBatchLingers(t *testing.T) {
 	due, _ := s.Due()
 	want(t, "time moves on", due, s.w.Add(time.Minute))
 	restored(t, s.State)
-	s.due("a", 3, 1)
+	s.scheduleNow("a", 3, 1)
 	whole := s.claimFor(9, inBatches).Claims
 	want(t, "three", len(whole), 3)
 	for _, c := range whole {
 		s.release(c.Permit.Token)
 	}
-	s.due("a", 4, 1)
+	s.scheduleNow("a", 4, 1)
 	s.wait(time.Minute - 1)
 	want(t, "one, too early", len(s.claimFor(9, inBatches).Claims), 0)
 	s.wait(1)
@@ -172,12 +172,12 @@ func TestPartialBatchLingers(t *testing.T) {
 
 func TestLingeringEndsWithItsEntries(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{Linger: time.Minute}))
-	s.due("a", 1, 2)
+	s.scheduleNow("a", 1, 2)
 	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k1"})
 	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k2"})
 	_, ok := s.Due()
 	want(t, "anything due", ok, false)
-	s.due("a", 3, 1)
+	s.scheduleNow("a", 3, 1)
 	s.put(mailing(BatchPolicy{}))
 	want(t, "without linger", len(s.claimFor(9, inBatches).Claims), 1)
 }

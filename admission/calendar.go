@@ -47,10 +47,10 @@ func (s *State) turnCalendars(p *pool) {
 	// Wakeups at the end of a window are predictions, which a step of the wall clock makes late.
 	reset, tenantReset := p.buckets.Advance(s.moment())
 	if reset {
-		s.waitList.unpark(p, logtime.Never, p.parked.Len())
+		s.waiters.unpark(p, logtime.Never, p.parked.Len())
 	}
 	if tenantReset {
-		s.fair.unsettlePool(p)
+		s.fair.markPoolDirty(p)
 	}
 }
 

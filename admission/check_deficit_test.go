@@ -6,7 +6,7 @@ import "github.com/admitd/admit/admission/internal/limit"
 // which bounds their number, and lets the buckets check their own invariants.
 func (c *census) checkLayers() {
 	live := map[int64]bool{}
-	for _, p := range c.permitTable.permits.Items() {
+	for _, p := range c.permits.live.Items() {
 		live[p.row.fence] = true
 	}
 	for _, p := range c.pools.list {

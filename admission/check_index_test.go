@@ -14,37 +14,37 @@ import (
 // checkQueues checks where each queue stands: with its head due among those that
 // are offered, else among the dormant.
 func (c *census) checkQueues() {
-	c.offered, c.parked = map[*route][]*queue{}, map[*demand][]*queue{}
+	c.offered, c.parked = map[*route][]*queue{}, map[*flow][]*queue{}
 	dormant, ripening := map[*lane]int{}, map[*lane]int{}
 	ready, queues := 0, map[*route]int{}
 	for q := range c.everyQueue {
-		d := q.route.demand
-		where := fmt.Sprintf("queue %s/%s/%q/%q", d.tenant.id, d.lane.name, q.route.name, q.group)
-		c.equal(where+" is of a known route", c.due.routes.Get(routeKey{d, q.route.name}) == q.route, true)
+		f := q.route.flow
+		where := fmt.Sprintf("queue %s/%s/%q/%q", f.tenant.id, f.lane.name, q.route.name, q.group)
+		c.equal(where+" is of a known route", c.due.routes.Get(routeKey{f, q.route.name}) == q.route, true)
 		c.equal(where+" queued", q.queued, c.queued[q])
 		c.equal(where+" retries", q.retries, c.retries[q])
 		c.equal(where+" is needed", q.queued > 0, true)
-		_, paused := c.due.pausedGroups.Get(pausedGroup{d.tenant, q.group})
+		_, paused := c.due.pausedGroups.Get(pausedGroup{f.tenant, q.group})
 		c.equal(where+" is paused", q.paused, paused)
 		queues[q.route]++
-		inLine, anyInLine := q.firstIn(c.due.line)
+		inLine, anyInLine := q.firstIn(c.due.queued)
 		if q.row == nil {
-			dormant[d.lane]++
-			c.equal(where+" sleeps until", q.sleeps, c.soonest(q, inLine, anyInLine))
-			_, ok := d.lane.dormant.Get(q.sleeps)
+			dormant[f.lane]++
+			c.equal(where+" sleeps until", q.timer, c.soonest(q, inLine, anyInLine))
+			_, ok := f.lane.dormant.Get(q.timer)
 			c.equal(where+" is dormant", ok, true)
-			c.equal(where+" has no due entry counted", q.ripe, int64(0))
+			c.equal(where+" has no due entry counted", q.counted, int64(0))
 			continue
 		}
 		ready++
 		found, ok := c.due.dueQueues.Get(q.row.item())
 		c.equal(where+" has its row", ok && found.row == q.row, true)
 		c.checkReady(where, q, inLine, anyInLine)
-		if q.sleeps.queue != nil {
-			ripening[d.lane]++
+		if q.timer.queue != nil {
+			ripening[f.lane]++
 		}
 		if q.paused {
-			c.parked[d] = append(c.parked[d], q)
+			c.parked[f] = append(c.parked[f], q)
 			continue
 		}
 		c.offered[q.route] = append(c.offered[q.route], q)
@@ -54,7 +54,7 @@ func (c *census) checkQueues() {
 	for _, p := range c.pools.list {
 		for _, l := range p.lanes {
 			c.equal("lane "+p.name+"/"+l.name+" dormant", l.dormant.Len(), dormant[l])
-			c.equal("lane "+p.name+"/"+l.name+" ripening", l.ripening.Len(), ripening[l])
+			c.equal("lane "+p.name+"/"+l.name+" ripening", l.counting.Len(), ripening[l])
 		}
 	}
 }
@@ -72,7 +72,7 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 		}
 	}
 	for key, q := range c.due.groupQueues.Unordered() {
-		c.equal(fmt.Sprintf("queue %q/%q is keyed by its names", key.route, key.group), key, q.key())
+		c.equal(fmt.Sprintf("queue %q/%q is keyed by its names", key.route, key.group), key, q.name())
 		if !yield(q) {
 			return
 		}
@@ -82,46 +82,46 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 // checkRoutes checks that a route is headed by the first of its queues that may
 // be served, and that one of those keeps its turn.
 func (c *census) checkRoutes(queues map[*route]int) {
-	c.turning = map[*demand]int{}
+	c.turning = map[*flow]int{}
 	for key, r := range c.due.routes.Unordered() {
-		where := fmt.Sprintf("route %s/%s/%q", r.demand.tenant.id, r.demand.lane.name, r.name)
-		c.equal(where+" is keyed by its names", key, routeKey{r.demand, r.name})
+		where := fmt.Sprintf("route %s/%s/%q", r.flow.tenant.id, r.flow.lane.name, r.name)
+		c.equal(where+" is keyed by its names", key, routeKey{r.flow, r.name})
 		c.equal(where+" queues", r.queues, queues[r])
 		c.equal(where+" is needed", r.queues > 0, true)
 		offered := c.offered[r]
 		c.equal(where+" ready queues", len(r.ready), len(offered))
 		c.equal(where+" is in a ring", r.next != nil, len(offered) > 0)
 		if len(offered) == 0 {
-			c.equal(where+" has no head and no turn", r.headed == place{} && r.turns == nil, true)
+			c.equal(where+" has no head and no turn", r.head == place{} && r.turns == nil, true)
 			continue
 		}
-		c.turning[r.demand]++
-		first := slices.MinFunc(offered, func(a, b *queue) int { return a.headed.compare(b.headed) })
+		c.turning[r.flow]++
+		first := slices.MinFunc(offered, func(a, b *queue) int { return a.head.compare(b.head) })
 		c.equal(where+" serves the first", r.ready[0] == first, true)
-		c.equal(where+" is headed by", r.headed, first.headed)
-		c.equal(where+" is in heads", r.demand.heads[r.top] == r, true)
-		c.equal(where+" is no older than the first of heads", r.headed.compare(r.demand.heads[0].headed) >= 0, true)
+		c.equal(where+" is headed by", r.head, first.head)
+		c.equal(where+" is in heads", r.flow.heads[r.top] == r, true)
+		c.equal(where+" is no older than the first of heads", r.head.compare(r.flow.heads[0].head) >= 0, true)
 		for _, q := range offered {
 			c.equal(where+" has its ready queues in place", r.ready[q.at] == q, true)
 			c.equal(where+" has one turn", q.row.turn != 0, q == r.turns)
 		}
 	}
-	for d, parked := range c.parked {
+	for f, parked := range c.parked {
 		for _, q := range parked {
 			c.equal(q.group+" is parked without a turn", q.row.turn, uint64(0))
-			c.equal(q.group+" is in its place", d.parked[q.at] == q, true)
-			c.equal(q.group+" is no older than the first", q.headed.compare(d.parked[0].headed) >= 0, true)
+			c.equal(q.group+" is in its place", f.pausedQueues[q.at] == q, true)
+			c.equal(q.group+" is no older than the first", q.head.compare(f.pausedQueues[0].head) >= 0, true)
 		}
 	}
 }
 
 // soonest returns when something in line from first on, or delayed, is due.
-func (c *census) soonest(q *queue, first spot, any bool) queueDue {
+func (c *census) soonest(q *queue, first queueKey, ok bool) queueDue {
 	at := queueDue{}
-	if any {
+	if ok {
 		at = queueDue{first.at, q}
 	}
-	collection.Scan(c.due.delayed, func(d spot) bool {
+	collection.Scan(c.due.delayed, func(d queueKey) bool {
 		if d.queue == q.num && (at.queue == nil || d.at.compare(at.at) < 0) {
 			at = queueDue{d.at, q}
 		}
@@ -130,12 +130,12 @@ func (c *census) soonest(q *queue, first spot, any bool) queueDue {
 	return at
 }
 
-func (c *census) checkReady(where string, q *queue, inLine spot, anyInLine bool) {
+func (c *census) checkReady(where string, q *queue, inLine queueKey, anyInLine bool) {
 	ripe := int64(0)
-	next, anyNext := spot{}, false
-	collection.Scan(c.due.line, func(s spot) bool {
+	next, anyNext := queueKey{}, false
+	collection.Scan(c.due.queued, func(s queueKey) bool {
 		if s.queue == q.num {
-			if s.at.compare(q.row.ripe) <= 0 {
+			if s.at.compare(q.row.countedTo) <= 0 {
 				ripe++
 			} else if !anyNext {
 				next, anyNext = s, true
@@ -143,14 +143,14 @@ func (c *census) checkReady(where string, q *queue, inLine spot, anyInLine bool)
 		}
 		return true
 	})
-	c.equal(where+" due", q.ripe, ripe)
-	c.equal(where+" ripens next", q.sleeps, c.soonest(q, next, anyNext))
-	if q.sleeps.queue != nil {
-		_, ok := q.route.demand.lane.ripening.Get(q.sleeps)
+	c.equal(where+" due", q.counted, ripe)
+	c.equal(where+" ripens next", q.timer, c.soonest(q, next, anyNext))
+	if q.timer.queue != nil {
+		_, ok := q.route.flow.lane.counting.Get(q.timer)
 		c.equal(where+" is ripening", ok, true)
 	}
 	c.equal(where+" has a head", anyInLine, true)
-	c.equal(where+" is headed by", q.headed, inLine.at)
+	c.equal(where+" is headed by", q.head, inLine.at)
 }
 
 // checkGroups checks that each named group knows its queues, and what is counted
@@ -161,8 +161,8 @@ func (c *census) checkGroups() {
 		c.equal("group "+key.name+" has queues", len(queues) > 0, true)
 		for i, q := range queues {
 			grouped++
-			c.equal("group "+key.name+" knows its queues", q.sibling == i && q.group == key.name && q.route.demand.tenant == key.tenant, true)
-			c.equal("group "+key.name+" has living queues", c.due.groupQueues.Get(q.key()) == q, true)
+			c.equal("group "+key.name+" knows its queues", q.sibling == i && q.group == key.name && q.route.flow.tenant == key.tenant, true)
+			c.equal("group "+key.name+" has living queues", c.due.groupQueues.Get(q.name()) == q, true)
 		}
 	}
 	c.equal("queues of groups", grouped, c.due.groupQueues.Len())
@@ -183,59 +183,59 @@ func (c *census) checkGroups() {
 
 // checkDemands checks each demand's ring, counts and seat.
 func (c *census) checkDemands() {
-	collection.Scan(c.fair.demands, func(i demandItem) bool {
+	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
-		d := row.demand
-		where := "demand " + d.tenant.id + "/" + d.lane.name
+		f := row.flow
+		where := "demand " + f.tenant.id + "/" + f.lane.name
 		turn, n, due := uint64(0), 0, int64(0)
-		for r := d.ring.front; r != nil; {
-			c.equal(where+" has routes of its own in the ring", r.turns != nil && r.demand == d && r.next.prev == r, true)
+		for r := f.ring.front; r != nil; {
+			c.equal(where+" has routes of its own in the ring", r.turns != nil && r.flow == f && r.next.prev == r, true)
 			c.equal(where+" ring is in order of turns", r.turns.row.turn > turn, true)
 			turn = r.turns.row.turn
 			n++
 			for _, q := range r.ready {
-				due += q.ripe
+				due += q.counted
 			}
-			if r = r.next; r == d.ring.front {
+			if r = r.next; r == f.ring.front {
 				break
 			}
 		}
-		c.equal(where+" ring", n, c.turning[d])
-		c.equal(where+" due", d.due, due)
+		c.equal(where+" ring", n, c.turning[f])
+		c.equal(where+" due", f.due, due)
 		parked := int64(0)
-		for _, q := range c.parked[d] {
-			parked += q.ripe
+		for _, q := range c.parked[f] {
+			parked += q.counted
 		}
-		c.equal(where+" due of paused groups", d.parkedDue, parked)
-		c.equal(where+" ready queues of paused groups", len(d.parked), len(c.parked[d]))
-		c.equal(where+" heads", len(d.heads), c.turning[d])
-		c.checkSeat(where, d)
+		c.equal(where+" due of paused groups", f.pausedDue, parked)
+		c.equal(where+" ready queues of paused groups", len(f.pausedQueues), len(c.parked[f]))
+		c.equal(where+" heads", len(f.heads), c.turning[f])
+		c.checkSeat(where, f)
 		return true
 	})
 }
 
 // checkSeat checks that each source of a demand sits where its class says, and is
 // findable there [I7].
-func (c *census) checkSeat(where string, d *demand) {
+func (c *census) checkSeat(where string, f *flow) {
 	for src := range sourceCount {
-		own, where := d.row.seats[src], fmt.Sprintf("%s source %d", where, src)
-		to, wakeAt := c.fair.classify(d, src)
-		c.equal(where+" seat", own.seat, to)
+		own, where := f.row.sources[src], fmt.Sprintf("%s source %d", where, src)
+		to, wakeAt := c.fair.classify(f, src)
+		c.equal(where+" seat", own.state, to)
 		if wakeAt == logtime.Never {
 			wakeAt = 0
 		}
-		if !hasWindows(d.tenant.pool) { // a window's end moves with the wall clock
+		if !hasWindows(f.tenant.pool) { // a window's end moves with the wall clock
 			c.equal(where+" wakes", own.wakeAt, wakeAt)
 		}
 		if own.wakeAt != 0 {
-			_, ok := d.tenant.pool.wakeups(src).Get(wakeup{own.wakeAt, d, src})
+			_, ok := f.tenant.pool.wakeups(src).Get(wakeup{own.wakeAt, f, src})
 			c.equal(where+" waits for tokens", ok, true)
 		}
-		if !own.seat.ordered() || src >= orderedSources {
+		if !own.state.queued() || src >= queuedSources {
 			continue
 		}
-		class := d.class(own.seat.class())
-		at, found := d.position(src), false
+		class := f.class(own.state.class())
+		at, found := f.position(src), false
 		at.Tag = class.Tag(src, at.Tag)
 		class.Scan(src, func(p position) bool {
 			found = p == at
@@ -244,29 +244,29 @@ func (c *census) checkSeat(where string, d *demand) {
 		c.equal(where+" is in the order", found, true)
 		c.equal(where+" tag is at the floor or above", at.Tag >= class.Floor(), true)
 	}
-	c.equal(where+" stands", d.row.standing, c.fair.standingOf(d))
-	if d.row.seats[fromEntries].seat.ordered() {
-		oldest, _ := d.oldestDue()
-		c.equal(where+" oldest due entry", oldest, c.firstInRing(d))
+	c.equal(where+" stands", f.row.totals, c.fair.totalsOf(f))
+	if f.row.sources[fromEntries].state.queued() {
+		oldest, _ := f.oldestDue()
+		c.equal(where+" oldest due entry", oldest, c.firstInRing(f))
 	}
-	if d.row.standing.listed.demand != nil {
-		_, ok := d.lane.oldest.Get(d.row.standing.listed)
+	if f.row.totals.listed.flow != nil {
+		_, ok := f.lane.oldest.Get(f.row.totals.listed)
 		c.equal(where+" is listed as servable", ok, true)
 	}
-	if key := d.row.standing.entitled(); key.demand != nil {
-		_, ok := d.lane.entitled.Get(key)
+	if key := f.row.totals.entitled(); key.flow != nil {
+		_, ok := f.lane.entitled.Get(key)
 		c.equal(where+" is listed as entitled", ok, true)
 	}
 }
 
 // firstInRing returns when the oldest entry of the routes in the ring came due.
-func (c *census) firstInRing(d *demand) (oldest Wall) {
+func (c *census) firstInRing(f *flow) (oldest Wall) {
 	oldest = 1<<63 - 1
-	for r := d.ring.front; r != nil; {
-		if first := r.ready[0].headed.first; first < oldest {
+	for r := f.ring.front; r != nil; {
+		if first := r.ready[0].head.first; first < oldest {
 			oldest = first
 		}
-		if r = r.next; r == d.ring.front {
+		if r = r.next; r == f.ring.front {
 			break
 		}
 	}
@@ -284,24 +284,24 @@ func (c *census) checkLanes(p *pool) {
 		counted := &lane{}
 		listed, entitled := 0, 0
 		for _, t := range p.tenants.Unordered() {
-			for d := range t.demandsIn(l) {
-				counted.depth += d.row.standing.depth
-				counted.kept += d.row.standing.kept
-				if d.row.standing.listed.demand != nil {
+			for f := range t.flowsIn(l) {
+				counted.depth += f.row.totals.depth
+				counted.kept += f.row.totals.kept
+				if f.row.totals.listed.flow != nil {
 					listed++
 				}
-				if d.row.standing.entitled().demand != nil {
+				if f.row.totals.entitled().flow != nil {
 					entitled++
 				}
 				for src := range sourceCount {
-					at := d.row.seats[src]
+					at := f.row.sources[src]
 					if at.wakeAt != 0 && p.wakeups(src) == p.rates {
 						rates++
 					} else if at.wakeAt != 0 {
 						waiterRates++
 					}
 				}
-				if d.row.reported != 0 {
+				if f.row.reported != 0 {
 					reports++
 				}
 			}
@@ -327,20 +327,20 @@ func (c *census) checkTenants(p *pool) {
 		where := "tenant " + p.name + "/" + id
 		found, ok := c.tenants.Get(tenantItem{num: t.num})
 		c.equal(where+" is known", ok && found.row == t.row && t.id == id && t.pool == p, true)
-		c.equal(where+" share", *t.share, *p.shareOf(id))
+		c.equal(where+" share", *t.config, *p.configOf(id))
 		named, ok := p.named.Get(t)
 		c.equal(where+" is named", ok && named == t, true)
 		c.equal(where+" buckets", len(t.row.account.Rows()), p.buckets.Len(ScopeTenant))
-		if p.overrides[id] == nil && p.puts[id] == nil && !t.row.spare {
+		if p.overrides[id] == nil && p.runtimeOverrides[id] == nil && !t.row.evictable {
 			strangers++
 		}
 		wants := 0
 		reports := int64(0)
-		for _, d := range t.demands {
-			if d.row.standing.wants {
+		for _, f := range t.flows {
+			if f.row.totals.wants {
 				wants++
 			}
-			if d.row.reported != 0 {
+			if f.row.reported != 0 {
 				reports++
 			}
 		}
@@ -348,12 +348,12 @@ func (c *census) checkTenants(p *pool) {
 		c.equal(where+" wants", t.wanting, wants)
 		if wants > 0 {
 			wanting++
-			_, ok := p.wanting.Get(t.wish())
+			_, ok := p.wanting.Get(t.wantKey())
 			c.equal(where+" is wanting", ok, true)
 		}
 		mostEntries, mostWaiting = max(mostEntries, t.entries), max(mostWaiting, t.waiting)
 		switch c.checkIdle(where, t); {
-		case t.row.spare:
+		case t.row.evictable:
 			spare++
 		case t.row.idleAt != 0:
 			idle++
@@ -364,18 +364,18 @@ func (c *census) checkTenants(p *pool) {
 	}
 	c.equal("pool "+p.name+" named", p.named.Len(), p.tenants.Len())
 	puts := 0
-	collection.Scan(c.puts, func(r *putRow) bool {
+	collection.Scan(c.overrides, func(r *overrideRow) bool {
 		if r.pool == p {
 			puts++
-			c.equal("pool "+p.name+" row of "+r.tenant.ID, p.puts[r.tenant.ID] == r, true)
+			c.equal("pool "+p.name+" row of "+r.tenant.ID, p.runtimeOverrides[r.tenant.ID] == r, true)
 		}
 		return true
 	})
-	c.equal("pool "+p.name+" rows", len(p.puts), puts)
-	c.equal("pool "+p.name+" strangers", p.strangers, strangers)
+	c.equal("pool "+p.name+" rows", len(p.runtimeOverrides), puts)
+	c.equal("pool "+p.name+" strangers", p.unconfigured, strangers)
 	c.equal("pool "+p.name+" wanting", p.wanting.Len(), wanting)
 	c.equal("pool "+p.name+" idle", p.idle.Len(), idle)
-	c.equal("pool "+p.name+" spare", p.spare.Len(), spare)
+	c.equal("pool "+p.name+" spare", p.evictable.Len(), spare)
 	c.equal("pool "+p.name+" most entries of a tenant", p.mostEntries.most, mostEntries)
 	c.equal("pool "+p.name+" most waiting of a tenant", p.mostWaiting.most, mostWaiting)
 }
@@ -383,18 +383,18 @@ func (c *census) checkTenants(p *pool) {
 // checkIdle checks that a tenant will be forgotten exactly if nothing keeps it,
 // and not before its buckets are full; and that a spare one is like a new one.
 func (c *census) checkIdle(where string, t *tenant) {
-	full := t.row.account.FullAt(t.share.plan)
+	full := t.row.account.FullAt(t.config.plan)
 	kept := t.permits > 0 || t.entries > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || full == logtime.Never
 	c.equal(where+" will be forgotten", t.row.idleAt != 0, !kept)
 	if kept {
-		c.equal(where+" is spare", t.row.spare, false)
+		c.equal(where+" is spare", t.row.evictable, false)
 		return
 	}
 	c.equal(where+" is full before it is forgotten", t.row.idleAt >= full || hasWindows(t.pool), true)
-	place, index := idleness{t.row.idleAt, t}, t.pool.idle
-	if t.row.spare {
-		index = t.pool.spare
-		c.equal(where+" is a stranger level with the floor, its buckets full", t.strange() && !t.ahead() && full <= c.t, true)
+	place, index := idleKey{t.row.idleAt, t}, t.pool.idle
+	if t.row.evictable {
+		index = t.pool.evictable
+		c.equal(where+" is a stranger level with the floor, its buckets full", t.unconfigured() && !t.ahead() && full <= c.t, true)
 	}
 	_, ok := index.Get(place)
 	c.equal(where+" is where its row says", ok, true)
@@ -416,7 +416,7 @@ func (c *census) lentOf(b *limit.Bucket, shares collection.Tree[expiry]) (lent i
 		return 0
 	}
 	for _, e := range shares.Items() {
-		if p := c.permitTable.permit(e.permit); p.holdsOf(b) {
+		if p := c.permits.get(e.permit); p.holdsOf(b) {
 			lent += p.Cost
 		}
 	}
@@ -426,7 +426,7 @@ func (c *census) lentOf(b *limit.Bucket, shares collection.Tree[expiry]) (lent i
 // checkMemory checks that what is remembered can be found, and is forgotten oldest first.
 func (c *census) checkMemory(p *pool) {
 	var ended, endedLine []uint64
-	for _, i := range c.permitTable.ended.Items() {
+	for _, i := range c.permits.ended.Items() {
 		if i.row.pool == p {
 			ended = append(ended, i.row.seq)
 		}
@@ -453,11 +453,11 @@ func (s *State) requestIDs() (n int) {
 
 // checkAtRest checks that nothing is left half done between entries.
 func (c *census) checkAtRest() {
-	c.equal("demands to be seated", len(c.fair.unsettled), 0)
-	c.equal("classes to be put to rest", len(c.fair.stirred), 0)
-	collection.Scan(c.fair.demands, func(i demandItem) bool {
+	c.equal("demands to be seated", len(c.fair.dirty), 0)
+	c.equal("classes to be put to rest", len(c.fair.inRound), 0)
+	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
-		c.equal("demand "+row.tenant.id+"/"+row.lane.name+" is settled", row.unsettled || row.aside, false)
+		c.equal("demand "+row.tenant.id+"/"+row.lane.name+" is settled", row.dirty || row.skipped, false)
 		return true
 	})
 }

@@ -6,29 +6,29 @@ import "slices"
 func (c *census) checkTrack(where string, tr *track) {
 	p, counted := tr.lane.pool, &track{}
 	c.equal(where+" is at its index", p.tracks[tr.index] == tr, true)
-	var inOrder [classCount][orderedSources]int
+	var inOrder [classCount][queuedSources]int
 	for _, t := range p.tenants.Unordered() {
-		d := t.demandOn(tr)
-		if d.row == nil {
+		f := t.flowOn(tr)
+		if f.row == nil {
 			continue
 		}
-		counted.demands++
-		counted.count(&d.row.standing, 1)
-		for src := range orderedSources {
-			if at := d.row.seats[src].seat; at.ordered() {
+		counted.flows++
+		counted.count(&f.row.totals, 1)
+		for src := range queuedSources {
+			if at := f.row.sources[src].state; at.queued() {
 				inOrder[at.class()][src]++
 			}
 		}
-		for k, tag := range d.row.tags {
+		for k, tag := range f.row.tags {
 			c.equal(where+" top is the highest tag", tag >= 0 && tag <= max(tr.classes[k].Top(), tr.classes[k].Floor()), true)
 		}
 	}
-	c.equal(where+" demands", tr.demands, counted.demands)
+	c.equal(where+" demands", tr.flows, counted.flows)
 	c.equal(where+" held", tr.held, counted.held)
 	c.equal(where+" open", tr.open, counted.open)
 	for k := range tr.classes {
 		queue := tr.classes[k].Queue
-		for src := range orderedSources {
+		for src := range queuedSources {
 			c.equal(where+" order", queue.Len(src), inOrder[k][src])
 		}
 		c.equal(where+" is between rounds", queue.BeginRound(), true)
@@ -41,11 +41,11 @@ func (c *census) checkQuotas(p *pool) {
 	var weight, parked, costly int64
 	for _, t := range p.tenants.Unordered() {
 		if t.active > 0 {
-			weight += t.share.weight
+			weight += t.config.weight
 		}
-		for _, d := range t.demands {
-			parked += d.keyWaiters
-			c.equal(where+" has the track of each demand", slices.Contains(d.lane.tracks, d.track), true)
+		for _, f := range t.flows {
+			parked += f.parked
+			c.equal(where+" has the track of each demand", slices.Contains(f.lane.tracks, f.track), true)
 		}
 	}
 	c.equal(where+" weight of holders", p.holderWeight, weight)
@@ -54,7 +54,7 @@ func (c *census) checkQuotas(p *pool) {
 	deadlines := 0
 	for _, i := range c.due.entries.Items() {
 		e := i.row
-		if e.demand().lane.pool != p {
+		if e.flow().lane.pool != p {
 			continue
 		}
 		if e.terms().costly() {

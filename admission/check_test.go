@@ -20,7 +20,7 @@ type tester interface {
 // every counter and every index is counted again, the slow and simple way.
 func check(t tester, s *State) {
 	t.Helper()
-	c := &census{tester: t, State: s, active: map[*demand]int64{}, queued: map[*queue]int64{}, retries: map[*queue]int64{}, claims: map[permitKey]*entryRow{}}
+	c := &census{tester: t, State: s, active: map[*flow]int64{}, queued: map[*queue]int64{}, retries: map[*queue]int64{}, claims: map[permitKey]*dueEntry{}}
 	c.checkRows()
 	c.checkEntries()
 	c.checkPermits()
@@ -69,15 +69,15 @@ func checkPrompt(t tester, s *State) {
 type census struct {
 	tester
 	*State
-	active  map[*demand]int64       // live permits
+	active  map[*flow]int64         // live permits
 	queued  map[*queue]int64        // entries in line or delayed
 	retries map[*queue]int64        // those delayed
-	claims  map[permitKey]*entryRow // claimed entries by their permit
+	claims  map[permitKey]*dueEntry // claimed entries by their permit
 	// offered are the ready queues that may be served, parked those of paused
 	// groups, turning counts the routes in a ring.
 	offered map[*route][]*queue
-	parked  map[*demand][]*queue
-	turning map[*demand]int
+	parked  map[*flow][]*queue
+	turning map[*flow]int
 }
 
 // equal fails unless two values are.
@@ -96,10 +96,10 @@ func (c *census) checkRows() {
 		c.equal("tenant "+row.id+" has a pool", c.pools.byName(row.pool.name) == row.pool, true)
 		return true
 	})
-	collection.Scan(c.fair.demands, func(i demandItem) bool {
+	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
 		where := "demand " + row.tenant.id + "/" + row.lane.name
-		c.equal(where+" has its row", row.demand.row == row && slices.Contains(row.tenant.demands, row.demand), true)
+		c.equal(where+" has its row", row.flow.row == row && slices.Contains(row.tenant.flows, row.flow), true)
 		c.equal(where+" has a tenant", row.tenant.pool.tenants.Get(row.tenant.id) == row.tenant, true)
 		c.equal(where+" has a lane", row.tenant.pool.lane(row.lane.name) == row.lane, true)
 		return true
@@ -107,10 +107,10 @@ func (c *census) checkRows() {
 	n := 0
 	for _, p := range c.pools.list {
 		for _, t := range p.tenants.Unordered() {
-			n += len(t.demands)
+			n += len(t.flows)
 		}
 	}
-	c.equal("demands", c.fair.demands.Len(), n)
+	c.equal("demands", c.fair.flows.Len(), n)
 }
 
 // checkEntries checks that each entry is in exactly one of queued, claimed and
@@ -121,16 +121,16 @@ func (c *census) checkEntries() {
 	categories := map[*pool]map[string]int64{}
 	inLine, delayed := 0, 0
 	collection.Scan(c.due.entries, func(i entryItem) bool {
-		e, d := i.row, i.row.demand()
-		where := "entry " + d.tenant.id + "/" + e.key
-		c.equal(where+" is keyed by its names", entryItem{i.tenant, i.key, i.letter, e}, e.item())
-		c.equal(where+" has a known demand", d.row != nil && slices.Contains(d.tenant.demands, d), true)
-		c.equal(where+" is dead or redriven if it is a letter", e.letter == 0 || e.state == entryDead || e.past.redriven, true)
+		e, f := i.row, i.row.flow()
+		where := "entry " + f.tenant.id + "/" + e.key
+		c.equal(where+" is keyed by its names", entryItem{i.tenant, i.key, i.occurrence, e}, e.item())
+		c.equal(where+" has a known demand", f.row != nil && slices.Contains(f.tenant.flows, f), true)
+		c.equal(where+" is dead or redriven if it is a letter", e.occurrence == 0 || e.state == entryDead || e.extra.redriven, true)
 		c.equal(where+" is not dead if it recurs", e.recur == nil || e.state != entryDead, true)
-		p := d.tenant.pool
+		p := f.tenant.pool
 		entries[p]++
-		tenants[d.tenant]++
-		lanes[d.lane]++
+		tenants[f.tenant]++
+		lanes[f.lane]++
 		if categories[p] == nil {
 			categories[p] = map[string]int64{}
 		}
@@ -150,18 +150,18 @@ func (c *census) checkEntries() {
 			c.equal(where+" is claimed by a live permit that names it", c.holds(e), true)
 		case entryDead:
 			dead[p]++
-			at, ok := p.graves.Get(grave{seq: e.seq})
+			at, ok := p.deadLetters.Get(deadKey{seq: e.seq})
 			c.equal(where+" has a grave", ok && at.entry == e, true)
 		default:
 			c.Errorf("%s is in no state: %d", where, e.state)
 		}
 		return true
 	})
-	c.equal("entries in line", c.due.line.Len(), inLine)
+	c.equal("entries in line", c.due.queued.Len(), inLine)
 	c.equal("entries delayed", c.due.delayed.Len(), delayed)
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" entries", p.entries, entries[p])
-		c.equal("pool "+p.name+" dead", int64(p.graves.Len()), dead[p])
+		c.equal("pool "+p.name+" dead", int64(p.deadLetters.Len()), dead[p])
 		c.equal("pool "+p.name+" categories", p.categoryUse, maps.Collect(maps.All(categories[p])))
 		for _, l := range p.lanes {
 			c.equal("lane "+l.name+" entries", l.entries, lanes[l])
@@ -173,11 +173,11 @@ func (c *census) checkEntries() {
 }
 
 // checkQueued checks that a queued entry stands in its queue and nowhere else.
-func (c *census) checkQueued(where string, e *entryRow) {
-	c.equal(where+" is in the queue of its names", c.due.queueOf(e.queue.key()) == e.queue, true)
+func (c *census) checkQueued(where string, e *dueEntry) {
+	c.equal(where+" is in the queue of its names", c.due.queueOf(e.queue.name()) == e.queue, true)
 	c.equal(where+" is delayed only for a retry", !e.delayed || e.due > e.first, true)
-	inLine, _ := c.due.line.Get(spot{queue: e.queue.num, at: e.place()})
-	late, _ := c.due.delayed.Get(spot{queue: e.queue.num, at: place{e.due, e.seq}})
+	inLine, _ := c.due.queued.Get(queueKey{queue: e.queue.num, at: e.place()})
+	late, _ := c.due.delayed.Get(queueKey{queue: e.queue.num, at: place{e.due, e.seq}})
 	c.equal(where+" is in line", inLine.entry == e, !e.delayed)
 	c.equal(where+" is delayed", late.entry == e, e.delayed)
 }
@@ -190,51 +190,51 @@ func (c *census) checkPermits() {
 	claimed := 0
 	nodes := map[nodeHolding]int64{}
 	fences := map[int64]bool{}
-	collection.Scan(c.permitTable.permits, func(i permitItem) bool {
-		p, d := i.row, i.row.demand
+	collection.Scan(c.permits.live, func(i permitItem) bool {
+		p, f := i.row, i.row.flow
 		where := "permit " + p.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, p.token.key())
-		c.equal(where+" has a known demand", d.row != nil && slices.Contains(d.tenant.demands, d), true)
+		c.equal(where+" has a known demand", f.row != nil && slices.Contains(f.tenant.flows, f), true)
 		if !p.uncounted {
-			c.active[d]++
-			lanes[d.lane]++
+			c.active[f]++
+			lanes[f.lane]++
 			if p.borrowed {
-				borrowed[d.lane]++
+				borrowed[f.lane]++
 			}
-			tenants[d.tenant]++
-			pools[d.tenant.pool]++
+			tenants[f.tenant]++
+			pools[f.tenant.pool]++
 		}
-		expiries[d.tenant.pool]++
-		if p.wanted > 0 {
-			shares[d.tenant.pool]++
-			tenantShares[d.tenant]++
-			_, listed := d.tenant.pool.shares.Get(p.expiry())
-			_, own := d.tenant.shares.Get(p.expiry())
+		expiries[f.tenant.pool]++
+		if p.shareAsked > 0 {
+			shares[f.tenant.pool]++
+			tenantShares[f.tenant]++
+			_, listed := f.tenant.pool.shares.Get(p.expiry())
+			_, own := f.tenant.shares.Get(p.expiry())
 			c.equal(where+" is among the shares", listed && own, true)
 		}
-		_, expires := d.tenant.pool.expiries.Get(p.expiry())
+		_, expires := f.tenant.pool.expiries.Get(p.expiry())
 		c.equal(where+" will expire", expires, true)
 		c.equal(where+" holds a slot", p.slot != nil, !p.uncounted)
 		if p.slot != nil {
-			c.equal(where+" holds a slot of its demand", d.slots[p.slot.index] == p.slot, true)
+			c.equal(where+" holds a slot of its demand", f.slots[p.slot.index] == p.slot, true)
 			c.equal(where+" holds it as long as it lives", p.slot.ends, p.expires)
-			c.equal(where+" ends no sooner than the first", d.slots[0].ends <= p.slot.ends, true)
+			c.equal(where+" ends no sooner than the first", f.slots[0].ends <= p.slot.ends, true)
 		}
-		_, held := d.lane.slots.Get(p.expiry())
+		_, held := f.lane.slots.Get(p.expiry())
 		c.equal(where+" holds a slot of its lane", held, !p.uncounted)
-		if l := d.tenant.lockFor(p.lock); l != nil {
+		if l := f.tenant.lockFor(p.lock); l != nil {
 			_, held = l.permits.Get(p.expiry())
 			c.equal(where+" is among its lock's", held, true)
 		}
 		if p.job != "" {
-			c.equal(where+" does its job", d.tenant.jobFor(p.job).permit, i.permitKey)
+			c.equal(where+" does its job", f.tenant.jobFor(p.job).permit, i.permitKey)
 		}
 		c.equal(where+" has a fence of its own", !fences[p.fence] && p.fence <= int64(c.epoch)<<fenceBits|c.grants, true)
 		fences[p.fence] = true
 		if p.node != "" {
-			nodes[nodeHolding{pool: d.tenant.pool.num, node: p.node, tenant: d.tenant}]++
+			nodes[nodeHolding{pool: f.tenant.pool.num, node: p.node, tenant: f.tenant}]++
 		}
-		c.equal(where+" of a batch has parts", p.batch, c.permitTable.firstPart(p) != nil)
+		c.equal(where+" of a batch has parts", p.batch, c.permits.firstPart(p) != nil)
 		if p.entry != "" && !p.cancelled {
 			claimed++
 			c.equal(where+" holds the claim of its entry", c.claims[i.permitKey] != nil, true)
@@ -243,9 +243,9 @@ func (c *census) checkPermits() {
 	})
 	claimed += c.checkParts(fences)
 	c.equal("claims", len(c.claims), claimed)
-	c.equal("nodes", c.permitTable.nodes.Len(), len(nodes))
+	c.equal("nodes", c.permits.nodes.Len(), len(nodes))
 	for key, n := range nodes {
-		now, _ := c.permitTable.nodes.Get(key)
+		now, _ := c.permits.nodes.Get(key)
 		c.equal("permits of "+key.tenant.id+" on node "+key.node, now.held, n)
 	}
 	for _, p := range c.pools.list {
@@ -267,9 +267,9 @@ func (c *census) checkPermits() {
 			if c.equal("tenant "+t.id+" has shares", t.shares != nil, tenantShares[t] > 0); t.shares != nil {
 				c.equal("tenant "+t.id+" shares", t.shares.Len(), tenantShares[t])
 			}
-			for _, d := range t.demands {
-				c.equal("demand "+t.id+"/"+d.lane.name+" active", d.active, c.active[d])
-				c.equal("demand "+t.id+"/"+d.lane.name+" slots", int64(len(d.slots)), d.active)
+			for _, f := range t.flows {
+				c.equal("demand "+t.id+"/"+f.lane.name+" active", f.active, c.active[f])
+				c.equal("demand "+t.id+"/"+f.lane.name+" slots", int64(len(f.slots)), f.active)
 			}
 		}
 	}

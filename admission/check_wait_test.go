@@ -10,41 +10,41 @@ import (
 // queue or at its lock while somebody listens, else nowhere.
 func (c *census) checkWaiters() {
 	type count struct{ queued, locked, parked int64 }
-	demands, pools, tenants, lanes := map[*demand]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
+	demands, pools, tenants, lanes := map[*flow]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
 	locks, ids, queued := map[*lock]int64{}, 0, 0
 	jobs := map[*job]int{}
-	collection.Scan(c.waitList.waiters, func(row *waiterRow) bool {
+	collection.Scan(c.waiters.rows, func(row *waiterRow) bool {
 		w := row.waiter
-		d := w.demand
-		where := "waiter of " + d.tenant.id + "/" + d.lane.name
+		f := w.flow
+		where := "waiter of " + f.tenant.id + "/" + f.lane.name
 		c.equal(where+" has its row", w.row == row, true)
-		c.equal(where+" has a known demand", d.row != nil && slices.Contains(d.tenant.demands, d), true)
-		if demands[d] == nil {
-			demands[d] = &count{}
+		c.equal(where+" has a known demand", f.row != nil && slices.Contains(f.tenant.flows, f), true)
+		if demands[f] == nil {
+			demands[f] = &count{}
 		}
-		pools[d.tenant.pool]++
-		tenants[d.tenant]++
-		lanes[d.lane]++
-		_, ok := d.tenant.pool.deadlines.Get(deadline{w.ends(), w})
+		pools[f.tenant.pool]++
+		tenants[f.tenant]++
+		lanes[f.lane]++
+		_, ok := f.tenant.pool.deadlines.Get(deadline{w.ends(), w})
 		c.equal(where+" has a deadline", ok, true)
 		if w.requestID != "" {
 			ids++
-			c.equal(where+" is found by its id", c.waitList.waitersByID.Get(requestKey{d.tenant.pool.num, d.tenant.id, w.requestID}) == w, true)
+			c.equal(where+" is found by its id", c.waiters.byID.Get(requestKey{f.tenant.pool.num, f.tenant.id, w.requestID}) == w, true)
 		}
 		if w.job != nil {
 			jobs[w.job]++
 			c.equal(where+" is among its job's", slices.Contains(w.job.waiters, w), true)
 		}
-		at, inQueue := c.waitList.queues.Get(w.spot())
+		at, inQueue := c.waiters.queues.Get(w.queueKey())
 		c.equal(where+" is queued", inQueue && at.waiter == w, w.queued)
 		if w.queued {
 			queued++
-			demands[d].queued++
+			demands[f].queued++
 			c.equal(where+" that is queued is listened for", w.attached(), true)
 		}
-		_, parked := d.tenant.pool.parked.Get(deadline{row.parked, w})
+		_, parked := f.tenant.pool.parked.Get(deadline{row.parked, w})
 		if c.equal(where+" is parked while somebody listens", parked, row.parked != 0 && w.attached()); parked {
-			demands[d].parked++
+			demands[f].parked++
 		}
 		if w.lock == nil {
 			c.equal(where+" without a lock is queued while somebody listens", w.queued, w.attached() && !parked)
@@ -53,16 +53,16 @@ func (c *census) checkWaiters() {
 		locks[w.lock]++
 		_, open := w.lock.open.Get(w)
 		_, held := w.lock.held.Get(w)
-		c.equal(where+" has its lock", d.tenant.pool.locks.Get(w.lock.name) == w.lock, true)
+		c.equal(where+" has its lock", f.tenant.pool.locks.Get(w.lock.name) == w.lock, true)
 		c.equal(where+" is let in by its lock if it is queued", open, w.queued)
 		c.equal(where+" waits for its lock if it is not", held, w.attached() && !w.queued && !parked)
 		if held {
-			demands[d].locked++
+			demands[f].locked++
 		}
 		return true
 	})
-	c.equal("waiters by id", c.waitList.waitersByID.Len(), ids)
-	c.equal("queues", c.waitList.queues.Len(), queued)
+	c.equal("waiters by id", c.waiters.byID.Len(), ids)
+	c.equal("queues", c.waiters.queues.Len(), queued)
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" waiting", p.waiting, pools[p])
 		c.equal("pool "+p.name+" deadlines", int64(p.deadlines.Len()), pools[p])
@@ -75,15 +75,15 @@ func (c *census) checkWaiters() {
 		}
 		for _, t := range p.tenants.Unordered() {
 			c.equal("tenant "+t.id+" waiting", t.waiting, tenants[t])
-			for _, d := range t.demands {
-				want := demands[d]
+			for _, f := range t.flows {
+				want := demands[f]
 				if want == nil {
 					want = &count{}
 				}
-				c.equal("demand "+t.id+" queued", d.queued[0]+d.queued[1], want.queued)
-				c.equal("demand "+t.id+" waits for locks", d.locked, want.locked)
-				c.equal("demand "+t.id+" waits for keys", d.keyWaiters, want.parked)
-				c.checkHeads(d)
+				c.equal("demand "+t.id+" queued", f.queued[0]+f.queued[1], want.queued)
+				c.equal("demand "+t.id+" waits for locks", f.locked, want.locked)
+				c.equal("demand "+t.id+" waits for keys", f.parked, want.parked)
+				c.checkHeads(f)
 			}
 		}
 		c.checkKeys(p, locks, jobs)
@@ -91,24 +91,24 @@ func (c *census) checkWaiters() {
 }
 
 // checkHeads checks whom a demand takes for the first of each of its queues.
-func (c *census) checkHeads(d *demand) {
+func (c *census) checkHeads(f *flow) {
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
 		var first *waiter
-		collection.Ascend(c.waitList.queues, queueSpot{demand: d.num, source: src}, func(q queueSpot) bool {
-			if q.demand == d.num && q.source == src {
+		collection.Ascend(c.waiters.queues, waiterQueueKey{flow: f.num, source: src}, func(q waiterQueueKey) bool {
+			if q.flow == f.num && q.source == src {
 				first = q.waiter
 			}
 			return false
 		})
-		c.equal("a demand knows its first waiter", d.headWaiter(src) == first, true)
+		c.equal("a demand knows its first waiter", f.headWaiter(src) == first, true)
 	}
 }
 
 // checkKeys checks locks and jobs against the permits that hold them [I4].
 func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) {
 	held, live := map[lockName]int64{}, map[jobName]int64{}
-	collection.Scan(c.permitTable.permits, func(i permitItem) bool {
-		if t := i.row.demand.tenant; t.pool == p {
+	collection.Scan(c.permits.live, func(i permitItem) bool {
+		if t := i.row.flow.tenant; t.pool == p {
 			if i.row.lock != "" {
 				held[lockName{t, i.row.lock}]++
 			}

@@ -15,7 +15,7 @@ func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	res, left := s.tryPolicy(op)
 	if res.Changed {
 		previous := s.policy
-		s.supersede()
+		s.archivePolicy()
 		s.revision, s.appliedAt, s.appliedBy = res.Revision, s.w, op.AppliedBy
 		s.policy, s.draining = op.Policy, left
 		s.configure(&previous)
@@ -46,8 +46,8 @@ func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 		res.Err = &Error{Reason: PolicyInvalid, Field: "policy." + bad[0].Field, Message: bad[0].Message}
 		return res, Policy{}
 	}
-	left, draining := s.leftBy(&op.Policy)
-	if res.Err = s.refusesToLeave(&op, left); res.Err != nil {
+	left, draining := s.removedBy(&op.Policy)
+	if res.Err = s.checkRemoval(&op, left); res.Err != nil {
 		return res, left
 	}
 	res.Revision, res.Changed, res.Draining = s.revision+1, true, draining
@@ -102,7 +102,7 @@ func (s *State) addPool(p *pool) {
 
 // configurePool makes the pool what the policy says of it.
 func (s *State) configurePool(p *pool) {
-	own, cfg := policy.FindPool(&s.policy, p.name), policy.WithDefaults(s.present(p))
+	own, cfg := policy.FindPool(&s.policy, p.name), policy.WithDefaults(s.effectivePolicy(p))
 	p.draining, p.refuseUnknown, p.shadow = own == nil, cfg.RefuseUnknown, cfg.Shadow
 	p.maxActive, p.lockMax, p.limits, p.retry = cfg.MaxActive, cfg.LockMaxActive, cfg.Limits, new(cfg.Retry)
 	p.permitTTL, p.maxPause, p.doneRetention, p.deadRetention = cfg.PermitTTL, cfg.MaxPause, cfg.DoneRetention, cfg.DeadRetention
@@ -120,15 +120,15 @@ func (s *State) configurePool(p *pool) {
 	s.fair.configureFairness(p, cfg)
 	s.configureBuckets(p, cfg)
 	p.configureTracks(cfg)
-	p.configureShares(cfg)
+	p.resolveConfigs(cfg)
 	s.reconfigureTenants(p)
 	s.recountLent(p)
 	s.indexWaiterCosts(p)
 	//unordered: each lock lets in its own
 	for _, l := range p.locks.Unordered() {
-		s.waitList.relock(l)
+		s.waiters.balanceLock(l)
 	}
-	s.waitList.unpark(p, logtime.Never, p.parked.Len())
+	s.waiters.unpark(p, logtime.Never, p.parked.Len())
 	s.endExhausted(p)
 	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p })
 }
@@ -172,19 +172,19 @@ func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
 	p.configureProtection(s.t)
 }
 
-// configureShares resolves what each tenant gets.
-func (p *pool) configureShares(cfg *PoolPolicy) {
+// resolveConfigs resolves what each tenant gets.
+func (p *pool) resolveConfigs(cfg *PoolPolicy) {
 	var lowest *lane
 	for _, l := range p.lanes {
 		if !l.draining {
 			lowest = l
 		}
 	}
-	p.defaults = p.share(&cfg.Defaults, &share{weight: 1, lane: lowest, plan: p.buckets.Plan(nil)}, FromDefault)
-	p.overrides = make(map[string]*share, len(cfg.Overrides))
+	p.defaults = p.resolveConfig(&cfg.Defaults, &tenantConfig{weight: 1, lane: lowest, plan: p.buckets.Plan(nil)}, FromDefault)
+	p.overrides = make(map[string]*tenantConfig, len(cfg.Overrides))
 	p.overridden = p.overridden[:0]
 	for i := range cfg.Overrides {
-		p.overrides[cfg.Overrides[i].ID] = p.share(&cfg.Overrides[i], p.defaults, FromPolicy)
+		p.overrides[cfg.Overrides[i].ID] = p.resolveConfig(&cfg.Overrides[i], p.defaults, FromPolicy)
 		p.overridden = append(p.overridden, cfg.Overrides[i].ID)
 	}
 	slices.Sort(p.overridden)
@@ -197,57 +197,57 @@ func (s *State) reconfigureTenants(p *pool) {
 	for _, t := range p.tenants.Unordered() {
 		s.dropLanes(t)
 		s.fair.dropMarks(t)
-		s.reshare(t)
+		s.reconfigureTenant(t)
 	}
 }
 
-// reshare gives a known tenant its current settings, and carries its buckets over.
-func (s *State) reshare(t *tenant) {
-	was, debt := t.share, t.debt()
+// reconfigureTenant gives a known tenant its current settings, and carries its buckets over.
+func (s *State) reconfigureTenant(t *tenant) {
+	was, debt := t.config, t.debt()
 	s.setIdle(t, 0, false)
-	t.pool.countStranger(t, -1)
+	t.pool.countUnconfigured(t, -1)
 	t.pool.holderWeight -= t.holdingWeight()
-	t.share = t.pool.shareOf(t.id)
+	t.config = t.pool.configOf(t.id)
 	t.pool.holderWeight += t.holdingWeight()
-	t.pool.countStranger(t, 1)
+	t.pool.countUnconfigured(t, 1)
 	t.pool.debt += t.debt() - debt
-	s.writeTenant(t).account.Migrate(was.plan, t.share.plan, s.t, s.featureLevel.has(keepFixedUsage))
+	s.writeTenant(t).account.Migrate(was.plan, t.config.plan, s.t, s.featureLevel.has(keepFixedUsage))
 	t.markCharged()
-	s.fair.unsettleTenant(t)
+	s.fair.markTenantDirty(t)
 	s.noteIdle(t)
 }
 
 // dropLanes forgets the tenant's demands in lanes that are gone.
 func (s *State) dropLanes(t *tenant) {
-	kept := t.demands[:0]
-	for _, d := range t.demands {
-		if t.pool.lane(d.lane.name) == d.lane {
-			kept = append(kept, d)
+	kept := t.flows[:0]
+	for _, f := range t.flows {
+		if t.pool.lane(f.lane.name) == f.lane {
+			kept = append(kept, f)
 			continue
 		}
-		if d.row.reported != 0 {
-			s.setReport(d, 0, 0)
+		if f.row.reported != 0 {
+			s.setReport(f, 0, 0)
 		}
-		s.fair.reseat(d)
-		s.fair.setLinger(d, 0)
-		s.fair.forgetDemand(d)
+		s.fair.requeue(f)
+		s.fair.setLinger(f, 0)
+		s.fair.removeFlow(f)
 	}
-	clear(t.demands[len(kept):])
-	t.demands = kept
+	clear(t.flows[len(kept):])
+	t.flows = kept
 }
 
 // dropPool forgets a pool that is not in use.
 func (s *State) dropPool(p *pool) {
 	//unordered: each row is dropped by itself
-	for _, row := range p.puts {
-		s.dropPut(row)
+	for _, row := range p.runtimeOverrides {
+		s.removeOverride(row)
 	}
 	//unordered: each tenant is forgotten by itself
 	for _, t := range p.tenants.Unordered() {
-		s.forget(t)
+		s.removeTenant(t)
 	}
 	for p.ended.Len() > 0 {
-		s.permitTable.forgetEnded(p)
+		s.permits.forgetEnded(p)
 	}
 	for p.dones.Len() > 0 {
 		s.dropDone(p.dones.Pop())

@@ -139,7 +139,7 @@ func TestRemovingAnOverride(t *testing.T) {
 	s.granted("other") // the one stranger that may be
 	policy.Overrides = nil
 	s.put(policy)
-	want(t, "strangers", s.pools.byName("p").strangers, 2)
+	want(t, "strangers", s.pools.byName("p").unconfigured, 2)
 	want(t, "level", s.Tenant(s.t, "p", "a").Levels[0].Level, 1)
 	s.granted("a")
 	s.shed("a", TenantRate)
@@ -204,7 +204,7 @@ func TestPoolsComeAndGo(t *testing.T) {
 	s.release(s.acquire(ask).Permit.Token)
 	want(t, "error", s.policyError(AnyRevision, PoolPolicy{Name: "q"}), "")
 	for what, n := range map[string]int{
-		"tenants": s.tenants.Len(), "demands": s.fair.demands.Len(), "requests": s.requestIDs(), "ended": s.permitTable.ended.Len(),
+		"tenants": s.tenants.Len(), "demands": s.fair.flows.Len(), "requests": s.requestIDs(), "ended": s.permits.ended.Len(),
 	} {
 		want(t, what, n, 0)
 	}

@@ -183,7 +183,7 @@ func BenchmarkLongestExpiry(b *testing.B) {
 				for i := 0; i < permits && !claims; i++ {
 					s.apply(0, &Acquire{Pool: "p", Tenant: fmt.Sprint("tenant-", i%1000), Category: "otp", Cost: 1, TTL: time.Minute, Nonce: uint64(i)})
 				}
-				if n := s.permitTable.permits.Len(); n != permits {
+				if n := s.permits.live.Len(); n != permits {
 					b.Fatalf("%d permits live", n)
 				}
 				passed := time.Minute
@@ -191,7 +191,7 @@ func BenchmarkLongestExpiry(b *testing.B) {
 				longest(b, func() bool {
 					s.apply(passed)
 					passed = time.Millisecond
-					return s.permitTable.permits.Len() > 0
+					return s.permits.live.Len() > 0
 				})
 			}
 		})
@@ -219,7 +219,7 @@ func BenchmarkLongestWait(b *testing.B) {
 						MaxWait: time.Minute, LockKey: lock, Nonce: uint64(i), RequestID: fmt.Sprint(i),
 					})
 				}
-				if n := s.waitList.waiters.Len(); n != waits {
+				if n := s.waiters.rows.Len(); n != waits {
 					b.Fatalf("%d wait", n)
 				}
 				passed := time.Minute
@@ -227,7 +227,7 @@ func BenchmarkLongestWait(b *testing.B) {
 				longest(b, func() bool {
 					s.apply(passed)
 					passed = time.Millisecond
-					return s.waitList.waiters.Len() > 0
+					return s.waiters.rows.Len() > 0
 				})
 			}
 		})
@@ -269,7 +269,7 @@ func BenchmarkLongestGrant(b *testing.B) {
 						MaxWait: time.Minute, Nonce: uint64(i), RequestID: fmt.Sprint(i),
 					})
 				}
-				if n := s.waitList.waiters.Len(); n != waits {
+				if n := s.waiters.rows.Len(); n != waits {
 					b.Fatalf("%d wait", n)
 				}
 				passed := 30 * time.Second
@@ -277,7 +277,7 @@ func BenchmarkLongestGrant(b *testing.B) {
 				longest(b, func() bool {
 					s.apply(passed)
 					passed = time.Millisecond
-					return s.waitList.waiters.Len() > 0
+					return s.waiters.rows.Len() > 0
 				})
 			}
 		})

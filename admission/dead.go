@@ -11,53 +11,53 @@ import (
 // order of their deaths. They leave by being revived (schedule.go), redriven or
 // purged, and at last by age.
 
-// grave is a dead entry's key in pool.graves.
-type grave struct {
+// deadKey is a dead entry's key in pool.graves.
+type deadKey struct {
 	seq   uint64 // the row's, given out at its death
-	entry *entryRow
+	entry *dueEntry
 }
 
-func graveLess(a, b grave) bool { return a.seq < b.seq }
+func deadKeyLess(a, b deadKey) bool { return a.seq < b.seq }
 
-// die makes an entry dead that is in no queue, or not in the index yet.
-func (s *State) die(e *entryRow) {
+// markDead makes an entry dead that is in no queue, or not in the index yet.
+func (s *State) markDead(e *dueEntry) {
 	s.seq++
 	e.state, e.seq = entryDead, s.seq
-	next := *e.past
-	next.diedAt, next.buriedAt = s.w, s.t
-	e.past = &next
-	t := e.demand().tenant
+	next := *e.extra
+	next.diedAt, next.deadSince = s.w, s.t
+	e.extra = &next
+	t := e.flow().tenant
 	s.emit(t.pool, EventEntryDead, t.id, e.key)
 }
 
-// bury ends an entry that failed for good. A recurring one leaves a dead letter
+// deadLetter ends an entry that failed for good. A recurring one leaves a dead letter
 // of this occurrence and goes on as after a miss at that time.
-func (s *State) bury(e *entryRow, at Wall) {
+func (s *State) deadLetter(e *dueEntry, at Wall) {
 	if e.recur == nil {
-		s.die(e)
-		e.demand().tenant.pool.graves.Set(grave{e.seq, e})
+		s.markDead(e)
+		e.flow().tenant.pool.deadLetters.Set(deadKey{e.seq, e})
 		return
 	}
-	letter := *e
-	letter.letter, letter.recur = e.seq, nil
-	s.die(&letter)
-	s.due.insertEntry(&letter)
-	s.trimLetters(e)
+	dead := *e
+	dead.occurrence, dead.recur = e.seq, nil
+	s.markDead(&dead)
+	s.due.insertEntry(&dead)
+	s.trimOccurrences(e)
 	s.due.recur(e, false, at)
 }
 
-// keptLetters is how many occurrences that died are kept of one key, redriven
+// keptOccurrences is how many occurrences that died are kept of one key, redriven
 // ones included.
-const keptLetters = 64
+const keptOccurrences = 64
 
-// trimLetters drops the occurrence under the entry's key that has been dead for
+// trimOccurrences drops the occurrence under the entry's key that has been dead for
 // longest where there are more than may be: of the key, or of entries at all. So what
 // fails again and again takes no more room than is left.
-func (s *State) trimLetters(e *entryRow) {
-	var oldest *entryRow
+func (s *State) trimOccurrences(e *dueEntry) {
+	var oldest *dueEntry
 	kept := 0
-	for _, o := range s.due.occurrences(e.demand().tenant, e.key) {
-		if o.letter == 0 {
+	for _, o := range s.due.occurrences(e.flow().tenant, e.key) {
+		if o.occurrence == 0 {
 			continue
 		}
 		kept++
@@ -65,23 +65,23 @@ func (s *State) trimLetters(e *entryRow) {
 			oldest = o
 		}
 	}
-	if kept > keptLetters || e.demand().crowded() {
+	if kept > keptOccurrences || e.flow().crowded() {
 		s.sweepOne(oldest)
 	}
 }
 
 // crowded says whether there are more entries than the demand's lane may fill.
-func (d *demand) crowded() bool {
-	p, l := d.tenant.pool, d.lane
-	return p.entries > l.partOf(p.limits.Entries) || d.tenant.entries > l.partOf(p.limits.EntriesPerTenant)
+func (f *flow) crowded() bool {
+	p, l := f.tenant.pool, f.lane
+	return p.entries > l.allowance(p.limits.Entries) || f.tenant.entries > l.allowance(p.limits.EntriesPerTenant)
 }
 
 // occurrences returns the tenant's entry of that key and all letters of it.
-func (s *dueIndex) occurrences(t *tenant, key string) (all []*entryRow) {
+func (x *dueIndex) occurrences(t *tenant, key string) (all []*dueEntry) {
 	if !t.known() {
 		return nil
 	}
-	collection.Ascend(s.entries, entryItem{tenant: t.num, key: key}, func(i entryItem) bool {
+	collection.Ascend(x.entries, entryItem{tenant: t.num, key: key}, func(i entryItem) bool {
 		same := i.tenant == t.num && i.key == key
 		if same {
 			all = append(all, i.row)
@@ -99,8 +99,8 @@ const sweepLimit = 1000
 // first. Age is on the cluster's clock: a step of the wall clock sweeps nothing.
 func (s *State) sweep(p *pool, budget int) int {
 	for ; budget > 0; budget-- {
-		first, ok := p.graves.Min()
-		if !ok || s.t.Sub(first.entry.past.buriedAt) < p.deadRetention {
+		first, ok := p.deadLetters.Min()
+		if !ok || s.t.Sub(first.entry.extra.deadSince) < p.deadRetention {
 			break
 		}
 		s.sweepOne(first.entry)
@@ -108,16 +108,16 @@ func (s *State) sweep(p *pool, budget int) int {
 	return budget
 }
 
-func (s *State) sweepOne(e *entryRow) {
-	e.demand().tenant.pool.swept++
+func (s *State) sweepOne(e *dueEntry) {
+	e.flow().tenant.pool.swept++
 	s.removeEntry(e)
 }
 
 const (
 	// MaxRedrive is the most entries that one Redrive or PurgeDead is for.
 	MaxRedrive = 1000
-	// visitLimit bounds the graves that one Redrive or PurgeDead looks at.
-	visitLimit = 5000
+	// deadScanLimit bounds the graves that one Redrive or PurgeDead looks at.
+	deadScanLimit = 5000
 )
 
 // redrive puts dead entries back into line. Each keeps what it was scheduled
@@ -125,7 +125,7 @@ const (
 // now. An occurrence of a recurring entry, whose key the next one holds, runs
 // beside it.
 func (s *State) redrive(op *Redrive) *DeadResult {
-	v := s.visit(op.Pool, op.Filter, op.Limit, op.From)
+	v := s.scanDead(op.Pool, op.Filter, op.Limit, op.From)
 	start := max(s.w, op.From.Due)
 	after := func(n int) Wall {
 		if op.PerSecond <= 0 {
@@ -143,60 +143,60 @@ func (s *State) redrive(op *Redrive) *DeadResult {
 }
 
 // revive queues a dead entry, due at that time.
-func (s *dueIndex) revive(e *entryRow, due Wall) {
-	e.demand().tenant.pool.graves.Delete(grave{seq: e.seq})
-	next := *e.past
-	next.redriven, next.cameDue = true, e.cameDue()
-	next.diedAt, next.buriedAt = 0, 0
-	e = s.writeEntry(e)
-	s.seq++
-	e.seq, e.first, e.past = s.seq, due, &next
+func (x *dueIndex) revive(e *dueEntry, due Wall) {
+	e.flow().tenant.pool.deadLetters.Delete(deadKey{seq: e.seq})
+	next := *e.extra
+	next.redriven, next.firstDue = true, e.firstDue()
+	next.diedAt, next.deadSince = 0, 0
+	e = x.writeEntry(e)
+	x.seq++
+	e.seq, e.first, e.extra = x.seq, due, &next
 	e.attempts, e.unstarted = 0, 0
-	s.requeue(e, due)
+	x.queueAgain(e, due)
 }
 
 // purge drops dead entries.
 func (s *State) purge(op *PurgeDead) *DeadResult {
-	v := s.visit(op.Pool, op.Filter, op.Limit, op.From)
+	v := s.scanDead(op.Pool, op.Filter, op.Limit, op.From)
 	for _, e := range v.found {
 		s.removeEntry(e)
 	}
 	return &v.DeadResult
 }
 
-// visit is a walk along the graves.
-type visit struct {
+// deadScan is a walk along the graves.
+type deadScan struct {
 	DeadResult
-	found []*entryRow
+	found []*dueEntry
 }
 
-// visit returns up to limit entries that the filter selects, from a place on, and
+// scanDead returns up to limit entries that the filter selects, from a place on, and
 // where to go on.
-func (s *State) visit(pool string, f DeadFilter, limit int, from DeadCursor) visit {
+func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) deadScan {
 	p := s.pools.byName(pool)
 	if p == nil {
-		return visit{DeadResult: DeadResult{Err: poolNotFound(pool)}}
+		return deadScan{DeadResult: DeadResult{Err: poolNotFound(pool)}}
 	}
 	if f.Lane != "" && p.lane(f.Lane) == nil {
-		return visit{DeadResult: DeadResult{Err: noLane("filter.lane", pool, f.Lane)}}
+		return deadScan{DeadResult: DeadResult{Err: unknownLane(pool, "filter.lane", f.Lane)}}
 	}
 	if from.Until == 0 {
 		from.Until = s.seq // what dies later, and so what dies again, is not meant
 	}
-	v, looked := visit{}, 0
+	v, looked := deadScan{}, 0
 	limit = min(max(limit, 1), MaxRedrive)
-	collection.Ascend(p.graves, grave{seq: from.After + 1}, func(g grave) bool {
-		if g.seq > from.Until {
+	collection.Ascend(p.deadLetters, deadKey{seq: from.After + 1}, func(key deadKey) bool {
+		if key.seq > from.Until {
 			return false
 		}
-		if len(v.found) == limit || looked == visitLimit {
+		if len(v.found) == limit || looked == deadScanLimit {
 			v.Next = from
 			return false
 		}
 		looked++
-		from.After = g.seq
-		if g.entry.meantBy(&f) {
-			v.found = append(v.found, g.entry)
+		from.After = key.seq
+		if key.entry.matches(&f) {
+			v.found = append(v.found, key.entry)
 		}
 		return true
 	})
@@ -204,15 +204,15 @@ func (s *State) visit(pool string, f DeadFilter, limit int, from DeadCursor) vis
 	return v
 }
 
-// meantBy says whether the filter means a dead entry.
-func (e *entryRow) meantBy(f *DeadFilter) bool {
-	d := e.demand()
-	return (f.Tenant == "" || f.Tenant == d.tenant.id) && (f.Lane == "" || f.Lane == d.lane.name) &&
-		strings.HasPrefix(e.key, f.KeyPrefix) && (f.Outcome == 0 || f.Outcome == e.end())
+// matches says whether the filter means a dead entry.
+func (e *dueEntry) matches(f *DeadFilter) bool {
+	fl := e.flow()
+	return (f.Tenant == "" || f.Tenant == fl.tenant.id) && (f.Lane == "" || f.Lane == fl.lane.name) &&
+		strings.HasPrefix(e.key, f.KeyPrefix) && (f.Outcome == 0 || f.Outcome == e.lastOutcome())
 }
 
-// end returns how a dead entry's last attempt ended.
-func (e *entryRow) end() Outcome {
+// lastOutcome returns how a dead entry's last attempt ended.
+func (e *dueEntry) lastOutcome() Outcome {
 	h := e.history()
 	return h[len(h)-1].Outcome
 }

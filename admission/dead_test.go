@@ -31,8 +31,8 @@ func (s *story) redrive(op Redrive) *DeadResult {
 func TestHistoryOfFailedAttempts(t *testing.T) {
 	s := tell(t, PoolPolicy{PermitTTL: time.Second, Retry: RetryPolicy{MaxAttempts: 12, Base: time.Second, Max: time.Second}})
 	s.plan(in(0, "a", "k"))
-	if e := s.found("a", "k"); e.past != nil {
-		t.Errorf("a fresh entry has a history: %+v", e.past)
+	if e := s.found("a", "k"); e.extra != nil {
+		t.Errorf("a fresh entry has a history: %+v", e.extra)
 	}
 	var all []Attempt
 	for n := range int32(12) {
@@ -85,11 +85,11 @@ func TestTheDeadAreSweptByAge(t *testing.T) {
 	s.wait(time.Minute)
 	s.dies(in(0, "b", "2"))
 	s.entry(Entry{Index: s.index + 1, T: s.t, W: s.w.Add(365 * 24 * time.Hour)})
-	want(t, "dead after the wall stepped", s.pool().graves.Len(), 2)
+	want(t, "dead after the wall stepped", s.pool().deadLetters.Len(), 2)
 	s.wait(59*time.Minute - 1)
-	want(t, "dead before the hour is over", s.pool().graves.Len(), 2)
+	want(t, "dead before the hour is over", s.pool().deadLetters.Len(), 2)
 	s.wait(1)
-	want(t, "dead when it is", s.pool().graves.Len(), 1)
+	want(t, "dead when it is", s.pool().deadLetters.Len(), 1)
 	want(t, "swept", s.Health(s.t, s.w, "p")[0].Swept, 1)
 	policy.DeadRetention = time.Minute
 	s.put(policy)
@@ -111,7 +111,7 @@ func TestSweepsAreBounded(t *testing.T) {
 	}
 	s.wait(time.Minute)
 	for _, left := range []int{all - sweepLimit, all - 2*sweepLimit, 0} {
-		want(t, "dead", s.pool().graves.Len(), left)
+		want(t, "dead", s.pool().deadLetters.Len(), left)
 		s.wait(0)
 	}
 }
@@ -127,7 +127,7 @@ func TestRedrive(t *testing.T) {
 	s.put(PoolPolicy{Retry: RetryPolicy{MaxAttempts: 9}})
 	r := s.redrive(Redrive{})
 	want(t, "redriven", *r, DeadResult{Count: 1})
-	want(t, "dead", s.pool().graves.Len(), 0)
+	want(t, "dead", s.pool().deadLetters.Len(), 0)
 	want(t, "as it was scheduled", s.status(in(0, "a", "k")).Status, ScheduleUnchanged)
 	claims := s.poll(2)
 	want(t, "order", fmt.Sprint(keys(claims)), "[younger k]")
@@ -209,14 +209,14 @@ func TestRedriveAtARate(t *testing.T) {
 			want(t, fmt.Sprint(i, " is due"), e.due, birth.Add(due*time.Millisecond))
 		}
 	}
-	want(t, "dead", s.pool().graves.Len(), 1)
+	want(t, "dead", s.pool().deadLetters.Len(), 1)
 }
 
 // A call looks at a bounded number of graves, and says where to go on.
 func TestRedriveLooksAtABoundedNumber(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.quick = true
-	for i := range visitLimit + 10 {
+	for i := range deadScanLimit + 10 {
 		s.dies(in(0, "a", fmt.Sprint("k", i)))
 	}
 	s.dies(in(0, "b", "k"))
@@ -243,7 +243,7 @@ func TestRedriveAnOccurrence(t *testing.T) {
 	want(t, "the redriven one's boundary", claims[1].DueAt, birth)
 	want(t, "the redriven one's attempt", claims[1].Attempt, 1)
 	s.release(claims[1].Permit.Token, with(OutcomeFailed))
-	want(t, "dead", s.pool().graves.Len(), 1)
+	want(t, "dead", s.pool().deadLetters.Len(), 1)
 	s.redrive(Redrive{})
 	s.release(s.poll(1)[0].Permit.Token)
 	s.release(claims[0].Permit.Token)
@@ -265,7 +265,7 @@ func TestUnscheduleWithRedrivenOccurrences(t *testing.T) {
 	want(t, "was claimed", r.WasClaimed, true)
 	want(t, "the redriven claim", s.release(claimed.Permit.Token).Result, LeaseCancelled)
 	want(t, "entries", s.State.due.entries.Len(), 1)
-	want(t, "dead", s.pool().graves.Len(), 1)
+	want(t, "dead", s.pool().deadLetters.Len(), 1)
 	again := s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})[0].(*UnscheduleResult)
 	want(t, "again, with the dead alone", again.Err.Reason, EntryNotFound)
 }
@@ -276,7 +276,7 @@ func TestRedrivenOccurrencesAreKept(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Retry: RetryPolicy{MaxAttempts: 1}})
 	s.quick = true
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Second, MaxAttempts: 1})
-	for range keptLetters {
+	for range keptOccurrences {
 		s.release(s.poll(1)[0].Permit.Token, with(OutcomeFailed))
 		s.wait(time.Second)
 	}
@@ -284,8 +284,8 @@ func TestRedrivenOccurrencesAreKept(t *testing.T) {
 	s.wait(time.Second)
 	next := s.poll(1)[0] // the entry itself: it came due before them
 	s.release(next.Permit.Token, with(OutcomeFailed))
-	want(t, "occurrences and the entry", s.State.due.entries.Len(), keptLetters+1)
-	want(t, "dead", s.pool().graves.Len(), 0)
+	want(t, "occurrences and the entry", s.State.due.entries.Len(), keptOccurrences+1)
+	want(t, "dead", s.pool().deadLetters.Len(), 0)
 	want(t, "swept", s.pool().swept, 1)
 }
 
@@ -312,14 +312,14 @@ func TestLettersKeepWithinTheLimits(t *testing.T) {
 			}
 			fail(10)
 			want(t, "entries", s.State.due.entries.Len(), 4)
-			latest, _ := s.pool().graves.Max()
+			latest, _ := s.pool().deadLetters.Max()
 			want(t, "the latest letter", latest.entry.first, birth.Add(9*time.Second))
 			want(t, "dropped", s.pool().swept, 7)
 			s.do(&PurgeDead{Pool: "p", Limit: 10})
 			s.plan(every("l"), every("m"), every("n"))
 			fail(1)
 			want(t, "entries where they alone have room", s.State.due.entries.Len(), 4)
-			want(t, "letters then", s.pool().graves.Len(), 0)
+			want(t, "letters then", s.pool().deadLetters.Len(), 0)
 		})
 	}
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// demand is what one tenant wants in one track of a lane. Its identity is stable while the
+// flow is what one tenant wants in one track of a lane. Its identity is stable while the
 // tenant is known; what is replicated of it stands in row.
-type demand struct {
+type flow struct {
 	tenant *tenant
 	lane   *lane
 	track  *track
-	row    *demandRow // nil while only looked at, see tenant.demand
+	row    *flowRow // nil while only looked at, see tenant.demand
 
 	num    uint64 // only of this process, given when it is registered
 	active int64
@@ -24,80 +24,80 @@ type demand struct {
 	ring   ring                   // routes with due entries that may be served, in turn
 	heads  collection.Heap[*route]
 	due    int64 // entries counted as due, but those of paused groups
-	// parked is a heap of the ready queues of paused groups, by their heads; parkedDue
+	// pausedQueues is a heap of the ready queues of paused groups, by their heads; pausedDue
 	// counts their entries that are counted as due.
-	parked    collection.Heap[*queue]
-	parkedDue int64
+	pausedQueues collection.Heap[*queue]
+	pausedDue    int64
 	// queued counts the waiters in line, by whether they take tokens only; locked
 	// those that wait for a lock first.
 	queued [2]int64
 	locked int64
-	// keyWaiters counts those that are parked for a KEY bucket.
-	keyWaiters int64
+	// parked counts those that are parked for a KEY bucket.
+	parked int64
 	// firstQueued is the first of each of the two queues, or nil.
 	firstQueued [2]*waiter
-	// unsettled says whether it is marked to be seated anew.
-	unsettled bool
-	// aside says that it is set aside for the rest of a dispatch.
-	aside bool
+	// dirty says whether it is marked to be seated anew.
+	dirty bool
+	// skipped says that it is set aside for the rest of a dispatch.
+	skipped bool
 	// granting is set while it is out of the order only to be charged for a grant.
 	granting bool
-	// asking is its line in a dispatch, if it has one.
-	asking *askLine
+	// pending is its line in a dispatch, if it has one.
+	pending *pendingQueue
 }
 
 // oldestDue returns when the oldest of the demand's due entries first came due, those
 // of paused groups aside.
-func (d *demand) oldestDue() (due Wall, ok bool) {
-	if len(d.heads) == 0 {
+func (f *flow) oldestDue() (due Wall, ok bool) {
+	if len(f.heads) == 0 {
 		return 0, false
 	}
-	return d.heads[0].headed.first, true
+	return f.heads[0].head.first, true
 }
 
-// oldestParked returns the same of the entries of paused groups.
-func (d *demand) oldestParked() (due Wall, ok bool) {
-	if len(d.parked) == 0 {
+// oldestPaused returns the same of the entries of paused groups.
+func (f *flow) oldestPaused() (due Wall, ok bool) {
+	if len(f.pausedQueues) == 0 {
 		return 0, false
 	}
-	return d.parked[0].headed.first, true
+	return f.pausedQueues[0].head.first, true
 }
 
 // headPlace returns the place in line of what the source wants first.
-func (d *demand) headPlace(src source) place {
+func (f *flow) headPlace(src source) place {
 	if src == fromEntries {
-		return d.ring.front.headed
+		return f.ring.front.head
 	}
-	return d.headWaiter(src).place()
+	return f.headWaiter(src).place()
 }
 
-// demandRow is what is replicated of a demand.
-type demandRow struct {
+// flowRow is what is replicated of a demand.
+type flowRow struct {
 	version uint32
-	*demand
-	tags   [classCount]int64
-	rems   [classCount]int64
-	weight int64 // by which rems were left
-	seats  [sourceCount]seating
+	*flow
+	tags    [classCount]int64
+	rems    [classCount]int64
+	weight  int64 // by which rems were left
+	sources [sourceCount]sourceState
 	// backlog was reported, and holds until reported.
 	backlog  int64
 	reported Instant
-	// standing follows from all else; it is here for pictures to show.
-	standing standing
+	// totals follows from all else; it is here for pictures to show.
+	totals flowTotals
 	// lingers is until when its entries wait for a whole batch, else 0.
 	lingers Wall
 	// uncappedAt is when a limit of its tenant last stopped holding it, or 0. It is
 	// recorded from level 2, in pools with a yield.
 	uncappedAt Wall
-	// totals, credit and estimate are as in DemandRow. marks is replaced, never changed.
-	totals           [classCount]int64
+	// totals, credit and estimate are as in FlowRow. marks is replaced, never changed.
+	laneTags         [classCount]int64
 	credit, estimate int64
 	marks            []mark
 }
 
-// seating is where one source of a demand stands.
-type seating struct {
-	seat seat
+// sourceState is where one source of a demand stands.
+type sourceState struct {
+	state queueState
 	// key and seq are its place in the order: the tag with which it took its seat,
 	// for entries less the shift of then.
 	key int64
@@ -116,27 +116,27 @@ const (
 	fromRateWaiters // they take tokens only
 	fromReports     // never served, only counted
 	sourceCount
-	orderedSources = fairqueue.Sources // all but reports
+	queuedSources = fairqueue.Sources // all but reports
 )
 
-func (d *demand) key() demandKey { return demandKey{d.tenant.num, d.lane.name, d.track.category} }
+func (f *flow) key() flowKey { return flowKey{f.tenant.num, f.lane.name, f.track.category} }
 
-// demandItem keys a demand in State.demands.
-type demandItem struct {
+// flowItem keys a demand in State.demands.
+type flowItem struct {
 	tenant uint64
-	row    *demandRow
+	row    *flowRow
 }
 
-func (d *demandRow) item() demandItem { return demandItem{d.tenant.num, d} }
+func (row *flowRow) item() flowItem { return flowItem{row.tenant.num, row} }
 
-func demandItemLess(a, b demandItem) bool {
+func flowItemLess(a, b flowItem) bool {
 	if a.tenant != b.tenant {
 		return a.tenant < b.tenant
 	}
 	return a.row.track.compare(b.row.track) < 0
 }
 
-func demandLess(a, b *demand) bool {
+func flowLess(a, b *flow) bool {
 	if a.tenant.num != b.tenant.num {
 		return a.tenant.num < b.tenant.num
 	}
@@ -150,123 +150,123 @@ func (tr *track) compare(o *track) int {
 	return cmp.Compare(tr.category, o.category)
 }
 
-// demand returns the tenant's demand in the lane's own track.
-func (t *tenant) demand(l *lane) *demand { return t.demandOn(&l.track) }
+// flow returns the tenant's demand in the lane's own track.
+func (t *tenant) flow(l *lane) *flow { return t.flowOn(&l.track) }
 
-// demandOn returns the tenant's demand in a track. One that is not known is made
+// flowOn returns the tenant's demand in a track. One that is not known is made
 // up for looking at and leaves no trace unless it is registered.
-func (t *tenant) demandOn(tr *track) *demand {
-	for _, d := range t.demands {
-		if d.track == tr {
-			return d
+func (t *tenant) flowOn(tr *track) *flow {
+	for _, f := range t.flows {
+		if f.track == tr {
+			return f
 		}
 	}
-	return &demand{tenant: t, lane: tr.lane, track: tr}
+	return &flow{tenant: t, lane: tr.lane, track: tr}
 }
 
-// registerDemand makes the demand, and its tenant, known.
-func (s *State) registerDemand(d *demand) {
-	if d.row != nil {
+// registerFlow makes the demand, and its tenant, known.
+func (s *State) registerFlow(f *flow) {
+	if f.row != nil {
 		return
 	}
-	s.register(d.tenant)
-	s.fair.adoptDemand(d, &demandRow{version: s.version, demand: d, weight: d.tenant.share.weight})
+	s.register(f.tenant)
+	s.fair.addFlow(f, &flowRow{version: s.version, flow: f, weight: f.tenant.config.weight})
 }
 
-// adoptDemand enters a demand with its row into the state.
-func (s *scheduler) adoptDemand(d *demand, row *demandRow) {
+// addFlow enters a demand with its row into the state.
+func (s *scheduler) addFlow(f *flow, row *flowRow) {
 	s.locals++
-	d.num, d.row = s.locals, row
-	t := d.tenant // places in line must not depend on which lane was known first
-	i, _ := slices.BinarySearchFunc(t.demands, d.track, func(other *demand, tr *track) int { return other.track.compare(tr) })
-	d.track.demands++
-	t.demands = slices.Insert(t.demands, i, d)
-	s.demands.Set(row.item())
+	f.num, f.row = s.locals, row
+	t := f.tenant // places in line must not depend on which lane was known first
+	i, _ := slices.BinarySearchFunc(t.flows, f.track, func(other *flow, tr *track) int { return other.track.compare(tr) })
+	f.track.flows++
+	t.flows = slices.Insert(t.flows, i, f)
+	s.flows.Set(row.item())
 }
 
-// writeDemand returns the demand's row for writing.
-func (s *scheduler) writeDemand(d *demand) *demandRow {
-	if d.row.version != s.version {
-		row := *d.row
+// writeFlow returns the demand's row for writing.
+func (s *scheduler) writeFlow(f *flow) *flowRow {
+	if f.row.version != s.version {
+		row := *f.row
 		row.version = s.version
-		d.row = &row
-		s.demands.Set(row.item())
+		f.row = &row
+		s.flows.Set(row.item())
 	}
-	return d.row
+	return f.row
 }
 
 // kind returns the class in which the demand would be served.
-func (d *demand) kind() classKind {
-	t := d.tenant
-	if t.share.preferred > t.activeUpTo(d.lane.rank) {
+func (f *flow) kind() classKind {
+	t := f.tenant
+	if t.config.preferred > t.activeUpTo(f.lane.rank) {
 		return entitled
 	}
 	return borrowing
 }
 
-// seat is where a source of demand stands: in the order of a class, or held for
+// queueState is where a source of demand stands: in the order of a class, or held for
 // a reason of its tenant's own.
-type seat uint8
+type queueState uint8
 
 const (
-	unseated seat = iota
-	seatEntitled
-	seatBorrowing
-	seatHeld // plus the reason
+	notQueued queueState = iota
+	queuedEntitled
+	queuedBorrowing
+	heldBase // plus the reason
 )
 
-func seatOf(k classKind) seat   { return seatEntitled + seat(k) }
-func heldSeat(r Reason) seat    { return seatHeld + seat(r) }
-func (s seat) ordered() bool    { return s == seatEntitled || s == seatBorrowing }
-func (s seat) class() classKind { return classKind(s - seatEntitled) }
-func (s seat) reason() Reason {
-	if s < seatHeld {
+func queuedAs(k classKind) queueState { return queuedEntitled + queueState(k) }
+func heldFor(r Reason) queueState     { return heldBase + queueState(r) }
+func (s queueState) queued() bool     { return s == queuedEntitled || s == queuedBorrowing }
+func (s queueState) class() classKind { return classKind(s - queuedEntitled) }
+func (s queueState) reason() Reason {
+	if s < heldBase {
 		return ReasonNone
 	}
-	return Reason(s - seatHeld)
+	return Reason(s - heldBase)
 }
 
 // serves says whether entries of the demand may be served that need not wait for
 // more of them.
-func (d *demand) serves() bool { return !d.ring.empty() && !d.lingers() }
+func (f *flow) serves() bool { return !f.ring.empty() && !f.lingers() }
 
 // has says whether the source wants anything.
-func (d *demand) has(src source) bool {
+func (f *flow) has(src source) bool {
 	switch src {
 	case fromEntries: // of paused groups, too
-		return len(d.parked) > 0 || d.serves()
+		return len(f.pausedQueues) > 0 || f.serves()
 	case fromReports:
-		return d.row.backlog > 0
+		return f.row.backlog > 0
 	}
-	return d.queued[src-fromWaiters] > 0
+	return f.queued[src-fromWaiters] > 0
 }
 
 // classify says where a source belongs, and for one that waits for tokens, when
 // they come.
-func (s *scheduler) classify(d *demand, src source) (seat, Instant) {
-	if !d.has(src) {
-		return unseated, logtime.Never
+func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
+	if !f.has(src) {
+		return notQueued, logtime.Never
 	}
-	t := d.tenant
-	u := s.headUsage(d, src)
+	t := f.tenant
+	u := s.headUsage(f, src)
 	why, at := t.rateReason(&u, s.t)
 	switch {
-	case t.paused() || d.lane.paused, src == fromEntries && !d.serves(): // all of paused groups
-		return heldSeat(Paused), logtime.Never
-	case src == fromEntries && t.pool.costlyEntries > 0 && !d.grantable(&u, s.t): // or it would hold up all behind it
-		return heldSeat(NeverGrantable), logtime.Never
+	case t.paused() || f.lane.paused, src == fromEntries && !f.serves(): // all of paused groups
+		return heldFor(Paused), logtime.Never
+	case src == fromEntries && t.pool.costlyEntries > 0 && !f.grantable(&u, s.t): // or it would hold up all behind it
+		return heldFor(NeverGrantable), logtime.Never
 	case why == Blocked || why == Exhausted:
-		return heldSeat(why), logtime.Never
-	case src != fromRateWaiters && d.capReason() != ReasonNone:
-		return heldSeat(d.capReason()), logtime.Never
+		return heldFor(why), logtime.Never
+	case src != fromRateWaiters && f.capReason() != ReasonNone:
+		return heldFor(f.capReason()), logtime.Never
 	case why != ReasonNone:
-		return heldSeat(why), at
+		return heldFor(why), at
 	}
-	if before := s.shortBefore(d, src); before != nil {
+	if before := s.shortBefore(f, src); before != nil {
 		why, at = t.rateReason(&before.Usage, s.t)
-		return heldSeat(why), at
+		return heldFor(why), at
 	}
-	return seatOf(d.kind()), logtime.Never
+	return queuedAs(f.kind()), logtime.Never
 }
 
 // rateReason returns the first reason for which the tenant's own buckets refuse

@@ -28,8 +28,8 @@ type dispatch struct {
 	short      bool
 	passedOver []*track
 	gate       entryGate
-	// buried counts the entries that polls found past their deadline.
-	buried int
+	// deadLettered counts the entries that polls found past their deadline.
+	deadLettered int
 }
 
 // serveLimit bounds the waiters of a pool that one log entry grants what they asked for;
@@ -37,16 +37,16 @@ type dispatch struct {
 const serveLimit = 250
 
 // dispatch answers the asks and serves the waiters and polls of one pool.
-func (s *State) dispatch(p *pool, asks []*ask, polls []*poll) {
-	s.updateYields(p, asks)
+func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
+	s.updateYields(p, acquires)
 	d := dispatch{State: s, polls: polls}
 	s.fair.polled = len(polls) > 0
-	p.lineUp(asks, s.seq)
+	p.groupPending(acquires, s.seq)
 	d.serveAll(p)
 	p.reserved, p.reserver = d.reserved, d.holder
-	s.fair.settleSeats() // those set aside
+	s.fair.requeueDirty() // those set aside
 	for _, q := range polls {
-		s.conclude(q)
+		s.finishPoll(q)
 	}
 }
 
@@ -57,7 +57,7 @@ func (d *dispatch) serveAll(p *pool) {
 	for d.fair.turn = 0; d.fair.turn < len(p.lanes)*int(classCount); d.fair.turn++ {
 		l, k := p.lanes[d.fair.turn/int(classCount)], classKind(d.fair.turn%int(classCount))
 		if l.rank == ordered {
-			p.lines[l.rank].order()
+			p.pending[l.rank].init()
 			ordered++
 		}
 		if p.featureLevel.has(pollsCountByLane) {
@@ -75,19 +75,19 @@ func (d *dispatch) serveAll(p *pool) {
 // serve goes through one class of one lane until nothing in it can be served, every
 // ask being answered, or until somebody comes before it.
 func (d *dispatch) serve(l *lane, k classKind) {
-	lines := &l.pool.lines[l.rank]
+	queues := &l.pool.pending[l.rank]
 	d.short, d.passedOver = d.gate.closed, d.passedOver[:0]
 	for !d.fair.overtaken {
-		line := lines.first(k)
-		next, due, any := d.next(l, k)
+		pq := queues.first(k)
+		next, due, ok := d.next(l, k)
 		switch {
-		case line == nil && !any:
+		case pq == nil && !ok:
 			return
-		case line != nil && (!any || line.before(next)):
-			a := line.first
-			a.demand = line.demand
-			d.answer(a)
-			lines.advance()
+		case pq != nil && (!ok || pq.before(next)):
+			a := pq.first
+			a.flow = pq.flow
+			d.decideAcquire(a)
+			queues.advance()
 		default:
 			d.serveNext(next, due)
 		}
@@ -98,18 +98,18 @@ func (d *dispatch) serve(l *lane, k classKind) {
 // serveNext serves what stands at a position, or notes why it cannot be. due says that the
 // position is that of due entries, even if a waiter of the same demand takes the turn.
 func (d *dispatch) serveNext(next position, due bool) {
-	dm, entries := next.Flow, next.Source == fromEntries
-	u := d.fair.headUsage(dm, next.Source)
-	short := dm.lane.shortage(dm, &u, d.t)
+	f, entries := next.Flow, next.Source == fromEntries
+	u := d.fair.headUsage(f, next.Source)
+	short := f.lane.shortage(f, &u, d.t)
 	switch {
 	case u.Keys != "" && d.parks(next):
 	case due && d.gate.passesOver(next, &u, short, d.t):
-		d.passedOver = append(d.passedOver, dm.track)
+		d.passedOver = append(d.passedOver, f.track)
 	case short != 0 && entries:
 		d.short = true // and so are all after it
 		d.gate.lacksCommon(&u)
 	case entries:
-		d.serveDue(dm, &u)
+		d.serveDue(f, &u)
 	case short != 0 || d.served == serveLimit:
 		d.holder, d.reserved = next, true
 	default:
@@ -125,7 +125,7 @@ func (d *dispatch) next(l *lane, k classKind) (first position, due, ok bool) {
 	}
 	first, ok = l.firstWaiter(k, d.t)
 	if len(d.polls) > 0 && !d.short && !l.yielding && l.slotFor(k) {
-		if at, any := d.nextDue(l, k); any && (!ok || at.Before(first)) {
+		if at, found := d.nextDue(l, k); found && (!ok || at.Before(first)) {
 			return at.Flow.waiterOr(at, k), true, true
 		}
 	}
@@ -134,11 +134,11 @@ func (d *dispatch) next(l *lane, k classKind) (first position, due, ok bool) {
 
 // waiterOr returns the position of the demand's waiter, which goes before its
 // entries, if it has one in the class; else that of its entries.
-func (d *demand) waiterOr(due position, k classKind) position {
+func (f *flow) waiterOr(due position, k classKind) position {
 	own := due
-	for src := fromWaiters; src < orderedSources; src++ {
-		if d.row.seats[src].seat == seatOf(k) && (own == due || d.position(src).Before(own)) {
-			own = d.position(src)
+	for src := fromWaiters; src < queuedSources; src++ {
+		if f.row.sources[src].state == queuedAs(k) && (own == due || f.position(src).Before(own)) {
+			own = f.position(src)
 		}
 	}
 	due.Source = own.Source
@@ -146,79 +146,79 @@ func (d *demand) waiterOr(due position, k classKind) position {
 }
 
 // nextDue returns the first due demand of the class that a poll has room for.
-func (d *dispatch) nextDue(l *lane, k classKind) (first position, any bool) {
+func (d *dispatch) nextDue(l *lane, k classKind) (first position, found bool) {
 	for _, q := range d.polls {
 		if !q.wants(l) {
 			continue
 		}
 		for _, tr := range l.tracks {
-			if at, ok := q.first(tr, k); ok && (!any || at.Before(first)) && !slices.Contains(d.passedOver, tr) {
-				first, any = at, true
+			if at, ok := q.first(tr, k); ok && (!found || at.Before(first)) && !slices.Contains(d.passedOver, tr) {
+				first, found = at, true
 			}
 		}
 	}
-	return first, any
+	return first, found
 }
 
 // serveWaiter grants what the first waiter at the position asked for.
 func (d *dispatch) serveWaiter(at position) {
-	dm := at.Flow
-	w := dm.headWaiter(at.Source)
+	f := at.Flow
+	w := f.headWaiter(at.Source)
 	if w == nil { // its lock was taken, or its job, by another grant
-		d.fair.reseat(dm)
+		d.fair.requeue(f)
 		return
 	}
-	d.fair.leaveOrders(dm)
+	d.fair.dequeueAll(f)
 	n := w.need()
-	order := order{
+	spec := grantSpec{
 		Usage: w.Usage, ttl: w.ttl, nonce: w.nonce, worker: w.worker,
-		lock: n.lock, job: n.job, slotless: w.slotless, settle: w.settle,
+		lock: n.lock, job: n.job, rateOnly: w.rateOnly, settle: w.settle,
 	}
 	d.served++
-	told := d.endWait(w, Decision{})
-	d.granted(d.grant(dm, order), w.requestID, w.digest, &told.Decision)
-	d.moved(dm.tenant)
+	result := d.endWait(w, Decision{})
+	d.recordGrant(d.grant(f, spec), w.requestID, w.digest, &result.Decision)
+	d.moved(f.tenant)
 }
 
 // serveDue gives the demand's next entry to the first poll that takes it. A
 // demand whose cycle is full for every poll is set aside until the end, and so is one
 // with more overdue entries than this log entry may bury. checked is the usage that the
 // pool has tokens for.
-func (d *dispatch) serveDue(dm *demand, checked *limit.Usage) {
-	to := d.pollFor(dm)
-	if to == nil || d.buried == overdueLimit && d.due.overdue(d.fair.firstEntry(dm)) {
-		d.fair.leaveSeat(dm, fromEntries)
-		d.fair.stand(dm)
-		dm.aside = true
-		d.fair.unsettle(dm)
+func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
+	to := d.pollFor(f)
+	if to == nil || d.deadLettered == overdueLimit && d.due.overdue(d.fair.firstEntry(f)) {
+		d.fair.dequeue(f, fromEntries)
+		d.fair.updateTotals(f)
+		f.skipped = true
+		d.fair.markDirty(f)
 		return
 	}
-	switch e, ok := d.head(dm); {
-	case !ok, dm.lane.pool.weighsEntries() && e.usage() != *checked: // the wall clock stepped back
+	switch e, ok := d.head(f); {
+	case !ok, f.lane.pool.weighsEntries() && e.usage() != *checked: // the wall clock stepped back
 	case d.due.overdue(e):
-		d.buried = min(d.buried+1, overdueLimit)
+		d.deadLettered = min(d.deadLettered+1, overdueLimit)
 		d.missDeadline(e)
 	default:
-		d.fair.leaveOrders(dm)
-		d.claim(to, dm, e)
+		d.fair.dequeueAll(f)
+		d.claim(to, f, e)
 	}
-	d.fair.reseatTenant(dm.tenant)
-	d.moved(dm.tenant)
+	d.fair.requeueTenant(f.tenant)
+	d.moved(f.tenant)
 }
 
 // moved puts what the tenant asks for where its tags and classes are now.
 func (d *dispatch) moved(t *tenant) {
-	for _, dm := range t.demands {
-		if dm.asking != nil {
-			t.pool.lines[dm.lane.rank].moved(dm.asking)
+	for _, f := range t.flows {
+		if f.pending != nil {
+			t.pool.pending[f.lane.rank].moved(f.pending)
 		}
 	}
 }
 
 // pollFor returns the first poll that takes the demand's next entry, or nil.
-func (d *dispatch) pollFor(dm *demand) *poll {
+func (d *dispatch) pollFor(f *flow) *poll {
 	for _, q := range d.polls {
-		if q.takes(dm) && !d.permitTable.nodeFull(q.op.Node, dm.tenant) {
+		if q.takes(f) && !d.permits.nodeFull(q.op.Node, f.tenant) {
 			return q
 		}
 	}
@@ -228,10 +228,10 @@ func (d *dispatch) pollFor(dm *demand) *poll {
 // head returns the demand's next entry: the first of the route whose turn it is.
 // A wall clock that stepped back can leave queues ready whose head is not due any
 // more; they go dormant again.
-func (d *dispatch) head(dm *demand) (*entryRow, bool) {
-	for !dm.ring.empty() {
-		q := dm.ring.front.ready[0]
-		if first, _ := d.due.firstInLine(q); first.at.first <= d.w {
+func (d *dispatch) head(f *flow) (*dueEntry, bool) {
+	for !f.ring.empty() {
+		q := f.ring.front.ready[0]
+		if first, _ := d.due.firstQueued(q); first.at.first <= d.w {
 			return first.entry, true
 		}
 		d.due.unready(q)
@@ -240,39 +240,39 @@ func (d *dispatch) head(dm *demand) (*entryRow, bool) {
 }
 
 // firstEntry is head without a look at the wall clock. The ring must not be empty.
-func (s *scheduler) firstEntry(d *demand) *entryRow {
-	first, _ := d.ring.front.ready[0].firstIn(s.line)
+func (s *scheduler) firstEntry(f *flow) *dueEntry {
+	first, _ := f.ring.front.ready[0].firstIn(s.queued)
 	return first.entry
 }
 
 // claim grants the entry's permit to the poll, or one for a batch that begins with
 // it.
-func (d *dispatch) claim(q *poll, dm *demand, e *entryRow) {
+func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 	u := e.usage()
-	entries := []*entryRow{d.begin(dm, e)}
-	for room := d.roomIn(q, dm, e); int64(len(entries)) < room; {
-		e, ok := d.head(dm)
+	entries := []*dueEntry{d.begin(f, e)}
+	for room := d.roomIn(q, f, e); int64(len(entries)) < room; {
+		e, ok := d.head(f)
 		if !ok || !d.due.joinsBatch(e, entries[0]) {
 			break
 		}
-		entries = append(entries, d.begin(dm, e))
+		entries = append(entries, d.begin(f, e))
 	}
 	if len(entries) > 1 {
-		d.claimBatch(q, dm, entries)
+		d.claimBatch(q, f, entries)
 		return
 	}
 	e = entries[0]
-	p := d.grant(dm, order{
-		Usage: u, ttl: q.op.TTL, nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID, entry: e.key, letter: e.letter,
+	p := d.grant(f, grantSpec{
+		Usage: u, ttl: q.op.TTL, nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID, entry: e.key, occurrence: e.occurrence,
 	})
 	e.claim = p.token.key()
-	q.count(dm)
-	q.take(d.claimOf(holding{permit: p}, e))
+	q.count(f)
+	q.take(d.claimOf(permitRef{permit: p}, e))
 }
 
 // begin takes the entry out of its queue for another attempt.
-func (d *dispatch) begin(dm *demand, e *entryRow) *entryRow {
-	d.due.rotate(dm.ring.front)
+func (d *dispatch) begin(f *flow, e *dueEntry) *dueEntry {
+	d.due.rotate(f.ring.front)
 	d.due.dequeue(e)
 	e = d.due.writeEntry(e)
 	e.state = entryClaimed
@@ -280,22 +280,22 @@ func (d *dispatch) begin(dm *demand, e *entryRow) *entryRow {
 	if e.recur != nil {
 		next, skipped := e.recur.measure(e.first, d.w)
 		e.recur = &next
-		dm.tenant.pool.skipped += skipped
+		f.tenant.pool.skipped += skipped
 	}
 	return e
 }
 
-// reseatTenant queues the tenant's flows again after a grant. Entries that were set aside wait
+// requeueTenant queues the tenant's flows again after a grant. Entries that were set aside wait
 // for the end of the dispatch.
-func (s *scheduler) reseatTenant(t *tenant) {
+func (s *scheduler) requeueTenant(t *tenant) {
 	if !s.featureLevel.has(oldestBreaksTies) {
-		s.legacyReseatTenant(t)
+		s.legacyRequeueTenant(t)
 		return
 	}
-	for _, d := range t.demands {
-		if d.stands() {
-			s.leaveSeats(d)
+	for _, f := range t.flows {
+		if f.live() {
+			s.reclassify(f)
 		}
 	}
-	s.enter()
+	s.enqueueEntrants()
 }

@@ -21,35 +21,35 @@ func (r *registry) open(name string) *pool {
 	return nil
 }
 
-// leftBy returns what is in use and not in the next policy, as the pools that
+// removedBy returns what is in use and not in the next policy, as the pools that
 // drain and as what to tell of them.
-func (s *State) leftBy(next *Policy) (left Policy, told []Draining) {
+func (s *State) removedBy(next *Policy) (left Policy, report []Draining) {
 	for _, p := range s.pools.list {
 		cfg := policy.FindPool(next, p.name)
 		if cfg == nil {
 			if n := p.use(); n != (use{}) {
-				left.Pools = append(left.Pools, *s.present(p))
-				told = append(told, n.draining(p.name, ""))
+				left.Pools = append(left.Pools, *s.effectivePolicy(p))
+				report = append(report, n.draining(p.name, ""))
 			}
 			continue
 		}
 		gone := PoolPolicy{Name: p.name}
 		for _, l := range p.lanes {
 			if n := l.use(); policy.FindLane(cfg, l.name) == nil && n != (use{}) {
-				gone.Lanes = append(gone.Lanes, *policy.FindLane(s.present(p), l.name))
-				told = append(told, n.draining(p.name, l.name))
+				gone.Lanes = append(gone.Lanes, *policy.FindLane(s.effectivePolicy(p), l.name))
+				report = append(report, n.draining(p.name, l.name))
 			}
 		}
 		if len(gone.Lanes) > 0 {
 			left.Pools = append(left.Pools, gone)
 		}
 	}
-	return left, told
+	return left, report
 }
 
-// present returns what a pool is configured by: the policy, with the lanes that
+// effectivePolicy returns what a pool is configured by: the policy, with the lanes that
 // drain below all others. A pool that drains as a whole is no more in the policy.
-func (s *State) present(p *pool) *PoolPolicy {
+func (s *State) effectivePolicy(p *pool) *PoolPolicy {
 	cfg, left := policy.FindPool(&s.policy, p.name), policy.FindPool(&s.draining, p.name)
 	switch {
 	case cfg == nil:
@@ -70,7 +70,7 @@ func (s *State) finishDrains() {
 	if !s.drained() {
 		return
 	}
-	s.draining, _ = s.leftBy(&s.policy)
+	s.draining, _ = s.removedBy(&s.policy)
 	s.configure(nil)
 }
 
@@ -90,9 +90,9 @@ func (s *State) drained() bool {
 	return false
 }
 
-// refusesToLeave says why a policy may not leave behind what it does: it is in
+// checkRemoval says why a policy may not leave behind what it does: it is in
 // use and not to drain, or too much would drain at once.
-func (s *State) refusesToLeave(op *ApplyPolicy, left Policy) *Error {
+func (s *State) checkRemoval(op *ApplyPolicy, left Policy) *Error {
 	for i := range left.Pools {
 		p := s.pools.byName(left.Pools[i].Name)
 		if policy.FindPool(&op.Policy, p.name) == nil {

@@ -21,7 +21,7 @@ func TestWaitsThatEndTogetherEndInParts(t *testing.T) {
 	for _, ended := range []int{endLimit, endLimit, 10, 0} {
 		want(t, "waits that end", len(s.Ended()), ended)
 		at, ok := s.State.Deadline()
-		want(t, "an entry is due for the others", ok && at <= s.t, s.waitList.waiters.Len() > 0)
+		want(t, "an entry is due for the others", ok && at <= s.t, s.waiters.rows.Len() > 0)
 		s.wait(0)
 	}
 	check(t, s.State)

@@ -17,18 +17,18 @@ const (
 	entryDead
 )
 
-// entryRow is an entry of the due-work index, keyed by tenant and key. While it
+// dueEntry is an entry of the due-work index, keyed by tenant and key. While it
 // is queued it also stands in line or delayed.
-type entryRow struct {
+type dueEntry struct {
 	version  uint32
 	state    entryState
 	delayed  bool
 	relative bool
 	// unstarted counts how often it was given back unstarted.
 	unstarted uint8
-	// letter tells an occurrence that died from its recurring entry; 0 for every
+	// occurrence tells an occurrence that died from its recurring entry; 0 for every
 	// other entry.
-	letter uint64
+	occurrence uint64
 	// attempts counts those begun.
 	attempts    int32
 	maxAttempts int32
@@ -53,16 +53,16 @@ type entryRow struct {
 	due, first Wall
 	seq        uint64
 	claim      permitKey
-	// past is what failed attempts left, a pending rerun and the terms; nil without any.
-	past *past
+	// extra is what failed attempts left, a pending rerun and the terms; nil without any.
+	extra *entryExtra
 }
 
 // entryItem keys an entry in State.entries.
 type entryItem struct {
-	tenant uint64
-	key    string
-	letter uint64
-	row    *entryRow
+	tenant     uint64
+	key        string
+	occurrence uint64
+	row        *dueEntry
 }
 
 func entryLess(a, b entryItem) bool {
@@ -72,48 +72,48 @@ func entryLess(a, b entryItem) bool {
 	if a.key != b.key {
 		return a.key < b.key
 	}
-	return a.letter < b.letter
+	return a.occurrence < b.occurrence
 }
 
-func (e *entryRow) item() entryItem { return entryItem{e.demand().tenant.num, e.key, e.letter, e} }
+func (e *dueEntry) item() entryItem { return entryItem{e.flow().tenant.num, e.key, e.occurrence, e} }
 
-func (e *entryRow) place() place    { return place{e.first, e.seq} }
-func (e *entryRow) demand() *demand { return e.queue.route.demand }
+func (e *dueEntry) place() place { return place{e.first, e.seq} }
+func (e *dueEntry) flow() *flow  { return e.queue.route.flow }
 
 // entry returns the tenant's entry of that key, or nil.
-func (s *dueIndex) entry(t *tenant, key string) *entryRow { return s.occurrence(t, key, 0) }
+func (x *dueIndex) entry(t *tenant, key string) *dueEntry { return x.occurrence(t, key, 0) }
 
 // occurrence returns the entry, or with a letter one that died of its
 // occurrences, or nil.
-func (s *dueIndex) occurrence(t *tenant, key string, letter uint64) *entryRow {
+func (x *dueIndex) occurrence(t *tenant, key string, occurrence uint64) *dueEntry {
 	if !t.known() {
 		return nil
 	}
-	found, _ := s.entries.Get(entryItem{tenant: t.num, key: key, letter: letter})
+	found, _ := x.entries.Get(entryItem{tenant: t.num, key: key, occurrence: occurrence})
 	return found.row
 }
 
 // writeEntry returns the entry for writing. While it is queued its keys must not
 // change.
-func (s *dueIndex) writeEntry(e *entryRow) *entryRow {
-	if e.version == s.version {
+func (x *dueIndex) writeEntry(e *dueEntry) *dueEntry {
+	if e.version == x.version {
 		return e
 	}
 	row := *e
-	row.version = s.version
-	s.entries.Set(row.item())
+	row.version = x.version
+	x.entries.Set(row.item())
 	return &row
 }
 
 // insertEntry adds a row that is not in the index.
-func (s *dueIndex) insertEntry(e *entryRow) {
-	s.entries.Load(e.item()) // Set, without a search for what comes last: all of a snapshot does
-	d := e.demand()
-	p := d.tenant.pool
+func (x *dueIndex) insertEntry(e *dueEntry) {
+	x.entries.Load(e.item()) // Set, without a search for what comes last: all of a snapshot does
+	f := e.flow()
+	p := f.tenant.pool
 	p.entries++
-	p.mostEntries.move(d.tenant.entries, d.tenant.entries+1)
-	d.tenant.entries++
-	d.lane.entries++
+	p.mostEntries.move(f.tenant.entries, f.tenant.entries+1)
+	f.tenant.entries++
+	f.lane.entries++
 	if e.dedupe {
 		p.dedupeEntries++
 	}
@@ -122,19 +122,19 @@ func (s *dueIndex) insertEntry(e *entryRow) {
 	}
 	p.categoryUse[e.category]++
 	if e.state == entryDead {
-		p.graves.Set(grave{e.seq, e})
+		p.deadLetters.Set(deadKey{e.seq, e})
 	}
 }
 
 // removeEntry drops a row that is in no queue.
-func (s *State) removeEntry(e *entryRow) {
+func (s *State) removeEntry(e *dueEntry) {
 	s.due.entries.Delete(e.item())
-	d := e.demand()
-	p := d.tenant.pool
+	f := e.flow()
+	p := f.tenant.pool
 	p.entries--
-	p.mostEntries.move(d.tenant.entries, d.tenant.entries-1)
-	d.tenant.entries--
-	d.lane.entries--
+	p.mostEntries.move(f.tenant.entries, f.tenant.entries-1)
+	f.tenant.entries--
+	f.lane.entries--
 	if e.dedupe {
 		p.dedupeEntries--
 	}
@@ -145,17 +145,17 @@ func (s *State) removeEntry(e *entryRow) {
 		delete(p.categoryUse, e.category)
 	}
 	if e.state == entryDead {
-		p.graves.Delete(grave{seq: e.seq})
+		p.deadLetters.Delete(deadKey{seq: e.seq})
 	}
-	s.noteIdle(d.tenant)
+	s.noteIdle(f.tenant)
 }
 
-// finish ends a claim on an entry as its worker, or its absence, says. at is
+// finishClaim ends a claim on an entry as its worker, or its absence, says. at is
 // when the attempt ended.
-func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
-	e := s.due.claimed(h)
+func (s *State) finishClaim(ref permitRef, outcome Outcome, hit bool, at Wall) {
+	e := s.due.claimed(ref)
 	if outcome == OutcomeDone && e.dedupe {
-		t := e.demand().tenant
+		t := e.flow().tenant
 		s.issueReceipt(t.pool, &idempotency.Receipt{Tenant: t.id, Key: e.key})
 	}
 	if r := e.pendingRerun(); r != nil {
@@ -175,7 +175,7 @@ func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
 		if e.unstarted < freeReturns {
 			e.unstarted++
 			e.attempts--
-			s.due.requeue(e, e.due)
+			s.due.queueAgain(e, e.due)
 			return
 		}
 		outcome = OutcomeFailed
@@ -185,40 +185,40 @@ func (s *State) finish(h holding, outcome Outcome, hit bool, at Wall) {
 		s.due.recur(e, hit, at)
 	case outcome == OutcomeThrottled:
 		e.attempts--
-		s.due.requeue(e, e.due)
+		s.due.queueAgain(e, e.due)
 	default:
-		e.noteFailure(Attempt{Number: e.attempts, Outcome: outcome, EndedAt: at, WorkerID: h.permit.worker})
+		e.noteFailure(Attempt{Number: e.attempts, Outcome: outcome, EndedAt: at, WorkerID: ref.permit.worker})
 		s.retry(e, outcome, at)
 	}
 }
 
 // retry queues an entry whose attempt failed at that time, or buries it.
-func (s *State) retry(e *entryRow, outcome Outcome, at Wall) {
+func (s *State) retry(e *dueEntry, outcome Outcome, at Wall) {
 	if outcome == OutcomeDead || e.attempts >= e.maxAttempts {
-		s.bury(e, at)
+		s.deadLetter(e, at)
 		return
 	}
-	s.due.requeue(e, at.Add(backoff(e.retry, e.key, e.attempts)))
+	s.due.queueAgain(e, at.Add(backoff(e.retry, e.key, e.attempts)))
 }
 
 // freeReturns is how often an entry may be given back unstarted.
 const freeReturns = 3
 
-func (s *dueIndex) requeue(e *entryRow, due Wall) {
+func (x *dueIndex) queueAgain(e *dueEntry, due Wall) {
 	e.state, e.due = entryQueued, due
-	s.enqueue(e)
+	x.enqueue(e)
 }
 
 // recur queues the next occurrence of a recurring entry whose claim ended at that
 // time.
-func (s *dueIndex) recur(e *entryRow, hit bool, at Wall) {
+func (x *dueIndex) recur(e *dueEntry, hit bool, at Wall) {
 	next, due := e.recur.following(e.first, hit, at)
 	e.recur = &next
-	s.seq++
-	e.seq = s.seq
-	e.attempts, e.unstarted, e.past = 0, 0, pastOf(e.terms())
+	x.seq++
+	e.seq = x.seq
+	e.attempts, e.unstarted, e.extra = 0, 0, extraOf(e.terms())
 	e.first = due
-	s.requeue(e, due)
+	x.queueAgain(e, due)
 }
 
 // backoff is how long an entry waits after its n-th attempt failed: base·2^(n-1),
@@ -242,12 +242,12 @@ type dueIndex struct {
 	*counters
 	fair    *scheduler
 	entries collection.Tree[entryItem]
-	// line has the queued entries by queue and place, and delayed those that wait for a retry.
-	line, delayed spots
+	// queued has the queued entries by queue and place, and delayed those that wait for a retry.
+	queued, delayed entryTree
 	// dueQueues are the rows of the ready queues.
 	dueQueues   collection.Tree[queueItem]
 	routes      collection.Map[routeKey, *route]
-	groupQueues collection.Map[queueKey, *queue]
+	groupQueues collection.Map[queueName, *queue]
 	// grouped are the queues of each named group.
 	grouped      collection.Map[groupKey, []*queue]
 	pausedGroups collection.Tree[pausedGroup]
@@ -256,7 +256,7 @@ type dueIndex struct {
 func newDueIndex(c *counters, fair *scheduler) dueIndex {
 	return dueIndex{
 		counters: c, fair: fair, entries: collection.NewTree(entryLess),
-		line: collection.NewTree(spotLess), delayed: collection.NewTree(spotLess),
+		queued: collection.NewTree(queueKeyLess), delayed: collection.NewTree(queueKeyLess),
 		dueQueues: collection.NewTree(queueLess), pausedGroups: collection.NewTree(pausedGroupLess),
 	}
 }

@@ -25,71 +25,71 @@ func (t terms) usage(category string) limit.Usage {
 	return limit.Usage{Cost: max(t.cost, 1), Category: category, Costs: t.costs}
 }
 
-func (e *entryRow) terms() terms {
-	if e.past == nil {
+func (e *dueEntry) terms() terms {
+	if e.extra == nil {
 		return terms{}
 	}
-	return e.past.terms
+	return e.extra.terms
 }
 
-// pastOf returns the past of an entry, or an occurrence, that has not failed yet.
-func pastOf(t terms) *past {
+// extraOf returns the past of an entry, or an occurrence, that has not failed yet.
+func extraOf(t terms) *entryExtra {
 	if t == (terms{}) {
 		return nil
 	}
-	return &past{terms: t}
+	return &entryExtra{terms: t}
 }
 
-func (e *entryRow) usage() limit.Usage { return e.terms().usage(e.category) }
+func (e *dueEntry) usage() limit.Usage { return e.terms().usage(e.category) }
 
 // weighsEntries reports whether entries can differ in the tokens that they take.
 func (p *pool) weighsEntries() bool { return p.costlyEntries > 0 || p.bucketCategories != "" }
 
 // headUsage returns the usage of what the source wants first.
-func (s *scheduler) headUsage(d *demand, src source) limit.Usage {
-	if w := d.headWaiter(src); w != nil {
+func (s *scheduler) headUsage(f *flow, src source) limit.Usage {
+	if w := f.headWaiter(src); w != nil {
 		return w.Usage
 	}
-	if src == fromEntries && d.lane.pool.weighsEntries() && !d.ring.empty() {
-		return s.firstEntry(d).usage()
+	if src == fromEntries && f.lane.pool.weighsEntries() && !f.ring.empty() {
+		return s.firstEntry(f).usage()
 	}
-	return limit.Usage{Cost: 1, Category: d.track.category}
+	return limit.Usage{Cost: 1, Category: f.track.category}
 }
 
 // checkTerms returns the status of an entry whose costs cannot be scheduled, if so.
-func (d *demand) checkTerms(spec *EntrySpec, now Instant) (_ ScheduledEntry, ok bool) {
+func (f *flow) checkTerms(spec *EntrySpec, now Instant) (_ ScheduledEntry, ok bool) {
 	t := spec.terms()
 	if !t.costly() {
 		return ScheduledEntry{}, true
 	}
-	err := d.lane.pool.checkMeters(spec.Costs)
-	if err == nil && d.lane.batch.Size > 0 {
-		err = &Error{Reason: InvalidField, Field: "cost", Message: "expected no cost or costs in lane " + d.lane.name + ", which has batches"}
+	err := f.lane.pool.checkMeters(spec.Costs)
+	if err == nil && f.lane.batch.Size > 0 {
+		err = &Error{Reason: InvalidField, Field: "cost", Message: "expected no cost or costs in lane " + f.lane.name + ", which has batches"}
 	}
 	if err != nil {
 		return ScheduledEntry{Status: ScheduleError, Err: err}, false
 	}
 	u := t.usage(spec.Category)
-	return ScheduledEntry{Status: ScheduleShed, Reason: NeverGrantable}, d.grantable(&u, now)
+	return ScheduledEntry{Status: ScheduleShed, Reason: NeverGrantable}, f.grantable(&u, now)
 }
 
 // deadline returns when the entry becomes a dead letter if it is queued, or 0. A redrive
 // removes it.
-func (e *entryRow) deadline() Wall {
+func (e *dueEntry) deadline() Wall {
 	switch {
-	case e.past == nil || e.past.redriven:
+	case e.extra == nil || e.extra.redriven:
 		return 0
-	case e.past.terms.deadlineIn > 0:
-		return max(e.first.Add(e.past.terms.deadlineIn), 1)
+	case e.extra.terms.deadlineIn > 0:
+		return max(e.first.Add(e.extra.terms.deadlineIn), 1)
 	}
-	return e.past.terms.deadlineAt
+	return e.extra.terms.deadlineAt
 }
 
 // entryDeadline is a queued entry's key in pool.entryDeadlines.
 type entryDeadline struct {
 	at    Wall
 	seq   uint64
-	entry *entryRow
+	entry *dueEntry
 }
 
 func entryDeadlineLess(a, b entryDeadline) bool {
@@ -97,11 +97,11 @@ func entryDeadlineLess(a, b entryDeadline) bool {
 }
 
 // indexDeadline enters a queued entry's deadline, if it has one, or removes it.
-func (e *entryRow) indexDeadline(add bool) {
+func (e *dueEntry) indexDeadline(add bool) {
 	if at := e.deadline(); at != 0 && add {
-		e.demand().lane.pool.entryDeadlines.Set(entryDeadline{at, e.seq, e})
+		e.flow().lane.pool.entryDeadlines.Set(entryDeadline{at, e.seq, e})
 	} else if at != 0 {
-		e.demand().lane.pool.entryDeadlines.Delete(entryDeadline{at: at, seq: e.seq})
+		e.flow().lane.pool.entryDeadlines.Delete(entryDeadline{at: at, seq: e.seq})
 	}
 }
 
@@ -109,8 +109,8 @@ func (e *entryRow) indexDeadline(add bool) {
 // again those that its polls come across.
 const overdueLimit = 1000
 
-// buryOverdue makes dead letters of the entries whose deadline has passed, oldest first.
-func (s *State) buryOverdue(p *pool) {
+// deadLetterOverdue makes dead letters of the entries whose deadline has passed, oldest first.
+func (s *State) deadLetterOverdue(p *pool) {
 	for range overdueLimit {
 		next, ok := p.entryDeadlines.Min()
 		if !ok || next.at > s.w {
@@ -120,12 +120,12 @@ func (s *State) buryOverdue(p *pool) {
 	}
 }
 
-func (s *dueIndex) overdue(e *entryRow) bool { return e.deadline() != 0 && e.deadline() <= s.w }
+func (x *dueIndex) overdue(e *dueEntry) bool { return e.deadline() != 0 && e.deadline() <= x.w }
 
-func (s *State) missDeadline(e *entryRow) {
+func (s *State) missDeadline(e *dueEntry) {
 	s.due.dequeue(e)
-	s.fair.unsettle(e.demand())
+	s.fair.markDirty(e.flow())
 	e = s.due.writeEntry(e)
 	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: OutcomeDeadlineExceeded, EndedAt: e.deadline()})
-	s.bury(e, s.w)
+	s.deadLetter(e, s.w)
 }

@@ -89,14 +89,6 @@ func entryNotFound(pool, tenant, key string) *Error {
 	}
 }
 
-// noLane is an error of a filter's field.
-func noLane(field, pool, lane string) *Error {
-	return &Error{
-		Reason: InvalidField, Field: field, Message: "the pool has no such lane",
-		Meta: []string{"pool", pool, "lane", lane},
-	}
-}
-
 func unknownLane(pool, field, lane string) *Error {
 	return &Error{
 		Reason: InvalidField, Field: field, Message: "the pool has no such lane",

@@ -70,14 +70,14 @@ func (s *State) streamDeadline(p *pool) Instant {
 
 // emitExpired reports a permit, or one entry of a batch. A sidecar's share is left out:
 // it cannot be renewed, so its expiry is no fault.
-func (s *State) emitExpired(h holding) {
-	t := h.permit.demand.tenant
-	if !t.pool.events.Enabled() || h.permit.wanted > 0 {
+func (s *State) emitExpired(ref permitRef) {
+	t := ref.permit.flow.tenant
+	if !t.pool.events.Enabled() || ref.permit.shareAsked > 0 {
 		return
 	}
-	key := h.entry()
+	key := ref.entry()
 	if key == "" {
-		key = strconv.FormatInt(h.permit.fence, 10)
+		key = strconv.FormatInt(ref.permit.fence, 10)
 	}
 	s.emit(t.pool, EventPermitExpired, t.id, key)
 }

@@ -64,7 +64,7 @@ func (s *State) reconfigurePool(p *pool, previous *Policy) {
 		}
 	}
 	if !hadEvents {
-		s.reportUnderWay(p)
+		s.reportInFlight(p)
 	}
 }
 
@@ -77,7 +77,7 @@ func (p *pool) reportedYields() (lanes []string) {
 	return lanes
 }
 
-func (s *State) reportUnderWay(p *pool) {
+func (s *State) reportInFlight(p *pool) {
 	for _, name := range p.reportedYields() {
 		s.emit(p, EventLaneYielding, "", name)
 	}

@@ -29,12 +29,12 @@ func waiterCostLess(a, b waiterCost) bool {
 
 // indexCost adds the waiter to pool.waiterCosts or removes it.
 func (w *waiter) indexCost(add bool) {
-	d := w.demand
-	index := d.tenant.pool.waiterCosts
+	f := w.flow
+	index := f.tenant.pool.waiterCosts
 	if index == nil {
 		return
 	}
-	for _, key := range []waiterCost{{d.lane.name, 0, w.Cost, w.seq, w}, {"", d.tenant.num, w.Cost, w.seq, w}} {
+	for _, key := range []waiterCost{{f.lane.name, 0, w.Cost, w.seq, w}, {"", f.tenant.num, w.Cost, w.seq, w}} {
 		if add {
 			index.Set(key)
 		} else {
@@ -52,7 +52,7 @@ func (s *State) indexWaiterCosts(p *pool) {
 	p.waiterCosts = collection.NewTree(waiterCostLess)
 	collection.Scan(p.deadlines, func(d deadline) bool {
 		d.waiter.indexCost(true)
-		d.waiter.demand.tenant.markCharged()
+		d.waiter.flow.tenant.markCharged()
 		return true
 	})
 }
@@ -108,19 +108,19 @@ func (p *pool) appendExhausted(to []*waiter, of waiterCost, b *limit.Bucket, lea
 func (d *dispatch) shedExhausted(p *pool) {
 	var tenants []*tenant
 	for _, w := range d.endExhausted(p) {
-		tenants = append(tenants, w.demand.tenant)
+		tenants = append(tenants, w.flow.tenant)
 	}
 	if tenants == nil {
 		return
 	}
 	for _, t := range tenants {
-		for _, dm := range t.demands { // a freed lock can admit a waiter of another lane
-			if dm.stands() {
-				d.fair.leaveSeats(dm)
+		for _, f := range t.flows { // a freed lock can admit a waiter of another lane
+			if f.live() {
+				d.fair.reclassify(f)
 			}
 		}
 	}
-	d.fair.enter()
+	d.fair.enqueueEntrants()
 	for _, t := range tenants {
 		d.moved(t)
 	}

@@ -7,56 +7,56 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// explain says in the zero examination x why the ask is held back: every limit that blocks it, the first
+// checkAcquire says in the zero examination x why the ask is held back: every limit that blocks it, the first
 // reason by precedence, and when a lone retry would succeed. With reserved it
 // comes after the holder of the pool's tokens.
-func (s *State) explain(x *examination, a *ask, now Instant, holder position, reserved bool) {
-	x.begin(s, a.demand, now)
-	x.need = a.op.need()
+func (s *State) checkAcquire(c *limitCheck, a *pendingAcquire, now Instant, holder position, reserved bool) {
+	c.begin(s, a.flow, now)
+	c.need = a.op.need()
 	if reserved {
-		x.holder = new(holder)
+		c.holder = new(holder)
 	}
-	x.consider(a)
+	c.runAcquire(a)
 }
 
-// consider tests the ask against every limit, those of the pool's memory too.
-func (x *examination) consider(a *ask) {
-	x.run()
-	t, l, limits, now := a.demand.tenant, a.demand.lane, &x.pool.limits, x.now
-	for _, door := range t.closedTo(l, now) {
-		x.add(Cardinality, door.limit, door.opensAt)
+// runAcquire tests the ask against every limit, those of the pool's memory too.
+func (c *limitCheck) runAcquire(a *pendingAcquire) {
+	c.run()
+	t, l, limits, now := a.flow.tenant, a.flow.lane, &c.pool.limits, c.now
+	for _, full := range t.fullLimits(l, now) {
+		c.add(Cardinality, full.limit, full.opensAt)
 	}
 	if a.op.RequestID != "" {
-		ids := int64(x.pool.seen.Requests())
-		limit := l.memory("limits.request_ids", ScopePool, limits.RequestIDs, ids)
-		x.consult(onlyIf(a.forgets(now), Cardinality), limit, x.pool.requestsFreeAt(l))
+		ids := int64(c.pool.seen.Requests())
+		limit := l.memoryLimit("limits.request_ids", ScopePool, limits.RequestIDs, ids)
+		c.consult(onlyIf(a.requestIDsFull(now), Cardinality), limit, c.pool.requestsFreeAt(l))
 	}
 	if a.op.DedupeKey != "" {
-		limit := l.memory("limits.dedupe_keys", ScopePool, limits.DedupeKeys, int64(x.pool.jobs.Len()))
-		x.consult(onlyIf(a.jobsFull(), Cardinality), limit, logtime.Never)
+		limit := l.memoryLimit("limits.dedupe_keys", ScopePool, limits.DedupeKeys, int64(c.pool.jobs.Len()))
+		c.consult(onlyIf(a.jobsFull(), Cardinality), limit, logtime.Never)
 	}
-	x.readyAt = t.returnsAt(l, x.readyAt)
-	if a.op.MaxWait == 0 || x.reason == ReasonNone || x.final {
+	c.readyAt = t.returnsAt(l, c.readyAt)
+	if a.op.MaxWait == 0 || c.reason == ReasonNone || c.final {
 		return // it would not wait
 	}
-	all := l.memory("limits.waiting", ScopePool, limits.Waiting, x.pool.waiting)
-	x.consult(onlyIf(all.full(), QueueFull), all, logtime.Never)
-	own := l.memory("limits.waiting_per_tenant", ScopeTenant, limits.WaitingPerTenant, t.waiting)
-	x.consult(onlyIf(own.full(), QueueFull), own, logtime.Never)
+	all := l.memoryLimit("limits.waiting", ScopePool, limits.Waiting, c.pool.waiting)
+	c.consult(onlyIf(all.full(), QueueFull), all, logtime.Never)
+	own := l.memoryLimit("limits.waiting_per_tenant", ScopeTenant, limits.WaitingPerTenant, t.waiting)
+	c.consult(onlyIf(own.full(), QueueFull), own, logtime.Never)
 }
 
-// examination collects what blocks one permit.
-type examination struct {
-	state  *State
-	pool   *pool
-	demand *demand
-	need   need
-	now    Instant
+// limitCheck collects what blocks one permit.
+type limitCheck struct {
+	state *State
+	pool  *pool
+	flow  *flow
+	need  need
+	now   Instant
 	// holder is who reserves the pool's tokens before it, if anybody does. One that lacks
 	// none is served by the next entry.
 	holder *position
 	// reservers are the waiters before it that reserve buckets of its category.
-	reservers []head
+	reservers []queueHead
 	// ownShort is an earlier waiter of its flow that lacks the tenant's tokens, or nil.
 	ownShort *waiter
 
@@ -65,76 +65,76 @@ type examination struct {
 	readyAt  Instant // when time alone has freed every limit so far, or never
 	// expires is when, on the lease clock, the first of the permits ends that hold
 	// what blocks, or never.
-	expires Instant
-	most    int64 // the greatest cost that can ever pass
+	expires      Instant
+	maxGrantable int64 // the greatest cost that can ever pass
 	// commonShort counts the POOL buckets without categories that block it.
 	commonShort int
 	// onlyPoolTokens means that nothing else does.
 	onlyPoolTokens bool
 	// final says that something blocks for which waiting can't help.
 	final bool
-	// hopeless says that something blocks that neither time nor a release frees.
-	hopeless bool
-	// whole asks for what lets it pass as well: consulted is every limit then.
-	whole     bool
+	// permanent says that something blocks that neither time nor a release frees.
+	permanent bool
+	// full asks for what lets it pass as well: consulted is every limit then.
+	full      bool
 	consulted []Consulted
-	// taking and part are set for a part of a Take: only the buckets that it names are
+	// take and part are set for a part of a Take: only the buckets that it names are
 	// tested, for what the parts before it take as well.
-	taking *taking
-	part   *TakePart
+	take *takeCheck
+	part *TakePart
 }
 
-func (s *State) newExamination(d *demand, n need, now Instant) *examination {
-	x := &examination{need: n}
-	x.begin(s, d, now)
-	return x
+func (s *State) newLimitCheck(f *flow, n need, now Instant) *limitCheck {
+	c := &limitCheck{need: n}
+	c.begin(s, f, now)
+	return c
 }
 
-func (x *examination) begin(s *State, d *demand, now Instant) {
-	x.state, x.pool, x.demand, x.now, x.readyAt, x.expires, x.most = s, d.tenant.pool, d, now, now, logtime.Never, Absent
+func (c *limitCheck) begin(s *State, f *flow, now Instant) {
+	c.state, c.pool, c.flow, c.now, c.readyAt, c.expires, c.maxGrantable = s, f.tenant.pool, f, now, now, logtime.Never, Absent
 }
 
-// examine tests one permit against every limit.
-func (s *State) examine(d *demand, n need, now Instant) *examination {
-	x := s.newExamination(d, n, now)
-	if holder, ok := s.fair.reservation(x.pool, now); ok && d.goesAfter(n, holder) {
-		x.holder = new(holder)
+// checkLimits tests one permit against every limit.
+func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
+	c := s.newLimitCheck(f, n, now)
+	if holder, ok := s.fair.reservation(c.pool, now); ok && f.goesAfter(n, holder) {
+		c.holder = new(holder)
 	}
-	x.run()
-	return x
+	c.run()
+	return c
 }
 
-func (x *examination) run() {
-	x.duplicate()
-	x.pauses()
-	if rules := x.demand.lane.batch; rules.Only {
-		x.consult(onlyIf(x.need.single, BatchOnly), Limit{Name: "batch.only", Scope: ScopeLane, Capacity: rules.Size, Asked: 1}, logtime.Never)
+func (c *limitCheck) run() {
+	c.duplicate()
+	c.pauses()
+	if rules := c.flow.lane.batch; rules.Only {
+		c.consult(onlyIf(c.need.single, BatchOnly), Limit{Name: "batch.only", Scope: ScopeLane, Capacity: rules.Size, Asked: 1}, logtime.Never)
 	}
-	x.slots()
-	x.lockBusy()
-	if l := x.demand.lane; l.yield != nil || l.yielding {
-		x.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, logtime.Never)
+	c.slots()
+	c.lockBusy()
+	if l := c.flow.lane; l.yield != nil || l.yielding {
+		c.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, logtime.Never)
 	}
-	if x.pool.buckets.Selective() != 0 {
-		x.reservers = x.demand.reservers(&x.need, x.now)
+	if c.pool.buckets.Selective() != 0 {
+		c.reservers = c.flow.reservers(&c.need, c.now)
 	}
-	x.ownShort = x.demand.shortWaiter(x.need.seq, x.now)
-	if x.part == nil {
-		x.buckets(limit.AllScopes)
+	c.ownShort = c.flow.shortWaiter(c.need.seq, c.now)
+	if c.part == nil {
+		c.buckets(limit.AllScopes)
 	} else {
-		x.buckets(limit.PoolScope | limit.TenantScope) // a Take lists its KEY buckets last
+		c.buckets(limit.PoolScope | limit.TenantScope) // a Take lists its KEY buckets last
 	}
-	x.onlyPoolTokens = x.commonShort > 0 && x.commonShort == len(x.blocking)
-	if h := x.holder; h != nil && x.reason == ReasonNone && shortageAt(*h, x.now) == 0 {
-		x.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, logtime.Never)
+	c.onlyPoolTokens = c.commonShort > 0 && c.commonShort == len(c.blocking)
+	if h := c.holder; h != nil && c.reason == ReasonNone && shortageAt(*h, c.now) == 0 {
+		c.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, logtime.Never)
 	}
 }
 
-func (x *examination) duplicate() {
-	if x.need.job == "" {
+func (c *limitCheck) duplicate() {
+	if c.need.job == "" {
 		return
 	}
-	live, done := x.demand.tenant.duplicate(x.need.job, x.now)
+	live, done := c.flow.tenant.duplicate(c.need.job, c.now)
 	l := Limit{Name: "dedupe_key", Scope: ScopeTenant, Capacity: 1, Asked: 1}
 	if live || done {
 		l.Used = 1
@@ -142,29 +142,29 @@ func (x *examination) duplicate() {
 	if live {
 		l.Holders = 1
 	}
-	x.held(onlyIf(live || done, Duplicate), l, x.state.permitTable.jobEnds(x.demand.tenant, x.need.job))
-	x.hopeless = x.hopeless || done && !live
+	c.consultHeld(onlyIf(live || done, Duplicate), l, c.state.permits.jobEnds(c.flow.tenant, c.need.job))
+	c.permanent = c.permanent || done && !live
 }
 
-func (x *examination) lockBusy() {
-	t, key := x.demand.tenant, x.need.lock
+func (c *limitCheck) lockBusy() {
+	t, key := c.flow.tenant, c.need.lock
 	if key == "" {
 		return
 	}
 	holders := t.lockHolders(key)
-	x.held(onlyIf(t.lockBusy(key, x.need.seq), LockBusy), Limit{
-		Name: "lock_key", Scope: ScopeTenant, Capacity: x.pool.lockMax, Used: holders, Asked: 1, Holders: holders,
+	c.consultHeld(onlyIf(t.lockBusy(key, c.need.seq), LockBusy), Limit{
+		Name: "lock_key", Scope: ScopeTenant, Capacity: c.pool.lockMax, Used: holders, Asked: 1, Holders: holders,
 	}, t.lockEnds(key))
 }
 
 // consult notes a limit: one that blocks for a reason, or lets it pass.
-func (x *examination) consult(why Reason, l Limit, readyAt Instant) {
+func (c *limitCheck) consult(why Reason, l Limit, readyAt Instant) {
 	switch {
 	case why != ReasonNone:
-		x.add(why, l, readyAt)
-	case x.whole:
+		c.add(why, l, readyAt)
+	case c.full:
 		l.RetryAfter = Absent
-		x.consulted = append(x.consulted, Consulted{Limit: l})
+		c.consulted = append(c.consulted, Consulted{Limit: l})
 	}
 }
 
@@ -177,70 +177,70 @@ func onlyIf(blocks bool, why Reason) Reason {
 }
 
 // add notes a limit that blocks.
-func (x *examination) add(why Reason, l Limit, readyAt Instant) {
-	x.reason = firstReason(x.reason, why)
-	x.readyAt = max(x.readyAt, readyAt)
-	x.hopeless = x.hopeless || why.lasts()
-	x.final = x.final || why.final()
-	l.RetryAfter = untilMillis(x.now, readyAt)
-	x.blocking = append(x.blocking, l)
-	if x.whole {
-		x.consulted = append(x.consulted, Consulted{l, why})
+func (c *limitCheck) add(why Reason, l Limit, readyAt Instant) {
+	c.reason = firstReason(c.reason, why)
+	c.readyAt = max(c.readyAt, readyAt)
+	c.permanent = c.permanent || why.permanent()
+	c.final = c.final || why.final()
+	l.RetryAfter = untilMillis(c.now, readyAt)
+	c.blocking = append(c.blocking, l)
+	if c.full {
+		c.consulted = append(c.consulted, Consulted{l, why})
 	}
 }
 
-// lasts says whether only another policy can lift what is refused for that reason.
-func (r Reason) lasts() bool {
+// permanent says whether only another policy can lift what is refused for that reason.
+func (r Reason) permanent() bool {
 	return r == NeverGrantable || r == Blocked || r == Exhausted || r == BatchOnly
 }
 
-func (x *examination) pauses() {
-	if x.demand.tenant.paused() {
-		x.add(Paused, Limit{Name: "paused", Scope: ScopeTenant, Asked: 1}, logtime.Never)
+func (c *limitCheck) pauses() {
+	if c.flow.tenant.paused() {
+		c.add(Paused, Limit{Name: "paused", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 	}
-	if x.demand.lane.paused {
-		x.add(Paused, Limit{Name: "paused", Scope: ScopeLane, Asked: 1}, logtime.Never)
+	if c.flow.lane.paused {
+		c.add(Paused, Limit{Name: "paused", Scope: ScopeLane, Asked: 1}, logtime.Never)
 	}
 }
 
-func (x *examination) slots() {
-	t, p, l := x.demand.tenant, x.pool, x.demand.lane
-	if x.need.slotless {
+func (c *limitCheck) slots() {
+	t, p, l := c.flow.tenant, c.pool, c.flow.lane
+	if c.need.rateOnly {
 		return
 	}
-	if most := t.share.maxActive; most > 0 {
-		x.held(onlyIf(t.atCap(), TenantCap), slotLimit("max_active", ScopeTenant, most, t.active), t.firstExpiry(0))
+	if most := t.config.maxActive; most > 0 {
+		c.consultHeld(onlyIf(t.atCap(), TenantCap), slotLimit("max_active", ScopeTenant, most, t.active), t.firstExpiry(0))
 	}
-	x.laneCaps()
+	c.laneCaps()
 	if p.maxActive == 0 {
 		return
 	}
-	x.held(onlyIf(p.active >= p.maxActive, PoolCap), slotLimit("max_active", ScopePool, p.maxActive, p.active), p.firstExpiry(0))
+	c.consultHeld(onlyIf(p.active >= p.maxActive, PoolCap), slotLimit("max_active", ScopePool, p.maxActive, p.active), p.firstExpiry(0))
 	for _, above := range p.lanes[:l.rank+1] {
 		if above.leaveSlots > 0 {
 			limit := slotLimit("leave_slots", ScopeLane, p.maxActive, p.activeFrom(above.rank))
 			limit.Reserve = above.leaveSlots
-			x.held(onlyIf(limit.Used >= p.maxActive-above.leaveSlots, PoolCap), limit, p.firstExpiry(above.rank))
+			c.consultHeld(onlyIf(limit.Used >= p.maxActive-above.leaveSlots, PoolCap), limit, p.firstExpiry(above.rank))
 		}
 	}
-	if x.need.noWait && t.slotReserve() > 0 && p.active < p.maxActive {
+	if c.need.noWait && t.slotReserve() > 0 && p.active < p.maxActive {
 		limit := slotLimit("max_active", ScopePool, p.maxActive, p.active)
 		limit.Reserve = t.slotReserve()
-		x.held(onlyIf(t.slotsReserved(), FairShare), limit, p.firstExpiry(0))
+		c.consultHeld(onlyIf(t.slotsReserved(), FairShare), limit, p.firstExpiry(0))
 	}
-	if k := x.demand.kind(); p.keptFor(l, k) > 0 {
+	if k := c.flow.kind(); p.keptFor(l, k) > 0 {
 		limit := slotLimit("preferred_active", ScopePool, p.maxActive, p.active)
 		limit.Reserve = p.keptFor(l, k)
-		x.held(onlyIf(l.reclaimed(k), ReclaimWait), limit, p.firstExpiry(0))
+		c.consultHeld(onlyIf(l.reclaimed(k), ReclaimWait), limit, p.firstExpiry(0))
 	}
 }
 
-func (x *examination) laneCaps() {
-	t := x.demand.tenant
-	for rank, limit := range t.share.laneMax {
-		if limit > 0 && rank <= x.demand.lane.rank {
+func (c *limitCheck) laneCaps() {
+	t := c.flow.tenant
+	for rank, limit := range t.config.laneMax {
+		if limit > 0 && rank <= c.flow.lane.rank {
 			own := slotLimit("lane_max_active", ScopeTenant, limit, t.activeFrom(rank))
-			x.held(onlyIf(t.laneCapped(rank), LaneCap), own, t.firstExpiry(rank))
+			c.consultHeld(onlyIf(t.laneCapped(rank), LaneCap), own, t.firstExpiry(rank))
 		}
 	}
 }
@@ -251,53 +251,53 @@ func slotLimit(name string, scope Scope, capacity, used int64) Limit {
 }
 
 // buckets tests the buckets of some scopes.
-func (x *examination) buckets(scopes limit.Scopes) {
-	view := x.demand.tenant.buckets(x.now)
-	if part := x.part; part != nil {
-		for b := range view.Named(scopes&part.scopes(), &x.need.Usage, part.Buckets, part.Key) {
-			x.takeBucket(&b)
+func (c *limitCheck) buckets(scopes limit.Scopes) {
+	view := c.flow.tenant.buckets(c.now)
+	if part := c.part; part != nil {
+		for b := range view.Named(scopes&part.scopes(), &c.need.Usage, part.Buckets, part.Key) {
+			c.takeBucket(&b)
 		}
 		return
 	}
-	for b := range view.Buckets(scopes, &x.need.Usage) {
-		x.bucket(&b, b.Charge())
-		if x.need.seq == notInLine && x.pool.keysFull(&b) { // waiters have a limit of their own
-			x.noRoomForKey(&b)
+	for b := range view.Buckets(scopes, &c.need.Usage) {
+		c.bucket(&b, b.Charge())
+		if c.need.seq == notWaiting && c.pool.keysFull(&b) { // waiters have a limit of their own
+			c.noRoomForKey(&b)
 		}
 	}
 }
 
 // takeBucket tests a bucket for one part of a Take, on top of what the parts before it take.
-func (x *examination) takeBucket(b *limit.Bucket) {
-	asked, before := b.Charge(), x.taking.before(x.demand.tenant, x.part, b)
-	if x.part.Overdraw && x.part.Tokens == 0 {
+func (c *limitCheck) takeBucket(b *limit.Bucket) {
+	asked, before := b.Charge(), c.take.before(c.flow.tenant, c.part, b)
+	if c.part.Overdraw && c.part.Tokens == 0 {
 		asked = 0
 	}
-	x.bucket(b, asked+before)
+	c.bucket(b, asked+before)
 	keys, isNew := b.NewKey()
-	if isNew && x.part.WhenFull == FullDeny && before == 0 && !x.pool.roomFor(x.part, keys+x.taking.newKeys[b.Name()]) {
-		x.noRoomForKey(b)
+	if isNew && c.part.WhenFull == FullDeny && before == 0 && !c.pool.roomFor(c.part, keys+c.take.newKeys[b.Name()]) {
+		c.noRoomForKey(b)
 	}
 }
 
-func (x *examination) noRoomForKey(b *limit.Bucket) {
+func (c *limitCheck) noRoomForKey(b *limit.Bucket) {
 	keys, _ := b.NewKey()
-	x.add(Cardinality, Limit{Name: "limits.keys", Scope: ScopePool, Capacity: x.pool.limits.Keys, Used: keys, Asked: 1}, logtime.Never)
+	c.add(Cardinality, Limit{Name: "limits.keys", Scope: ScopePool, Capacity: c.pool.limits.Keys, Used: keys, Asked: 1}, logtime.Never)
 }
 
 // reservedBy returns why the bucket refuses a waiter that goes first, if it does. Time alone
 // then frees nothing.
-func (x *examination) reservedBy(b *limit.Bucket) (why Reason) {
+func (c *limitCheck) reservedBy(b *limit.Bucket) (why Reason) {
 	switch {
-	case b.Scope() == ScopeTenant && x.ownShort != nil:
-		if n, applies := b.ChargeFor(&x.ownShort.Usage); applies {
+	case b.Scope() == ScopeTenant && c.ownShort != nil:
+		if n, applies := b.ChargeFor(&c.ownShort.Usage); applies {
 			why = refusal(b, n, 0, TenantRate)
 		}
 	case b.Scope() == ScopePool:
-		if x.holder != nil {
-			why = lacks(*x.holder, b)
+		if c.holder != nil {
+			why = lacks(*c.holder, b)
 		}
-		for _, h := range x.reservers {
+		for _, h := range c.reservers {
 			if h.lacks&b.Mask() != 0 {
 				why = firstReason(why, lacks(h.position, b))
 			}
@@ -307,44 +307,44 @@ func (x *examination) reservedBy(b *limit.Bucket) (why Reason) {
 }
 
 // bucket tests one bucket, of which the lane leaves a part, and the tenant a reserve on top.
-func (x *examination) bucket(b *limit.Bucket, asked int64) {
-	leave, reserve := x.demand.lane.leave(b), x.demand.reserve(b, asked)
+func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
+	leave, reserve := c.flow.lane.leave(b), c.flow.reserve(b, asked)
 	why, readyAt := NeverGrantable, logtime.Never
 	if b.TooSmall(asked, leave) {
-		if most := b.Capacity() - leave; x.most == Absent || most < x.most {
-			x.most = most
+		if most := b.Capacity() - leave; c.maxGrantable == Absent || most < c.maxGrantable {
+			c.maxGrantable = most
 		}
 	} else {
 		if why = refusal(b, asked, leave, rateReasonOf(b)); why == ReasonNone && reserve > 0 {
 			why = refusal(b, asked, leave+reserve, FairShare)
 		}
-		if reserved := x.reservedBy(b); reserved != ReasonNone {
+		if reserved := c.reservedBy(b); reserved != ReasonNone {
 			why = firstReason(why, reserved)
 		} else if why != ReasonNone {
 			readyAt = b.ReadyAt(asked, leave+reserve)
 		}
 		if why != ReasonNone && b.AwaitsLoan(asked, leave) {
-			x.expires = min(x.expires, x.state.permitTable.firstShare(x.demand.tenant, b))
+			c.expires = min(c.expires, c.state.permits.firstShare(c.flow.tenant, b))
 		}
 	}
-	if why != ReasonNone && b.Mask()&^x.pool.buckets.Selective() != 0 {
-		x.commonShort++
+	if why != ReasonNone && b.Mask()&^c.pool.buckets.Selective() != 0 {
+		c.commonShort++
 	}
-	x.consult(why, Limit{
+	c.consult(why, Limit{
 		Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: leave + reserve,
 	}, readyAt)
 }
 
 // shed returns the examination's outcome as an answer.
-func (x *examination) shed() *Shed {
+func (c *limitCheck) shed() *Shed {
 	shed := &Shed{
-		Reason: x.reason, Lane: x.demand.lane.name, Blocking: x.blocking, MaxGrantable: x.most,
-		RetryAfter: untilMillis(x.now, x.readyAt), PollAfter: Absent, EarliestExpiry: Absent,
+		Reason: c.reason, Lane: c.flow.lane.name, Blocking: c.blocking, MaxGrantable: c.maxGrantable,
+		RetryAfter: untilMillis(c.now, c.readyAt), PollAfter: Absent, EarliestExpiry: Absent,
 	}
-	if x.expires != logtime.Never {
-		shed.EarliestExpiry = ceilMillis(max(x.expires.Sub(x.now.Add(-x.state.leaseOffset)), 0))
+	if c.expires != logtime.Never {
+		shed.EarliestExpiry = ceilMillis(max(c.expires.Sub(c.now.Add(-c.state.leaseOffset)), 0))
 	}
-	if shed.RetryAfter == Absent && !x.hopeless {
+	if shed.RetryAfter == Absent && !c.permanent {
 		shed.PollAfter = longestPoll
 		if shed.EarliestExpiry != Absent {
 			shed.PollAfter = min(shed.PollAfter, max(shed.EarliestExpiry, time.Millisecond))

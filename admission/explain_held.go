@@ -44,45 +44,45 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	if row == nil {
 		return entryNotFound(q.Request.Pool, q.Request.Tenant, q.Key)
 	}
-	d := row.demand()
+	f := row.flow()
 	e.Entry = &EntryState{ListedEntry: row.listed(), DueIn: row.due.Sub(w)}
 	switch row.state {
 	case entryQueued:
 		e.Entry.Ahead, e.Entry.RoutesAhead = s.due.turnOf(row)
-		x := s.wholeExamination(e, d, need{Usage: row.usage()}, fromEntries)
+		c := s.fullLimitCheck(e, f, need{Usage: row.usage()}, fromEntries)
 		if row.queue.paused {
-			x.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, logtime.Never)
+			c.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 		}
-		x.run()
-		e.conclude(x)
+		c.run()
+		e.conclude(c)
 		return nil
 	case entryClaimed:
-		e.Permit = s.permitTable.permitInfo(s.permitTable.claimOn(row), e.At)
+		e.Permit = s.permits.permitInfo(s.permits.claimOn(row), e.At)
 	}
-	e.describe(d)
+	e.describe(f)
 	return nil
 }
 
 // turnOf tells what goes before a queued entry within its demand.
-func (s *dueIndex) turnOf(e *entryRow) (entries, routes int64) {
+func (x *dueIndex) turnOf(e *dueEntry) (entries, routes int64) {
 	r := e.queue.route
 	if e.queue.row == nil || e.queue.paused || e.delayed {
 		return 0, 0
 	}
 	for _, q := range r.ready[:min(len(r.ready), maxRoutesAhead)] {
-		entries += collection.Rank(s.line, spot{queue: q.num, at: e.place()}, spotLess) -
-			collection.Rank(s.line, spot{queue: q.num, at: place{first: beginning}}, spotLess)
+		entries += collection.Rank(x.queued, queueKey{queue: q.num, at: e.place()}, queueKeyLess) -
+			collection.Rank(x.queued, queueKey{queue: q.num, at: place{first: beginning}}, queueKeyLess)
 	}
-	for at := r.demand.ring.front; at != r && routes < maxRoutesAhead; at = at.next {
+	for at := r.flow.ring.front; at != r && routes < maxRoutesAhead; at = at.next {
 		routes++
 	}
 	return entries, routes
 }
 
 func (s *State) explainPermit(e *Explanation, t Token) *Error {
-	h := s.permitTable.holder(t)
-	if h.permit == nil {
-		ended := s.permitTable.released(t)
+	ref := s.permits.lookup(t)
+	if ref.permit == nil {
+		ended := s.permits.released(t)
 		if ended == nil {
 			e.Permit = &PermitInfo{Permit: Permit{Token: t, State: PermitLost}}
 			return nil
@@ -91,23 +91,23 @@ func (s *State) explainPermit(e *Explanation, t Token) *Error {
 		e.Permit = &PermitInfo{Permit: Permit{Token: t, Pool: e.Pool, Tenant: e.Tenant, State: PermitReleased}}
 		return nil
 	}
-	e.Permit = s.permitTable.permitInfo(h, e.At)
-	e.describe(h.permit.demand)
+	e.Permit = s.permits.permitInfo(ref, e.At)
+	e.describe(ref.permit.flow)
 	return nil
 }
 
 // claimOn returns under what the entry is claimed.
-func (s *permitTable) claimOn(e *entryRow) holding {
-	if part := s.part(e.claim); part != nil {
-		return holding{s.permit(part.permit), part}
+func (pt *permitTable) claimOn(e *dueEntry) permitRef {
+	if part := pt.part(e.claim); part != nil {
+		return permitRef{pt.get(part.permit), part}
 	}
-	return holding{permit: s.permit(e.claim)}
+	return permitRef{permit: pt.get(e.claim)}
 }
 
-func (s *permitTable) permitInfo(h holding, now Instant) *PermitInfo {
-	p := h.permit
+func (pt *permitTable) permitInfo(ref permitRef, now Instant) *PermitInfo {
+	p := ref.permit
 	return &PermitInfo{
-		Permit: s.viewOf(h, now), Entry: h.entry(), Worker: p.worker, Cost: p.Cost,
+		Permit: pt.viewOf(ref, now), Entry: ref.entry(), Worker: p.worker, Cost: p.Cost,
 		Borrowed: p.borrowed, Uncounted: p.uncounted,
 	}
 }

@@ -22,7 +22,7 @@ type Explanation struct {
 	Shed *Shed
 	// Limits are all that were consulted.
 	Limits []Consulted
-	Share  ShareState
+	Share  TenantState
 	Line   LineState
 	// Reserved is who reserves the pool's tokens, or nil.
 	Reserved *Reservation
@@ -39,8 +39,8 @@ type Consulted struct {
 	Reason Reason
 }
 
-// ShareState is what its tenant may have, and has.
-type ShareState struct {
+// TenantState is what its tenant may have, and has.
+type TenantState struct {
 	Entitled  bool
 	Weight    int64
 	Preferred int64
@@ -113,8 +113,8 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	if p == nil {
 		return poolNotFound(op.Pool)
 	}
-	if w := s.waitList.waitersByID.Get(requestKey{p.num, op.Tenant, op.RequestID}); w != nil && op.RequestID != "" {
-		s.explainNeed(e, w.demand, w.need(), w.source())
+	if w := s.waiters.byID.Get(requestKey{p.num, op.Tenant, op.RequestID}); w != nil && op.RequestID != "" {
+		s.explainNeed(e, w.flow, w.need(), w.source())
 		return nil
 	}
 	lane, err := p.tenant(op.Tenant).laneFor(op.Category)
@@ -127,10 +127,10 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	fresh := *op // whatever its id was granted before
 	fresh.RequestID = ""
 	op = &fresh
-	a := &ask{op: op, demand: p.tenant(op.Tenant).demandOn(lane.trackOf(op.Category))}
-	x := s.wholeExamination(e, a.demand, op.need(), sourceCount)
-	x.consider(a)
-	e.conclude(x)
+	a := &pendingAcquire{op: op, flow: p.tenant(op.Tenant).flowOn(lane.trackOf(op.Category))}
+	c := s.fullLimitCheck(e, a.flow, op.need(), sourceCount)
+	c.runAcquire(a)
+	e.conclude(c)
 	if d := s.Decide(e.At, op); d.Decision.Shed == nil && !p.shadow {
 		e.Shed = nil // an entry of this moment would first make room
 	}
@@ -139,48 +139,48 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 
 // explainNeed examines what a demand needs that stands where one of its sources
 // does.
-func (s *State) explainNeed(e *Explanation, d *demand, n need, src source) {
-	x := s.wholeExamination(e, d, n, src)
-	x.run()
-	e.conclude(x)
+func (s *State) explainNeed(e *Explanation, f *flow, n need, src source) {
+	c := s.fullLimitCheck(e, f, n, src)
+	c.run()
+	e.conclude(c)
 }
 
-// wholeExamination begins an examination that tells what passes, too, and
+// fullLimitCheck begins an examination that tells what passes, too, and
 // describes the demand.
-func (s *State) wholeExamination(e *Explanation, d *demand, n need, src source) *examination {
-	x := s.newExamination(d, n, e.At)
-	x.whole = true
-	if holder, ok := s.fair.reservation(x.pool, e.At); ok {
-		before := d.passed(holder) && (src == sourceCount || holder.Flow != d) && !d.exempt(n.noWait, holder, e.At)
+func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *limitCheck {
+	c := s.newLimitCheck(f, n, e.At)
+	c.full = true
+	if holder, ok := s.fair.reservation(c.pool, e.At); ok {
+		before := f.passed(holder) && (src == sourceCount || holder.Flow != f) && !f.exempt(n.noWait, holder, e.At)
 		if before {
-			x.holder = &holder
+			c.holder = &holder
 		}
 		e.Reserved = &Reservation{
 			Tenant: holder.Flow.tenant.id, Lane: holder.Flow.lane.name, Cost: usageAt(holder).Cost, Before: before,
 			TokensIn: untilMillis(e.At, tokensReadyAt(holder, e.At)),
 		}
 	}
-	e.describe(d)
-	e.Line = s.lineOf(d, d.seqOf(src))
-	if d.row != nil && src != fromEntries {
-		e.Line.Own = s.waitList.ownAhead(d, n.seq)
+	e.describe(f)
+	e.Line = s.lineOf(f, f.seqOf(src))
+	if f.row != nil && src != fromEntries {
+		e.Line.Own = s.waiters.ownAhead(f, n.seq)
 	}
-	return x
+	return c
 }
 
-func (e *Explanation) conclude(x *examination) {
-	e.Limits = x.consulted
-	if x.reason != ReasonNone {
-		e.Shed = x.shed()
+func (e *Explanation) conclude(c *limitCheck) {
+	e.Limits = c.consulted
+	if c.reason != ReasonNone {
+		e.Shed = c.shed()
 	}
 }
 
-func (e *Explanation) describe(d *demand) {
-	t := d.tenant
-	e.Pool, e.Tenant, e.Lane = t.pool.name, t.id, d.lane.name
-	e.Share = ShareState{
-		Entitled: d.kind() == entitled, Weight: t.share.weight, Preferred: t.share.preferred,
-		Counted: t.activeUpTo(d.lane.rank), Active: t.active, MaxActive: t.share.maxActive, Paused: t.paused(),
+func (e *Explanation) describe(f *flow) {
+	t := f.tenant
+	e.Pool, e.Tenant, e.Lane = t.pool.name, t.id, f.lane.name
+	e.Share = TenantState{
+		Entitled: f.kind() == entitled, Weight: t.config.weight, Preferred: t.config.preferred,
+		Counted: t.activeUpTo(f.lane.rank), Active: t.active, MaxActive: t.config.maxActive, Paused: t.paused(),
 	}
 }
 
@@ -189,29 +189,29 @@ const aheadShown = 5
 
 // seqOf returns where the source stands among equal tags: last if it stands
 // nowhere.
-func (d *demand) seqOf(src source) uint64 {
-	if src < orderedSources && d.row != nil && d.row.seats[src].seat.ordered() {
-		return d.row.seats[src].seq
+func (f *flow) seqOf(src source) uint64 {
+	if src < queuedSources && f.row != nil && f.row.sources[src].state.queued() {
+		return f.row.sources[src].seq
 	}
 	return math.MaxUint64
 }
 
 // lineOf tells who stands before the demand in its track, if it stands in that
 // place among equal tags.
-func (s *State) lineOf(d *demand, seq uint64) LineState {
-	k := d.kind()
-	at := LineState{Tag: d.tagIn(k), Floor: d.class(k).Floor()}
+func (s *State) lineOf(f *flow, seq uint64) LineState {
+	k := f.kind()
+	at := LineState{Tag: f.tagIn(k), Floor: f.class(k).Floor()}
 	for of := entitled; of <= k; of++ {
-		c := d.class(of)
+		c := f.class(of)
 		first := []position(nil)
-		for src := range orderedSources {
+		for src := range queuedSources {
 			end := position{Tag: c.Key(src, at.Tag), Seq: seq}
 			before := int64(c.Len(src))
 			if of == k {
 				before = c.Rank(src, at.Tag, seq)
 			}
-			first = append(first, c.firstOthers(src, before, d)...)
-			if of == k && d.row != nil && d.row.seats[src].seat == seatOf(k) && d.position(src).Before(end) {
+			first = append(first, c.firstOthers(src, before, f)...)
+			if of == k && f.row != nil && f.row.sources[src].state == queuedAs(k) && f.position(src).Before(end) {
 				before-- // its own
 			}
 			if src == fromEntries {
@@ -227,7 +227,7 @@ func (s *State) lineOf(d *demand, seq uint64) LineState {
 }
 
 // firstOthers returns the first few of a source's first n positions, except those of one flow.
-func (c *class) firstOthers(src source, n int64, own *demand) (first []position) {
+func (c *class) firstOthers(src source, n int64, own *flow) (first []position) {
 	c.Scan(src, func(p position) bool {
 		if n--; n < 0 {
 			return false
@@ -246,20 +246,20 @@ func (l *LineState) name(first []position, k classKind) {
 		if len(l.First) == aheadShown {
 			return
 		}
-		d := p.Flow
+		f := p.Flow
 		l.First = append(l.First, Ahead{
-			Tenant: d.tenant.id, Entitled: k == entitled, Due: d.due, Waiting: d.queued[0] + d.queued[1] + d.locked,
+			Tenant: f.tenant.id, Entitled: k == entitled, Due: f.due, Waiting: f.queued[0] + f.queued[1] + f.locked,
 		})
 	}
 }
 
 // ownAhead counts the tenant's own waiters in the lane's queues before a place in
 // line.
-func (s *waitList) ownAhead(d *demand, seq uint64) int64 {
+func (wl *waitList) ownAhead(f *flow, seq uint64) int64 {
 	n := int64(0)
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
-		n += collection.Rank(s.queues, queueSpot{demand: d.num, source: src, seq: seq}, queueSpotLess) -
-			collection.Rank(s.queues, queueSpot{demand: d.num, source: src}, queueSpotLess)
+		n += collection.Rank(wl.queues, waiterQueueKey{flow: f.num, source: src, seq: seq}, waiterQueueKeyLess) -
+			collection.Rank(wl.queues, waiterQueueKey{flow: f.num, source: src}, waiterQueueKeyLess)
 	}
 	return n
 }

@@ -13,31 +13,31 @@ import (
 func costAmount(cost int64) int64 { return min(cost, maxFairCost) * costUnit }
 
 // amountOf returns what a grant counts as, before weights.
-func (d *demand) amountOf(o *order, k classKind) int64 {
-	switch d.lane.pool.fairness.Unit {
+func (f *flow) amountOf(spec *grantSpec, k classKind) int64 {
+	switch f.lane.pool.fairness.Unit {
 	case UnitCost:
-		return costAmount(o.Cost)
+		return costAmount(spec.Cost)
 	case UnitTime:
-		if o.slotless {
-			return slotlessTime
+		if spec.rateOnly {
+			return rateOnlyTime
 		}
-		return cmp.Or(d.row.estimate, d.class(k).Step(), firstEstimate)
+		return cmp.Or(f.row.estimate, f.class(k).Step(), firstEstimate)
 	}
 	return fairqueue.Unit
 }
 
 // spendCredit returns what is left of an amount after what the demand was charged too much.
-func (s *scheduler) spendCredit(d *demand, amount int64) int64 {
-	spent := min(d.row.credit, amount)
+func (s *scheduler) spendCredit(f *flow, amount int64) int64 {
+	spent := min(f.row.credit, amount)
 	if spent > 0 {
-		s.writeDemand(d).credit -= spent
+		s.writeFlow(f).credit -= spent
 	}
 	return amount - spent
 }
 
 // billedIn reports whether the permit was charged in the unit that the pool has now.
 func (p *permitRow) billedIn(u FairnessUnit) bool {
-	return p.billedUnit == u && p.demand.lane.pool.fairness.Unit == u
+	return p.billedUnit == u && p.flow.lane.pool.fairness.Unit == u
 }
 
 // billCost corrects the tag by a permit's actual cost.
@@ -49,10 +49,10 @@ func (s *scheduler) billCost(p *permitRow, actual int64) {
 
 // billRenewal charges the time by which a permit has outlived its estimate.
 func (s *State) billRenewal(p *permitRow) *permitRow {
-	if p.billedIn(UnitTime) && s.heldFor(p) > p.billed {
-		p = s.permitTable.writePermit(p)
-		s.fair.correct(p, s.heldFor(p)-p.billed)
-		p.billed = s.heldFor(p)
+	if p.billedIn(UnitTime) && s.heldMicros(p) > p.billed {
+		p = s.permits.writePermit(p)
+		s.fair.correct(p, s.heldMicros(p)-p.billed)
+		p.billed = s.heldMicros(p)
 	}
 	return p
 }
@@ -60,44 +60,46 @@ func (s *State) billRenewal(p *permitRow) *permitRow {
 // billEnd corrects the tag by how long a permit held its slot.
 func (s *scheduler) billEnd(p *permitRow) {
 	if p.billedIn(UnitTime) {
-		s.correct(p, s.heldFor(p)-p.billed)
-		row := s.writeDemand(p.demand)
-		row.estimate = fairqueue.MovingAverage(row.estimate, s.heldFor(p))
+		s.correct(p, s.heldMicros(p)-p.billed)
+		row := s.writeFlow(p.flow)
+		row.estimate = fairqueue.MovingAverage(row.estimate, s.heldMicros(p))
 	}
 }
 
-func (s *counters) heldFor(p *permitRow) int64 { return int64(s.t.Sub(p.granted) / time.Microsecond) }
+func (c *counters) heldMicros(p *permitRow) int64 {
+	return int64(c.t.Sub(p.granted) / time.Microsecond)
+}
 
 // correct moves the tag that a permit was charged to. It cannot fall below the floor, so the
 // rest of a refund is kept as credit for the next grants.
 func (s *scheduler) correct(p *permitRow, amount int64) {
-	d, k := p.demand, entitled
+	f, k := p.flow, entitled
 	if p.borrowed {
 		k = borrowing
 	}
-	if amount == 0 || amount < 0 && !d.keepsTag(k) {
+	if amount == 0 || amount < 0 && !f.keepsTag(k) {
 		return
 	}
-	c := d.class(k)
-	s.stir(c)
-	for src := range orderedSources {
-		if d.row.seats[src].seat == seatOf(k) {
-			s.leaveSeat(d, src)
+	c := f.class(k)
+	s.beginRound(c)
+	for src := range queuedSources {
+		if f.row.sources[src].state == queuedAs(k) {
+			s.dequeue(f, src)
 		}
 	}
-	s.unsettle(d)
-	tag := max(d.row.tags[k], c.Floor(), 1) // 0 would mean that it has none
+	s.markDirty(f)
+	tag := max(f.row.tags[k], c.Floor(), 1) // 0 would mean that it has none
 	if amount > 0 {
-		s.advanceTag(d, k, tag, s.spendCredit(d, amount))
+		s.advanceTag(f, k, tag, s.spendCredit(f, amount))
 		return
 	}
-	weight, row := d.tenant.share.weight, s.writeDemand(d)
+	weight, row := f.tenant.config.weight, s.writeFlow(f)
 	back := min(-amount/weight, tag-max(c.Floor(), 1))
 	row.tags[k] = tag - back
 	row.credit = min(row.credit-amount-back*weight, maxLead)
 	c.RaiseTop(row.tags[k])
-	if len(d.lane.tracks) > 1 {
-		s.addToTotal(d, k, -back)
+	if len(f.lane.tracks) > 1 {
+		s.addToTotal(f, k, -back)
 	}
 }
 
@@ -117,8 +119,8 @@ func (s *scheduler) configureFairness(p *pool, cfg *PoolPolicy) {
 	}
 	//unordered: each demand is reset by itself
 	for _, t := range p.tenants.Unordered() {
-		for _, d := range t.demands {
-			row := s.writeDemand(d)
+		for _, f := range t.flows {
+			row := s.writeFlow(f)
 			row.credit, row.estimate = 0, 0
 		}
 	}
@@ -131,13 +133,13 @@ func (s *scheduler) rebase(l *lane, k classKind, lead int64) {
 	}
 	//unordered: each flow keeps its own key and place among equals
 	for _, t := range l.pool.tenants.Unordered() {
-		for d := range t.demandsIn(l) {
-			c, row := d.class(k), s.writeDemand(d)
-			row.tags[k], row.totals[k] = c.Rebased(row.tags[k], lead), min(max(row.totals[k]-l.clocks[k], 0), lead)
-			for src := range orderedSources {
-				if own := &row.seats[src]; own.seat == seatOf(k) {
+		for f := range t.flowsIn(l) {
+			c, row := f.class(k), s.writeFlow(f)
+			row.tags[k], row.laneTags[k] = c.Rebased(row.tags[k], lead), min(max(row.laneTags[k]-l.clocks[k], 0), lead)
+			for src := range queuedSources {
+				if own := &row.sources[src]; own.state == queuedAs(k) {
 					own.key = c.Rebased(c.Tag(src, own.key), lead)
-					c.Insert(d.position(src))
+					c.Insert(f.position(src))
 				}
 			}
 		}
@@ -159,8 +161,8 @@ const (
 	costUnit = int64(1) << 10
 	// maxFairCost keeps tags far from overflow. A greater cost counts as this.
 	maxFairCost = int64(1) << 32
-	// firstEstimate is the slot time expected where nothing has ended yet, and slotlessTime
+	// firstEstimate is the slot time expected where nothing has ended yet, and rateOnlyTime
 	// what a rate-only grant counts as.
 	firstEstimate = int64(time.Second / time.Microsecond)
-	slotlessTime  = int64(time.Millisecond / time.Microsecond)
+	rateOnlyTime  = int64(time.Millisecond / time.Microsecond)
 )

@@ -22,19 +22,19 @@ func (s *State) LastFence() int64 { return int64(s.epoch)<<fenceBits | s.grants 
 // from epoch 32 a fence no longer fits a double. Old permit tokens differ by their nonce.
 func (s *State) Fork(minFence int64) ForkSummary {
 	s.grants = max(s.grants, minFence-1)
-	for _, row := range s.waitList.waiters.Items() {
+	for _, row := range s.waiters.rows.Items() {
 		s.endWait(row.waiter, Decision{})
 	}
 	s.waitEnds = nil
 	var res ForkSummary
-	for _, item := range s.permitTable.permits.Items() {
+	for _, item := range s.permits.live.Items() {
 		res.Permits++
 		res.Requeued += s.revoke(item.row)
 	}
-	s.fair.settleSeats()
-	s.fair.rest()
+	s.fair.requeueDirty()
+	s.fair.endRounds()
 	for _, p := range s.pools.list {
-		dead := int64(p.graves.Len())
+		dead := int64(p.deadLetters.Len())
 		res.DeadLetters += dead
 		res.Entries += p.entries - dead
 	}
@@ -43,23 +43,23 @@ func (s *State) Fork(minFence int64) ForkSummary {
 
 // revoke drops a permit with all its parts and returns how many entries it requeued.
 func (s *State) revoke(p *permitRow) (requeued int64) {
-	s.lapse(p)
-	for s.permitTable.permit(p.token.key()) != nil {
-		h := holding{permit: p}
+	s.endLoan(p)
+	for s.permits.get(p.token.key()) != nil {
+		ref := permitRef{permit: p}
 		if p.batch {
-			h.part = s.permitTable.firstPart(p)
+			ref.part = s.permits.firstPart(p)
 		}
-		if !h.cancelled() && h.entry() != "" {
-			s.unclaim(s.due.claimed(h))
+		if !ref.cancelled() && ref.entry() != "" {
+			s.unclaim(s.due.claimed(ref))
 			requeued++
 		}
-		s.letGo(h, false)
+		s.endRef(ref, false)
 	}
 	return requeued
 }
 
 // unclaim undoes a claim. A pending rerun replaces the entry, as after any other outcome.
-func (s *State) unclaim(e *entryRow) {
+func (s *State) unclaim(e *dueEntry) {
 	if r := e.pendingRerun(); r != nil {
 		s.startRerun(e, r)
 		return
@@ -67,5 +67,5 @@ func (s *State) unclaim(e *entryRow) {
 	e = s.due.writeEntry(e)
 	e.claim = permitKey{}
 	e.attempts--
-	s.due.requeue(e, e.due)
+	s.due.queueAgain(e, e.due)
 }

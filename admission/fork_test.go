@@ -38,13 +38,13 @@ func TestForkFreesLocksButRefundsNothing(t *testing.T) {
 func TestForkOfAnyState(t *testing.T) {
 	entries := func(s *State) (all []string) {
 		for row := range s.Snapshot().Rows() {
-			if e, ok := row.(EntryRow); ok {
+			if e, ok := row.(DueEntryRow); ok {
 				all = append(all, e.Key)
 			}
 		}
 		return all
 	}
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		s := restored(t, h.State)
 		res := s.Fork(1 << 51)
 		check(t, s)

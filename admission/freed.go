@@ -4,12 +4,12 @@ import "github.com/admitd/admit/admission/internal/logtime"
 
 // What needs a release is freed at the latest when a permit expires that holds it.
 
-// held consults a limit that permits hold, the first of which ends at that time of
+// consultHeld consults a limit that permits hold, the first of which ends at that time of
 // the lease clock, or never where there is none.
-func (x *examination) held(why Reason, l Limit, ends Instant) {
-	x.consult(why, l, logtime.Never)
+func (c *limitCheck) consultHeld(why Reason, l Limit, ends Instant) {
+	c.consult(why, l, logtime.Never)
 	if why != ReasonNone {
-		x.expires = min(x.expires, ends)
+		c.expires = min(c.expires, ends)
 	}
 }
 
@@ -18,7 +18,7 @@ func (x *examination) held(why Reason, l Limit, ends Instant) {
 func (p *pool) firstExpiry(rank int) Instant {
 	at := logtime.Never
 	for _, l := range p.lanes[rank:] {
-		if first, any := l.slots.Min(); any {
+		if first, ok := l.slots.Min(); ok {
 			at = min(at, first.at)
 		}
 	}
@@ -28,9 +28,9 @@ func (p *pool) firstExpiry(rank int) Instant {
 // firstExpiry is the same of one tenant.
 func (t *tenant) firstExpiry(rank int) Instant {
 	at := logtime.Never
-	for _, d := range t.demands {
-		if d.lane.rank >= rank && len(d.slots) > 0 {
-			at = min(at, d.slots[0].ends)
+	for _, f := range t.flows {
+		if f.lane.rank >= rank && len(f.slots) > 0 {
+			at = min(at, f.slots[0].ends)
 		}
 	}
 	return at
@@ -39,7 +39,7 @@ func (t *tenant) firstExpiry(rank int) Instant {
 // lockEnds returns when the first of the permits ends that hold the tenant's key.
 func (t *tenant) lockEnds(key string) Instant {
 	if l := t.pool.locks.Get(lockName{t, key}); l != nil {
-		if first, any := l.permits.Min(); any {
+		if first, ok := l.permits.Min(); ok {
 			return first.at
 		}
 	}
@@ -47,9 +47,9 @@ func (t *tenant) lockEnds(key string) Instant {
 }
 
 // jobEnds returns when the permit ends that does the tenant's job.
-func (s *permitTable) jobEnds(t *tenant, key string) Instant {
+func (pt *permitTable) jobEnds(t *tenant, key string) Instant {
 	if j := t.pool.jobs.Get(jobName{t.id, key}); j != nil && j.live {
-		return s.permit(j.permit).expires
+		return pt.get(j.permit).expires
 	}
 	return logtime.Never
 }

@@ -30,34 +30,34 @@ func pausedGroupLess(a, b pausedGroup) bool {
 }
 
 // groupPaused says whether the tenant's group of that name is paused.
-func (s *dueIndex) groupPaused(t *tenant, name string) bool {
+func (x *dueIndex) groupPaused(t *tenant, name string) bool {
 	if t.pausedGroups == 0 {
 		return false
 	}
-	_, ok := s.pausedGroups.Get(pausedGroup{t, name})
+	_, ok := x.pausedGroups.Get(pausedGroup{t, name})
 	return ok
 }
 
 // joinGroup enters a new queue of a named group among those.
-func (s *dueIndex) joinGroup(q *queue) {
-	s.groupQueues.Set(q.key(), q)
-	t := q.route.demand.tenant
-	q.paused = s.groupPaused(t, q.group)
+func (x *dueIndex) joinGroup(q *queue) {
+	x.groupQueues.Set(q.name(), q)
+	t := q.route.flow.tenant
+	q.paused = x.groupPaused(t, q.group)
 	key := groupKey{t, q.group}
-	q.sibling = len(s.grouped.Get(key))
-	s.grouped.Set(key, append(s.grouped.Get(key), q))
+	q.sibling = len(x.grouped.Get(key))
+	x.grouped.Set(key, append(x.grouped.Get(key), q))
 }
 
 // leaveGroup takes a queue out of those of its group.
-func (s *dueIndex) leaveGroup(q *queue) {
-	s.groupQueues.Delete(q.key())
-	key := groupKey{q.route.demand.tenant, q.group}
-	queues := s.grouped.Get(key)
+func (x *dueIndex) leaveGroup(q *queue) {
+	x.groupQueues.Delete(q.name())
+	key := groupKey{q.route.flow.tenant, q.group}
+	queues := x.grouped.Get(key)
 	last := len(queues) - 1
 	queues[last].sibling = q.sibling
 	queues[q.sibling], queues[last] = queues[last], nil
-	if s.grouped.Set(key, queues[:last]); last == 0 {
-		s.grouped.Delete(key)
+	if x.grouped.Set(key, queues[:last]); last == 0 {
+		x.grouped.Delete(key)
 	}
 }
 
@@ -74,16 +74,16 @@ func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
 	if on && p.pausedGroups >= p.limits.PausedGroups {
 		return limitReached(p.name, "limits.paused_groups", p.limits.PausedGroups)
 	}
-	if err := s.introduce(t); err != nil {
+	if err := s.ensureRegistered(t); err != nil {
 		return err
 	}
 	if on {
-		s.due.adoptPausedGroup(pausedGroup{t, name})
+		s.due.insertPausedGroup(pausedGroup{t, name})
 	} else {
 		s.due.forgetPausedGroup(pausedGroup{t, name})
 	}
 	queues := slices.Clone(s.due.grouped.Get(groupKey{t, name}))
-	slices.SortFunc(queues, func(a, b *queue) int { return a.headed.compare(b.headed) })
+	slices.SortFunc(queues, func(a, b *queue) int { return a.head.compare(b.head) })
 	for _, q := range queues { // routes that have turns again come in this order
 		s.due.setPaused(q, on)
 	}
@@ -91,43 +91,43 @@ func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
 	return nil
 }
 
-func (s *dueIndex) adoptPausedGroup(g pausedGroup) {
-	s.pausedGroups.Set(g)
+func (x *dueIndex) insertPausedGroup(g pausedGroup) {
+	x.pausedGroups.Set(g)
 	g.tenant.pausedGroups++
 	g.tenant.pool.pausedGroups++
 }
 
-func (s *dueIndex) forgetPausedGroup(g pausedGroup) {
-	s.pausedGroups.Delete(g)
+func (x *dueIndex) forgetPausedGroup(g pausedGroup) {
+	x.pausedGroups.Delete(g)
 	g.tenant.pausedGroups--
 	g.tenant.pool.pausedGroups--
 }
 
 // forgetPausedGroups forgets those of a tenant that goes with its pool.
-func (s *dueIndex) forgetPausedGroups(t *tenant) {
+func (x *dueIndex) forgetPausedGroups(t *tenant) {
 	var paused []pausedGroup
-	collection.Ascend(s.pausedGroups, pausedGroup{tenant: t}, func(g pausedGroup) bool {
+	collection.Ascend(x.pausedGroups, pausedGroup{tenant: t}, func(g pausedGroup) bool {
 		if g.tenant == t {
 			paused = append(paused, g)
 		}
 		return g.tenant == t
 	})
 	for _, g := range paused {
-		s.forgetPausedGroup(g)
+		x.forgetPausedGroup(g)
 	}
 }
 
 // setPaused moves a queue between what is served and what is held.
-func (s *dueIndex) setPaused(q *queue, on bool) {
+func (x *dueIndex) setPaused(q *queue, on bool) {
 	if q.row == nil {
 		q.paused = on
 		return
 	}
-	n := q.ripe
-	s.countDue(q, -n)
-	s.retract(q)
+	n := q.counted
+	x.countDue(q, -n)
+	x.retract(q)
 	q.paused = on
-	s.offer(q)
-	s.countDue(q, n)
-	s.fair.unsettle(q.route.demand)
+	x.offer(q)
+	x.countDue(q, n)
+	x.fair.markDirty(q.route.flow)
 }

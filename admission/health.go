@@ -18,7 +18,7 @@ func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 	v := s.shedView(p, at, w)
 	h := PoolHealth{
 		Pool: p.name, MaxActive: p.maxActive, Active: p.active, Waiting: p.waiting, Tenants: int64(p.tenants.Len()),
-		Entries: p.entries - int64(p.graves.Len()), Dead: int64(p.graves.Len()), Swept: p.swept, Skipped: p.skipped, Held: v.totals(),
+		Entries: p.entries - int64(p.deadLetters.Len()), Dead: int64(p.deadLetters.Len()), Swept: p.swept, Skipped: p.skipped, Held: v.totals(),
 		Expired: p.expired, TenantDebt: p.debt, Draining: p.draining,
 	}
 	if p.maxActive > 0 {

@@ -70,7 +70,7 @@ const (
 // forgetAll lets time pass until everything that can be is forgotten.
 func (s *story) forgetAll() {
 	s.Helper()
-	known := func() int { return s.tenants.Len() + s.requestIDs() + s.permitTable.ended.Len() + s.dones.Len() }
+	known := func() int { return s.tenants.Len() + s.requestIDs() + s.permits.ended.Len() + s.dones.Len() }
 	s.wait(idempotency.Window)
 	for before := known(); before > 0; {
 		s.wait(2 * time.Second)

@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// spareTime is how long an idle tenant stays known in case it comes back, in
+	// evictableFor is how long an idle tenant stays known in case it comes back, in
 	// cluster time: as long as it takes to fill limits.tenants with new ones, both
 	// limits being what they are by default. So no crowd that fits the one is held
 	// up by the other, however seldom each comes.
-	spareTime = 100 * time.Second
+	evictableFor = 100 * time.Second
 	// forgetLimit bounds the tenants looked at in one entry, and those forgotten.
 	forgetLimit = 2000
 	// idleRecheck is when to look again at a tenant that is still ahead of its
@@ -20,13 +20,13 @@ const (
 	idleRecheck = Instant(1e9)
 )
 
-// idleness is a tenant's place in pool.idle or pool.spare.
-type idleness struct {
+// idleKey is a tenant's place in pool.idle or pool.spare.
+type idleKey struct {
 	at     Instant
 	tenant *tenant
 }
 
-func idlenessLess(a, b idleness) bool {
+func idleKeyLess(a, b idleKey) bool {
 	if a.at != b.at {
 		return a.at < b.at
 	}
@@ -43,7 +43,7 @@ func (p *pool) idleBy(now Instant) bool {
 func (s *State) noteIdle(t *tenant) {
 	at := Instant(0)
 	if t.permits == 0 && t.entries == 0 && t.waiting == 0 && t.reports == 0 && !t.row.paused && t.pausedGroups == 0 {
-		at = max(s.t.Add(1), t.row.account.FullAt(t.share.plan)) // not in this log entry
+		at = max(s.t.Add(1), t.row.account.FullAt(t.config.plan)) // not in this log entry
 		if at == logtime.Never {
 			at = 0 // a used one_shot bucket is never forgotten
 		}
@@ -51,28 +51,28 @@ func (s *State) noteIdle(t *tenant) {
 	s.setIdle(t, at, false)
 }
 
-func (s *State) setIdle(t *tenant, at Instant, spare bool) {
-	if at == t.row.idleAt && spare == t.row.spare {
+func (s *State) setIdle(t *tenant, at Instant, evictable bool) {
+	if at == t.row.idleAt && evictable == t.row.evictable {
 		return
 	}
 	row := s.writeTenant(t)
-	switch place := (idleness{row.idleAt, t}); {
-	case row.spare:
-		t.pool.spare.Delete(place)
-		t.pool.countStranger(t, 1)
+	switch place := (idleKey{row.idleAt, t}); {
+	case row.evictable:
+		t.pool.evictable.Delete(place)
+		t.pool.countUnconfigured(t, 1)
 	case row.idleAt != 0:
 		t.pool.idle.Delete(place)
 	}
-	row.idleAt, row.spare = at, spare
+	row.idleAt, row.evictable = at, evictable
 	t.indexIdle()
 }
 
 // indexIdle enters a known tenant where its row says.
 func (t *tenant) indexIdle() {
-	switch place := (idleness{t.row.idleAt, t}); {
-	case t.row.spare:
-		t.pool.spare.Set(place)
-		t.pool.countStranger(t, -1)
+	switch place := (idleKey{t.row.idleAt, t}); {
+	case t.row.evictable:
+		t.pool.evictable.Set(place)
+		t.pool.countUnconfigured(t, -1)
 	case t.row.idleAt != 0:
 		t.pool.idle.Set(place)
 	}
@@ -89,34 +89,34 @@ func (s *State) forgetIdle(p *pool) {
 			break
 		}
 		switch t := next.tenant; {
-		case t.row.account.FullLate(t.share.plan, s.t):
+		case t.row.account.FullLate(t.config.plan, s.t):
 			s.noteIdle(t)
 		case t.ahead():
 			s.setIdle(t, s.t+min(idleRecheck, math.MaxInt64-s.t), false)
-		case t.strange():
+		case t.unconfigured():
 			s.setIdle(t, next.at, true)
 		default:
-			s.forget(t)
+			s.removeTenant(t)
 		}
 	}
 	for range forgetLimit {
-		next, ok := p.spare.Min()
-		if !ok || s.t.Sub(next.at) < spareTime {
+		next, ok := p.evictable.Min()
+		if !ok || s.t.Sub(next.at) < evictableFor {
 			return
 		}
-		s.forget(next.tenant)
+		s.removeTenant(next.tenant)
 	}
 }
 
-// makeRoom forgets those that are spare longest where the pool knows more tenants
+// evictExcess forgets those that are spare longest where the pool knows more tenants
 // than it may. It runs when the entry needs them no more.
-func (s *State) makeRoom(p *pool) {
+func (s *State) evictExcess(p *pool) {
 	for range forgetLimit {
-		longest, ok := p.spare.Min()
-		if !ok || p.strangers+int64(p.spare.Len()) <= p.limits.Tenants {
+		longest, ok := p.evictable.Min()
+		if !ok || p.unconfigured+int64(p.evictable.Len()) <= p.limits.Tenants {
 			return
 		}
-		s.forget(longest.tenant)
+		s.removeTenant(longest.tenant)
 	}
 }
 
@@ -127,27 +127,27 @@ func (t *tenant) ahead() bool {
 	if !t.pool.featureLevel.has(evictDespiteTags) {
 		return t.legacyAhead()
 	}
-	return !t.strange() && (t.awaitsTurn() || t.leads())
+	return !t.unconfigured() && (t.awaitsTurn() || t.leads())
 }
 
-func (s *State) forget(t *tenant) {
+func (s *State) removeTenant(t *tenant) {
 	s.setIdle(t, 0, false)
 	if t.pausedGroups > 0 {
 		s.due.forgetPausedGroups(t)
 	}
-	for _, d := range t.demands {
-		s.fair.forgetDemand(d)
+	for _, f := range t.flows {
+		s.fair.removeFlow(f)
 	}
 	s.tenants.Delete(tenantItem{num: t.num})
 	t.pool.tenants.Delete(t.id)
 	t.pool.named.Delete(t)
-	t.pool.countStranger(t, -1)
+	t.pool.countUnconfigured(t, -1)
 }
 
-// forgetDemand drops the row of a demand that wants nothing, and any mark to be seated
+// removeFlow drops the row of a demand that wants nothing, and any mark to be seated
 // anew: it would be written again.
-func (s *scheduler) forgetDemand(d *demand) {
-	d.unsettled = false
-	d.track.demands--
-	s.demands.Delete(d.row.item())
+func (s *scheduler) removeFlow(f *flow) {
+	f.dirty = false
+	f.track.flows--
+	s.flows.Delete(f.row.item())
 }

@@ -39,9 +39,9 @@ func TestWhoComesBackIsNotNew(t *testing.T) {
 func TestWhoComesBackLateIsNew(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{NewTenantsPerSecond: 1}})
 	s.release(s.granted("a").Token)
-	s.wait(spareTime)
+	s.wait(evictableFor)
 	s.release(s.granted("a").Token)
-	s.wait(spareTime + 1)
+	s.wait(evictableFor + 1)
 	s.granted("b")
 	want(t, "retry after", s.shed("a", Cardinality).RetryAfter, time.Second)
 }

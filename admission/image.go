@@ -18,10 +18,10 @@ import (
 // Image is the state at one index, for as long as anybody holds it: copies of
 // the trees, made without copying a row. It may be read from any goroutine.
 type Image struct {
-	header Header
-	policy PolicyRow
-	past   []RevisionRow
-	pools  []PoolRow
+	header    Header
+	policy    PolicyRow
+	revisions []RevisionRow
+	pools     []PoolRow
 	// perPool is in the order of pools.
 	perPool []poolImage
 	rows
@@ -72,9 +72,9 @@ func (s *State) Snapshot() *Image {
 			Grants: s.grants, Seq: s.seq, Pools: s.pools.nums, Revision: s.revision, AppliedAt: s.appliedAt,
 			FeatureLevel: s.featureLevel,
 		},
-		policy: PolicyRow{s.policy, s.draining, s.appliedBy},
-		past:   s.past,
-		rows:   s.cloneRows(),
+		policy:    PolicyRow{s.policy, s.draining, s.appliedBy},
+		revisions: s.revisions,
+		rows:      s.cloneRows(),
 	}
 	for _, p := range s.pools.list {
 		im.pools, im.perPool = append(im.pools, p.row()), append(im.perPool, p.image())
@@ -94,10 +94,10 @@ func (im *Image) Rows() iter.Seq[Row] {
 	return im.rowsWith(func(i entryItem) Row { return i.export() })
 }
 
-// Stream is Rows for who keeps none of them: an entry comes as an *EntryRow that the next
+// Stream is Rows for who keeps none of them: an entry comes as an *DueEntryRow that the next
 // one overwrites. Millions of entries would else leave as much garbage as the state has bytes.
 func (im *Image) Stream() iter.Seq[Row] {
-	var row EntryRow
+	var row DueEntryRow
 	return im.rowsWith(func(i entryItem) Row {
 		row = i.export()
 		return &row
@@ -106,7 +106,7 @@ func (im *Image) Stream() iter.Seq[Row] {
 
 // Len returns the number of rows.
 func (im *Image) Len() int64 {
-	n := 1 + len(im.past) + len(im.pools) + im.puts.Len() + im.tenants.Len() + im.pausedGroups.Len() + im.demands.Len() +
+	n := 1 + len(im.revisions) + len(im.pools) + im.overrides.Len() + im.tenants.Len() + im.pausedGroups.Len() + im.flows.Len() +
 		im.dueQueues.Len() + im.entries.Len() + im.permits.Len() + im.parts.Len() + im.waiters.Len() + im.ended.Len() + im.dones.Len()
 	for _, p := range im.perPool {
 		if n += p.buckets.Len() + p.seen.Len(); p.events != nil {
@@ -120,13 +120,13 @@ func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
 	byNum := slices.SortedFunc(slices.Values(im.perPool), func(a, b poolImage) int { return cmp.Compare(a.num, b.num) })
 	return func(yield func(Row) bool) {
 		_ = yield(im.policy) &&
-			all(im.past, yield) &&
+			all(im.revisions, yield) &&
 			all(im.pools, yield) &&
-			exportAll(im.puts, yield, (*putRow).export) &&
+			exportAll(im.overrides, yield, (*overrideRow).export) &&
 			exportPools(im.perPool, yield, (*poolImage).exportKeys) &&
 			exportAll(im.tenants, yield, tenantItem.export) &&
 			exportAll(im.pausedGroups, yield, pausedGroup.export) &&
-			exportAll(im.demands, yield, demandItem.export) &&
+			exportAll(im.flows, yield, flowItem.export) &&
 			exportAll(im.dueQueues, yield, queueItem.export) &&
 			exportAll(im.entries, yield, entry) &&
 			exportAll(im.permits, yield, permitItem.export) &&
@@ -191,6 +191,10 @@ func (im *Image) Digest() uint64 {
 		case PutRow:
 			fmt.Fprintf(h, "%T %s ", row, row.Pool)
 			policy.DescribeTenant(h, row.Tenant)
+		case FlowRow: // these two keep their released names
+			fmt.Fprintf(h, "admission.DemandRow %+v\n", row)
+		case DueEntryRow:
+			fmt.Fprintf(h, "admission.EntryRow %+v\n", row)
 		default:
 			fmt.Fprintf(h, "%T %+v\n", row, row)
 		}
@@ -201,9 +205,9 @@ func (im *Image) Digest() uint64 {
 // rows are an Image's copies of the trees. In a large tree each item has the first part of its
 // key beside the row, because a search that read every row on its way would miss the cache.
 type rows struct {
-	puts         collection.Tree[*putRow]
+	overrides    collection.Tree[*overrideRow]
 	tenants      collection.Tree[tenantItem]
-	demands      collection.Tree[demandItem]
+	flows        collection.Tree[flowItem]
 	dueQueues    collection.Tree[queueItem]
 	pausedGroups collection.Tree[pausedGroup]
 	entries      collection.Tree[entryItem]
@@ -217,16 +221,16 @@ type rows struct {
 // cloneRows copies the trees without copying a row.
 func (s *State) cloneRows() rows {
 	return rows{
-		puts:         collection.Clone(s.puts),
+		overrides:    collection.Clone(s.overrides),
 		tenants:      collection.Clone(s.tenants),
-		demands:      collection.Clone(s.fair.demands),
+		flows:        collection.Clone(s.fair.flows),
 		dueQueues:    collection.Clone(s.due.dueQueues),
 		pausedGroups: collection.Clone(s.due.pausedGroups),
 		entries:      collection.Clone(s.due.entries),
-		permits:      collection.Clone(s.permitTable.permits),
-		parts:        collection.Clone(s.permitTable.parts),
-		ended:        collection.Clone(s.permitTable.ended),
-		waiters:      collection.Clone(s.waitList.waiters),
+		permits:      collection.Clone(s.permits.live),
+		parts:        collection.Clone(s.permits.parts),
+		ended:        collection.Clone(s.permits.ended),
+		waiters:      collection.Clone(s.waiters.rows),
 		dones:        collection.Clone(s.dones),
 	}
 }

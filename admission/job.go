@@ -54,7 +54,7 @@ func (t *tenant) jobFor(key string) *job {
 // takeJob notes that the permit does its job; whoever waited to do the same
 // is told.
 func (s *State) takeJob(p *permitRow) {
-	j := p.demand.tenant.jobFor(p.job)
+	j := p.flow.tenant.jobFor(p.job)
 	if j == nil {
 		return
 	}
@@ -73,12 +73,12 @@ func (s *State) freeJob(t *tenant, key string, done bool) {
 	j.live = false
 	if done {
 		s.seq++
-		s.adoptDone(&doneRow{pool: t.pool, name: jobName{t.id, key}, at: s.t, seq: s.seq})
+		s.insertDone(&doneRow{pool: t.pool, name: jobName{t.id, key}, at: s.t, seq: s.seq})
 	}
 	t.pool.dropJob(jobName{t.id, key})
 }
 
-func (s *State) adoptDone(r *doneRow) {
+func (s *State) insertDone(r *doneRow) {
 	s.dones.Set(r)
 	r.pool.dones.Push(r)
 	j := r.pool.jobs.Get(r.name)
@@ -95,7 +95,7 @@ func (w *waiter) leaveJob() {
 	}
 	i := slices.Index(w.job.waiters, w)
 	w.job.waiters = slices.Delete(w.job.waiters, i, i+1)
-	w.demand.tenant.pool.dropJob(jobName{w.demand.tenant.id, w.jobKey})
+	w.flow.tenant.pool.dropJob(jobName{w.flow.tenant.id, w.jobKey})
 }
 
 func (p *pool) dropJob(name jobName) {
@@ -128,8 +128,8 @@ func (t *tenant) duplicate(key string, now Instant) (live, done bool) {
 }
 
 // jobsFull says whether the ask has a new key that the pool could not remember.
-func (a *ask) jobsFull() bool {
-	p, l := a.demand.tenant.pool, a.demand.lane
-	name := jobName{a.demand.tenant.id, a.op.DedupeKey}
-	return name.key != "" && p.jobs.Get(name) == nil && int64(p.jobs.Len()) >= l.partOf(p.limits.DedupeKeys)
+func (a *pendingAcquire) jobsFull() bool {
+	p, l := a.flow.tenant.pool, a.flow.lane
+	name := jobName{a.flow.tenant.id, a.op.DedupeKey}
+	return name.key != "" && p.jobs.Get(name) == nil && int64(p.jobs.Len()) >= l.allowance(p.limits.DedupeKeys)
 }

@@ -196,7 +196,7 @@ func (b *bucketHistory) adopt(next BucketPolicy, now Instant) {
 	}
 }
 
-// giveBack takes off what a permit did not spend.
+// creditTake takes off what a permit did not spend.
 func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 	g, ok := r.permits[op.Token]
 	settled := res.Err == nil && (res.Result == LeaseReleased || res.Result == LeaseCancelled)

@@ -78,7 +78,7 @@ func (l *lives) trim(h *history, letter *life) {
 			}
 		}
 	}
-	if all <= lane.partOf(p.limits.Entries) && own <= lane.partOf(p.limits.EntriesPerTenant) {
+	if all <= lane.allowance(p.limits.Entries) && own <= lane.allowance(p.limits.EntriesPerTenant) {
 		return
 	}
 	for _, x := range l.graves[letter.pool] {

@@ -227,8 +227,8 @@ func (l *lives) newClaims(h *history, e Entry, results []Result) {
 			continue
 		}
 		for _, c := range r.Claims {
-			letter := h.permitTable.holder(c.Permit.Token).letter()
-			x := l.entries[lifeKey{op.(*NextDue).Pool, c.Permit.Tenant, c.Key, letter}]
+			occurrence := h.permits.lookup(c.Permit.Token).occurrence()
+			x := l.entries[lifeKey{op.(*NextDue).Pool, c.Permit.Tenant, c.Key, occurrence}]
 			if x == nil || x.state != entryQueued {
 				h.Fatalf("claimed what is not queued: %+v", c)
 			}
@@ -253,17 +253,17 @@ func (l *lives) compare(h *history) {
 	}
 	collection.Scan(h.due.entries, func(i entryItem) bool {
 		e := i.row
-		t := e.demand().tenant
+		t := e.flow().tenant
 		where := "entry " + t.pool.name + "/" + t.id + "/" + e.key
-		x := l.entries[lifeKey{t.pool.name, t.id, e.key, e.letter}]
+		x := l.entries[lifeKey{t.pool.name, t.id, e.key, e.occurrence}]
 		if x == nil {
 			h.Fatalf("%s came from nowhere", where)
 		}
-		x.seq, x.lane = e.seq, e.demand().lane.name
+		x.seq, x.lane = e.seq, e.flow().lane.name
 		want(h, where+" state", e.state, x.state)
 		want(h, where+" attempts", e.attempts, x.attempts)
 		want(h, where+" first due", e.first, x.first)
-		want(h, where+" came due", e.cameDue(), x.cameDue())
+		want(h, where+" came due", e.firstDue(), x.cameDue())
 		if !slices.Equal(e.history(), x.history) {
 			h.Errorf("%s: history %v, want %v", where, e.history(), x.history)
 		}

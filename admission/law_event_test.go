@@ -51,13 +51,13 @@ func (all streams) see(h *history, e Entry, _ []Result) {
 		first, next := p.events.Range()
 		was := all[p]
 		now := &watcher{next: next, underWay: underWay(h.State, p), graves: map[uint64]bool{}, swept: p.swept}
-		for _, g := range p.graves.Items() {
-			now.graves[g.seq] = true
+		for _, key := range p.deadLetters.Items() {
+			now.graves[key.seq] = true
 		}
 		all[p] = now
 		for i, event := range slices.Collect(p.events.Snapshot().Events) {
 			want(h, "offset", event.Offset, first+uint64(i))
-			want(h, "an event is within max_age", h.t.Sub(event.At) < h.present(p).Events.WithDefaults().MaxAge || changesPolicy(e), true)
+			want(h, "an event is within max_age", h.t.Sub(event.At) < h.effectivePolicy(p).Events.WithDefaults().MaxAge || changesPolicy(e), true)
 		}
 		if was == nil {
 			continue
@@ -125,9 +125,9 @@ func (w *watcher) follow(h *history, e Entry, p *pool, now *watcher) {
 	if !maps.Equal(w.underWay, now.underWay) {
 		h.Errorf("events say that %v are under way, but %v are", w.underWay, now.underWay)
 	}
-	for _, g := range p.graves.Items() {
-		if !w.graves[g.seq] {
-			unmatched[EventSpec{Type: EventEntryDead, Tenant: g.entry.demand().tenant.id, Key: g.entry.key}]--
+	for _, key := range p.deadLetters.Items() {
+		if !w.graves[key.seq] {
+			unmatched[EventSpec{Type: EventEntryDead, Tenant: key.entry.flow().tenant.id, Key: key.entry.key}]--
 		}
 	}
 	// These can remove a dead letter in the log entry that made it.
@@ -141,7 +141,7 @@ func (w *watcher) follow(h *history, e Entry, p *pool, now *watcher) {
 
 // A stream must not make an idle leader propose ticks without end.
 func TestStreamsComeToRest(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		for range 3 {
 			h.apply(h.later(0))
 		}

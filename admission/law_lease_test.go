@@ -109,13 +109,13 @@ func (l *leases) checkOver(h *history, what string, token Token, p *leaseHistory
 // remembered says whether a released permit's record is there. Before the
 // entry's end it may have been there and be gone now.
 func (h *history) remembered(t Token, got LeaseResult) bool {
-	return h.permitTable.released(t) != nil || got == LeaseAlreadyReleased
+	return h.permits.released(t) != nil || got == LeaseAlreadyReleased
 }
 
 // expire checks that every permit lives exactly until its time.
 func (l *leases) expire(h *history, now Instant) {
 	for token, p := range l.held {
-		held := h.permitTable.holder(token)
+		held := h.permits.lookup(token)
 		row := held.permit
 		if p.ended == 0 && p.until <= now {
 			p.ended = LeaseLost

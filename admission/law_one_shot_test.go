@@ -47,7 +47,7 @@ func (h *history) checkServable(waiting *Acquire, key WaiterKey) {
 	again := &Acquire{Pool: waiting.Pool, Tenant: waiting.Tenant, Category: waiting.Category, Cost: waiting.Cost}
 	shed := h.Decide(h.t, again).Decision.Shed
 	// A new policy may map the category to a lane that has to leave more tokens.
-	if shed != nil && shed.Reason == Exhausted && shed.Lane == h.waitList.waiter(key).demand.lane.name {
+	if shed != nil && shed.Reason == Exhausted && shed.Lane == h.waiters.get(key).flow.lane.name {
 		h.Errorf("%+v still waits, but a new request gets %+v", waiting, shed)
 	}
 }

@@ -103,27 +103,27 @@ func (b *auditedBucket) verify(t tester, charges []*auditedCharge) {
 // pendingWork is a waiter, a due entry or a call that was just refused.
 type pendingWork struct {
 	name     string
-	demand   *demand
+	demand   *flow
 	usage    limit.Usage
 	slotless bool
 	// excused says that something other than slots and buckets may hold it.
 	excused bool
-	// inLine says that it is a waiter and not parked.
+	// hasQueuedWaiters says that it is a waiter and not parked.
 	inLine bool
 }
 
 // pending returns the waiters that somebody listens for and, if asked, the due entries.
 func (s *State) pending(entries bool) (all []pendingWork) {
-	for _, row := range s.waitList.waiters.Items() {
+	for _, row := range s.waiters.rows.Items() {
 		if w := row.waiter; w.attached() {
-			all = append(all, pendingWork{"a waiter", w.demand, w.Usage, w.slotless, w.lock != nil, w.row.parked == 0})
+			all = append(all, pendingWork{"a waiter", w.flow, w.Usage, w.rateOnly, w.lock != nil, w.row.parked == 0})
 		}
 	}
 	for _, i := range s.due.entries.Items() {
 		if e := i.row; entries && e.state == entryQueued {
 			// What was due before the wall clock stepped back keeps its place.
-			if due := max(e.first, e.due) <= s.w; due || e.queue.row != nil && e.place() == e.queue.headed {
-				all = append(all, pendingWork{"entry " + e.key, e.demand(), e.usage(), false, !due, false})
+			if due := max(e.first, e.due) <= s.w; due || e.queue.row != nil && e.place() == e.queue.head {
+				all = append(all, pendingWork{"entry " + e.key, e.flow(), e.usage(), false, !due, false})
 			}
 		}
 	}
@@ -151,17 +151,17 @@ func (w *pendingWork) lacksWhatIsNeeded(other *pendingWork, now Instant) bool {
 // heldInVain reports whether w has all that it needs, and nothing among all that waits
 // for a bucket of w's.
 func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
-	d := w.demand
-	noSlot := !w.slotless && (d.capReason() != ReasonNone || !d.lane.slotFor(d.kind()))
-	if w.excused || d.tenant.paused() || d.lane.yielding || noSlot || w.lacksKey(s.t) || w.lacksWhatIsNeeded(w, s.t) {
+	f := w.demand
+	noSlot := !w.slotless && (f.capReason() != ReasonNone || !f.lane.slotFor(f.kind()))
+	if w.excused || f.tenant.paused() || f.lane.yielding || noSlot || w.lacksKey(s.t) || w.lacksWhatIsNeeded(w, s.t) {
 		return false
 	}
 	return !slices.ContainsFunc(all, func(other pendingWork) bool {
 		// Work from before a change of policy keeps its queue.
-		stale := other.demand.track.category != d.lane.pool.namedCategory(other.usage.Category)
+		stale := other.demand.track.category != f.lane.pool.namedCategory(other.usage.Category)
 		// A waiter in line is parked for a key only once it has its category's and its tenant's tokens.
 		tenantLacks, _ := other.demand.tenant.rateReason(&other.usage, s.t)
-		aside := other.lacksKey(s.t) && other.demand.lane.shortage(other.demand, &other.usage, s.t)&d.lane.pool.buckets.Selective() == 0 &&
+		aside := other.lacksKey(s.t) && other.demand.lane.shortage(other.demand, &other.usage, s.t)&f.lane.pool.buckets.Selective() == 0 &&
 			(!other.inLine || tenantLacks == ReasonNone)
 		return stale || !aside && other.lacksWhatIsNeeded(w, s.t)
 	})

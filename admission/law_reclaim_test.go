@@ -47,11 +47,11 @@ func (r *recount) leftEntitled(e Entry, results []Result) (left []leftOver) {
 		return nil
 	}
 	for key, w := range r.h.waits {
-		row := r.h.waitList.waiter(key)
+		row := r.h.waiters.get(key)
 		if w.op.Pool != r.policy.Name || !row.attached() || w.op.LockKey != "" || r.lostWait(w.op.Tenant) {
 			continue
 		}
-		lane := row.demand.lane.name
+		lane := row.flow.lane.name
 		if r.wants(w.op.Tenant, lane, w.op.Cost, w.op.RateOnly) && r.firstOfItsOwn(key, w, lane) {
 			left = append(left, leftOver{w.op.Tenant, lane, w.op.RateOnly})
 		}
@@ -67,7 +67,7 @@ func (r *recount) leftEntitled(e Entry, results []Result) (left []leftOver) {
 
 // wants says whether nothing of the tenant's own holds a permit of that cost to
 // which it is entitled.
-func (r *recount) wants(tenant, lane string, cost int64, slotless bool) bool {
+func (r *recount) wants(tenant, lane string, cost int64, rateOnly bool) bool {
 	if !isEntitled(r.policy, r.active, tenant, lane) || r.pool.lane(lane).yielding {
 		return false
 	}
@@ -86,7 +86,7 @@ func (r *recount) lostWait(tenant string) bool {
 // firstOfItsOwn says whether the tenant has no earlier wait in the lane.
 func (r *recount) firstOfItsOwn(key WaiterKey, w *wait, lane string) bool {
 	for other, o := range r.h.waits {
-		if o.op.Pool == w.op.Pool && o.op.Tenant == w.op.Tenant && r.h.waitList.waiter(other).demand.lane.name == lane && other.compare(key) < 0 {
+		if o.op.Pool == w.op.Pool && o.op.Tenant == w.op.Tenant && r.h.waiters.get(other).flow.lane.name == lane && other.compare(key) < 0 {
 			return false
 		}
 	}

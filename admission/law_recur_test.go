@@ -110,7 +110,7 @@ func (l *grids) see(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		if r, ok := results[i].(*NextDueResult); ok && !r.Replayed {
 			for _, c := range r.Claims {
-				if h.permitTable.holder(c.Permit.Token).letter() == 0 { // what is redriven comes again
+				if h.permits.lookup(c.Permit.Token).occurrence() == 0 { // what is redriven comes again
 					l.claim(h, op.(*NextDue).Pool, c)
 				}
 			}

@@ -69,7 +69,7 @@ func (o *once) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// inLine says whether another request waits, or did, under the id.
+// hasQueuedWaiters says whether another request waits, or did, under the id.
 func (h *history) inLine(key [3]string, asked string) bool {
 	for _, waiting := range []map[WaiterKey]*wait{h.waits, h.ends} {
 		for _, w := range waiting {

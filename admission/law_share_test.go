@@ -92,7 +92,7 @@ func (r *rates) endShares(h *history, e Entry, results []Result) {
 		}
 	}
 	for token, p := range r.permits {
-		if len(p.lent) > 0 && h.permitTable.permit(token.key()) == nil {
+		if len(p.lent) > 0 && h.permits.get(token.key()) == nil {
 			r.endShare(h, p, p.cost)
 		}
 	}
@@ -144,7 +144,7 @@ func (h *history) checkShare(op *LeaseShare, r *LeaseShareResult) {
 // and what stands changes nothing. A told retry_after comes true, and a millisecond
 // earlier would have been too early [I12].
 func TestSharesAreForetold(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawLease(t)
 		h.apply(h.later(0)) // nothing is left for the entry to free
 		p := h.pools.byName(op.Pool)

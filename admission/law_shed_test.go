@@ -188,7 +188,7 @@ func (h *history) checkSorted(p *PoolPolicy, e Entry, grants []given) {
 	}
 }
 
-// letIn says whether a grant took a lock that one before it in the entry freed at once:
+// admitNext says whether a grant took a lock that one before it in the entry freed at once:
 // it may belong to a higher lane.
 func letIn(g given, before []given) bool {
 	a, ok := g.op.(*Acquire)

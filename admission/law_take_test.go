@@ -67,7 +67,7 @@ func (r *rates) taken(h *history, op *Take, res *TakeResult, charges bool) {
 // what stands changes nothing. A told retry_after comes true for all parts together, and
 // a millisecond earlier would have been too early [I12].
 func TestTakesAreForetold(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawTake(t)
 		h.apply(h.later(0)) // nothing is left for the entry to free
 		p := h.pools.byName(op.Pool)
@@ -241,7 +241,7 @@ func TestWhoWasHereComesInBesideANewTenant(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 1), Limits: LimitsPolicy{NewTenantsPerSecond: 1}})
 	s.taken(part("a", 1, "rate"))
 	s.wait(time.Second)
-	want(t, "a is known for having been here alone", s.pools.byName("p").tenant("a").row.spare, true)
+	want(t, "a is known for having been here alone", s.pools.byName("p").tenant("a").row.evictable, true)
 	r := s.taken(part("a", 1, "rate"), part("b", 1, "rate"))
 	want(t, "refused", r.Refused, false)
 }

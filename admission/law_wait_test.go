@@ -104,11 +104,11 @@ func (g *given) turnless() bool {
 type waits struct{}
 
 func (waits) see(h *history, _ Entry, _ []Result) {
-	collection.Scan(h.waitList.waiters, func(row *waiterRow) bool {
+	collection.Scan(h.waiters.rows, func(row *waiterRow) bool {
 		want(h, "who waits was told so", h.waits[row.key] != nil, true)
 		return true
 	})
-	want(h, "waiters", h.waitList.waiters.Len(), len(h.waits))
+	want(h, "waiters", h.waiters.rows.Len(), len(h.waits))
 	for key, w := range h.waits {
 		if h.FeatureLevel() >= Level2 {
 			h.checkServable(w.op, key)
@@ -148,8 +148,8 @@ func (k *exclusive) see(h *history, e Entry, results []Result) {
 	}
 	k.ends(h, e, results)
 	locks := map[[3]string]int64{}
-	collection.Scan(h.permitTable.permits, func(i permitItem) bool {
-		t := i.row.demand.tenant
+	collection.Scan(h.permits.live, func(i permitItem) bool {
+		t := i.row.flow.tenant
 		locks[[3]string{t.pool.name, t.id, i.row.lock}]++
 		return true
 	})
@@ -166,7 +166,7 @@ func (k *exclusive) see(h *history, e Entry, results []Result) {
 		if a.DedupeKey == "" {
 			continue
 		}
-		if token, runs := k.jobs[job]; runs && h.permitTable.holder(token).permit != nil {
+		if token, runs := k.jobs[job]; runs && h.permits.lookup(token).permit != nil {
 			h.Errorf("job %v was begun while it runs", job)
 		}
 		if at, done := k.done[job]; done && h.t.Sub(at) < cmp.Or(p.DoneRetention, 24*time.Hour) {
@@ -186,7 +186,7 @@ func (k *exclusive) ends(h *history, e Entry, results []Result) {
 				k.done[job] = h.t
 			}
 		}
-		if h.permitTable.holder(token).permit == nil {
+		if h.permits.lookup(token).permit == nil {
 			delete(k.jobs, job)
 		}
 	}

@@ -30,13 +30,13 @@ func (h *history) poolPolicy(pool string) *PoolPolicy {
 		return nil
 	}
 	var rows []TenantPolicy
-	collection.Scan(h.puts, func(r *putRow) bool {
+	collection.Scan(h.overrides, func(r *overrideRow) bool {
 		if r.pool == p {
 			rows = append(rows, r.tenant)
 		}
 		return true
 	})
-	return withRows(h.present(p), rows)
+	return withRows(h.effectivePolicy(p), rows)
 }
 
 // withRows returns the pool with these in place of overrides, less the numbers
@@ -112,12 +112,12 @@ type actives map[[3]string]int64
 
 func (h *history) actives() actives {
 	n := actives{}
-	collection.Scan(h.permitTable.permits, func(i permitItem) bool {
-		d := i.row.demand
+	collection.Scan(h.permits.live, func(i permitItem) bool {
+		f := i.row.flow
 		if i.row.uncounted {
 			return true
 		}
-		n[[3]string{d.tenant.pool.name, d.lane.name, d.tenant.id}]++
+		n[[3]string{f.tenant.pool.name, f.lane.name, f.tenant.id}]++
 		return true
 	})
 	return n
@@ -149,7 +149,7 @@ func (answers) see(h *history, e Entry, results []Result) {
 			}
 			for _, c := range r.Claims {
 				h.checkGranted(c.Permit)
-				want(h, "claim "+c.Key+" is due", r.Replayed || h.due.claimed(h.permitTable.holder(c.Permit.Token)).first <= h.w, true)
+				want(h, "claim "+c.Key+" is due", r.Replayed || h.due.claimed(h.permits.lookup(c.Permit.Token)).first <= h.w, true)
 			}
 		case *TakeResult:
 			h.checkTake(op.(*Take), r)
@@ -185,13 +185,13 @@ func (h *history) checkDecision(op *Acquire, r *AcquireResult) {
 
 // checkGranted checks that a permit answered as live is.
 func (h *history) checkGranted(p Permit) {
-	held := h.permitTable.holder(p.Token)
+	held := h.permits.lookup(p.Token)
 	row := held.permit
-	if row == nil || h.permitTable.viewOf(held, h.t).Fence != p.Fence || p.State != PermitLive || p.ExpiresIn <= 0 {
+	if row == nil || h.permits.viewOf(held, h.t).Fence != p.Fence || p.State != PermitLive || p.ExpiresIn <= 0 {
 		h.Fatalf("granted, but does not live: %+v", p)
 	}
-	want(h, "lane of a permit", p.Lane, row.demand.lane.name)
-	want(h, "tenant of a permit", p.Tenant, row.demand.tenant.id)
+	want(h, "lane of a permit", p.Lane, row.flow.lane.name)
+	want(h, "tenant of a permit", p.Tenant, row.flow.tenant.id)
 }
 
 func (h *history) checkShed(s *Shed) {
@@ -293,8 +293,8 @@ func (n *NextDue) limits(lane string, taken int64) bool {
 
 // onNode counts a tenant's live permits of a node from the rows.
 func (h *history) onNode(pool, tenant, node string) (n int64) {
-	collection.Scan(h.permitTable.permits, func(i permitItem) bool {
-		if t := i.row.demand.tenant; t.pool.name == pool && t.id == tenant && i.row.node == node {
+	collection.Scan(h.permits.live, func(i permitItem) bool {
+		if t := i.row.flow.tenant; t.pool.name == pool && t.id == tenant && i.row.node == node {
 			n++
 		}
 		return true

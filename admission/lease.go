@@ -6,10 +6,10 @@ import "time"
 func (s *State) renew(op *Renew) *RenewResult {
 	res := &RenewResult{Renewals: make([]Renewal, len(op.Tokens))}
 	for i, token := range op.Tokens {
-		h := s.permitTable.holder(token)
-		res.Renewals[i] = s.renewOne(h, token, op.TTL)
+		ref := s.permits.lookup(token)
+		res.Renewals[i] = s.renewOne(ref, token, op.TTL)
 		if res.Pool == "" {
-			res.Pool, res.Tenant = s.permitTable.whose(h.permit, token)
+			res.Pool, res.Tenant = s.permits.ownerOf(ref.permit, token)
 		}
 	}
 	return res
@@ -17,14 +17,14 @@ func (s *State) renew(op *Renew) *RenewResult {
 
 // renewOne extends one permit: of a batch, with whichever part is named. A share is never
 // extended: tokens that are held do not refill.
-func (s *State) renewOne(h holding, token Token, ttl time.Duration) Renewal {
-	p := h.permit
+func (s *State) renewOne(ref permitRef, token Token, ttl time.Duration) Renewal {
+	p := ref.permit
 	switch {
-	case p == nil && s.permitTable.released(token) != nil:
+	case p == nil && s.permits.released(token) != nil:
 		return Renewal{Result: LeaseAlreadyReleased}
 	case p == nil || p.expires <= s.lease():
 		return Renewal{Result: LeaseLost}
-	case h.cancelled() || p.wanted > 0:
+	case ref.cancelled() || p.shareAsked > 0:
 		return Renewal{Result: LeaseCancelled}
 	}
 	if ttl == 0 {
@@ -32,20 +32,20 @@ func (s *State) renewOne(h holding, token Token, ttl time.Duration) Renewal {
 	}
 	p = s.billRenewal(p)
 	if until := s.lease().Add(ttl); until > p.expires {
-		s.permitTable.removeExpiry(p)
-		p = s.permitTable.writePermit(p)
+		s.permits.removeExpiry(p)
+		p = s.permits.writePermit(p)
 		p.expires = until
-		s.permitTable.addExpiry(p)
+		s.permits.addExpiry(p)
 	}
 	return Renewal{Result: LeaseRenewed, ExpiresIn: p.expires.Sub(s.lease())}
 }
 
-// whose returns the pool and the tenant of a permit that is live or ended recently.
-func (s *permitTable) whose(p *permitRow, token Token) (pool, tenant string) {
+// ownerOf returns the pool and the tenant of a permit that is live or ended recently.
+func (pt *permitTable) ownerOf(p *permitRow, token Token) (pool, tenant string) {
 	if p != nil {
-		return p.demand.tenant.pool.name, p.demand.tenant.id
+		return p.flow.tenant.pool.name, p.flow.tenant.id
 	}
-	if e := s.endedPermit(token); e != nil {
+	if e := pt.endedPermit(token); e != nil {
 		return e.pool.name, e.tenant
 	}
 	return "", ""
@@ -54,22 +54,22 @@ func (s *permitTable) whose(p *permitRow, token Token) (pool, tenant string) {
 // release gives a permit back: its tokens are settled, a refusing provider's
 // bucket pauses, its entry goes on as the outcome says, and its slot is free.
 func (s *State) release(op *Release) *ReleaseResult {
-	h := s.permitTable.holder(op.Token)
-	p := h.permit
+	ref := s.permits.lookup(op.Token)
+	p := ref.permit
 	res := &ReleaseResult{Result: LeaseLost}
-	res.Pool, res.Tenant = s.permitTable.whose(p, op.Token)
+	res.Pool, res.Tenant = s.permits.ownerOf(p, op.Token)
 	if p == nil {
-		if s.permitTable.released(op.Token) != nil {
+		if s.permits.released(op.Token) != nil {
 			res.Result = LeaseAlreadyReleased
 		}
 		return res
 	}
 	if op.Outcome == OutcomeThrottled {
-		if res.BucketIgnored, res.Err = s.throttle(h, op); res.Err != nil {
+		if res.BucketIgnored, res.Err = s.throttle(ref, op); res.Err != nil {
 			return res
 		}
 	}
-	s.lapse(p)
+	s.endLoan(p)
 	if op.ActualCost != Absent || op.ActualCosts != "" {
 		res.BucketIgnored = s.settleCost(p, op) || res.BucketIgnored
 	}
@@ -77,13 +77,13 @@ func (s *State) release(op *Release) *ReleaseResult {
 		res.BucketIgnored = s.observe(p, op) || res.BucketIgnored
 	}
 	res.Result = LeaseReleased
-	if h.cancelled() {
+	if ref.cancelled() {
 		res.Result = LeaseCancelled
-	} else if h.entry() != "" {
-		s.finish(h, op.Outcome, !op.Miss, s.w)
+	} else if ref.entry() != "" {
+		s.finishClaim(ref, op.Outcome, !op.Miss, s.w)
 	}
-	s.letGo(h, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
-	s.permitTable.remember(h, false)
+	s.endRef(ref, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
+	s.permits.remember(ref, false)
 	return res
 }
 
@@ -99,8 +99,8 @@ func (op *Release) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
-func (s *counters) tenantOnly(op *Release) bool {
-	return op.TenantOnly && s.featureLevel.has(tenantOnlyReleases)
+func (c *counters) tenantOnly(op *Release) bool {
+	return op.TenantOnly && c.featureLevel.has(tenantOnlyReleases)
 }
 
 // MaxExpiries bounds the permits that end by themselves in one log entry; the
@@ -115,7 +115,7 @@ func (s *State) expire(p *pool, budget int) int {
 		if !ok || next.at > s.lease() {
 			break
 		}
-		budget -= s.end(s.permitTable.permit(next.permit))
+		budget -= s.expirePermit(s.permits.get(next.permit))
 	}
 	return budget
 }

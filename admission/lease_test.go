@@ -79,9 +79,9 @@ func TestAGapWithoutALeader(t *testing.T) {
 	at, _ := s.State.Deadline()
 	want(t, "deadline", at, s.t.Add(6*time.Second))
 	s.wait(6*time.Second - 1)
-	want(t, "permits before the end", s.permitTable.permits.Len(), 1)
+	want(t, "permits before the end", s.permits.live.Len(), 1)
 	s.wait(1)
-	want(t, "permits after it", s.permitTable.permits.Len(), 0)
+	want(t, "permits after it", s.permits.live.Len(), 0)
 }
 
 // A renewal never takes time away, and leaves the permit's own ttl as it was.
@@ -126,8 +126,8 @@ func TestExpiryIsBounded(t *testing.T) {
 	}
 	s.do(asks...)
 	s.wait(time.Second)
-	want(t, "permits after one entry", s.permitTable.permits.Len(), 10)
+	want(t, "permits after one entry", s.permits.live.Len(), 10)
 	check(t, s.State)
 	s.wait(0)
-	want(t, "permits after two", s.permitTable.permits.Len(), 0)
+	want(t, "permits after two", s.permits.live.Len(), 0)
 }

@@ -15,7 +15,7 @@ func (s *State) legacyThrottle(p *permitRow, op *Release) *Error {
 		}
 		return bucketNotCharged()
 	}
-	if p.demand.tenant.pool.buckets.Len(ScopePool) == 1 && s.pauseCharged(p, "", op.RetryAfter) {
+	if p.flow.tenant.pool.buckets.Len(ScopePool) == 1 && s.pauseCharged(p, "", op.RetryAfter) {
 		return nil
 	}
 	return &Error{Reason: InvalidField, Field: "bucket", Message: "must be named: the pool does not have exactly one POOL bucket that the permit charged"}
@@ -24,9 +24,9 @@ func (s *State) legacyThrottle(p *permitRow, op *Release) *Error {
 // legacyAhead is ahead without evictDespiteTags. Arrivals start at the floor, so forgetting a
 // tag above it would move the tenant forward.
 func (t *tenant) legacyAhead() bool {
-	for _, d := range t.demands {
+	for _, f := range t.flows {
 		for k := range classCount {
-			if d.row.tags[k] > d.class(k).Floor() {
+			if f.row.tags[k] > f.class(k).Floor() {
 				return true
 			}
 		}
@@ -34,24 +34,24 @@ func (t *tenant) legacyAhead() bool {
 	return false
 }
 
-// legacyReseatTenant is reseatTenant without oldestBreaksTies.
-func (s *scheduler) legacyReseatTenant(t *tenant) {
-	for _, d := range t.demands {
-		if d.stands() {
-			s.reseat(d)
+// legacyRequeueTenant is requeueTenant without oldestBreaksTies.
+func (s *scheduler) legacyRequeueTenant(t *tenant) {
+	for _, f := range t.flows {
+		if f.live() {
+			s.requeue(f)
 		}
 	}
-	s.enter()
+	s.enqueueEntrants()
 }
 
 // backfillRefunds gives refund layers to the permits that were granted without boundedRefunds.
 func (s *State) backfillRefunds() {
 	var backfill limit.Backfill
-	collection.Scan(s.permitTable.permits, func(i permitItem) bool {
-		if p := i.row; p.wanted == 0 {
-			for b := range s.writeBuckets(p.demand.tenant).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
+	collection.Scan(s.permits.live, func(i permitItem) bool {
+		if p := i.row; p.shareAsked == 0 {
+			for b := range s.writeBuckets(p.flow.tenant).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
 				if !b.PerPermit() {
-					backfill.Add(b, p.fence, s.permitTable.unsettledCost(p), p.granted)
+					backfill.Add(b, p.fence, s.permits.unsettledCost(p), p.granted)
 				}
 			}
 		}

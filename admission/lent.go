@@ -14,16 +14,16 @@ func (s *State) lend(p *permitRow) {
 	s.eachLent(p, func(b limit.Bucket) { b.Lend(p.Cost) })
 }
 
-// lapse ends the loan, if the permit is a token lease. Its tokens refill from now on.
-func (s *State) lapse(p *permitRow) {
+// endLoan ends the loan, if the permit is a token lease. Its tokens refill from now on.
+func (s *State) endLoan(p *permitRow) {
 	s.eachLent(p, func(b limit.Bucket) { b.EndLoan(p.Cost) })
 }
 
 func (s *State) eachLent(p *permitRow, fn func(limit.Bucket)) {
-	if p.wanted == 0 {
+	if p.shareAsked == 0 {
 		return
 	}
-	for b := range s.writeBuckets(p.demand.tenant).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
+	for b := range s.writeBuckets(p.flow.tenant).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
 		if !b.PerPermit() {
 			fn(b)
 		}
@@ -37,23 +37,23 @@ func (p *permitRow) holdsOf(b *limit.Bucket) bool { return b.ChargedCost(&p.Usag
 // which permits it charged has lent nothing to them.
 func (s *State) recountLent(p *pool) {
 	collection.Scan(p.shares, func(e expiry) bool {
-		for b := range s.writeBuckets(s.permitTable.permit(e.permit).demand.tenant).All(limit.AllScopes) {
+		for b := range s.writeBuckets(s.permits.get(e.permit).flow.tenant).All(limit.AllScopes) {
 			b.Lend(-b.Lent())
 		}
 		return true
 	})
 	collection.Scan(p.shares, func(e expiry) bool {
-		s.lend(s.permitTable.permit(e.permit))
+		s.lend(s.permits.get(e.permit))
 		return true
 	})
 }
 
 // firstShare returns when, on the lease clock, the bucket's first token lease ends, or Never.
-func (s *permitTable) firstShare(t *tenant, b *limit.Bucket) Instant {
+func (pt *permitTable) firstShare(t *tenant, b *limit.Bucket) Instant {
 	first := logtime.Never
 	if shares := t.sharesOf(b); shares != nil {
 		collection.Scan(shares, func(e expiry) bool {
-			if s.permit(e.permit).holdsOf(b) {
+			if pt.get(e.permit).holdsOf(b) {
 				first = e.at
 			}
 			return first == logtime.Never

@@ -20,9 +20,9 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 	all := []LimitUse{
 		{"entries", p.entries, p.limits.Entries},
 		{"entries_per_tenant", p.mostEntries.most, p.limits.EntriesPerTenant},
-		{"tenants", p.strangers, p.limits.Tenants},
+		{"tenants", p.unconfigured, p.limits.Tenants},
 		{"new_tenants_per_second", fresh.Capacity() - fresh.Available(), p.limits.NewTenantsPerSecond},
-		{"tenant_rows", int64(len(p.puts)), p.limits.TenantRows},
+		{"tenant_rows", int64(len(p.runtimeOverrides)), p.limits.TenantRows},
 		{"request_ids", int64(max(p.seen.Requests(), p.seen.ScheduleIDs())), p.limits.RequestIDs},
 		{"ended_permits", int64(p.ended.Len()), p.limits.EndedPermits},
 		{"waiting", p.waiting, p.limits.Waiting},

@@ -6,44 +6,44 @@ package admission
 
 // lingerEnd is a demand's place in pool.lingering.
 type lingerEnd struct {
-	at     Wall
-	demand *demand
+	at   Wall
+	flow *flow
 }
 
 func lingerEndLess(a, b lingerEnd) bool {
 	if a.at != b.at {
 		return a.at < b.at
 	}
-	return demandLess(a.demand, b.demand)
+	return flowLess(a.flow, b.flow)
 }
 
 // lingers says whether the demand's entries wait for more of them.
-func (d *demand) lingers() bool { return d.row.lingers != 0 }
+func (f *flow) lingers() bool { return f.row.lingers != 0 }
 
 // relinger decides anew until when the demand's entries wait for more of them.
-func (s *scheduler) relinger(d *demand) {
+func (s *scheduler) relinger(f *flow) {
 	until := Wall(0)
-	if rules := d.lane.batch; rules.Linger > 0 && d.due < rules.Size && !d.ring.empty() {
-		oldest, _ := d.oldestDue()
+	if rules := f.lane.batch; rules.Linger > 0 && f.due < rules.Size && !f.ring.empty() {
+		oldest, _ := f.oldestDue()
 		if at := oldest.Add(rules.Linger); at > s.w {
 			until = at
 		}
 	}
-	s.setLinger(d, until)
+	s.setLinger(f, until)
 }
 
 // setLinger keeps pool.lingering true; 0 takes the demand out.
-func (s *scheduler) setLinger(d *demand, until Wall) {
-	if until == d.row.lingers {
+func (s *scheduler) setLinger(f *flow, until Wall) {
+	if until == f.row.lingers {
 		return
 	}
-	row := s.writeDemand(d)
-	lingering := d.tenant.pool.lingering
+	row := s.writeFlow(f)
+	lingering := f.tenant.pool.lingering
 	if row.lingers != 0 {
-		lingering.Delete(lingerEnd{row.lingers, d})
+		lingering.Delete(lingerEnd{row.lingers, f})
 	}
 	if row.lingers = until; until != 0 {
-		lingering.Set(lingerEnd{until, d})
+		lingering.Set(lingerEnd{until, f})
 	}
 }
 
@@ -54,7 +54,7 @@ func (s *scheduler) endLingering(p *pool) {
 		if !ok || next.at > s.w {
 			return
 		}
-		s.relinger(next.demand)
-		s.unsettle(next.demand)
+		s.relinger(next.flow)
+		s.markDirty(next.flow)
 	}
 }

@@ -86,9 +86,9 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	}
 	after := place{afterDue, afterSeq}
 	var page latestFirst
-	err := im.entriesOf(f.Pool, f.Tenant, DeadPlace{}, func(e *entryRow) bool {
+	err := im.entriesOf(f.Pool, f.Tenant, DeadPlace{}, func(e *dueEntry) bool {
 		skip := e.state == entryDead ||
-			f.Lane != "" && e.demand().lane.name != f.Lane ||
+			f.Lane != "" && e.flow().lane.name != f.Lane ||
 			f.DueBefore != 0 && e.due >= f.DueBefore ||
 			e.duePlace().compare(after) <= 0
 		if skip || len(page) == limit && e.duePlace().compare(page[0].duePlace()) > 0 {
@@ -103,7 +103,7 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(page, func(a, b *entryRow) int { return a.duePlace().compare(b.duePlace()) })
+	slices.SortFunc(page, func(a, b *dueEntry) int { return a.duePlace().compare(b.duePlace()) })
 	rows := make([]ListedEntry, len(page))
 	for i, e := range page {
 		rows[i] = e.listed()
@@ -115,7 +115,7 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 func (im *Image) checkLane(field, pool, lane string) *Error {
 	for _, p := range im.pools {
 		if p.Name == pool && lane != "" && !slices.ContainsFunc(p.Lanes, func(l LaneRow) bool { return l.Name == lane }) {
-			return noLane(field, pool, lane)
+			return unknownLane(pool, field, lane)
 		}
 	}
 	return nil
@@ -130,8 +130,8 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 	}
 	var rows []ListedEntry
 	after.Letter++
-	err := im.entriesOf(pool, f.Tenant, after, func(e *entryRow) bool {
-		if e.state == entryDead && e.meantBy(&f) && len(rows) < limit {
+	err := im.entriesOf(pool, f.Tenant, after, func(e *dueEntry) bool {
+		if e.state == entryDead && e.matches(&f) && len(rows) < limit {
 			rows = append(rows, e.listed())
 		}
 		return len(rows) < limit
@@ -141,7 +141,7 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 
 // entriesOf calls fn with the pool's entries from a place on, of one tenant if it
 // is named.
-func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*entryRow) bool) *Error {
+func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*dueEntry) bool) *Error {
 	if !im.hasPool(pool) {
 		return poolNotFound(pool)
 	}
@@ -154,11 +154,11 @@ func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*entryRo
 			from = DeadPlace{Tenant: only}
 		}
 	}
-	collection.Ascend(im.entries, entryItem{tenant: from.Tenant, key: from.Key, letter: from.Letter}, func(i entryItem) bool {
+	collection.Ascend(im.entries, entryItem{tenant: from.Tenant, key: from.Key, occurrence: from.Letter}, func(i entryItem) bool {
 		if only != 0 && i.tenant != only {
 			return false
 		}
-		return i.row.demand().tenant.pool.name != pool || fn(i.row)
+		return i.row.flow().tenant.pool.name != pool || fn(i.row)
 	})
 	return nil
 }
@@ -178,20 +178,20 @@ func (im *Image) tenantNumber(pool, id string) (num uint64) {
 	return num
 }
 
-func (e *entryRow) duePlace() place { return place{e.due, e.seq} }
+func (e *dueEntry) duePlace() place { return place{e.due, e.seq} }
 
-func (e *entryRow) listed() ListedEntry {
+func (e *dueEntry) listed() ListedEntry {
 	row := ListedEntry{
-		Tenant: e.demand().tenant.id, Key: e.key, Category: e.category, Lane: e.demand().lane.name,
+		Tenant: e.flow().tenant.id, Key: e.key, Category: e.category, Lane: e.flow().lane.name,
 		Route: e.queue.route.name, Group: e.queue.group, Claimed: e.state == entryClaimed,
 		Dead:  e.state == entryDead,
-		DueAt: e.due, FirstDueAt: e.cameDue(), Seq: e.seq, Attempts: e.attempts, MaxAttempts: e.maxAttempts,
-		History: e.history(), Place: DeadPlace{e.demand().tenant.num, e.key, e.letter},
+		DueAt: e.due, FirstDueAt: e.firstDue(), Seq: e.seq, Attempts: e.attempts, MaxAttempts: e.maxAttempts,
+		History: e.history(), Place: DeadPlace{e.flow().tenant.num, e.key, e.occurrence},
 		Dedupe: e.dedupe, RerunPending: e.pendingRerun() != nil,
 		Cost: e.terms().cost, Costs: e.terms().costs, Deadline: e.deadline(),
 	}
 	if row.Dead {
-		row.DiedAt = e.past.diedAt
+		row.DiedAt = e.extra.diedAt
 	}
 	if r := e.recur; r != nil {
 		row.Every = r.every
@@ -203,12 +203,12 @@ func (e *entryRow) listed() ListedEntry {
 }
 
 // latestFirst is a heap whose first entry is due last.
-type latestFirst []*entryRow
+type latestFirst []*dueEntry
 
 func (h latestFirst) Len() int           { return len(h) }
 func (h latestFirst) Less(i, j int) bool { return h[i].duePlace().compare(h[j].duePlace()) > 0 }
 func (h latestFirst) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *latestFirst) Push(x any)        { *h = append(*h, x.(*entryRow)) }
+func (h *latestFirst) Push(x any)        { *h = append(*h, x.(*dueEntry)) }
 func (h *latestFirst) Pop() any {
 	old := *h
 	e := old[len(old)-1]

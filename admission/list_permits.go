@@ -65,7 +65,7 @@ func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limi
 	var rows []ListedPermit
 	from := permitKey{after.Index, after.Position + 1}
 	collection.Ascend(im.permits, permitItem{permitKey: from}, func(i permitItem) bool {
-		if len(rows) < limit && i.row.meantBy(&f) {
+		if len(rows) < limit && i.row.matches(&f) {
 			rows = append(rows, im.listedPermit(i.row, at))
 		}
 		return len(rows) < limit
@@ -79,7 +79,7 @@ func (im *Image) PermitsByAge(at Instant, f PermitFilter) (counts PermitsByAge) 
 	at = max(at, im.header.T)
 	ages := PermitAges()
 	collection.Scan(im.permits, func(i permitItem) bool {
-		if i.row.meantBy(&f) {
+		if i.row.matches(&f) {
 			class, exact := slices.BinarySearch(ages[:], at.Sub(i.row.granted))
 			if exact {
 				class++
@@ -91,17 +91,17 @@ func (im *Image) PermitsByAge(at Instant, f PermitFilter) (counts PermitsByAge) 
 	return counts
 }
 
-func (p *permitRow) meantBy(f *PermitFilter) bool {
-	t := p.demand.tenant
+func (p *permitRow) matches(f *PermitFilter) bool {
+	t := p.flow.tenant
 	return t.pool.name == f.Pool && (f.Tenant == "" || f.Tenant == t.id)
 }
 
 func (im *Image) listedPermit(p *permitRow, at Instant) ListedPermit {
 	at = max(at, im.header.T)
 	return ListedPermit{
-		Fence: p.fence, Tenant: p.demand.tenant.id, Lane: p.demand.lane.name,
+		Fence: p.fence, Tenant: p.flow.tenant.id, Lane: p.flow.lane.name,
 		HeldFor: at.Sub(p.granted), ExpiresIn: max(p.expires.Sub(at.Add(-im.header.LeaseOffset)), 0),
 		Cost: p.Cost, Worker: p.worker, Entry: p.entry, LockKey: p.lock, Cancelled: p.cancelled, Borrowed: p.borrowed,
-		Uncounted: p.uncounted, Batch: p.batch, Share: p.wanted > 0, Place: PermitPlace{p.token.Index, p.token.Position},
+		Uncounted: p.uncounted, Batch: p.batch, Share: p.shareAsked > 0, Place: PermitPlace{p.token.Index, p.token.Position},
 	}
 }

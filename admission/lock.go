@@ -38,53 +38,53 @@ func (t *tenant) lockFor(key string) *lock {
 	return l
 }
 
-// relock lets in as many waiters as there is room for, first come first served.
-func (s *waitList) relock(l *lock) {
+// balanceLock lets in as many waiters as there is room for, first come first served.
+func (wl *waitList) balanceLock(l *lock) {
 	room := int(max(l.name.tenant.pool.lockMax-l.active, 0))
 	for l.open.Len() > room {
-		s.lockOut(l)
+		wl.holdLast(l)
 	}
 	for l.held.Len() > 0 && l.open.Len() < room {
-		s.letIn(l)
+		wl.admitNext(l)
 	}
 	for {
-		last, any := l.open.Max()
+		last, ok := l.open.Max()
 		first, waits := l.held.Min()
-		if !any || !waits || last.seq < first.seq {
+		if !ok || !waits || last.seq < first.seq {
 			return
 		}
-		s.lockOut(l)
-		s.letIn(l)
+		wl.holdLast(l)
+		wl.admitNext(l)
 	}
 }
 
-func (s *waitList) letIn(l *lock) {
+func (wl *waitList) admitNext(l *lock) {
 	w, _ := l.held.PopMin()
-	w.demand.locked--
+	w.flow.locked--
 	l.open.Set(w)
-	s.queueUp(w)
+	wl.enqueue(w)
 }
 
-func (s *waitList) lockOut(l *lock) {
+func (wl *waitList) holdLast(l *lock) {
 	w, _ := l.open.PopMax()
-	s.unqueue(w)
-	w.demand.locked++
+	wl.dequeue(w)
+	w.flow.locked++
 	l.held.Set(w)
 }
 
 // takeLock counts a permit that holds the key.
-func (s *waitList) takeLock(t *tenant, key string) {
+func (wl *waitList) takeLock(t *tenant, key string) {
 	if l := t.lockFor(key); l != nil {
 		l.active++
-		s.relock(l)
+		wl.balanceLock(l)
 	}
 }
 
 // freeLock counts a permit that held the key out.
-func (s *waitList) freeLock(t *tenant, key string) {
+func (wl *waitList) freeLock(t *tenant, key string) {
 	if l := t.lockFor(key); l != nil {
 		l.active--
-		s.relock(l)
+		wl.balanceLock(l)
 		l.dropLock()
 	}
 }

@@ -28,10 +28,10 @@ func (s *State) CategoryLane(pool, category string) string {
 // PermitOwner returns whose permit a token names. The lane is empty once the permit has
 // ended, and all three once it is forgotten.
 func (s *State) PermitOwner(t Token) (pool, tenant, lane string) {
-	p := s.permitTable.holder(t).permit
+	p := s.permits.lookup(t).permit
 	if p != nil {
-		lane = p.demand.lane.name
+		lane = p.flow.lane.name
 	}
-	pool, tenant = s.permitTable.whose(p, t)
+	pool, tenant = s.permits.ownerOf(p, t)
 	return pool, tenant, lane
 }

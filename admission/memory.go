@@ -30,36 +30,36 @@ type endedItem struct {
 func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
 
 // remember keeps a permit that just ended.
-func (s *permitTable) remember(h holding, expired bool) {
-	s.seq++
-	t := h.permit.demand.tenant
+func (pt *permitTable) remember(ref permitRef, expired bool) {
+	pt.seq++
+	t := ref.permit.flow.tenant
 	pool := t.pool
-	s.adoptEnded(&endedRow{token: h.token(), pool: pool, tenant: t.id, at: s.t, seq: s.seq, expired: expired})
+	pt.insertEnded(&endedRow{token: ref.token(), pool: pool, tenant: t.id, at: pt.t, seq: pt.seq, expired: expired})
 	for int64(pool.ended.Len()) > pool.limits.EndedPermits {
-		s.forgetEnded(pool)
+		pt.forgetEnded(pool)
 	}
 }
 
-func (s *permitTable) adoptEnded(e *endedRow) {
-	s.ended.Set(endedItem{e.token.key(), e})
+func (pt *permitTable) insertEnded(e *endedRow) {
+	pt.ended.Set(endedItem{e.token.key(), e})
 	e.pool.ended.Push(e)
 }
 
-func (s *permitTable) forgetEnded(p *pool) {
-	s.ended.Delete(endedItem{permitKey: p.ended.Pop().token.key()})
+func (pt *permitTable) forgetEnded(p *pool) {
+	pt.ended.Delete(endedItem{permitKey: p.ended.Pop().token.key()})
 }
 
 // released returns the released permit that the token names, or nil.
-func (s *permitTable) released(t Token) *endedRow {
-	if e := s.endedPermit(t); e != nil && !e.expired {
+func (pt *permitTable) released(t Token) *endedRow {
+	if e := pt.endedPermit(t); e != nil && !e.expired {
 		return e
 	}
 	return nil
 }
 
 // endedPermit returns the released or expired permit that the token names, or nil.
-func (s *permitTable) endedPermit(t Token) *endedRow {
-	found, _ := s.ended.Get(endedItem{permitKey: t.key()})
+func (pt *permitTable) endedPermit(t Token) *endedRow {
+	found, _ := pt.ended.Get(endedItem{permitKey: t.key()})
 	if found.row == nil || found.row.token != t {
 		return nil
 	}
@@ -102,7 +102,7 @@ func (s *State) issueReceipt(p *pool, r *idempotency.Receipt) {
 
 // requestsFreeAt returns when the pool can remember one more ID for the lane.
 func (p *pool) requestsFreeAt(l *lane) Instant {
-	return p.seen.RoomAt(int(l.partOf(p.limits.RequestIDs)))
+	return p.seen.RoomAt(int(l.allowance(p.limits.RequestIDs)))
 }
 
 // forgetOld drops the request IDs, receipts and ended permits that are too old.
@@ -110,7 +110,7 @@ func (s *State) forgetOld(p *pool) {
 	p.seen.Expire(s.t, forgetBatch)
 	past := s.t.Add(-idempotency.Window)
 	for n := 0; n < forgetBatch && p.ended.Len() > 0 && p.ended.Front().at <= past; n++ {
-		s.permitTable.forgetEnded(p)
+		s.permits.forgetEnded(p)
 	}
 }
 

@@ -20,7 +20,7 @@ func TestReleasedPermitsAreRememberedForTheWindow(t *testing.T) {
 	want(t, "whose it was", renewed.Tenant, "a")
 	s.wait(1)
 	want(t, "after the window", s.release(p.Token).Result, LeaseLost)
-	want(t, "rows left", s.permitTable.ended.Len(), 0)
+	want(t, "rows left", s.permits.ended.Len(), 0)
 }
 
 // As many are remembered as the limit says, the youngest.

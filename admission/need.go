@@ -12,8 +12,8 @@ type need struct {
 	limit.Usage
 	// noWait says that it is refused rather than queued.
 	noWait bool
-	// slotless says that it takes tokens only.
-	slotless bool
+	// rateOnly says that it takes tokens only.
+	rateOnly bool
 	// single says that it is no entry, and so never part of a batch.
 	single bool
 	lock   string
@@ -22,16 +22,16 @@ type need struct {
 	seq uint64
 }
 
-// notInLine is the seq of what does not wait. That of an entry is 0: no waiter of its own
+// notWaiting is the seq of what does not wait. That of an entry is 0: no waiter of its own
 // demand holds it.
-const notInLine = math.MaxUint64
+const notWaiting = math.MaxUint64
 
 func (a *Acquire) need() need {
-	return need{single: true, Usage: a.usage(), noWait: a.MaxWait == 0, slotless: a.RateOnly, lock: a.LockKey, job: a.DedupeKey, seq: notInLine}
+	return need{single: true, Usage: a.usage(), noWait: a.MaxWait == 0, rateOnly: a.RateOnly, lock: a.LockKey, job: a.DedupeKey, seq: notWaiting}
 }
 
 func (w *waiter) need() need {
-	n := need{single: true, Usage: w.Usage, slotless: w.slotless, job: w.jobKey, seq: w.seq}
+	n := need{single: true, Usage: w.Usage, rateOnly: w.rateOnly, job: w.jobKey, seq: w.seq}
 	if w.lock != nil {
 		n.lock = w.lock.name.key
 	}
@@ -40,27 +40,27 @@ func (w *waiter) need() need {
 
 // fits reports whether the flow may be granted that now: slots, reserves, buckets, caps, keys
 // and pauses, all together.
-func (s *State) fits(d *demand, n need, now Instant) bool {
-	t, l := d.tenant, d.lane
+func (s *State) fits(f *flow, n need, now Instant) bool {
+	t, l := f.tenant, f.lane
 	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
 		return false
 	}
-	if !n.slotless && (d.capReason() != ReasonNone || !l.slotFor(d.kind()) || n.noWait && t.slotsReserved()) {
+	if !n.rateOnly && (f.capReason() != ReasonNone || !l.slotFor(f.kind()) || n.noWait && t.slotsReserved()) {
 		return false
 	}
-	if !d.hasTokens(&n.Usage, now) || t.pool.buckets.Selective() != 0 && len(d.reservers(&n, now)) > 0 {
+	if !f.hasTokens(&n.Usage, now) || t.pool.buckets.Selective() != 0 && len(f.reservers(&n, now)) > 0 {
 		return false
 	}
 	live, done := t.duplicate(n.job, now)
-	return !live && !done && !t.lockBusy(n.lock, n.seq) && d.shortWaiter(n.seq, now) == nil
+	return !live && !done && !t.lockBusy(n.lock, n.seq) && f.shortWaiter(n.seq, now) == nil
 }
 
 // capReason returns which cap of its tenant keeps the demand from one more slot.
-func (d *demand) capReason() Reason {
-	if d.tenant.atCap() {
+func (f *flow) capReason() Reason {
+	if f.tenant.atCap() {
 		return TenantCap
 	}
-	if d.tenant.laneFull(d.lane) {
+	if f.tenant.laneFull(f.lane) {
 		return LaneCap
 	}
 	return ReasonNone

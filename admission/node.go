@@ -26,51 +26,51 @@ func nodeHoldingLess(a, b nodeHolding) bool {
 }
 
 // countOnNode keeps State.nodes true as a permit comes or goes.
-func (s *permitTable) countOnNode(p *permitRow, n int64) {
+func (pt *permitTable) countOnNode(p *permitRow, n int64) {
 	if p.node == "" {
 		return
 	}
-	t := p.demand.tenant
+	t := p.flow.tenant
 	key := nodeHolding{pool: t.pool.num, node: p.node, tenant: t}
-	if now, ok := s.nodes.Get(key); ok {
+	if now, ok := pt.nodes.Get(key); ok {
 		key.held = now.held
 	}
 	if key.held += n; key.held == 0 {
-		s.nodes.Delete(key)
+		pt.nodes.Delete(key)
 		return
 	}
-	s.nodes.Set(key)
+	pt.nodes.Set(key)
 }
 
-// partOf is the most permits of the tenant that the node may hold, 0 for any number.
-func (t *tenant) partOf(n Node) int64 {
+// nodeCap is the most permits of the tenant that the node may hold, 0 for any number.
+func (t *tenant) nodeCap(n Node) int64 {
 	if n.ID == "" || n.Total <= 0 {
 		return 0
 	}
-	return (t.share.maxActive*n.Owned + n.Total - 1) / n.Total
+	return (t.config.maxActive*n.Owned + n.Total - 1) / n.Total
 }
 
 // nodeFull says whether the node holds its whole part of the tenant's permits.
-func (s *permitTable) nodeFull(n Node, t *tenant) bool {
-	most := t.partOf(n)
+func (pt *permitTable) nodeFull(n Node, t *tenant) bool {
+	most := t.nodeCap(n)
 	if most == 0 || !t.known() {
 		return false
 	}
-	now, _ := s.nodes.Get(nodeHolding{pool: t.pool.num, node: n.ID, tenant: t})
+	now, _ := pt.nodes.Get(nodeHolding{pool: t.pool.num, node: n.ID, tenant: t})
 	return now.held >= most
 }
 
 // fullOn calls fn with the tenants of which the node holds its whole part, as many
 // at most as it holds permits.
-func (s *permitTable) fullOn(n Node, p *pool, fn func(*tenant)) {
+func (pt *permitTable) fullOn(n Node, p *pool, fn func(*tenant)) {
 	if n.ID == "" {
 		return
 	}
-	collection.Ascend(s.nodes, nodeHolding{pool: p.num, node: n.ID, tenant: &tenant{}}, func(h nodeHolding) bool {
+	collection.Ascend(pt.nodes, nodeHolding{pool: p.num, node: n.ID, tenant: &tenant{}}, func(h nodeHolding) bool {
 		if h.pool != p.num || h.node != n.ID {
 			return false
 		}
-		if most := h.tenant.partOf(n); most > 0 && h.held >= most {
+		if most := h.tenant.nodeCap(n); most > 0 && h.held >= most {
 			fn(h.tenant)
 		}
 		return true

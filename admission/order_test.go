@@ -14,13 +14,13 @@ func TestWeightsAreExact(t *testing.T) {
 	for _, weight := range []int64{1, 2, 3, 7, 1000, 999_983} {
 		t.Run(fmt.Sprint(weight), func(t *testing.T) {
 			s := tell(t, PoolPolicy{Overrides: []TenantPolicy{{ID: "a", Weight: weight}}})
-			d := s.pools.byName("p").tenant("a").demand(s.pools.byName("p").lanes[0])
-			s.registerDemand(d)
+			f := s.pools.byName("p").tenant("a").flow(s.pools.byName("p").lanes[0])
+			s.registerFlow(f)
 			for range 3 * weight {
-				s.fair.charge(d, borrowing, fairqueue.Unit)
+				s.fair.charge(f, borrowing, fairqueue.Unit)
 			}
-			want(t, "tag", d.row.tags[borrowing], 3*fairqueue.Unit)
-			want(t, "carried", d.row.rems[borrowing], 0)
+			want(t, "tag", f.row.tags[borrowing], 3*fairqueue.Unit)
+			want(t, "carried", f.row.rems[borrowing], 0)
 		})
 	}
 }
@@ -30,13 +30,13 @@ func TestAWeightChanges(t *testing.T) {
 	policy := PoolPolicy{Overrides: []TenantPolicy{{ID: "a", Weight: 3}}}
 	s := tell(t, policy)
 	s.granted("a")
-	d := s.pools.byName("p").tenants.Get("a").demands[0]
-	want(t, "carried", d.row.rems[borrowing], fairqueue.Unit%3)
+	f := s.pools.byName("p").tenants.Get("a").flows[0]
+	want(t, "carried", f.row.rems[borrowing], fairqueue.Unit%3)
 	policy.Overrides = []TenantPolicy{{ID: "a", Weight: 4}}
 	s.put(policy)
 	s.granted("a")
-	want(t, "tag", d.row.tags[borrowing], fairqueue.Unit/3+fairqueue.Unit/4)
-	want(t, "carried", d.row.rems[borrowing], 0)
+	want(t, "tag", f.row.tags[borrowing], fairqueue.Unit/3+fairqueue.Unit/4)
+	want(t, "carried", f.row.rems[borrowing], 0)
 }
 
 // Who waits keeps an advantage; when nobody waits any more, everybody is level.

@@ -28,17 +28,17 @@ func (s *State) pause(op Pause) *PauseResult {
 	}}
 }
 
-// introduce makes a tenant known that an operator names, as by a request in the top
+// ensureRegistered makes a tenant known that an operator names, as by a request in the top
 // lane.
-func (s *State) introduce(t *tenant) *Error {
+func (s *State) ensureRegistered(t *tenant) *Error {
 	if t.resident() {
 		return nil
 	}
 	if err := t.refused(); err != nil {
 		return err
 	}
-	if doors := t.closedTo(t.pool.lanes[0], s.t); len(doors) > 0 {
-		return limitReached(t.pool.name, doors[0].limit.Name, doors[0].limit.Capacity)
+	if limits := t.fullLimits(t.pool.lanes[0], s.t); len(limits) > 0 {
+		return limitReached(t.pool.name, limits[0].limit.Name, limits[0].limit.Capacity)
 	}
 	s.register(t)
 	return nil
@@ -49,7 +49,7 @@ func (s *State) pauseTenant(t *tenant, on bool) *Error {
 	if !t.resident() && !on {
 		return t.refused()
 	}
-	if err := s.introduce(t); err != nil {
+	if err := s.ensureRegistered(t); err != nil {
 		return err
 	}
 	s.writeTenant(t).paused = on
@@ -59,7 +59,7 @@ func (s *State) pauseTenant(t *tenant, on bool) *Error {
 			s.notePause(t.pool, t.id, &b)
 		}
 	}
-	s.fair.unsettleTenant(t)
+	s.fair.markTenantDirty(t)
 	s.noteIdle(t)
 	return nil
 }
@@ -67,7 +67,7 @@ func (s *State) pauseTenant(t *tenant, on bool) *Error {
 func (s *scheduler) pauseLane(l *lane, on bool) {
 	if l.paused != on {
 		l.paused = on
-		s.unsettlePool(l.pool)
+		s.markPoolDirty(l.pool)
 	}
 }
 

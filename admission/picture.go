@@ -14,16 +14,16 @@ import (
 // A Picture is a pool's shedding at one index, for as long as anybody holds it: it
 // may be read from any goroutine, while the state moves on. It is made without
 // looking at who is held; that is for its reader.
-type Picture struct {
+type View struct {
 	// Shedding has no held rows.
 	Shedding
-	pool    *pool
-	w       Wall
-	demands collection.Tree[demandItem]
-	tracks  map[*track]laneView
-	// oneRate says that tenants have one bucket each at most: when its tokens come,
+	pool   *pool
+	w      Wall
+	flows  collection.Tree[flowItem]
+	tracks map[*track]laneView
+	// oneTenantBucket says that tenants have one bucket each at most: when its tokens come,
 	// nothing of the tenant's own holds entries that wait for them.
-	oneRate bool
+	oneTenantBucket bool
 }
 
 // laneView is what a picture shows of a track.
@@ -41,23 +41,23 @@ type HeldFilter struct {
 	Reason Reason
 }
 
-// Picture returns who is held back in a pool. Rows that it shares with the state are
+// View returns who is held back in a pool. Rows that it shares with the state are
 // copied by the state when it next writes them.
-func (s *State) Picture(at Instant, w Wall, pool string) (*Picture, *Error) {
+func (s *State) View(at Instant, w Wall, pool string) (*View, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
 		return nil, poolNotFound(pool)
 	}
 	v := s.shedView(p, at, w)
-	pic := &Picture{
+	view := &View{
 		Shedding: Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()},
-		pool:     p, w: w, demands: collection.Clone(s.fair.demands), tracks: map[*track]laneView{}, oneRate: p.buckets.Len(ScopeTenant) == 1,
+		pool:     p, w: w, flows: collection.Clone(s.fair.flows), tracks: map[*track]laneView{}, oneTenantBucket: p.buckets.Len(ScopeTenant) == 1,
 	}
 	s.version++
 	for _, tr := range p.tracks {
-		pic.tracks[tr] = v.laneView(tr)
+		view.tracks[tr] = v.laneView(tr)
 	}
-	return pic, nil
+	return view, nil
 }
 
 func (v *shedView) laneView(tr *track) laneView {
@@ -75,21 +75,21 @@ func (v *shedView) laneView(tr *track) laneView {
 // All returns the held rows that the filter selects: tenants in the order in which
 // the pool came to know them, lanes by name. RetryAfter is absent from more of them
 // than in State.Shedding: of demand that waits in line it is not told.
-func (p *Picture) All(f HeldFilter) iter.Seq[HeldTenant] {
+func (v *View) All(f HeldFilter) iter.Seq[HeldTenant] {
 	return func(yield func(HeldTenant) bool) {
-		collection.Scan(p.demands, func(i demandItem) bool {
+		collection.Scan(v.flows, func(i flowItem) bool {
 			r := i.row
-			if r.tenant.pool != p.pool || !r.standing.wants ||
+			if r.tenant.pool != v.pool || !r.totals.wants ||
 				f.Tenant != "" && f.Tenant != r.tenant.id || f.Lane != "" && f.Lane != r.lane.name {
 				return true
 			}
-			row := r.held(p.w)
-			view := p.tracks[r.track]
-			row.Reason = view.of(&r.standing)
+			row := r.held(v.w)
+			view := v.tracks[r.track]
+			row.Reason = view.of(&r.totals)
 			if row.Reason == ReasonNone || f.Reason != ReasonNone && f.Reason != row.Reason {
 				return true
 			}
-			row.RetryAfter = p.retryAfter(r, &view)
+			row.RetryAfter = v.retryAfter(r, &view)
 			return yield(row)
 		})
 	}
@@ -97,19 +97,19 @@ func (p *Picture) All(f HeldFilter) iter.Seq[HeldTenant] {
 
 // retryAfter returns the time after which one more of the demand's entries could be
 // served, where the row alone tells.
-func (p *Picture) retryAfter(r *demandRow, view *laneView) time.Duration {
-	at, readyAt := r.seats[fromEntries], logtime.Never
+func (v *View) retryAfter(r *flowRow, view *laneView) time.Duration {
+	at, readyAt := r.sources[fromEntries], logtime.Never
 	switch {
-	case r.standing.waiting > 0:
-	case at.seat.ordered():
-		readyAt = view.readyAt[at.seat.class()]
-	case at.seat == heldSeat(TenantRate) && at.wakeAt != 0 && p.oneRate: // of which class it will be is not known
+	case r.totals.waiting > 0:
+	case at.state.queued():
+		readyAt = view.readyAt[at.state.class()]
+	case at.state == heldFor(TenantRate) && at.wakeAt != 0 && v.oneTenantBucket: // of which class it will be is not known
 		readyAt = max(at.wakeAt, view.readyAt[entitled], view.readyAt[borrowing])
 	}
-	if readyAt <= p.At {
+	if readyAt <= v.At {
 		return Absent
 	}
-	return untilMillis(p.At, readyAt)
+	return untilMillis(v.At, readyAt)
 }
 
 // TopTenant is what one tenant has held back.
@@ -126,7 +126,7 @@ func (t *TopTenant) more(o *TopTenant) bool {
 
 // Top returns the n tenants with the most held that the filter selects, due entries
 // and waiting requests together, the first of them first.
-func (p *Picture) Top(n int, f HeldFilter) []TopTenant {
+func (v *View) Top(n int, f HeldFilter) []TopTenant {
 	var top leastHeld
 	own := TopTenant{}
 	add := func() {
@@ -138,7 +138,7 @@ func (p *Picture) Top(n int, f HeldFilter) []TopTenant {
 			heap.Pop(&top)
 		}
 	}
-	for row := range p.All(f) {
+	for row := range v.All(f) {
 		if row.Tenant != own.Tenant { // rows of one tenant follow each other
 			add()
 			own = TopTenant{Tenant: row.Tenant}

@@ -19,18 +19,18 @@ func TestPictureOfManyHeld(t *testing.T) {
 		s.plan(specs...)
 		s.wait(time.Second) // newcomers are bounded
 	}
-	var pic *Picture
-	allocs := testing.AllocsPerRun(1, func() { pic, _ = s.Picture(s.t, s.w, "p") })
+	var view *View
+	allocs := testing.AllocsPerRun(1, func() { view, _ = s.View(s.t, s.w, "p") })
 	if allocs > 30 {
 		t.Errorf("a picture takes %g allocations", allocs)
 	}
 	held := 0
-	for range pic.All(HeldFilter{}) {
+	for range view.All(HeldFilter{}) {
 		held++
 	}
 	want(t, "held tenants", held, 10_000)
-	want(t, "total", pic.Totals[0], HeldTotal{PoolCap, 10_000})
-	if _, err := s.Picture(s.t, s.w, "none"); err == nil || err.Reason != PoolNotFound {
+	want(t, "total", view.Totals[0], HeldTotal{PoolCap, 10_000})
+	if _, err := s.View(s.t, s.w, "none"); err == nil || err.Reason != PoolNotFound {
 		t.Errorf("no such pool: %v", err)
 	}
 }
@@ -43,9 +43,9 @@ func TestPictureTellsWhenToRetry(t *testing.T) {
 	}})
 	s.granted("a")
 	s.plan(in(0, "a", "1"), in(0, "b", "1"))
-	pic, _ := s.Picture(s.t, s.w, "p")
+	view, _ := s.View(s.t, s.w, "p")
 	got := ""
-	for row := range pic.All(HeldFilter{}) {
+	for row := range view.All(HeldFilter{}) {
 		got += fmt.Sprint(row.Tenant, " ", row.Reason, " ", row.RetryAfter, "; ")
 	}
 	want(t, "rows", got, "a TENANT_RATE 1m0s; b POOL_RATE 1s; ")

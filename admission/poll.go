@@ -17,15 +17,15 @@ type poll struct {
 	lanes  []bool  // by rank: the lanes asked for
 	left   []int64 // by rank: permits that the call's own limits leave
 	tokens []Token
-	got    map[*demand]int64 // permits, for lanes with a cycle limit
-	cycled []*demand         // those that had their cycle
+	got    map[*flow]int64 // permits, for lanes with a cycle limit
+	cycled []*flow         // those that had their cycle
 	// lastBatch is the number of the last batch that it was given.
 	lastBatch int32
 }
 
-// attend prepares a NextDue for dispatch. It returns nil when the answer needs
+// preparePoll prepares a NextDue for dispatch. It returns nil when the answer needs
 // none: an error or a replay.
-func (s *State) attend(op *NextDue) (*poll, *NextDueResult) {
+func (s *State) preparePoll(op *NextDue) (*poll, *NextDueResult) {
 	res := &NextDueResult{op: op}
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -102,14 +102,14 @@ func (s *State) replayPoll(q *poll) bool {
 	q.result.Replayed = true
 	var batch *permitRow
 	for _, token := range seen.tokens {
-		h := s.permitTable.holder(token)
-		if h.permit == nil || h.cancelled() {
+		ref := s.permits.lookup(token)
+		if ref.permit == nil || ref.cancelled() {
 			continue
 		}
-		c := s.claimOf(h, s.due.claimed(h))
-		if h.part != nil {
-			if h.permit != batch {
-				batch = h.permit
+		c := s.claimOf(ref, s.due.claimed(ref))
+		if ref.part != nil {
+			if ref.permit != batch {
+				batch = ref.permit
 				q.lastBatch++
 			}
 			c.Batch = q.lastBatch
@@ -120,11 +120,11 @@ func (s *State) replayPoll(q *poll) bool {
 }
 
 // claimOf returns a claim as its holder sees it.
-func (s *State) claimOf(h holding, e *entryRow) Claim {
+func (s *State) claimOf(ref permitRef, e *dueEntry) Claim {
 	return Claim{
 		CatchUp: e.recur != nil && e.recur.behind > 1,
-		Permit:  s.permitTable.viewOf(h, s.t), Key: e.key, Category: e.category, Route: e.queue.route.name, Group: e.queue.group,
-		DueAt: e.cameDue(), Attempt: e.attempts, Cost: e.terms().cost, Costs: e.terms().costs,
+		Permit:  s.permits.viewOf(ref, s.t), Key: e.key, Category: e.category, Route: e.queue.route.name, Group: e.queue.group,
+		DueAt: e.firstDue(), Attempt: e.attempts, Cost: e.terms().cost, Costs: e.terms().costs,
 	}
 }
 
@@ -134,8 +134,8 @@ func (q *poll) wants(l *lane) bool {
 }
 
 // takes says whether the poll still has room for an entry of the demand.
-func (q *poll) takes(d *demand) bool {
-	return q.wants(d.lane) && q.mayServe(d.tenant) && !q.capped(d)
+func (q *poll) takes(f *flow) bool {
+	return q.wants(f.lane) && q.mayServe(f.tenant) && !q.capped(f)
 }
 
 // mayServe says whether the poll asks for work of that tenant.
@@ -147,11 +147,11 @@ func (q *poll) first(tr *track, k classKind) (position, bool) {
 	if q.tenant == nil {
 		return tr.classes[k].Front(fromEntries)
 	}
-	d := q.tenant.demandOn(tr)
-	if d.row == nil || d.row.seats[fromEntries].seat != seatOf(k) {
+	f := q.tenant.flowOn(tr)
+	if f.row == nil || f.row.sources[fromEntries].state != queuedAs(k) {
 		return position{}, false
 	}
-	at, c := d.position(fromEntries), d.class(k)
+	at, c := f.position(fromEntries), f.class(k)
 	at.Tag = c.Shared(c.Tag(fromEntries, at.Tag))
 	return at, true
 }
@@ -159,18 +159,18 @@ func (q *poll) first(tr *track, k classKind) (position, bool) {
 func (q *poll) full() bool { return len(q.result.Claims) >= q.op.MaxItems }
 
 // capped says whether the demand has had its cycle in this call.
-func (q *poll) capped(d *demand) bool {
-	return d.lane.cycleLimit > 0 && q.got[d] >= d.lane.cycleLimit
+func (q *poll) capped(f *flow) bool {
+	return f.lane.cycleLimit > 0 && q.got[f] >= f.lane.cycleLimit
 }
 
 // count counts a permit that the poll is given.
-func (q *poll) count(d *demand) {
-	q.left[d.lane.rank]--
-	if d.lane.cycleLimit > 0 {
+func (q *poll) count(f *flow) {
+	q.left[f.lane.rank]--
+	if f.lane.cycleLimit > 0 {
 		if q.got == nil {
-			q.got = map[*demand]int64{}
+			q.got = map[*flow]int64{}
 		}
-		for own := range d.tenant.demandsIn(d.lane) { // its tracks share the cycle
+		for own := range f.tenant.flowsIn(f.lane) { // its tracks share the cycle
 			if q.got[own]++; q.capped(own) {
 				q.cycled = append(q.cycled, own)
 			}
@@ -191,13 +191,13 @@ func (q *poll) take(c Claim) {
 	q.result.Claims = append(q.result.Claims, c)
 }
 
-// conclude closes the poll after dispatch, when all are seated. It notes for the
+// finishPoll closes the poll after dispatch, when all are seated. It notes for the
 // shedding who still waits and had its cycle.
-func (s *State) conclude(q *poll) {
+func (s *State) finishPoll(q *poll) {
 	q.result.full = q.full()
-	for _, d := range q.cycled {
-		if d.row.seats[fromEntries].seat.ordered() {
-			q.result.cycleCapped = append(q.result.cycleCapped, d.key())
+	for _, f := range q.cycled {
+		if f.row.sources[fromEntries].state.queued() {
+			q.result.cycleCapped = append(q.result.cycleCapped, f.key())
 		}
 	}
 	if q.op.RequestID != "" && len(q.tokens) > 0 {

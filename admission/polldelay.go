@@ -21,7 +21,7 @@ func (s *State) Remembers(op *NextDue) bool {
 // Idle is what a NextDue is answered that claims nothing: pass it to
 // State.Shedding, to learn who is held back from this very call.
 func (s *State) Idle(op *NextDue) *NextDueResult {
-	_, res := s.attend(op)
+	_, res := s.preparePoll(op)
 	return res
 }
 
@@ -29,15 +29,15 @@ func (s *State) Idle(op *NextDue) *NextDueResult {
 // what time it is worth asking again; ok is false if only an event can help.
 // It may be early, never late.
 func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, ok bool) {
-	q, _ := s.attend(op)
+	q, _ := s.preparePoll(op)
 	if q == nil {
 		return 0, true // to be told
 	}
 	at, soonest := max(at, s.t), logtime.Never
-	if ends, any := q.nextLinger(); any {
+	if ends, found := q.nextLinger(); found {
 		soonest = min(soonest, at.Add(max(ends.Sub(w), 0)))
 	}
-	if woken, any := q.nextTokens(); any {
+	if woken, found := q.nextTokens(); found {
 		soonest = min(soonest, woken)
 	}
 	var holder *position
@@ -47,7 +47,7 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 	var gate entryGate
 	stale := q.pool.yieldStale(at, w)
 	for _, l := range q.pool.lanes {
-		if due, any := q.nextDue(l); any && q.wants(l) {
+		if due, found := q.nextDue(l); found && q.wants(l) {
 			soonest = min(soonest, at.Add(max(due.Sub(w), 0)))
 		}
 		for k := range classCount {
@@ -65,7 +65,7 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 // AwaitsRoom says whether work is due for a NextDue that only what others hold keeps
 // from it: a permit that ends may be what it waits for.
 func (s *State) AwaitsRoom(op *NextDue) bool {
-	q, _ := s.attend(op)
+	q, _ := s.preparePoll(op)
 	if q == nil {
 		return false
 	}
@@ -79,24 +79,24 @@ func (s *State) AwaitsRoom(op *NextDue) bool {
 
 func (q *poll) awaitsRoom(tr *track) bool {
 	for k := range classCount {
-		if _, any := q.first(tr, k); any {
+		if _, ok := q.first(tr, k); ok {
 			return true
 		}
 	}
 	if q.tenant == nil {
 		return tr.held[TenantCap].entries+tr.held[LaneCap].entries > 0
 	}
-	d := q.tenant.demandOn(tr)
-	if d.row == nil {
+	f := q.tenant.flowOn(tr)
+	if f.row == nil {
 		return false
 	}
-	at := d.row.seats[fromEntries].seat
-	return at == heldSeat(TenantCap) || at == heldSeat(LaneCap)
+	at := f.row.sources[fromEntries].state
+	return at == heldFor(TenantCap) || at == heldFor(LaneCap)
 }
 
 // HasRoom says whether a NextDue could be served at that moment, had it work.
 func (s *State) HasRoom(at Instant, op *NextDue) bool {
-	q, _ := s.attend(op)
+	q, _ := s.preparePoll(op)
 	if q == nil {
 		return false
 	}
@@ -118,58 +118,58 @@ const dormantLook = 64
 // nextDue returns when the lane's next queue comes due that the poll may be served
 // from, or something more of one whose entries wait for enough of them. It may be
 // early.
-func (q *poll) nextDue(l *lane) (due Wall, any bool) {
-	due, any = firstDue(l.dormant, func(d *demand) bool { return q.mayServe(d.tenant) })
+func (q *poll) nextDue(l *lane) (due Wall, ok bool) {
+	due, ok = firstDue(l.dormant, func(f *flow) bool { return q.mayServe(f.tenant) })
 	if l.batch.Linger == 0 {
-		return due, any
+		return due, ok
 	}
-	more, ripens := firstDue(l.ripening, func(d *demand) bool { return q.mayServe(d.tenant) && d.lingers() })
-	if ripens && (!any || more < due) {
+	more, ripens := firstDue(l.counting, func(f *flow) bool { return q.mayServe(f.tenant) && f.lingers() })
+	if ripens && (!ok || more < due) {
 		return more, true
 	}
-	return due, any
+	return due, ok
 }
 
 // firstDue returns when the first queue of a demand that matters comes due. It may
 // be early.
-func firstDue(queues queuesDue, matters func(*demand) bool) (due Wall, any bool) {
+func firstDue(queues queuesDue, matters func(*flow) bool) (due Wall, ok bool) {
 	looked := 0
 	collection.Scan(queues, func(next queueDue) bool {
 		looked++
-		due, any = next.at.first, looked == dormantLook || matters(next.queue.route.demand)
-		return !any
+		due, ok = next.at.first, looked == dormantLook || matters(next.queue.route.flow)
+		return !ok
 	})
-	return due, any
+	return due, ok
 }
 
 // nextTokens returns when tokens come for a demand that the poll may be served
 // from.
-func (q *poll) nextTokens() (at Instant, any bool) {
+func (q *poll) nextTokens() (at Instant, ok bool) {
 	if q.tenant == nil {
-		next, any := q.pool.rates.Min()
-		return next.at, any
+		next, ok := q.pool.rates.Min()
+		return next.at, ok
 	}
-	for _, d := range q.tenant.demands {
-		if wake := d.row.seats[fromEntries].wakeAt; wake != 0 && (!any || wake < at) {
-			at, any = wake, true
+	for _, f := range q.tenant.flows {
+		if wake := f.row.sources[fromEntries].wakeAt; wake != 0 && (!ok || wake < at) {
+			at, ok = wake, true
 		}
 	}
-	return at, any
+	return at, ok
 }
 
 // nextLinger returns when entries that the poll may be given have waited long
 // enough for more.
-func (q *poll) nextLinger() (ends Wall, any bool) {
+func (q *poll) nextLinger() (ends Wall, ok bool) {
 	if q.tenant == nil {
-		next, any := q.pool.lingering.Min()
-		return next.at, any
+		next, ok := q.pool.lingering.Min()
+		return next.at, ok
 	}
-	for _, d := range q.tenant.demands {
-		if d.lingers() && (!any || d.row.lingers < ends) {
-			ends, any = d.row.lingers, true
+	for _, f := range q.tenant.flows {
+		if f.lingers() && (!ok || f.row.lingers < ends) {
+			ends, ok = f.row.lingers, true
 		}
 	}
-	return ends, any
+	return ends, ok
 }
 
 // servable returns the first demand of the class, and whether one could be served to the
@@ -180,11 +180,11 @@ func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (pos
 		return first, false
 	}
 	if q.tenant != nil {
-		return first, !s.permitTable.nodeFull(q.op.Node, q.tenant)
+		return first, !s.permits.nodeFull(q.op.Node, q.tenant)
 	}
 	n := tr.classes[k].Len(fromEntries)
-	s.permitTable.fullOn(q.op.Node, q.pool, func(t *tenant) {
-		if d := t.demandOn(tr); d.row != nil && d.row.seats[fromEntries].seat == seatOf(k) {
+	s.permits.fullOn(q.op.Node, q.pool, func(t *tenant) {
+		if f := t.flowOn(tr); f.row != nil && f.row.sources[fromEntries].state == queuedAs(k) {
 			n--
 		}
 	})

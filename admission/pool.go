@@ -46,8 +46,8 @@ type poolConfig struct {
 	categories                   map[string]*lane
 	// bucketCategories are those that any bucket names.
 	bucketCategories Names
-	defaults         *share
-	overrides        map[string]*share
+	defaults         *tenantConfig
+	overrides        map[string]*tenantConfig
 	overridden       []string // the keys of overrides, sorted
 	// refuseUnknown refuses tenants that have no override.
 	refuseUnknown bool
@@ -59,15 +59,15 @@ type poolConfig struct {
 
 // poolTenants indexes a pool's tenants.
 type poolTenants struct {
-	tenants collection.Map[string, *tenant]
-	named   collection.Tree[*tenant] // by ID
-	puts    map[string]*putRow       // runtime overrides
-	// strangers counts the tenants without an override, except spare ones.
-	strangers int64
+	tenants          collection.Map[string, *tenant]
+	named            collection.Tree[*tenant] // by ID
+	runtimeOverrides map[string]*overrideRow  // runtime overrides
+	// unconfigured counts the tenants without an override, except spare ones.
+	unconfigured int64
 	// newTenants enforces limits.new_tenants_per_second.
 	newTenants limit.Single
-	idle       collection.Tree[idleness] // tenants that want and hold nothing, by when to check them
-	spare      collection.Tree[idleness] // tenants that are equal to new ones, by since when
+	idle       collection.Tree[idleKey] // tenants that want and hold nothing, by when to check them
+	evictable  collection.Tree[idleKey] // tenants that are equal to new ones, by since when
 }
 
 // poolPermits indexes and counts a pool's permits.
@@ -87,13 +87,13 @@ type poolPermits struct {
 
 // poolFlows indexes a pool's flows by what will next change them.
 type poolFlows struct {
-	wanting collection.Tree[wish] // tenants with demand, in the order of their hash
+	wanting collection.Tree[wantKey] // tenants with demand, in the order of their hash
 	// rates are the entries and reports that wait for their tenant's tokens, and waiterRates the waiters.
 	rates, waiterRates collection.Tree[wakeup]
 	lingering          collection.Tree[lingerEnd] // flows whose entries wait for a whole batch
 	reports            collection.Tree[reportEnd] // flows with a report, by when it ends
-	// lines are the Acquires of a dispatch, by rank; empty otherwise.
-	lines []askLines
+	// pending are the Acquires of a dispatch, by rank; empty otherwise.
+	pending []pendingQueues
 	// reserved means, from a dispatch to the end of its log entry, that reserver held the pool's
 	// tokens when the dispatch ended.
 	reserved bool
@@ -122,7 +122,7 @@ type poolEntries struct {
 	costlyEntries, dedupeEntries int64
 	categoryUse                  map[string]int64
 	entryDeadlines               collection.Tree[entryDeadline] // of queued ones
-	graves                       collection.Tree[grave]         // dead letters, oldest first
+	deadLetters                  collection.Tree[deadKey]       // dead letters, oldest first
 	pausedGroups                 int64
 	// swept counts the dead letters that were dropped for their age or number, and skipped the
 	// boundaries of recurring entries that never ran.
@@ -156,44 +156,44 @@ type lane struct {
 	depth, kept int64
 	// oldest are the demands that could be served, by since when, entitled those of them
 	// that want slots to which they are entitled.
-	oldest, entitled collection.Tree[oldestDemand]
+	oldest, entitled collection.Tree[flowAge]
 
 	yield    *YieldPolicy
 	yielding bool
 	// pressing are the demands that lower lanes may yield to, by the start of their age.
-	pressing collection.Tree[oldestDemand]
+	pressing collection.Tree[flowAge]
 
 	slots    collection.Tree[expiry] // permits that hold a slot, by expiry
 	dormant  queuesDue               // queues that are not ready, by the due time of their head
-	ripening queuesDue               // ready queues with entries not counted as due yet
+	counting queuesDue               // ready queues with entries not counted as due yet
 }
 
 func newPool(name string, num uint32, level FeatureLevel) *pool {
 	return &pool{
 		name: name, num: num, featureLevel: level, buckets: limit.NewSet(), seen: idempotency.New[grantRecord](),
 		poolTenants: poolTenants{
-			named: collection.NewTree(nameLess), puts: map[string]*putRow{},
-			idle: collection.NewTree(idlenessLess), spare: collection.NewTree(idlenessLess),
+			named: collection.NewTree(nameLess), runtimeOverrides: map[string]*overrideRow{},
+			idle: collection.NewTree(idleKeyLess), evictable: collection.NewTree(idleKeyLess),
 		},
 		poolPermits: poolPermits{expiries: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess)},
 		poolFlows: poolFlows{
-			wanting: collection.NewTree(wishLess), rates: collection.NewTree(wakeupLess), waiterRates: collection.NewTree(wakeupLess),
+			wanting: collection.NewTree(wantKeyLess), rates: collection.NewTree(wakeupLess), waiterRates: collection.NewTree(wakeupLess),
 			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(reportLess),
 		},
 		poolWaiters: poolWaiters{
 			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),
 		},
 		poolEntries: poolEntries{
-			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), graves: collection.NewTree(graveLess),
+			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),
 		},
 	}
 }
 
 func newLane(p *pool, name string) *lane {
 	l := &lane{
-		pool: p, name: name, oldest: collection.NewTree(oldestDemandLess), entitled: collection.NewTree(oldestDemandLess),
-		slots: collection.NewTree(expiryLess), dormant: collection.NewTree(queueDueLess), ripening: collection.NewTree(queueDueLess),
-		pressing: collection.NewTree(oldestDemandLess),
+		pool: p, name: name, oldest: collection.NewTree(flowAgeLess), entitled: collection.NewTree(flowAgeLess),
+		slots: collection.NewTree(expiryLess), dormant: collection.NewTree(queueDueLess), counting: collection.NewTree(queueDueLess),
+		pressing: collection.NewTree(flowAgeLess),
 	}
 	l.init(l, "")
 	return l
@@ -224,7 +224,7 @@ type heldCount struct{ all, entries int64 }
 
 // openCount counts demands that nothing of their tenant's own holds: those that
 // need a slot, those that take tokens only, and those with entries.
-type openCount struct{ slot, slotless, entries int64 }
+type openCount struct{ slot, rateOnly, entries int64 }
 
 // slotFor says whether a slot is free for the lane's class: there is one, and it
 // is not kept for what is reported of higher lanes or, where it would be

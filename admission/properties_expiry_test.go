@@ -15,7 +15,7 @@ import (
 // none of them ends earlier, and one then. And it advises when to ask again exactly
 // where time alone does not tell, and something else can help.
 func TestEarliestExpiryAndPollAfter(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawAcquire(t)
 		op.IssuedAt = 0
 		d := h.Decide(h.t, op)
@@ -27,7 +27,7 @@ func TestEarliestExpiryAndPollAfter(t *testing.T) {
 			if l.Holders == 0 && !h.lentAway(op, l) {
 				continue
 			}
-			collection.Scan(h.permitTable.permits, func(i permitItem) bool {
+			collection.Scan(h.permits.live, func(i permitItem) bool {
 				left := ceilMillis(max(i.row.expires.Sub(h.lease()), 0))
 				if h.holdsLimit(i.row, op, shed.Lane, l) && (at == Absent || left < at) {
 					at = left
@@ -56,8 +56,8 @@ func (h *history) lentAway(op *Acquire, l Limit) bool {
 		return false
 	}
 	lent := int64(0)
-	collection.Scan(h.permitTable.permits, func(i permitItem) bool {
-		if t := i.row.demand.tenant; i.row.wanted > 0 && t.pool.name == op.Pool && (b.Scope() == ScopePool || t.id == op.Tenant) && i.row.holdsOf(b) {
+	collection.Scan(h.permits.live, func(i permitItem) bool {
+		if t := i.row.flow.tenant; i.row.shareAsked > 0 && t.pool.name == op.Pool && (b.Scope() == ScopePool || t.id == op.Tenant) && i.row.holdsOf(b) {
 			lent += i.row.Cost
 		}
 		return true
@@ -78,7 +78,7 @@ func (h *history) bucketNamed(op *Acquire, l Limit) *limit.Bucket {
 // holdsLimit says whether the permit is one of those that hold a limit which blocks
 // the request in the lane.
 func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bool {
-	t, cfg := p.demand.tenant, h.poolPolicy(op.Pool)
+	t, cfg := p.flow.tenant, h.poolPolicy(op.Pool)
 	if t.pool.name != op.Pool || l.Scope == ScopeTenant && t.id != op.Tenant {
 		return false
 	}
@@ -90,7 +90,7 @@ func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bo
 		return n
 	}
 	if spec := h.bucketNamed(op, l); spec != nil {
-		return p.wanted > 0 && p.holdsOf(spec)
+		return p.shareAsked > 0 && p.holdsOf(spec)
 	}
 	switch l.Name {
 	case "lock_key":
@@ -101,7 +101,7 @@ func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bo
 		return !p.uncounted
 	}
 	for rank, above := range policy.Lanes(cfg)[:rankOf(cfg, lane)+1] {
-		counts := !p.uncounted && rankOf(cfg, p.demand.lane.name) >= rank
+		counts := !p.uncounted && rankOf(cfg, p.flow.lane.name) >= rank
 		leaves := l.Name == "leave_slots" && above.LeaveSlots == l.Reserve && from("", rank) == l.Used
 		capped := l.Name == "lane_max_active" && laneCapsOf(cfg, op.Tenant)[above.Name] == l.Capacity && from(op.Tenant, rank) == l.Used
 		if counts && (leaves || capped) {

@@ -11,7 +11,7 @@ import (
 // An explanation says what a decision would, tells each limit once whether it blocks
 // or not, counts who stands ahead as a recount does, and changes nothing.
 func TestExplanationsAgreeWithDecisions(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawAcquire(t)
 		op.MaxWait, op.IssuedAt, op.RequestID, op.Backlog = 0, 0, "", 0
 		before := h.Snapshot().Digest()
@@ -43,21 +43,21 @@ func TestExplanationsAgreeWithDecisions(t *testing.T) {
 // checkAhead counts again who stands before a request that is not in line.
 func (h *history) checkAhead(t tester, e *Explanation) {
 	p := h.pools.byName(e.Pool)
-	own := p.tenant(e.Tenant).demand(p.lane(e.Lane))
+	own := p.tenant(e.Tenant).flow(p.lane(e.Lane))
 	var due, waiting int64
 	for _, other := range p.tenants.Unordered() {
-		d := other.demand(own.lane)
-		if d == own || d.row == nil {
+		f := other.flow(own.lane)
+		if f == own || f.row == nil {
 			continue
 		}
-		for src := range orderedSources {
-			at := d.row.seats[src].seat
-			if !at.ordered() || at.class() > own.kind() {
+		for src := range queuedSources {
+			at := f.row.sources[src].state
+			if !at.queued() || at.class() > own.kind() {
 				continue
 			}
-			tag := d.row.seats[src].key
+			tag := f.row.sources[src].key
 			if src == fromEntries {
-				tag = d.lane.classes[at.class()].Tag(fromEntries, tag)
+				tag = f.lane.classes[at.class()].Tag(fromEntries, tag)
 			}
 			if at.class() == own.kind() && tag > e.Line.Tag {
 				continue

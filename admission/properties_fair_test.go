@@ -27,8 +27,8 @@ func (f *shares) ordered(s *story, k classKind) []bool {
 	in := make([]bool, len(f.weights))
 	for i := range in {
 		t := s.pools.byName("p").tenant(shareName(i))
-		d := t.demand(t.share.lane)
-		in[i] = d.row != nil && d.row.seats[fromEntries].seat == seatOf(k)
+		fl := t.flow(t.config.lane)
+		in[i] = fl.row != nil && fl.row.sources[fromEntries].state == queuedAs(k)
 	}
 	return in
 }

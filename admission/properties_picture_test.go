@@ -13,20 +13,20 @@ import (
 // A picture has the rows that the shedding had when it was made, however the state
 // has moved on since. It tells retry_after the same or not at all.
 func TestPicturesStay(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		type shot struct {
-			*Picture
+			*View
 			want []HeldTenant
 		}
 		var shots []shot
 		for _, p := range h.policy.Pools {
-			pic, err := h.Picture(h.t, h.w, p.Name)
+			view, err := h.View(h.t, h.w, p.Name)
 			if err != nil {
 				t.Fatal(err)
 			}
 			all := h.Shedding(h.t, h.w, SheddingQuery{Pool: p.Name, HeldRows: 1000})
-			want(t, "lanes and totals", fmt.Sprint(pic.Lanes, pic.Totals, pic.At, pic.Index), fmt.Sprint(all.Lanes, all.Totals, all.At, all.Index))
-			shots = append(shots, shot{pic, all.Held})
+			want(t, "lanes and totals", fmt.Sprint(view.Lanes, view.Totals, view.At, view.Index), fmt.Sprint(all.Lanes, all.Totals, all.At, all.Index))
+			shots = append(shots, shot{view, all.Held})
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "entries since") {
 			h.apply(h.next(t, 6))
@@ -41,7 +41,7 @@ func TestPicturesStay(t *testing.T) {
 			slices.SortFunc(got, byName)
 			slices.SortFunc(s.want, byName)
 			want(t, "held rows", fmt.Sprint(got), fmt.Sprint(s.want))
-			checkPictureParts(t, s.Picture)
+			checkPictureParts(t, s.View)
 		}
 	})
 }
@@ -51,13 +51,13 @@ func byName(a, b HeldTenant) int {
 }
 
 // checkPictureParts checks what is selected from a picture against the whole.
-func checkPictureParts(t *rapid.T, p *Picture) {
-	all := slices.Collect(p.All(HeldFilter{}))
+func checkPictureParts(t *rapid.T, v *View) {
+	all := slices.Collect(v.All(HeldFilter{}))
 	held := map[string]int64{}
 	for _, row := range all {
 		held[row.Tenant] += row.Due + row.Waiting
 		for _, f := range []HeldFilter{{Tenant: row.Tenant}, {Lane: row.Lane}, {Reason: row.Reason}} {
-			part := slices.Collect(p.All(f))
+			part := slices.Collect(v.All(f))
 			others := slices.DeleteFunc(slices.Clone(all), func(o HeldTenant) bool {
 				return f.Tenant != "" && o.Tenant != f.Tenant || f.Lane != "" && o.Lane != f.Lane ||
 					f.Reason != ReasonNone && o.Reason != f.Reason
@@ -66,7 +66,7 @@ func checkPictureParts(t *rapid.T, p *Picture) {
 		}
 	}
 	n := rapid.IntRange(1, 3).Draw(t, "top")
-	top := p.Top(n, HeldFilter{})
+	top := v.Top(n, HeldFilter{})
 	want(t, "top tenants", len(top), min(n, len(held)))
 	for i, one := range top {
 		want(t, "held of "+one.Tenant, one.Due+one.Waiting, held[one.Tenant])
@@ -85,7 +85,7 @@ func checkPictureParts(t *rapid.T, p *Picture) {
 // A retry_after told with a held row comes true for a lone poll of that tenant and
 // lane, and a millisecond earlier it would have been too early [I12].
 func TestHeldRetryAfterComesTrue(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		for _, p := range h.pools.list {
 			if h.w < h.highest { // what is counted as due is not by this wall
 				return

@@ -11,8 +11,8 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// probe runs a history and looks at it between entries.
-func probe(t *testing.T, look func(t *rapid.T, h *history)) {
+// withHistory runs a history and looks at it between entries.
+func withHistory(t *testing.T, look func(t *rapid.T, h *history)) {
 	n := NewTally()
 	rapid.Check(t, func(t *rapid.T) {
 		h := begin(t, n, policies.Draw(t, "policy"))
@@ -38,7 +38,7 @@ func (h *history) whatIf(t tester, d time.Duration, ops ...Op) (*State, []Result
 // over all pools, may be numbered otherwise. So may they after somebody looked in whose
 // earlier try is in line.)
 func TestRefusalsLeaveNoTrace(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		if len(h.policy.Pools) > 1 {
 			return
 		}
@@ -60,13 +60,13 @@ func TestRefusalsLeaveNoTrace(t *testing.T) {
 	})
 }
 
-// inLine says whether the operation is an Acquire of which a try is in line.
+// hasQueuedWaiters says whether the operation is an Acquire of which a try is in line.
 func inLine(s *State, op Op) bool {
 	a, ok := op.(*Acquire)
 	if !ok || a.RequestID == "" || s.pools.byName(a.Pool) == nil {
 		return false
 	}
-	return s.waitList.waitersByID.Get(requestKey{s.pools.byName(a.Pool).num, a.Tenant, a.RequestID}) != nil
+	return s.waiters.byID.Get(requestKey{s.pools.byName(a.Pool).num, a.Tenant, a.RequestID}) != nil
 }
 
 // toldTwice says whether two Acquires of the entry have one request id and a backlog
@@ -133,7 +133,7 @@ func refused(h *history, op Op, r Result) bool {
 // enough is forgotten to remember one more, only an entry can tell. (A refusal
 // ahead of the state may be out of date, for permits may expire till then.)
 func TestDecideAgreesWithApply(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawAcquire(t)
 		ahead := one(t, "ahead", 0, time.Millisecond, time.Second, time.Minute)
 		decided := h.Decide(h.t.Add(ahead), op)
@@ -180,7 +180,7 @@ func (p *pool) quiet() bool {
 // would have been too early [I12]. What was told counts on the backlog that came with
 // the ask.
 func TestRetryAfterComesTrue(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawAcquire(t)
 		if op.MaxWait, op.IssuedAt = 0, 0; !h.lone(op) {
 			return
@@ -209,14 +209,14 @@ func TestRetryAfterComesTrue(t *testing.T) {
 // PollDelay may be early, never late: before its time a poll gets nothing, unless
 // a permit expired till then, which is an event of its own.
 func TestPollDelayIsNeverLate(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		poll := &NextDue{Pool: h.drawPoolName(t), MaxItems: 1}
 		h.drawScope(t, poll)
 		wait, ok := h.PollDelay(h.t, h.w, poll)
 		if !ok {
 			wait = time.Hour
 		}
-		if at, any := h.Deadline(); any {
+		if at, found := h.Deadline(); found {
 			wait = min(wait, at.Sub(h.t))
 		}
 		if wait == 0 {
@@ -236,11 +236,11 @@ func TestPollDelayIsNeverLate(t *testing.T) {
 // Nothing is stranded: once nothing holds it, every entry that is not dead is
 // claimed, whatever happened before [I5].
 func TestNothingIsStranded(t *testing.T) {
-	probe(t, func(t *rapid.T, h *history) {
+	withHistory(t, func(t *rapid.T, h *history) {
 		s := restored(t, h.State)
 		open, ops := Policy{}, []Op(nil)
 		for _, pool := range s.pools.list {
-			p := s.present(pool) // with what drains
+			p := s.effectivePolicy(pool) // with what drains
 			open.Pools = append(open.Pools, PoolPolicy{Name: p.Name, Lanes: p.Lanes, Categories: p.Categories})
 			lanes := policy.Lanes(&open.Pools[len(open.Pools)-1])
 			free := make([]LanePolicy, len(lanes))
@@ -264,7 +264,7 @@ func TestNothingIsStranded(t *testing.T) {
 		check(t, s)
 		collection.Scan(s.due.entries, func(i entryItem) bool {
 			if i.row.state == entryQueued {
-				t.Errorf("entry %s of %s is still queued", i.row.key, i.row.demand().tenant.id)
+				t.Errorf("entry %s of %s is still queued", i.row.key, i.row.flow().tenant.id)
 			}
 			return true
 		})

@@ -280,7 +280,7 @@ func (r *quotaRun) catchUp() {
 
 func (r *quotaRun) nextTick() (wait time.Duration, ok bool) {
 	at, ok := r.Deadline()
-	if due, any := r.Due(); any {
+	if due, found := r.Due(); found {
 		at, ok = min(at, r.t.Add(due.Sub(r.w))), true
 	}
 	return max(at.Sub(r.t), 0), ok
@@ -309,14 +309,14 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	t := p.tenant(op.Tenant)
 	l, _ := t.laneFor(op.Category)
 	excused := op.LockKey != "" || shed.Reason == Cardinality || !op.RateOnly && t.slotsReserved()
-	if r.heldInVain(&pendingWork{"", t.demandOn(l.trackOf(op.Category)), op.usage(), op.RateOnly, excused, false}, r.pending(false)) {
+	if r.heldInVain(&pendingWork{"", t.flowOn(l.trackOf(op.Category)), op.usage(), op.RateOnly, excused, false}, r.pending(false)) {
 		r.Fatalf("a call that fits is refused: %+v", shed)
 	}
 	if shed.RetryAfter == Absent || !p.quiet() {
 		return
 	}
 	// A tenant that is forgotten meanwhile comes back as new, and may take the protected tokens.
-	forgettable := p.protected != 0 && t.known() && t.strange()
+	forgettable := p.protected != 0 && t.known() && t.unconfigured()
 	if r.after(shed.RetryAfter-time.Millisecond, op)[0].(*AcquireResult).Decision.Shed == nil {
 		if forgettable && slices.ContainsFunc(shed.Blocking, func(l Limit) bool { return l.Reserve > 0 }) && p.tenant(op.Tenant) != t {
 			return

@@ -169,7 +169,7 @@ func TestIdleTenantsFreeTheirPlaces(t *testing.T) {
 			}
 			s.wait(time.Millisecond)
 		}
-		s.wait(spareTime)
+		s.wait(evictableFor)
 		want(r, "known tenants", s.tenants.Len(), 1)
 	})
 }

@@ -57,8 +57,8 @@ type mark struct {
 }
 
 // marks returns those of the demand's tenant and lane, which the lane's own track keeps.
-func (d *demand) marks() []mark {
-	for own := range d.tenant.demandsIn(d.lane) {
+func (f *flow) marks() []mark {
+	for own := range f.tenant.flowsIn(f.lane) {
 		if own.track.category == "" {
 			return own.row.marks
 		}
@@ -69,10 +69,10 @@ func (d *demand) marks() []mark {
 // lag returns how far the demand is behind the front of a bucket, and the most that counts.
 // That is half a bucket at its own weight, or at the weight of the tenant in front if that
 // is lower, whose grants would otherwise outrun it. An overspend makes the lag negative.
-func (d *demand) lag(f *front) (lag, span int64) {
-	weight := d.tenant.share.weight
+func (fl *flow) lag(f *front) (lag, span int64) {
+	weight := fl.tenant.config.weight
 	span = wholeBucket / 2 / min(weight, cmp.Or(f.Weight, weight))
-	for _, m := range d.marks() {
+	for _, m := range fl.marks() {
 		if lag = f.Mark - m.at; m.bucket == f.bucket && lag > -maxLead { // else it is so old that it has wrapped
 			return min(lag, span), span
 		}
@@ -82,9 +82,9 @@ func (d *demand) lag(f *front) (lag, span int64) {
 
 // dip returns how many of the reserved tokens of a bucket the demand may take. If negative,
 // it must leave that many more.
-func (d *demand) dip(b *limit.Bucket) int64 {
-	half := (b.Capacity() - d.lane.leave(b)) / 2
-	lag, span := d.lag(&d.lane.pool.fronts[b.Index()])
+func (f *flow) dip(b *limit.Bucket) int64 {
+	half := (b.Capacity() - f.lane.leave(b)) / 2
+	lag, span := f.lag(&f.lane.pool.fronts[b.Index()])
 	if lag < 0 {
 		return -mulDiv(half, -lag, span, half)
 	}
@@ -93,23 +93,23 @@ func (d *demand) dip(b *limit.Bucket) int64 {
 
 // reserve returns the tokens that the demand must leave to others when it takes n. A full
 // bucket never refuses it.
-func (d *demand) reserve(b *limit.Bucket, n int64) int64 {
-	if d.lane.pool.protected&b.Mask() == 0 {
+func (f *flow) reserve(b *limit.Bucket, n int64) int64 {
+	if f.lane.pool.protected&b.Mask() == 0 {
 		return 0
 	}
-	room := b.Capacity() - d.lane.leave(b)
-	return max(min(room/2-d.dip(b), room-n), 0)
+	room := b.Capacity() - f.lane.leave(b)
+	return max(min(room/2-f.dip(b), room-n), 0)
 }
 
 // overtakes reports whether a call that does not wait may pass a waiter that lacks these
 // buckets. Without that, a heavy tenant that waits would shut out a quiet one that does not.
-func (d *demand) overtakes(waiter position, lacks limit.Mask, now Instant) bool {
-	p := d.lane.pool
-	if lacks == 0 || lacks&^p.protected != 0 || d.lane != waiter.Flow.lane {
+func (f *flow) overtakes(waiter position, lacks limit.Mask, now Instant) bool {
+	p := f.lane.pool
+	if lacks == 0 || lacks&^p.protected != 0 || f.lane != waiter.Flow.lane {
 		return false
 	}
 	for b := range p.buckets.View(now).All(limit.PoolScope) {
-		if lacks&b.Mask() != 0 && d.dip(&b) <= waiter.Flow.dip(&b) {
+		if lacks&b.Mask() != 0 && f.dip(&b) <= waiter.Flow.dip(&b) {
 			return false
 		}
 	}
@@ -117,29 +117,29 @@ func (d *demand) overtakes(waiter position, lacks limit.Mask, now Instant) bool 
 }
 
 // exempt reports whether a need is free of the reservation of the whole pool.
-func (d *demand) exempt(noWait bool, holder position, now Instant) bool {
-	return noWait && d.lane.pool.protected != 0 && d.overtakes(holder, shortageAt(holder, now), now)
+func (f *flow) exempt(noWait bool, holder position, now Instant) bool {
+	return noWait && f.lane.pool.protected != 0 && f.overtakes(holder, shortageAt(holder, now), now)
 }
 
 // noteUse moves the demand's mark in a protected bucket by n tokens, or back by a refund. Only
 // a grant moves the front: after an overspend the tenant waits until the others catch up.
-func (s *State) noteUse(d *demand, b *limit.Bucket, n int64, granted bool) {
-	if d.lane.pool.protected&b.Mask() == 0 || n == 0 {
+func (s *State) noteUse(fl *flow, b *limit.Bucket, n int64, granted bool) {
+	if fl.lane.pool.protected&b.Mask() == 0 || n == 0 {
 		return
 	}
-	f, weight := &d.lane.pool.fronts[b.Index()], d.tenant.share.weight
+	f, weight := &fl.lane.pool.fronts[b.Index()], fl.tenant.config.weight
 	step := (mulDiv(max(n, -n), wholeBucket, b.Capacity(), 2*wholeBucket) + weight - 1) / weight
 	if n < 0 {
 		step = -step
 	}
-	lag, _ := d.lag(f)
+	lag, _ := fl.lag(f)
 	at := f.Mark - lag + step
 	if granted && step > lag {
 		f.FrontRow = FrontRow{Mark: at, Weight: weight}
 	}
-	own := d.tenant.demand(d.lane)
-	s.registerDemand(own)
-	row := s.fair.writeDemand(own)
+	own := fl.tenant.flow(fl.lane)
+	s.registerFlow(own)
+	row := s.fair.writeFlow(own)
 	// Images share the slice.
 	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
 		return m.bucket == f.bucket
@@ -151,30 +151,30 @@ func (s *scheduler) dropMarks(t *tenant) {
 	stale := func(m mark) bool {
 		return !slices.ContainsFunc(t.pool.fronts, func(f front) bool { return f.protected && f.bucket == m.bucket })
 	}
-	for _, d := range t.demands {
-		if slices.ContainsFunc(d.row.marks, stale) {
-			s.writeDemand(d).marks = slices.DeleteFunc(slices.Clone(d.row.marks), stale)
+	for _, fl := range t.flows {
+		if slices.ContainsFunc(fl.row.marks, stale) {
+			s.writeFlow(fl).marks = slices.DeleteFunc(slices.Clone(fl.row.marks), stale)
 		}
 	}
 }
 
-// spareFor returns what to leave of a bucket when reporting how many single tokens the tenant
+// displayedReserve returns what to leave of a bucket when reporting how many single tokens the tenant
 // may still take in a lane. Each token of its dip also raises its reserve.
-func (t *tenant) spareFor(l *lane, b *limit.Bucket) int64 {
+func (t *tenant) displayedReserve(l *lane, b *limit.Bucket) int64 {
 	leave := l.leave(b)
 	if t.pool.protected&b.Mask() == 0 {
 		return leave
 	}
 	level := b.Available()
-	aboveHalf, now := level-leave-(b.Capacity()-leave)/2, level-l.leaveFor(t.demand(l), b, 1)
+	aboveHalf, now := level-leave-(b.Capacity()-leave)/2, level-l.leaveFor(t.flow(l), b, 1)
 	return level - min(now, max(aboveHalf, (now+1)/2))
 }
 
 // leads reports whether forgetting the tenant would let it take more of a protected bucket.
 func (t *tenant) leads() bool {
 	for i := range t.pool.fronts {
-		for _, d := range t.demands {
-			if lag, span := d.lag(&t.pool.fronts[i]); t.pool.fronts[i].protected && lag < span {
+		for _, f := range t.flows {
+			if lag, span := f.lag(&t.pool.fronts[i]); t.pool.fronts[i].protected && lag < span {
 				return true
 			}
 		}
@@ -190,7 +190,7 @@ func (t *tenant) slotReserve() int64 {
 	if !p.fairness.Protect || t.active == 0 || p.maxActive < 4 {
 		return 0
 	}
-	return mulDiv(max(p.maxActive/8, 2)*t.active, p.holderWeight, 2*p.active*t.share.weight, p.maxActive/2)
+	return mulDiv(max(p.maxActive/8, 2)*t.active, p.holderWeight, 2*p.active*t.config.weight, p.maxActive/2)
 }
 
 // slotsReserved reports whether the free slots are all reserved for other tenants.
@@ -200,7 +200,7 @@ func (t *tenant) slotsReserved() bool {
 }
 
 // holdingWeight is what the tenant adds to pool.holderWeight.
-func (t *tenant) holdingWeight() int64 { return min(t.active, 1) * t.share.weight }
+func (t *tenant) holdingWeight() int64 { return min(t.active, 1) * t.config.weight }
 
 func exportMarks(marks []mark) Amounts {
 	if len(marks) == 0 {

@@ -6,20 +6,20 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// putRow is a tenant's row of its own. It is replaced, never changed.
-type putRow struct {
+// overrideRow is a tenant's row of its own. It is replaced, never changed.
+type overrideRow struct {
 	pool   *pool
 	tenant TenantPolicy
 }
 
-func putLess(a, b *putRow) bool {
+func overrideLess(a, b *overrideRow) bool {
 	if a.pool.num != b.pool.num {
 		return a.pool.num < b.pool.num
 	}
 	return a.tenant.ID < b.tenant.ID
 }
 
-func (r *putRow) export() PutRow { return PutRow{Pool: r.pool.name, Tenant: r.tenant} }
+func (r *overrideRow) export() PutRow { return PutRow{Pool: r.pool.name, Tenant: r.tenant} }
 
 // putTenants stores all overrides or none.
 func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
@@ -38,7 +38,7 @@ func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
 
 // putRows stores validated rows, if the pool has room for them.
 func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
-	if room := max(p.limits.TenantRows-int64(len(p.puts)), 0); int64(len(rows)) > room && p.added(rows) > room {
+	if room := max(p.limits.TenantRows-int64(len(p.runtimeOverrides)), 0); int64(len(rows)) > room && p.added(rows) > room {
 		return &PutTenantsResult{Err: limitReached(p.name, "limits.tenant_rows", p.limits.TenantRows)}
 	}
 	res := &PutTenantsResult{}
@@ -61,7 +61,7 @@ func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 // added counts by how many the pool's rows would grow.
 func (p *pool) added(rows []TenantPut) (n int64) {
 	for i := range rows {
-		switch has := p.puts[rows[i].Tenant.ID] != nil; {
+		switch has := p.runtimeOverrides[rows[i].Tenant.ID] != nil; {
 		case has && rows[i].Remove:
 			n--
 		case !has && !rows[i].Remove:
@@ -75,29 +75,29 @@ func (p *pool) added(rows []TenantPut) (n int64) {
 // that is known has its new share at once.
 func (s *State) putTenant(p *pool, put *TenantPut) bool {
 	id := put.Tenant.ID
-	old := p.puts[id]
+	old := p.runtimeOverrides[id]
 	switch {
 	case put.Remove && old == nil, !put.Remove && old != nil && policy.TenantsEqual(old.tenant, put.Tenant):
 		return false
 	case put.Remove:
-		s.dropPut(old)
+		s.removeOverride(old)
 	default:
-		s.adoptPut(&putRow{p, put.Tenant})
+		s.addOverride(&overrideRow{p, put.Tenant})
 	}
 	if t := p.tenants.Get(id); t != nil {
-		s.reshare(t)
+		s.reconfigureTenant(t)
 	}
 	return true
 }
 
-func (s *State) adoptPut(row *putRow) {
-	row.pool.puts[row.tenant.ID] = row
-	s.puts.SetHint(row, &s.lastPut)
+func (s *State) addOverride(row *overrideRow) {
+	row.pool.runtimeOverrides[row.tenant.ID] = row
+	s.overrides.SetHint(row, &s.lastOverride)
 }
 
-func (s *State) dropPut(row *putRow) {
-	delete(row.pool.puts, row.tenant.ID)
-	s.puts.Delete(row)
+func (s *State) removeOverride(row *overrideRow) {
+	delete(row.pool.runtimeOverrides, row.tenant.ID)
+	s.overrides.Delete(row)
 }
 
 // refused says why the pool admits nothing of the tenant, or nothing.
@@ -105,7 +105,7 @@ func (t *tenant) refused() *Error {
 	switch {
 	case t.pool.draining:
 		return poolNotFound(t.pool.name)
-	case t.pool.refuseUnknown && t.strange():
+	case t.pool.refuseUnknown && t.unconfigured():
 		return unknownTenant(t.pool.name, t.id)
 	}
 	return nil

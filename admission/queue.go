@@ -20,12 +20,12 @@ type queue struct {
 	row    *queueRow // nil unless ready
 	// queued counts the entries in line and delayed, retries the latter.
 	queued, retries int64
-	// ripe counts those in line up to row.ripe.
-	ripe int64
-	// sleeps is its key in lane.dormant or lane.ripening while it is in one.
-	sleeps queueDue
-	// headed is the place of its head while it is ready.
-	headed place
+	// counted counts those in line up to row.ripe.
+	counted int64
+	// timer is its key in lane.dormant or lane.ripening while it is in one.
+	timer queueDue
+	// head is the place of its head while it is ready.
+	head place
 	// at is its index in route.ready or demand.parked while it is ready, sibling that in
 	// State.grouped.
 	at, sibling int
@@ -37,8 +37,8 @@ type queueRow struct {
 	*queue
 	// turn is its route's place in the ring, 0 if another queue keeps it.
 	turn uint64
-	// ripe is the place in line up to which entries are counted as due.
-	ripe place
+	// countedTo is the place in line up to which entries are counted as due.
+	countedTo place
 }
 
 // queueItem keys a ready queue in State.dueQueues.
@@ -47,15 +47,15 @@ type queueItem struct {
 	row    *queueRow
 }
 
-func (r *queueRow) item() queueItem { return queueItem{r.route.demand.tenant.num, r} }
+func (r *queueRow) item() queueItem { return queueItem{r.route.flow.tenant.num, r} }
 
 func queueLess(a, b queueItem) bool {
 	if a.tenant != b.tenant {
 		return a.tenant < b.tenant
 	}
 	in, other := a.row.route, b.row.route
-	if in.demand != other.demand {
-		return demandLess(in.demand, other.demand)
+	if in.flow != other.flow {
+		return flowLess(in.flow, other.flow)
 	}
 	if in != other {
 		return in.name < other.name
@@ -63,165 +63,167 @@ func queueLess(a, b queueItem) bool {
 	return a.row.group < b.row.group
 }
 
-// spots is queued entries by queue and place.
-type spots = collection.Tree[spot]
+// entryTree is queued entries by queue and place.
+type entryTree = collection.Tree[queueKey]
 
-// spot is an entry's key in State.line or State.delayed.
-type spot struct {
+// queueKey is an entry's key in State.line or State.delayed.
+type queueKey struct {
 	queue uint64
 	at    place
-	entry *entryRow
+	entry *dueEntry
 }
 
-func spotLess(a, b spot) bool {
+func queueKeyLess(a, b queueKey) bool {
 	if a.queue != b.queue {
 		return a.queue < b.queue
 	}
 	return a.at.compare(b.at) < 0
 }
 
-// queueKey finds a queue by its names.
-type queueKey struct {
-	demand *demand
-	route  string
-	group  string
+// queueName finds a queue by its names.
+type queueName struct {
+	flow  *flow
+	route string
+	group string
 }
 
-func (q *queue) key() queueKey { return queueKey{q.route.demand, q.route.name, q.group} }
+func (q *queue) name() queueName { return queueName{q.route.flow, q.route.name, q.group} }
 
 // queueOf returns the queue of those names, made on first use and dropped with its
 // last entry.
-func (s *dueIndex) queueOf(key queueKey) *queue {
-	r := s.routeOf(key.demand, key.route)
+func (x *dueIndex) queueOf(key queueName) *queue {
+	r := x.routeOf(key.flow, key.route)
 	q := r.ungrouped
 	if key.group != "" {
-		q = s.groupQueues.Get(key)
+		q = x.groupQueues.Get(key)
 	}
 	if q != nil {
 		return q
 	}
-	s.locals++
-	q = &queue{route: r, group: key.group, num: s.locals}
+	x.locals++
+	q = &queue{route: r, group: key.group, num: x.locals}
 	r.queues++
 	if q.group == "" {
 		r.ungrouped = q
 	} else {
-		s.joinGroup(q)
+		x.joinGroup(q)
 	}
 	return q
 }
 
 // dropQueue forgets a queue that has no entry, and its route with its last queue.
-func (s *dueIndex) dropQueue(q *queue) {
+func (x *dueIndex) dropQueue(q *queue) {
 	if q.group == "" {
 		q.route.ungrouped = nil
 	} else {
-		s.leaveGroup(q)
+		x.leaveGroup(q)
 	}
 	if q.route.queues--; q.route.queues == 0 {
-		s.routes.Delete(routeKey{q.route.demand, q.route.name})
+		x.routes.Delete(routeKey{q.route.flow, q.route.name})
 	}
 }
 
 // firstIn returns the first entry of the queue in line or delayed.
-func (q *queue) firstIn(tree spots) (spot, bool) { return q.firstAfter(tree, place{first: beginning}) }
+func (q *queue) firstIn(tree entryTree) (queueKey, bool) {
+	return q.firstAfter(tree, place{first: beginning})
+}
 
 // firstAfter returns the first entry of the queue at or after a place.
-func (q *queue) firstAfter(tree spots, at place) (found spot, ok bool) {
-	collection.Ascend(tree, spot{queue: q.num, at: at}, func(s spot) bool {
+func (q *queue) firstAfter(tree entryTree, at place) (found queueKey, ok bool) {
+	collection.Ascend(tree, queueKey{queue: q.num, at: at}, func(s queueKey) bool {
 		found, ok = s, s.queue == q.num
 		return false
 	})
 	return found, ok
 }
 
-// firstInLine returns the first entry of the queue in line.
-func (s *dueIndex) firstInLine(q *queue) (spot, bool) {
+// firstQueued returns the first entry of the queue in line.
+func (x *dueIndex) firstQueued(q *queue) (queueKey, bool) {
 	if q.queued == q.retries {
-		return spot{}, false
+		return queueKey{}, false
 	}
-	return q.firstIn(s.line)
+	return q.firstIn(x.queued)
 }
 
 // firstRetry returns the first entry of the queue in delayed.
-func (s *dueIndex) firstRetry(q *queue) (spot, bool) {
+func (x *dueIndex) firstRetry(q *queue) (queueKey, bool) {
 	if q.retries == 0 {
-		return spot{}, false
+		return queueKey{}, false
 	}
-	return q.firstIn(s.delayed)
+	return q.firstIn(x.delayed)
 }
 
 // enqueue puts a queued entry into its queue. A retry waits until it is promoted,
 // though it be due: so the order in which queues become ready depends on when
 // that is, not on when it was found out.
-func (s *dueIndex) enqueue(e *entryRow) {
-	e.queue = s.queueOf(e.queue.key())
+func (x *dueIndex) enqueue(e *dueEntry) {
+	e.queue = x.queueOf(e.queue.name())
 	e.delayed = e.due > e.first
-	s.link(e)
-	s.refresh(e.queue)
+	x.link(e)
+	x.refresh(e.queue)
 }
 
 // link puts a queued entry into line or delayed.
-func (s *dueIndex) link(e *entryRow) {
+func (x *dueIndex) link(e *dueEntry) {
 	q := e.queue
 	q.queued++
 	e.indexDeadline(true)
 	if e.delayed {
 		q.retries++
-		s.delayed.Set(spot{q.num, place{e.due, e.seq}, e})
+		x.delayed.Set(queueKey{q.num, place{e.due, e.seq}, e})
 		return
 	}
-	s.line.Load(spot{q.num, e.place(), e})
-	if q.row != nil && e.place().compare(q.row.ripe) <= 0 {
-		s.countDue(q, 1)
+	x.queued.Load(queueKey{q.num, e.place(), e})
+	if q.row != nil && e.place().compare(q.row.countedTo) <= 0 {
+		x.countDue(q, 1)
 	}
 }
 
 // dequeue takes a queued entry out of its queue.
-func (s *dueIndex) dequeue(e *entryRow) {
+func (x *dueIndex) dequeue(e *dueEntry) {
 	q := e.queue
-	s.unlink(e)
-	s.refresh(q)
+	x.unlink(e)
+	x.refresh(q)
 	if q.queued == 0 {
-		s.dropQueue(q)
+		x.dropQueue(q)
 	}
 }
 
 // unlink takes the entry out of line or delayed.
-func (s *dueIndex) unlink(e *entryRow) {
+func (x *dueIndex) unlink(e *dueEntry) {
 	q := e.queue
 	q.queued--
 	e.indexDeadline(false)
 	if e.delayed {
 		q.retries--
-		s.delayed.Delete(spot{queue: q.num, at: place{e.due, e.seq}})
+		x.delayed.Delete(queueKey{queue: q.num, at: place{e.due, e.seq}})
 		return
 	}
-	s.line.Delete(spot{queue: q.num, at: e.place()})
-	if q.row != nil && e.place().compare(q.row.ripe) <= 0 {
-		s.countDue(q, -1)
+	x.queued.Delete(queueKey{queue: q.num, at: e.place()})
+	if q.row != nil && e.place().compare(q.row.countedTo) <= 0 {
+		x.countDue(q, -1)
 	}
 }
 
 // countDue keeps the counts of due entries.
-func (s *dueIndex) countDue(q *queue, n int64) {
-	q.ripe += n
-	d := q.route.demand
+func (x *dueIndex) countDue(q *queue, n int64) {
+	q.counted += n
+	f := q.route.flow
 	if q.paused {
-		d.parkedDue += n
-		if d.row.standing.held == Paused {
-			s.fair.writeDemand(d).standing.due += n
+		f.pausedDue += n
+		if f.row.totals.held == Paused {
+			x.fair.writeFlow(f).totals.due += n
 		}
 		return
 	}
-	d.due += n
-	if d.lane.batch.Linger > 0 {
-		s.fair.unsettle(d)
+	f.due += n
+	if f.lane.batch.Linger > 0 {
+		x.fair.markDirty(f)
 	}
-	row := s.fair.writeDemand(d)
-	row.standing.due += n
-	if row.seats[fromEntries].seat.ordered() {
-		row.standing.depth += n
-		d.lane.depth += n
+	row := x.fair.writeFlow(f)
+	row.totals.due += n
+	if row.sources[fromEntries].state.queued() {
+		row.totals.depth += n
+		f.lane.depth += n
 	}
 }

@@ -14,33 +14,33 @@ type queueDue struct {
 func queueDueLess(a, b queueDue) bool { return a.at.compare(b.at) < 0 }
 
 // refresh keeps all that depends on the queue's entries true after they changed.
-func (s *dueIndex) refresh(q *queue) {
-	inLine, any := s.firstInLine(q)
-	if q.row != nil && (!any || inLine.at.first > s.w) {
-		s.unready(q)
+func (x *dueIndex) refresh(q *queue) {
+	inLine, ok := x.firstQueued(q)
+	if q.row != nil && (!ok || inLine.at.first > x.w) {
+		x.unready(q)
 		return
 	}
-	s.placeBy(q, inLine, any)
+	x.placeBy(q, inLine, ok)
 }
 
 // place keeps the queue's head and its key among the dormant or ripening true.
-func (s *dueIndex) place(q *queue) {
-	inLine, any := s.firstInLine(q)
-	s.placeBy(q, inLine, any)
+func (x *dueIndex) place(q *queue) {
+	inLine, ok := x.firstQueued(q)
+	x.placeBy(q, inLine, ok)
 }
 
-func (s *dueIndex) placeBy(q *queue, inLine spot, any bool) {
+func (x *dueIndex) placeBy(q *queue, inLine queueKey, ok bool) {
 	if q.row == nil {
-		s.sleep(q, s.headDue(q, inLine, any))
+		x.setTimer(q, x.headDue(q, inLine, ok))
 		return
 	}
-	s.movedHead(q, inLine.at)
-	s.sleep(q, s.nextRipe(q))
+	x.movedHead(q, inLine.at)
+	x.setTimer(q, x.nextUncounted(q))
 }
 
 // headDue returns when the dormant queue's first entry comes due.
-func (s *dueIndex) headDue(q *queue, inLine spot, anyInLine bool) queueDue {
-	if d, ok := s.firstRetry(q); ok && (!anyInLine || d.at.compare(inLine.at) < 0) {
+func (x *dueIndex) headDue(q *queue, inLine queueKey, anyInLine bool) queueDue {
+	if d, ok := x.firstRetry(q); ok && (!anyInLine || d.at.compare(inLine.at) < 0) {
 		return queueDue{d.at, q}
 	}
 	if anyInLine {
@@ -49,53 +49,53 @@ func (s *dueIndex) headDue(q *queue, inLine spot, anyInLine bool) queueDue {
 	return queueDue{}
 }
 
-// nextRipe returns when the ready queue's next uncounted entry comes due.
-func (s *dueIndex) nextRipe(q *queue) queueDue {
-	if q.ripe == q.queued-q.retries {
-		return s.headDue(q, spot{}, false)
+// nextUncounted returns when the ready queue's next uncounted entry comes due.
+func (x *dueIndex) nextUncounted(q *queue) queueDue {
+	if q.counted == q.queued-q.retries {
+		return x.headDue(q, queueKey{}, false)
 	}
-	after := q.row.ripe
+	after := q.row.countedTo
 	after.seq++
-	inLine, ok := q.firstAfter(s.line, after)
-	return s.headDue(q, inLine, ok)
+	inLine, ok := q.firstAfter(x.queued, after)
+	return x.headDue(q, inLine, ok)
 }
 
-// sleep keeps the queue's key among the dormant or ripening true.
-func (s *dueIndex) sleep(q *queue, at queueDue) {
-	if q.sleeps == at {
+// setTimer keeps the queue's key among the dormant or ripening true.
+func (x *dueIndex) setTimer(q *queue, at queueDue) {
+	if q.timer == at {
 		return
 	}
-	l := q.route.demand.lane
+	l := q.route.flow.lane
 	tree := l.dormant
 	if q.row != nil {
-		tree = l.ripening
+		tree = l.counting
 	}
-	if q.sleeps.queue != nil {
-		tree.Delete(q.sleeps)
+	if q.timer.queue != nil {
+		tree.Delete(q.timer)
 	}
-	if q.sleeps = at; at.queue != nil {
+	if q.timer = at; at.queue != nil {
 		tree.Set(at)
 	}
 }
 
 // unready takes the queue out of service; it goes dormant if it has entries.
-func (s *dueIndex) unready(q *queue) {
-	s.sleep(q, queueDue{})
-	s.countDue(q, -q.ripe)
-	s.retract(q)
-	s.dueQueues.Delete(q.row.item())
+func (x *dueIndex) unready(q *queue) {
+	x.setTimer(q, queueDue{})
+	x.countDue(q, -q.counted)
+	x.retract(q)
+	x.dueQueues.Delete(q.row.item())
 	q.row = nil
-	s.fair.unsettle(q.route.demand)
-	s.place(q)
+	x.fair.markDirty(q.route.flow)
+	x.place(q)
 }
 
 // writeQueue returns the ready queue's row for writing.
-func (s *dueIndex) writeQueue(q *queue) *queueRow {
-	if q.row.version != s.version {
+func (x *dueIndex) writeQueue(q *queue) *queueRow {
+	if q.row.version != x.version {
 		row := *q.row
-		row.version = s.version
+		row.version = x.version
 		q.row = &row
-		s.dueQueues.Set(row.item())
+		x.dueQueues.Set(row.item())
 	}
 	return q.row
 }
@@ -123,64 +123,64 @@ func (s *State) promoteAll() {
 // promote makes the lane's queues ready whose head is due, oldest first, and goes
 // on counting the due entries of those that are. It returns the budget that is
 // left.
-func (s *dueIndex) promote(l *lane, budget int) int {
+func (x *dueIndex) promote(l *lane, budget int) int {
 	for ; budget > 0; budget -= moveCost {
 		next, ok := l.dormant.Min()
-		if !ok || next.at.first > s.w {
+		if !ok || next.at.first > x.w {
 			break
 		}
-		s.ready(next.queue)
+		x.ready(next.queue)
 	}
 	for budget > 0 {
-		next, ok := l.ripening.Min()
-		if !ok || next.at.first > s.w {
+		next, ok := l.counting.Min()
+		if !ok || next.at.first > x.w {
 			break
 		}
-		budget = s.ripen(next.queue, budget)
+		budget = x.countMore(next.queue, budget)
 	}
 	return budget
 }
 
 // ready puts a dormant queue whose head is due into service.
-func (s *dueIndex) ready(q *queue) {
-	s.sleep(q, queueDue{})
-	first, any := s.firstInLine(q)
-	if !any || first.at.first > s.w {
-		retry, _ := s.firstRetry(q)
-		s.rejoin(retry.entry)
-		first, _ = s.firstInLine(q)
+func (x *dueIndex) ready(q *queue) {
+	x.setTimer(q, queueDue{})
+	first, ok := x.firstQueued(q)
+	if !ok || first.at.first > x.w {
+		retry, _ := x.firstRetry(q)
+		x.rejoin(retry.entry)
+		first, _ = x.firstQueued(q)
 	}
-	q.row = &queueRow{version: s.version, queue: q, ripe: place{first: beginning}}
-	q.headed = first.at
-	s.dueQueues.Set(q.row.item())
-	s.offer(q)
-	s.countUp(q, moveCost) // a short queue is done with at one go
-	s.sleep(q, s.nextRipe(q))
-	s.fair.unsettle(q.route.demand)
+	q.row = &queueRow{version: x.version, queue: q, countedTo: place{first: beginning}}
+	q.head = first.at
+	x.dueQueues.Set(q.row.item())
+	x.offer(q)
+	x.countUp(q, moveCost) // a short queue is done with at one go
+	x.setTimer(q, x.nextUncounted(q))
+	x.fair.markDirty(q.route.flow)
 }
 
-// ripen counts a ready queue's entries that have come due, as far as the budget
+// countMore counts a ready queue's entries that have come due, as far as the budget
 // goes, and returns what is left of it. Those that waited for a retry return to
 // their place in line first.
-func (s *dueIndex) ripen(q *queue, budget int) int {
+func (x *dueIndex) countMore(q *queue, budget int) int {
 	for ; budget > 0; budget -= moveCost {
-		back, ok := s.firstRetry(q)
-		if !ok || back.at.first > s.w {
+		back, ok := x.firstRetry(q)
+		if !ok || back.at.first > x.w {
 			break
 		}
-		s.rejoin(back.entry)
+		x.rejoin(back.entry)
 	}
-	budget -= moveCost + s.countUp(q, budget)
-	s.refresh(q)
+	budget -= moveCost + x.countUp(q, budget)
+	x.refresh(q)
 	return budget
 }
 
 // countUp counts up to most further entries of a ready queue as due, and returns
 // how many it did.
-func (s *dueIndex) countUp(q *queue, most int) int {
-	counted, at := 0, q.row.ripe
-	collection.Ascend(s.line, spot{queue: q.num, at: place{at.first, at.seq + 1}}, func(next spot) bool {
-		if counted >= most || next.queue != q.num || next.at.first > s.w {
+func (x *dueIndex) countUp(q *queue, most int) int {
+	counted, at := 0, q.row.countedTo
+	collection.Ascend(x.queued, queueKey{queue: q.num, at: place{at.first, at.seq + 1}}, func(next queueKey) bool {
+		if counted >= most || next.queue != q.num || next.at.first > x.w {
 			return false
 		}
 		counted++
@@ -188,16 +188,16 @@ func (s *dueIndex) countUp(q *queue, most int) int {
 		return true
 	})
 	if counted > 0 {
-		s.writeQueue(q).ripe = at
-		s.countDue(q, int64(counted))
+		x.writeQueue(q).countedTo = at
+		x.countDue(q, int64(counted))
 	}
 	return counted
 }
 
 // rejoin moves an entry whose retry has come due from delayed into line.
-func (s *dueIndex) rejoin(e *entryRow) {
-	s.unlink(e)
-	e = s.writeEntry(e)
+func (x *dueIndex) rejoin(e *dueEntry) {
+	x.unlink(e)
+	e = x.writeEntry(e)
 	e.delayed = false
-	s.link(e)
+	x.link(e)
 }

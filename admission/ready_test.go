@@ -76,7 +76,7 @@ func TestRoutesBecomeReadyInDueOrder(t *testing.T) {
 		s.wait(2 * time.Second)
 		want(t, "ready", s.State.due.dueQueues.Len(), ready)
 		later := s.pools.byName("p").tenants.Get("later")
-		want(t, "the last one is ready", !later.demands[0].ring.empty(), ready > n)
+		want(t, "the last one is ready", !later.flows[0].ring.empty(), ready > n)
 	}
 	check(t, s.State)
 }

@@ -32,10 +32,10 @@ func (r *recount) due() (n, paused map[[2]string]int64) {
 	n, paused = map[[2]string]int64{}, map[[2]string]int64{}
 	oldest := map[[2]string]Wall{}
 	collection.Scan(r.h.due.entries, func(i entryItem) bool {
-		e, d := i.row, i.row.demand()
-		if d.tenant.pool == r.pool && e.state == entryQueued && max(e.first, e.due) <= r.h.w {
-			key := [2]string{d.tenant.id, d.lane.name}
-			if _, held := r.h.due.pausedGroups.Get(pausedGroup{d.tenant, e.queue.group}); held {
+		e, f := i.row, i.row.flow()
+		if f.tenant.pool == r.pool && e.state == entryQueued && max(e.first, e.due) <= r.h.w {
+			key := [2]string{f.tenant.id, f.lane.name}
+			if _, held := r.h.due.pausedGroups.Get(pausedGroup{f.tenant, e.queue.group}); held {
 				paused[key]++
 			} else if n[key]++; n[key] == 1 || e.first < oldest[key] {
 				oldest[key] = e.first

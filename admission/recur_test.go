@@ -118,14 +118,14 @@ func TestARetryMeasuresTheGridAgain(t *testing.T) {
 func TestDeadLettersOfOneEntryAreListedEach(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
 	s.do(&Schedule{Pool: "p", Entries: []EntrySpec{{Tenant: "a", Key: "k", Relative: true, Every: time.Second}}})
-	const dead = keptLetters + 3
+	const dead = keptOccurrences + 3
 	for range dead {
 		r := s.do(&NextDue{Pool: "p", MaxItems: 1})[0].(*NextDueResult)
 		s.do(&Release{Token: r.Claims[0].Permit.Token, Outcome: OutcomeFailed, ActualCost: Absent, RetryAfter: Absent})
 		s.wait(time.Second)
 	}
-	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != keptLetters {
-		t.Errorf("%d dead letters are kept, want %d", h.Dead, keptLetters)
+	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != keptOccurrences {
+		t.Errorf("%d dead letters are kept, want %d", h.Dead, keptOccurrences)
 	}
 	var seen []uint64
 	var last ListedEntry
@@ -140,11 +140,11 @@ func TestDeadLettersOfOneEntryAreListedEach(t *testing.T) {
 		last = rows[0]
 		seen = append(seen, last.Place.Letter)
 	}
-	if len(seen) != keptLetters || !slices.IsSorted(seen) || last.DueAt != birth.Add((dead-1)*time.Second) {
-		t.Errorf("letters %v, the last of %v; want the latest %d in order", seen, last.DueAt.Sub(birth), keptLetters)
+	if len(seen) != keptOccurrences || !slices.IsSorted(seen) || last.DueAt != birth.Add((dead-1)*time.Second) {
+		t.Errorf("letters %v, the last of %v; want the latest %d in order", seen, last.DueAt.Sub(birth), keptOccurrences)
 	}
 	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})
-	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != keptLetters || h.Entries != 0 {
+	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != keptOccurrences || h.Entries != 0 {
 		t.Errorf("%d dead and %d entries after it was unscheduled, want the letters alone", h.Dead, h.Entries)
 	}
 }

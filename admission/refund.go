@@ -14,7 +14,7 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		s.fair.billCost(p, op.ActualCost)
 	}
 	var settled []string
-	for b := range s.writeBuckets(p.demand.tenant).Charged(limit.AllScopes, &p.Usage, p.generation) {
+	for b := range s.writeBuckets(p.flow.tenant).Charged(limit.AllScopes, &p.Usage, p.generation) {
 		if b.PerPermit() {
 			continue
 		}
@@ -30,7 +30,7 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		}
 	}
 	if p.Keys != "" {
-		s.waitList.unparkRefunded(p)
+		s.waiters.unparkRefunded(p)
 	}
 	for meter := range op.ActualCosts.All() {
 		ignored = ignored || !slices.Contains(settled, meter)
@@ -39,15 +39,15 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 }
 
 func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual int64) {
-	s.noteUse(p.demand, b, actual-b.Charge(), false)
+	s.noteUse(p.flow, b, actual-b.Charge(), false)
 	if b.Scope() == ScopePool && s.tenantOnly(op) {
 		actual = min(actual, b.Charge())
 	}
 	if actual > b.Charge() {
-		p.demand.tenant.markCharged()
+		p.flow.tenant.markCharged()
 	}
 	fence := p.fence
-	if p.wanted > 0 || !s.featureLevel.has(boundedRefunds) { // leased tokens have not refilled
+	if p.shareAsked > 0 || !s.featureLevel.has(boundedRefunds) { // leased tokens have not refilled
 		fence = limit.Untracked
 	}
 	b.Settle(actual, fence)
@@ -56,7 +56,7 @@ func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual 
 // observe lowers the buckets that a permit charged to the levels that the provider reported.
 // It reports whether one of them was ignored.
 func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
-	t := p.demand.tenant
+	t := p.flow.tenant
 	for name, level := range op.Observed.All() {
 		found := false
 		for b := range s.writeBuckets(t).Charged(limit.AllScopes, &p.Usage, p.generation) {
@@ -74,12 +74,12 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 }
 
 // unsettledCost returns the permit's cost; for a batch, that of its live parts.
-func (s *permitTable) unsettledCost(p *permitRow) (cost int64) {
+func (pt *permitTable) unsettledCost(p *permitRow) (cost int64) {
 	if !p.batch {
 		return p.Cost
 	}
 	key := p.token.key()
-	collection.Ascend(s.parts, partItem{permitKey: key}, func(i partItem) bool {
+	collection.Ascend(pt.parts, partItem{permitKey: key}, func(i partItem) bool {
 		if i.row.permit != key {
 			return false
 		}

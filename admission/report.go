@@ -10,15 +10,15 @@ const defaultReportTTL = 5 * time.Second
 
 // reportEnd is a demand's key in pool.reports.
 type reportEnd struct {
-	at     Instant
-	demand *demand
+	at   Instant
+	flow *flow
 }
 
 func reportLess(a, b reportEnd) bool {
 	if a.at != b.at {
 		return a.at < b.at
 	}
-	return demandLess(a.demand, b.demand)
+	return flowLess(a.flow, b.flow)
 }
 
 // reportDemand notes what waits in a queue elsewhere.
@@ -32,40 +32,40 @@ func (s *State) reportDemand(op *ReportDemand) *ReportResult {
 	if err != nil {
 		return &ReportResult{Err: err}
 	}
-	s.report(t.demandOn(lane.trackOf(op.Category)), op.Backlog, op.TTL)
+	s.report(t.flowOn(lane.trackOf(op.Category)), op.Backlog, op.TTL)
 	return &ReportResult{}
 }
 
 // report sets what is reported of the demand. One of a tenant that can't be
 // registered counts for nothing.
-func (s *State) report(d *demand, backlog int64, ttl time.Duration) {
-	if !d.tenant.mayRegister(d.lane, s.t) {
+func (s *State) report(f *flow, backlog int64, ttl time.Duration) {
+	if !f.tenant.mayRegister(f.lane, s.t) {
 		return
 	}
-	if backlog == 0 && (d.row == nil || d.row.reported == 0) {
+	if backlog == 0 && (f.row == nil || f.row.reported == 0) {
 		return // as it was
 	}
-	s.registerDemand(d)
+	s.registerFlow(f)
 	until := Instant(0)
 	if backlog > 0 {
 		until = s.t.Add(cmp.Or(ttl, defaultReportTTL))
 	}
-	s.setReport(d, backlog, until)
+	s.setReport(f, backlog, until)
 }
 
-func (s *State) setReport(d *demand, backlog int64, until Instant) {
-	row := s.fair.writeDemand(d)
-	t := d.tenant
+func (s *State) setReport(f *flow, backlog int64, until Instant) {
+	row := s.fair.writeFlow(f)
+	t := f.tenant
 	if row.reported != 0 {
-		t.pool.reports.Delete(reportEnd{row.reported, d})
+		t.pool.reports.Delete(reportEnd{row.reported, f})
 		t.reports--
 	}
 	row.backlog, row.reported = backlog, until
 	if until != 0 {
-		t.pool.reports.Set(reportEnd{until, d})
+		t.pool.reports.Set(reportEnd{until, f})
 		t.reports++
 	}
-	s.fair.unsettle(d)
+	s.fair.markDirty(f)
 	s.noteIdle(t)
 }
 
@@ -79,6 +79,6 @@ func (s *State) endReports(p *pool) {
 		if !ok || next.at > s.t {
 			return
 		}
-		s.setReport(next.demand, 0, 0)
+		s.setReport(next.flow, 0, 0)
 	}
 }

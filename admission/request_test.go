@@ -17,7 +17,7 @@ func TestOneRequestIDIsOnePollWithinAnEntry(t *testing.T) {
 	}
 	results := s.do(poll(1), poll(2))
 	first, second := results[0].(*NextDueResult), results[1].(*NextDueResult)
-	want(t, "live permits", s.permitTable.permits.Len(), 1)
+	want(t, "live permits", s.permits.live.Len(), 1)
 	want(t, "the second is a replay", second.Replayed, true)
 	if len(first.Claims) != 1 || len(second.Claims) != 1 || first.Claims[0].Permit.Token != second.Claims[0].Permit.Token {
 		t.Errorf("claims %+v and %+v, want the same one", first.Claims, second.Claims)

@@ -28,11 +28,11 @@ func (s *scheduler) outdated(p position) bool {
 	if p.Flow.headWaiter(p.Source) == nil {
 		return true
 	}
-	if !p.Flow.unsettled {
+	if !p.Flow.dirty {
 		return false
 	}
 	to, _ := s.classify(p.Flow, p.Source)
-	return to != p.Flow.row.seats[p.Source].seat
+	return to != p.Flow.row.sources[p.Source].state
 }
 
 // firstWaiter returns the first waiter of the pool that lacks at most its tokens.
@@ -41,7 +41,7 @@ func (p *pool) firstWaiter(now Instant) (first position, ok bool) {
 		return first, false
 	}
 	if p.hasTracks() {
-		return p.firstHead(now, func(*head) bool { return true })
+		return p.firstHead(now, func(*queueHead) bool { return true })
 	}
 	for _, l := range p.lanes {
 		for k := range classCount {
@@ -60,11 +60,11 @@ func (l *lane) firstWaiter(k classKind, now Instant) (first position, ok bool) {
 		return first, false
 	}
 	if l.pool.hasTracks() {
-		return l.pool.firstHead(now, func(h *head) bool { return h.Flow.lane == l && h.class == k })
+		return l.pool.firstHead(now, func(h *queueHead) bool { return h.Flow.lane == l && h.class == k })
 	}
 	c := &l.classes[k]
 	first, ok = c.Front(fromRateWaiters)
-	if p, any := c.Front(fromWaiters); any && l.slotFor(k) && (!ok || p.Before(first)) {
+	if p, found := c.Front(fromWaiters); found && l.slotFor(k) && (!ok || p.Before(first)) {
 		return p, true
 	}
 	return first, ok
@@ -89,31 +89,31 @@ func tokensReadyAt(p position, now Instant) Instant {
 }
 
 // passed says whether something new of the demand's would come after a position.
-func (d *demand) passed(p position) bool {
-	return positionAfter(position{Tag: d.laneTag(d.kind()), Seq: math.MaxUint64, Flow: d}, p)
+func (f *flow) passed(p position) bool {
+	return positionAfter(position{Tag: f.laneTag(f.kind()), Seq: math.MaxUint64, Flow: f}, p)
 }
 
 // goesAfter says whether what the demand needs comes after who stands at a
 // position, which may be a waiter of its own.
-func (d *demand) goesAfter(n need, p position) bool {
-	if d != p.Flow {
-		return d.passed(p)
+func (f *flow) goesAfter(n need, p position) bool {
+	if f != p.Flow {
+		return f.passed(p)
 	}
-	first := d.headWaiter(p.Source) // nil where it has just ended
-	return first != nil && (n.seq > first.seq || d.seatedAfter(n, p.Source))
+	first := f.headWaiter(p.Source) // nil where it has just ended
+	return first != nil && (n.seq > first.seq || f.queuedAfter(n, p.Source))
 }
 
-// seatedAfter reports whether a waiter's queue entered the order after the demand's other
+// queuedAfter reports whether a waiter's queue entered the order after the demand's other
 // queue. That puts it behind newer waiters, such as rate-only ones while it was at a cap.
-func (d *demand) seatedAfter(n need, other source) bool {
-	if !d.lane.pool.featureLevel.has(blameNewerWaiter) || !n.single {
+func (f *flow) queuedAfter(n need, other source) bool {
+	if !f.lane.pool.featureLevel.has(blameNewerWaiter) || !n.single {
 		return false
 	}
-	own := &d.row.seats[fromWaiters]
-	if n.slotless {
-		own = &d.row.seats[fromRateWaiters]
+	own := &f.row.sources[fromWaiters]
+	if n.rateOnly {
+		own = &f.row.sources[fromRateWaiters]
 	}
-	return own.seat.ordered() && own.seq > d.row.seats[other].seq
+	return own.state.queued() && own.seq > f.row.sources[other].seq
 }
 
 // positionAfter says whether a position comes after another of its pool.

@@ -10,8 +10,8 @@ import (
 // A waiter that lacks a POOL bucket of its category reserves only that bucket: work that does
 // not need it passes. Like the reservation of the whole pool, this follows from who waits.
 
-// head is the first waiter of one source in one track.
-type head struct {
+// queueHead is the first waiter of one source in one track.
+type queueHead struct {
 	position
 	class classKind
 	// lacks are the category buckets that it reserves. blocked says that it lacks one, or
@@ -21,7 +21,7 @@ type head struct {
 }
 
 // heads returns the first waiters of all tracks that lack at most tokens, in fair order.
-func (p *pool) heads(now Instant) (all []head) {
+func (p *pool) heads(now Instant) (all []queueHead) {
 	if p.waiting == 0 {
 		return nil
 	}
@@ -31,11 +31,11 @@ func (p *pool) heads(now Instant) (all []head) {
 			for _, tr := range l.tracks {
 				for src := fromWaiters; src <= fromRateWaiters && !l.yielding; src++ {
 					if at, ok := tr.classes[k].Front(src); ok && (src == fromRateWaiters || l.slotFor(k)) {
-						all = append(all, head{position: at, class: k})
+						all = append(all, queueHead{position: at, class: k})
 					}
 				}
 			}
-			slices.SortFunc(all[from:], func(a, b head) int { return a.Compare(b.position) })
+			slices.SortFunc(all[from:], func(a, b queueHead) int { return a.Compare(b.position) })
 		}
 	}
 	var reserved limit.Mask
@@ -51,7 +51,7 @@ func (p *pool) heads(now Instant) (all []head) {
 func (p *pool) hasTracks() bool { return len(p.tracks) > len(p.lanes) }
 
 // firstHead returns the first of the selected heads that no category bucket blocks.
-func (p *pool) firstHead(now Instant, selected func(*head) bool) (position, bool) {
+func (p *pool) firstHead(now Instant, selected func(*queueHead) bool) (position, bool) {
 	for _, h := range p.heads(now) {
 		if !h.blocked && selected(&h) {
 			return h.position, true
@@ -74,11 +74,11 @@ func (p *pool) categoryTokensAt(now Instant) Instant {
 
 // reservers returns the waiters that reserve a category bucket which the demand needs, and
 // that go before it.
-func (d *demand) reservers(n *need, now Instant) []head {
-	p := d.lane.pool
+func (f *flow) reservers(n *need, now Instant) []queueHead {
+	p := f.lane.pool
 	needs := p.buckets.SelectiveFor(&n.Usage)
-	return slices.DeleteFunc(p.heads(now), func(h head) bool {
-		return h.lacks&needs == 0 || !d.goesAfter(*n, h.position) || n.noWait && d.overtakes(h.position, h.lacks&needs, now)
+	return slices.DeleteFunc(p.heads(now), func(h queueHead) bool {
+		return h.lacks&needs == 0 || !f.goesAfter(*n, h.position) || n.noWait && f.overtakes(h.position, h.lacks&needs, now)
 	})
 }
 

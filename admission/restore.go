@@ -11,13 +11,13 @@ import (
 )
 
 // Restore builds a state from an image's header and rows, in the order of
-// Image.Rows or Image.Stream: it keeps no *EntryRow. Rows that do not fit together are an error.
+// Image.Rows or Image.Stream: it keeps no *DueEntryRow. Rows that do not fit together are an error.
 func Restore(h Header, rows iter.Seq2[Row, error]) (*State, error) {
 	r := &restorer{
 		State:   NewAt(h.FeatureLevel),
 		tenants: map[uint64]*tenant{},
 		retries: map[RetryPolicy]*RetryPolicy{}, cadences: map[CadencePolicy]*CadencePolicy{},
-		poolOf: map[string]PoolRow{}, names: map[queueKey]*queue{},
+		poolOf: map[string]PoolRow{}, names: map[queueName]*queue{},
 	}
 	r.index, r.t, r.w, r.leaseOffset, r.epoch = h.Index, h.T, h.W, h.LeaseOffset, h.Epoch
 	r.grants, r.seq, r.revision, r.appliedAt = h.Grants, h.Seq, h.Revision, h.AppliedAt
@@ -45,7 +45,7 @@ type restorer struct {
 	built   bool
 	poolOf  map[string]PoolRow
 	tenants map[uint64]*tenant
-	seated  []*demand
+	flows   []*flow
 	ready   []*queueRow
 	ended   []*endedRow
 	request []pendingRequest
@@ -54,7 +54,7 @@ type restorer struct {
 	// cadences are shared like retries.
 	cadences map[CadencePolicy]*CadencePolicy
 	// names stand for the queues of entries that are in none.
-	names map[queueKey]*queue
+	names map[queueName]*queue
 }
 
 func (r *restorer) add(row Row) error {
@@ -63,7 +63,7 @@ func (r *restorer) add(row Row) error {
 		r.policy, r.draining, r.appliedBy = row.Policy, row.Draining, row.AppliedBy
 		return nil
 	case RevisionRow:
-		r.past = append(r.past, row)
+		r.revisions = append(r.revisions, row)
 		return nil
 	case PoolRow:
 		r.poolOf[row.Name] = row
@@ -74,20 +74,20 @@ func (r *restorer) add(row Row) error {
 	}
 	switch row := row.(type) {
 	case PutRow:
-		return r.addPut(row)
+		return r.addPutRow(row)
 	case KeyRow:
 		return r.inPool(row.Pool, func(p *pool) error { return p.buckets.RestoreKey(limit.KeyRow(row)) })
 	case TenantRow:
 		return r.addTenant(row)
-	case DemandRow:
-		return r.addDemand(row)
+	case FlowRow:
+		return r.addFlow(row)
 	case PausedGroupRow:
 		return r.addPausedGroup(row)
 	case QueueRow:
 		return r.addQueue(row)
-	case EntryRow:
+	case DueEntryRow:
 		return r.addEntry(&row)
-	case *EntryRow:
+	case *DueEntryRow:
 		return r.addEntry(row)
 	case PermitRow:
 		return r.addPermit(row)
@@ -128,7 +128,7 @@ func (r *restorer) buildPools() error {
 		p := newPool(name, row.Num, r.featureLevel)
 		r.addPool(p)
 		r.configurePool(p)
-		if err := p.restore(r.present(p), row, r.moment()); err != nil {
+		if err := p.restore(r.effectivePolicy(p), row, r.moment()); err != nil {
 			return fmt.Errorf("pool %q: %w", name, err)
 		}
 	}
@@ -161,7 +161,7 @@ func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
 		p.fronts[i].FrontRow = front
 	}
 	p.newTenants.Restore(row.NewTenants)
-	p.configureShares(cfg) // the plans must follow the restored buckets
+	p.resolveConfigs(cfg) // the plans must follow the restored buckets
 	return nil
 }
 
@@ -204,10 +204,10 @@ func (r *restorer) addReceipt(row ReceiptRow) error {
 	return err
 }
 
-func (r *restorer) addPut(row PutRow) error {
+func (r *restorer) addPutRow(row PutRow) error {
 	p, err := r.pool(row.Pool)
 	if err == nil {
-		r.adoptPut(&putRow{p, row.Tenant})
+		r.addOverride(&overrideRow{p, row.Tenant})
 	}
 	return err
 }
@@ -222,13 +222,13 @@ func (r *restorer) addTenant(row TenantRow) error {
 		return fmt.Errorf("tenant %q: %w", row.ID, err)
 	}
 	t := p.tenant(row.ID)
-	r.adopt(t, &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, spare: row.Spare, account: account}, row.Num)
+	r.insertTenant(t, &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, evictable: row.Spare, account: account}, row.Num)
 	t.indexIdle()
 	r.tenants[row.Num] = t
 	return nil
 }
 
-func (r *restorer) demand(tenant uint64, lane, track string) (*demand, error) {
+func (r *restorer) flow(tenant uint64, lane, track string) (*flow, error) {
 	t := r.tenants[tenant]
 	if t == nil {
 		return nil, fmt.Errorf("unknown tenant %d", tenant)
@@ -240,43 +240,43 @@ func (r *restorer) demand(tenant uint64, lane, track string) (*demand, error) {
 	if l.trackOf(track).category != track {
 		return nil, fmt.Errorf("unknown track %q of lane %q", track, lane)
 	}
-	return t.demandOn(l.trackOf(track)), nil
+	return t.flowOn(l.trackOf(track)), nil
 }
 
 // known is demand for rows that come after the demands.
-func (r *restorer) known(tenant uint64, lane, track string) (*demand, error) {
-	d, err := r.demand(tenant, lane, track)
-	if err == nil && d.row == nil {
+func (r *restorer) known(tenant uint64, lane, track string) (*flow, error) {
+	f, err := r.flow(tenant, lane, track)
+	if err == nil && f.row == nil {
 		err = fmt.Errorf("tenant %d has no demand in lane %q", tenant, lane)
 	}
-	return d, err
+	return f, err
 }
 
-func (r *restorer) addDemand(row DemandRow) error {
-	d, err := r.demand(row.Tenant, row.Lane, row.Track)
+func (r *restorer) addFlow(row FlowRow) error {
+	f, err := r.flow(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
-	own := &demandRow{
-		demand: d, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reported: row.Reported,
-		lingers: row.Lingers, uncappedAt: row.UncappedAt, totals: row.Totals,
+	own := &flowRow{
+		flow: f, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reported: row.Reported,
+		lingers: row.Lingers, uncappedAt: row.UncappedAt, laneTags: row.Totals,
 		credit: row.Credit, estimate: row.Estimate, marks: restoreMarks(row.Marks),
 	}
 	for src, at := range row.Seats {
-		own.seats[src] = seating{seat(at.Seat), at.Key, at.Seq, at.WakeAt}
-		if seat(at.Seat).reason() >= reasonCount {
+		own.sources[src] = sourceState{queueState(at.Seat), at.Key, at.Seq, at.WakeAt}
+		if queueState(at.Seat).reason() >= reasonCount {
 			return fmt.Errorf("unknown seat %d", at.Seat)
 		}
 	}
-	r.fair.adoptDemand(d, own)
+	r.fair.addFlow(f, own)
 	if own.reported != 0 {
-		d.tenant.pool.reports.Set(reportEnd{own.reported, d})
-		d.tenant.reports++
+		f.tenant.pool.reports.Set(reportEnd{own.reported, f})
+		f.tenant.reports++
 	}
 	if own.lingers != 0 {
-		d.tenant.pool.lingering.Set(lingerEnd{own.lingers, d})
+		f.tenant.pool.lingering.Set(lingerEnd{own.lingers, f})
 	}
-	r.seated = append(r.seated, d)
+	r.flows = append(r.flows, f)
 	return nil
 }
 
@@ -285,28 +285,28 @@ func (r *restorer) addPausedGroup(row PausedGroupRow) error {
 	if t == nil || row.Group == "" {
 		return fmt.Errorf("group %q of tenant %d, which is unknown or has no such", row.Group, row.Tenant)
 	}
-	r.due.adoptPausedGroup(pausedGroup{t, row.Group})
+	r.due.insertPausedGroup(pausedGroup{t, row.Group})
 	return nil
 }
 
 func (r *restorer) addQueue(row QueueRow) error {
-	d, err := r.known(row.Tenant, row.Lane, row.Track)
+	f, err := r.known(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
-	q := r.due.queueOf(queueKey{d, row.Route, row.Group})
-	q.row = &queueRow{queue: q, turn: row.Turn, ripe: place{row.RipeFirst, row.RipeSeq}}
+	q := r.due.queueOf(queueName{f, row.Route, row.Group})
+	q.row = &queueRow{queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}}
 	r.due.dueQueues.Set(q.row.item())
 	r.ready = append(r.ready, q.row)
 	return nil
 }
 
-func (r *restorer) addEntry(row *EntryRow) error {
-	d, err := r.known(row.Tenant, row.Lane, row.Track)
+func (r *restorer) addEntry(row *DueEntryRow) error {
+	f, err := r.known(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
-	e := &entryRow{
+	e := &dueEntry{
 		state: entryState(row.State), delayed: row.Delayed, relative: row.Relative, unstarted: row.Unstarted, throttles: row.Throttles,
 		attempts: row.Attempts, maxAttempts: row.Retry.MaxAttempts,
 		givenAttempts: row.GivenAttempts, given: row.Given,
@@ -314,10 +314,10 @@ func (r *restorer) addEntry(row *EntryRow) error {
 		due: row.Due, first: row.First, seq: row.Seq,
 		claim: permitKey{row.ClaimIndex, row.ClaimPosition},
 	}
-	e.letter, e.recur = row.Letter, r.recurrence(row)
-	e.past = pastOf(terms{row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn})
+	e.occurrence, e.recur = row.Letter, r.recurrence(row)
+	e.extra = extraOf(terms{row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn})
 	if len(row.History) > 0 {
-		e.past = &past{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue, nil, e.terms()}
+		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue, nil, e.terms()}
 	} else if e.state == entryDead {
 		return fmt.Errorf("entry %q is dead without a failed attempt", row.Key)
 	}
@@ -325,7 +325,7 @@ func (r *restorer) addEntry(row *EntryRow) error {
 		e.setRerun(row.Rerun, row.RerunDue)
 	}
 	e.retry = r.retry(row.Retry)
-	key := queueKey{d, row.Route, row.Group}
+	key := queueName{f, row.Route, row.Group}
 	if e.state != entryQueued {
 		e.queue = r.named(key)
 		r.due.insertEntry(e)
@@ -339,15 +339,15 @@ func (r *restorer) addEntry(row *EntryRow) error {
 
 // named returns one shared queue, which is not there, for all entries that only
 // name it.
-func (r *restorer) named(key queueKey) *queue {
+func (r *restorer) named(key queueName) *queue {
 	if r.names[key] == nil {
-		r.names[key] = &queue{route: &route{demand: key.demand, name: key.route}, group: key.group}
+		r.names[key] = &queue{route: &route{flow: key.flow, name: key.route}, group: key.group}
 	}
 	return r.names[key]
 }
 
 // recurrence returns how the entry comes back.
-func (r *restorer) recurrence(row *EntryRow) *recurrence {
+func (r *restorer) recurrence(row *DueEntryRow) *recurrence {
 	if row.Every == 0 && row.Cadence.Name == "" {
 		return nil
 	}
@@ -371,51 +371,51 @@ func (r *restorer) retry(p RetryPolicy) *RetryPolicy {
 }
 
 func (r *restorer) addPermit(row PermitRow) error {
-	d, err := r.known(row.Tenant, row.Lane, row.Track)
+	f, err := r.known(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
 	p := &permitRow{
-		cancelled: row.Cancelled, generation: row.BucketIDs, token: row.Token, fence: row.Fence, demand: d,
-		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, letter: row.Letter, worker: row.Worker, node: row.Node,
+		cancelled: row.Cancelled, generation: row.BucketIDs, token: row.Token, fence: row.Fence, flow: f,
+		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, occurrence: row.Letter, worker: row.Worker, node: row.Node,
 		lock: row.LockKey, job: row.DedupeKey, uncounted: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
-		wanted: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
+		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
 	}
-	if p.entry != "" && !p.cancelled && r.due.claimed(holding{permit: p}) == nil {
+	if p.entry != "" && !p.cancelled && r.due.claimed(permitRef{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
 	}
-	r.hold(p)
+	r.insertPermit(p)
 	return nil
 }
 
 func (r *restorer) addPart(row PartRow) error {
 	part := &partRow{
-		cancelled: row.Cancelled, token: row.Token, fence: row.Fence, entry: row.Entry, letter: row.Letter,
+		cancelled: row.Cancelled, token: row.Token, fence: row.Fence, entry: row.Entry, occurrence: row.Letter,
 		permit: permitKey{row.Token.Index, row.Permit},
 	}
-	p := r.permitTable.permit(part.permit)
+	p := r.permits.get(part.permit)
 	if p == nil || !p.batch {
 		return fmt.Errorf("no batch at position %d", row.Permit)
 	}
-	if !part.cancelled && r.due.claimed(holding{p, part}) == nil {
+	if !part.cancelled && r.due.claimed(permitRef{p, part}) == nil {
 		return fmt.Errorf("claims unknown entry %q", part.entry)
 	}
-	r.permitTable.parts.Set(partItem{part.token.key(), part})
+	r.permits.parts.Set(partItem{part.token.key(), part})
 	return nil
 }
 
 func (r *restorer) addWaiter(row WaiterRow) error {
-	d, err := r.known(row.Tenant, row.Lane, row.Track)
+	f, err := r.known(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
 	w := &waiter{
-		key: row.Key, seq: row.Seq, demand: d, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys},
-		ttl: row.TTL, settle: row.Settle, slotless: row.RateOnly,
+		key: row.Key, seq: row.Seq, flow: f, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys},
+		ttl: row.TTL, settle: row.Settle, rateOnly: row.RateOnly,
 		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
-		lock: d.tenant.lockFor(row.LockKey), job: d.tenant.jobFor(row.DedupeKey), jobKey: row.DedupeKey,
+		lock: f.tenant.lockFor(row.LockKey), job: f.tenant.jobFor(row.DedupeKey), jobKey: row.DedupeKey,
 	}
-	r.adoptWaiter(w, &waiterRow{waiter: w, until: row.Until, detached: row.DetachedUntil, parked: row.ParkedUntil})
+	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detached: row.DetachedUntil, parked: row.ParkedUntil})
 	return nil
 }
 
@@ -450,11 +450,11 @@ func (r *restorer) buildIndexes() error {
 	// Those that keep no turn last: their routes are in a ring then.
 	slices.SortFunc(r.ready, func(a, b *queueRow) int { return cmp.Compare(a.turn-1, b.turn-1) })
 	for _, row := range r.ready {
-		first, any := row.firstIn(r.due.line)
-		if !any {
+		first, ok := row.firstIn(r.due.queued)
+		if !ok {
 			return fmt.Errorf("ready queue %q/%q has no entry in line", row.route.name, row.group)
 		}
-		row.headed = first.at
+		row.head = first.at
 		r.due.offer(row.queue)
 	}
 	//unordered: each queue is placed by itself
@@ -467,18 +467,18 @@ func (r *restorer) buildIndexes() error {
 	for _, q := range r.due.groupQueues.Unordered() {
 		r.due.place(q)
 	}
-	r.fair.unsettled = nil
-	for _, d := range r.seated {
-		d.unsettled = false
-		r.fair.reseatAs(d)
+	r.fair.dirty = nil
+	for _, f := range r.flows {
+		f.dirty = false
+		r.fair.restoreFlow(f)
 	}
 	slices.SortFunc(r.ended, func(a, b *endedRow) int { return cmp.Compare(a.seq, b.seq) })
 	for _, e := range r.ended {
-		r.permitTable.adoptEnded(e)
+		r.permits.insertEnded(e)
 	}
 	slices.SortFunc(r.dones, func(a, b *doneRow) int { return cmp.Compare(a.seq, b.seq) })
 	for _, d := range r.dones {
-		r.adoptDone(d)
+		r.insertDone(d)
 	}
 	slices.SortFunc(r.request, func(a, b pendingRequest) int { return cmp.Compare(a.Seq, b.Seq) })
 	for _, q := range r.request {
@@ -487,15 +487,15 @@ func (r *restorer) buildIndexes() error {
 	return nil
 }
 
-// reseatAs gives a demand the seats and places that its row says.
-func (s *scheduler) reseatAs(d *demand) {
-	for src, own := range d.row.seats {
-		if own.seat.ordered() && source(src) < orderedSources {
-			s.enterOrder(d, source(src))
+// restoreFlow gives a demand the seats and places that its row says.
+func (s *scheduler) restoreFlow(f *flow) {
+	for src, own := range f.row.sources {
+		if own.state.queued() && source(src) < queuedSources {
+			s.insertPosition(f, source(src))
 		}
 		if own.wakeAt != 0 {
-			d.tenant.pool.wakeups(source(src)).Set(wakeup{own.wakeAt, d, source(src)})
+			f.tenant.pool.wakeups(source(src)).Set(wakeup{own.wakeAt, f, source(src)})
 		}
 	}
-	s.stand(d)
+	s.updateTotals(f)
 }

@@ -165,12 +165,12 @@ type NextDueResult struct {
 	lanes       []bool
 	left        []int64
 	full        bool
-	cycleCapped []demandKey
+	cycleCapped []flowKey
 	refused     Reason
 }
 
-// demandKey names a demand in a result.
-type demandKey struct {
+// flowKey names a demand in a result.
+type flowKey struct {
 	tenant      uint64
 	lane, track string
 }

@@ -33,14 +33,14 @@ func (s *State) currentRevision() RevisionRow {
 	return RevisionRow{s.revision, s.appliedAt, s.policy, s.appliedBy}
 }
 
-// supersede keeps the policy in force as one that was. The list is replaced and never
+// archivePolicy keeps the policy in force as one that was. The list is replaced and never
 // changed: images share it.
-func (s *State) supersede() {
+func (s *State) archivePolicy() {
 	if s.revision == 0 {
 		return
 	}
-	kept := append(slices.Clone(s.past), s.currentRevision())
-	s.past = kept[max(len(kept)-keptRevisions, 0):]
+	kept := append(slices.Clone(s.revisions), s.currentRevision())
+	s.revisions = kept[max(len(kept)-keptRevisions, 0):]
 }
 
 // Revisions returns the policies that were in force and are still known, oldest
@@ -49,7 +49,7 @@ func (s *State) Revisions() []RevisionRow {
 	if s.revision == 0 {
 		return nil
 	}
-	return append(slices.Clone(s.past), s.currentRevision())
+	return append(slices.Clone(s.revisions), s.currentRevision())
 }
 
 // RevisionOf returns the policy of a revision, or of 0 the one in force: nothing
@@ -58,7 +58,7 @@ func (s *State) RevisionOf(revision int64) (RevisionRow, *Error) {
 	if revision == 0 || revision == s.revision {
 		return s.currentRevision(), nil
 	}
-	for _, r := range s.past {
+	for _, r := range s.revisions {
 		if r.Revision == revision {
 			return r, nil
 		}

@@ -12,8 +12,8 @@ import (
 // that a group can be paused by itself; among the queues that may be served the
 // one whose head has the earliest place goes first, as if there were but one.
 type route struct {
-	demand *demand
-	name   string
+	flow *flow
+	name string
 	// queues counts those that it has; ungrouped is that of entries without a group.
 	queues    int
 	ungrouped *queue
@@ -24,10 +24,10 @@ type route struct {
 	turns *queue
 	// next and prev link the ring.
 	next, prev *route
-	// headed is the place of its first head while it is in the ring, and top its index
+	// head is the place of its first head while it is in the ring, and top its index
 	// in demand.heads.
-	headed place
-	top    int
+	head place
+	top  int
 }
 
 // place is a place in line: earlier first due times first, then arrival.
@@ -48,119 +48,119 @@ const beginning = Wall(math.MinInt64)
 
 // routeKey finds a route by name.
 type routeKey struct {
-	demand *demand
-	name   string
+	flow *flow
+	name string
 }
 
 // routeOf returns the demand's route of that name, made on first use and dropped
 // with its last queue.
-func (s *dueIndex) routeOf(d *demand, name string) *route {
-	key := routeKey{d, name}
-	r := s.routes.Get(key)
+func (x *dueIndex) routeOf(f *flow, name string) *route {
+	key := routeKey{f, name}
+	r := x.routes.Get(key)
 	if r == nil {
-		r = &route{demand: d, name: name}
-		s.routes.Set(key, r)
+		r = &route{flow: f, name: name}
+		x.routes.Set(key, r)
 	}
 	return r
 }
 
 // offer lets a ready queue be served; one of a paused group only shows that it
 // could be.
-func (s *dueIndex) offer(q *queue) {
+func (x *dueIndex) offer(q *queue) {
 	r := q.route
 	if q.paused {
-		r.demand.parked.Push(q)
+		r.flow.pausedQueues.Push(q)
 		return
 	}
 	r.ready.Push(q)
 	if r.turns == nil {
 		r.turns = q
 		if q.row.turn == 0 {
-			s.seq++
-			s.writeQueue(q).turn = s.seq
+			x.seq++
+			x.writeQueue(q).turn = x.seq
 		}
-		r.demand.ring.pushBack(r)
+		r.flow.ring.pushBack(r)
 	}
-	s.setHead(r)
+	x.setHead(r)
 }
 
 // retract takes back an offer. The last one takes the route out of the ring.
-func (s *dueIndex) retract(q *queue) {
+func (x *dueIndex) retract(q *queue) {
 	r := q.route
 	if q.paused {
-		r.demand.parked.Remove(q.at)
+		r.flow.pausedQueues.Remove(q.at)
 		return
 	}
 	r.ready.Remove(q.at)
 	if r.turns == q {
-		s.passTurn(r)
+		x.passTurn(r)
 	}
-	s.setHead(r)
+	x.setHead(r)
 }
 
 // passTurn has another queue keep the route's turn, or takes the route out of the
 // ring if there is none.
-func (s *dueIndex) passTurn(r *route) {
-	was := s.writeQueue(r.turns)
+func (x *dueIndex) passTurn(r *route) {
+	was := x.writeQueue(r.turns)
 	if len(r.ready) == 0 {
 		r.turns = nil
-		r.demand.ring.remove(r)
+		r.flow.ring.remove(r)
 	} else {
 		r.turns = r.ready[0]
-		s.writeQueue(r.turns).turn = was.turn
+		x.writeQueue(r.turns).turn = was.turn
 	}
 	was.turn = 0
 }
 
 // rotate sends the ring's head to its end.
-func (s *dueIndex) rotate(r *route) {
-	s.seq++
-	s.writeQueue(r.turns).turn = s.seq
-	r.demand.ring.remove(r)
-	r.demand.ring.pushBack(r)
+func (x *dueIndex) rotate(r *route) {
+	x.seq++
+	x.writeQueue(r.turns).turn = x.seq
+	r.flow.ring.remove(r)
+	r.flow.ring.pushBack(r)
 }
 
 // movedHead keeps an offer true after the queue's head became another.
-func (s *dueIndex) movedHead(q *queue, to place) {
-	if q.headed == to {
+func (x *dueIndex) movedHead(q *queue, to place) {
+	if q.head == to {
 		return
 	}
-	q.headed = to
-	if d := q.route.demand; d.lane.pool.weighsEntries() { // its seat depends on its first entry
-		s.fair.unsettle(d)
+	q.head = to
+	if f := q.route.flow; f.lane.pool.weighsEntries() { // its seat depends on its first entry
+		x.fair.markDirty(f)
 	}
-	if d := q.route.demand; q.paused {
-		d.parked.Fix(q.at)
-		s.fair.stand(d)
+	if f := q.route.flow; q.paused {
+		f.pausedQueues.Fix(q.at)
+		x.fair.updateTotals(f)
 		return
 	}
 	q.route.ready.Fix(q.at)
-	s.setHead(q.route)
+	x.setHead(q.route)
 }
 
 // setHead keeps the route's place among the heads of its demand true.
-func (s *dueIndex) setHead(r *route) {
-	d, was := r.demand, r.headed
-	in := r.top < len(d.heads) && d.heads[r.top] == r
+func (x *dueIndex) setHead(r *route) {
+	f, was := r.flow, r.head
+	in := r.top < len(f.heads) && f.heads[r.top] == r
 	switch {
 	case len(r.ready) == 0 && !in:
 		return
 	case len(r.ready) == 0:
-		d.heads.Remove(r.top)
-		r.headed, r.top = place{}, 0
+		f.heads.Remove(r.top)
+		r.head, r.top = place{}, 0
 	case !in:
-		r.headed = r.ready[0].headed
-		d.heads.Push(r)
+		r.head = r.ready[0].head
+		f.heads.Push(r)
 	default:
-		if r.headed = r.ready[0].headed; r.headed == was {
+		if r.head = r.ready[0].head; r.head == was {
 			return
 		}
-		d.heads.Fix(r.top)
+		f.heads.Fix(r.top)
 	}
-	s.fair.stand(d)
+	x.fair.updateTotals(f)
 }
 
-func (q *queue) Before(o *queue) bool { return q.headed.compare(o.headed) < 0 }
+func (q *queue) Before(o *queue) bool { return q.head.compare(o.head) < 0 }
 func (q *queue) SetIndex(index int)   { q.at = index }
-func (r *route) Before(o *route) bool { return r.headed.compare(o.headed) < 0 }
+func (r *route) Before(o *route) bool { return r.head.compare(o.head) < 0 }
 func (r *route) SetIndex(index int)   { r.top = index }

@@ -115,8 +115,8 @@ type PutRow struct {
 	Tenant TenantPolicy
 }
 
-// DemandRow is what a tenant wants in a lane. Tags and Rems are by class.
-type DemandRow struct {
+// FlowRow is what a tenant wants in a lane. Tags and Rems are by class.
+type FlowRow struct {
 	Tenant uint64
 	Lane   string
 	Tags   [2]int64
@@ -129,7 +129,7 @@ type DemandRow struct {
 	UncappedAt Wall
 	// Seats are by source: due entries, waiters, rate_only waiters, and what is
 	// reported.
-	Seats [4]SeatRow
+	Seats [4]QueueStateRow
 	// Backlog is what was reported, until Reported on the cluster's clock.
 	Backlog  int64
 	Reported Instant
@@ -144,8 +144,8 @@ type DemandRow struct {
 	Marks Amounts
 }
 
-// SeatRow is where one source of a demand stands.
-type SeatRow struct {
+// QueueStateRow is where one source of a demand stands.
+type QueueStateRow struct {
 	Seat   uint8
 	Key    int64
 	Seq    uint64
@@ -162,7 +162,7 @@ type QueueRow struct {
 	Turn      uint64
 	RipeFirst Wall
 	RipeSeq   uint64
-	// Track is as in DemandRow.
+	// Track is as in FlowRow.
 	Track string
 }
 
@@ -172,8 +172,8 @@ type PausedGroupRow struct {
 	Group  string
 }
 
-// EntryRow is an entry of the due-work index.
-type EntryRow struct {
+// DueEntryRow is an entry of the due-work index.
+type DueEntryRow struct {
 	Tenant        uint64
 	Key           string
 	Lane          string
@@ -211,7 +211,7 @@ type EntryRow struct {
 	// Rerun replaces the entry when its claim ends, due at RerunDue. No key means none.
 	Rerun    EntrySpec
 	RerunDue Wall
-	// Track is as in DemandRow. The others are as scheduled.
+	// Track is as in FlowRow. The others are as scheduled.
 	Track      string
 	Cost       int64
 	Costs      Amounts
@@ -246,7 +246,7 @@ type PermitRow struct {
 	Borrowed  bool
 	// Wanted makes it a share of the sidecar that Worker names: the tokens it asked for.
 	Wanted int64
-	// Track is as in DemandRow. Category is set only where a bucket names it.
+	// Track is as in FlowRow. Category is set only where a bucket names it.
 	Track, Category string
 	Costs           Amounts
 	Keys            Keys
@@ -288,7 +288,7 @@ type WaiterRow struct {
 	// DetachedUntil is when it ends unless somebody asks again, 0 while somebody
 	// listens.
 	DetachedUntil Instant
-	// Track is as in DemandRow. Category is empty at level 1.
+	// Track is as in FlowRow. Category is empty at level 1.
 	Track, Category string
 	Costs           Amounts
 	Keys            Keys
@@ -333,10 +333,10 @@ func (PoolRow) isRow()        {}
 func (TenantRow) isRow()      {}
 func (KeyRow) isRow()         {}
 func (PutRow) isRow()         {}
-func (DemandRow) isRow()      {}
+func (FlowRow) isRow()        {}
 func (QueueRow) isRow()       {}
 func (PausedGroupRow) isRow() {}
-func (EntryRow) isRow()       {}
+func (DueEntryRow) isRow()    {}
 func (PermitRow) isRow()      {}
 func (PartRow) isRow()        {}
 func (EndedRow) isRow()       {}

@@ -31,18 +31,18 @@ func (p *pool) row() PoolRow {
 
 func (i tenantItem) export() TenantRow {
 	t := i.row
-	return TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.spare, Buckets: t.account.Rows()}
+	return TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable, Buckets: t.account.Rows()}
 }
 
-func (i demandItem) export() DemandRow {
-	d := i.row
-	r := DemandRow{
-		Tenant: d.tenant.num, Lane: d.lane.name, Tags: d.tags, Rems: d.rems, Weight: d.weight, Lingers: d.lingers,
-		Backlog: d.backlog, Reported: d.reported, UncappedAt: d.uncappedAt,
-		Track: d.track.category, Totals: d.totals, Credit: d.credit, Estimate: d.estimate, Marks: exportMarks(d.marks),
+func (i flowItem) export() FlowRow {
+	row := i.row
+	r := FlowRow{
+		Tenant: row.tenant.num, Lane: row.lane.name, Tags: row.tags, Rems: row.rems, Weight: row.weight, Lingers: row.lingers,
+		Backlog: row.backlog, Reported: row.reported, UncappedAt: row.uncappedAt,
+		Track: row.track.category, Totals: row.laneTags, Credit: row.credit, Estimate: row.estimate, Marks: exportMarks(row.marks),
 	}
-	for src, at := range d.seats {
-		r.Seats[src] = SeatRow{uint8(at.seat), at.key, at.seq, at.wakeAt}
+	for src, at := range row.sources {
+		r.Seats[src] = QueueStateRow{uint8(at.state), at.key, at.seq, at.wakeAt}
 	}
 	return r
 }
@@ -50,31 +50,31 @@ func (i demandItem) export() DemandRow {
 func (i queueItem) export() QueueRow {
 	q := i.row
 	return QueueRow{
-		Tenant: q.route.demand.tenant.num, Lane: q.route.demand.lane.name, Route: q.route.name, Group: q.group,
-		Turn: q.turn, RipeFirst: q.ripe.first, RipeSeq: q.ripe.seq, Track: q.route.demand.track.category,
+		Tenant: q.route.flow.tenant.num, Lane: q.route.flow.lane.name, Route: q.route.name, Group: q.group,
+		Turn: q.turn, RipeFirst: q.countedTo.first, RipeSeq: q.countedTo.seq, Track: q.route.flow.track.category,
 	}
 }
 
 func (g pausedGroup) export() PausedGroupRow { return PausedGroupRow{g.tenant.num, g.name} }
 
-func (i entryItem) export() EntryRow {
+func (i entryItem) export() DueEntryRow {
 	e := i.row
 	retry := *e.retry
 	retry.MaxAttempts = e.maxAttempts
-	row := EntryRow{
-		Tenant: e.demand().tenant.num, Key: e.key, Lane: e.demand().lane.name, Route: e.queue.route.name,
+	row := DueEntryRow{
+		Tenant: e.flow().tenant.num, Key: e.key, Lane: e.flow().lane.name, Route: e.queue.route.name,
 		Category: e.category, Group: e.queue.group, State: uint8(e.state), Delayed: e.delayed,
 		Relative: e.relative, Given: e.given, GivenAttempts: e.givenAttempts,
 		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Throttles: e.throttles, Retry: retry,
 		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
-		Letter: e.letter, Dedupe: e.dedupe, Track: e.demand().track.category,
+		Letter: e.occurrence, Dedupe: e.dedupe, Track: e.flow().track.category,
 	}
 	if r := e.pendingRerun(); r != nil {
 		row.Rerun, row.RerunDue = r.spec, r.due
 	}
-	if h := e.past; h != nil {
-		row.History, row.DiedAt, row.BuriedAt = h.attempts, h.diedAt, h.buriedAt
-		row.Redriven, row.CameDue = h.redriven, h.cameDue
+	if h := e.extra; h != nil {
+		row.History, row.DiedAt, row.BuriedAt = h.attempts, h.diedAt, h.deadSince
+		row.Redriven, row.CameDue = h.redriven, h.firstDue
 		row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn = h.terms.cost, h.terms.costs, h.terms.deadlineAt, h.terms.deadlineIn
 	}
 	if r := e.recur; r != nil {
@@ -89,27 +89,27 @@ func (i entryItem) export() EntryRow {
 func (i permitItem) export() PermitRow {
 	p := i.row
 	return PermitRow{
-		Token: p.token, Fence: p.fence, Tenant: p.demand.tenant.num, Lane: p.demand.lane.name,
+		Token: p.token, Fence: p.fence, Tenant: p.flow.tenant.num, Lane: p.flow.lane.name,
 		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.Cost, BucketIDs: p.generation,
-		Cancelled: p.cancelled, Entry: p.entry, Letter: p.letter, Worker: p.worker, Node: p.node,
+		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
 		LockKey: p.lock, DedupeKey: p.job, Uncounted: p.uncounted, Borrowed: p.borrowed, Batch: p.batch,
-		Wanted: p.wanted, Track: p.demand.track.category, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
+		Wanted: p.shareAsked, Track: p.flow.track.category, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
 		Billed: p.billed, BilledIn: p.billedUnit,
 	}
 }
 
 func (i partItem) export() PartRow {
 	p := i.row
-	return PartRow{Token: p.token, Fence: p.fence, Permit: p.permit.position, Entry: p.entry, Letter: p.letter, Cancelled: p.cancelled}
+	return PartRow{Token: p.token, Fence: p.fence, Permit: p.permit.position, Entry: p.entry, Letter: p.occurrence, Cancelled: p.cancelled}
 }
 
 func (r *waiterRow) export() WaiterRow {
 	n := r.need()
 	return WaiterRow{
-		Key: r.key, Seq: r.seq, Tenant: r.demand.tenant.num, Lane: r.demand.lane.name, Cost: r.Cost, TTL: r.ttl,
-		LockKey: n.lock, DedupeKey: n.job, RequestID: r.requestID, Digest: r.digest, RateOnly: r.slotless,
+		Key: r.key, Seq: r.seq, Tenant: r.flow.tenant.num, Lane: r.flow.lane.name, Cost: r.Cost, TTL: r.ttl,
+		LockKey: n.lock, DedupeKey: n.job, RequestID: r.requestID, Digest: r.digest, RateOnly: r.rateOnly,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detached,
-		Track: r.demand.track.category, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parked,
+		Track: r.flow.track.category, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parked,
 	}
 }
 

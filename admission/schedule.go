@@ -34,15 +34,15 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	if err != nil {
 		return ScheduledEntry{Status: ScheduleError, Err: err}
 	}
-	d := t.demandOn(lane.trackOf(spec.Category))
-	if refused, ok := d.checkTerms(spec, s.t); !ok {
+	f := t.flowOn(lane.trackOf(spec.Category))
+	if refused, ok := f.checkTerms(spec, s.t); !ok {
 		return refused
 	}
 	switch {
 	case spec.Rerun && running:
 		s.due.writeEntry(old).setRerun(*spec, spec.due(s.w))
 		return ScheduledEntry{Status: ScheduleRerun}
-	case spec.Dedupe && (old == nil || !old.dedupe) && p.entryDedupeKeys() >= lane.partOf(p.limits.DedupeKeys):
+	case spec.Dedupe && (old == nil || !old.dedupe) && p.entryDedupeKeys() >= lane.allowance(p.limits.DedupeKeys):
 		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
 	}
 	status := Scheduled
@@ -52,7 +52,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	} else if why := s.entryRefusal(t, lane); why != ReasonNone {
 		return ScheduledEntry{Status: ScheduleShed, Reason: why}
 	}
-	s.queueEntry(d, spec, spec.due(s.w), recur)
+	s.queueEntry(f, spec, spec.due(s.w), recur)
 	return ScheduledEntry{Status: status}
 }
 
@@ -60,30 +60,30 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 func (p *pool) entryDedupeKeys() int64 { return p.dedupeEntries + int64(p.seen.DoneKeys()) }
 
 // queueEntry adds a new entry to the index and to its queue.
-func (s *State) queueEntry(d *demand, spec *EntrySpec, due Wall, recur *recurrence) {
-	s.registerDemand(d)
-	s.setIdle(d.tenant, 0, false)
-	e := s.due.newEntry(d, spec, due)
+func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence) {
+	s.registerFlow(f)
+	s.setIdle(f.tenant, 0, false)
+	e := s.due.newEntry(f, spec, due)
 	e.recur = recur
 	s.due.insertEntry(e)
 	s.due.enqueue(e)
 }
 
 // newEntry resolves a spec. Lane and retry are those of this moment for good.
-func (s *dueIndex) newEntry(d *demand, spec *EntrySpec, due Wall) *entryRow {
-	p := d.tenant.pool
+func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall) *dueEntry {
+	p := f.tenant.pool
 	attempts := spec.MaxAttempts
 	if attempts == 0 {
 		attempts = p.retry.MaxAttempts
 	}
-	s.seq++
-	return &entryRow{
-		version: s.version, state: entryQueued,
+	x.seq++
+	return &dueEntry{
+		version: x.version, state: entryQueued,
 		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
-		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, past: pastOf(spec.terms()),
-		queue: s.queueOf(queueKey{d, spec.Route, spec.Group}),
+		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, extra: extraOf(spec.terms()),
+		queue: x.queueOf(queueName{f, spec.Route, spec.Group}),
 		key:   spec.Key, category: spec.Category,
-		due: due, first: due, seq: s.seq,
+		due: due, first: due, seq: x.seq,
 	}
 }
 
@@ -104,7 +104,7 @@ func (spec *EntrySpec) given() int64 {
 }
 
 // sameAs says whether the spec is what the entry was last scheduled with.
-func (e *entryRow) sameAs(spec *EntrySpec) bool {
+func (e *dueEntry) sameAs(spec *EntrySpec) bool {
 	return e.category == spec.Category && e.queue.route.name == spec.Route && e.queue.group == spec.Group && e.dedupe == spec.Dedupe &&
 		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && e.givenAttempts == spec.MaxAttempts &&
 		e.terms() == spec.terms()
@@ -124,7 +124,7 @@ func (t *tenant) recurrenceFor(spec *EntrySpec) (*recurrence, *Error) {
 	return nil, unknownCadence(t.pool.name, spec.Cadence)
 }
 
-func (e *entryRow) sameRecurrence(spec *EntrySpec) bool {
+func (e *dueEntry) sameRecurrence(spec *EntrySpec) bool {
 	switch {
 	case e.recur == nil:
 		return spec.Every == 0 && spec.Cadence == ""
@@ -138,7 +138,7 @@ func (e *entryRow) sameRecurrence(spec *EntrySpec) bool {
 func (s *State) entryRefusal(t *tenant, l *lane) Reason {
 	p := t.pool
 	switch {
-	case p.entries >= l.partOf(p.limits.Entries) || t.entries >= l.partOf(p.limits.EntriesPerTenant):
+	case p.entries >= l.allowance(p.limits.Entries) || t.entries >= l.allowance(p.limits.EntriesPerTenant):
 		return QueueFull
 	case !t.mayRegister(l, s.t):
 		return Cardinality
@@ -153,7 +153,7 @@ func (t *tenant) laneFor(category string) (*lane, *Error) {
 		return nil, err
 	}
 	if category == "" {
-		return t.share.lane, nil
+		return t.config.lane, nil
 	}
 	if l := t.pool.categories[category]; l != nil {
 		return l, nil
@@ -162,12 +162,12 @@ func (t *tenant) laneFor(category string) (*lane, *Error) {
 }
 
 // withdraw takes an entry out of the index. A claim on it lives on as cancelled.
-func (s *State) withdraw(e *entryRow) (wasClaimed bool) {
+func (s *State) withdraw(e *dueEntry) (wasClaimed bool) {
 	switch e.state {
 	case entryQueued:
 		s.due.dequeue(e)
 	case entryClaimed:
-		s.permitTable.cancel(e.claim)
+		s.permits.cancel(e.claim)
 		wasClaimed = true
 	}
 	s.removeEntry(e)
@@ -183,7 +183,7 @@ func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 	}
 	res, found := &UnscheduleResult{}, false
 	for _, e := range s.due.occurrences(p.tenant(op.Tenant), op.Key) {
-		if e.letter == 0 || e.state != entryDead {
+		if e.occurrence == 0 || e.state != entryDead {
 			found = true
 			res.WasClaimed = s.withdraw(e) || res.WasClaimed
 		}

@@ -40,7 +40,7 @@ func TestScheduleAgain(t *testing.T) {
 }
 
 // found returns a tenant's entry.
-func (s *story) found(tenant, key string) *entryRow {
+func (s *story) found(tenant, key string) *dueEntry {
 	return s.State.due.entry(s.pools.byName("p").tenant(tenant), key)
 }
 
@@ -77,7 +77,7 @@ func TestRevivingADeadEntry(t *testing.T) {
 	changed := in(0, "a", "k")
 	changed.MaxAttempts = 9
 	want(t, "changed", s.status(changed).Status, ScheduleReplaced)
-	want(t, "dead", s.pools.byName("p").graves.Len(), 0)
+	want(t, "dead", s.pools.byName("p").deadLetters.Len(), 0)
 	claims := s.poll(1)
 	want(t, "claims", len(claims), 1)
 	want(t, "attempt", claims[0].Attempt, 1)

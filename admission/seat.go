@@ -13,168 +13,168 @@ import (
 // depend on what waits and not on the order in which the entry's operations were
 // named.
 
-// unsettle marks the demand to be seated anew.
-func (s *scheduler) unsettle(d *demand) {
-	if !d.unsettled {
-		d.unsettled = true
-		s.unsettled = append(s.unsettled, d)
+// markDirty marks the demand to be seated anew.
+func (s *scheduler) markDirty(f *flow) {
+	if !f.dirty {
+		f.dirty = true
+		s.dirty = append(s.dirty, f)
 	}
 }
 
-// unsettleTenant marks every demand of the tenant that has or wants a seat.
-func (s *scheduler) unsettleTenant(t *tenant) {
-	for _, d := range t.demands {
-		if d.stands() {
-			s.unsettle(d)
+// markTenantDirty marks every demand of the tenant that has or wants a seat.
+func (s *scheduler) markTenantDirty(t *tenant) {
+	for _, f := range t.flows {
+		if f.live() {
+			s.markDirty(f)
 		}
 	}
 }
 
-// stands says whether the demand has or wants a seat.
-func (d *demand) stands() bool {
+// live says whether the demand has or wants a seat.
+func (f *flow) live() bool {
 	for src := range sourceCount {
-		if d.row.seats[src].seat != unseated || d.has(src) {
+		if f.row.sources[src].state != notQueued || f.has(src) {
 			return true
 		}
 	}
-	return d.row.standing.wants || d.lingers()
+	return f.row.totals.wants || f.lingers()
 }
 
 // entrant is a source that enters an order.
 type entrant struct {
 	at     place
 	source source
-	demand *demand
+	flow   *flow
 }
 
-// settleSeats seats the marked demands: those that enter an order by their
+// requeueDirty seats the marked demands: those that enter an order by their
 // head's due or asked time, then by its place in line.
-func (s *scheduler) settleSeats() {
-	if len(s.unsettled) == 0 {
+func (s *scheduler) requeueDirty() {
+	if len(s.dirty) == 0 {
 		return
 	}
-	for _, d := range s.unsettled {
-		if !d.unsettled { // forgotten since
+	for _, f := range s.dirty {
+		if !f.dirty { // forgotten since
 			continue
 		}
-		d.unsettled, d.aside = false, false
-		s.leaveSeats(d)
+		f.dirty, f.skipped = false, false
+		s.reclassify(f)
 	}
-	s.enter()
-	clear(s.unsettled)
-	s.unsettled = s.unsettled[:0]
+	s.enqueueEntrants()
+	clear(s.dirty)
+	s.dirty = s.dirty[:0]
 }
 
-// reseat seats the demand at once; within a dispatch the order of grants decides
+// requeue seats the demand at once; within a dispatch the order of grants decides
 // who comes first among equals.
-func (s *scheduler) reseat(d *demand) {
-	s.leaveSeats(d)
-	s.enter()
+func (s *scheduler) requeue(f *flow) {
+	s.reclassify(f)
+	s.enqueueEntrants()
 }
 
-// leaveSeats seats what of the demand is in no order, and lines up what enters one.
-func (s *scheduler) leaveSeats(d *demand) {
-	s.relinger(d)
+// reclassify seats what of the demand is in no order, and lines up what enters one.
+func (s *scheduler) reclassify(f *flow) {
+	s.relinger(f)
 	for src := range sourceCount {
-		if src == fromEntries && d.aside {
+		if src == fromEntries && f.skipped {
 			continue
 		}
-		to, wakeAt := s.classify(d, src)
-		if to.ordered() && d.row.seats[src].seat != to && src < orderedSources {
-			s.noteUncapped(d, src)
-			s.leaveSeat(d, src)
-			s.entering = append(s.entering, entrant{d.headPlace(src), src, d})
+		to, wakeAt := s.classify(f, src)
+		if to.queued() && f.row.sources[src].state != to && src < queuedSources {
+			s.noteUncapped(f, src)
+			s.dequeue(f, src)
+			s.entering = append(s.entering, entrant{f.headPlace(src), src, f})
 			continue
 		}
-		s.seatAt(d, src, to, wakeAt)
+		s.setState(f, src, to, wakeAt)
 	}
-	s.stand(d)
+	s.updateTotals(f)
 }
 
-// enter seats those that enter an order.
-func (s *scheduler) enter() {
+// enqueueEntrants seats those that enter an order.
+func (s *scheduler) enqueueEntrants() {
 	slices.SortFunc(s.entering, func(a, b entrant) int { return a.at.compare(b.at) })
 	for _, e := range s.entering {
-		to, wakeAt := s.classify(e.demand, e.source)
-		s.seatAt(e.demand, e.source, to, wakeAt)
-		s.stand(e.demand)
+		to, wakeAt := s.classify(e.flow, e.source)
+		s.setState(e.flow, e.source, to, wakeAt)
+		s.updateTotals(e.flow)
 	}
 	clear(s.entering)
 	s.entering = s.entering[:0]
 }
 
-// seatAt moves a source to a seat. One that enters an order gets a place behind
+// setState moves a source to a seat. One that enters an order gets a place behind
 // its equals; one that stays keeps its place.
-func (s *scheduler) seatAt(d *demand, src source, to seat, wakeAt Instant) {
-	if to != d.row.seats[src].seat {
-		s.leaveSeat(d, src)
-		s.takeSeat(d, src, to)
+func (s *scheduler) setState(f *flow, src source, to queueState, wakeAt Instant) {
+	if to != f.row.sources[src].state {
+		s.dequeue(f, src)
+		s.enqueue(f, src, to)
 	}
-	s.setWake(d, src, wakeAt)
+	s.setWake(f, src, wakeAt)
 }
 
-// leaveSeat takes a source out of wherever it sits.
-func (s *scheduler) leaveSeat(d *demand, src source) {
-	from := d.row.seats[src].seat
-	if from == unseated {
+// dequeue takes a source out of wherever it sits.
+func (s *scheduler) dequeue(f *flow, src source) {
+	from := f.row.sources[src].state
+	if from == notQueued {
 		return
 	}
-	if from.ordered() && src < orderedSources {
-		c := d.class(from.class())
-		s.raiseTag(d, from.class())
-		c.Remove(d.position(src))
-		s.stir(c)
+	if from.queued() && src < queuedSources {
+		c := f.class(from.class())
+		s.raiseTag(f, from.class())
+		c.Remove(f.position(src))
+		s.beginRound(c)
 	}
-	s.writeDemand(d).seats[src].seat = unseated
+	s.writeFlow(f).sources[src].state = notQueued
 }
 
-// leaveOrders takes every source of the demand out of its order: its tag is about
+// dequeueAll takes every source of the demand out of its order: its tag is about
 // to change.
-func (s *scheduler) leaveOrders(d *demand) {
-	if d.row == nil {
+func (s *scheduler) dequeueAll(f *flow) {
+	if f.row == nil {
 		return
 	}
-	d.granting = d.queuedIn(d.kind())
-	for src := range orderedSources {
-		if d.row.seats[src].seat.ordered() {
-			s.leaveSeat(d, src)
+	f.granting = f.queuedIn(f.kind())
+	for src := range queuedSources {
+		if f.row.sources[src].state.queued() {
+			s.dequeue(f, src)
 		}
 	}
 }
 
-// takeSeat seats a source that has no seat.
-func (s *scheduler) takeSeat(d *demand, src source, to seat) {
-	if to == unseated {
+// enqueue seats a source that has no seat.
+func (s *scheduler) enqueue(f *flow, src source, to queueState) {
+	if to == notQueued {
 		return
 	}
-	if !to.ordered() || src >= orderedSources {
-		s.writeDemand(d).seats[src].seat = to
+	if !to.queued() || src >= queuedSources {
+		s.writeFlow(f).sources[src].state = to
 		return
 	}
 	s.seq++
-	s.raiseTag(d, to.class())
-	own := &s.writeDemand(d).seats[src]
-	own.seat, own.key, own.seq = to, d.class(to.class()).Key(src, d.row.tags[to.class()]), s.seq
-	s.enterOrder(d, src)
+	s.raiseTag(f, to.class())
+	own := &s.writeFlow(f).sources[src]
+	own.state, own.key, own.seq = to, f.class(to.class()).Key(src, f.row.tags[to.class()]), s.seq
+	s.insertPosition(f, src)
 }
 
-// enterOrder puts an ordered source at the position that its row says.
-func (s *scheduler) enterOrder(d *demand, src source) {
-	k := d.row.seats[src].seat.class()
-	d.class(k).Insert(d.position(src))
-	s.overtaken = s.overtaken || d.lane.turn(k) < s.turn
+// insertPosition puts an ordered source at the position that its row says.
+func (s *scheduler) insertPosition(f *flow, src source) {
+	k := f.row.sources[src].state.class()
+	f.class(k).Insert(f.position(src))
+	s.overtaken = s.overtaken || f.lane.turn(k) < s.turn
 }
 
 // position returns the key of an ordered source.
-func (d *demand) position(src source) position {
-	own := &d.row.seats[src]
-	return position{Tag: own.key, Seq: own.seq, Flow: d, Source: src}
+func (f *flow) position(src source) position {
+	own := &f.row.sources[src]
+	return position{Tag: own.key, Seq: own.seq, Flow: f, Source: src}
 }
 
 // wakeup is the place in a pool's wakeups of a source that waits for tokens.
 type wakeup struct {
 	at     Instant
-	demand *demand
+	flow   *flow
 	source source
 }
 
@@ -182,8 +182,8 @@ func wakeupLess(a, b wakeup) bool {
 	if a.at != b.at {
 		return a.at < b.at
 	}
-	if a.demand != b.demand {
-		return demandLess(a.demand, b.demand)
+	if a.flow != b.flow {
+		return flowLess(a.flow, b.flow)
 	}
 	return a.source < b.source
 }
@@ -198,20 +198,20 @@ func (p *pool) wakeups(src source) collection.Tree[wakeup] {
 }
 
 // setWake keeps the wakeups true; never takes the source out.
-func (s *scheduler) setWake(d *demand, src source, at Instant) {
+func (s *scheduler) setWake(f *flow, src source, at Instant) {
 	if at == logtime.Never {
 		at = 0
 	}
-	if at == d.row.seats[src].wakeAt {
+	if at == f.row.sources[src].wakeAt {
 		return
 	}
-	own := &s.writeDemand(d).seats[src]
-	tree := d.tenant.pool.wakeups(src)
+	own := &s.writeFlow(f).sources[src]
+	tree := f.tenant.pool.wakeups(src)
 	if own.wakeAt != 0 {
-		tree.Delete(wakeup{own.wakeAt, d, src})
+		tree.Delete(wakeup{own.wakeAt, f, src})
 	}
 	if own.wakeAt = at; at != 0 {
-		tree.Set(wakeup{at, d, src})
+		tree.Set(wakeup{at, f, src})
 	}
 }
 
@@ -226,16 +226,16 @@ func (s *scheduler) wake(p *pool) {
 			if !ok || next.at > s.t {
 				break
 			}
-			s.setWake(next.demand, next.source, logtime.Never)
-			s.unsettle(next.demand)
+			s.setWake(next.flow, next.source, logtime.Never)
+			s.markDirty(next.flow)
 		}
 	}
 }
 
-// unsettlePool is unsettleTenant for every tenant that has demand.
-func (s *scheduler) unsettlePool(p *pool) {
-	collection.Scan(p.wanting, func(w wish) bool {
-		s.unsettleTenant(w.tenant)
+// markPoolDirty is markTenantDirty for every tenant that has demand.
+func (s *scheduler) markPoolDirty(p *pool) {
+	collection.Scan(p.wanting, func(key wantKey) bool {
+		s.markTenantDirty(key.tenant)
 		return true
 	})
 }
@@ -244,14 +244,14 @@ func (s *scheduler) unsettlePool(p *pool) {
 // It grants nothing itself; dispatch does.
 type scheduler struct {
 	*counters
-	demands collection.Tree[demandItem]
-	// line is the dueIndex's. It is read here for the cost of a flow's first entry.
-	line spots
-	// unsettled are the flows to be requeued, and entering their sources that enter a fair queue.
-	unsettled []*demand
-	entering  []entrant
-	// stirred are the fair queues that are in a round.
-	stirred []*class
+	flows collection.Tree[flowItem]
+	// queued is the dueIndex's. It is read here for the cost of a flow's first entry.
+	queued entryTree
+	// dirty are the flows to be requeued, and entering their sources that enter a fair queue.
+	dirty    []*flow
+	entering []entrant
+	// inRound are the fair queues that are in a round.
+	inRound []*class
 	// polled means that the current dispatch serves polls.
 	polled bool
 	// turn is the lane and class that the current dispatch serves. overtaken means that a flow
@@ -260,6 +260,6 @@ type scheduler struct {
 	overtaken bool
 }
 
-func newScheduler(c *counters, line spots) scheduler {
-	return scheduler{counters: c, demands: collection.NewTree(demandItemLess), line: line}
+func newScheduler(c *counters, line entryTree) scheduler {
+	return scheduler{counters: c, flows: collection.NewTree(flowItemLess), queued: line}
 }

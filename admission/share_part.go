@@ -20,26 +20,26 @@ type nodeWant struct {
 
 func (w *nodeWant) wants() int64 { return w.held + w.unmet }
 
-// partOf returns how many tokens of the bucket the node that asks for so many may hold
+// shareAllowance returns how many tokens of the bucket the node that asks for so many may hold
 // more: of what is left of share.max, its max-min fair part of that, no more than its
 // part of the fleet.
-func (s *permitTable) partOf(n Node, asked int64, b *limit.Bucket, shares collection.Tree[expiry]) int64 {
+func (pt *permitTable) shareAllowance(n Node, asked int64, b *limit.Bucket, shares collection.Tree[expiry]) int64 {
 	most := b.Share().Max
-	own, others := s.wantsOf(n.ID, b, shares)
+	own, others := pt.wantsOf(n.ID, b, shares)
 	own.unmet = asked
 	level := min(fairLevel(append(others, own), most), n.ceiling(most))
 	return min(most-b.Lent(), level-own.held)
 }
 
 // wantsOf returns what the node and what the others hold and want of the bucket.
-func (s *permitTable) wantsOf(node string, b *limit.Bucket, shares collection.Tree[expiry]) (own nodeWant, others []nodeWant) {
+func (pt *permitTable) wantsOf(node string, b *limit.Bucket, shares collection.Tree[expiry]) (own nodeWant, others []nodeWant) {
 	own.node = node
 	if shares == nil {
 		return own, nil
 	}
 	at := map[string]int{}
 	collection.Scan(shares, func(e expiry) bool {
-		p := s.permit(e.permit)
+		p := pt.get(e.permit)
 		if !p.holdsOf(b) {
 			return true
 		}
@@ -54,7 +54,7 @@ func (s *permitTable) wantsOf(node string, b *limit.Bucket, shares collection.Tr
 		}
 		w.held += p.Cost
 		if w.latest.less(e.permit) {
-			w.latest, w.unmet = e.permit, p.wanted-p.Cost
+			w.latest, w.unmet = e.permit, p.shareAsked-p.Cost
 		}
 		return true
 	})

@@ -36,7 +36,7 @@ func (s *State) Wants(pool, tenant string) bool {
 		return false
 	}
 	t := p.tenants.Get(tenant)
-	return t != nil && slices.ContainsFunc(t.demands, func(d *demand) bool { return d.row != nil && d.row.standing.wants })
+	return t != nil && slices.ContainsFunc(t.flows, func(f *flow) bool { return f.row != nil && f.row.totals.wants })
 }
 
 // shedView is one look at a pool's shedding.
@@ -50,7 +50,7 @@ type shedView struct {
 	holder   position
 	reserved bool
 	// heads are the pool's, if it has buckets with categories.
-	heads []head
+	heads []queueHead
 	// tracks are in the order of pool.tracks.
 	tracks []laneReasons
 }
@@ -81,7 +81,7 @@ func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 
 // of returns what holds a demand that stands so; something that holds everybody
 // may come before a reason of its tenant's own.
-func (r *laneReasons) of(at *standing) Reason {
+func (r *laneReasons) of(at *flowTotals) Reason {
 	switch {
 	case at.held != ReasonNone:
 		return firstReason(at.held, r.all)
@@ -108,7 +108,7 @@ func (l *lane) state(w Wall) LaneState {
 }
 
 // oldestAge is how long the first has been there, 0 if there is none.
-func oldestAge(list collection.Tree[oldestDemand], w Wall) time.Duration {
+func oldestAge(list collection.Tree[flowAge], w Wall) time.Duration {
 	if first, ok := list.Min(); ok {
 		return max(w.Sub(first.since), 0)
 	}
@@ -146,7 +146,7 @@ func (v *shedView) laneTotals(l *lane) (n [reasonCount]heldCount) {
 			open := tr.open[k]
 			n[own.slot[k]].all += open.slot
 			n[own.slot[k]].entries += open.entries
-			n[own.tokens[k]].all += open.slotless
+			n[own.tokens[k]].all += open.rateOnly
 		}
 	}
 	v.callTotals(l, &n)
@@ -155,19 +155,19 @@ func (v *shedView) laneTotals(l *lane) (n [reasonCount]heldCount) {
 
 // laneReason returns why the pool lets nothing of the lane's class pass, whosever
 // it is.
-func (v *shedView) laneReason(tr *track, k classKind, slotless bool) Reason {
+func (v *shedView) laneReason(tr *track, k classKind, rateOnly bool) Reason {
 	l, why := tr.lane, ReasonNone
 	switch {
 	case l.yielding:
 		why = LaneYield
-	case slotless:
+	case rateOnly:
 	case !l.slotFree():
 		why = PoolCap
 	case l.reclaimed(k):
 		why = ReclaimWait
 	}
 	u, first := limit.Usage{Cost: 1, Category: tr.category}, position{}
-	if !slotless && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry holds up the others
+	if !rateOnly && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry holds up the others
 		if first, _ = tr.classes[k].First(fromEntries); first.Flow != nil {
 			u = v.fair.headUsage(first.Flow, fromEntries)
 		}
@@ -226,18 +226,18 @@ func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
 	}
 	h := fnv.New32a()
 	h.Write(strconv.AppendInt(nil, int64(v.at)/int64(time.Second), 10))
-	start := wish{hash: h.Sum32()}
+	start := wantKey{hash: h.Sum32()}
 	examined := 0
-	bounded := func(w wish) bool {
+	bounded := func(key wantKey) bool {
 		if examined++; examined > limit+maxUnheld {
 			more = true
 			return false
 		}
-		return visit(w.tenant)
+		return visit(key.tenant)
 	}
 	collection.Ascend(v.pool.wanting, start, bounded)
 	if !more {
-		collection.Ascend(v.pool.wanting, wish{}, func(w wish) bool { return wishLess(w, start) && bounded(w) })
+		collection.Ascend(v.pool.wanting, wantKey{}, func(key wantKey) bool { return wantKeyLess(key, start) && bounded(key) })
 	}
 	return rows, more
 }
@@ -248,11 +248,11 @@ const maxUnheld = 1000
 // appendRows appends the rows of one tenant, highest lane first.
 func (v *shedView) appendRows(rows []HeldTenant, t *tenant) []HeldTenant {
 	for _, l := range v.pool.lanes {
-		for _, d := range t.demands {
-			if d.lane != l || d.row == nil || !d.row.standing.wants {
+		for _, f := range t.flows {
+			if f.lane != l || f.row == nil || !f.row.totals.wants {
 				continue
 			}
-			if row, held := v.row(d); held {
+			if row, held := v.row(f); held {
 				rows = append(rows, row)
 			}
 		}
@@ -261,19 +261,19 @@ func (v *shedView) appendRows(rows []HeldTenant, t *tenant) []HeldTenant {
 }
 
 // row returns the demand's row, if it is held.
-func (v *shedView) row(d *demand) (HeldTenant, bool) {
-	row := d.row.held(v.w)
-	why := v.reason(d)
-	if row.Reason = v.callReason(d, why); why != ReasonNone && row.Reason == why { // a call's own reason goes with the call
-		row.RetryAfter = v.retryAfter(d)
+func (v *shedView) row(f *flow) (HeldTenant, bool) {
+	row := f.row.held(v.w)
+	why := v.reason(f)
+	if row.Reason = v.callReason(f, why); why != ReasonNone && row.Reason == why { // a call's own reason goes with the call
+		row.RetryAfter = v.retryAfter(f)
 	}
 	return row, row.Reason != ReasonNone
 }
 
 // held returns what the row tells of itself, but for the reason.
-func (d *demandRow) held(w Wall) HeldTenant {
-	at := &d.standing
-	h := HeldTenant{Tenant: d.tenant.id, Lane: d.lane.name, Due: at.due, Waiting: at.waiting, RetryAfter: Absent}
+func (row *flowRow) held(w Wall) HeldTenant {
+	at := &row.totals
+	h := HeldTenant{Tenant: row.tenant.id, Lane: row.lane.name, Due: at.due, Waiting: at.waiting, RetryAfter: Absent}
 	if at.due > 0 {
 		h.OldestAge = max(w.Sub(at.oldest), 0)
 	}
@@ -281,32 +281,32 @@ func (d *demandRow) held(w Wall) HeldTenant {
 }
 
 // reason returns what holds the demand but for the call that is answered.
-func (v *shedView) reason(d *demand) Reason {
-	return v.tracks[d.track.index].of(&d.row.standing)
+func (v *shedView) reason(f *flow) Reason {
+	return v.tracks[f.track.index].of(&f.row.totals)
 }
 
 // retryAfter returns the time after which one more of the demand could be served.
-func (v *shedView) retryAfter(d *demand) time.Duration {
-	if d.row.standing.held == Paused {
+func (v *shedView) retryAfter(f *flow) time.Duration {
+	if f.row.totals.held == Paused {
 		return Absent
 	}
-	n := need{Usage: v.fair.headUsage(d, fromEntries)}
-	if !d.has(fromEntries) {
+	n := need{Usage: v.fair.headUsage(f, fromEntries)}
+	if !f.has(fromEntries) {
 		for src := fromWaiters; src <= fromRateWaiters; src++ {
-			if w := d.headWaiter(src); w != nil {
+			if w := f.headWaiter(src); w != nil {
 				n = w.need()
 			}
 		}
 	}
-	x := v.newExamination(d, n, v.at)
-	if v.behind(d.lane, d.kind()) && v.holder.Flow != d {
-		x.holder = &v.holder
+	c := v.newLimitCheck(f, n, v.at)
+	if v.behind(f.lane, f.kind()) && v.holder.Flow != f {
+		c.holder = &v.holder
 	}
-	x.run()
-	if x.reason == ReasonNone || d.queued == [2]int64{} && !d.has(fromEntries) {
+	c.run()
+	if c.reason == ReasonNone || f.queued == [2]int64{} && !f.has(fromEntries) {
 		return Absent
 	}
-	return untilMillis(x.now, x.readyAt)
+	return untilMillis(c.now, c.readyAt)
 }
 
 // NextDueIn returns the time until the pool's next entry comes due, or Absent.

@@ -4,8 +4,8 @@ package admission
 // those of pool and tenant.
 
 // asked says whether the call that is answered asked for the demand.
-func (v *shedView) asked(d *demand) bool {
-	return v.askedLane(d.lane) && (v.call.op.Tenant == "" || v.call.op.Tenant == d.tenant.id)
+func (v *shedView) asked(f *flow) bool {
+	return v.askedLane(f.lane) && (v.call.op.Tenant == "" || v.call.op.Tenant == f.tenant.id)
 }
 
 func (v *shedView) askedLane(l *lane) bool {
@@ -13,17 +13,17 @@ func (v *shedView) askedLane(l *lane) bool {
 }
 
 // callReason returns why the call left the demand that otherwise is held for why.
-func (v *shedView) callReason(d *demand, why Reason) Reason {
-	if !v.asked(d) || !d.has(fromEntries) {
+func (v *shedView) callReason(f *flow, why Reason) Reason {
+	if !v.asked(f) || !f.has(fromEntries) {
 		return why
 	}
-	if v.permitTable.nodeFull(v.call.op.Node, d.tenant) {
+	if v.permits.nodeFull(v.call.op.Node, f.tenant) {
 		why = firstReason(why, NodeCap)
 	}
-	if why == ReasonNone && v.call.refused == ReasonNone && v.cycleCapped(d) {
+	if why == ReasonNone && v.call.refused == ReasonNone && v.cycleCapped(f) {
 		return CycleCap
 	}
-	return v.laneCallReason(d.lane, why)
+	return v.laneCallReason(f.lane, why)
 }
 
 // laneCallReason returns why the call left what is held for why in the lane,
@@ -44,9 +44,9 @@ func (v *shedView) laneCallReason(l *lane, why Reason) Reason {
 	return ReasonNone
 }
 
-func (v *shedView) cycleCapped(d *demand) bool {
+func (v *shedView) cycleCapped(f *flow) bool {
 	for _, key := range v.call.cycleCapped {
-		if key == d.key() {
+		if key == f.key() {
 			return true
 		}
 	}
@@ -59,29 +59,29 @@ func (v *shedView) callTotals(l *lane, n *[reasonCount]heldCount) {
 		return
 	}
 	var moved [reasonCount]int64
-	seen := map[*demand]bool{}
-	move := func(d *demand) {
-		if d.row == nil || !d.has(fromEntries) || seen[d] {
+	seen := map[*flow]bool{}
+	move := func(f *flow) {
+		if f.row == nil || !f.has(fromEntries) || seen[f] {
 			return
 		}
-		seen[d] = true
-		why := v.reason(d)
+		seen[f] = true
+		why := v.reason(f)
 		n[why].all--
 		n[why].entries--
-		moved[v.callReason(d, why)]++
+		moved[v.callReason(f, why)]++
 	}
 	moveAll := func(t *tenant) {
-		for d := range t.demandsIn(l) {
-			move(d)
+		for f := range t.flowsIn(l) {
+			move(f)
 		}
 	}
 	if v.call.op.Tenant != "" {
 		moveAll(v.pool.tenant(v.call.op.Tenant))
 	} else {
-		v.permitTable.fullOn(v.call.op.Node, v.pool, moveAll)
+		v.permits.fullOn(v.call.op.Node, v.pool, moveAll)
 		for _, key := range v.call.cycleCapped {
 			if key.lane == l.name {
-				move(v.demandOf(key))
+				move(v.flowOf(key))
 			}
 		}
 		for why, count := range n {
@@ -94,11 +94,11 @@ func (v *shedView) callTotals(l *lane, n *[reasonCount]heldCount) {
 	}
 }
 
-// demandOf returns the demand that a result names.
-func (v *shedView) demandOf(key demandKey) *demand {
+// flowOf returns the demand that a result names.
+func (v *shedView) flowOf(key flowKey) *flow {
 	found, ok := v.State.tenants.Get(tenantItem{num: key.tenant})
 	if !ok || found.row.pool.lane(key.lane) == nil {
-		return &demand{}
+		return &flow{}
 	}
-	return found.row.demandOn(found.row.pool.lane(key.lane).trackOf(key.track))
+	return found.row.flowOn(found.row.pool.lane(key.lane).trackOf(key.track))
 }

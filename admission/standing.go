@@ -2,10 +2,10 @@ package admission
 
 import "github.com/admitd/admit/admission/internal/collection"
 
-// standing is what of a demand is counted elsewhere: in its lane's totals and
+// flowTotals is what of a demand is counted elsewhere: in its lane's totals and
 // depth, among the slots kept for reports, and in its tenant. It follows from the
 // demand's seats.
-type standing struct {
+type flowTotals struct {
 	// wants says whether it wants anything at all, seated or about to be.
 	wants bool
 	// held is the first of the reasons that hold a part of it.
@@ -24,111 +24,111 @@ type standing struct {
 	due, waiting int64
 	oldest       Wall
 	// listed is its key in lane.oldest while a part of it could be served.
-	listed oldestDemand
+	listed flowAge
 	// pressing is its key in lane.pressing, if it is there.
-	pressing oldestDemand
+	pressing flowAge
 }
 
-// stand counts the demand as it stands now.
-func (s *scheduler) stand(d *demand) {
-	was, now := d.row.standing, s.standingOf(d)
+// updateTotals counts the demand as it stands now.
+func (s *scheduler) updateTotals(f *flow) {
+	was, now := f.row.totals, s.totalsOf(f)
 	if was == now {
 		return
 	}
-	s.writeDemand(d).standing = now
-	l := d.lane
+	s.writeFlow(f).totals = now
+	l := f.lane
 	l.depth += now.depth - was.depth
 	l.kept += now.kept - was.kept
-	d.track.count(&was, -1)
-	d.track.count(&now, 1)
+	f.track.count(&was, -1)
+	f.track.count(&now, 1)
 	relist(l.oldest, was.listed, now.listed)
 	relist(l.pressing, was.pressing, now.pressing)
 	relist(l.entitled, was.entitled(), now.entitled())
-	s.noteWant(d, was.wants, now.wants)
+	s.noteWant(f, was.wants, now.wants)
 }
 
 // entitled is its key in lane.entitled, if it is there.
-func (as *standing) entitled() oldestDemand {
-	if as.held == ReasonNone && as.open && as.slot && as.class == entitled {
-		return as.listed
+func (totals *flowTotals) entitled() flowAge {
+	if totals.held == ReasonNone && totals.open && totals.slot && totals.class == entitled {
+		return totals.listed
 	}
-	return oldestDemand{}
+	return flowAge{}
 }
 
 // relist puts a demand that is listed, or not, where it is now.
-func relist(list collection.Tree[oldestDemand], was, now oldestDemand) {
+func relist(list collection.Tree[flowAge], was, now flowAge) {
 	if was == now {
 		return
 	}
-	if was.demand != nil {
+	if was.flow != nil {
 		list.Delete(was)
 	}
-	if now.demand != nil {
+	if now.flow != nil {
 		list.Set(now)
 	}
 }
 
 // count adds n demands that stand so to the totals of the track.
-func (tr *track) count(as *standing, n int64) {
+func (tr *track) count(totals *flowTotals, n int64) {
 	switch {
-	case as.held != ReasonNone:
-		c := &tr.held[as.held]
+	case totals.held != ReasonNone:
+		c := &tr.held[totals.held]
 		c.all += n
-		if as.entries {
+		if totals.entries {
 			c.entries += n
 		}
-	case as.open:
-		c := &tr.open[as.class]
-		if as.slot {
+	case totals.open:
+		c := &tr.open[totals.class]
+		if totals.slot {
 			c.slot += n
 		} else {
-			c.slotless += n
+			c.rateOnly += n
 		}
-		if as.entries {
+		if totals.entries {
 			c.entries += n
 		}
 	}
 }
 
-func (s *scheduler) standingOf(d *demand) (now standing) {
-	now.wants = d.locked+d.keyWaiters > 0
-	now.due, now.waiting = d.due, d.queued[0]+d.queued[1]+d.locked+d.keyWaiters
-	oldest, any := d.oldestDue()
-	if any {
+func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
+	now.wants = f.locked+f.parked > 0
+	now.due, now.waiting = f.due, f.queued[0]+f.queued[1]+f.locked+f.parked
+	oldest, found := f.oldestDue()
+	if found {
 		now.oldest = oldest
 	}
-	if d.locked > 0 {
+	if f.locked > 0 {
 		now.held = LockBusy
-	} else if d.keyWaiters > 0 {
+	} else if f.parked > 0 {
 		now.held = KeyRate
 	}
 	for src := range sourceCount {
-		now.wants = now.wants || d.has(src)
-		at := d.row.seats[src].seat
-		if at == unseated {
+		now.wants = now.wants || f.has(src)
+		at := f.row.sources[src].state
+		if at == notQueued {
 			continue
 		}
 		now.entries = now.entries || src == fromEntries
-		if !at.ordered() {
+		if !at.queued() {
 			now.held = firstReason(now.held, at.reason())
 			continue
 		}
 		now.open, now.class = true, at.class()
 		now.slot = now.slot || src != fromRateWaiters
-		now.depth += d.size(src)
-		if since, ok := s.oldest(d, src); ok && (now.listed.demand == nil || since < now.listed.since) {
-			now.listed = oldestDemand{since, d.tenant.num, d}
+		now.depth += f.size(src)
+		if since, ok := s.oldest(f, src); ok && (now.listed.flow == nil || since < now.listed.since) {
+			now.listed = flowAge{since, f.tenant.num, f}
 		}
 	}
-	if now.open && d.lane.pool.yields {
-		now.pressing = d.pressingKey(now.listed)
+	if now.open && f.lane.pool.yields {
+		now.pressing = f.pressingKey(now.listed)
 	}
-	if d.row.seats[fromReports].seat == seatEntitled {
-		now.kept = min(d.tenant.share.preferred-d.tenant.activeUpTo(d.lane.rank), d.row.backlog)
+	if f.row.sources[fromReports].state == queuedEntitled {
+		now.kept = min(f.tenant.config.preferred-f.tenant.activeUpTo(f.lane.rank), f.row.backlog)
 	}
 	if now.held == Paused {
-		now.due += d.parkedDue
-		if parked, ok := d.oldestParked(); ok && (!any || parked < oldest) {
+		now.due += f.pausedDue
+		if parked, ok := f.oldestPaused(); ok && (!found || parked < oldest) {
 			now.oldest = parked
 		}
 	}
@@ -136,55 +136,55 @@ func (s *scheduler) standingOf(d *demand) (now standing) {
 }
 
 // size returns how much the source wants.
-func (d *demand) size(src source) int64 {
+func (f *flow) size(src source) int64 {
 	switch src {
 	case fromEntries:
-		return d.due
+		return f.due
 	case fromReports:
-		return d.row.backlog
+		return f.row.backlog
 	}
-	return d.queued[src-fromWaiters]
+	return f.queued[src-fromWaiters]
 }
 
 // oldest returns since when the source wants what it wants first.
-func (s *scheduler) oldest(d *demand, src source) (since Wall, ok bool) {
+func (s *scheduler) oldest(f *flow, src source) (since Wall, ok bool) {
 	if src == fromEntries {
-		return d.oldestDue()
+		return f.oldestDue()
 	}
-	if w := d.headWaiter(src); w != nil {
+	if w := f.headWaiter(src); w != nil {
 		return w.askedAt, true
 	}
 	return 0, false
 }
 
-// oldestDemand is a demand's place in lane.oldest.
-type oldestDemand struct {
+// flowAge is a demand's place in lane.oldest.
+type flowAge struct {
 	since  Wall
 	tenant uint64
-	demand *demand
+	flow   *flow
 }
 
-func oldestDemandLess(a, b oldestDemand) bool {
+func flowAgeLess(a, b flowAge) bool {
 	if a.since != b.since {
 		return a.since < b.since
 	}
-	if a.tenant != b.tenant || a.demand == b.demand {
+	if a.tenant != b.tenant || a.flow == b.flow {
 		return a.tenant < b.tenant
 	}
-	return a.demand.track.category < b.demand.track.category
+	return a.flow.track.category < b.flow.track.category
 }
 
 // noteWant keeps pool.wanting true.
-func (s *scheduler) noteWant(d *demand, wanted, wants bool) {
+func (s *scheduler) noteWant(f *flow, wanted, wants bool) {
 	if wants == wanted {
 		return
 	}
-	t := d.tenant
+	t := f.tenant
 	if wants {
 		if t.wanting++; t.wanting == 1 {
-			t.pool.wanting.Set(t.wish())
+			t.pool.wanting.Set(t.wantKey())
 		}
 	} else if t.wanting--; t.wanting == 0 {
-		t.pool.wanting.Delete(t.wish())
+		t.pool.wanting.Delete(t.wantKey())
 	}
 }

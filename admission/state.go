@@ -21,25 +21,25 @@ type State struct {
 	revision  int64
 	appliedAt Wall
 	appliedBy string
-	past      []RevisionRow // earlier policies, oldest first
+	revisions []RevisionRow // earlier policies, oldest first
 	pools     registry
 
-	tenants collection.Tree[tenantItem]
-	puts    collection.Tree[*putRow]
-	// lastPut speeds up the writes of one call, which are often neighbours.
-	lastPut collection.Hint
-	dones   collection.Tree[*doneRow]
+	tenants   collection.Tree[tenantItem]
+	overrides collection.Tree[*overrideRow]
+	// lastOverride speeds up the writes of one call, which are often neighbours.
+	lastOverride collection.Hint
+	dones        collection.Tree[*doneRow]
 
 	// These parts own their rows and indexes, and cannot reach the State.
-	fair        scheduler
-	due         dueIndex
-	waitList    waitList
-	permitTable permitTable
+	fair    scheduler
+	due     dueIndex
+	waiters waitList
+	permits permitTable
 
 	// These belong to the log entry that is being applied, or was applied last.
 	boundaries []Boundary
-	contests   []contest
-	glances    []glance
+	batches    []poolBatch
+	probes     []probe
 	waitEnds   []WaitEnd
 }
 
@@ -78,12 +78,12 @@ func New() *State {
 	s := &State{
 		counters: counters{featureLevel: Level1},
 		pools:    registry{names: map[string]*pool{}},
-		tenants:  collection.NewTree(tenantLess), puts: collection.NewTree(putLess), dones: collection.NewTree(doneLess),
+		tenants:  collection.NewTree(tenantLess), overrides: collection.NewTree(overrideLess), dones: collection.NewTree(doneLess),
 	}
 	s.due = newDueIndex(&s.counters, &s.fair)
-	s.fair = newScheduler(&s.counters, s.due.line)
-	s.waitList = newWaitList(&s.counters, &s.fair)
-	s.permitTable = newPermitTable(&s.counters)
+	s.fair = newScheduler(&s.counters, s.due.queued)
+	s.waiters = newWaitList(&s.counters, &s.fair)
+	s.permits = newPermitTable(&s.counters)
 	return s
 }
 
@@ -115,22 +115,22 @@ func (s *State) Deadline() (at Instant, ok bool) {
 
 func (s *State) deadline(p *pool) Instant {
 	at := logtime.Never
-	if first, any := p.expiries.Min(); any {
+	if first, ok := p.expiries.Min(); ok {
 		at = first.at.Add(s.leaseOffset)
 	}
-	if first, any := p.deadlines.Min(); any {
+	if first, ok := p.deadlines.Min(); ok {
 		at = min(at, first.at.Add(s.leaseOffset))
 	}
-	if first, any := p.reports.Min(); any {
+	if first, ok := p.reports.Min(); ok {
 		at = min(at, first.at)
 	}
-	if first, any := p.waiterRates.Min(); any {
+	if first, ok := p.waiterRates.Min(); ok {
 		at = min(at, first.at)
 	}
 	if p.waiting > 0 && p.yieldStale(s.t, s.w) {
 		return s.t
 	}
-	if first, any := p.parked.Min(); any {
+	if first, ok := p.parked.Min(); ok {
 		at = min(at, first.at)
 	}
 	if first, waits := p.firstWaiter(s.t); waits { // what it waited behind may have ended
@@ -145,10 +145,10 @@ func (s *State) deadline(p *pool) Instant {
 // came due at once is known.
 func (s *State) Due() (w Wall, ok bool) {
 	for _, p := range s.pools.list {
-		if first, any := p.comesDue(); any && (!ok || first < w) {
+		if first, found := p.comesDue(); found && (!ok || first < w) {
 			w, ok = first, true
 		}
-		if first, any := p.lingering.Min(); any && (!ok || first.at < w) {
+		if first, found := p.lingering.Min(); found && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}
 		for c := range p.buckets.Windows() { // what waits for a window only has a prediction of its end
@@ -156,7 +156,7 @@ func (s *State) Due() (w Wall, ok bool) {
 				w, ok = c.End, true
 			}
 		}
-		if first, any := p.entryDeadlines.Min(); any && (!ok || first.at < w) {
+		if first, found := p.entryDeadlines.Min(); found && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}
 	}
@@ -167,8 +167,8 @@ func (s *State) Due() (w Wall, ok bool) {
 // due yet.
 func (p *pool) comesDue() (w Wall, ok bool) {
 	for _, l := range p.lanes {
-		for _, tree := range []queuesDue{l.dormant, l.ripening} {
-			if first, any := tree.Min(); any && (!ok || first.at.first < w) {
+		for _, tree := range []queuesDue{l.dormant, l.counting} {
+			if first, found := tree.Min(); found && (!ok || first.at.first < w) {
 				w, ok = first.at.first, true
 			}
 		}

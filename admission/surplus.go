@@ -18,12 +18,12 @@ import (
 func (s *State) Surplus(at Instant, ops []*Acquire, releases int) []bool {
 	at = max(at, s.t)
 	surplus := make([]bool, len(ops))
-	ofPool, counted := map[*pool]uptake{}, map[contender]bool{}
-	for _, line := range s.contenders(at, ops) {
-		t := line.demand.tenant
-		before, own, who := ofPool[t.pool], uptake{}, contender{t.pool, t.id}
-		for a := line.first; a != nil; a = a.next {
-			if before.permits > 0 && a.outrun(before, own, int64(releases), at) {
+	ofPool, counted := map[*pool]usageTotal{}, map[tenantName]bool{}
+	for _, pq := range s.pendingQueuesOf(at, ops) {
+		t := pq.flow.tenant
+		before, own, who := ofPool[t.pool], usageTotal{}, tenantName{t.pool, t.id}
+		for a := pq.first; a != nil; a = a.next {
+			if before.permits > 0 && a.crowdedOut(before, own, int64(releases), at) {
 				surplus[a.arrival] = true
 				continue
 			}
@@ -31,7 +31,7 @@ func (s *State) Surplus(at Instant, ops []*Acquire, releases int) []bool {
 				continue // another of its tenant's may take that first
 			}
 			before, own = before.with(a.op), own.with(a.op)
-			if a == line.first && !counted[who] {
+			if a == pq.first && !counted[who] {
 				ofPool[t.pool] = before
 			}
 		}
@@ -40,53 +40,53 @@ func (s *State) Surplus(at Instant, ops []*Acquire, releases int) []bool {
 	return surplus
 }
 
-// contender is a tenant by name: a new one has no identity before its first grant.
-type contender struct {
+// tenantName is a tenant by name: a new one has no identity before its first grant.
+type tenantName struct {
 	pool   *pool
 	tenant string
 }
 
-// contenders returns the lines that the Acquires would make, those of a pool in fair order.
-func (s *State) contenders(at Instant, ops []*Acquire) (lines []*askLine) {
-	asks, found, ids := make([]ask, len(ops)), map[lineKey]*askLine{}, map[requestKey]bool{}
+// pendingQueuesOf returns the lines that the Acquires would make, those of a pool in fair order.
+func (s *State) pendingQueuesOf(at Instant, ops []*Acquire) (queues []*pendingQueue) {
+	acquires, found, ids := make([]pendingAcquire, len(ops)), map[flowName]*pendingQueue{}, map[requestKey]bool{}
 	for i, op := range ops {
-		a := &asks[i]
-		if a.op, a.arrival = op, i; op == nil || !s.hear(a, at) || !s.foreseeable(a.demand.tenant.pool, at) {
+		a := &acquires[i]
+		if a.op, a.arrival = op, i; op == nil || !s.prepareAcquire(a, at) || !s.predictable(a.flow.tenant.pool, at) {
 			continue
 		}
-		if id := (requestKey{a.demand.tenant.pool.num, op.Tenant, op.RequestID}); ids[id] {
+		if id := (requestKey{a.flow.tenant.pool.num, op.Tenant, op.RequestID}); ids[id] {
 			continue // a retry takes nothing of its own
 		} else if op.RequestID != "" {
 			ids[id] = true
 		}
-		key := lineKey{op.Tenant, a.demand.track}
-		if line := found[key]; line != nil {
-			line.last.next, line.last = a, a
+		key := flowName{op.Tenant, a.flow.track}
+		if pq := found[key]; pq != nil {
+			pq.last.next, pq.last = a, a
 			continue
 		}
-		a.line = askLine{demand: a.demand, first: a, last: a, arrived: s.seq}
-		a.line.rise()
-		found[key], lines = &a.line, append(lines, &a.line)
+		a.queue = pendingQueue{flow: a.flow, first: a, last: a, arrived: s.seq}
+		a.queue.updateKey()
+		found[key], queues = &a.queue, append(queues, &a.queue)
 	}
-	slices.SortFunc(lines, func(a, b *askLine) int {
-		return cmp.Or(cmp.Compare(a.demand.lane.rank, b.demand.lane.rank), cmp.Compare(a.place.class, b.place.class),
-			cmp.Compare(a.place.tag, b.place.tag), cmp.Compare(a.first.arrival, b.first.arrival))
+	slices.SortFunc(queues, func(a, b *pendingQueue) int {
+		return cmp.Or(cmp.Compare(a.flow.lane.rank, b.flow.lane.rank), cmp.Compare(a.key.class, b.key.class),
+			cmp.Compare(a.key.tag, b.key.tag), cmp.Compare(a.first.arrival, b.first.arrival))
 	})
-	return lines
+	return queues
 }
 
-// foreseeable says whether a pool sheds at all, charges all requests alike, and has no permit
+// predictable says whether a pool sheds at all, charges all requests alike, and has no permit
 // that is about to expire.
-func (s *State) foreseeable(p *pool, at Instant) bool {
-	first, any := p.expiries.Min()
+func (s *State) predictable(p *pool, at Instant) bool {
+	first, ok := p.expiries.Min()
 	uniform := p.buckets.Meters() == "" && p.bucketCategories == "" && p.buckets.Len(ScopeKey) == 0 && !p.fairness.Protect
-	return !p.shadow && uniform && (!any || first.at > at.Add(-s.leaseOffset))
+	return !p.shadow && uniform && (!ok || first.at > at.Add(-s.leaseOffset))
 }
 
-// uptake is what some Acquires take together.
-type uptake struct{ permits, slots, cost int64 }
+// usageTotal is what some Acquires take together.
+type usageTotal struct{ permits, slots, cost int64 }
 
-func (u uptake) with(op *Acquire) uptake {
+func (u usageTotal) with(op *Acquire) usageTotal {
 	u.permits++
 	u.cost += op.Cost
 	if !op.RateOnly {
@@ -96,20 +96,20 @@ func (u uptake) with(op *Acquire) uptake {
 }
 
 // tokens returns what they take of a bucket.
-func (u uptake) tokens(b *limit.Bucket) int64 {
+func (u usageTotal) tokens(b *limit.Bucket) int64 {
 	if b.PerPermit() {
 		return u.permits
 	}
 	return u.cost
 }
 
-// outrun says whether there is no room for the ask after so much was taken of its pool, and
+// crowdedOut says whether there is no room for the ask after so much was taken of its pool, and
 // of its tenant, though some slots were freed.
-func (a *ask) outrun(ofPool, ofTenant uptake, freed int64, now Instant) bool {
-	t, l := a.demand.tenant, a.demand.lane
+func (a *pendingAcquire) crowdedOut(ofPool, ofTenant usageTotal, freed int64, now Instant) bool {
+	t, l := a.flow.tenant, a.flow.lane
 	ofPool, ofTenant = ofPool.with(a.op), ofTenant.with(a.op)
 	over := func(active, most int64) bool { return !a.op.RateOnly && most > 0 && active-freed > most }
-	if over(t.pool.active+ofPool.slots, t.pool.maxActive) || over(t.active+ofTenant.slots, t.share.maxActive) {
+	if over(t.pool.active+ofPool.slots, t.pool.maxActive) || over(t.active+ofTenant.slots, t.config.maxActive) {
 		return true
 	}
 	for b := range t.buckets(now).All(limit.AllScopes) {

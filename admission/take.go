@@ -11,8 +11,8 @@ import (
 // and who still waits for tokens of the pool holds up who comes after him. It takes no
 // turn, and so moves nobody's tag.
 
-// taking is a Take that is being decided at a moment.
-type taking struct {
+// takeCheck is a Take that is being decided at a moment.
+type takeCheck struct {
 	*State
 	op     *Take
 	pool   *pool
@@ -25,8 +25,8 @@ type taking struct {
 	tenants []*tenant
 	// asked is what the parts so far take of each bucket, newcomers the tenants that
 	// become known by it.
-	asked     map[askedBucket]int64
-	newcomers []*tenant
+	asked      map[askedBucket]int64
+	newTenants []*tenant
 	// newKeys counts the rows that the parts so far add to each KEY bucket.
 	newKeys map[string]int64
 }
@@ -42,10 +42,10 @@ type askedBucket struct {
 // maxAsked bounds the sum that is asked of a bucket: none holds so much.
 const maxAsked = 2 * MaxTokens
 
-// weigh decides a Take, changing nothing. Parts that only watch come last: they stand
+// checkTake decides a Take, changing nothing. Parts that only watch come last: they stand
 // in no other's way.
-func (s *State) weigh(op *Take, at Instant) *taking {
-	k := &taking{State: s, op: op, pool: s.pools.byName(op.Pool), at: at, result: &TakeResult{}}
+func (s *State) checkTake(op *Take, at Instant) *takeCheck {
+	k := &takeCheck{State: s, op: op, pool: s.pools.byName(op.Pool), at: at, result: &TakeResult{}}
 	if k.pool == nil || k.pool.draining {
 		k.result.Err = poolNotFound(op.Pool)
 		return k
@@ -53,52 +53,52 @@ func (s *State) weigh(op *Take, at Instant) *taking {
 	k.result.Held = make([]*Shed, len(op.Parts))
 	k.asked = make(map[askedBucket]int64, len(op.Parts))
 	k.holder, k.reserved = s.fair.reservation(k.pool, at)
-	for _, watches := range []bool{false, true} {
+	for _, shadow := range []bool{false, true} {
 		for i := range op.Parts {
-			if part := &op.Parts[i]; part.Tokens >= 0 && k.watches(part) == watches {
-				k.result.Held[i] = k.examine(part)
-				k.result.Refused = k.result.Refused || k.result.Held[i] != nil && !watches
+			if part := &op.Parts[i]; part.Tokens >= 0 && k.shadowed(part) == shadow {
+				k.result.Held[i] = k.checkPart(part)
+				k.result.Refused = k.result.Refused || k.result.Held[i] != nil && !shadow
 			}
 		}
 	}
 	return k
 }
 
-// watches says whether the part only says what would be.
-func (k *taking) watches(part *TakePart) bool { return part.Shadow || k.pool.shadow }
+// shadowed says whether the part only says what would be.
+func (k *takeCheck) shadowed(part *TakePart) bool { return part.Shadow || k.pool.shadow }
 
-// examine returns why the part is held, beside what those before it take, or nil.
-func (k *taking) examine(part *TakePart) *Shed {
+// checkPart returns why the part is held, beside what those before it take, or nil.
+func (k *takeCheck) checkPart(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
-	x := k.newExamination(t.demandOn(l.trackOf(part.Category)), need{
-		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, slotless: true, single: true, seq: notInLine,
+	c := k.newLimitCheck(t.flowOn(l.trackOf(part.Category)), need{
+		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, rateOnly: true, single: true, seq: notWaiting,
 	}, k.at)
-	x.taking, x.part = k, part
-	if k.reserved && x.demand.goesAfter(x.need, k.holder) && !x.demand.exempt(true, k.holder, k.at) {
-		x.holder = &k.holder
+	c.take, c.part = k, part
+	if k.reserved && c.flow.goesAfter(c.need, k.holder) && !c.flow.exempt(true, k.holder, k.at) {
+		c.holder = &k.holder
 	}
 	if !known {
-		x.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, logtime.Never)
+		c.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 	}
-	x.run()
-	x.buckets(limit.KeyScope)
+	c.run()
+	c.buckets(limit.KeyScope)
 	if part.Tokens > 0 && t.charged(part, k.at) {
-		k.enter(x, t, l)
+		k.checkNewTenant(c, t, l)
 	}
-	if x.reason == ReasonNone || !k.watches(part) || part.Overdraw {
+	if c.reason == ReasonNone || !k.shadowed(part) || part.Overdraw {
 		k.note(part, t)
 	}
-	if x.reason == ReasonNone {
+	if c.reason == ReasonNone {
 		return nil
 	}
-	return x.shed()
+	return c.shed()
 }
 
-// enter tests whether the pool lets in a tenant whose own buckets are to be charged.
-func (k *taking) enter(x *examination, t *tenant, l *lane) {
+// checkNewTenant tests whether the pool lets in a tenant whose own buckets are to be charged.
+func (k *takeCheck) checkNewTenant(c *limitCheck, t *tenant, l *lane) {
 	others, fresh := int64(0), int64(0)
-	for _, other := range k.newcomers {
+	for _, other := range k.newTenants {
 		if other != t {
 			others++
 			if !other.known() { // one that is spare needs a place, but is not new
@@ -106,14 +106,14 @@ func (k *taking) enter(x *examination, t *tenant, l *lane) {
 			}
 		}
 	}
-	for _, door := range t.closedBeside(others, fresh, l, k.at) {
-		x.add(Cardinality, door.limit, door.opensAt)
+	for _, full := range t.fullLimitsWith(others, fresh, l, k.at) {
+		c.add(Cardinality, full.limit, full.opensAt)
 	}
-	x.readyAt = t.returnsAt(l, x.readyAt)
+	c.readyAt = t.returnsAt(l, c.readyAt)
 }
 
 // note counts what the part takes, for those that come after it.
-func (k *taking) note(part *TakePart, t *tenant) {
+func (k *takeCheck) note(part *TakePart, t *tenant) {
 	if part.Tokens == 0 {
 		return
 	}
@@ -129,13 +129,13 @@ func (k *taking) note(part *TakePart, t *tenant) {
 		k.asked[id] = min(k.asked[id]+b.Charge(), maxAsked)
 		charged = charged || b.Scope() == ScopeTenant
 	}
-	if charged && !t.resident() && t.strange() && !slices.Contains(k.newcomers, t) {
-		k.newcomers = append(k.newcomers, t)
+	if charged && !t.resident() && t.unconfigured() && !slices.Contains(k.newTenants, t) {
+		k.newTenants = append(k.newTenants, t)
 	}
 }
 
 // before returns what the parts so far take of a bucket.
-func (k *taking) before(t *tenant, part *TakePart, b *limit.Bucket) int64 {
+func (k *takeCheck) before(t *tenant, part *TakePart, b *limit.Bucket) int64 {
 	return k.asked[askedOf(t, part, b)]
 }
 
@@ -150,7 +150,7 @@ func askedOf(t *tenant, part *TakePart, b *limit.Bucket) askedBucket {
 }
 
 // tenant returns the tenant of that id, the same each time.
-func (k *taking) tenant(id string) *tenant {
+func (k *takeCheck) tenant(id string) *tenant {
 	for _, t := range k.tenants {
 		if t.id == id {
 			return t
@@ -168,7 +168,7 @@ func (t *tenant) laneOf(part *TakePart) (l *lane, known bool) {
 	if l := t.pool.categories[part.Category]; l != nil {
 		return l, known
 	}
-	return t.share.lane, known
+	return t.config.lane, known
 }
 
 // scopes returns those of the buckets that the part can take from.
@@ -203,7 +203,7 @@ func (t *tenant) charged(part *TakePart, now Instant) bool {
 
 // take decides a Take and charges it.
 func (s *State) take(op *Take) *TakeResult {
-	k := s.weigh(op, s.t)
+	k := s.checkTake(op, s.t)
 	if k.result.Err != nil {
 		return k.result
 	}
@@ -226,19 +226,19 @@ func (s *State) take(op *Take) *TakeResult {
 		}
 	}
 	if len(s.endExhausted(k.pool)) > 0 {
-		s.fair.settleSeats()
+		s.fair.requeueDirty()
 	}
 	return k.result
 }
 
 // charges reports whether a part is charged to any bucket.
-func (k *taking) charges(i int) bool {
+func (k *takeCheck) charges(i int) bool {
 	part := &k.op.Parts[i]
 	return part.Tokens > 0 && (part.Overdraw || k.result.Held[i] == nil && !k.result.Refused)
 }
 
 // chargeKeys charges the part's KEY buckets, except those that have no room for it.
-func (k *taking) chargeKeys(part *TakePart) {
+func (k *takeCheck) chargeKeys(part *TakePart) {
 	for b := range k.pool.buckets.View(k.t).Named(part.scopes()&limit.KeyScope, part.usage(), part.Buckets, part.Key) {
 		if keys, isNew := b.NewKey(); !isNew || k.pool.roomFor(part, keys) {
 			b.Overdraw(b.Charge())
@@ -247,7 +247,7 @@ func (k *taking) chargeKeys(part *TakePart) {
 }
 
 // charge charges the part's other buckets.
-func (k *taking) charge(part *TakePart) {
+func (k *takeCheck) charge(part *TakePart) {
 	t := k.tenant(part.Tenant)
 	own := t.charged(part, k.t)
 	if own {
@@ -259,29 +259,29 @@ func (k *taking) charge(part *TakePart) {
 	t.markCharged()
 	if own {
 		k.noteIdle(t)
-		k.fair.reseatTenant(t)
+		k.fair.requeueTenant(t)
 	}
 }
 
 // noteProtected moves the marks of a part's tenant. One for which the pool has no room stays
 // unknown, and so counts as quiet.
-func (k *taking) noteProtected(part *TakePart) {
+func (k *takeCheck) noteProtected(part *TakePart) {
 	t := k.tenant(part.Tenant)
 	l, _ := t.laneOf(part)
 	if part.Tenant == "" || !t.mayRegister(l, k.at) {
 		return
 	}
 	for b := range k.pool.buckets.View(k.t).Named(limit.PoolScope, part.usage(), part.Buckets, "") {
-		k.noteUse(t.demand(l), &b, b.Charge(), true)
+		k.noteUse(t.flow(l), &b, b.Charge(), true)
 	}
 	if t.known() {
 		k.noteIdle(t)
 	}
 }
 
-// giveBack returns the tokens of those parts of a Take that give some back, whatever
+// creditTake returns the tokens of those parts of a Take that give some back, whatever
 // becomes of the others: they say what has come to an end.
-func (s *State) giveBack(op *Take) {
+func (s *State) creditTake(op *Take) {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
 		return
@@ -296,7 +296,7 @@ func (s *State) giveBack(op *Take) {
 			b.Credit(b.Charge())
 		}
 		if t.known() && t.charged(part, s.t) {
-			s.fair.unsettleTenant(t)
+			s.fair.markTenantDirty(t)
 			s.noteIdle(t)
 		}
 	}
@@ -307,7 +307,7 @@ func (s *State) giveBack(op *Take) {
 // What it gives back is not reckoned in.
 func (s *State) DecideTake(at Instant, op *Take) (r *TakeResult, stands bool) {
 	at = max(at, s.t)
-	k := s.weigh(op, at)
+	k := s.checkTake(op, at)
 	switch {
 	case k.result.Err != nil:
 		return k.result, true

@@ -53,7 +53,7 @@ func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 	n := b.Numbers()
 	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: n.Capacity, Refill: n.Refill, Period: n.Period}
 	if !n.Blocked && !b.Paused() {
-		v.Left = max(b.Available()-t.spareFor(l, b), 0)
+		v.Left = max(b.Available()-t.displayedReserve(l, b), 0)
 	}
 	if full := b.ReadyAt(n.Capacity, 0); full > at {
 		v.FullIn = untilMillis(at, full)

@@ -16,8 +16,8 @@ type tenant struct {
 	hash uint32
 	row  *tenantRow // nil while only looked at, see pool.tenant
 
-	share   *share
-	demands []*demand // in the order of their lanes' names
+	config  *tenantConfig
+	flows   []*flow // in the order of their lanes' names
 	active  int64
 	permits int64 // those that hold no slot included
 	entries int64 // dead ones included
@@ -34,8 +34,8 @@ type tenant struct {
 type tenantRow struct {
 	version uint32
 	paused  bool
-	// spare means that it is equal to a new tenant, except that it does not count as new.
-	spare bool
+	// evictable means that it is equal to a new tenant, except that it does not count as new.
+	evictable bool
 	*tenant
 	account limit.Account
 	// idleAt is its key in pool.idle or pool.spare, or 0 when it is in neither.
@@ -50,15 +50,15 @@ type tenantItem struct {
 
 func tenantLess(a, b tenantItem) bool { return a.num < b.num }
 
-// wish is a tenant's place in pool.wanting.
-type wish struct {
+// wantKey is a tenant's place in pool.wanting.
+type wantKey struct {
 	hash   uint32
 	tenant *tenant // nil: before all of that hash
 }
 
-func (t *tenant) wish() wish { return wish{t.hash, t} }
+func (t *tenant) wantKey() wantKey { return wantKey{t.hash, t} }
 
-func wishLess(a, b wish) bool {
+func wantKeyLess(a, b wantKey) bool {
 	if a.hash != b.hash {
 		return a.hash < b.hash
 	}
@@ -79,22 +79,22 @@ func (p *pool) tenant(id string) *tenant {
 	if t := p.tenants.Get(id); t != nil {
 		return t
 	}
-	return &tenant{pool: p, id: id, share: p.shareOf(id)}
+	return &tenant{pool: p, id: id, config: p.configOf(id)}
 }
 
 // known says whether the tenant leaves a trace already.
 func (t *tenant) known() bool { return t.row != nil }
 
 // resident says whether the tenant is known for more than having been here.
-func (t *tenant) resident() bool { return t.known() && !t.row.spare }
+func (t *tenant) resident() bool { return t.known() && !t.row.evictable }
 
-// strange says whether the pool has no word of the tenant's own.
-func (t *tenant) strange() bool { return t.share.source == FromDefault }
+// unconfigured says whether the pool has no word of the tenant's own.
+func (t *tenant) unconfigured() bool { return t.config.source == FromDefault }
 
-// countStranger counts a resident tenant in or out, if the pool has no word of it.
-func (p *pool) countStranger(t *tenant, n int64) {
-	if t.strange() {
-		p.strangers += n
+// countUnconfigured counts a resident tenant in or out, if the pool has no word of it.
+func (p *pool) countUnconfigured(t *tenant, n int64) {
+	if t.unconfigured() {
+		p.unconfigured += n
 	}
 }
 
@@ -103,17 +103,17 @@ func (s *State) register(t *tenant) {
 	if t.known() {
 		return
 	}
-	s.admitNewcomer(t)
+	s.countNewTenant(t)
 	s.seq++
-	s.adopt(t, &tenantRow{version: s.version, tenant: t, account: t.pool.buckets.NewAccount(s.seq)}, s.seq)
+	s.insertTenant(t, &tenantRow{version: s.version, tenant: t, account: t.pool.buckets.NewAccount(s.seq)}, s.seq)
 }
 
-// adopt enters a tenant with its row into the state.
-func (s *State) adopt(t *tenant, row *tenantRow, num uint64) {
+// insertTenant enters a tenant with its row into the state.
+func (s *State) insertTenant(t *tenant, row *tenantRow, num uint64) {
 	t.num, t.hash, t.row = num, hashOf(t.id), row
 	t.pool.tenants.Set(t.id, t)
 	t.pool.named.Set(t)
-	t.pool.countStranger(t, 1)
+	t.pool.countUnconfigured(t, 1)
 	s.tenants.Set(tenantItem{num, row})
 }
 
@@ -135,9 +135,9 @@ func (t *tenant) paused() bool { return t.known() && t.row.paused }
 // activeUpTo counts the tenant's live permits in lanes of at most that rank.
 func (t *tenant) activeUpTo(rank int) int64 {
 	n := int64(0)
-	for _, d := range t.demands {
-		if d.lane.rank <= rank {
-			n += d.active
+	for _, f := range t.flows {
+		if f.lane.rank <= rank {
+			n += f.active
 		}
 	}
 	return n
@@ -145,5 +145,5 @@ func (t *tenant) activeUpTo(rank int) int64 {
 
 // atCap says whether the tenant may hold no more permits.
 func (t *tenant) atCap() bool {
-	return t.share.maxActive > 0 && t.active >= t.share.maxActive
+	return t.config.maxActive > 0 && t.active >= t.config.maxActive
 }

@@ -12,7 +12,7 @@ type TenantStatus struct {
 	// Share is what holds for it, with nothing left open but caps that it does not
 	// have.
 	Share   TenantPolicy
-	Source  ShareSource
+	Source  ConfigSource
 	Paused  bool
 	Active  int64
 	Debt    int64
@@ -62,7 +62,7 @@ func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 		return false
 	}
 	collection.Ascend(p.named, &tenant{id: from}, func(t *tenant) bool { return found(t.id) })
-	collection.Ascend(s.puts, &putRow{pool: p, tenant: TenantPolicy{ID: from}}, func(r *putRow) bool {
+	collection.Ascend(s.overrides, &overrideRow{pool: p, tenant: TenantPolicy{ID: from}}, func(r *overrideRow) bool {
 		return r.pool == p && found(r.tenant.ID)
 	})
 	if i, _ := slices.BinarySearch(p.overridden, from); i < len(p.overridden) {
@@ -72,13 +72,13 @@ func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 }
 
 func (t *tenant) status(now Instant) TenantStatus {
-	sh := t.share
+	cfg := t.config
 	st := TenantStatus{
-		Share:  TenantPolicy{ID: t.id, Weight: sh.weight, PreferredActive: &sh.preferred, MaxActive: sh.maxActive, Lane: sh.lane.name},
-		Source: sh.source, Paused: t.paused(), Active: t.active, Debt: t.debt(), Entries: t.entries,
-		Unknown: !t.known() && t.strange(),
+		Share:  TenantPolicy{ID: t.id, Weight: cfg.weight, PreferredActive: &cfg.preferred, MaxActive: cfg.maxActive, Lane: cfg.lane.name},
+		Source: cfg.source, Paused: t.paused(), Active: t.active, Debt: t.debt(), Entries: t.entries,
+		Unknown: !t.known() && t.unconfigured(),
 	}
-	for rank, most := range sh.laneMax {
+	for rank, most := range cfg.laneMax {
 		if most > 0 {
 			if st.Share.LaneMaxActive == nil {
 				st.Share.LaneMaxActive = map[string]int64{}
@@ -98,10 +98,10 @@ func (t *tenant) status(now Instant) TenantStatus {
 
 // debt is by how much the tenant's permits exceed its cap.
 func (t *tenant) debt() int64 {
-	if t.share.maxActive == 0 {
+	if t.config.maxActive == 0 {
 		return 0
 	}
-	return max(t.active-t.share.maxActive, 0)
+	return max(t.active-t.config.maxActive, 0)
 }
 
 func bucketHealth(b *limit.Bucket, now Instant) BucketHealth {

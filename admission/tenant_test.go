@@ -31,15 +31,15 @@ func TestOneOffTenantsLeaveNothing(t *testing.T) {
 	for range tenants/min(MaxExpiries, forgetLimit) + 1 {
 		s.wait(time.Millisecond)
 	}
-	want(t, "strangers once all are found idle", p.strangers, 0)
-	s.wait(spareTime)
+	want(t, "strangers once all are found idle", p.unconfigured, 0)
+	s.wait(evictableFor)
 	want(t, "tenants known when some are forgotten", s.tenants.Len(), tenants-forgetLimit)
 	for range tenants/forgetLimit - 1 {
 		s.wait(0)
 	}
 	for what, n := range map[string]int{
-		"tenants": s.tenants.Len(), "demands": s.fair.demands.Len(), "permits": s.permitTable.permits.Len(),
-		"tenants by name": p.tenants.Len(), "strangers": int(p.strangers), "idle": p.idle.Len(), "spare": p.spare.Len(), "expiries": p.expiries.Len(),
+		"tenants": s.tenants.Len(), "demands": s.fair.flows.Len(), "permits": s.permits.live.Len(),
+		"tenants by name": p.tenants.Len(), "strangers": int(p.unconfigured), "idle": p.idle.Len(), "spare": p.evictable.Len(), "expiries": p.expiries.Len(),
 	} {
 		want(t, what, n, 0)
 	}
@@ -68,7 +68,7 @@ func TestTenantsAreKeptForAReason(t *testing.T) {
 	t.Run("a bucket that is not full yet", func(t *testing.T) {
 		s := tell(t, policy)
 		s.release(s.granted("a").Token)
-		s.wait(time.Hour + spareTime - 1)
+		s.wait(time.Hour + evictableFor - 1)
 		want(t, "known before it is full for long", known(s, "a"), true)
 		s.wait(1)
 		want(t, "known when it is", known(s, "a"), false)
@@ -79,7 +79,7 @@ func TestTenantsAreKeptForAReason(t *testing.T) {
 		s.wait(1000 * time.Hour)
 		s.shed("a", Paused)
 		s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "a", Resume: true})
-		s.wait(spareTime + 1)
+		s.wait(evictableFor + 1)
 		want(t, "known after resume", known(s, "a"), false)
 	})
 	t.Run("a dead entry", func(t *testing.T) {
@@ -89,7 +89,7 @@ func TestTenantsAreKeptForAReason(t *testing.T) {
 		s.wait(1000 * time.Hour)
 		want(t, "known", known(s, "a"), true)
 		s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})
-		s.wait(spareTime + 1)
+		s.wait(evictableFor + 1)
 		want(t, "known once it is removed", known(s, "a"), false)
 	})
 }
@@ -135,7 +135,7 @@ func TestWhoIsForgottenTillThenIsToldWhenItMayBeNew(t *testing.T) {
 		Limits:  LimitsPolicy{NewTenantsPerSecond: 1},
 	})
 	s.release(s.granted("a").Token)
-	s.wait(spareTime - time.Second/2)
+	s.wait(evictableFor - time.Second/2)
 	s.granted("b")
 	want(t, "retry after", s.shed("a", PoolRate).RetryAfter, time.Second)
 	s.wait(999 * time.Millisecond)

@@ -15,22 +15,22 @@ const maxThrottleDoublings = 17
 // A claim's release is accepted even with a wrong bucket name, which is reported as ignored:
 // a rejected claim would expire and lose an attempt. A tenant-only release pauses no POOL
 // bucket, and reports the name of one as ignored.
-func (s *State) throttle(h holding, op *Release) (bucketIgnored bool, err *Error) {
-	p, tenantOnly := h.permit, s.tenantOnly(op)
+func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *Error) {
+	p, tenantOnly := ref.permit, s.tenantOnly(op)
 	if !s.featureLevel.has(throttleAllBuckets) {
 		return false, s.legacyThrottle(p, op)
 	}
-	if op.Bucket != "" && (!tenantOnly || !p.demand.tenant.pool.buckets.Has(ScopePool, op.Bucket)) {
+	if op.Bucket != "" && (!tenantOnly || !p.flow.tenant.pool.buckets.Has(ScopePool, op.Bucket)) {
 		if s.pauseCharged(p, op.Bucket, op.RetryAfter) {
 			return false, nil
 		}
-		if h.entry() == "" {
+		if ref.entry() == "" {
 			return false, bucketNotCharged()
 		}
 	}
 	paused := !tenantOnly && s.pauseCharged(p, "", op.RetryAfter)
-	if !paused && h.entry() != "" && !h.cancelled() {
-		s.due.delayThrottled(h, op.RetryAfter)
+	if !paused && ref.entry() != "" && !ref.cancelled() {
+		s.due.delayThrottled(ref, op.RetryAfter)
 	}
 	return op.Bucket != "", nil
 }
@@ -38,7 +38,7 @@ func (s *State) throttle(h holding, op *Release) (bucketIgnored bool, err *Error
 // pauseCharged pauses the named bucket, or every POOL bucket if name is empty, among
 // those that the permit charged. It reports whether there was one.
 func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration) (found bool) {
-	t := p.demand.tenant
+	t := p.flow.tenant
 	for b := range s.writeBuckets(t).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
 		if b.Name() == name || name == "" && b.Scope() == ScopePool {
 			b.Throttle(retryAfter, t.pool.maxPause)
@@ -51,12 +51,12 @@ func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration
 
 // delayThrottled moves a claimed entry's due time, so that workers do not retry it in a
 // hot loop when no bucket holds them back.
-func (s *dueIndex) delayThrottled(h holding, retryAfter time.Duration) {
-	e := s.writeEntry(s.claimed(h))
+func (x *dueIndex) delayThrottled(ref permitRef, retryAfter time.Duration) {
+	e := x.writeEntry(x.claimed(ref))
 	if retryAfter == Absent {
 		retryAfter = limit.FirstBackoff << e.throttles
 		e.throttles = min(e.throttles+1, maxThrottleDoublings)
 	}
-	delay := min(max(retryAfter, limit.FirstBackoff), e.demand().tenant.pool.maxPause)
-	e.due = max(e.due, s.w.Add(delay))
+	delay := min(max(retryAfter, limit.FirstBackoff), e.flow().tenant.pool.maxPause)
+	e.due = max(e.due, x.w.Add(delay))
 }

@@ -23,8 +23,8 @@ type shareTerms struct {
 	safePeriod      time.Duration
 }
 
-// appraise decides a LeaseShare, changing nothing, and returns whose it is.
-func (s *State) appraise(op *LeaseShare, at Instant) (*demand, shareTerms, *LeaseShareResult) {
+// checkShare decides a LeaseShare, changing nothing, and returns whose it is.
+func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *LeaseShareResult) {
 	res := &LeaseShareResult{Revision: s.revision}
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -37,25 +37,25 @@ func (s *State) appraise(op *LeaseShare, at Instant) (*demand, shareTerms, *Leas
 		res.Err = err
 		return nil, shareTerms{}, res
 	}
-	d := t.demandOn(l.trackOf(op.Category))
+	f := t.flowOn(l.trackOf(op.Category))
 	var room [4]limit.Bucket
 	buckets := room[:0]
 	for b := range t.buckets(at).Buckets(limit.PoolScope|limit.TenantScope, &limit.Usage{Category: op.Category}) {
 		buckets = append(buckets, b)
 	}
 	if res.Err = t.unshared(buckets); res.Err != nil {
-		return d, shareTerms{}, res
+		return f, shareTerms{}, res
 	}
 	terms := termsOf(buckets)
 	res.IdleReturn, res.OnLoss, res.Safe, res.SafePeriod = terms.idleReturn, terms.onLoss, terms.safe, terms.safePeriod
-	x := s.explainShare(op, d, at)
-	if x.reason == ReasonNone {
-		res.Tokens = s.shareOut(x, op, buckets)
+	c := s.checkOneToken(op, f, at)
+	if c.reason == ReasonNone {
+		res.Tokens = s.shareSize(c, op, buckets)
 	}
-	if x.reason != ReasonNone {
-		res.Tokens, res.Shed = 0, x.shed()
+	if c.reason != ReasonNone {
+		res.Tokens, res.Shed = 0, c.shed()
 	}
-	return d, terms, res
+	return f, terms, res
 }
 
 // unshared says why sidecars may hold no tokens for the tenant, or nothing.
@@ -74,35 +74,35 @@ func (t *tenant) unshared(buckets []limit.Bucket) *Error {
 	return nil
 }
 
-// explainShare examines an Acquire that would take a single token.
-func (s *State) explainShare(op *LeaseShare, d *demand, at Instant) *examination {
+// checkOneToken examines an Acquire that would take a single token.
+func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
 	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true, Settle: true}
-	p := d.tenant.pool
+	p := f.tenant.pool
 	holder, reserved := s.fair.reservation(p, at)
-	var x examination
-	s.explain(&x, &ask{op: one, demand: d}, at, holder, reserved && d.goesAfter(one.need(), holder))
-	shares := d.lane.memory("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
+	var c limitCheck
+	s.checkAcquire(&c, &pendingAcquire{op: one, flow: f}, at, holder, reserved && f.goesAfter(one.need(), holder))
+	shares := f.lane.memoryLimit("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
 	first := logtime.Never
-	if next, any := p.shares.Min(); any {
+	if next, ok := p.shares.Min(); ok {
 		first = next.at
 	}
-	x.held(onlyIf(shares.full(), Cardinality), shares, first)
-	return &x
+	c.consultHeld(onlyIf(shares.full(), Cardinality), shares, first)
+	return &c
 }
 
 // asked is the number of tokens that it asks for.
 func (op *LeaseShare) asked() int64 { return min(max(op.Tokens, 1), MaxTokens) }
 
-// shareOut returns how many more tokens of every bucket the sidecar may hold. If that is none,
+// shareSize returns how many more tokens of every bucket the sidecar may hold. If that is none,
 // the check gets a reason and no limit: other sidecars hold them.
-func (s *State) shareOut(x *examination, op *LeaseShare, buckets []limit.Bucket) int64 {
-	n, t := op.asked(), x.demand.tenant
+func (s *State) shareSize(c *limitCheck, op *LeaseShare, buckets []limit.Bucket) int64 {
+	n, t := op.asked(), c.flow.tenant
 	for i := range buckets {
 		b := &buckets[i]
-		part := s.permitTable.partOf(op.Node, op.asked(), b, t.sharesOf(b))
-		if n = min(n, b.Available()-x.demand.lane.leave(b), part); part < 1 {
-			x.reason, x.readyAt = firstReason(x.reason, rateReasonOf(b)), logtime.Never
-			x.expires = min(x.expires, s.permitTable.firstShare(t, b))
+		part := s.permits.shareAllowance(op.Node, op.asked(), b, t.sharesOf(b))
+		if n = min(n, b.Available()-c.flow.lane.leave(b), part); part < 1 {
+			c.reason, c.readyAt = firstReason(c.reason, rateReasonOf(b)), logtime.Never
+			c.expires = min(c.expires, s.permits.firstShare(t, b))
 		}
 	}
 	return n
@@ -129,18 +129,18 @@ func termsOf(buckets []limit.Bucket) shareTerms {
 
 // leaseShare decides a LeaseShare and charges it.
 func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
-	d, terms, res := s.appraise(op, s.t)
+	f, terms, res := s.checkShare(op, s.t)
 	if res.Err != nil || res.Shed != nil {
 		return res
 	}
-	s.registerDemand(d)
+	s.registerFlow(f)
 	u := limit.Usage{Cost: res.Tokens, Category: op.Category}
-	s.takeTokens(d, &u)
-	p := s.permitTable.newPermit(d, order{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
-	p.generation, p.uncounted, p.wanted = d.tenant.pool.buckets.Generation(), true, op.asked()
-	s.hold(p)
-	res.Permit = s.permitTable.view(p, s.t)
-	s.fair.reseatTenant(d.tenant)
+	s.takeTokens(f, &u)
+	p := s.permits.newPermit(f, grantSpec{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
+	p.generation, p.uncounted, p.shareAsked = f.tenant.pool.buckets.Generation(), true, op.asked()
+	s.insertPermit(p)
+	res.Permit = s.permits.view(p, s.t)
+	s.fair.requeueTenant(f.tenant)
 	return res
 }
 
@@ -149,13 +149,13 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 // it.
 func (s *State) DecideLease(at Instant, op *LeaseShare) (r *LeaseShareResult, stands bool) {
 	at = max(at, s.t)
-	d, _, res := s.appraise(op, at)
+	f, _, res := s.checkShare(op, at)
 	switch {
 	case res.Err != nil:
 		return res, true
-	case res.Shed == nil, d.tenant.pool.yieldStale(at, s.w.Add(at.Sub(s.t))):
+	case res.Shed == nil, f.tenant.pool.yieldStale(at, s.w.Add(at.Sub(s.t))):
 		return res, false
-	case res.Shed.Reason == Cardinality && d.tenant.pool.idleBy(at):
+	case res.Shed.Reason == Cardinality && f.tenant.pool.idleBy(at):
 		return res, false // an entry would find room first
 	}
 	return res, true

@@ -24,8 +24,8 @@ type track struct {
 	// nothing of their tenant's own, by class.
 	held [reasonCount]heldCount
 	open [classCount]openCount
-	// demands counts the registered ones.
-	demands int
+	// flows counts the registered ones.
+	flows int
 }
 
 func (tr *track) init(l *lane, category string) {
@@ -65,7 +65,7 @@ func (p *pool) configureTracks(cfg *PoolPolicy) {
 	named := policy.BucketCategories(cfg)
 	for _, l := range p.lanes {
 		l.tracks = slices.DeleteFunc(l.tracks, func(tr *track) bool {
-			return tr.category != "" && tr.demands == 0 && (p.categories[tr.category] != l || !named.Has(tr.category))
+			return tr.category != "" && tr.flows == 0 && (p.categories[tr.category] != l || !named.Has(tr.category))
 		})
 	}
 	for category := range named.All() {
@@ -105,11 +105,11 @@ func (s *scheduler) keepUp(served *class) {
 	}
 }
 
-// demandsIn yields the tenant's registered demands in a lane, one for each track.
-func (t *tenant) demandsIn(l *lane) iter.Seq[*demand] {
-	return func(yield func(*demand) bool) {
-		for _, d := range t.demands {
-			if d.lane == l && !yield(d) {
+// flowsIn yields the tenant's registered demands in a lane, one for each track.
+func (t *tenant) flowsIn(l *lane) iter.Seq[*flow] {
+	return func(yield func(*flow) bool) {
+		for _, f := range t.flows {
+			if f.lane == l && !yield(f) {
 				return
 			}
 		}
@@ -118,14 +118,14 @@ func (t *tenant) demandsIn(l *lane) iter.Seq[*demand] {
 
 // addToTotal moves the tenant's total over all tracks of the lane, and returns it. A track's
 // next turn is never before the total, so using more tracks gains a tenant nothing.
-func (s *scheduler) addToTotal(d *demand, k classKind, step int64) int64 {
-	total := d.lane.clocks[k]
-	for own := range d.tenant.demandsIn(d.lane) {
-		total = max(total, own.row.totals[k])
+func (s *scheduler) addToTotal(f *flow, k classKind, step int64) int64 {
+	total := f.lane.clocks[k]
+	for own := range f.tenant.flowsIn(f.lane) {
+		total = max(total, own.row.laneTags[k])
 	}
 	total = min(total+step, fairqueue.MaxTag)
-	for own := range d.tenant.demandsIn(d.lane) {
-		s.writeDemand(own).totals[k] = total
+	for own := range f.tenant.flowsIn(f.lane) {
+		s.writeFlow(own).laneTags[k] = total
 	}
 	return total
 }

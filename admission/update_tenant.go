@@ -40,7 +40,7 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 		return &PutTenantsResult{Err: err}
 	}
 	row := TenantPolicy{ID: id}
-	if put := p.puts[id]; put != nil {
+	if put := p.runtimeOverrides[id]; put != nil {
 		row = put.tenant
 	} else if i := slices.IndexFunc(cfg.Overrides, func(o TenantPolicy) bool { return o.ID == id }); i >= 0 {
 		row = cfg.Overrides[i]

@@ -15,7 +15,7 @@ func (t *tenant) buckets(now Instant) limit.View {
 	if t.row != nil {
 		account = &t.row.account
 	}
-	return t.pool.buckets.TenantView(t.id, t.share.plan, account, now)
+	return t.pool.buckets.TenantView(t.id, t.config.plan, account, now)
 }
 
 // writeBuckets returns them for writing.
@@ -41,9 +41,9 @@ func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 }
 
 // hasTokens reports whether every bucket, of any scope, gives the usage to the flow now.
-func (d *demand) hasTokens(u *limit.Usage, now Instant) bool {
-	for b := range d.tenant.buckets(now).Buckets(limit.AllScopes, u) {
-		if !b.Gives(b.Charge(), d.lane.leaveFor(d, &b, b.Charge())) || d.lane.pool.keysFull(&b) {
+func (f *flow) hasTokens(u *limit.Usage, now Instant) bool {
+	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
+		if !b.Gives(b.Charge(), f.lane.leaveFor(f, &b, b.Charge())) || f.lane.pool.keysFull(&b) {
 			return false
 		}
 	}
@@ -51,9 +51,9 @@ func (d *demand) hasTokens(u *limit.Usage, now Instant) bool {
 }
 
 // shortage returns the POOL buckets that cannot give the usage to the lane now. d is as in leaveFor.
-func (l *lane) shortage(d *demand, u *limit.Usage, now Instant) (short limit.Mask) {
+func (l *lane) shortage(f *flow, u *limit.Usage, now Instant) (short limit.Mask) {
 	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
-		if !b.Gives(b.Charge(), l.leaveFor(d, &b, b.Charge())) {
+		if !b.Gives(b.Charge(), l.leaveFor(f, &b, b.Charge())) {
 			short |= b.Mask()
 		}
 	}
@@ -69,31 +69,31 @@ func (l *lane) leave(b *limit.Bucket) int64 {
 }
 
 // leaveFor adds what a flow must leave to other tenants when it takes n. d may be nil.
-func (l *lane) leaveFor(d *demand, b *limit.Bucket, n int64) int64 {
-	if d == nil || l.pool.protected == 0 {
+func (l *lane) leaveFor(f *flow, b *limit.Bucket, n int64) int64 {
+	if f == nil || l.pool.protected == 0 {
 		return l.leave(b)
 	}
-	return l.leave(b) + d.reserve(b, n)
+	return l.leave(b) + f.reserve(b, n)
 }
 
 // tokensAt returns when the shortage will be over, if nothing else takes tokens.
-func (l *lane) tokensAt(d *demand, u *limit.Usage, now Instant) Instant {
+func (l *lane) tokensAt(f *flow, u *limit.Usage, now Instant) Instant {
 	at := now
 	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
-		at = max(at, b.ReadyAt(b.Charge(), l.leaveFor(d, &b, b.Charge())))
+		at = max(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
 	}
 	return at
 }
 
 // firstTokensAt returns when the first of the POOL buckets that the usage lacks will have its tokens.
-func (l *lane) firstTokensAt(d *demand, u *limit.Usage, lacks limit.Mask, now Instant) Instant {
+func (l *lane) firstTokensAt(f *flow, u *limit.Usage, lacks limit.Mask, now Instant) Instant {
 	at := logtime.Never
 	if lacks == 0 {
 		return at
 	}
 	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
 		if lacks&b.Mask() != 0 {
-			at = min(at, b.ReadyAt(b.Charge(), l.leaveFor(d, &b, b.Charge())))
+			at = min(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
 		}
 	}
 	return at
@@ -115,9 +115,9 @@ func (p *pool) keysFull(b *limit.Bucket) bool {
 }
 
 // grantable reports whether the usage fits into the POOL and TENANT buckets when they are full.
-func (d *demand) grantable(u *limit.Usage, now Instant) bool {
-	for b := range d.tenant.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, u) {
-		if b.TooSmall(b.Charge(), d.lane.leave(&b)) {
+func (f *flow) grantable(u *limit.Usage, now Instant) bool {
+	for b := range f.tenant.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, u) {
+		if b.TooSmall(b.Charge(), f.lane.leave(&b)) {
 			return false
 		}
 	}

@@ -131,14 +131,14 @@ func TestWhoLooksInIsToldWhatCameOfHisPlace(t *testing.T) {
 		if away {
 			s.do(Detach{Waiter: first.Waiter})
 		}
-		if told := s.acquire(try(0)); told.Shed == nil || told.Shed.Reason != PoolCap {
-			t.Errorf("while it is held (away %t): %+v", away, told)
+		if decisions := s.acquire(try(0)); decisions.Shed == nil || decisions.Shed.Reason != PoolCap {
+			t.Errorf("while it is held (away %t): %+v", away, decisions)
 		}
-		want(t, "somebody listens", s.waitList.waiter(first.Waiter).attached(), !away)
+		want(t, "somebody listens", s.waiters.get(first.Waiter).attached(), !away)
 		results := s.do(&Release{Token: holder.Token, Outcome: OutcomeDone, ActualCost: Absent, RetryAfter: Absent}, try(0))
-		told := results[1].(*AcquireResult).Decision
-		if told.Permit.State != PermitLive || !told.Replayed {
-			t.Errorf("once it is free (away %t): %+v", away, told)
+		decisions := results[1].(*AcquireResult).Decision
+		if decisions.Permit.State != PermitLive || !decisions.Replayed {
+			t.Errorf("once it is free (away %t): %+v", away, decisions)
 		}
 	}
 }

@@ -13,14 +13,14 @@ import (
 // place in line while somebody listens for it and its lock, if it needs one, has
 // room; else it only keeps its place.
 type waiter struct {
-	key    WaiterKey
-	seq    uint64
-	demand *demand
+	key  WaiterKey
+	seq  uint64
+	flow *flow
 	limit.Usage
 	ttl    time.Duration
 	settle bool
-	// slotless says that it takes tokens only.
-	slotless  bool
+	// rateOnly says that it takes tokens only.
+	rateOnly  bool
 	requestID string
 	digest    uint64
 	worker    string
@@ -56,7 +56,7 @@ func waiterLess(a, b *waiterRow) bool { return a.key.compare(b.key) < 0 }
 func (w *waiter) place() place { return place{w.askedAt, w.seq} }
 
 func (w *waiter) source() source {
-	if w.slotless {
+	if w.rateOnly {
 		return fromRateWaiters
 	}
 	return fromWaiters
@@ -65,47 +65,47 @@ func (w *waiter) source() source {
 // attached says whether somebody listens.
 func (w *waiter) attached() bool { return w.row.detached == 0 }
 
-// queueSpot is a waiter's key in State.queues.
-type queueSpot struct {
-	demand uint64
+// waiterQueueKey is a waiter's key in State.queues.
+type waiterQueueKey struct {
+	flow   uint64
 	source source
 	seq    uint64
 	waiter *waiter
 }
 
-func queueSpotLess(a, b queueSpot) bool {
-	return cmp.Or(cmp.Compare(a.demand, b.demand), cmp.Compare(a.source, b.source), cmp.Compare(a.seq, b.seq)) < 0
+func waiterQueueKeyLess(a, b waiterQueueKey) bool {
+	return cmp.Or(cmp.Compare(a.flow, b.flow), cmp.Compare(a.source, b.source), cmp.Compare(a.seq, b.seq)) < 0
 }
 
-func (w *waiter) spot() queueSpot { return queueSpot{w.demand.num, w.source(), w.seq, w} }
+func (w *waiter) queueKey() waiterQueueKey { return waiterQueueKey{w.flow.num, w.source(), w.seq, w} }
 
 // headWaiter returns the first waiter in the source's queue, or nil.
-func (d *demand) headWaiter(src source) *waiter {
+func (f *flow) headWaiter(src source) *waiter {
 	if src != fromWaiters && src != fromRateWaiters {
 		return nil
 	}
-	return d.firstQueued[src-fromWaiters]
+	return f.firstQueued[src-fromWaiters]
 }
 
 // shortBefore returns the head of the demand's other queue, if it came before the
 // source's own and lacks tokens of the tenant: both need them.
-func (s *scheduler) shortBefore(d *demand, src source) *waiter {
-	own := d.headWaiter(src)
+func (s *scheduler) shortBefore(f *flow, src source) *waiter {
+	own := f.headWaiter(src)
 	if own == nil {
 		return nil
 	}
-	return d.shortWaiter(own.seq, s.t)
+	return f.shortWaiter(own.seq, s.t)
 }
 
 // shortWaiter returns a head of the demand's queues that came before a place in
 // line and lacks tokens of the tenant, or nil.
-func (d *demand) shortWaiter(seq uint64, now Instant) *waiter {
+func (f *flow) shortWaiter(seq uint64, now Instant) *waiter {
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
-		w := d.headWaiter(src)
+		w := f.headWaiter(src)
 		if w == nil || w.seq >= seq {
 			continue
 		}
-		if why, _ := d.tenant.rateReason(&w.Usage, now); why != ReasonNone {
+		if why, _ := f.tenant.rateReason(&w.Usage, now); why != ReasonNone {
 			return w
 		}
 	}
@@ -133,38 +133,38 @@ func (w *waiter) ends() Instant {
 	return min(w.row.until, w.row.detached)
 }
 
-// await puts an ask in line.
-func (s *State) await(a *ask) {
-	op, d := a.op, a.demand
-	s.registerDemand(d)
+// addWaiter puts an ask in line.
+func (s *State) addWaiter(a *pendingAcquire) {
+	op, f := a.op, a.flow
+	s.registerFlow(f)
 	s.positions++
 	s.seq++
 	w := &waiter{
-		key: WaiterKey{s.index, s.positions}, seq: s.seq, demand: d, Usage: op.usage(), ttl: op.TTL, settle: op.Settle,
-		slotless: op.RateOnly, requestID: op.RequestID, digest: op.digest(), worker: op.WorkerID, nonce: op.Nonce,
-		askedAt: s.w, lock: d.tenant.lockFor(op.LockKey), job: d.tenant.jobFor(op.DedupeKey), jobKey: op.DedupeKey,
+		key: WaiterKey{s.index, s.positions}, seq: s.seq, flow: f, Usage: op.usage(), ttl: op.TTL, settle: op.Settle,
+		rateOnly: op.RateOnly, requestID: op.RequestID, digest: op.digest(), worker: op.WorkerID, nonce: op.Nonce,
+		askedAt: s.w, lock: f.tenant.lockFor(op.LockKey), job: f.tenant.jobFor(op.DedupeKey), jobKey: op.DedupeKey,
 	}
 	if !s.featureLevel.has(waitersKeepCategory) {
 		w.Category = ""
 	}
-	s.adoptWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parked: s.waitList.parksUntil(w)})
+	s.insertWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parked: s.waiters.parksUntil(w)})
 	a.result.Decision.Waiter = w.key
-	s.fair.reseat(d)
+	s.fair.requeue(f)
 }
 
-// adoptWaiter enters a waiter with its row into the state.
-func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
+// insertWaiter enters a waiter with its row into the state.
+func (s *State) insertWaiter(w *waiter, row *waiterRow) {
 	w.row = row
-	s.waitList.waiters.Load(row)
-	t := w.demand.tenant
+	s.waiters.rows.Load(row)
+	t := w.flow.tenant
 	t.pool.waiting++
 	t.pool.mostWaiting.move(t.waiting, t.waiting+1)
 	t.waiting++
-	w.demand.lane.waiters++
+	w.flow.lane.waiters++
 	w.indexCost(true)
 	t.pool.deadlines.Set(deadline{w.ends(), w})
 	if w.requestID != "" {
-		s.waitList.waitersByID.Set(requestKey{t.pool.num, t.id, w.requestID}, w)
+		s.waiters.byID.Set(requestKey{t.pool.num, t.id, w.requestID}, w)
 	}
 	if w.lock != nil {
 		w.lock.waiters++
@@ -174,35 +174,35 @@ func (s *State) adoptWaiter(w *waiter, row *waiterRow) {
 	}
 	s.setIdle(t, 0, false)
 	if w.attached() {
-		s.waitList.comeIn(w)
+		s.waiters.activate(w)
 	}
 }
 
-// comeIn lets a waiter into its demand's queue, or to its lock.
-func (s *waitList) comeIn(w *waiter) {
+// activate lets a waiter into its demand's queue, or to its lock.
+func (wl *waitList) activate(w *waiter) {
 	if w.row.parked != 0 {
-		s.countParked(w, 1)
+		wl.countParked(w, 1)
 		return
 	}
 	if w.lock == nil {
-		s.queueUp(w)
+		wl.enqueue(w)
 		return
 	}
 	w.lock.held.Set(w)
-	w.demand.locked++
-	s.relock(w.lock)
-	s.fair.unsettle(w.demand)
+	w.flow.locked++
+	wl.balanceLock(w.lock)
+	wl.fair.markDirty(w.flow)
 }
 
-// goOut takes a waiter out of its demand's queue, or from its lock.
-func (s *waitList) goOut(w *waiter) {
+// deactivate takes a waiter out of its demand's queue, or from its lock.
+func (wl *waitList) deactivate(w *waiter) {
 	if w.row.parked != 0 {
-		s.countParked(w, -1)
+		wl.countParked(w, -1)
 		return
 	}
 	queued := w.queued
 	if queued {
-		s.unqueue(w)
+		wl.dequeue(w)
 	}
 	if w.lock == nil {
 		return
@@ -210,44 +210,44 @@ func (s *waitList) goOut(w *waiter) {
 	if queued {
 		w.lock.open.Delete(w)
 	} else if _, waited := w.lock.held.Delete(w); waited {
-		w.demand.locked--
+		w.flow.locked--
 	}
-	s.relock(w.lock)
-	s.fair.unsettle(w.demand)
+	wl.balanceLock(w.lock)
+	wl.fair.markDirty(w.flow)
 }
 
-func (s *waitList) queueUp(w *waiter) {
+func (wl *waitList) enqueue(w *waiter) {
 	w.queued = true
-	s.queues.Set(w.spot())
-	d, k := w.demand, w.source()-fromWaiters
-	if d.queued[k]++; d.queued[k] == 1 || w.seq < d.firstQueued[k].seq {
-		d.firstQueued[k] = w
+	wl.queues.Set(w.queueKey())
+	f, k := w.flow, w.source()-fromWaiters
+	if f.queued[k]++; f.queued[k] == 1 || w.seq < f.firstQueued[k].seq {
+		f.firstQueued[k] = w
 	}
-	s.fair.unsettle(w.demand)
+	wl.fair.markDirty(w.flow)
 }
 
-func (s *waitList) unqueue(w *waiter) {
+func (wl *waitList) dequeue(w *waiter) {
 	w.queued = false
-	s.queues.Delete(w.spot())
-	d, k := w.demand, w.source()-fromWaiters
-	if d.queued[k]--; d.queued[k] == 0 {
-		d.firstQueued[k] = nil
-	} else if d.firstQueued[k] == w {
-		collection.Ascend(s.queues, w.spot(), func(next queueSpot) bool {
-			d.firstQueued[k] = next.waiter
+	wl.queues.Delete(w.queueKey())
+	f, k := w.flow, w.source()-fromWaiters
+	if f.queued[k]--; f.queued[k] == 0 {
+		f.firstQueued[k] = nil
+	} else if f.firstQueued[k] == w {
+		collection.Ascend(wl.queues, w.queueKey(), func(next waiterQueueKey) bool {
+			f.firstQueued[k] = next.waiter
 			return false
 		})
 	}
-	s.fair.unsettle(w.demand)
+	wl.fair.markDirty(w.flow)
 }
 
 // writeWaiter returns the waiter's row for writing.
-func (s *waitList) writeWaiter(w *waiter) *waiterRow {
-	if w.row.version != s.version {
+func (wl *waitList) writeWaiter(w *waiter) *waiterRow {
+	if w.row.version != wl.version {
 		row := *w.row
-		row.version = s.version
+		row.version = wl.version
 		w.row = &row
-		s.waiters.Set(&row)
+		wl.rows.Set(&row)
 	}
 	return w.row
 }
@@ -263,25 +263,25 @@ func (s *State) detach(w *waiter) {
 		return
 	}
 	if w.attached() {
-		s.waitList.setDeadline(w, w.row.until, s.lease().Add(detachedFor))
-		s.waitList.goOut(w)
+		s.waiters.setDeadline(w, w.row.until, s.lease().Add(detachedFor))
+		s.waiters.deactivate(w)
 	}
 }
 
 // attach notes that somebody listens again, and for how long.
-func (s *waitList) attach(w *waiter, maxWait time.Duration) {
+func (wl *waitList) attach(w *waiter, maxWait time.Duration) {
 	was := w.attached()
-	s.setDeadline(w, max(w.row.until, s.lease().Add(maxWait)), 0)
+	wl.setDeadline(w, max(w.row.until, wl.lease().Add(maxWait)), 0)
 	if !was {
-		s.writeWaiter(w).parked = s.parksUntil(w) // refunds and policies have passed it by
-		s.comeIn(w)
+		wl.writeWaiter(w).parked = wl.parksUntil(w) // refunds and policies have passed it by
+		wl.activate(w)
 	}
 }
 
-func (s *waitList) setDeadline(w *waiter, until, detached Instant) {
-	deadlines := w.demand.tenant.pool.deadlines
+func (wl *waitList) setDeadline(w *waiter, until, detached Instant) {
+	deadlines := w.flow.tenant.pool.deadlines
 	deadlines.Delete(deadline{w.ends(), w})
-	row := s.writeWaiter(w)
+	row := wl.writeWaiter(w)
 	row.until, row.detached = until, detached
 	deadlines.Set(deadline{w.ends(), w})
 }
@@ -289,7 +289,7 @@ func (s *waitList) setDeadline(w *waiter, until, detached Instant) {
 // detachAll is for a new leader, to whom nobody listens yet.
 func (s *State) detachAll() {
 	var all []*waiter
-	collection.Scan(s.waitList.waiters, func(row *waiterRow) bool {
+	collection.Scan(s.waiters.rows, func(row *waiterRow) bool {
 		all = append(all, row.waiter)
 		return true
 	})
@@ -298,9 +298,9 @@ func (s *State) detachAll() {
 	}
 }
 
-// waiter returns the waiter of that key, or nil.
-func (s *waitList) waiter(key WaiterKey) *waiter {
-	row, ok := s.waiters.Get(&waiterRow{waiter: &waiter{key: key}})
+// get returns the waiter of that key, or nil.
+func (wl *waitList) get(key WaiterKey) *waiter {
+	row, ok := wl.rows.Get(&waiterRow{waiter: &waiter{key: key}})
 	if !ok {
 		return nil
 	}
@@ -310,18 +310,18 @@ func (s *waitList) waiter(key WaiterKey) *waiter {
 // endWait takes the waiter out of the state and tells how its wait ended.
 func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	if w.attached() {
-		s.waitList.goOut(w)
+		s.waiters.deactivate(w)
 	}
-	t := w.demand.tenant
-	s.waitList.waiters.Delete(w.row)
+	t := w.flow.tenant
+	s.waiters.rows.Delete(w.row)
 	t.pool.waiting--
 	t.pool.mostWaiting.move(t.waiting, t.waiting-1)
 	t.waiting--
-	w.demand.lane.waiters--
+	w.flow.lane.waiters--
 	w.indexCost(false)
 	t.pool.deadlines.Delete(deadline{w.ends(), w})
 	if w.requestID != "" {
-		s.waitList.waitersByID.Delete(requestKey{t.pool.num, t.id, w.requestID})
+		s.waiters.byID.Delete(requestKey{t.pool.num, t.id, w.requestID})
 	}
 	w.leaveLock()
 	w.leaveJob()
@@ -335,17 +335,17 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 // forward that came with due entries of its demand: then that held it, though it comes
 // later now. One that is to be served by the next entry is held by its own place.
 func (s *State) refusalOf(w *waiter) Decision {
-	x := s.examine(w.demand, w.need(), s.t)
-	if p := x.pool; x.reason == ReasonNone && p.reserved &&
-		(w.demand.goesAfter(w.need(), p.reserver) || p.reserver.Flow.headWaiter(p.reserver.Source) == w) {
-		x = s.newExamination(w.demand, w.need(), s.t)
-		x.holder = &p.reserver
-		x.run()
+	c := s.checkLimits(w.flow, w.need(), s.t)
+	if p := c.pool; c.reason == ReasonNone && p.reserved &&
+		(w.flow.goesAfter(w.need(), p.reserver) || p.reserver.Flow.headWaiter(p.reserver.Source) == w) {
+		c = s.newLimitCheck(w.flow, w.need(), s.t)
+		c.holder = &p.reserver
+		c.run()
 	}
-	if x.reason == ReasonNone && (w.row.parked != 0 || x.pool.hasTracks()) { // it has only just become free to go
-		x.add(cmp.Or(onlyIf(w.row.parked != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
+	if c.reason == ReasonNone && (w.row.parked != 0 || c.pool.hasTracks()) { // it has only just become free to go
+		c.add(cmp.Or(onlyIf(w.row.parked != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
 	}
-	return Decision{Shed: x.shed()}
+	return Decision{Shed: c.shed()}
 }
 
 // reviewWaiters looks again at so many waiters, those of some tenants, after their
@@ -355,13 +355,13 @@ func (s *State) reviewWaiters(left int64, whose func(*tenant) bool) {
 		return
 	}
 	var lost []*waiter
-	collection.Scan(s.waitList.waiters, func(row *waiterRow) bool {
+	collection.Scan(s.waiters.rows, func(row *waiterRow) bool {
 		w := row.waiter
-		if !whose(w.demand.tenant) {
+		if !whose(w.flow.tenant) {
 			return true
 		}
 		left--
-		if s.examine(w.demand, w.need(), s.t).final {
+		if s.checkLimits(w.flow, w.need(), s.t).final {
 			lost = append(lost, w)
 		}
 		return left > 0
@@ -372,12 +372,12 @@ func (s *State) reviewWaiters(left int64, whose func(*tenant) bool) {
 // endTogether ends waits, all told what held them before any ends: it may be another
 // of them.
 func (s *State) endTogether(all []*waiter) {
-	told := make([]Decision, len(all))
+	decisions := make([]Decision, len(all))
 	for i, w := range all {
-		told[i] = s.refusalOf(w)
+		decisions[i] = s.refusalOf(w)
 	}
 	for i, w := range all {
-		s.endWait(w, told[i])
+		s.endWait(w, decisions[i])
 	}
 }
 
@@ -394,7 +394,7 @@ func (s *State) endWaits() {
 		budget = s.endWaitsOf(p, budget)
 		p.reserved, p.reserver = false, position{}
 	}
-	s.fair.settleSeats()
+	s.fair.requeueDirty()
 }
 
 // endWaitsOf ends those of one pool, oldest first, and returns the budget that is
@@ -424,17 +424,17 @@ type requestKey struct {
 	id     string
 }
 
-// waitList stores the waiters of all pools, and moves each between its flow's queue, its lock
+// waiters stores the waiters of all pools, and moves each between its flow's queue, its lock
 // and parking. It tells the scheduler when a flow's waiters change.
 type waitList struct {
 	*counters
-	fair    *scheduler
-	waiters collection.Tree[*waiterRow]
+	fair *scheduler
+	rows collection.Tree[*waiterRow]
 	// queues has the queued ones by flow, source and arrival.
-	queues      collection.Tree[queueSpot]
-	waitersByID collection.Map[requestKey, *waiter]
+	queues collection.Tree[waiterQueueKey]
+	byID   collection.Map[requestKey, *waiter]
 }
 
 func newWaitList(c *counters, fair *scheduler) waitList {
-	return waitList{counters: c, fair: fair, waiters: collection.NewTree(waiterLess), queues: collection.NewTree(queueSpotLess)}
+	return waitList{counters: c, fair: fair, rows: collection.NewTree(waiterLess), queues: collection.NewTree(waiterQueueKeyLess)}
 }

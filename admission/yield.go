@@ -5,11 +5,11 @@ import "time"
 // updateYields decides, once for each entry, which lanes take nothing new for the
 // sake of those above them. asks are this entry's; those that would wait count as
 // waiting.
-func (s *State) updateYields(p *pool, asks []*ask) {
+func (s *State) updateYields(p *pool, acquires []*pendingAcquire) {
 	if !p.yields {
 		return
 	}
-	fresh, above := s.freshDepths(p, asks), int64(0)
+	fresh, above := s.freshDepths(p, acquires), int64(0)
 	for _, l := range p.lanes {
 		if l.yield != nil {
 			s.setYielding(l, l.shouldYield(above, s.t, s.w))
@@ -53,18 +53,18 @@ func (l *lane) shouldYield(fresh int64, now Instant, w Wall) bool {
 }
 
 // freshDepths returns, by lane rank, how many of the asks count as waiting.
-func (s *State) freshDepths(p *pool, asks []*ask) []int64 {
+func (s *State) freshDepths(p *pool, acquires []*pendingAcquire) []int64 {
 	fresh := make([]int64, len(p.lanes))
-	counted := map[lineKey]int64{}
-	for _, a := range asks {
+	counted := map[flowName]int64{}
+	for _, a := range acquires {
 		if a.op.MaxWait <= 0 || !s.serviceable(a) {
 			continue
 		}
-		d := a.demand
-		key := lineKey{d.tenant.id, d.track}
-		if !p.featureLevel.has(yieldToAdmissible) || d.admissible(s.t)+counted[key] < d.headroom(a.op.need(), s.t) {
+		f := a.flow
+		key := flowName{f.tenant.id, f.track}
+		if !p.featureLevel.has(yieldToAdmissible) || f.admissible(s.t)+counted[key] < f.headroom(a.op.need(), s.t) {
 			counted[key]++
-			fresh[d.lane.rank]++
+			fresh[f.lane.rank]++
 		}
 	}
 	return fresh
@@ -76,16 +76,16 @@ func (l *lane) setYield(y *YieldPolicy) {
 }
 
 // serviceable says whether nothing of the tenant's own holds the ask.
-func (s *State) serviceable(a *ask) bool {
-	t := a.demand.tenant
+func (s *State) serviceable(a *pendingAcquire) bool {
+	t := a.flow.tenant
 	u := a.op.usage()
 	why, _ := t.rateReason(&u, s.t)
 	if t.keysReadyAt(&u, s.t) > s.t {
 		return false
 	}
 	live, done := t.duplicate(a.op.DedupeKey, s.t)
-	return why == ReasonNone && !t.paused() && !a.demand.lane.paused &&
-		(a.op.RateOnly || a.demand.capReason() == ReasonNone) &&
+	return why == ReasonNone && !t.paused() && !a.flow.lane.paused &&
+		(a.op.RateOnly || a.flow.capReason() == ReasonNone) &&
 		!live && !done && !t.lockBusy(a.op.LockKey, s.seq+1)
 }
 

@@ -24,9 +24,9 @@ const (
 // cannot be kept as a running total.
 func (l *lane) admissibleDepth(mark int64, now Instant) int64 {
 	depth, unexamined, examined := int64(0), l.depth, 0
-	collection.Scan(l.pressing, func(at oldestDemand) bool {
-		depth += at.demand.admissible(now)
-		unexamined -= at.demand.row.standing.depth
+	collection.Scan(l.pressing, func(at flowAge) bool {
+		depth += at.flow.admissible(now)
+		unexamined -= at.flow.row.totals.depth
 		examined++
 		return depth <= mark && examined < yieldScanLimit
 	})
@@ -35,31 +35,31 @@ func (l *lane) admissibleDepth(mark int64, now Instant) int64 {
 
 // admissible returns how much of the demand its tenant's own limits would admit now.
 // Every waiter is assumed to cost as much as the first.
-func (d *demand) admissible(now Instant) int64 {
-	if d.row == nil {
+func (f *flow) admissible(now Instant) int64 {
+	if f.row == nil {
 		return 0
 	}
 	var sum, most int64
 	for src := range sourceCount {
-		if !d.row.seats[src].seat.ordered() {
+		if !f.row.sources[src].state.queued() {
 			continue
 		}
-		n := need{Usage: *d.track.oneItem(), single: src != fromEntries}
-		if w := d.headWaiter(src); w != nil {
+		n := need{Usage: *f.track.oneItem(), single: src != fromEntries}
+		if w := f.headWaiter(src); w != nil {
 			n = w.need()
 		}
-		room := d.headroom(n, now)
-		sum, most = sum+min(d.size(src), room), max(most, room)
+		room := f.headroom(n, now)
+		sum, most = sum+min(f.size(src), room), max(most, room)
 	}
 	return min(sum, most) // the sources draw on the same limits
 }
 
 // headroom returns how many requests or entries like n fit the tenant's caps and buckets.
-func (d *demand) headroom(n need, now Instant) int64 {
-	t := d.tenant
+func (f *flow) headroom(n need, now Instant) int64 {
+	t := f.tenant
 	permits, items := int64(MaxSlots), int64(MaxSlots)
-	if !n.slotless {
-		permits = d.freeSlots()
+	if !n.rateOnly {
+		permits = f.freeSlots()
 	}
 	for b := range t.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
 		switch {
@@ -70,19 +70,19 @@ func (d *demand) headroom(n need, now Instant) int64 {
 		}
 	}
 	if !n.single {
-		permits *= max(d.lane.batch.Size, 1)
+		permits *= max(f.lane.batch.Size, 1)
 	}
 	return min(permits, items)
 }
 
 // freeSlots returns how many more permits the tenant's caps allow in the lane.
-func (d *demand) freeSlots() int64 {
-	t, free := d.tenant, int64(MaxSlots)
-	if t.share.maxActive > 0 {
-		free = t.share.maxActive - t.active
+func (f *flow) freeSlots() int64 {
+	t, free := f.tenant, int64(MaxSlots)
+	if t.config.maxActive > 0 {
+		free = t.config.maxActive - t.active
 	}
-	for rank, limit := range t.share.laneMax {
-		if limit > 0 && rank <= d.lane.rank {
+	for rank, limit := range t.config.laneMax {
+		if limit > 0 && rank <= f.lane.rank {
 			free = min(free, limit-t.activeFrom(rank))
 		}
 	}
@@ -99,19 +99,19 @@ func (l *lane) uncappedAge(w Wall) time.Duration {
 }
 
 // pressingKey returns the demand's key in lane.pressing, given its key in lane.oldest.
-func (d *demand) pressingKey(listed oldestDemand) oldestDemand {
-	if listed.demand == nil {
-		return oldestDemand{ageless, d.tenant.num, d}
+func (f *flow) pressingKey(listed flowAge) flowAge {
+	if listed.flow == nil {
+		return flowAge{ageless, f.tenant.num, f}
 	}
-	listed.since = max(listed.since, d.row.uncappedAt)
+	listed.since = max(listed.since, f.row.uncappedAt)
 	return listed
 }
 
 // noteUncapped restarts the demand's age if a limit of its tenant held a source that is
 // about to enter the order.
-func (s *scheduler) noteUncapped(d *demand, src source) {
-	why := d.row.seats[src].seat.reason()
-	if p := d.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && why != ReasonNone && why != Paused {
-		s.writeDemand(d).uncappedAt = s.w
+func (s *scheduler) noteUncapped(f *flow, src source) {
+	why := f.row.sources[src].state.reason()
+	if p := f.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && why != ReasonNone && why != Paused {
+		s.writeFlow(f).uncappedAt = s.w
 	}
 }
