@@ -1,6 +1,9 @@
 package admission
 
 import (
+	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/ident"
+	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/packed"
 	"github.com/admitd/admit/admission/internal/policy"
@@ -107,3 +110,30 @@ const (
 	MinEvery      = policy.MinEvery
 	MaxEnvoyRules = policy.MaxEnvoyRules
 )
+
+// Boundary is the end of the window that contains the wall time of its log entry. The engine has
+// no time zone database, so the leader puts each one into the log.
+type Boundary = limit.Boundary
+
+// The contents of a stream.
+type (
+	// Event is one item of a pool's stream. It never changes, so readers may keep it.
+	Event = eventlog.Event
+	// EventSpec is the content of an event. ID is empty for admit's own, and Tenant for an
+	// event of the whole pool.
+	EventSpec = eventlog.EventSpec
+	// Consumer is a named position in a stream. Offset is the last one that it has processed.
+	Consumer = eventlog.Consumer
+)
+
+// IDPunctuation is what an identifier may contain besides letters and digits.
+const IDPunctuation = ident.Punctuation
+
+// IDRule describes a valid identifier, for error messages.
+const IDRule = ident.Rule
+
+// ValidID reports whether s is a valid tenant, key, route or group at the latest feature level.
+func ValidID(s string) bool { return ident.Valid(s) }
+
+// IsIDRune reports whether an identifier may contain r at the latest feature level.
+func IsIDRune(r rune) bool { return ident.ValidRune(r) }

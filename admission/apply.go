@@ -203,15 +203,6 @@ func (s *State) decide(ops []Op, results []Result) {
 	s.finishProbes()
 }
 
-// retryWaiter is for an Acquire of which an earlier try is in line.
-func (s *State) retryWaiter(w *waiter, op *Acquire, res *AcquireResult) {
-	if op.MaxWait > 0 {
-		s.waiters.attach(w, op.MaxWait)
-	} else {
-		s.startProbe(w, res)
-	}
-}
-
 // addAcquire adds an Acquire, with what waits behind it. One with the request id of one
 // before it is a replay of that, or an error, and reports nothing.
 func (b *poolBatch) addAcquire(s *State, a *pendingAcquire) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // tester is what the checks need of testing.T and rapid.T.
@@ -272,5 +273,84 @@ func (c *census) checkPermits() {
 				c.equal("demand "+t.id+"/"+f.lane.name+" slots", int64(len(f.slots)), f.active)
 			}
 		}
+	}
+}
+
+// holds says whether the claim on an entry is by a live permit, or a live part,
+// that names it.
+func (c *census) holds(e *dueEntry) bool {
+	ref := permitRef{permit: c.permits.get(e.claim)}
+	if part := c.permits.part(e.claim); part != nil {
+		ref = permitRef{c.permits.get(part.permit), part}
+	}
+	return ref.permit != nil && !ref.cancelled() && ref.entry() == e.key && ref.occurrence() == e.occurrence && ref.permit.flow.tenant == e.flow().tenant
+}
+
+// checkParts checks that every part belongs to a batch, and counts the claims.
+func (c *census) checkParts(fences map[int64]bool) (claimed int) {
+	collection.Scan(c.permits.parts, func(i partItem) bool {
+		part := i.row
+		where := "part " + part.token.String()
+		c.equal(where+" is keyed by its token", i.permitKey, part.token.key())
+		p := c.permits.get(part.permit)
+		c.equal(where+" is of a batch", p != nil && p.batch && p.entry == "", true)
+		c.equal(where+" has a fence of its own", !fences[part.fence], true)
+		fences[part.fence] = true
+		if !part.cancelled {
+			claimed++
+			c.equal(where+" holds the claim of its entry", c.claims[i.permitKey] != nil, true)
+		}
+		return true
+	})
+	return claimed
+}
+
+// checkLingering checks which demands wait for a whole batch, and until when.
+func (c *census) checkLingering() {
+	lingering := map[*pool]int{}
+	collection.Scan(c.fair.flows, func(i flowItem) bool {
+		row := i.row
+		if row.lingers == 0 {
+			return true
+		}
+		f := row.flow
+		where := "demand " + f.tenant.id + "/" + f.lane.name
+		lingering[f.tenant.pool]++
+		_, ok := f.tenant.pool.lingering.Get(lingerEnd{f.row.lingers, f})
+		c.equal(where+" will stop waiting for a batch", ok, true)
+		oldest, found := f.oldestDue()
+		c.equal(where+" waits for its oldest", found && f.row.lingers == oldest.Add(f.lane.batch.Linger), true)
+		c.equal(where+" has no whole batch", f.due < f.lane.batch.Size, true)
+		return true
+	})
+	for _, p := range c.pools.list {
+		c.equal("pool "+p.name+" lingering", p.lingering.Len(), lingering[p])
+	}
+}
+
+// checkLayers checks that every refund layer belongs to a live permit and an existing bucket,
+// which bounds their number, and lets the buckets check their own invariants.
+func (c *census) checkLayers() {
+	live := map[int64]bool{}
+	for _, p := range c.permits.live.Items() {
+		live[p.row.fence] = true
+	}
+	for _, p := range c.pools.list {
+		found, stored := 0, 0
+		verify := func(v limit.View, scopes limit.Scopes) {
+			n, err := v.Verify(scopes)
+			c.equal("buckets of pool "+p.name, err, nil)
+			found += n
+		}
+		verify(p.buckets.View(c.t), limit.AllScopes)
+		for _, t := range p.tenants.Unordered() {
+			verify(t.buckets(c.t), limit.TenantScope)
+		}
+		for l := range p.buckets.Snapshot(p.name).Layers {
+			c.equal("a layer's permit is live", live[l.Fence], true)
+			stored++
+		}
+		c.equal("layers", stored, found)
+		c.equal("level 1 has no layers", found == 0 || c.featureLevel >= Level2, true)
 	}
 }

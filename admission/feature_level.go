@@ -1,7 +1,5 @@
 package admission
 
-import "fmt"
-
 // FeatureLevel selects the version of the rules. It is replicated state, and every
 // change to a decision is gated on it, so a log always replays to the same results.
 type FeatureLevel uint32
@@ -14,6 +12,67 @@ const (
 
 // LatestLevel returns the highest feature level that this version supports.
 func LatestLevel() FeatureLevel { return Level2 }
+
+// A rule is a change of behaviour that a feature level brings. Code asks for it by name, with
+// FeatureLevel.has. What applies without it is in the legacy_ files, unless that is nothing.
+// docs/upgrade.md describes each rule for operators.
+type rule uint8
+
+const (
+	// extendedIDs: identifiers may contain Unicode letters and more punctuation.
+	extendedIDs rule = iota
+	// boundedRefunds: a refund leaves out what has refilled since the grant.
+	boundedRefunds
+	// keepFixedUsage: lowering a one_shot or window bucket forgives none of its usage.
+	keepFixedUsage
+	// shedExhaustedWaiters: a waiter is refused once a one_shot bucket cannot serve it.
+	shedExhaustedWaiters
+	// throttleAllBuckets: THROTTLED needs no bucket name, and never rejects a claim's release.
+	throttleAllBuckets
+	// tenantOnlyReleases: Release.TenantOnly is honoured.
+	tenantOnlyReleases
+	// rememberExpiredPermits: a late call for an expired permit learns its pool and tenant.
+	rememberExpiredPermits
+	// arriveAtBack: an arriving tenant joins the back of the fair queue.
+	arriveAtBack
+	// evictDespiteTags: a tag keeps no idle tenant counted against limits.tenants.
+	evictDespiteTags
+	// pollsCountByLane: a poll holds back the virtual time only of the lanes that it asks for.
+	pollsCountByLane
+	// oldestBreaksTies: a tenant's flows that are queued again after a grant enter oldest first.
+	oldestBreaksTies
+	// blameNewerWaiter: a waiter that is queued behind a newer one of its flow is shed for that one's reason.
+	blameNewerWaiter
+	// waitersKeepCategory: a waiter remembers its category.
+	waitersKeepCategory
+	// yieldToAdmissible: a lane yields only to backlog that its tenants' own limits would admit.
+	yieldToAdmissible
+	// eventStreams: event streams can be read.
+	eventStreams
+	ruleCount
+)
+
+// ruleLevels is the level from which each rule applies.
+var ruleLevels = [ruleCount]FeatureLevel{
+	extendedIDs:            Level2,
+	boundedRefunds:         Level2,
+	keepFixedUsage:         Level2,
+	shedExhaustedWaiters:   Level2,
+	throttleAllBuckets:     Level2,
+	tenantOnlyReleases:     Level2,
+	rememberExpiredPermits: Level2,
+	arriveAtBack:           Level2,
+	evictDespiteTags:       Level2,
+	pollsCountByLane:       Level2,
+	oldestBreaksTies:       Level2,
+	blameNewerWaiter:       Level2,
+	waitersKeepCategory:    Level2,
+	yieldToAdmissible:      Level2,
+	eventStreams:           Level2,
+}
+
+// has reports whether a rule applies at this level.
+func (l FeatureLevel) has(r rule) bool { return l >= ruleLevels[r] }
 
 // Upgrade raises the feature level to Level, which must not exceed LatestLevel. It never
 // lowers it. Its result is an *UpgradeResult.
@@ -56,40 +115,4 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 		}
 	}
 	return &UpgradeResult{From: from, To: s.featureLevel}
-}
-
-// gatedOp is an operation that needs more than level 1, always or for some fields.
-type gatedOp interface {
-	requiredLevel() (level FeatureLevel, feature string)
-}
-
-// RequiredLevel returns the lowest feature level at which op may be logged, and the API
-// name of the field or call that needs it, with the value for an identifier. Older binaries
-// cannot replay such an operation, so the caller must reject it below that level.
-func RequiredLevel(op Op) (level FeatureLevel, feature string) {
-	if field, id := extendedID(op); id != "" {
-		return ruleLevels[extendedIDs], field + ` "` + id + `"`
-	}
-	if gated, ok := op.(gatedOp); ok {
-		return gated.requiredLevel()
-	}
-	return Level1, ""
-}
-
-// Check returns an UpgradeRequired error if op needs a higher level than l.
-func (l FeatureLevel) Check(op Op) *Error {
-	return l.Require(RequiredLevel(op))
-}
-
-// Require returns an UpgradeRequired error that names the feature if l is below required.
-func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
-	if l >= required {
-		return nil
-	}
-	return &Error{
-		Reason: UpgradeRequired,
-		Message: fmt.Sprintf("%s needs feature level %d, but the cluster is at level %d; update every node, then run `admitctl cluster upgrade`",
-			feature, required, l),
-		Meta: []string{"feature", feature, "required_level", fmt.Sprint(required), "feature_level", fmt.Sprint(l)},
-	}
 }

@@ -1,138 +1,312 @@
 package admission
 
 import (
-	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
 
-// A tenth of each limit that lanes use is kept for the top lane: a flood in the
-// lower one is refused before the limit, and the top lane has the rest.
-func TestTheTopLaneHasATenthOfEachLimit(t *testing.T) {
-	lanes := []LanePolicy{{Name: "high"}, {Name: "low"}}
-	categories := map[string]string{"h": "high", "l": "low"}
-	named := []TenantPolicy{{ID: "a"}}
-	acquire := func(change func(op *Acquire, n string)) func(s *story, lane, n string) Reason {
-		return func(s *story, lane, n string) Reason {
-			op := &Acquire{Pool: "p", Tenant: "a", Category: lane, Cost: 1}
-			change(op, n)
-			return shedOf(s.acquire(op))
+// perCategory is a POOL bucket of two tokens for some of the categories x and y.
+func perCategory(name string, period time.Duration, categories ...string) BucketPolicy {
+	return BucketPolicy{Name: name, Scope: ScopePool, Capacity: 2, Refill: 2, Period: period, Categories: NewNames(categories)}
+}
+
+func withCategories(buckets ...BucketPolicy) PoolPolicy {
+	return PoolPolicy{Lanes: []LanePolicy{{Name: "all"}}, Categories: map[string]string{"x": "all", "y": "all"}, Buckets: buckets}
+}
+
+func TestANewTenantHasOneBucketInAllCategories(t *testing.T) {
+	s := tell(t, withCategories(perCategory("model", time.Hour, "x"), hourly("own", ScopeTenant)))
+	results := s.do(&Acquire{Pool: "p", Tenant: "a", Category: "x", Cost: 2}, &Acquire{Pool: "p", Tenant: "a", Cost: 4})
+	first, second := results[0].(*AcquireResult).Decision, results[1].(*AcquireResult).Decision
+	want(t, "both are granted 6 of 5 tokens", first.Granted() && second.Granted(), false)
+}
+
+func TestARefundWakesTheWaitersOfItsKey(t *testing.T) {
+	b := hourly("per-user", ScopeKey)
+	b.Key = "user"
+	s, user := tell(t, PoolPolicy{Buckets: []BucketPolicy{b}}), NewKeys(map[string]string{"user": "u"})
+	held := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5, Keys: user})
+	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 3, Keys: user, MaxWait: time.Minute})
+	s.release(held.Permit.Token, func(r *Release) { r.ActualCost = 1 })
+	want(t, "granted with the refund", len(s.Ended()) == 1 && s.Ended()[0].Result.Decision.Granted(), true)
+}
+
+// A waiter that lacks two buckets stops reserving the first when that has refilled.
+func TestWorkIsWokenWhenOneOfTwoReservationsEnds(t *testing.T) {
+	s := tell(t, withCategories(perCategory("both", time.Second, "x", "y"), perCategory("slow", time.Hour, "x")))
+	s.acquire(&Acquire{Pool: "p", Tenant: "a", Category: "x", Cost: 2, RateOnly: true})
+	s.acquire(&Acquire{Pool: "p", Tenant: "a", Category: "x", Cost: 2, MaxWait: time.Minute})
+	s.acquire(&Acquire{Pool: "p", Tenant: "b", Category: "y", Cost: 1, MaxWait: time.Minute})
+	for began := s.t; len(s.Ended()) == 0; {
+		at, _ := s.State.Deadline()
+		if at <= s.t || at.Sub(began) > time.Second {
+			t.Fatalf("the next entry is asked for after %s, want b served within 1s", at.Sub(began))
+		}
+		s.wait(at.Sub(s.t))
+	}
+	want(t, "served", s.Ended()[0].Tenant, "b")
+}
+
+// A grant in another lane turns all of a tenant's waiters into borrowers at once.
+func TestTheOlderWaiterWinsATieBetweenCategories(t *testing.T) {
+	for _, arrival := range [][2]string{{"x", "y"}, {"y", "x"}} {
+		pool := withCategories(perCategory("of-x", time.Second, "x"), perCategory("of-y", time.Second, "y"))
+		pool.Lanes, pool.Categories["otp"] = []LanePolicy{{Name: "urgent"}, {Name: "all"}}, "urgent"
+		pool.MaxActive, pool.Defaults.PreferredActive = 2, new(int64(1))
+		s := tell(t, pool)
+		wait := func(category string) WaiterKey {
+			return s.acquire(&Acquire{Pool: "p", Tenant: "a", Category: category, MaxWait: time.Minute}).Waiter
+		}
+		first := s.acquire(&Acquire{Pool: "p", Tenant: "b", Category: "otp"}).Permit
+		second := s.acquire(&Acquire{Pool: "p", Tenant: "c", Category: "otp"}).Permit
+		older, _, urgent := wait(arrival[0]), wait(arrival[1]), wait("otp")
+		s.release(first.Token)
+		want(t, "the first slot goes to", s.Ended()[0].Waiter, urgent)
+		s.release(second.Token)
+		want(t, "with "+arrival[0]+" waiting longer, the second slot goes to", s.Ended()[0].Waiter, older)
+	}
+}
+
+func TestLevel1RejectsThrottledWithoutOneMatchingBucket(t *testing.T) {
+	bucket := func(name string) BucketPolicy {
+		return BucketPolicy{Name: name, Scope: ScopePool, Capacity: 10, Refill: 1, Period: time.Second}
+	}
+	for _, buckets := range [][]BucketPolicy{nil, {bucket("one"), bucket("two")}} {
+		for _, name := range []string{"", "typo"} {
+			s := &story{T: t, State: NewAt(Level1)}
+			s.put(PoolPolicy{Buckets: buckets})
+			s.plan(in(0, "a", "k"))
+			token := s.poll(1)[0].Permit.Token
+			throttled := func(r *Release) { r.Outcome, r.Bucket = OutcomeThrottled, name }
+			want(t, "rejected at level 1", s.release(token, throttled).Err != nil, true)
+			s.do(Upgrade{Level: Level2})
+			want(t, "at level 2", *s.release(token, throttled),
+				ReleaseResult{Result: LeaseReleased, Pool: "p", Tenant: "a", BucketIgnored: name != ""})
 		}
 	}
-	waits := acquire(func(op *Acquire, _ string) { op.MaxWait = time.Minute })
-	for limit, c := range map[string]struct {
-		policy PoolPolicy
-		// ask asks for one thing more in a lane, and says why it was refused.
-		ask  func(s *story, lane, n string) Reason
-		want Reason
+}
+
+func TestTenantOnlyIgnoresThePoolBucketThatItNames(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "shared", Scope: ScopePool, Capacity: 10, Refill: 1, Period: time.Second}}})
+	s.plan(in(0, "a", "k"))
+	res := s.release(s.poll(1)[0].Permit.Token, func(r *Release) { r.Outcome, r.Bucket, r.TenantOnly = OutcomeThrottled, "shared", true })
+	want(t, "result", *res, ReleaseResult{Result: LeaseReleased, Pool: "p", Tenant: "a", BucketIgnored: true})
+	want(t, "rejected at level 1", Level1.Check(&Release{TenantOnly: true}) != nil, true)
+	want(t, "others at level 1", Level1.Check(&Release{}) == nil, true)
+}
+
+func descriptorPool() PoolPolicy {
+	return PoolPolicy{
+		Name: "p", Limits: LimitsPolicy{Keys: 1}, EnvoyOptions: EnvoyOptions{DescriptorLimits: true},
+		Buckets: []BucketPolicy{{Name: "b", Scope: ScopeKey, Key: "k", Capacity: 2, Refill: 2, Period: time.Minute}},
+		Envoy:   []EnvoyRule{{Name: "r", Match: map[string]string{"k": "*"}, Buckets: []string{"b"}}},
+	}
+}
+
+func TestKeyedTakesAreLoggedAndRestored(t *testing.T) {
+	s := NewAt(Level2)
+	apply := func(at time.Duration, op Op) Result {
+		return s.Apply(Entry{Index: s.index + 1, T: Instant(at), Ops: []Op{op}})[0]
+	}
+	apply(0, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{descriptorPool()}}, ExpectedRevision: AnyRevision})
+	for i, step := range []struct {
+		at              time.Duration
+		part            TakePart
+		logged, refused bool
 	}{
-		"entries":            {PoolPolicy{Limits: LimitsPolicy{Entries: 20, EntriesPerTenant: 100}}, planOne, QueueFull},
-		"entries_per_tenant": {PoolPolicy{Limits: LimitsPolicy{EntriesPerTenant: 20}}, planOne, QueueFull},
-		"tenants": {PoolPolicy{Limits: LimitsPolicy{Tenants: 20}}, acquire(func(op *Acquire, n string) { op.Tenant = "t" + n }),
-			Cardinality},
-		"new_tenants_per_second": {PoolPolicy{Limits: LimitsPolicy{NewTenantsPerSecond: 20}},
-			acquire(func(op *Acquire, n string) { op.Tenant = "t" + n }), Cardinality},
-		"request_ids": {PoolPolicy{Limits: LimitsPolicy{RequestIDs: 20}}, acquire(func(op *Acquire, n string) { op.RequestID = n }),
-			Cardinality},
-		"dedupe_keys": {PoolPolicy{Limits: LimitsPolicy{DedupeKeys: 20}}, acquire(func(op *Acquire, n string) { op.DedupeKey = n }),
-			Cardinality},
-		"waiting":            {PoolPolicy{MaxActive: 1, Limits: LimitsPolicy{Waiting: 20}}, waits, QueueFull},
-		"waiting_per_tenant": {PoolPolicy{MaxActive: 1, Limits: LimitsPolicy{WaitingPerTenant: 20}}, waits, QueueFull},
+		{0, TakePart{Key: "a", Tokens: 3}, false, true},
+		{0, TakePart{Key: "a", Tokens: 3, Overdraw: true}, true, true},
+		{0, TakePart{Key: "a", Overdraw: true}, false, true},
+		{0, TakePart{Key: "b", Tokens: 1}, false, true},
+		{30 * time.Second, TakePart{Key: "a", Overdraw: true}, false, false},
+		{30 * time.Second, TakePart{Key: "a"}, false, true},
+		{2 * time.Minute, TakePart{Key: "b", Tokens: 1}, true, false}, // the entry forgets a
 	} {
-		t.Run(limit, func(t *testing.T) {
-			c.policy.Lanes, c.policy.Categories, c.policy.Overrides = lanes, categories, named
-			s := tell(t, c.policy)
-			if c.policy.MaxActive > 0 {
-				s.granted("a")
-			}
-			taken := 0
-			fill := func(lane string) {
-				for ; ; taken++ {
-					if why := c.ask(s, lane, fmt.Sprint(taken)); why != ReasonNone {
-						want(t, "refused in "+lane, why, c.want)
-						return
-					}
-				}
-			}
-			fill("l")
-			want(t, "taken by the lower lane", taken, 18)
-			fill("h")
-			want(t, "taken by both", taken, 20)
-			for _, use := range s.Limits(s.t, "p") {
-				if use.Limit == limit {
-					want(t, "told as", use, LimitUse{limit, 20, 20})
-				}
-			}
-		})
-	}
-}
-
-func planOne(s *story, lane, n string) Reason {
-	spec := in(time.Hour, "a", n)
-	spec.Category = lane
-	return s.plan(spec)[0].Reason
-}
-
-func shedOf(d Decision) Reason {
-	if d.Shed == nil {
-		return ReasonNone
-	}
-	return d.Shed.Reason
-}
-
-// What a limit keeps for the top lane is told with the refusal.
-func TestARefusalTellsTheTenth(t *testing.T) {
-	s := tell(t, PoolPolicy{
-		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, MaxActive: 1,
-		Limits: LimitsPolicy{Waiting: 10, WaitingPerTenant: 10, RequestIDs: 10, DedupeKeys: 10},
-	})
-	s.granted("a")
-	for n := range 9 {
-		s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Minute, DedupeKey: fmt.Sprint(n)})
-	}
-	d := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Minute})
-	want(t, "shed", fmt.Sprint(d.Shed.Blocking[1:]), fmt.Sprint([]Limit{
-		{Name: "limits.waiting", Scope: ScopePool, Capacity: 10, Used: 9, Asked: 1, Reserve: 1, RetryAfter: Absent},
-		{Name: "limits.waiting_per_tenant", Scope: ScopeTenant, Capacity: 10, Used: 9, Asked: 1, Reserve: 1, RetryAfter: Absent},
-	}))
-	d = s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, DedupeKey: "new"})
-	want(t, "shed", fmt.Sprint(d.Shed.Blocking[1:]), fmt.Sprint([]Limit{
-		{Name: "limits.dedupe_keys", Scope: ScopePool, Capacity: 10, Used: 9, Asked: 1, Reserve: 1, RetryAfter: Absent},
-	}))
-}
-
-// A poll counts as of the highest lane that it asks for.
-func TestPollsOfTheTopLaneHaveTheTenth(t *testing.T) {
-	s := tell(t, PoolPolicy{
-		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Limits: LimitsPolicy{RequestIDs: 10},
-	})
-	for n := range 10 {
-		s.plan(in(0, "a", fmt.Sprint(n)))
-		lanes := []string{"low"}
-		if n == 9 {
-			refused := s.do(&NextDue{Pool: "p", MaxItems: 1, RequestID: "low", Lanes: lanes})[0].(*NextDueResult)
-			want(t, "claims of the lower lane's", len(refused.Claims), 0)
-			want(t, "why", refused.refused, Cardinality)
-			lanes = nil
+		step.part.Buckets = []string{"b", DescriptorLimitBucket(time.Hour)}
+		op := &Take{Pool: "p", Parts: []TakePart{step.part}}
+		result, stands := s.DecideTake(Instant(step.at), op)
+		if !stands {
+			result = apply(step.at, op).(*TakeResult)
 		}
-		r := s.do(&NextDue{Pool: "p", MaxItems: 1, RequestID: fmt.Sprint(n), Lanes: lanes})[0].(*NextDueResult)
-		want(t, "claims", len(r.Claims), 1)
+		if stands == step.logged || result.Refused != step.refused {
+			t.Errorf("step %d: logged %v, refused %v", i, !stands, result.Refused)
+		}
+		s = restored(t, s)
 	}
 }
 
-// The most that any tenant has goes up and down with it.
-func TestPeak(t *testing.T) {
-	var p peak
-	has := []int64{0, 0, 0}
-	for _, step := range []struct {
-		tenant int
-		by     int64
-		most   int64
-	}{{0, 1, 1}, {1, 1, 1}, {1, 1, 2}, {0, 1, 2}, {1, -1, 2}, {0, -1, 1}, {2, 1, 1}, {0, -1, 1}, {1, -1, 1}, {2, -1, 0}} {
-		was := has[step.tenant]
-		has[step.tenant] += step.by
-		p.move(was, has[step.tenant])
-		want(t, fmt.Sprint("most of ", has), p.most, step.most)
+func TestEnvoyOptionsNeedLevel2(t *testing.T) {
+	ops := []Op{&Take{Parts: []TakePart{{Key: "k"}}}, &Take{Parts: []TakePart{{Overdraw: true}}}}
+	for _, p := range []PoolPolicy{
+		{EnvoyOptions: EnvoyOptions{Domain: "a/b"}},
+		{EnvoyOptions: EnvoyOptions{DescriptorLimits: true}},
+		{EnvoyOptions: EnvoyOptions{OmitHeaders: true}},
+		{Envoy: []EnvoyRule{{Entries: []EnvoyEntry{{Key: "k"}}}}},
+		{Envoy: []EnvoyRule{{Replaces: []string{"r"}}}},
+		{Envoy: []EnvoyRule{{Overdraw: true}}},
+		{Envoy: []EnvoyRule{{DenyWhenFull: true}}},
+	} {
+		ops = append(ops, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{p}}})
 	}
-	want(t, "counts kept", len(p.tenants), 0)
+	for _, op := range ops {
+		if Level1.Check(op) == nil {
+			t.Errorf("level 1 accepts %+v", op)
+		}
+	}
+}
+
+func TestEnvoyOptionsAreValidated(t *testing.T) {
+	for field, change := range map[string]func(*PoolPolicy){
+		"domain":                  func(p *PoolPolicy) { p.EnvoyOptions.Domain = "other" },
+		"rules[0].entries":        func(p *PoolPolicy) { p.Envoy[0].Entries = []EnvoyEntry{{Key: "k"}} },
+		"rules[0].entries[0].key": func(p *PoolPolicy) { p.Envoy[0].Match, p.Envoy[0].Entries = nil, []EnvoyEntry{{}} },
+		"rules[0].replaces[0]":    func(p *PoolPolicy) { p.Envoy[0].Replaces = []string{"typo"} },
+		"rules[0].buckets[0]": func(p *PoolPolicy) {
+			p.Envoy[0].Overdraw, p.Buckets[0].Scope, p.Buckets[0].Key = true, ScopePool, ""
+		},
+		"rules[0].deny_when_full": func(p *PoolPolicy) {
+			p.Envoy[0].DenyWhenFull, p.Buckets[0].Scope, p.Buckets[0].Key = true, ScopePool, ""
+		},
+		"rules[1].buckets[0]": func(p *PoolPolicy) {
+			p.Envoy = append(p.Envoy, EnvoyRule{Name: "s", Match: map[string]string{"s": "*"}, Buckets: []string{"b"}, Shadow: true})
+		},
+	} {
+		p := descriptorPool()
+		change(&p)
+		if found := (Policy{Pools: []PoolPolicy{p, {Name: "other"}}}).Validate(); len(found) != 1 || !strings.HasSuffix(found[0].Field, ".envoy."+field) {
+			t.Errorf("%s: got %v", field, found)
+		}
+	}
+}
+
+func sharing(max int64, change ...func(*BucketPolicy)) PoolPolicy {
+	b := BucketPolicy{Name: "rate", Scope: ScopePool, Capacity: 10, Refill: 1, Period: time.Second, Share: TokenShare{Max: max, TTL: 10 * time.Second}}
+	for _, f := range change {
+		f(&b)
+	}
+	return PoolPolicy{Buckets: []BucketPolicy{b}}
+}
+
+// lease asks for tokens as one of so many like sidecars.
+func (s *story) lease(node string, tokens, of int64) *LeaseShareResult {
+	s.Helper()
+	r := s.do(&LeaseShare{Pool: "p", Tenant: "a", Tokens: tokens, Node: Node{ID: node, Owned: 1, Total: of}, Nonce: 7})[0].(*LeaseShareResult)
+	if r.Err != nil {
+		s.Fatalf("lease: %v", r.Err)
+	}
+	return r
+}
+
+// What a sidecar holds does not refill, whether it spends it or not, until it is over.
+func TestTokensThatAreHeldDoNotRefill(t *testing.T) {
+	s := tell(t, sharing(10))
+	share := s.lease("n", 6, 1)
+	want(t, "tokens", share.Tokens, 6)
+	for range 4 {
+		s.granted("a")
+	}
+	s.shed("a", PoolRate)
+	s.wait(4 * time.Second)
+	want(t, "what others took is back, and no more", s.left("", "rate"), 4)
+	s.wait(3 * time.Second)
+	want(t, "still", s.left("", "rate"), 4)
+	s.release(share.Permit.Token, func(r *Release) { r.ActualCost = 5 })
+	want(t, "what was not spent is back", s.left("", "rate"), 5)
+	s.wait(2 * time.Second)
+	want(t, "what was spent refills", s.left("", "rate"), 7)
+}
+
+// A share that nobody gives back counts as spent, and is never renewed.
+func TestAShareExpiresAsSpent(t *testing.T) {
+	s := tell(t, sharing(10))
+	token := s.lease("n", 10, 1).Permit.Token
+	shed := s.shed("a", PoolRate)
+	want(t, "no time alone helps", shed.RetryAfter, time.Duration(Absent))
+	want(t, "but that of the share", shed.EarliestExpiry, 10*time.Second)
+	s.wait(5 * time.Second)
+	renewed := s.do(&Renew{Tokens: []Token{token}, TTL: time.Hour})[0].(*RenewResult)
+	want(t, "renewal", renewed.Renewals[0].Result, LeaseCancelled)
+	s.wait(5 * time.Second)
+	want(t, "nothing is back at once", s.left("", "rate"), 0)
+	s.wait(3 * time.Second)
+	want(t, "it refills since", s.left("", "rate"), 3)
+	want(t, "it is over", s.release(token).Result, LeaseLost)
+}
+
+// Sidecars that want more than there is get equal parts as they come, who wants less
+// leaves more to the others, and no crowd of ids gives one more than its part.
+func TestSidecarsGetFairParts(t *testing.T) {
+	s := tell(t, sharing(9))
+	want(t, "the first may hold all", s.lease("n", 5, 1).Tokens, 5)
+	want(t, "the second what is left", s.lease("m", 20, 1).Tokens, 4)
+	r := s.lease("o", 3, 1)
+	want(t, "the third nothing yet, and no limit blocks it", r.Shed != nil && len(r.Shed.Blocking) == 0 && r.Shed.Reason == PoolRate, true)
+	want(t, "until a share ends", r.Shed.EarliestExpiry, 10*time.Second)
+	s = tell(t, sharing(9))
+	s.lease("n", 1, 1)
+	s.lease("m", 2, 1)
+	want(t, "who comes late has all that the others do not want", s.lease("o", 20, 1).Tokens, 6)
+	s = tell(t, sharing(9))
+	want(t, "one of four holds a fourth, rounded up", s.lease("n", 20, 4).Tokens, 3)
+	want(t, "and no more", s.lease("n", 1, 4).Shed != nil, true)
+	s = tell(t, sharing(9))
+	others := s.lease("m", 7, 1).Permit.Token
+	want(t, "who wants much has what is left", s.lease("n", 20, 1).Tokens, 2)
+	s.release(others, func(r *Release) { r.ActualCost = 0 })
+	same := s.lease("o", 20, 1)
+	want(t, "who wants as much has the half, though more is left", same.Tokens, 5)
+	s.release(same.Permit.Token, func(r *Release) { r.ActualCost = 0 })
+	want(t, "and wants little later", s.lease("n", 1, 1).Tokens, 1)
+	want(t, "which is what counts", s.lease("o", 20, 1).Tokens, 6)
+}
+
+// A lowered capacity takes nothing back from who holds it, and forgives no more than
+// what the bucket can't owe.
+func TestAShareOutlivesItsPolicy(t *testing.T) {
+	s := tell(t, sharing(10))
+	token := s.lease("n", 10, 1).Permit.Token
+	s.put(sharing(1, func(b *BucketPolicy) { b.Capacity = 2 }))
+	s.shed("a", PoolRate)
+	s.wait(3 * time.Second)
+	s.shed("a", PoolRate)
+	s.release(token)
+	s.wait(2 * time.Second)
+	s.shed("a", PoolRate)
+	s.wait(time.Second)
+	s.granted("a")
+	s.wait(time.Second)
+	token = s.lease("n", 1, 1).Permit.Token
+	s.put(PoolPolicy{Buckets: []BucketPolicy{{Name: "other", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}}})
+	want(t, "it can be given back", s.release(token, func(r *Release) { r.ActualCost = 0 }).Result, LeaseReleased)
+	want(t, "to no bucket that did not lend it", s.left("", "other"), 1)
+}
+
+// Where some bucket is not shared there are no shares, and more than so many there are
+// not at a time.
+func TestWhatIsNotShared(t *testing.T) {
+	ask := &LeaseShare{Pool: "p", Tenant: "a", Tokens: 1, Node: Node{ID: "n", Owned: 1, Total: 1}}
+	refused := func(what string, p PoolPolicy) {
+		t.Helper()
+		if err := tell(t, p).do(ask)[0].(*LeaseShareResult).Err; err == nil || err.Reason != NotShared {
+			t.Errorf("%s: %v, want NOT_SHARED", what, err)
+		}
+	}
+	refused("no bucket", PoolPolicy{})
+	mixed := sharing(10)
+	mixed.Buckets = append(mixed.Buckets, BucketPolicy{Name: "own", Scope: ScopeTenant, Capacity: 1, Refill: 1, Period: time.Second})
+	refused("a bucket without a share", mixed)
+	shadow := sharing(10)
+	shadow.Shadow = true
+	refused("a pool that only watches", shadow)
+	mixed.Buckets[1].Share.Max = 1
+	mixed.Overrides = []TenantPolicy{{ID: "a", Buckets: map[string]BucketOverride{"own": {Blocked: true}}}}
+	refused("a tenant whose bucket is blocked", mixed)
+	few := sharing(10)
+	few.Limits.Shares = 1
+	s := tell(t, few)
+	s.lease("n", 1, 1)
+	shed := s.lease("m", 1, 1).Shed
+	want(t, "one too many", shed.Reason, Cardinality)
+	want(t, "by limits.shares", shed.Blocking[0].Name, "limits.shares")
 }

@@ -1,69 +1,123 @@
 package admission
 
 import (
+	"fmt"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
-// A released permit is known as such for ten minutes; then its token says no more
-// than one that was never granted.
-func TestReleasedPermitsAreRememberedForTheWindow(t *testing.T) {
-	s := tell(t, PoolPolicy{})
-	p := s.granted("a")
-	s.release(p.Token)
-	s.wait(idempotency.Window - 1)
-	want(t, "just inside the window", s.release(p.Token).Result, LeaseAlreadyReleased)
-	renewed := s.do(&Renew{Tokens: []Token{p.Token}})[0].(*RenewResult)
-	want(t, "renewing it", renewed.Renewals[0].Result, LeaseAlreadyReleased)
-	want(t, "whose it was", renewed.Tenant, "a")
-	s.wait(1)
-	want(t, "after the window", s.release(p.Token).Result, LeaseLost)
-	want(t, "rows left", s.permits.ended.Len(), 0)
+// crowd is how many tenants come once in a test of the heap, and how many of them
+// at most are known at a time.
+func crowd() (tenants, atOnce int) {
+	if os.Getenv("ADMIT_NIGHTLY") != "" {
+		return 1_000_000, 100_000
+	}
+	return 20_000, 10_000
 }
 
-// As many are remembered as the limit says, the youngest.
-func TestReleasedPermitsAreLimited(t *testing.T) {
-	s := tell(t, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 2}})
-	var tokens []Token
-	for range 3 {
-		tokens = append(tokens, s.granted("a").Token)
-	}
-	for _, token := range tokens {
-		s.release(token)
-	}
-	for i, wanted := range []LeaseResult{LeaseLost, LeaseAlreadyReleased, LeaseAlreadyReleased} {
-		want(t, "release again", s.release(tokens[i]).Result, wanted)
+// A million tenants that each ask once, or have one entry, leave the heap where it
+// was when they are forgotten: with them go their permits, entries, request ids,
+// dedupe keys, and the room that was made for all these.
+func TestOneOffTenantsLeaveTheHeapAtBase(t *testing.T) {
+	for what, visit := range map[string]func(s *story, from, n int){
+		"Acquire and Release":      visitByAcquire,
+		"Schedule, claim and DONE": visitBySchedule,
+	} {
+		t.Run(what, func(t *testing.T) {
+			tenants, atOnce := crowd()
+			s := tell(t, PoolPolicy{
+				Buckets:       []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 5, Refill: 1, Period: time.Second}},
+				DoneRetention: time.Minute,
+				Limits: LimitsPolicy{
+					Tenants: int64(atOnce) * 2, NewTenantsPerSecond: int64(atOnce) * 2,
+				},
+			})
+			s.quick = true
+			visit(s, 0, 1)
+			s.forgetAll()
+			base := liveHeap()
+			most := base
+			for from := 0; from < tenants; from += atOnce {
+				visit(s, from, atOnce)
+				most = max(most, liveHeap())
+				s.forgetAll()
+			}
+			left := liveHeap()
+			t.Logf("%d tenants, %d at once: base %d, most %d, left %d bytes", tenants, atOnce, base, most, left)
+			if most < base+int64(atOnce)*500 {
+				t.Errorf("the crowd took %d bytes: nothing is shown", most-base)
+			}
+			if left > base+roomOfAnEntry {
+				t.Errorf("%d bytes are left of %d", left-base, most-base)
+			}
+			check(t, s.State)
+		})
 	}
 }
 
-// No log entry forgets more than its bound; those beyond the window that are still
-// there count as forgotten.
-func TestForgettingIsBounded(t *testing.T) {
-	s := tell(t, PoolPolicy{})
-	s.quick = true
-	var asks []Op
-	for i := range forgetBatch + 10 {
-		asks = append(asks, &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: string(rune('a'+i%26)) + string(rune('0'+i/26))})
-	}
-	s.do(asks...)
+const (
+	// visitors is how many tenants one entry is about: what comes due in the entry that
+	// plans it and in the next.
+	visitors = 2 * promoteBudget / moveCost
+	// roomOfAnEntry is what a state keeps to work with: as much as its largest entry
+	// needed, however many tenants there were.
+	roomOfAnEntry = 128 << 10
+)
+
+// forgetAll lets time pass until everything that can be is forgotten.
+func (s *story) forgetAll() {
+	s.Helper()
+	known := func() int { return s.tenants.Len() + s.requestIDs() + s.permits.ended.Len() + s.dones.Len() }
 	s.wait(idempotency.Window)
-	want(t, "ids after one entry", s.requestIDs(), 10)
-	last := asks[len(asks)-1].(*Acquire)
-	s.wait(0)
-	want(t, "ids after two", s.requestIDs(), 0)
-	want(t, "replayed", s.acquire(last).Replayed, false)
-	check(t, s.State)
+	for before := known(); before > 0; {
+		s.wait(2 * time.Second)
+		now := known()
+		if now >= before {
+			s.Fatalf("%d rows stay", now)
+		}
+		before = now
+	}
 }
 
-// A request id whose time is over may be used again before it is forgotten.
-func TestAnIDOfBeforeIsReplaced(t *testing.T) {
-	s := tell(t, PoolPolicy{})
-	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}
-	s.acquire(ask)
-	s.wait(idempotency.Window + time.Second)
-	want(t, "replayed", s.acquire(ask).Replayed, false)
-	s.wait(idempotency.Window - 1)
-	want(t, "replayed within its own window", s.acquire(ask).Replayed, true)
+func visitByAcquire(s *story, from, n int) {
+	for begin := from; begin < from+n; begin += visitors {
+		var asks, releases []Op
+		for i := range min(visitors, from+n-begin) {
+			id := fmt.Sprint("t", begin+i)
+			asks = append(asks, &Acquire{Pool: "p", Tenant: id, Cost: 1, RequestID: id, DedupeKey: id, LockKey: id})
+		}
+		for _, r := range s.do(asks...) {
+			d := r.(*AcquireResult).Decision
+			if d.Shed != nil {
+				s.Fatalf("shed %s", d.Shed.Reason)
+			}
+			releases = append(releases, &Release{Token: d.Permit.Token, Outcome: OutcomeDone, ActualCost: Absent, RetryAfter: Absent})
+		}
+		s.do(releases...)
+		s.wait(time.Millisecond)
+	}
+}
+
+func visitBySchedule(s *story, from, n int) {
+	for begin := from; begin < from+n; begin += visitors {
+		var specs []EntrySpec
+		for i := range min(visitors, from+n-begin) {
+			id := fmt.Sprint("t", begin+i)
+			specs = append(specs, EntrySpec{Tenant: id, Key: id, Route: id, Group: id, Relative: true})
+		}
+		for _, row := range s.plan(specs...) {
+			want(s, "scheduled", row.Status, Scheduled)
+		}
+		r := s.do(&NextDue{Pool: "p", MaxItems: visitors, RequestID: fmt.Sprint(begin)})[0].(*NextDueResult)
+		want(s, "claims", len(r.Claims), len(specs))
+		var releases []Op
+		for _, c := range r.Claims {
+			releases = append(releases, &Release{Token: c.Permit.Token, Outcome: OutcomeDone, ActualCost: Absent, RetryAfter: Absent})
+		}
+		s.do(releases...)
+		s.wait(time.Millisecond)
+	}
 }

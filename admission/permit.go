@@ -1,12 +1,28 @@
 package admission
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
+
+// permits stores the permits of all pools, live or recently ended, and finds them by token.
+type permitTable struct {
+	*counters
+	live collection.Tree[permitItem]
+	// parts are the entries' parts of batch permits.
+	parts collection.Tree[partItem]
+	ended collection.Tree[endedItem]
+	nodes collection.Tree[nodeHolding]
+}
+
+func newPermitTable(c *counters) permitTable {
+	return permitTable{
+		counters: c, live: collection.NewTree(permitLess), parts: collection.NewTree(partLess),
+		ended: collection.NewTree(endedLess), nodes: collection.NewTree(nodeHoldingLess),
+	}
+}
 
 // permitKey is where in the log a permit was granted.
 type permitKey struct {
@@ -114,117 +130,6 @@ func (pt *permitTable) writePermit(p *permitRow) *permitRow {
 	return &row
 }
 
-// grantSpec is what a grant is to be like.
-type grantSpec struct {
-	limit.Usage
-	ttl        time.Duration
-	nonce      uint64
-	worker     string
-	entry      string
-	occurrence uint64
-	node       string
-	lock, job  string
-	// rateOnly says that it takes tokens only; there is a permit to settle by only
-	// if settle says so.
-	rateOnly, settle bool
-}
-
-// grant charges everything and creates the permit. The demand must not be in an
-// order, and whatever it consults must have been tested.
-func (s *State) grant(f *flow, spec grantSpec) *permitRow {
-	s.registerFlow(f)
-	kind := f.kind()
-	amount := f.amountOf(&spec, kind)
-	s.takeTokens(f, &spec.Usage)
-	s.fair.charge(f, kind, amount)
-	p := s.permits.newPermit(f, spec)
-	switch unit := f.lane.pool.fairness.Unit; {
-	case unit == UnitCost:
-		p.billedUnit = unit
-	case unit == UnitTime && !spec.rateOnly:
-		p.billedUnit, p.billed = unit, amount
-	}
-	p.generation, p.borrowed = f.tenant.pool.buckets.Generation(), kind == borrowing
-	if p.uncounted = spec.rateOnly; spec.rateOnly && !spec.settle {
-		p.token = Token{}
-		s.noteIdle(f.tenant)
-		return p
-	}
-	s.insertPermit(p)
-	if s.featureLevel.has(boundedRefunds) {
-		s.writeBuckets(f.tenant).OpenRefund(&p.Usage, p.fence)
-	}
-	return p
-}
-
-// newPermit makes a permit that nothing was charged for.
-func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
-	pt.grants++
-	pt.positions++
-	spec.Category = f.lane.pool.namedCategory(spec.Category)
-	ttl := cmp.Or(spec.ttl, f.tenant.pool.permitTTL)
-	return &permitRow{
-		version: pt.version,
-		token:   Token{Epoch: pt.epoch, Index: pt.index, Position: pt.positions, Nonce: spec.nonce},
-		fence:   int64(pt.epoch)<<fenceBits | pt.grants,
-		flow:    f,
-		granted: pt.t,
-		expires: pt.lease().Add(ttl),
-		ttl:     ttl, Usage: spec.Usage, entry: spec.entry, occurrence: spec.occurrence, worker: spec.worker, node: spec.node, lock: spec.lock, job: spec.job,
-	}
-}
-
-// fenceBits is where a fence's epoch begins.
-const fenceBits = 48
-
-// insertPermit enters a live permit into the state. What is in use is counted here and in
-// drop, nowhere else.
-func (s *State) insertPermit(p *permitRow) {
-	s.permits.live.Load(permitItem{p.token.key(), p})
-	s.permits.addExpiry(p)
-	s.lend(p)
-	p.count(1)
-	s.permits.countOnNode(p, 1)
-	t := p.flow.tenant
-	s.waiters.takeLock(t, p.lock)
-	s.takeJob(p)
-	s.setIdle(t, 0, false)
-}
-
-// removePermit takes a permit out of the state, with its job done or not.
-func (s *State) removePermit(p *permitRow, done bool) {
-	s.permits.live.Delete(permitItem{permitKey: p.token.key()})
-	s.permits.removeExpiry(p)
-	s.writeBuckets(p.flow.tenant).CloseRefund(&p.Usage, p.fence)
-	s.fair.billEnd(p)
-	p.count(-1)
-	s.permits.countOnNode(p, -1)
-	t := p.flow.tenant
-	s.waiters.freeLock(t, p.lock)
-	s.freeJob(t, p.job, done)
-	s.fair.markTenantDirty(t)
-	s.noteIdle(t)
-}
-
-func (p *permitRow) count(n int64) {
-	f := p.flow
-	f.lane.permits += n
-	f.tenant.permits += n
-	if p.uncounted {
-		return
-	}
-	if p.borrowed {
-		f.lane.borrowed += n
-	}
-	debt, weight := f.tenant.debt(), f.tenant.holdingWeight()
-	f.active += n
-	f.lane.active += n
-	f.tenant.active += n
-	f.tenant.pool.active += n
-	f.tenant.pool.debt += f.tenant.debt() - debt
-	f.tenant.pool.holderWeight += f.tenant.holdingWeight() - weight
-}
-
 // addExpiry uses Load, which is Set without a search for what comes last, as most do.
 func (pt *permitTable) addExpiry(p *permitRow) {
 	p.flow.tenant.pool.expiries.Load(p.expiry())
@@ -252,15 +157,6 @@ func (pt *permitTable) removeExpiry(p *permitRow) {
 	}
 	if p.shareAsked > 0 {
 		p.flow.tenant.removeShare(p.expiry())
-	}
-}
-
-// takeTokens charges every bucket that applies to the usage.
-func (s *State) takeTokens(f *flow, u *limit.Usage) {
-	f.tenant.markCharged()
-	for b := range s.writeBuckets(f.tenant).Buckets(limit.AllScopes, u) {
-		b.Take(b.Charge())
-		s.noteUse(f, &b, b.Charge(), true)
 	}
 }
 
@@ -292,19 +188,13 @@ func (pt *permitTable) viewOf(ref permitRef, now Instant) Permit {
 	return v
 }
 
-// permits stores the permits of all pools, live or recently ended, and finds them by token.
-type permitTable struct {
-	*counters
-	live collection.Tree[permitItem]
-	// parts are the entries' parts of batch permits.
-	parts collection.Tree[partItem]
-	ended collection.Tree[endedItem]
-	nodes collection.Tree[nodeHolding]
-}
-
-func newPermitTable(c *counters) permitTable {
-	return permitTable{
-		counters: c, live: collection.NewTree(permitLess), parts: collection.NewTree(partLess),
-		ended: collection.NewTree(endedLess), nodes: collection.NewTree(nodeHoldingLess),
+// ownerOf returns the pool and the tenant of a permit that is live or ended recently.
+func (pt *permitTable) ownerOf(p *permitRow, token Token) (pool, tenant string) {
+	if p != nil {
+		return p.flow.tenant.pool.name, p.flow.tenant.id
 	}
+	if e := pt.endedPermit(token); e != nil {
+		return e.pool.name, e.tenant
+	}
+	return "", ""
 }

@@ -96,34 +96,6 @@ type ReportResult struct {
 	Err *Error
 }
 
-// Shed is a refusal: why, and when to come back.
-type Shed struct {
-	Reason Reason
-	// Lane is the one that the request's category means.
-	Lane     string
-	Blocking []Limit
-	// RetryAfter, PollAfter and EarliestExpiry are whole milliseconds, rounded
-	// up, or Absent.
-	RetryAfter     time.Duration
-	PollAfter      time.Duration
-	EarliestExpiry time.Duration
-	// MaxGrantable is set with NeverGrantable, else Absent.
-	MaxGrantable int64
-}
-
-// Limit is one limit that blocks a request.
-type Limit struct {
-	Name     string
-	Scope    Scope
-	Capacity int64
-	Used     int64
-	Asked    int64
-	Reserve  int64
-	// RetryAfter is whole milliseconds, rounded up, or Absent.
-	RetryAfter time.Duration
-	Holders    int64
-}
-
 // AcquireResult is the result of Acquire.
 type AcquireResult struct {
 	Decision Decision

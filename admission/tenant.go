@@ -147,3 +147,65 @@ func (t *tenant) activeUpTo(rank int) int64 {
 func (t *tenant) atCap() bool {
 	return t.config.maxActive > 0 && t.active >= t.config.maxActive
 }
+
+// debt is by how much the tenant's permits exceed its cap.
+func (t *tenant) debt() int64 {
+	if t.config.maxActive == 0 {
+		return 0
+	}
+	return max(t.active-t.config.maxActive, 0)
+}
+
+// activeFrom counts the tenant's live permits in lanes of at least that rank.
+func (t *tenant) activeFrom(rank int) int64 {
+	n := int64(0)
+	for _, f := range t.flows {
+		if f.lane.rank >= rank {
+			n += f.active
+		}
+	}
+	return n
+}
+
+// laneFull says whether a cap of the tenant's on the lane, or on one above it
+// that counts it in, lets it hold no more permits there.
+func (t *tenant) laneFull(l *lane) bool {
+	for rank := range t.config.laneMax[:min(l.rank+1, len(t.config.laneMax))] {
+		if t.laneCapped(rank) {
+			return true
+		}
+	}
+	return false
+}
+
+// laneCapped says whether the tenant's cap on the lanes from rank down is reached.
+func (t *tenant) laneCapped(rank int) bool {
+	limit := t.config.laneMax[rank]
+	return limit > 0 && t.activeFrom(rank) >= limit
+}
+
+// refused says why the pool admits nothing of the tenant, or nothing.
+func (t *tenant) refused() *Error {
+	switch {
+	case t.pool.draining:
+		return poolNotFound(t.pool.name)
+	case t.pool.refuseUnknown && t.unconfigured():
+		return unknownTenant(t.pool.name, t.id)
+	}
+	return nil
+}
+
+// laneFor returns the lane that the category means for the tenant, if the pool
+// takes anything new of it.
+func (t *tenant) laneFor(category string) (*lane, *Error) {
+	if err := t.refused(); err != nil {
+		return nil, err
+	}
+	if category == "" {
+		return t.config.lane, nil
+	}
+	if l := t.pool.categories[category]; l != nil {
+		return l, nil
+	}
+	return nil, unknownCategory(t.pool.name, category)
+}

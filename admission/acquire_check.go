@@ -1,0 +1,311 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// limitCheck collects what blocks one permit.
+type limitCheck struct {
+	state *State
+	pool  *pool
+	flow  *flow
+	need  need
+	now   Instant
+	// holder is who reserves the pool's tokens before it, if anybody does. One that lacks
+	// none is served by the next entry.
+	holder *position
+	// reservers are the waiters before it that reserve buckets of its category.
+	reservers []queueHead
+	// ownShort is an earlier waiter of its flow that lacks the tenant's tokens, or nil.
+	ownShort *waiter
+
+	reason   Reason
+	blocking []Limit
+	readyAt  Instant // when time alone has freed every limit so far, or never
+	// expires is when, on the lease clock, the first of the permits ends that hold
+	// what blocks, or never.
+	expires      Instant
+	maxGrantable int64 // the greatest cost that can ever pass
+	// commonShort counts the POOL buckets without categories that block it.
+	commonShort int
+	// onlyPoolTokens means that nothing else does.
+	onlyPoolTokens bool
+	// final says that something blocks for which waiting can't help.
+	final bool
+	// permanent says that something blocks that neither time nor a release frees.
+	permanent bool
+	// full asks for what lets it pass as well: consulted is every limit then.
+	full      bool
+	consulted []Consulted
+	// take and part are set for a part of a Take: only the buckets that it names are
+	// tested, for what the parts before it take as well.
+	take *takeCheck
+	part *TakePart
+}
+
+func (s *State) newLimitCheck(f *flow, n need, now Instant) *limitCheck {
+	c := &limitCheck{need: n}
+	c.begin(s, f, now)
+	return c
+}
+
+func (c *limitCheck) begin(s *State, f *flow, now Instant) {
+	c.state, c.pool, c.flow, c.now, c.readyAt, c.expires, c.maxGrantable = s, f.tenant.pool, f, now, now, logtime.Never, Absent
+}
+
+// checkLimits tests one permit against every limit.
+func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
+	c := s.newLimitCheck(f, n, now)
+	if holder, ok := s.fair.reservation(c.pool, now); ok && f.goesAfter(n, holder) {
+		c.holder = new(holder)
+	}
+	c.run()
+	return c
+}
+
+// checkAcquire says in the zero examination x why the ask is held back: every limit that blocks it, the first
+// reason by precedence, and when a lone retry would succeed. With reserved it
+// comes after the holder of the pool's tokens.
+func (s *State) checkAcquire(c *limitCheck, a *pendingAcquire, now Instant, holder position, reserved bool) {
+	c.begin(s, a.flow, now)
+	c.need = a.op.need()
+	if reserved {
+		c.holder = new(holder)
+	}
+	c.runAcquire(a)
+}
+
+// runAcquire tests the ask against every limit, those of the pool's memory too.
+func (c *limitCheck) runAcquire(a *pendingAcquire) {
+	c.run()
+	t, l, limits, now := a.flow.tenant, a.flow.lane, &c.pool.limits, c.now
+	for _, full := range t.fullLimits(l, now) {
+		c.add(Cardinality, full.limit, full.opensAt)
+	}
+	if a.op.RequestID != "" {
+		ids := int64(c.pool.seen.Requests())
+		limit := l.memoryLimit("limits.request_ids", ScopePool, limits.RequestIDs, ids)
+		c.consult(onlyIf(a.requestIDsFull(now), Cardinality), limit, c.pool.requestsFreeAt(l))
+	}
+	if a.op.DedupeKey != "" {
+		limit := l.memoryLimit("limits.dedupe_keys", ScopePool, limits.DedupeKeys, int64(c.pool.jobs.Len()))
+		c.consult(onlyIf(a.jobsFull(), Cardinality), limit, logtime.Never)
+	}
+	c.readyAt = t.returnsAt(l, c.readyAt)
+	if a.op.MaxWait == 0 || c.reason == ReasonNone || c.final {
+		return // it would not wait
+	}
+	all := l.memoryLimit("limits.waiting", ScopePool, limits.Waiting, c.pool.waiting)
+	c.consult(onlyIf(all.full(), QueueFull), all, logtime.Never)
+	own := l.memoryLimit("limits.waiting_per_tenant", ScopeTenant, limits.WaitingPerTenant, t.waiting)
+	c.consult(onlyIf(own.full(), QueueFull), own, logtime.Never)
+}
+
+func (c *limitCheck) run() {
+	c.duplicate()
+	c.pauses()
+	if rules := c.flow.lane.batch; rules.Only {
+		c.consult(onlyIf(c.need.single, BatchOnly), Limit{Name: "batch.only", Scope: ScopeLane, Capacity: rules.Size, Asked: 1}, logtime.Never)
+	}
+	c.slots()
+	c.lockBusy()
+	if l := c.flow.lane; l.yield != nil || l.yielding {
+		c.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, logtime.Never)
+	}
+	if c.pool.buckets.Selective() != 0 {
+		c.reservers = c.flow.reservers(&c.need, c.now)
+	}
+	c.ownShort = c.flow.shortWaiter(c.need.seq, c.now)
+	if c.part == nil {
+		c.buckets(limit.AllScopes)
+	} else {
+		c.buckets(limit.PoolScope | limit.TenantScope) // a Take lists its KEY buckets last
+	}
+	c.onlyPoolTokens = c.commonShort > 0 && c.commonShort == len(c.blocking)
+	if h := c.holder; h != nil && c.reason == ReasonNone && shortageAt(*h, c.now) == 0 {
+		c.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, logtime.Never)
+	}
+}
+
+func (c *limitCheck) duplicate() {
+	if c.need.job == "" {
+		return
+	}
+	live, done := c.flow.tenant.duplicate(c.need.job, c.now)
+	l := Limit{Name: "dedupe_key", Scope: ScopeTenant, Capacity: 1, Asked: 1}
+	if live || done {
+		l.Used = 1
+	}
+	if live {
+		l.Holders = 1
+	}
+	c.consultHeld(onlyIf(live || done, Duplicate), l, c.state.permits.jobEnds(c.flow.tenant, c.need.job))
+	c.permanent = c.permanent || done && !live
+}
+
+func (c *limitCheck) lockBusy() {
+	t, key := c.flow.tenant, c.need.lock
+	if key == "" {
+		return
+	}
+	holders := t.lockHolders(key)
+	c.consultHeld(onlyIf(t.lockBusy(key, c.need.seq), LockBusy), Limit{
+		Name: "lock_key", Scope: ScopeTenant, Capacity: c.pool.lockMax, Used: holders, Asked: 1, Holders: holders,
+	}, t.lockEnds(key))
+}
+
+// consult notes a limit: one that blocks for a reason, or lets it pass.
+func (c *limitCheck) consult(why Reason, l Limit, readyAt Instant) {
+	switch {
+	case why != ReasonNone:
+		c.add(why, l, readyAt)
+	case c.full:
+		l.RetryAfter = Absent
+		c.consulted = append(c.consulted, Consulted{Limit: l})
+	}
+}
+
+// add notes a limit that blocks.
+func (c *limitCheck) add(why Reason, l Limit, readyAt Instant) {
+	c.reason = firstReason(c.reason, why)
+	c.readyAt = max(c.readyAt, readyAt)
+	c.permanent = c.permanent || why.permanent()
+	c.final = c.final || why.final()
+	l.RetryAfter = untilMillis(c.now, readyAt)
+	c.blocking = append(c.blocking, l)
+	if c.full {
+		c.consulted = append(c.consulted, Consulted{l, why})
+	}
+}
+
+func (c *limitCheck) pauses() {
+	if c.flow.tenant.paused() {
+		c.add(Paused, Limit{Name: "paused", Scope: ScopeTenant, Asked: 1}, logtime.Never)
+	}
+	if c.flow.lane.paused {
+		c.add(Paused, Limit{Name: "paused", Scope: ScopeLane, Asked: 1}, logtime.Never)
+	}
+}
+
+func (c *limitCheck) slots() {
+	t, p, l := c.flow.tenant, c.pool, c.flow.lane
+	if c.need.rateOnly {
+		return
+	}
+	if most := t.config.maxActive; most > 0 {
+		c.consultHeld(onlyIf(t.atCap(), TenantCap), slotLimit("max_active", ScopeTenant, most, t.active), t.firstExpiry(0))
+	}
+	c.laneCaps()
+	if p.maxActive == 0 {
+		return
+	}
+	c.consultHeld(onlyIf(p.active >= p.maxActive, PoolCap), slotLimit("max_active", ScopePool, p.maxActive, p.active), p.firstExpiry(0))
+	for _, above := range p.lanes[:l.rank+1] {
+		if above.leaveSlots > 0 {
+			limit := slotLimit("leave_slots", ScopeLane, p.maxActive, p.activeFrom(above.rank))
+			limit.Reserve = above.leaveSlots
+			c.consultHeld(onlyIf(limit.Used >= p.maxActive-above.leaveSlots, PoolCap), limit, p.firstExpiry(above.rank))
+		}
+	}
+	if c.need.noWait && t.slotReserve() > 0 && p.active < p.maxActive {
+		limit := slotLimit("max_active", ScopePool, p.maxActive, p.active)
+		limit.Reserve = t.slotReserve()
+		c.consultHeld(onlyIf(t.slotsReserved(), FairShare), limit, p.firstExpiry(0))
+	}
+	if k := c.flow.kind(); p.keptFor(l, k) > 0 {
+		limit := slotLimit("preferred_active", ScopePool, p.maxActive, p.active)
+		limit.Reserve = p.keptFor(l, k)
+		c.consultHeld(onlyIf(l.reclaimed(k), ReclaimWait), limit, p.firstExpiry(0))
+	}
+}
+
+func (c *limitCheck) laneCaps() {
+	t := c.flow.tenant
+	for rank, limit := range t.config.laneMax {
+		if limit > 0 && rank <= c.flow.lane.rank {
+			own := slotLimit("lane_max_active", ScopeTenant, limit, t.activeFrom(rank))
+			c.consultHeld(onlyIf(t.laneCapped(rank), LaneCap), own, t.firstExpiry(rank))
+		}
+	}
+}
+
+// slotLimit is a limit on permits, of which one more is asked for.
+func slotLimit(name string, scope Scope, capacity, used int64) Limit {
+	return Limit{Name: name, Scope: scope, Capacity: capacity, Used: used, Asked: 1, Holders: used}
+}
+
+// shed returns the examination's outcome as an answer.
+func (c *limitCheck) shed() *Shed {
+	shed := &Shed{
+		Reason: c.reason, Lane: c.flow.lane.name, Blocking: c.blocking, MaxGrantable: c.maxGrantable,
+		RetryAfter: untilMillis(c.now, c.readyAt), PollAfter: Absent, EarliestExpiry: Absent,
+	}
+	if c.expires != logtime.Never {
+		shed.EarliestExpiry = ceilMillis(max(c.expires.Sub(c.now.Add(-c.state.leaseOffset)), 0))
+	}
+	if shed.RetryAfter == Absent && !c.permanent {
+		shed.PollAfter = longestPoll
+		if shed.EarliestExpiry != Absent {
+			shed.PollAfter = min(shed.PollAfter, max(shed.EarliestExpiry, time.Millisecond))
+		}
+	}
+	return shed
+}
+
+// longestPoll is the advice where nothing better is known.
+const longestPoll = time.Second
+
+// What needs a release is freed at the latest when a permit expires that holds it.
+
+// consultHeld consults a limit that permits hold, the first of which ends at that time of
+// the lease clock, or never where there is none.
+func (c *limitCheck) consultHeld(why Reason, l Limit, ends Instant) {
+	c.consult(why, l, logtime.Never)
+	if why != ReasonNone {
+		c.expires = min(c.expires, ends)
+	}
+}
+
+// firstExpiry returns when the first of the permits ends that hold a slot in the
+// lanes from rank down.
+func (p *pool) firstExpiry(rank int) Instant {
+	at := logtime.Never
+	for _, l := range p.lanes[rank:] {
+		if first, ok := l.slots.Min(); ok {
+			at = min(at, first.at)
+		}
+	}
+	return at
+}
+
+// firstExpiry is the same of one tenant.
+func (t *tenant) firstExpiry(rank int) Instant {
+	at := logtime.Never
+	for _, f := range t.flows {
+		if f.lane.rank >= rank && len(f.slots) > 0 {
+			at = min(at, f.slots[0].ends)
+		}
+	}
+	return at
+}
+
+// lockEnds returns when the first of the permits ends that hold the tenant's key.
+func (t *tenant) lockEnds(key string) Instant {
+	if l := t.pool.locks.Get(lockName{t, key}); l != nil {
+		if first, ok := l.permits.Min(); ok {
+			return first.at
+		}
+	}
+	return logtime.Never
+}
+
+// jobEnds returns when the permit ends that does the tenant's job.
+func (pt *permitTable) jobEnds(t *tenant, key string) Instant {
+	if j := t.pool.jobs.Get(jobName{t.id, key}); j != nil && j.live {
+		return pt.get(j.permit).expires
+	}
+	return logtime.Never
+}

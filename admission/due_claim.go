@@ -1,0 +1,224 @@
+package admission
+
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// serveDue gives the demand's next entry to the first poll that takes it. A
+// demand whose cycle is full for every poll is set aside until the end, and so is one
+// with more overdue entries than this log entry may bury. checked is the usage that the
+// pool has tokens for.
+func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
+	to := d.pollFor(f)
+	if to == nil || d.deadLettered == overdueLimit && d.due.overdue(d.fair.firstEntry(f)) {
+		d.fair.dequeue(f, fromEntries)
+		d.fair.updateTotals(f)
+		f.skipped = true
+		d.fair.markDirty(f)
+		return
+	}
+	switch e, ok := d.head(f); {
+	case !ok, f.lane.pool.weighsEntries() && e.usage() != *checked: // the wall clock stepped back
+	case d.due.overdue(e):
+		d.deadLettered = min(d.deadLettered+1, overdueLimit)
+		d.missDeadline(e)
+	default:
+		d.fair.dequeueAll(f)
+		d.claim(to, f, e)
+	}
+	d.fair.requeueTenant(f.tenant)
+	d.moved(f.tenant)
+}
+
+// pollFor returns the first poll that takes the demand's next entry, or nil.
+func (d *dispatch) pollFor(f *flow) *poll {
+	for _, q := range d.polls {
+		if q.takes(f) && !d.permits.nodeFull(q.op.Node, f.tenant) {
+			return q
+		}
+	}
+	return nil
+}
+
+// head returns the demand's next entry: the first of the route whose turn it is.
+// A wall clock that stepped back can leave queues ready whose head is not due any
+// more; they go dormant again.
+func (d *dispatch) head(f *flow) (*dueEntry, bool) {
+	for !f.ring.empty() {
+		q := f.ring.front.ready[0]
+		if first, _ := d.due.firstQueued(q); first.at.first <= d.w {
+			return first.entry, true
+		}
+		d.due.unready(q)
+	}
+	return nil, false
+}
+
+// claim grants the entry's permit to the poll, or one for a batch that begins with
+// it.
+func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
+	u := e.usage()
+	entries := []*dueEntry{d.begin(f, e)}
+	for room := d.roomIn(q, f, e); int64(len(entries)) < room; {
+		e, ok := d.head(f)
+		if !ok || !d.due.joinsBatch(e, entries[0]) {
+			break
+		}
+		entries = append(entries, d.begin(f, e))
+	}
+	if len(entries) > 1 {
+		d.claimBatch(q, f, entries)
+		return
+	}
+	e = entries[0]
+	p := d.grant(f, grantSpec{
+		Usage: u, ttl: q.op.TTL, nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID, entry: e.key, occurrence: e.occurrence,
+	})
+	e.claim = p.token.key()
+	q.count(f)
+	q.take(d.claimOf(permitRef{permit: p}, e))
+}
+
+// begin takes the entry out of its queue for another attempt.
+func (d *dispatch) begin(f *flow, e *dueEntry) *dueEntry {
+	d.due.rotate(f.ring.front)
+	d.due.dequeue(e)
+	e = d.due.writeEntry(e)
+	e.state = entryClaimed
+	e.attempts++
+	if e.recur != nil {
+		next, skipped := e.recur.measure(e.first, d.w)
+		e.recur = &next
+		f.tenant.pool.skipped += skipped
+	}
+	return e
+}
+
+// A batch is one permit for several entries of one tenant: one slot, one call of
+// the provider. Each entry has its part of it, with a token and an outcome of its
+// own. The parts stand in State.parts, those of one permit side by side; the slot
+// is free when the last is gone.
+
+// batches says whether the poll is given batches of the demand.
+func (q *poll) batches(f *flow) bool { return q.op.Batch && f.lane.batch.Size > 0 }
+
+// roomIn returns how many of the demand's entries may go into one permit of the
+// poll: no more than there are tokens for.
+func (d *dispatch) roomIn(q *poll, f *flow, first *dueEntry) int64 {
+	if !q.batches(f) || first.terms().costly() {
+		return 1
+	}
+	u := first.usage()
+	n := min(f.lane.batch.Size, int64(q.op.MaxItems-len(q.result.Claims)))
+	for b := range f.tenant.buckets(d.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
+		if !b.PerPermit() {
+			n = min(n, b.Available()-f.lane.leaveFor(f, &b, 1))
+		}
+	}
+	return n
+}
+
+// joinsBatch reports whether an entry takes the same tokens as the first of a batch.
+func (x *dueIndex) joinsBatch(e, first *dueEntry) bool {
+	p := e.flow().lane.pool
+	return !e.terms().costly() && !x.overdue(e) && p.namedCategory(e.category) == p.namedCategory(first.category)
+}
+
+// claimBatch grants one permit for all the entries to the poll.
+func (d *dispatch) claimBatch(q *poll, f *flow, entries []*dueEntry) {
+	p := d.grant(f, grantSpec{Usage: limit.Usage{Cost: int64(len(entries)), Category: entries[0].category}, ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID})
+	p.batch, p.Cost = true, 1 // what each part cost
+	q.count(f)
+	q.lastBatch++
+	for _, e := range entries {
+		d.grants++
+		d.positions++
+		part := &partRow{
+			version: d.version,
+			token:   Token{Epoch: d.epoch, Index: d.index, Position: d.positions, Nonce: claimNonce(q.op.Nonce, len(q.tokens))},
+			fence:   int64(d.epoch)<<fenceBits | d.grants,
+			permit:  p.token.key(), entry: e.key, occurrence: e.occurrence,
+		}
+		d.permits.parts.Set(partItem{part.token.key(), part})
+		e.claim = part.token.key()
+		c := d.claimOf(permitRef{p, part}, e)
+		c.Batch = q.lastBatch
+		q.take(c)
+	}
+}
+
+// A fleet of machines that each own a part of the work polls with that part: a
+// node holds no more than its part of what a tenant may have, rounded up. So one
+// machine can't take all of a tenant's permits while the others stand idle.
+
+// nodeHolding counts the live permits of a tenant that a node holds. Its key is
+// all but the count.
+type nodeHolding struct {
+	pool   uint32
+	node   string
+	tenant *tenant
+	held   int64
+}
+
+func nodeHoldingLess(a, b nodeHolding) bool {
+	if a.pool != b.pool {
+		return a.pool < b.pool
+	}
+	if a.node != b.node {
+		return a.node < b.node
+	}
+	return a.tenant.num < b.tenant.num
+}
+
+// countOnNode keeps State.nodes true as a permit comes or goes.
+func (pt *permitTable) countOnNode(p *permitRow, n int64) {
+	if p.node == "" {
+		return
+	}
+	t := p.flow.tenant
+	key := nodeHolding{pool: t.pool.num, node: p.node, tenant: t}
+	if now, ok := pt.nodes.Get(key); ok {
+		key.held = now.held
+	}
+	if key.held += n; key.held == 0 {
+		pt.nodes.Delete(key)
+		return
+	}
+	pt.nodes.Set(key)
+}
+
+// nodeCap is the most permits of the tenant that the node may hold, 0 for any number.
+func (t *tenant) nodeCap(n Node) int64 {
+	if n.ID == "" || n.Total <= 0 {
+		return 0
+	}
+	return (t.config.maxActive*n.Owned + n.Total - 1) / n.Total
+}
+
+// nodeFull says whether the node holds its whole part of the tenant's permits.
+func (pt *permitTable) nodeFull(n Node, t *tenant) bool {
+	most := t.nodeCap(n)
+	if most == 0 || !t.known() {
+		return false
+	}
+	now, _ := pt.nodes.Get(nodeHolding{pool: t.pool.num, node: n.ID, tenant: t})
+	return now.held >= most
+}
+
+// fullOn calls fn with the tenants of which the node holds its whole part, as many
+// at most as it holds permits.
+func (pt *permitTable) fullOn(n Node, p *pool, fn func(*tenant)) {
+	if n.ID == "" {
+		return
+	}
+	collection.Ascend(pt.nodes, nodeHolding{pool: p.num, node: n.ID, tenant: &tenant{}}, func(h nodeHolding) bool {
+		if h.pool != p.num || h.node != n.ID {
+			return false
+		}
+		if most := h.tenant.nodeCap(n); most > 0 && h.held >= most {
+			fn(h.tenant)
+		}
+		return true
+	})
+}

@@ -1,0 +1,257 @@
+package admission
+
+import (
+	"strconv"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
+)
+
+// schedule upserts entries, each on its own.
+func (s *State) schedule(op *Schedule) *ScheduleResult {
+	p := s.pools.open(op.Pool)
+	if p == nil {
+		return &ScheduleResult{Err: poolNotFound(op.Pool)}
+	}
+	if op.RequestID != "" {
+		return s.scheduleOnce(p, op)
+	}
+	res := &ScheduleResult{Entries: make([]ScheduledEntry, len(op.Entries))}
+	for i := range op.Entries {
+		res.Entries[i] = s.scheduleOne(p, &op.Entries[i])
+	}
+	return res
+}
+
+func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
+	t := p.tenant(spec.Tenant)
+	old := s.due.entry(t, spec.Key)
+	running := old != nil && old.state == entryClaimed
+	switch {
+	case old != nil && old.sameAs(spec) && (!spec.Rerun || old.state == entryQueued):
+		return ScheduledEntry{Status: ScheduleUnchanged}
+	case spec.Dedupe && (running || p.seen.Receipt(spec.Tenant, spec.Key, s.t) != nil):
+		return ScheduledEntry{Status: ScheduleDuplicate}
+	}
+	lane, err := t.laneFor(spec.Category)
+	if err != nil {
+		return ScheduledEntry{Status: ScheduleError, Err: err}
+	}
+	recur, err := t.recurrenceFor(spec)
+	if err != nil {
+		return ScheduledEntry{Status: ScheduleError, Err: err}
+	}
+	f := t.flowOn(lane.trackOf(spec.Category))
+	if refused, ok := f.checkTerms(spec, s.t); !ok {
+		return refused
+	}
+	switch {
+	case spec.Rerun && running:
+		s.due.writeEntry(old).setRerun(*spec, spec.due(s.w))
+		return ScheduledEntry{Status: ScheduleRerun}
+	case spec.Dedupe && (old == nil || !old.dedupe) && p.entryDedupeKeys() >= lane.allowance(p.limits.DedupeKeys):
+		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
+	}
+	status := Scheduled
+	if old != nil {
+		s.withdraw(old)
+		status = ScheduleReplaced
+	} else if why := s.entryRefusal(t, lane); why != ReasonNone {
+		return ScheduledEntry{Status: ScheduleShed, Reason: why}
+	}
+	s.queueEntry(f, spec, spec.due(s.w), recur)
+	return ScheduledEntry{Status: status}
+}
+
+// entryDedupeKeys counts unfinished dedupe entries too, so each has room for its receipt.
+func (p *pool) entryDedupeKeys() int64 { return p.dedupeEntries + int64(p.seen.DoneKeys()) }
+
+// queueEntry adds a new entry to the index and to its queue.
+func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence) {
+	s.registerFlow(f)
+	s.setIdle(f.tenant, 0, false)
+	e := s.due.newEntry(f, spec, due)
+	e.recur = recur
+	s.due.insertEntry(e)
+	s.due.enqueue(e)
+}
+
+// newEntry resolves a spec. Lane and retry are those of this moment for good.
+func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall) *dueEntry {
+	p := f.tenant.pool
+	attempts := spec.MaxAttempts
+	if attempts == 0 {
+		attempts = p.retry.MaxAttempts
+	}
+	x.seq++
+	return &dueEntry{
+		version: x.version, state: entryQueued,
+		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
+		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, extra: extraOf(spec.terms()),
+		queue: x.queueOf(queueName{f, spec.Route, spec.Group}),
+		key:   spec.Key, category: spec.Category,
+		due: due, first: due, seq: x.seq,
+	}
+}
+
+// due returns the due time of a spec that is scheduled now.
+func (spec *EntrySpec) due(now Wall) Wall {
+	if spec.Relative {
+		return now.Add(spec.DueIn)
+	}
+	return spec.DueAt
+}
+
+// given is the due time or the delay as it was given.
+func (spec *EntrySpec) given() int64 {
+	if spec.Relative {
+		return int64(spec.DueIn)
+	}
+	return int64(spec.DueAt)
+}
+
+// sameAs says whether the spec is what the entry was last scheduled with.
+func (e *dueEntry) sameAs(spec *EntrySpec) bool {
+	return e.category == spec.Category && e.queue.route.name == spec.Route && e.queue.group == spec.Group && e.dedupe == spec.Dedupe &&
+		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && e.givenAttempts == spec.MaxAttempts &&
+		e.terms() == spec.terms()
+}
+
+// recurrenceFor resolves how the entry is to come back, nil if it is not.
+func (t *tenant) recurrenceFor(spec *EntrySpec) (*recurrence, *Error) {
+	switch {
+	case spec.Every > 0:
+		return &recurrence{every: spec.Every}, nil
+	case spec.Cadence == "":
+		return nil, nil
+	}
+	if c := t.pool.cadences[spec.Cadence]; c != nil {
+		return &recurrence{cadence: c}, nil
+	}
+	return nil, unknownCadence(t.pool.name, spec.Cadence)
+}
+
+func (e *dueEntry) sameRecurrence(spec *EntrySpec) bool {
+	switch {
+	case e.recur == nil:
+		return spec.Every == 0 && spec.Cadence == ""
+	case e.recur.cadence != nil:
+		return e.recur.cadence.Name == spec.Cadence
+	}
+	return e.recur.every == spec.Every
+}
+
+// entryRefusal says why the tenant may have no further entry in the lane.
+func (s *State) entryRefusal(t *tenant, l *lane) Reason {
+	p := t.pool
+	switch {
+	case p.entries >= l.allowance(p.limits.Entries) || t.entries >= l.allowance(p.limits.EntriesPerTenant):
+		return QueueFull
+	case !t.mayRegister(l, s.t):
+		return Cardinality
+	}
+	return ReasonNone
+}
+
+// withdraw takes an entry out of the index. A claim on it lives on as cancelled.
+func (s *State) withdraw(e *dueEntry) (wasClaimed bool) {
+	switch e.state {
+	case entryQueued:
+		s.due.dequeue(e)
+	case entryClaimed:
+		s.permits.cancel(e.claim)
+		wasClaimed = true
+	}
+	s.removeEntry(e)
+	return wasClaimed
+}
+
+// unschedule removes an entry, whatever its state, and what was redriven of its
+// occurrences; those that are dead stay.
+func (s *State) unschedule(op Unschedule) *UnscheduleResult {
+	p := s.pools.byName(op.Pool)
+	if p == nil {
+		return &UnscheduleResult{Err: poolNotFound(op.Pool)}
+	}
+	res, found := &UnscheduleResult{}, false
+	for _, e := range s.due.occurrences(p.tenant(op.Tenant), op.Key) {
+		if e.occurrence == 0 || e.state != entryDead {
+			found = true
+			res.WasClaimed = s.withdraw(e) || res.WasClaimed
+		}
+	}
+	if !found {
+		res.Err = entryNotFound(op.Pool, op.Tenant, op.Key)
+	}
+	return res
+}
+
+// Split divides a request into consecutive parts that can be logged separately. end
+// returns the end of the part that starts at from. A retry may be split differently.
+func (op *Schedule) Split(end func(entries []EntrySpec, from int) int) []*Schedule {
+	var parts []*Schedule
+	digest := op.digest()
+	for from := 0; from < len(op.Entries); {
+		to := end(op.Entries, from)
+		part := &Schedule{Pool: op.Pool, Entries: op.Entries[from:to]}
+		if op.RequestID != "" {
+			part.RequestID, part.Offset, part.Digest = op.RequestID, uint16(from), digest
+		}
+		parts, from = append(parts, part), to
+	}
+	return parts
+}
+
+// digest identifies the entries of the whole request. It is 0 without a request ID.
+func (op *Schedule) digest() uint64 {
+	if op.RequestID == "" || op.Digest != 0 {
+		return op.Digest
+	}
+	var sum uint64
+	for i := range op.Entries {
+		e := &op.Entries[i]
+		sum = digestOf(
+			strconv.FormatUint(sum, 16), e.Tenant, e.Key, e.Category, e.Route, e.Group,
+			strconv.FormatBool(e.Relative), strconv.FormatInt(e.given(), 10), strconv.Itoa(int(e.MaxAttempts)),
+			e.Every.String(), e.Cadence, strconv.FormatBool(e.Dedupe), strconv.FormatBool(e.Rerun),
+		)
+		if e.terms() != (terms{}) {
+			sum = digestOf(
+				strconv.FormatUint(sum, 16), strconv.FormatInt(e.Cost, 10), string(e.Costs),
+				strconv.FormatInt(int64(e.DeadlineAt), 10), e.DeadlineIn.String(),
+			)
+		}
+	}
+	return max(sum, 1)
+}
+
+// scheduleOnce applies the entries that no earlier call with this request ID got accepted,
+// and replays the status of the others.
+func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
+	digest, before := op.digest(), ""
+	if r := p.seen.Receipt("", op.RequestID, s.t); r != nil {
+		if r.Digest != digest {
+			return &ScheduleResult{Err: requestMismatch()}
+		}
+		before = r.Statuses
+	}
+	statuses := make([]byte, max(len(before), int(op.Offset)+len(op.Entries)))
+	copy(statuses, before)
+	part, accepted := statuses[op.Offset:], false
+	res := &ScheduleResult{Entries: make([]ScheduledEntry, len(op.Entries))}
+	for i := range op.Entries {
+		if part[i] != 0 {
+			res.Entries[i] = ScheduledEntry{Status: ScheduleStatus(part[i]), Replayed: true}
+			continue
+		}
+		res.Entries[i] = s.scheduleOne(p, &op.Entries[i])
+		if status := res.Entries[i].Status; status != ScheduleShed && status != ScheduleError {
+			part[i], accepted = byte(status), true
+		}
+	}
+	if accepted {
+		s.issueReceipt(p, &idempotency.Receipt{Key: op.RequestID, Digest: digest, Statuses: string(statuses)})
+		// Clients add IDs on their own, so a full table evicts instead of refusing work.
+		p.seen.EvictScheduleIDs(int(p.limits.RequestIDs), forgetBatch)
+	}
+	return res
+}

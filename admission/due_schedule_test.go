@@ -1,0 +1,312 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// status is what became of the one entry that was scheduled.
+func (s *story) status(spec EntrySpec) ScheduledEntry {
+	s.Helper()
+	return s.plan(spec)[0]
+}
+
+// Scheduling an entry again as it was given changes nothing; any other field does.
+func TestScheduleAgain(t *testing.T) {
+	given := EntrySpec{Tenant: "a", Key: "k", Category: "x", Route: "r", Group: "g", Relative: true, DueIn: time.Minute, MaxAttempts: 2}
+	for what, change := range map[string]func(*EntrySpec){
+		"category":     func(e *EntrySpec) { e.Category = "y" },
+		"route":        func(e *EntrySpec) { e.Route = "" },
+		"group":        func(e *EntrySpec) { e.Group = "" },
+		"max_attempts": func(e *EntrySpec) { e.MaxAttempts = 0 },
+		"due_in":       func(e *EntrySpec) { e.DueIn++ },
+		"due_at":       func(e *EntrySpec) { e.Relative, e.DueAt = false, birth.Add(time.Minute) },
+	} {
+		t.Run(what, func(t *testing.T) {
+			s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "l"}}, Categories: map[string]string{"x": "l", "y": "l"}})
+			want(t, "at first", s.status(given), ScheduledEntry{Status: Scheduled})
+			s.wait(10 * time.Second)
+			want(t, "as it was given", s.status(given), ScheduledEntry{Status: ScheduleUnchanged})
+			want(t, "due", s.found("a", "k").due, birth.Add(time.Minute))
+			changed := given
+			change(&changed)
+			want(t, "changed", s.status(changed), ScheduledEntry{Status: ScheduleReplaced})
+			want(t, "entries", s.State.due.entries.Len(), 1)
+			want(t, "as it was given before", s.status(given), ScheduledEntry{Status: ScheduleReplaced})
+			want(t, "due from then", s.found("a", "k").due, birth.Add(70*time.Second))
+		})
+	}
+}
+
+// found returns a tenant's entry.
+func (s *story) found(tenant, key string) *dueEntry {
+	return s.State.due.entry(s.pools.byName("p").tenant(tenant), key)
+}
+
+// Replacing a claimed entry cancels the claim, whose slot stays taken, and queues
+// the new form at once.
+func TestReplacingAClaimedEntry(t *testing.T) {
+	s := tell(t, PoolPolicy{MaxActive: 2})
+	s.plan(in(0, "a", "k"))
+	old := s.poll(1)[0].Permit.Token
+	want(t, "unchanged while claimed", s.status(in(0, "a", "k")).Status, ScheduleUnchanged)
+	changed := in(0, "a", "k")
+	changed.Group = "other"
+	want(t, "changed while claimed", s.status(changed).Status, ScheduleReplaced)
+	next := s.poll(1)
+	want(t, "claims of the new form", len(next), 1)
+	want(t, "its attempt", next[0].Attempt, 1)
+	s.shed("b", PoolCap)
+	r := s.do(&Renew{Tokens: []Token{old}})[0].(*RenewResult)
+	want(t, "renewing the old claim", r.Renewals[0].Result, LeaseCancelled)
+	want(t, "releasing the old claim", s.release(old).Result, LeaseCancelled)
+	want(t, "releasing it again", s.release(old).Result, LeaseAlreadyReleased)
+	want(t, "the new form is still claimed", s.found("a", "k").state, entryClaimed)
+	s.granted("b")
+}
+
+// A dead entry stays dead when it is scheduled as it was, and lives anew when
+// anything changed.
+func TestRevivingADeadEntry(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	s.plan(in(0, "a", "k"))
+	s.release(s.poll(1)[0].Permit.Token, with(OutcomeDead))
+	want(t, "as it was", s.status(in(0, "a", "k")).Status, ScheduleUnchanged)
+	want(t, "claims", len(s.poll(1)), 0)
+	changed := in(0, "a", "k")
+	changed.MaxAttempts = 9
+	want(t, "changed", s.status(changed).Status, ScheduleReplaced)
+	want(t, "dead", s.pools.byName("p").deadLetters.Len(), 0)
+	claims := s.poll(1)
+	want(t, "claims", len(claims), 1)
+	want(t, "attempt", claims[0].Attempt, 1)
+}
+
+// A finished entry is gone: its key is free.
+func TestSchedulingAFinishedEntry(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	s.plan(in(0, "a", "k"))
+	s.release(s.poll(1)[0].Permit.Token)
+	want(t, "again", s.status(in(0, "a", "k")).Status, Scheduled)
+}
+
+// Limits on entries hold dead ones too, count a tenant's and all, and let what is
+// there be replaced.
+func TestEntriesAreLimited(t *testing.T) {
+	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 3, EntriesPerTenant: 2, Tenants: 2}})
+	full := ScheduledEntry{Status: ScheduleShed, Reason: QueueFull}
+	s.plan(in(0, "a", "1"), in(time.Hour, "a", "2"))
+	s.release(s.poll(1)[0].Permit.Token, with(OutcomeDead))
+	want(t, "a third of one tenant", s.status(in(0, "a", "3")), full)
+	want(t, "a replacement", s.status(in(time.Minute, "a", "2")).Status, ScheduleReplaced)
+	want(t, "another tenant's", s.status(in(0, "b", "1")).Status, Scheduled)
+	want(t, "a fourth of the pool", s.status(in(0, "b", "2")), full)
+	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "1"})
+	want(t, "a third tenant", s.status(in(0, "c", "1")), ScheduledEntry{Status: ScheduleShed, Reason: Cardinality})
+	want(t, "a known tenant", s.status(in(0, "b", "2")).Status, Scheduled)
+}
+
+// Each entry of a call is decided on its own.
+func TestEntriesOfACallAreDecidedEachOnItsOwn(t *testing.T) {
+	s := tell(t, PoolPolicy{Limits: LimitsPolicy{EntriesPerTenant: 1}})
+	lost := in(0, "a", "k")
+	lost.Category = "none"
+	rows := s.plan(lost, in(0, "a", "k"), in(0, "a", "k"), in(0, "a", "l"))
+	got := []ScheduleStatus{}
+	for _, row := range rows {
+		got = append(got, row.Status)
+	}
+	want(t, "statuses", fmt.Sprint(got), fmt.Sprint([]ScheduleStatus{ScheduleError, Scheduled, ScheduleUnchanged, ScheduleShed}))
+	want(t, "error", rows[0].Err.Reason, UnknownCategory)
+	r := s.do(&Schedule{Pool: "none", Entries: []EntrySpec{lost}}, Unschedule{Pool: "none"}, Unschedule{Pool: "p", Tenant: "x", Key: "k"})
+	want(t, "no such pool", r[0].(*ScheduleResult).Err.Reason, PoolNotFound)
+	want(t, "no such pool", r[1].(*UnscheduleResult).Err.Reason, PoolNotFound)
+	want(t, "no such entry", r[2].(*UnscheduleResult).Err.Reason, EntryNotFound)
+}
+
+// Lane and retry are those of the moment an entry was scheduled, whatever the
+// policy says later.
+func TestLaneAndRetryAreStampedOnEntries(t *testing.T) {
+	policy := PoolPolicy{
+		Lanes: []LanePolicy{{Name: "a"}, {Name: "b"}}, Categories: map[string]string{"x": "a"},
+		Retry: RetryPolicy{MaxAttempts: 2, Base: time.Minute},
+	}
+	s := tell(t, policy)
+	spec := in(0, "t", "k")
+	spec.Category = "x"
+	s.plan(spec)
+	policy.Categories, policy.Retry = map[string]string{"x": "b"}, RetryPolicy{MaxAttempts: 9, Base: time.Second}
+	s.put(policy)
+	claim := s.poll(1, "a")[0]
+	want(t, "lane", claim.Permit.Lane, "a")
+	s.release(claim.Permit.Token, with(OutcomeFailed))
+	s.wait(30*time.Second - 1)
+	want(t, "claims before half the delay", len(s.poll(1)), 0)
+	s.wait(30*time.Second + 1)
+	s.release(s.poll(1)[0].Permit.Token, with(OutcomeFailed))
+	want(t, "state after two attempts", s.found("t", "k").state, entryDead)
+}
+
+// Of a thousand entries those that fit are taken, and each of the others is told.
+func TestScheduleUpToTheLimit(t *testing.T) {
+	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 300, EntriesPerTenant: 200}})
+	var specs []EntrySpec
+	for i := range 1000 {
+		specs = append(specs, in(0, fmt.Sprint("t", i%3), fmt.Sprint(i)))
+	}
+	taken := 0
+	for i, row := range s.plan(specs...) {
+		switch {
+		case row == ScheduledEntry{Status: Scheduled} && i < 300:
+			taken++
+		case row != ScheduledEntry{Status: ScheduleShed, Reason: QueueFull}:
+			t.Errorf("entry %d: %+v", i, row)
+		}
+	}
+	want(t, "taken", taken, 300)
+}
+
+func TestCadenceDelays(t *testing.T) {
+	c := &CadencePolicy{Base: 30 * time.Second, Factor: 2, Max: 5 * time.Minute}
+	for misses, want := range []time.Duration{30 * time.Second, time.Minute, 2 * time.Minute, 4 * time.Minute, 5 * time.Minute, 5 * time.Minute} {
+		if got := cadenceDelay(c, int32(misses)); got != want {
+			t.Errorf("after %d misses: %v, want %v", misses, got, want)
+		}
+	}
+	steady := &CadencePolicy{Base: time.Minute, Factor: 1, Max: time.Hour}
+	if got := cadenceDelay(steady, 1<<30); got != time.Minute {
+		t.Errorf("a factor of 1 backs off to %v", got)
+	}
+	steep := &CadencePolicy{Base: MaxPeriod, Factor: 1000, Max: MaxPeriod}
+	if got := cadenceDelay(steep, 1<<30); got != MaxPeriod {
+		t.Errorf("the steepest cadence backs off to %v", got)
+	}
+}
+
+// Whenever a worker comes, how long it takes and whatever it says, each boundary
+// of a grid is delivered in order, once and to the end, or is counted as skipped;
+// and no more than 64 are caught up at a time.
+func TestGridDeliversEachBoundaryOnce(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		const every = Wall(time.Second)
+		r := recurrence{every: time.Duration(every)}
+		now, boundary, skipped := Wall(0), Wall(0), int64(0)
+		for range rapid.IntRange(1, 50).Draw(t, "claims") {
+			now = max(now, boundary) + Wall(rapid.Int64Range(0, int64(200*every)).Draw(t, "late"))
+			fresh := r.behind == 0
+			next, lost := r.measure(boundary, now)
+			if !fresh && (lost != 0 || next != r) {
+				t.Fatalf("measured while catching up: %+v became %+v", r, next)
+			}
+			if next.behind < 0 || next.behind > catchUp || fresh && next.behind == 1 {
+				t.Fatalf("%d boundaries to catch up", next.behind)
+			}
+			if resume := boundary + Wall(int64(next.behind)+lost)*every; fresh && next.behind > 0 && next.resume != resume {
+				t.Fatalf("goes on at %d, want %d", next.resume, resume)
+			}
+			skipped += lost
+			last := next.behind == 1
+			var due Wall
+			r, due = next.following(boundary, rapid.Bool().Draw(t, "hit"), now)
+			if want := boundary + every; !last && due != want || last && due != next.resume {
+				t.Fatalf("after %d comes %d", boundary, due)
+			}
+			boundary = due
+			if boundary%every != 0 {
+				t.Fatalf("%d is off the grid", boundary)
+			}
+		}
+	})
+}
+
+func TestARetryCountsAsTheSameBoundary(t *testing.T) {
+	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 3, Base: time.Minute, Max: time.Minute}})
+	s.do(&Schedule{Pool: "p", Entries: []EntrySpec{{Tenant: "a", Key: "k", Relative: true, Every: time.Second}}})
+	claim := func() Claim {
+		t.Helper()
+		r := s.do(&NextDue{Pool: "p", MaxItems: 1})[0].(*NextDueResult)
+		if len(r.Claims) != 1 {
+			t.Fatalf("%d claims at %v", len(r.Claims), s.w.Sub(birth))
+		}
+		return r.Claims[0]
+	}
+	report := func(c Claim, o Outcome) {
+		t.Helper()
+		s.do(&Release{Token: c.Permit.Token, Outcome: o, ActualCost: Absent, RetryAfter: Absent})
+	}
+	report(claim(), OutcomeFailed)
+	s.wait(time.Minute)
+	again := claim()
+	if again.DueAt != birth || again.Attempt != 2 {
+		t.Errorf("the retry is of %v, attempt %d", again.DueAt.Sub(birth), again.Attempt)
+	}
+	report(again, OutcomeDone)
+	next := claim()
+	if next.DueAt != birth.Add(time.Second) || next.Attempt != 1 || !next.CatchUp {
+		t.Errorf("then comes %v, attempt %d, catch-up %v", next.DueAt.Sub(birth), next.Attempt, next.CatchUp)
+	}
+}
+
+// A retry is a claim like any other: if nothing is being caught up it finds how
+// far the grid has fallen behind since.
+func TestARetryMeasuresTheGridAgain(t *testing.T) {
+	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 9, Base: time.Hour, Max: time.Hour}})
+	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Second})
+	first := s.poll(1)[0]
+	want(t, "the first is caught up", first.CatchUp, false)
+	s.release(first.Permit.Token, with(OutcomeFailed))
+	s.wait(time.Hour)
+	skipped := func() int64 { return s.pools.byName("p").skipped }
+	for boundary := range Wall(catchUp) {
+		claim := s.poll(1)[0]
+		want(t, "boundary", claim.DueAt, birth.Add(time.Duration(boundary)*time.Second))
+		want(t, "more to catch up", claim.CatchUp, boundary < catchUp-1)
+		want(t, "skipped", skipped(), 3601-catchUp)
+		if boundary == catchUp-1 { // the last is in progress until it is done
+			s.release(claim.Permit.Token, with(OutcomeFailed))
+			s.wait(time.Hour)
+			claim = s.poll(1)[0]
+			want(t, "skipped by a retry of the last", skipped(), 3601-catchUp)
+		}
+		s.release(claim.Permit.Token)
+	}
+	want(t, "then goes on at", s.poll(1)[0].DueAt, birth.Add(3601*time.Second))
+}
+
+func TestDeadLettersOfOneEntryAreListedEach(t *testing.T) {
+	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
+	s.do(&Schedule{Pool: "p", Entries: []EntrySpec{{Tenant: "a", Key: "k", Relative: true, Every: time.Second}}})
+	const dead = keptOccurrences + 3
+	for range dead {
+		r := s.do(&NextDue{Pool: "p", MaxItems: 1})[0].(*NextDueResult)
+		s.do(&Release{Token: r.Claims[0].Permit.Token, Outcome: OutcomeFailed, ActualCost: Absent, RetryAfter: Absent})
+		s.wait(time.Second)
+	}
+	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != keptOccurrences {
+		t.Errorf("%d dead letters are kept, want %d", h.Dead, keptOccurrences)
+	}
+	var seen []uint64
+	var last ListedEntry
+	for range dead {
+		rows, err := s.Snapshot().ListDead("p", DeadFilter{}, last.Place, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(rows) == 0 {
+			break
+		}
+		last = rows[0]
+		seen = append(seen, last.Place.Letter)
+	}
+	if len(seen) != keptOccurrences || !slices.IsSorted(seen) || last.DueAt != birth.Add((dead-1)*time.Second) {
+		t.Errorf("letters %v, the last of %v; want the latest %d in order", seen, last.DueAt.Sub(birth), keptOccurrences)
+	}
+	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})
+	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != keptOccurrences || h.Entries != 0 {
+		t.Errorf("%d dead and %d entries after it was unscheduled, want the letters alone", h.Dead, h.Entries)
+	}
+}

@@ -1,0 +1,120 @@
+package admission
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// terms are an entry's costs and deadline, as scheduled. Most entries have none.
+type terms struct {
+	cost       int64
+	costs      Amounts
+	deadlineAt Wall
+	deadlineIn time.Duration
+}
+
+func (spec *EntrySpec) terms() terms {
+	return terms{spec.Cost, spec.Costs, spec.DeadlineAt, spec.DeadlineIn}
+}
+
+func (t terms) costly() bool { return t.cost > 1 || t.costs != "" }
+
+func (t terms) usage(category string) limit.Usage {
+	return limit.Usage{Cost: max(t.cost, 1), Category: category, Costs: t.costs}
+}
+
+func (e *dueEntry) terms() terms {
+	if e.extra == nil {
+		return terms{}
+	}
+	return e.extra.terms
+}
+
+// extraOf returns the past of an entry, or an occurrence, that has not failed yet.
+func extraOf(t terms) *entryExtra {
+	if t == (terms{}) {
+		return nil
+	}
+	return &entryExtra{terms: t}
+}
+
+func (e *dueEntry) usage() limit.Usage { return e.terms().usage(e.category) }
+
+// weighsEntries reports whether entries can differ in the tokens that they take.
+func (p *pool) weighsEntries() bool { return p.costlyEntries > 0 || p.bucketCategories != "" }
+
+// checkTerms returns the status of an entry whose costs cannot be scheduled, if so.
+func (f *flow) checkTerms(spec *EntrySpec, now Instant) (_ ScheduledEntry, ok bool) {
+	t := spec.terms()
+	if !t.costly() {
+		return ScheduledEntry{}, true
+	}
+	err := f.lane.pool.checkMeters(spec.Costs)
+	if err == nil && f.lane.batch.Size > 0 {
+		err = &Error{Reason: InvalidField, Field: "cost", Message: "expected no cost or costs in lane " + f.lane.name + ", which has batches"}
+	}
+	if err != nil {
+		return ScheduledEntry{Status: ScheduleError, Err: err}, false
+	}
+	u := t.usage(spec.Category)
+	return ScheduledEntry{Status: ScheduleShed, Reason: NeverGrantable}, f.grantable(&u, now)
+}
+
+// deadline returns when the entry becomes a dead letter if it is queued, or 0. A redrive
+// removes it.
+func (e *dueEntry) deadline() Wall {
+	switch {
+	case e.extra == nil || e.extra.redriven:
+		return 0
+	case e.extra.terms.deadlineIn > 0:
+		return max(e.first.Add(e.extra.terms.deadlineIn), 1)
+	}
+	return e.extra.terms.deadlineAt
+}
+
+// entryDeadline is a queued entry's key in pool.entryDeadlines.
+type entryDeadline struct {
+	at    Wall
+	seq   uint64
+	entry *dueEntry
+}
+
+func entryDeadlineLess(a, b entryDeadline) bool {
+	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.seq, b.seq)) < 0
+}
+
+// indexDeadline enters a queued entry's deadline, if it has one, or removes it.
+func (e *dueEntry) indexDeadline(add bool) {
+	if at := e.deadline(); at != 0 && add {
+		e.flow().lane.pool.entryDeadlines.Set(entryDeadline{at, e.seq, e})
+	} else if at != 0 {
+		e.flow().lane.pool.entryDeadlines.Delete(entryDeadline{at: at, seq: e.seq})
+	}
+}
+
+// overdueLimit bounds the entries of a pool that one log entry buries by their deadline, and
+// again those that its polls come across.
+const overdueLimit = 1000
+
+// deadLetterOverdue makes dead letters of the entries whose deadline has passed, oldest first.
+func (s *State) deadLetterOverdue(p *pool) {
+	for range overdueLimit {
+		next, ok := p.entryDeadlines.Min()
+		if !ok || next.at > s.w {
+			return
+		}
+		s.missDeadline(next.entry)
+	}
+}
+
+func (x *dueIndex) overdue(e *dueEntry) bool { return e.deadline() != 0 && e.deadline() <= x.w }
+
+func (s *State) missDeadline(e *dueEntry) {
+	s.due.dequeue(e)
+	s.fair.markDirty(e.flow())
+	e = s.due.writeEntry(e)
+	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: OutcomeDeadlineExceeded, EndedAt: e.deadline()})
+	s.deadLetter(e, s.w)
+}

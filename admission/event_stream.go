@@ -1,0 +1,195 @@
+package admission
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/admitd/admit/admission/internal/eventlog"
+)
+
+// Publish appends an application's events in order, except those whose tenant and ID are
+// still retained. Its result is a *PublishResult.
+type Publish struct {
+	Pool   string
+	Events []EventSpec
+}
+
+// PublishResult is the result of Publish.
+type PublishResult struct {
+	// Events has one result for each event, unless Err is set.
+	Events []PublishedEvent
+	Err    *Error
+}
+
+// PublishedEvent is the result for one event. Offset is 0 with Err.
+type PublishedEvent struct {
+	Offset    uint64
+	Duplicate bool
+	Err       *Error
+}
+
+func (*Publish) isOp() {}
+
+func (s *State) publish(op *Publish) *PublishResult {
+	log, err := streamOf(s.pools.open(op.Pool), op.Pool)
+	if err != nil {
+		return &PublishResult{Err: err}
+	}
+	res := &PublishResult{Events: make([]PublishedEvent, len(op.Events))}
+	for i, spec := range op.Events {
+		switch old := log.Published(spec.Tenant, spec.ID); {
+		case old == nil:
+			res.Events[i].Offset = log.Append(spec, s.t, s.w)
+		case old.EventSpec == spec:
+			res.Events[i] = PublishedEvent{Offset: old.Offset, Duplicate: true}
+		default:
+			res.Events[i].Err = &Error{Reason: RequestMismatch, Field: "id", Message: fmt.Sprintf(
+				"%q was already published with another type or key; give each event its own id", spec.ID)}
+		}
+	}
+	return res
+}
+
+// streamOf returns the enabled stream of a pool, which is nil if the name is unknown.
+func streamOf(p *pool, name string) (*eventlog.Log, *Error) {
+	switch {
+	case p == nil:
+		return nil, poolNotFound(name)
+	case !p.events.Enabled():
+		return nil, &Error{
+			Reason: EventsDisabled, Meta: []string{"pool", name},
+			Message: fmt.Sprintf("pool %q keeps no events; add `events: {}` to the pool in the policy", name),
+		}
+	}
+	return &p.events, nil
+}
+
+// The limits on consumers. Those of the whole pool count only against the first.
+const (
+	MaxConsumers          = 1000
+	MaxConsumersPerTenant = 100
+)
+
+// CommitOffset creates a consumer or moves it forward. Its result is a *ConsumerResult.
+type CommitOffset struct {
+	Pool     string
+	Consumer Consumer
+}
+
+// DeleteConsumer forgets a consumer. Its result is a *ConsumerResult.
+type DeleteConsumer struct {
+	Pool, Tenant, Name string
+}
+
+// ConsumerResult is the result of CommitOffset and DeleteConsumer.
+type ConsumerResult struct {
+	// Offset is the stored offset after a commit.
+	Offset uint64
+	// Deleted says that a deletion found the consumer.
+	Deleted bool
+	Err     *Error
+}
+
+func (*CommitOffset) isOp()   {}
+func (*DeleteConsumer) isOp() {}
+
+func (s *State) commitOffset(op *CommitOffset) *ConsumerResult {
+	log, err := streamOf(s.pools.byName(op.Pool), op.Pool)
+	if err != nil {
+		return &ConsumerResult{Err: err}
+	}
+	c := op.Consumer
+	_, next := log.Range()
+	switch _, known := log.Consumer(c.Tenant, c.Name); {
+	case c.Offset >= next:
+		return &ConsumerResult{Err: offsetAhead(op.Pool, c.Offset, next)}
+	case known:
+	case log.ConsumerCount() >= MaxConsumers:
+		return &ConsumerResult{Err: tooManyConsumers(op.Pool, "consumers", MaxConsumers)}
+	case c.Tenant != "" && len(log.Consumers(c.Tenant)) >= MaxConsumersPerTenant:
+		return &ConsumerResult{Err: tooManyConsumers(op.Pool, "consumers_per_tenant", MaxConsumersPerTenant)}
+	}
+	return &ConsumerResult{Offset: log.Commit(c)}
+}
+
+func tooManyConsumers(pool, limit string, capacity int) *Error {
+	return &Error{
+		Reason: LimitReached, Meta: []string{"pool", pool, "limit", limit, "capacity", strconv.Itoa(capacity)},
+		Message: fmt.Sprintf("pool %q has reached its limit of %d %s; delete an unused consumer", pool, capacity, limit),
+	}
+}
+
+func (s *State) deleteConsumer(op *DeleteConsumer) *ConsumerResult {
+	log, err := streamOf(s.pools.byName(op.Pool), op.Pool)
+	if err != nil {
+		return &ConsumerResult{Err: err}
+	}
+	return &ConsumerResult{Deleted: log.DeleteConsumer(op.Tenant, op.Name)}
+}
+
+// StreamRange is the part of a pool's stream that is retained: First up to but excluding Next.
+type StreamRange struct {
+	// ID differs for a pool that was removed and added again, whose offsets restart.
+	ID          uint32
+	First, Next uint64
+}
+
+// EventRange returns the retained range of a pool's stream. It fails with UpgradeRequired,
+// PoolNotFound or EventsDisabled, as do the other reads of a stream.
+func (s *State) EventRange(pool string) (StreamRange, *Error) {
+	if err := s.featureLevel.Require(ruleLevels[eventStreams], "events"); err != nil {
+		return StreamRange{}, err
+	}
+	p := s.pools.byName(pool)
+	log, err := streamOf(p, pool)
+	if err != nil {
+		return StreamRange{}, err
+	}
+	first, next := log.Range()
+	return StreamRange{p.num, first, next}, nil
+}
+
+// Events returns up to limit events from an offset on. It fails with EventsExpired or
+// OffsetAhead unless the offset is retained or is the next one.
+func (s *State) Events(pool string, from uint64, limit int) ([]*Event, *Error) {
+	r, err := s.EventRange(pool)
+	switch {
+	case err != nil:
+		return nil, err
+	case from < r.First:
+		return nil, &Error{
+			Reason:  EventsExpired,
+			Message: fmt.Sprintf("events %d to %d of pool %q are no longer retained; continue from offset %d", from, r.First-1, pool, r.First),
+			Meta:    []string{"pool", pool, "offset", strconv.FormatUint(from, 10), "first_offset", strconv.FormatUint(r.First, 10)},
+		}
+	case from > r.Next:
+		return nil, offsetAhead(pool, from, r.Next)
+	}
+	return s.pools.byName(pool).events.Read(from, limit), nil
+}
+
+// Consumers returns a tenant's consumers, or all if tenant is empty, by tenant and name.
+func (s *State) Consumers(pool, tenant string) ([]Consumer, *Error) {
+	if _, err := s.EventRange(pool); err != nil {
+		return nil, err
+	}
+	return s.pools.byName(pool).events.Consumers(tenant), nil
+}
+
+// CommittedOffset returns a consumer's offset, or false if there is no such consumer.
+func (s *State) CommittedOffset(pool, tenant, name string) (uint64, bool) {
+	p := s.pools.byName(pool)
+	if p == nil || !p.events.Enabled() {
+		return 0, false
+	}
+	c, ok := p.events.Consumer(tenant, name)
+	return c.Offset, ok
+}
+
+func offsetAhead(pool string, offset, next uint64) *Error {
+	return &Error{
+		Reason:  OffsetAhead,
+		Message: fmt.Sprintf("offset %d is beyond the end of pool %q's stream, whose next offset is %d; use an earlier one", offset, pool, next),
+		Meta:    []string{"pool", pool, "offset", strconv.FormatUint(offset, 10), "next_offset", strconv.FormatUint(next, 10)},
+	}
+}

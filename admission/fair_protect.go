@@ -1,0 +1,214 @@
+package admission
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// fairness.protect reserves the lower half of each refilling POOL bucket. A tenant may dip
+// into it by as much as it lags behind the heaviest tenants, by weight. So the heaviest keep
+// the level at the half, take turns there, and leave the rest to those that ask for less.
+// Only grants move anything: refusals need no log entry, and retry_after is exact unless
+// the tenant is forgotten first.
+
+// wholeBucket is a bucket's capacity in the units of marks. Marks wrap around; only their
+// distance from the front counts.
+const wholeBucket = int64(1) << 40
+
+// protection is a pool's state for fairness.protect.
+type protection struct {
+	// protected are the POOL buckets that have a reserve.
+	protected limit.Mask
+	// fronts has one item for each POOL bucket.
+	fronts []front
+	// holderWeight is the weight of the tenants that hold a slot.
+	holderWeight int64
+}
+
+// front is how far the heaviest tenants have used a bucket. It is zero unless that is protected.
+type front struct {
+	bucket    string
+	protected bool
+	FrontRow
+}
+
+// configureProtection keeps the fronts of the buckets that stay protected.
+func (p *pool) configureProtection(now Instant) {
+	old := p.fronts
+	p.protected, p.fronts = 0, nil
+	for b := range p.buckets.View(now).All(limit.PoolScope) {
+		f := front{bucket: b.Name(), protected: p.fairness.Protect && b.Refills()}
+		if f.protected {
+			p.protected |= b.Mask()
+			if i := slices.IndexFunc(old, func(o front) bool { return o.bucket == f.bucket }); i >= 0 {
+				f.FrontRow = old[i].FrontRow
+			}
+		}
+		p.fronts = append(p.fronts, f)
+	}
+}
+
+// mark is how far a tenant has used a protected bucket in one lane, over its weight.
+type mark struct {
+	bucket string
+	at     int64
+}
+
+// marks returns those of the demand's tenant and lane, which the lane's own track keeps.
+func (f *flow) marks() []mark {
+	for own := range f.tenant.flowsIn(f.lane) {
+		if own.track.category == "" {
+			return own.row.marks
+		}
+	}
+	return nil
+}
+
+// lag returns how far the demand is behind the front of a bucket, and the most that counts.
+// That is half a bucket at its own weight, or at the weight of the tenant in front if that
+// is lower, whose grants would otherwise outrun it. An overspend makes the lag negative.
+func (fl *flow) lag(f *front) (lag, span int64) {
+	weight := fl.tenant.config.weight
+	span = wholeBucket / 2 / min(weight, cmp.Or(f.Weight, weight))
+	for _, m := range fl.marks() {
+		if lag = f.Mark - m.at; m.bucket == f.bucket && lag > -maxLead { // else it is so old that it has wrapped
+			return min(lag, span), span
+		}
+	}
+	return span, span
+}
+
+// dip returns how many of the reserved tokens of a bucket the demand may take. If negative,
+// it must leave that many more.
+func (f *flow) dip(b *limit.Bucket) int64 {
+	half := (b.Capacity() - f.lane.leave(b)) / 2
+	lag, span := f.lag(&f.lane.pool.fronts[b.Index()])
+	if lag < 0 {
+		return -mulDiv(half, -lag, span, half)
+	}
+	return mulDiv(half, lag, span, half)
+}
+
+// reserve returns the tokens that the demand must leave to others when it takes n. A full
+// bucket never refuses it.
+func (f *flow) reserve(b *limit.Bucket, n int64) int64 {
+	if f.lane.pool.protected&b.Mask() == 0 {
+		return 0
+	}
+	room := b.Capacity() - f.lane.leave(b)
+	return max(min(room/2-f.dip(b), room-n), 0)
+}
+
+// overtakes reports whether a call that does not wait may pass a waiter that lacks these
+// buckets. Without that, a heavy tenant that waits would shut out a quiet one that does not.
+func (f *flow) overtakes(waiter position, lacks limit.Mask, now Instant) bool {
+	p := f.lane.pool
+	if lacks == 0 || lacks&^p.protected != 0 || f.lane != waiter.Flow.lane {
+		return false
+	}
+	for b := range p.buckets.View(now).All(limit.PoolScope) {
+		if lacks&b.Mask() != 0 && f.dip(&b) <= waiter.Flow.dip(&b) {
+			return false
+		}
+	}
+	return true
+}
+
+// exempt reports whether a need is free of the reservation of the whole pool.
+func (f *flow) exempt(noWait bool, holder position, now Instant) bool {
+	return noWait && f.lane.pool.protected != 0 && f.overtakes(holder, shortageAt(holder, now), now)
+}
+
+// noteUse moves the demand's mark in a protected bucket by n tokens, or back by a refund. Only
+// a grant moves the front: after an overspend the tenant waits until the others catch up.
+func (s *State) noteUse(fl *flow, b *limit.Bucket, n int64, granted bool) {
+	if fl.lane.pool.protected&b.Mask() == 0 || n == 0 {
+		return
+	}
+	f, weight := &fl.lane.pool.fronts[b.Index()], fl.tenant.config.weight
+	step := (mulDiv(max(n, -n), wholeBucket, b.Capacity(), 2*wholeBucket) + weight - 1) / weight
+	if n < 0 {
+		step = -step
+	}
+	lag, _ := fl.lag(f)
+	at := f.Mark - lag + step
+	if granted && step > lag {
+		f.FrontRow = FrontRow{Mark: at, Weight: weight}
+	}
+	own := fl.tenant.flow(fl.lane)
+	s.registerFlow(own)
+	row := s.fair.writeFlow(own)
+	// Images share the slice.
+	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
+		return m.bucket == f.bucket
+	}), mark{f.bucket, at})
+}
+
+// dropMarks forgets the tenant's marks in buckets that are no longer protected, as their fronts are.
+func (s *scheduler) dropMarks(t *tenant) {
+	stale := func(m mark) bool {
+		return !slices.ContainsFunc(t.pool.fronts, func(f front) bool { return f.protected && f.bucket == m.bucket })
+	}
+	for _, fl := range t.flows {
+		if slices.ContainsFunc(fl.row.marks, stale) {
+			s.writeFlow(fl).marks = slices.DeleteFunc(slices.Clone(fl.row.marks), stale)
+		}
+	}
+}
+
+// displayedReserve returns what to leave of a bucket when reporting how many single tokens the tenant
+// may still take in a lane. Each token of its dip also raises its reserve.
+func (t *tenant) displayedReserve(l *lane, b *limit.Bucket) int64 {
+	leave := l.leave(b)
+	if t.pool.protected&b.Mask() == 0 {
+		return leave
+	}
+	level := b.Available()
+	aboveHalf, now := level-leave-(b.Capacity()-leave)/2, level-l.leaveFor(t.flow(l), b, 1)
+	return level - min(now, max(aboveHalf, (now+1)/2))
+}
+
+// leads reports whether forgetting the tenant would let it take more of a protected bucket.
+func (t *tenant) leads() bool {
+	for i := range t.pool.fronts {
+		for _, f := range t.flows {
+			if lag, span := f.lag(&t.pool.fronts[i]); t.pool.fronts[i].protected && lag < span {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// slotReserve returns the slots that a call which does not wait must leave free: a
+// sixteenth of the pool if its tenant holds its weighted share of those in use, and more or less in
+// proportion, up to half.
+func (t *tenant) slotReserve() int64 {
+	p := t.pool
+	if !p.fairness.Protect || t.active == 0 || p.maxActive < 4 {
+		return 0
+	}
+	return mulDiv(max(p.maxActive/8, 2)*t.active, p.holderWeight, 2*p.active*t.config.weight, p.maxActive/2)
+}
+
+// slotsReserved reports whether the free slots are all reserved for other tenants.
+func (t *tenant) slotsReserved() bool {
+	reserve := t.slotReserve()
+	return reserve > 0 && t.pool.maxActive-t.pool.active <= reserve
+}
+
+// holdingWeight is what the tenant adds to pool.holderWeight.
+func (t *tenant) holdingWeight() int64 { return min(t.active, 1) * t.config.weight }
+
+// mulDiv returns a·b/c for non-negative a and b, or most if that is less.
+func mulDiv(a, b, c, most int64) int64 {
+	hi, lo := bits.Mul64(uint64(a), uint64(b))
+	if hi >= uint64(c) {
+		return most
+	}
+	q, _ := bits.Div64(hi, lo, uint64(c))
+	return int64(min(q, uint64(most)))
+}

@@ -1,0 +1,254 @@
+package admission
+
+import (
+	"math"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// The first in the order that lacks nothing but the pool's tokens reserves them:
+// whatever comes after it would take them too, and waits until it is served, ends
+// or goes. So a big request is not passed by small ones for ever. Only waiters
+// keep a reservation from one log entry to the next; it is not stored, since it
+// follows from who waits.
+
+// reservation returns who reserves the pool's tokens at that moment, if anybody
+// does.
+func (s *scheduler) reservation(p *pool, now Instant) (holder position, ok bool) {
+	first, waits := p.firstWaiter(now)
+	if !waits || s.outdated(first) {
+		return first, false
+	}
+	return first, shortageAt(first, now) != 0
+}
+
+// outdated says whether a waiter has just ended, or belongs elsewhere since an operation
+// of this entry: who comes first is known again once all are seated anew.
+func (s *scheduler) outdated(p position) bool {
+	if p.Flow.headWaiter(p.Source) == nil {
+		return true
+	}
+	if !p.Flow.dirty {
+		return false
+	}
+	to, _ := s.classify(p.Flow, p.Source)
+	return to != p.Flow.row.sources[p.Source].state
+}
+
+// firstWaiter returns the first waiter of the pool that lacks at most its tokens.
+func (p *pool) firstWaiter(now Instant) (first position, ok bool) {
+	if p.waiting == 0 {
+		return first, false
+	}
+	if p.hasTracks() {
+		return p.firstHead(now, func(*queueHead) bool { return true })
+	}
+	for _, l := range p.lanes {
+		for k := range classCount {
+			if first, ok := l.firstWaiter(k, now); ok {
+				return first, true
+			}
+		}
+	}
+	return first, false
+}
+
+// firstWaiter returns the first waiter of the class that lacks at most tokens of
+// the pool.
+func (l *lane) firstWaiter(k classKind, now Instant) (first position, ok bool) {
+	if l.yielding {
+		return first, false
+	}
+	if l.pool.hasTracks() {
+		return l.pool.firstHead(now, func(h *queueHead) bool { return h.Flow.lane == l && h.class == k })
+	}
+	c := &l.classes[k]
+	first, ok = c.Front(fromRateWaiters)
+	if p, found := c.Front(fromWaiters); found && l.slotFor(k) && (!ok || p.Before(first)) {
+		return p, true
+	}
+	return first, ok
+}
+
+// usageAt returns the usage of the waiter at a position.
+func usageAt(p position) *limit.Usage {
+	if w := p.Flow.headWaiter(p.Source); w != nil {
+		return &w.Usage
+	}
+	return p.Flow.track.oneItem() // it has just ended
+}
+
+// shortageAt returns the POOL buckets that the waiter at a position lacks.
+func shortageAt(p position, now Instant) limit.Mask {
+	return p.Flow.lane.shortage(p.Flow, usageAt(p), now)
+}
+
+// tokensReadyAt returns when that waiter will have the pool's tokens.
+func tokensReadyAt(p position, now Instant) Instant {
+	return p.Flow.lane.tokensAt(p.Flow, usageAt(p), now)
+}
+
+// passed says whether something new of the demand's would come after a position.
+func (f *flow) passed(p position) bool {
+	return positionAfter(position{Tag: f.laneTag(f.kind()), Seq: math.MaxUint64, Flow: f}, p)
+}
+
+// goesAfter says whether what the demand needs comes after who stands at a
+// position, which may be a waiter of its own.
+func (f *flow) goesAfter(n need, p position) bool {
+	if f != p.Flow {
+		return f.passed(p)
+	}
+	first := f.headWaiter(p.Source) // nil where it has just ended
+	return first != nil && (n.seq > first.seq || f.queuedAfter(n, p.Source))
+}
+
+// queuedAfter reports whether a waiter's queue entered the order after the demand's other
+// queue. That puts it behind newer waiters, such as rate-only ones while it was at a cap.
+func (f *flow) queuedAfter(n need, other source) bool {
+	if !f.lane.pool.featureLevel.has(blameNewerWaiter) || !n.single {
+		return false
+	}
+	own := &f.row.sources[fromWaiters]
+	if n.rateOnly {
+		own = &f.row.sources[fromRateWaiters]
+	}
+	return own.state.queued() && own.seq > f.row.sources[other].seq
+}
+
+// positionAfter says whether a position comes after another of its pool.
+func positionAfter(p, o position) bool {
+	if p.Flow.lane != o.Flow.lane {
+		return p.Flow.lane.rank > o.Flow.lane.rank
+	}
+	if k, of := p.Flow.kind(), o.Flow.kind(); k != of {
+		return k > of
+	}
+	return o.Before(p)
+}
+
+// lacks returns why a POOL bucket refuses the waiter at a position, if it does.
+func lacks(p position, b *limit.Bucket) Reason {
+	n, applies := b.ChargeFor(usageAt(p))
+	if !applies {
+		return ReasonNone
+	}
+	return refusal(b, n, p.Flow.lane.leaveFor(p.Flow, b, n), PoolRate)
+}
+
+// A waiter that lacks a POOL bucket of its category reserves only that bucket: work that does
+// not need it passes. Like the reservation of the whole pool, this follows from who waits.
+
+// queueHead is the first waiter of one source in one track.
+type queueHead struct {
+	position
+	class classKind
+	// lacks are the category buckets that it reserves. blocked says that it lacks one, or
+	// needs one that is reserved before it.
+	lacks   limit.Mask
+	blocked bool
+}
+
+// heads returns the first waiters of all tracks that lack at most tokens, in fair order.
+func (p *pool) heads(now Instant) (all []queueHead) {
+	if p.waiting == 0 {
+		return nil
+	}
+	for _, l := range p.lanes {
+		for k := range classCount {
+			from := len(all)
+			for _, tr := range l.tracks {
+				for src := fromWaiters; src <= fromRateWaiters && !l.yielding; src++ {
+					if at, ok := tr.classes[k].Front(src); ok && (src == fromRateWaiters || l.slotFor(k)) {
+						all = append(all, queueHead{position: at, class: k})
+					}
+				}
+			}
+			slices.SortFunc(all[from:], func(a, b queueHead) int { return a.Compare(b.position) })
+		}
+	}
+	var reserved limit.Mask
+	for i := range all {
+		h := &all[i]
+		h.lacks = shortageAt(h.position, now) & p.buckets.Selective()
+		h.blocked = h.lacks != 0 || p.buckets.SelectiveFor(usageAt(h.position))&reserved != 0
+		reserved |= h.lacks
+	}
+	return all
+}
+
+func (p *pool) hasTracks() bool { return len(p.tracks) > len(p.lanes) }
+
+// firstHead returns the first of the selected heads that no category bucket blocks.
+func (p *pool) firstHead(now Instant, selected func(*queueHead) bool) (position, bool) {
+	for _, h := range p.heads(now) {
+		if !h.blocked && selected(&h) {
+			return h.position, true
+		}
+	}
+	return position{}, false
+}
+
+// categoryTokensAt returns when the first reservation of a category bucket ends.
+func (p *pool) categoryTokensAt(now Instant) Instant {
+	at := logtime.Never
+	if p.buckets.Selective() == 0 {
+		return at
+	}
+	for _, h := range p.heads(now) {
+		at = min(at, h.Flow.lane.firstTokensAt(h.Flow, usageAt(h.position), h.lacks, now))
+	}
+	return at
+}
+
+// reservers returns the waiters that reserve a category bucket which the demand needs, and
+// that go before it.
+func (f *flow) reservers(n *need, now Instant) []queueHead {
+	p := f.lane.pool
+	needs := p.buckets.SelectiveFor(&n.Usage)
+	return slices.DeleteFunc(p.heads(now), func(h queueHead) bool {
+		return h.lacks&needs == 0 || !f.goesAfter(*n, h.position) || n.noWait && f.overtakes(h.position, h.lacks&needs, now)
+	})
+}
+
+// reservedBefore returns the category buckets that waiters before a position reserve.
+func (p *pool) reservedBefore(at position, now Instant) (reserved limit.Mask) {
+	for _, h := range p.heads(now) {
+		if positionAfter(at, h.position) {
+			reserved |= h.lacks
+		}
+	}
+	return reserved
+}
+
+// entryGate keeps later entries from taking the tokens that an earlier one lacks. Entries
+// reserve nothing against Acquires, because a poll that waits is not in the log.
+type entryGate struct {
+	// held are the category buckets that an entry lacks.
+	held limit.Mask
+	// closed says that an entry with costs lacks a bucket that all need.
+	closed bool
+}
+
+// passesOver reports whether the due work at a position is blocked by a category bucket.
+func (g *entryGate) passesOver(at position, u *limit.Usage, short limit.Mask, now Instant) bool {
+	p := at.Flow.lane.pool
+	if p.buckets.Selective() == 0 {
+		return false
+	}
+	blocked := g.reserved(at, u, now) || short&p.buckets.Selective() != 0
+	g.held |= short & p.buckets.Selective()
+	return blocked
+}
+
+// reserved reports whether a category bucket that the usage needs is reserved before a position.
+func (g *entryGate) reserved(at position, u *limit.Usage, now Instant) bool {
+	p := at.Flow.lane.pool
+	return p.buckets.Selective() != 0 && p.buckets.SelectiveFor(u)&(g.held|p.reservedBefore(at, now)) != 0
+}
+
+// lacksCommon notes an entry that lacks a bucket which all need. One without costs need not
+// close the gate: no later entry takes less.
+func (g *entryGate) lacksCommon(u *limit.Usage) { g.closed = g.closed || u.Cost > 1 || u.Costs != "" }

@@ -1,0 +1,168 @@
+package admission
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
+)
+
+const (
+	// costUnit is what one token advances a tag of weight 1 by; a microsecond does by 1.
+	costUnit = int64(1) << 10
+	// maxFairCost keeps tags far from overflow. A greater cost counts as this.
+	maxFairCost = int64(1) << 32
+	// firstEstimate is the slot time expected where nothing has ended yet, and rateOnlyTime
+	// what a rate-only grant counts as.
+	firstEstimate = int64(time.Second / time.Microsecond)
+	rateOnlyTime  = int64(time.Millisecond / time.Microsecond)
+)
+
+// Tags start again from 0 above rebaseAt, keeping a lead of up to maxLead.
+const (
+	rebaseAt = fairqueue.MaxTag >> 2
+	maxLead  = fairqueue.MaxTag >> 5
+)
+
+// With the units COST and TIME a grant advances a tag by an estimate, which is corrected
+// when the truth is known. DESIGN.md derives the bounds.
+
+func costAmount(cost int64) int64 { return min(cost, maxFairCost) * costUnit }
+
+// amountOf returns what a grant counts as, before weights.
+func (f *flow) amountOf(spec *grantSpec, k classKind) int64 {
+	switch f.lane.pool.fairness.Unit {
+	case UnitCost:
+		return costAmount(spec.Cost)
+	case UnitTime:
+		if spec.rateOnly {
+			return rateOnlyTime
+		}
+		return cmp.Or(f.row.estimate, f.class(k).Step(), firstEstimate)
+	}
+	return fairqueue.Unit
+}
+
+// spendCredit returns what is left of an amount after what the demand was charged too much.
+func (s *scheduler) spendCredit(f *flow, amount int64) int64 {
+	spent := min(f.row.credit, amount)
+	if spent > 0 {
+		s.writeFlow(f).credit -= spent
+	}
+	return amount - spent
+}
+
+// billedIn reports whether the permit was charged in the unit that the pool has now.
+func (p *permitRow) billedIn(u FairnessUnit) bool {
+	return p.billedUnit == u && p.flow.lane.pool.fairness.Unit == u
+}
+
+// billCost corrects the tag by a permit's actual cost.
+func (s *scheduler) billCost(p *permitRow, actual int64) {
+	if p.billedIn(UnitCost) {
+		s.correct(p, costAmount(actual)-costAmount(p.Cost))
+	}
+}
+
+// billRenewal charges the time by which a permit has outlived its estimate.
+func (s *State) billRenewal(p *permitRow) *permitRow {
+	if p.billedIn(UnitTime) && s.heldMicros(p) > p.billed {
+		p = s.permits.writePermit(p)
+		s.fair.correct(p, s.heldMicros(p)-p.billed)
+		p.billed = s.heldMicros(p)
+	}
+	return p
+}
+
+// billEnd corrects the tag by how long a permit held its slot.
+func (s *scheduler) billEnd(p *permitRow) {
+	if p.billedIn(UnitTime) {
+		s.correct(p, s.heldMicros(p)-p.billed)
+		row := s.writeFlow(p.flow)
+		row.estimate = fairqueue.MovingAverage(row.estimate, s.heldMicros(p))
+	}
+}
+
+func (c *counters) heldMicros(p *permitRow) int64 {
+	return int64(c.t.Sub(p.granted) / time.Microsecond)
+}
+
+// correct moves the tag that a permit was charged to. It cannot fall below the floor, so the
+// rest of a refund is kept as credit for the next grants.
+func (s *scheduler) correct(p *permitRow, amount int64) {
+	f, k := p.flow, entitled
+	if p.borrowed {
+		k = borrowing
+	}
+	if amount == 0 || amount < 0 && !f.keepsTag(k) {
+		return
+	}
+	c := f.class(k)
+	s.beginRound(c)
+	for src := range queuedSources {
+		if f.row.sources[src].state == queuedAs(k) {
+			s.dequeue(f, src)
+		}
+	}
+	s.markDirty(f)
+	tag := max(f.row.tags[k], c.Floor(), 1) // 0 would mean that it has none
+	if amount > 0 {
+		s.advanceTag(f, k, tag, s.spendCredit(f, amount))
+		return
+	}
+	weight, row := f.tenant.config.weight, s.writeFlow(f)
+	back := min(-amount/weight, tag-max(c.Floor(), 1))
+	row.tags[k] = tag - back
+	row.credit = min(row.credit-amount-back*weight, maxLead)
+	c.RaiseTop(row.tags[k])
+	if len(f.lane.tracks) > 1 {
+		s.addToTotal(f, k, -back)
+	}
+}
+
+// configureFairness levels all tenants when the unit changes: their tags mean nothing in the new one.
+func (s *scheduler) configureFairness(p *pool, cfg *PoolPolicy) {
+	was := p.fairness.Unit
+	if p.fairness = cfg.Fairness; p.fairness.Unit == was {
+		return
+	}
+	for _, l := range p.lanes {
+		for k := range classCount {
+			s.rebase(l, k, 0)
+			for _, tr := range l.tracks {
+				tr.classes[k].ResetStep()
+			}
+		}
+	}
+	//unordered: each demand is reset by itself
+	for _, t := range p.tenants.Unordered() {
+		for _, f := range t.flows {
+			row := s.writeFlow(f)
+			row.credit, row.estimate = 0, 0
+		}
+	}
+}
+
+// rebase moves the virtual times of a lane's class to 0, and cuts every lead over them to at most lead.
+func (s *scheduler) rebase(l *lane, k classKind, lead int64) {
+	for _, tr := range l.tracks {
+		tr.classes[k].Clear()
+	}
+	//unordered: each flow keeps its own key and place among equals
+	for _, t := range l.pool.tenants.Unordered() {
+		for f := range t.flowsIn(l) {
+			c, row := f.class(k), s.writeFlow(f)
+			row.tags[k], row.laneTags[k] = c.Rebased(row.tags[k], lead), min(max(row.laneTags[k]-l.clocks[k], 0), lead)
+			for src := range queuedSources {
+				if own := &row.sources[src]; own.state == queuedAs(k) {
+					own.key = c.Rebased(c.Tag(src, own.key), lead)
+					c.Insert(f.position(src))
+				}
+			}
+		}
+	}
+	for _, tr := range l.tracks {
+		tr.classes[k].Rebase(l.clocks[k], lead)
+	}
+	l.clocks[k] = 0
+}

@@ -1,0 +1,168 @@
+package admission
+
+import (
+	"fmt"
+
+	"github.com/admitd/admit/admission/internal/ident"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// gatedOp is an operation that needs more than level 1, always or for some fields.
+type gatedOp interface {
+	requiredLevel() (level FeatureLevel, feature string)
+}
+
+// RequiredLevel returns the lowest feature level at which op may be logged, and the API
+// name of the field or call that needs it, with the value for an identifier. Older binaries
+// cannot replay such an operation, so the caller must reject it below that level.
+func RequiredLevel(op Op) (level FeatureLevel, feature string) {
+	if field, id := extendedID(op); id != "" {
+		return ruleLevels[extendedIDs], field + ` "` + id + `"`
+	}
+	if gated, ok := op.(gatedOp); ok {
+		return gated.requiredLevel()
+	}
+	return Level1, ""
+}
+
+// Check returns an UpgradeRequired error if op needs a higher level than l.
+func (l FeatureLevel) Check(op Op) *Error {
+	return l.Require(RequiredLevel(op))
+}
+
+// Require returns an UpgradeRequired error that names the feature if l is below required.
+func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
+	if l >= required {
+		return nil
+	}
+	return &Error{
+		Reason: UpgradeRequired,
+		Message: fmt.Sprintf("%s needs feature level %d, but the cluster is at level %d; update every node, then run `admitctl cluster upgrade`",
+			feature, required, l),
+		Meta: []string{"feature", feature, "required_level", fmt.Sprint(required), "feature_level", fmt.Sprint(l)},
+	}
+}
+
+func (op ApplyPolicy) requiredLevel() (FeatureLevel, string) {
+	if op.AppliedBy != "" {
+		return Level2, "applied_by"
+	}
+	if field := policy.Level2Field(op.Policy); field != "" {
+		return Level2, field
+	}
+	return Level1, ""
+}
+
+func (*UpdateTenant) requiredLevel() (FeatureLevel, string) { return Level2, "UpdateTenant" }
+
+func (a *Acquire) requiredLevel() (FeatureLevel, string) {
+	switch {
+	case a.Costs != "":
+		return Level2, "costs"
+	case a.Keys != "":
+		return Level2, "keys"
+	}
+	return Level1, ""
+}
+
+func (op *Release) requiredLevel() (FeatureLevel, string) {
+	switch {
+	case op.TenantOnly:
+		return Level2, "tenant_only"
+	case op.ActualCosts != "":
+		return Level2, "actual_costs"
+	case op.Observed != "":
+		return Level2, "observed"
+	}
+	return Level1, ""
+}
+
+func (op *Take) requiredLevel() (FeatureLevel, string) {
+	for i := range op.Parts {
+		if op.Parts[i].Key != "" || op.Parts[i].Overdraw {
+			return Level2, "scope KEY"
+		}
+	}
+	return Level1, ""
+}
+
+func (op *Schedule) requiredLevel() (FeatureLevel, string) {
+	for i := range op.Entries {
+		switch spec := &op.Entries[i]; {
+		case spec.Dedupe:
+			return Level2, "dedupe"
+		case spec.Rerun:
+			return Level2, "rerun"
+		case spec.Cost != 0 || spec.Costs != "":
+			return Level2, "an entry's cost"
+		case spec.DeadlineAt != 0 || spec.DeadlineIn != 0:
+			return Level2, "deadline"
+		}
+	}
+	if op.RequestID != "" {
+		return Level2, "request_id"
+	}
+	return Level1, ""
+}
+
+func (*Publish) requiredLevel() (FeatureLevel, string) { return Level2, "Publish" }
+
+func (*CommitOffset) requiredLevel() (FeatureLevel, string)   { return Level2, "CommitOffset" }
+func (*DeleteConsumer) requiredLevel() (FeatureLevel, string) { return Level2, "DeleteConsumer" }
+
+// extendedID returns the first identifier in op that is valid only from level 2 on, and
+// its field. Both are empty if there is none.
+func extendedID(op Op) (field, id string) {
+	check := func(name, value string) {
+		if id == "" && !ident.ValidBasic(value) && ident.Valid(value) {
+			field, id = name, value
+		}
+	}
+	switch op := op.(type) {
+	case *Acquire:
+		check("tenant", op.Tenant)
+		check("lock_key", op.LockKey)
+		check("dedupe_key", op.DedupeKey)
+	case *ReportDemand:
+		check("tenant", op.Tenant)
+	case *NextDue:
+		check("tenant", op.Tenant)
+	case *LeaseShare:
+		check("tenant", op.Tenant)
+	case *Take:
+		for i := range op.Parts {
+			check("tenant", op.Parts[i].Tenant)
+		}
+	case *Schedule:
+		for i := range op.Entries {
+			e := &op.Entries[i]
+			check("tenant", e.Tenant)
+			check("key", e.Key)
+			check("route", e.Route)
+			check("group", e.Group)
+		}
+	case Unschedule:
+		check("tenant", op.Tenant)
+		check("key", op.Key)
+	case *Redrive:
+		check("tenant", op.Filter.Tenant)
+		check("key_prefix", op.Filter.KeyPrefix)
+	case *PurgeDead:
+		check("tenant", op.Filter.Tenant)
+		check("key_prefix", op.Filter.KeyPrefix)
+	case Pause:
+		check("tenant", op.Tenant)
+		check("target", op.Name)
+	case *PutTenants:
+		for i := range op.Rows {
+			check("tenant", op.Rows[i].Tenant.ID)
+		}
+	case ApplyPolicy:
+		for i := range op.Policy.Pools {
+			for _, override := range op.Policy.Pools[i].Overrides {
+				check("tenant", override.ID)
+			}
+		}
+	}
+	return field, id
+}

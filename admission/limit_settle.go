@@ -1,0 +1,129 @@
+package admission
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// settleCost corrects the estimates in the COST buckets that charged them, and reports whether
+// the release named a meter that none of them has.
+func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
+	if op.ActualCost != Absent {
+		s.fair.billCost(p, op.ActualCost)
+	}
+	var settled []string
+	for b := range s.writeBuckets(p.flow.tenant).Charged(limit.AllScopes, &p.Usage, p.generation) {
+		if b.PerPermit() {
+			continue
+		}
+		actual, named := op.ActualCosts.Get(b.Meter())
+		switch _, metered := p.Costs.Get(b.Meter()); {
+		case named:
+			settled = append(settled, b.Meter())
+			s.settleBucket(p, op, &b, actual)
+		case metered || op.ActualCost == Absent:
+			b.Skip()
+		default:
+			s.settleBucket(p, op, &b, op.ActualCost)
+		}
+	}
+	if p.Keys != "" {
+		s.waiters.unparkRefunded(p)
+	}
+	for meter := range op.ActualCosts.All() {
+		ignored = ignored || !slices.Contains(settled, meter)
+	}
+	return ignored
+}
+
+func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual int64) {
+	s.noteUse(p.flow, b, actual-b.Charge(), false)
+	if b.Scope() == ScopePool && s.tenantOnly(op) {
+		actual = min(actual, b.Charge())
+	}
+	if actual > b.Charge() {
+		p.flow.tenant.markCharged()
+	}
+	fence := p.fence
+	if p.shareAsked > 0 || !s.featureLevel.has(boundedRefunds) { // leased tokens have not refilled
+		fence = limit.Untracked
+	}
+	b.Settle(actual, fence)
+}
+
+// observe lowers the buckets that a permit charged to the levels that the provider reported.
+// It reports whether one of them was ignored.
+func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
+	t := p.flow.tenant
+	for name, level := range op.Observed.All() {
+		found := false
+		for b := range s.writeBuckets(t).Charged(limit.AllScopes, &p.Usage, p.generation) {
+			if b.Name() != name || b.Scope() == ScopePool && s.tenantOnly(op) {
+				b.Skip()
+				continue
+			}
+			if found = true; b.Observe(level) {
+				t.markCharged()
+			}
+		}
+		ignored = ignored || !found
+	}
+	return ignored
+}
+
+// maxThrottleDoublings takes firstThrottle past the largest max_pause.
+const maxThrottleDoublings = 17
+
+// throttle handles a provider's 429. It pauses the named bucket, or else every POOL bucket that
+// the permit charged. With nothing to pause it delays the claimed entry.
+//
+// A claim's release is accepted even with a wrong bucket name, which is reported as ignored:
+// a rejected claim would expire and lose an attempt. A tenant-only release pauses no POOL
+// bucket, and reports the name of one as ignored.
+func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *Error) {
+	p, tenantOnly := ref.permit, s.tenantOnly(op)
+	if !s.featureLevel.has(throttleAllBuckets) {
+		return false, s.legacyThrottle(p, op)
+	}
+	if op.Bucket != "" && (!tenantOnly || !p.flow.tenant.pool.buckets.Has(ScopePool, op.Bucket)) {
+		if s.pauseCharged(p, op.Bucket, op.RetryAfter) {
+			return false, nil
+		}
+		if ref.entry() == "" {
+			return false, bucketNotCharged()
+		}
+	}
+	paused := !tenantOnly && s.pauseCharged(p, "", op.RetryAfter)
+	if !paused && ref.entry() != "" && !ref.cancelled() {
+		s.due.delayThrottled(ref, op.RetryAfter)
+	}
+	return op.Bucket != "", nil
+}
+
+// pauseCharged pauses the named bucket, or every POOL bucket if name is empty, among
+// those that the permit charged. It reports whether there was one.
+func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration) (found bool) {
+	t := p.flow.tenant
+	for b := range s.writeBuckets(t).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
+		if b.Name() == name || name == "" && b.Scope() == ScopePool {
+			b.Throttle(retryAfter, t.pool.maxPause)
+			s.notePause(t.pool, t.id, &b)
+			found = true
+		}
+	}
+	return found
+}
+
+// delayThrottled moves a claimed entry's due time, so that workers do not retry it in a
+// hot loop when no bucket holds them back.
+func (x *dueIndex) delayThrottled(ref permitRef, retryAfter time.Duration) {
+	e := x.writeEntry(x.claimed(ref))
+	if retryAfter == Absent {
+		retryAfter = limit.FirstBackoff << e.throttles
+		e.throttles = min(e.throttles+1, maxThrottleDoublings)
+	}
+	delay := min(max(retryAfter, limit.FirstBackoff), e.flow().tenant.pool.maxPause)
+	e.due = max(e.due, x.w.Add(delay))
+}

@@ -1,0 +1,333 @@
+package admission
+
+import (
+	"cmp"
+	"math"
+	"math/bits"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// A share is tokens that a sidecar holds, to grant from without asking. It is a permit
+// that holds no slot: it charged what it is, lives on the lease clock, and is released or
+// expires. It is decided with the Takes, after all else of its entry, takes no turn and
+// moves nobody's tag. While it lives its tokens are lent: they do not refill. So what a
+// bucket granted and what sidecars hold of it is never more than its capacity, and what
+// they really spent keeps the bucket's law in any span, however late they spent it.
+
+// shareTerms are what a share's buckets say of it together.
+type shareTerms struct {
+	ttl, idleReturn time.Duration
+	onLoss          OnLoss
+	safe            int64
+	safePeriod      time.Duration
+}
+
+// checkShare decides a LeaseShare, changing nothing, and returns whose it is.
+func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *LeaseShareResult) {
+	res := &LeaseShareResult{Revision: s.revision}
+	p := s.pools.byName(op.Pool)
+	if p == nil {
+		res.Err = poolNotFound(op.Pool)
+		return nil, shareTerms{}, res
+	}
+	t := p.tenant(op.Tenant)
+	l, err := t.laneFor(op.Category)
+	if err != nil {
+		res.Err = err
+		return nil, shareTerms{}, res
+	}
+	f := t.flowOn(l.trackOf(op.Category))
+	var room [4]limit.Bucket
+	buckets := room[:0]
+	for b := range t.buckets(at).Buckets(limit.PoolScope|limit.TenantScope, &limit.Usage{Category: op.Category}) {
+		buckets = append(buckets, b)
+	}
+	if res.Err = t.unshared(buckets); res.Err != nil {
+		return f, shareTerms{}, res
+	}
+	terms := termsOf(buckets)
+	res.IdleReturn, res.OnLoss, res.Safe, res.SafePeriod = terms.idleReturn, terms.onLoss, terms.safe, terms.safePeriod
+	c := s.checkOneToken(op, f, at)
+	if c.reason == ReasonNone {
+		res.Tokens = s.shareSize(c, op, buckets)
+	}
+	if c.reason != ReasonNone {
+		res.Tokens, res.Shed = 0, c.shed()
+	}
+	return f, terms, res
+}
+
+// unshared says why sidecars may hold no tokens for the tenant, or nothing.
+func (t *tenant) unshared(buckets []limit.Bucket) *Error {
+	switch {
+	case t.pool.shadow:
+		return notShared(t.pool.name, "the pool only watches")
+	case len(buckets) == 0:
+		return notShared(t.pool.name, "the pool has no bucket")
+	}
+	for i := range buckets {
+		if b := &buckets[i]; b.Share() == nil {
+			return notShared(t.pool.name, "bucket "+b.Name()+" has no share, or is blocked")
+		}
+	}
+	return nil
+}
+
+// checkOneToken examines an Acquire that would take a single token.
+func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
+	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true, Settle: true}
+	p := f.tenant.pool
+	holder, reserved := s.fair.reservation(p, at)
+	var c limitCheck
+	s.checkAcquire(&c, &pendingAcquire{op: one, flow: f}, at, holder, reserved && f.goesAfter(one.need(), holder))
+	shares := f.lane.memoryLimit("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
+	first := logtime.Never
+	if next, ok := p.shares.Min(); ok {
+		first = next.at
+	}
+	c.consultHeld(onlyIf(shares.full(), Cardinality), shares, first)
+	return &c
+}
+
+// asked is the number of tokens that it asks for.
+func (op *LeaseShare) asked() int64 { return min(max(op.Tokens, 1), MaxTokens) }
+
+// shareSize returns how many more tokens of every bucket the sidecar may hold. If that is none,
+// the check gets a reason and no limit: other sidecars hold them.
+func (s *State) shareSize(c *limitCheck, op *LeaseShare, buckets []limit.Bucket) int64 {
+	n, t := op.asked(), c.flow.tenant
+	for i := range buckets {
+		b := &buckets[i]
+		part := s.permits.shareAllowance(op.Node, op.asked(), b, t.sharesOf(b))
+		if n = min(n, b.Available()-c.flow.lane.leave(b), part); part < 1 {
+			c.reason, c.readyAt = firstReason(c.reason, rateReasonOf(b)), logtime.Never
+			c.expires = min(c.expires, s.permits.firstShare(t, b))
+		}
+	}
+	return n
+}
+
+// termsOf returns the strictest of what the buckets say.
+func termsOf(buckets []limit.Bucket) shareTerms {
+	terms := shareTerms{ttl: math.MaxInt64, idleReturn: math.MaxInt64, onLoss: OnLossOpen}
+	for i := range buckets {
+		period, own := buckets[i].Numbers().Period, buckets[i].Share()
+		terms.ttl, terms.idleReturn = min(terms.ttl, own.TTL), min(terms.idleReturn, own.IdleReturn)
+		if own.OnLoss == OnLossClosed || terms.onLoss == OnLossOpen {
+			terms.onLoss = own.OnLoss
+		}
+		if own.OnLoss == OnLossSafe && (terms.safe == 0 || slower(own.Safe, period, terms.safe, terms.safePeriod)) {
+			terms.safe, terms.safePeriod = own.Safe, period
+		}
+	}
+	if terms.onLoss != OnLossSafe {
+		terms.safe, terms.safePeriod = 0, 0
+	}
+	return terms
+}
+
+// leaseShare decides a LeaseShare and charges it.
+func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
+	f, terms, res := s.checkShare(op, s.t)
+	if res.Err != nil || res.Shed != nil {
+		return res
+	}
+	s.registerFlow(f)
+	u := limit.Usage{Cost: res.Tokens, Category: op.Category}
+	s.takeTokens(f, &u)
+	p := s.permits.newPermit(f, grantSpec{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
+	p.generation, p.uncounted, p.shareAsked = f.tenant.pool.buckets.Generation(), true, op.asked()
+	s.insertPermit(p)
+	res.Permit = s.permits.view(p, s.t)
+	s.fair.requeueTenant(f.tenant)
+	return res
+}
+
+// DecideLease returns what a LeaseShare would come to at an instant, changing nothing,
+// and whether that stands: then nothing would change, and nothing needs to be logged for
+// it.
+func (s *State) DecideLease(at Instant, op *LeaseShare) (r *LeaseShareResult, stands bool) {
+	at = max(at, s.t)
+	f, _, res := s.checkShare(op, at)
+	switch {
+	case res.Err != nil:
+		return res, true
+	case res.Shed == nil, f.tenant.pool.yieldStale(at, s.w.Add(at.Sub(s.t))):
+		return res, false
+	case res.Shed.Reason == Cardinality && f.tenant.pool.idleBy(at):
+		return res, false // an entry would find room first
+	}
+	return res, true
+}
+
+// What sidecars hold of a bucket is counted in its state, and follows from the permits
+// that are shares.
+
+// lend marks the tokens of a permit that is a token lease as lent.
+func (s *State) lend(p *permitRow) {
+	s.eachLent(p, func(b limit.Bucket) { b.Lend(p.Cost) })
+}
+
+// endLoan ends the loan, if the permit is a token lease. Its tokens refill from now on.
+func (s *State) endLoan(p *permitRow) {
+	s.eachLent(p, func(b limit.Bucket) { b.EndLoan(p.Cost) })
+}
+
+func (s *State) eachLent(p *permitRow, fn func(limit.Bucket)) {
+	if p.shareAsked == 0 {
+		return
+	}
+	for b := range s.writeBuckets(p.flow.tenant).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
+		if !b.PerPermit() {
+			fn(b)
+		}
+	}
+}
+
+// holdsOf reports whether the token lease holds tokens of the bucket.
+func (p *permitRow) holdsOf(b *limit.Bucket) bool { return b.ChargedCost(&p.Usage, p.generation) }
+
+// recountLent recomputes the lent tokens after a policy change. A bucket that has forgotten
+// which permits it charged has lent nothing to them.
+func (s *State) recountLent(p *pool) {
+	collection.Scan(p.shares, func(e expiry) bool {
+		for b := range s.writeBuckets(s.permits.get(e.permit).flow.tenant).All(limit.AllScopes) {
+			b.Lend(-b.Lent())
+		}
+		return true
+	})
+	collection.Scan(p.shares, func(e expiry) bool {
+		s.lend(s.permits.get(e.permit))
+		return true
+	})
+}
+
+// firstShare returns when, on the lease clock, the bucket's first token lease ends, or Never.
+func (pt *permitTable) firstShare(t *tenant, b *limit.Bucket) Instant {
+	first := logtime.Never
+	if shares := t.sharesOf(b); shares != nil {
+		collection.Scan(shares, func(e expiry) bool {
+			if pt.get(e.permit).holdsOf(b) {
+				first = e.at
+			}
+			return first == logtime.Never
+		})
+	}
+	return first
+}
+
+// sharesOf returns the token leases that may hold tokens of the bucket, or nil.
+func (t *tenant) sharesOf(b *limit.Bucket) collection.Tree[expiry] {
+	if b.Scope() == ScopeTenant {
+		return t.shares
+	}
+	return t.pool.shares
+}
+
+func (t *tenant) addShare(e expiry) {
+	t.pool.shares.Set(e)
+	if t.shares == nil {
+		t.shares = collection.NewTree(expiryLess)
+	}
+	t.shares.Set(e)
+}
+
+func (t *tenant) removeShare(e expiry) {
+	t.pool.shares.Delete(e)
+	if t.shares.Delete(e); t.shares.Len() == 0 {
+		t.shares = nil
+	}
+}
+
+// nodeWant is what a sidecar holds of a bucket, and would use beside that by its latest
+// share of it.
+type nodeWant struct {
+	node        string
+	held, unmet int64
+	latest      permitKey
+}
+
+func (w *nodeWant) wants() int64 { return w.held + w.unmet }
+
+// shareAllowance returns how many tokens of the bucket the node that asks for so many may hold
+// more: of what is left of share.max, its max-min fair part of that, no more than its
+// part of the fleet.
+func (pt *permitTable) shareAllowance(n Node, asked int64, b *limit.Bucket, shares collection.Tree[expiry]) int64 {
+	most := b.Share().Max
+	own, others := pt.wantsOf(n.ID, b, shares)
+	own.unmet = asked
+	level := min(fairLevel(append(others, own), most), n.ceiling(most))
+	return min(most-b.Lent(), level-own.held)
+}
+
+// wantsOf returns what the node and what the others hold and want of the bucket.
+func (pt *permitTable) wantsOf(node string, b *limit.Bucket, shares collection.Tree[expiry]) (own nodeWant, others []nodeWant) {
+	own.node = node
+	if shares == nil {
+		return own, nil
+	}
+	at := map[string]int{}
+	collection.Scan(shares, func(e expiry) bool {
+		p := pt.get(e.permit)
+		if !p.holdsOf(b) {
+			return true
+		}
+		w := &own
+		if p.worker != node {
+			i, known := at[p.worker]
+			if !known {
+				i = len(others)
+				at[p.worker], others = i, append(others, nodeWant{node: p.worker})
+			}
+			w = &others[i]
+		}
+		w.held += p.Cost
+		if w.latest.less(e.permit) {
+			w.latest, w.unmet = e.permit, p.shareAsked-p.Cost
+		}
+		return true
+	})
+	return own, others
+}
+
+// fairLevel returns the least level to which all can be served without more than most
+// being asked for in vain: who wants less has what it wants, and the others have as much
+// as each other, but for what does not divide.
+func fairLevel(wants []nodeWant, most int64) int64 {
+	slices.SortFunc(wants, func(a, b nodeWant) int { return cmp.Compare(a.wants(), b.wants()) })
+	left := most
+	for i := range wants {
+		others := int64(len(wants) - i)
+		if level := (left + others - 1) / others; wants[i].wants() >= level {
+			return level
+		}
+		left -= wants[i].wants()
+	}
+	return most
+}
+
+// ceiling returns the node's part of so many, rounded up.
+func (n Node) ceiling(most int64) int64 {
+	if n.Total <= 0 {
+		return most
+	}
+	owned := min(max(n.Owned, 0), n.Total)
+	hi, lo := bits.Mul64(uint64(most), uint64(owned))
+	part, rest := bits.Div64(hi, lo, uint64(n.Total)) // at most most, so it fits
+	if rest > 0 {
+		part++
+	}
+	return int64(part)
+}
+
+// slower says whether n tokens in each period are fewer than m in each of another.
+func slower(n int64, period time.Duration, m int64, other time.Duration) bool {
+	hi, lo := bits.Mul64(uint64(n), uint64(other))
+	hi2, lo2 := bits.Mul64(uint64(m), uint64(period))
+	return hi < hi2 || hi == hi2 && lo < lo2
+}

@@ -1,0 +1,352 @@
+package admission
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// A Take is decided after all else of its entry: what waits in line has gone before,
+// and who still waits for tokens of the pool holds up who comes after him. It takes no
+// turn, and so moves nobody's tag.
+
+// takeCheck is a Take that is being decided at a moment.
+type takeCheck struct {
+	*State
+	op     *Take
+	pool   *pool
+	at     Instant
+	result *TakeResult
+	// holder reserves the pool's tokens, if reserved.
+	holder   position
+	reserved bool
+	// tenants are those of its parts, made up where the pool does not know them.
+	tenants []*tenant
+	// asked is what the parts so far take of each bucket, newcomers the tenants that
+	// become known by it.
+	asked      map[askedBucket]int64
+	newTenants []*tenant
+	// newKeys counts the rows that the parts so far add to each KEY bucket.
+	newKeys map[string]int64
+}
+
+// askedBucket is a bucket by its name, of the pool where tenant is nil.
+type askedBucket struct {
+	tenant *tenant
+	bucket string
+	// key is set for a KEY bucket.
+	key string
+}
+
+// maxAsked bounds the sum that is asked of a bucket: none holds so much.
+const maxAsked = 2 * MaxTokens
+
+// checkTake decides a Take, changing nothing. Parts that only watch come last: they stand
+// in no other's way.
+func (s *State) checkTake(op *Take, at Instant) *takeCheck {
+	k := &takeCheck{State: s, op: op, pool: s.pools.byName(op.Pool), at: at, result: &TakeResult{}}
+	if k.pool == nil || k.pool.draining {
+		k.result.Err = poolNotFound(op.Pool)
+		return k
+	}
+	k.result.Held = make([]*Shed, len(op.Parts))
+	k.asked = make(map[askedBucket]int64, len(op.Parts))
+	k.holder, k.reserved = s.fair.reservation(k.pool, at)
+	for _, shadow := range []bool{false, true} {
+		for i := range op.Parts {
+			if part := &op.Parts[i]; part.Tokens >= 0 && k.shadowed(part) == shadow {
+				k.result.Held[i] = k.checkPart(part)
+				k.result.Refused = k.result.Refused || k.result.Held[i] != nil && !shadow
+			}
+		}
+	}
+	return k
+}
+
+// shadowed says whether the part only says what would be.
+func (k *takeCheck) shadowed(part *TakePart) bool { return part.Shadow || k.pool.shadow }
+
+// checkPart returns why the part is held, beside what those before it take, or nil.
+func (k *takeCheck) checkPart(part *TakePart) *Shed {
+	t := k.tenant(part.Tenant)
+	l, known := t.laneOf(part)
+	c := k.newLimitCheck(t.flowOn(l.trackOf(part.Category)), need{
+		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, rateOnly: true, single: true, seq: notWaiting,
+	}, k.at)
+	c.take, c.part = k, part
+	if k.reserved && c.flow.goesAfter(c.need, k.holder) && !c.flow.exempt(true, k.holder, k.at) {
+		c.holder = &k.holder
+	}
+	if !known {
+		c.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, logtime.Never)
+	}
+	c.run()
+	c.buckets(limit.KeyScope)
+	if part.Tokens > 0 && t.charged(part, k.at) {
+		k.checkNewTenant(c, t, l)
+	}
+	if c.reason == ReasonNone || !k.shadowed(part) || part.Overdraw {
+		k.note(part, t)
+	}
+	if c.reason == ReasonNone {
+		return nil
+	}
+	return c.shed()
+}
+
+// checkNewTenant tests whether the pool lets in a tenant whose own buckets are to be charged.
+func (k *takeCheck) checkNewTenant(c *limitCheck, t *tenant, l *lane) {
+	others, fresh := int64(0), int64(0)
+	for _, other := range k.newTenants {
+		if other != t {
+			others++
+			if !other.known() { // one that is spare needs a place, but is not new
+				fresh++
+			}
+		}
+	}
+	for _, full := range t.fullLimitsWith(others, fresh, l, k.at) {
+		c.add(Cardinality, full.limit, full.opensAt)
+	}
+	c.readyAt = t.returnsAt(l, c.readyAt)
+}
+
+// note counts what the part takes, for those that come after it.
+func (k *takeCheck) note(part *TakePart, t *tenant) {
+	if part.Tokens == 0 {
+		return
+	}
+	charged := false
+	for b := range t.buckets(k.at).Named(part.scopes(), part.usage(), part.Buckets, part.Key) {
+		id := askedOf(t, part, &b)
+		if _, isNew := b.NewKey(); isNew && k.asked[id] == 0 {
+			if k.newKeys == nil {
+				k.newKeys = map[string]int64{}
+			}
+			k.newKeys[b.Name()]++
+		}
+		k.asked[id] = min(k.asked[id]+b.Charge(), maxAsked)
+		charged = charged || b.Scope() == ScopeTenant
+	}
+	if charged && !t.resident() && t.unconfigured() && !slices.Contains(k.newTenants, t) {
+		k.newTenants = append(k.newTenants, t)
+	}
+}
+
+// before returns what the parts so far take of a bucket.
+func (k *takeCheck) before(t *tenant, part *TakePart, b *limit.Bucket) int64 {
+	return k.asked[askedOf(t, part, b)]
+}
+
+func askedOf(t *tenant, part *TakePart, b *limit.Bucket) askedBucket {
+	switch b.Scope() {
+	case ScopeTenant:
+		return askedBucket{tenant: t, bucket: b.Name()}
+	case ScopeKey:
+		return askedBucket{bucket: b.Name(), key: part.Key}
+	}
+	return askedBucket{bucket: b.Name()}
+}
+
+// tenant returns the tenant of that id, the same each time.
+func (k *takeCheck) tenant(id string) *tenant {
+	for _, t := range k.tenants {
+		if t.id == id {
+			return t
+		}
+	}
+	t := k.pool.tenant(id)
+	k.tenants = append(k.tenants, t)
+	return t
+}
+
+// laneOf returns the lane of a part, and whether the pool takes requests of its tenant.
+// A category that the pool does not map any more means the tenant's own lane.
+func (t *tenant) laneOf(part *TakePart) (l *lane, known bool) {
+	known = part.Tenant == "" || t.refused() == nil
+	if l := t.pool.categories[part.Category]; l != nil {
+		return l, known
+	}
+	return t.config.lane, known
+}
+
+// scopes returns those of the buckets that the part can take from.
+func (p *TakePart) scopes() limit.Scopes {
+	scopes := limit.PoolScope
+	if p.Tenant != "" {
+		scopes |= limit.TenantScope
+	}
+	if p.Key != "" {
+		scopes |= limit.KeyScope
+	}
+	return scopes
+}
+
+// usage returns what the part takes, or returns if its tokens are negative.
+func (p *TakePart) usage() *limit.Usage {
+	return &limit.Usage{Cost: max(p.Tokens, -p.Tokens), Category: p.Category}
+}
+
+// roomFor reports whether the part may add a key to a bucket that has so many.
+func (p *pool) roomFor(part *TakePart, keys int64) bool {
+	return part.WhenFull == FullGrow || keys < p.limits.Keys
+}
+
+// charged reports whether the part takes from the tenant's own buckets.
+func (t *tenant) charged(part *TakePart, now Instant) bool {
+	for range t.buckets(now).Named(part.scopes()&limit.TenantScope, part.usage(), part.Buckets, "") {
+		return true
+	}
+	return false
+}
+
+// take decides a Take and charges it.
+func (s *State) take(op *Take) *TakeResult {
+	k := s.checkTake(op, s.t)
+	if k.result.Err != nil {
+		return k.result
+	}
+	for i := range op.Parts {
+		if k.charges(i) {
+			k.chargeKeys(&op.Parts[i])
+		}
+	}
+	if k.result.Refused {
+		return k.result
+	}
+	for i := range op.Parts {
+		if part := &op.Parts[i]; part.Tokens > 0 && k.result.Held[i] == nil {
+			k.charge(part)
+		}
+	}
+	for i := range op.Parts {
+		if part := &op.Parts[i]; k.pool.protected != 0 && part.Tokens > 0 && k.result.Held[i] == nil {
+			k.noteProtected(part)
+		}
+	}
+	if len(s.endExhausted(k.pool)) > 0 {
+		s.fair.requeueDirty()
+	}
+	return k.result
+}
+
+// charges reports whether a part is charged to any bucket.
+func (k *takeCheck) charges(i int) bool {
+	part := &k.op.Parts[i]
+	return part.Tokens > 0 && (part.Overdraw || k.result.Held[i] == nil && !k.result.Refused)
+}
+
+// chargeKeys charges the part's KEY buckets, except those that have no room for it.
+func (k *takeCheck) chargeKeys(part *TakePart) {
+	for b := range k.pool.buckets.View(k.t).Named(part.scopes()&limit.KeyScope, part.usage(), part.Buckets, part.Key) {
+		if keys, isNew := b.NewKey(); !isNew || k.pool.roomFor(part, keys) {
+			b.Overdraw(b.Charge())
+		}
+	}
+}
+
+// charge charges the part's other buckets.
+func (k *takeCheck) charge(part *TakePart) {
+	t := k.tenant(part.Tenant)
+	own := t.charged(part, k.t)
+	if own {
+		k.register(t)
+	}
+	for b := range k.writeBuckets(t).Named(part.scopes()&^limit.KeyScope, part.usage(), part.Buckets, "") {
+		b.Take(b.Charge())
+	}
+	t.markCharged()
+	if own {
+		k.noteIdle(t)
+		k.fair.requeueTenant(t)
+	}
+}
+
+// noteProtected moves the marks of a part's tenant. One for which the pool has no room stays
+// unknown, and so counts as quiet.
+func (k *takeCheck) noteProtected(part *TakePart) {
+	t := k.tenant(part.Tenant)
+	l, _ := t.laneOf(part)
+	if part.Tenant == "" || !t.mayRegister(l, k.at) {
+		return
+	}
+	for b := range k.pool.buckets.View(k.t).Named(limit.PoolScope, part.usage(), part.Buckets, "") {
+		k.noteUse(t.flow(l), &b, b.Charge(), true)
+	}
+	if t.known() {
+		k.noteIdle(t)
+	}
+}
+
+// creditTake returns the tokens of those parts of a Take that give some back, whatever
+// becomes of the others: they say what has come to an end.
+func (s *State) creditTake(op *Take) {
+	p := s.pools.byName(op.Pool)
+	if p == nil {
+		return
+	}
+	for i := range op.Parts {
+		part := &op.Parts[i]
+		if part.Tokens >= 0 {
+			continue
+		}
+		t := p.tenant(part.Tenant)
+		for b := range s.writeBuckets(t).Named(part.scopes(), part.usage(), part.Buckets, part.Key) {
+			b.Credit(b.Charge())
+		}
+		if t.known() && t.charged(part, s.t) {
+			s.fair.markTenantDirty(t)
+			s.noteIdle(t)
+		}
+	}
+}
+
+// DecideTake returns what a Take would come to at an instant, changing nothing, and
+// whether that stands: then nothing would change, and nothing needs to be logged for it.
+// What it gives back is not reckoned in.
+func (s *State) DecideTake(at Instant, op *Take) (r *TakeResult, stands bool) {
+	at = max(at, s.t)
+	k := s.checkTake(op, at)
+	switch {
+	case k.result.Err != nil:
+		return k.result, true
+	case k.pool.yieldStale(at, s.w.Add(at.Sub(s.t))):
+		return k.result, false // only an entry can tell
+	}
+	changes := false
+	for i := range op.Parts {
+		held := k.result.Held[i]
+		if held != nil && held.Reason == Cardinality && (k.pool.idleBy(at) || op.Parts[i].Key != "" && k.pool.buckets.SweepDue(at)) {
+			return k.result, false // an entry would find room first
+		}
+		changes = changes || op.Parts[i].Tokens < 0 || k.charges(i)
+	}
+	return k.result, !changes
+}
+
+// DescriptorLimitCapacity is the capacity, and the refill per period, of the built-in KEY
+// buckets for limits that arrive with a request. A limit of n charges 1/n of it per hit.
+const DescriptorLimitCapacity = MaxTokens / 2
+
+// descriptorLimitPeriods are the units of Envoy's protocol.
+var descriptorLimitPeriods = [...]time.Duration{
+	time.Second, time.Minute, time.Hour, 24 * time.Hour, 30 * 24 * time.Hour, 365 * 24 * time.Hour,
+}
+
+// DescriptorLimitBucket names the built-in KEY bucket for a unit of Envoy's protocol. Pools
+// with EnvoyOptions.DescriptorLimits have them. No policy can use such a name.
+func DescriptorLimitBucket(unit time.Duration) string { return "limit/" + policy.FormatDuration(unit) }
+
+// withDescriptorLimits appends the built-in buckets.
+func withDescriptorLimits(buckets []BucketPolicy) []BucketPolicy {
+	for _, period := range descriptorLimitPeriods {
+		name := DescriptorLimitBucket(period)
+		buckets = append(buckets, BucketPolicy{
+			Name: name, Key: name, Scope: ScopeKey, Capacity: DescriptorLimitCapacity, Refill: DescriptorLimitCapacity, Period: period,
+		})
+	}
+	return buckets
+}

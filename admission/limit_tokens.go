@@ -1,0 +1,215 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// buckets returns the pool's buckets as the tenant sees them, for reading.
+func (t *tenant) buckets(now Instant) limit.View {
+	var account *limit.Account
+	if t.row != nil {
+		account = &t.row.account
+	}
+	return t.pool.buckets.TenantView(t.id, t.config.plan, account, now)
+}
+
+// writeBuckets returns them for writing.
+func (s *State) writeBuckets(t *tenant) limit.View {
+	if t.known() && t.pool.buckets.Len(ScopeTenant) > 0 {
+		s.writeTenant(t)
+	}
+	return t.buckets(s.t)
+}
+
+func (a *Acquire) usage() limit.Usage {
+	return limit.Usage{Cost: a.Cost, Category: a.Category, Costs: a.Costs, Keys: a.Keys}
+}
+
+// hasTokens reports whether every bucket, of any scope, gives the usage to the flow now.
+func (f *flow) hasTokens(u *limit.Usage, now Instant) bool {
+	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
+		if !b.Gives(b.Charge(), f.lane.leaveFor(f, &b, b.Charge())) || f.lane.pool.keysFull(&b) {
+			return false
+		}
+	}
+	return true
+}
+
+// shortage returns the POOL buckets that cannot give the usage to the lane now. d is as in leaveFor.
+func (l *lane) shortage(f *flow, u *limit.Usage, now Instant) (short limit.Mask) {
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		if !b.Gives(b.Charge(), l.leaveFor(f, &b, b.Charge())) {
+			short |= b.Mask()
+		}
+	}
+	return short
+}
+
+// leave returns the tokens that the lane must leave in a bucket for higher lanes.
+func (l *lane) leave(b *limit.Bucket) int64 {
+	if b.Scope() != ScopePool {
+		return 0
+	}
+	return l.leaveTokens[b.Index()]
+}
+
+// leaveFor adds what a flow must leave to other tenants when it takes n. d may be nil.
+func (l *lane) leaveFor(f *flow, b *limit.Bucket, n int64) int64 {
+	if f == nil || l.pool.protected == 0 {
+		return l.leave(b)
+	}
+	return l.leave(b) + f.reserve(b, n)
+}
+
+// tokensAt returns when the shortage will be over, if nothing else takes tokens.
+func (l *lane) tokensAt(f *flow, u *limit.Usage, now Instant) Instant {
+	at := now
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		at = max(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
+	}
+	return at
+}
+
+// firstTokensAt returns when the first of the POOL buckets that the usage lacks will have its tokens.
+func (l *lane) firstTokensAt(f *flow, u *limit.Usage, lacks limit.Mask, now Instant) Instant {
+	at := logtime.Never
+	if lacks == 0 {
+		return at
+	}
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		if lacks&b.Mask() != 0 {
+			at = min(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
+		}
+	}
+	return at
+}
+
+// keysReadyAt returns when the KEY buckets will have the usage's tokens.
+func (t *tenant) keysReadyAt(u *limit.Usage, now Instant) Instant {
+	at := now
+	for b := range t.buckets(now).Buckets(limit.KeyScope, u) {
+		at = max(at, b.ReadyAt(b.Charge(), 0))
+	}
+	return at
+}
+
+// keysFull reports whether a charge needs a new key, for which limits.keys has no room.
+func (p *pool) keysFull(b *limit.Bucket) bool {
+	keys, isNew := b.NewKey()
+	return isNew && keys >= p.limits.Keys && b.Charge() > 0
+}
+
+// grantable reports whether the usage fits into the POOL and TENANT buckets when they are full.
+func (f *flow) grantable(u *limit.Usage, now Instant) bool {
+	for b := range f.tenant.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, u) {
+		if b.TooSmall(b.Charge(), f.lane.leave(&b)) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkMeters rejects a meter that no bucket has: its tokens would go uncounted.
+func (p *pool) checkMeters(costs Amounts) *Error {
+	for meter := range costs.All() {
+		if !p.buckets.Meters().Has(meter) {
+			return &Error{
+				Reason: InvalidField, Field: "costs", Meta: []string{"pool", p.name, "meter", meter},
+				Message: fmt.Sprintf("expected a meter of pool %q, which has %q; got %q", p.name, slices.Collect(p.buckets.Meters().All()), meter),
+			}
+		}
+	}
+	return nil
+}
+
+// rateReason returns the first reason for which the tenant's own buckets refuse
+// a usage, and the instant from which none does for that reason.
+func (t *tenant) rateReason(u *limit.Usage, now Instant) (Reason, Instant) {
+	why, at := ReasonNone, now
+	for b := range t.buckets(now).Buckets(limit.TenantScope, u) {
+		r := refusal(&b, b.Charge(), 0, TenantRate)
+		if r == ReasonNone {
+			continue
+		}
+		if why == ReasonNone || r < why {
+			why, at = r, now
+		}
+		if r == why {
+			at = max(at, b.ReadyAt(b.Charge(), 0))
+		}
+	}
+	return why, at
+}
+
+// refusal returns why the bucket would not give n tokens above leave. rate is the reason for a
+// temporary shortage.
+func refusal(b *limit.Bucket, n, leave int64, rate Reason) Reason {
+	switch short := b.Shortage(n, leave); short {
+	case limit.Blocked:
+		return Blocked
+	case limit.Exhausted:
+		return Exhausted
+	default:
+		return firstReason(onlyIf(short == limit.Temporary, rate), onlyIf(b.Paused(), ProviderPaused))
+	}
+}
+
+// rateReasonOf returns the reason for a temporary shortage of the bucket.
+func rateReasonOf(b *limit.Bucket) Reason {
+	switch b.Scope() {
+	case ScopeTenant:
+		return TenantRate
+	case ScopeKey:
+		return KeyRate
+	}
+	return PoolRate
+}
+
+// A bucket with a calendar resets at the boundaries of its windows. The engine has no time
+// zone database, so the leader puts each boundary into the log. Windows are numbered, and the
+// number only grows: a wall clock that steps back reopens none.
+
+// MissingBoundaries returns the calendars for which an entry at w with these operations must
+// carry a Boundary. Without one, a window stays open past its end.
+func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
+	add := func(c Calendar) {
+		if c.Window != 0 && !slices.Contains(missing, c) {
+			missing = append(missing, c)
+		}
+	}
+	for _, p := range s.pools.list {
+		for c := range p.buckets.Windows() {
+			if w >= c.End {
+				add(c.Calendar)
+			}
+		}
+	}
+	for _, op := range ops {
+		if apply, ok := op.(ApplyPolicy); ok {
+			for i := range apply.Policy.Pools {
+				for _, b := range apply.Policy.Pools[i].Buckets {
+					add(b.Calendar)
+				}
+			}
+		}
+	}
+	return missing
+}
+
+// turnCalendars opens the windows that this log entry begins.
+func (s *State) turnCalendars(p *pool) {
+	// Wakeups at the end of a window are predictions, which a step of the wall clock makes late.
+	reset, tenantReset := p.buckets.Advance(s.moment())
+	if reset {
+		s.waiters.unpark(p, logtime.Never, p.parked.Len())
+	}
+	if tenantReset {
+		s.fair.markPoolDirty(p)
+	}
+}
+
+func (s *State) moment() limit.Moment { return limit.Moment{T: s.t, W: s.w, Boundaries: s.boundaries} }

@@ -1,0 +1,175 @@
+package admission
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// Token names a permit. Index and Position are where in the log it was granted;
+// Nonce keeps it from being guessed; Epoch tells permits of before a restore
+// from backup.
+type Token struct {
+	Epoch    uint16
+	Index    uint64
+	Position uint32
+	Nonce    uint64
+}
+
+const (
+	tokenVersion = 1
+	tokenBytes   = 1 + 2 + 8 + 4 + 8
+)
+
+// String returns the printable form, 31 characters safe in URLs and shells.
+func (t Token) String() string {
+	var b [tokenBytes]byte
+	b[0] = tokenVersion
+	binary.BigEndian.PutUint16(b[1:], t.Epoch)
+	binary.BigEndian.PutUint64(b[3:], t.Index)
+	binary.BigEndian.PutUint32(b[11:], t.Position)
+	binary.BigEndian.PutUint64(b[15:], t.Nonce)
+	return base64.RawURLEncoding.EncodeToString(b[:])
+}
+
+var errToken = errors.New("not a permit's token")
+
+// ParseToken reads the printable form.
+func ParseToken(s string) (Token, error) {
+	if len(s) != base64.RawURLEncoding.EncodedLen(tokenBytes) {
+		return Token{}, errToken
+	}
+	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
+	if err != nil || len(b) != tokenBytes || b[0] != tokenVersion { // line breaks don't count in base64
+		return Token{}, errToken
+	}
+	return Token{
+		Epoch:    binary.BigEndian.Uint16(b[1:]),
+		Index:    binary.BigEndian.Uint64(b[3:]),
+		Position: binary.BigEndian.Uint32(b[11:]),
+		Nonce:    binary.BigEndian.Uint64(b[15:]),
+	}, nil
+}
+
+// partRow is one entry's part of a batch's permit.
+type partRow struct {
+	version   uint32
+	cancelled bool
+	token     Token
+	fence     int64
+	permit    permitKey
+	// entry is the key of the claimed entry, and letter which of its occurrences.
+	entry      string
+	occurrence uint64
+}
+
+// partItem keys a part in State.parts.
+type partItem struct {
+	permitKey
+	row *partRow
+}
+
+func partLess(a, b partItem) bool { return a.less(b.permitKey) }
+
+// part returns the live part, or nil.
+func (pt *permitTable) part(k permitKey) *partRow {
+	found, _ := pt.parts.Get(partItem{permitKey: k})
+	return found.row
+}
+
+// firstPart returns the first part of a batch's permit, or nil if none is left.
+func (pt *permitTable) firstPart(p *permitRow) (first *partRow) {
+	key := p.token.key()
+	collection.Ascend(pt.parts, partItem{permitKey: key}, func(i partItem) bool {
+		if i.row.permit == key {
+			first = i.row
+		}
+		return false
+	})
+	return first
+}
+
+// permitRef is what a token names: a permit, or a part of a batch's.
+type permitRef struct {
+	permit *permitRow // nil if it names nothing that lives
+	part   *partRow   // nil if it names the whole
+}
+
+// lookup returns what the token names. Nobody is given the token of a batch's
+// permit: it names nothing.
+func (pt *permitTable) lookup(t Token) permitRef {
+	if p := pt.get(t.key()); p != nil && p.token == t && !p.batch {
+		return permitRef{permit: p}
+	}
+	if part := pt.part(t.key()); part != nil && part.token == t {
+		return permitRef{pt.get(part.permit), part}
+	}
+	return permitRef{}
+}
+
+func (ref permitRef) token() Token {
+	if ref.part != nil {
+		return ref.part.token
+	}
+	return ref.permit.token
+}
+
+func (ref permitRef) entry() string {
+	if ref.part != nil {
+		return ref.part.entry
+	}
+	return ref.permit.entry
+}
+
+func (ref permitRef) occurrence() uint64 {
+	if ref.part != nil {
+		return ref.part.occurrence
+	}
+	return ref.permit.occurrence
+}
+
+func (ref permitRef) cancelled() bool {
+	if ref.part != nil {
+		return ref.part.cancelled
+	}
+	return ref.permit.cancelled
+}
+
+// cancel marks a claim whose entry is gone. It keeps its slot.
+func (pt *permitTable) cancel(claim permitKey) {
+	if p := pt.get(claim); p != nil {
+		pt.writePermit(p).cancelled = true
+		return
+	}
+	if part := pt.part(claim); part != nil {
+		row := *part
+		row.version, row.cancelled = pt.version, true
+		pt.parts.Set(partItem{claim, &row})
+	}
+}
+
+// claimOn returns under what the entry is claimed.
+func (pt *permitTable) claimOn(e *dueEntry) permitRef {
+	if part := pt.part(e.claim); part != nil {
+		return permitRef{pt.get(part.permit), part}
+	}
+	return permitRef{permit: pt.get(e.claim)}
+}
+
+// unsettledCost returns the permit's cost; for a batch, that of its live parts.
+func (pt *permitTable) unsettledCost(p *permitRow) (cost int64) {
+	if !p.batch {
+		return p.Cost
+	}
+	key := p.token.key()
+	collection.Ascend(pt.parts, partItem{permitKey: key}, func(i partItem) bool {
+		if i.row.permit != key {
+			return false
+		}
+		cost += p.Cost
+		return true
+	})
+	return cost
+}

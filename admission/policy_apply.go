@@ -1,0 +1,243 @@
+package admission
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// applyPolicy puts a policy into force. Identities outlive it: pools, lanes and
+// buckets keep their state under their names.
+func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
+	res, left := s.tryPolicy(op)
+	if res.Changed {
+		previous := s.policy
+		s.archivePolicy()
+		s.revision, s.appliedAt, s.appliedBy = res.Revision, s.w, op.AppliedBy
+		s.policy, s.draining = op.Policy, left
+		s.configure(&previous)
+	}
+	return res
+}
+
+// CheckPolicy returns what ApplyPolicy would, changing nothing.
+func (s *State) CheckPolicy(op ApplyPolicy) *PolicyResult {
+	if err := s.featureLevel.Check(op); err != nil {
+		return &PolicyResult{Revision: s.revision, Err: err}
+	}
+	res, _ := s.tryPolicy(op)
+	return res
+}
+
+// tryPolicy returns what would come of the policy, and what would drain.
+func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
+	res := &PolicyResult{Revision: s.revision}
+	if op.ExpectedRevision != AnyRevision && op.ExpectedRevision != s.revision {
+		res.Err = revisionConflict(op.ExpectedRevision, s.revision)
+		return res, Policy{}
+	}
+	if s.revision > 0 && policy.Equal(s.policy, op.Policy) {
+		return res, Policy{}
+	}
+	if bad := policy.Check(op.Policy, s.featureLevel.has(extendedIDs)); len(bad) > 0 {
+		res.Err = &Error{Reason: PolicyInvalid, Field: "policy." + bad[0].Field, Message: bad[0].Message}
+		return res, Policy{}
+	}
+	left, draining := s.removedBy(&op.Policy)
+	if res.Err = s.checkRemoval(&op, left); res.Err != nil {
+		return res, left
+	}
+	res.Revision, res.Changed, res.Draining = s.revision+1, true, draining
+	return res, left
+}
+
+func revisionConflict(expected, actual int64) *Error {
+	return &Error{
+		Reason: RevisionConflict, Field: "expected_revision", Message: "the policy in force is another revision",
+		Meta: []string{"expected", strconv.FormatInt(expected, 10), "actual", strconv.FormatInt(actual, 10)},
+	}
+}
+
+// configure makes the pools what the policy says, and keeps what drains. previous is
+// as for reconfigurePool.
+func (s *State) configure(previous *Policy) {
+	old := s.pools.names
+	s.pools.list, s.pools.names = nil, make(map[string]*pool, len(s.policy.Pools))
+	for _, name := range s.poolNames() {
+		p := old[name]
+		if p == nil {
+			s.pools.nums++
+			p = newPool(name, s.pools.nums, s.featureLevel)
+		}
+		delete(old, name)
+		s.addPool(p)
+		s.reconfigurePool(p, previous)
+	}
+	for _, name := range collection.SortedKeys(old) {
+		s.dropPool(old[name])
+	}
+}
+
+// poolNames are those of the policy, then those that drain as a whole.
+func (s *State) poolNames() []string {
+	var names []string
+	for i := range s.policy.Pools {
+		names = append(names, s.policy.Pools[i].Name)
+	}
+	for i := range s.draining.Pools {
+		if name := s.draining.Pools[i].Name; policy.FindPool(&s.policy, name) == nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (s *State) addPool(p *pool) {
+	s.pools.list = append(s.pools.list, p)
+	s.pools.names[p.name] = p
+}
+
+// configurePool makes the pool what the policy says of it.
+func (s *State) configurePool(p *pool) {
+	own, cfg := policy.FindPool(&s.policy, p.name), policy.WithDefaults(s.effectivePolicy(p))
+	p.draining, p.refuseUnknown, p.shadow = own == nil, cfg.RefuseUnknown, cfg.Shadow
+	p.maxActive, p.lockMax, p.limits, p.retry = cfg.MaxActive, cfg.LockMaxActive, cfg.Limits, new(cfg.Retry)
+	p.permitTTL, p.maxPause, p.doneRetention, p.deadRetention = cfg.PermitTTL, cfg.MaxPause, cfg.DoneRetention, cfg.DeadRetention
+	p.newTenants.SetRate("limits.new_tenants_per_second", cfg.Limits.NewTenantsPerSecond, s.t)
+	p.seen.SetDoneRetention(cfg.DoneRetention)
+	p.events.Configure(cfg.Events)
+	p.configureLanes(cfg)
+	for _, l := range p.lanes {
+		l.draining = own != nil && policy.FindLane(own, l.name) == nil
+	}
+	p.cadences = make(map[string]*CadencePolicy, len(cfg.Cadences))
+	for _, c := range cfg.Cadences {
+		p.cadences[c.Name] = &c
+	}
+	s.fair.configureFairness(p, cfg)
+	s.configureBuckets(p, cfg)
+	p.configureTracks(cfg)
+	p.resolveConfigs(cfg)
+	s.reconfigureTenants(p)
+	s.recountLent(p)
+	s.indexWaiterCosts(p)
+	//unordered: each lock lets in its own
+	for _, l := range p.locks.Unordered() {
+		s.waiters.balanceLock(l)
+	}
+	s.waiters.unpark(p, logtime.Never, p.parked.Len())
+	s.endExhausted(p)
+	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p })
+}
+
+func (p *pool) configureLanes(cfg *PoolPolicy) {
+	lanes := make([]*lane, 0, len(cfg.Lanes))
+	p.yields = false
+	for rank, lc := range cfg.Lanes {
+		l := p.lane(lc.Name)
+		if l == nil {
+			l = newLane(p, lc.Name)
+		}
+		l.rank, l.leaveSlots, l.cycleLimit, l.batch = rank, lc.LeaveSlots, lc.TenantCycleLimit, lc.Batch
+		l.setYield(lc.Yield)
+		p.yields = p.yields || l.yield != nil
+		l.leaveTokens = l.leaveTokens[:0]
+		for _, b := range cfg.Buckets {
+			if b.Scope == ScopePool {
+				leave := lc.LeaveTokens[b.Name]
+				if rank > 0 {
+					leave = max(leave, lanes[rank-1].leaveTokens[len(l.leaveTokens)])
+				}
+				l.leaveTokens = append(l.leaveTokens, leave)
+			}
+		}
+		lanes = append(lanes, l)
+	}
+	p.lanes = lanes
+	p.categories = make(map[string]*lane, len(cfg.Categories))
+	for _, category := range collection.SortedKeys(cfg.Categories) {
+		p.categories[category] = p.lane(cfg.Categories[category])
+	}
+}
+
+func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
+	buckets := cfg.Buckets
+	if cfg.EnvoyOptions.DescriptorLimits {
+		buckets = withDescriptorLimits(buckets)
+	}
+	p.buckets.Configure(buckets, s.moment(), s.featureLevel.has(keepFixedUsage))
+	p.configureProtection(s.t)
+}
+
+// dropPool forgets a pool that is not in use.
+func (s *State) dropPool(p *pool) {
+	//unordered: each row is dropped by itself
+	for _, row := range p.runtimeOverrides {
+		s.removeOverride(row)
+	}
+	//unordered: each tenant is forgotten by itself
+	for _, t := range p.tenants.Unordered() {
+		s.removeTenant(t)
+	}
+	for p.ended.Len() > 0 {
+		s.permits.forgetEnded(p)
+	}
+	for p.dones.Len() > 0 {
+		s.dropDone(p.dones.Pop())
+	}
+}
+
+// keptRevisions bounds the policies that are kept beside the one in force.
+const keptRevisions = 20
+
+// RevisionRow is a policy that was in force.
+type RevisionRow struct {
+	Revision  int64
+	AppliedAt Wall
+	Policy    Policy
+	// AppliedBy names who applied it, or is empty if that is not known.
+	AppliedBy string
+}
+
+func (s *State) currentRevision() RevisionRow {
+	return RevisionRow{s.revision, s.appliedAt, s.policy, s.appliedBy}
+}
+
+// archivePolicy keeps the policy in force as one that was. The list is replaced and never
+// changed: images share it.
+func (s *State) archivePolicy() {
+	if s.revision == 0 {
+		return
+	}
+	kept := append(slices.Clone(s.revisions), s.currentRevision())
+	s.revisions = kept[max(len(kept)-keptRevisions, 0):]
+}
+
+// Revisions returns the policies that were in force and are still known, oldest
+// first, and last the one that is. They must not be changed.
+func (s *State) Revisions() []RevisionRow {
+	if s.revision == 0 {
+		return nil
+	}
+	return append(slices.Clone(s.revisions), s.currentRevision())
+}
+
+// RevisionOf returns the policy of a revision, or of 0 the one in force: nothing
+// before the first. It must not be changed.
+func (s *State) RevisionOf(revision int64) (RevisionRow, *Error) {
+	if revision == 0 || revision == s.revision {
+		return s.currentRevision(), nil
+	}
+	for _, r := range s.revisions {
+		if r.Revision == revision {
+			return r, nil
+		}
+	}
+	return RevisionRow{}, &Error{
+		Reason: RevisionNotFound, Field: "revision", Message: "no policy of that revision is kept",
+		Meta: []string{"revision", strconv.FormatInt(revision, 10)},
+	}
+}

@@ -1,0 +1,301 @@
+package admission
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// An explanation says what a decision would, tells each limit once whether it blocks
+// or not, counts who stands ahead as a recount does, and changes nothing.
+func TestExplanationsAgreeWithDecisions(t *testing.T) {
+	withHistory(t, func(t *rapid.T, h *history) {
+		op := h.drawAcquire(t)
+		op.MaxWait, op.IssuedAt, op.RequestID, op.Backlog = 0, 0, "", 0
+		before := h.Snapshot().Digest()
+		e, err := h.Explain(h.t, h.w, &ExplainQuery{Request: *op})
+		decided := h.Decide(h.t, op)
+		if !reflect.DeepEqual(err, decided.Err) {
+			t.Fatalf("explained %v, decided %v", err, decided.Err)
+		}
+		if err != nil {
+			return
+		}
+		if !h.pools.byName(op.Pool).shadow && !reflect.DeepEqual(e.Shed, decided.Decision.Shed) {
+			t.Fatalf("explained %+v, decided %+v", e.Shed, decided.Decision.Shed)
+		}
+		blocking := []Limit(nil)
+		for _, l := range e.Limits {
+			if l.Reason != ReasonNone {
+				blocking = append(blocking, l.Limit)
+			}
+		}
+		if e.Shed != nil && !slices.Equal(blocking, e.Shed.Blocking) {
+			t.Fatalf("limits that block: %+v, of the refusal: %+v", blocking, e.Shed.Blocking)
+		}
+		h.checkAhead(t, e)
+		want(t, "digest after explaining", h.Snapshot().Digest(), before)
+	})
+}
+
+// checkAhead counts again who stands before a request that is not in line.
+func (h *history) checkAhead(t tester, e *Explanation) {
+	p := h.pools.byName(e.Pool)
+	own := p.tenant(e.Tenant).flow(p.lane(e.Lane))
+	var due, waiting int64
+	for _, other := range p.tenants.Unordered() {
+		f := other.flow(own.lane)
+		if f == own || f.row == nil {
+			continue
+		}
+		for src := range queuedSources {
+			at := f.row.sources[src].state
+			if !at.queued() || at.class() > own.kind() {
+				continue
+			}
+			tag := f.row.sources[src].key
+			if src == fromEntries {
+				tag = f.lane.classes[at.class()].Tag(fromEntries, tag)
+			}
+			if at.class() == own.kind() && tag > e.Line.Tag {
+				continue
+			}
+			if src == fromEntries {
+				due++
+			} else {
+				waiting++
+			}
+		}
+	}
+	want(t, "due ahead", e.Line.Due, due)
+	want(t, "waiting ahead", e.Line.Waiting, waiting)
+	want(t, "shown", len(e.Line.First), int(min(due+waiting, aheadShown)))
+	want(t, "own waiters", e.Line.Own, own.queued[0]+own.queued[1])
+}
+
+// A picture has the rows that the shedding had when it was made, however the state
+// has moved on since. It tells retry_after the same or not at all.
+func TestPicturesStay(t *testing.T) {
+	withHistory(t, func(t *rapid.T, h *history) {
+		type shot struct {
+			*View
+			want []HeldTenant
+		}
+		var shots []shot
+		for _, p := range h.policy.Pools {
+			view, err := h.View(h.t, h.w, p.Name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			all := h.Shedding(h.t, h.w, SheddingQuery{Pool: p.Name, HeldRows: 1000})
+			want(t, "lanes and totals", fmt.Sprint(view.Lanes, view.Totals, view.At, view.Index), fmt.Sprint(all.Lanes, all.Totals, all.At, all.Index))
+			shots = append(shots, shot{view, all.Held})
+		}
+		for range rapid.IntRange(0, 3).Draw(t, "entries since") {
+			h.apply(h.next(t, 6))
+		}
+		for _, s := range shots {
+			got := slices.Collect(s.All(HeldFilter{}))
+			for i, row := range got {
+				if j := slices.IndexFunc(s.want, func(o HeldTenant) bool { return byName(row, o) == 0 }); j >= 0 && row.RetryAfter == Absent {
+					got[i].RetryAfter = s.want[j].RetryAfter
+				}
+			}
+			slices.SortFunc(got, byName)
+			slices.SortFunc(s.want, byName)
+			want(t, "held rows", fmt.Sprint(got), fmt.Sprint(s.want))
+			checkPictureParts(t, s.View)
+		}
+	})
+}
+
+func byName(a, b HeldTenant) int {
+	return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Lane, b.Lane))
+}
+
+// checkPictureParts checks what is selected from a picture against the whole.
+func checkPictureParts(t *rapid.T, v *View) {
+	all := slices.Collect(v.All(HeldFilter{}))
+	held := map[string]int64{}
+	for _, row := range all {
+		held[row.Tenant] += row.Due + row.Waiting
+		for _, f := range []HeldFilter{{Tenant: row.Tenant}, {Lane: row.Lane}, {Reason: row.Reason}} {
+			part := slices.Collect(v.All(f))
+			others := slices.DeleteFunc(slices.Clone(all), func(o HeldTenant) bool {
+				return f.Tenant != "" && o.Tenant != f.Tenant || f.Lane != "" && o.Lane != f.Lane ||
+					f.Reason != ReasonNone && o.Reason != f.Reason
+			})
+			want(t, fmt.Sprintf("rows of %+v", f), fmt.Sprint(part), fmt.Sprint(others))
+		}
+	}
+	n := rapid.IntRange(1, 3).Draw(t, "top")
+	top := v.Top(n, HeldFilter{})
+	want(t, "top tenants", len(top), min(n, len(held)))
+	for i, one := range top {
+		want(t, "held of "+one.Tenant, one.Due+one.Waiting, held[one.Tenant])
+		if i > 0 && top[i-1].Due+top[i-1].Waiting < held[one.Tenant] {
+			t.Errorf("%s comes after %s", one.Tenant, top[i-1].Tenant)
+		}
+		delete(held, one.Tenant)
+	}
+	for tenant, n := range held {
+		if len(top) > 0 && n > top[len(top)-1].Due+top[len(top)-1].Waiting {
+			t.Errorf("%s with %d is not among the top", tenant, n)
+		}
+	}
+}
+
+// A retry_after told with a held row comes true for a lone poll of that tenant and
+// lane, and a millisecond earlier it would have been too early [I12].
+func TestHeldRetryAfterComesTrue(t *testing.T) {
+	withHistory(t, func(t *rapid.T, h *history) {
+		for _, p := range h.pools.list {
+			if h.w < h.highest { // what is counted as due is not by this wall
+				return
+			}
+			if !p.quiet() {
+				continue
+			}
+			for _, row := range h.Shedding(h.t, h.w, SheddingQuery{Pool: p.name, HeldRows: 1000}).Held {
+				if row.RetryAfter == Absent || p.lane(row.Lane).batch.Size > 0 { // a batch may linger
+					continue
+				}
+				poll := &NextDue{Pool: p.name, MaxItems: 1, Tenant: row.Tenant, Lanes: []string{row.Lane}}
+				claims := func(after time.Duration) int {
+					_, results := h.whatIf(t, after, poll)
+					return len(results[0].(*NextDueResult).Claims)
+				}
+				want(t, fmt.Sprintf("claims at %+v", row), claims(row.RetryAfter), 1)
+				want(t, fmt.Sprintf("claims before %+v", row), claims(row.RetryAfter-time.Millisecond), 0)
+			}
+		}
+	})
+}
+
+// A refusal tells when the first of the permits expires that hold what blocks it:
+// none of them ends earlier, and one then. And it advises when to ask again exactly
+// where time alone does not tell, and something else can help.
+func TestEarliestExpiryAndPollAfter(t *testing.T) {
+	withHistory(t, func(t *rapid.T, h *history) {
+		op := h.drawAcquire(t)
+		op.IssuedAt = 0
+		d := h.Decide(h.t, op)
+		if d.Err != nil || d.Decision.Shed == nil {
+			return
+		}
+		shed, at := d.Decision.Shed, time.Duration(Absent)
+		for _, l := range shed.Blocking {
+			if l.Holders == 0 && !h.lentAway(op, l) {
+				continue
+			}
+			collection.Scan(h.permits.live, func(i permitItem) bool {
+				left := ceilMillis(max(i.row.expires.Sub(h.lease()), 0))
+				if h.holdsLimit(i.row, op, shed.Lane, l) && (at == Absent || left < at) {
+					at = left
+				}
+				return true
+			})
+		}
+		if shed.EarliestExpiry != at {
+			t.Fatalf("%+v: earliest expiry %s, want %s: %+v", op, shed.EarliestExpiry, at, shed.Blocking)
+		}
+		advice := time.Duration(Absent)
+		if shed.RetryAfter == Absent && !h.hopeless(op, shed) {
+			if advice = longestPoll; at != Absent {
+				advice = min(advice, max(at, time.Millisecond))
+			}
+			h.tally["advised to poll"]++
+		}
+		want(t, "poll after", shed.PollAfter, advice)
+	})
+}
+
+// lentAway says whether a bucket lacks tokens as long as sidecars hold some.
+func (h *history) lentAway(op *Acquire, l Limit) bool {
+	b := h.bucketNamed(op, l)
+	if b == nil || b.Shortage(l.Capacity+1, 0) != limit.Temporary || l.Asked > l.Capacity-l.Reserve {
+		return false
+	}
+	lent := int64(0)
+	collection.Scan(h.permits.live, func(i permitItem) bool {
+		if t := i.row.flow.tenant; i.row.shareAsked > 0 && t.pool.name == op.Pool && (b.Scope() == ScopePool || t.id == op.Tenant) && i.row.holdsOf(b) {
+			lent += i.row.Cost
+		}
+		return true
+	})
+	return lent+l.Asked+l.Reserve > l.Capacity
+}
+
+// bucketNamed returns the bucket that a limit is of, or nil.
+func (h *history) bucketNamed(op *Acquire, l Limit) *limit.Bucket {
+	for b := range h.pools.byName(op.Pool).tenant(op.Tenant).buckets(h.t).All(limit.AllScopes) {
+		if b.Name() == l.Name && b.Scope() == l.Scope {
+			return &b
+		}
+	}
+	return nil
+}
+
+// holdsLimit says whether the permit is one of those that hold a limit which blocks
+// the request in the lane.
+func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bool {
+	t, cfg := p.flow.tenant, h.poolPolicy(op.Pool)
+	if t.pool.name != op.Pool || l.Scope == ScopeTenant && t.id != op.Tenant {
+		return false
+	}
+	active := h.actives()
+	from := func(tenant string, rank int) (n int64) {
+		for _, below := range policy.Lanes(cfg)[rank:] {
+			n += active.count(op.Pool, below.Name, tenant)
+		}
+		return n
+	}
+	if spec := h.bucketNamed(op, l); spec != nil {
+		return p.shareAsked > 0 && p.holdsOf(spec)
+	}
+	switch l.Name {
+	case "lock_key":
+		return p.lock == op.LockKey
+	case "dedupe_key":
+		return p.job == op.DedupeKey
+	case "max_active", "preferred_active":
+		return !p.uncounted
+	}
+	for rank, above := range policy.Lanes(cfg)[:rankOf(cfg, lane)+1] {
+		counts := !p.uncounted && rankOf(cfg, p.flow.lane.name) >= rank
+		leaves := l.Name == "leave_slots" && above.LeaveSlots == l.Reserve && from("", rank) == l.Used
+		capped := l.Name == "lane_max_active" && laneCapsOf(cfg, op.Tenant)[above.Name] == l.Capacity && from(op.Tenant, rank) == l.Used
+		if counts && (leaves || capped) {
+			return true
+		}
+	}
+	return false
+}
+
+// hopeless says whether neither time nor anybody but the policy's author can let
+// the request pass.
+func (h *history) hopeless(op *Acquire, shed *Shed) bool {
+	cfg := h.poolPolicy(op.Pool)
+	for _, l := range shed.Blocking {
+		if l.Name == "dedupe_key" && l.Holders == 0 || l.Name == "batch.only" {
+			return true
+		}
+		for _, b := range cfg.Buckets {
+			own := bucketOf(cfg, b, op.Tenant)
+			short := l.Used+l.Asked+l.Reserve > l.Capacity
+			if b.Name == l.Name && (own.Blocked || own.OneShot && short || l.Asked > l.Capacity-l.Reserve) {
+				return true
+			}
+		}
+	}
+	return false
+}

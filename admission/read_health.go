@@ -1,0 +1,178 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// PoolHealth is how one pool stands.
+type PoolHealth struct {
+	Pool string
+	// MaxActive 0 means no cap.
+	MaxActive int64
+	Active    int64
+	Lanes     []LaneHealth
+	Buckets   []BucketHealth
+	Tenants   int64
+	Entries   int64
+	Dead      int64
+	// Waiting are requests in line.
+	Waiting int64
+	// Swept counts the dead entries that were dropped for their age or number.
+	Swept int64
+	// Skipped counts the boundaries of fixed grids that were missed for good.
+	Skipped int64
+	// Expired counts the permits that ended by themselves.
+	Expired int64
+	// Debt is by how much the permits exceed MaxActive, TenantDebt by how much they
+	// exceed the caps of their tenants, all together.
+	Debt, TenantDebt int64
+	Held             []HeldTotal
+	// Draining says that the policy has it no more: it goes when it is empty.
+	Draining bool
+}
+
+// LaneHealth is how one lane stands.
+type LaneHealth struct {
+	LaneState
+	Active int64
+	// Borrowed are those of Active that were beyond what their tenants are entitled to
+	// when they were granted.
+	Borrowed int64
+	// ReclaimWait counts the tenants that wait for a slot which they are entitled to:
+	// none is free.
+	ReclaimWait int64
+	// ReclaimAge is how long the oldest of what these want has been due or waiting; what
+	// is only reported has no age.
+	ReclaimAge time.Duration
+	Waiting    int64
+	Paused     bool
+	Draining   bool // as for pools
+}
+
+// BucketHealth is how one POOL bucket stands.
+type BucketHealth struct {
+	Bucket   string
+	Level    int64
+	Capacity int64
+	Paused   bool
+	// PausedFor is the time until a provider's pause ends, or Absent.
+	PausedFor time.Duration
+	// Lent are the tokens that sidecars hold.
+	Lent int64
+}
+
+func bucketHealth(b *limit.Bucket, now Instant) BucketHealth {
+	h := BucketHealth{
+		Bucket: b.Name(), Level: b.Available(), Capacity: b.Capacity(), Lent: b.Lent(),
+		Paused: b.Numbers().Blocked || b.Paused(), PausedFor: Absent,
+	}
+	if b.Paused() {
+		h.PausedFor = untilMillis(now, b.PausedUntil())
+	}
+	return h
+}
+
+// Health shows the pool of that name, or every pool if it is empty, in the order
+// of the policy. A pool that does not exist shows nothing.
+func (s *State) Health(at Instant, w Wall, pool string) []PoolHealth {
+	var rows []PoolHealth
+	for _, p := range s.pools.list {
+		if pool == "" || pool == p.name {
+			rows = append(rows, s.poolHealth(p, max(at, s.t), w))
+		}
+	}
+	return rows
+}
+
+func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
+	v := s.shedView(p, at, w)
+	h := PoolHealth{
+		Pool: p.name, MaxActive: p.maxActive, Active: p.active, Waiting: p.waiting, Tenants: int64(p.tenants.Len()),
+		Entries: p.entries - int64(p.deadLetters.Len()), Dead: int64(p.deadLetters.Len()), Swept: p.swept, Skipped: p.skipped, Held: v.totals(),
+		Expired: p.expired, TenantDebt: p.debt, Draining: p.draining,
+	}
+	if p.maxActive > 0 {
+		h.Debt = max(p.active-p.maxActive, 0)
+	}
+	for _, l := range p.lanes {
+		lh := LaneHealth{
+			LaneState: l.state(w), Active: l.active, Borrowed: l.borrowed, Waiting: l.waiters, Paused: l.paused, Draining: l.draining,
+		}
+		if !l.slotFree() {
+			lh.ReclaimAge = oldestAge(l.entitled, w)
+			for _, tr := range l.tracks {
+				lh.ReclaimWait += tr.open[entitled].slot
+			}
+		}
+		h.Lanes = append(h.Lanes, lh)
+	}
+	for b := range p.buckets.View(at).All(limit.PoolScope) {
+		h.Buckets = append(h.Buckets, bucketHealth(&b, at))
+	}
+	return h
+}
+
+// LimitUse is how full one of a pool's limits is.
+type LimitUse struct {
+	// Limit is its name in the policy.
+	Limit string
+	// Used of a limit of each tenant's is what the tenant with the most uses.
+	// Where Schedule has a separate table, it is the size of the fuller one.
+	Used, Capacity int64
+}
+
+// Limits shows how full the limits of a pool are, none for a pool that does not
+// exist.
+func (s *State) Limits(at Instant, pool string) []LimitUse {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return nil
+	}
+	fresh := p.newTenants.At(max(at, s.t))
+	all := []LimitUse{
+		{"entries", p.entries, p.limits.Entries},
+		{"entries_per_tenant", p.mostEntries.most, p.limits.EntriesPerTenant},
+		{"tenants", p.unconfigured, p.limits.Tenants},
+		{"new_tenants_per_second", fresh.Capacity() - fresh.Available(), p.limits.NewTenantsPerSecond},
+		{"tenant_rows", int64(len(p.runtimeOverrides)), p.limits.TenantRows},
+		{"request_ids", int64(max(p.seen.Requests(), p.seen.ScheduleIDs())), p.limits.RequestIDs},
+		{"ended_permits", int64(p.ended.Len()), p.limits.EndedPermits},
+		{"waiting", p.waiting, p.limits.Waiting},
+		{"waiting_per_tenant", p.mostWaiting.most, p.limits.WaitingPerTenant},
+		{"dedupe_keys", max(int64(p.jobs.Len()), p.entryDedupeKeys()), p.limits.DedupeKeys},
+		{"paused_groups", p.pausedGroups, p.limits.PausedGroups},
+		{"shares", int64(p.shares.Len()), p.limits.Shares},
+	}
+	if p.buckets.Len(ScopeKey) == 0 {
+		return all
+	}
+	return append(all, LimitUse{"keys", p.buckets.MostKeys(), p.limits.Keys})
+}
+
+// peak is the most of something that any tenant has, while each has one more or
+// one less at a time.
+type peak struct {
+	most int64
+	// tenants counts those that have so many, none left out but those with none.
+	tenants map[int64]int64
+}
+
+// move notes that a tenant has from that many one more or one less.
+func (p *peak) move(from, to int64) {
+	if p.tenants == nil {
+		p.tenants = map[int64]int64{}
+	}
+	if from > 0 {
+		if p.tenants[from]--; p.tenants[from] == 0 {
+			delete(p.tenants, from)
+		}
+	}
+	if to > 0 {
+		p.tenants[to]++
+	}
+	if to > p.most || p.tenants[p.most] == 0 { // the one that had the most has one less
+		p.most = to
+	}
+}

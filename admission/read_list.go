@@ -1,0 +1,316 @@
+package admission
+
+import (
+	"container/heap"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// ListFilter selects entries of a pool. Empty fields select all.
+type ListFilter struct {
+	Pool   string
+	Tenant string
+	Lane   string
+	// DueBefore 0 means no bound.
+	DueBefore Wall
+}
+
+// ListedEntry is an entry as those see it who look.
+type ListedEntry struct {
+	Tenant   string
+	Key      string
+	Category string
+	Lane     string
+	Route    string
+	Group    string
+	// Claimed and Dead say where it is; neither, and it is queued.
+	Claimed bool
+	Dead    bool
+	DueAt   Wall
+	// FirstDueAt is when it, or this occurrence of it, first came due.
+	FirstDueAt  Wall
+	Seq         uint64
+	Attempts    int32
+	MaxAttempts int32
+	// Every and Cadence are how it comes back, as scheduled.
+	Every   time.Duration
+	Cadence string
+	// History are the latest failed attempts, the oldest first; of an entry that
+	// recurs only those of this occurrence.
+	History []Attempt
+	// DiedAt is when it died; 0 unless it is dead.
+	DiedAt Wall
+	// Place is that in ListDead.
+	Place DeadPlace
+	// Dedupe is as scheduled. RerunPending means that it runs again after its current claim.
+	Dedupe, RerunPending bool
+	// Cost and Costs are as scheduled. Deadline is 0 without one.
+	Cost     int64
+	Costs    Amounts
+	Deadline Wall
+}
+
+// DeadPlace is the place of an entry in ListDead. The zero place is before all.
+type DeadPlace struct {
+	// Tenant is the tenant's number, which no other ever has.
+	Tenant uint64
+	Key    string
+	// Letter tells the occurrences of one recurring entry apart, 0 for others.
+	Letter uint64
+}
+
+// GetEntry shows one entry, also one that is dead.
+func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return ListedEntry{}, poolNotFound(pool)
+	}
+	e := s.due.entry(p.tenant(tenant), key)
+	if e == nil {
+		return ListedEntry{}, entryNotFound(pool, tenant, key)
+	}
+	return e.listed(), nil
+}
+
+// ListEntries returns the first limit queued and claimed entries after the given
+// place, by due time, then by arrival. It goes through all entries of the
+// tenant, or of every tenant.
+func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit int) ([]ListedEntry, *Error) {
+	if limit <= 0 {
+		return nil, nil
+	}
+	if err := im.checkLane("lane", f.Pool, f.Lane); err != nil {
+		return nil, err
+	}
+	after := place{afterDue, afterSeq}
+	var page latestFirst
+	err := im.entriesOf(f.Pool, f.Tenant, DeadPlace{}, func(e *dueEntry) bool {
+		skip := e.state == entryDead ||
+			f.Lane != "" && e.flow().lane.name != f.Lane ||
+			f.DueBefore != 0 && e.due >= f.DueBefore ||
+			e.duePlace().compare(after) <= 0
+		if skip || len(page) == limit && e.duePlace().compare(page[0].duePlace()) > 0 {
+			return true
+		}
+		heap.Push(&page, e)
+		if len(page) > limit {
+			heap.Pop(&page)
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(page, func(a, b *dueEntry) int { return a.duePlace().compare(b.duePlace()) })
+	rows := make([]ListedEntry, len(page))
+	for i, e := range page {
+		rows[i] = e.listed()
+	}
+	return rows, nil
+}
+
+// checkLane refuses a lane that the pool does not have.
+func (im *Image) checkLane(field, pool, lane string) *Error {
+	for _, p := range im.pools {
+		if p.Name == pool && lane != "" && !slices.ContainsFunc(p.Lanes, func(l LaneRow) bool { return l.Name == lane }) {
+			return unknownLane(pool, field, lane)
+		}
+	}
+	return nil
+}
+
+// ListDead returns the first limit dead entries after the given place that the
+// filter selects, by tenant in the order in which the pool came to know them, then
+// by key and letter.
+func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int) ([]ListedEntry, *Error) {
+	if err := im.checkLane("filter.lane", pool, f.Lane); err != nil {
+		return nil, err
+	}
+	var rows []ListedEntry
+	after.Letter++
+	err := im.entriesOf(pool, f.Tenant, after, func(e *dueEntry) bool {
+		if e.state == entryDead && e.matches(&f) && len(rows) < limit {
+			rows = append(rows, e.listed())
+		}
+		return len(rows) < limit
+	})
+	return rows, err
+}
+
+// entriesOf calls fn with the pool's entries from a place on, of one tenant if it
+// is named.
+func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*dueEntry) bool) *Error {
+	if !im.hasPool(pool) {
+		return poolNotFound(pool)
+	}
+	only := uint64(0)
+	if tenant != "" {
+		if only = im.tenantNumber(pool, tenant); only == 0 {
+			return nil // not known: has none
+		}
+		if from.Tenant < only {
+			from = DeadPlace{Tenant: only}
+		}
+	}
+	collection.Ascend(im.entries, entryItem{tenant: from.Tenant, key: from.Key, occurrence: from.Letter}, func(i entryItem) bool {
+		if only != 0 && i.tenant != only {
+			return false
+		}
+		return i.row.flow().tenant.pool.name != pool || fn(i.row)
+	})
+	return nil
+}
+
+func (im *Image) hasPool(name string) bool {
+	return slices.ContainsFunc(im.pools, func(p PoolRow) bool { return p.Name == name })
+}
+
+// tenantNumber returns the number of a pool's tenant, 0 if it is not known.
+func (im *Image) tenantNumber(pool, id string) (num uint64) {
+	collection.Scan(im.tenants, func(i tenantItem) bool {
+		if t := i.row; t.pool.name == pool && t.id == id {
+			num = i.num
+		}
+		return num == 0
+	})
+	return num
+}
+
+func (e *dueEntry) duePlace() place { return place{e.due, e.seq} }
+
+func (e *dueEntry) listed() ListedEntry {
+	row := ListedEntry{
+		Tenant: e.flow().tenant.id, Key: e.key, Category: e.category, Lane: e.flow().lane.name,
+		Route: e.queue.route.name, Group: e.queue.group, Claimed: e.state == entryClaimed,
+		Dead:  e.state == entryDead,
+		DueAt: e.due, FirstDueAt: e.firstDue(), Seq: e.seq, Attempts: e.attempts, MaxAttempts: e.maxAttempts,
+		History: e.history(), Place: DeadPlace{e.flow().tenant.num, e.key, e.occurrence},
+		Dedupe: e.dedupe, RerunPending: e.pendingRerun() != nil,
+		Cost: e.terms().cost, Costs: e.terms().costs, Deadline: e.deadline(),
+	}
+	if row.Dead {
+		row.DiedAt = e.extra.diedAt
+	}
+	if r := e.recur; r != nil {
+		row.Every = r.every
+		if r.cadence != nil {
+			row.Cadence = r.cadence.Name
+		}
+	}
+	return row
+}
+
+// latestFirst is a heap whose first entry is due last.
+type latestFirst []*dueEntry
+
+func (h latestFirst) Len() int           { return len(h) }
+func (h latestFirst) Less(i, j int) bool { return h[i].duePlace().compare(h[j].duePlace()) > 0 }
+func (h latestFirst) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *latestFirst) Push(x any)        { *h = append(*h, x.(*dueEntry)) }
+func (h *latestFirst) Pop() any {
+	old := *h
+	e := old[len(old)-1]
+	*h = old[:len(old)-1]
+	return e
+}
+
+// PermitFilter selects live permits of a pool. An empty tenant selects all.
+type PermitFilter struct {
+	Pool   string
+	Tenant string
+}
+
+// PermitPlace is the place of a permit in ListPermits, which goes by age. The zero
+// place is before all.
+type PermitPlace struct {
+	Index    uint64
+	Position uint32
+}
+
+// ListedPermit is a live permit as those see it who look: without its token, which
+// is for its holder.
+type ListedPermit struct {
+	Fence  int64
+	Tenant string
+	Lane   string
+	// HeldFor is the time since it was granted, ExpiresIn that until it expires.
+	HeldFor   time.Duration
+	ExpiresIn time.Duration
+	Cost      int64
+	Worker    string
+	Entry     string
+	LockKey   string
+	Cancelled bool
+	Borrowed  bool
+	// Uncounted says that it holds no slot, Batch that it is of several entries.
+	Uncounted bool
+	Batch     bool
+	// Share says that the sidecar that Worker names holds it, to grant from.
+	Share bool
+	Place PermitPlace
+}
+
+// permitAges is the number of the ends of PermitAges.
+const permitAges = 5
+
+// PermitAges returns the upper ends of the classes that permits are counted in by age;
+// one more class has all that are older.
+func PermitAges() [permitAges]time.Duration {
+	return [...]time.Duration{time.Second, 10 * time.Second, time.Minute, 10 * time.Minute, time.Hour}
+}
+
+// PermitsByAge counts permits in the classes of PermitAges.
+type PermitsByAge [permitAges + 1]int64
+
+// ListPermits returns the first limit live permits after the given place that the
+// filter selects, the oldest first. It goes through the permits of all pools after
+// that place up to the last that it returns.
+func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limit int) ([]ListedPermit, *Error) {
+	if !im.hasPool(f.Pool) {
+		return nil, poolNotFound(f.Pool)
+	}
+	var rows []ListedPermit
+	from := permitKey{after.Index, after.Position + 1}
+	collection.Ascend(im.permits, permitItem{permitKey: from}, func(i permitItem) bool {
+		if len(rows) < limit && i.row.matches(&f) {
+			rows = append(rows, im.listedPermit(i.row, at))
+		}
+		return len(rows) < limit
+	})
+	return rows, nil
+}
+
+// PermitsByAge counts all live permits that the filter selects. It goes through those
+// of all pools.
+func (im *Image) PermitsByAge(at Instant, f PermitFilter) (counts PermitsByAge) {
+	at = max(at, im.header.T)
+	ages := PermitAges()
+	collection.Scan(im.permits, func(i permitItem) bool {
+		if i.row.matches(&f) {
+			class, exact := slices.BinarySearch(ages[:], at.Sub(i.row.granted))
+			if exact {
+				class++
+			}
+			counts[class]++
+		}
+		return true
+	})
+	return counts
+}
+
+func (p *permitRow) matches(f *PermitFilter) bool {
+	t := p.flow.tenant
+	return t.pool.name == f.Pool && (f.Tenant == "" || f.Tenant == t.id)
+}
+
+func (im *Image) listedPermit(p *permitRow, at Instant) ListedPermit {
+	at = max(at, im.header.T)
+	return ListedPermit{
+		Fence: p.fence, Tenant: p.flow.tenant.id, Lane: p.flow.lane.name,
+		HeldFor: at.Sub(p.granted), ExpiresIn: max(p.expires.Sub(at.Add(-im.header.LeaseOffset)), 0),
+		Cost: p.Cost, Worker: p.worker, Entry: p.entry, LockKey: p.lock, Cancelled: p.cancelled, Borrowed: p.borrowed,
+		Uncounted: p.uncounted, Batch: p.batch, Share: p.shareAsked > 0, Place: PermitPlace{p.token.Index, p.token.Position},
+	}
+}

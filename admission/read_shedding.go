@@ -1,0 +1,352 @@
+package admission
+
+import (
+	"hash/fnv"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// SheddingQuery says what of a pool's shedding to show.
+type SheddingQuery struct {
+	Pool string
+	// Tenant restricts the held rows to one tenant; empty shows up to HeldRows
+	// tenants.
+	Tenant   string
+	HeldRows int
+	// Call is the NextDue that is being answered, or nil.
+	Call *NextDueResult
+}
+
+// Shedding is the state of a pool beside an answer.
+type Shedding struct {
+	At       Instant
+	Index    uint64
+	Revision int64
+	Lanes    []LaneState
+	Held     []HeldTenant
+	Totals   []HeldTotal
+	More     bool
+}
+
+// LaneState is how one lane stands. OldestAge is 0 when Depth is.
+type LaneState struct {
+	Lane      string
+	Depth     int64
+	OldestAge time.Duration
+	// Yielding says that it takes nothing new for the sake of lanes above.
+	Yielding bool
+}
+
+// HeldTenant is what one tenant has held back in one lane.
+type HeldTenant struct {
+	Tenant string
+	Lane   string
+	Reason Reason
+	// Due are entries, Waiting requests in line.
+	Due       int64
+	Waiting   int64
+	OldestAge time.Duration
+	// RetryAfter is whole milliseconds, rounded up, or Absent.
+	RetryAfter time.Duration
+}
+
+// HeldTotal counts the held (tenant, lane) pairs of one reason.
+type HeldTotal struct {
+	Reason  Reason
+	Tenants int64
+}
+
+// Shedding shows who is held back in a pool, and why. It is no part of any result
+// and changes nothing; the cost depends on the rows shown, not on the backlog.
+func (s *State) Shedding(at Instant, w Wall, q SheddingQuery) Shedding {
+	p := s.pools.byName(q.Pool)
+	if p == nil {
+		return Shedding{At: at, Index: s.index, Revision: s.revision}
+	}
+	v := s.shedView(p, at, w)
+	v.call = q.Call
+	out := Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()}
+	if q.Tenant != "" {
+		out.Held = v.appendRows(nil, p.tenant(q.Tenant))
+		return out
+	}
+	out.Held, out.More = v.tenants(q.HeldRows)
+	return out
+}
+
+// Wants says whether a tenant has demand in a pool that could be held. Who has none is
+// shown the same Shedding as every other such tenant of the pool.
+func (s *State) Wants(pool, tenant string) bool {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return false
+	}
+	t := p.tenants.Get(tenant)
+	return t != nil && slices.ContainsFunc(t.flows, func(f *flow) bool { return f.row != nil && f.row.totals.wants })
+}
+
+// shedView is one look at a pool's shedding.
+type shedView struct {
+	*State
+	pool *pool
+	at   Instant
+	w    Wall
+	call *NextDueResult
+	// holder reserves the pool's tokens, if reserved.
+	holder   position
+	reserved bool
+	// heads are the pool's, if it has buckets with categories.
+	heads []queueHead
+	// tracks are in the order of pool.tracks.
+	tracks []laneReasons
+}
+
+// laneReasons are what holds everybody in a track of a lane: all of it, and by class and by
+// whether tokens are all that is needed.
+type laneReasons struct {
+	all    Reason
+	slot   [classCount]Reason
+	tokens [classCount]Reason
+}
+
+func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
+	v := &shedView{State: s, pool: p, at: max(at, s.t), w: w}
+	v.holder, v.reserved = s.fair.reservation(p, v.at)
+	if p.buckets.Selective() != 0 {
+		v.heads = p.heads(v.at)
+	}
+	for _, tr := range p.tracks {
+		own := laneReasons{all: v.laneReason(tr, entitled, true)}
+		for k := range classCount {
+			own.slot[k], own.tokens[k] = v.laneReason(tr, k, false), v.laneReason(tr, k, true)
+		}
+		v.tracks = append(v.tracks, own)
+	}
+	return v
+}
+
+// of returns what holds a demand that stands so; something that holds everybody
+// may come before a reason of its tenant's own.
+func (r *laneReasons) of(at *flowTotals) Reason {
+	switch {
+	case at.held != ReasonNone:
+		return firstReason(at.held, r.all)
+	case at.open && at.slot:
+		return r.slot[at.class]
+	case at.open:
+		return r.tokens[at.class]
+	}
+	return ReasonNone
+}
+
+func (v *shedView) laneStates() []LaneState {
+	rows := make([]LaneState, len(v.pool.lanes))
+	for i, l := range v.pool.lanes {
+		rows[i] = l.state(v.w)
+	}
+	return rows
+}
+
+func (l *lane) state(w Wall) LaneState {
+	row := LaneState{Lane: l.name, Depth: l.depth, Yielding: l.yielding}
+	row.OldestAge = oldestAge(l.oldest, w)
+	return row
+}
+
+// oldestAge is how long the first has been there, 0 if there is none.
+func oldestAge(list collection.Tree[flowAge], w Wall) time.Duration {
+	if first, ok := list.Min(); ok {
+		return max(w.Sub(first.since), 0)
+	}
+	return 0
+}
+
+// totals counts the held by reason.
+func (v *shedView) totals() []HeldTotal {
+	var n [reasonCount]int64
+	for _, l := range v.pool.lanes {
+		for r, count := range v.laneTotals(l) {
+			n[r] += count.all
+		}
+	}
+	var rows []HeldTotal
+	for r, count := range n {
+		if count > 0 && Reason(r) != ReasonNone {
+			rows = append(rows, HeldTotal{Reason(r), count})
+		}
+	}
+	return rows
+}
+
+// laneTotals counts the lane's held by reason. Entries that nothing holds are counted
+// with them, since the call may have left them.
+func (v *shedView) laneTotals(l *lane) (n [reasonCount]heldCount) {
+	for _, tr := range l.tracks {
+		own := &v.tracks[tr.index]
+		for r, count := range tr.held {
+			why := firstReason(Reason(r), own.all)
+			n[why].all += count.all
+			n[why].entries += count.entries
+		}
+		for k := range classCount {
+			open := tr.open[k]
+			n[own.slot[k]].all += open.slot
+			n[own.slot[k]].entries += open.entries
+			n[own.tokens[k]].all += open.rateOnly
+		}
+	}
+	v.callTotals(l, &n)
+	return n
+}
+
+// laneReason returns why the pool lets nothing of the lane's class pass, whosever
+// it is.
+func (v *shedView) laneReason(tr *track, k classKind, rateOnly bool) Reason {
+	l, why := tr.lane, ReasonNone
+	switch {
+	case l.yielding:
+		why = LaneYield
+	case rateOnly:
+	case !l.slotFree():
+		why = PoolCap
+	case l.reclaimed(k):
+		why = ReclaimWait
+	}
+	u, first := limit.Usage{Cost: 1, Category: tr.category}, position{}
+	if !rateOnly && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry holds up the others
+		if first, _ = tr.classes[k].First(fromEntries); first.Flow != nil {
+			u = v.fair.headUsage(first.Flow, fromEntries)
+		}
+	}
+	for b := range l.pool.buckets.View(v.at).Buckets(limit.PoolScope, &u) {
+		n := b.Charge()
+		why = firstReason(why, refusal(&b, n, l.leave(&b), PoolRate))
+		if first.Flow != nil {
+			why = firstReason(why, refusal(&b, n, l.leaveFor(first.Flow, &b, n), FairShare))
+		}
+		if v.behind(l, k) {
+			why = firstReason(why, lacks(v.holder, &b))
+		}
+		for _, h := range v.heads {
+			if h.lacks&b.Mask() != 0 && h.Flow.lane.turn(h.class) <= l.turn(k) {
+				why = firstReason(why, lacks(h.position, &b))
+			}
+		}
+	}
+	return why
+}
+
+// behind says whether the class comes after whoever reserves the pool's tokens.
+// The whole of a reserver's own class is told as behind it.
+func (v *shedView) behind(l *lane, k classKind) bool {
+	if !v.reserved {
+		return false
+	}
+	by := v.holder.Flow
+	return l.rank > by.lane.rank || l == by.lane && k >= by.kind()
+}
+
+// tenants returns the rows of up to limit tenants. It starts at another one each
+// second, so that all are seen in turn.
+func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
+	shown := 0
+	visit := func(t *tenant) bool {
+		with := v.appendRows(rows, t)
+		if len(with) == len(rows) {
+			return true
+		}
+		if shown++; shown > limit {
+			more = true
+			return false
+		}
+		rows = with
+		return true
+	}
+	h := fnv.New32a()
+	h.Write(strconv.AppendInt(nil, int64(v.at)/int64(time.Second), 10))
+	start := wantKey{hash: h.Sum32()}
+	examined := 0
+	bounded := func(key wantKey) bool {
+		if examined++; examined > limit+maxUnheld {
+			more = true
+			return false
+		}
+		return visit(key.tenant)
+	}
+	collection.Ascend(v.pool.wanting, start, bounded)
+	if !more {
+		collection.Ascend(v.pool.wanting, wantKey{}, func(key wantKey) bool { return wantKeyLess(key, start) && bounded(key) })
+	}
+	return rows, more
+}
+
+// maxUnheld bounds how many tenants that are not held are passed over.
+const maxUnheld = 1000
+
+// appendRows appends the rows of one tenant, highest lane first.
+func (v *shedView) appendRows(rows []HeldTenant, t *tenant) []HeldTenant {
+	for _, l := range v.pool.lanes {
+		for _, f := range t.flows {
+			if f.lane != l || f.row == nil || !f.row.totals.wants {
+				continue
+			}
+			if row, held := v.row(f); held {
+				rows = append(rows, row)
+			}
+		}
+	}
+	return rows
+}
+
+// row returns the demand's row, if it is held.
+func (v *shedView) row(f *flow) (HeldTenant, bool) {
+	row := f.row.held(v.w)
+	why := v.reason(f)
+	if row.Reason = v.callReason(f, why); why != ReasonNone && row.Reason == why { // a call's own reason goes with the call
+		row.RetryAfter = v.retryAfter(f)
+	}
+	return row, row.Reason != ReasonNone
+}
+
+// held returns what the row tells of itself, but for the reason.
+func (row *flowRow) held(w Wall) HeldTenant {
+	at := &row.totals
+	h := HeldTenant{Tenant: row.tenant.id, Lane: row.lane.name, Due: at.due, Waiting: at.waiting, RetryAfter: Absent}
+	if at.due > 0 {
+		h.OldestAge = max(w.Sub(at.oldest), 0)
+	}
+	return h
+}
+
+// reason returns what holds the demand but for the call that is answered.
+func (v *shedView) reason(f *flow) Reason {
+	return v.tracks[f.track.index].of(&f.row.totals)
+}
+
+// retryAfter returns the time after which one more of the demand could be served.
+func (v *shedView) retryAfter(f *flow) time.Duration {
+	if f.row.totals.held == Paused {
+		return Absent
+	}
+	n := need{Usage: v.fair.headUsage(f, fromEntries)}
+	if !f.has(fromEntries) {
+		for src := fromWaiters; src <= fromRateWaiters; src++ {
+			if w := f.headWaiter(src); w != nil {
+				n = w.need()
+			}
+		}
+	}
+	c := v.newLimitCheck(f, n, v.at)
+	if v.behind(f.lane, f.kind()) && v.holder.Flow != f {
+		c.holder = &v.holder
+	}
+	c.run()
+	if c.reason == ReasonNone || f.queued == [2]int64{} && !f.has(fromEntries) {
+		return Absent
+	}
+	return untilMillis(c.now, c.readyAt)
+}

@@ -1,0 +1,234 @@
+package admission
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// TenantStatus is how one tenant of a pool stands.
+type TenantStatus struct {
+	// Share is what holds for it, with nothing left open but caps that it does not
+	// have.
+	Share   TenantPolicy
+	Source  ConfigSource
+	Paused  bool
+	Active  int64
+	Debt    int64
+	Entries int64
+	// Buckets are its own, in the order of the policy.
+	Buckets []BucketHealth
+	// Unknown says that the pool has no word of it: it is shown as it would begin.
+	Unknown bool
+}
+
+// TenantStatus shows one tenant. One that is not known is shown as it would
+// begin.
+func (s *State) TenantStatus(at Instant, pool, tenant string) (TenantStatus, *Error) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return TenantStatus{}, poolNotFound(pool)
+	}
+	t := p.tenant(tenant)
+	if err := t.refused(); err != nil && !t.known() {
+		return TenantStatus{}, err
+	}
+	return t.status(max(at, s.t)), nil
+}
+
+// ListTenants shows the first limit tenants after the id that the pool knows or
+// has a word of.
+func (s *State) ListTenants(at Instant, pool, after string, limit int) ([]TenantStatus, *Error) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return nil, poolNotFound(pool)
+	}
+	var list []TenantStatus
+	for id, ok := s.tenantAfter(p, after); ok && len(list) < limit; id, ok = s.tenantAfter(p, id) {
+		list = append(list, p.tenant(id).status(max(at, s.t)))
+	}
+	return list, nil
+}
+
+// tenantAfter returns the first id after the given one that is known, overridden
+// or put.
+func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
+	from := id + "\x00"
+	found := func(candidate string) bool {
+		if !ok || candidate < next {
+			next, ok = candidate, true
+		}
+		return false
+	}
+	collection.Ascend(p.named, &tenant{id: from}, func(t *tenant) bool { return found(t.id) })
+	collection.Ascend(s.overrides, &overrideRow{pool: p, tenant: TenantPolicy{ID: from}}, func(r *overrideRow) bool {
+		return r.pool == p && found(r.tenant.ID)
+	})
+	if i, _ := slices.BinarySearch(p.overridden, from); i < len(p.overridden) {
+		found(p.overridden[i])
+	}
+	return next, ok
+}
+
+func (t *tenant) status(now Instant) TenantStatus {
+	cfg := t.config
+	st := TenantStatus{
+		Share:  TenantPolicy{ID: t.id, Weight: cfg.weight, PreferredActive: &cfg.preferred, MaxActive: cfg.maxActive, Lane: cfg.lane.name},
+		Source: cfg.source, Paused: t.paused(), Active: t.active, Debt: t.debt(), Entries: t.entries,
+		Unknown: !t.known() && t.unconfigured(),
+	}
+	for rank, most := range cfg.laneMax {
+		if most > 0 {
+			if st.Share.LaneMaxActive == nil {
+				st.Share.LaneMaxActive = map[string]int64{}
+			}
+			st.Share.LaneMaxActive[t.pool.lanes[rank].name] = most
+		}
+	}
+	if n := t.pool.buckets.Len(ScopeTenant); n > 0 {
+		st.Share.Buckets = make(map[string]BucketOverride, n)
+	}
+	for b := range t.buckets(now).All(limit.TenantScope) {
+		st.Share.Buckets[b.Name()] = b.Numbers()
+		st.Buckets = append(st.Buckets, bucketHealth(&b, now))
+	}
+	return st
+}
+
+// TenantHealth is how one tenant of a pool stands.
+type TenantHealth struct {
+	Active int64
+	// Debt is by how much the tenant's permits exceed its cap.
+	Debt int64
+	// Levels are the tokens in its own buckets, in the order of the policy.
+	Levels []BucketLevel
+}
+
+// BucketLevel is how many tokens a bucket holds.
+type BucketLevel struct {
+	Bucket string
+	Level  int64
+}
+
+// Tenant shows one tenant of a pool. One that is not known shows full buckets.
+func (s *State) Tenant(at Instant, pool, tenant string) TenantHealth {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return TenantHealth{}
+	}
+	t := p.tenant(tenant)
+	h := TenantHealth{Active: t.active, Debt: t.debt()}
+	for b := range t.buckets(max(at, s.t)).All(limit.TenantScope) {
+		h.Levels = append(h.Levels, BucketLevel{b.Name(), b.Available()})
+	}
+	return h
+}
+
+// LaneOf returns the lane that work of a category counts in, or why it can't be
+// told.
+func (s *State) LaneOf(pool, tenant, category string) (lane string, err *Error) {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return "", poolNotFound(pool)
+	}
+	l, err := p.tenant(tenant).laneFor(category)
+	if err != nil {
+		return "", err
+	}
+	return l.name, nil
+}
+
+// HasPool says whether there is a pool of that name.
+func (s *State) HasPool(pool string) bool { return s.pools.byName(pool) != nil }
+
+// CategoryLane returns the lane that a pool maps a category to, or "".
+func (s *State) CategoryLane(pool, category string) string {
+	if p := s.pools.byName(pool); p != nil && p.categories[category] != nil {
+		return p.categories[category].name
+	}
+	return ""
+}
+
+// PermitOwner returns whose permit a token names. The lane is empty once the permit has
+// ended, and all three once it is forgotten.
+func (s *State) PermitOwner(t Token) (pool, tenant, lane string) {
+	p := s.permits.lookup(t).permit
+	if p != nil {
+		lane = p.flow.lane.name
+	}
+	pool, tenant = s.permits.ownerOf(p, t)
+	return pool, tenant, lane
+}
+
+// TakeLevel is how a bucket stands for who takes of it.
+type TakeLevel struct {
+	Bucket   string
+	Scope    Scope
+	Capacity int64
+	// Refill tokens come back in each Period; both are 0 where it never refills.
+	Refill int64
+	Period time.Duration
+	// Left are the tokens that may be taken now, what the lane leaves aside.
+	Left int64
+	// FullIn is the time until it is full again, in whole milliseconds, rounded up; 0 if
+	// it is, and Absent if time alone does not fill it.
+	FullIn time.Duration
+	// NoRoom reports that a KEY bucket does not track the value and has no room for it.
+	NoRoom bool
+}
+
+// TakeLevels shows how the buckets of each part of a Take stand at an instant, in the
+// order in which the part names them. Those that the pool does not have are left out.
+func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
+	p := s.pools.byName(op.Pool)
+	if p == nil || p.draining {
+		return nil
+	}
+	at = max(at, s.t)
+	rows := make([][]TakeLevel, len(op.Parts))
+	for i := range op.Parts {
+		part := &op.Parts[i]
+		t := p.tenant(part.Tenant)
+		l, _ := t.laneOf(part)
+		for j := range part.Buckets {
+			for b := range t.buckets(at).Named(part.scopes(), part.usage(), part.Buckets[j:j+1], part.Key) {
+				level := t.level(l, &b, at)
+				keys, isNew := b.NewKey()
+				level.NoRoom = isNew && !p.roomFor(part, keys)
+				rows[i] = append(rows[i], level)
+			}
+		}
+	}
+	return rows
+}
+
+// level describes a bucket to the tenant in a lane.
+func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
+	n := b.Numbers()
+	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: n.Capacity, Refill: n.Refill, Period: n.Period}
+	if !n.Blocked && !b.Paused() {
+		v.Left = max(b.Available()-t.displayedReserve(l, b), 0)
+	}
+	if full := b.ReadyAt(n.Capacity, 0); full > at {
+		v.FullIn = untilMillis(at, full)
+	}
+	return v
+}
+
+// GrantLevels returns the levels at an instant of the buckets that an Acquire is charged to:
+// first the POOL buckets, then the TENANT buckets, then the KEY buckets.
+func (s *State) GrantLevels(at Instant, op *Acquire) (levels []TakeLevel) {
+	p := s.pools.byName(op.Pool)
+	if p == nil {
+		return nil
+	}
+	at = max(at, s.t)
+	t, u := p.tenant(op.Tenant), op.usage()
+	l, _ := t.laneOf(&TakePart{Category: op.Category})
+	for b := range t.buckets(at).Buckets(limit.AllScopes, &u) {
+		levels = append(levels, t.level(l, &b, at))
+	}
+	return levels
+}

@@ -1,0 +1,124 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// Reason is why demand is held back, in precedence.
+type Reason uint8
+
+// The reasons. Their order is the order in which they are told.
+const (
+	ReasonNone Reason = iota
+	NeverGrantable
+	Duplicate
+	Paused
+	Blocked
+	Exhausted
+	QueueFull
+	Cardinality
+	BatchOnly
+	TenantCap
+	LaneCap
+	NodeCap
+	LockBusy
+	TenantRate
+	LaneYield
+	ProviderPaused
+	PoolCap
+	PoolRate
+	ReclaimWait
+	CycleCap
+	BatchFull
+	KeyRate
+	FairShare
+	reasonCount
+)
+
+var reasonNames = [reasonCount]string{
+	"NONE", "NEVER_GRANTABLE", "DUPLICATE", "PAUSED", "BLOCKED", "EXHAUSTED", "QUEUE_FULL", "CARDINALITY",
+	"BATCH_ONLY", "TENANT_CAP", "LANE_CAP", "NODE_CAP", "LOCK_BUSY", "TENANT_RATE", "LANE_YIELD", "PROVIDER_PAUSED",
+	"POOL_CAP", "POOL_RATE", "RECLAIM_WAIT", "CYCLE_CAP", "BATCH_FULL", "KEY_RATE", "FAIR_SHARE",
+}
+
+// String returns the reason's API name.
+func (r Reason) String() string {
+	if r >= reasonCount {
+		return "UNKNOWN"
+	}
+	return reasonNames[r]
+}
+
+// firstReason returns the reason that is told first.
+func firstReason(a, b Reason) Reason {
+	if a == ReasonNone || b != ReasonNone && b < a {
+		return b
+	}
+	return a
+}
+
+// onlyIf returns the reason if it applies.
+func onlyIf(blocks bool, why Reason) Reason {
+	if !blocks {
+		return ReasonNone
+	}
+	return why
+}
+
+// final says whether waiting can't help: it is told at once, however long the
+// caller would wait.
+func (r Reason) final() bool { return r != ReasonNone && r != Paused && r <= BatchOnly }
+
+// permanent says whether only another policy can lift what is refused for that reason.
+func (r Reason) permanent() bool {
+	return r == NeverGrantable || r == Blocked || r == Exhausted || r == BatchOnly
+}
+
+// Shed is a refusal: why, and when to come back.
+type Shed struct {
+	Reason Reason
+	// Lane is the one that the request's category means.
+	Lane     string
+	Blocking []Limit
+	// RetryAfter, PollAfter and EarliestExpiry are whole milliseconds, rounded
+	// up, or Absent.
+	RetryAfter     time.Duration
+	PollAfter      time.Duration
+	EarliestExpiry time.Duration
+	// MaxGrantable is set with NeverGrantable, else Absent.
+	MaxGrantable int64
+}
+
+// Limit is one limit that blocks a request.
+type Limit struct {
+	Name     string
+	Scope    Scope
+	Capacity int64
+	Used     int64
+	Asked    int64
+	Reserve  int64
+	// RetryAfter is whole milliseconds, rounded up, or Absent.
+	RetryAfter time.Duration
+	Holders    int64
+}
+
+// full says whether nothing is left of the limit for what is asked.
+func (l *Limit) full() bool { return l.Used+l.Asked > l.Capacity-l.Reserve }
+
+// untilMillis returns the time from now to at, rounded up to at least a millisecond, or Absent
+// if that is Never.
+func untilMillis(now, at Instant) time.Duration {
+	if at == logtime.Never {
+		return Absent
+	}
+	return ceilMillis(max(at.Sub(now), 1))
+}
+
+func ceilMillis(d time.Duration) time.Duration {
+	if r := d % time.Millisecond; r > 0 {
+		return d - r + time.Millisecond
+	}
+	return d
+}

@@ -1,0 +1,236 @@
+package admission
+
+import (
+	"cmp"
+	"fmt"
+	"hash/fnv"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// Image is the state at one index, for as long as anybody holds it: copies of
+// the trees, made without copying a row. It may be read from any goroutine.
+type Image struct {
+	header    Header
+	policy    PolicyRow
+	revisions []RevisionRow
+	pools     []PoolRow
+	// perPool is in the order of pools.
+	perPool []poolImage
+	rows
+}
+
+// rows are an Image's copies of the trees. In a large tree each item has the first part of its
+// key beside the row, because a search that read every row on its way would miss the cache.
+type rows struct {
+	overrides    collection.Tree[*overrideRow]
+	tenants      collection.Tree[tenantItem]
+	flows        collection.Tree[flowItem]
+	dueQueues    collection.Tree[queueItem]
+	pausedGroups collection.Tree[pausedGroup]
+	entries      collection.Tree[entryItem]
+	permits      collection.Tree[permitItem]
+	parts        collection.Tree[partItem]
+	ended        collection.Tree[endedItem]
+	waiters      collection.Tree[*waiterRow]
+	dones        collection.Tree[*doneRow]
+}
+
+// cloneRows copies the trees without copying a row.
+func (s *State) cloneRows() rows {
+	return rows{
+		overrides:    collection.Clone(s.overrides),
+		tenants:      collection.Clone(s.tenants),
+		flows:        collection.Clone(s.fair.flows),
+		dueQueues:    collection.Clone(s.due.dueQueues),
+		pausedGroups: collection.Clone(s.due.pausedGroups),
+		entries:      collection.Clone(s.due.entries),
+		permits:      collection.Clone(s.permits.live),
+		parts:        collection.Clone(s.permits.parts),
+		ended:        collection.Clone(s.permits.ended),
+		waiters:      collection.Clone(s.waiters.rows),
+		dones:        collection.Clone(s.dones),
+	}
+}
+
+// poolImage holds the rows that a pool's own parts store.
+type poolImage struct {
+	name    string
+	num     uint32
+	buckets limit.Snapshot
+	seen    idempotency.Snapshot[grantRecord]
+	events  *eventlog.Snapshot // nil if the pool never had events
+}
+
+func (p *pool) image() poolImage {
+	im := poolImage{name: p.name, num: p.num, buckets: p.buckets.Snapshot(p.name), seen: p.seen.Snapshot()}
+	if p.events.Exists() {
+		im.events = new(p.events.Snapshot())
+	}
+	return im
+}
+
+// Header is what an Image knows beside its rows.
+type Header struct {
+	Index       uint64
+	T           Instant
+	W           Wall
+	LeaseOffset time.Duration
+	Epoch       uint16
+	// Grants and Seq are the counters behind fences and places in line; Pools is
+	// the last number given to a pool.
+	Grants int64
+	Seq    uint64
+	Pools  uint32
+	// Revision and AppliedAt are those of the policy.
+	Revision  int64
+	AppliedAt Wall
+	// FeatureLevel 0 means Level1.
+	FeatureLevel FeatureLevel
+}
+
+// Snapshot returns the state as it is. Rows that the image shares with the state
+// are copied by the state when it next writes them.
+func (s *State) Snapshot() *Image {
+	im := &Image{
+		header: Header{
+			Index: s.index, T: s.t, W: s.w, LeaseOffset: s.leaseOffset, Epoch: s.epoch,
+			Grants: s.grants, Seq: s.seq, Pools: s.pools.nums, Revision: s.revision, AppliedAt: s.appliedAt,
+			FeatureLevel: s.featureLevel,
+		},
+		policy:    PolicyRow{s.policy, s.draining, s.appliedBy},
+		revisions: s.revisions,
+		rows:      s.cloneRows(),
+	}
+	for _, p := range s.pools.list {
+		im.pools, im.perPool = append(im.pools, p.row()), append(im.perPool, p.image())
+	}
+	s.version++
+	return im
+}
+
+// Header returns what the image knows beside its rows.
+func (im *Image) Header() Header { return im.header }
+
+// Rows returns the image's rows in the order that Restore needs: the policy, those
+// before it, then pools, put rows, keys, tenants, paused groups, demands, queues, entries, permits, parts of
+// permits, layers, waiters, released permits, requests, jobs done, receipts, each sorted by key,
+// and last the event streams.
+func (im *Image) Rows() iter.Seq[Row] {
+	return im.rowsWith(func(i entryItem) Row { return i.export() })
+}
+
+// Stream is Rows for who keeps none of them: an entry comes as an *DueEntryRow that the next
+// one overwrites. Millions of entries would else leave as much garbage as the state has bytes.
+func (im *Image) Stream() iter.Seq[Row] {
+	var row DueEntryRow
+	return im.rowsWith(func(i entryItem) Row {
+		row = i.export()
+		return &row
+	})
+}
+
+// Len returns the number of rows.
+func (im *Image) Len() int64 {
+	n := 1 + len(im.revisions) + len(im.pools) + im.overrides.Len() + im.tenants.Len() + im.pausedGroups.Len() + im.flows.Len() +
+		im.dueQueues.Len() + im.entries.Len() + im.permits.Len() + im.parts.Len() + im.waiters.Len() + im.ended.Len() + im.dones.Len()
+	for _, p := range im.perPool {
+		if n += p.buckets.Len() + p.seen.Len(); p.events != nil {
+			n += 1 + p.events.Len()
+		}
+	}
+	return int64(n)
+}
+
+func (im *Image) rowsWith(entry func(entryItem) Row) iter.Seq[Row] {
+	byNum := slices.SortedFunc(slices.Values(im.perPool), func(a, b poolImage) int { return cmp.Compare(a.num, b.num) })
+	return func(yield func(Row) bool) {
+		_ = yield(im.policy) &&
+			all(im.revisions, yield) &&
+			all(im.pools, yield) &&
+			exportAll(im.overrides, yield, (*overrideRow).export) &&
+			exportPools(im.perPool, yield, (*poolImage).exportKeys) &&
+			exportAll(im.tenants, yield, tenantItem.export) &&
+			exportAll(im.pausedGroups, yield, pausedGroup.export) &&
+			exportAll(im.flows, yield, flowItem.export) &&
+			exportAll(im.dueQueues, yield, queueItem.export) &&
+			exportAll(im.entries, yield, entry) &&
+			exportAll(im.permits, yield, permitItem.export) &&
+			exportAll(im.parts, yield, partItem.export) &&
+			exportPools(byNum, yield, (*poolImage).exportLayers) &&
+			exportAll(im.waiters, yield, (*waiterRow).export) &&
+			exportAll(im.ended, yield, endedItem.export) &&
+			exportPools(byNum, yield, (*poolImage).exportRequests) &&
+			exportAll(im.dones, yield, (*doneRow).export) &&
+			exportPools(byNum, yield, (*poolImage).exportReceipts) &&
+			exportPools(im.perPool, yield, (*poolImage).exportStream)
+	}
+}
+
+func all[R Row](rows []R, yield func(Row) bool) bool {
+	for _, r := range rows {
+		if !yield(r) {
+			return false
+		}
+	}
+	return true
+}
+
+// exportAll yields every row of a tree, and reports whether to go on.
+func exportAll[T any, R Row](tree collection.Tree[T], yield func(Row) bool, export func(T) R) bool {
+	return exportSeq(func(visit func(T) bool) { collection.Scan(tree, visit) }, yield, export)
+}
+
+func exportSeq[T any, R Row](items iter.Seq[T], yield func(Row) bool, export func(T) R) bool {
+	for item := range items {
+		if !yield(export(item)) {
+			return false
+		}
+	}
+	return true
+}
+
+func exportPools(pools []poolImage, yield func(Row) bool, export func(*poolImage, func(Row) bool) bool) bool {
+	for i := range pools {
+		if !export(&pools[i], yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// Digest names the image's content: two states that would answer alike have the
+// same.
+func (im *Image) Digest() uint64 {
+	h := fnv.New64a()
+	fmt.Fprintf(h, "%+v\n", im.header)
+	for row := range im.Rows() {
+		switch row := row.(type) {
+		case PolicyRow:
+			policy.Describe(h, row.Policy)
+			fmt.Fprintln(h, "draining")
+			policy.Describe(h, row.Draining)
+			fmt.Fprint(h, row.AppliedBy)
+		case RevisionRow:
+			fmt.Fprintf(h, "%d %d %s", row.Revision, row.AppliedAt, row.AppliedBy)
+			policy.Describe(h, row.Policy)
+		case PutRow:
+			fmt.Fprintf(h, "%T %s ", row, row.Pool)
+			policy.DescribeTenant(h, row.Tenant)
+		case FlowRow: // these two keep their released names
+			fmt.Fprintf(h, "admission.DemandRow %+v\n", row)
+		case DueEntryRow:
+			fmt.Fprintf(h, "admission.EntryRow %+v\n", row)
+		default:
+			fmt.Fprintf(h, "%T %+v\n", row, row)
+		}
+	}
+	return h.Sum64()
+}

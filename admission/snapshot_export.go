@@ -1,0 +1,179 @@
+package admission
+
+import (
+	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+func (p *pool) row() PoolRow {
+	b := p.buckets.Row()
+	r := PoolRow{
+		Name: p.name, Num: p.num, Skipped: p.skipped, Swept: p.swept, Expired: p.expired, NewTenants: p.newTenants.Row(),
+		BucketIDs: b.Generation, Buckets: b.Pool, Fair: b.Tenant, Keyed: b.Keyed, Calendars: b.Calendars,
+	}
+	for _, l := range p.lanes {
+		own := l.track.row()
+		r.Lanes = append(r.Lanes, LaneRow{
+			Name: l.name, Paused: l.paused, Yielding: l.yielding,
+			Floors: own.Floors, Tops: own.Tops, Shifts: own.Shifts, Offsets: own.Offsets, Steps: own.Steps, Clocks: l.clocks,
+		})
+		for _, tr := range l.tracks[1:] {
+			r.Tracks = append(r.Tracks, tr.row())
+		}
+	}
+	if p.fairness.Protect {
+		for _, f := range p.fronts {
+			r.Fronts = append(r.Fronts, f.FrontRow)
+		}
+	}
+	return r
+}
+
+func (i tenantItem) export() TenantRow {
+	t := i.row
+	return TenantRow{Num: t.num, Pool: t.pool.name, ID: t.id, Paused: t.paused, IdleAt: t.idleAt, Spare: t.evictable, Buckets: t.account.Rows()}
+}
+
+func (i flowItem) export() FlowRow {
+	row := i.row
+	r := FlowRow{
+		Tenant: row.tenant.num, Lane: row.lane.name, Tags: row.tags, Rems: row.rems, Weight: row.weight, Lingers: row.lingers,
+		Backlog: row.backlog, Reported: row.reported, UncappedAt: row.uncappedAt,
+		Track: row.track.category, Totals: row.laneTags, Credit: row.credit, Estimate: row.estimate, Marks: exportMarks(row.marks),
+	}
+	for src, at := range row.sources {
+		r.Seats[src] = QueueStateRow{uint8(at.state), at.key, at.seq, at.wakeAt}
+	}
+	return r
+}
+
+func (i queueItem) export() QueueRow {
+	q := i.row
+	return QueueRow{
+		Tenant: q.route.flow.tenant.num, Lane: q.route.flow.lane.name, Route: q.route.name, Group: q.group,
+		Turn: q.turn, RipeFirst: q.countedTo.first, RipeSeq: q.countedTo.seq, Track: q.route.flow.track.category,
+	}
+}
+
+func (g pausedGroup) export() PausedGroupRow { return PausedGroupRow{g.tenant.num, g.name} }
+
+func (i entryItem) export() DueEntryRow {
+	e := i.row
+	retry := *e.retry
+	retry.MaxAttempts = e.maxAttempts
+	row := DueEntryRow{
+		Tenant: e.flow().tenant.num, Key: e.key, Lane: e.flow().lane.name, Route: e.queue.route.name,
+		Category: e.category, Group: e.queue.group, State: uint8(e.state), Delayed: e.delayed,
+		Relative: e.relative, Given: e.given, GivenAttempts: e.givenAttempts,
+		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Throttles: e.throttles, Retry: retry,
+		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
+		Letter: e.occurrence, Dedupe: e.dedupe, Track: e.flow().track.category,
+	}
+	if r := e.pendingRerun(); r != nil {
+		row.Rerun, row.RerunDue = r.spec, r.due
+	}
+	if h := e.extra; h != nil {
+		row.History, row.DiedAt, row.BuriedAt = h.attempts, h.diedAt, h.deadSince
+		row.Redriven, row.CameDue = h.redriven, h.firstDue
+		row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn = h.terms.cost, h.terms.costs, h.terms.deadlineAt, h.terms.deadlineIn
+	}
+	if r := e.recur; r != nil {
+		row.Every, row.Behind, row.Resume, row.Misses = r.every, r.behind, r.resume, r.misses
+		if r.cadence != nil {
+			row.Cadence = *r.cadence
+		}
+	}
+	return row
+}
+
+func (i permitItem) export() PermitRow {
+	p := i.row
+	return PermitRow{
+		Token: p.token, Fence: p.fence, Tenant: p.flow.tenant.num, Lane: p.flow.lane.name,
+		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.Cost, BucketIDs: p.generation,
+		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
+		LockKey: p.lock, DedupeKey: p.job, Uncounted: p.uncounted, Borrowed: p.borrowed, Batch: p.batch,
+		Wanted: p.shareAsked, Track: p.flow.track.category, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
+		Billed: p.billed, BilledIn: p.billedUnit,
+	}
+}
+
+func (i partItem) export() PartRow {
+	p := i.row
+	return PartRow{Token: p.token, Fence: p.fence, Permit: p.permit.position, Entry: p.entry, Letter: p.occurrence, Cancelled: p.cancelled}
+}
+
+func (r *waiterRow) export() WaiterRow {
+	n := r.need()
+	return WaiterRow{
+		Key: r.key, Seq: r.seq, Tenant: r.flow.tenant.num, Lane: r.flow.lane.name, Cost: r.Cost, TTL: r.ttl,
+		LockKey: n.lock, DedupeKey: n.job, RequestID: r.requestID, Digest: r.digest, RateOnly: r.rateOnly,
+		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detached,
+		Track: r.flow.track.category, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parked,
+	}
+}
+
+func (r *doneRow) export() DoneRow {
+	return DoneRow{Pool: r.pool.name, Tenant: r.name.tenant, Key: r.name.key, At: r.at, Seq: r.seq}
+}
+
+func (i endedItem) export() EndedRow {
+	e := i.row
+	return EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired}
+}
+
+func (p *poolImage) exportKeys(yield func(Row) bool) bool {
+	return exportSeq(p.buckets.Keys, yield, func(r limit.KeyRow) KeyRow { return KeyRow(r) })
+}
+
+func (p *poolImage) exportLayers(yield func(Row) bool) bool {
+	return exportSeq(p.buckets.Layers, yield, func(r limit.LayerRow) LayerRow { return LayerRow(r) })
+}
+
+func (p *poolImage) exportRequests(yield func(Row) bool) bool {
+	return exportSeq(p.seen.Requests, yield, func(r *idempotency.Request[grantRecord]) RequestRow {
+		return RequestRow{
+			Pool: p.name, Tenant: r.Tenant, ID: r.ID, Digest: r.Digest, Tokens: r.Result.tokens, Fence: r.Result.fence, At: r.At, Seq: r.Seq,
+		}
+	})
+}
+
+func (p *poolImage) exportReceipts(yield func(Row) bool) bool {
+	return exportSeq(p.seen.Receipts, yield, func(r *idempotency.Receipt) ReceiptRow {
+		return ReceiptRow{Pool: p.name, Tenant: r.Tenant, Key: r.Key, Digest: r.Digest, Statuses: []byte(r.Statuses), At: r.At, Seq: r.Seq}
+	})
+}
+
+func (r *overrideRow) export() PutRow { return PutRow{Pool: r.pool.name, Tenant: r.tenant} }
+
+func (tr *track) row() TrackRow {
+	r := TrackRow{Lane: tr.lane.name, Category: tr.category}
+	for k := range tr.classes {
+		c := tr.classes[k].Row()
+		r.Floors[k], r.Tops[k], r.Shifts[k], r.Offsets[k], r.Steps[k] = c.Floor, c.Top, c.Shift, c.Offset, c.Step
+	}
+	return r
+}
+
+func exportMarks(marks []mark) Amounts {
+	if len(marks) == 0 {
+		return ""
+	}
+	m := make(map[string]int64, len(marks))
+	for _, own := range marks {
+		m[own.bucket] = own.at
+	}
+	return NewAmounts(m)
+}
+
+// exportStream yields the rows of a pool's stream, and reports whether to go on.
+func (p *poolImage) exportStream(yield func(Row) bool) bool {
+	if p.events == nil {
+		return true
+	}
+	return yield(StreamRow{p.name, p.events.First()}) &&
+		exportSeq(p.events.Events, yield, func(e *Event) EventRow { return EventRow{p.name, *e} }) &&
+		exportSeq(p.events.Consumers, yield, func(c Consumer) ConsumerRow { return ConsumerRow{p.name, c} }) &&
+		exportSeq(p.events.Pauses, yield, func(o eventlog.Pause) OpenPauseRow { return OpenPauseRow{p.name, o.Tenant, o.Bucket, o.Until} })
+}

@@ -1,0 +1,270 @@
+package admission
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// Restore builds a state from an image's header and rows, in the order of
+// Image.Rows or Image.Stream: it keeps no *DueEntryRow. Rows that do not fit together are an error.
+func Restore(h Header, rows iter.Seq2[Row, error]) (*State, error) {
+	r := &restorer{
+		State:   NewAt(h.FeatureLevel),
+		tenants: map[uint64]*tenant{},
+		retries: map[RetryPolicy]*RetryPolicy{}, cadences: map[CadencePolicy]*CadencePolicy{},
+		poolOf: map[string]PoolRow{}, names: map[queueName]*queue{},
+	}
+	r.index, r.t, r.w, r.leaseOffset, r.epoch = h.Index, h.T, h.W, h.LeaseOffset, h.Epoch
+	r.grants, r.seq, r.revision, r.appliedAt = h.Grants, h.Seq, h.Revision, h.AppliedAt
+	for row, err := range rows {
+		if err != nil {
+			return nil, err
+		}
+		if err := r.add(row); err != nil {
+			return nil, fmt.Errorf("restore %T: %w", row, err)
+		}
+	}
+	if err := r.buildPools(); err != nil {
+		return nil, err
+	}
+	if err := r.buildIndexes(); err != nil {
+		return nil, err
+	}
+	r.pools.nums = h.Pools
+	return r.State, nil
+}
+
+// restorer builds a state row by row.
+type restorer struct {
+	*State
+	built   bool
+	poolOf  map[string]PoolRow
+	tenants map[uint64]*tenant
+	flows   []*flow
+	ready   []*queueRow
+	ended   []*endedRow
+	request []pendingRequest
+	dones   []*doneRow
+	retries map[RetryPolicy]*RetryPolicy
+	// cadences are shared like retries.
+	cadences map[CadencePolicy]*CadencePolicy
+	// names stand for the queues of entries that are in none.
+	names map[queueName]*queue
+}
+
+func (r *restorer) add(row Row) error {
+	switch row := row.(type) {
+	case PolicyRow:
+		r.policy, r.draining, r.appliedBy = row.Policy, row.Draining, row.AppliedBy
+		return nil
+	case RevisionRow:
+		r.revisions = append(r.revisions, row)
+		return nil
+	case PoolRow:
+		r.poolOf[row.Name] = row
+		return nil
+	}
+	if err := r.buildPools(); err != nil {
+		return err
+	}
+	switch row := row.(type) {
+	case PutRow:
+		return r.addPutRow(row)
+	case KeyRow:
+		return r.inPool(row.Pool, func(p *pool) error { return p.buckets.RestoreKey(limit.KeyRow(row)) })
+	case TenantRow:
+		return r.addTenant(row)
+	case FlowRow:
+		return r.addFlow(row)
+	case PausedGroupRow:
+		return r.addPausedGroup(row)
+	case QueueRow:
+		return r.addQueue(row)
+	case DueEntryRow:
+		return r.addEntry(&row)
+	case *DueEntryRow:
+		return r.addEntry(row)
+	case PermitRow:
+		return r.addPermit(row)
+	case PartRow:
+		return r.addPart(row)
+	case LayerRow:
+		return r.addLayer(row)
+	case WaiterRow:
+		return r.addWaiter(row)
+	case EndedRow:
+		return r.addEnded(row)
+	case RequestRow:
+		return r.addRequest(row)
+	case DoneRow:
+		return r.addDone(row)
+	case ReceiptRow:
+		return r.addReceipt(row)
+	case StreamRow, EventRow, ConsumerRow, OpenPauseRow:
+		return r.addStreamRow(row)
+	}
+	return fmt.Errorf("unknown row")
+}
+
+// buildPools makes the pools once the policy and every PoolRow are known.
+func (r *restorer) buildPools() error {
+	if r.built {
+		return nil
+	}
+	r.built = true
+	if bad := r.policy.Validate(); len(bad) > 0 {
+		return fmt.Errorf("policy: %s: %s", bad[0].Field, bad[0].Message)
+	}
+	for _, name := range r.poolNames() {
+		row, ok := r.poolOf[name]
+		if !ok {
+			return fmt.Errorf("no row for pool %q", name)
+		}
+		p := newPool(name, row.Num, r.featureLevel)
+		r.addPool(p)
+		r.configurePool(p)
+		if err := p.restore(r.effectivePolicy(p), row, r.moment()); err != nil {
+			return fmt.Errorf("pool %q: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// restore fills a pool that was just configured from its row.
+func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
+	if len(row.Lanes) != len(p.lanes) || len(row.Fronts) > len(p.fronts) {
+		return fmt.Errorf("lanes or buckets are not those of the policy")
+	}
+	buckets := limit.SetRow{Generation: row.BucketIDs, Pool: row.Buckets, Tenant: row.Fair, Keyed: row.Keyed, Calendars: row.Calendars}
+	if err := p.buckets.Restore(buckets, at); err != nil {
+		return err
+	}
+	p.skipped, p.swept, p.expired = row.Skipped, row.Swept, row.Expired
+	for i, lr := range row.Lanes {
+		l := p.lanes[i]
+		l.paused, l.yielding, l.clocks = lr.Paused, lr.Yielding, lr.Clocks
+		l.track.restore(TrackRow{Floors: lr.Floors, Tops: lr.Tops, Shifts: lr.Shifts, Offsets: lr.Offsets, Steps: lr.Steps})
+	}
+	for _, tr := range row.Tracks {
+		if p.lane(tr.Lane) == nil {
+			return fmt.Errorf("track %q of unknown lane %q", tr.Category, tr.Lane)
+		}
+		p.lane(tr.Lane).addTrack(tr.Category).restore(tr)
+	}
+	p.indexTracks()
+	for i, front := range row.Fronts {
+		p.fronts[i].FrontRow = front
+	}
+	p.newTenants.Restore(row.NewTenants)
+	p.resolveConfigs(cfg) // the plans must follow the restored buckets
+	return nil
+}
+
+func (tr *track) restore(r TrackRow) {
+	for k := range tr.classes {
+		tr.classes[k].Restore(fairqueue.Row{Floor: r.Floors[k], Top: r.Tops[k], Shift: r.Shifts[k], Offset: r.Offsets[k], Step: r.Steps[k]})
+	}
+}
+
+func (r *restorer) pool(name string) (*pool, error) {
+	if p := r.pools.byName(name); p != nil {
+		return p, nil
+	}
+	return nil, fmt.Errorf("unknown pool %q", name)
+}
+
+// inPool runs add on a pool, and names the pool in its error.
+func (r *restorer) inPool(name string, add func(*pool) error) error {
+	p, err := r.pool(name)
+	if err != nil {
+		return err
+	}
+	if err := add(p); err != nil {
+		return fmt.Errorf("pool %q: %w", name, err)
+	}
+	return nil
+}
+
+func (r *restorer) flow(tenant uint64, lane, track string) (*flow, error) {
+	t := r.tenants[tenant]
+	if t == nil {
+		return nil, fmt.Errorf("unknown tenant %d", tenant)
+	}
+	l := t.pool.lane(lane)
+	if l == nil {
+		return nil, fmt.Errorf("unknown lane %q", lane)
+	}
+	if l.trackOf(track).category != track {
+		return nil, fmt.Errorf("unknown track %q of lane %q", track, lane)
+	}
+	return t.flowOn(l.trackOf(track)), nil
+}
+
+// known is demand for rows that come after the demands.
+func (r *restorer) known(tenant uint64, lane, track string) (*flow, error) {
+	f, err := r.flow(tenant, lane, track)
+	if err == nil && f.row == nil {
+		err = fmt.Errorf("tenant %d has no demand in lane %q", tenant, lane)
+	}
+	return f, err
+}
+
+// buildIndexes makes what follows from the rows.
+func (r *restorer) buildIndexes() error {
+	// Those that keep no turn last: their routes are in a ring then.
+	slices.SortFunc(r.ready, func(a, b *queueRow) int { return cmp.Compare(a.turn-1, b.turn-1) })
+	for _, row := range r.ready {
+		first, ok := row.firstIn(r.due.queued)
+		if !ok {
+			return fmt.Errorf("ready queue %q/%q has no entry in line", row.route.name, row.group)
+		}
+		row.head = first.at
+		r.due.offer(row.queue)
+	}
+	//unordered: each queue is placed by itself
+	for _, route := range r.due.routes.Unordered() {
+		if route.ungrouped != nil {
+			r.due.place(route.ungrouped)
+		}
+	}
+	//unordered: each queue is placed by itself
+	for _, q := range r.due.groupQueues.Unordered() {
+		r.due.place(q)
+	}
+	r.fair.dirty = nil
+	for _, f := range r.flows {
+		f.dirty = false
+		r.fair.restoreFlow(f)
+	}
+	slices.SortFunc(r.ended, func(a, b *endedRow) int { return cmp.Compare(a.seq, b.seq) })
+	for _, e := range r.ended {
+		r.permits.insertEnded(e)
+	}
+	slices.SortFunc(r.dones, func(a, b *doneRow) int { return cmp.Compare(a.seq, b.seq) })
+	for _, d := range r.dones {
+		r.insertDone(d)
+	}
+	slices.SortFunc(r.request, func(a, b pendingRequest) int { return cmp.Compare(a.Seq, b.Seq) })
+	for _, q := range r.request {
+		q.pool.seen.AddRequest(q.Request)
+	}
+	return nil
+}
+
+// restoreFlow gives a demand the seats and places that its row says.
+func (s *scheduler) restoreFlow(f *flow) {
+	for src, own := range f.row.sources {
+		if own.state.queued() && source(src) < queuedSources {
+			s.insertPosition(f, source(src))
+		}
+		if own.wakeAt != 0 {
+			f.tenant.pool.wakeups(source(src)).Set(wakeup{own.wakeAt, f, source(src)})
+		}
+	}
+	s.updateTotals(f)
+}

@@ -1,0 +1,278 @@
+package admission
+
+import (
+	"fmt"
+
+	"github.com/admitd/admit/admission/internal/eventlog"
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+func (r *restorer) addLayer(row LayerRow) error {
+	return r.inPool(row.Pool, func(p *pool) error {
+		view := p.buckets.View(r.t)
+		if t := r.tenants[row.Tenant]; t != nil {
+			view = t.buckets(r.t)
+		}
+		return view.RestoreLayer(limit.LayerRow(row))
+	})
+}
+
+func (r *restorer) addReceipt(row ReceiptRow) error {
+	p, err := r.pool(row.Pool)
+	if err == nil {
+		p.seen.AddReceipt(&idempotency.Receipt{
+			Tenant: row.Tenant, Key: row.Key, Digest: row.Digest, Statuses: string(row.Statuses), At: row.At, Seq: row.Seq,
+		})
+	}
+	return err
+}
+
+func (r *restorer) addPutRow(row PutRow) error {
+	p, err := r.pool(row.Pool)
+	if err == nil {
+		r.addOverride(&overrideRow{p, row.Tenant})
+	}
+	return err
+}
+
+func (r *restorer) addTenant(row TenantRow) error {
+	p, err := r.pool(row.Pool)
+	if err != nil {
+		return err
+	}
+	account, err := p.buckets.RestoreAccount(row.Num, row.Buckets)
+	if err != nil {
+		return fmt.Errorf("tenant %q: %w", row.ID, err)
+	}
+	t := p.tenant(row.ID)
+	r.insertTenant(t, &tenantRow{tenant: t, paused: row.Paused, idleAt: row.IdleAt, evictable: row.Spare, account: account}, row.Num)
+	t.indexIdle()
+	r.tenants[row.Num] = t
+	return nil
+}
+
+func (r *restorer) addFlow(row FlowRow) error {
+	f, err := r.flow(row.Tenant, row.Lane, row.Track)
+	if err != nil {
+		return err
+	}
+	own := &flowRow{
+		flow: f, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reported: row.Reported,
+		lingers: row.Lingers, uncappedAt: row.UncappedAt, laneTags: row.Totals,
+		credit: row.Credit, estimate: row.Estimate, marks: restoreMarks(row.Marks),
+	}
+	for src, at := range row.Seats {
+		own.sources[src] = sourceState{queueState(at.Seat), at.Key, at.Seq, at.WakeAt}
+		if queueState(at.Seat).reason() >= reasonCount {
+			return fmt.Errorf("unknown seat %d", at.Seat)
+		}
+	}
+	r.fair.addFlow(f, own)
+	if own.reported != 0 {
+		f.tenant.pool.reports.Set(reportEnd{own.reported, f})
+		f.tenant.reports++
+	}
+	if own.lingers != 0 {
+		f.tenant.pool.lingering.Set(lingerEnd{own.lingers, f})
+	}
+	r.flows = append(r.flows, f)
+	return nil
+}
+
+func (r *restorer) addPausedGroup(row PausedGroupRow) error {
+	t := r.tenants[row.Tenant]
+	if t == nil || row.Group == "" {
+		return fmt.Errorf("group %q of tenant %d, which is unknown or has no such", row.Group, row.Tenant)
+	}
+	r.due.insertPausedGroup(pausedGroup{t, row.Group})
+	return nil
+}
+
+func (r *restorer) addQueue(row QueueRow) error {
+	f, err := r.known(row.Tenant, row.Lane, row.Track)
+	if err != nil {
+		return err
+	}
+	q := r.due.queueOf(queueName{f, row.Route, row.Group})
+	q.row = &queueRow{queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}}
+	r.due.dueQueues.Set(q.row.item())
+	r.ready = append(r.ready, q.row)
+	return nil
+}
+
+func (r *restorer) addEntry(row *DueEntryRow) error {
+	f, err := r.known(row.Tenant, row.Lane, row.Track)
+	if err != nil {
+		return err
+	}
+	e := &dueEntry{
+		state: entryState(row.State), delayed: row.Delayed, relative: row.Relative, unstarted: row.Unstarted, throttles: row.Throttles,
+		attempts: row.Attempts, maxAttempts: row.Retry.MaxAttempts,
+		givenAttempts: row.GivenAttempts, given: row.Given,
+		key: row.Key, category: row.Category, dedupe: row.Dedupe,
+		due: row.Due, first: row.First, seq: row.Seq,
+		claim: permitKey{row.ClaimIndex, row.ClaimPosition},
+	}
+	e.occurrence, e.recur = row.Letter, r.recurrence(row)
+	e.extra = extraOf(terms{row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn})
+	if len(row.History) > 0 {
+		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue, nil, e.terms()}
+	} else if e.state == entryDead {
+		return fmt.Errorf("entry %q is dead without a failed attempt", row.Key)
+	}
+	if row.Rerun.Key != "" {
+		e.setRerun(row.Rerun, row.RerunDue)
+	}
+	e.retry = r.retry(row.Retry)
+	key := queueName{f, row.Route, row.Group}
+	if e.state != entryQueued {
+		e.queue = r.named(key)
+		r.due.insertEntry(e)
+		return nil
+	}
+	e.queue = r.due.queueOf(key)
+	r.due.insertEntry(e)
+	r.due.link(e)
+	return nil
+}
+
+// named returns one shared queue, which is not there, for all entries that only
+// name it.
+func (r *restorer) named(key queueName) *queue {
+	if r.names[key] == nil {
+		r.names[key] = &queue{route: &route{flow: key.flow, name: key.route}, group: key.group}
+	}
+	return r.names[key]
+}
+
+// recurrence returns how the entry comes back.
+func (r *restorer) recurrence(row *DueEntryRow) *recurrence {
+	if row.Every == 0 && row.Cadence.Name == "" {
+		return nil
+	}
+	rec := &recurrence{every: row.Every, behind: row.Behind, resume: row.Resume, misses: row.Misses}
+	if row.Cadence.Name != "" {
+		if r.cadences[row.Cadence] == nil {
+			r.cadences[row.Cadence] = new(row.Cadence)
+		}
+		rec.cadence = r.cadences[row.Cadence]
+	}
+	return rec
+}
+
+// retry returns one shared policy for all entries with equal ones.
+func (r *restorer) retry(p RetryPolicy) *RetryPolicy {
+	p.MaxAttempts = 0 // each entry has its own
+	if r.retries[p] == nil {
+		r.retries[p] = new(p)
+	}
+	return r.retries[p]
+}
+
+func (r *restorer) addPermit(row PermitRow) error {
+	f, err := r.known(row.Tenant, row.Lane, row.Track)
+	if err != nil {
+		return err
+	}
+	p := &permitRow{
+		cancelled: row.Cancelled, generation: row.BucketIDs, token: row.Token, fence: row.Fence, flow: f,
+		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, occurrence: row.Letter, worker: row.Worker, node: row.Node,
+		lock: row.LockKey, job: row.DedupeKey, uncounted: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
+		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
+	}
+	if p.entry != "" && !p.cancelled && r.due.claimed(permitRef{permit: p}) == nil {
+		return fmt.Errorf("claims unknown entry %q", p.entry)
+	}
+	r.insertPermit(p)
+	return nil
+}
+
+func (r *restorer) addPart(row PartRow) error {
+	part := &partRow{
+		cancelled: row.Cancelled, token: row.Token, fence: row.Fence, entry: row.Entry, occurrence: row.Letter,
+		permit: permitKey{row.Token.Index, row.Permit},
+	}
+	p := r.permits.get(part.permit)
+	if p == nil || !p.batch {
+		return fmt.Errorf("no batch at position %d", row.Permit)
+	}
+	if !part.cancelled && r.due.claimed(permitRef{p, part}) == nil {
+		return fmt.Errorf("claims unknown entry %q", part.entry)
+	}
+	r.permits.parts.Set(partItem{part.token.key(), part})
+	return nil
+}
+
+func (r *restorer) addWaiter(row WaiterRow) error {
+	f, err := r.known(row.Tenant, row.Lane, row.Track)
+	if err != nil {
+		return err
+	}
+	w := &waiter{
+		key: row.Key, seq: row.Seq, flow: f, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys},
+		ttl: row.TTL, settle: row.Settle, rateOnly: row.RateOnly,
+		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
+		lock: f.tenant.lockFor(row.LockKey), job: f.tenant.jobFor(row.DedupeKey), jobKey: row.DedupeKey,
+	}
+	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detached: row.DetachedUntil, parked: row.ParkedUntil})
+	return nil
+}
+
+func (r *restorer) addDone(row DoneRow) error {
+	p, err := r.pool(row.Pool)
+	r.dones = append(r.dones, &doneRow{pool: p, name: jobName{row.Tenant, row.Key}, at: row.At, seq: row.Seq})
+	return err
+}
+
+func (r *restorer) addEnded(row EndedRow) error {
+	p, err := r.pool(row.Pool)
+	r.ended = append(r.ended, &endedRow{token: row.Token, pool: p, tenant: row.Tenant, at: row.At, seq: row.Seq, expired: row.Expired})
+	return err
+}
+
+// pendingRequest is a request ID that is added once all are read, in the order of their age.
+type pendingRequest struct {
+	pool *pool
+	*idempotency.Request[grantRecord]
+}
+
+func (r *restorer) addRequest(row RequestRow) error {
+	p, err := r.pool(row.Pool)
+	r.request = append(r.request, pendingRequest{p, &idempotency.Request[grantRecord]{
+		Tenant: row.Tenant, ID: row.ID, Digest: row.Digest, Result: grantRecord{row.Tokens, row.Fence}, At: row.At, Seq: row.Seq,
+	}})
+	return err
+}
+
+func restoreMarks(amounts Amounts) (marks []mark) {
+	for bucket, at := range amounts.All() {
+		marks = append(marks, mark{bucket, at})
+	}
+	return marks
+}
+
+func (r *restorer) addStreamRow(row Row) error {
+	switch row := row.(type) {
+	case StreamRow:
+		return r.inPool(row.Pool, func(p *pool) error { return p.events.Restore(row.First) })
+	case EventRow:
+		if _, err := streamOf(r.pools.byName(row.Pool), row.Pool); err != nil {
+			return err
+		}
+		return r.inPool(row.Pool, func(p *pool) error { return p.events.RestoreEvent(row.Event) })
+	case ConsumerRow:
+		p := r.pools.byName(row.Pool)
+		if p == nil || !p.events.Exists() {
+			return fmt.Errorf("pool %q has no stream", row.Pool)
+		}
+		p.events.Commit(row.Consumer)
+	case OpenPauseRow:
+		log, err := streamOf(r.pools.byName(row.Pool), row.Pool)
+		if err != nil {
+			return err
+		}
+		log.RestorePause(eventlog.Pause{Tenant: row.Tenant, Bucket: row.Bucket, Until: row.Until})
+	}
+	return nil
+}

@@ -1,0 +1,377 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// Row is one row of an Image. The set is closed: the types of this file,
+// those of event_rows.go, KeyRow, LayerRow, RevisionRow and ReceiptRow.
+type Row interface{ isRow() }
+
+// PolicyRow is the policy in force. Draining is what else there is until it is
+// empty: whole pools, and of others the lanes.
+type PolicyRow struct {
+	Policy   Policy
+	Draining Policy
+	// AppliedBy is as in RevisionRow.
+	AppliedBy string
+}
+
+// PoolRow is what a pool has beside its policy.
+type PoolRow struct {
+	Name      string
+	Num       uint32
+	BucketIDs uint32
+	Skipped   int64
+	Swept     int64
+	Expired   int64
+	// Lanes and Buckets are in the order of the policy, lanes that drain last;
+	// Fair tells of the TENANT buckets.
+	Lanes   []LaneRow
+	Buckets []BucketRow
+	Fair    []ChargeRow
+	// NewTenants is what is missing from limits.new_tenants_per_second.
+	NewTenants BucketRow
+	// Keyed tells of the KEY buckets.
+	Keyed     []ChargeRow
+	Calendars []CalendarRow
+	// Tracks are those with a category; a lane's own is in its LaneRow.
+	Tracks []TrackRow
+	// Fronts are for Buckets in a pool that protects, else empty.
+	Fronts []FrontRow
+}
+
+// TrackRow is the fair order of one category in a lane. The arrays are by class.
+type TrackRow struct {
+	Lane, Category                       string
+	Floors, Tops, Shifts, Offsets, Steps [2]int64
+}
+
+// FrontRow is how far the heaviest tenants have used a protected bucket.
+type FrontRow struct {
+	Mark, Weight int64
+}
+
+// LaneRow is what a lane has beside its policy. Floors, Tops and Shifts are by
+// class.
+type LaneRow struct {
+	Name   string
+	Paused bool
+	// Yielding says that it takes nothing new for the sake of lanes above.
+	Yielding bool
+	Floors   [2]int64
+	Tops     [2]int64
+	Shifts   [2]int64
+	// Offsets and Steps are as in TrackRow. Clocks are the virtual times that all
+	// tracks of the lane keep up with.
+	Offsets, Steps, Clocks [2]int64
+}
+
+// The stored state of buckets.
+type (
+	// BucketRow is the state of one bucket.
+	BucketRow = limit.BucketRow
+	// ChargeRow is since when a bucket charges permits, and when its charge changed.
+	ChargeRow = limit.ChargeRow
+	// CalendarRow is the current window of a calendar.
+	CalendarRow = limit.CalendarRow
+)
+
+// TenantRow is a tenant of a pool.
+type TenantRow struct {
+	Num     uint64
+	Pool    string
+	ID      string
+	Paused  bool
+	IdleAt  Instant
+	Spare   bool
+	Buckets []BucketRow
+}
+
+// KeyRow is the state of the KEY bucket of one tenant and value.
+type KeyRow limit.KeyRow
+
+// LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
+type LayerRow limit.LayerRow
+
+// ReceiptRow is a remembered Schedule request ID or, with a Tenant, the key of a finished
+// dedupe entry.
+type ReceiptRow struct {
+	Pool   string
+	Tenant string
+	Key    string
+	Digest uint64
+	// Statuses holds one ScheduleStatus per entry of the request, or 0.
+	Statuses []byte
+	At       Instant
+	Seq      uint64
+}
+
+// PutRow is a tenant's row of its own.
+type PutRow struct {
+	Pool   string
+	Tenant TenantPolicy
+}
+
+// FlowRow is what a tenant wants in a lane. Tags and Rems are by class.
+type FlowRow struct {
+	Tenant uint64
+	Lane   string
+	Tags   [2]int64
+	Rems   [2]int64
+	Weight int64
+	// Lingers is until when its due entries wait for a whole batch, 0 if they do
+	// not.
+	Lingers Wall
+	// UncappedAt is when a limit of its tenant last stopped holding it, or 0.
+	UncappedAt Wall
+	// Seats are by source: due entries, waiters, rate_only waiters, and what is
+	// reported.
+	Seats [4]QueueStateRow
+	// Backlog is what was reported, until Reported on the cluster's clock.
+	Backlog  int64
+	Reported Instant
+	// Track is the category of its track, or empty for the lane's own.
+	Track string
+	// Totals are its tenant's tags over all tracks of the lane, by class, if it has several.
+	Totals [2]int64
+	// Credit is what it was charged too much, and Estimate how long its permits are
+	// expected to last, in tag units.
+	Credit, Estimate int64
+	// Marks are how far it has used each protected bucket, by name.
+	Marks Amounts
+}
+
+// QueueStateRow is where one source of a demand stands.
+type QueueStateRow struct {
+	Seat   uint8
+	Key    int64
+	Seq    uint64
+	WakeAt Instant
+}
+
+// QueueRow is a queue with something due: the entries of one group in a route.
+type QueueRow struct {
+	Tenant uint64
+	Lane   string
+	Route  string
+	Group  string
+	// Turn is the route's place in the ring, 0 if another queue of it keeps that.
+	Turn      uint64
+	RipeFirst Wall
+	RipeSeq   uint64
+	// Track is as in FlowRow.
+	Track string
+}
+
+// PausedGroupRow is a group that is paused, with entries or without.
+type PausedGroupRow struct {
+	Tenant uint64
+	Group  string
+}
+
+// DueEntryRow is an entry of the due-work index.
+type DueEntryRow struct {
+	Tenant        uint64
+	Key           string
+	Lane          string
+	Route         string
+	Category      string
+	Group         string
+	State         uint8
+	Delayed       bool
+	Relative      bool
+	Given         int64
+	GivenAttempts int32
+	Due           Wall
+	First         Wall
+	Seq           uint64
+	Attempts      int32
+	Unstarted     uint8
+	Throttles     uint8
+	Retry         RetryPolicy // with MaxAttempts the entry's own
+	ClaimIndex    uint64
+	ClaimPosition uint32
+	// History are the latest failed attempts. DiedAt and BuriedAt are by wall and
+	// by cluster time, 0 unless it is dead.
+	History  []Attempt
+	DiedAt   Wall
+	BuriedAt Instant
+	Redriven bool
+	CameDue  Wall // of one that was redriven
+	Letter   uint64
+	Every    time.Duration
+	Cadence  CadencePolicy // no name: none
+	Behind   int32
+	Resume   Wall
+	Misses   int32
+	Dedupe   bool
+	// Rerun replaces the entry when its claim ends, due at RerunDue. No key means none.
+	Rerun    EntrySpec
+	RerunDue Wall
+	// Track is as in FlowRow. The others are as scheduled.
+	Track      string
+	Cost       int64
+	Costs      Amounts
+	DeadlineAt Wall
+	DeadlineIn time.Duration
+}
+
+// PermitRow is a live permit. Expires is on the lease clock.
+type PermitRow struct {
+	Token     Token
+	Fence     int64
+	Tenant    uint64
+	Lane      string
+	Granted   Instant
+	Expires   Instant
+	TTL       time.Duration
+	Cost      int64
+	BucketIDs uint32
+	Cancelled bool
+	Entry     string
+	Letter    uint64
+	Worker    string
+	// Node is whose part of the tenant's permits it counts in, or empty.
+	Node string
+	// Batch says that it is of several entries; Cost is then that of each.
+	Batch     bool
+	LockKey   string
+	DedupeKey string
+	// Uncounted says that it holds no slot: of a rate_only grant, or let through
+	// by a pool that only watches.
+	Uncounted bool
+	Borrowed  bool
+	// Wanted makes it a share of the sidecar that Worker names: the tokens it asked for.
+	Wanted int64
+	// Track is as in FlowRow. Category is set only where a bucket names it.
+	Track, Category string
+	Costs           Amounts
+	Keys            Keys
+	// Billed is what it has counted as in the fair order, in tag units of BilledIn.
+	Billed   int64
+	BilledIn FairnessUnit
+}
+
+// PartRow is one entry's part of a batch's permit. Permit is the permit's position
+// in the same log entry.
+type PartRow struct {
+	Token     Token
+	Fence     int64
+	Permit    uint32
+	Entry     string
+	Letter    uint64
+	Cancelled bool
+}
+
+// WaiterRow is an Acquire in line. Until and DetachedUntil are on the lease
+// clock.
+type WaiterRow struct {
+	Key       WaiterKey
+	Seq       uint64
+	Tenant    uint64
+	Lane      string
+	Cost      int64
+	TTL       time.Duration
+	LockKey   string
+	DedupeKey string
+	RequestID string
+	Digest    uint64
+	RateOnly  bool
+	Settle    bool
+	Worker    string
+	Nonce     uint64
+	AskedAt   Wall
+	Until     Instant
+	// DetachedUntil is when it ends unless somebody asks again, 0 while somebody
+	// listens.
+	DetachedUntil Instant
+	// Track is as in FlowRow. Category is empty at level 1.
+	Track, Category string
+	Costs           Amounts
+	Keys            Keys
+	// ParkedUntil is when a KEY bucket that it waits for has its tokens, or 0.
+	ParkedUntil Instant
+}
+
+// DoneRow is a dedupe key whose job is done.
+type DoneRow struct {
+	Pool   string
+	Tenant string
+	Key    string
+	At     Instant
+	Seq    uint64
+}
+
+// EndedRow is a released or expired permit.
+type EndedRow struct {
+	Token   Token
+	Pool    string
+	Tenant  string
+	At      Instant
+	Seq     uint64
+	Expired bool
+}
+
+// RequestRow is a request id with what it was granted.
+type RequestRow struct {
+	Pool   string
+	Tenant string
+	ID     string
+	Digest uint64
+	Tokens []Token
+	Fence  int64
+	At     Instant
+	Seq    uint64
+}
+
+func (PolicyRow) isRow()      {}
+func (RevisionRow) isRow()    {}
+func (PoolRow) isRow()        {}
+func (TenantRow) isRow()      {}
+func (KeyRow) isRow()         {}
+func (PutRow) isRow()         {}
+func (FlowRow) isRow()        {}
+func (QueueRow) isRow()       {}
+func (PausedGroupRow) isRow() {}
+func (DueEntryRow) isRow()    {}
+func (PermitRow) isRow()      {}
+func (PartRow) isRow()        {}
+func (EndedRow) isRow()       {}
+func (RequestRow) isRow()     {}
+func (WaiterRow) isRow()      {}
+func (DoneRow) isRow()        {}
+func (LayerRow) isRow()       {}
+func (ReceiptRow) isRow()     {}
+
+// StreamRow is the stream of a pool that has or had events. It precedes the stream's other rows.
+type StreamRow struct {
+	Pool string
+	// First is the offset of the first EventRow, or of the next event if there is none.
+	First uint64
+}
+
+// EventRow is a retained event.
+type EventRow struct {
+	Pool  string
+	Event Event
+}
+
+// ConsumerRow is a consumer of a stream.
+type ConsumerRow struct {
+	Pool     string
+	Consumer Consumer
+}
+
+// OpenPauseRow is a bucket's pause whose end is still to be reported as an event.
+type OpenPauseRow struct {
+	Pool, Tenant, Bucket string
+	Until                Instant
+}
+
+func (StreamRow) isRow()    {}
+func (EventRow) isRow()     {}
+func (ConsumerRow) isRow()  {}
+func (OpenPauseRow) isRow() {}

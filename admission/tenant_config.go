@@ -1,0 +1,131 @@
+package admission
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// tenantConfig is what a tenant gets.
+type tenantConfig struct {
+	source    ConfigSource
+	weight    int64
+	preferred int64
+	maxActive int64 // 0: no cap
+	lane      *lane
+	laneMax   []int64 // by rank, 0: no cap; nil if none has one
+	plan      limit.Plan
+}
+
+// ConfigSource is where a tenant's numbers come from.
+type ConfigSource uint8
+
+// The sources.
+const (
+	FromDefault ConfigSource = iota + 1
+	FromPolicy
+	FromPut
+)
+
+// configOf returns what the pool gives the tenant: by its own row, else by the
+// policy's override, else by the defaults.
+func (p *pool) configOf(id string) *tenantConfig {
+	if row := p.runtimeOverrides[id]; row != nil {
+		return p.resolveConfig(&row.tenant, p.defaults, FromPut)
+	}
+	if cfg := p.overrides[id]; cfg != nil {
+		return cfg
+	}
+	return p.defaults
+}
+
+// resolveConfig returns the base with what the tenant has of its own. A part that names
+// what the pool does not have, or that does not fit it any more, is left out: rows
+// outlive policies.
+func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, source ConfigSource) *tenantConfig {
+	cfg := *base
+	cfg.source = source
+	cfg.weight = cmp.Or(t.Weight, base.weight)
+	cfg.maxActive = cmp.Or(t.MaxActive, base.maxActive)
+	if t.PreferredActive != nil {
+		cfg.preferred = *t.PreferredActive
+	}
+	if l := p.lane(t.Lane); l != nil && !l.draining {
+		cfg.lane = l
+	}
+	if len(t.LaneMaxActive) > 0 {
+		cfg.laneMax = make([]int64, len(p.lanes))
+		for _, l := range p.lanes {
+			cfg.laneMax[l.rank] = t.LaneMaxActive[l.name]
+		}
+	}
+	if len(t.Buckets) > 0 {
+		cfg.plan = p.buckets.Plan(t.Buckets)
+	}
+	return &cfg
+}
+
+// resolveConfigs resolves what each tenant gets.
+func (p *pool) resolveConfigs(cfg *PoolPolicy) {
+	var lowest *lane
+	for _, l := range p.lanes {
+		if !l.draining {
+			lowest = l
+		}
+	}
+	p.defaults = p.resolveConfig(&cfg.Defaults, &tenantConfig{weight: 1, lane: lowest, plan: p.buckets.Plan(nil)}, FromDefault)
+	p.overrides = make(map[string]*tenantConfig, len(cfg.Overrides))
+	p.overridden = p.overridden[:0]
+	for i := range cfg.Overrides {
+		p.overrides[cfg.Overrides[i].ID] = p.resolveConfig(&cfg.Overrides[i], p.defaults, FromPolicy)
+		p.overridden = append(p.overridden, cfg.Overrides[i].ID)
+	}
+	slices.Sort(p.overridden)
+}
+
+// reconfigureTenants gives every known tenant its new share and carries its
+// buckets over.
+func (s *State) reconfigureTenants(p *pool) {
+	//unordered: each tenant is changed by itself, and seats are settled in order
+	for _, t := range p.tenants.Unordered() {
+		s.dropLanes(t)
+		s.fair.dropMarks(t)
+		s.reconfigureTenant(t)
+	}
+}
+
+// reconfigureTenant gives a known tenant its current settings, and carries its buckets over.
+func (s *State) reconfigureTenant(t *tenant) {
+	was, debt := t.config, t.debt()
+	s.setIdle(t, 0, false)
+	t.pool.countUnconfigured(t, -1)
+	t.pool.holderWeight -= t.holdingWeight()
+	t.config = t.pool.configOf(t.id)
+	t.pool.holderWeight += t.holdingWeight()
+	t.pool.countUnconfigured(t, 1)
+	t.pool.debt += t.debt() - debt
+	s.writeTenant(t).account.Migrate(was.plan, t.config.plan, s.t, s.featureLevel.has(keepFixedUsage))
+	t.markCharged()
+	s.fair.markTenantDirty(t)
+	s.noteIdle(t)
+}
+
+// dropLanes forgets the tenant's demands in lanes that are gone.
+func (s *State) dropLanes(t *tenant) {
+	kept := t.flows[:0]
+	for _, f := range t.flows {
+		if t.pool.lane(f.lane.name) == f.lane {
+			kept = append(kept, f)
+			continue
+		}
+		if f.row.reported != 0 {
+			s.setReport(f, 0, 0)
+		}
+		s.fair.requeue(f)
+		s.fair.setLinger(f, 0)
+		s.fair.removeFlow(f)
+	}
+	clear(t.flows[len(kept):])
+	t.flows = kept
+}

@@ -1,0 +1,203 @@
+package admission
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// overrideRow is a tenant's row of its own. It is replaced, never changed.
+type overrideRow struct {
+	pool   *pool
+	tenant TenantPolicy
+}
+
+func overrideLess(a, b *overrideRow) bool {
+	if a.pool.num != b.pool.num {
+		return a.pool.num < b.pool.num
+	}
+	return a.tenant.ID < b.tenant.ID
+}
+
+// putTenants stores all overrides or none.
+func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
+	p := s.pools.open(op.Pool)
+	if p == nil {
+		return &PutTenantsResult{Err: poolNotFound(op.Pool)}
+	}
+	cfg, ids := policy.FindPool(&s.policy, op.Pool), make(map[string]bool, len(op.Rows))
+	for i := range op.Rows {
+		if bad := policy.CheckOverride(cfg, &op.Rows[i].Tenant, ids, s.featureLevel.has(extendedIDs)); len(bad) > 0 {
+			return &PutTenantsResult{Err: &Error{Reason: InvalidField, Field: "rows[" + strconv.Itoa(i) + "].tenant" + bad[0].Field, Message: bad[0].Message}}
+		}
+	}
+	return s.putRows(p, op.Rows)
+}
+
+// putRows stores validated rows, if the pool has room for them.
+func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
+	if room := max(p.limits.TenantRows-int64(len(p.runtimeOverrides)), 0); int64(len(rows)) > room && p.added(rows) > room {
+		return &PutTenantsResult{Err: limitReached(p.name, "limits.tenant_rows", p.limits.TenantRows)}
+	}
+	res := &PutTenantsResult{}
+	reshared, waiting := map[*tenant]bool{}, int64(0)
+	for i := range rows {
+		if !s.putTenant(p, &rows[i]) {
+			continue
+		}
+		res.Changed++
+		if t := p.tenants.Get(rows[i].Tenant.ID); t != nil {
+			reshared[t] = true
+			waiting += t.waiting
+		}
+	}
+	s.endExhausted(p)
+	s.reviewWaiters(waiting, func(t *tenant) bool { return reshared[t] })
+	return res
+}
+
+// added counts by how many the pool's rows would grow.
+func (p *pool) added(rows []TenantPut) (n int64) {
+	for i := range rows {
+		switch has := p.runtimeOverrides[rows[i].Tenant.ID] != nil; {
+		case has && rows[i].Remove:
+			n--
+		case !has && !rows[i].Remove:
+			n++
+		}
+	}
+	return n
+}
+
+// putTenant puts or removes one row, and says whether anything changed. A tenant
+// that is known has its new share at once.
+func (s *State) putTenant(p *pool, put *TenantPut) bool {
+	id := put.Tenant.ID
+	old := p.runtimeOverrides[id]
+	switch {
+	case put.Remove && old == nil, !put.Remove && old != nil && policy.TenantsEqual(old.tenant, put.Tenant):
+		return false
+	case put.Remove:
+		s.removeOverride(old)
+	default:
+		s.addOverride(&overrideRow{p, put.Tenant})
+	}
+	if t := p.tenants.Get(id); t != nil {
+		s.reconfigureTenant(t)
+	}
+	return true
+}
+
+func (s *State) addOverride(row *overrideRow) {
+	row.pool.runtimeOverrides[row.tenant.ID] = row
+	s.overrides.SetHint(row, &s.lastOverride)
+}
+
+func (s *State) removeOverride(row *overrideRow) {
+	delete(row.pool.runtimeOverrides, row.tenant.ID)
+	s.overrides.Delete(row)
+}
+
+// MaxTenantKeys bounds the lanes and buckets that an updated override names. It keeps
+// those of earlier policies, so the policy's own limits do not bound it.
+const MaxTenantKeys = 256
+
+// UpdateTenant changes some of a tenant's settings and keeps the others. It starts from
+// the runtime override, or else the policy's override, and stores a runtime override.
+// Its result is a *PutTenantsResult.
+type UpdateTenant struct {
+	Pool string
+	// Tenant holds the ID and the new values. Zero fields change nothing.
+	Tenant TenantPolicy
+	// Clear lists the settings to reset to the pool's defaults first: weight,
+	// preferred_active, max_active, lane, lane_max_active or buckets.NAME.
+	Clear []string
+}
+
+func (*UpdateTenant) isOp() {}
+
+func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
+	p := s.pools.open(op.Pool)
+	if p == nil {
+		return &PutTenantsResult{Err: poolNotFound(op.Pool)}
+	}
+	id, cfg := op.Tenant.ID, policy.FindPool(&s.policy, op.Pool)
+	if err := p.tenant(id).refused(); err != nil { // an override would admit it
+		return &PutTenantsResult{Err: err}
+	}
+	row := TenantPolicy{ID: id}
+	if put := p.runtimeOverrides[id]; put != nil {
+		row = put.tenant
+	} else if i := slices.IndexFunc(cfg.Overrides, func(o TenantPolicy) bool { return o.ID == id }); i >= 0 {
+		row = cfg.Overrides[i]
+	}
+	row.Buckets = maps.Clone(row.Buckets) // shared with snapshots and the policy
+	for _, setting := range op.Clear {
+		if err := clearSetting(&row, setting, cfg); err != nil {
+			return &PutTenantsResult{Err: err}
+		}
+	}
+	policy.Merge(&row, &op.Tenant, &cfg.Defaults)
+	if err := op.check(&row, cfg); err != nil {
+		return &PutTenantsResult{Err: err}
+	}
+	return s.putRows(p, []TenantPut{{Tenant: row}})
+}
+
+// check validates the settings that the update touches. The others may refer to lanes
+// and buckets of an earlier policy, which must not get in the update's way.
+func (op *UpdateTenant) check(merged *TenantPolicy, cfg *PoolPolicy) *Error {
+	touched := op.Tenant
+	if touched.MaxActive != 0 || touched.PreferredActive != nil || slices.Contains(op.Clear, "max_active") {
+		touched.MaxActive, touched.PreferredActive = merged.MaxActive, merged.PreferredActive
+	}
+	touched.Buckets = map[string]BucketOverride{}
+	for _, name := range collection.SortedKeys(op.Tenant.Buckets) {
+		if merged.Buckets[name].Blocked && !op.Tenant.Buckets[name].Blocked {
+			return &Error{Reason: InvalidField, Field: "tenant.buckets[" + name + "]", Message: fmt.Sprintf(
+				"bucket %q is blocked for this tenant; clear it in the same update to unblock it", name)}
+		}
+		touched.Buckets[name] = merged.Buckets[name]
+	}
+	if bad := policy.CheckOverride(cfg, &touched, map[string]bool{}, true); len(bad) > 0 {
+		return &Error{Reason: InvalidField, Field: "tenant" + bad[0].Field, Message: bad[0].Message}
+	}
+	if n := len(merged.Buckets) + len(merged.LaneMaxActive); n > MaxTenantKeys {
+		return &Error{Reason: InvalidField, Field: "tenant", Message: fmt.Sprintf(
+			"would name %d lanes and buckets, at most %d are allowed; clear those of earlier policies", n, MaxTenantKeys)}
+	}
+	return nil
+}
+
+// clearSetting resets one of a tenant's settings to the pool's default.
+func clearSetting(t *TenantPolicy, setting string, cfg *PoolPolicy) *Error {
+	switch setting {
+	case "weight":
+		t.Weight = 0
+	case "preferred_active":
+		t.PreferredActive = nil
+	case "max_active":
+		t.MaxActive = 0
+	case "lane":
+		t.Lane = ""
+	case "lane_max_active":
+		t.LaneMaxActive = nil
+	default:
+		name, ok := strings.CutPrefix(setting, "buckets.")
+		if !ok {
+			return &Error{Reason: InvalidField, Field: "clear", Message: fmt.Sprintf(
+				"expected weight, preferred_active, max_active, lane, lane_max_active or buckets.NAME, got %q", setting)}
+		}
+		_, overridden := t.Buckets[name]
+		if !overridden && !slices.ContainsFunc(cfg.Buckets, func(b BucketPolicy) bool { return b.Name == name && b.Scope == ScopeTenant }) {
+			return &Error{Reason: InvalidField, Field: "clear", Message: fmt.Sprintf("expected a TENANT bucket of this pool, got %q", name)}
+		}
+		delete(t.Buckets, name)
+	}
+	return nil
+}
