@@ -41,7 +41,7 @@ const (
 var layers = []layer{
 	{pkg: "./admission/internal/reference", why: "the reference model is tested against the engine only",
 		tests: []string{"./admission", "./internal/logline"}},
-	{pkg: "./admission", why: coreWhy, never: []ban{
+	{pkg: "./admission/...", why: coreWhy, never: []ban{
 		{pkg: "./proto/...", why: "API, storage and core evolve apart; whoever stands between converts", deep: true},
 		{pkg: "google.golang.org/...", why: coreWhy, deep: true},
 		{pkg: "github.com/hashicorp/...", why: coreWhy, deep: true},
@@ -97,7 +97,7 @@ var layers = []layer{
 		never: []ban{
 			{pkg: "github.com/hashicorp/...", why: clientWhy, deep: true},
 			{pkg: "./raftstore/...", why: clientWhy, deep: true},
-			{pkg: "./admission", why: clientWhy, deep: true},
+			{pkg: "./admission/...", why: clientWhy, deep: true},
 		}},
 	{pkg: "./internal/scenario/...", why: "scenarios run on the pure core, without a server",
 		may: []string{"./admission", "./internal/calendar", "./internal/input", "./internal/policy", "./proto/admit/v1"},

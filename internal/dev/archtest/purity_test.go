@@ -12,28 +12,31 @@ import (
 
 func TestCoreIsPure(t *testing.T) {
 	root := moduleRoot(t)
-	listed, err := goList(root, "./admission")
+	listed, err := goList(root, "./admission/...")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := listed[0]
-	if len(p.IgnoredGoFiles) > 0 {
-		t.Errorf("%q are for some machines only: every replica must run the same core", p.IgnoredGoFiles)
-	}
-	exports, err := listExports(root, p.Imports...)
+	exports, err := listExports(root, "./admission/...")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var files []string
-	for _, name := range p.GoFiles {
-		files = append(files, filepath.Join(p.Dir, name))
-	}
-	found, err := checkPurity(p.ImportPath, files, exports)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, v := range found {
-		t.Error(v)
+	for _, p := range listed {
+		t.Run(strings.TrimPrefix(p.ImportPath, modulePath+"/"), func(t *testing.T) {
+			if len(p.IgnoredGoFiles) > 0 {
+				t.Errorf("%q are for some machines only: every replica must run the same core", p.IgnoredGoFiles)
+			}
+			var files []string
+			for _, name := range p.GoFiles {
+				files = append(files, filepath.Join(p.Dir, name))
+			}
+			found, err := checkPurity(p.ImportPath, files, exports)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, v := range found {
+				t.Error(v)
+			}
+		})
 	}
 }
 

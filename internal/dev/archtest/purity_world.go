@@ -44,7 +44,7 @@ func checkImports(p *pass) {
 			if spec.Name != nil && spec.Name.Name == "." {
 				p.report(spec.Pos(), "%s is imported by dot: its names look like the core's own", path)
 			}
-			if err != nil || pureImports[path] {
+			if err != nil || pureImports[path] || matches(modulePath+"/admission/internal/...", path) { // those are checked too
 				continue
 			}
 			why := "it is not among the packages known to be pure; pureImports in internal/dev/archtest lists them"
