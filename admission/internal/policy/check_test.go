@@ -1,4 +1,4 @@
-package admission
+package policy
 
 import (
 	"fmt"
@@ -11,10 +11,10 @@ import (
 // sound is a policy that uses everything and breaks no rule.
 func sound() Policy {
 	three := int64(3)
-	return Policy{Pools: []PoolPolicy{{
+	return Policy{Pools: []Pool{{
 		Name: "p", MaxActive: 10, PermitTTL: time.Minute, MaxPause: time.Hour,
 		LockMaxActive: MaxSlots, DoneRetention: MaxPeriod, DeadRetention: time.Minute, Shadow: true,
-		Buckets: []BucketPolicy{
+		Buckets: []Bucket{
 			{Name: "provider", Scope: ScopePool, Capacity: 10, Refill: 5, Period: time.Second, Share: TokenShare{
 				Max: 10, TTL: time.Hour, IdleReturn: time.Hour, OnLoss: OnLossSafe, Safe: 10,
 			}},
@@ -23,18 +23,18 @@ func sound() Policy {
 			{Name: "shut", Scope: ScopeTenant, Blocked: true},
 			{Name: "closed", Scope: ScopePool, Blocked: true},
 		},
-		Lanes: []LanePolicy{{Name: "high"}, {
+		Lanes: []Lane{{Name: "high"}, {
 			Name: "low", LeaveSlots: 9, LeaveTokens: map[string]int64{"provider": 9}, TenantCycleLimit: 1000,
-			Yield: &YieldPolicy{Above: 1_000_000_000, Resume: 1_000_000_000, AboveAge: MaxPeriod, ResumeAge: MaxPeriod},
+			Yield: &Yield{Above: 1_000_000_000, Resume: 1_000_000_000, AboveAge: MaxPeriod, ResumeAge: MaxPeriod},
 		}},
 		Categories: map[string]string{"otp": "high", "a:b/c": "low"},
-		Defaults:   TenantPolicy{Weight: 1_000_000, PreferredActive: &three, MaxActive: 3, Lane: "low"},
-		Overrides: []TenantPolicy{{ID: "acme", Weight: 2, PreferredActive: &three, Buckets: map[string]BucketOverride{
+		Defaults:   Tenant{Weight: 1_000_000, PreferredActive: &three, MaxActive: 3, Lane: "low"},
+		Overrides: []Tenant{{ID: "acme", Weight: 2, PreferredActive: &three, Buckets: map[string]BucketOverride{
 			"fair": {Capacity: MaxTokens, Refill: MaxTokens, Period: MaxPeriod}, "once": {Capacity: 3},
 			"shut": {Capacity: 1, Refill: 1, Period: time.Millisecond},
 		}}, {ID: "shady", Buckets: map[string]BucketOverride{"fair": {Blocked: true}}}},
-		Retry: RetryPolicy{MaxAttempts: 1000, Base: time.Millisecond, Max: 720 * time.Hour},
-		Limits: LimitsPolicy{
+		Retry: Retry{MaxAttempts: 1000, Base: time.Millisecond, Max: 720 * time.Hour},
+		Limits: Limits{
 			Entries: 1, EntriesPerTenant: 1, Tenants: 1, RequestIDs: 1, EndedPermits: 1_000_000_000,
 			Waiting: 1, WaitingPerTenant: 1, DedupeKeys: 1, Shares: 1,
 		},
@@ -49,136 +49,136 @@ func TestEveryRuleOfPolicies(t *testing.T) {
 	}
 	for _, c := range []struct {
 		field string
-		spoil func(p *PoolPolicy)
+		spoil func(p *Pool)
 	}{
-		{"name", func(p *PoolPolicy) { p.Name = "" }},
-		{"name", func(p *PoolPolicy) { p.Name = "a b" }},
-		{"name", func(p *PoolPolicy) { p.Name = strings.Repeat("x", 65) }},
-		{"max_active", func(p *PoolPolicy) { p.MaxActive = MaxSlots + 1 }},
-		{"permit_ttl", func(p *PoolPolicy) { p.PermitTTL = time.Second - 1 }},
-		{"permit_ttl", func(p *PoolPolicy) { p.PermitTTL = MaxTTL + 1 }},
-		{"max_pause", func(p *PoolPolicy) { p.MaxPause = 24*time.Hour + 1 }},
-		{"max_pause", func(p *PoolPolicy) { p.MaxPause = time.Millisecond }},
-		{"lock_max_active", func(p *PoolPolicy) { p.LockMaxActive = -1 }},
-		{"lock_max_active", func(p *PoolPolicy) { p.LockMaxActive = MaxSlots + 1 }},
-		{"done_retention", func(p *PoolPolicy) { p.DoneRetention = time.Second - 1 }},
-		{"done_retention", func(p *PoolPolicy) { p.DoneRetention = MaxPeriod + 1 }},
-		{"dead_retention", func(p *PoolPolicy) { p.DeadRetention = time.Minute - 1 }},
-		{"dead_retention", func(p *PoolPolicy) { p.DeadRetention = MaxPeriod + 1 }},
+		{"name", func(p *Pool) { p.Name = "" }},
+		{"name", func(p *Pool) { p.Name = "a b" }},
+		{"name", func(p *Pool) { p.Name = strings.Repeat("x", 65) }},
+		{"max_active", func(p *Pool) { p.MaxActive = MaxSlots + 1 }},
+		{"permit_ttl", func(p *Pool) { p.PermitTTL = time.Second - 1 }},
+		{"permit_ttl", func(p *Pool) { p.PermitTTL = MaxTTL + 1 }},
+		{"max_pause", func(p *Pool) { p.MaxPause = 24*time.Hour + 1 }},
+		{"max_pause", func(p *Pool) { p.MaxPause = time.Millisecond }},
+		{"lock_max_active", func(p *Pool) { p.LockMaxActive = -1 }},
+		{"lock_max_active", func(p *Pool) { p.LockMaxActive = MaxSlots + 1 }},
+		{"done_retention", func(p *Pool) { p.DoneRetention = time.Second - 1 }},
+		{"done_retention", func(p *Pool) { p.DoneRetention = MaxPeriod + 1 }},
+		{"dead_retention", func(p *Pool) { p.DeadRetention = time.Minute - 1 }},
+		{"dead_retention", func(p *Pool) { p.DeadRetention = MaxPeriod + 1 }},
 
-		{"buckets[0].name", func(p *PoolPolicy) { p.Buckets[0].Name = "max_active"; p.Lanes[1].LeaveTokens = nil }},
-		{"buckets[1].name", func(p *PoolPolicy) { p.Buckets[1].Name = "provider"; p.Overrides = nil }},
-		{"buckets[3].name", func(p *PoolPolicy) { p.Buckets[3].Name = "a/b"; p.Overrides = nil }},
-		{"buckets[0].scope", func(p *PoolPolicy) { p.Buckets[0].Scope = 0; p.Lanes[1].LeaveTokens = nil }},
-		{"buckets[1].scope", func(p *PoolPolicy) { p.Buckets[1].Scope = ScopeLane; p.Overrides = nil }},
-		{"buckets[1].capacity", func(p *PoolPolicy) { p.Buckets[1].Capacity = 0 }},
-		{"buckets[1].capacity", func(p *PoolPolicy) { p.Buckets[1].Capacity = MaxTokens + 1 }},
-		{"buckets[1].capacity", func(p *PoolPolicy) { p.Buckets[1].Capacity = -1 }},
-		{"buckets[1].refill", func(p *PoolPolicy) { p.Buckets[1].Refill = 0 }},
-		{"buckets[1].refill", func(p *PoolPolicy) { p.Buckets[1].Refill = MaxTokens + 1 }},
-		{"buckets[1].period", func(p *PoolPolicy) { p.Buckets[1].Period = 0 }},
-		{"buckets[1].period", func(p *PoolPolicy) { p.Buckets[1].Period = time.Millisecond - 1 }},
-		{"buckets[1].period", func(p *PoolPolicy) { p.Buckets[1].Period = MaxPeriod + 1 }},
-		{"buckets[2].one_shot", func(p *PoolPolicy) { p.Buckets[2].Refill = 1 }},
-		{"buckets[2].one_shot", func(p *PoolPolicy) { p.Buckets[2].Period = time.Second }},
-		{"buckets[2].capacity", func(p *PoolPolicy) { p.Buckets[2].Capacity = 0 }},
-		{"buckets[3].blocked", func(p *PoolPolicy) { p.Buckets[3].Capacity = 1 }},
-		{"buckets[3].blocked", func(p *PoolPolicy) { p.Buckets[3].OneShot = true; p.Overrides = nil }},
+		{"buckets[0].name", func(p *Pool) { p.Buckets[0].Name = "max_active"; p.Lanes[1].LeaveTokens = nil }},
+		{"buckets[1].name", func(p *Pool) { p.Buckets[1].Name = "provider"; p.Overrides = nil }},
+		{"buckets[3].name", func(p *Pool) { p.Buckets[3].Name = "a/b"; p.Overrides = nil }},
+		{"buckets[0].scope", func(p *Pool) { p.Buckets[0].Scope = 0; p.Lanes[1].LeaveTokens = nil }},
+		{"buckets[1].scope", func(p *Pool) { p.Buckets[1].Scope = ScopeLane; p.Overrides = nil }},
+		{"buckets[1].capacity", func(p *Pool) { p.Buckets[1].Capacity = 0 }},
+		{"buckets[1].capacity", func(p *Pool) { p.Buckets[1].Capacity = MaxTokens + 1 }},
+		{"buckets[1].capacity", func(p *Pool) { p.Buckets[1].Capacity = -1 }},
+		{"buckets[1].refill", func(p *Pool) { p.Buckets[1].Refill = 0 }},
+		{"buckets[1].refill", func(p *Pool) { p.Buckets[1].Refill = MaxTokens + 1 }},
+		{"buckets[1].period", func(p *Pool) { p.Buckets[1].Period = 0 }},
+		{"buckets[1].period", func(p *Pool) { p.Buckets[1].Period = time.Millisecond - 1 }},
+		{"buckets[1].period", func(p *Pool) { p.Buckets[1].Period = MaxPeriod + 1 }},
+		{"buckets[2].one_shot", func(p *Pool) { p.Buckets[2].Refill = 1 }},
+		{"buckets[2].one_shot", func(p *Pool) { p.Buckets[2].Period = time.Second }},
+		{"buckets[2].capacity", func(p *Pool) { p.Buckets[2].Capacity = 0 }},
+		{"buckets[3].blocked", func(p *Pool) { p.Buckets[3].Capacity = 1 }},
+		{"buckets[3].blocked", func(p *Pool) { p.Buckets[3].OneShot = true; p.Overrides = nil }},
 
-		{"buckets[0].share.max", func(p *PoolPolicy) { p.Buckets[0].Share.Max = 0 }},
-		{"buckets[0].share.max", func(p *PoolPolicy) { p.Buckets[0].Share.Max = 11 }},
-		{"buckets[0].share.ttl", func(p *PoolPolicy) { p.Buckets[0].Share.TTL = time.Hour + 1 }},
-		{"buckets[0].share.ttl", func(p *PoolPolicy) { p.Buckets[0].Share = TokenShare{Max: 1, TTL: time.Millisecond} }},
-		{"buckets[0].share.idle_return", func(p *PoolPolicy) { p.Buckets[0].Share.IdleReturn = time.Millisecond }},
-		{"buckets[0].share.idle_return", func(p *PoolPolicy) { p.Buckets[0].Share.TTL = 0 }},
-		{"buckets[0].share.on_loss", func(p *PoolPolicy) { p.Buckets[0].Share.OnLoss = OnLossSafe + 1 }},
-		{"buckets[0].share.safe", func(p *PoolPolicy) { p.Buckets[0].Share.OnLoss = OnLossOpen }},
-		{"buckets[0].share.safe", func(p *PoolPolicy) { p.Buckets[0].Share.Safe = 0 }},
-		{"buckets[0].share.safe", func(p *PoolPolicy) { p.Buckets[0].Share.Safe = 11 }},
-		{"buckets[0].share", func(p *PoolPolicy) { p.Buckets[0].PerPermit = true }},
-		{"buckets[2].share", func(p *PoolPolicy) { p.Buckets[2].Share.Max = 1 }},
-		{"buckets[3].share", func(p *PoolPolicy) { p.Buckets[3].Share.Max = 1 }},
+		{"buckets[0].share.max", func(p *Pool) { p.Buckets[0].Share.Max = 0 }},
+		{"buckets[0].share.max", func(p *Pool) { p.Buckets[0].Share.Max = 11 }},
+		{"buckets[0].share.ttl", func(p *Pool) { p.Buckets[0].Share.TTL = time.Hour + 1 }},
+		{"buckets[0].share.ttl", func(p *Pool) { p.Buckets[0].Share = TokenShare{Max: 1, TTL: time.Millisecond} }},
+		{"buckets[0].share.idle_return", func(p *Pool) { p.Buckets[0].Share.IdleReturn = time.Millisecond }},
+		{"buckets[0].share.idle_return", func(p *Pool) { p.Buckets[0].Share.TTL = 0 }},
+		{"buckets[0].share.on_loss", func(p *Pool) { p.Buckets[0].Share.OnLoss = OnLossSafe + 1 }},
+		{"buckets[0].share.safe", func(p *Pool) { p.Buckets[0].Share.OnLoss = OnLossOpen }},
+		{"buckets[0].share.safe", func(p *Pool) { p.Buckets[0].Share.Safe = 0 }},
+		{"buckets[0].share.safe", func(p *Pool) { p.Buckets[0].Share.Safe = 11 }},
+		{"buckets[0].share", func(p *Pool) { p.Buckets[0].PerPermit = true }},
+		{"buckets[2].share", func(p *Pool) { p.Buckets[2].Share.Max = 1 }},
+		{"buckets[3].share", func(p *Pool) { p.Buckets[3].Share.Max = 1 }},
 
-		{"lanes[0].name", func(p *PoolPolicy) { p.Lanes[0].Name = ""; p.Categories = nil }},
-		{"lanes[1].name", func(p *PoolPolicy) { p.Lanes[1].Name = "high"; p.Categories = nil; p.Defaults.Lane = "" }},
-		{"lanes[1].leave_slots", func(p *PoolPolicy) { p.Lanes[1].LeaveSlots = -1 }},
-		{"lanes[1].leave_slots", func(p *PoolPolicy) { p.Lanes[1].LeaveSlots = 10 }},
-		{"lanes[1].leave_slots", func(p *PoolPolicy) { p.MaxActive = 0 }},
-		{"lanes[0].yield", func(p *PoolPolicy) { p.Lanes[0].Yield = &YieldPolicy{Above: 5} }},
-		{"lanes[1].yield", func(p *PoolPolicy) { p.Lanes[1].Yield = &YieldPolicy{Above: Absent, Resume: Absent} }},
-		{"lanes[1].yield.above", func(p *PoolPolicy) { p.Lanes[1].Yield.Above = 1_000_000_001 }},
-		{"lanes[1].yield.above", func(p *PoolPolicy) { p.Lanes[1].Yield.Above = Absent - 1 }},
-		{"lanes[1].yield.resume", func(p *PoolPolicy) { p.Lanes[1].Yield.Resume = 1_000_000_001 }},
-		{"lanes[1].yield.resume", func(p *PoolPolicy) { p.Lanes[1].Yield.Resume = Absent - 1 }},
-		{"lanes[1].yield.resume", func(p *PoolPolicy) { p.Lanes[1].Yield.Above = Absent }},
-		{"lanes[1].yield.above_age", func(p *PoolPolicy) { p.Lanes[1].Yield.AboveAge = -1 }},
-		{"lanes[1].yield.above_age", func(p *PoolPolicy) { p.Lanes[1].Yield.AboveAge = MaxPeriod + 1 }},
-		{"lanes[1].yield.resume_age", func(p *PoolPolicy) { p.Lanes[1].Yield.AboveAge = time.Hour }},
-		{"lanes[1].yield.resume_age", func(p *PoolPolicy) { p.Lanes[1].Yield.AboveAge = 0 }},
-		{"lanes[1].yield.resume_age", func(p *PoolPolicy) { p.Lanes[1].Yield.ResumeAge = -1 }},
-		{"lanes[1].leave_tokens[provider]", func(p *PoolPolicy) { p.Lanes[1].LeaveTokens["provider"] = 10 }},
-		{"lanes[1].leave_tokens[provider]", func(p *PoolPolicy) { p.Lanes[1].LeaveTokens["provider"] = -1 }},
-		{"lanes[1].leave_tokens[fair]", func(p *PoolPolicy) { p.Lanes[1].LeaveTokens["fair"] = 1 }},
-		{"lanes[1].leave_tokens[none]", func(p *PoolPolicy) { p.Lanes[1].LeaveTokens["none"] = 1 }},
-		{"lanes[1].leave_tokens[closed]", func(p *PoolPolicy) { p.Lanes[1].LeaveTokens["closed"] = 0 }},
-		{"lanes[1].tenant_cycle_limit", func(p *PoolPolicy) { p.Lanes[1].TenantCycleLimit = 1001 }},
-		{"lanes[1].tenant_cycle_limit", func(p *PoolPolicy) { p.Lanes[1].TenantCycleLimit = -1 }},
+		{"lanes[0].name", func(p *Pool) { p.Lanes[0].Name = ""; p.Categories = nil }},
+		{"lanes[1].name", func(p *Pool) { p.Lanes[1].Name = "high"; p.Categories = nil; p.Defaults.Lane = "" }},
+		{"lanes[1].leave_slots", func(p *Pool) { p.Lanes[1].LeaveSlots = -1 }},
+		{"lanes[1].leave_slots", func(p *Pool) { p.Lanes[1].LeaveSlots = 10 }},
+		{"lanes[1].leave_slots", func(p *Pool) { p.MaxActive = 0 }},
+		{"lanes[0].yield", func(p *Pool) { p.Lanes[0].Yield = &Yield{Above: 5} }},
+		{"lanes[1].yield", func(p *Pool) { p.Lanes[1].Yield = &Yield{Above: Absent, Resume: Absent} }},
+		{"lanes[1].yield.above", func(p *Pool) { p.Lanes[1].Yield.Above = 1_000_000_001 }},
+		{"lanes[1].yield.above", func(p *Pool) { p.Lanes[1].Yield.Above = Absent - 1 }},
+		{"lanes[1].yield.resume", func(p *Pool) { p.Lanes[1].Yield.Resume = 1_000_000_001 }},
+		{"lanes[1].yield.resume", func(p *Pool) { p.Lanes[1].Yield.Resume = Absent - 1 }},
+		{"lanes[1].yield.resume", func(p *Pool) { p.Lanes[1].Yield.Above = Absent }},
+		{"lanes[1].yield.above_age", func(p *Pool) { p.Lanes[1].Yield.AboveAge = -1 }},
+		{"lanes[1].yield.above_age", func(p *Pool) { p.Lanes[1].Yield.AboveAge = MaxPeriod + 1 }},
+		{"lanes[1].yield.resume_age", func(p *Pool) { p.Lanes[1].Yield.AboveAge = time.Hour }},
+		{"lanes[1].yield.resume_age", func(p *Pool) { p.Lanes[1].Yield.AboveAge = 0 }},
+		{"lanes[1].yield.resume_age", func(p *Pool) { p.Lanes[1].Yield.ResumeAge = -1 }},
+		{"lanes[1].leave_tokens[provider]", func(p *Pool) { p.Lanes[1].LeaveTokens["provider"] = 10 }},
+		{"lanes[1].leave_tokens[provider]", func(p *Pool) { p.Lanes[1].LeaveTokens["provider"] = -1 }},
+		{"lanes[1].leave_tokens[fair]", func(p *Pool) { p.Lanes[1].LeaveTokens["fair"] = 1 }},
+		{"lanes[1].leave_tokens[none]", func(p *Pool) { p.Lanes[1].LeaveTokens["none"] = 1 }},
+		{"lanes[1].leave_tokens[closed]", func(p *Pool) { p.Lanes[1].LeaveTokens["closed"] = 0 }},
+		{"lanes[1].tenant_cycle_limit", func(p *Pool) { p.Lanes[1].TenantCycleLimit = 1001 }},
+		{"lanes[1].tenant_cycle_limit", func(p *Pool) { p.Lanes[1].TenantCycleLimit = -1 }},
 
-		{"categories[otp]", func(p *PoolPolicy) { p.Categories["otp"] = "none" }},
-		{"categories[o t]", func(p *PoolPolicy) { p.Categories["o t"] = "high" }},
+		{"categories[otp]", func(p *Pool) { p.Categories["otp"] = "none" }},
+		{"categories[o t]", func(p *Pool) { p.Categories["o t"] = "high" }},
 
-		{"tenants.defaults.id", func(p *PoolPolicy) { p.Defaults.ID = "x" }},
-		{"tenants.defaults.buckets", func(p *PoolPolicy) { p.Defaults.Buckets = map[string]BucketOverride{"fair": {}} }},
-		{"tenants.defaults.weight", func(p *PoolPolicy) { p.Defaults.Weight = MaxWeight + 1 }},
-		{"tenants.defaults.max_active", func(p *PoolPolicy) { p.Defaults.MaxActive = -1 }},
-		{"tenants.defaults.lane", func(p *PoolPolicy) { p.Defaults.Lane = "none" }},
-		{"tenants.defaults.preferred_active", func(p *PoolPolicy) { four := int64(4); p.Defaults.PreferredActive = &four }},
-		{"tenants.overrides[0].preferred_active", func(p *PoolPolicy) { four := int64(4); p.Overrides[0].PreferredActive = &four }},
-		{"tenants.overrides[0].preferred_active", func(p *PoolPolicy) { less := int64(-1); p.Overrides[0].PreferredActive = &less }},
-		{"tenants.overrides[0].id", func(p *PoolPolicy) { p.Overrides[0].ID = "" }},
-		{"tenants.overrides[0].id", func(p *PoolPolicy) { p.Overrides[0].ID = strings.Repeat("x", 129) }},
-		{"tenants.overrides[1].id", func(p *PoolPolicy) { p.Overrides[1].ID = "acme" }},
-		{"tenants.overrides[1].weight", func(p *PoolPolicy) { p.Overrides[1].Weight = -1 }},
-		{"tenants.overrides[0].buckets[none]", func(p *PoolPolicy) { p.Overrides[0].Buckets["none"] = BucketOverride{Capacity: 1} }},
-		{"tenants.overrides[0].buckets[provider]", func(p *PoolPolicy) { p.Overrides[0].Buckets["provider"] = BucketOverride{Capacity: 1} }},
-		{"tenants.overrides[0].buckets[fair].capacity", func(p *PoolPolicy) { p.Overrides[0].Buckets["fair"] = BucketOverride{Capacity: MaxTokens + 1} }},
-		{"tenants.overrides[0].buckets[fair].refill", func(p *PoolPolicy) { p.Overrides[0].Buckets["fair"] = BucketOverride{Refill: -1} }},
-		{"tenants.overrides[0].buckets[fair].period", func(p *PoolPolicy) { p.Overrides[0].Buckets["fair"] = BucketOverride{Period: 1} }},
-		{"tenants.overrides[0].buckets[fair].blocked", func(p *PoolPolicy) { p.Overrides[0].Buckets["fair"] = BucketOverride{Blocked: true, Capacity: 1} }},
-		{"tenants.overrides[0].buckets[once]", func(p *PoolPolicy) { p.Overrides[0].Buckets["once"] = BucketOverride{Refill: 1} }},
-		{"tenants.overrides[0].buckets[shut]", func(p *PoolPolicy) { p.Overrides[0].Buckets["shut"] = BucketOverride{Capacity: 1, Refill: 1} }},
+		{"tenants.defaults.id", func(p *Pool) { p.Defaults.ID = "x" }},
+		{"tenants.defaults.buckets", func(p *Pool) { p.Defaults.Buckets = map[string]BucketOverride{"fair": {}} }},
+		{"tenants.defaults.weight", func(p *Pool) { p.Defaults.Weight = MaxWeight + 1 }},
+		{"tenants.defaults.max_active", func(p *Pool) { p.Defaults.MaxActive = -1 }},
+		{"tenants.defaults.lane", func(p *Pool) { p.Defaults.Lane = "none" }},
+		{"tenants.defaults.preferred_active", func(p *Pool) { four := int64(4); p.Defaults.PreferredActive = &four }},
+		{"tenants.overrides[0].preferred_active", func(p *Pool) { four := int64(4); p.Overrides[0].PreferredActive = &four }},
+		{"tenants.overrides[0].preferred_active", func(p *Pool) { less := int64(-1); p.Overrides[0].PreferredActive = &less }},
+		{"tenants.overrides[0].id", func(p *Pool) { p.Overrides[0].ID = "" }},
+		{"tenants.overrides[0].id", func(p *Pool) { p.Overrides[0].ID = strings.Repeat("x", 129) }},
+		{"tenants.overrides[1].id", func(p *Pool) { p.Overrides[1].ID = "acme" }},
+		{"tenants.overrides[1].weight", func(p *Pool) { p.Overrides[1].Weight = -1 }},
+		{"tenants.overrides[0].buckets[none]", func(p *Pool) { p.Overrides[0].Buckets["none"] = BucketOverride{Capacity: 1} }},
+		{"tenants.overrides[0].buckets[provider]", func(p *Pool) { p.Overrides[0].Buckets["provider"] = BucketOverride{Capacity: 1} }},
+		{"tenants.overrides[0].buckets[fair].capacity", func(p *Pool) { p.Overrides[0].Buckets["fair"] = BucketOverride{Capacity: MaxTokens + 1} }},
+		{"tenants.overrides[0].buckets[fair].refill", func(p *Pool) { p.Overrides[0].Buckets["fair"] = BucketOverride{Refill: -1} }},
+		{"tenants.overrides[0].buckets[fair].period", func(p *Pool) { p.Overrides[0].Buckets["fair"] = BucketOverride{Period: 1} }},
+		{"tenants.overrides[0].buckets[fair].blocked", func(p *Pool) { p.Overrides[0].Buckets["fair"] = BucketOverride{Blocked: true, Capacity: 1} }},
+		{"tenants.overrides[0].buckets[once]", func(p *Pool) { p.Overrides[0].Buckets["once"] = BucketOverride{Refill: 1} }},
+		{"tenants.overrides[0].buckets[shut]", func(p *Pool) { p.Overrides[0].Buckets["shut"] = BucketOverride{Capacity: 1, Refill: 1} }},
 
-		{"retry.max_attempts", func(p *PoolPolicy) { p.Retry.MaxAttempts = 1001 }},
-		{"retry.max_attempts", func(p *PoolPolicy) { p.Retry.MaxAttempts = -1 }},
-		{"retry.base", func(p *PoolPolicy) { p.Retry.Base = 24*time.Hour + 1 }},
-		{"retry.max", func(p *PoolPolicy) { p.Retry.Max = 720*time.Hour + 1 }},
-		{"retry.max", func(p *PoolPolicy) { p.Retry = RetryPolicy{Base: 2 * time.Second, Max: time.Second} }},
-		{"limits.entries", func(p *PoolPolicy) { p.Limits.Entries = -1 }},
-		{"limits.entries_per_tenant", func(p *PoolPolicy) { p.Limits.EntriesPerTenant = 1_000_000_001 }},
-		{"limits.tenants", func(p *PoolPolicy) { p.Limits.Tenants = -1 }},
-		{"limits.request_ids", func(p *PoolPolicy) { p.Limits.RequestIDs = -1 }},
-		{"limits.paused_groups", func(p *PoolPolicy) { p.Limits.PausedGroups = -1 }},
-		{"limits.shares", func(p *PoolPolicy) { p.Limits.Shares = -1 }},
-		{"limits.ended_permits", func(p *PoolPolicy) { p.Limits.EndedPermits = 1_000_000_001 }},
+		{"retry.max_attempts", func(p *Pool) { p.Retry.MaxAttempts = 1001 }},
+		{"retry.max_attempts", func(p *Pool) { p.Retry.MaxAttempts = -1 }},
+		{"retry.base", func(p *Pool) { p.Retry.Base = 24*time.Hour + 1 }},
+		{"retry.max", func(p *Pool) { p.Retry.Max = 720*time.Hour + 1 }},
+		{"retry.max", func(p *Pool) { p.Retry = Retry{Base: 2 * time.Second, Max: time.Second} }},
+		{"limits.entries", func(p *Pool) { p.Limits.Entries = -1 }},
+		{"limits.entries_per_tenant", func(p *Pool) { p.Limits.EntriesPerTenant = 1_000_000_001 }},
+		{"limits.tenants", func(p *Pool) { p.Limits.Tenants = -1 }},
+		{"limits.request_ids", func(p *Pool) { p.Limits.RequestIDs = -1 }},
+		{"limits.paused_groups", func(p *Pool) { p.Limits.PausedGroups = -1 }},
+		{"limits.shares", func(p *Pool) { p.Limits.Shares = -1 }},
+		{"limits.ended_permits", func(p *Pool) { p.Limits.EndedPermits = 1_000_000_001 }},
 
-		{"buckets", func(p *PoolPolicy) {
+		{"buckets", func(p *Pool) {
 			for i := range MaxBuckets {
-				p.Buckets = append(p.Buckets, BucketPolicy{Name: fmt.Sprint("b", i), Scope: ScopePool, Blocked: true})
+				p.Buckets = append(p.Buckets, Bucket{Name: fmt.Sprint("b", i), Scope: ScopePool, Blocked: true})
 			}
 		}},
-		{"lanes", func(p *PoolPolicy) {
+		{"lanes", func(p *Pool) {
 			for i := range MaxLanes {
-				p.Lanes = append(p.Lanes, LanePolicy{Name: fmt.Sprint("l", i)})
+				p.Lanes = append(p.Lanes, Lane{Name: fmt.Sprint("l", i)})
 			}
 		}},
-		{"categories", func(p *PoolPolicy) {
+		{"categories", func(p *Pool) {
 			for i := range MaxCategories {
 				p.Categories[fmt.Sprint("c", i)] = "high"
 			}
 		}},
-		{"tenants.overrides", func(p *PoolPolicy) {
+		{"tenants.overrides", func(p *Pool) {
 			for i := range MaxOverrides {
-				p.Overrides = append(p.Overrides, TenantPolicy{ID: fmt.Sprint("t", i)})
+				p.Overrides = append(p.Overrides, Tenant{ID: fmt.Sprint("t", i)})
 			}
 		}},
 	} {
@@ -200,7 +200,7 @@ func TestRulesAboutPools(t *testing.T) {
 	}
 	policy = Policy{}
 	for i := range MaxPools + 1 {
-		policy.Pools = append(policy.Pools, PoolPolicy{Name: fmt.Sprint("p", i)})
+		policy.Pools = append(policy.Pools, Pool{Name: fmt.Sprint("p", i)})
 	}
 	if bad := policy.Validate(); len(bad) != 1 || bad[0].Field != "pools" {
 		t.Errorf("too many: %+v", bad)
@@ -217,5 +217,13 @@ func TestEveryViolationIsTold(t *testing.T) {
 	}
 	if wanted := []string{"pools[0].permit_ttl", "pools[0].buckets[1].refill", "pools[0].categories[otp]"}; !slices.Equal(fields, wanted) {
 		t.Errorf("told %v, want %v", fields, wanted)
+	}
+}
+
+// want fails unless got is what was wanted.
+func want[T comparable](t *testing.T, what string, got, wanted T) {
+	t.Helper()
+	if got != wanted {
+		t.Errorf("%s: %v, want %v", what, got, wanted)
 	}
 }
