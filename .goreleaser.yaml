@@ -26,7 +26,7 @@ archives:
       - deploy/helm
       - deploy/systemd
       - docs/alerts/admit.rules.yaml
-      - docs/runbook.md
+      - docs/operate/runbook.md
 
 checksum:
   name_template: checksums.txt

@@ -192,9 +192,9 @@ func TestOtherTargetsAreDialledAsTheyAre(t *testing.T) {
 	}
 }
 
-// What docs/retries.md gives plain gRPC sends again what may be sent again.
+// What docs/guides/grpc.md gives plain gRPC sends again what may be sent again.
 func TestTheDocumentedServiceConfig(t *testing.T) {
-	docs, err := os.ReadFile("../docs/retries.md")
+	docs, err := os.ReadFile("../docs/guides/grpc.md")
 	if err != nil {
 		t.Fatal(err)
 	}

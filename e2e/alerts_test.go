@@ -33,13 +33,13 @@ func TestAlertRules(t *testing.T) {
 
 func TestAlertsHaveRunbookEntries(t *testing.T) {
 	t.Parallel()
-	rules, runbook := readPage(t, "docs/alerts/admit.rules.yaml"), readPage(t, "docs/runbook.md")
+	rules, runbook := readPage(t, "docs/alerts/admit.rules.yaml"), readPage(t, "docs/operate/runbook.md")
 	for _, rule := range strings.Split(rules, "- alert: ")[1:] {
 		name, _, _ := strings.Cut(rule, "\n")
 		if !strings.Contains(runbook, "\n## "+name+"\n") {
-			t.Errorf("docs/runbook.md has no entry for %s", name)
+			t.Errorf("docs/operate/runbook.md has no entry for %s", name)
 		}
-		if link := "runbook: docs/runbook.md#" + strings.ToLower(name) + "\n"; !strings.Contains(rule, link) {
+		if link := "runbook: docs/operate/runbook.md#" + strings.ToLower(name) + "\n"; !strings.Contains(rule, link) {
 			t.Errorf("%s lacks the annotation %s", name, link)
 		}
 	}

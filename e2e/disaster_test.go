@@ -10,7 +10,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// disasters are the procedures of docs/backup.md and docs/recovery.md. Each calls joined
+// disasters are the procedures of docs/operate/recovery.md. Each calls joined
 // once the cluster has all its nodes again.
 var disasters = []struct {
 	name string

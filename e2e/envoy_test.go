@@ -248,11 +248,11 @@ func (tr *edgeTrial) noQuorum() {
 	}
 }
 
-// The configuration of Envoy that docs/envoy.md shows is one.
+// The configuration of Envoy that docs/guides/envoy.md shows is one.
 func TestTheEnvoyPageIsTrue(t *testing.T) {
 	t.Parallel()
 	program, dir := harness.FindEnvoy(t), t.TempDir()
-	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs", "envoy.md"))
+	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs", "guides", "envoy.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,5 +14,5 @@ func TestDocsHTTP(t *testing.T) {
 			harness.Missing(t, "%s is not installed", program)
 		}
 	}
-	followPage(t, "docs/http.md", newNodeOperator(t, "http.md").follow)
+	followPage(t, "docs/guides/http.md", newNodeOperator(t, "http.md").follow)
 }

@@ -16,7 +16,7 @@ func TestJavaExample(t *testing.T) {
 	if _, err := exec.LookPath("mvn"); err != nil {
 		harness.Missing(t, "Maven is not installed")
 	}
-	example := blocks(readPage(t, "docs/raw-stubs.md"))[0].commands(t)[0]
+	example := blocks(readPage(t, "docs/guides/grpc.md"))[0].commands(t)[0]
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", example.text)
 	cmd.Dir = harness.Root(t)
 	cmd.Env = append(os.Environ(), "ADMIT_ADDR="+harness.StartNode(t, harness.Folder(t)).Addr())

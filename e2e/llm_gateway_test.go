@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -62,10 +63,15 @@ func BenchmarkLLMGateway(b *testing.B) {
 }
 
 func TestLLMGatewayPageQuotesTheExample(t *testing.T) {
-	quoted := map[string]string{"yaml": llmExample + ".yaml", "python": llmExample + ".py"}
-	for _, b := range blocks(readPage(t, "docs/llm-gateway.md")) {
-		if file := quoted[b.lang]; file != "" && !strings.Contains(readPage(t, file), strings.Join(b.lines, "\n")) {
-			t.Errorf("the block at line %d differs from %s", b.line, file)
+	page := blocks(readPage(t, "docs/guides/quotas.md"))
+	for lang, file := range map[string]string{"yaml": llmExample + ".yaml", "python": llmExample + ".py"} {
+		i := slices.IndexFunc(page, func(b block) bool { return b.lang == lang })
+		if i < 0 {
+			t.Fatalf("the page has no %s block", lang)
+		}
+		quoted := strings.TrimPrefix(strings.Join(page[i].lines, "\n"), "# llm.yaml\n")
+		if !strings.Contains(readPage(t, file), quoted) {
+			t.Errorf("the block at line %d differs from %s", page[i].line, file)
 		}
 	}
 }

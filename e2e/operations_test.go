@@ -18,8 +18,11 @@ import (
 // group share a shell. Each machine is a local directory with its own loopback address.
 func TestDocsCluster(t *testing.T) {
 	t.Parallel()
-	for _, pages := range [][]string{{"operations.md", "backup.md", "recovery.md"}, {"deployment.md", "security.md"}} {
-		t.Run(pages[0], func(t *testing.T) {
+	for _, pages := range [][]string{
+		{"start/local-cluster.md", "operate/operations.md", "operate/recovery.md"},
+		{"operate/deployment.md", "operate/security.md"},
+	} {
+		t.Run(filepath.Base(pages[0]), func(t *testing.T) {
 			t.Parallel()
 			o := newOperator(t)
 			for _, page := range pages {
@@ -147,12 +150,14 @@ var (
 	anyRole = regexp.MustCompile(`\b(leader|voter)\b`)
 	columns = regexp.MustCompile(` +`)
 	decided = regexp.MustCompile(` up \d+ ([0-9a-f]{16}|-) `)
+	clock   = regexp.MustCompile(`^(\d{4}-\d\d-\d\dT[\d:.]+Z|last [\dhms.]+:) `)
 )
 
 // shape takes from a line what differs from run to run: what is made up, who leads,
-// how far the log is, what was decided and how wide that makes a column.
+// how far the log is, what was decided, the time and how wide that makes a column.
 func shape(line string) string {
 	line = columns.ReplaceAllString(line, " ")
+	line = clock.ReplaceAllString(line, "TIME ")
 	line = madeUp.ReplaceAllString(line, "$1-X")
 	return decided.ReplaceAllString(anyRole.ReplaceAllString(line, "voter"), " up N D ")
 }

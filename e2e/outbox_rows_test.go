@@ -190,5 +190,5 @@ func TestDocsOutbox(t *testing.T) {
 	t.Parallel()
 	o := newNodeOperator(t, "outbox.md")
 	o.shell.export(t, "DATABASE_URL="+harness.StartPostgres(t))
-	followPage(t, "docs/outbox.md", o.follow)
+	followPage(t, "docs/guides/outbox.md", o.follow)
 }

@@ -15,8 +15,11 @@ import (
 // the output with what the page shows.
 func TestDocsSingleNode(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"events.md", "fairness.md", "quotas.md", "recipes.md", "sidecar.md"} {
-		t.Run(page, func(t *testing.T) {
+	for _, page := range []string{
+		"start/first-policy.md", "guides/events.md", "guides/fairness.md", "guides/jobs.md", "guides/quotas.md",
+		"guides/recipes.md", "guides/sidecar.md", "operate/monitoring.md",
+	} {
+		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
 			o := newNodeOperator(t, page)
 			followPage(t, "docs/"+page, func(t *testing.T, b block) {

@@ -15,7 +15,7 @@ import (
 func TestDocsReadme(t *testing.T) {
 	t.Parallel()
 	r := newReader(t, harness.Root(t))
-	for _, page := range []string{"README.md", "docs/quickstart.md"} {
+	for _, page := range []string{"README.md", "docs/start/quickstart.md"} {
 		if !followPage(t, page, r.follow) {
 			return
 		}
@@ -69,7 +69,6 @@ func (r *reader) follow(t *testing.T, b block) {
 		for _, c := range b.commands(t) {
 			r.enter(t, c)
 		}
-	case b.lang == "python": // client/python/tests/test_docs.py installs the SDK and runs it
 	case b.lang == "text":
 		if got := strings.Join(r.output, "\n"); got != text {
 			t.Fatalf("want:\n%s\ngot:\n%s", text, got)

@@ -12,24 +12,28 @@ import (
 
 // block is a fenced block of the README.
 type block struct {
-	line  int // of its first line of content, from 1
-	lang  string
-	lines []string
+	line    int    // of its first line of content, from 1
+	section string // the second-level heading above it
+	lang    string
+	lines   []string
 }
 
 func blocks(markdown string) []block {
 	var all []block
 	var open *block
+	var section string
 	for i, line := range strings.Split(markdown, "\n") {
 		fence, isFence := strings.CutPrefix(line, "```")
 		switch {
 		case isFence && open == nil:
-			open = &block{line: i + 2, lang: fence}
+			open = &block{line: i + 2, section: section, lang: fence}
 		case isFence:
 			all = append(all, *open)
 			open = nil
 		case open != nil:
 			open.lines = append(open.lines, line)
+		case strings.HasPrefix(line, "## "):
+			section = strings.TrimPrefix(line, "## ")
 		}
 	}
 	return all
@@ -68,11 +72,20 @@ func readPage(t *testing.T, page string) string {
 	return string(text)
 }
 
+// notFollowed names the section of a page whose blocks cannot be typed into the test's shell.
+var notFollowed = map[string]string{
+	"docs/guides/quotas.md":      "LLM gateway", // needs a provider; llm_gateway_test.go runs the program
+	"docs/operate/deployment.md": "Packaging",   // needs Docker or root; e2e/deploy checks the files
+}
+
 // followPage runs each block of a page as a subtest. It stops at the first failure,
 // because later blocks build on earlier ones.
 func followPage(t *testing.T, page string, follow func(*testing.T, block)) (ok bool) {
 	t.Helper()
 	for _, b := range blocks(readPage(t, page)) {
+		if section, ok := notFollowed[page]; ok && b.section == section {
+			continue
+		}
 		if !t.Run(fmt.Sprintf("%s:%d", filepath.Base(page), b.line), func(t *testing.T) { follow(t, b) }) {
 			return false
 		}

@@ -9,9 +9,9 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// docs/errors.md has a row for each reason, with the status that it has here.
+// docs/reference/errors.md has a row for each reason, with the status that it has here.
 func TestEveryReasonIsDocumented(t *testing.T) {
-	data, err := os.ReadFile("../docs/errors.md")
+	data, err := os.ReadFile("../docs/reference/errors.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestEveryReasonIsDocumented(t *testing.T) {
 
 // And one for each reason of what is held, in the order in which they apply.
 func TestEveryReasonOfWhatIsHeldIsDocumented(t *testing.T) {
-	data, err := os.ReadFile("../docs/errors.md")
+	data, err := os.ReadFile("../docs/reference/errors.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,11 +13,11 @@ import (
 
 // The policies of the Envoy pages load, and their configuration becomes what they say.
 func TestTheEnvoyPageIsTrue(t *testing.T) {
-	page, err := os.ReadFile("../../docs/envoy.md")
+	page, err := os.ReadFile("../../docs/guides/envoy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	migration, err := os.ReadFile("../../docs/envoy-migration.md")
+	migration, err := os.ReadFile("../../docs/guides/envoy-migration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 			imported = out.String()
 		case strings.HasPrefix(text, "pools:"):
 			policies++
-			if _, _, err := policy.Load("docs/envoy.md", block[1]); err != nil {
+			if _, _, err := policy.Load("docs/guides/envoy.md", block[1]); err != nil {
 				t.Error(err)
 			}
 			if imported != "" && text != imported {

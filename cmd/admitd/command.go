@@ -33,7 +33,7 @@ func exitCode(err error) int {
 }
 
 const about = `admitd runs an admit node, serving the gRPC API, web UI, metrics and health checks.
-By default it runs as a single node on loopback. See docs/operations.md for clusters.
+By default it runs as a single node on loopback. See docs/start/local-cluster.md for clusters.
 
 Settings take precedence in this order: flag, environment variable, configuration
 file (drain_delay for --drain-delay), default.

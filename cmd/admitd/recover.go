@@ -19,7 +19,7 @@ directories: old members cannot rejoin. Fences restart from the current time, so
 clock must be correct.
 
 Never start one member from an old copy of its data directory instead. That can silently
-lose acknowledged writes and repeat fences. See docs/recovery.md.`
+lose acknowledged writes and repeat fences. See docs/operate/recovery.md.`
 
 func newRecoverCommand() *cobra.Command {
 	var o node.RecoverOptions

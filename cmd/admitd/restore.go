@@ -15,7 +15,7 @@ claimed entries return to the queue. Changes made after the backup are lost.
 
 Stop the old cluster first. Restore on one node only, and start the others with empty
 data directories. Fences restart from the current time, so the clock must be correct.
-See docs/backup.md.`
+See docs/operate/recovery.md.`
 
 func newRestoreCommand() *cobra.Command {
 	var dir string

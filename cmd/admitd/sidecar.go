@@ -17,7 +17,7 @@ const aboutSidecar = `Serve the API to local workers on a Unix socket or a loopb
 forwards calls to the leader over one stream and retries them when that is safe.
 It renews a worker's permits while the worker is connected and releases them after it
 disconnects. If the policy allows, it grants rate-only requests locally from bucket
-tokens leased from the cluster. See docs/sidecar.md.
+tokens leased from the cluster. See docs/guides/sidecar.md.
 
 Settings take precedence in this order: flag, environment variable, configuration
 file (max_lifetime for --max-lifetime), default.`

@@ -1,4 +1,4 @@
-# Three nodes on one machine, for evaluation. docs/packaging.md shows how to create ./secrets.
+# Three nodes on one machine, for evaluation. docs/operate/deployment.md shows how to create ./secrets.
 name: admit
 
 x-node: &node

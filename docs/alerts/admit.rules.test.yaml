@@ -101,7 +101,7 @@ tests:
       exp_annotations:
         summary: "One tenant has 95% of the usage of pool noisy, far above its weight, while others are refused."
         cure: "Run admitctl shed noisy to find the tenant. Set fairness.protect, or give the tenant a limit."
-        runbook: docs/runbook.md#admitnoisyneighbor
+        runbook: docs/operate/runbook.md#admitnoisyneighbor
 - name: a short restart, a single node and other jobs fire no alerts
   interval: 1m
   input_series:

@@ -11,7 +11,7 @@ groups:
     annotations:
       summary: The cluster has no leader and cannot decide requests.
       cure: "Run admitctl cluster status. A majority of voters must be up and able to reach each other."
-      runbook: docs/runbook.md#admitnoleader
+      runbook: docs/operate/runbook.md#admitnoleader
   - alert: AdmitAllNodesDown
     # The first part works for any job name, even after service discovery drops the targets.
     # The second covers nodes that were never scraped, and outages longer than a day.
@@ -23,7 +23,7 @@ groups:
     annotations:
       summary: "No node of job {{ $labels.job }} can be scraped."
       cure: "Run admitctl cluster status. If it responds, fix the scrape. Otherwise start the nodes."
-      runbook: docs/runbook.md#admitallnodesdown
+      runbook: docs/operate/runbook.md#admitallnodesdown
   - alert: AdmitNodeDown
     # The second part finds a voter that is partitioned or missing from service discovery.
     expr: |
@@ -34,7 +34,7 @@ groups:
     annotations:
       summary: "{{ if $labels.instance }}Node {{ $labels.instance }} cannot be scraped{{ else }}The leader cannot reach a voter{{ end }}."
       cure: "Run admitctl cluster status, then restart or replace the node that is down."
-      runbook: docs/runbook.md#admitnodedown
+      runbook: docs/operate/runbook.md#admitnodedown
   - alert: AdmitNoFaultTolerance
     # A single node never has any, so it is excluded.
     expr: max by (job) (admit_raft_voters_reachable <= floor(admit_raft_voters / 2) + 1 and admit_raft_voters > 1)
@@ -43,7 +43,7 @@ groups:
     annotations:
       summary: "Only {{ $value }} voters are reachable. One more failure stops the cluster."
       cure: "Do not restart any healthy node. Run admitctl cluster status, then restore or replace the missing voters."
-      runbook: docs/runbook.md#admitnofaulttolerance
+      runbook: docs/operate/runbook.md#admitnofaulttolerance
   - alert: AdmitUpgradePending
     expr: max by (job) (admit_upgrade_pending) == 1
     for: 24h
@@ -51,7 +51,7 @@ groups:
     annotations:
       summary: The cluster has run below the feature level of its binaries for a day.
       cure: "When you no longer need a rollback, run admitctl cluster upgrade."
-      runbook: docs/runbook.md#admitupgradepending
+      runbook: docs/operate/runbook.md#admitupgradepending
   - alert: AdmitTopLaneGrowing
     expr: |
       max by (job, pool, lane) (admit_lane_depth and on (job, instance, pool, lane) admit_lane_rank == 0) > 10
@@ -61,7 +61,7 @@ groups:
     annotations:
       summary: "The backlog in top lane {{ $labels.lane }} of pool {{ $labels.pool }} is {{ $value }} and growing."
       cure: "Run admitctl shed {{ $labels.pool }} --lane {{ $labels.lane }} for the reason. Add workers, or raise leave_slots or leave_tokens on lower lanes."
-      runbook: docs/runbook.md#admittoplanegrowing
+      runbook: docs/operate/runbook.md#admittoplanegrowing
   - alert: AdmitTopLaneLate
     expr: max by (job, pool, lane) (admit_lane_oldest_due_seconds and on (job, instance, pool, lane) admit_lane_rank == 0) > 60
     for: 5m
@@ -69,7 +69,7 @@ groups:
     annotations:
       summary: "The oldest work in top lane {{ $labels.lane }} of pool {{ $labels.pool }} has waited {{ $value | humanizeDuration }}."
       cure: "Run admitctl health {{ $labels.pool }}. If no limit blocks the work, check that workers are polling."
-      runbook: docs/runbook.md#admittoplanelate
+      runbook: docs/operate/runbook.md#admittoplanelate
   - alert: AdmitShedRatio
     expr: |
       sum by (job, pool, reason) (rate(admit_decisions_total{decision="shed"}[10m]))
@@ -78,8 +78,8 @@ groups:
     labels: {severity: ticket}
     annotations:
       summary: "{{ $value | humanizePercentage }} of requests to pool {{ $labels.pool }} are shed with {{ $labels.reason }}."
-      cure: "Run admitctl shed {{ $labels.pool }} --reason {{ $labels.reason }} to list affected tenants. See docs/errors.md for fixes."
-      runbook: docs/runbook.md#admitshedratio
+      cure: "Run admitctl shed {{ $labels.pool }} --reason {{ $labels.reason }} to list affected tenants. See docs/reference/errors.md for fixes."
+      runbook: docs/operate/runbook.md#admitshedratio
   - alert: AdmitNoisyNeighbor
     expr: |
       max by (job, pool) (
@@ -92,7 +92,7 @@ groups:
     annotations:
       summary: "One tenant has {{ $value | humanizePercentage }} of the usage of pool {{ $labels.pool }}, far above its weight, while others are refused."
       cure: "Run admitctl shed {{ $labels.pool }} to find the tenant. Set fairness.protect, or give the tenant a limit."
-      runbook: docs/runbook.md#admitnoisyneighbor
+      runbook: docs/operate/runbook.md#admitnoisyneighbor
   - alert: AdmitProviderPaused
     expr: max by (job, pool, bucket) (admit_bucket_paused) == 1
     for: 15m
@@ -100,7 +100,7 @@ groups:
     annotations:
       summary: "Bucket {{ $labels.bucket }} of pool {{ $labels.pool }} has been paused for 15 minutes."
       cure: "Check for provider throttling or a manual pause. To resume, run admitctl bucket resume {{ $labels.pool }} {{ $labels.bucket }}."
-      runbook: docs/runbook.md#admitproviderpaused
+      runbook: docs/operate/runbook.md#admitproviderpaused
   - alert: AdmitCapDebt
     expr: max by (job, pool, cap) (admit_cap_debt) > 0
     for: 15m
@@ -108,14 +108,14 @@ groups:
     annotations:
       summary: "Pool {{ $labels.pool }} has {{ $value }} permits above a lowered {{ $labels.cap }} cap, which blocks new grants."
       cure: "Wait for the permits to end, or raise the cap. Run admitctl policy history to see recent changes."
-      runbook: docs/runbook.md#admitcapdebt
+      runbook: docs/operate/runbook.md#admitcapdebt
   - alert: AdmitDeadLetters
     expr: max by (job, pool) (delta(admit_entries_dead[1h])) > 0
     labels: {severity: ticket}
     annotations:
       summary: "{{ $value }} entries in pool {{ $labels.pool }} were dead-lettered in the last hour."
       cure: "Inspect them with admitctl dead list {{ $labels.pool }} and retry them with admitctl dead redrive {{ $labels.pool }}."
-      runbook: docs/runbook.md#admitdeadletters
+      runbook: docs/operate/runbook.md#admitdeadletters
   - alert: AdmitSlowCommits
     expr: histogram_quantile(0.99, sum by (job, le) (rate(admit_commit_seconds_bucket[5m]))) > 0.25
     for: 10m
@@ -123,7 +123,7 @@ groups:
     annotations:
       summary: "Commit latency (p99) is {{ $value | humanizeDuration }}."
       cure: "Check disk latency in admit_raft_write_seconds, then the network between nodes."
-      runbook: docs/runbook.md#admitslowcommits
+      runbook: docs/operate/runbook.md#admitslowcommits
   - alert: AdmitDiskFull
     expr: admit_data_free_bytes / admit_data_size_bytes < 0.1
     for: 5m
@@ -131,7 +131,7 @@ groups:
     annotations:
       summary: "The data disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free. The node exits if a write fails."
       cure: "Free or add disk space. Do not delete the log or snapshots in the data directory."
-      runbook: docs/runbook.md#admitdiskfull
+      runbook: docs/operate/runbook.md#admitdiskfull
   - alert: AdmitClockOffset
     expr: abs(admit_clock_offset_seconds) > 1
     for: 5m
@@ -139,7 +139,7 @@ groups:
     annotations:
       summary: "The clock of {{ $labels.instance }} differs from the leader's by {{ $value | humanizeDuration }}. Due times will shift if it becomes leader."
       cure: "Check time synchronization (NTP) on both nodes."
-      runbook: docs/runbook.md#admitclockoffset
+      runbook: docs/operate/runbook.md#admitclockoffset
   - alert: AdmitCertificateExpires
     expr: admit_certificate_expiry_timestamp_seconds - time() < 14 * 86400
     for: 10m
@@ -147,7 +147,7 @@ groups:
     annotations:
       summary: "The certificate of {{ $labels.instance }} for {{ $labels.side }} expires in {{ $value | humanizeDuration }}."
       cure: "Issue a new certificate with admitctl certs issue. The node reloads the files automatically."
-      runbook: docs/runbook.md#admitcertificateexpires
+      runbook: docs/operate/runbook.md#admitcertificateexpires
   - alert: AdmitEnvoyTableFull
     expr: sum by (job, pool, rule) (rate(admit_envoy_table_full_total[5m])) > 0
     for: 1m
@@ -155,4 +155,4 @@ groups:
     annotations:
       summary: "Envoy rule {{ $labels.rule }} of pool {{ $labels.pool }} has no room for new values. They are not limited, or all denied."
       cure: "Raise the pool's limits.keys, or shorten the bucket's period."
-      runbook: docs/runbook.md#admitenvoytablefull
+      runbook: docs/operate/runbook.md#admitenvoytablefull

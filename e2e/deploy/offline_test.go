@@ -11,7 +11,7 @@ import (
 	"github.com/admitd/admit/e2e/harness"
 )
 
-// TestHelmRecoverAndRestore follows docs/kubernetes.md, with processes in place of kubectl.
+// TestHelmRecoverAndRestore follows docs/operate/kubernetes.md, with processes in place of kubectl.
 func TestHelmRecoverAndRestore(t *testing.T) {
 	t.Parallel()
 	r := install(t, render(t))

@@ -24,7 +24,7 @@ type release struct {
 	nodes   [3]*harness.Process
 }
 
-// install creates the Secrets of docs/kubernetes.md and starts the StatefulSet.
+// install creates the Secrets of docs/operate/kubernetes.md and starts the StatefulSet.
 func install(t *testing.T, m manifests) *release {
 	t.Helper()
 	r := &release{manifests: m, dir: harness.Folder(t), ips: loopbackIPs(t, 3), hosts: map[string]string{}}

@@ -18,7 +18,7 @@ var (
 	documented = regexp.MustCompile("`((?:admit|grpc_server)_[a-z_]+)`")
 )
 
-// docs/metrics.md names the metrics that a node has, and no other but a sidecar's.
+// docs/reference/metrics.md names the metrics that a node has, and no other but a sidecar's.
 func TestEveryMetricIsDocumented(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, testConfig(t))
@@ -34,7 +34,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 			has[name] = true
 		}
 	}
-	data, err := os.ReadFile("../../docs/metrics.md")
+	data, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,9 +17,9 @@ import (
 
 var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 
-// Every example of docs/policy.md can be applied, and together they have every field.
+// Every example of docs/reference/policy.md can be applied, and together they have every field.
 func TestThePolicyPageIsTrue(t *testing.T) {
-	page, err := os.ReadFile("../../docs/policy.md")
+	page, err := os.ReadFile("../../docs/reference/policy.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestThePolicyPageIsTrue(t *testing.T) {
 }
 
 func TestTheQuotasPageHasAPolicyWithoutWarnings(t *testing.T) {
-	page, err := os.ReadFile("../../docs/quotas.md")
+	page, err := os.ReadFile("../../docs/guides/quotas.md")
 	if err != nil {
 		t.Fatal(err)
 	}

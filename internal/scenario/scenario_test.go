@@ -28,13 +28,13 @@ func TestFiles(t *testing.T) {
 }
 
 func TestDocumentedExample(t *testing.T) {
-	page, err := os.ReadFile("../../docs/scenarios.md")
+	page, err := os.ReadFile("../../docs/guides/policy-testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, _ := strings.Cut(string(page), "```yaml\n")
 	example, _, _ := strings.Cut(rest, "```")
-	f, err := scenario.Parse("scenarios.md", []byte(example))
+	f, err := scenario.Parse("policy-testing.md", []byte(example))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,7 +84,7 @@ var (
 	documented = regexp.MustCompile("`(admit_sidecar_[a-z_]+)`")
 )
 
-// docs/metrics.md names the metrics that a sidecar has, and no other.
+// docs/reference/metrics.md names the metrics that a sidecar has, and no other.
 func TestEveryMetricIsDocumented(t *testing.T) {
 	has, told := map[string]bool{}, map[string]bool{}
 	onAMachine(t, Options{}, func(_ *testing.T, m *machine) {
@@ -97,7 +97,7 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 			has[described.FindStringSubmatch(d.String())[1]] = true
 		}
 	})
-	page, err := os.ReadFile("../../docs/metrics.md")
+	page, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

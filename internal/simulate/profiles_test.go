@@ -11,7 +11,7 @@ import (
 
 const (
 	profiles = "../../docs/profiles"
-	docsFile = "../../docs/simulation-profiles.md"
+	docsFile = "../../docs/reference/simulation-profiles.md"
 )
 
 // profileNames returns the profiles that there are.

@@ -1,4 +1,4 @@
-"""Shares one LLM provider account between tenants. See docs/llm-gateway.md.
+"""Shares one LLM provider account between tenants. See docs/guides/quotas.md.
 
 Usage: llm_gateway.py PROVIDER_URL PORT
 """

@@ -34,21 +34,20 @@ def test_quick_start_after_install(source, start_node, spawn, tmp_path):
     run(*PIP, "--python", python, "install", "--no-compile", source(tmp_path / "source"))
     assert list(tmp_path.glob("venv/lib/*/site-packages/admit/py.typed"))
     start_node()
-    for page in ("docs/python.md", "README.md"):
-        save_examples(page, tmp_path)
-        assert run(python, "producer.py", cwd=tmp_path) == "sending in lane transactional\n"
-        worker = spawn(python, "worker.py")
-        worker.expect("acme welcome")
-        worker.terminate()
-        assert worker.wait(30) == 0
-        assert list(entries("due", "email")) == ["reminder"]
+    save_examples("docs/guides/python.md", tmp_path)
+    assert run(python, "producer.py", cwd=tmp_path) == "sending in lane transactional\n"
+    worker = spawn(python, "worker.py")
+    worker.expect("acme welcome")
+    worker.terminate()
+    assert worker.wait(30) == 0
+    assert list(entries("due", "email")) == ["reminder"]
     assert run(python, "aio.py", cwd=tmp_path) == "TENANT_CAP max_active\n"
 
 
 def test_events_example(start_node, spawn, tmp_path):
     (tmp_path / "policy.yaml").write_text("pools: [{name: email, events: {}}]")
     start_node("--policy-file", "policy.yaml")
-    save_examples("docs/python.md", tmp_path)
+    save_examples("docs/guides/python.md", tmp_path)
     with admit.Client() as client:
         client.schedule("email", "acme", "welcome", deadline_in=0.01)
     spawn(sys.executable, "alerts.py").expect("gave up on welcome for acme")
@@ -56,7 +55,7 @@ def test_events_example(start_node, spawn, tmp_path):
 
 def test_asgi_example(start_node, spawn, tmp_path):
     start_node()
-    save_examples("docs/python.md", tmp_path)
+    save_examples("docs/guides/python.md", tmp_path)
     address = spawn(sys.executable, "-m", "uvicorn", "web:app", "--port=0").expect(r"http://(127\.0\.0\.1:\d+)")[1]
     connection = HTTPConnection(address, timeout=30)
 
@@ -72,7 +71,7 @@ def test_asgi_example(start_node, spawn, tmp_path):
 
 def test_celery_example(start_node, redis_url, spawn, tmp_path):
     start_node()
-    save_examples("docs/celery.md", tmp_path)
+    save_examples("docs/guides/celery.md", tmp_path)
     worker = spawn(sys.executable, "-m", "celery", "-A", "tasks", "worker", "-c1", "--without-mingle")
     spawn(sys.executable, "dispatcher.py")
     run(sys.executable, "producer.py", cwd=tmp_path)

@@ -29,7 +29,7 @@ export interface Permit extends Grant {
   setObserved(remaining: Record<string, number>): void;
 }
 
-/** The local state of a permit. docs/calls.md has the timing rules. */
+/** The local state of a permit. docs/guides/grpc.md has the timing rules. */
 export class Lease {
   readonly permit: Permit;
   /** What the work reported for the release. */

@@ -12,7 +12,7 @@ const tarball = (await run('npm', ['pack', '--ignore-scripts', '--silent', '--pa
 writeFileSync(join(dir, 'package.json'), '{}');
 await run('npm', ['install', '--prefer-offline', '--no-audit', '--ignore-scripts', `./${tarball}`]);
 for (const page of ['typescript', 'bullmq']) {
-  const text = readFileSync(join(source, `../../docs/${page}.md`), 'utf8');
+  const text = readFileSync(join(source, `../../docs/guides/${page}.md`), 'utf8');
   for (const [, code, file] of text.matchAll(/```js\n(\/\/ (\w+\.mjs)\n.*?)```/gs)) writeFileSync(join(dir, file), code);
 }
 const node = await startNode();

@@ -5,7 +5,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# 3, 5 or 7. Read docs/kubernetes.md before you lower it.
+# 3, 5 or 7. Read docs/operate/kubernetes.md before you lower it.
 replicas: 3
 
 # Existing Secret with ca.crt, tls.crt and tls.key. All pods share this node certificate.
@@ -48,7 +48,7 @@ serviceMonitor:
   # Existing Secret whose key "token" is Prometheus's bearer token.
   tokenSecret: admit-metrics-token
 
-# A one-off Job for recovery and restore. Set it only with helm template; see docs/kubernetes.md.
+# A one-off Job for recovery and restore. Set it only with helm template; see docs/operate/kubernetes.md.
 offline:
   # Arguments of admitd, such as [recover, --dry-run] or [restore].
   args: []

@@ -10,7 +10,7 @@ import (
 // Role selects the RPCs that a credential may call.
 type Role string
 
-// The roles. docs/security.md lists the RPCs of each.
+// The roles. docs/operate/security.md lists the RPCs of each.
 const (
 	Worker     Role = "worker"
 	Dispatcher Role = "dispatcher"

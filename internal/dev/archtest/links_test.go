@@ -1,6 +1,7 @@
 package archtest
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,17 +19,54 @@ func TestMarkdownLinks(t *testing.T) {
 	}
 }
 
-func TestMarkdownReadmeListsEveryPage(t *testing.T) {
-	tree := os.DirFS("../../..")
-	pages, err := fs.Glob(tree, "docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	readme := readProse(t, tree, "README.md")
-	for _, page := range pages {
-		if !strings.Contains(readme, "("+page+")") {
-			t.Errorf("add %s to the documentation table in README.md", page)
+func TestMarkdownIndexListsEveryPage(t *testing.T) {
+	docs := os.DirFS("../../../docs")
+	index := readProse(t, docs, "README.md")
+	for _, folder := range []string{".", "start", "guides", "operate", "reference"} {
+		pages, err := fs.Glob(docs, path.Join(folder, "*.md"))
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("no pages in docs/%s: %v", folder, err)
 		}
+		for _, page := range pages {
+			if page != "README.md" && !strings.Contains(index, "("+page+")") {
+				t.Errorf("add %s to the index, docs/README.md", page)
+			}
+		}
+	}
+}
+
+// Regenerating the benchmark page must not leave old figures in the README.
+func TestMarkdownReadmeFiguresAreOnTheBenchmarkPage(t *testing.T) {
+	tree := os.DirFS("../../..")
+	page := readProse(t, tree, "docs/reference/benchmarks.md")
+	rows := headlineRow.FindAllStringSubmatch(readProse(t, tree, "README.md"), -1)
+	if len(rows) == 0 {
+		t.Fatal("README.md has no table of figures")
+	}
+	for _, row := range rows {
+		measured := regexp.MustCompile(`\| ` + row[1] + ` \(.*` + regexp.QuoteMeta(row[2]))
+		if !measured.MatchString(page) {
+			t.Errorf("README.md has figures that docs/reference/benchmarks.md does not: %s", row[0])
+		}
+	}
+}
+
+// Help texts, error messages, comments and deployment files send readers to the manual.
+func TestMarkdownPathsInSourceFilesExist(t *testing.T) {
+	for _, mention := range missingPages(t, os.DirFS("../../..")) {
+		t.Errorf("no such page or heading in %s", mention)
+	}
+}
+
+func TestMarkdownMissingPagesAreFound(t *testing.T) {
+	got := missingPages(t, fstest.MapFS{
+		"docs/guides/a.md": {Data: []byte("# A\n## Limits\n")},
+		"main.go":          {Data: []byte("// See docs/guides/a.md and docs/a.md.")},
+		"rules.yaml":       {Data: []byte("- docs/guides/a.md#limits\n- docs/guides/a.md#gone\n")},
+	})
+	want := []string{"main.go: docs/a.md", "rules.yaml: docs/guides/a.md#gone"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -50,7 +88,43 @@ var (
 	relativeLink = regexp.MustCompile(`\]\(([^):\s]+)\)`)
 	heading      = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	punctuation  = regexp.MustCompile(`[^\pL\pN _-]`)
+	pagePath     = regexp.MustCompile(`docs/[\w/-]+\.md(#[\w-]+)?`)
+	headlineRow  = regexp.MustCompile(`(?m)\| ([\d,]+) (\| [\d.]+ ms \| [\d.]+ ms \|)$`) // requests/s, then p50 and p99
 )
+
+var (
+	foreignDirs = []string{".git", "venv", ".venv", "node_modules"}
+	outputDirs  = []string{"bin", "build", "dist", ".mypy_cache"} // can hold copies of older sources
+)
+
+// missingPages returns the paths of the manual that a text file names and that do not exist.
+func missingPages(t *testing.T, tree fs.FS) (missing []string) {
+	t.Helper()
+	err := fs.WalkDir(tree, ".", func(file string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && (slices.Contains(foreignDirs, d.Name()) || slices.Contains(outputDirs, d.Name())):
+			return fs.SkipDir
+		case !d.Type().IsRegular() || file == "internal/dev/archtest/links_test.go": // its fixtures name missing pages
+			return nil
+		}
+		text, err := fs.ReadFile(tree, file)
+		if err != nil || bytes.IndexByte(text, 0) >= 0 {
+			return err
+		}
+		for _, page := range pagePath.FindAllString(string(text), -1) {
+			if !linkResolves(t, tree, ".", page) {
+				missing = append(missing, file+": "+page)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return missing
+}
 
 // brokenLinks returns the relative inline links whose file or heading does not exist.
 func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
@@ -59,7 +133,7 @@ func brokenLinks(t *testing.T, tree fs.FS) (broken []string) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{".git", "venv", ".venv", "node_modules"}, d.Name()):
+		case d.IsDir() && slices.Contains(foreignDirs, d.Name()):
 			return fs.SkipDir
 		case path.Ext(page) != ".md":
 			return nil

@@ -1,5 +1,5 @@
 {{- with .Values.offline.args }}
-{{- if $.Release.IsUpgrade }}{{ fail "offline.args is only for helm template; see docs/kubernetes.md" }}{{ end }}
+{{- if $.Release.IsUpgrade }}{{ fail "offline.args is only for helm template; see docs/operate/kubernetes.md" }}{{ end }}
 {{- $name := include "admit.name" $ }}
 {{- $restore := eq (first .) "restore" }}
 # Runs admitd recover or admitd restore on the volume of a stopped pod.
