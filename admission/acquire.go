@@ -7,8 +7,11 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// prepareAcquire prepares an ask for dispatch. It returns false when the answer needs
-// none: an error, a replay, or a place in line that it has already.
+// This file decides an Acquire: replay, grant, queue or shed. Decide is the read-only version, which lets a
+// request be shed without a log entry.
+
+// prepareAcquire resolves the request's flow and reports whether it needs dispatch. It does not if the
+// result is already known: an error, a replayed grant, or an existing waiter.
 func (s *State) prepareAcquire(a *pendingAcquire, now Instant) bool {
 	op := a.op
 	p := s.pools.byName(op.Pool)
@@ -33,7 +36,8 @@ func (s *State) prepareAcquire(a *pendingAcquire, now Instant) bool {
 	return !s.replayAcquire(a, now)
 }
 
-// replayAcquire answers an ask whose request id was granted before or is in line.
+// replayAcquire fills in the result and returns true if the request ID was already granted or is waiting.
+// Reusing an ID for a different request is an error.
 func (s *State) replayAcquire(a *pendingAcquire, now Instant) bool {
 	f, id := a.flow, a.op.RequestID
 	if id == "" {
@@ -60,7 +64,7 @@ func (s *State) replayAcquire(a *pendingAcquire, now Instant) bool {
 	return true
 }
 
-// replayedPermit returns the permit of a remembered Acquire as it is now.
+// replayedPermit returns the current state of the permit that an earlier Acquire was granted.
 func (s *State) replayedPermit(seen *grantRecord, f *flow, now Instant) (v Permit, borrowed bool) {
 	v = Permit{
 		Fence: seen.fence, State: PermitSpent,
@@ -79,10 +83,10 @@ func (s *State) replayedPermit(seen *grantRecord, f *flow, now Instant) (v Permi
 	return v, false
 }
 
-// decideAcquire grants the ask if everything lets it pass; else it waits if it may, and
-// is shed if not.
+// decideAcquire grants the request if no limit blocks it. Otherwise the request is queued if it can wait,
+// and shed if not. A pool in shadow mode always grants.
 func (d *dispatch) decideAcquire(a *pendingAcquire) {
-	if d.replayAcquire(a, d.t) { // by an earlier ask of this entry
+	if d.replayAcquire(a, d.t) { // a retry of an earlier request in this log entry
 		if w := d.waiters.get(a.result.Decision.Waiter); w != nil {
 			d.retryWaiter(w, a.op, &a.result)
 		}
@@ -109,12 +113,12 @@ func (d *dispatch) decideAcquire(a *pendingAcquire) {
 	}
 }
 
-// canGrant says whether the ask may be granted, nobody being before it.
+// canGrant reports whether the request can be granted, assuming that it is next in the fair queue.
 func (s *State) canGrant(a *pendingAcquire, now Instant) bool {
 	return a.flow.tenant.mayRegister(a.flow.lane, now) && !a.requestIDsFull(now) && !a.jobsFull() && s.fits(a.flow, a.op.need(), now)
 }
 
-// grantAcquire grants the ask.
+// grantAcquire grants the request. The caller has checked canGrant.
 func (s *State) grantAcquire(a *pendingAcquire) {
 	f, op := a.flow, a.op
 	s.fair.dequeueAll(f)
@@ -125,7 +129,7 @@ func (s *State) grantAcquire(a *pendingAcquire) {
 	s.recordGrant(p, op.RequestID, op.digest(), &a.result.Decision)
 }
 
-// recordGrant notes a grant under its request id, and tells it.
+// recordGrant stores a grant under its request ID, writes it to the decision, and requeues the tenant.
 func (s *State) recordGrant(p *permitRow, id string, digest uint64, to *Decision) {
 	t := p.flow.tenant
 	if id != "" {
@@ -139,8 +143,8 @@ func (s *State) recordGrant(p *permitRow, id string, digest uint64, to *Decision
 	s.fair.requeueTenant(t)
 }
 
-// grantShadowed grants what a pool that only watches would have shed. It is charged
-// nothing and counts in no cap.
+// grantShadowed grants a request that a pool in shadow mode would have shed. The permit takes no tokens and
+// counts against no cap.
 func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	f, op := a.flow, a.op
 	a.result.Decision.WouldShed = shed
@@ -161,9 +165,8 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	s.recordGrant(p, id, op.digest(), &a.result.Decision)
 }
 
-// Decide returns what the Acquire would get at an instant, changing nothing. A
-// refusal is an answer: nothing needs to be logged for it. What would be granted,
-// or would have to wait, is not refused.
+// Decide evaluates an Acquire at an instant without changing the state. A shed is final and needs no log
+// entry. A request that would be granted or queued is not shed; the caller must log it.
 func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	at = max(at, s.t)
 	a := &pendingAcquire{op: op}
@@ -184,7 +187,7 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	var c limitCheck
 	s.checkAcquire(&c, a, at, holder, reserved)
 	if c.reason == Cardinality && op.Keys != "" && t.pool.buckets.SweepDue(at) {
-		return a.result // an entry would make room first
+		return a.result // a log entry would drop full KEY buckets first
 	}
 	if op.MaxWait == 0 || c.final {
 		a.result.Decision.Shed = c.shed()
@@ -192,24 +195,23 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	return a.result
 }
 
-// need is what somebody needs to be granted a permit, besides what the demand
-// says already.
+// need is what a request or due entry requires for a permit, beyond the tenant and lane of its flow.
 type need struct {
 	limit.Usage
-	// noWait says that it is refused rather than queued.
+	// noWait means that it is shed rather than queued.
 	noWait bool
-	// rateOnly says that it takes tokens only.
+	// rateOnly means that it takes tokens but no slot.
 	rateOnly bool
-	// single says that it is no entry, and so never part of a batch.
+	// single means that it is not a due entry, and so never part of a batch.
 	single bool
 	lock   string
-	job    string
-	// seq is its place in line; what does not wait comes after all that does.
+	job    string // the dedupe key
+	// seq is its arrival order among waiters, or notWaiting.
 	seq uint64
 }
 
-// notWaiting is the seq of what does not wait. That of an entry is 0: no waiter of its own
-// demand holds it.
+// notWaiting is the seq of a request that is not queued, which puts it behind every waiter. A due entry has
+// seq 0, so no waiter of its own flow blocks it.
 const notWaiting = math.MaxUint64
 
 func (a *Acquire) need() need {
@@ -224,8 +226,8 @@ func (w *waiter) need() need {
 	return n
 }
 
-// fits reports whether the flow may be granted that now: slots, reserves, buckets, caps, keys
-// and pauses, all together.
+// fits reports whether the flow can be granted n now. It checks slots, reserves, buckets, caps, keys and
+// pauses.
 func (s *State) fits(f *flow, n need, now Instant) bool {
 	t, l := f.tenant, f.lane
 	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
@@ -241,7 +243,7 @@ func (s *State) fits(f *flow, n need, now Instant) bool {
 	return !live && !done && !t.lockBusy(n.lock, n.seq) && f.shortWaiter(n.seq, now) == nil
 }
 
-// capReason returns which cap of its tenant keeps the demand from one more slot.
+// capReason returns the tenant cap that denies the flow another slot, or ReasonNone.
 func (f *flow) capReason() Reason {
 	if f.tenant.atCap() {
 		return TenantCap

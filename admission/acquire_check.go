@@ -7,41 +7,42 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// limitCheck collects what blocks one permit.
+// limitCheck collects the limits that block one permit, from which a Shed is built. Unlike fits, it does
+// not stop at the first one.
 type limitCheck struct {
 	state *State
 	pool  *pool
 	flow  *flow
 	need  need
 	now   Instant
-	// holder is who reserves the pool's tokens before it, if anybody does. One that lacks
-	// none is served by the next entry.
+	// holder is the waiter ahead that reserves the pool's tokens, or nil. If it lacks no tokens, the next
+	// log entry serves it.
 	holder *position
-	// reservers are the waiters before it that reserve buckets of its category.
+	// reservers are the waiters ahead that reserve buckets of its category.
 	reservers []queueHead
 	// ownShort is an earlier waiter of its flow that lacks the tenant's tokens, or nil.
 	ownShort *waiter
 
 	reason   Reason
 	blocking []Limit
-	readyAt  Instant // when time alone has freed every limit so far, or never
-	// expires is when, on the lease clock, the first of the permits ends that hold
-	// what blocks, or never.
+	readyAt  Instant // when time alone clears every limit found so far, or Never
+	// expires is the earliest expiry, on the lease clock, of the permits that hold a blocking limit, or
+	// Never.
 	expires      Instant
-	maxGrantable int64 // the greatest cost that can ever pass
+	maxGrantable int64 // the highest cost that can ever be granted
 	// commonShort counts the POOL buckets without categories that block it.
 	commonShort int
-	// onlyPoolTokens means that nothing else does.
+	// onlyPoolTokens means that those buckets are all that blocks it.
 	onlyPoolTokens bool
-	// final says that something blocks for which waiting can't help.
+	// final means that it is shed even if it is willing to wait.
 	final bool
-	// permanent says that something blocks that neither time nor a release frees.
+	// permanent means that neither time nor a release clears one of the blocking limits.
 	permanent bool
-	// full asks for what lets it pass as well: consulted is every limit then.
+	// full also records the limits that do not block, so that consulted lists every limit.
 	full      bool
 	consulted []Consulted
-	// take and part are set for a part of a Take: only the buckets that it names are
-	// tested, for what the parts before it take as well.
+	// take and part are set for a part of a Take. Only the buckets that the part names are checked, on top
+	// of what the earlier parts take.
 	take *takeCheck
 	part *TakePart
 }
@@ -56,7 +57,7 @@ func (c *limitCheck) begin(s *State, f *flow, now Instant) {
 	c.state, c.pool, c.flow, c.now, c.readyAt, c.expires, c.maxGrantable = s, f.tenant.pool, f, now, now, logtime.Never, Absent
 }
 
-// checkLimits tests one permit against every limit.
+// checkLimits checks one permit against every limit.
 func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
 	c := s.newLimitCheck(f, n, now)
 	if holder, ok := s.fair.reservation(c.pool, now); ok && f.goesAfter(n, holder) {
@@ -66,9 +67,9 @@ func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
 	return c
 }
 
-// checkAcquire says in the zero examination x why the ask is held back: every limit that blocks it, the first
-// reason by precedence, and when a lone retry would succeed. With reserved it
-// comes after the holder of the pool's tokens.
+// checkAcquire records in c, which must be zero, why the request is blocked: every blocking limit, the
+// first reason by precedence, and when an uncontended retry would succeed. reserved means that the request
+// is behind holder, which reserves the pool's tokens.
 func (s *State) checkAcquire(c *limitCheck, a *pendingAcquire, now Instant, holder position, reserved bool) {
 	c.begin(s, a.flow, now)
 	c.need = a.op.need()
@@ -78,7 +79,7 @@ func (s *State) checkAcquire(c *limitCheck, a *pendingAcquire, now Instant, hold
 	c.runAcquire(a)
 }
 
-// runAcquire tests the ask against every limit, those of the pool's memory too.
+// runAcquire checks the request against every limit, including the pool's memory limits.
 func (c *limitCheck) runAcquire(a *pendingAcquire) {
 	c.run()
 	t, l, limits, now := a.flow.tenant, a.flow.lane, &c.pool.limits, c.now
@@ -96,7 +97,7 @@ func (c *limitCheck) runAcquire(a *pendingAcquire) {
 	}
 	c.readyAt = t.returnsAt(l, c.readyAt)
 	if a.op.MaxWait == 0 || c.reason == ReasonNone || c.final {
-		return // it would not wait
+		return // it would not be queued
 	}
 	all := l.memoryLimit("limits.waiting", ScopePool, limits.Waiting, c.pool.waiting)
 	c.consult(onlyIf(all.full(), QueueFull), all, logtime.Never)
@@ -157,7 +158,7 @@ func (c *limitCheck) lockBusy() {
 	}, t.lockEnds(key))
 }
 
-// consult notes a limit: one that blocks for a reason, or lets it pass.
+// consult records a limit that was checked. why is ReasonNone if the limit does not block.
 func (c *limitCheck) consult(why Reason, l Limit, readyAt Instant) {
 	switch {
 	case why != ReasonNone:
@@ -168,7 +169,7 @@ func (c *limitCheck) consult(why Reason, l Limit, readyAt Instant) {
 	}
 }
 
-// add notes a limit that blocks.
+// add records a blocking limit.
 func (c *limitCheck) add(why Reason, l Limit, readyAt Instant) {
 	c.reason = firstReason(c.reason, why)
 	c.readyAt = max(c.readyAt, readyAt)
@@ -232,12 +233,12 @@ func (c *limitCheck) laneCaps() {
 	}
 }
 
-// slotLimit is a limit on permits, of which one more is asked for.
+// slotLimit describes a cap on permits, for a request of one more.
 func slotLimit(name string, scope Scope, capacity, used int64) Limit {
 	return Limit{Name: name, Scope: scope, Capacity: capacity, Used: used, Asked: 1, Holders: used}
 }
 
-// shed returns the examination's outcome as an answer.
+// shed returns the result of the check as a Shed.
 func (c *limitCheck) shed() *Shed {
 	shed := &Shed{
 		Reason: c.reason, Lane: c.flow.lane.name, Blocking: c.blocking, MaxGrantable: c.maxGrantable,
@@ -255,13 +256,11 @@ func (c *limitCheck) shed() *Shed {
 	return shed
 }
 
-// longestPoll is the advice where nothing better is known.
+// longestPoll is the default and the maximum of Shed.PollAfter.
 const longestPoll = time.Second
 
-// What needs a release is freed at the latest when a permit expires that holds it.
-
-// consultHeld consults a limit that permits hold, the first of which ends at that time of
-// the lease clock, or never where there is none.
+// consultHeld is consult for a limit that permits hold. Capacity is freed at the latest when the first of
+// them expires: at ends on the lease clock, which is Never if there is none.
 func (c *limitCheck) consultHeld(why Reason, l Limit, ends Instant) {
 	c.consult(why, l, logtime.Never)
 	if why != ReasonNone {
@@ -269,8 +268,7 @@ func (c *limitCheck) consultHeld(why Reason, l Limit, ends Instant) {
 	}
 }
 
-// firstExpiry returns when the first of the permits ends that hold a slot in the
-// lanes from rank down.
+// firstExpiry returns the earliest expiry of the permits that hold a slot in the lanes from rank down.
 func (p *pool) firstExpiry(rank int) Instant {
 	at := logtime.Never
 	for _, l := range p.lanes[rank:] {
@@ -281,7 +279,7 @@ func (p *pool) firstExpiry(rank int) Instant {
 	return at
 }
 
-// firstExpiry is the same of one tenant.
+// firstExpiry is pool.firstExpiry for one tenant's permits.
 func (t *tenant) firstExpiry(rank int) Instant {
 	at := logtime.Never
 	for _, f := range t.flows {
@@ -292,7 +290,7 @@ func (t *tenant) firstExpiry(rank int) Instant {
 	return at
 }
 
-// lockEnds returns when the first of the permits ends that hold the tenant's key.
+// lockEnds returns the earliest expiry of the permits that hold the tenant's lock key, or Never.
 func (t *tenant) lockEnds(key string) Instant {
 	if l := t.pool.locks.Get(lockName{t, key}); l != nil {
 		if first, ok := l.permits.Min(); ok {
@@ -302,7 +300,7 @@ func (t *tenant) lockEnds(key string) Instant {
 	return logtime.Never
 }
 
-// jobEnds returns when the permit ends that does the tenant's job.
+// jobEnds returns the expiry of the permit that holds the tenant's dedupe key, or Never.
 func (pt *permitTable) jobEnds(t *tenant, key string) Instant {
 	if j := t.pool.jobs.Get(jobName{t.id, key}); j != nil && j.live {
 		return pt.get(j.permit).expires

@@ -6,18 +6,20 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// A lock is a key of a tenant that only so many permits may hold. Of the waiters
-// that need it the first so many as there is room for stand in their demands'
-// queues; the others wait for the lock and hold up nothing else.
+// This file implements the two kinds of exclusive key: lock keys, which limit concurrent permits, and
+// dedupe keys, which also reject work that is already done.
+
+// A lock is a tenant's lock key, which at most pool.lockMax permits can hold. Only as many waiters as it
+// has room for are in their flows' queues. The others wait on the lock and block nothing else.
 type lock struct {
 	name   lockName
 	active int64
-	// waiters counts all that need it, listened for or not.
+	// waiters counts all waiters that need it, including detached ones.
 	waiters int64
-	// open are those in their queues, held those that wait for the lock, by place
-	// in line.
+	// open has the waiters that are in their flows' queues, and held those that wait on the lock. Both are
+	// in arrival order.
 	open, held collection.Tree[*waiter]
-	permits    collection.Tree[expiry] // that hold it, by expiry
+	permits    collection.Tree[expiry] // its holders, by expiry
 }
 
 type lockName struct {
@@ -27,8 +29,8 @@ type lockName struct {
 
 func seqLess(a, b *waiter) bool { return a.seq < b.seq }
 
-// lockFor returns the tenant's lock of that key, made on first use and dropped
-// when nothing needs it, or nil where there is no key.
+// lockFor returns the tenant's lock for a key, or nil if the key is empty. It creates the lock on first
+// use; dropLock deletes it.
 func (t *tenant) lockFor(key string) *lock {
 	if key == "" {
 		return nil
@@ -42,7 +44,7 @@ func (t *tenant) lockFor(key string) *lock {
 	return l
 }
 
-// balanceLock lets in as many waiters as there is room for, first come first served.
+// balanceLock queues as many of the lock's waiters as it has room for, earliest first, and holds the rest.
 func (wl *waitList) balanceLock(l *lock) {
 	room := int(max(l.name.tenant.pool.lockMax-l.active, 0))
 	for l.open.Len() > room {
@@ -76,7 +78,7 @@ func (wl *waitList) holdLast(l *lock) {
 	l.held.Set(w)
 }
 
-// takeLock counts a permit that holds the key.
+// takeLock adds a holder to the key's lock. An empty key is ignored.
 func (wl *waitList) takeLock(t *tenant, key string) {
 	if l := t.lockFor(key); l != nil {
 		l.active++
@@ -84,7 +86,7 @@ func (wl *waitList) takeLock(t *tenant, key string) {
 	}
 }
 
-// freeLock counts a permit that held the key out.
+// freeLock undoes takeLock.
 func (wl *waitList) freeLock(t *tenant, key string) {
 	if l := t.lockFor(key); l != nil {
 		l.active--
@@ -100,14 +102,14 @@ func (w *waiter) leaveLock() {
 	}
 }
 
+// dropLock deletes the lock if it has no holder and no waiter.
 func (l *lock) dropLock() {
 	if l.active == 0 && l.waiters == 0 {
 		l.name.tenant.pool.locks.Delete(l.name)
 	}
 }
 
-// lockBusy says whether somebody holds the tenant's key, or waits for it and came
-// before the place in line.
+// lockBusy reports whether the lock's holders and the waiters that arrived before seq leave no room.
 func (t *tenant) lockBusy(key string, seq uint64) bool {
 	if key == "" {
 		return false
@@ -137,8 +139,8 @@ func (t *tenant) lockHolders(key string) int64 {
 	return 0
 }
 
-// A job is what a dedupe key names: of each tenant's key at most one permit is
-// live, and none is granted for as long as the key is remembered as done.
+// A job is the state of a tenant's dedupe key. It has at most one live permit, and none is granted while
+// the key is recorded as done.
 type job struct {
 	live    bool
 	permit  permitKey // while it is live
@@ -146,14 +148,13 @@ type job struct {
 	waiters []*waiter
 }
 
-// jobName goes by the tenant's name: what is done outlives a tenant that is
-// forgotten.
+// jobName identifies a job. It uses the tenant's ID because a done record outlives an evicted tenant.
 type jobName struct {
 	tenant string
 	key    string
 }
 
-// doneRow is a job that is done.
+// doneRow records that a job is done, for pool.doneRetention.
 type doneRow struct {
 	pool *pool
 	name jobName
@@ -171,8 +172,8 @@ func doneLess(a, b *doneRow) bool {
 	return a.name.key < b.name.key
 }
 
-// jobFor returns the job of that key, made on first use, or nil where there is no
-// key.
+// jobFor returns the tenant's job for a dedupe key, or nil if the key is empty. It creates the job on first
+// use; dropJob deletes it.
 func (t *tenant) jobFor(key string) *job {
 	if key == "" {
 		return nil
@@ -186,8 +187,7 @@ func (t *tenant) jobFor(key string) *job {
 	return j
 }
 
-// takeJob notes that the permit does its job; whoever waited to do the same
-// is told.
+// takeJob gives the permit its dedupe key, and sheds the waiters for the same key.
 func (s *State) takeJob(p *permitRow) {
 	j := p.flow.tenant.jobFor(p.job)
 	if j == nil {
@@ -199,7 +199,7 @@ func (s *State) takeJob(p *permitRow) {
 	}
 }
 
-// freeJob notes that the key's permit ended, and whether its job is done.
+// freeJob frees a dedupe key whose permit has ended, and records the job as done if done is set.
 func (s *State) freeJob(t *tenant, key string, done bool) {
 	j := t.jobFor(key)
 	if j == nil {
@@ -239,7 +239,7 @@ func (p *pool) dropJob(name jobName) {
 	}
 }
 
-// forgetDone drops jobs that were done long enough ago.
+// forgetDone drops up to forgetBatch done records that are past their retention.
 func (s *State) forgetDone(p *pool) {
 	past := s.t.Add(-p.doneRetention)
 	for n := 0; n < forgetBatch && p.dones.Len() > 0 && p.dones.Front().at <= past; n++ {
@@ -253,7 +253,7 @@ func (s *State) dropDone(r *doneRow) {
 	r.pool.dropJob(r.name)
 }
 
-// duplicate says whether the tenant's key is live or done at that moment.
+// duplicate reports whether the tenant's dedupe key has a live permit, and whether it is recorded as done.
 func (t *tenant) duplicate(key string, now Instant) (live, done bool) {
 	j := t.pool.jobs.Get(jobName{t.id, key})
 	if key == "" || j == nil {
@@ -262,7 +262,7 @@ func (t *tenant) duplicate(key string, now Instant) (live, done bool) {
 	return j.live, j.done != nil && now.Sub(j.done.at) < t.pool.doneRetention
 }
 
-// jobsFull says whether the ask has a new key that the pool could not remember.
+// jobsFull reports whether the request has a new dedupe key for which limits.dedupe_keys has no room.
 func (a *pendingAcquire) jobsFull() bool {
 	p, l := a.flow.tenant.pool, a.flow.lane
 	name := jobName{a.flow.tenant.id, a.op.DedupeKey}

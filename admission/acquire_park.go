@@ -9,10 +9,13 @@ import (
 	"github.com/admitd/admit/admission/internal/packed"
 )
 
-// A waiter that lacks the tokens of a KEY bucket is parked outside its queue until they come,
-// so that one user of a tenant holds up none of the others. It keeps its place in line.
+// This file keeps waiters that a bucket cannot serve from blocking others: it parks those that lack a KEY
+// bucket, and sheds those for which a one_shot bucket is exhausted.
+//
+// A parked waiter stays outside its flow's queue until the tokens refill, so that one user of a tenant does
+// not block the tenant's other users. It returns to its original position.
 
-// parksUntil returns until when a waiter is to be parked, or 0.
+// parksUntil returns when the waiter's KEY buckets will have its tokens, or 0 if it need not be parked.
 func (wl *waitList) parksUntil(w *waiter) Instant {
 	if w.Keys == "" {
 		return 0
@@ -23,14 +26,14 @@ func (wl *waitList) parksUntil(w *waiter) Instant {
 	return 0
 }
 
-// park moves a waiter out of its queue until then, or back into it with 0.
+// park moves a waiter out of its queue until the given instant, or back into it if that is 0.
 func (wl *waitList) park(w *waiter, until Instant) {
 	wl.deactivate(w)
 	wl.writeWaiter(w).parked = until
 	wl.activate(w)
 }
 
-// countParked enters a parked waiter into the indexes, or removes it.
+// countParked adds a parked waiter to the indexes if n is 1, and removes it if n is -1.
 func (wl *waitList) countParked(w *waiter, n int64) {
 	f := w.flow
 	if f.parked += n; n > 0 {
@@ -43,7 +46,7 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 	wl.fair.markDirty(f)
 }
 
-// unpark returns up to limit waiters to their queues that were parked until at most that instant.
+// unpark requeues up to limit waiters whose parking ends at or before until.
 func (wl *waitList) unpark(p *pool, until Instant, limit int) {
 	for range limit {
 		next, ok := p.parked.Min()
@@ -54,8 +57,8 @@ func (wl *waitList) unpark(p *pool, until Instant, limit int) {
 	}
 }
 
-// unparkRefunded looks again at the parked waiters that share a key with a permit which was
-// settled: they may have their tokens sooner.
+// unparkRefunded rechecks the parked waiters that share a key with a settled permit, because a refund may
+// give them their tokens sooner.
 func (wl *waitList) unparkRefunded(p *permitRow) {
 	t := p.flow.tenant
 	var sharing []*waiter
@@ -82,8 +85,8 @@ func (d *dispatch) parks(at position) bool {
 	return true
 }
 
-// A request for more than a one_shot bucket has left is refused on arrival. From level 2
-// a waiter is refused too as soon as that becomes true of it, so it blocks nobody.
+// A request for more than a one_shot bucket has left is shed on arrival. A waiter is shed as soon as the
+// same becomes true of it, so that it blocks no other request.
 
 // waiterCost is a key in pool.waiterCosts. Each waiter has two: one under its lane for
 // the POOL buckets, and one under its tenant for the TENANT buckets.
@@ -131,7 +134,7 @@ func (s *State) indexWaiterCosts(p *pool) {
 	})
 }
 
-// markCharged notes for endExhausted that the tenant or its pool may have fewer tokens.
+// markCharged records for endExhausted that the tenant or its pool may have fewer tokens.
 func (t *tenant) markCharged() {
 	if p := t.pool; p.waiterCosts != nil && p.waiting > 0 {
 		p.charged = append(p.charged, t)
@@ -178,7 +181,7 @@ func (p *pool) appendExhausted(to []*waiter, of waiterCost, b *limit.Bucket, lea
 	return to
 }
 
-// shedExhausted is endExhausted between two grants: the next waiters move up at once.
+// shedExhausted runs endExhausted between two grants, and requeues the affected tenants immediately.
 func (d *dispatch) shedExhausted(p *pool) {
 	var tenants []*tenant
 	for _, w := range d.endExhausted(p) {

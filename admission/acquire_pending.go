@@ -2,58 +2,61 @@ package admission
 
 import "container/heap"
 
-// pendingAcquire is an Acquire that is being decided: demand of this very entry.
+// This file puts the Acquires of one log entry in fair order, so that dispatch can merge them with the
+// waiters and due entries that are already queued.
+
+// pendingAcquire is an Acquire of the current log entry that is being decided.
 type pendingAcquire struct {
 	op     *Acquire
 	flow   *flow
 	result AcquireResult
-	// arrival is its place in the entry.
+	// arrival is its order of arrival within the log entry.
 	arrival int
-	// next is the next ask of its line; line is the line that it leads, if any.
+	// next is the next request in its pendingQueue. queue is used only in the first request of a flow,
+	// which saves an allocation.
 	next  *pendingAcquire
 	queue pendingQueue
 }
 
-// pendingQueue is the asks of one tenant in one track, in the order of the entry. It
-// stands among its lane's lines as the demand would stand in the order.
+// pendingQueue is the pending Acquires of one flow, in arrival order. It is sorted among its lane's queues
+// as the flow would be in the fair queue.
 type pendingQueue struct {
 	flow        *flow
 	first, last *pendingAcquire
-	// arrived is the last place given out before all that it asks for.
+	// arrived is the last sequence number issued before its requests arrived.
 	arrived uint64
-	// at is its index in the heap, place where it stands there: it may have risen since,
-	// for where nobody polls, its tenant's entries take its tag with them.
+	// at is its index in the heap, and key its sort key there. key can be too low, because the tag of a
+	// tenant with unpolled due entries advances with the virtual time.
 	at  int
 	key pendingKey
 }
 
-// pendingKey is a line's place among those of its lane. It only rises, but by a grant of
-// its tenant.
+// pendingKey orders the pending queues of a lane. It only increases, except through a grant to the tenant.
 type pendingKey struct {
 	class classKind
 	tag   int64
 	seq   uint64
 }
 
-// updateKey puts the line's place right, and says whether it was another.
+// updateKey recomputes the queue's key and reports whether it changed.
 func (pq *pendingQueue) updateKey() bool {
 	was, k := pq.key, pq.flow.kind()
 	pq.key = pendingKey{k, pq.flow.laneTag(k), pq.seq()}
 	return pq.key != was
 }
 
-// flowName finds an pendingQueue. It goes by name: a new tenant has no identity before
-// its first grant.
+// flowName identifies a flow by tenant ID, because a new tenant has no stable pointer before it is
+// registered.
 type flowName struct {
 	tenant string
 	track  *track
 }
 
-// pendingQueues is a heap of a lane's lines in fair order.
+// pendingQueues is a heap of a lane's pending queues in fair order.
 type pendingQueues []*pendingQueue
 
-// groupPending groups the asks of a pool, which come after that place, by lane and
-// tenant into pool.lines.
+// groupPending groups a pool's Acquires by flow into pool.pending. arrived is the last sequence number
+// issued before them.
 func (p *pool) groupPending(acquires []*pendingAcquire, arrived uint64) {
 	for len(p.pending) < len(p.lanes) {
 		p.pending = append(p.pending, nil)
@@ -78,8 +81,8 @@ func (p *pool) groupPending(acquires []*pendingAcquire, arrived uint64) {
 	}
 }
 
-// init makes the lines a heap. A tenant that was new when it asked may have
-// become known through a higher lane meanwhile.
+// init builds the heap. It resolves each flow first, because a grant in a higher lane may have registered a
+// new tenant.
 func (q *pendingQueues) init() {
 	for _, pq := range *q {
 		pq.resolve()
@@ -90,7 +93,7 @@ func (q *pendingQueues) init() {
 	}
 }
 
-// resolve looks up a demand again that was made up for a new tenant.
+// resolve looks up a temporary flow again, in case it or its tenant has been registered since.
 func (pq *pendingQueue) resolve() {
 	if f := pq.flow; f.row == nil {
 		pq.flow = f.tenant.pool.tenant(f.tenant.id).flowOn(f.track)
@@ -98,11 +101,11 @@ func (pq *pendingQueue) resolve() {
 	}
 }
 
-// first returns the line to be served next, if it is of that class.
+// first returns the queue to serve next, or nil if there is none or it is not of class k.
 func (q *pendingQueues) first(k classKind) *pendingQueue {
 	for len(*q) > 0 {
 		pq := (*q)[0]
-		if len(pq.flow.lane.tracks) > 1 { // a grant in another track may have made its tenant known
+		if len(pq.flow.lane.tracks) > 1 { // a grant in another track may have registered its tenant
 			pq.resolve()
 		}
 		if !pq.updateKey() {
@@ -116,13 +119,13 @@ func (q *pendingQueues) first(k classKind) *pendingQueue {
 	return (*q)[0]
 }
 
-// moved puts a line where its tag and class are after a grant of its tenant.
+// moved restores the heap order after a grant has changed a queue's tag or class.
 func (q *pendingQueues) moved(pq *pendingQueue) {
 	pq.updateKey()
 	heap.Fix(q, pq.at)
 }
 
-// advance takes the first ask off the first line, after it was answered.
+// advance removes the first request of the first queue, once it is decided.
 func (q *pendingQueues) advance() {
 	pq := (*q)[0]
 	if pq.first = pq.first.next; pq.first != nil {
@@ -133,14 +136,14 @@ func (q *pendingQueues) advance() {
 	heap.Pop(q)
 }
 
-// before says whether the line goes before a demand of its class that waits in
-// the order. On equal tags whoever waited before this entry comes first.
+// before reports whether the queue goes before a position in the fair queue of its class. On equal tags,
+// work that was queued before this log entry goes first.
 func (pq *pendingQueue) before(p position) bool {
 	return pq.key.tag < p.Tag || pq.key.tag == p.Tag && p.Seq > pq.key.seq
 }
 
-// seq is the place after which the line comes on equal tags. It passes no waiter
-// of its own demand.
+// seq returns the sequence number that the queue follows on equal tags. It never overtakes a waiter of its
+// own flow.
 func (pq *pendingQueue) seq() uint64 {
 	last := pq.arrived
 	if pq.flow.row == nil {

@@ -8,7 +8,10 @@ import (
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
-// forgetBatch bounds what one log entry forgets of each kind.
+// This file makes requests idempotent. A pool remembers what each request ID was granted, so that a retry
+// gets the same result.
+
+// forgetBatch bounds the old records of each kind that one log entry drops from a pool.
 const forgetBatch = 2000
 
 // grantRecord is what a request ID was granted.
@@ -17,7 +20,7 @@ type grantRecord struct {
 	fence  int64 // of an Acquire
 }
 
-// request returns what the ID was granted, or nil. Another request under the same ID is an error.
+// request returns what the ID was granted, or nil. Reusing an ID for a different request is an error.
 func (p *pool) request(tenant, id string, digest uint64, now Instant) (*grantRecord, *Error) {
 	if id == "" {
 		return nil, nil
@@ -50,7 +53,7 @@ func (p *pool) requestsFreeAt(l *lane) Instant {
 	return p.seen.RoomAt(int(l.allowance(p.limits.RequestIDs)))
 }
 
-// requestIDsFull says whether the ask has an id that the pool could not remember.
+// requestIDsFull reports whether the request has an ID for which limits.request_ids has no room.
 func (a *pendingAcquire) requestIDsFull(now Instant) bool {
 	return a.op.RequestID != "" && now < a.flow.tenant.pool.requestsFreeAt(a.flow.lane)
 }
@@ -64,8 +67,8 @@ func (s *State) forgetOld(p *pool) {
 	}
 }
 
-// digest names what is asked, so that one id can't stand for two requests. A
-// request without an id has none.
+// digest hashes the request's parameters, to detect an ID that is reused for a different request. It is 0
+// for a request without an ID.
 func (a *Acquire) digest() uint64 {
 	if a.RequestID == "" {
 		return 0
@@ -74,7 +77,7 @@ func (a *Acquire) digest() uint64 {
 		a.Pool, a.Category, strconv.FormatInt(a.Cost, 10), a.TTL.String(), a.WorkerID, a.LockKey, a.DedupeKey,
 		strconv.FormatBool(a.RateOnly), strconv.FormatBool(a.Settle),
 	)
-	if a.Costs == "" && a.Keys == "" { // as at level 1
+	if a.Costs == "" && a.Keys == "" { // stored digests of such requests must stay valid
 		return sum
 	}
 	return digestOf(strconv.FormatUint(sum, 16), string(a.Costs), string(a.Keys))
@@ -93,7 +96,7 @@ func (n *NextDue) digest() uint64 {
 }
 
 func digestOf(fields ...string) uint64 {
-	text := make([]byte, 0, 256) // room for what is usual
+	text := make([]byte, 0, 256) // enough for a typical request
 	for _, f := range fields {
 		text = strconv.AppendInt(text, int64(len(f)), 10)
 		text = append(text, ':')

@@ -7,46 +7,45 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// Surplus says of Acquires that would each be granted alone, and are to share an entry with
-// so many releases, which would find nothing left: those before them in fair order take the
-// slots or tokens that there are. It changes nothing, and passes over nil.
+// Surplus predicts which Acquires would be shed if they shared a log entry with the given number of
+// releases, because those ahead in fair order take all the slots or tokens. Each of ops must be grantable
+// on its own; nil elements are skipped. It does not change the state.
 //
-// It is a forecast that spares the log, not a decision. It counts only on who is sure to come
-// before: the first ask of each tenant that stands before, and the earlier ones of the same
-// line. It does not know of tokens that the entry gives back, nor of a policy in it: for those
-// the surplus is as if it had come one entry later.
+// The prediction keeps hopeless requests out of the log. It counts only requests that are certain to go
+// first: the first request of each tenant ahead, and the earlier requests of the same flow. It ignores
+// refunds and policy changes in the log entry, as if they came one log entry later.
 func (s *State) Surplus(at Instant, ops []*Acquire, releases int) []bool {
 	at = max(at, s.t)
 	surplus := make([]bool, len(ops))
 	ofPool, counted := map[*pool]usageTotal{}, map[tenantName]bool{}
 	for _, pq := range s.pendingQueuesOf(at, ops) {
 		t := pq.flow.tenant
-		before, own, who := ofPool[t.pool], usageTotal{}, tenantName{t.pool, t.id}
+		before, own, name := ofPool[t.pool], usageTotal{}, tenantName{t.pool, t.id}
 		for a := pq.first; a != nil; a = a.next {
 			if before.permits > 0 && a.crowdedOut(before, own, int64(releases), at) {
 				surplus[a.arrival] = true
 				continue
 			}
 			if a.op.LockKey != "" || a.op.DedupeKey != "" {
-				continue // another of its tenant's may take that first
+				continue // another request of the tenant may take the key first
 			}
 			before, own = before.with(a.op), own.with(a.op)
-			if a == pq.first && !counted[who] {
+			if a == pq.first && !counted[name] {
 				ofPool[t.pool] = before
 			}
 		}
-		counted[who] = true
+		counted[name] = true
 	}
 	return surplus
 }
 
-// tenantName is a tenant by name: a new one has no identity before its first grant.
+// tenantName identifies a tenant by ID, because a new tenant has no stable pointer before it is registered.
 type tenantName struct {
 	pool   *pool
 	tenant string
 }
 
-// pendingQueuesOf returns the lines that the Acquires would make, those of a pool in fair order.
+// pendingQueuesOf returns the pending queues that the Acquires would form. Each pool's are in fair order.
 func (s *State) pendingQueuesOf(at Instant, ops []*Acquire) (queues []*pendingQueue) {
 	acquires, found, ids := make([]pendingAcquire, len(ops)), map[flowName]*pendingQueue{}, map[requestKey]bool{}
 	for i, op := range ops {
@@ -55,7 +54,7 @@ func (s *State) pendingQueuesOf(at Instant, ops []*Acquire) (queues []*pendingQu
 			continue
 		}
 		if id := (requestKey{a.flow.tenant.pool.num, op.Tenant, op.RequestID}); ids[id] {
-			continue // a retry takes nothing of its own
+			continue // a retry takes no extra capacity
 		} else if op.RequestID != "" {
 			ids[id] = true
 		}
@@ -75,15 +74,15 @@ func (s *State) pendingQueuesOf(at Instant, ops []*Acquire) (queues []*pendingQu
 	return queues
 }
 
-// predictable says whether a pool sheds at all, charges all requests alike, and has no permit
-// that is about to expire.
+// predictable reports whether Surplus can predict the pool: it is not in shadow mode, charges all requests
+// alike, and has no permit that expires by that instant.
 func (s *State) predictable(p *pool, at Instant) bool {
 	first, ok := p.expiries.Min()
 	uniform := p.buckets.Meters() == "" && p.bucketCategories == "" && p.buckets.Len(ScopeKey) == 0 && !p.fairness.Protect
 	return !p.shadow && uniform && (!ok || first.at > at.Add(-s.leaseOffset))
 }
 
-// usageTotal is what some Acquires take together.
+// usageTotal is the combined usage of several Acquires.
 type usageTotal struct{ permits, slots, cost int64 }
 
 func (u usageTotal) with(op *Acquire) usageTotal {
@@ -95,7 +94,7 @@ func (u usageTotal) with(op *Acquire) usageTotal {
 	return u
 }
 
-// tokens returns what they take of a bucket.
+// tokens returns the total charge in a bucket.
 func (u usageTotal) tokens(b *limit.Bucket) int64 {
 	if b.PerPermit() {
 		return u.permits
@@ -103,8 +102,8 @@ func (u usageTotal) tokens(b *limit.Bucket) int64 {
 	return u.cost
 }
 
-// crowdedOut says whether there is no room for the ask after so much was taken of its pool, and
-// of its tenant, though some slots were freed.
+// crowdedOut reports whether the request no longer fits after ofPool is taken from its pool and ofTenant
+// from its tenant, even if freed slots are released.
 func (a *pendingAcquire) crowdedOut(ofPool, ofTenant usageTotal, freed int64, now Instant) bool {
 	t, l := a.flow.tenant, a.flow.lane
 	ofPool, ofTenant = ofPool.with(a.op), ofTenant.with(a.op)

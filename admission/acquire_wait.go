@@ -8,7 +8,10 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// addWaiter puts an ask in line.
+// This file has the life cycle of a waiter: it is queued, detached and reattached as its caller comes and
+// goes, and ended by a grant, a shed or a timeout.
+
+// addWaiter queues a pending Acquire as a waiter.
 func (s *State) addWaiter(a *pendingAcquire) {
 	op, f := a.op, a.flow
 	s.registerFlow(f)
@@ -27,7 +30,7 @@ func (s *State) addWaiter(a *pendingAcquire) {
 	s.fair.requeue(f)
 }
 
-// insertWaiter enters a waiter with its row into the state.
+// insertWaiter adds a waiter and its row to the state and its indexes.
 func (s *State) insertWaiter(w *waiter, row *waiterRow) {
 	w.row = row
 	s.waiters.rows.Load(row)
@@ -53,7 +56,8 @@ func (s *State) insertWaiter(w *waiter, row *waiterRow) {
 	}
 }
 
-// retryWaiter is for an Acquire of which an earlier try is in line.
+// retryWaiter handles the retry of an Acquire that is already waiting: it reattaches, or probes if the
+// retry does not wait.
 func (s *State) retryWaiter(w *waiter, op *Acquire, res *AcquireResult) {
 	if op.MaxWait > 0 {
 		s.waiters.attach(w, op.MaxWait)
@@ -62,11 +66,11 @@ func (s *State) retryWaiter(w *waiter, op *Acquire, res *AcquireResult) {
 	}
 }
 
-// detachedFor is how long a waiter that nobody listens for keeps its place.
+// detachedFor is how long a waiter keeps its position without a caller attached.
 const detachedFor = 5 * time.Second
 
-// detach notes that nobody listens for the waiter. One that can't be found again
-// ends at once.
+// detach records that the waiter's caller is gone. A waiter without a request ID ends immediately, because
+// no retry can find it.
 func (s *State) detach(w *waiter) {
 	if w.requestID == "" {
 		s.endWait(w, s.refusalOf(w))
@@ -78,7 +82,7 @@ func (s *State) detach(w *waiter) {
 	}
 }
 
-// detachAll is for a new leader, to whom nobody listens yet.
+// detachAll detaches every waiter when a term starts, because no caller is attached to the new leader yet.
 func (s *State) detachAll() {
 	var all []*waiter
 	collection.Scan(s.waiters.rows, func(row *waiterRow) bool {
@@ -90,7 +94,7 @@ func (s *State) detachAll() {
 	}
 }
 
-// endWait takes the waiter out of the state and tells how its wait ended.
+// endWait removes the waiter from the state and records the decision for Ended.
 func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	if w.attached() {
 		s.waiters.deactivate(w)
@@ -114,9 +118,11 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	return w.end
 }
 
-// refusalOf returns why the waiter is not granted now. A poll may have brought a waiter
-// forward that came with due entries of its demand: then that held it, though it comes
-// later now. One that is to be served by the next entry is held by its own place.
+// refusalOf returns a shed that explains why the waiter is not granted now.
+//
+// If no limit blocks it, the reservation from this log entry's dispatch is the reason. That covers a waiter
+// that was behind one which a poll moved forward with its flow's due entries, and a waiter that is itself
+// the reserver because its turn comes in the next log entry.
 func (s *State) refusalOf(w *waiter) Decision {
 	c := s.checkLimits(w.flow, w.need(), s.t)
 	if p := c.pool; c.reason == ReasonNone && p.reserved &&
@@ -125,22 +131,22 @@ func (s *State) refusalOf(w *waiter) Decision {
 		c.holder = &p.reserver
 		c.run()
 	}
-	if c.reason == ReasonNone && (w.row.parked != 0 || c.pool.hasTracks()) { // it has only just become free to go
+	if c.reason == ReasonNone && (w.row.parked != 0 || c.pool.hasTracks()) { // it has only just been unblocked
 		c.add(cmp.Or(onlyIf(w.row.parked != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
 	}
 	return Decision{Shed: c.shed()}
 }
 
-// reviewWaiters looks again at so many waiters, those of some tenants, after their
-// policy changed: what can never be granted any more is told so.
-func (s *State) reviewWaiters(left int64, whose func(*tenant) bool) {
+// reviewWaiters sheds the selected tenants' waiters that can no longer be granted after a change of
+// settings. left is the number of waiters that those tenants have, which lets the scan stop early.
+func (s *State) reviewWaiters(left int64, selected func(*tenant) bool) {
 	if left == 0 {
 		return
 	}
 	var lost []*waiter
 	collection.Scan(s.waiters.rows, func(row *waiterRow) bool {
 		w := row.waiter
-		if !whose(w.flow.tenant) {
+		if !selected(w.flow.tenant) {
 			return true
 		}
 		left--
@@ -152,8 +158,7 @@ func (s *State) reviewWaiters(left int64, whose func(*tenant) bool) {
 	s.endTogether(lost)
 }
 
-// endTogether ends waits, all told what held them before any ends: it may be another
-// of them.
+// endTogether sheds several waiters. It computes all reasons first, because one may be blocking another.
 func (s *State) endTogether(all []*waiter) {
 	decisions := make([]Decision, len(all))
 	for i, w := range all {
@@ -164,12 +169,12 @@ func (s *State) endTogether(all []*waiter) {
 	}
 }
 
-// endLimit bounds the waits whose time is up that end in one log entry; the next goes
-// on. Each is told all that held it, which costs more than a permit that expires.
+// endLimit bounds the waits that time out in one log entry; the rest carries over. Each needs a check of
+// all limits, which costs more than a permit's expiry.
 const endLimit = 500
 
-// endWaits ends the waits whose time is up and that this entry could not grant, a
-// bounded number; the next entry goes on, from another pool.
+// endWaits sheds up to endLimit waiters that have timed out and that this log entry could not grant. The
+// starting pool rotates with the log index, so that no pool starves.
 func (s *State) endWaits() {
 	budget, n := endLimit, len(s.pools.list)
 	for i := range n {
@@ -180,8 +185,7 @@ func (s *State) endWaits() {
 	s.fair.requeueDirty()
 }
 
-// endWaitsOf ends those of one pool, oldest first, and returns the budget that is
-// left.
+// endWaitsOf sheds one pool's timed-out waiters, earliest deadline first, and returns the remaining budget.
 func (s *State) endWaitsOf(p *pool, budget int) int {
 	var over []*waiter
 	collection.Scan(p.deadlines, func(next deadline) bool {
@@ -196,20 +200,20 @@ func (s *State) endWaitsOf(p *pool, budget int) int {
 	return budget
 }
 
-// Ended returns how the waits that the last entry ended have ended, in the order
-// in which they did. It holds until the next Apply.
+// Ended returns the waits that the last log entry ended, in the order in which they ended. The slice is
+// valid until the next Apply.
 func (s *State) Ended() []WaitEnd { return s.waitEnds }
 
-// A glance is an Acquire that would not wait, of which an earlier try is in line. It
-// stands there for this one entry, and is told what came of it.
+// A probe is a retry without MaxWait of an Acquire that is already waiting. It attaches to the waiter for
+// one log entry and reports the outcome.
 type probe struct {
 	result *AcquireResult
 	waiter *waiter
-	// detached is until when the place was kept without anybody listening, or 0.
+	// detached is the waiter's waiterRow.detached before the probe, which is restored afterwards.
 	detached Instant
 }
 
-// startProbe lets a waiter be served in this entry, though nobody may listen for it.
+// startProbe makes a waiter eligible in this log entry, even if it is detached.
 func (s *State) startProbe(w *waiter, r *AcquireResult) {
 	s.probes = append(s.probes, probe{r, w, w.row.detached})
 	if !w.attached() {
@@ -217,7 +221,8 @@ func (s *State) startProbe(w *waiter, r *AcquireResult) {
 	}
 }
 
-// finishProbes answers them once everything is given out.
+// finishProbes fills in the probes' results after dispatch, and detaches again the waiters that were
+// detached.
 func (s *State) finishProbes() {
 	if len(s.probes) == 0 {
 		return
@@ -241,8 +246,8 @@ func (s *State) finishProbes() {
 	s.fair.requeueDirty()
 }
 
-// predictProbe replaces the place in line of an Acquire that would not wait by what it would
-// be told at that moment: why it is refused, or nothing if it would be granted.
+// predictProbe is the read-only version of a probe. It replaces the waiter key in r with the shed that the
+// probe would get at that instant, or with an empty decision if it would be granted.
 func (s *State) predictProbe(r *AcquireResult, op *Acquire, at Instant) {
 	w := s.waiters.get(r.Decision.Waiter)
 	if w == nil || op.MaxWait > 0 {

@@ -8,13 +8,13 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// waiters stores the waiters of all pools, and moves each between its flow's queue, its lock
-// and parking. It tells the scheduler when a flow's waiters change.
+// waitList stores the waiters of all pools, and moves each between its flow's queue, its lock and parking.
+// It marks a flow dirty when its waiters change.
 type waitList struct {
 	*counters
 	fair *scheduler
 	rows collection.Tree[*waiterRow]
-	// queues has the queued ones by flow, source and arrival.
+	// queues indexes the queued waiters by flow, source and arrival.
 	queues collection.Tree[waiterQueueKey]
 	byID   collection.Map[requestKey, *waiter]
 }
@@ -23,16 +23,15 @@ func newWaitList(c *counters, fair *scheduler) waitList {
 	return waitList{counters: c, fair: fair, rows: collection.NewTree(waiterLess), queues: collection.NewTree(waiterQueueKeyLess)}
 }
 
-// requestKey finds a waiter by its request id.
+// requestKey identifies a waiter by its request ID.
 type requestKey struct {
 	pool   uint32
 	tenant string
 	id     string
 }
 
-// A waiter is an Acquire in line. It stands in the queue of its demand by its
-// place in line while somebody listens for it and its lock, if it needs one, has
-// room; else it only keeps its place.
+// A waiter is an Acquire that waits for capacity. It is in its flow's queue, ordered by seq, while a caller
+// is attached, it is not parked, and its lock (if any) has room. Otherwise it only keeps its position.
 type waiter struct {
 	key  WaiterKey
 	seq  uint64
@@ -40,31 +39,31 @@ type waiter struct {
 	limit.Usage
 	ttl    time.Duration
 	settle bool
-	// rateOnly says that it takes tokens only.
+	// rateOnly means that it takes tokens but no slot.
 	rateOnly  bool
 	requestID string
 	digest    uint64
 	worker    string
 	nonce     uint64
 	askedAt   Wall
-	lock      *lock // that it needs, or nil
-	job       *job  // that it is to do, or nil
+	lock      *lock // nil without a lock key
+	job       *job  // nil without a dedupe key
 	jobKey    string
 	row       *waiterRow
-	// queued says whether it is in the demand's queue.
+	// queued means that it is in its flow's queue.
 	queued bool
-	// end is how the wait ended, nil while it is in line.
+	// end is the result of the wait, or nil while it is waiting.
 	end *AcquireResult
 }
 
-// waiterRow is what of a waiter changes.
+// waiterRow is the mutable part of a waiter.
 type waiterRow struct {
 	version uint32
 	*waiter
-	// until is when the wait is over; detached, if not 0, when it is over because
-	// nobody came back. Both are on the lease clock.
+	// until is when the wait times out. detached is when it ends unless a caller reattaches, or 0 while one
+	// is attached. Both are on the lease clock.
 	until, detached Instant
-	// parked is until when it waits for a KEY bucket outside its queue, or 0.
+	// parked is when it returns to its queue from waiting for a KEY bucket, or 0.
 	parked Instant
 }
 
@@ -83,10 +82,10 @@ func (w *waiter) source() source {
 	return fromWaiters
 }
 
-// attached says whether somebody listens.
+// attached reports whether a caller is waiting for the result.
 func (w *waiter) attached() bool { return w.row.detached == 0 }
 
-// waiterQueueKey is a waiter's key in State.queues.
+// waiterQueueKey is a waiter's key in waitList.queues.
 type waiterQueueKey struct {
 	flow   uint64
 	source source
@@ -108,8 +107,8 @@ func (f *flow) headWaiter(src source) *waiter {
 	return f.firstQueued[src-fromWaiters]
 }
 
-// shortWaiter returns a head of the demand's queues that came before a place in
-// line and lacks tokens of the tenant, or nil.
+// shortWaiter returns a head of the flow's waiter queues that arrived before seq and lacks the tenant's
+// tokens, or nil.
 func (f *flow) shortWaiter(seq uint64, now Instant) *waiter {
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
 		w := f.headWaiter(src)
@@ -136,7 +135,7 @@ func deadlineLess(a, b deadline) bool {
 	return a.waiter.key.compare(b.waiter.key) < 0
 }
 
-// ends returns when the wait is over, whoever listens.
+// ends returns when the wait times out, which can be earlier for a detached waiter.
 func (w *waiter) ends() Instant {
 	if w.attached() {
 		return w.row.until
@@ -144,7 +143,7 @@ func (w *waiter) ends() Instant {
 	return min(w.row.until, w.row.detached)
 }
 
-// activate lets a waiter into its demand's queue, or to its lock.
+// activate adds a waiter to its flow's queue, its lock or the parked waiters, whichever applies.
 func (wl *waitList) activate(w *waiter) {
 	if w.row.parked != 0 {
 		wl.countParked(w, 1)
@@ -160,7 +159,7 @@ func (wl *waitList) activate(w *waiter) {
 	wl.fair.markDirty(w.flow)
 }
 
-// deactivate takes a waiter out of its demand's queue, or from its lock.
+// deactivate undoes activate.
 func (wl *waitList) deactivate(w *waiter) {
 	if w.row.parked != 0 {
 		wl.countParked(w, -1)
@@ -207,7 +206,7 @@ func (wl *waitList) dequeue(w *waiter) {
 	wl.fair.markDirty(w.flow)
 }
 
-// writeWaiter returns the waiter's row for writing.
+// writeWaiter returns the waiter's row for writing, copied first if a snapshot may hold it.
 func (wl *waitList) writeWaiter(w *waiter) *waiterRow {
 	if w.row.version != wl.version {
 		row := *w.row
@@ -218,12 +217,12 @@ func (wl *waitList) writeWaiter(w *waiter) *waiterRow {
 	return w.row
 }
 
-// attach notes that somebody listens again, and for how long.
+// attach attaches a caller to the waiter, and extends the wait to at least maxWait from now.
 func (wl *waitList) attach(w *waiter, maxWait time.Duration) {
 	was := w.attached()
 	wl.setDeadline(w, max(w.row.until, wl.lease().Add(maxWait)), 0)
 	if !was {
-		wl.writeWaiter(w).parked = wl.parksUntil(w) // refunds and policies have passed it by
+		wl.writeWaiter(w).parked = wl.parksUntil(w) // it missed refunds and policy changes while detached
 		wl.activate(w)
 	}
 }
@@ -236,7 +235,7 @@ func (wl *waitList) setDeadline(w *waiter, until, detached Instant) {
 	deadlines.Set(deadline{w.ends(), w})
 }
 
-// get returns the waiter of that key, or nil.
+// get returns the waiter with that key, or nil.
 func (wl *waitList) get(key WaiterKey) *waiter {
 	row, ok := wl.rows.Get(&waiterRow{waiter: &waiter{key: key}})
 	if !ok {

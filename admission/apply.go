@@ -2,15 +2,13 @@ package admission
 
 import "slices"
 
-// Apply decides one log entry and returns one Result for each of its operations,
-// in their order.
+// Apply applies one log entry and returns one Result for each of its operations, in their order.
 //
-// Within an entry time advances first; then come the operator's operations,
-// releases and renewals, the permits that expire, what is scheduled, then what is
-// asked for, in fair order, then the waits that end, and at last what takes tokens
-// and no turn: Takes and shares, in their order. So holders are favoured, and what
-// they free is given out in the same entry. All operations of an entry are concurrent
-// to their callers: any order among them is one they could have seen.
+// It advances time and then runs these stages: operator commands, releases and renewals, permit expiries,
+// scheduling, Acquires and polls in fair order, wait timeouts, and finally Takes and token shares, which
+// use no fair turn and keep their log order. This favours permit holders, and grants the capacity that they
+// free in the same log entry. Callers see the operations of a log entry as concurrent, so any order among
+// them is valid.
 func (s *State) Apply(e Entry) []Result {
 	results := make([]Result, len(e.Ops))
 	s.advance(&e)
@@ -41,7 +39,7 @@ func (s *State) Apply(e Entry) []Result {
 	return results
 }
 
-// applyStage runs the operations that the stage is for.
+// applyStage passes every operation to stage, which returns nil for those that it has no result for.
 func (s *State) applyStage(ops []Op, results []Result, stage func(Op) Result) {
 	for i, op := range ops {
 		if r := stage(op); r != nil {
@@ -50,12 +48,12 @@ func (s *State) applyStage(ops []Op, results []Result, stage func(Op) Result) {
 	}
 }
 
-// advance moves time on to the entry's moment, gaps without a leader included.
+// advance moves time forward to the log entry's timestamp, plus any gap without a leader.
 func (s *State) advance(e *Entry) {
 	s.index, s.positions, s.waitEnds = e.Index, 0, nil
 	s.t, s.w = max(s.t, e.T), e.W
 	for _, op := range e.Ops {
-		if start, ok := op.(TermStart); ok { // what is forgotten in an entry goes by its one moment
+		if start, ok := op.(TermStart); ok { // first, so that the whole log entry sees one instant
 			gap := max(start.Gap, 0)
 			s.t = s.t.Add(gap)
 			s.leaseOffset += gap
@@ -67,7 +65,7 @@ func (s *State) advance(e *Entry) {
 	}
 }
 
-// applyAdminOp runs what leaders and operators log.
+// applyAdminOp applies an operation of the leader or an operator.
 func (s *State) applyAdminOp(op Op) Result {
 	switch op := op.(type) {
 	case TermStart:
@@ -90,7 +88,7 @@ func (s *State) applyAdminOp(op Op) Result {
 	return nil
 }
 
-// applyHolderOp runs what holders say.
+// applyHolderOp applies a renewal, a release, or the refunds of a Take.
 func (s *State) applyHolderOp(op Op) Result {
 	switch op := op.(type) {
 	case *Renew:
@@ -103,7 +101,7 @@ func (s *State) applyHolderOp(op Op) Result {
 	return nil
 }
 
-// applyTokenOp runs what takes tokens and no turn.
+// applyTokenOp applies an operation that takes tokens without using a fair turn.
 func (s *State) applyTokenOp(op Op) Result {
 	switch op := op.(type) {
 	case *Take:
@@ -114,8 +112,8 @@ func (s *State) applyTokenOp(op Op) Result {
 	return nil
 }
 
-// runTimers lets time alone do its work: permits expire, reports end, tokens come,
-// what is old is forgotten.
+// runTimers does the time-driven work: it expires permits and reports, wakes flows and waiters whose tokens
+// have refilled, and drops old records.
 func (s *State) runTimers() {
 	budget, sweeps := MaxExpiries, sweepLimit
 	for _, p := range s.pools.list {
@@ -131,7 +129,7 @@ func (s *State) runTimers() {
 	}
 }
 
-// applyProducerOp runs what producers say.
+// applyProducerOp applies an operation on due entries, demand reports or event streams.
 func (s *State) applyProducerOp(op Op) Result {
 	switch op := op.(type) {
 	case *Schedule:
@@ -154,16 +152,16 @@ func (s *State) applyProducerOp(op Op) Result {
 	return nil
 }
 
-// poolBatch is what is asked of one pool in an entry.
+// poolBatch is the Acquires and polls for one pool in a log entry.
 type poolBatch struct {
 	pool     *pool
 	acquires []*pendingAcquire
 	polls    []*poll
-	// duplicates are polls with the request id of one before them.
+	// duplicates are polls that repeat the request ID of an earlier poll in the batch.
 	duplicates []*poll
 }
 
-// decide dispatches what is asked for and what waits in line, pool by pool.
+// decide dispatches the log entry's Acquires and polls together with the waiters, pool by pool.
 func (s *State) decide(ops []Op, results []Result) {
 	for i, op := range ops {
 		switch op := op.(type) {
@@ -203,8 +201,8 @@ func (s *State) decide(ops []Op, results []Result) {
 	s.finishProbes()
 }
 
-// addAcquire adds an Acquire, with what waits behind it. One with the request id of one
-// before it is a replay of that, or an error, and reports nothing.
+// addAcquire adds an Acquire and records the backlog that it reports. One that repeats a request ID in the
+// batch is a replay or an error, so its backlog is ignored.
 func (b *poolBatch) addAcquire(s *State, a *pendingAcquire) {
 	same := func(other *pendingAcquire) bool {
 		return other.op.RequestID == a.op.RequestID && other.op.Tenant == a.op.Tenant
@@ -213,13 +211,13 @@ func (b *poolBatch) addAcquire(s *State, a *pendingAcquire) {
 	if b.acquires = append(b.acquires, a); !reported {
 		return
 	}
-	if f := a.flow; f.row == nil { // another ask may have made it known
+	if f := a.flow; f.row == nil { // another request may have registered it
 		a.flow = b.pool.tenant(f.tenant.id).flowOn(f.track)
 	}
 	s.report(a.flow, a.op.Backlog, 0)
 }
 
-// addPoll adds a poll. One that is sent twice in one entry is to claim once.
+// addPoll adds a poll. A poll that is sent twice in one log entry claims only once.
 func (b *poolBatch) addPoll(q *poll) {
 	same := func(other *poll) bool { return other.op.RequestID == q.op.RequestID }
 	if q.op.RequestID != "" && slices.ContainsFunc(b.polls, same) {
@@ -229,14 +227,14 @@ func (b *poolBatch) addPoll(q *poll) {
 	b.polls = append(b.polls, q)
 }
 
-// batchFor returns the pool's contest of this entry.
+// batchFor returns the pool's batch for this log entry, creating it if needed.
 func (s *State) batchFor(p *pool) *poolBatch {
 	for i := range s.batches {
 		if s.batches[i].pool == p {
 			return &s.batches[i]
 		}
 	}
-	if n := len(s.batches); n < cap(s.batches) { // its slices serve again
+	if n := len(s.batches); n < cap(s.batches) { // reuse its slices
 		s.batches = s.batches[:n+1]
 		b := &s.batches[n]
 		b.pool, b.acquires, b.polls, b.duplicates = p, b.acquires[:0], b.polls[:0], b.duplicates[:0]

@@ -7,12 +7,12 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// State is everything that admission knows. Only Apply changes it; its other methods read. It
-// has no lock: one goroutine at a time may apply, and none may read meanwhile.
+// State is the admission state machine. Only Apply changes it; its other methods read. It has no lock: one
+// goroutine at a time may apply, and none may read meanwhile.
 //
-// Replicated state is rows in copy-on-write trees. A row is written in place unless a snapshot
-// still holds it; the write methods then copy it first. Everything else is an index, which
-// Restore rebuilds from the rows.
+// Replicated state is rows in copy-on-write trees. A row is written in place unless a snapshot still holds
+// it; the write methods then copy it first. Everything else is an index, which Restore rebuilds from the
+// rows.
 type State struct {
 	counters
 
@@ -57,9 +57,9 @@ type counters struct {
 	positions uint32
 	// seq breaks ties by arrival.
 	seq uint64
-	// locals numbers what only this process knows.
+	// locals numbers objects within this process. It is not replicated.
 	locals uint64
-	// version is that of rows that no snapshot holds.
+	// version marks the rows that no snapshot holds, which can be written in place.
 	version uint32
 }
 
@@ -87,24 +87,24 @@ func New() *State {
 	return s
 }
 
-// Index returns the index of the last entry that was applied.
+// Index returns the index of the last log entry that was applied.
 func (s *State) Index() uint64 { return s.index }
 
-// EntryCount returns how many due-work entries all pools hold, claimed and dead ones included.
+// EntryCount returns the number of due entries in all pools, including claimed and dead-lettered ones.
 func (s *State) EntryCount() int { return s.due.entries.Len() }
 
-// Now returns the moment of the last entry that was applied.
+// Now returns the cluster time and wall time of the last log entry that was applied.
 func (s *State) Now() (Instant, Wall) { return s.t, s.w }
 
-// Policy returns the policy in force, its revision (0 before the first), and
-// when it was applied. It must not be changed.
+// Policy returns the policy in force, its revision (0 before the first), and when it was applied. The
+// caller must not modify the policy.
 func (s *State) Policy() (p Policy, revision int64, appliedAt Wall) {
 	return s.policy, s.revision, s.appliedAt
 }
 
-// Deadline returns the earliest instant at which time alone changes something for
-// somebody who holds or waits: a permit expires, a wait or a report ends, tokens
-// come, or an event stream changes. Time must move on then, if only by an entry without operations.
+// Deadline returns the earliest instant at which time alone affects a holder or waiter: a permit expires, a
+// wait or a report ends, tokens refill, or an event stream changes. The caller must apply a log entry then,
+// even one without operations.
 func (s *State) Deadline() (at Instant, ok bool) {
 	at = logtime.Never
 	for _, p := range s.pools.list {
@@ -133,16 +133,15 @@ func (s *State) deadline(p *pool) Instant {
 	if first, ok := p.parked.Min(); ok {
 		at = min(at, first.at)
 	}
-	if first, waits := p.firstWaiter(s.t); waits { // what it waited behind may have ended
+	if first, waits := p.firstWaiter(s.t); waits { // the waiter ahead of it may have ended
 		at = min(at, tokensReadyAt(first, s.t))
 	}
 	return min(at, p.categoryTokensAt(s.t))
 }
 
-// Due returns when, by the wall clock, something comes due that is not known as
-// due yet, entries have waited long enough for a batch, or one reaches its deadline: time must move on then
-// as well, so that depths are true where nobody polls, and goes on until all that
-// came due at once is known.
+// Due returns the next wall time at which an uncounted entry comes due, a batch stops lingering, a bucket's
+// window ends while work waits, or an entry reaches its deadline. The caller must apply a log entry then
+// too, so that depths are accurate without polls, and repeat until everything due is counted.
 func (s *State) Due() (w Wall, ok bool) {
 	for _, p := range s.pools.list {
 		if first, found := p.comesDue(); found && (!ok || first < w) {
@@ -151,7 +150,7 @@ func (s *State) Due() (w Wall, ok bool) {
 		if first, found := p.lingering.Min(); found && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}
-		for c := range p.buckets.Windows() { // what waits for a window only has a prediction of its end
+		for c := range p.buckets.Windows() { // wakeups only predict the end of a window
 			if p.waiting+p.entries > 0 && c.End > s.w && (!ok || c.End < w) {
 				w, ok = c.End, true
 			}
@@ -163,8 +162,7 @@ func (s *State) Due() (w Wall, ok bool) {
 	return w, ok
 }
 
-// comesDue returns when the next entry of the pool comes due that is not known as
-// due yet.
+// comesDue returns the earliest due time of the pool's entries that are not yet counted as due.
 func (p *pool) comesDue() (w Wall, ok bool) {
 	for _, l := range p.lanes {
 		for _, tree := range []queuesDue{l.dormant, l.counting} {
