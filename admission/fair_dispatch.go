@@ -2,37 +2,34 @@ package admission
 
 import "slices"
 
-// dispatch is the one algorithm: it answers the asks of an entry, admits who
-// waits in line, and serves the due entries that the polls have room for, in one
-// order. Lanes go by rank; within a lane the entitled before those that borrow;
-// within a class the lowest tag.
+// dispatch serves one pool's pending Acquires, waiters and polled due entries in a single order: lanes by
+// rank, within a lane entitled tenants before borrowers, and within a class the lowest tag.
 //
-// Each grant costs a few tree operations. Demands that are held for a reason of
-// their own are in no order and are never passed over: the cost depends neither
-// on the backlog nor on how many are blocked.
+// Each grant costs a few tree operations. Flows that their tenant's own limits hold are not in the fair
+// queue and are never scanned, so the cost depends on neither the backlog nor the number of blocked flows.
 type dispatch struct {
 	*State
 	polls []*poll
-	// reserved says that holder lacks nothing but the pool's tokens, or that its turn
-	// comes in the next entry: nothing that comes after it passes.
+	// reserved means that holder lacks only the pool's tokens, or that its turn comes in the next log
+	// entry. Nothing behind it is granted.
 	reserved bool
 	holder   position
-	// served counts the waiters that were granted what they asked for.
+	// served counts the waiters that were granted.
 	served int
-	// short says that the entries of the present class lack tokens, and passedOver are its
-	// tracks whose entries lack those of a category.
+	// short means that the due entries of the current class lack tokens. passedOver are its tracks whose
+	// due entries are blocked by a category's bucket.
 	short      bool
 	passedOver []*track
 	gate       entryGate
-	// deadLettered counts the entries that polls found past their deadline.
+	// deadLettered counts the due entries that polls found past their deadline.
 	deadLettered int
 }
 
-// serveLimit bounds the waiters of a pool that one log entry grants what they asked for;
-// the next goes on. More may be served at once where a provider's pause ends.
+// serveLimit bounds the grants to a pool's waiters in one log entry; the rest carries over. Many waiters
+// can become eligible at once, for example when a provider's pause ends.
 const serveLimit = 250
 
-// dispatch answers the asks and serves the waiters and polls of one pool.
+// dispatch decides the pending Acquires and serves the waiters and polls of one pool.
 func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
 	s.updateYields(p, acquires)
 	d := dispatch{State: s, polls: polls}
@@ -40,14 +37,14 @@ func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
 	p.groupPending(acquires, s.seq)
 	d.serveAll(p)
 	p.reserved, p.reserver = d.reserved, d.holder
-	s.fair.requeueDirty() // those set aside
+	s.fair.requeueDirty() // the skipped flows
 	for _, q := range polls {
 		s.finishPoll(q)
 	}
 }
 
-// serveAll serves the turns. A grant can let somebody in whose turn has passed, one
-// who waits for the lock that it frees: then the first turn comes again.
+// serveAll serves each lane and class in turn. A grant can unblock a waiter whose turn has passed, by
+// making room on its lock; the pass then restarts from the first turn.
 func (d *dispatch) serveAll(p *pool) {
 	ordered := 0
 	for d.fair.turn = 0; d.fair.turn < len(p.lanes)*int(classCount); d.fair.turn++ {
@@ -68,8 +65,8 @@ func (d *dispatch) serveAll(p *pool) {
 	d.fair.turn = 0
 }
 
-// serve goes through one class of one lane until nothing in it can be served, every
-// ask being answered, or until somebody comes before it.
+// serve serves one class of one lane until its pending Acquires are decided and nothing else can be
+// granted, or until a flow enters an earlier turn.
 func (d *dispatch) serve(l *lane, k classKind) {
 	queues := &l.pool.pending[l.rank]
 	d.short, d.passedOver = d.gate.closed, d.passedOver[:0]
@@ -91,8 +88,8 @@ func (d *dispatch) serve(l *lane, k classKind) {
 	}
 }
 
-// serveNext serves what stands at a position, or notes why it cannot be. due says that the
-// position is that of due entries, even if a waiter of the same demand takes the turn.
+// serveNext serves the work at a position, or records why it is blocked. due means that the position is
+// that of due entries, even if a waiter of the same flow takes the turn.
 func (d *dispatch) serveNext(next position, due bool) {
 	f, entries := next.Flow, next.Source == fromEntries
 	u := d.fair.headUsage(f, next.Source)
@@ -102,7 +99,7 @@ func (d *dispatch) serveNext(next position, due bool) {
 	case due && d.gate.passesOver(next, &u, short, d.t):
 		d.passedOver = append(d.passedOver, f.track)
 	case short != 0 && entries:
-		d.short = true // and so are all after it
+		d.short = true // later due entries must not overtake it
 		d.gate.lacksCommon(&u)
 	case entries:
 		d.serveDue(f, &u)
@@ -113,8 +110,8 @@ func (d *dispatch) serveNext(next position, due bool) {
 	}
 }
 
-// next returns what is to be served next: the first waiter, or the first due
-// entry that a poll has room for, unless entries are short of tokens.
+// next returns the position to serve next: the first waiter, or the first due entry that a poll has room
+// for, unless due entries lack tokens.
 func (d *dispatch) next(l *lane, k classKind) (first position, due, ok bool) {
 	if d.reserved {
 		return first, false, false
@@ -128,8 +125,8 @@ func (d *dispatch) next(l *lane, k classKind) (first position, due, ok bool) {
 	return first, false, ok
 }
 
-// waiterOr returns the position of the demand's waiter, which goes before its
-// entries, if it has one in the class; else that of its entries.
+// waiterOr gives the turn of the flow's due entries to its first waiter in the class, if it has one. It
+// returns due with the source that is to be served.
 func (f *flow) waiterOr(due position, k classKind) position {
 	own := due
 	for src := fromWaiters; src < queuedSources; src++ {
@@ -141,7 +138,7 @@ func (f *flow) waiterOr(due position, k classKind) position {
 	return due
 }
 
-// nextDue returns the first due demand of the class that a poll has room for.
+// nextDue returns the first position in the class with due entries that a poll has room for.
 func (d *dispatch) nextDue(l *lane, k classKind) (first position, found bool) {
 	for _, q := range d.polls {
 		if !q.wants(l) {
@@ -156,11 +153,11 @@ func (d *dispatch) nextDue(l *lane, k classKind) (first position, found bool) {
 	return first, found
 }
 
-// serveWaiter grants what the first waiter at the position asked for.
+// serveWaiter grants the first waiter at the position.
 func (d *dispatch) serveWaiter(at position) {
 	f := at.Flow
 	w := f.headWaiter(at.Source)
-	if w == nil { // its lock was taken, or its job, by another grant
+	if w == nil { // another grant took its lock or dedupe key
 		d.fair.requeue(f)
 		return
 	}
@@ -176,7 +173,7 @@ func (d *dispatch) serveWaiter(at position) {
 	d.moved(f.tenant)
 }
 
-// moved puts what the tenant asks for where its tags and classes are now.
+// moved reorders the tenant's pending queues after its tags or classes have changed.
 func (d *dispatch) moved(t *tenant) {
 	for _, f := range t.flows {
 		if f.pending != nil {

@@ -8,44 +8,43 @@ import (
 	"github.com/admitd/admit/admission/internal/fairqueue"
 )
 
-// flow is what one tenant wants in one track of a lane. Its identity is stable while the
-// tenant is known; what is replicated of it stands in row.
+// flow is one tenant's work in one track of a lane, and the unit of fair queueing. The pointer is stable
+// while the tenant is registered. Its replicated part is in row.
 type flow struct {
 	tenant *tenant
 	lane   *lane
 	track  *track
-	row    *flowRow // nil while only looked at, see tenant.demand
+	row    *flowRow // nil until registered; see tenant.flowOn
 
-	num    uint64 // only of this process, given when it is registered
+	num    uint64 // local to this process; assigned at registration
 	active int64
-	slots  collection.Heap[*slot] // of its permits, by when they end
-	ring   ring                   // routes with due entries that may be served, in turn
+	slots  collection.Heap[*slot] // its permits' slots, by expiry
+	ring   ring                   // routes with due entries to serve, in round-robin order
 	heads  collection.Heap[*route]
-	due    int64 // entries counted as due, but those of paused groups
+	due    int64 // entries counted as due, except those of paused groups
 	// pausedQueues is a heap of the ready queues of paused groups, by their heads; pausedDue
 	// counts their entries that are counted as due.
 	pausedQueues collection.Heap[*queue]
 	pausedDue    int64
-	// queued counts the waiters in line, by whether they take tokens only; locked
-	// those that wait for a lock first.
+	// queued counts the queued waiters: those that need a slot, then the rate-only ones. locked counts the
+	// waiters that wait on a lock.
 	queued [2]int64
 	locked int64
-	// parked counts those that are parked for a KEY bucket.
+	// parked counts the waiters that are parked for a KEY bucket.
 	parked int64
-	// firstQueued is the first of each of the two queues, or nil.
+	// firstQueued is the head of each of the two waiter queues, or nil.
 	firstQueued [2]*waiter
-	// dirty says whether it is marked to be seated anew.
+	// dirty means that it is marked for requeueDirty.
 	dirty bool
-	// skipped says that it is set aside for the rest of a dispatch.
+	// skipped means that its due entries are left out for the rest of a dispatch.
 	skipped bool
-	// granting is set while it is out of the order only to be charged for a grant.
+	// granting is set while it is out of the fair queue only to be charged for a grant.
 	granting bool
-	// pending is its line in a dispatch, if it has one.
+	// pending is its pending Acquires during a dispatch, or nil.
 	pending *pendingQueue
 }
 
-// oldestDue returns when the oldest of the demand's due entries first came due, those
-// of paused groups aside.
+// oldestDue returns when the flow's oldest due entry first came due, ignoring paused groups.
 func (f *flow) oldestDue() (due Wall, ok bool) {
 	if len(f.heads) == 0 {
 		return 0, false
@@ -53,7 +52,7 @@ func (f *flow) oldestDue() (due Wall, ok bool) {
 	return f.heads[0].head.first, true
 }
 
-// oldestPaused returns the same of the entries of paused groups.
+// oldestPaused is oldestDue for the entries of paused groups.
 func (f *flow) oldestPaused() (due Wall, ok bool) {
 	if len(f.pausedQueues) == 0 {
 		return 0, false
@@ -61,7 +60,7 @@ func (f *flow) oldestPaused() (due Wall, ok bool) {
 	return f.pausedQueues[0].head.first, true
 }
 
-// headPlace returns the place in line of what the source wants first.
+// headPlace returns the arrival order of the source's next waiter or due entry.
 func (f *flow) headPlace(src source) place {
 	if src == fromEntries {
 		return f.ring.front.head
@@ -69,49 +68,50 @@ func (f *flow) headPlace(src source) place {
 	return f.headWaiter(src).place()
 }
 
-// flowRow is what is replicated of a demand.
+// flowRow is the replicated part of a flow.
 type flowRow struct {
 	version uint32
 	*flow
 	tags    [classCount]int64
-	rems    [classCount]int64
-	weight  int64 // by which rems were left
+	rems    [classCount]int64 // remainders of the division by weight
+	weight  int64             // the weight that rems were computed with
 	sources [sourceCount]sourceState
-	// backlog was reported, and holds until reported.
+	// backlog is the reported demand, which expires at the instant in reported.
 	backlog  int64
 	reported Instant
-	// totals follows from all else; it is here for pictures to show.
+	// totals is derived from the other state. It is in the row so that a View can read it.
 	totals flowTotals
-	// lingers is until when its entries wait for a whole batch, else 0.
+	// lingers is when its due entries stop waiting for a full batch, or 0.
 	lingers Wall
-	// uncappedAt is when a limit of its tenant last stopped holding it, or 0. It is
-	// recorded from level 2, in pools with a yield.
+	// uncappedAt is when a limit of its tenant last stopped holding it, or 0. It is recorded only in pools
+	// with a yield.
 	uncappedAt Wall
-	// totals, credit and estimate are as in FlowRow. marks is replaced, never changed.
+	// laneTags is FlowRow.Totals; credit, estimate and marks are also described there. Snapshots share
+	// marks, so it is replaced, never modified.
 	laneTags         [classCount]int64
 	credit, estimate int64
 	marks            []mark
 }
 
-// sourceState is where one source of a demand stands.
+// sourceState is the queue state and position of one source of a flow.
 type sourceState struct {
 	state queueState
-	// key and seq are its place in the order: the tag with which it took its seat,
-	// for entries less the shift of then.
+	// key and seq are its position in the fair queue. key is the tag that it was queued with, as converted
+	// by fairqueue.Queue.Key.
 	key int64
 	seq uint64
-	// wakeAt is its key among the wakeups while it waits for tokens, else 0.
+	// wakeAt is its key in pool.wakeups while it waits for tokens, or 0.
 	wakeAt Instant
 }
 
-// source is where a flow's demand comes from. Each is queued by itself, since what holds one
-// need not hold another. All share the flow's tags.
+// source is where a flow's demand comes from. Each is queued separately, because a limit can hold one and
+// not another. All share the flow's tags.
 type source = fairqueue.Source
 
 const (
 	fromEntries source = iota // must be fairqueue.Polled
 	fromWaiters
-	fromRateWaiters // they take tokens only
+	fromRateWaiters // rate-only waiters
 	fromReports     // never served, only counted
 	sourceCount
 	queuedSources = fairqueue.Sources // all but reports
@@ -119,7 +119,7 @@ const (
 
 func (f *flow) key() flowKey { return flowKey{f.tenant.num, f.lane.name, f.track.category} }
 
-// flowItem keys a demand in State.demands.
+// flowItem is a flow's item in scheduler.flows.
 type flowItem struct {
 	tenant uint64
 	row    *flowRow
@@ -148,11 +148,11 @@ func (tr *track) compare(o *track) int {
 	return cmp.Compare(tr.category, o.category)
 }
 
-// flow returns the tenant's demand in the lane's own track.
+// flow returns the tenant's flow in the lane's own track.
 func (t *tenant) flow(l *lane) *flow { return t.flowOn(&l.track) }
 
-// flowOn returns the tenant's demand in a track. One that is not known is made
-// up for looking at and leaves no trace unless it is registered.
+// flowOn returns the tenant's flow in a track. If there is none, it returns a temporary flow, which leaves
+// no trace unless it is registered.
 func (t *tenant) flowOn(tr *track) *flow {
 	for _, f := range t.flows {
 		if f.track == tr {
@@ -162,7 +162,7 @@ func (t *tenant) flowOn(tr *track) *flow {
 	return &flow{tenant: t, lane: tr.lane, track: tr}
 }
 
-// registerFlow makes the demand, and its tenant, known.
+// registerFlow adds a temporary flow, and its tenant, to the state.
 func (s *State) registerFlow(f *flow) {
 	if f.row != nil {
 		return
@@ -171,18 +171,18 @@ func (s *State) registerFlow(f *flow) {
 	s.fair.addFlow(f, &flowRow{version: s.version, flow: f, weight: f.tenant.config.weight})
 }
 
-// addFlow enters a demand with its row into the state.
+// addFlow adds a flow and its row to the state and its indexes.
 func (s *scheduler) addFlow(f *flow, row *flowRow) {
 	s.locals++
 	f.num, f.row = s.locals, row
-	t := f.tenant // places in line must not depend on which lane was known first
+	t := f.tenant // its flows are sorted so that positions do not depend on registration order
 	i, _ := slices.BinarySearchFunc(t.flows, f.track, func(other *flow, tr *track) int { return other.track.compare(tr) })
 	f.track.flows++
 	t.flows = slices.Insert(t.flows, i, f)
 	s.flows.Set(row.item())
 }
 
-// writeFlow returns the demand's row for writing.
+// writeFlow returns the flow's row for writing, copied first if a snapshot may hold it.
 func (s *scheduler) writeFlow(f *flow) *flowRow {
 	if f.row.version != s.version {
 		row := *f.row
@@ -193,7 +193,7 @@ func (s *scheduler) writeFlow(f *flow) *flowRow {
 	return f.row
 }
 
-// kind returns the class in which the demand would be served.
+// kind returns the class in which the flow would be served now.
 func (f *flow) kind() classKind {
 	t := f.tenant
 	if t.config.preferred > t.activeUpTo(f.lane.rank) {
@@ -202,8 +202,8 @@ func (f *flow) kind() classKind {
 	return borrowing
 }
 
-// queueState is where a source of demand stands: in the order of a class, or held for
-// a reason of its tenant's own.
+// queueState is the state of one source of a flow: not queued, in the fair queue of a class, or held for a
+// reason that is specific to the flow, such as its tenant's cap.
 type queueState uint8
 
 const (
@@ -224,14 +224,13 @@ func (s queueState) reason() Reason {
 	return Reason(s - heldBase)
 }
 
-// serves says whether entries of the demand may be served that need not wait for
-// more of them.
+// serves reports whether the flow has due entries to serve that are not waiting for a full batch.
 func (f *flow) serves() bool { return !f.ring.empty() && !f.lingers() }
 
-// has says whether the source wants anything.
+// has reports whether the source has any demand.
 func (f *flow) has(src source) bool {
 	switch src {
-	case fromEntries: // of paused groups, too
+	case fromEntries: // including those of paused groups
 		return len(f.pausedQueues) > 0 || f.serves()
 	case fromReports:
 		return f.row.backlog > 0
@@ -239,8 +238,8 @@ func (f *flow) has(src source) bool {
 	return f.queued[src-fromWaiters] > 0
 }
 
-// removeFlow drops the row of a demand that wants nothing, and any mark to be seated
-// anew: it would be written again.
+// removeFlow deletes the row of a flow without demand. It clears the dirty mark, because requeueDirty would
+// otherwise write the row back.
 func (s *scheduler) removeFlow(f *flow) {
 	f.dirty = false
 	f.track.flows--

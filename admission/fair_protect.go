@@ -8,11 +8,10 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// fairness.protect reserves the lower half of each refilling POOL bucket. A tenant may dip
-// into it by as much as it lags behind the heaviest tenants, by weight. So the heaviest keep
-// the level at the half, take turns there, and leave the rest to those that ask for less.
-// Only grants move anything: refusals need no log entry, and retry_after is exact unless
-// the tenant is forgotten first.
+// This file implements fairness.protect, which reserves the lower half of each refilling POOL bucket. A
+// tenant may use the reserve by as much as it lags behind the heaviest tenants, by weight. The heaviest
+// therefore take turns at the halfway level, and leave the rest to lighter tenants. Only grants change this
+// state, so a shed needs no log entry, and retry_after is exact unless the tenant is evicted first.
 
 // wholeBucket is a bucket's capacity in the units of marks. Marks wrap around; only their
 // distance from the front counts.
@@ -24,18 +23,18 @@ type protection struct {
 	protected limit.Mask
 	// fronts has one item for each POOL bucket.
 	fronts []front
-	// holderWeight is the weight of the tenants that hold a slot.
+	// holderWeight is the total weight of the tenants that hold a slot.
 	holderWeight int64
 }
 
-// front is how far the heaviest tenants have used a bucket. It is zero unless that is protected.
+// front is how far the heaviest tenants have used a bucket. It is zero unless the bucket is protected.
 type front struct {
 	bucket    string
 	protected bool
 	FrontRow
 }
 
-// configureProtection keeps the fronts of the buckets that stay protected.
+// configureProtection rebuilds the fronts for a new policy, keeping those of buckets that stay protected.
 func (p *pool) configureProtection(now Instant) {
 	old := p.fronts
 	p.protected, p.fronts = 0, nil
@@ -51,13 +50,14 @@ func (p *pool) configureProtection(now Instant) {
 	}
 }
 
-// mark is how far a tenant has used a protected bucket in one lane, over its weight.
+// mark is a tenant's use of a protected bucket in one lane, divided by its weight.
 type mark struct {
 	bucket string
 	at     int64
 }
 
-// marks returns those of the demand's tenant and lane, which the lane's own track keeps.
+// marks returns the marks of the flow's tenant and lane. They are stored in the flow of the lane's own
+// track.
 func (f *flow) marks() []mark {
 	for own := range f.tenant.flowsIn(f.lane) {
 		if own.track.category == "" {
@@ -67,22 +67,22 @@ func (f *flow) marks() []mark {
 	return nil
 }
 
-// lag returns how far the demand is behind the front of a bucket, and the most that counts.
-// That is half a bucket at its own weight, or at the weight of the tenant in front if that
-// is lower, whose grants would otherwise outrun it. An overspend makes the lag negative.
+// lag returns how far the flow is behind the front of a bucket, and span, the cap on that lag. span is half
+// a bucket at the flow's weight, or at the leading tenant's weight if that is lower, whose grants would
+// otherwise outrun it. An overspend makes the lag negative.
 func (fl *flow) lag(f *front) (lag, span int64) {
 	weight := fl.tenant.config.weight
 	span = wholeBucket / 2 / min(weight, cmp.Or(f.Weight, weight))
 	for _, m := range fl.marks() {
-		if lag = f.Mark - m.at; m.bucket == f.bucket && lag > -maxLead { // else it is so old that it has wrapped
+		if lag = f.Mark - m.at; m.bucket == f.bucket && lag > -maxLead { // otherwise the mark has wrapped around
 			return min(lag, span), span
 		}
 	}
 	return span, span
 }
 
-// dip returns how many of the reserved tokens of a bucket the demand may take. If negative,
-// it must leave that many more.
+// dip returns how many of a bucket's reserved tokens the flow may take. If it is negative, the flow must
+// leave that many more.
 func (f *flow) dip(b *limit.Bucket) int64 {
 	half := (b.Capacity() - f.lane.leave(b)) / 2
 	lag, span := f.lag(&f.lane.pool.fronts[b.Index()])
@@ -92,8 +92,8 @@ func (f *flow) dip(b *limit.Bucket) int64 {
 	return mulDiv(half, lag, span, half)
 }
 
-// reserve returns the tokens that the demand must leave to others when it takes n. A full
-// bucket never refuses it.
+// reserve returns the tokens that the flow must leave for others when it takes n. The reserve never makes a
+// full bucket refuse it.
 func (f *flow) reserve(b *limit.Bucket, n int64) int64 {
 	if f.lane.pool.protected&b.Mask() == 0 {
 		return 0
@@ -117,13 +117,13 @@ func (f *flow) overtakes(waiter position, lacks limit.Mask, now Instant) bool {
 	return true
 }
 
-// exempt reports whether a need is free of the reservation of the whole pool.
+// exempt reports whether a request may bypass holder's reservation of the pool's tokens.
 func (f *flow) exempt(noWait bool, holder position, now Instant) bool {
 	return noWait && f.lane.pool.protected != 0 && f.overtakes(holder, shortageAt(holder, now), now)
 }
 
-// noteUse moves the demand's mark in a protected bucket by n tokens, or back by a refund. Only
-// a grant moves the front: after an overspend the tenant waits until the others catch up.
+// noteUse advances the flow's mark in a protected bucket by n tokens, which is negative for a refund. Only
+// a grant moves the front, so after an overspend the tenant waits until the others catch up.
 func (s *State) noteUse(fl *flow, b *limit.Bucket, n int64, granted bool) {
 	if fl.lane.pool.protected&b.Mask() == 0 || n == 0 {
 		return
@@ -141,13 +141,13 @@ func (s *State) noteUse(fl *flow, b *limit.Bucket, n int64, granted bool) {
 	own := fl.tenant.flow(fl.lane)
 	s.registerFlow(own)
 	row := s.fair.writeFlow(own)
-	// Images share the slice.
+	// Snapshots share the slice.
 	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
 		return m.bucket == f.bucket
 	}), mark{f.bucket, at})
 }
 
-// dropMarks forgets the tenant's marks in buckets that are no longer protected, as their fronts are.
+// dropMarks deletes the tenant's marks in buckets that are no longer protected, whose fronts were reset.
 func (s *scheduler) dropMarks(t *tenant) {
 	stale := func(m mark) bool {
 		return !slices.ContainsFunc(t.pool.fronts, func(f front) bool { return f.protected && f.bucket == m.bucket })
@@ -159,8 +159,8 @@ func (s *scheduler) dropMarks(t *tenant) {
 	}
 }
 
-// displayedReserve returns what to leave of a bucket when reporting how many single tokens the tenant
-// may still take in a lane. Each token of its dip also raises its reserve.
+// displayedReserve returns the tokens to subtract from a bucket's level when reporting how many the tenant
+// can still take in a lane, one at a time. Each reserved token that it takes also raises its reserve.
 func (t *tenant) displayedReserve(l *lane, b *limit.Bucket) int64 {
 	leave := l.leave(b)
 	if t.pool.protected&b.Mask() == 0 {
@@ -171,7 +171,7 @@ func (t *tenant) displayedReserve(l *lane, b *limit.Bucket) int64 {
 	return level - min(now, max(aboveHalf, (now+1)/2))
 }
 
-// leads reports whether forgetting the tenant would let it take more of a protected bucket.
+// leads reports whether evicting the tenant would let it take more of a protected bucket.
 func (t *tenant) leads() bool {
 	for i := range t.pool.fronts {
 		for _, f := range t.flows {
@@ -183,9 +183,9 @@ func (t *tenant) leads() bool {
 	return false
 }
 
-// slotReserve returns the slots that a call which does not wait must leave free: a
-// sixteenth of the pool if its tenant holds its weighted share of those in use, and more or less in
-// proportion, up to half.
+// slotReserve returns the slots that a call which does not wait must leave free. That is a sixteenth of the
+// pool if the tenant holds exactly its weighted share of the slots in use, and scales with what it holds,
+// up to half the pool.
 func (t *tenant) slotReserve() int64 {
 	p := t.pool
 	if !p.fairness.Protect || t.active == 0 || p.maxActive < 4 {
@@ -203,7 +203,7 @@ func (t *tenant) slotsReserved() bool {
 // holdingWeight is what the tenant adds to pool.holderWeight.
 func (t *tenant) holdingWeight() int64 { return min(t.active, 1) * t.config.weight }
 
-// mulDiv returns a·b/c for non-negative a and b, or most if that is less.
+// mulDiv returns min(a·b/c, most) without overflow, for non-negative a and b.
 func mulDiv(a, b, c, most int64) int64 {
 	hi, lo := bits.Mul64(uint64(a), uint64(b))
 	if hi >= uint64(c) {

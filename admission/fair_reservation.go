@@ -8,14 +8,12 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// The first in the order that lacks nothing but the pool's tokens reserves them:
-// whatever comes after it would take them too, and waits until it is served, ends
-// or goes. So a big request is not passed by small ones for ever. Only waiters
-// keep a reservation from one log entry to the next; it is not stored, since it
-// follows from who waits.
+// This file implements token reservations. The first waiter in fair order that lacks only the pool's tokens
+// reserves them: everything behind it waits until it is granted, ends or leaves the queue. This stops small
+// requests from starving a large one. Only waiters keep a reservation from one log entry to the next. It is
+// derived from the queue, not stored.
 
-// reservation returns who reserves the pool's tokens at that moment, if anybody
-// does.
+// reservation returns the waiter that reserves the pool's tokens at that instant, if there is one.
 func (s *scheduler) reservation(p *pool, now Instant) (holder position, ok bool) {
 	first, waits := p.firstWaiter(now)
 	if !waits || s.outdated(first) {
@@ -24,8 +22,8 @@ func (s *scheduler) reservation(p *pool, now Instant) (holder position, ok bool)
 	return first, shortageAt(first, now) != 0
 }
 
-// outdated says whether a waiter has just ended, or belongs elsewhere since an operation
-// of this entry: who comes first is known again once all are seated anew.
+// outdated reports whether the waiter at a position has just ended, or has changed queue state in this log
+// entry. The first waiter is then unknown until requeueDirty runs.
 func (s *scheduler) outdated(p position) bool {
 	if p.Flow.headWaiter(p.Source) == nil {
 		return true
@@ -37,7 +35,7 @@ func (s *scheduler) outdated(p position) bool {
 	return to != p.Flow.row.sources[p.Source].state
 }
 
-// firstWaiter returns the first waiter of the pool that lacks at most its tokens.
+// firstWaiter returns the pool's first waiter that nothing but the pool's tokens can block.
 func (p *pool) firstWaiter(now Instant) (first position, ok bool) {
 	if p.waiting == 0 {
 		return first, false
@@ -55,8 +53,7 @@ func (p *pool) firstWaiter(now Instant) (first position, ok bool) {
 	return first, false
 }
 
-// firstWaiter returns the first waiter of the class that lacks at most tokens of
-// the pool.
+// firstWaiter is pool.firstWaiter for one class of the lane.
 func (l *lane) firstWaiter(k classKind, now Instant) (first position, ok bool) {
 	if l.yielding {
 		return first, false
@@ -85,28 +82,27 @@ func shortageAt(p position, now Instant) limit.Mask {
 	return p.Flow.lane.shortage(p.Flow, usageAt(p), now)
 }
 
-// tokensReadyAt returns when that waiter will have the pool's tokens.
+// tokensReadyAt returns when the waiter at a position will have the pool's tokens.
 func tokensReadyAt(p position, now Instant) Instant {
 	return p.Flow.lane.tokensAt(p.Flow, usageAt(p), now)
 }
 
-// passed says whether something new of the demand's would come after a position.
+// passed reports whether a new request of the flow would be behind a position.
 func (f *flow) passed(p position) bool {
 	return positionAfter(position{Tag: f.laneTag(f.kind()), Seq: math.MaxUint64, Flow: f}, p)
 }
 
-// goesAfter says whether what the demand needs comes after who stands at a
-// position, which may be a waiter of its own.
+// goesAfter reports whether the flow's need is behind a position, which may be that of its own waiter.
 func (f *flow) goesAfter(n need, p position) bool {
 	if f != p.Flow {
 		return f.passed(p)
 	}
-	first := f.headWaiter(p.Source) // nil where it has just ended
+	first := f.headWaiter(p.Source) // nil if it has just ended
 	return first != nil && (n.seq > first.seq || f.queuedAfter(n, p.Source))
 }
 
-// queuedAfter reports whether a waiter's queue entered the order after the demand's other
-// queue. That puts it behind newer waiters, such as rate-only ones while it was at a cap.
+// queuedAfter reports whether a waiter's source entered the fair queue after the flow's other source. That
+// puts it behind newer waiters, such as rate-only ones that arrived while it was at a cap.
 func (f *flow) queuedAfter(n need, other source) bool {
 	if !f.lane.pool.featureLevel.has(blameNewerWaiter) || !n.single {
 		return false
@@ -118,7 +114,7 @@ func (f *flow) queuedAfter(n need, other source) bool {
 	return own.state.queued() && own.seq > f.row.sources[other].seq
 }
 
-// positionAfter says whether a position comes after another of its pool.
+// positionAfter reports whether p is served after o. Both must be in the same pool.
 func positionAfter(p, o position) bool {
 	if p.Flow.lane != o.Flow.lane {
 		return p.Flow.lane.rank > o.Flow.lane.rank
@@ -129,7 +125,7 @@ func positionAfter(p, o position) bool {
 	return o.Before(p)
 }
 
-// lacks returns why a POOL bucket refuses the waiter at a position, if it does.
+// lacks returns why a POOL bucket refuses the waiter at a position, or ReasonNone.
 func lacks(p position, b *limit.Bucket) Reason {
 	n, applies := b.ChargeFor(usageAt(p))
 	if !applies {
@@ -138,20 +134,20 @@ func lacks(p position, b *limit.Bucket) Reason {
 	return refusal(b, n, p.Flow.lane.leaveFor(p.Flow, b, n), PoolRate)
 }
 
-// A waiter that lacks a POOL bucket of its category reserves only that bucket: work that does
-// not need it passes. Like the reservation of the whole pool, this follows from who waits.
+// A waiter that lacks a POOL bucket of its category reserves only that bucket, so work that does not need
+// it can pass. Like the reservation of the whole pool, this is derived from the queue.
 
 // queueHead is the first waiter of one source in one track.
 type queueHead struct {
 	position
 	class classKind
-	// lacks are the category buckets that it reserves. blocked says that it lacks one, or
-	// needs one that is reserved before it.
+	// lacks are the category buckets that it reserves. blocked means that it lacks one, or needs one that a
+	// waiter ahead reserves.
 	lacks   limit.Mask
 	blocked bool
 }
 
-// heads returns the first waiters of all tracks that lack at most tokens, in fair order.
+// heads returns each track's first waiters that nothing but tokens can block, in fair order.
 func (p *pool) heads(now Instant) (all []queueHead) {
 	if p.waiting == 0 {
 		return nil
@@ -203,8 +199,7 @@ func (p *pool) categoryTokensAt(now Instant) Instant {
 	return at
 }
 
-// reservers returns the waiters that reserve a category bucket which the demand needs, and
-// that go before it.
+// reservers returns the waiters ahead of n that reserve a category bucket which it needs.
 func (f *flow) reservers(n *need, now Instant) []queueHead {
 	p := f.lane.pool
 	needs := p.buckets.SelectiveFor(&n.Usage)
@@ -223,12 +218,12 @@ func (p *pool) reservedBefore(at position, now Instant) (reserved limit.Mask) {
 	return reserved
 }
 
-// entryGate keeps later entries from taking the tokens that an earlier one lacks. Entries
-// reserve nothing against Acquires, because a poll that waits is not in the log.
+// entryGate keeps later due entries from taking the tokens that an earlier one lacks. Due entries reserve
+// nothing against Acquires, because a poll that waits is not in the log.
 type entryGate struct {
-	// held are the category buckets that an entry lacks.
+	// held are the category buckets that a due entry lacks.
 	held limit.Mask
-	// closed says that an entry with costs lacks a bucket that all need.
+	// closed means that a due entry with costs lacks a bucket that applies to all categories.
 	closed bool
 }
 
@@ -249,6 +244,6 @@ func (g *entryGate) reserved(at position, u *limit.Usage, now Instant) bool {
 	return p.buckets.Selective() != 0 && p.buckets.SelectiveFor(u)&(g.held|p.reservedBefore(at, now)) != 0
 }
 
-// lacksCommon notes an entry that lacks a bucket which all need. One without costs need not
-// close the gate: no later entry takes less.
+// lacksCommon records that a due entry lacks a bucket that applies to all categories. An entry without
+// costs need not close the gate, because no later entry takes fewer tokens.
 func (g *entryGate) lacksCommon(u *limit.Usage) { g.closed = g.closed || u.Cost > 1 || u.Costs != "" }

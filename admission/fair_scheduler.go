@@ -8,31 +8,35 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// scheduler keeps every flow where it belongs: in a fair queue, or held with a reason and a wakeup.
-// It grants nothing itself; dispatch does.
+// scheduler keeps every flow in the right state: in a fair queue, or held with a reason and a wakeup. It
+// grants nothing itself; dispatch does.
+//
+// A source's queue state is derived from the rest of the state by classify. Whatever changes a flow must
+// mark it dirty. Dirty flows are requeued together before dispatch, so that ties depend on the waiting work
+// and not on the order of the log entry's operations.
 type scheduler struct {
 	*counters
 	flows collection.Tree[flowItem]
-	// queued is the dueIndex's. It is read here for the cost of a flow's first entry.
+	// queued is dueIndex.queued, which is read here for the cost of a flow's first due entry.
 	queued entryTree
-	// dirty are the flows to be requeued, and entering their sources that enter a fair queue.
+	// dirty are the flows to requeue, and entering their sources that are about to enter a fair queue.
 	dirty    []*flow
 	entering []entrant
 	// inRound are the fair queues that are in a round.
 	inRound []*class
 	// polled means that the current dispatch serves polls.
 	polled bool
-	// turn is the lane and class that the current dispatch serves. overtaken means that a flow
-	// has entered an earlier one.
+	// turn is the lane and class that the current dispatch serves. overtaken means that a flow has entered
+	// an earlier turn.
 	turn      int
 	overtaken bool
 }
 
-func newScheduler(c *counters, line entryTree) scheduler {
-	return scheduler{counters: c, flows: collection.NewTree(flowItemLess), queued: line}
+func newScheduler(c *counters, queued entryTree) scheduler {
+	return scheduler{counters: c, flows: collection.NewTree(flowItemLess), queued: queued}
 }
 
-// markDirty marks the demand to be seated anew.
+// markDirty marks the flow for requeueDirty.
 func (s *scheduler) markDirty(f *flow) {
 	if !f.dirty {
 		f.dirty = true
@@ -40,7 +44,7 @@ func (s *scheduler) markDirty(f *flow) {
 	}
 }
 
-// markTenantDirty marks every demand of the tenant that has or wants a seat.
+// markTenantDirty marks the tenant's live flows dirty.
 func (s *scheduler) markTenantDirty(t *tenant) {
 	for _, f := range t.flows {
 		if f.live() {
@@ -57,8 +61,8 @@ func (s *scheduler) markPoolDirty(p *pool) {
 	})
 }
 
-// classify says where a source belongs, and for one that waits for tokens, when
-// they come.
+// classify returns the queue state that a source should have. If the source waits for tokens, it also
+// returns when they refill; otherwise Never.
 func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 	if !f.has(src) {
 		return notQueued, logtime.Never
@@ -67,9 +71,9 @@ func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 	u := s.headUsage(f, src)
 	why, at := t.rateReason(&u, s.t)
 	switch {
-	case t.paused() || f.lane.paused, src == fromEntries && !f.serves(): // all of paused groups
+	case t.paused() || f.lane.paused, src == fromEntries && !f.serves(): // or only paused groups have entries
 		return heldFor(Paused), logtime.Never
-	case src == fromEntries && t.pool.costlyEntries > 0 && !f.grantable(&u, s.t): // or it would hold up all behind it
+	case src == fromEntries && t.pool.costlyEntries > 0 && !f.grantable(&u, s.t): // it would block all behind it
 		return heldFor(NeverGrantable), logtime.Never
 	case why == Blocked || why == Exhausted:
 		return heldFor(why), logtime.Never
@@ -85,8 +89,8 @@ func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 	return queuedAs(f.kind()), logtime.Never
 }
 
-// shortBefore returns the head of the demand's other queue, if it came before the
-// source's own and lacks tokens of the tenant: both need them.
+// shortBefore returns the head of the flow's other waiter queue, if it arrived before this source's head
+// and lacks the tenant's tokens, which both need. Otherwise it returns nil.
 func (s *scheduler) shortBefore(f *flow, src source) *waiter {
 	own := f.headWaiter(src)
 	if own == nil {
@@ -95,7 +99,7 @@ func (s *scheduler) shortBefore(f *flow, src source) *waiter {
 	return f.shortWaiter(own.seq, s.t)
 }
 
-// headUsage returns the usage of what the source wants first.
+// headUsage returns the usage of the source's next waiter or due entry.
 func (s *scheduler) headUsage(f *flow, src source) limit.Usage {
 	if w := f.headWaiter(src); w != nil {
 		return w.Usage
@@ -106,14 +110,14 @@ func (s *scheduler) headUsage(f *flow, src source) limit.Usage {
 	return limit.Usage{Cost: 1, Category: f.track.category}
 }
 
-// firstEntry is head without a look at the wall clock. The ring must not be empty.
+// firstEntry is dispatch.head without the check of the wall clock. The ring must not be empty.
 func (s *scheduler) firstEntry(f *flow) *dueEntry {
 	first, _ := f.ring.front.ready[0].firstIn(s.queued)
 	return first.entry
 }
 
-// requeueTenant queues the tenant's flows again after a grant. Entries that were set aside wait
-// for the end of the dispatch.
+// requeueTenant requeues the tenant's flows after a grant. Skipped due entries stay out until the dispatch
+// ends.
 func (s *scheduler) requeueTenant(t *tenant) {
 	if !s.featureLevel.has(oldestBreaksTies) {
 		s.legacyRequeueTenant(t)
@@ -127,13 +131,7 @@ func (s *scheduler) requeueTenant(t *tenant) {
 	s.enqueueEntrants()
 }
 
-// Seats follow from the state: a source of demand is in an order exactly when its
-// class says so. Whatever changes a demand marks it; the marked are seated
-// together before anything is dispatched, so that their places among equals
-// depend on what waits and not on the order in which the entry's operations were
-// named.
-
-// live says whether the demand has or wants a seat.
+// live reports whether the flow has demand, or a queue state or totals that may need clearing.
 func (f *flow) live() bool {
 	for src := range sourceCount {
 		if f.row.sources[src].state != notQueued || f.has(src) {
@@ -143,21 +141,21 @@ func (f *flow) live() bool {
 	return f.row.totals.wants || f.lingers()
 }
 
-// entrant is a source that enters an order.
+// entrant is a source that is about to enter a fair queue.
 type entrant struct {
 	at     place
 	source source
 	flow   *flow
 }
 
-// requeueDirty seats the marked demands: those that enter an order by their
-// head's due or asked time, then by its place in line.
+// requeueDirty requeues the dirty flows. Sources enter a fair queue in the order of their head's due or
+// request time, then of its arrival.
 func (s *scheduler) requeueDirty() {
 	if len(s.dirty) == 0 {
 		return
 	}
 	for _, f := range s.dirty {
-		if !f.dirty { // forgotten since
+		if !f.dirty { // removed since it was marked
 			continue
 		}
 		f.dirty, f.skipped = false, false
@@ -168,14 +166,14 @@ func (s *scheduler) requeueDirty() {
 	s.dirty = s.dirty[:0]
 }
 
-// requeue seats the demand at once; within a dispatch the order of grants decides
-// who comes first among equals.
+// requeue requeues the flow immediately. Within a dispatch, the order of grants therefore breaks ties.
 func (s *scheduler) requeue(f *flow) {
 	s.reclassify(f)
 	s.enqueueEntrants()
 }
 
-// reclassify seats what of the demand is in no order, and lines up what enters one.
+// reclassify updates the queue states of the flow's sources. Those that enter a fair queue are only
+// collected; the caller must then call enqueueEntrants.
 func (s *scheduler) reclassify(f *flow) {
 	s.relinger(f)
 	for src := range sourceCount {
@@ -194,7 +192,7 @@ func (s *scheduler) reclassify(f *flow) {
 	s.updateTotals(f)
 }
 
-// enqueueEntrants seats those that enter an order.
+// enqueueEntrants adds the collected sources to their fair queues, oldest first.
 func (s *scheduler) enqueueEntrants() {
 	slices.SortFunc(s.entering, func(a, b entrant) int { return a.at.compare(b.at) })
 	for _, e := range s.entering {
@@ -206,8 +204,8 @@ func (s *scheduler) enqueueEntrants() {
 	s.entering = s.entering[:0]
 }
 
-// setState moves a source to a seat. One that enters an order gets a place behind
-// its equals; one that stays keeps its place.
+// setState changes a source's queue state and wakeup. A source that enters a fair queue goes behind those
+// with an equal tag; one that stays keeps its position.
 func (s *scheduler) setState(f *flow, src source, to queueState, wakeAt Instant) {
 	if to != f.row.sources[src].state {
 		s.dequeue(f, src)
@@ -216,7 +214,7 @@ func (s *scheduler) setState(f *flow, src source, to queueState, wakeAt Instant)
 	s.setWake(f, src, wakeAt)
 }
 
-// dequeue takes a source out of wherever it sits.
+// dequeue sets a source to notQueued, and removes it from its fair queue if it is in one.
 func (s *scheduler) dequeue(f *flow, src source) {
 	from := f.row.sources[src].state
 	if from == notQueued {
@@ -231,8 +229,7 @@ func (s *scheduler) dequeue(f *flow, src source) {
 	s.writeFlow(f).sources[src].state = notQueued
 }
 
-// dequeueAll takes every source of the demand out of its order: its tag is about
-// to change.
+// dequeueAll removes all of the flow's sources from their fair queues, before a grant changes its tag.
 func (s *scheduler) dequeueAll(f *flow) {
 	if f.row == nil {
 		return
@@ -245,7 +242,7 @@ func (s *scheduler) dequeueAll(f *flow) {
 	}
 }
 
-// enqueue seats a source that has no seat.
+// enqueue sets the queue state of a source, which must be notQueued.
 func (s *scheduler) enqueue(f *flow, src source, to queueState) {
 	if to == notQueued {
 		return
@@ -261,20 +258,20 @@ func (s *scheduler) enqueue(f *flow, src source, to queueState) {
 	s.insertPosition(f, src)
 }
 
-// insertPosition puts an ordered source at the position that its row says.
+// insertPosition inserts a queued source into its fair queue, at the position stored in its row.
 func (s *scheduler) insertPosition(f *flow, src source) {
 	k := f.row.sources[src].state.class()
 	f.class(k).Insert(f.position(src))
 	s.overtaken = s.overtaken || f.lane.turn(k) < s.turn
 }
 
-// position returns the key of an ordered source.
+// position returns a queued source's key in its fair queue.
 func (f *flow) position(src source) position {
 	own := &f.row.sources[src]
 	return position{Tag: own.key, Seq: own.seq, Flow: f, Source: src}
 }
 
-// wakeup is the place in a pool's wakeups of a source that waits for tokens.
+// wakeup is the key in pool.wakeups of a source that waits for tokens.
 type wakeup struct {
 	at     Instant
 	flow   *flow
@@ -291,8 +288,8 @@ func wakeupLess(a, b wakeup) bool {
 	return a.source < b.source
 }
 
-// wakeups are those of the source: what waits for nobody's poll is kept apart,
-// since time must move on for it.
+// wakeups returns the wakeup index for a source. Waiters have their own, because they need no poll and so
+// their wakeups count towards State.Deadline.
 func (p *pool) wakeups(src source) collection.Tree[wakeup] {
 	if src == fromWaiters || src == fromRateWaiters {
 		return p.waiterRates
@@ -300,7 +297,7 @@ func (p *pool) wakeups(src source) collection.Tree[wakeup] {
 	return p.rates
 }
 
-// setWake keeps the wakeups true; never takes the source out.
+// setWake sets a source's wakeup time. Never removes the wakeup.
 func (s *scheduler) setWake(f *flow, src source, at Instant) {
 	if at == logtime.Never {
 		at = 0
@@ -318,10 +315,10 @@ func (s *scheduler) setWake(f *flow, src source, at Instant) {
 	}
 }
 
-// wakeLimit bounds the sources woken in one entry; the next goes on.
+// wakeLimit bounds the wakeups that one log entry takes from each index; the rest carries over.
 const wakeLimit = 2000
 
-// wake marks the demands whose tokens have come.
+// wake marks the flows dirty whose tokens have refilled.
 func (s *scheduler) wake(p *pool) {
 	for _, tree := range []collection.Tree[wakeup]{p.waiterRates, p.rates} {
 		for range wakeLimit {

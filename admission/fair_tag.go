@@ -10,13 +10,12 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// Start-time fair queueing (Goyal, Vin, Cheng 1996), one instance for each track
-// and class. A grant charges the tenant's tag one unit over its weight; the
-// lowest tag goes next; the floor is the virtual time. Over any interval in
-// which two tenants have demand and are eligible, the grants by weight differ by
-// at most 1/w + 1/w'.
+// This file maintains the flows' tags for start-time fair queueing (Goyal, Vin, Cheng 1996), with one
+// instance for each track and class. A grant advances the tenant's tag by one unit divided by its weight,
+// and the lowest tag goes next. Over any interval in which two tenants of weights w and w' are queued,
+// their grants by weight differ by at most 1/w + 1/w'.
 
-// classKind says whether a tenant is within its preferred share or borrows.
+// classKind distinguishes tenants below their preferred_active from those that borrow.
 type classKind uint8
 
 const (
@@ -25,7 +24,7 @@ const (
 	classCount
 )
 
-// turn is the place of a lane's class in the order in which a dispatch serves them.
+// turn returns the index of a lane's class in the order in which a dispatch serves them.
 func (l *lane) turn(k classKind) int { return l.rank*int(classCount) + int(k) }
 
 // class is the fair queue of one class of tenants in a track.
@@ -35,7 +34,7 @@ type class struct {
 	kind classKind
 }
 
-// position is the place of one source of a flow in a fair queue.
+// position locates one source of a flow in a fair queue.
 type position = fairqueue.Position[*flow]
 
 func (f *flow) class(k classKind) *class { return &f.track.classes[k] }
@@ -43,7 +42,7 @@ func (f *flow) class(k classKind) *class { return &f.track.classes[k] }
 // laneTag is tagIn for comparing across tracks.
 func (f *flow) laneTag(k classKind) int64 { return f.class(k).Shared(f.tagIn(k)) }
 
-// tagIn returns the demand's tag as of entering the order now.
+// tagIn returns the tag that the flow would have if it entered the class's fair queue now.
 func (f *flow) tagIn(k classKind) int64 {
 	c := f.class(k)
 	if f.lane.pool.featureLevel.has(arriveAtBack) && !f.keepsTag(k) {
@@ -59,26 +58,25 @@ func (f *flow) tagIn(k classKind) int64 {
 	return tag
 }
 
-// hasQueuedWaiters says whether the demand waits in the class by more than its entries: what
-// these are moved on by is not its own then.
+// hasQueuedWaiters reports whether the flow has waiters queued in the class. If so, its tag does not follow
+// its unpolled due entries as they advance with the virtual time.
 func (f *flow) hasQueuedWaiters(k classKind) bool {
 	return f.row.sources[fromWaiters].state == queuedAs(k) || f.row.sources[fromRateWaiters].state == queuedAs(k)
 }
 
-// raiseTag brings the demand's tag up to the floor: nobody saves up while it
-// wants nothing.
+// raiseTag stores tagIn, which is at least the virtual time, so that an idle flow earns no credit.
 func (s *scheduler) raiseTag(f *flow, k classKind) {
 	if tag := f.tagIn(k); tag != f.row.tags[k] {
 		s.writeFlow(f).tags[k] = tag
 	}
 }
 
-// charge books one grant to the demand, which is in no order, and moves the
-// floor on to the tag that was served, though never past somebody's who waits.
+// charge advances the flow's tag for one grant, and raises the virtual time to the served tag, but never
+// past a flow that could be served. The flow must be out of the fair queue.
 func (s *scheduler) charge(f *flow, k classKind, amount int64) {
 	c := f.class(k)
 	tag := f.tagIn(k)
-	if f.row.credit > 0 && !f.keepsTag(k) { // nobody saves up while it is away
+	if f.row.credit > 0 && !f.keepsTag(k) { // credit lapses while the flow is idle
 		s.writeFlow(f).credit = 0
 	}
 	f.granting = false
@@ -97,7 +95,7 @@ func (s *scheduler) charge(f *flow, k classKind, amount int64) {
 	}
 }
 
-// advanceTag sets the demand's tag to an amount over its weight beyond tag.
+// advanceTag sets the flow's tag to tag + amount/weight.
 func (s *scheduler) advanceTag(f *flow, k classKind, tag, amount int64) {
 	c, row := f.class(k), s.writeFlow(f)
 	if w := f.tenant.config.weight; row.weight != w {
@@ -110,15 +108,15 @@ func (s *scheduler) advanceTag(f *flow, k classKind, tag, amount int64) {
 	}
 }
 
-// beginRound marks the class for rest. It must be called before floor or top change.
+// beginRound registers the class for endRounds. It must be called before the class's Floor or Top changes.
 func (s *scheduler) beginRound(c *class) {
 	if c.BeginRound() {
 		s.inRound = append(s.inRound, c)
 	}
 }
 
-// endRounds ends busy periods: where somebody was served or left and nobody waits any
-// more, everybody is level again.
+// endRounds ends this log entry's rounds. A fair queue that has become empty levels all its tenants, and
+// tags that have grown too large are rebased.
 func (s *scheduler) endRounds() {
 	for _, c := range s.inRound {
 		c.EndRound()
@@ -130,22 +128,23 @@ func (s *scheduler) endRounds() {
 	s.inRound = s.inRound[:0]
 }
 
-// From level 2, a tenant that arrives joins the back of the fair order. At level 1 it
-// joins at the floor, so a stream of arrivals keeps the floor from advancing and starves
-// every tenant above it. DESIGN.md derives the bound on a tenant's wait.
+// An arriving tenant joins the back of the fair queue. If it joined at the virtual time, a stream of
+// arrivals would keep that from advancing and starve every tenant above it. DESIGN.md derives the bound on
+// a tenant's wait.
 
-// keepsTag reports whether the demand is queued in the class, or left it and has not
-// missed its turn since. Otherwise it counts as arriving.
+// keepsTag reports whether the flow is queued in the class, or left it and has not missed its turn since.
+// Otherwise it counts as arriving.
 func (f *flow) keepsTag(k classKind) bool {
 	return f.row != nil && (f.class(k).Current(f.row.tags[k]) || f.granting || f.queuedIn(k))
 }
 
-// queuedIn reports whether any source of the demand is in the order of the class.
+// queuedIn reports whether any source of the flow is in the class's fair queue.
 func (f *flow) queuedIn(k classKind) bool {
 	return f.row.sources[fromEntries].state == queuedAs(k) || f.hasQueuedWaiters(k)
 }
 
-// awaitsTurn reports whether the tenant keeps a tag in a round that is still running.
+// awaitsTurn reports whether the tenant keeps a tag in a class whose virtual time is still below its
+// highest tag.
 func (t *tenant) awaitsTurn() bool {
 	for _, f := range t.flows {
 		for k := range classCount {
@@ -157,21 +156,20 @@ func (t *tenant) awaitsTurn() bool {
 	return false
 }
 
-// A track is one fair order of a lane. Each category that a bucket names has its own, and
-// all other work is in the lane's own, so work that lacks such a bucket is in nobody's way.
-// Tracks compete by their tags plus an offset, which rises while a track is idle or blocked
-// so that it earns no credit.
+// A track is a separate set of fair queues within a lane. Each category that a bucket names has one, and
+// all other work uses the lane's own, so work that lacks such a bucket blocks no other category. Tracks
+// compete by their tags plus an offset, which rises while a track is idle or blocked so that it earns no
+// credit.
 type track struct {
 	lane     *lane
 	category string
-	// index is its place in pool.tracks.
+	// index is its index in pool.tracks.
 	index   int
 	classes [classCount]class
-	// held counts the demands that are held for each reason, open those held by
-	// nothing of their tenant's own, by class.
+	// held counts the held flows by reason, and open the other flows with demand by class.
 	held [reasonCount]heldCount
 	open [classCount]openCount
-	// flows counts the registered ones.
+	// flows counts the registered flows.
 	flows int
 }
 
@@ -196,7 +194,7 @@ func (l *lane) trackOf(category string) *track {
 	return &l.track
 }
 
-// addTrack returns the category's track, made if need be.
+// addTrack returns the category's track, creating it if needed.
 func (l *lane) addTrack(category string) *track {
 	tr := l.trackOf(category)
 	if tr.category != category {
@@ -206,8 +204,8 @@ func (l *lane) addTrack(category string) *track {
 	return tr
 }
 
-// configureTracks gives each category that a bucket names a track. One that is no longer
-// named stays while it has demands.
+// configureTracks creates a track for each category that a bucket names. A track that is no longer named
+// stays while it has flows.
 func (p *pool) configureTracks(cfg *PoolPolicy) {
 	named := policy.BucketCategories(cfg)
 	for _, l := range p.lanes {
@@ -231,7 +229,8 @@ func (p *pool) indexTracks() {
 	}
 }
 
-// namedCategory returns the category if a bucket names it, and else "", which is charged the same.
+// namedCategory returns the category if a bucket names it. Otherwise it returns "", which is charged the
+// same.
 func (p *pool) namedCategory(category string) string {
 	if p.bucketCategories.Has(category) {
 		return category
@@ -239,10 +238,10 @@ func (p *pool) namedCategory(category string) string {
 	return ""
 }
 
-// oneItem is the usage of an entry of the track that has no costs.
+// oneItem returns the usage of a due entry without costs in the track.
 func (tr *track) oneItem() *limit.Usage { return &limit.Usage{Cost: 1, Category: tr.category} }
 
-// keepUp moves the lane's other tracks along after a class was served.
+// keepUp advances the offsets of the lane's other tracks after a class was served.
 func (s *scheduler) keepUp(served *class) {
 	l, k := served.lane, served.kind
 	for _, tr := range l.tracks {
@@ -252,7 +251,7 @@ func (s *scheduler) keepUp(served *class) {
 	}
 }
 
-// flowsIn yields the tenant's registered demands in a lane, one for each track.
+// flowsIn yields the tenant's registered flows in a lane, at most one for each track.
 func (t *tenant) flowsIn(l *lane) iter.Seq[*flow] {
 	return func(yield func(*flow) bool) {
 		for _, f := range t.flows {
@@ -263,8 +262,8 @@ func (t *tenant) flowsIn(l *lane) iter.Seq[*flow] {
 	}
 }
 
-// addToTotal moves the tenant's total over all tracks of the lane, and returns it. A track's
-// next turn is never before the total, so using more tracks gains a tenant nothing.
+// addToTotal adds step to the tenant's total over all tracks of the lane, and returns the total. A track's
+// next turn is never before the total, so a tenant gains nothing by using more tracks.
 func (s *scheduler) addToTotal(f *flow, k classKind, step int64) int64 {
 	total := f.lane.clocks[k]
 	for own := range f.tenant.flowsIn(f.lane) {

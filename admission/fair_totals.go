@@ -7,42 +7,42 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// heldCount counts demands that are held for one reason: all of them, and those with
-// entries.
+// This file keeps the totals of lanes and tracks up to date as flows change, so that nothing has to scan
+// the flows. It also stores demand reports.
+
+// heldCount counts the flows that are held for one reason: all of them, and those with due entries.
 type heldCount struct{ all, entries int64 }
 
-// openCount counts demands that nothing of their tenant's own holds: those that
-// need a slot, those that take tokens only, and those with entries.
+// openCount counts the flows that are queued and not held: those that need a slot, those that are
+// rate-only, and those with due entries.
 type openCount struct{ slot, rateOnly, entries int64 }
 
-// flowTotals is what of a demand is counted elsewhere: in its lane's totals and
-// depth, among the slots kept for reports, and in its tenant. It follows from the
-// demand's seats.
+// flowTotals is a flow's contribution to the totals of its track, lane and tenant. It is derived from the
+// flow's queue states.
 type flowTotals struct {
-	// wants says whether it wants anything at all, seated or about to be.
+	// wants means that it has any demand, even if that is not queued yet.
 	wants bool
-	// held is the first of the reasons that hold a part of it.
+	// held is the first reason, by precedence, for which any of its work is held.
 	held Reason
-	// open says that a part of it stands in the order of class.
+	// open means that at least one source is queued, in class.
 	open  bool
 	class classKind
-	// slot says whether some of what stands there needs a slot, entries whether some
-	// of all of it is entries.
+	// slot means that some queued work needs a slot. entries means that it has due entries, queued or held.
 	slot, entries bool
 	depth         int64
 	kept          int64
-	// due are the entries that are due, since oldest; waiting the Acquires in line.
-	// Those of paused groups count only where the demand is held as paused: with
-	// the rest, or for want of anything else.
+	// due counts the due entries, oldest is when the first came due, and waiting counts the attached
+	// waiters. Entries of paused groups count only if held is Paused: the whole flow is paused, or it has
+	// no other due entries to serve.
 	due, waiting int64
 	oldest       Wall
-	// listed is its key in lane.oldest while a part of it could be served.
+	// listed is its key in lane.oldest while it has a queued waiter or due entry.
 	listed flowAge
 	// pressing is its key in lane.pressing, if it is there.
 	pressing flowAge
 }
 
-// updateTotals counts the demand as it stands now.
+// updateTotals recomputes the flow's totals and applies the difference to its track, lane and tenant.
 func (s *scheduler) updateTotals(f *flow) {
 	was, now := f.row.totals, s.totalsOf(f)
 	if was == now {
@@ -60,7 +60,7 @@ func (s *scheduler) updateTotals(f *flow) {
 	s.noteWant(f, was.wants, now.wants)
 }
 
-// entitled is its key in lane.entitled, if it is there.
+// entitled returns the flow's key in lane.entitled, or the zero key if it does not belong there.
 func (totals *flowTotals) entitled() flowAge {
 	if totals.held == ReasonNone && totals.open && totals.slot && totals.class == entitled {
 		return totals.listed
@@ -68,7 +68,7 @@ func (totals *flowTotals) entitled() flowAge {
 	return flowAge{}
 }
 
-// relist puts a demand that is listed, or not, where it is now.
+// relist replaces a flow's key in an index. A zero key means that the flow is not listed.
 func relist(list collection.Tree[flowAge], was, now flowAge) {
 	if was == now {
 		return
@@ -81,7 +81,7 @@ func relist(list collection.Tree[flowAge], was, now flowAge) {
 	}
 }
 
-// count adds n demands that stand so to the totals of the track.
+// count adds n flows with these totals to the track's counts.
 func (tr *track) count(totals *flowTotals, n int64) {
 	switch {
 	case totals.held != ReasonNone:
@@ -148,7 +148,7 @@ func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
 	return now
 }
 
-// size returns how much the source wants.
+// size returns the source's number of due entries or waiters, or its reported backlog.
 func (f *flow) size(src source) int64 {
 	switch src {
 	case fromEntries:
@@ -159,7 +159,7 @@ func (f *flow) size(src source) int64 {
 	return f.queued[src-fromWaiters]
 }
 
-// oldest returns since when the source wants what it wants first.
+// oldest returns when the source's oldest work started to wait. Reports have no age.
 func (s *scheduler) oldest(f *flow, src source) (since Wall, ok bool) {
 	if src == fromEntries {
 		return f.oldestDue()
@@ -170,7 +170,7 @@ func (s *scheduler) oldest(f *flow, src source) (since Wall, ok bool) {
 	return 0, false
 }
 
-// flowAge is a demand's place in lane.oldest.
+// flowAge is a flow's key in lane.oldest, lane.entitled and lane.pressing.
 type flowAge struct {
 	since  Wall
 	tenant uint64
@@ -187,7 +187,7 @@ func flowAgeLess(a, b flowAge) bool {
 	return a.flow.track.category < b.flow.track.category
 }
 
-// noteWant keeps pool.wanting true.
+// noteWant updates pool.wanting when a flow gains or loses demand.
 func (s *scheduler) noteWant(f *flow, wanted, wants bool) {
 	if wants == wanted {
 		return
@@ -202,10 +202,10 @@ func (s *scheduler) noteWant(f *flow, wanted, wants bool) {
 	}
 }
 
-// defaultReportTTL is how long a report of demand holds.
+// defaultReportTTL is how long a demand report without a TTL is valid.
 const defaultReportTTL = 5 * time.Second
 
-// reportEnd is a demand's key in pool.reports.
+// reportEnd is a flow's key in pool.reports.
 type reportEnd struct {
 	at   Instant
 	flow *flow
@@ -218,7 +218,7 @@ func reportLess(a, b reportEnd) bool {
 	return flowLess(a.flow, b.flow)
 }
 
-// reportDemand notes what waits in a queue elsewhere.
+// reportDemand records the backlog of an external queue.
 func (s *State) reportDemand(op *ReportDemand) *ReportResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -233,14 +233,13 @@ func (s *State) reportDemand(op *ReportDemand) *ReportResult {
 	return &ReportResult{}
 }
 
-// report sets what is reported of the demand. One of a tenant that can't be
-// registered counts for nothing.
+// report sets the flow's reported backlog. It ignores the report if the tenant cannot be registered.
 func (s *State) report(f *flow, backlog int64, ttl time.Duration) {
 	if !f.tenant.mayRegister(f.lane, s.t) {
 		return
 	}
 	if backlog == 0 && (f.row == nil || f.row.reported == 0) {
-		return // as it was
+		return // nothing to clear
 	}
 	s.registerFlow(f)
 	until := Instant(0)
@@ -266,10 +265,10 @@ func (s *State) setReport(f *flow, backlog int64, until Instant) {
 	s.noteIdle(t)
 }
 
-// reportLimit bounds the reports that end in one entry; the next goes on.
+// reportLimit bounds a pool's reports that expire in one log entry; the rest carries over.
 const reportLimit = 2000
 
-// endReports drops the reports whose time is over.
+// endReports drops the expired reports.
 func (s *State) endReports(p *pool) {
 	for range reportLimit {
 		next, ok := p.reports.Min()

@@ -7,29 +7,30 @@ import (
 	"github.com/admitd/admit/admission/internal/fairqueue"
 )
 
+// This file implements the fairness units. With COST and TIME, a grant advances a tag by an estimate, which
+// is corrected when the actual cost or slot time is known. DESIGN.md derives the bounds.
+
 const (
-	// costUnit is what one token advances a tag of weight 1 by; a microsecond does by 1.
+	// costUnit is how far one token advances a tag of weight 1. A microsecond of slot time advances it by
+	// 1.
 	costUnit = int64(1) << 10
 	// maxFairCost keeps tags far from overflow. A greater cost counts as this.
 	maxFairCost = int64(1) << 32
-	// firstEstimate is the slot time expected where nothing has ended yet, and rateOnlyTime
-	// what a rate-only grant counts as.
+	// firstEstimate is the expected slot time before there is any sample, and rateOnlyTime the time that a
+	// rate-only grant is charged. Both are in microseconds.
 	firstEstimate = int64(time.Second / time.Microsecond)
 	rateOnlyTime  = int64(time.Millisecond / time.Microsecond)
 )
 
-// Tags start again from 0 above rebaseAt, keeping a lead of up to maxLead.
+// Tags are rebased to 0 once they exceed rebaseAt, and keep a lead of up to maxLead.
 const (
 	rebaseAt = fairqueue.MaxTag >> 2
 	maxLead  = fairqueue.MaxTag >> 5
 )
 
-// With the units COST and TIME a grant advances a tag by an estimate, which is corrected
-// when the truth is known. DESIGN.md derives the bounds.
-
 func costAmount(cost int64) int64 { return min(cost, maxFairCost) * costUnit }
 
-// amountOf returns what a grant counts as, before weights.
+// amountOf returns what a grant is charged in tag units, before the division by weight.
 func (f *flow) amountOf(spec *grantSpec, k classKind) int64 {
 	switch f.lane.pool.fairness.Unit {
 	case UnitCost:
@@ -43,7 +44,7 @@ func (f *flow) amountOf(spec *grantSpec, k classKind) int64 {
 	return fairqueue.Unit
 }
 
-// spendCredit returns what is left of an amount after what the demand was charged too much.
+// spendCredit pays an amount from the flow's credit as far as possible, and returns the rest.
 func (s *scheduler) spendCredit(f *flow, amount int64) int64 {
 	spent := min(f.row.credit, amount)
 	if spent > 0 {
@@ -87,8 +88,8 @@ func (c *counters) heldMicros(p *permitRow) int64 {
 	return int64(c.t.Sub(p.granted) / time.Microsecond)
 }
 
-// correct moves the tag that a permit was charged to. It cannot fall below the floor, so the
-// rest of a refund is kept as credit for the next grants.
+// correct adds amount, which is negative for a refund, to the tag that a permit was charged to. A tag
+// cannot fall below the virtual time, so the rest of a refund is kept as credit for the next grants.
 func (s *scheduler) correct(p *permitRow, amount int64) {
 	f, k := p.flow, entitled
 	if p.borrowed {
@@ -120,7 +121,8 @@ func (s *scheduler) correct(p *permitRow, amount int64) {
 	}
 }
 
-// configureFairness levels all tenants when the unit changes: their tags mean nothing in the new one.
+// configureFairness applies the fairness policy. A change of unit levels all tenants, because their tags
+// mean nothing in the new unit.
 func (s *scheduler) configureFairness(p *pool, cfg *PoolPolicy) {
 	was := p.fairness.Unit
 	if p.fairness = cfg.Fairness; p.fairness.Unit == was {
@@ -134,7 +136,7 @@ func (s *scheduler) configureFairness(p *pool, cfg *PoolPolicy) {
 			}
 		}
 	}
-	//unordered: each demand is reset by itself
+	//unordered: each flow is reset independently
 	for _, t := range p.tenants.Unordered() {
 		for _, f := range t.flows {
 			row := s.writeFlow(f)
@@ -143,12 +145,12 @@ func (s *scheduler) configureFairness(p *pool, cfg *PoolPolicy) {
 	}
 }
 
-// rebase moves the virtual times of a lane's class to 0, and cuts every lead over them to at most lead.
+// rebase moves the virtual times of a lane's class to 0, and caps each tag's lead over them at lead.
 func (s *scheduler) rebase(l *lane, k classKind, lead int64) {
 	for _, tr := range l.tracks {
 		tr.classes[k].Clear()
 	}
-	//unordered: each flow keeps its own key and place among equals
+	//unordered: each flow keeps its own key and sequence number
 	for _, t := range l.pool.tenants.Unordered() {
 		for f := range t.flowsIn(l) {
 			c, row := f.class(k), s.writeFlow(f)

@@ -8,9 +8,11 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// updateYields decides, once for each entry, which lanes take nothing new for the
-// sake of those above them. asks are this entry's; those that would wait count as
-// waiting.
+// This file implements yields: a lane stops granting while the backlog of the lanes above it is too deep or
+// too old.
+
+// updateYields decides, once per log entry, which lanes yield. Pending Acquires that are willing to wait
+// count as backlog.
 func (s *State) updateYields(p *pool, acquires []*pendingAcquire) {
 	if !p.yields {
 		return
@@ -24,8 +26,8 @@ func (s *State) updateYields(p *pool, acquires []*pendingAcquire) {
 	}
 }
 
-// yieldStale says whether an entry of that moment would decide otherwise on some
-// lane: what was above it may be gone since the last one, or have come.
+// yieldStale reports whether a log entry at that instant would start or end a yield, because the backlog
+// above a lane has changed since the last one.
 func (p *pool) yieldStale(now Instant, w Wall) bool {
 	if !p.yields {
 		return false
@@ -38,8 +40,8 @@ func (p *pool) yieldStale(now Instant, w Wall) bool {
 	return false
 }
 
-// shouldYield reports whether the lane yields to the backlog of the lanes above it and
-// to fresh more requests for them.
+// shouldYield reports whether the lane yields to the backlog of the lanes above it, plus fresh new requests
+// for those lanes.
 func (l *lane) shouldYield(fresh int64, now Instant, w Wall) bool {
 	above := l.pool.lanes[:l.rank]
 	depth, age := fresh, time.Duration(0)
@@ -58,7 +60,7 @@ func (l *lane) shouldYield(fresh int64, now Instant, w Wall) bool {
 	return nextYield(l.yield, l.yielding, depth, age)
 }
 
-// freshDepths returns, by lane rank, how many of the asks count as waiting.
+// freshDepths returns, by lane rank, how many of the pending Acquires count as backlog.
 func (s *State) freshDepths(p *pool, acquires []*pendingAcquire) []int64 {
 	fresh := make([]int64, len(p.lanes))
 	counted := map[flowName]int64{}
@@ -76,12 +78,12 @@ func (s *State) freshDepths(p *pool, acquires []*pendingAcquire) []int64 {
 	return fresh
 }
 
-// setYield gives the lane its marks. One that has none does not yield.
+// setYield sets the lane's yield thresholds. A lane without any stops yielding.
 func (l *lane) setYield(y *YieldPolicy) {
 	l.yield, l.yielding = y, l.yielding && y != nil
 }
 
-// serviceable says whether nothing of the tenant's own holds the ask.
+// serviceable reports whether the request is free of pauses and of its tenant's own limits.
 func (s *State) serviceable(a *pendingAcquire) bool {
 	t := a.flow.tenant
 	u := a.op.usage()
@@ -95,8 +97,8 @@ func (s *State) serviceable(a *pendingAcquire) bool {
 		!live && !done && !t.lockBusy(a.op.LockKey, s.seq+1)
 }
 
-// nextYield says whether a lane yields, given whether it did and what waits above:
-// between the marks it goes on as it did.
+// nextYield reports whether a lane yields, given the depth and age of the backlog above it. Between the
+// start and resume thresholds it keeps its state.
 func nextYield(y *YieldPolicy, yielding bool, depth int64, age time.Duration) bool {
 	if y.Above != Absent && depth > y.Above || y.AboveAge > 0 && age > y.AboveAge {
 		return true
@@ -105,8 +107,8 @@ func nextYield(y *YieldPolicy, yielding bool, depth int64, age time.Duration) bo
 	return yielding && !low
 }
 
-// From level 2, a lane does not yield to backlog that a tenant's own limits hold back:
-// stopping the lane would not get that backlog served any sooner.
+// A lane does not yield to backlog that a tenant's own limits hold back, because stopping the lane would
+// not get that backlog served any sooner.
 
 const (
 	// yieldScanLimit bounds the tenants of a lane whose limits one yield decision
@@ -130,8 +132,8 @@ func (l *lane) admissibleDepth(mark int64, now Instant) int64 {
 	return depth + unexamined
 }
 
-// admissible returns how much of the demand its tenant's own limits would admit now.
-// Every waiter is assumed to cost as much as the first.
+// admissible returns how much of the flow's demand its tenant's own limits would admit now. Every waiter is
+// assumed to cost as much as the first.
 func (f *flow) admissible(now Instant) int64 {
 	if f.row == nil {
 		return 0
@@ -195,7 +197,7 @@ func (l *lane) uncappedAge(w Wall) time.Duration {
 	return 0
 }
 
-// pressingKey returns the demand's key in lane.pressing, given its key in lane.oldest.
+// pressingKey returns the flow's key in lane.pressing, given its key in lane.oldest.
 func (f *flow) pressingKey(listed flowAge) flowAge {
 	if listed.flow == nil {
 		return flowAge{ageless, f.tenant.num, f}
@@ -204,8 +206,8 @@ func (f *flow) pressingKey(listed flowAge) flowAge {
 	return listed
 }
 
-// noteUncapped restarts the demand's age if a limit of its tenant held a source that is
-// about to enter the order.
+// noteUncapped restarts the flow's age if a limit of its tenant held a source that is about to enter the
+// fair queue.
 func (s *scheduler) noteUncapped(f *flow, src source) {
 	why := f.row.sources[src].state.reason()
 	if p := f.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && why != ReasonNone && why != Paused {

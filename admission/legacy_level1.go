@@ -5,7 +5,8 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// These functions replay logs of feature level 1. Each is reached when a rule does not apply.
+// These functions keep the behaviour of feature level 1, so that its logs replay to the same results. Each
+// legacy function is called when a rule of feature_level.go does not apply.
 
 // legacyThrottle is throttle without throttleAllBuckets.
 func (s *State) legacyThrottle(p *permitRow, op *Release) *Error {
@@ -21,8 +22,8 @@ func (s *State) legacyThrottle(p *permitRow, op *Release) *Error {
 	return &Error{Reason: InvalidField, Field: "bucket", Message: "must be named: the pool does not have exactly one POOL bucket that the permit charged"}
 }
 
-// legacyAhead is ahead without evictDespiteTags. Arrivals start at the floor, so forgetting a
-// tag above it would move the tenant forward.
+// legacyAhead is ahead without evictDespiteTags. Arrivals start at the virtual time, so dropping a tag
+// above it would move the tenant forward.
 func (t *tenant) legacyAhead() bool {
 	for _, f := range t.flows {
 		for k := range classCount {
