@@ -7,11 +7,11 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// permits stores the permits of all pools, live or recently ended, and finds them by token.
+// permitTable stores the permits of all pools, live or recently ended, and finds them by permit token.
 type permitTable struct {
 	*counters
 	live collection.Tree[permitItem]
-	// parts are the entries' parts of batch permits.
+	// parts has one item for each due entry that a batch permit holds.
 	parts collection.Tree[partItem]
 	ended collection.Tree[endedItem]
 	nodes collection.Tree[nodeHolding]
@@ -24,7 +24,7 @@ func newPermitTable(c *counters) permitTable {
 	}
 }
 
-// permitKey is where in the log a permit was granted.
+// permitKey identifies a permit by where in the log it was granted.
 type permitKey struct {
 	index    uint64
 	position uint32
@@ -43,7 +43,7 @@ func (t Token) key() permitKey { return permitKey{t.Index, t.Position} }
 type permitRow struct {
 	version   uint32
 	cancelled bool
-	// generation finds the buckets that charged the permit.
+	// generation identifies the buckets that charged the permit.
 	generation limit.Generation
 	token      Token
 	fence      int64
@@ -53,30 +53,30 @@ type permitRow struct {
 	expires Instant
 	ttl     time.Duration
 	limit.Usage
-	// billed is the slot time that its tag has been charged, where billedUnit is UnitTime.
+	// billed is the slot time in microseconds that its tag has been charged, if billedUnit is UnitTime.
 	billed     int64
 	billedUnit FairnessUnit
-	// entry is the key of the claimed entry, or empty, and letter which of its
-	// occurrences.
+	// entry is the key of the claimed due entry, or empty. occurrence identifies which run of it is
+	// claimed.
 	entry      string
 	occurrence uint64
 	worker     string
-	// node is whose part of the tenant's permits it counts in, or empty.
+	// node is the node whose share of the tenant's permits it counts against, or empty.
 	node string
-	// lock and job are the keys that it holds, or empty.
+	// lock and job are the lock key and dedupe key that it holds, or empty.
 	lock, job string
-	// uncounted says that it holds no slot; slot is the one that it holds.
+	// uncounted means that it holds no slot. Otherwise slot is its item in flow.slots.
 	uncounted bool
 	slot      *slot
 	borrowed  bool
-	// batch says that its entries are in parts of it.
+	// batch means that its due entries are in permitTable.parts.
 	batch bool
-	// shareAsked makes it a share of the sidecar that worker names: the tokens it asked for,
-	// of which it holds cost. 0 for all others.
+	// shareAsked is 0 unless the permit is a token share of the sidecar named by worker. Then it is the
+	// number of tokens requested, and Cost the number granted.
 	shareAsked int64
 }
 
-// permitItem keys a permit in State.permits.
+// permitItem is a permit's item in permitTable.live.
 type permitItem struct {
 	permitKey
 	row *permitRow
@@ -84,8 +84,8 @@ type permitItem struct {
 
 func permitLess(a, b permitItem) bool { return a.less(b.permitKey) }
 
-// expiry is a permit's key in pool.expiries; of a share in pool.shares and
-// tenant.shares; and if it holds a slot in lane.slots.
+// expiry is a permit's key in the indexes by expiry: pool.expiries, lane.slots if it holds a slot,
+// lock.permits if it holds a lock, and pool.shares and tenant.shares if it is a token share.
 type expiry struct {
 	at     Instant
 	permit permitKey
@@ -100,17 +100,17 @@ func expiryLess(a, b expiry) bool {
 
 func (p *permitRow) expiry() expiry { return expiry{p.expires, p.token.key()} }
 
-// slot is one that a permit holds.
+// slot is a permit's item in flow.slots.
 type slot struct {
 	ends  Instant
-	index int // in demand.slots
+	index int // in the heap
 }
 
 func (s *slot) Before(o *slot) bool { return s.ends < o.ends }
 func (s *slot) SetIndex(index int)  { s.index = index }
 
-// lease returns the lease clock: cluster time less the gaps in which nobody led,
-// so that no holder pays for time in which it could not renew.
+// lease returns the lease clock: cluster time minus the gaps without a leader, so that a permit does not
+// run down while its holder cannot renew.
 func (c *counters) lease() Instant { return c.t.Add(-c.leaseOffset) }
 
 // get returns the live permit, or nil.
@@ -119,7 +119,8 @@ func (pt *permitTable) get(k permitKey) *permitRow {
 	return found.row
 }
 
-// writePermit returns the permit for writing.
+// writePermit returns the permit for writing. That is a copy if a snapshot may hold p, so the caller must
+// use the result from then on.
 func (pt *permitTable) writePermit(p *permitRow) *permitRow {
 	if p.version == pt.version {
 		return p
@@ -130,7 +131,8 @@ func (pt *permitTable) writePermit(p *permitRow) *permitRow {
 	return &row
 }
 
-// addExpiry uses Load, which is Set without a search for what comes last, as most do.
+// addExpiry adds the permit to the indexes by expiry. It uses Load, which is a faster Set for a key that
+// sorts last, as most new expiries do.
 func (pt *permitTable) addExpiry(p *permitRow) {
 	p.flow.tenant.pool.expiries.Load(p.expiry())
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
@@ -176,7 +178,7 @@ func (pt *permitTable) view(p *permitRow, now Instant) Permit {
 	return v
 }
 
-// viewOf returns what a claim holds as its holder sees it.
+// viewOf is view for a permit or a part of a batch permit.
 func (pt *permitTable) viewOf(ref permitRef, now Instant) Permit {
 	v := pt.view(ref.permit, now)
 	if ref.part != nil {

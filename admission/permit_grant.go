@@ -7,7 +7,9 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// grantSpec is what a grant is to be like.
+// This file creates permits, and keeps the counts of what is in use as permits are added and removed.
+
+// grantSpec describes the permit to grant.
 type grantSpec struct {
 	limit.Usage
 	ttl        time.Duration
@@ -17,13 +19,13 @@ type grantSpec struct {
 	occurrence uint64
 	node       string
 	lock, job  string
-	// rateOnly says that it takes tokens only; there is a permit to settle by only
-	// if settle says so.
+	// rateOnly means that it takes tokens but no slot. Its permit is then stored only if settle is set, so
+	// that the cost can be settled later.
 	rateOnly, settle bool
 }
 
-// grant charges everything and creates the permit. The demand must not be in an
-// order, and whatever it consults must have been tested.
+// grant charges the buckets and the tag, and creates the permit. The caller must have checked every limit
+// and removed the flow from the fair queue.
 func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	s.registerFlow(f)
 	kind := f.kind()
@@ -50,7 +52,7 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	return p
 }
 
-// newPermit makes a permit that nothing was charged for.
+// newPermit builds a permit without charging or storing it.
 func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
 	pt.grants++
 	pt.positions++
@@ -67,7 +69,7 @@ func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
 	}
 }
 
-// fenceBits is where a fence's epoch begins.
+// fenceBits is the number of low bits of a fence that count grants. The epoch is above them.
 const fenceBits = 48
 
 // takeTokens charges every bucket that applies to the usage.
@@ -79,8 +81,8 @@ func (s *State) takeTokens(f *flow, u *limit.Usage) {
 	}
 }
 
-// insertPermit enters a live permit into the state. What is in use is counted here and in
-// drop, nowhere else.
+// insertPermit adds a live permit to the state. Only it and removePermit change the counts of permits in
+// use.
 func (s *State) insertPermit(p *permitRow) {
 	s.permits.live.Load(permitItem{p.token.key(), p})
 	s.permits.addExpiry(p)
@@ -93,7 +95,7 @@ func (s *State) insertPermit(p *permitRow) {
 	s.setIdle(t, 0, false)
 }
 
-// removePermit takes a permit out of the state, with its job done or not.
+// removePermit removes a permit from the state. done records its dedupe key as done.
 func (s *State) removePermit(p *permitRow, done bool) {
 	s.permits.live.Delete(permitItem{permitKey: p.token.key()})
 	s.permits.removeExpiry(p)

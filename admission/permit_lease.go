@@ -2,7 +2,9 @@ package admission
 
 import "time"
 
-// renew extends permits, each on its own.
+// This file renews, releases and expires permits, and remembers the ones that ended recently.
+
+// renew extends each of the permits independently.
 func (s *State) renew(op *Renew) *RenewResult {
 	res := &RenewResult{Renewals: make([]Renewal, len(op.Tokens))}
 	for i, token := range op.Tokens {
@@ -15,8 +17,8 @@ func (s *State) renew(op *Renew) *RenewResult {
 	return res
 }
 
-// renewOne extends one permit: of a batch, with whichever part is named. A share is never
-// extended: tokens that are held do not refill.
+// renewOne extends one permit. Renewing any part of a batch extends the whole permit. A token share is
+// never extended, because leased tokens do not refill.
 func (s *State) renewOne(ref permitRef, token Token, ttl time.Duration) Renewal {
 	p := ref.permit
 	switch {
@@ -40,8 +42,8 @@ func (s *State) renewOne(ref permitRef, token Token, ttl time.Duration) Renewal 
 	return Renewal{Result: LeaseRenewed, ExpiresIn: p.expires.Sub(s.lease())}
 }
 
-// release gives a permit back: its tokens are settled, a refusing provider's
-// bucket pauses, its entry goes on as the outcome says, and its slot is free.
+// release ends a permit: it pauses the buckets of a provider that throttled, settles the cost, applies the
+// outcome to the claimed due entry, and frees the slot.
 func (s *State) release(op *Release) *ReleaseResult {
 	ref := s.permits.lookup(op.Token)
 	p := ref.permit
@@ -80,12 +82,12 @@ func (c *counters) tenantOnly(op *Release) bool {
 	return op.TenantOnly && c.featureLevel.has(tenantOnlyReleases)
 }
 
-// MaxExpiries bounds the permits that end by themselves in one log entry; the
-// next goes on. Until then they still count, which only admits less.
+// MaxExpiries bounds the permits that expire in one log entry; the rest carries over. Until then they still
+// count as live, which can only reduce admissions.
 const MaxExpiries = 1000
 
-// expire ends permits whose time is up, oldest first. The attempt is spent; what
-// comes of the entry counts from when the permit ended.
+// expire ends expired permits, earliest first, and returns the remaining budget. An expired claim uses up
+// an attempt, and its entry's next run is timed from the expiry, not from this sweep.
 func (s *State) expire(p *pool, budget int) int {
 	for budget > 0 {
 		next, ok := p.expiries.Min()
@@ -97,21 +99,21 @@ func (s *State) expire(p *pool, budget int) int {
 	return budget
 }
 
-// endRef ends what was held, with its job done or not. The permit ends with its
-// last part.
+// endRef ends a permit or one part of a batch permit, which ends with its last part. done is as in
+// removePermit.
 func (s *State) endRef(ref permitRef, done bool) {
 	if ref.part != nil {
 		s.permits.parts.Delete(partItem{permitKey: ref.part.token.key()})
 		if s.permits.firstPart(ref.permit) != nil {
-			s.fair.markTenantDirty(ref.permit.flow.tenant) // what was told may have moved its buckets
+			s.fair.markTenantDirty(ref.permit.flow.tenant) // the release may have changed its buckets
 			return
 		}
 	}
 	s.removePermit(ref.permit, done)
 }
 
-// expirePermit ends a permit by itself, with all its parts, and returns how many entries
-// it held.
+// expirePermit expires a permit with all its parts. It returns the number of parts, or 1 if it is not a
+// batch.
 func (s *State) expirePermit(p *permitRow) int {
 	ended := s.w.Add(-s.lease().Sub(p.expires))
 	p.flow.tenant.pool.expired++
@@ -135,7 +137,7 @@ func (s *State) expirePermit(p *permitRow) int {
 	}
 }
 
-// endedRow is a released or expired permit, remembered so that a late call learns of it.
+// endedRow is a released or expired permit, remembered so that a late call gets an accurate response.
 type endedRow struct {
 	token   Token
 	pool    *pool
@@ -145,7 +147,7 @@ type endedRow struct {
 	expired bool
 }
 
-// endedItem keys an ended permit in State.ended.
+// endedItem is an ended permit's item in permitTable.ended.
 type endedItem struct {
 	permitKey
 	row *endedRow
@@ -153,7 +155,7 @@ type endedItem struct {
 
 func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
 
-// remember keeps a permit that just ended.
+// remember records a permit that has just ended, and drops the oldest beyond limits.ended_permits.
 func (pt *permitTable) remember(ref permitRef, expired bool) {
 	pt.seq++
 	t := ref.permit.flow.tenant

@@ -8,9 +8,10 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// Token names a permit. Index and Position are where in the log it was granted;
-// Nonce keeps it from being guessed; Epoch tells permits of before a restore
-// from backup.
+// This file defines permit tokens and resolves them to a permit or to one part of a batch permit.
+
+// Token identifies a permit. Index and Position are where in the log it was granted. Nonce keeps it from
+// being guessed, and Epoch distinguishes permits from before a restore from backup.
 type Token struct {
 	Epoch    uint16
 	Index    uint64
@@ -36,13 +37,13 @@ func (t Token) String() string {
 
 var errToken = errors.New("not a permit's token")
 
-// ParseToken reads the printable form.
+// ParseToken parses the form that Token.String returns.
 func ParseToken(s string) (Token, error) {
 	if len(s) != base64.RawURLEncoding.EncodedLen(tokenBytes) {
 		return Token{}, errToken
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
-	if err != nil || len(b) != tokenBytes || b[0] != tokenVersion { // line breaks don't count in base64
+	if err != nil || len(b) != tokenBytes || b[0] != tokenVersion { // the decoder skips line breaks
 		return Token{}, errToken
 	}
 	return Token{
@@ -53,19 +54,19 @@ func ParseToken(s string) (Token, error) {
 	}, nil
 }
 
-// partRow is one entry's part of a batch's permit.
+// partRow is one due entry's part of a batch permit.
 type partRow struct {
 	version   uint32
 	cancelled bool
 	token     Token
 	fence     int64
 	permit    permitKey
-	// entry is the key of the claimed entry, and letter which of its occurrences.
+	// entry and occurrence are as in permitRow.
 	entry      string
 	occurrence uint64
 }
 
-// partItem keys a part in State.parts.
+// partItem is a part's item in permitTable.parts.
 type partItem struct {
 	permitKey
 	row *partRow
@@ -79,7 +80,7 @@ func (pt *permitTable) part(k permitKey) *partRow {
 	return found.row
 }
 
-// firstPart returns the first part of a batch's permit, or nil if none is left.
+// firstPart returns the first part of a batch permit, or nil if none is left.
 func (pt *permitTable) firstPart(p *permitRow) (first *partRow) {
 	key := p.token.key()
 	collection.Ascend(pt.parts, partItem{permitKey: key}, func(i partItem) bool {
@@ -91,14 +92,14 @@ func (pt *permitTable) firstPart(p *permitRow) (first *partRow) {
 	return first
 }
 
-// permitRef is what a token names: a permit, or a part of a batch's.
+// permitRef is what a permit token refers to: a permit, or a part of a batch permit.
 type permitRef struct {
-	permit *permitRow // nil if it names nothing that lives
-	part   *partRow   // nil if it names the whole
+	permit *permitRow // nil if no live permit matches
+	part   *partRow   // nil unless the permit is a batch
 }
 
-// lookup returns what the token names. Nobody is given the token of a batch's
-// permit: it names nothing.
+// lookup resolves a permit token. A batch permit's own token is never given to a caller, and matches
+// nothing.
 func (pt *permitTable) lookup(t Token) permitRef {
 	if p := pt.get(t.key()); p != nil && p.token == t && !p.batch {
 		return permitRef{permit: p}
@@ -137,7 +138,7 @@ func (ref permitRef) cancelled() bool {
 	return ref.permit.cancelled
 }
 
-// cancel marks a claim whose entry is gone. It keeps its slot.
+// cancel marks a claim whose due entry was removed. The claim keeps its slot.
 func (pt *permitTable) cancel(claim permitKey) {
 	if p := pt.get(claim); p != nil {
 		pt.writePermit(p).cancelled = true
@@ -150,7 +151,7 @@ func (pt *permitTable) cancel(claim permitKey) {
 	}
 }
 
-// claimOn returns under what the entry is claimed.
+// claimOn returns the permit or part that has claimed the due entry.
 func (pt *permitTable) claimOn(e *dueEntry) permitRef {
 	if part := pt.part(e.claim); part != nil {
 		return permitRef{pt.get(part.permit), part}

@@ -9,7 +9,7 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// pool is a capacity domain: everything that a decision consults lives in it.
+// pool is an independent capacity domain. It has everything that a decision reads.
 type pool struct {
 	name string
 	num  uint32
@@ -44,7 +44,7 @@ type poolConfig struct {
 	limits                       LimitsPolicy
 	fairness                     FairnessPolicy
 	categories                   map[string]*lane
-	// bucketCategories are those that any bucket names.
+	// bucketCategories are the categories that any bucket names.
 	bucketCategories Names
 	defaults         *tenantConfig
 	overrides        map[string]*tenantConfig
@@ -54,31 +54,31 @@ type poolConfig struct {
 	// draining means that the policy no longer has the pool. It is removed once it is empty.
 	draining bool
 	shadow   bool
-	yields   bool // some lane does
+	yields   bool // some lane has a yield policy
 }
 
 // poolTenants indexes a pool's tenants.
 type poolTenants struct {
 	tenants          collection.Map[string, *tenant]
 	named            collection.Tree[*tenant] // by ID
-	runtimeOverrides map[string]*overrideRow  // runtime overrides
-	// unconfigured counts the tenants without an override, except spare ones.
+	runtimeOverrides map[string]*overrideRow  // by tenant ID
+	// unconfigured counts the tenants without an override, except evictable ones.
 	unconfigured int64
 	// newTenants enforces limits.new_tenants_per_second.
 	newTenants limit.Single
-	idle       collection.Tree[idleKey] // tenants that want and hold nothing, by when to check them
-	evictable  collection.Tree[idleKey] // tenants that are equal to new ones, by since when
+	idle       collection.Tree[idleKey] // tenants without work or permits, by when to check them
+	evictable  collection.Tree[idleKey] // tenants that are equal to new ones, oldest first
 }
 
 // poolPermits indexes and counts a pool's permits.
 type poolPermits struct {
 	active int64
-	// debt is by how much permits exceed the caps of their tenants.
+	// debt is the total of tenant.debt.
 	debt int64
 	// expired counts the permits that have expired so far.
 	expired  int64
 	expiries collection.Tree[expiry]     // live permits by expiry on the lease clock
-	shares   collection.Tree[expiry]     // those of them that are token leases
+	shares   collection.Tree[expiry]     // the live permits that are token shares
 	ended    collection.Queue[*endedRow] // oldest first
 	locks    collection.Map[lockName, *lock]
 	jobs     collection.Map[jobName, *job]
@@ -88,9 +88,10 @@ type poolPermits struct {
 // poolFlows indexes a pool's flows by what will next change them.
 type poolFlows struct {
 	wanting collection.Tree[wantKey] // tenants with demand, in the order of their hash
-	// rates are the entries and reports that wait for their tenant's tokens, and waiterRates the waiters.
+	// rates has the wakeups of due entries and reports that wait for their tenant's tokens, and waiterRates
+	// those of waiters.
 	rates, waiterRates collection.Tree[wakeup]
-	lingering          collection.Tree[lingerEnd] // flows whose entries wait for a whole batch
+	lingering          collection.Tree[lingerEnd] // flows whose due entries wait for a full batch
 	reports            collection.Tree[reportEnd] // flows with a report, by when it ends
 	// pending are the Acquires of a dispatch, by rank; empty otherwise.
 	pending []pendingQueues
@@ -103,9 +104,9 @@ type poolFlows struct {
 // poolWaiters indexes and counts a pool's queued Acquires.
 type poolWaiters struct {
 	waiting     int64
-	mostWaiting peak // of any tenant
+	mostWaiting peak // the highest count of any tenant
 	deadlines   collection.Tree[deadline]
-	// parked are the waiters that wait for a KEY bucket, by when its tokens come.
+	// parked are the waiters that wait for a KEY bucket, by when its tokens refill.
 	parked         collection.Tree[deadline]
 	parkedByTenant collection.Tree[waiterCost]
 	// waiterCosts indexes the waiters by cost; nil unless a bucket can be exhausted. charged are
@@ -116,13 +117,13 @@ type poolWaiters struct {
 
 // poolEntries indexes and counts a pool's due entries.
 type poolEntries struct {
-	entries     int64 // dead ones included
-	mostEntries peak  // of any tenant
+	entries     int64 // including dead letters
+	mostEntries peak  // the highest count of any tenant
 	// costlyEntries counts those with costs, and dedupeEntries those scheduled with dedupe.
 	costlyEntries, dedupeEntries int64
 	categoryUse                  map[string]int64
-	entryDeadlines               collection.Tree[entryDeadline] // of queued ones
-	deadLetters                  collection.Tree[deadKey]       // dead letters, oldest first
+	entryDeadlines               collection.Tree[entryDeadline] // of queued entries
+	deadLetters                  collection.Tree[deadKey]       // oldest first
 	pausedGroups                 int64
 	// swept counts the dead letters that were dropped for their age or number, and skipped the
 	// boundaries of recurring entries that never ran.

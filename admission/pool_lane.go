@@ -2,8 +2,8 @@ package admission
 
 import "github.com/admitd/admit/admission/internal/collection"
 
-// lane is a strict priority class of a pool. Its identity outlives policies;
-// its rank need not.
+// lane is a strict priority class of a pool. The pointer is stable across policy changes, but its rank can
+// change.
 type lane struct {
 	pool        *pool
 	name        string
@@ -13,27 +13,27 @@ type lane struct {
 	cycleLimit  int64   // 0: none
 	batch       BatchPolicy
 	paused      bool
-	draining    bool // as for pools
+	draining    bool // see poolConfig.draining
 	active      int64
-	borrowed    int64 // of those
-	permits     int64 // those that hold no slot included
-	entries     int64 // dead ones included
+	borrowed    int64 // the part of active that is borrowed
+	permits     int64 // including those that hold no slot
+	entries     int64 // including dead letters
 	waiters     int64
 
-	// track is the lane's own, and the first of tracks. clocks are by class.
+	// track is the lane's own track, and the first of tracks. clocks has the virtual time that the tracks
+	// share, by class.
 	track
 	tracks []*track
 	clocks [classCount]int64
-	// depth counts what could be served, and kept the slots that stay free for
-	// what is reported.
+	// depth counts the queued work, and kept the slots that are reserved for reported demand.
 	depth, kept int64
-	// oldest are the demands that could be served, by since when, entitled those of them
-	// that want slots to which they are entitled.
+	// oldest indexes the queued flows by age. entitled has those of them that need a slot and are entitled
+	// to it.
 	oldest, entitled collection.Tree[flowAge]
 
 	yield    *YieldPolicy
 	yielding bool
-	// pressing are the demands that lower lanes may yield to, by the start of their age.
+	// pressing indexes the flows that lower lanes may yield to, by the start of their age.
 	pressing collection.Tree[flowAge]
 
 	slots    collection.Tree[expiry] // permits that hold a slot, by expiry
@@ -51,13 +51,11 @@ func newLane(p *pool, name string) *lane {
 	return l
 }
 
-// slotFor says whether a slot is free for the lane's class: there is one, and it
-// is not kept for what is reported of higher lanes or, where it would be
-// borrowed, of this one.
+// slotFor reports whether the lane's class can take a slot: one is free, and it is not reserved for the
+// reported demand of a higher lane or, for a borrower, of this lane.
 func (l *lane) slotFor(k classKind) bool { return l.slotFree() && !l.reclaimed(k) }
 
-// reclaimed says whether all free slots are kept for demand that is entitled to
-// them.
+// reclaimed reports whether all free slots are reserved for reported demand of entitled tenants.
 func (l *lane) reclaimed(k classKind) bool {
 	p := l.pool
 	if p.maxActive == 0 {
@@ -67,7 +65,7 @@ func (l *lane) reclaimed(k classKind) bool {
 	return kept > 0 && p.maxActive-p.active <= kept
 }
 
-// keptFor counts the slots that are kept from the lane's class.
+// keptFor counts the reserved slots that the lane's class cannot use.
 func (p *pool) keptFor(l *lane, k classKind) int64 {
 	kept := int64(0)
 	for _, above := range p.lanes[:l.rank] {
@@ -79,8 +77,8 @@ func (p *pool) keptFor(l *lane, k classKind) int64 {
 	return kept
 }
 
-// slotFree says whether the pool and the lanes' reserves have room for one more
-// permit of l: the lanes from any rank down leave their part together.
+// slotFree reports whether max_active and leave_slots allow one more permit in the lane. A lane's
+// leave_slots applies to it and all lower lanes together.
 func (l *lane) slotFree() bool {
 	p := l.pool
 	if p.maxActive == 0 {
@@ -97,9 +95,8 @@ func (l *lane) slotFree() bool {
 	return true
 }
 
-// shareAllowance returns what of one of the pool's limits the lane may fill: the top lane
-// all, the others a tenth less, so that a flood below never shuts out what is
-// urgent.
+// allowance returns how much of a pool's memory limit the lane may use: all of it for the top lane and 90%
+// for the others, so that a flood of low-priority work never shuts out urgent work.
 func (l *lane) allowance(limit int64) int64 {
 	if l.rank == 0 {
 		return limit
@@ -107,8 +104,7 @@ func (l *lane) allowance(limit int64) int64 {
 	return limit - limit/10
 }
 
-// memoryLimit is one of the limits of what the pool may hold, for one thing more of the
-// lane.
+// memoryLimit describes one of the pool's memory limits, for a request of one more item in the lane.
 func (l *lane) memoryLimit(name string, scope Scope, capacity, used int64) Limit {
 	return Limit{Name: name, Scope: scope, Capacity: capacity, Used: used, Asked: 1, Reserve: capacity - l.allowance(capacity)}
 }

@@ -7,26 +7,26 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// tenant is a unit of fairness in a pool. Its identity is stable while it is
-// known; what is replicated of it stands in row.
+// tenant is the unit of fairness in a pool. The pointer is stable while the tenant is registered. Its
+// replicated part is in row.
 type tenant struct {
 	pool *pool
 	id   string
 	num  uint64
 	hash uint32
-	row  *tenantRow // nil while only looked at, see pool.tenant
+	row  *tenantRow // nil until registered; see pool.tenant
 
 	config  *tenantConfig
-	flows   []*flow // in the order of their lanes' names
+	flows   []*flow // sorted by lane name, then category
 	active  int64
-	permits int64 // those that hold no slot included
-	entries int64 // dead ones included
-	waiting int64 // Acquires in line
-	reports int64 // live reports of demand
-	wanting int   // demands with a seat
-	// pausedGroups counts its rows in State.pausedGroups.
+	permits int64 // including those that hold no slot
+	entries int64 // including dead letters
+	waiting int64 // waiters
+	reports int64 // live demand reports
+	wanting int   // flows with demand
+	// pausedGroups counts its rows in dueIndex.pausedGroups.
 	pausedGroups int
-	// shares are its live permits that are shares of sidecars, nil while there are none.
+	// shares are its live permits that are token shares, or nil if there are none.
 	shares collection.Tree[expiry]
 }
 
@@ -38,11 +38,11 @@ type tenantRow struct {
 	evictable bool
 	*tenant
 	account limit.Account
-	// idleAt is its key in pool.idle or pool.spare, or 0 when it is in neither.
+	// idleAt is its key in pool.idle or pool.evictable, or 0 if it is in neither.
 	idleAt Instant
 }
 
-// tenantItem keys a tenant in State.tenants.
+// tenantItem is a tenant's item in State.tenants.
 type tenantItem struct {
 	num uint64
 	row *tenantRow
@@ -50,10 +50,10 @@ type tenantItem struct {
 
 func tenantLess(a, b tenantItem) bool { return a.num < b.num }
 
-// wantKey is a tenant's place in pool.wanting.
+// wantKey is a tenant's key in pool.wanting.
 type wantKey struct {
 	hash   uint32
-	tenant *tenant // nil: before all of that hash
+	tenant *tenant // nil sorts before all tenants with that hash
 }
 
 func (t *tenant) wantKey() wantKey { return wantKey{t.hash, t} }
@@ -73,8 +73,8 @@ func hashOf(s string) uint32 {
 	return h.Sum32()
 }
 
-// tenant returns the tenant of that id. One that is not known is made up for
-// looking at and leaves no trace unless it is registered.
+// tenant returns the tenant with that ID. If there is none, it returns a temporary tenant, which leaves no
+// trace unless it is registered.
 func (p *pool) tenant(id string) *tenant {
 	if t := p.tenants.Get(id); t != nil {
 		return t
@@ -82,23 +82,23 @@ func (p *pool) tenant(id string) *tenant {
 	return &tenant{pool: p, id: id, config: p.configOf(id)}
 }
 
-// known says whether the tenant leaves a trace already.
+// known reports whether the tenant is registered.
 func (t *tenant) known() bool { return t.row != nil }
 
-// resident says whether the tenant is known for more than having been here.
+// resident reports whether the tenant is registered and not evictable.
 func (t *tenant) resident() bool { return t.known() && !t.row.evictable }
 
-// unconfigured says whether the pool has no word of the tenant's own.
+// unconfigured reports whether the tenant has no override, in the policy or at runtime.
 func (t *tenant) unconfigured() bool { return t.config.source == FromDefault }
 
-// countUnconfigured counts a resident tenant in or out, if the pool has no word of it.
+// countUnconfigured adds n to pool.unconfigured if the tenant has no override.
 func (p *pool) countUnconfigured(t *tenant, n int64) {
 	if t.unconfigured() {
 		p.unconfigured += n
 	}
 }
 
-// register makes the tenant known.
+// register adds a temporary tenant to the state.
 func (s *State) register(t *tenant) {
 	if t.known() {
 		return
@@ -108,7 +108,7 @@ func (s *State) register(t *tenant) {
 	s.insertTenant(t, &tenantRow{version: s.version, tenant: t, account: t.pool.buckets.NewAccount(s.seq)}, s.seq)
 }
 
-// insertTenant enters a tenant with its row into the state.
+// insertTenant adds a tenant and its row to the state and its indexes.
 func (s *State) insertTenant(t *tenant, row *tenantRow, num uint64) {
 	t.num, t.hash, t.row = num, hashOf(t.id), row
 	t.pool.tenants.Set(t.id, t)
@@ -117,7 +117,7 @@ func (s *State) insertTenant(t *tenant, row *tenantRow, num uint64) {
 	s.tenants.Set(tenantItem{num, row})
 }
 
-// writeTenant returns the tenant's row for writing.
+// writeTenant returns the tenant's row for writing, copied first if a snapshot may hold it.
 func (s *State) writeTenant(t *tenant) *tenantRow {
 	if t.row.version != s.version {
 		row := *t.row
@@ -129,10 +129,10 @@ func (s *State) writeTenant(t *tenant) *tenantRow {
 	return t.row
 }
 
-// paused says whether an operator paused the tenant.
+// paused reports whether an operator paused the tenant.
 func (t *tenant) paused() bool { return t.known() && t.row.paused }
 
-// activeUpTo counts the tenant's live permits in lanes of at most that rank.
+// activeUpTo counts the tenant's slots in the lane of that rank and all higher lanes.
 func (t *tenant) activeUpTo(rank int) int64 {
 	n := int64(0)
 	for _, f := range t.flows {
@@ -143,12 +143,12 @@ func (t *tenant) activeUpTo(rank int) int64 {
 	return n
 }
 
-// atCap says whether the tenant may hold no more permits.
+// atCap reports whether the tenant has reached its max_active.
 func (t *tenant) atCap() bool {
 	return t.config.maxActive > 0 && t.active >= t.config.maxActive
 }
 
-// debt is by how much the tenant's permits exceed its cap.
+// debt returns by how much the tenant exceeds its max_active, as it can after the cap is lowered.
 func (t *tenant) debt() int64 {
 	if t.config.maxActive == 0 {
 		return 0
@@ -156,7 +156,7 @@ func (t *tenant) debt() int64 {
 	return max(t.active-t.config.maxActive, 0)
 }
 
-// activeFrom counts the tenant's live permits in lanes of at least that rank.
+// activeFrom counts the tenant's slots in the lane of that rank and all lower lanes.
 func (t *tenant) activeFrom(rank int) int64 {
 	n := int64(0)
 	for _, f := range t.flows {
@@ -167,8 +167,8 @@ func (t *tenant) activeFrom(rank int) int64 {
 	return n
 }
 
-// laneFull says whether a cap of the tenant's on the lane, or on one above it
-// that counts it in, lets it hold no more permits there.
+// laneFull reports whether the tenant has reached its lane_max_active for this lane or a higher one, whose
+// cap covers the lanes below it too.
 func (t *tenant) laneFull(l *lane) bool {
 	for rank := range t.config.laneMax[:min(l.rank+1, len(t.config.laneMax))] {
 		if t.laneCapped(rank) {
@@ -178,13 +178,13 @@ func (t *tenant) laneFull(l *lane) bool {
 	return false
 }
 
-// laneCapped says whether the tenant's cap on the lanes from rank down is reached.
+// laneCapped reports whether the tenant has reached its cap on the lanes from rank down.
 func (t *tenant) laneCapped(rank int) bool {
 	limit := t.config.laneMax[rank]
 	return limit > 0 && t.activeFrom(rank) >= limit
 }
 
-// refused says why the pool admits nothing of the tenant, or nothing.
+// refused returns the error with which the pool rejects all new work of the tenant, or nil.
 func (t *tenant) refused() *Error {
 	switch {
 	case t.pool.draining:
@@ -195,8 +195,8 @@ func (t *tenant) refused() *Error {
 	return nil
 }
 
-// laneFor returns the lane that the category means for the tenant, if the pool
-// takes anything new of it.
+// laneFor returns the lane for the tenant's work in a category. It fails if the category is unknown or the
+// pool refuses the tenant.
 func (t *tenant) laneFor(category string) (*lane, *Error) {
 	if err := t.refused(); err != nil {
 		return nil, err

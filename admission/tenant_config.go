@@ -7,7 +7,8 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// tenantConfig is what a tenant gets.
+// tenantConfig is a tenant's effective settings: the pool's defaults with its override applied. Tenants
+// share a config, so it must not be modified.
 type tenantConfig struct {
 	source    ConfigSource
 	weight    int64
@@ -18,18 +19,18 @@ type tenantConfig struct {
 	plan      limit.Plan
 }
 
-// ConfigSource is where a tenant's numbers come from.
+// ConfigSource is where a tenant's settings come from.
 type ConfigSource uint8
 
-// The sources.
+// The sources: the pool's defaults, an override in the policy, or a runtime override.
 const (
 	FromDefault ConfigSource = iota + 1
 	FromPolicy
 	FromPut
 )
 
-// configOf returns what the pool gives the tenant: by its own row, else by the
-// policy's override, else by the defaults.
+// configOf returns the tenant's settings from its runtime override, or else the policy's override, or else
+// the defaults.
 func (p *pool) configOf(id string) *tenantConfig {
 	if row := p.runtimeOverrides[id]; row != nil {
 		return p.resolveConfig(&row.tenant, p.defaults, FromPut)
@@ -40,9 +41,8 @@ func (p *pool) configOf(id string) *tenantConfig {
 	return p.defaults
 }
 
-// resolveConfig returns the base with what the tenant has of its own. A part that names
-// what the pool does not have, or that does not fit it any more, is left out: rows
-// outlive policies.
+// resolveConfig returns base with the override t applied. It ignores settings for a lane or bucket that is
+// gone or no longer suits them, because runtime overrides outlive policies.
 func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, source ConfigSource) *tenantConfig {
 	cfg := *base
 	cfg.source = source
@@ -66,7 +66,7 @@ func (p *pool) resolveConfig(t *TenantPolicy, base *tenantConfig, source ConfigS
 	return &cfg
 }
 
-// resolveConfigs resolves what each tenant gets.
+// resolveConfigs resolves the policy's defaults and overrides.
 func (p *pool) resolveConfigs(cfg *PoolPolicy) {
 	var lowest *lane
 	for _, l := range p.lanes {
@@ -84,10 +84,9 @@ func (p *pool) resolveConfigs(cfg *PoolPolicy) {
 	slices.Sort(p.overridden)
 }
 
-// reconfigureTenants gives every known tenant its new share and carries its
-// buckets over.
+// reconfigureTenants updates every registered tenant after a policy change.
 func (s *State) reconfigureTenants(p *pool) {
-	//unordered: each tenant is changed by itself, and seats are settled in order
+	//unordered: each tenant changes independently, and requeueDirty sorts the flows
 	for _, t := range p.tenants.Unordered() {
 		s.dropLanes(t)
 		s.fair.dropMarks(t)
@@ -95,7 +94,7 @@ func (s *State) reconfigureTenants(p *pool) {
 	}
 }
 
-// reconfigureTenant gives a known tenant its current settings, and carries its buckets over.
+// reconfigureTenant gives a registered tenant its current settings, and carries its buckets over.
 func (s *State) reconfigureTenant(t *tenant) {
 	was, debt := t.config, t.debt()
 	s.setIdle(t, 0, false)
@@ -111,7 +110,7 @@ func (s *State) reconfigureTenant(t *tenant) {
 	s.noteIdle(t)
 }
 
-// dropLanes forgets the tenant's demands in lanes that are gone.
+// dropLanes removes the tenant's flows in lanes that no longer exist.
 func (s *State) dropLanes(t *tenant) {
 	kept := t.flows[:0]
 	for _, f := range t.flows {

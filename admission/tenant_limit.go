@@ -7,20 +7,22 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
+// This file bounds the number of tenants in a pool. It enforces limits.tenants and
+// limits.new_tenants_per_second, and evicts idle tenants.
+
 // fullLimit is a limit that keeps a new tenant out.
 type fullLimit struct {
 	limit Limit
-	// opensAt is when time alone will have opened it, or never.
+	// opensAt is when time alone clears it, or Never.
 	opensAt Instant
 }
 
-// fullLimits returns the limits that keep the tenant out of the pool, asking for the
-// lane. One that is resident, or that the pool has a word of, is in; one that is spare
-// needs a place, but is not new.
+// fullLimits returns the limits that keep the tenant out of the pool, for a request in the lane. A tenant
+// that is resident or has an override is exempt. An evictable one needs room in limits.tenants, but does
+// not count as new.
 func (t *tenant) fullLimits(l *lane, now Instant) []fullLimit { return t.fullLimitsWith(0, 0, l, now) }
 
-// fullLimitsWith is fullLimits beside so many others that come in as well, and so many of them
-// that are new.
+// fullLimitsWith is fullLimits when others more tenants enter at the same time, of which fresh are new.
 func (t *tenant) fullLimitsWith(others, fresh int64, l *lane, now Instant) (limits []fullLimit) {
 	p := t.pool
 	if t.resident() || !t.unconfigured() {
@@ -40,9 +42,9 @@ func (t *tenant) fullLimitsWith(others, fresh int64, l *lane, now Instant) (limi
 	return limits
 }
 
-// returnsAt returns when the pool lets the tenant in that asks again at that moment.
-// One that is idle needs a place again by then: where there are too many already that
-// is not foretold. After its evictableFor it is forgotten, and new.
+// returnsAt returns the earliest instant, from at on, when the tenant limits would admit a retry. A tenant
+// that is idle by then needs room in limits.tenants again; if that is full now, the result is Never. After
+// evictableFor it has been evicted, and also counts as new.
 func (t *tenant) returnsAt(l *lane, at Instant) Instant {
 	if at == logtime.Never || !t.known() || !t.unconfigured() || t.row.idleAt == 0 || t.row.idleAt > at || t.ahead() {
 		return at
@@ -61,18 +63,18 @@ func (t *tenant) returnsAt(l *lane, at Instant) Instant {
 	return max(at, b.ReadyAt(1, b.Capacity()-l.allowance(b.Capacity())))
 }
 
-// mayRegister says whether the pool's limits let the tenant in.
+// mayRegister reports whether the pool's tenant limits admit the tenant.
 func (t *tenant) mayRegister(l *lane, now Instant) bool { return len(t.fullLimits(l, now)) == 0 }
 
-// mayEnter says whether an entry of that moment would let the tenant in: it would
-// find idle ones first.
+// mayEnter reports whether a log entry at that instant might admit the tenant. Unlike mayRegister, it
+// allows for the room that forgetIdle would make first.
 func (t *tenant) mayEnter(l *lane, at Instant) bool {
 	limits := t.fullLimits(l, at)
 	crowded := len(limits) == 1 && limits[0].opensAt == logtime.Never
 	return len(limits) == 0 || crowded && t.pool.idleBy(at)
 }
 
-// countNewTenant counts a tenant of which the pool has no word as new.
+// countNewTenant charges an unconfigured tenant to limits.new_tenants_per_second.
 func (s *State) countNewTenant(t *tenant) {
 	if t.unconfigured() {
 		b := t.pool.newTenants.At(s.t)
@@ -81,19 +83,17 @@ func (s *State) countNewTenant(t *tenant) {
 }
 
 const (
-	// evictableFor is how long an idle tenant stays known in case it comes back, in
-	// cluster time: as long as it takes to fill limits.tenants with new ones, both
-	// limits being what they are by default. So no crowd that fits the one is held
-	// up by the other, however seldom each comes.
+	// evictableFor is how long an idle tenant stays registered in case it returns, in cluster time. With
+	// default limits, that is how long new tenants take to fill limits.tenants. A set of tenants within
+	// limits.tenants therefore never reaches new_tenants_per_second, however rarely each one calls.
 	evictableFor = 100 * time.Second
-	// forgetLimit bounds the tenants looked at in one entry, and those forgotten.
+	// forgetLimit bounds a pool's idle checks, and its evictions of each kind, in one log entry.
 	forgetLimit = 2000
-	// idleRecheck is when to look again at a tenant that is still ahead of its
-	// lane's floor.
+	// idleRecheck is the delay before an idle tenant is checked again if tenant.ahead keeps it resident.
 	idleRecheck = Instant(1e9)
 )
 
-// idleKey is a tenant's place in pool.idle or pool.spare.
+// idleKey is a tenant's key in pool.idle or pool.evictable.
 type idleKey struct {
 	at     Instant
 	tenant *tenant
@@ -106,19 +106,20 @@ func idleKeyLess(a, b idleKey) bool {
 	return a.tenant.num < b.tenant.num
 }
 
-// idleBy says whether a tenant may be found idle by that moment.
+// idleBy reports whether any tenant's idle check is due by that instant.
 func (p *pool) idleBy(now Instant) bool {
 	first, ok := p.idle.Min()
 	return ok && first.at <= now
 }
 
-// noteIdle keeps pool.idle true after anything happened to the tenant.
+// noteIdle schedules or cancels the tenant's idle check. Call it after any change that can make a tenant
+// idle.
 func (s *State) noteIdle(t *tenant) {
 	at := Instant(0)
 	if t.permits == 0 && t.entries == 0 && t.waiting == 0 && t.reports == 0 && !t.row.paused && t.pausedGroups == 0 {
 		at = max(s.t.Add(1), t.row.account.FullAt(t.config.plan)) // not in this log entry
 		if at == logtime.Never {
-			at = 0 // a used one_shot bucket is never forgotten
+			at = 0 // evicting it would refill a used one_shot bucket
 		}
 	}
 	s.setIdle(t, at, false)
@@ -140,7 +141,7 @@ func (s *State) setIdle(t *tenant, at Instant, evictable bool) {
 	t.indexIdle()
 }
 
-// indexIdle enters a known tenant where its row says.
+// indexIdle adds a registered tenant to pool.evictable or pool.idle, according to its row.
 func (t *tenant) indexIdle() {
 	switch place := (idleKey{t.row.idleAt, t}); {
 	case t.row.evictable:
@@ -151,10 +152,9 @@ func (t *tenant) indexIdle() {
 	}
 }
 
-// forgetIdle finds tenants that nothing distinguishes from new ones: no permit, no
-// entry, no pause of it or of a group, full buckets, and no tag that keeps them. It
-// forgets those of which the pool has a word: they are never new. The others would
-// count as new when they come back, and are spare for a while.
+// forgetIdle finds tenants that are equal to new ones: no permit, due entry, waiter, report or pause, full
+// buckets, and no tag that keeps them. It evicts those with an override immediately, because they never
+// count as new. The others would count as new on their return, so they stay evictable for evictableFor.
 func (s *State) forgetIdle(p *pool) {
 	for range forgetLimit {
 		next, ok := p.idle.Min()
@@ -181,8 +181,8 @@ func (s *State) forgetIdle(p *pool) {
 	}
 }
 
-// evictExcess forgets those that are spare longest where the pool knows more tenants
-// than it may. It runs when the entry needs them no more.
+// evictExcess evicts the longest-evictable tenants while the pool has more than limits.tenants. It runs
+// last in a log entry, when no operation refers to them any more.
 func (s *State) evictExcess(p *pool) {
 	for range forgetLimit {
 		longest, ok := p.evictable.Min()
@@ -193,9 +193,9 @@ func (s *State) evictExcess(p *pool) {
 	}
 }
 
-// ahead reports whether an idle tenant must stay resident because of its tags. Forgetting a tag
-// gains a tenant nothing, so tags never occupy a place in limits.tenants. Tenants with an
-// override are outside that limit and are never spare, so they stay to keep their turn.
+// ahead reports whether an idle tenant must stay resident because of its tags or marks. A tenant gains
+// nothing by losing its tag, so tags never use up room in limits.tenants. Tenants with an override are
+// outside that limit and are never evictable, so they stay to keep their turn.
 func (t *tenant) ahead() bool {
 	if !t.pool.featureLevel.has(evictDespiteTags) {
 		return t.legacyAhead()

@@ -11,7 +11,10 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// overrideRow is a tenant's row of its own. It is replaced, never changed.
+// This file implements runtime overrides: tenant settings that PutTenants and UpdateTenant store outside
+// the policy.
+
+// overrideRow is a tenant's runtime override. It is replaced, never modified.
 type overrideRow struct {
 	pool   *pool
 	tenant TenantPolicy
@@ -39,29 +42,29 @@ func (s *State) putTenants(op *PutTenants) *PutTenantsResult {
 	return s.putRows(p, op.Rows)
 }
 
-// putRows stores validated rows, if the pool has room for them.
+// putRows stores validated overrides, if limits.tenant_rows has room for them.
 func (s *State) putRows(p *pool, rows []TenantPut) *PutTenantsResult {
 	if room := max(p.limits.TenantRows-int64(len(p.runtimeOverrides)), 0); int64(len(rows)) > room && p.added(rows) > room {
 		return &PutTenantsResult{Err: limitReached(p.name, "limits.tenant_rows", p.limits.TenantRows)}
 	}
 	res := &PutTenantsResult{}
-	reshared, waiting := map[*tenant]bool{}, int64(0)
+	reconfigured, waiting := map[*tenant]bool{}, int64(0)
 	for i := range rows {
 		if !s.putTenant(p, &rows[i]) {
 			continue
 		}
 		res.Changed++
 		if t := p.tenants.Get(rows[i].Tenant.ID); t != nil {
-			reshared[t] = true
+			reconfigured[t] = true
 			waiting += t.waiting
 		}
 	}
 	s.endExhausted(p)
-	s.reviewWaiters(waiting, func(t *tenant) bool { return reshared[t] })
+	s.reviewWaiters(waiting, func(t *tenant) bool { return reconfigured[t] })
 	return res
 }
 
-// added counts by how many the pool's rows would grow.
+// added returns the net change in the number of the pool's runtime overrides if rows were stored.
 func (p *pool) added(rows []TenantPut) (n int64) {
 	for i := range rows {
 		switch has := p.runtimeOverrides[rows[i].Tenant.ID] != nil; {
@@ -74,8 +77,8 @@ func (p *pool) added(rows []TenantPut) (n int64) {
 	return n
 }
 
-// putTenant puts or removes one row, and says whether anything changed. A tenant
-// that is known has its new share at once.
+// putTenant stores or removes one runtime override, and reports whether anything changed. A registered
+// tenant gets its new settings immediately.
 func (s *State) putTenant(p *pool, put *TenantPut) bool {
 	id := put.Tenant.ID
 	old := p.runtimeOverrides[id]
@@ -103,8 +106,8 @@ func (s *State) removeOverride(row *overrideRow) {
 	s.overrides.Delete(row)
 }
 
-// MaxTenantKeys bounds the lanes and buckets that an updated override names. It keeps
-// those of earlier policies, so the policy's own limits do not bound it.
+// MaxTenantKeys bounds the lanes and buckets that an updated override names. An override keeps the names
+// from earlier policies, so the policy's own limits do not bound it.
 const MaxTenantKeys = 256
 
 // UpdateTenant changes some of a tenant's settings and keeps the others. It starts from
@@ -149,8 +152,8 @@ func (s *State) updateTenant(op *UpdateTenant) *PutTenantsResult {
 	return s.putRows(p, []TenantPut{{Tenant: row}})
 }
 
-// check validates the settings that the update touches. The others may refer to lanes
-// and buckets of an earlier policy, which must not get in the update's way.
+// check validates only the settings that the update touches. The others may refer to lanes and buckets of
+// an earlier policy, which must not fail the update.
 func (op *UpdateTenant) check(merged *TenantPolicy, cfg *PoolPolicy) *Error {
 	touched := op.Tenant
 	if touched.MaxActive != 0 || touched.PreferredActive != nil || slices.Contains(op.Clear, "max_active") {
