@@ -8,6 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
+// These tests cover Surplus, which finds the Acquires that a log entry could not grant anyway.
+
 func hourlyBucket(scope Scope, capacity int64) BucketPolicy {
 	return BucketPolicy{Name: fmt.Sprint("b", int(scope)), Scope: scope, Capacity: capacity, Refill: 1, Period: time.Hour}
 }
@@ -42,12 +44,12 @@ func TestSurplus(t *testing.T) {
 		{"the tenant's cap", PoolPolicy{Defaults: TenantPolicy{MaxActive: 1}}, []*Acquire{a, a, b}, 0, "[false true false]"},
 	} {
 		s := tell(t, tt.pool)
-		s.granted("holder") // of one slot and one token
+		s.granted("holder") // takes one slot and one token
 		want(t, tt.name, fmt.Sprint(s.Surplus(s.State.t.Add(time.Second), tt.ops, tt.releases)), tt.want)
 	}
 }
 
-// To leave the surplus out of an entry takes nobody's turn.
+// Leaving surplus Acquires out of a log entry costs no caller a grant.
 func TestNoSurplusWouldHaveBeenGranted(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		upTo := func(n int64) int64 { return rapid.Int64Range(1, n).Draw(r, "n") }

@@ -8,8 +8,9 @@ import (
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
-// A poll that is sent twice, both in one entry, claims once: the second is told
-// of the first one's claims.
+// These tests cover request IDs, replays, dedupe keys and how long ended permits are remembered.
+
+// A poll sent twice in one log entry claims once: the second replays the first one's claims.
 func TestOneRequestIDIsOnePollWithinAnEntry(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(in(0, "a", "one"), in(0, "a", "two"))
@@ -25,7 +26,7 @@ func TestOneRequestIDIsOnePollWithinAnEntry(t *testing.T) {
 	}
 }
 
-// An Acquire that is sent twice in one entry is granted once.
+// An Acquire sent twice in one log entry is granted once.
 func TestOneRequestIDIsOneAcquireWithinAnEntry(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	ask := func(nonce uint64) *Acquire {
@@ -37,7 +38,7 @@ func TestOneRequestIDIsOneAcquireWithinAnEntry(t *testing.T) {
 	want(t, "token", second.Permit.Token, first.Permit.Token)
 }
 
-// Within ten minutes an id stands for its first request; then it is free again.
+// A request ID refers to its first request for idempotency.Window, and can then be reused.
 func TestRequestIDsAreRememberedForTheWindow(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", TTL: time.Hour}
@@ -53,7 +54,7 @@ func TestRequestIDsAreRememberedForTheWindow(t *testing.T) {
 	want(t, "a new token", second.Permit.Token != first.Permit.Token, true)
 }
 
-// Under the id of a request nothing else can be asked.
+// Reusing a request ID for a different request is an error.
 func TestAnIDIsOneRequest(t *testing.T) {
 	for name, differ := range map[string]func(*Acquire){
 		"category":   func(a *Acquire) { a.Category = "c" },
@@ -78,7 +79,7 @@ func TestAnIDIsOneRequest(t *testing.T) {
 	}
 }
 
-// A replay tells what has become of the permit since.
+// A replay returns the permit's current state.
 func TestReplaysTellThePresentState(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	ask := func(id string) *Acquire {
@@ -96,8 +97,8 @@ func TestReplaysTellThePresentState(t *testing.T) {
 	want(t, "fence of an expired permit", s.acquire(ask("lost")).Permit.Fence, lost.Permit.Fence)
 }
 
-// A pool that can remember no more ids refuses to grant under a new one, says when
-// it can, and then does; without an id nothing is refused.
+// A pool at limits.request_ids refuses a new ID with an exact retry_after. Requests without an ID
+// are not affected.
 func TestFullMemoryOfRequestIDsRefusesForATime(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{RequestIDs: 1}})
 	ask := func(id string) *Acquire { return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: id} }
@@ -152,8 +153,8 @@ func TestAcquireDigestCoversEveryField(t *testing.T) {
 	}
 }
 
-// A job that is done is told until it is remembered no longer, to the instant, whether or
-// not an entry comes just then.
+// A finished dedupe key is a duplicate for exactly done_retention, whether or not a log entry is
+// applied at that instant.
 func TestAJobIsDoneForItsRetention(t *testing.T) {
 	s := tell(t, PoolPolicy{DoneRetention: time.Minute})
 	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, DedupeKey: "job"}
@@ -169,7 +170,7 @@ func TestAJobIsDoneForItsRetention(t *testing.T) {
 	want(t, "shed by the entry", s.acquire(ask).Shed != nil, false)
 }
 
-// Where lanes may hold so many slots together, one of a lane above that ends frees none.
+// The expiry of a permit in a higher lane frees no slot under a lower lane's leave_slots.
 func TestWhatFreesASlotEndsInTheLanesThatHoldIt(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		MaxActive: 3, Lanes: []LanePolicy{{Name: "high"}, {Name: "low", LeaveSlots: 2}},
@@ -182,8 +183,7 @@ func TestWhatFreesASlotEndsInTheLanesThatHoldIt(t *testing.T) {
 	want(t, "earliest expiry", shed.EarliestExpiry, 30*time.Second)
 }
 
-// A released permit is known as such for ten minutes; then its token says no more
-// than one that was never granted.
+// A released permit is remembered for idempotency.Window. Its token is then treated as unknown.
 func TestReleasedPermitsAreRememberedForTheWindow(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	p := s.granted("a")
@@ -198,7 +198,7 @@ func TestReleasedPermitsAreRememberedForTheWindow(t *testing.T) {
 	want(t, "rows left", s.permits.ended.Len(), 0)
 }
 
-// As many are remembered as the limit says, the youngest.
+// Only the most recent limits.ended_permits released permits are remembered.
 func TestReleasedPermitsAreLimited(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{EndedPermits: 2}})
 	var tokens []Token
@@ -213,8 +213,7 @@ func TestReleasedPermitsAreLimited(t *testing.T) {
 	}
 }
 
-// No log entry forgets more than its bound; those beyond the window that are still
-// there count as forgotten.
+// A log entry removes at most forgetBatch expired request IDs. The rest already count as forgotten.
 func TestForgettingIsBounded(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.quick = true
@@ -232,7 +231,7 @@ func TestForgettingIsBounded(t *testing.T) {
 	check(t, s.State)
 }
 
-// A request id whose time is over may be used again before it is forgotten.
+// An expired request ID can be reused before it has been removed.
 func TestAnIDOfBeforeIsReplaced(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}

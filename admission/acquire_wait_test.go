@@ -6,7 +6,9 @@ import (
 	"time"
 )
 
-// Waits that end together end a bounded number an entry, and nobody is forgotten.
+// These tests cover Acquires that wait: their order, their timeouts and the reasons they are given.
+
+// A log entry ends at most endLimit timed-out waits, and the rest carry over.
 func TestWaitsThatEndTogetherEndInParts(t *testing.T) {
 	const waits = 2*endLimit + 10
 	s := tell(t, PoolPolicy{MaxActive: 1, Limits: LimitsPolicy{WaitingPerTenant: 2 * waits}})
@@ -27,9 +29,8 @@ func TestWaitsThatEndTogetherEndInParts(t *testing.T) {
 	check(t, s.State)
 }
 
-// Waiters that could all be served at once are served a bounded number an entry, in
-// their order. Nobody passes those whose turn comes next, and who can't wait for it is
-// told so.
+// A log entry serves at most serveLimit waiters, in order. New requests do not overtake the rest,
+// and those that cannot wait are shed.
 func TestWaitersAreServedInParts(t *testing.T) {
 	const waits = 2*serveLimit + 10
 	s := tell(t, PoolPolicy{MaxActive: waits + 10, Limits: LimitsPolicy{WaitingPerTenant: 2 * waits}})
@@ -61,8 +62,8 @@ func TestWaitersAreServedInParts(t *testing.T) {
 	check(t, s.State)
 }
 
-// What a permit did not use of a bucket that never refills serves who waits for it.
-// From level 2 the wait ends before that: see TestOneShotWaitersCanBeServed.
+// At level 1, a refund to a one_shot bucket serves its waiter. Later levels end the wait earlier:
+// see TestOneShotWaitersCanBeServed.
 func TestSettlementServesWhoWaitsForOneShotTokens(t *testing.T) {
 	s := &story{T: t, State: NewAt(Level1)}
 	s.put(PoolPolicy{MaxActive: 2, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 10, OneShot: true}}})
@@ -80,8 +81,8 @@ func TestSettlementServesWhoWaitsForOneShotTokens(t *testing.T) {
 	want(t, "granted", s.Ended()[0].Result.Decision.Granted(), true)
 }
 
-// A wait that ends is told what held it; one whose tokens come between the last
-// entry and its end is granted.
+// A wait that times out reports what blocked it. If its tokens arrive between the previous log
+// entry and its deadline, it is granted.
 func TestAWaitThatEndsWasHeld(t *testing.T) {
 	s := New()
 	rate := BucketPolicy{Name: "rate", Scope: ScopePool, Capacity: 3, Refill: 1, Period: time.Second}
@@ -96,7 +97,7 @@ func TestAWaitThatEndsWasHeld(t *testing.T) {
 	if len(ends) != 1 || !ends[0].Result.Decision.Granted() {
 		t.Errorf("its token came in time: %+v", ends)
 	}
-	// The second of one line waits behind the first, which takes all there is.
+	// The tenant's second waiter is queued behind the first, which reserves all tokens.
 	at(4, 2*time.Second, &Acquire{Pool: "p", Tenant: "a", Cost: 3, MaxWait: time.Minute})
 	at(5, 2*time.Second, &Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Millisecond})
 	ends = at(6, 2*time.Second+time.Millisecond)
@@ -106,7 +107,7 @@ func TestAWaitThatEndsWasHeld(t *testing.T) {
 	check(t, s)
 }
 
-// Who waits for more than a tenant's new numbers can ever give is told so at once.
+// A wait ends at once if a tenant's new override makes it impossible to grant.
 func TestAPutEndsWhatItMakesImpossible(t *testing.T) {
 	s := New()
 	fair := BucketPolicy{Name: "fair", Scope: ScopeTenant, Capacity: 2, Refill: 1, Period: time.Second}
@@ -123,8 +124,8 @@ func TestAPutEndsWhatItMakesImpossible(t *testing.T) {
 	check(t, s)
 }
 
-// Those whom a put makes impossible are each told when the pool's tokens would be there:
-// none of them reserves them any more.
+// Waiters that an override makes impossible no longer reserve pool tokens, so each gets a
+// retry_after for the pool's bucket.
 func TestWhatAPutMakesImpossibleReservesNothing(t *testing.T) {
 	fair := BucketPolicy{Name: "fair", Scope: ScopeTenant, Capacity: 9, Refill: 1, Period: time.Second}
 	s := tell(t, PoolPolicy{Buckets: append(perSecond(ScopePool, 3), fair)})
@@ -143,6 +144,7 @@ func TestWhatAPutMakesImpossibleReservesNothing(t *testing.T) {
 	}
 }
 
+// inLineFor returns an Acquire that waits for up to a minute.
 func inLineFor(tenant string, cost int64) *Acquire {
 	return &Acquire{Pool: "p", Tenant: tenant, Cost: cost, MaxWait: time.Minute}
 }
@@ -151,7 +153,7 @@ func perSecond(scope Scope, capacity int64) []BucketPolicy {
 	return []BucketPolicy{{Name: "rate", Scope: scope, Capacity: capacity, Refill: 1, Period: time.Second}}
 }
 
-// A pause does not let more wait than the pool's limits say.
+// The limits on waiters also apply to a paused tenant.
 func TestWhatIsPausedWaitsWithinTheLimits(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{WaitingPerTenant: 1}})
 	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "a"})
@@ -162,8 +164,8 @@ func TestWhatIsPausedWaitsWithinTheLimits(t *testing.T) {
 	}
 }
 
-// A waiter that lacks its tenant's tokens does not hold the tenant's entries: when
-// those come is told as if it were not there.
+// A waiter that lacks its tenant's tokens neither blocks the tenant's due entries nor changes their
+// retry_after.
 func TestEntriesAreToldNothingOfTheirTenantsWaiter(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 3)})
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 3})
@@ -175,8 +177,8 @@ func TestEntriesAreToldNothingOfTheirTenantsWaiter(t *testing.T) {
 	want(t, "claims by then", len(s.poll(1)), 1)
 }
 
-// Who asks behind a waiter that reserves tokens is not told when they come, though
-// entries that lack them stand before both.
+// A request behind a waiter that reserves tokens gets no retry_after, even if due entries that lack
+// those tokens are ahead of both.
 func TestEntriesHideNoReservation(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 3)})
 	s.plan(in(0, "a", "k"))
@@ -189,8 +191,8 @@ func TestEntriesHideNoReservation(t *testing.T) {
 	}
 }
 
-// A poll brings a waiter forward that came with entries of its tenant. Whose wait ends
-// behind it is told so, though without the poll he would have come first.
+// A poll moves a waiter forward to the position of its tenant's due entries. A wait that times out
+// behind it reports POOL_RATE, although it would have been first without the poll.
 func TestWhoseWaitEndsIsToldWhoCameForward(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 3)})
 	s.plan(in(0, "a", "k"))
@@ -207,8 +209,8 @@ func TestWhoseWaitEndsIsToldWhoCameForward(t *testing.T) {
 	want(t, "why", ended[0].Result.Decision.Shed.Reason, PoolRate)
 }
 
-// Within a tenant and lane waiters go before entries, and before what asks now,
-// also after one of them was served in the same entry.
+// Within a tenant and lane, waiters go before due entries and new requests, even after one of them
+// was served in the same log entry.
 func TestWaitersGoFirstOfTheirTenant(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 2})
 	one, two := s.granted("x"), s.granted("x")
@@ -226,8 +228,7 @@ func TestWaitersGoFirstOfTheirTenant(t *testing.T) {
 	want(t, "who asks now is shed", results[3].(*AcquireResult).Decision.Shed != nil, true)
 }
 
-// Who asks for less than there is does not pass one of his tenant who waits for more of
-// the same tokens.
+// A small request does not overtake its tenant's waiter that needs more of the same tokens.
 func TestWhoNeedsLessDoesNotPassHisTenantsWaiter(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 3)})
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 2})
@@ -239,8 +240,8 @@ func TestWhoNeedsLessDoesNotPassHisTenantsWaiter(t *testing.T) {
 	s.granted("b")
 }
 
-// Waits that end in one entry are told what held them till then, though it may be one
-// that ends with them.
+// Waits that time out in one log entry each report what blocked them, even if that was another of
+// those waits.
 func TestWaitsThatEndTogetherAreToldWhatHeldThem(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 3)})
 	s.acquire(&Acquire{Pool: "p", Tenant: "x", Cost: 2, TTL: time.Hour, RateOnly: true})
@@ -256,8 +257,8 @@ func TestWaitsThatEndTogetherAreToldWhatHeldThem(t *testing.T) {
 	}
 }
 
-// Who asks again for what is in line, and would not wait, is told what the entry came
-// to: what it had at the entry's begin may be given to it in the same one.
+// A retry of a queued request without max_wait returns the waiter's state at the end of the log
+// entry, which may have granted it.
 func TestWhoLooksInIsToldWhatCameOfHisPlace(t *testing.T) {
 	try := func(wait time.Duration) *Acquire {
 		return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", MaxWait: wait}
@@ -281,7 +282,7 @@ func TestWhoLooksInIsToldWhatCameOfHisPlace(t *testing.T) {
 	}
 }
 
-// Who comes back to his place before that of another goes before him at the lock, too.
+// A detached waiter that reattaches keeps its position at the lock too.
 func TestWhoComesBackHasHisPlaceAtTheLock(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1})
 	holder := s.granted("x")
@@ -298,8 +299,8 @@ func TestWhoComesBackHasHisPlaceAtTheLock(t *testing.T) {
 	}
 }
 
-// A grant that frees its lock at once lets in who waits for it in a higher lane within
-// the same entry: its wait may end with it.
+// A rate-only grant frees its lock at once, so a waiter for that lock in a higher lane is served in
+// the same log entry, which may be its last chance.
 func TestALockFreedBelowIsTakenAboveAtOnce(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Buckets:    perSecond(ScopeTenant, 2),
@@ -316,14 +317,14 @@ func TestALockFreedBelowIsTakenAboveAtOnce(t *testing.T) {
 	}
 }
 
-// Where nobody polls, entries are no demand: all move on with the floor, d's with those
-// who wait and b's with them. Who has none and asks in the same entry goes before b.
+// Unpolled due entries are not demand, so the tags of b and d advance with the virtual time. A
+// tenant without due entries that arrives in the same log entry as b therefore goes first.
 func TestTagsThatMoveWithTheFloorCountAmongThoseWhoAsk(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1})
 	held := s.granted("x")
 	s.plan(in(0, "b", "k"), in(0, "d", "k"))
 	s.acquire(inLineFor("c", 1))
-	for _, tenant := range []string{"a", "b", "c"} { // one tag for all, above the floor
+	for _, tenant := range []string{"a", "b", "c"} { // the same tag for all, above the virtual time
 		s.acquire(&Acquire{Pool: "p", Tenant: tenant, Cost: 1, RateOnly: true})
 	}
 	asked := s.do(
@@ -334,7 +335,7 @@ func TestTagsThatMoveWithTheFloorCountAmongThoseWhoAsk(t *testing.T) {
 	want(t, "a, who has no entries, is asked first", a.Position < b.Position, true)
 }
 
-// A waiter that was at its tenant's cap enters the order behind a later rate-only one.
+// A waiter that was at its tenant's cap enters the fair queue behind a later rate-only one.
 func TestAWaiterBehindALaterOneOfItsTenantIsToldWhy(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 5), Defaults: TenantPolicy{MaxActive: 1}})
 	held := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5}).Permit

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// The benchmarks of this file are those of docs/benchmarks.md: Cost is of one step,
-// under backlogs and crowds of several sizes; the Longest ones measure the longest
-// of many steps, and want -benchtime=1x.
+// These are the benchmarks of docs/benchmarks.md. BenchmarkCost measures one step for several
+// backlog sizes and tenant counts. The Longest benchmarks measure the slowest of many steps, and
+// need -benchtime=1x.
 
 // load is what a state holds while a cost is measured.
 type load struct {
@@ -20,7 +20,7 @@ func (l load) String() string {
 	return fmt.Sprintf("entries=%d/tenants=%d/blocked=%v", l.entries, l.tenants, l.blocked)
 }
 
-// loads are the backlogs, then the crowds, of which in the end most are blocked.
+// loads varies the backlog, then the number of tenants, and then blocks most of the tenants.
 var loads = []load{
 	{1e3, 1e3, false}, {1e4, 1e3, false}, {1e5, 1e3, false}, {1e6, 1e3, false}, {1e7, 1e3, false},
 	{1e5, 10, false}, {1e5, 100, false}, {1e5, 1e4, false}, {1e5, 1e5, false},
@@ -58,7 +58,7 @@ func (l load) build() *loaded {
 	return s
 }
 
-// BenchmarkCost is what one step costs under each load.
+// BenchmarkCost measures one step under each load.
 func BenchmarkCost(b *testing.B) {
 	for _, l := range loads {
 		b.Run(l.String(), func(b *testing.B) {
@@ -70,7 +70,7 @@ func BenchmarkCost(b *testing.B) {
 	}
 }
 
-// acquire is an entry with an Acquire and one with its Release.
+// acquire measures a log entry with an Acquire and one with its Release.
 func (s *loaded) acquire(b *testing.B) {
 	b.ReportAllocs()
 	i := 0
@@ -88,8 +88,8 @@ func (s *loaded) acquire(b *testing.B) {
 	}
 }
 
-// nextDue10 is an entry with a NextDue of 10. What it claims is given back, off
-// the clock, so that the backlog stays.
+// nextDue10 measures a log entry with a NextDue of 10. Claims are requeued with the timer stopped,
+// so that the backlog keeps its size.
 func (s *loaded) nextDue10(b *testing.B) {
 	const batch = 20 // leaves most of the smallest backlog waiting
 	b.ReportAllocs()
@@ -113,15 +113,13 @@ func (s *loaded) nextDue10(b *testing.B) {
 	}
 }
 
-// snapshot takes images, one after the other.
 func (s *loaded) snapshot(b *testing.B) {
 	for b.Loop() {
 		s.Snapshot()
 	}
 }
 
-// longest runs steps until one says that it was the last, and reports how long the
-// longest took.
+// longest runs step until it returns false, and reports the duration of the slowest call.
 func longest(b *testing.B, step func() (more bool)) {
 	most := time.Duration(0)
 	for more := true; more; {
@@ -133,8 +131,8 @@ func longest(b *testing.B, step func() (more bool)) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// BenchmarkLongestDue is the longest entry while a million entries that come due at
-// one instant are made ready, counted and claimed from.
+// BenchmarkLongestDue measures the slowest log entry while a million entries, all due at one
+// instant, are made ready, counted and polled.
 func BenchmarkLongestDue(b *testing.B) {
 	const entries = 1_000_000
 	for _, shape := range []struct {
@@ -155,7 +153,7 @@ func BenchmarkLongestDue(b *testing.B) {
 					s.apply(0, op)
 				}
 				passed := time.Hour
-				liveHeap() // leaves no garbage of the building to collect
+				liveHeap() // collects the setup's garbage before timing
 				longest(b, func() bool {
 					s.apply(passed, &NextDue{Pool: "p", MaxItems: 10}, &Acquire{Pool: "p", Tenant: "tenant-0", Category: "otp", Cost: 1})
 					passed = time.Millisecond
@@ -166,8 +164,8 @@ func BenchmarkLongestDue(b *testing.B) {
 	}
 }
 
-// BenchmarkLongestExpiry is the longest entry while 10,000 permits that end at one
-// instant expire: bare ones, and claims whose entries go back to the queue.
+// BenchmarkLongestExpiry measures the slowest log entry while 10,000 permits expire at one instant:
+// plain permits, and claims whose entries are requeued.
 func BenchmarkLongestExpiry(b *testing.B) {
 	const permits = 10_000
 	for _, claims := range []bool{false, true} {
@@ -198,9 +196,8 @@ func BenchmarkLongestExpiry(b *testing.B) {
 	}
 }
 
-// BenchmarkLongestWait is the longest entry while 10,000 waits that end at one
-// instant are answered: of waiters for a slot, and of those for a lock of their
-// tenant's.
+// BenchmarkLongestWait measures the slowest log entry while 10,000 waits time out at one instant,
+// with and without lock keys.
 func BenchmarkLongestWait(b *testing.B) {
 	const waits = 10_000
 	full := marketing
@@ -234,8 +231,7 @@ func BenchmarkLongestWait(b *testing.B) {
 	}
 }
 
-// An uncontended Acquire allocates its result, its permit and what the trees need
-// now and then.
+// An uncontended Acquire allocates only its result, its permit and an occasional tree node.
 func TestAcquireAllocatesLittle(t *testing.T) {
 	s := newBench(marketing)
 	names := s.crowd(100)
@@ -251,8 +247,8 @@ func TestAcquireAllocatesLittle(t *testing.T) {
 	}
 }
 
-// BenchmarkLongestGrant is the longest entry while 10,000 waiters are granted what they
-// asked for, as their provider's pause ends.
+// BenchmarkLongestGrant measures the slowest log entry while 10,000 waiters are granted at the end
+// of a provider's pause.
 func BenchmarkLongestGrant(b *testing.B) {
 	const waits = 10_000
 	crowded := marketing

@@ -8,7 +8,10 @@ import (
 	"time"
 )
 
-// bench is a state of one pool whose time goes on.
+// This file has the benchmarks of single operations and of memory use, and the fixture that they
+// share with other tests.
+
+// bench is a State with one pool "p". Unlike story, it checks no invariants.
 type bench struct {
 	*State
 	e Entry
@@ -45,14 +48,14 @@ func (b *bench) blast(n, tenants int) {
 	}
 }
 
-// ripening says whether due entries are still to be counted.
+// ripening reports whether some due entries have not been counted yet.
 func (b *bench) ripening() bool {
 	due, ok := b.Due()
 	return ok && due <= b.w
 }
 
-// marketing is a pool like one that sends mail: a provider's bucket, two lanes, a
-// bucket for fair use.
+// marketing is a typical pool for sending mail: a provider's bucket, a fair-use bucket and two
+// lanes.
 var marketing = PoolPolicy{
 	MaxActive: 1_000_000,
 	Buckets: []BucketPolicy{
@@ -64,7 +67,8 @@ var marketing = PoolPolicy{
 	Limits:     LimitsPolicy{EntriesPerTenant: 10_000_000, Tenants: 1_000_000, NewTenantsPerSecond: 1_000_000_000},
 }
 
-// crowd is tenants that are known and stay so: each has an entry for next year.
+// crowd registers tenants and returns their names. An entry due next year keeps each from being
+// evicted.
 func (b *bench) crowd(tenants int) (names []string) {
 	for i := range tenants {
 		names = append(names, fmt.Sprint("tenant-", i))
@@ -79,8 +83,8 @@ func (b *bench) crowd(tenants int) (names []string) {
 	return names
 }
 
-// BenchmarkAcquire is an entry with one Acquire, with as many tenants known and
-// some 10,000 permits out. Permits are given back in between, off the clock.
+// BenchmarkAcquire measures a log entry with one Acquire while about 10,000 permits are live.
+// Permits are released with the timer stopped.
 func BenchmarkAcquire(b *testing.B) {
 	const batch = 1000
 	for _, tenants := range []int{100, 100_000} {
@@ -114,8 +118,8 @@ func BenchmarkAcquire(b *testing.B) {
 	}
 }
 
-// BenchmarkAcquireExpire is an entry with one Acquire in which one permit of
-// 10,000 expires, with as many tenants known.
+// BenchmarkAcquireExpire measures a log entry with one Acquire in which one of 10,000 permits
+// expires.
 func BenchmarkAcquireExpire(b *testing.B) {
 	const permits = 10_000
 	for _, tenants := range []int{100, 100_000} {
@@ -140,8 +144,8 @@ func BenchmarkAcquireExpire(b *testing.B) {
 	}
 }
 
-// BenchmarkNextDue10 is one entry with a NextDue of 10 out of a backlog. What it
-// claims is given back unstarted, out of the clock, so that the backlog stays.
+// BenchmarkNextDue10 measures a log entry with a NextDue of 10. Claims are requeued with the timer
+// stopped, so that the backlog keeps its size.
 func BenchmarkNextDue10(b *testing.B) {
 	for _, tenants := range []int{10, 10_000} {
 		for _, entries := range []int{1000, 1_000_000} {
@@ -175,7 +179,7 @@ func BenchmarkNextDue10(b *testing.B) {
 	}
 }
 
-// BenchmarkDecideShed is a refusal, as a leader answers it without an entry.
+// BenchmarkDecideShed measures a refusal that the leader decides without a log entry.
 func BenchmarkDecideShed(b *testing.B) {
 	for _, tenants := range []int{100, 100_000} {
 		b.Run(fmt.Sprintf("tenants=%d", tenants), func(b *testing.B) {
@@ -245,7 +249,7 @@ func BenchmarkKeys(b *testing.B) {
 	b.ReportMetric(bytes, "B/key-beside-name")
 }
 
-// withKeys returns a state with n live keys, and the bytes of each beside its tenant and value.
+// withKeys returns a state with n live keys, and the bytes per key excluding its tenant and value.
 func withKeys(b *testing.B, n int) (*bench, float64) {
 	s := newBench(PoolPolicy{Buckets: []BucketPolicy{
 		{Name: "per-user", Scope: ScopeKey, Key: "user", Capacity: 1 << 30, Refill: 1, Period: time.Hour, PerPermit: true},

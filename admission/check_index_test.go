@@ -11,8 +11,10 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// checkQueues checks where each queue stands: with its head due among those that
-// are offered, else among the dormant.
+// This file is the part of check that verifies the indexes of due queues, flows, lanes and tenants.
+
+// checkQueues checks that each due queue is either ready, with a row, or in its lane's dormant
+// index.
 func (c *census) checkQueues() {
 	c.offered, c.parked = map[*route][]*queue{}, map[*flow][]*queue{}
 	dormant, ripening := map[*lane]int{}, map[*lane]int{}
@@ -59,8 +61,7 @@ func (c *census) checkQueues() {
 	}
 }
 
-// everyQueue yields those without a group, then those of groups, each of which is keyed by
-// its names.
+// everyQueue yields the ungrouped queues, then the grouped ones, and checks the key of each.
 func (c *census) everyQueue(yield func(*queue) bool) {
 	for key, r := range c.due.routes.Unordered() {
 		if r.ungrouped == nil {
@@ -79,8 +80,8 @@ func (c *census) everyQueue(yield func(*queue) bool) {
 	}
 }
 
-// checkRoutes checks that a route is headed by the first of its queues that may
-// be served, and that one of those keeps its turn.
+// checkRoutes checks that a route's head is that of its earliest servable queue, and that exactly
+// one of those queues stores the route's turn.
 func (c *census) checkRoutes(queues map[*route]int) {
 	c.turning = map[*flow]int{}
 	for key, r := range c.due.routes.Unordered() {
@@ -115,7 +116,8 @@ func (c *census) checkRoutes(queues map[*route]int) {
 	}
 }
 
-// soonest returns when something in line from first on, or delayed, is due.
+// soonest returns the timer that q should have: the earliest of first (if ok) and its delayed
+// entries.
 func (c *census) soonest(q *queue, first queueKey, ok bool) queueDue {
 	at := queueDue{}
 	if ok {
@@ -153,8 +155,7 @@ func (c *census) checkReady(where string, q *queue, inLine queueKey, anyInLine b
 	c.equal(where+" is headed by", q.head, inLine.at)
 }
 
-// checkGroups checks that each named group knows its queues, and what is counted
-// of those that are paused.
+// checkGroups checks the index of each group's queues, and the counts of paused groups.
 func (c *census) checkGroups() {
 	grouped := 0
 	for key, queues := range c.due.grouped.Unordered() {
@@ -181,7 +182,7 @@ func (c *census) checkGroups() {
 	}
 }
 
-// checkDemands checks each demand's ring, counts and seat.
+// checkDemands checks each flow's ring of routes, counts and queue state.
 func (c *census) checkDemands() {
 	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
@@ -214,8 +215,8 @@ func (c *census) checkDemands() {
 	})
 }
 
-// checkSeat checks that each source of a demand sits where its class says, and is
-// findable there [I7].
+// checkSeat checks that each source of a flow has the queue state that classify returns, and is in
+// the matching index [I7].
 func (c *census) checkSeat(where string, f *flow) {
 	for src := range sourceCount {
 		own, where := f.row.sources[src], fmt.Sprintf("%s source %d", where, src)
@@ -273,7 +274,7 @@ func (c *census) firstInRing(f *flow) (oldest Wall) {
 	return oldest
 }
 
-// checkLanes checks what is counted for a lane over its demands.
+// checkLanes checks each lane's totals against its flows.
 func (c *census) checkLanes(p *pool) {
 	rates, waiterRates, reports := 0, 0, 0
 	for rank, l := range p.lanes {
@@ -319,7 +320,7 @@ func (c *census) checkLanes(p *pool) {
 	c.equal("pool "+p.name+" reports", p.reports.Len(), reports)
 }
 
-// checkTenants checks what is counted over a pool's tenants.
+// checkTenants checks a pool's totals and indexes against its tenants.
 func (c *census) checkTenants(p *pool) {
 	strangers, wanting, idle, spare := int64(0), 0, 0, 0
 	mostEntries, mostWaiting := int64(0), int64(0)
@@ -380,8 +381,8 @@ func (c *census) checkTenants(p *pool) {
 	c.equal("pool "+p.name+" most waiting of a tenant", p.mostWaiting.most, mostWaiting)
 }
 
-// checkIdle checks that a tenant will be forgotten exactly if nothing keeps it,
-// and not before its buckets are full; and that a spare one is like a new one.
+// checkIdle checks that a tenant is due for eviction if and only if nothing keeps it, and not
+// before its buckets are full. An evictable tenant must be equivalent to a new one.
 func (c *census) checkIdle(where string, t *tenant) {
 	full := t.row.account.FullAt(t.config.plan)
 	kept := t.permits > 0 || t.entries > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || full == logtime.Never
@@ -423,7 +424,7 @@ func (c *census) lentOf(b *limit.Bucket, shares collection.Tree[expiry]) (lent i
 	return lent
 }
 
-// checkMemory checks that what is remembered can be found, and is forgotten oldest first.
+// checkMemory checks that released permits and request IDs are indexed, and expire oldest first.
 func (c *census) checkMemory(p *pool) {
 	var ended, endedLine []uint64
 	for _, i := range c.permits.ended.Items() {
@@ -451,7 +452,7 @@ func (s *State) requestIDs() (n int) {
 	return n
 }
 
-// checkAtRest checks that nothing is left half done between entries.
+// checkAtRest checks that no flow is dirty and no round is open between log entries.
 func (c *census) checkAtRest() {
 	c.equal("demands to be seated", len(c.fair.dirty), 0)
 	c.equal("classes to be put to rest", len(c.fair.inRound), 0)

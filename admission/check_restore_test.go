@@ -10,7 +10,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// rowsOf returns an image's rows as Restore takes them.
+// This file checks that snapshots are immutable, and that a restored state behaves like the
+// original.
+
+// rowsOf returns a snapshot's rows in the form that Restore takes.
 func rowsOf(im *Image) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		for row := range im.Rows() {
@@ -21,8 +24,8 @@ func rowsOf(im *Image) iter.Seq2[Row, error] {
 	}
 }
 
-// restored returns the state that an image of this one gives back. It fails
-// unless that one has the same digest and indexes that are true [I13].
+// restored returns the state restored from a snapshot of s. It fails unless that state has the same
+// digest and passes check [I13].
 func restored(t tester, s *State) *State {
 	t.Helper()
 	im := s.Snapshot()
@@ -35,8 +38,7 @@ func restored(t tester, s *State) *State {
 	return r
 }
 
-// sameRows fails unless two states have the same digest, and says where they
-// differ.
+// sameRows fails unless two states have the same digest, and reports the first row that differs.
 func sameRows(t tester, a, b *State) {
 	t.Helper()
 	one, two := a.Snapshot(), b.Snapshot()
@@ -57,7 +59,7 @@ func sameRows(t tester, a, b *State) {
 	t.Fatalf("digests differ")
 }
 
-// sameLooks fails unless two states answer alike whoever looks at them.
+// sameLooks fails unless two states return the same results for reads.
 func sameLooks(t tester, a, b *State, call *NextDueResult) {
 	t.Helper()
 	for _, p := range a.pools.list {
@@ -86,8 +88,7 @@ func sameLooks(t tester, a, b *State, call *NextDueResult) {
 	}
 }
 
-// replica is the law that a state restored at any index goes on as the one it was
-// taken from [I13].
+// replica is the law that a state restored at any index then behaves like the original [I13].
 type replica struct{ *State }
 
 func (r *replica) see(h *history, e Entry, results []Result) {
@@ -110,7 +111,7 @@ func (r *replica) see(h *history, e Entry, results []Result) {
 	sameLooks(h, h.State, r.State, call)
 }
 
-// frozen is the law that an image stays as it was taken.
+// frozen is the law that a snapshot never changes.
 type frozen struct {
 	image  *Image
 	digest uint64
@@ -148,8 +149,7 @@ func TestRestoredStatesGoOnAlike(t *testing.T) {
 	n.Report(t)
 }
 
-// An image may be read by another goroutine while entries are applied; the race
-// detector watches.
+// Another goroutine may read a snapshot while log entries are applied. Run with -race.
 func TestImagesAreReadBesideApply(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := begin(t, NewTally(), policies.Draw(t, "policy"))

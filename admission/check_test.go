@@ -9,6 +9,9 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
+// This file defines check, which recomputes a State's derived data, and its checks of rows, due
+// entries and permits. The rest are in check_index_test.go and check_wait_test.go.
+
 // tester is what the checks need of testing.T and rapid.T.
 type tester interface {
 	Helper()
@@ -17,8 +20,7 @@ type tester interface {
 	Fatalf(format string, args ...any)
 }
 
-// check fails if anything that the state keeps twice is not what its rows say:
-// every counter and every index is counted again, the slow and simple way.
+// check fails if any counter or index differs from a simple recount of the rows.
 func check(t tester, s *State) {
 	t.Helper()
 	c := &census{tester: t, State: s, active: map[*flow]int64{}, queued: map[*queue]int64{}, retries: map[*queue]int64{}, claims: map[permitKey]*dueEntry{}}
@@ -41,8 +43,8 @@ func check(t tester, s *State) {
 	c.checkAtRest()
 }
 
-// checkPrompt fails if work was put off. It holds where no entry reaches the
-// bounds of what one entry does, and the wall has not stepped back.
+// checkPrompt fails if time-driven work was deferred. Call it only if no log entry reached a work
+// budget and the wall clock has not stepped back.
 func checkPrompt(t tester, s *State) {
 	t.Helper()
 	for _, p := range s.pools.list {
@@ -71,17 +73,17 @@ type census struct {
 	tester
 	*State
 	active  map[*flow]int64         // live permits
-	queued  map[*queue]int64        // entries in line or delayed
-	retries map[*queue]int64        // those delayed
+	queued  map[*queue]int64        // queued entries, delayed ones included
+	retries map[*queue]int64        // delayed entries
 	claims  map[permitKey]*dueEntry // claimed entries by their permit
-	// offered are the ready queues that may be served, parked those of paused
-	// groups, turning counts the routes in a ring.
+	// offered holds the ready queues that may be served, and parked those of paused groups. turning
+	// counts the routes in each flow's ring.
 	offered map[*route][]*queue
 	parked  map[*flow][]*queue
 	turning map[*flow]int
 }
 
-// equal fails unless two values are.
+// equal fails unless got and want are deeply equal.
 func (c *census) equal(what string, got, want any) {
 	if !reflect.DeepEqual(got, want) {
 		c.Helper() // here, since it costs more than the comparison
@@ -89,7 +91,7 @@ func (c *census) equal(what string, got, want any) {
 	}
 }
 
-// checkRows checks that the trees hold the rows that are in force.
+// checkRows checks that the trees hold the current row of every tenant and flow.
 func (c *census) checkRows() {
 	collection.Scan(c.tenants, func(i tenantItem) bool {
 		row := i.row
@@ -114,8 +116,8 @@ func (c *census) checkRows() {
 	c.equal("demands", c.fair.flows.Len(), n)
 }
 
-// checkEntries checks that each entry is in exactly one of queued, claimed and
-// dead, and stands where its state says [I5].
+// checkEntries checks that each due entry is queued, claimed or dead, and is in the matching index
+// [I5].
 func (c *census) checkEntries() {
 	entries, dead := map[*pool]int64{}, map[*pool]int64{}
 	tenants, lanes := map[*tenant]int64{}, map[*lane]int64{}
@@ -173,7 +175,7 @@ func (c *census) checkEntries() {
 	}
 }
 
-// checkQueued checks that a queued entry stands in its queue and nowhere else.
+// checkQueued checks that a queued entry is in either the queued or the delayed index, not both.
 func (c *census) checkQueued(where string, e *dueEntry) {
 	c.equal(where+" is in the queue of its names", c.due.queueOf(e.queue.name()) == e.queue, true)
 	c.equal(where+" is delayed only for a retry", !e.delayed || e.due > e.first, true)
@@ -183,7 +185,7 @@ func (c *census) checkQueued(where string, e *dueEntry) {
 	c.equal(where+" is delayed", late.entry == e, e.delayed)
 }
 
-// checkPermits counts what is in use, and checks who holds what [I4, I5].
+// checkPermits recounts the slots in use, and checks what each permit holds [I4, I5].
 func (c *census) checkPermits() {
 	lanes, tenants, pools := map[*lane]int64{}, map[*tenant]int64{}, map[*pool]int64{}
 	borrowed := map[*lane]int64{}
@@ -276,8 +278,7 @@ func (c *census) checkPermits() {
 	}
 }
 
-// holds says whether the claim on an entry is by a live permit, or a live part,
-// that names it.
+// holds reports whether a live permit or batch part holds the claim on e.
 func (c *census) holds(e *dueEntry) bool {
 	ref := permitRef{permit: c.permits.get(e.claim)}
 	if part := c.permits.part(e.claim); part != nil {
@@ -305,7 +306,7 @@ func (c *census) checkParts(fences map[int64]bool) (claimed int) {
 	return claimed
 }
 
-// checkLingering checks which demands wait for a whole batch, and until when.
+// checkLingering checks which flows wait for a full batch, and until when.
 func (c *census) checkLingering() {
 	lingering := map[*pool]int{}
 	collection.Scan(c.fair.flows, func(i flowItem) bool {

@@ -6,8 +6,10 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// checkWaiters checks that each waiter stands where its row says: in its demand's
-// queue or at its lock while somebody listens, else nowhere.
+// This file is the part of check that verifies waiters, locks, dedupe keys, tracks and quotas.
+
+// checkWaiters checks the indexes of waiters. An attached waiter is in its flow's queue, waiting
+// for its lock or parked; a detached one is none of these.
 func (c *census) checkWaiters() {
 	type count struct{ queued, locked, parked int64 }
 	demands, pools, tenants, lanes := map[*flow]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
@@ -90,7 +92,7 @@ func (c *census) checkWaiters() {
 	}
 }
 
-// checkHeads checks whom a demand takes for the first of each of its queues.
+// checkHeads checks the first waiter that a flow caches for each of its queues.
 func (c *census) checkHeads(f *flow) {
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
 		var first *waiter
@@ -104,7 +106,7 @@ func (c *census) checkHeads(f *flow) {
 	}
 }
 
-// checkKeys checks locks and jobs against the permits that hold them [I4].
+// checkKeys checks locks and dedupe keys against the permits that hold them [I4].
 func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) {
 	held, live := map[lockName]int64{}, map[jobName]int64{}
 	collection.Scan(c.permits.live, func(i permitItem) bool {
@@ -149,7 +151,7 @@ func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) 
 	c.equal("pool "+p.name+" jobs done", p.dones.Len(), done)
 }
 
-// checkTrack checks what is counted for a track over its demands.
+// checkTrack checks a track's totals against its flows.
 func (c *census) checkTrack(where string, tr *track) {
 	p, counted := tr.lane.pool, &track{}
 	c.equal(where+" is at its index", p.tracks[tr.index] == tr, true)

@@ -6,7 +6,9 @@ import (
 	"time"
 )
 
-// mailing is a pool whose one lane sends in batches of three.
+// These tests cover how polls claim due entries: batches, node caps and single-tenant polls.
+
+// mailing returns a pool whose one lane sends in batches of three.
 func mailing(batch BatchPolicy) PoolPolicy {
 	batch.Size = 3
 	return PoolPolicy{
@@ -28,12 +30,13 @@ func (s *story) scheduleNow(tenant string, from, n int) {
 	}
 }
 
+// used formats the pool's active permits and the tokens used of its first two buckets.
 func (s *story) used() string {
 	b := s.pools.byName("p").buckets
 	return fmt.Sprint(s.pools.byName("p").active, " ", b.Row().Pool[0].Used, " ", b.Row().Pool[1].Used)
 }
 
-// One slot, one call, a token for each entry; one tag: the other tenant is next.
+// A batch takes one slot, one per-permit token and one fair turn, plus a token for each entry.
 func TestBatchIsOnePermit(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{}))
 	s.scheduleNow("a", 1, 7)
@@ -59,7 +62,7 @@ func TestBatchIsCut(t *testing.T) {
 	want(t, "no tokens", len(s.claimFor(9, inBatches).Claims), 0)
 }
 
-// A batch leaves the tokens that its lane must.
+// A batch respects its lane's leave_tokens.
 func TestBatchLeavesTokens(t *testing.T) {
 	p := mailing(BatchPolicy{})
 	p.Buckets[1].Capacity = 4
@@ -70,7 +73,7 @@ func TestBatchLeavesTokens(t *testing.T) {
 	want(t, "active and used", s.used(), "1 1 2")
 }
 
-// Each entry has its own end; the slot is free with the last.
+// Each part of a batch is released on its own, and the last one frees the slot.
 func TestPartsEndOneByOne(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{}))
 	s.scheduleNow("a", 1, 3)
@@ -89,7 +92,7 @@ func TestPartsEndOneByOne(t *testing.T) {
 	want(t, "what failed comes again", fmt.Sprint(keys(again), again[0].Attempt, again[0].Batch), "[k1] 2 0")
 }
 
-// The token of the permit itself was given to nobody, and names nothing.
+// The token of a batch's own permit is never returned to a caller, and cannot release it.
 func TestBatchHasNoTokenOfItsOwn(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{}))
 	s.scheduleNow("a", 1, 2)
@@ -182,8 +185,8 @@ func TestLingeringEndsWithItsEntries(t *testing.T) {
 	want(t, "without linger", len(s.claimFor(9, inBatches).Claims), 1)
 }
 
-// What one part's holder tells of the tenant's bucket counts at once, while the
-// permit lives on in the other parts.
+// A THROTTLED release of one part pauses the tenant's bucket at once, while other parts are still
+// live.
 func TestAPartThrottlesTheTenant(t *testing.T) {
 	p := mailing(BatchPolicy{})
 	p.Buckets = append(p.Buckets, BucketPolicy{Name: "own", Scope: ScopeTenant, Capacity: 100, Refill: 1, Period: time.Hour})
@@ -195,7 +198,7 @@ func TestAPartThrottlesTheTenant(t *testing.T) {
 	want(t, "claims while paused", len(s.poll(9)), 0)
 }
 
-// What comes due may be what a batch waits for.
+// PollDelay accounts for a future entry that will fill a lingering batch.
 func TestAPollIsWorthItWhenABatchFills(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{Linger: time.Minute}))
 	s.plan(in(0, "a", "k1"), in(0, "a", "k2"), in(time.Second, "a", "k3"))
@@ -203,7 +206,7 @@ func TestAPollIsWorthItWhenABatchFills(t *testing.T) {
 	want(t, "wait", wait, time.Second)
 }
 
-// claimFor claims up to n due entries with a poll that is narrowed.
+// claimFor claims up to n due entries with a poll that narrow has modified.
 func (s *story) claimFor(n int, narrow func(*NextDue)) *NextDueResult {
 	s.Helper()
 	op := &NextDue{Pool: "p", MaxItems: n}
@@ -239,7 +242,7 @@ func TestIdlePollIsToldOfItsNode(t *testing.T) {
 	want(t, "total", held.Totals[0], HeldTotal{NodeCap, 1})
 }
 
-// A call for one tenant finds it wherever it stands, and wakes for it alone.
+// A single-tenant poll serves its tenant at any position in the fair queue, and wakes only for it.
 func TestPollOfOneTenant(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(in(0, "a", "k1"), in(0, "b", "k2"), in(time.Second, "c", "k3"))

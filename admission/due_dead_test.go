@@ -8,7 +8,9 @@ import (
 	"time"
 )
 
-// dies lets a worker take an entry that is due and give it up for good.
+// These tests cover dead letters: attempt history, retention, redrive and purge.
+
+// dies schedules the entries, claims them and releases them as DEAD.
 func (s *story) dies(specs ...EntrySpec) {
 	s.Helper()
 	s.plan(specs...)
@@ -17,7 +19,6 @@ func (s *story) dies(specs ...EntrySpec) {
 	}
 }
 
-// pool is the story's pool.
 func (s *story) pool() *pool { return s.pools.byName("p") }
 
 func (s *story) redrive(op Redrive) *DeadResult {
@@ -26,8 +27,7 @@ func (s *story) redrive(op Redrive) *DeadResult {
 	return s.do(&op)[0].(*DeadResult)
 }
 
-// Of the attempts that failed the latest eight are remembered, of the one entry
-// and of no other.
+// An entry keeps its latest eight failed attempts, and GetEntry finds it only by its exact name.
 func TestHistoryOfFailedAttempts(t *testing.T) {
 	s := tell(t, PoolPolicy{PermitTTL: time.Second, Retry: RetryPolicy{MaxAttempts: 12, Base: time.Second, Max: time.Second}})
 	s.plan(in(0, "a", "k"))
@@ -41,7 +41,7 @@ func TestHistoryOfFailedAttempts(t *testing.T) {
 		a := Attempt{Number: n + 1, Outcome: OutcomeFailed, EndedAt: s.w, WorkerID: fmt.Sprint("w", n)}
 		if n%2 == 0 {
 			s.release(r.Claims[0].Permit.Token, with(OutcomeFailed))
-		} else { // the sweep comes late, the attempt ended when its time was up
+		} else { // the sweep is late, but the attempt ended when its permit expired
 			a.Outcome, a.EndedAt = OutcomeExpired, s.w.Add(time.Second)
 			s.wait(2 * time.Second)
 		}
@@ -62,7 +62,7 @@ func TestHistoryOfFailedAttempts(t *testing.T) {
 	}
 }
 
-// Work that is given back, and an occurrence that ends well, leave nothing.
+// NOT_STARTED and THROTTLED add no history, and a successful occurrence clears it.
 func TestWhatLeavesNoHistory(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 9, Refill: 9, Period: time.Second}}})
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Hour})
@@ -76,8 +76,8 @@ func TestWhatLeavesNoHistory(t *testing.T) {
 	want(t, "attempts of the next occurrence", len(s.found("a", "k").history()), 0)
 }
 
-// The dead are kept for so long on the cluster's clock, and no step of the wall
-// clock makes them older. A shorter retention holds at once.
+// Dead letters age by the cluster clock, so a wall clock step does not affect them. A shorter
+// retention applies at once.
 func TestTheDeadAreSweptByAge(t *testing.T) {
 	policy := PoolPolicy{DeadRetention: time.Hour}
 	s := tell(t, policy)
@@ -97,7 +97,7 @@ func TestTheDeadAreSweptByAge(t *testing.T) {
 	want(t, "swept", s.Health(s.t, s.w, "p")[0].Swept, 2)
 }
 
-// However many are too old, an entry of the log sweeps a bounded number.
+// A log entry removes at most sweepLimit expired dead letters.
 func TestSweepsAreBounded(t *testing.T) {
 	s := tell(t, PoolPolicy{DeadRetention: time.Minute})
 	s.quick = true
@@ -116,8 +116,8 @@ func TestSweepsAreBounded(t *testing.T) {
 	}
 }
 
-// What is redriven has all its attempts again and keeps its retry, its history and
-// the time that it came due, but stands in line as if it were scheduled now.
+// A redriven entry gets all its attempts back and keeps its retry policy, history and first due
+// time, but is queued as if it were scheduled now.
 func TestRedrive(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
 	s.plan(in(0, "a", "k"))
@@ -140,7 +140,7 @@ func TestRedrive(t *testing.T) {
 	want(t, "first due at", e.FirstDueAt, birth)
 }
 
-// The filter's fields hold together.
+// A dead letter must match every field of the filter.
 func TestRedriveAndPurgeFilter(t *testing.T) {
 	policy := PoolPolicy{Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Categories: map[string]string{"x": "high"}}
 	high := in(0, "a", "run-1")
@@ -192,7 +192,7 @@ func TestRedriveAndPurgeFilter(t *testing.T) {
 	}
 }
 
-// With a rate the entries come due one after the other, also over several calls.
+// A redrive with a rate spaces out the due times, also across calls.
 func TestRedriveAtARate(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	for i := range 5 {
@@ -200,7 +200,7 @@ func TestRedriveAtARate(t *testing.T) {
 	}
 	first := s.redrive(Redrive{Limit: 2, PerSecond: 4})
 	want(t, "redriven", first.Count, 2)
-	s.release(s.poll(1)[0].Permit.Token, with(OutcomeDead)) // dies again after the first call
+	s.release(s.poll(1)[0].Permit.Token, with(OutcomeDead)) // dead-lettered again after the first call
 	s.redrive(Redrive{Limit: 2, PerSecond: 4, From: first.Next})
 	second := s.redrive(Redrive{Limit: 2, PerSecond: 4, From: first.Next})
 	want(t, "what is left of those that were dead then", *second, DeadResult{Count: 1})
@@ -212,7 +212,7 @@ func TestRedriveAtARate(t *testing.T) {
 	want(t, "dead", s.pool().deadLetters.Len(), 1)
 }
 
-// A call looks at a bounded number of graves, and says where to go on.
+// A call scans at most deadScanLimit dead letters, and returns a cursor for the rest.
 func TestRedriveLooksAtABoundedNumber(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.quick = true
@@ -229,8 +229,8 @@ func TestRedriveLooksAtABoundedNumber(t *testing.T) {
 	}
 }
 
-// An occurrence of a recurring entry is redriven beside the entry: it runs once,
-// for its own boundary, and neither touches the other.
+// A redriven occurrence of a recurring entry runs once, for its own boundary, independently of the
+// entry.
 func TestRedriveAnOccurrence(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Hour})
@@ -251,7 +251,7 @@ func TestRedriveAnOccurrence(t *testing.T) {
 	want(t, "the next boundary", s.found("a", "k").due, birth.Add(2*time.Hour))
 }
 
-// Unschedule takes what was redriven of an entry along, and leaves its dead.
+// Unschedule also removes an entry's redriven occurrences, but not its dead letters.
 func TestUnscheduleWithRedrivenOccurrences(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Second})
@@ -260,7 +260,7 @@ func TestUnscheduleWithRedrivenOccurrences(t *testing.T) {
 		s.wait(time.Second)
 	}
 	s.redrive(Redrive{Limit: 2})
-	claimed := s.poll(2)[1] // beside the entry itself
+	claimed := s.poll(2)[1] // the other claim is the entry itself
 	r := s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})[0].(*UnscheduleResult)
 	want(t, "was claimed", r.WasClaimed, true)
 	want(t, "the redriven claim", s.release(claimed.Permit.Token).Result, LeaseCancelled)
@@ -270,8 +270,7 @@ func TestUnscheduleWithRedrivenOccurrences(t *testing.T) {
 	want(t, "again, with the dead alone", again.Err.Reason, EntryNotFound)
 }
 
-// Redriven occurrences count among those that are kept of a key, and are not
-// dropped for one that dies.
+// Redriven occurrences count against keptOccurrences, and a new dead letter does not displace them.
 func TestRedrivenOccurrencesAreKept(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Retry: RetryPolicy{MaxAttempts: 1}})
 	s.quick = true
@@ -289,8 +288,8 @@ func TestRedrivenOccurrencesAreKept(t *testing.T) {
 	want(t, "swept", s.pool().swept, 1)
 }
 
-// What a recurring entry leaves of its failures takes no more room than the limits of
-// entries give: a letter replaces the oldest of its key, or is not kept.
+// Dead occurrences count against the limits on entries. At a limit, a new one replaces the oldest
+// of its key, or is dropped.
 func TestLettersKeepWithinTheLimits(t *testing.T) {
 	for name, limits := range map[string]LimitsPolicy{
 		"of the pool":   {Entries: 4, EntriesPerTenant: 10},

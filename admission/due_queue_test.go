@@ -7,7 +7,9 @@ import (
 	"time"
 )
 
-// blast schedules n entries due at one moment, each in the route that name gives.
+// These tests cover the order of due entries: routes, retries, wall clock steps and paused groups.
+
+// blast schedules n entries due at one instant, each for the tenant and route that route returns.
 func (s *story) blast(n int, due Wall, route func(i int) (tenant, route string)) {
 	s.Helper()
 	var specs []EntrySpec
@@ -21,9 +23,8 @@ func (s *story) blast(n int, due Wall, route func(i int) (tenant, route string))
 	}
 }
 
-// However many entries come due at one instant, and however they are spread over
-// tenants and routes, no entry of the log makes more of them ready than its bound,
-// and a login code that comes due just after is claimed at once.
+// A log entry counts at most promoteBudget due entries, however they are spread over tenants and
+// routes. An urgent entry that comes due just after a large backlog is claimed at once.
 func TestABlastComesDueInBoundedSteps(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -64,8 +65,7 @@ func TestABlastComesDueInBoundedSteps(t *testing.T) {
 	}
 }
 
-// Where every entry has a route of its own, those due first become ready first,
-// at most the bound in one log entry, and none is left behind.
+// Routes become ready in order of due time, a bounded number per log entry, until all are ready.
 func TestRoutesBecomeReadyInDueOrder(t *testing.T) {
 	s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "low"}}, Categories: map[string]string{"bulk": "low"}, Limits: LimitsPolicy{NewTenantsPerSecond: 1_000_000}})
 	s.quick = true
@@ -82,7 +82,7 @@ func TestRoutesBecomeReadyInDueOrder(t *testing.T) {
 	check(t, s.State)
 }
 
-// Routes of a tenant take turns, and each goes by due time, then arrival.
+// A tenant's routes are served round-robin, each by due time and then by arrival.
 func TestRoutesTakeTurns(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	at := func(d time.Duration, key, route string) EntrySpec {
@@ -96,7 +96,7 @@ func TestRoutesTakeTurns(t *testing.T) {
 	want(t, "next turns", fmt.Sprint(keys(s.poll(3))), "[r3 s2]")
 }
 
-// An entry that is retried keeps its place in line from when it first came due.
+// A retried entry keeps the position of its first due time.
 func TestRetriesKeepTheirPlace(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{Base: time.Second}})
 	s.plan(in(0, "a", "first"))
@@ -107,8 +107,8 @@ func TestRetriesKeepTheirPlace(t *testing.T) {
 	want(t, "then", fmt.Sprint(keys(s.poll(9))), "[first third]")
 }
 
-// When the wall steps back, what came due is not claimed until it is due again;
-// what stays due is, and nothing is stranded.
+// After the wall clock steps back, an entry is not claimed until it is due again. Entries that are
+// still due are claimed, and none is stranded.
 func TestTheWallStepsBack(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(in(10*time.Second, "a", "1"), in(11*time.Second, "a", "2"), in(0, "b", "1"))
@@ -122,7 +122,7 @@ func TestTheWallStepsBack(t *testing.T) {
 	want(t, "claims at 11 s", fmt.Sprint(keys(s.poll(9))), "[2]")
 }
 
-// The same with retries: the delay is the wall's too.
+// Retry delays follow the wall clock too.
 func TestTheWallStepsBackOverARetry(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{Base: 10 * time.Second}})
 	s.plan(in(0, "a", "k"))
@@ -135,7 +135,7 @@ func TestTheWallStepsBackOverARetry(t *testing.T) {
 	want(t, "claims after the delay", len(s.poll(1)), 1)
 }
 
-// of puts an entry into a group, and perhaps a route.
+// of returns e with a group and an optional route.
 func of(group string, e EntrySpec, route ...string) EntrySpec {
 	e.Group, e.Route = group, strings.Join(route, "")
 	return e
@@ -154,8 +154,8 @@ func (s *story) claim(n int, wanted string) []Claim {
 	return claims
 }
 
-// A paused group waits while the tenant's other work goes on, and another
-// tenant's group of that name too. It is resumed where it would have been.
+// Pausing a group affects neither the tenant's other work nor another tenant's group of the same
+// name. Its entries keep their positions.
 func TestAPausedGroupWaits(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(of("run", in(0, "a", "r1")), in(0, "a", "x1"), of("run", in(0, "a", "r2")), of("other", in(0, "a", "o1")),
@@ -167,9 +167,8 @@ func TestAPausedGroupWaits(t *testing.T) {
 	s.claim(9, "[r1 r2 x2]")
 }
 
-// Within a route entries go by their place in line whatever their groups; routes
-// take turns whatever the groups, and a route keeps its turn when the group of
-// its first entry is paused.
+// Groups affect neither the order within a route nor the turns of routes. A route keeps its turn
+// when the group of its first entry is paused.
 func TestGroupsKeepPlacesAndTurns(t *testing.T) {
 	for _, c := range []struct{ pause, wanted string }{
 		{"none", "[1 2 3 4 5 6]"},
@@ -186,8 +185,7 @@ func TestGroupsKeepPlacesAndTurns(t *testing.T) {
 	}
 }
 
-// The place in line of the entries, and the order in which routes take turns,
-// are those of the first due time, also for routes that come back.
+// The routes of a resumed group rejoin the round-robin in order of their first due time.
 func TestAResumedGroupComesBackInOrder(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(of("g", in(0, "a", "1"), "r"))
@@ -199,8 +197,7 @@ func TestAResumedGroupComesBackInOrder(t *testing.T) {
 	s.claim(9, "[4 1 2 3]")
 }
 
-// What is scheduled into a paused group, or comes back to it, waits as well.
-// Permits that are out go on.
+// Entries that are scheduled or retried in a paused group wait too. Live permits are not affected.
 func TestWhatComesToAPausedGroupWaits(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{Base: time.Second}})
 	s.setGroup("g", false)
@@ -219,8 +216,8 @@ func TestWhatComesToAPausedGroupWaits(t *testing.T) {
 	s.claim(9, "[back new soon]")
 }
 
-// A tenant that has nothing due but entries of paused groups is held as PAUSED,
-// with how many are due and since when. Otherwise they count for nothing.
+// A tenant whose only due entries are in paused groups is reported as PAUSED, with their count and
+// age. While it has other servable work, they are not reported.
 func TestAPausedGroupIsShown(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(of("g", in(0, "a", "g1")), of("g", in(time.Second, "a", "g2")), of("g", in(time.Hour, "a", "g3")), in(2*time.Second, "a", "x"))
@@ -242,8 +239,8 @@ func TestAPausedGroupIsShown(t *testing.T) {
 	s.claim(9, "[g1 g2 x]")
 }
 
-// Paused groups are remembered, with entries or without, and keep their tenant;
-// they are as many as the limit says.
+// A paused group is stored even without entries and keeps its tenant from being evicted, up to
+// limits.paused_groups.
 func TestPausedGroupsAreRememberedUpToALimit(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{PausedGroups: 2}})
 	for i := range 3 {
@@ -267,7 +264,7 @@ func TestPausedGroupsAreRememberedUpToALimit(t *testing.T) {
 	want(t, "tenants left", s.tenants.Len(), 0)
 }
 
-// Nothing is left of paused groups when their pool goes.
+// Removing a pool removes its paused groups.
 func TestPausedGroupsGoWithTheirPool(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.setGroup("g", false)
@@ -279,8 +276,8 @@ func TestPausedGroupsGoWithTheirPool(t *testing.T) {
 	s.claim(1, "[k]")
 }
 
-// Pausing costs by the group's queues: a group of many entries is held, shown and
-// let go in one entry each, with all that was known of it.
+// Pausing and resuming take time linear in the group's queues, not its entries: each completes in
+// one log entry and keeps the count of due entries.
 func TestPausingCountsNoEntry(t *testing.T) {
 	const n = 3 * promoteBudget
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{EntriesPerTenant: n}})
@@ -308,8 +305,8 @@ func TestPausingCountsNoEntry(t *testing.T) {
 	check(t, s.State)
 }
 
-// The order in which routes become ready goes by when a retry came due, not by
-// when it was found out that its permit had expired.
+// Routes become ready in the order of a retry's due time, not of when its permit's expiry was
+// swept.
 func TestRetriesBecomeReadyWhenTheyAreDue(t *testing.T) {
 	for _, swept := range []time.Duration{time.Second, time.Hour} {
 		t.Run(swept.String(), func(t *testing.T) {
@@ -324,8 +321,7 @@ func TestRetriesBecomeReadyWhenTheyAreDue(t *testing.T) {
 	}
 }
 
-// An entry of a paused group is explained by that, and by what goes before it
-// once the group is let go.
+// Explain reports the pause of an entry's group, and otherwise how many entries are ahead of it.
 func TestAnEntryOfAPausedGroupIsExplained(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(in(0, "a", "x"), of("g", in(0, "a", "g1")), of("h", in(0, "a", "h")), of("g", in(0, "a", "g2")))

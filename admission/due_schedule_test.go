@@ -9,13 +9,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// status is what became of the one entry that was scheduled.
+// These tests cover Schedule: replacing entries, limits, and recurring entries.
+
+// status schedules one entry and returns its result.
 func (s *story) status(spec EntrySpec) ScheduledEntry {
 	s.Helper()
 	return s.plan(spec)[0]
 }
 
-// Scheduling an entry again as it was given changes nothing; any other field does.
+// Scheduling an identical entry changes nothing; a change to any field replaces it.
 func TestScheduleAgain(t *testing.T) {
 	given := EntrySpec{Tenant: "a", Key: "k", Category: "x", Route: "r", Group: "g", Relative: true, DueIn: time.Minute, MaxAttempts: 2}
 	for what, change := range map[string]func(*EntrySpec){
@@ -47,8 +49,8 @@ func (s *story) found(tenant, key string) *dueEntry {
 	return s.State.due.entry(s.pools.byName("p").tenant(tenant), key)
 }
 
-// Replacing a claimed entry cancels the claim, whose slot stays taken, and queues
-// the new form at once.
+// Replacing a claimed entry cancels the claim, whose slot stays taken, and queues the replacement
+// at once.
 func TestReplacingAClaimedEntry(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 2})
 	s.plan(in(0, "a", "k"))
@@ -69,8 +71,7 @@ func TestReplacingAClaimedEntry(t *testing.T) {
 	s.granted("b")
 }
 
-// A dead entry stays dead when it is scheduled as it was, and lives anew when
-// anything changed.
+// Scheduling a dead entry unchanged leaves it dead; any change queues it again.
 func TestRevivingADeadEntry(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(in(0, "a", "k"))
@@ -94,8 +95,7 @@ func TestSchedulingAFinishedEntry(t *testing.T) {
 	want(t, "again", s.status(in(0, "a", "k")).Status, Scheduled)
 }
 
-// Limits on entries hold dead ones too, count a tenant's and all, and let what is
-// there be replaced.
+// The limits on entries apply per tenant and per pool, count dead letters, and allow replacements.
 func TestEntriesAreLimited(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 3, EntriesPerTenant: 2, Tenants: 2}})
 	full := ScheduledEntry{Status: ScheduleShed, Reason: QueueFull}
@@ -128,8 +128,7 @@ func TestEntriesOfACallAreDecidedEachOnItsOwn(t *testing.T) {
 	want(t, "no such entry", r[2].(*UnscheduleResult).Err.Reason, EntryNotFound)
 }
 
-// Lane and retry are those of the moment an entry was scheduled, whatever the
-// policy says later.
+// An entry keeps the lane and retry policy that applied when it was scheduled.
 func TestLaneAndRetryAreStampedOnEntries(t *testing.T) {
 	policy := PoolPolicy{
 		Lanes: []LanePolicy{{Name: "a"}, {Name: "b"}}, Categories: map[string]string{"x": "a"},
@@ -151,7 +150,7 @@ func TestLaneAndRetryAreStampedOnEntries(t *testing.T) {
 	want(t, "state after two attempts", s.found("t", "k").state, entryDead)
 }
 
-// Of a thousand entries those that fit are taken, and each of the others is told.
+// A Schedule accepts the entries that fit the limits, and sheds each of the others.
 func TestScheduleUpToTheLimit(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 300, EntriesPerTenant: 200}})
 	var specs []EntrySpec
@@ -187,9 +186,8 @@ func TestCadenceDelays(t *testing.T) {
 	}
 }
 
-// Whenever a worker comes, how long it takes and whatever it says, each boundary
-// of a grid is delivered in order, once and to the end, or is counted as skipped;
-// and no more than 64 are caught up at a time.
+// Whatever a worker's timing and outcome, each boundary of a grid is delivered once and in order,
+// or is counted as skipped. At most catchUp boundaries are caught up at a time.
 func TestGridDeliversEachBoundaryOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const every = Wall(time.Second)
@@ -251,8 +249,8 @@ func TestARetryCountsAsTheSameBoundary(t *testing.T) {
 	}
 }
 
-// A retry is a claim like any other: if nothing is being caught up it finds how
-// far the grid has fallen behind since.
+// Like any claim, a retry measures how far the grid has fallen behind, unless a catch-up is in
+// progress.
 func TestARetryMeasuresTheGridAgain(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 9, Base: time.Hour, Max: time.Hour}})
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Second})

@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// These tests cover a pool's event stream: the events it records, publishing, retention and
+// consumers.
+
 var withEvents = EventsPolicy{Enabled: true}
 
 // watch returns a function that checks the events recorded since its last call, each
@@ -38,7 +41,8 @@ func (s *story) retained() StreamRange {
 	return r
 }
 
-// tick applies the empty entry that a leader would propose next, and returns when that was.
+// tick applies the empty log entry that a leader would propose next, and returns the time that
+// passed.
 func (s *story) tick() time.Duration {
 	s.Helper()
 	at, ok := s.State.Deadline()

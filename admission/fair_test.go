@@ -8,8 +8,9 @@ import (
 	"github.com/admitd/admit/admission/internal/fairqueue"
 )
 
-// A tenant of weight w moves on by exactly one unit in w grants, for every weight
-// and for ever: what a division leaves is carried.
+// These tests cover the fair queue: weights, tags, classes and what counts as demand.
+
+// For any weight w, w grants advance a tag by exactly one unit, because remainders are carried.
 func TestWeightsAreExact(t *testing.T) {
 	for _, weight := range []int64{1, 2, 3, 7, 1000, 999_983} {
 		t.Run(fmt.Sprint(weight), func(t *testing.T) {
@@ -25,7 +26,7 @@ func TestWeightsAreExact(t *testing.T) {
 	}
 }
 
-// Another weight counts from the next grant on and forgets what was carried.
+// A new weight applies from the next grant, and resets the remainder.
 func TestAWeightChanges(t *testing.T) {
 	policy := PoolPolicy{Overrides: []TenantPolicy{{ID: "a", Weight: 3}}}
 	s := tell(t, policy)
@@ -39,7 +40,7 @@ func TestAWeightChanges(t *testing.T) {
 	want(t, "carried", f.row.rems[borrowing], 0)
 }
 
-// Who waits keeps an advantage; when nobody waits any more, everybody is level.
+// When the fair queue empties, all tenants are levelled: earlier grants no longer count.
 func TestBusyPeriodsEnd(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	claims := func(n int, key string) string {
@@ -62,8 +63,8 @@ func TestBusyPeriodsEnd(t *testing.T) {
 	want(t, "claims after a shared one", claims(4, "y"), "abab")
 }
 
-// Within a lane the entitled go before those that borrow, lowest tag first in each;
-// a permit in a higher lane counts towards what a tenant is entitled to in a lower.
+// Within a lane, entitled tenants go before borrowers, lowest tag first in each class. Permits in a
+// higher lane count against a tenant's entitlement in a lower one.
 func TestTheEntitledGoFirst(t *testing.T) {
 	two := int64(2)
 	for _, c := range []struct {
@@ -88,8 +89,8 @@ func TestTheEntitledGoFirst(t *testing.T) {
 	}
 }
 
-// A tenant that waits for one bucket's tokens and for another's pause is told the
-// pause once the tokens have come.
+// A tenant that lacks one bucket's tokens while another is paused reports the pause once the tokens
+// have refilled.
 func TestReasonOfTheHeldIsTheOneInForce(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{
 		{Name: "rate", Scope: ScopeTenant, Capacity: 1, Refill: 1, Period: time.Second},
@@ -107,7 +108,7 @@ func TestReasonOfTheHeldIsTheOneInForce(t *testing.T) {
 	want(t, "claims after the pause", len(s.poll(1)), 1)
 }
 
-// Entries that nobody polls for cost whoever waits in line nothing.
+// Unpolled due entries do not delay their tenant's waiters.
 func TestDueEntriesDoNotSetBackWhoWaits(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1})
 	held := s.granted("x")
@@ -131,8 +132,8 @@ func TestDueEntriesDoNotSetBackWhoWaits(t *testing.T) {
 	want(t, "permits of who has none", got["plain"], 20)
 }
 
-// Lanes below yield to who asks above for a lock that is free, and not to who waits for one
-// that is held: he can't be served.
+// A lower lane yields to a request whose lock is free, but not to one that waits for a held lock
+// and so cannot be served.
 func TestLanesDoNotYieldToWhoWaitsForALock(t *testing.T) {
 	for key, reason := range map[string]Reason{"held": ReasonNone, "free": LaneYield} {
 		s := tell(t, PoolPolicy{

@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+// These tests cover the feature level that extended IDs require, and the wording of errors.
+
 func policyWithOverride(id string) ApplyPolicy {
 	return ApplyPolicy{ExpectedRevision: AnyRevision, Policy: Policy{Pools: []PoolPolicy{{Name: "p", Overrides: []TenantPolicy{{ID: id}}}}}}
 }

@@ -11,14 +11,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// rates is the law that in any span any bucket grants at most its capacity and
-// what is refilled in the span [I1]. It keeps every grant and adds up all spans.
+// This file checks the bounds on what a token bucket grants.
+
+// rates is the law that in any interval a bucket grants at most its capacity plus the interval's
+// refill [I1]. It records every grant and sums every interval.
 //
-// Unspent tokens are taken off the grant itself (at level 1, off the moment of the
-// release, which hides late refunds); overspending comes on top,
-// for nobody granted it. Where an operator changes the bucket, a span has the
-// greatest capacity and the greatest rate that held in it; lowering a capacity
-// forgives what was used above it, so a new history begins there.
+// Unspent tokens are deducted at the time of the grant (at level 1, of the release, which hides
+// late refunds). Overspending is not counted, because it was not granted. If an operator changes
+// the bucket, an interval uses the highest capacity and rate that applied. Lowering a capacity
+// forgives the usage above it, so it starts a new history.
 type rates struct {
 	buckets map[string]*bucketHistory
 	permits map[Token]paid
@@ -26,13 +27,13 @@ type rates struct {
 	rows    map[string][]TenantPolicy // by pool
 }
 
-// paid is a grant, with the buckets that were charged its cost: they get back what it
-// does not spend, whatever they charge by then.
+// paid is a grant and the buckets that were charged its cost. They get the refund, even if their
+// way of charging has changed since.
 type paid struct {
 	given
 	at     Instant
 	byCost map[string]bool
-	// lent are the buckets of which it holds tokens, if it is a share.
+	// lent holds the buckets that a token share has leased from.
 	lent map[string]*bucketHistory
 }
 
@@ -139,7 +140,7 @@ func bucketKey(pool string, b BucketPolicy, tenant string) string {
 	return fmt.Sprintf("%s/%s/%s", pool, b.Name, tenant)
 }
 
-// bucketOf returns the numbers of a bucket for a tenant.
+// bucketOf returns a bucket's settings with the tenant's override applied.
 func bucketOf(p *PoolPolicy, b BucketPolicy, tenant string) BucketPolicy {
 	i := slices.IndexFunc(p.Overrides, func(o TenantPolicy) bool { return o.ID == tenant })
 	if i < 0 || b.Scope == ScopePool {
@@ -154,7 +155,7 @@ func bucketOf(p *PoolPolicy, b BucketPolicy, tenant string) BucketPolicy {
 	return b
 }
 
-// adoptRows keeps the rows that tenants have of their own.
+// adoptRows records runtime overrides.
 func (r *rates) adoptRows(op *PutTenants) {
 	for _, put := range op.Rows {
 		rows := slices.DeleteFunc(slices.Clone(r.rows[op.Pool]), func(t TenantPolicy) bool { return t.ID == put.Tenant.ID })
@@ -165,7 +166,8 @@ func (r *rates) adoptRows(op *PutTenants) {
 	}
 }
 
-// adoptPolicy compares the buckets as they are now with those of the histories.
+// adoptPolicy updates the histories to the current bucket settings, and drops those of removed
+// buckets.
 func (r *rates) adoptPolicy(now Instant) {
 	kept := map[string]bool{}
 	for i := range r.policy.Pools {
@@ -199,7 +201,7 @@ func (b *bucketHistory) adopt(next BucketPolicy, now Instant) {
 	}
 }
 
-// creditTake takes off what a permit did not spend.
+// giveBack deducts the tokens that a released permit did not spend.
 func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 	g, ok := r.permits[op.Token]
 	settled := res.Err == nil && (res.Result == LeaseReleased || res.Result == LeaseCancelled)
@@ -231,13 +233,13 @@ func (b *bucketHistory) addEstimate(h *history, name string, g given) {
 	b.add(h, name, g.cost)
 }
 
-// add books a grant of what is spent at once.
+// add books a grant whose tokens are spent at once.
 func (b *bucketHistory) add(h *history, name string, tokens int64) {
 	b.spend(h.t, tokens)
 	b.grant(h, name, tokens)
 }
 
-// grant books a grant and adds up every span that ends with it.
+// grant books a grant and checks every interval that ends with it.
 func (b *bucketHistory) grant(h *history, name string, tokens int64) {
 	b.events = append(b.events, bucketEvent{h.t, tokens})
 	sum := int64(0)
@@ -249,7 +251,7 @@ func (b *bucketHistory) grant(h *history, name string, tokens int64) {
 	}
 }
 
-// exceeds says whether sum > capacity + refill·span/period, in exact numbers.
+// exceeds reports whether sum > capacity + refill·span/period, in exact arithmetic.
 func (b *bucketHistory) exceeds(capacity, sum int64, span time.Duration) bool {
 	period := big.NewInt(int64(max(b.spec.Period, 1)))
 	granted := new(big.Int).Mul(big.NewInt(sum-capacity), period)
@@ -290,8 +292,8 @@ func TestOneShotUsageIsNeverForgiven(t *testing.T) {
 	})
 }
 
-// checkServable is the law that nobody is left waiting with a request that would be
-// refused as EXHAUSTED if it arrived now.
+// checkServable is the law that no request keeps waiting if it would be refused as EXHAUSTED on
+// arrival.
 func (h *history) checkServable(waiting *Acquire, key WaiterKey) {
 	again := &Acquire{Pool: waiting.Pool, Tenant: waiting.Tenant, Category: waiting.Category, Cost: waiting.Cost}
 	shed := h.Decide(h.t, again).Decision.Shed

@@ -7,10 +7,13 @@ import (
 	"time"
 )
 
-// fate is what failed attempts left of a life.
+// This file is the part of the law lives (law_entry_test.go) that models dead letters.
+
+// fate is what failed attempts have recorded on an entry.
 type fate struct {
 	history []Attempt
-	// place is that among the dead, 0 while it lives; died is when.
+	// place is the position among the dead letters, or 0 if it was never dead-lettered; died is
+	// when.
 	place int
 	died  Instant
 	// origin is when it came due before it was redriven.
@@ -32,19 +35,19 @@ func (x *life) cameDue() Wall {
 	return x.first
 }
 
-// dead is the part of lives that is about the dead: they lie in the order of their
-// deaths, and leave by age, a redrive, a purge, or as any other entry does.
+// dead models dead letters. They are ordered by when they were dead-lettered, and are removed by
+// age, a redrive, a purge, or like any other entry.
 type dead struct {
 	graves map[string][]*life
 	swept  map[string]int64
 	deaths int
-	// retention is that of each pool, of one that drains as it last was.
+	// retention is each pool's dead_retention. A draining pool keeps its last value.
 	retention map[string]time.Duration
-	// cursors are what the cursors that were given out stand for.
+	// cursors maps each returned cursor to the scan that it continues.
 	cursors map[DeadCursor]walk
 }
 
-// walk is where a walk along the graves goes on: after a place, up to another.
+// walk is the rest of a scan of dead letters: the positions in (after, until].
 type walk struct {
 	after, until int
 	due          Wall
@@ -65,8 +68,7 @@ func (d *dead) exhume(x *life) {
 	d.graves[x.pool] = slices.DeleteFunc(d.graves[x.pool], func(y *life) bool { return x == y })
 }
 
-// trim follows what goes where a letter finds no room: of the letters of its key the
-// one that has been dead for longest.
+// trim drops the oldest dead occurrence of the same key if a new one exceeds a limit on entries.
 func (l *lives) trim(h *history, letter *life) {
 	p := h.pools.byName(letter.pool)
 	lane, all, own := p.lane(letter.lane), int64(0), int64(0)
@@ -90,7 +92,7 @@ func (l *lives) trim(h *history, letter *life) {
 	}
 }
 
-// sweeps follows what is too old, by the clock that no wall moves.
+// sweeps drops the dead letters that are past their retention by the cluster clock.
 func (l *lives) sweeps(h *history) {
 	for _, p := range h.policy.Pools {
 		l.retention[p.Name] = cmp.Or(p.DeadRetention, 7*24*time.Hour)
@@ -105,8 +107,8 @@ func (l *lives) sweeps(h *history) {
 	}
 }
 
-// walk returns those that a filter means, no more than a limit, and checks the
-// result's count and that it goes on where any were left.
+// walk returns up to limit dead letters that match f. It checks the result's count, and that it has
+// a cursor if and only if the scan is unfinished.
 func (d *dead) walk(h *history, pool string, f DeadFilter, limit int, from DeadCursor, r *DeadResult) (found []*life, at walk) {
 	p := h.pools.byName(pool)
 	if unknown := p == nil || f.Lane != "" && p.lane(f.Lane) == nil; unknown || r.Err != nil {
@@ -165,7 +167,7 @@ func (d *dead) purge(h *history, l *lives, op *PurgeDead, r *DeadResult) {
 	h.cursor(d, r, at)
 }
 
-// cursor keeps a cursor for a call to come.
+// cursor records the result's cursor for a later call.
 func (h *history) cursor(d *dead, r *DeadResult, at walk) {
 	if r.Next != (DeadCursor{}) {
 		d.cursors[r.Next] = at

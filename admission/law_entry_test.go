@@ -11,25 +11,28 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// lives is the law of entries: each is queued, claimed or dead as what happened
-// to it says, and goes only by being done, removed or too old [I5]. A recurring
-// one goes on instead, and leaves a letter of each occurrence that died. The law
-// follows every entry from outside.
+// This file has the laws of due entries and paused groups.
+
+// lives is the law that each due entry is queued, claimed or dead as its history implies, and
+// disappears only when it is done, removed or past retention [I5]. A recurring entry continues
+// instead, and leaves a dead letter for each failed occurrence. The law models every entry from
+// operations and results.
 type lives struct {
 	entries map[lifeKey]*life
 	claims  map[Token]*life
 	skipped map[*pool]int64
 	dead
-	// at are the claims' ends as told to their holders, on the lease clock.
+	// leases has the expiry that each claim's holder was given, on the lease clock.
 	leases leases
 }
 
-// lifeKey names an entry, or with a letter one of its occurrences that died.
+// lifeKey names an entry or, if letter is set, one of its dead-lettered occurrences.
 type lifeKey struct {
 	pool, tenant, key string
 	letter            uint64
 }
 
+// life is the model of one due entry.
 type life struct {
 	state     entryState
 	attempts  int32
@@ -43,7 +46,7 @@ type life struct {
 	worker          string
 	lifeKey
 	lane   string
-	seq    uint64 // as the state has it
+	seq    uint64 // copied from the state
 	rhythm rhythm
 	fate
 }
@@ -69,7 +72,7 @@ func (l *lives) see(h *history, e Entry, results []Result) {
 	l.compare(h)
 }
 
-// releases follows what workers said.
+// releases applies the log entry's Releases to the model.
 func (l *lives) releases(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		op, ok := op.(*Release)
@@ -86,7 +89,7 @@ func (l *lives) releases(h *history, e Entry, results []Result) {
 	}
 }
 
-// end follows an attempt's end.
+// end applies the outcome of an attempt.
 func (l *lives) end(h *history, x *life, outcome Outcome, hit bool, at Wall) {
 	switch {
 	case outcome == OutcomeDone && x.rhythm.recurs():
@@ -107,7 +110,7 @@ func (l *lives) end(h *history, x *life, outcome Outcome, hit bool, at Wall) {
 	}
 }
 
-// retry follows what comes of a failed attempt.
+// retry requeues or dead-letters an entry after a failed attempt.
 func (l *lives) retry(h *history, x *life, outcome Outcome, at Wall) {
 	switch {
 	case outcome != OutcomeDead && x.attempts < x.most:
@@ -128,7 +131,7 @@ func (l *lives) retry(h *history, x *life, outcome Outcome, at Wall) {
 	}
 }
 
-// recur follows an occurrence's end: the next one is another.
+// recur moves a recurring entry to its next occurrence.
 func (x *life) recur(hit bool, at Wall) {
 	x.first = x.rhythm.next(x.first, hit, at)
 	x.state, x.attempts, x.unstarted = entryQueued, 0, 0
@@ -136,7 +139,7 @@ func (x *life) recur(hit bool, at Wall) {
 	x.fate = fate{}
 }
 
-// expiries follows claims whose holder vanished.
+// expiries ends the attempts whose permits expired.
 func (l *lives) expiries(h *history, before map[Token]Instant) {
 	now := h.t.Add(-l.leases.offset)
 	var lost []Token
@@ -145,7 +148,7 @@ func (l *lives) expiries(h *history, before map[Token]Instant) {
 			lost = append(lost, token)
 		}
 	}
-	pool := func(token Token) int { // they come in turn
+	pool := func(token Token) int { // pools are swept in order
 		return slices.IndexFunc(h.pools.list, func(p *pool) bool { return p.name == l.claims[token].pool })
 	}
 	slices.SortFunc(lost, func(a, b Token) int {
@@ -158,7 +161,7 @@ func (l *lives) expiries(h *history, before map[Token]Instant) {
 	}
 }
 
-// schedules follows what producers said.
+// schedules applies Schedule, Unschedule, Redrive and PurgeDead.
 func (l *lives) schedules(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		switch op := op.(type) {
@@ -184,7 +187,7 @@ func (l *lives) schedules(h *history, e Entry, results []Result) {
 	}
 }
 
-// unschedule takes an entry along with what was redriven of it.
+// unschedule removes an entry and its redriven occurrences.
 func (l *lives) unschedule(h *history, op Unschedule, r *UnscheduleResult) {
 	found, claimed := false, false
 	for key, x := range l.entries {
@@ -222,7 +225,7 @@ func (h *history) begun(key lifeKey, spec EntrySpec) *life {
 	return x
 }
 
-// newClaims follows what polls were given.
+// newClaims checks and records the claims that polls returned.
 func (l *lives) newClaims(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		r, ok := results[i].(*NextDueResult)
@@ -248,7 +251,7 @@ func (l *lives) newClaims(h *history, e Entry, results []Result) {
 	}
 }
 
-// compare checks that the state has the same entries in the same places.
+// compare checks that the state has the same entries as the model, in the same states.
 func (l *lives) compare(h *history) {
 	for _, p := range h.pools.list {
 		want(h, "skipped by "+p.name, p.skipped, l.skipped[p])
@@ -281,9 +284,8 @@ func (l *lives) compare(h *history) {
 	want(h, "entries", h.due.entries.Len(), len(l.entries))
 }
 
-// groups is the law of paused groups: one is paused from when an operator said so
-// until it is resumed, whatever becomes of its entries and its tenant; no poll
-// claims from it meanwhile.
+// groups is the law that a group stays paused until it is resumed, whatever happens to its entries
+// and its tenant, and that no poll claims from it meanwhile.
 type groups map[[3]string]bool
 
 func (g groups) see(h *history, e Entry, results []Result) {
@@ -296,7 +298,7 @@ func (g groups) see(h *history, e Entry, results []Result) {
 		switch op := op.(type) {
 		case Pause:
 			g.follow(h, op, results[i].(*PauseResult).Err)
-		case ApplyPolicy: // a pool that it leaves out may have gone, and have come again since
+		case ApplyPolicy: // an omitted pool may have been removed, and added again since
 			g.forget(func(key [3]string) bool { return policy.FindPool(&op.Policy, key[0]) == nil && !paused[key] })
 		}
 	}

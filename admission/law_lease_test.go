@@ -11,9 +11,11 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// leases is the law of holders: a permit lives as long as its holder was told,
-// gaps without a leader apart, and not an entry longer; a Renew or Release does
-// what the permit's life so far says, and what is over stays over [I6].
+// This file has the laws of permit leases, THROTTLED releases and refunds.
+
+// leases is the law that a permit lives exactly until the expiry that its holder was given, not
+// counting time without a leader. The result of a Renew or Release follows from the permit's
+// history, and an ended permit stays ended [I6].
 type leases struct {
 	offset time.Duration
 	held   map[Token]*leaseHistory
@@ -82,7 +84,7 @@ func (l *leases) renew(h *history, now Instant, token Token, ttl time.Duration, 
 	}
 }
 
-// release counts even if the time was up in this very entry.
+// release checks a Release, which succeeds even if the permit expires in the same log entry.
 func (l *leases) release(h *history, op *Release, got *ReleaseResult) {
 	p := l.held[op.Token]
 	switch {
@@ -102,8 +104,8 @@ func (l *leases) release(h *history, op *Release, got *ReleaseResult) {
 	}
 }
 
-// checkOver checks the answer about a permit that ended. Released ones are
-// remembered for a while.
+// checkOver checks the result for a permit that has ended. Released permits are remembered for a
+// while.
 func (l *leases) checkOver(h *history, what string, token Token, p *leaseHistory, got LeaseResult) {
 	wanted := LeaseLost
 	if p.ended == LeaseReleased && h.remembered(token, got) {
@@ -112,13 +114,13 @@ func (l *leases) checkOver(h *history, what string, token Token, p *leaseHistory
 	want(h, what+" a permit that is over", got, wanted)
 }
 
-// remembered says whether a released permit's record is there. Before the
-// entry's end it may have been there and be gone now.
+// remembered reports whether a released permit still had a record. The same log entry may have
+// removed it after the call.
 func (h *history) remembered(t Token, got LeaseResult) bool {
 	return h.permits.released(t) != nil || got == LeaseAlreadyReleased
 }
 
-// expire checks that every permit lives exactly until its time.
+// expire checks that every permit lives exactly until its expiry.
 func (l *leases) expire(h *history, now Instant) {
 	for token, p := range l.held {
 		held := h.permits.lookup(token)
@@ -254,7 +256,8 @@ func (l *ledger) book(op Op) {
 	}
 }
 
-// actions are what the caller does. After each, exactly available() tokens must be on offer.
+// actions returns the caller's possible steps. After each, exactly available() tokens must be
+// grantable.
 func (l *ledger) actions(available func() int64) map[string]func(*rapid.T) {
 	offered := func(cost int64) bool {
 		return l.Decide(l.t, &Acquire{Pool: "p", Tenant: "a", Cost: cost}).Decision.Shed == nil
@@ -288,8 +291,8 @@ func (l *ledger) actions(available func() int64) map[string]func(*rapid.T) {
 	}
 }
 
-// With every settled cost booked at its grant time, a bucket offers exactly as much as
-// keeps every span within capacity + refill: no refund is too large, and none too small.
+// With every settled cost booked at its grant time, a bucket offers the most that keeps every
+// interval within capacity + refill: no refund is too large or too small.
 func TestRefundsAreExact(t *testing.T) {
 	const capacity, perSecond, second = 20, 3, int64(time.Second)
 	rapid.Check(t, func(t *rapid.T) {

@@ -7,19 +7,22 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// quotaAudit books what each bucket gave out, as the provider would count it: a cost that
-// is settled lower counts as lower from its grant on.
+// This file has the checks that properties_quota_test.go uses: no bucket grants too much, and no
+// work is held without a cause.
+
+// quotaAudit books each bucket's grants as a provider would count them: a cost that is settled
+// lower counts as lower from the time of its grant.
 type quotaAudit struct {
 	buckets []*auditedBucket
-	// of are the charges of each permit.
+	// of holds the charges of each permit.
 	of map[Token][]*auditedCharge
 }
 
-// auditedBucket lasts while the policy leaves its bucket as it is.
+// auditedBucket is the record of one bucket. It is reset when the policy changes the bucket.
 type auditedBucket struct {
 	BucketPolicy
 	highest Wall
-	// charges are by tenant and key value, as far as the scope tells them apart.
+	// charges is keyed by tenant and key value, where the scope distinguishes them.
 	charges map[[2]string][]*auditedCharge
 }
 
@@ -31,7 +34,7 @@ type auditedCharge struct {
 	metered, fixed bool
 }
 
-// follow notes the policy and the wall clock of an entry.
+// follow records the policy and the wall clock of a log entry.
 func (a *quotaAudit) follow(p *PoolPolicy, w Wall) {
 	old := a.buckets
 	a.buckets = nil
@@ -58,8 +61,8 @@ func (a *quotaAudit) settle(op *Release) {
 	delete(a.of, op.Token)
 }
 
-// book charges a grant to the selected buckets that apply to it, and fails if one of them
-// has given out too much.
+// book charges a grant to the selected buckets that apply to it, and fails if one has granted too
+// much.
 func (a *quotaAudit) book(t tester, now Instant, p Permit, u limit.Usage, selected func(*auditedBucket) bool) {
 	for _, b := range a.buckets {
 		value, hasKey := u.Keys.Get(b.Key)
@@ -106,13 +109,13 @@ type pendingWork struct {
 	demand   *flow
 	usage    limit.Usage
 	slotless bool
-	// excused says that something other than slots and buckets may hold it.
+	// excused is set if something other than slots and buckets may hold it.
 	excused bool
-	// hasQueuedWaiters says that it is a waiter and not parked.
+	// inLine is set for a waiter that is not parked.
 	inLine bool
 }
 
-// pending returns the waiters that somebody listens for and, if asked, the due entries.
+// pending returns the attached waiters and, if entries is set, the due entries.
 func (s *State) pending(entries bool) (all []pendingWork) {
 	for _, row := range s.waiters.rows.Items() {
 		if w := row.waiter; w.attached() {
@@ -121,7 +124,7 @@ func (s *State) pending(entries bool) (all []pendingWork) {
 	}
 	for _, i := range s.due.entries.Items() {
 		if e := i.row; entries && e.state == entryQueued {
-			// What was due before the wall clock stepped back keeps its place.
+			// An entry that was due before the wall clock stepped back keeps its position.
 			if due := max(e.first, e.due) <= s.w; due || e.queue.row != nil && e.place() == e.queue.head {
 				all = append(all, pendingWork{"entry " + e.key, e.flow(), e.usage(), false, !due, false})
 			}
@@ -148,8 +151,8 @@ func (w *pendingWork) lacksWhatIsNeeded(other *pendingWork, now Instant) bool {
 	return false
 }
 
-// heldInVain reports whether w has all that it needs, and nothing among all that waits
-// for a bucket of w's.
+// heldInVain reports whether w could be granted: it has all that it needs, and no other pending
+// work waits for one of its buckets.
 func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
 	f := w.demand
 	noSlot := !w.slotless && (f.capReason() != ReasonNone || !f.lane.slotFor(f.kind()))
@@ -159,7 +162,8 @@ func (s *State) heldInVain(w *pendingWork, all []pendingWork) bool {
 	return !slices.ContainsFunc(all, func(other pendingWork) bool {
 		// Work from before a change of policy keeps its queue.
 		stale := other.demand.track.category != f.lane.pool.namedCategory(other.usage.Category)
-		// A waiter in line is parked for a key only once it has its category's and its tenant's tokens.
+		// A queued waiter is parked for a key only once it has its category's and its tenant's
+		// tokens.
 		tenantLacks, _ := other.demand.tenant.rateReason(&other.usage, s.t)
 		aside := other.lacksKey(s.t) && other.demand.lane.shortage(other.demand, &other.usage, s.t)&f.lane.pool.buckets.Selective() == 0 &&
 			(!other.inLine || tenantLacks == ReasonNone)

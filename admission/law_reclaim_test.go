@@ -2,26 +2,23 @@ package admission
 
 import "slices"
 
-// reclaims is the law that while an entitled tenant has demand in a lane, nothing
-// borrowed is granted there and nothing below [I9]. Who is left with demand at the
-// end of an entry had it throughout the dispatch, for grants only take: so no such
-// grant was made in it.
+// reclaims is the law that while an entitled tenant has demand in a lane, there are no borrowed
+// grants in that lane and no grants below it [I9]. Grants only use up capacity, so demand that is
+// left after a log entry existed throughout its dispatch.
 //
-// Demand are those who wait and are listened for, and due entries that a call of
-// this entry could still be given: what no call asks for, or a call may take no
-// more of (by its lanes, limits, node or cycle), is none. What something of the
-// tenant's own holds is no demand either, nor is what stands in a lane that yields
-// or is paused. Who needs a slot stands in nobody's way who needs none.
+// Demand is attached waiters, and due entries that a poll in this log entry could still claim given
+// its lanes, limits, node and cycle. It excludes work that the tenant's own limits hold, and work
+// in a yielding or paused lane. Demand that needs a slot does not block grants that need none.
 type reclaims struct{}
 
-// leftOver is demand that an entry left.
+// leftOver is demand that a log entry did not serve.
 type leftOver struct {
 	tenant, lane string
 	slotless     bool
 }
 
 func (reclaims) see(h *history, e Entry, results []Result) {
-	if h.w < h.highest { // what is due can't be recounted
+	if h.w < h.highest { // due entries cannot be recounted after the wall clock steps back
 		return
 	}
 	for _, p := range h.pools.list {
@@ -41,7 +38,7 @@ func (reclaims) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// leftEntitled returns the demand of entitled tenants that the entry left.
+// leftEntitled returns the demand of entitled tenants that the log entry did not serve.
 func (r *recount) leftEntitled(e Entry, results []Result) (left []leftOver) {
 	if r.policy.Shadow {
 		return nil
@@ -65,8 +62,8 @@ func (r *recount) leftEntitled(e Entry, results []Result) (left []leftOver) {
 	return left
 }
 
-// wants says whether nothing of the tenant's own holds a permit of that cost to
-// which it is entitled.
+// wants reports whether the tenant is entitled to a permit of that cost, and only the pool's slots
+// or tokens could block it.
 func (r *recount) wants(tenant, lane string, cost int64, rateOnly bool) bool {
 	if !isEntitled(r.policy, r.active, tenant, lane) || r.pool.lane(lane).yielding {
 		return false
@@ -75,15 +72,15 @@ func (r *recount) wants(tenant, lane string, cost int64, rateOnly bool) bool {
 	return why == ReasonNone || why == PoolCap || why == PoolRate
 }
 
-// lostWait says whether a wait of the tenant ended without a permit: what that
-// held up was held up during the dispatch.
+// lostWait reports whether a wait of the tenant ended without a permit. It still blocked the
+// requests behind it during dispatch.
 func (r *recount) lostWait(tenant string) bool {
 	return slices.ContainsFunc(r.h.Ended(), func(end WaitEnd) bool {
 		return end.Pool == r.policy.Name && end.Tenant == tenant && end.Result.Decision.Shed != nil
 	})
 }
 
-// firstOfItsOwn says whether the tenant has no earlier wait in the lane.
+// firstOfItsOwn reports whether the tenant has no earlier waiter in the lane.
 func (r *recount) firstOfItsOwn(key WaiterKey, w *wait, lane string) bool {
 	for other, o := range r.h.waits {
 		if o.op.Pool == w.op.Pool && o.op.Tenant == w.op.Tenant && r.h.waiters.get(other).flow.lane.name == lane && other.compare(key) < 0 {
@@ -93,8 +90,8 @@ func (r *recount) firstOfItsOwn(key WaiterKey, w *wait, lane string) bool {
 	return true
 }
 
-// askedFor says whether a call of the entry could still be given an entry of the
-// tenant and lane.
+// askedFor reports whether a poll in the log entry could still claim a due entry of the tenant and
+// lane.
 func (r *recount) askedFor(key [2]string, e Entry, results []Result) bool {
 	ids := map[string]bool{}
 	for i, op := range e.Ops {

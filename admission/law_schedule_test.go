@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// These laws use only what producers and workers observe.
+// This file has the laws of Schedule and of recurring entries. They are based on what producers and
+// workers observe.
 
 func eachScheduleSeed(t *testing.T, test func(*testing.T, *rand.Rand)) {
 	for seed := range uint64(10) {
@@ -145,19 +146,19 @@ func TestScheduleOptionsRequireLevel2(t *testing.T) {
 	}
 }
 
-// rhythm is how an entry comes back, worked out from what was told of it.
+// rhythm models when an entry recurs, from its spec and its claims.
 type rhythm struct {
 	every   time.Duration
 	cadence CadencePolicy
-	// left are the boundaries to deliver before the grid is looked at again, the
-	// present one included; lost are skipped after them.
+	// left counts the boundaries to deliver before the grid is measured again, including the
+	// current one. lost counts those that are skipped after them.
 	left, lost int64
 	misses     int
 }
 
 func (r *rhythm) recurs() bool { return r.every > 0 || r.cadence.Name != "" }
 
-// rhythmOf is what a spec means under the policy.
+// rhythmOf returns the recurrence of a spec under the policy.
 func rhythmOf(p *PoolPolicy, spec EntrySpec) rhythm {
 	r := rhythm{every: spec.Every}
 	for _, c := range p.Cadences {
@@ -169,8 +170,8 @@ func rhythmOf(p *PoolPolicy, spec EntrySpec) rhythm {
 	return r
 }
 
-// claimed follows a claim of a boundary: is it caught up, and how many are lost
-// there and then?
+// claimed records the claim of a boundary. It returns whether more boundaries must be caught up,
+// and how many this claim skips.
 func (r *rhythm) claimed(boundary, now Wall) (catchUp bool, lost int64) {
 	if r.every > 0 && r.left == 0 {
 		for at := boundary; at <= now; at = at.Add(r.every) {
@@ -181,13 +182,13 @@ func (r *rhythm) claimed(boundary, now Wall) (catchUp bool, lost int64) {
 			}
 		}
 		if lost = r.lost; r.left == 1 {
-			r.left = 0 // nothing to catch up: a retry looks again
+			r.left = 0 // nothing to catch up, so a retry measures again
 		}
 	}
 	return r.left > 1, lost
 }
 
-// next follows the end of an occurrence.
+// next ends an occurrence and returns when the next one is due.
 func (r *rhythm) next(first Wall, hit bool, at Wall) Wall {
 	if r.every > 0 {
 		first = first.Add(r.every)
@@ -207,9 +208,8 @@ func (r *rhythm) next(first Wall, hit bool, at Wall) Wall {
 	return at.Add(delay)
 }
 
-// grids is the law of fixed grids as workers see it: what they are given of an
-// entry are boundaries of its grid in order, none again that was done or died,
-// and one that never comes is counted as skipped.
+// grids is the law that workers claim the boundaries of a fixed grid in order, never again once one
+// is done or dead, and that a boundary that is never delivered is counted as skipped.
 type grids struct {
 	grids   map[[3]string]*grid
 	claims  map[Token]*grid
@@ -219,8 +219,8 @@ type grids struct {
 type grid struct {
 	every  time.Duration
 	anchor Wall
-	// last is the boundary that came last, if any came; over says that it can't
-	// come again.
+	// last is the latest boundary delivered, if came is set. over is set once it must not be
+	// delivered again.
 	last       Wall
 	came, over bool
 }
@@ -250,7 +250,7 @@ func (l *grids) see(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		if r, ok := results[i].(*NextDueResult); ok && !r.Replayed {
 			for _, c := range r.Claims {
-				if h.permits.lookup(c.Permit.Token).occurrence() == 0 { // what is redriven comes again
+				if h.permits.lookup(c.Permit.Token).occurrence() == 0 { // redriven occurrences repeat a boundary
 					l.claim(h, op.(*NextDue).Pool, c)
 				}
 			}

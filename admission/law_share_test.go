@@ -9,13 +9,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// loans is the part of the law of rates that is about shares: sidecars spend what they
-// hold whenever they like while they hold it, and may all spend all of it now; still no
-// span sees more spent than the bucket's capacity and what is refilled in it. What no
-// sidecar holds is spent when it is granted.
+// This file has the laws of token shares, which sidecars lease.
+
+// loans is the part of the law rates that covers token shares. Sidecars may spend leased tokens at
+// any time during the lease, even all of them now; still no interval's spending exceeds the
+// capacity plus its refill. Other tokens are spent when they are granted.
 //
-// Where a capacity is lowered sidecars may hold more than it: a history that begins
-// there has that in its place.
+// After a capacity is lowered, sidecars may hold more than it. The history that starts then uses
+// that amount (heldThen) as the capacity.
 type loans struct {
 	spent    []bucketEvent // by time
 	held     int64
@@ -23,7 +24,7 @@ type loans struct {
 	since    Instant
 }
 
-// spend books what was spent at a time, maybe long ago.
+// spend books tokens as spent at an instant, which may be in the past.
 func (b *loans) spend(at Instant, tokens int64) {
 	if at < b.since || tokens == 0 {
 		return
@@ -35,7 +36,7 @@ func (b *loans) spend(at Instant, tokens int64) {
 	b.spent = slices.Insert(b.spent, i, bucketEvent{at, tokens})
 }
 
-// checkSpent adds up every span.
+// checkSpent checks the spending of every interval.
 func (b *bucketHistory) checkSpent(h *history, name string) {
 	capacity := max(b.spec.Capacity, b.heldThen)
 	if b.held == 0 && b.heldThen == 0 {
@@ -57,8 +58,8 @@ func (b *bucketHistory) checkSpent(h *history, name string) {
 	add(b.spent, b.held, h.t)
 }
 
-// lend books a share, of which no sidecars hold more than the policy says, nor this one
-// more than its part.
+// lend books a token share. It checks that all sidecars together hold at most share.max, and this
+// node at most its part of that.
 func (r *rates) lend(h *history, op *LeaseShare, p paid, name string, b *bucketHistory) {
 	b.held += p.cost
 	p.lent[name] = b
@@ -78,7 +79,7 @@ func (r *rates) lend(h *history, op *LeaseShare, p paid, name string, b *bucketH
 	}
 }
 
-// endShares books what was spent of the shares that the entry ended.
+// endShares books the spending of the token shares that the log entry ended.
 func (r *rates) endShares(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		if op, ok := op.(*Release); ok && results[i].(*ReleaseResult).Result == LeaseReleased {
@@ -98,7 +99,7 @@ func (r *rates) endShares(h *history, e Entry, results []Result) {
 	}
 }
 
-// endShare spends so many tokens of a share while it lived: all at once or bit by bit.
+// endShare books a share's spent tokens at the start of its lease, at the end, or spread evenly.
 func (r *rates) endShare(h *history, p paid, tokens int64) {
 	end := min(p.at.Add(p.ExpiresIn), h.t)
 	for name, b := range p.lent {
@@ -119,7 +120,7 @@ func (r *rates) endShare(h *history, p paid, tokens int64) {
 	clear(p.lent)
 }
 
-// checkShare checks that the answer to a LeaseShare makes sense by itself.
+// checkShare checks that a LeaseShare's result is self-consistent.
 func (h *history) checkShare(op *LeaseShare, r *LeaseShareResult) {
 	switch {
 	case r.Err != nil:
@@ -140,13 +141,12 @@ func (h *history) checkShare(op *LeaseShare, r *LeaseShareResult) {
 	}
 }
 
-// A LeaseShare that is decided without an entry says what an entry with it alone would,
-// and what stands changes nothing. A told retry_after comes true, and a millisecond
-// earlier would have been too early [I12].
+// DecideLease returns what a log entry with only that LeaseShare would, and a result that needs no
+// log entry grants nothing. A retry succeeds at retry_after, and not a millisecond earlier [I12].
 func TestSharesAreForetold(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawLease(t)
-		h.apply(h.later(0)) // nothing is left for the entry to free
+		h.apply(h.later(0)) // runs all pending time-driven work first
 		p := h.pools.byName(op.Pool)
 		if p != nil && p.yieldStale(h.t, h.w) {
 			return

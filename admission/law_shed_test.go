@@ -10,13 +10,14 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// sheds is the law of what is held: every (tenant, lane) with something due that
-// a call did not serve is told with one reason, the first that holds; totals
-// equal a recount; lists are as long as asked [I12]. What no reason holds is
-// served: room left means that nobody is left but behind a cycle limit [I8].
+// This file has the laws of shed reasons and grant order, and the recount that they compare with.
+
+// sheds is the law that every (tenant, lane) with unserved due entries is reported with one reason,
+// the first that applies; totals equal a recount; and lists have the requested length [I12]. Work
+// that no reason holds is served: a poll with room left leaves only work behind a cycle limit [I8].
 //
-// Where the wall has stepped back, what came due before is not due any more by
-// the clock, but still has its place; such entries can't be recounted.
+// After the wall clock steps back, entries that are no longer due keep their positions. They cannot
+// be recounted, so the law is skipped.
 type sheds struct{}
 
 func (sheds) see(h *history, e Entry, results []Result) {
@@ -27,7 +28,7 @@ func (sheds) see(h *history, e Entry, results []Result) {
 	for i, op := range e.Ops {
 		if op, ok := op.(*NextDue); ok {
 			id := [2]string{op.Pool, op.RequestID}
-			if op.RequestID == "" || !ids[id] { // one sent twice is told of the first
+			if op.RequestID == "" || !ids[id] { // a duplicate replays the first
 				calls[op.Pool] = results[i].(*NextDueResult)
 			}
 			ids[id] = true
@@ -42,10 +43,10 @@ func (sheds) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// checkHeld compares what a pool says is held with a recount.
+// checkHeld compares the held work that a pool reports with a recount.
 func (h *history) checkHeld(pool string, call *NextDueResult) {
 	r := h.recount(pool)
-	if !r.plain() { // the second implementation holds the rest
+	if !r.plain() { // the reference model covers the other cases
 		h.tally.Held(h.Shedding(h.t, h.w, SheddingQuery{Pool: pool, HeldRows: 1000, Call: call}).Held)
 		return
 	}
@@ -56,7 +57,7 @@ func (h *history) checkHeld(pool string, call *NextDueResult) {
 	wanted, totals := map[[2]string]string{}, map[Reason]int64{}
 	for key, n := range due {
 		why := r.reason(key[0], key[1])
-		if n == 0 || why == Paused { // what is left is of paused groups
+		if n == 0 || why == Paused { // the remaining entries are in paused groups
 			why, n = Paused, n+paused[key]
 		}
 		held := why != ReasonNone
@@ -85,15 +86,16 @@ func (h *history) checkHeld(pool string, call *NextDueResult) {
 	h.checkHeldLists(pool, call, all.Held)
 }
 
-// gaveUp says whether a wait of the pool ended in vain in the last entry: it may have
-// reserved tokens until then.
+// gaveUp reports whether a wait in the pool ended without a permit in the last log entry. It may
+// have reserved tokens until then.
 func (h *history) gaveUp(pool string) bool {
 	return slices.ContainsFunc(h.Ended(), func(end WaitEnd) bool {
 		return end.Pool == pool && end.Result.Decision.Shed != nil
 	})
 }
 
-// callReason returns why a call left what otherwise is held for why.
+// callReason returns why a poll left a tenant's due entries, given the reason that applies without
+// the poll.
 func (r *recount) callReason(key [2]string, why Reason, call *NextDueResult) Reason {
 	if !r.asks(key, call) {
 		return why
@@ -136,12 +138,12 @@ func (r *recount) callReason(key [2]string, why Reason, call *NextDueResult) Rea
 	return ReasonNone
 }
 
-// asks says whether the call asks for what the tenant has due in the lane.
+// asks reports whether the poll covers the tenant and lane.
 func (r *recount) asks(key [2]string, call *NextDueResult) bool {
 	return call != nil && call.lanes[rankOf(r.policy, key[1])] && (call.op.Tenant == "" || call.op.Tenant == key[0])
 }
 
-// checkHeldLists checks that shorter lists are parts of the whole one.
+// checkHeldLists checks that truncated and per-tenant lists are subsets of the full list.
 func (h *history) checkHeldLists(pool string, call *NextDueResult, all []HeldTenant) {
 	tenants := map[string]bool{}
 	for _, row := range all {
@@ -162,7 +164,7 @@ func (h *history) checkHeldLists(pool string, call *NextDueResult, all []HeldTen
 	}
 }
 
-// sorted is the law that the grants of one call go by lane, then class [I8].
+// sorted is the law that the grants of one poll are ordered by lane, then class [I8].
 type sorted struct{}
 
 func (sorted) see(h *history, e Entry, results []Result) {
@@ -191,8 +193,8 @@ func (h *history) checkSorted(p *PoolPolicy, e Entry, grants []given) {
 	}
 }
 
-// admitNext says whether a grant took a lock that one before it in the entry freed at once:
-// it may belong to a higher lane.
+// letIn reports whether g took a lock that an earlier grant in the log entry freed at once. Such a
+// grant may belong to a higher lane.
 func letIn(g given, before []given) bool {
 	a, ok := g.op.(*Acquire)
 	return ok && a.LockKey != "" && slices.ContainsFunc(before, func(b given) bool {
@@ -201,8 +203,7 @@ func letIn(g given, before []given) bool {
 	})
 }
 
-// classesOf counts again in which class each of a pool's grants of this entry was
-// made.
+// classesOf recomputes the class of each of a pool's grants in this log entry.
 func (h *history) classesOf(p *PoolPolicy, grants []given) (classes []classKind) {
 	active := h.actives()
 	for _, g := range grants {
@@ -223,8 +224,8 @@ func (h *history) classesOf(p *PoolPolicy, grants []given) (classes []classKind)
 	return classes
 }
 
-// isEntitled says whether one more permit in the lane would be among those that the
-// tenant prefers to have there and above.
+// isEntitled reports whether the tenant has fewer than preferred_active permits in this lane and
+// higher lanes.
 func isEntitled(p *PoolPolicy, active actives, tenant, lane string) bool {
 	inHigher := int64(0)
 	for _, l := range policy.Lanes(p)[:rankOf(p, lane)+1] {
@@ -234,8 +235,7 @@ func isEntitled(p *PoolPolicy, active actives, tenant, lane string) bool {
 	return preferred > inHigher
 }
 
-// recount says why a pool holds what is due, from rows, policy and exact
-// fractions alone.
+// recount derives why a pool holds due entries from only its rows and policy, in exact arithmetic.
 type recount struct {
 	h      *history
 	pool   *pool
@@ -247,13 +247,13 @@ func (h *history) recount(pool string) *recount {
 	return &recount{h, h.pools.byName(pool), h.poolPolicy(pool), h.actives()}
 }
 
-// plain says whether nothing but entries wants anything, and no lane yields.
+// plain reports whether due entries are the only demand, and no lane yields.
 func (r *recount) plain() bool {
 	return r.pool.waiting == 0 && !r.pool.yields && r.pool.reports.Len() == 0
 }
 
-// due counts the entries that wait and are due, by tenant and lane, but for those
-// that wait for a whole batch: those of paused groups apart from all others.
+// due counts the queued entries that are due, by tenant and lane, except those that wait for a full
+// batch. Entries of paused groups are counted separately.
 func (r *recount) due() (n, paused map[[2]string]int64) {
 	n, paused = map[[2]string]int64{}, map[[2]string]int64{}
 	oldest := map[[2]string]Wall{}
@@ -271,7 +271,7 @@ func (r *recount) due() (n, paused map[[2]string]int64) {
 	})
 	for key, due := range n {
 		if rules := policy.Lanes(r.policy)[rankOf(r.policy, key[1])].Batch; due < rules.Size && oldest[key].Add(rules.Linger) > r.h.w {
-			if paused[key] > 0 { // told with them
+			if paused[key] > 0 { // reported with the paused entries
 				paused[key] += due
 			}
 			delete(n, key)
@@ -283,7 +283,7 @@ func (r *recount) due() (n, paused map[[2]string]int64) {
 // reason returns the first reason, by precedence, that holds a permit of cost 1.
 func (r *recount) reason(tenant, lane string) Reason { return r.reasonFor(tenant, lane, 1) }
 
-// reasonFor is the same of any cost.
+// reasonFor is reason for any cost.
 func (r *recount) reasonFor(tenant, lane string, cost int64) Reason {
 	why := ReasonNone
 	because := func(holds bool, reason Reason) {
@@ -320,7 +320,7 @@ func (r *recount) reasonFor(tenant, lane string, cost int64) Reason {
 	return why
 }
 
-// slotsTaken says whether the pool's cap, or what lanes leave of it, is reached.
+// slotsTaken reports whether the pool's max_active, or a leave_slots limit on the lane, is reached.
 func (r *recount) slotsTaken(lane string) bool {
 	if r.policy.MaxActive == 0 {
 		return false

@@ -9,7 +9,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// checkTake checks that the answer to a Take makes sense by itself.
+// This file has the laws and tests of Take.
+
+// checkTake checks that a Take's result is self-consistent.
 func (h *history) checkTake(op *Take, r *TakeResult) {
 	if r.Err != nil {
 		want(h, "an error stands alone", len(r.Held) == 0 && !r.Refused, true)
@@ -28,7 +30,7 @@ func (h *history) checkTake(op *Take, r *TakeResult) {
 	want(h, "it is refused for a part that does not only watch", r.Refused, refused)
 }
 
-// changes says whether a Take may have changed something.
+// changes reports whether a Take may have changed the state.
 func changes(op *Take, r *TakeResult) bool {
 	for i, part := range op.Parts {
 		if r.Err == nil && part.Tokens > 0 && !r.Refused && r.Held[i] == nil || part.Tokens < 0 {
@@ -38,7 +40,7 @@ func changes(op *Take, r *TakeResult) bool {
 	return false
 }
 
-// taken books what a Take took, or before that what it gave back.
+// taken books a Take's charges or, if charges is false, its refunds. Refunds are booked first.
 func (r *rates) taken(h *history, op *Take, res *TakeResult, charges bool) {
 	p := h.poolPolicy(op.Pool)
 	if p == nil {
@@ -63,13 +65,13 @@ func (r *rates) taken(h *history, op *Take, res *TakeResult, charges bool) {
 	}
 }
 
-// A Take that is decided without an entry says what an entry with it alone would, and
-// what stands changes nothing. A told retry_after comes true for all parts together, and
-// a millisecond earlier would have been too early [I12].
+// DecideTake returns what a log entry with only that Take would, and a result that needs no log
+// entry changes nothing. A retry succeeds at the longest retry_after of its parts, and not a
+// millisecond earlier [I12].
 func TestTakesAreForetold(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawTake(t)
-		h.apply(h.later(0)) // nothing is left for the entry to free
+		h.apply(h.later(0)) // runs all pending time-driven work first
 		p := h.pools.byName(op.Pool)
 		if p != nil && p.yieldStale(h.t, h.w) {
 			return
@@ -130,6 +132,7 @@ func (op *Take) givesBack() bool {
 	return false
 }
 
+// site returns p with a POOL bucket "all", a TENANT bucket "each" and a blocked bucket "shut".
 func site(p PoolPolicy, change ...func(*PoolPolicy)) PoolPolicy {
 	p.Buckets = []BucketPolicy{
 		{Name: "all", Scope: ScopePool, Capacity: 3, Refill: 1, Period: time.Second},
@@ -157,7 +160,7 @@ func part(tenant string, tokens int64, buckets ...string) TakePart {
 	return TakePart{Tenant: tenant, Tokens: tokens, Buckets: buckets}
 }
 
-// All parts take, or none does; the same bucket gives their sum.
+// Either all parts are charged or none is. Parts for the same bucket are summed.
 func TestATakeIsAllOrNothing(t *testing.T) {
 	s := tell(t, site(PoolPolicy{}))
 	if r := s.taken(part("", 1, "all"), part("a", 2, "each")); r.Refused {
@@ -176,7 +179,7 @@ func TestATakeIsAllOrNothing(t *testing.T) {
 	want(t, "a sum that no bucket holds", r.Held[1].Reason, NeverGrantable)
 }
 
-// What is asked for 0 tokens only asks, and what is given back fills to the brim.
+// A Take of 0 tokens only checks, and a refund fills a bucket at most to its capacity.
 func TestATakeOfNothingOnlyAsks(t *testing.T) {
 	s := tell(t, site(PoolPolicy{}))
 	s.taken(part("a", 2, "each"))
@@ -189,8 +192,8 @@ func TestATakeOfNothingOnlyAsks(t *testing.T) {
 	want(t, "what comes back comes back beside a refusal", s.left("", "all"), 3)
 }
 
-// A part that only watches refuses nobody, takes nothing that is not there, and is
-// decided after those that hold.
+// A shadow part never refuses the Take, is charged only if its tokens are available, and is checked
+// after the other parts.
 func TestAPartThatWatchesStandsInNobodysWay(t *testing.T) {
 	s := tell(t, site(PoolPolicy{}))
 	watch := part("a", 2, "all")
@@ -205,8 +208,7 @@ func TestAPartThatWatchesStandsInNobodysWay(t *testing.T) {
 	want(t, "blocked in vain", !r.Refused && r.Held[0].Reason == Blocked, true)
 }
 
-// Who waits in line for tokens of the pool goes first; a pause, a yield and what a lane
-// leaves hold a part as they hold an Acquire.
+// Token reservations, lane reserves and pauses block a Take as they block an Acquire.
 func TestATakeKeepsTheLaws(t *testing.T) {
 	s := tell(t, site(PoolPolicy{
 		Lanes:      []LanePolicy{{Name: "high"}, {Name: "low", LeaveTokens: map[string]int64{"all": 1}}},
@@ -226,8 +228,8 @@ func TestATakeKeepsTheLaws(t *testing.T) {
 	want(t, "a paused tenant", s.taken(part("a", 1, "each")).Held[0].Reason, Paused)
 }
 
-// Who brings more new tenants at once than come in within a second is told of no time: it
-// would never come.
+// A Take with more new tenants than new_tenants_per_second gets no retry_after, because it can
+// never succeed.
 func TestTooManyNewTenantsAtOnceAreToldNoTime(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 9), Limits: LimitsPolicy{NewTenantsPerSecond: 2}})
 	r := s.taken(part("a", 1, "rate"), part("b", 1, "rate"), part("c", 1, "rate"))
@@ -236,7 +238,7 @@ func TestTooManyNewTenantsAtOnceAreToldNoTime(t *testing.T) {
 	}
 }
 
-// A tenant that was here, and is known still, is not new: it comes in beside one that is.
+// An evictable tenant does not count as new, so it fits in the same Take as a new one.
 func TestWhoWasHereComesInBesideANewTenant(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 1), Limits: LimitsPolicy{NewTenantsPerSecond: 1}})
 	s.taken(part("a", 1, "rate"))

@@ -10,15 +10,17 @@ import (
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
-// wait is an Acquire in line, as its caller knows it.
+// This file has the laws of waiters, locks, dedupe keys and request IDs.
+
+// wait is a queued Acquire, as its caller sees it.
 type wait struct {
 	op    *Acquire
 	until Instant // on the lease clock
-	// left says that its caller was gone at some time.
+	// left is set if its caller ever detached.
 	left bool
 }
 
-// follow notes what the entry granted and who waits since.
+// follow records the log entry's grants, and the waits that it started or ended.
 func (h *history) follow(e Entry, results []Result) {
 	if h.waits == nil {
 		h.waits = map[WaiterKey]*wait{}
@@ -82,10 +84,10 @@ func (h *history) followAcquire(op *Acquire, r *AcquireResult) {
 	}
 }
 
-// lasting says whether a grant made a permit that can be given back.
+// lasting reports whether a grant made a permit that can be released.
 func (g *given) lasting() bool { return g.State != PermitSpent }
 
-// takesSlot says whether a grant counts in caps.
+// takesSlot reports whether a grant counts against caps.
 func (g *given) takesSlot() bool {
 	if g.turnless() {
 		return false
@@ -94,15 +96,15 @@ func (g *given) takesSlot() bool {
 	return !ok || !a.RateOnly
 }
 
-// turnless says whether a grant took no turn: that of a pool that only watches, or a share.
+// turnless reports whether a grant took no fair turn: a token share, or a grant that only shadow
+// mode allowed.
 func (g *given) turnless() bool {
 	_, share := g.op.(*LeaseShare)
 	return share || g.free
 }
 
-// waits is the law of waiting: each wait ends once; until then it is in line; and
-// it ends without a permit only when its time is over, its caller left, or waiting
-// can't help any more.
+// waits is the law that each wait stays queued until it ends, and ends once. It ends without a
+// permit only if it timed out, its caller detached, or waiting can no longer help.
 type waits struct{}
 
 func (waits) see(h *history, _ Entry, _ []Result) {
@@ -128,19 +130,20 @@ func (waits) see(h *history, _ Entry, _ []Result) {
 	}
 }
 
-// waitingHelps says whether waiting may help against all that holds a request. A pause is
-// told before what else holds it.
+// waitingHelps reports whether waiting could clear everything that blocks a request. PAUSED takes
+// precedence, so it may hide another limit.
 func waitingHelps(s *Shed) bool {
 	return !s.Reason.final() &&
 		(s.Reason != Paused || !slices.ContainsFunc(s.Blocking, func(l Limit) bool { return l.Name != "paused" }))
 }
 
-// exclusive is the law of locks and jobs: at every grant no lock is held by more
-// permits than may, and no job is begun that runs or is done [I4].
+// exclusive is the law that no lock has more than lock_max_active permits, and that no dedupe key
+// is granted while it is running or done [I4].
 type exclusive struct {
 	jobs map[[3]string]Token
 	done map[[3]string]Instant
-	// retention is each pool's before this entry: a longer one brings no job back.
+	// retention is each pool's done_retention before this log entry: raising it restores no expired
+	// key.
 	retention map[string]time.Duration
 }
 
@@ -178,8 +181,8 @@ func (k *exclusive) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// ends notes the jobs that were done. What a pool has no room to remember, or lost
-// with its policy, may be begun again.
+// ends records the dedupe keys that finished. A key may run again once its retention has passed or
+// its pool was removed.
 func (k *exclusive) ends(h *history, e Entry, results []Result) {
 	for job, token := range k.jobs {
 		for i, op := range e.Ops {
@@ -204,8 +207,8 @@ func (k *exclusive) ends(h *history, e Entry, results []Result) {
 	k.retention = retention
 }
 
-// once is the law that a request id has the effect of one call: within the
-// window it is granted once, and a repeated call is told of that grant [I3].
+// once is the law that a request ID is granted once within the idempotency window, and that a
+// repeated call replays that grant [I3].
 type once struct {
 	seen map[[3]string]onceGranted
 }
@@ -222,7 +225,7 @@ func (o *once) see(h *history, e Entry, results []Result) {
 	}
 	o.dropPools(h)
 	fresh := map[[3]string]int{}
-	for _, end := range h.Ended() { // a wait's grant is its request's
+	for _, end := range h.Ended() { // a waiter's grant belongs to its original request
 		w := h.ends[end.Waiter]
 		key, asked, tokens, _, _ := request(w.op, end.Result)
 		if key[2] != "" && len(tokens) > 0 {
@@ -230,13 +233,13 @@ func (o *once) see(h *history, e Entry, results []Result) {
 			o.seen[key] = onceGranted{h.t, asked, tokens}
 		}
 	}
-	for i, op := range e.Ops { // what was granted in this entry comes first
+	for i, op := range e.Ops { // record this log entry's grants before checking its replays
 		key, asked, tokens, replayed, err := request(op, results[i])
 		if key[2] == "" || err != nil || replayed || len(tokens) == 0 {
 			continue
 		}
 		if op, ok := op.(*Acquire); ok && results[i].(*AcquireResult).Decision.WouldShed != nil {
-			// It was charged nothing: where there is no room to remember it, no harm.
+			// It was charged nothing, so it is harmless if there was no room to store its ID.
 			if row, _ := h.pools.byName(op.Pool).request(op.Tenant, op.RequestID, op.digest(), h.t); row != nil {
 				o.seen[key] = onceGranted{h.t, asked, tokens}
 			}
@@ -266,7 +269,8 @@ func (o *once) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// hasQueuedWaiters says whether another request waits, or did, under the id.
+// inLine reports whether a different request with the same ID is waiting, or was until this log
+// entry.
 func (h *history) inLine(key [3]string, asked string) bool {
 	for _, waiting := range []map[WaiterKey]*wait{h.waits, h.ends} {
 		for _, w := range waiting {
@@ -278,7 +282,7 @@ func (h *history) inLine(key [3]string, asked string) bool {
 	return false
 }
 
-// request returns an operation's id with what it asked and was given.
+// request returns an operation's request ID, its parameters as a string, and its result.
 func request(op Op, r Result) (key [3]string, asked string, tokens []Token, replayed bool, err *Error) {
 	switch op := op.(type) {
 	case *Acquire:
@@ -301,7 +305,7 @@ func request(op Op, r Result) (key [3]string, asked string, tokens []Token, repl
 	return key, "", nil, false, nil
 }
 
-// dropPools forgets what was asked of pools that are gone.
+// dropPools forgets the requests of removed pools.
 func (o *once) dropPools(h *history) {
 	for key := range o.seen {
 		if h.poolPolicy(key[0]) == nil {

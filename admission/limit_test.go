@@ -6,7 +6,10 @@ import (
 	"time"
 )
 
-// perCategory is a POOL bucket of two tokens for some of the categories x and y.
+// These tests cover buckets as callers see them: categories, keys, throttling, Envoy options and
+// token shares.
+
+// perCategory returns a POOL bucket of two tokens that applies to the given categories.
 func perCategory(name string, period time.Duration, categories ...string) BucketPolicy {
 	return BucketPolicy{Name: name, Scope: ScopePool, Capacity: 2, Refill: 2, Period: period, Categories: NewNames(categories)}
 }
@@ -121,7 +124,7 @@ func TestKeyedTakesAreLoggedAndRestored(t *testing.T) {
 		{0, TakePart{Key: "b", Tokens: 1}, false, true},
 		{30 * time.Second, TakePart{Key: "a", Overdraw: true}, false, false},
 		{30 * time.Second, TakePart{Key: "a"}, false, true},
-		{2 * time.Minute, TakePart{Key: "b", Tokens: 1}, true, false}, // the entry forgets a
+		{2 * time.Minute, TakePart{Key: "b", Tokens: 1}, true, false}, // this log entry drops key a
 	} {
 		step.part.Buckets = []string{"b", DescriptorLimitBucket(time.Hour)}
 		op := &Take{Pool: "p", Parts: []TakePart{step.part}}
@@ -188,7 +191,7 @@ func sharing(max int64, change ...func(*BucketPolicy)) PoolPolicy {
 	return PoolPolicy{Buckets: []BucketPolicy{b}}
 }
 
-// lease asks for tokens as one of so many like sidecars.
+// lease requests a token share as one of `of` equal sidecars.
 func (s *story) lease(node string, tokens, of int64) *LeaseShareResult {
 	s.Helper()
 	r := s.do(&LeaseShare{Pool: "p", Tenant: "a", Tokens: tokens, Node: Node{ID: node, Owned: 1, Total: of}, Nonce: 7})[0].(*LeaseShareResult)
@@ -198,7 +201,7 @@ func (s *story) lease(node string, tokens, of int64) *LeaseShareResult {
 	return r
 }
 
-// What a sidecar holds does not refill, whether it spends it or not, until it is over.
+// Leased tokens do not refill until the lease ends, whether or not the sidecar spends them.
 func TestTokensThatAreHeldDoNotRefill(t *testing.T) {
 	s := tell(t, sharing(10))
 	share := s.lease("n", 6, 1)
@@ -217,7 +220,7 @@ func TestTokensThatAreHeldDoNotRefill(t *testing.T) {
 	want(t, "what was spent refills", s.left("", "rate"), 7)
 }
 
-// A share that nobody gives back counts as spent, and is never renewed.
+// A token share cannot be renewed, and counts as spent if it expires.
 func TestAShareExpiresAsSpent(t *testing.T) {
 	s := tell(t, sharing(10))
 	token := s.lease("n", 10, 1).Permit.Token
@@ -234,8 +237,8 @@ func TestAShareExpiresAsSpent(t *testing.T) {
 	want(t, "it is over", s.release(token).Result, LeaseLost)
 }
 
-// Sidecars that want more than there is get equal parts as they come, who wants less
-// leaves more to the others, and no crowd of ids gives one more than its part.
+// Sidecars that want more than is available get equal parts as they arrive, and one that wants less
+// leaves more for the others. No node gets more than its owned fraction.
 func TestSidecarsGetFairParts(t *testing.T) {
 	s := tell(t, sharing(9))
 	want(t, "the first may hold all", s.lease("n", 5, 1).Tokens, 5)
@@ -261,8 +264,8 @@ func TestSidecarsGetFairParts(t *testing.T) {
 	want(t, "which is what counts", s.lease("o", 20, 1).Tokens, 6)
 }
 
-// A lowered capacity takes nothing back from who holds it, and forgives no more than
-// what the bucket can't owe.
+// Lowering a capacity revokes no token share, and forgives only the usage above the bucket's debt
+// limit.
 func TestAShareOutlivesItsPolicy(t *testing.T) {
 	s := tell(t, sharing(10))
 	token := s.lease("n", 10, 1).Permit.Token
@@ -282,8 +285,8 @@ func TestAShareOutlivesItsPolicy(t *testing.T) {
 	want(t, "to no bucket that did not lend it", s.left("", "other"), 1)
 }
 
-// Where some bucket is not shared there are no shares, and more than so many there are
-// not at a time.
+// A token share is refused unless every bucket is shared, and at most limits.shares are live at a
+// time.
 func TestWhatIsNotShared(t *testing.T) {
 	ask := &LeaseShare{Pool: "p", Tenant: "a", Tokens: 1, Node: Node{ID: "n", Owned: 1, Total: 1}}
 	refused := func(what string, p PoolPolicy) {

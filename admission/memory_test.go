@@ -9,8 +9,9 @@ import (
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
-// crowd is how many tenants come once in a test of the heap, and how many of them
-// at most are known at a time.
+// This file checks that the heap shrinks again once tenants are evicted.
+
+// crowd returns how many one-off tenants the test creates, and how many of them exist at a time.
 func crowd() (tenants, atOnce int) {
 	if os.Getenv("ADMIT_NIGHTLY") != "" {
 		return 1_000_000, 100_000
@@ -18,9 +19,8 @@ func crowd() (tenants, atOnce int) {
 	return 20_000, 10_000
 }
 
-// A million tenants that each ask once, or have one entry, leave the heap where it
-// was when they are forgotten: with them go their permits, entries, request ids,
-// dedupe keys, and the room that was made for all these.
+// One-off tenants leave the heap at its baseline once they are evicted. Their permits, due entries,
+// request IDs and dedupe keys are freed, as is the capacity allocated for them.
 func TestOneOffTenantsLeaveTheHeapAtBase(t *testing.T) {
 	for what, visit := range map[string]func(s *story, from, n int){
 		"Acquire and Release":      visitByAcquire,
@@ -59,15 +59,16 @@ func TestOneOffTenantsLeaveTheHeapAtBase(t *testing.T) {
 }
 
 const (
-	// visitors is how many tenants one entry is about: what comes due in the entry that
-	// plans it and in the next.
+	// visitors is the number of tenants per log entry: as many queues as become ready in the log
+	// entry that schedules them and the next.
 	visitors = 2 * promoteBudget / moveCost
-	// roomOfAnEntry is what a state keeps to work with: as much as its largest entry
-	// needed, however many tenants there were.
+	// roomOfAnEntry allows for the scratch space that a state keeps. It depends on the largest log
+	// entry, not on the number of tenants.
 	roomOfAnEntry = 128 << 10
 )
 
-// forgetAll lets time pass until everything that can be is forgotten.
+// forgetAll advances time until every tenant, request ID, ended permit and dedupe key has been
+// removed.
 func (s *story) forgetAll() {
 	s.Helper()
 	known := func() int { return s.tenants.Len() + s.requestIDs() + s.permits.ended.Len() + s.dones.Len() }

@@ -10,8 +10,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// An entry given back unstarted costs no attempt, three times; the fourth counts
-// as a failure.
+// These tests cover permits: release outcomes, renewal, expiry, settlement and the permit token's
+// format.
+
+// The first three NOT_STARTED releases of an entry cost no attempt; the fourth counts as a failure.
 func TestNotStartedIsFreeThreeTimes(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
 	s.plan(in(0, "a", "k"))
@@ -27,8 +29,8 @@ func TestNotStartedIsFreeThreeTimes(t *testing.T) {
 	}
 }
 
-// A throttled entry is due again at once and has all its attempts; the bucket that
-// was named pauses, for everybody.
+// A throttled entry is due again at once and loses no attempt. The named bucket pauses for all
+// tenants.
 func TestThrottledEntriesStayDue(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Buckets: []BucketPolicy{
@@ -50,8 +52,8 @@ func TestThrottledEntriesStayDue(t *testing.T) {
 	want(t, "attempt", claims[0].Attempt, 1)
 }
 
-// Of one entry, releases come before the expiry sweep, and what they free is given
-// out in it; a renewal at that moment is too late.
+// In the log entry in which a permit expires, a release succeeds and its slot is granted again, but
+// a renewal is too late.
 func TestTheMomentOfExpiry(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, PermitTTL: time.Second})
 	p := s.granted("a")
@@ -67,7 +69,7 @@ func TestTheMomentOfExpiry(t *testing.T) {
 	want(t, "the slot is given out", results[0].(*AcquireResult).Decision.Shed == nil, true)
 }
 
-// Time without a leader is credited to who holds a permit; buckets refill in it.
+// Time without a leader does not count against a permit's TTL, but buckets refill during it.
 func TestAGapWithoutALeader(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		PermitTTL: 10 * time.Second,
@@ -88,7 +90,7 @@ func TestAGapWithoutALeader(t *testing.T) {
 	want(t, "permits after it", s.permits.live.Len(), 0)
 }
 
-// A renewal never takes time away, and leaves the permit's own ttl as it was.
+// A renewal never shortens a lease, and does not change the permit's own TTL.
 func TestRenewalsOnlyAddTime(t *testing.T) {
 	s := tell(t, PoolPolicy{PermitTTL: 10 * time.Second})
 	p := s.granted("a")
@@ -101,8 +103,8 @@ func TestRenewalsOnlyAddTime(t *testing.T) {
 	want(t, "with the permit's own", renew(0), Renewal{LeaseRenewed, 10 * time.Second})
 }
 
-// Settling an estimate touches the buckets that charged the permit, by what they
-// charged: not one that came later, nor one that is new under an old name.
+// Settlement adjusts only the buckets that charged the permit, in the way they charged it. It skips
+// a bucket added later, even under an old name.
 func TestSettlementTouchesOnlyWhatWasCharged(t *testing.T) {
 	bucket := func(name string, perPermit bool) BucketPolicy {
 		return BucketPolicy{Name: name, Scope: ScopePool, Capacity: 10, Refill: 1, Period: time.Hour, PerPermit: perPermit}
@@ -120,7 +122,7 @@ func TestSettlementTouchesOnlyWhatWasCharged(t *testing.T) {
 	want(t, "levels", fmt.Sprint(levels), fmt.Sprint(map[string]int64{"stays": 5, "goes": 6, "counts": 8, "new": 6}))
 }
 
-// No entry ends more permits than its bound; until their turn they still count.
+// A log entry expires at most MaxExpiries permits. The rest stay live until a later one.
 func TestExpiryIsBounded(t *testing.T) {
 	s := tell(t, PoolPolicy{PermitTTL: time.Second})
 	s.quick = true
@@ -136,7 +138,7 @@ func TestExpiryIsBounded(t *testing.T) {
 	want(t, "permits after two", s.permits.live.Len(), 0)
 }
 
-// Every token comes back from its printed form, which needs no quoting anywhere.
+// Every permit token round-trips through its string form, which is URL-safe.
 func TestTokensRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		token := Token{
@@ -153,7 +155,7 @@ func TestTokensRoundTrip(t *testing.T) {
 	})
 }
 
-// What is no token is an error; what is read prints as it was written.
+// ParseToken rejects anything but the canonical string form.
 func TestParseTokenRefusesGarbage(t *testing.T) {
 	good := Token{Epoch: 1, Index: 2, Position: 3, Nonce: math.MaxUint64}.String()
 	for what, s := range map[string]string{

@@ -8,7 +8,9 @@ import (
 	"time"
 )
 
-// apply applies pools and returns the error's reason, or nothing.
+// These tests cover ApplyPolicy: revisions, and how a change affects the work in progress.
+
+// policyError applies a policy of the pools, and returns the error's reason or "".
 func (s *story) policyError(expected int64, pools ...PoolPolicy) ErrorReason {
 	s.Helper()
 	r := s.do(ApplyPolicy{Policy: Policy{Pools: pools}, ExpectedRevision: expected})[0].(*PolicyResult)
@@ -18,7 +20,7 @@ func (s *story) policyError(expected int64, pools ...PoolPolicy) ErrorReason {
 	return r.Err.Reason
 }
 
-// What is in use can't be taken away; nothing of such a policy comes into force.
+// A policy that removes a pool, lane or category that is in use is rejected as a whole.
 func TestWhatIsInUseStays(t *testing.T) {
 	full := PoolPolicy{
 		Name: "p", Lanes: []LanePolicy{{Name: "a"}, {Name: "b"}, {Name: "c"}},
@@ -93,7 +95,7 @@ func TestWhatIsInUseStays(t *testing.T) {
 	}
 }
 
-// A policy applies to the revision that its author saw, and an equal one is none.
+// A policy must match its expected revision, and an identical policy creates no new revision.
 func TestRevisions(t *testing.T) {
 	p := PoolPolicy{Name: "p", MaxActive: 3}
 	s := tell(t, p)
@@ -109,7 +111,7 @@ func TestRevisions(t *testing.T) {
 	want(t, "revision", s.revision, 2)
 }
 
-// Lanes keep what they hold when they change places; who goes first changes.
+// Reordered lanes keep their entries and pauses; only their priority changes.
 func TestLanesChangePlaces(t *testing.T) {
 	lanes := []LanePolicy{{Name: "a"}, {Name: "b"}}
 	policy := PoolPolicy{Lanes: lanes, Categories: map[string]string{"a": "a", "b": "b"}}
@@ -127,8 +129,8 @@ func TestLanesChangePlaces(t *testing.T) {
 	want(t, "then", fmt.Sprint(keys(s.poll(3))), "[b1 b2 a3]")
 }
 
-// Removing a tenant's override gives it the defaults and counts it among the
-// strangers; its buckets keep what was used.
+// A tenant whose override is removed gets the defaults and counts as unconfigured. Its buckets keep
+// their usage.
 func TestRemovingAnOverride(t *testing.T) {
 	policy := PoolPolicy{
 		Buckets:   []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 2, Refill: 1, Period: time.Hour}},
@@ -138,7 +140,7 @@ func TestRemovingAnOverride(t *testing.T) {
 	}
 	s := tell(t, policy)
 	s.granted("a")
-	s.granted("other") // the one stranger that may be
+	s.granted("other") // the one unconfigured tenant that the limit allows
 	policy.Overrides = nil
 	s.put(policy)
 	want(t, "strangers", s.pools.byName("p").unconfigured, 2)
@@ -148,7 +150,7 @@ func TestRemovingAnOverride(t *testing.T) {
 	s.shed("new", Cardinality)
 }
 
-// A cap that shrinks leaves permits alone; nothing is granted until they are fewer.
+// Lowering a cap revokes no permit, but nothing is granted until usage is below it.
 func TestCapsShrink(t *testing.T) {
 	policy := PoolPolicy{MaxActive: 4, Defaults: TenantPolicy{MaxActive: 3}}
 	s := tell(t, policy)
@@ -166,8 +168,8 @@ func TestCapsShrink(t *testing.T) {
 	s.granted("a")
 }
 
-// A bucket that is removed forgets; one that charges another way is settled by what
-// each permit was charged.
+// A removed bucket loses its usage. After a bucket changes how it charges, each permit is settled
+// by what it was charged.
 func TestBucketsComeAndGo(t *testing.T) {
 	bucket := BucketPolicy{Name: "b", Scope: ScopePool, Capacity: 10, Refill: 1, Period: time.Hour}
 	level := func(s *story) int64 { return s.Health(s.t, s.w, "p")[0].Buckets[0].Level }
@@ -198,8 +200,7 @@ func TestBucketsComeAndGo(t *testing.T) {
 	want(t, "level after another old permit", s.Tenant(s.t, "p", "a").Levels[0].Level, 10)
 }
 
-// A pool that is removed leaves nothing, and one that comes again under its name
-// begins anew.
+// A removed pool leaves no state behind, so a new pool of the same name starts empty.
 func TestPoolsComeAndGo(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}
@@ -215,7 +216,7 @@ func TestPoolsComeAndGo(t *testing.T) {
 	want(t, "replayed", s.acquire(ask).Replayed, false)
 }
 
-// What a policy drops is gone, though a wait in it ended just before in the same entry.
+// A policy can remove a lane or pool whose last wait ended earlier in the same log entry.
 func TestAWaitEndsAsItsLaneOrPoolIsDropped(t *testing.T) {
 	lane := []LanePolicy{{Name: "old"}}
 	for name, next := range map[string]Policy{
@@ -226,7 +227,7 @@ func TestAWaitEndsAsItsLaneOrPoolIsDropped(t *testing.T) {
 			s := tell(t, PoolPolicy{MaxActive: 1, Lanes: lane, Buckets: perSecond(ScopePool, 1)})
 			s.release(s.granted("x").Token)
 			wait := s.acquire(inLineFor("a", 1))
-			s.Snapshot() // rows are written anew from here on
+			s.Snapshot() // forces later writes to copy their rows
 			results := s.do(Detach{Waiter: wait.Waiter}, ApplyPolicy{Policy: next, ExpectedRevision: AnyRevision})
 			want(t, "waits that ended", len(s.Ended()), 1)
 			want(t, "the policy is applied", results[1].(*PolicyResult).Err == nil, true)
@@ -236,8 +237,7 @@ func TestAWaitEndsAsItsLaneOrPoolIsDropped(t *testing.T) {
 	}
 }
 
-// Blocking a bucket for a while gives nothing back: what was used before is used
-// after, less what is refilled from then on.
+// Blocking and unblocking a bucket keeps its usage.
 func TestBlockingDoesNotFillABucket(t *testing.T) {
 	bucket := BucketPolicy{Name: "b", Scope: ScopePool, Capacity: 3, Refill: 1, Period: time.Hour}
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{bucket}})
@@ -251,14 +251,14 @@ func TestBlockingDoesNotFillABucket(t *testing.T) {
 	s.shed("a", PoolRate)
 }
 
-// The policies before the one in force are kept, up to a number, through a restore too.
+// The last keptRevisions earlier policies are kept, also across a restore.
 func TestPoliciesThatWereInForceAreKept(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 99})
 	policy := func(most int64) Policy { return Policy{Pools: []PoolPolicy{{Name: "p", MaxActive: most}}} }
 	const applied = keptRevisions + 3
 	for n := int64(1); n <= applied; n++ {
 		s.do(ApplyPolicy{Policy: policy(n), ExpectedRevision: AnyRevision, AppliedBy: fmt.Sprint("admin", n)})
-		s.do(ApplyPolicy{Policy: policy(n), ExpectedRevision: AnyRevision}) // is no revision
+		s.do(ApplyPolicy{Policy: policy(n), ExpectedRevision: AnyRevision}) // creates no revision
 	}
 	for _, st := range []*State{s.State, restored(t, s.State)} {
 		all := st.Revisions()

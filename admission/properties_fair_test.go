@@ -8,21 +8,23 @@ import (
 	"pgregory.net/rapid"
 )
 
-// shares counts what tenants get of polls while they are eligible: in the order
-// of the same class before and after the call.
+// These property tests cover weighted fairness and lane yields.
+
+// shares counts the claims that tenants get while they are eligible, that is, queued in the same
+// class both before and after a poll.
 type shares struct {
 	weights []int64
 	pairs   map[[2]int]*pairShare
 	equal   bool
 }
 
-// pairShare is the grants of two tenants since both became eligible, by weight:
-// S_i·w_j − S_j·w_i, with its least and greatest value so far.
+// pairShare compares the grants of two tenants since both became eligible: S_i·w_j − S_j·w_i, with
+// its minimum and maximum so far.
 type pairShare struct{ at, least, most int64 }
 
 func shareName(i int) string { return fmt.Sprint("t", i) }
 
-// ordered returns which tenants stand in the order of class k.
+// ordered returns which tenants are queued in class k.
 func (f *shares) ordered(s *story, k classKind) []bool {
 	in := make([]bool, len(f.weights))
 	for i := range in {
@@ -33,7 +35,8 @@ func (f *shares) ordered(s *story, k classKind) []bool {
 	return in
 }
 
-// book books a call's claims to the pairs that were eligible throughout.
+// book adds a poll's claims to the pairs that were eligible throughout, and checks the pairwise
+// bound.
 func (f *shares) book(t *rapid.T, before, after []bool, claims []Claim) {
 	for i := range f.weights {
 		for j := range i {
@@ -64,7 +67,7 @@ func (f *shares) book(t *rapid.T, before, after []bool, claims []Claim) {
 	f.checkFloor(t, before, after, claims)
 }
 
-// checkFloor checks that of N claims each of A equal tenants got N/A [I11].
+// checkFloor checks that each of A equal tenants got at least ⌊N/A⌋ of N claims [I11].
 func (f *shares) checkFloor(t *rapid.T, before, after []bool, claims []Claim) {
 	eligible := 0
 	got := map[string]int{}
@@ -83,16 +86,15 @@ func (f *shares) checkFloor(t *rapid.T, before, after []bool, claims []Claim) {
 	}
 }
 
-// Over any interval in which two tenants have due entries and are eligible, what
-// polls give them by weight differs by at most one unit of each [I10], and equal
-// tenants get an equal part of each call [I11]. Tenants come and go meanwhile.
+// Over any interval in which two tenants have due entries and are eligible, their claims divided by
+// weight differ by at most one grant of each [I10], and equal tenants get an equal part of each
+// poll [I11]. Tenants come and go meanwhile.
 //
-// Conditions: one lane and class, no cycle limit, weights that stay, and polls
-// alone: an Acquire is demand only in its own entry, so one that is granted while
-// nobody polls is no turn that the waiting have lost. Tags are whole 2^-20 parts of
-// a turn: the bound is exact where the product of two weights is below 2^18, and
-// equal parts are where the weight divides 2^20 (with others, one who enters at the
-// floor may be ahead by less than such a part, and so by one turn, once).
+// This assumes one lane and class, no cycle limit, constant weights, and only polls. (An Acquire is
+// demand only in its own log entry, so granting one between polls costs due entries no turn.) Tags
+// are multiples of 2^-20 of a turn. The bound is exact if the product of two weights is below 2^18,
+// and equal parts are exact if the weight divides 2^20. Otherwise rounding can put an arrival ahead
+// by one turn, once.
 func TestPollsServeByWeight(t *testing.T) {
 	for _, preferred := range []int64{0, 1 << 30} { // all borrow, all are entitled
 		kind := borrowing
@@ -156,7 +158,7 @@ func serveByWeight(t *testing.T, r *rapid.T, preferred int64, kind classKind) {
 			}
 		},
 		"wait": func(r *rapid.T) { s.wait(time.Second) },
-		"": func(r *rapid.T) { // whoever left the order has a new interval before him
+		"": func(r *rapid.T) { // a tenant that leaves the fair queue starts a new interval
 			in := f.ordered(s, kind)
 			for key := range f.pairs {
 				if !in[key[0]] || !in[key[1]] {

@@ -15,8 +15,10 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// An explanation says what a decision would, tells each limit once whether it blocks
-// or not, counts who stands ahead as a recount does, and changes nothing.
+// These property tests compare reads with decisions and recounts, after random histories.
+
+// Explain agrees with Decide, lists the same blocking limits, counts the tenants ahead as a recount
+// does, and changes nothing.
 func TestExplanationsAgreeWithDecisions(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawAcquire(t)
@@ -47,7 +49,7 @@ func TestExplanationsAgreeWithDecisions(t *testing.T) {
 	})
 }
 
-// checkAhead counts again who stands before a request that is not in line.
+// checkAhead recounts the tenants ahead of a request that is not queued.
 func (h *history) checkAhead(t tester, e *Explanation) {
 	p := h.pools.byName(e.Pool)
 	own := p.tenant(e.Tenant).flow(p.lane(e.Lane))
@@ -82,8 +84,8 @@ func (h *history) checkAhead(t tester, e *Explanation) {
 	want(t, "own waiters", e.Line.Own, own.queued[0]+own.queued[1])
 }
 
-// A picture has the rows that the shedding had when it was made, however the state
-// has moved on since. It tells retry_after the same or not at all.
+// A View keeps the rows that Shedding returned when it was taken, however the state changes. Its
+// retry_after is the same or absent.
 func TestPicturesStay(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		type shot struct {
@@ -122,7 +124,7 @@ func byName(a, b HeldTenant) int {
 	return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Lane, b.Lane))
 }
 
-// checkPictureParts checks what is selected from a picture against the whole.
+// checkPictureParts checks a View's filtered and top lists against its full list.
 func checkPictureParts(t *rapid.T, v *View) {
 	all := slices.Collect(v.All(HeldFilter{}))
 	held := map[string]int64{}
@@ -154,12 +156,12 @@ func checkPictureParts(t *rapid.T, v *View) {
 	}
 }
 
-// A retry_after told with a held row comes true for a lone poll of that tenant and
-// lane, and a millisecond earlier it would have been too early [I12].
+// A poll for only a held row's tenant and lane succeeds at the row's retry_after, and not a
+// millisecond earlier [I12].
 func TestHeldRetryAfterComesTrue(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		for _, p := range h.pools.list {
-			if h.w < h.highest { // what is counted as due is not by this wall
+			if h.w < h.highest { // entries counted as due may not be, after the wall clock steps back
 				return
 			}
 			if !p.quiet() {
@@ -181,9 +183,8 @@ func TestHeldRetryAfterComesTrue(t *testing.T) {
 	})
 }
 
-// A refusal tells when the first of the permits expires that hold what blocks it:
-// none of them ends earlier, and one then. And it advises when to ask again exactly
-// where time alone does not tell, and something else can help.
+// A refusal's earliest_expiry is the first expiry among the permits that hold a blocking limit. It
+// has poll_after if and only if it has no retry_after and could still succeed.
 func TestEarliestExpiryAndPollAfter(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawAcquire(t)
@@ -219,7 +220,7 @@ func TestEarliestExpiryAndPollAfter(t *testing.T) {
 	})
 }
 
-// lentAway says whether a bucket lacks tokens as long as sidecars hold some.
+// lentAway reports whether a bucket cannot serve the request until sidecars' token shares end.
 func (h *history) lentAway(op *Acquire, l Limit) bool {
 	b := h.bucketNamed(op, l)
 	if b == nil || b.Shortage(l.Capacity+1, 0) != limit.Temporary || l.Asked > l.Capacity-l.Reserve {
@@ -235,7 +236,7 @@ func (h *history) lentAway(op *Acquire, l Limit) bool {
 	return lent+l.Asked+l.Reserve > l.Capacity
 }
 
-// bucketNamed returns the bucket that a limit is of, or nil.
+// bucketNamed returns the bucket that l refers to, or nil.
 func (h *history) bucketNamed(op *Acquire, l Limit) *limit.Bucket {
 	for b := range h.pools.byName(op.Pool).tenant(op.Tenant).buckets(h.t).All(limit.AllScopes) {
 		if b.Name() == l.Name && b.Scope() == l.Scope {
@@ -245,8 +246,8 @@ func (h *history) bucketNamed(op *Acquire, l Limit) *limit.Bucket {
 	return nil
 }
 
-// holdsLimit says whether the permit is one of those that hold a limit which blocks
-// the request in the lane.
+// holdsLimit reports whether the permit counts against l, a limit that blocks the request in the
+// lane.
 func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bool {
 	t, cfg := p.flow.tenant, h.poolPolicy(op.Pool)
 	if t.pool.name != op.Pool || l.Scope == ScopeTenant && t.id != op.Tenant {
@@ -281,8 +282,7 @@ func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bo
 	return false
 }
 
-// hopeless says whether neither time nor anybody but the policy's author can let
-// the request pass.
+// hopeless reports whether only a policy change could let the request succeed.
 func (h *history) hopeless(op *Acquire, shed *Shed) bool {
 	cfg := h.poolPolicy(op.Pool)
 	for _, l := range shed.Blocking {

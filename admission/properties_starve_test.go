@@ -8,6 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
+// These tests check that no tenant is starved of grants or of room under limits.tenants.
+
 // oneSlot is a pool with a single slot, so that its grants are observed one at a time.
 type oneSlot struct {
 	*story

@@ -5,7 +5,9 @@ import (
 	"time"
 )
 
-// A tenant that had its cycle is told so even where the call was full as well.
+// These tests cover shed reasons: each can be reported, and they follow their precedence.
+
+// A tenant at its cycle limit reports CYCLE_CAP even if the poll was also full.
 func TestCycleCapIsToldBeforeBatchFull(t *testing.T) {
 	s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "l", TenantCycleLimit: 1}}})
 	s.plan(in(0, "a", "1"), in(0, "a", "2"), in(0, "b", "1"), in(0, "b", "2"))
@@ -21,7 +23,7 @@ func TestCycleCapIsToldBeforeBatchFull(t *testing.T) {
 	}
 }
 
-// A permit above a lane's cap does not count in it, so its end frees nothing.
+// A permit in a higher lane does not count against a lane's cap, so its expiry frees nothing there.
 func TestALaneCapIsFreedByItsOwnLanes(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Categories: map[string]string{"urgent": "high"},
@@ -32,7 +34,7 @@ func TestALaneCapIsFreedByItsOwnLanes(t *testing.T) {
 	want(t, "earliest expiry", s.shed("a", LaneCap).EarliestExpiry, time.Minute)
 }
 
-// What the call itself lacks does not come with time.
+// A reason that the poll's own parameters cause does not clear with time.
 func TestACallsOwnReasonHasNoRetryAfter(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}},
@@ -47,8 +49,7 @@ func TestACallsOwnReasonHasNoRetryAfter(t *testing.T) {
 	want(t, "retry_after without the call", s.Shedding(s.t, s.w, SheddingQuery{Pool: "p", HeldRows: 1}).Held[0].RetryAfter, time.Second)
 }
 
-// A call that is refused leaves the entries for that reason, whatever else holds
-// them. Who waits in line is none of its business.
+// A refused poll's reason takes precedence for due entries, and does not apply to waiters.
 func TestARefusedCallIsToldSoFirst(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Limits: LimitsPolicy{RequestIDs: 1}})
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "i"})
@@ -60,15 +61,15 @@ func TestARefusedCallIsToldSoFirst(t *testing.T) {
 	want(t, "second total", out.Totals[1], HeldTotal{PoolCap, 1})
 }
 
-// cause makes a reason hold for what tenant a asks in the lower of two lanes. Most
-// can hold together.
+// cause sets up one shed reason for tenant a's request in the lower of two lanes. Most causes can
+// be combined.
 type cause struct {
 	policy func(p *PoolPolicy, a *TenantPolicy)
-	// first takes and brings what must be there; then closes what would be in the
-	// way of that.
+	// first creates the permits and entries that the reason needs. then runs after every first, and
+	// makes the changes that would have blocked those.
 	first, then func(s *story)
 	ask         func(op *Acquire)
-	// poll is set where only the answer of a NextDue tells the reason.
+	// poll is set if only a NextDue reports the reason.
 	poll func(op *NextDue)
 }
 
@@ -204,12 +205,12 @@ var causes = [reasonCount]cause{
 	},
 }
 
-// hourly is a bucket of five tokens that none comes back to meanwhile.
+// hourly returns a bucket of five tokens that refills too slowly to matter in a test.
 func hourly(name string, scope Scope) BucketPolicy {
 	return BucketPolicy{Name: name, Scope: scope, Capacity: 5, Refill: 1, Period: time.Hour}
 }
 
-// holds sees to it that the tenant has a permit.
+// holds ensures that the tenant has a permit.
 func (s *story) holds(tenant string) {
 	s.Helper()
 	if s.Tenant(s.t, "p", tenant).Active == 0 {
@@ -217,7 +218,7 @@ func (s *story) holds(tenant string) {
 	}
 }
 
-// told tells the story of the reasons, and returns the reason that is told.
+// told sets up all the given reasons at once, and returns the one that is reported.
 func told(t *testing.T, of ...Reason) Reason {
 	t.Helper()
 	p, a := PoolPolicy{
@@ -270,7 +271,7 @@ func (s *story) toldByPoll(op *NextDue) Reason {
 	return held[0].Reason
 }
 
-// allHold checks that every reason of the story holds for the request.
+// allHold checks that all the given reasons apply to the request.
 func (s *story) allHold(op *Acquire, of []Reason) {
 	s.Helper()
 	if len(of) == 1 {
@@ -291,15 +292,15 @@ func (s *story) allHold(op *Acquire, of []Reason) {
 	}
 }
 
-// Every reason has a story in which it is told.
+// Every reason is reported in some scenario.
 func TestEveryReasonIsTold(t *testing.T) {
 	for r := ReasonNone + 1; r < reasonCount; r++ {
 		t.Run(r.String(), func(t *testing.T) { want(t, "told", told(t, r), r) })
 	}
 }
 
-// Where two reasons hold, the first in the precedence is told: for each two that
-// stand side by side, and around those that can't hold together.
+// If two reasons apply, the one with higher precedence is reported. This checks each adjacent pair,
+// or a nearby pair where the two cannot apply together.
 func TestTheFirstReasonIsTold(t *testing.T) {
 	apart := map[[2]Reason]string{
 		{Exhausted, QueueFull}:   "what can never pass is not told that the line is full",
@@ -317,8 +318,7 @@ func TestTheFirstReasonIsTold(t *testing.T) {
 	}
 }
 
-// An entry for which there is no room is told so before that its tenant would be
-// one too many.
+// A Schedule that exceeds both limits.entries and limits.tenants reports QUEUE_FULL.
 func TestAFullIndexIsToldBeforeCardinality(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 1, Tenants: 1}})
 	s.plan(in(0, "b", "k"))
@@ -328,7 +328,7 @@ func TestAFullIndexIsToldBeforeCardinality(t *testing.T) {
 	want(t, "one", s.plan(in(0, "a", "k"))[0].Reason, Cardinality)
 }
 
-// Slots and tokens that a lane leaves to those above are told as a reserve.
+// Slots and tokens that a lane leaves to higher lanes are reported as a reserve.
 func TestAReserveIsTold(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		MaxActive: 2, Buckets: []BucketPolicy{hourly("rate", ScopePool)}, Categories: map[string]string{"high": "high"},

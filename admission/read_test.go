@@ -8,6 +8,8 @@ import (
 	"github.com/admitd/admit/admission/internal/fairqueue"
 )
 
+// These tests cover Explain, Health, View and the lists of due entries and dead letters.
+
 func (s *story) explain(q ExplainQuery) *Explanation {
 	s.Helper()
 	q.Request.Pool = "p"
@@ -19,7 +21,7 @@ func (s *story) explain(q ExplainQuery) *Explanation {
 	return e
 }
 
-// limitsOf writes the limits that were consulted, those that block with why.
+// limitsOf formats the limits that were checked, with the reason of each that blocks.
 func limitsOf(e *Explanation) string {
 	text := ""
 	for _, l := range e.Limits {
@@ -35,7 +37,7 @@ func limitsOf(e *Explanation) string {
 	return text
 }
 
-// Every limit is told, those that let the request pass as well.
+// Explain lists every limit, including those that do not block.
 func TestExplainTellsEveryLimit(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		MaxActive: 3, Lanes: []LanePolicy{{Name: "high"}, {Name: "low", LeaveSlots: 1}},
@@ -61,8 +63,8 @@ func TestExplainTellsEveryLimit(t *testing.T) {
 	want(t, "permit unknown", s.explain(ExplainQuery{Permit: Token{Index: 99}}).Permit.State, PermitLost)
 }
 
-// A request that waits is explained where it stands: behind those of its tenant that
-// came before, and those whose tag is lower.
+// Explain reports a waiter's position: behind its tenant's earlier waiters, and behind tenants with
+// a lower tag.
 func TestExplainTellsWhoIsAhead(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Buckets: []BucketPolicy{{Name: "rate", Scope: ScopePool, Capacity: 5, Refill: 1, Period: time.Second}}})
 	s.granted("z")
@@ -89,7 +91,7 @@ func TestExplainTellsWhoIsAhead(t *testing.T) {
 	}
 }
 
-// Who reserves the pool's tokens is named, with the time until it has them.
+// Explain names the waiter that reserves the pool's tokens, and the time until it has them.
 func TestExplainTellsWhoReserves(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "rate", Scope: ScopePool, Capacity: 5, Refill: 1, Period: time.Second}}})
 	s.granted("z")
@@ -103,7 +105,7 @@ func TestExplainTellsWhoReserves(t *testing.T) {
 	want(t, "its retry after", e.Shed.RetryAfter, time.Second)
 }
 
-// A claimed entry shows its permit, a dead one how it ended.
+// Explain shows a claimed entry's permit, and that a dead letter is dead.
 func TestExplainEntries(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.plan(in(0, "a", "1"), in(0, "a", "2"))
@@ -118,7 +120,7 @@ func TestExplainEntries(t *testing.T) {
 	want(t, "dead", e.Entry.Dead, true)
 }
 
-// The age that operators see is that of the oldest entry that is still there.
+// A lane's oldest age is that of the oldest entry that is still queued.
 func TestOldestAgeFollowsTheHeadOfTheLine(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	age := func() time.Duration {
@@ -144,8 +146,7 @@ func TestHealthTellsWhoWaitsInALane(t *testing.T) {
 	want(t, "waiting below", lanes[1].Waiting, 1)
 }
 
-// Pages of a list hold every entry once, by due time and then by arrival, whatever
-// the page's size.
+// For any page size, the pages list every entry once, by due time and then by arrival.
 func TestListEntries(t *testing.T) {
 	s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Categories: map[string]string{"x": "high"}})
 	high := in(2*time.Second, "b", "h")
@@ -199,7 +200,7 @@ func TestListEntries(t *testing.T) {
 	}
 }
 
-// Pages of the dead hold each once, and say how each ended.
+// The pages of dead letters list each once, with its outcome.
 func TestListDead(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
 	s.plan(in(0, "a", "2"), in(0, "a", "1"), in(0, "b", "1"), in(0, "a", "live"))
@@ -237,7 +238,7 @@ func TestListDead(t *testing.T) {
 	}
 }
 
-// A picture of many held tenants is made without looking at one of them.
+// Taking a View does no work per held tenant.
 func TestPictureOfManyHeld(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, PermitTTL: time.Hour})
 	s.quick = true
@@ -248,7 +249,7 @@ func TestPictureOfManyHeld(t *testing.T) {
 			specs[i] = in(0, fmt.Sprintf("t%d-%d", n, i), "k")
 		}
 		s.plan(specs...)
-		s.wait(time.Second) // newcomers are bounded
+		s.wait(time.Second) // stays within new_tenants_per_second
 	}
 	var view *View
 	allocs := testing.AllocsPerRun(1, func() { view, _ = s.View(s.t, s.w, "p") })
@@ -266,7 +267,7 @@ func TestPictureOfManyHeld(t *testing.T) {
 	}
 }
 
-// Where time alone frees it, a picture says when.
+// A View has a retry_after for rows that only need time.
 func TestPictureTellsWhenToRetry(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{
 		{Name: "rate", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second},

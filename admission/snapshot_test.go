@@ -8,8 +8,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A restored state gives out places in line in the same order, though it came to
-// know a tenant's lanes in another one.
+// These tests cover Restore and Fork. The laws of snapshots are in check_restore_test.go.
+
+// A restored state assigns queue positions in the same order, although it registered the tenant's
+// flows in a different one.
 func TestRestoredTenantsAreSeatedInTheSameOrder(t *testing.T) {
 	one := int64(1)
 	s := tell(t, PoolPolicy{

@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// story is a state with one pool "p" to which things happen, each in an entry of
-// its own. What is kept twice is checked after each.
+// story is the fixture for scenario tests: a State with one pool "p". Each helper applies one log
+// entry and then runs check.
 type story struct {
 	*testing.T
 	*State
-	quick bool // too big to be checked each time
+	quick bool // skips check, for states that are too large
 }
 
-// birth is the wall at the beginning of a story.
+// birth is the wall time at which a story starts.
 const birth = Wall(1_700_000_000_000_000_000)
 
+// tell returns a story at the latest feature level, with p as its pool.
 func tell(t *testing.T, p PoolPolicy) *story {
 	t.Helper()
 	s := &story{T: t, State: NewAt(LatestLevel())}
@@ -24,7 +25,7 @@ func tell(t *testing.T, p PoolPolicy) *story {
 	return s
 }
 
-// put puts a policy of this pool into force.
+// put applies a policy with p as its only pool.
 func (s *story) put(p PoolPolicy) {
 	s.Helper()
 	p.Name = "p"
@@ -33,13 +34,13 @@ func (s *story) put(p PoolPolicy) {
 	}
 }
 
-// wait lets time pass.
+// wait advances time by d with an empty log entry.
 func (s *story) wait(d time.Duration) {
 	s.Helper()
 	s.entry(Entry{Index: s.index + 1, T: s.t.Add(d), W: s.w.Add(d)})
 }
 
-// do applies the operations in one entry, at the moment of the last one.
+// do applies the operations in one log entry, without advancing time.
 func (s *story) do(ops ...Op) []Result {
 	s.Helper()
 	return s.entry(Entry{Index: s.index + 1, T: s.t, W: s.w, Ops: ops})
@@ -54,7 +55,7 @@ func (s *story) entry(e Entry) []Result {
 	return results
 }
 
-// ask asks for one permit of cost 1.
+// ask acquires one permit of cost 1.
 func (s *story) ask(tenant string) Decision {
 	s.Helper()
 	return s.acquire(&Acquire{Pool: "p", Tenant: tenant, Cost: 1})
@@ -69,7 +70,7 @@ func (s *story) acquire(op *Acquire) Decision {
 	return r.Decision
 }
 
-// granted asks for a permit that must be granted.
+// granted acquires a permit, and fails if it is shed.
 func (s *story) granted(tenant string) Permit {
 	s.Helper()
 	d := s.ask(tenant)
@@ -79,7 +80,7 @@ func (s *story) granted(tenant string) Permit {
 	return d.Permit
 }
 
-// shed asks for a permit that must be refused for that reason.
+// shed tries to acquire a permit, and fails unless it is shed for the given reason.
 func (s *story) shed(tenant string, want Reason) *Shed {
 	s.Helper()
 	d := s.ask(tenant)
@@ -89,7 +90,7 @@ func (s *story) shed(tenant string, want Reason) *Shed {
 	return d.Shed
 }
 
-// release gives a permit back, done unless changed.
+// release releases a permit as DONE, unless change modifies the request.
 func (s *story) release(token Token, change ...func(*Release)) *ReleaseResult {
 	s.Helper()
 	op := &Release{Token: token, Outcome: OutcomeDone, ActualCost: Absent, RetryAfter: Absent}
@@ -102,7 +103,7 @@ func (s *story) release(token Token, change ...func(*Release)) *ReleaseResult {
 // with sets a release's outcome.
 func with(o Outcome) func(*Release) { return func(r *Release) { r.Outcome = o } }
 
-// plan schedules entries, and returns what became of each.
+// plan schedules entries, and returns the result of each.
 func (s *story) plan(specs ...EntrySpec) []ScheduledEntry {
 	s.Helper()
 	r := s.do(&Schedule{Pool: "p", Entries: specs})[0].(*ScheduleResult)
@@ -112,7 +113,7 @@ func (s *story) plan(specs ...EntrySpec) []ScheduledEntry {
 	return r.Entries
 }
 
-// in is an entry that is due after d.
+// in returns an entry that is due after d.
 func in(d time.Duration, tenant, key string) EntrySpec {
 	return EntrySpec{Tenant: tenant, Key: key, Relative: true, DueIn: d}
 }
@@ -127,7 +128,7 @@ func (s *story) poll(n int, lanes ...string) []Claim {
 	return r.Claims
 }
 
-// keys are those of the claims.
+// keys returns the entry key of each claim.
 func keys(claims []Claim) []string {
 	keys := []string{}
 	for _, c := range claims {
@@ -136,7 +137,7 @@ func keys(claims []Claim) []string {
 	return keys
 }
 
-// want fails unless got is what was wanted.
+// want fails unless got equals wanted.
 func want[T comparable](t tester, what string, got, wanted T) {
 	t.Helper()
 	if got != wanted {

@@ -8,8 +8,11 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// A few tenants that come and go are new once, however short their permits are and
-// however few may be new in a second.
+// These tests cover the limits on tenants, and the part of each limit that is kept for the top
+// lane.
+
+// A tenant that comes and goes counts against new_tenants_per_second once, however short its
+// permits are.
 func TestWhoComesBackIsNotNew(t *testing.T) {
 	for what, use := range map[string]func(s *story, tenant string){
 		"short permits": func(s *story, tenant string) { s.release(s.granted(tenant).Token) },
@@ -35,7 +38,7 @@ func TestWhoComesBackIsNotNew(t *testing.T) {
 	}
 }
 
-// Who comes back after his time is new again.
+// A tenant that returns after evictableFor counts as new again.
 func TestWhoComesBackLateIsNew(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{NewTenantsPerSecond: 1}})
 	s.release(s.granted("a").Token)
@@ -46,8 +49,7 @@ func TestWhoComesBackLateIsNew(t *testing.T) {
 	want(t, "retry after", s.shed("a", Cardinality).RetryAfter, time.Second)
 }
 
-// Those that are spare are known only while there is room: the longest spare goes
-// first when somebody new comes.
+// When a new tenant needs room, the tenant that has been evictable longest is evicted.
 func TestWhoIsSpareLongestMakesRoom(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Tenants: 3}})
 	known := func() (all string) {
@@ -72,8 +74,8 @@ func TestWhoIsSpareLongestMakesRoom(t *testing.T) {
 	s.shed("f", Cardinality)
 }
 
-// Who is spare has no place of his own: the tenth of the top lane is not taken by
-// those who were here before.
+// An evictable tenant needs room under limits.tenants to return, so it cannot use the top lane's
+// tenth from a lower lane.
 func TestWhoIsSpareNeedsAPlaceAgain(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Categories: map[string]string{"otp": "high", "bulk": "low"},
@@ -98,7 +100,7 @@ func TestWhoIsSpareNeedsAPlaceAgain(t *testing.T) {
 	want(t, "paused beyond the limit", err != nil && err.Reason == LimitReached, true)
 }
 
-// A row of his own takes a tenant out of those who may be new.
+// A tenant that gets a runtime override is no longer kept for evictableFor.
 func TestARowOfItsOwnEndsSparing(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.release(s.granted("a").Token)
@@ -127,7 +129,7 @@ func TestATermForgetsNobodyInItsOwnEntry(t *testing.T) {
 	want(t, "tenants", s.tenants.Len(), 1)
 }
 
-// A blocked bucket refills as ever: it keeps nobody for good.
+// A blocked bucket still refills, so it does not keep its tenant permanently.
 func TestABlockedBucketKeepsNoTenant(t *testing.T) {
 	pool := PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 5, Refill: 1, Period: time.Second}}}
 	s := tell(t, pool)
@@ -154,7 +156,7 @@ func TestTheTopLaneHasATenthOfEachLimit(t *testing.T) {
 	waits := acquire(func(op *Acquire, _ string) { op.MaxWait = time.Minute })
 	for limit, c := range map[string]struct {
 		policy PoolPolicy
-		// ask asks for one thing more in a lane, and says why it was refused.
+		// ask requests one more item in a lane, and returns why it was refused.
 		ask  func(s *story, lane, n string) Reason
 		want Reason
 	}{
@@ -212,7 +214,7 @@ func shedOf(d Decision) Reason {
 	return d.Shed.Reason
 }
 
-// What a limit keeps for the top lane is told with the refusal.
+// A refusal reports the part of a limit that is kept for the top lane.
 func TestARefusalTellsTheTenth(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, MaxActive: 1,
@@ -233,7 +235,7 @@ func TestARefusalTellsTheTenth(t *testing.T) {
 	}))
 }
 
-// A poll counts as of the highest lane that it asks for.
+// A poll is limited as the highest lane that it covers.
 func TestPollsOfTheTopLaneHaveTheTenth(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Limits: LimitsPolicy{RequestIDs: 10},
@@ -252,7 +254,7 @@ func TestPollsOfTheTopLaneHaveTheTenth(t *testing.T) {
 	}
 }
 
-// The most that any tenant has goes up and down with it.
+// peak tracks the highest count of any tenant as counts rise and fall.
 func TestPeak(t *testing.T) {
 	var p peak
 	has := []int64{0, 0, 0}

@@ -9,6 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
+// These tests cover when tenants are kept and evicted, and UpdateTenant.
+
 // Tenants that came once leave nothing behind: no row, no index, no count.
 func TestOneOffTenantsLeaveNothing(t *testing.T) {
 	const tenants, batch = 100_000, 1000
@@ -49,7 +51,7 @@ func TestOneOffTenantsLeaveNothing(t *testing.T) {
 	check(t, s.State)
 }
 
-// A tenant is kept as long as anything tells it from a new one.
+// A tenant is kept as long as its state differs from a new tenant's.
 func TestTenantsAreKeptForAReason(t *testing.T) {
 	policy := PoolPolicy{
 		Buckets: []BucketPolicy{
@@ -97,8 +99,7 @@ func TestTenantsAreKeptForAReason(t *testing.T) {
 	})
 }
 
-// Where only new tenants come to a pool that knows as many as it may, the idle
-// ones must make room: also for a decision that is asked for without an entry.
+// At limits.tenants, idle tenants make room for new ones, also in a decision without a log entry.
 func TestIdleTenantsMakeRoomForNewOnes(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Tenants: 1}})
 	s.release(s.granted("a").Token)
@@ -113,8 +114,8 @@ func TestIdleTenantsMakeRoomForNewOnes(t *testing.T) {
 	s.granted("b")
 }
 
-// Whom the pool forgets before its tokens come is told no time where its place would be
-// another's by then.
+// A tenant that will be evicted before its tokens refill gets no retry_after if limits.tenants
+// would then have no room for it.
 func TestWhoLosesItsPlaceIsToldNoTime(t *testing.T) {
 	policy := PoolPolicy{Buckets: perSecond(ScopePool, 1), Limits: LimitsPolicy{Tenants: 3}}
 	s := tell(t, policy)
@@ -131,7 +132,8 @@ func TestWhoLosesItsPlaceIsToldNoTime(t *testing.T) {
 	s.shed("c", Cardinality)
 }
 
-// Whom the pool forgets before its tokens come is told when it may be new again.
+// For a tenant that will be evicted before its tokens refill, retry_after allows for
+// new_tenants_per_second.
 func TestWhoIsForgottenTillThenIsToldWhenItMayBeNew(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1, Refill: 10, Period: 6 * time.Second}},

@@ -9,9 +9,11 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
+// These tests cover one bucket's arithmetic: refill, debt, pauses and changes of settings.
+
 const day = 24 * time.Hour
 
-// Refill is exact over any time: whole tokens come back, and the fraction is kept.
+// Refill is exact over any duration: it adds whole tokens and carries the fraction.
 func TestRefill(t *testing.T) {
 	for _, c := range []struct {
 		name           string
@@ -51,7 +53,7 @@ func TestRefill(t *testing.T) {
 	}
 }
 
-// However a span is cut up, the same comes back.
+// Many small refills equal one large one.
 func TestRefillInPiecesIsTheSame(t *testing.T) {
 	s := &spec{capacity: 1000, refill: 7, period: 333_333_333}
 	whole := state{used: 1000}
@@ -65,7 +67,7 @@ func TestRefillInPiecesIsTheSame(t *testing.T) {
 	want(t, "in pieces", parts, whole)
 }
 
-// readyAt is the first instant at which the tokens are there.
+// ReadyAt returns the first instant at which the tokens are available.
 func TestReadyAtIsTheFirstInstant(t *testing.T) {
 	for _, c := range []struct {
 		name     string
@@ -98,7 +100,7 @@ func TestReadyAtIsTheFirstInstant(t *testing.T) {
 	}
 }
 
-// What is given back never makes more than a full bucket.
+// A refund never fills a bucket beyond its capacity.
 func TestCredit(t *testing.T) {
 	b := state{used: 3, rem: 5}
 	b.credit(2)
@@ -107,7 +109,7 @@ func TestCredit(t *testing.T) {
 	want(t, "more than is missing", b, state{})
 }
 
-// Overspending makes debt, up to one capacity; what is owed already stays.
+// Overspending creates debt of up to one capacity. Existing debt is never reduced.
 func TestOverdraw(t *testing.T) {
 	s := &spec{capacity: 10}
 	for _, c := range []struct{ used, n, want int64 }{
@@ -125,8 +127,8 @@ func TestOverdraw(t *testing.T) {
 	}
 }
 
-// A pause lasts as long as its longest report asked, and the bucket gets nothing
-// back meanwhile.
+// A pause lasts as long as the longest retry_after reported, and the bucket does not refill
+// meanwhile.
 func TestThrottle(t *testing.T) {
 	s := &spec{capacity: 10, refill: 1, period: time.Second}
 	const longest = time.Minute
@@ -144,8 +146,8 @@ func TestThrottle(t *testing.T) {
 	want(t, "refill goes on after it", b.used, 8)
 }
 
-// Without a retry_after pauses double with every one that follows, reports within
-// one do not add up, and one undisturbed period after a pause resets them.
+// Without a retry_after, consecutive pauses double. Reports during a pause do not extend it, and
+// one quiet period after a pause resets the backoff.
 func TestThrottleEscalates(t *testing.T) {
 	s := &spec{capacity: 10, refill: 1, period: 10 * time.Second}
 	b := state{}
@@ -185,7 +187,7 @@ func TestPauseByHand(t *testing.T) {
 	want(t, "after resume", bucketAt(s, &b, logtime.Instant(time.Hour+3*time.Second)).state.used, 5)
 }
 
-// A change of numbers keeps what is used; less capacity forgives what is above it.
+// New settings keep the usage, but a lower capacity forgives the usage above it.
 func TestReshape(t *testing.T) {
 	old := &spec{capacity: 10, refill: 1, period: time.Second}
 	now := logtime.Instant(1500 * time.Millisecond) // one token and a half have come back
@@ -220,7 +222,7 @@ func bucketAt(s *spec, home *state, now logtime.Instant) *Bucket {
 	return b
 }
 
-// want fails unless got is what was wanted.
+// want fails unless got equals wanted.
 func want[T comparable](t *testing.T, what string, got, wanted T) {
 	t.Helper()
 	if got != wanted {

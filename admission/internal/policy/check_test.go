@@ -8,7 +8,9 @@ import (
 	"time"
 )
 
-// sound is a policy that uses everything and breaks no rule.
+// These tests cover Policy.Validate.
+
+// sound returns a valid policy that sets most fields.
 func sound() Policy {
 	three := int64(3)
 	return Policy{Pools: []Pool{{
@@ -41,8 +43,7 @@ func sound() Policy {
 	}}}
 }
 
-// Every rule is told with the field that breaks it, and breaking one tells of no
-// other.
+// Breaking a rule reports exactly one violation, which names the field.
 func TestEveryRuleOfPolicies(t *testing.T) {
 	if bad := sound().Validate(); len(bad) > 0 {
 		t.Fatalf("a sound policy: %v", bad)
@@ -191,7 +192,7 @@ func TestEveryRuleOfPolicies(t *testing.T) {
 	}
 }
 
-// Pools have names of their own, and there is a limit to them.
+// Pool names must be unique, and there are at most MaxPools pools.
 func TestRulesAboutPools(t *testing.T) {
 	policy := sound()
 	policy.Pools = append(policy.Pools, policy.Pools[0])
@@ -207,7 +208,7 @@ func TestRulesAboutPools(t *testing.T) {
 	}
 }
 
-// All that is wrong is told at once.
+// Validate reports all violations at once.
 func TestEveryViolationIsTold(t *testing.T) {
 	policy := sound()
 	policy.Pools[0].PermitTTL, policy.Pools[0].Buckets[1].Refill, policy.Pools[0].Categories["otp"] = 1, 0, "none"
@@ -220,7 +221,7 @@ func TestEveryViolationIsTold(t *testing.T) {
 	}
 }
 
-// want fails unless got is what was wanted.
+// want fails unless got equals wanted.
 func want[T comparable](t *testing.T, what string, got, wanted T) {
 	t.Helper()
 	if got != wanted {
