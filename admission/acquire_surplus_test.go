@@ -18,8 +18,8 @@ func TestSurplus(t *testing.T) {
 	of := func(tenant string) *Acquire { return &Acquire{Pool: "p", Tenant: tenant, Cost: 1} }
 	a, b, c := of("a"), of("b"), of("c")
 	entitling := PoolPolicy{MaxActive: 2, Overrides: []TenantPolicy{{ID: "b", PreferredActive: new(int64(1))}}}
-	dear, tokens, locking, named := of("b"), of("b"), of("a"), of("a")
-	dear.Cost, tokens.RateOnly, locking.LockKey, named.RequestID = 2, true, "k", "r"
+	costly, tokens, locking, named := of("b"), of("b"), of("a"), of("a")
+	costly.Cost, tokens.RateOnly, locking.LockKey, named.RequestID = 2, true, "k", "r"
 	bucket := func(scope Scope, n int64) PoolPolicy {
 		return PoolPolicy{Buckets: []BucketPolicy{hourlyBucket(scope, n)}}
 	}
@@ -39,7 +39,7 @@ func TestSurplus(t *testing.T) {
 		{"a retry takes nothing", PoolPolicy{MaxActive: 3}, []*Acquire{named, named, a}, 0, "[false false false]"},
 		{"a slot that expires", PoolPolicy{MaxActive: 2, PermitTTL: time.Second}, []*Acquire{a, b}, 0, "[false false]"},
 		{"a pool that watches", PoolPolicy{MaxActive: 2, Shadow: true}, []*Acquire{a, b}, 0, "[false false]"},
-		{"the pool's tokens", bucket(ScopePool, 3), []*Acquire{a, dear, c}, 0, "[false true false]"},
+		{"the pool's tokens", bucket(ScopePool, 3), []*Acquire{a, costly, c}, 0, "[false true false]"},
 		{"the tenant's tokens", bucket(ScopeTenant, 1), []*Acquire{a, a, b}, 0, "[false true false]"},
 		{"the tenant's cap", PoolPolicy{Defaults: TenantPolicy{MaxActive: 1}}, []*Acquire{a, a, b}, 0, "[false true false]"},
 	} {
@@ -60,18 +60,18 @@ func TestNoSurplusWouldHaveBeenGranted(t *testing.T) {
 			Overrides: []TenantPolicy{{ID: "1", Weight: upTo(5)}, {ID: "2", PreferredActive: new(int64(1))}},
 		})
 		for range 4 {
-			var asks []*Acquire
+			var acquires []*Acquire
 			var ops []Op
 			for range upTo(10) {
 				op := &Acquire{Pool: "p", Tenant: fmt.Sprint(upTo(4)), Category: fmt.Sprint(upTo(2)), Cost: 1}
 				if s.Decide(s.State.t, op).Decision.Shed == nil {
-					asks, ops = append(asks, op), append(ops, op)
+					acquires, ops = append(acquires, op), append(ops, op)
 				}
 			}
-			surplus := s.Surplus(s.State.t, asks, 0)
+			surplus := s.Surplus(s.State.t, acquires, 0)
 			for i, res := range s.do(ops...) {
 				if got := res.(*AcquireResult); got.Err != nil || surplus[i] && got.Decision.Granted() {
-					r.Fatalf("ask %d, of which these are surplus: %v, got %+v", i, surplus, got)
+					r.Fatalf("request %d (surplus: %v) got %+v", i, surplus, got)
 				}
 			}
 		}

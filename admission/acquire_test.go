@@ -29,10 +29,10 @@ func TestOneRequestIDIsOnePollWithinAnEntry(t *testing.T) {
 // An Acquire sent twice in one log entry is granted once.
 func TestOneRequestIDIsOneAcquireWithinAnEntry(t *testing.T) {
 	s := tell(t, PoolPolicy{})
-	ask := func(nonce uint64) *Acquire {
+	req := func(nonce uint64) *Acquire {
 		return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", Nonce: nonce}
 	}
-	results := s.do(ask(1), ask(2))
+	results := s.do(req(1), req(2))
 	first, second := results[0].(*AcquireResult).Decision, results[1].(*AcquireResult).Decision
 	want(t, "replayed", second.Replayed, true)
 	want(t, "token", second.Permit.Token, first.Permit.Token)
@@ -41,15 +41,15 @@ func TestOneRequestIDIsOneAcquireWithinAnEntry(t *testing.T) {
 // A request ID refers to its first request for idempotency.Window, and can then be reused.
 func TestRequestIDsAreRememberedForTheWindow(t *testing.T) {
 	s := tell(t, PoolPolicy{})
-	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", TTL: time.Hour}
-	first := s.acquire(ask)
+	req := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", TTL: time.Hour}
+	first := s.acquire(req)
 	s.wait(idempotency.Window - 1)
-	want(t, "replayed just inside the window", s.acquire(ask).Replayed, true)
-	other := *ask
+	want(t, "replayed just inside the window", s.acquire(req).Replayed, true)
+	other := *req
 	other.Tenant = "b"
 	want(t, "another tenant's same id is another one", s.acquire(&other).Replayed, false)
 	s.wait(1)
-	second := s.acquire(ask)
+	second := s.acquire(req)
 	want(t, "replayed after the window", second.Replayed, false)
 	want(t, "a new token", second.Permit.Token != first.Permit.Token, true)
 }
@@ -68,10 +68,10 @@ func TestAnIDIsOneRequest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := tell(t, PoolPolicy{Categories: map[string]string{"c": "l"}, Lanes: []LanePolicy{{Name: "l"}}})
-			ask := Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", TTL: time.Minute}
-			s.acquire(&ask)
-			differ(&ask)
-			r := s.do(&ask)[0].(*AcquireResult)
+			req := Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", TTL: time.Minute}
+			s.acquire(&req)
+			differ(&req)
+			r := s.do(&req)[0].(*AcquireResult)
 			if r.Err == nil || r.Err.Reason != RequestMismatch {
 				t.Errorf("another request under the id: %+v, want a mismatch", r)
 			}
@@ -82,39 +82,39 @@ func TestAnIDIsOneRequest(t *testing.T) {
 // A replay returns the permit's current state.
 func TestReplaysTellThePresentState(t *testing.T) {
 	s := tell(t, PoolPolicy{})
-	ask := func(id string) *Acquire {
+	req := func(id string) *Acquire {
 		return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: id, TTL: time.Minute}
 	}
-	released, lost := s.acquire(ask("released")), s.acquire(ask("lost"))
+	released, lost := s.acquire(req("released")), s.acquire(req("lost"))
 	s.wait(20 * time.Second)
-	live := s.acquire(ask("lost")).Permit
+	live := s.acquire(req("lost")).Permit
 	want(t, "state of a live permit", live.State, PermitLive)
 	want(t, "time left", live.ExpiresIn, 40*time.Second)
 	s.release(released.Permit.Token)
 	s.wait(40 * time.Second)
-	want(t, "state of a released permit", s.acquire(ask("released")).Permit.State, PermitReleased)
-	want(t, "state of an expired permit", s.acquire(ask("lost")).Permit.State, PermitLost)
-	want(t, "fence of an expired permit", s.acquire(ask("lost")).Permit.Fence, lost.Permit.Fence)
+	want(t, "state of a released permit", s.acquire(req("released")).Permit.State, PermitReleased)
+	want(t, "state of an expired permit", s.acquire(req("lost")).Permit.State, PermitLost)
+	want(t, "fence of an expired permit", s.acquire(req("lost")).Permit.Fence, lost.Permit.Fence)
 }
 
 // A pool at limits.request_ids refuses a new ID with an exact retry_after. Requests without an ID
 // are not affected.
 func TestFullMemoryOfRequestIDsRefusesForATime(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{RequestIDs: 1}})
-	ask := func(id string) *Acquire { return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: id} }
-	s.acquire(ask("one"))
+	req := func(id string) *Acquire { return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: id} }
+	s.acquire(req("one"))
 	s.wait(time.Minute)
-	shed := s.acquire(ask("two")).Shed
+	shed := s.acquire(req("two")).Shed
 	if shed == nil || shed.Reason != Cardinality || shed.RetryAfter != idempotency.Window-time.Minute {
 		t.Fatalf("second id: %+v, want it shed until the first is forgotten", shed)
 	}
 	s.granted("a")
 	at := s.t.Add(shed.RetryAfter)
-	if d := s.Decide(at, ask("two")).Decision; d.Shed != nil {
+	if d := s.Decide(at, req("two")).Decision; d.Shed != nil {
 		t.Errorf("decided when the first is forgotten: shed %s, want a grant", d.Shed.Reason)
 	}
 	s.wait(shed.RetryAfter)
-	if d := s.acquire(ask("two")); d.Shed != nil {
+	if d := s.acquire(req("two")); d.Shed != nil {
 		t.Errorf("applied when the first is forgotten: shed %s, want a grant", d.Shed.Reason)
 	}
 }
@@ -157,17 +157,17 @@ func TestAcquireDigestCoversEveryField(t *testing.T) {
 // applied at that instant.
 func TestAJobIsDoneForItsRetention(t *testing.T) {
 	s := tell(t, PoolPolicy{DoneRetention: time.Minute})
-	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, DedupeKey: "job"}
-	s.release(s.acquire(ask).Permit.Token)
+	req := &Acquire{Pool: "p", Tenant: "a", Cost: 1, DedupeKey: "job"}
+	s.release(s.acquire(req).Permit.Token)
 	for _, test := range []struct {
 		after time.Duration
 		shed  bool
 	}{{time.Minute - 1, true}, {time.Minute, false}} {
-		shed := s.Decide(s.t.Add(test.after), ask).Decision.Shed
+		shed := s.Decide(s.t.Add(test.after), req).Decision.Shed
 		want(t, "shed after "+test.after.String(), shed != nil && shed.Reason == Duplicate, test.shed)
 	}
 	s.wait(time.Minute)
-	want(t, "shed by the entry", s.acquire(ask).Shed != nil, false)
+	want(t, "shed by the entry", s.acquire(req).Shed != nil, false)
 }
 
 // The expiry of a permit in a higher lane frees no slot under a lower lane's leave_slots.
@@ -217,14 +217,14 @@ func TestReleasedPermitsAreLimited(t *testing.T) {
 func TestForgettingIsBounded(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.quick = true
-	var asks []Op
+	var acquires []Op
 	for i := range forgetBatch + 10 {
-		asks = append(asks, &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: string(rune('a'+i%26)) + string(rune('0'+i/26))})
+		acquires = append(acquires, &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: string(rune('a'+i%26)) + string(rune('0'+i/26))})
 	}
-	s.do(asks...)
+	s.do(acquires...)
 	s.wait(idempotency.Window)
 	want(t, "ids after one entry", s.requestIDs(), 10)
-	last := asks[len(asks)-1].(*Acquire)
+	last := acquires[len(acquires)-1].(*Acquire)
 	s.wait(0)
 	want(t, "ids after two", s.requestIDs(), 0)
 	want(t, "replayed", s.acquire(last).Replayed, false)
@@ -234,10 +234,10 @@ func TestForgettingIsBounded(t *testing.T) {
 // An expired request ID can be reused before it has been removed.
 func TestAnIDOfBeforeIsReplaced(t *testing.T) {
 	s := tell(t, PoolPolicy{})
-	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}
-	s.acquire(ask)
+	req := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}
+	s.acquire(req)
 	s.wait(idempotency.Window + time.Second)
-	want(t, "replayed", s.acquire(ask).Replayed, false)
+	want(t, "replayed", s.acquire(req).Replayed, false)
 	s.wait(idempotency.Window - 1)
-	want(t, "replayed within its own window", s.acquire(ask).Replayed, true)
+	want(t, "replayed within its own window", s.acquire(req).Replayed, true)
 }

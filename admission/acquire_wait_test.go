@@ -14,11 +14,11 @@ func TestWaitsThatEndTogetherEndInParts(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Limits: LimitsPolicy{WaitingPerTenant: 2 * waits}})
 	s.quick = true
 	s.granted("holder")
-	var asks []Op
+	var acquires []Op
 	for range waits {
-		asks = append(asks, &Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Second})
+		acquires = append(acquires, &Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Second})
 	}
-	s.do(asks...)
+	s.do(acquires...)
 	s.wait(time.Second)
 	for _, ended := range []int{endLimit, endLimit, 10, 0} {
 		want(t, "waits that end", len(s.Ended()), ended)
@@ -36,12 +36,12 @@ func TestWaitersAreServedInParts(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: waits + 10, Limits: LimitsPolicy{WaitingPerTenant: 2 * waits}})
 	s.quick = true
 	s.do(Pause{Pool: "p", Kind: TargetLane, Name: "default"})
-	var asks []Op
+	var acquires []Op
 	for i := range waits {
-		asks = append(asks, &Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Minute, RequestID: fmt.Sprint(i)})
+		acquires = append(acquires, &Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Minute, RequestID: fmt.Sprint(i)})
 	}
-	s.do(asks...)
-	hasty, patient, last := &Acquire{Pool: "p", Tenant: "a", Cost: 1}, &Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Second}, asks[serveLimit]
+	s.do(acquires...)
+	hasty, patient, last := &Acquire{Pool: "p", Tenant: "a", Cost: 1}, &Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Second}, acquires[serveLimit]
 	again := *last.(*Acquire)
 	again.MaxWait = 0
 	got := s.do(Pause{Pool: "p", Kind: TargetLane, Name: "default", Resume: true}, hasty, patient, &again)
@@ -49,10 +49,10 @@ func TestWaitersAreServedInParts(t *testing.T) {
 	for _, r := range []Result{got[1], got[3]} {
 		shed := r.(*AcquireResult).Decision.Shed
 		if shed == nil || shed.Reason != PoolRate || shed.Blocking[0].Name != "waiting" || shed.RetryAfter != Absent || shed.PollAfter == Absent {
-			t.Errorf("who can't wait is told %+v", shed)
+			t.Errorf("a request without max_wait got %+v", shed)
 		}
 	}
-	want(t, "who can wait does", got[2].(*AcquireResult).Decision.Waiter != WaiterKey{}, true)
+	want(t, "a request with max_wait is queued", got[2].(*AcquireResult).Decision.Waiter != WaiterKey{}, true)
 	for _, served := range []int{serveLimit, 11, 0} {
 		at, ok := s.State.Deadline()
 		want(t, "an entry is due for the others", ok && at <= s.t, served > 0)
@@ -74,7 +74,7 @@ func TestSettlementServesWhoWaitsForOneShotTokens(t *testing.T) {
 	s.release(second.Token)
 	want(t, "waits that end while tokens lack", len(s.Ended()), 0)
 	if shed := s.acquire(&Acquire{Pool: "p", Tenant: "e", Cost: 1}).Shed; shed == nil {
-		t.Error("passes who waits")
+		t.Error("a new request overtook the waiter")
 	}
 	s.release(first.Token, func(r *Release) { r.ActualCost = 5 })
 	want(t, "waits that end", len(s.Ended()), 1)
@@ -225,7 +225,7 @@ func TestWaitersGoFirstOfTheirTenant(t *testing.T) {
 		t.Errorf("waits that ended: %+v", ends)
 	}
 	want(t, "claims", len(results[2].(*NextDueResult).Claims), 0)
-	want(t, "who asks now is shed", results[3].(*AcquireResult).Decision.Shed != nil, true)
+	want(t, "the new request is shed", results[3].(*AcquireResult).Decision.Shed != nil, true)
 }
 
 // A small request does not overtake its tenant's waiter that needs more of the same tokens.
@@ -263,21 +263,21 @@ func TestWhoLooksInIsToldWhatCameOfHisPlace(t *testing.T) {
 	try := func(wait time.Duration) *Acquire {
 		return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", MaxWait: wait}
 	}
-	for _, away := range []bool{false, true} {
+	for _, detached := range []bool{false, true} {
 		s := tell(t, PoolPolicy{MaxActive: 1})
 		holder := s.granted("x")
 		first := s.acquire(try(time.Minute))
-		if away {
+		if detached {
 			s.do(Detach{Waiter: first.Waiter})
 		}
 		if decisions := s.acquire(try(0)); decisions.Shed == nil || decisions.Shed.Reason != PoolCap {
-			t.Errorf("while it is held (away %t): %+v", away, decisions)
+			t.Errorf("while it is held (detached %t): %+v", detached, decisions)
 		}
-		want(t, "somebody listens", s.waiters.get(first.Waiter).attached(), !away)
+		want(t, "a caller is attached", s.waiters.get(first.Waiter).attached(), !detached)
 		results := s.do(&Release{Token: holder.Token, Outcome: OutcomeDone, ActualCost: Absent, RetryAfter: Absent}, try(0))
 		decisions := results[1].(*AcquireResult).Decision
 		if decisions.Permit.State != PermitLive || !decisions.Replayed {
-			t.Errorf("once it is free (away %t): %+v", away, decisions)
+			t.Errorf("once it is free (detached %t): %+v", detached, decisions)
 		}
 	}
 }
@@ -286,13 +286,13 @@ func TestWhoLooksInIsToldWhatCameOfHisPlace(t *testing.T) {
 func TestWhoComesBackHasHisPlaceAtTheLock(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1})
 	holder := s.granted("x")
-	ask := func(id string) *Acquire {
+	req := func(id string) *Acquire {
 		return &Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Minute, RequestID: id, LockKey: "k"}
 	}
-	first := s.acquire(ask("first"))
-	s.acquire(ask("second"))
+	first := s.acquire(req("first"))
+	s.acquire(req("second"))
 	s.do(Detach{Waiter: first.Waiter})
-	want(t, "the place that is kept", s.acquire(ask("first")).Waiter, first.Waiter)
+	want(t, "the place that is kept", s.acquire(req("first")).Waiter, first.Waiter)
 	s.release(holder.Token)
 	if ends := s.Ended(); len(ends) != 1 || ends[0].Waiter != first.Waiter {
 		t.Errorf("waits that ended: %+v, want the first", ends)
@@ -332,7 +332,7 @@ func TestTagsThatMoveWithTheFloorCountAmongThoseWhoAsk(t *testing.T) {
 		inLineFor("b", 1), inLineFor("a", 1),
 	)[1:]
 	b, a := asked[0].(*AcquireResult).Decision.Waiter, asked[1].(*AcquireResult).Decision.Waiter
-	want(t, "a, who has no entries, is asked first", a.Position < b.Position, true)
+	want(t, "a, which has no due entries, goes first", a.Position < b.Position, true)
 }
 
 // A waiter that was at its tenant's cap enters the fair queue behind a later rate-only one.

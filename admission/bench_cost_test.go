@@ -235,11 +235,11 @@ func BenchmarkLongestWait(b *testing.B) {
 func TestAcquireAllocatesLittle(t *testing.T) {
 	s := newBench(marketing)
 	names := s.crowd(100)
-	ask := &Acquire{Pool: "p", Category: "otp", Cost: 1}
-	ops, i := []Op{ask}, 0
+	req := &Acquire{Pool: "p", Category: "otp", Cost: 1}
+	ops, i := []Op{req}, 0
 	got := testing.AllocsPerRun(2000, func() {
 		i++
-		ask.Tenant, ask.Nonce = names[i%len(names)], uint64(i)
+		req.Tenant, req.Nonce = names[i%len(names)], uint64(i)
 		s.apply(time.Microsecond, ops...)
 	})
 	if got > 4 {

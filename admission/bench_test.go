@@ -91,10 +91,10 @@ func BenchmarkAcquire(b *testing.B) {
 		b.Run(fmt.Sprintf("tenants=%d", tenants), func(b *testing.B) {
 			s := newBench(marketing)
 			names := s.crowd(tenants)
-			ask := &Acquire{Pool: "p", Category: "otp", Cost: 1}
-			ops := []Op{ask}
+			req := &Acquire{Pool: "p", Category: "otp", Cost: 1}
+			ops := []Op{req}
 			acquire := func(i int) Token {
-				ask.Tenant, ask.Nonce = names[i*7919%tenants], uint64(i)
+				req.Tenant, req.Nonce = names[i*7919%tenants], uint64(i)
 				return s.apply(time.Microsecond, ops...)[0].(*AcquireResult).Decision.Permit.Token
 			}
 			var live []Token
@@ -126,10 +126,10 @@ func BenchmarkAcquireExpire(b *testing.B) {
 		b.Run(fmt.Sprintf("tenants=%d", tenants), func(b *testing.B) {
 			s := newBench(marketing)
 			names := s.crowd(tenants)
-			ask := &Acquire{Pool: "p", Category: "otp", Cost: 1, TTL: permits * time.Millisecond}
-			ops := []Op{ask}
+			req := &Acquire{Pool: "p", Category: "otp", Cost: 1, TTL: permits * time.Millisecond}
+			ops := []Op{req}
 			acquire := func(i int) {
-				ask.Tenant, ask.Nonce = names[i*7919%tenants], uint64(i)
+				req.Tenant, req.Nonce = names[i*7919%tenants], uint64(i)
 				s.apply(time.Millisecond, ops...)
 			}
 			for i := range permits {
@@ -190,10 +190,10 @@ func BenchmarkDecideShed(b *testing.B) {
 				s.apply(0, &Acquire{Pool: "p", Tenant: "other", Category: "otp", Cost: 1})
 			}
 			s.blast(tenants, tenants)
-			ask := &Acquire{Pool: "p", Tenant: "tenant-7", Category: "otp", Cost: 1}
+			req := &Acquire{Pool: "p", Tenant: "tenant-7", Category: "otp", Cost: 1}
 			b.ReportAllocs()
 			for b.Loop() {
-				if s.Decide(s.t, ask).Decision.Shed == nil {
+				if s.Decide(s.t, req).Decision.Shed == nil {
 					b.Fatal("granted")
 				}
 			}

@@ -17,7 +17,7 @@ import (
 // index.
 func (c *census) checkQueues() {
 	c.offered, c.parked = map[*route][]*queue{}, map[*flow][]*queue{}
-	dormant, ripening := map[*lane]int{}, map[*lane]int{}
+	dormant, counting := map[*lane]int{}, map[*lane]int{}
 	ready, queues := 0, map[*route]int{}
 	for q := range c.everyQueue {
 		f := q.route.flow
@@ -29,10 +29,10 @@ func (c *census) checkQueues() {
 		_, paused := c.due.pausedGroups.Get(pausedGroup{f.tenant, q.group})
 		c.equal(where+" is paused", q.paused, paused)
 		queues[q.route]++
-		inLine, anyInLine := q.firstIn(c.due.queued)
+		queued, anyQueued := q.firstIn(c.due.queued)
 		if q.row == nil {
 			dormant[f.lane]++
-			c.equal(where+" sleeps until", q.timer, c.soonest(q, inLine, anyInLine))
+			c.equal(where+" timer", q.timer, c.soonest(q, queued, anyQueued))
 			_, ok := f.lane.dormant.Get(q.timer)
 			c.equal(where+" is dormant", ok, true)
 			c.equal(where+" has no due entry counted", q.counted, int64(0))
@@ -41,9 +41,9 @@ func (c *census) checkQueues() {
 		ready++
 		found, ok := c.due.dueQueues.Get(q.row.item())
 		c.equal(where+" has its row", ok && found.row == q.row, true)
-		c.checkReady(where, q, inLine, anyInLine)
+		c.checkReady(where, q, queued, anyQueued)
 		if q.timer.queue != nil {
-			ripening[f.lane]++
+			counting[f.lane]++
 		}
 		if q.paused {
 			c.parked[f] = append(c.parked[f], q)
@@ -56,7 +56,7 @@ func (c *census) checkQueues() {
 	for _, p := range c.pools.list {
 		for _, l := range p.lanes {
 			c.equal("lane "+p.name+"/"+l.name+" dormant", l.dormant.Len(), dormant[l])
-			c.equal("lane "+p.name+"/"+l.name+" ripening", l.counting.Len(), ripening[l])
+			c.equal("lane "+p.name+"/"+l.name+" queues being counted", l.counting.Len(), counting[l])
 		}
 	}
 }
@@ -132,27 +132,27 @@ func (c *census) soonest(q *queue, first queueKey, ok bool) queueDue {
 	return at
 }
 
-func (c *census) checkReady(where string, q *queue, inLine queueKey, anyInLine bool) {
-	ripe := int64(0)
+func (c *census) checkReady(where string, q *queue, queued queueKey, anyQueued bool) {
+	counted := int64(0)
 	next, anyNext := queueKey{}, false
 	collection.Scan(c.due.queued, func(s queueKey) bool {
 		if s.queue == q.num {
 			if s.at.compare(q.row.countedTo) <= 0 {
-				ripe++
+				counted++
 			} else if !anyNext {
 				next, anyNext = s, true
 			}
 		}
 		return true
 	})
-	c.equal(where+" due", q.counted, ripe)
-	c.equal(where+" ripens next", q.timer, c.soonest(q, next, anyNext))
+	c.equal(where+" due", q.counted, counted)
+	c.equal(where+" next timer", q.timer, c.soonest(q, next, anyNext))
 	if q.timer.queue != nil {
 		_, ok := q.route.flow.lane.counting.Get(q.timer)
-		c.equal(where+" is ripening", ok, true)
+		c.equal(where+" is being counted", ok, true)
 	}
-	c.equal(where+" has a head", anyInLine, true)
-	c.equal(where+" is headed by", q.head, inLine.at)
+	c.equal(where+" has a head", anyQueued, true)
+	c.equal(where+" is headed by", q.head, queued.at)
 }
 
 // checkGroups checks the index of each group's queues, and the counts of paused groups.
@@ -187,7 +187,7 @@ func (c *census) checkDemands() {
 	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
 		f := row.flow
-		where := "demand " + f.tenant.id + "/" + f.lane.name
+		where := "flow " + f.tenant.id + "/" + f.lane.name
 		turn, n, due := uint64(0), 0, int64(0)
 		for r := f.ring.front; r != nil; {
 			c.equal(where+" has routes of its own in the ring", r.turns != nil && r.flow == f && r.next.prev == r, true)
@@ -221,7 +221,7 @@ func (c *census) checkSeat(where string, f *flow) {
 	for src := range sourceCount {
 		own, where := f.row.sources[src], fmt.Sprintf("%s source %d", where, src)
 		to, wakeAt := c.fair.classify(f, src)
-		c.equal(where+" seat", own.state, to)
+		c.equal(where+" queue state", own.state, to)
 		if wakeAt == logtime.Never {
 			wakeAt = 0
 		}
@@ -242,10 +242,10 @@ func (c *census) checkSeat(where string, f *flow) {
 			found = p == at
 			return !found
 		})
-		c.equal(where+" is in the order", found, true)
-		c.equal(where+" tag is at the floor or above", at.Tag >= class.Floor(), true)
+		c.equal(where+" is in the fair queue", found, true)
+		c.equal(where+" tag is at or above the virtual time", at.Tag >= class.Floor(), true)
 	}
-	c.equal(where+" stands", f.row.totals, c.fair.totalsOf(f))
+	c.equal(where+" totals", f.row.totals, c.fair.totalsOf(f))
 	if f.row.sources[fromEntries].state.queued() {
 		oldest, _ := f.oldestDue()
 		c.equal(where+" oldest due entry", oldest, c.firstInRing(f))
@@ -322,18 +322,18 @@ func (c *census) checkLanes(p *pool) {
 
 // checkTenants checks a pool's totals and indexes against its tenants.
 func (c *census) checkTenants(p *pool) {
-	strangers, wanting, idle, spare := int64(0), 0, 0, 0
+	unconfigured, wanting, idle, evictable := int64(0), 0, 0, 0
 	mostEntries, mostWaiting := int64(0), int64(0)
 	for id, t := range p.tenants.Unordered() {
 		where := "tenant " + p.name + "/" + id
 		found, ok := c.tenants.Get(tenantItem{num: t.num})
 		c.equal(where+" is known", ok && found.row == t.row && t.id == id && t.pool == p, true)
-		c.equal(where+" share", *t.config, *p.configOf(id))
+		c.equal(where+" config", *t.config, *p.configOf(id))
 		named, ok := p.named.Get(t)
 		c.equal(where+" is named", ok && named == t, true)
 		c.equal(where+" buckets", len(t.row.account.Rows()), p.buckets.Len(ScopeTenant))
 		if p.overrides[id] == nil && p.runtimeOverrides[id] == nil && !t.row.evictable {
-			strangers++
+			unconfigured++
 		}
 		wants := 0
 		reports := int64(0)
@@ -355,7 +355,7 @@ func (c *census) checkTenants(p *pool) {
 		mostEntries, mostWaiting = max(mostEntries, t.entries), max(mostWaiting, t.waiting)
 		switch c.checkIdle(where, t); {
 		case t.row.evictable:
-			spare++
+			evictable++
 		case t.row.idleAt != 0:
 			idle++
 		}
@@ -364,19 +364,19 @@ func (c *census) checkTenants(p *pool) {
 		}
 	}
 	c.equal("pool "+p.name+" named", p.named.Len(), p.tenants.Len())
-	puts := 0
+	overrides := 0
 	collection.Scan(c.overrides, func(r *overrideRow) bool {
 		if r.pool == p {
-			puts++
-			c.equal("pool "+p.name+" row of "+r.tenant.ID, p.runtimeOverrides[r.tenant.ID] == r, true)
+			overrides++
+			c.equal("pool "+p.name+" runtime override of "+r.tenant.ID, p.runtimeOverrides[r.tenant.ID] == r, true)
 		}
 		return true
 	})
-	c.equal("pool "+p.name+" rows", len(p.runtimeOverrides), puts)
-	c.equal("pool "+p.name+" strangers", p.unconfigured, strangers)
+	c.equal("pool "+p.name+" runtime overrides", len(p.runtimeOverrides), overrides)
+	c.equal("pool "+p.name+" unconfigured tenants", p.unconfigured, unconfigured)
 	c.equal("pool "+p.name+" wanting", p.wanting.Len(), wanting)
 	c.equal("pool "+p.name+" idle", p.idle.Len(), idle)
-	c.equal("pool "+p.name+" spare", p.evictable.Len(), spare)
+	c.equal("pool "+p.name+" evictable", p.evictable.Len(), evictable)
 	c.equal("pool "+p.name+" most entries of a tenant", p.mostEntries.most, mostEntries)
 	c.equal("pool "+p.name+" most waiting of a tenant", p.mostWaiting.most, mostWaiting)
 }
@@ -388,14 +388,14 @@ func (c *census) checkIdle(where string, t *tenant) {
 	kept := t.permits > 0 || t.entries > 0 || t.waiting > 0 || t.reports > 0 || t.row.paused || t.pausedGroups > 0 || full == logtime.Never
 	c.equal(where+" will be forgotten", t.row.idleAt != 0, !kept)
 	if kept {
-		c.equal(where+" is spare", t.row.evictable, false)
+		c.equal(where+" is evictable", t.row.evictable, false)
 		return
 	}
 	c.equal(where+" is full before it is forgotten", t.row.idleAt >= full || hasWindows(t.pool), true)
 	place, index := idleKey{t.row.idleAt, t}, t.pool.idle
 	if t.row.evictable {
 		index = t.pool.evictable
-		c.equal(where+" is a stranger level with the floor, its buckets full", t.unconfigured() && !t.ahead() && full <= c.t, true)
+		c.equal(where+" is unconfigured, not ahead of the virtual time, and has full buckets", t.unconfigured() && !t.ahead() && full <= c.t, true)
 	}
 	_, ok := index.Get(place)
 	c.equal(where+" is where its row says", ok, true)
@@ -426,7 +426,7 @@ func (c *census) lentOf(b *limit.Bucket, shares collection.Tree[expiry]) (lent i
 
 // checkMemory checks that released permits and request IDs are indexed, and expire oldest first.
 func (c *census) checkMemory(p *pool) {
-	var ended, endedLine []uint64
+	var ended, endedQueue []uint64
 	for _, i := range c.permits.ended.Items() {
 		if i.row.pool == p {
 			ended = append(ended, i.row.seq)
@@ -434,9 +434,9 @@ func (c *census) checkMemory(p *pool) {
 	}
 	slices.Sort(ended)
 	for i := range p.ended.Len() {
-		endedLine = append(endedLine, p.ended.At(i).seq)
+		endedQueue = append(endedQueue, p.ended.At(i).seq)
 	}
-	c.equal("pool "+p.name+" released permits", endedLine, ended)
+	c.equal("pool "+p.name+" released permits", endedQueue, ended)
 	requests := slices.SortedFunc(p.seen.Snapshot().Requests, func(a, b *idempotency.Request[grantRecord]) int { return cmp.Compare(a.Seq, b.Seq) })
 	c.equal("pool "+p.name+" request ids", p.seen.Requests(), len(requests))
 	for i, r := range requests {
@@ -454,11 +454,11 @@ func (s *State) requestIDs() (n int) {
 
 // checkAtRest checks that no flow is dirty and no round is open between log entries.
 func (c *census) checkAtRest() {
-	c.equal("demands to be seated", len(c.fair.dirty), 0)
-	c.equal("classes to be put to rest", len(c.fair.inRound), 0)
+	c.equal("dirty flows", len(c.fair.dirty), 0)
+	c.equal("classes with an open round", len(c.fair.inRound), 0)
 	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
-		c.equal("demand "+row.tenant.id+"/"+row.lane.name+" is settled", row.dirty || row.skipped, false)
+		c.equal("flow "+row.tenant.id+"/"+row.lane.name+" is dirty or skipped", row.dirty || row.skipped, false)
 		return true
 	})
 }

@@ -68,7 +68,7 @@ func sameLooks(t tester, a, b *State, call *NextDueResult) {
 			q.Call = call
 		}
 		poll := &NextDue{Pool: p.name, MaxItems: 1}
-		for what, look := range map[string]func(*State) any{
+		for what, read := range map[string]func(*State) any{
 			"shedding": func(s *State) any { return s.Shedding(s.t, s.w, q) },
 			"health":   func(s *State) any { return s.Health(s.t, s.w, p.name) },
 			"next due": func(s *State) any { return s.NextDueIn(p.name, s.w) },
@@ -81,7 +81,7 @@ func sameLooks(t tester, a, b *State, call *NextDueResult) {
 				return fmt.Sprint(at, ok)
 			},
 		} {
-			if one, two := look(a), look(b); !reflect.DeepEqual(one, two) {
+			if one, two := read(a), read(b); !reflect.DeepEqual(one, two) {
 				t.Errorf("pool %s: %s differs:\n%+v\n%+v", p.name, what, one, two)
 			}
 		}
@@ -102,7 +102,7 @@ func (r *replica) see(h *history, e Entry, results []Result) {
 	var call *NextDueResult
 	for i := range results {
 		if !reflect.DeepEqual(results[i], theirs[i]) {
-			h.Fatalf("a restored state answers %T %+v otherwise:\n%+v\n%+v", e.Ops[i], e.Ops[i], results[i], theirs[i])
+			h.Fatalf("a restored state has a different result for %T %+v:\n%+v\n%+v", e.Ops[i], e.Ops[i], results[i], theirs[i])
 		}
 		if c, ok := results[i].(*NextDueResult); ok {
 			call = c
@@ -124,20 +124,20 @@ func (f *frozen) take(s *State) {
 
 func (f *frozen) see(h *history, _ Entry, _ []Result) {
 	if f.image != nil && f.image.Digest() != f.digest {
-		h.Fatalf("the image of index %d changed", f.image.header.Index)
+		h.Fatalf("the snapshot of index %d changed", f.image.header.Index)
 	}
 }
 
 func TestRestoredStatesGoOnAlike(t *testing.T) {
 	n := NewTally()
 	rapid.Check(t, func(t *rapid.T) {
-		twin, image := &replica{}, &frozen{}
-		h := begin(t, n, policies.Draw(t, "policy"), twin, image)
+		twin, snapshot := &replica{}, &frozen{}
+		h := begin(t, n, policies.Draw(t, "policy"), twin, snapshot)
 		t.Repeat(map[string]func(*rapid.T){
 			"entry":        func(t *rapid.T) { h.apply(h.next(t, 6)) },
 			"second entry": func(t *rapid.T) { h.apply(h.next(t, 3)) },
 			"restart":      func(t *rapid.T) { twin.State = restored(t, h.State) },
-			"image":        func(*rapid.T) { image.take(h.State) },
+			"image":        func(*rapid.T) { snapshot.take(h.State) },
 			"compare": func(t *rapid.T) {
 				if twin.State != nil {
 					sameRows(t, h.State, twin.State)
@@ -172,7 +172,7 @@ func TestImagesAreReadBesideApply(t *testing.T) {
 		}
 		reader.Wait()
 		if after := im.Digest(); before != during || before != after {
-			t.Fatalf("digests of one image: %x before, %x beside, %x after", before, during, after)
+			t.Fatalf("digests of one snapshot: %x before, %x during, %x after", before, during, after)
 		}
 	})
 }

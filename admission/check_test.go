@@ -53,7 +53,7 @@ func checkPrompt(t tester, s *State) {
 		}
 		for _, tree := range []collection.Tree[wakeup]{p.rates, p.waiterRates} {
 			if first, ok := tree.Min(); ok && first.at <= s.t {
-				t.Errorf("pool %s: a demand whose tokens came at %d still waits at %d", p.name, first.at, s.t)
+				t.Errorf("pool %s: a flow whose tokens came at %d still waits at %d", p.name, first.at, s.t)
 			}
 		}
 		if first, ok := p.deadlines.Min(); ok && first.at <= s.lease() {
@@ -101,7 +101,7 @@ func (c *census) checkRows() {
 	})
 	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
-		where := "demand " + row.tenant.id + "/" + row.lane.name
+		where := "flow " + row.tenant.id + "/" + row.lane.name
 		c.equal(where+" has its row", row.flow.row == row && slices.Contains(row.tenant.flows, row.flow), true)
 		c.equal(where+" has a tenant", row.tenant.pool.tenants.Get(row.tenant.id) == row.tenant, true)
 		c.equal(where+" has a lane", row.tenant.pool.lane(row.lane.name) == row.lane, true)
@@ -113,7 +113,7 @@ func (c *census) checkRows() {
 			n += len(t.flows)
 		}
 	}
-	c.equal("demands", c.fair.flows.Len(), n)
+	c.equal("flows", c.fair.flows.Len(), n)
 }
 
 // checkEntries checks that each due entry is queued, claimed or dead, and is in the matching index
@@ -122,13 +122,13 @@ func (c *census) checkEntries() {
 	entries, dead := map[*pool]int64{}, map[*pool]int64{}
 	tenants, lanes := map[*tenant]int64{}, map[*lane]int64{}
 	categories := map[*pool]map[string]int64{}
-	inLine, delayed := 0, 0
+	queued, delayed := 0, 0
 	collection.Scan(c.due.entries, func(i entryItem) bool {
 		e, f := i.row, i.row.flow()
 		where := "entry " + f.tenant.id + "/" + e.key
 		c.equal(where+" is keyed by its names", entryItem{i.tenant, i.key, i.occurrence, e}, e.item())
-		c.equal(where+" has a known demand", f.row != nil && slices.Contains(f.tenant.flows, f), true)
-		c.equal(where+" is dead or redriven if it is a letter", e.occurrence == 0 || e.state == entryDead || e.extra.redriven, true)
+		c.equal(where+" has a known flow", f.row != nil && slices.Contains(f.tenant.flows, f), true)
+		c.equal(where+" is dead or redriven if it is an occurrence", e.occurrence == 0 || e.state == entryDead || e.extra.redriven, true)
 		c.equal(where+" is not dead if it recurs", e.recur == nil || e.state != entryDead, true)
 		p := f.tenant.pool
 		entries[p]++
@@ -145,7 +145,7 @@ func (c *census) checkEntries() {
 				delayed++
 				c.retries[e.queue]++
 			} else {
-				inLine++
+				queued++
 			}
 			c.checkQueued(where, e)
 		case entryClaimed:
@@ -154,13 +154,13 @@ func (c *census) checkEntries() {
 		case entryDead:
 			dead[p]++
 			at, ok := p.deadLetters.Get(deadKey{seq: e.seq})
-			c.equal(where+" has a grave", ok && at.entry == e, true)
+			c.equal(where+" is among the dead letters", ok && at.entry == e, true)
 		default:
 			c.Errorf("%s is in no state: %d", where, e.state)
 		}
 		return true
 	})
-	c.equal("entries in line", c.due.queued.Len(), inLine)
+	c.equal("entries queued", c.due.queued.Len(), queued)
 	c.equal("entries delayed", c.due.delayed.Len(), delayed)
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" entries", p.entries, entries[p])
@@ -179,9 +179,9 @@ func (c *census) checkEntries() {
 func (c *census) checkQueued(where string, e *dueEntry) {
 	c.equal(where+" is in the queue of its names", c.due.queueOf(e.queue.name()) == e.queue, true)
 	c.equal(where+" is delayed only for a retry", !e.delayed || e.due > e.first, true)
-	inLine, _ := c.due.queued.Get(queueKey{queue: e.queue.num, at: e.place()})
+	queued, _ := c.due.queued.Get(queueKey{queue: e.queue.num, at: e.place()})
 	late, _ := c.due.delayed.Get(queueKey{queue: e.queue.num, at: place{e.due, e.seq}})
-	c.equal(where+" is in line", inLine.entry == e, !e.delayed)
+	c.equal(where+" is queued", queued.entry == e, !e.delayed)
 	c.equal(where+" is delayed", late.entry == e, e.delayed)
 }
 
@@ -197,7 +197,7 @@ func (c *census) checkPermits() {
 		p, f := i.row, i.row.flow
 		where := "permit " + p.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, p.token.key())
-		c.equal(where+" has a known demand", f.row != nil && slices.Contains(f.tenant.flows, f), true)
+		c.equal(where+" has a known flow", f.row != nil && slices.Contains(f.tenant.flows, f), true)
 		if !p.uncounted {
 			c.active[f]++
 			lanes[f.lane]++
@@ -219,7 +219,7 @@ func (c *census) checkPermits() {
 		c.equal(where+" will expire", expires, true)
 		c.equal(where+" holds a slot", p.slot != nil, !p.uncounted)
 		if p.slot != nil {
-			c.equal(where+" holds a slot of its demand", f.slots[p.slot.index] == p.slot, true)
+			c.equal(where+" holds a slot of its flow", f.slots[p.slot.index] == p.slot, true)
 			c.equal(where+" holds it as long as it lives", p.slot.ends, p.expires)
 			c.equal(where+" ends no sooner than the first", f.slots[0].ends <= p.slot.ends, true)
 		}
@@ -271,8 +271,8 @@ func (c *census) checkPermits() {
 				c.equal("tenant "+t.id+" shares", t.shares.Len(), tenantShares[t])
 			}
 			for _, f := range t.flows {
-				c.equal("demand "+t.id+"/"+f.lane.name+" active", f.active, c.active[f])
-				c.equal("demand "+t.id+"/"+f.lane.name+" slots", int64(len(f.slots)), f.active)
+				c.equal("flow "+t.id+"/"+f.lane.name+" active", f.active, c.active[f])
+				c.equal("flow "+t.id+"/"+f.lane.name+" slots", int64(len(f.slots)), f.active)
 			}
 		}
 	}
@@ -315,7 +315,7 @@ func (c *census) checkLingering() {
 			return true
 		}
 		f := row.flow
-		where := "demand " + f.tenant.id + "/" + f.lane.name
+		where := "flow " + f.tenant.id + "/" + f.lane.name
 		lingering[f.tenant.pool]++
 		_, ok := f.tenant.pool.lingering.Get(lingerEnd{f.row.lingers, f})
 		c.equal(where+" will stop waiting for a batch", ok, true)

@@ -12,7 +12,7 @@ import (
 // for its lock or parked; a detached one is none of these.
 func (c *census) checkWaiters() {
 	type count struct{ queued, locked, parked int64 }
-	demands, pools, tenants, lanes := map[*flow]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
+	flows, pools, tenants, lanes := map[*flow]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
 	locks, ids, queued := map[*lock]int64{}, 0, 0
 	jobs := map[*job]int{}
 	collection.Scan(c.waiters.rows, func(row *waiterRow) bool {
@@ -20,9 +20,9 @@ func (c *census) checkWaiters() {
 		f := w.flow
 		where := "waiter of " + f.tenant.id + "/" + f.lane.name
 		c.equal(where+" has its row", w.row == row, true)
-		c.equal(where+" has a known demand", f.row != nil && slices.Contains(f.tenant.flows, f), true)
-		if demands[f] == nil {
-			demands[f] = &count{}
+		c.equal(where+" has a known flow", f.row != nil && slices.Contains(f.tenant.flows, f), true)
+		if flows[f] == nil {
+			flows[f] = &count{}
 		}
 		pools[f.tenant.pool]++
 		tenants[f.tenant]++
@@ -41,15 +41,15 @@ func (c *census) checkWaiters() {
 		c.equal(where+" is queued", inQueue && at.waiter == w, w.queued)
 		if w.queued {
 			queued++
-			demands[f].queued++
-			c.equal(where+" that is queued is listened for", w.attached(), true)
+			flows[f].queued++
+			c.equal(where+" that is queued has a caller attached", w.attached(), true)
 		}
 		_, parked := f.tenant.pool.parked.Get(deadline{row.parked, w})
-		if c.equal(where+" is parked while somebody listens", parked, row.parked != 0 && w.attached()); parked {
-			demands[f].parked++
+		if c.equal(where+" is parked while a caller is attached", parked, row.parked != 0 && w.attached()); parked {
+			flows[f].parked++
 		}
 		if w.lock == nil {
-			c.equal(where+" without a lock is queued while somebody listens", w.queued, w.attached() && !parked)
+			c.equal(where+" without a lock is queued while a caller is attached", w.queued, w.attached() && !parked)
 			return true
 		}
 		locks[w.lock]++
@@ -59,7 +59,7 @@ func (c *census) checkWaiters() {
 		c.equal(where+" is let in by its lock if it is queued", open, w.queued)
 		c.equal(where+" waits for its lock if it is not", held, w.attached() && !w.queued && !parked)
 		if held {
-			demands[f].locked++
+			flows[f].locked++
 		}
 		return true
 	})
@@ -78,13 +78,13 @@ func (c *census) checkWaiters() {
 		for _, t := range p.tenants.Unordered() {
 			c.equal("tenant "+t.id+" waiting", t.waiting, tenants[t])
 			for _, f := range t.flows {
-				want := demands[f]
+				want := flows[f]
 				if want == nil {
 					want = &count{}
 				}
-				c.equal("demand "+t.id+" queued", f.queued[0]+f.queued[1], want.queued)
-				c.equal("demand "+t.id+" waits for locks", f.locked, want.locked)
-				c.equal("demand "+t.id+" waits for keys", f.parked, want.parked)
+				c.equal("flow "+t.id+" queued", f.queued[0]+f.queued[1], want.queued)
+				c.equal("flow "+t.id+" waits for locks", f.locked, want.locked)
+				c.equal("flow "+t.id+" waits for keys", f.parked, want.parked)
 				c.checkHeads(f)
 			}
 		}
@@ -102,7 +102,7 @@ func (c *census) checkHeads(f *flow) {
 			}
 			return false
 		})
-		c.equal("a demand knows its first waiter", f.headWaiter(src) == first, true)
+		c.equal("a flow knows its first waiter", f.headWaiter(src) == first, true)
 	}
 }
 
@@ -172,13 +172,13 @@ func (c *census) checkTrack(where string, tr *track) {
 			c.equal(where+" top is the highest tag", tag >= 0 && tag <= max(tr.classes[k].Top(), tr.classes[k].Floor()), true)
 		}
 	}
-	c.equal(where+" demands", tr.flows, counted.flows)
+	c.equal(where+" flows", tr.flows, counted.flows)
 	c.equal(where+" held", tr.held, counted.held)
 	c.equal(where+" open", tr.open, counted.open)
 	for k := range tr.classes {
 		queue := tr.classes[k].Queue
 		for src := range queuedSources {
-			c.equal(where+" order", queue.Len(src), inOrder[k][src])
+			c.equal(where+" fair queue length", queue.Len(src), inOrder[k][src])
 		}
 		c.equal(where+" is between rounds", queue.BeginRound(), true)
 	}
@@ -194,7 +194,7 @@ func (c *census) checkQuotas(p *pool) {
 		}
 		for _, f := range t.flows {
 			parked += f.parked
-			c.equal(where+" has the track of each demand", slices.Contains(f.lane.tracks, f.track), true)
+			c.equal(where+" has the track of each flow", slices.Contains(f.lane.tracks, f.track), true)
 		}
 	}
 	c.equal(where+" weight of holders", p.holderWeight, weight)

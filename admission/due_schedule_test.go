@@ -301,10 +301,10 @@ func TestDeadLettersOfOneEntryAreListedEach(t *testing.T) {
 		seen = append(seen, last.Place.Letter)
 	}
 	if len(seen) != keptOccurrences || !slices.IsSorted(seen) || last.DueAt != birth.Add((dead-1)*time.Second) {
-		t.Errorf("letters %v, the last of %v; want the latest %d in order", seen, last.DueAt.Sub(birth), keptOccurrences)
+		t.Errorf("dead letters %v, the last of %v; want the latest %d in order", seen, last.DueAt.Sub(birth), keptOccurrences)
 	}
 	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "k"})
 	if h := s.Health(s.t, s.w, "p")[0]; h.Dead != keptOccurrences || h.Entries != 0 {
-		t.Errorf("%d dead and %d entries after it was unscheduled, want the letters alone", h.Dead, h.Entries)
+		t.Errorf("%d dead and %d entries after it was unscheduled, want only the dead letters", h.Dead, h.Entries)
 	}
 }

@@ -207,7 +207,7 @@ func TestOffsetsAndConsumersOutliveTheEventsSetting(t *testing.T) {
 	want(s, "range", s.retained(), StreamRange{ID: 1, First: 5, Next: 6})
 	offset, _ := s.CommittedOffset("p", "", "audit")
 	_, err := s.Events("p", offset+1, 1)
-	want(s, "the consumer is told", fmt.Sprint(err.Reason, err.Meta), "EVENTS_EXPIRED[pool p offset 3 first_offset 5]")
+	want(s, "the consumer's error", fmt.Sprint(err.Reason, err.Meta), "EVENTS_EXPIRED[pool p offset 3 first_offset 5]")
 }
 
 func TestConsumersMoveForwardAndAreLimited(t *testing.T) {

@@ -128,8 +128,8 @@ func TestDueEntriesDoNotSetBackWhoWaits(t *testing.T) {
 		held = ends[0].Result.Decision.Permit
 		got[held.Tenant]++
 	}
-	want(t, "permits of who has due entries too", got["both"], 20)
-	want(t, "permits of who has none", got["plain"], 20)
+	want(t, "permits of the tenant with due entries", got["both"], 20)
+	want(t, "permits of the tenant without due entries", got["plain"], 20)
 }
 
 // A lower lane yields to a request whose lock is free, but not to one that waits for a held lock

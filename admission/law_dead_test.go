@@ -69,13 +69,13 @@ func (d *dead) exhume(x *life) {
 }
 
 // trim drops the oldest dead occurrence of the same key if a new one exceeds a limit on entries.
-func (l *lives) trim(h *history, letter *life) {
-	p := h.pools.byName(letter.pool)
-	lane, all, own := p.lane(letter.lane), int64(0), int64(0)
+func (l *lives) trim(h *history, occurrence *life) {
+	p := h.pools.byName(occurrence.pool)
+	lane, all, own := p.lane(occurrence.lane), int64(0), int64(0)
 	for key := range l.entries {
-		if key.pool == letter.pool {
+		if key.pool == occurrence.pool {
 			all++
-			if key.tenant == letter.tenant {
+			if key.tenant == occurrence.tenant {
 				own++
 			}
 		}
@@ -83,10 +83,10 @@ func (l *lives) trim(h *history, letter *life) {
 	if all <= lane.allowance(p.limits.Entries) && own <= lane.allowance(p.limits.EntriesPerTenant) {
 		return
 	}
-	for _, x := range l.graves[letter.pool] {
-		if x.letter != 0 && x.tenant == letter.tenant && x.key == letter.key {
+	for _, x := range l.graves[occurrence.pool] {
+		if x.letter != 0 && x.tenant == occurrence.tenant && x.key == occurrence.key {
 			l.forget(x.lifeKey)
-			l.swept[letter.pool]++
+			l.swept[occurrence.pool]++
 			return
 		}
 	}
@@ -97,8 +97,8 @@ func (l *lives) sweeps(h *history) {
 	for _, p := range h.policy.Pools {
 		l.retention[p.Name] = cmp.Or(p.DeadRetention, 7*24*time.Hour)
 	}
-	for pool, graves := range l.graves {
-		for _, x := range slices.Clone(graves) {
+	for pool, deadLetters := range l.graves {
+		for _, x := range slices.Clone(deadLetters) {
 			if h.t.Sub(x.died) >= l.retention[pool] {
 				l.forget(x.lifeKey)
 				l.swept[pool]++

@@ -120,11 +120,11 @@ func (l *lives) retry(h *history, x *life, outcome Outcome, at Wall) {
 		}
 		x.state, x.soonest, x.latest = entryQueued, at.Add(wait/2), at.Add(wait)
 	case x.rhythm.recurs():
-		letter := *x
-		letter.letter, letter.rhythm = x.seq, rhythm{}
-		l.entries[letter.lifeKey] = &letter
-		l.bury(h, &letter)
-		l.trim(h, &letter)
+		occurrence := *x
+		occurrence.letter, occurrence.rhythm = x.seq, rhythm{}
+		l.entries[occurrence.lifeKey] = &occurrence
+		l.bury(h, &occurrence)
+		l.trim(h, &occurrence)
 		x.recur(false, at)
 	default:
 		l.bury(h, x)

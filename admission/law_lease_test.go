@@ -133,7 +133,7 @@ func (l *leases) expire(h *history, now Instant) {
 			continue
 		}
 		if row == nil {
-			h.Fatalf("permit %v is gone at %d, its holder was told %d", token, now, p.until)
+			h.Fatalf("permit %v is gone at %d, but its lease ends at %d", token, now, p.until)
 		}
 		want(h, "a permit's time", row.expires, p.until)
 		p.cancelled = held.cancelled()

@@ -124,20 +124,20 @@ func (r *rates) endShare(h *history, p paid, tokens int64) {
 func (h *history) checkShare(op *LeaseShare, r *LeaseShareResult) {
 	switch {
 	case r.Err != nil:
-		want(h, "an error stands alone", r.Tokens == 0 && r.Shed == nil, true)
+		want(h, "an error comes with no other result", r.Tokens == 0 && r.Shed == nil, true)
 	case r.Shed != nil:
 		want(h, "what is refused is no share", r.Tokens, 0)
 		want(h, "a refusal has a reason", r.Shed.Reason != ReasonNone, true)
 		if len(r.Shed.Blocking) > 0 {
 			h.checkShed(r.Shed)
 		}
-		want(h, "who waits for others is told when one ends", len(r.Shed.Blocking) > 0 || r.Shed.EarliestExpiry != Absent, true)
+		want(h, "a refusal without a blocking limit has an earliest expiry", len(r.Shed.Blocking) > 0 || r.Shed.EarliestExpiry != Absent, true)
 	default:
 		h.checkGranted(r.Permit)
 		want(h, "a share is some of what was asked for", r.Tokens >= 1 && r.Tokens <= op.Tokens, true)
 		want(h, "a share is the tenant's", r.Permit.Tenant, op.Tenant)
 		want(h, "a share goes back before it ends", r.IdleReturn > 0 && r.IdleReturn <= r.Permit.ExpiresIn, true)
-		want(h, "only who is to be safe is told how many are", r.OnLoss == OnLossSafe, r.Safe > 0 && r.SafePeriod > 0)
+		want(h, "a safe rate is set only with OnLossSafe", r.OnLoss == OnLossSafe, r.Safe > 0 && r.SafePeriod > 0)
 	}
 }
 
@@ -151,11 +151,11 @@ func TestSharesAreForetold(t *testing.T) {
 		if p != nil && p.yieldStale(h.t, h.w) {
 			return
 		}
-		decided, stands := h.DecideLease(h.t, op)
-		told, results := h.whatIf(t, 0, op)
+		decided, final := h.DecideLease(h.t, op)
+		refusedState, results := h.whatIf(t, 0, op)
 		applied := *results[0].(*LeaseShareResult)
 		shed := applied.Shed
-		want(t, "what stands is no share", stands && applied.Err == nil && shed == nil, false)
+		want(t, "an unlogged result grants a share", final && applied.Err == nil && shed == nil, false)
 		applied.Permit = Permit{}
 		if !reflect.DeepEqual(decided, &applied) {
 			t.Fatalf("%+v\ndecided: %+v\napplied: %+v", op, decided, applied)
@@ -164,14 +164,14 @@ func TestSharesAreForetold(t *testing.T) {
 			return
 		}
 		next := *h
-		next.State = told
+		next.State = refusedState
 		_, results = next.whatIf(t, shed.RetryAfter, op)
 		if again := results[0].(*LeaseShareResult).Shed; again != nil && len(again.Blocking) > 0 {
-			t.Fatalf("%+v was told to retry after %s and then refused: %+v", op, shed.RetryAfter, again)
+			t.Fatalf("%+v got retry_after %s but was refused then: %+v", op, shed.RetryAfter, again)
 		}
 		_, results = next.whatIf(t, shed.RetryAfter-time.Millisecond, op)
 		if results[0].(*LeaseShareResult).Shed == nil {
-			t.Fatalf("%+v was told to retry after %s and could have a millisecond before", op, shed.RetryAfter)
+			t.Fatalf("%+v got retry_after %s but succeeds a millisecond earlier", op, shed.RetryAfter)
 		}
 	})
 }

@@ -78,11 +78,11 @@ func (h *history) checkHeld(pool string, call *NextDueResult) {
 	}
 	want(h, "held rows", fmt.Sprint(got), fmt.Sprint(wanted))
 	want(h, "each held once", len(all.Held), len(got))
-	told := map[Reason]int64{}
+	reported := map[Reason]int64{}
 	for _, row := range all.Totals {
-		told[row.Reason] += row.Tenants
+		reported[row.Reason] += row.Tenants
 	}
-	want(h, "held totals", fmt.Sprint(told), fmt.Sprint(totals))
+	want(h, "held totals", fmt.Sprint(reported), fmt.Sprint(totals))
 	h.checkHeldLists(pool, call, all.Held)
 }
 

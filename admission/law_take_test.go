@@ -14,20 +14,20 @@ import (
 // checkTake checks that a Take's result is self-consistent.
 func (h *history) checkTake(op *Take, r *TakeResult) {
 	if r.Err != nil {
-		want(h, "an error stands alone", len(r.Held) == 0 && !r.Refused, true)
+		want(h, "an error comes with no other result", len(r.Held) == 0 && !r.Refused, true)
 		return
 	}
-	want(h, "each part has an answer", len(r.Held), len(op.Parts))
+	want(h, "each part has a result", len(r.Held), len(op.Parts))
 	refused := false
 	for i, held := range r.Held {
 		if held == nil {
 			continue
 		}
 		h.checkShed(held)
-		want(h, "what gives back is not held", op.Parts[i].Tokens >= 0, true)
+		want(h, "a refund is not held", op.Parts[i].Tokens >= 0, true)
 		refused = refused || !op.Parts[i].Shadow && !h.poolPolicy(op.Pool).Shadow
 	}
-	want(h, "it is refused for a part that does not only watch", r.Refused, refused)
+	want(h, "it is refused only for a part that is not in shadow mode", r.Refused, refused)
 }
 
 // changes reports whether a Take may have changed the state.
@@ -76,18 +76,18 @@ func TestTakesAreForetold(t *testing.T) {
 		if p != nil && p.yieldStale(h.t, h.w) {
 			return
 		}
-		decided, stands := h.DecideTake(h.t, op)
-		told, results := h.whatIf(t, 0, op)
+		decided, final := h.DecideTake(h.t, op)
+		refusedState, results := h.whatIf(t, 0, op)
 		applied := results[0].(*TakeResult)
 		if op.givesBack() {
-			want(t, "what gives back is logged", stands && decided.Err == nil, false)
+			want(t, "a refund skips the log", final && decided.Err == nil, false)
 			return
 		}
 		if !reflect.DeepEqual(decided, applied) {
 			t.Fatalf("%+v\ndecided: %+v\napplied: %+v", op, decided, applied)
 		}
-		if stands {
-			want(t, "what stands changes nothing", changes(op, applied), false)
+		if final {
+			want(t, "an unlogged Take changes the state", changes(op, applied), false)
 		}
 		after := time.Duration(Absent)
 		for _, held := range applied.Held {
@@ -102,14 +102,14 @@ func TestTakesAreForetold(t *testing.T) {
 			return
 		}
 		next := *h
-		next.State = told
+		next.State = refusedState
 		_, results = next.whatIf(t, after, op)
 		if results[0].(*TakeResult).Refused {
-			t.Fatalf("%+v was told to retry after %s and then refused: %+v", op, after, results[0])
+			t.Fatalf("%+v got retry_after %s but was refused then: %+v", op, after, results[0])
 		}
 		_, results = next.whatIf(t, after-time.Millisecond, op)
 		if !results[0].(*TakeResult).Refused {
-			t.Fatalf("%+v was told to retry after %s and could have a millisecond before", op, after)
+			t.Fatalf("%+v got retry_after %s but succeeds a millisecond earlier", op, after)
 		}
 	})
 }
@@ -185,7 +185,7 @@ func TestATakeOfNothingOnlyAsks(t *testing.T) {
 	s.taken(part("a", 2, "each"))
 	want(t, "there is none to ask for", s.taken(part("a", 0, "each")).Refused, true)
 	want(t, "b has some", s.taken(part("b", 0, "each")).Refused, false)
-	want(t, "asking makes nobody known", s.pools.byName("p").tenants.Len(), 1)
+	want(t, "a check registers no tenant", s.pools.byName("p").tenants.Len(), 1)
 	s.taken(part("a", -50, "each"))
 	want(t, "full again", s.left("a", "each"), 2)
 	s.taken(part("", -1, "all"), part("a", 5, "each"))
@@ -196,11 +196,11 @@ func TestATakeOfNothingOnlyAsks(t *testing.T) {
 // after the other parts.
 func TestAPartThatWatchesStandsInNobodysWay(t *testing.T) {
 	s := tell(t, site(PoolPolicy{}))
-	watch := part("a", 2, "all")
-	watch.Shadow = true
-	r := s.taken(watch, part("b", 2, "all"))
+	shadow := part("a", 2, "all")
+	shadow.Shadow = true
+	r := s.taken(shadow, part("b", 2, "all"))
 	want(t, "not refused", r.Refused, false)
-	want(t, "the watcher would be", r.Held[0] != nil && r.Held[1] == nil, true)
+	want(t, "only the shadow part is held", r.Held[0] != nil && r.Held[1] == nil, true)
 	want(t, "one is left", s.left("", "all"), 1)
 	shut := part("a", 1, "shut")
 	shut.Shadow = true
@@ -223,7 +223,7 @@ func TestATakeKeepsTheLaws(t *testing.T) {
 	s.do(&Acquire{Pool: "p", Tenant: "w", Category: "urgent", Cost: 2, MaxWait: time.Minute})
 	s.wait(time.Second)
 	r = s.taken(urgent)
-	want(t, "who waits has it reserved", r.Refused && r.Held[0].RetryAfter == Absent, true)
+	want(t, "the waiter has reserved it", r.Refused && r.Held[0].RetryAfter == Absent, true)
 	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "a"})
 	want(t, "a paused tenant", s.taken(part("a", 1, "each")).Held[0].Reason, Paused)
 }

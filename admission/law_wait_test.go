@@ -57,7 +57,7 @@ func (h *history) follow(e Entry, results []Result) {
 	for _, end := range h.Ended() {
 		w := h.waits[end.Waiter]
 		if w == nil {
-			h.Fatalf("a wait ended that nobody knew of: %+v", end)
+			h.Fatalf("an unknown wait ended: %+v", end)
 		}
 		delete(h.waits, end.Waiter)
 		h.ends[end.Waiter] = w
@@ -109,7 +109,7 @@ type waits struct{}
 
 func (waits) see(h *history, _ Entry, _ []Result) {
 	collection.Scan(h.waiters.rows, func(row *waiterRow) bool {
-		want(h, "who waits was told so", h.waits[row.key] != nil, true)
+		want(h, "each waiter's caller knows that it is queued", h.waits[row.key] != nil, true)
 		return true
 	})
 	want(h, "waiters", h.waiters.rows.Len(), len(h.waits))
@@ -125,7 +125,7 @@ func (waits) see(h *history, _ Entry, _ []Result) {
 			h.Errorf("%+v waited until %d and was shed at %d: %+v", w.op, w.until, h.lease(), d.Shed)
 		}
 		if d.Shed != nil && !w.left && d.Shed.Reason == ReasonNone {
-			h.Errorf("%+v waited in vain and is not told what for: %+v", w.op, d.Shed)
+			h.Errorf("%+v was shed after waiting, without a reason: %+v", w.op, d.Shed)
 		}
 	}
 }
@@ -263,7 +263,7 @@ func (o *once) see(h *history, e Entry, results []Result) {
 		case replayed:
 			want(h, "a replay repeats a request", known && old.asked == asked && h.t.Sub(old.at) < idempotency.Window, true)
 			for _, token := range tokens {
-				want(h, "a replay tells of what was granted", slices.Contains(old.tokens, token), true)
+				want(h, "a replay returns the original grant", slices.Contains(old.tokens, token), true)
 			}
 		}
 	}

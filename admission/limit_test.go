@@ -128,12 +128,12 @@ func TestKeyedTakesAreLoggedAndRestored(t *testing.T) {
 	} {
 		step.part.Buckets = []string{"b", DescriptorLimitBucket(time.Hour)}
 		op := &Take{Pool: "p", Parts: []TakePart{step.part}}
-		result, stands := s.DecideTake(Instant(step.at), op)
-		if !stands {
+		result, final := s.DecideTake(Instant(step.at), op)
+		if !final {
 			result = apply(step.at, op).(*TakeResult)
 		}
-		if stands == step.logged || result.Refused != step.refused {
-			t.Errorf("step %d: logged %v, refused %v", i, !stands, result.Refused)
+		if final == step.logged || result.Refused != step.refused {
+			t.Errorf("step %d: logged %v, refused %v", i, !final, result.Refused)
 		}
 		s = restored(t, s)
 	}
@@ -249,16 +249,16 @@ func TestSidecarsGetFairParts(t *testing.T) {
 	s = tell(t, sharing(9))
 	s.lease("n", 1, 1)
 	s.lease("m", 2, 1)
-	want(t, "who comes late has all that the others do not want", s.lease("o", 20, 1).Tokens, 6)
+	want(t, "a late sidecar gets all that the others do not want", s.lease("o", 20, 1).Tokens, 6)
 	s = tell(t, sharing(9))
 	want(t, "one of four holds a fourth, rounded up", s.lease("n", 20, 4).Tokens, 3)
 	want(t, "and no more", s.lease("n", 1, 4).Shed != nil, true)
 	s = tell(t, sharing(9))
 	others := s.lease("m", 7, 1).Permit.Token
-	want(t, "who wants much has what is left", s.lease("n", 20, 1).Tokens, 2)
+	want(t, "a large request gets what is left", s.lease("n", 20, 1).Tokens, 2)
 	s.release(others, func(r *Release) { r.ActualCost = 0 })
 	same := s.lease("o", 20, 1)
-	want(t, "who wants as much has the half, though more is left", same.Tokens, 5)
+	want(t, "an equal request gets half, though more is left", same.Tokens, 5)
 	s.release(same.Permit.Token, func(r *Release) { r.ActualCost = 0 })
 	want(t, "and wants little later", s.lease("n", 1, 1).Tokens, 1)
 	want(t, "which is what counts", s.lease("o", 20, 1).Tokens, 6)
@@ -281,17 +281,17 @@ func TestAShareOutlivesItsPolicy(t *testing.T) {
 	s.wait(time.Second)
 	token = s.lease("n", 1, 1).Permit.Token
 	s.put(PoolPolicy{Buckets: []BucketPolicy{{Name: "other", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second}}})
-	want(t, "it can be given back", s.release(token, func(r *Release) { r.ActualCost = 0 }).Result, LeaseReleased)
+	want(t, "it can be released", s.release(token, func(r *Release) { r.ActualCost = 0 }).Result, LeaseReleased)
 	want(t, "to no bucket that did not lend it", s.left("", "other"), 1)
 }
 
 // A token share is refused unless every bucket is shared, and at most limits.shares are live at a
 // time.
 func TestWhatIsNotShared(t *testing.T) {
-	ask := &LeaseShare{Pool: "p", Tenant: "a", Tokens: 1, Node: Node{ID: "n", Owned: 1, Total: 1}}
+	req := &LeaseShare{Pool: "p", Tenant: "a", Tokens: 1, Node: Node{ID: "n", Owned: 1, Total: 1}}
 	refused := func(what string, p PoolPolicy) {
 		t.Helper()
-		if err := tell(t, p).do(ask)[0].(*LeaseShareResult).Err; err == nil || err.Reason != NotShared {
+		if err := tell(t, p).do(req)[0].(*LeaseShareResult).Err; err == nil || err.Reason != NotShared {
 			t.Errorf("%s: %v, want NOT_SHARED", what, err)
 		}
 	}
@@ -301,7 +301,7 @@ func TestWhatIsNotShared(t *testing.T) {
 	refused("a bucket without a share", mixed)
 	shadow := sharing(10)
 	shadow.Shadow = true
-	refused("a pool that only watches", shadow)
+	refused("a pool in shadow mode", shadow)
 	mixed.Buckets[1].Share.Max = 1
 	mixed.Overrides = []TenantPolicy{{ID: "a", Buckets: map[string]BucketOverride{"own": {Blocked: true}}}}
 	refused("a tenant whose bucket is blocked", mixed)

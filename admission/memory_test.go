@@ -85,12 +85,12 @@ func (s *story) forgetAll() {
 
 func visitByAcquire(s *story, from, n int) {
 	for begin := from; begin < from+n; begin += visitors {
-		var asks, releases []Op
+		var acquires, releases []Op
 		for i := range min(visitors, from+n-begin) {
 			id := fmt.Sprint("t", begin+i)
-			asks = append(asks, &Acquire{Pool: "p", Tenant: id, Cost: 1, RequestID: id, DedupeKey: id, LockKey: id})
+			acquires = append(acquires, &Acquire{Pool: "p", Tenant: id, Cost: 1, RequestID: id, DedupeKey: id, LockKey: id})
 		}
-		for _, r := range s.do(asks...) {
+		for _, r := range s.do(acquires...) {
 			d := r.(*AcquireResult).Decision
 			if d.Shed != nil {
 				s.Fatalf("shed %s", d.Shed.Reason)

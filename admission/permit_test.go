@@ -126,11 +126,11 @@ func TestSettlementTouchesOnlyWhatWasCharged(t *testing.T) {
 func TestExpiryIsBounded(t *testing.T) {
 	s := tell(t, PoolPolicy{PermitTTL: time.Second})
 	s.quick = true
-	var asks []Op
+	var acquires []Op
 	for range MaxExpiries + 10 {
-		asks = append(asks, &Acquire{Pool: "p", Tenant: "a", Cost: 1})
+		acquires = append(acquires, &Acquire{Pool: "p", Tenant: "a", Cost: 1})
 	}
-	s.do(asks...)
+	s.do(acquires...)
 	s.wait(time.Second)
 	want(t, "permits after one entry", s.permits.live.Len(), 10)
 	check(t, s.State)

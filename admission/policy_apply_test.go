@@ -143,7 +143,7 @@ func TestRemovingAnOverride(t *testing.T) {
 	s.granted("other") // the one unconfigured tenant that the limit allows
 	policy.Overrides = nil
 	s.put(policy)
-	want(t, "strangers", s.pools.byName("p").unconfigured, 2)
+	want(t, "unconfigured tenants", s.pools.byName("p").unconfigured, 2)
 	want(t, "level", s.Tenant(s.t, "p", "a").Levels[0].Level, 1)
 	s.granted("a")
 	s.shed("a", TenantRate)
@@ -203,17 +203,17 @@ func TestBucketsComeAndGo(t *testing.T) {
 // A removed pool leaves no state behind, so a new pool of the same name starts empty.
 func TestPoolsComeAndGo(t *testing.T) {
 	s := tell(t, PoolPolicy{})
-	ask := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}
-	s.release(s.acquire(ask).Permit.Token)
+	req := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}
+	s.release(s.acquire(req).Permit.Token)
 	want(t, "error", s.policyError(AnyRevision, PoolPolicy{Name: "q"}), "")
 	for what, n := range map[string]int{
-		"tenants": s.tenants.Len(), "demands": s.fair.flows.Len(), "requests": s.requestIDs(), "ended": s.permits.ended.Len(),
+		"tenants": s.tenants.Len(), "flows": s.fair.flows.Len(), "requests": s.requestIDs(), "ended": s.permits.ended.Len(),
 	} {
 		want(t, what, n, 0)
 	}
-	want(t, "acquire", s.do(ask)[0].(*AcquireResult).Err.Reason, PoolNotFound)
+	want(t, "acquire", s.do(req)[0].(*AcquireResult).Err.Reason, PoolNotFound)
 	s.put(PoolPolicy{})
-	want(t, "replayed", s.acquire(ask).Replayed, false)
+	want(t, "replayed", s.acquire(req).Replayed, false)
 }
 
 // A policy can remove a lane or pool whose last wait ended earlier in the same log entry.

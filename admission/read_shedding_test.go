@@ -295,7 +295,7 @@ func (s *story) allHold(op *Acquire, of []Reason) {
 // Every reason is reported in some scenario.
 func TestEveryReasonIsTold(t *testing.T) {
 	for r := ReasonNone + 1; r < reasonCount; r++ {
-		t.Run(r.String(), func(t *testing.T) { want(t, "told", told(t, r), r) })
+		t.Run(r.String(), func(t *testing.T) { want(t, "reported reason", told(t, r), r) })
 	}
 }
 
@@ -303,8 +303,8 @@ func TestEveryReasonIsTold(t *testing.T) {
 // or a nearby pair where the two cannot apply together.
 func TestTheFirstReasonIsTold(t *testing.T) {
 	apart := map[[2]Reason]string{
-		{Exhausted, QueueFull}:   "what can never pass is not told that the line is full",
-		{QueueFull, Cardinality}: "nor is what memory has no room for; see below for entries",
+		{Exhausted, QueueFull}:   "a request that can never succeed does not report a full queue",
+		{QueueFull, Cardinality}: "nor does one beyond a cardinality limit; see below for entries",
 		{NodeCap, LockBusy}:      "a node's part is of entries, which need no lock",
 	}
 	pairs := [][2]Reason{{Exhausted, Cardinality}, {LaneCap, LockBusy}, {NodeCap, TenantRate}}
@@ -314,7 +314,7 @@ func TestTheFirstReasonIsTold(t *testing.T) {
 		}
 	}
 	for _, pair := range pairs {
-		t.Run(pair[0].String()+" before "+pair[1].String(), func(t *testing.T) { want(t, "told", told(t, pair[:]...), pair[0]) })
+		t.Run(pair[0].String()+" before "+pair[1].String(), func(t *testing.T) { want(t, "reported reason", told(t, pair[:]...), pair[0]) })
 	}
 }
 

@@ -53,7 +53,7 @@ func TestExplainTellsEveryLimit(t *testing.T) {
 	want(t, "limits", limitsOf(e), "dedupe_key 0+1/1; max_active 2+1/2 TENANT_CAP; max_active 2+1/3; "+
 		"leave_slots 2+1/3 leaving 1 POOL_CAP; lock_key 1+1/1 LOCK_BUSY; rate 4+1/10; fair 4+1/4 TENANT_RATE; limits.dedupe_keys 0+1/1000000 leaving 100000; ")
 	want(t, "reason", e.Shed.Reason, TenantCap)
-	want(t, "share", e.Share, TenantState{Weight: 1, Counted: 2, Active: 2, MaxActive: 2})
+	want(t, "tenant state", e.Share, TenantState{Weight: 1, Counted: 2, Active: 2, MaxActive: 2})
 	e = s.explain(ExplainQuery{Request: Acquire{Tenant: "b", Category: ""}})
 	want(t, "limits of another", limitsOf(e), "max_active 0+1/2; max_active 2+1/3; leave_slots 2+1/3 leaving 1 POOL_CAP; rate 4+1/10; fair 0+1/4; ")
 	e = s.explain(ExplainQuery{Permit: held.Token})
@@ -254,7 +254,7 @@ func TestPictureOfManyHeld(t *testing.T) {
 	var view *View
 	allocs := testing.AllocsPerRun(1, func() { view, _ = s.View(s.t, s.w, "p") })
 	if allocs > 30 {
-		t.Errorf("a picture takes %g allocations", allocs)
+		t.Errorf("a View takes %g allocations", allocs)
 	}
 	held := 0
 	for range view.All(HeldFilter{}) {

@@ -81,21 +81,21 @@ func TestWhoIsSpareNeedsAPlaceAgain(t *testing.T) {
 		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Categories: map[string]string{"otp": "high", "bulk": "low"},
 		Limits: LimitsPolicy{Tenants: 10},
 	})
-	ask := func(tenant, category string) Decision {
+	req := func(tenant, category string) Decision {
 		return s.acquire(&Acquire{Pool: "p", Tenant: tenant, Category: category, Cost: 1})
 	}
-	s.release(ask("back", "bulk").Permit.Token)
+	s.release(req("back", "bulk").Permit.Token)
 	s.wait(time.Second)
 	for i := range 9 {
-		want(t, "granted", ask(fmt.Sprint(i), "bulk").Shed == nil, true)
+		want(t, "granted", req(fmt.Sprint(i), "bulk").Shed == nil, true)
 	}
-	shed := ask("back", "bulk").Shed
+	shed := req("back", "bulk").Shed
 	if shed == nil || shed.Reason != Cardinality || shed.Blocking[0].Used != 9 {
 		t.Fatalf("in the lower lane: %+v", shed)
 	}
 	want(t, "reported for nothing", s.do(&ReportDemand{Pool: "p", Tenant: "back", Category: "bulk", Backlog: 1})[0].(*ReportResult).Err == nil, true)
 	want(t, "depth", s.Shedding(s.t, s.w, SheddingQuery{Pool: "p"}).Lanes[1].Depth, 0)
-	want(t, "in the top lane", ask("back", "otp").Shed == nil, true)
+	want(t, "in the top lane", req("back", "otp").Shed == nil, true)
 	err := s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "new"})[0].(*PauseResult).Err
 	want(t, "paused beyond the limit", err != nil && err.Reason == LimitReached, true)
 }
@@ -194,7 +194,7 @@ func TestTheTopLaneHasATenthOfEachLimit(t *testing.T) {
 			want(t, "taken by both", taken, 20)
 			for _, use := range s.Limits(s.t, "p") {
 				if use.Limit == limit {
-					want(t, "told as", use, LimitUse{limit, 20, 20})
+					want(t, "reported as", use, LimitUse{limit, 20, 20})
 				}
 			}
 		})

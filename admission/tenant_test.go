@@ -20,11 +20,11 @@ func TestOneOffTenantsLeaveNothing(t *testing.T) {
 	})
 	s.quick = true
 	for from := 0; from < tenants; from += batch {
-		var asks []Op
+		var acquires []Op
 		for i := range batch {
-			asks = append(asks, &Acquire{Pool: "p", Tenant: fmt.Sprint("t", from+i), Cost: 1, TTL: time.Second})
+			acquires = append(acquires, &Acquire{Pool: "p", Tenant: fmt.Sprint("t", from+i), Cost: 1, TTL: time.Second})
 		}
-		for _, r := range s.do(asks...) {
+		for _, r := range s.do(acquires...) {
 			if shed := r.(*AcquireResult).Decision.Shed; shed != nil {
 				t.Fatalf("shed %s", shed.Reason)
 			}
@@ -36,15 +36,15 @@ func TestOneOffTenantsLeaveNothing(t *testing.T) {
 	for range tenants/min(MaxExpiries, forgetLimit) + 1 {
 		s.wait(time.Millisecond)
 	}
-	want(t, "strangers once all are found idle", p.unconfigured, 0)
+	want(t, "unconfigured tenants once all are idle", p.unconfigured, 0)
 	s.wait(evictableFor)
 	want(t, "tenants known when some are forgotten", s.tenants.Len(), tenants-forgetLimit)
 	for range tenants/forgetLimit - 1 {
 		s.wait(0)
 	}
 	for what, n := range map[string]int{
-		"tenants": s.tenants.Len(), "demands": s.fair.flows.Len(), "permits": s.permits.live.Len(),
-		"tenants by name": p.tenants.Len(), "strangers": int(p.unconfigured), "idle": p.idle.Len(), "spare": p.evictable.Len(), "expiries": p.expiries.Len(),
+		"tenants": s.tenants.Len(), "flows": s.fair.flows.Len(), "permits": s.permits.live.Len(),
+		"tenants by name": p.tenants.Len(), "unconfigured tenants": int(p.unconfigured), "idle": p.idle.Len(), "evictable": p.evictable.Len(), "expiries": p.expiries.Len(),
 	} {
 		want(t, what, n, 0)
 	}
@@ -106,8 +106,8 @@ func TestIdleTenantsMakeRoomForNewOnes(t *testing.T) {
 	if shed := s.shed("b", Cardinality); shed.RetryAfter != Absent {
 		t.Errorf("retry after %s, want none", shed.RetryAfter)
 	}
-	ask := &Acquire{Pool: "p", Tenant: "b", Cost: 1}
-	if d := s.Decide(s.t.Add(time.Hour), ask).Decision; d.Shed != nil {
+	req := &Acquire{Pool: "p", Tenant: "b", Cost: 1}
+	if d := s.Decide(s.t.Add(time.Hour), req).Decision; d.Shed != nil {
 		t.Errorf("decided an hour later: shed %s; nobody would ever log an entry that forgets a", d.Shed.Reason)
 	}
 	s.wait(time.Hour)

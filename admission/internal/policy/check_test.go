@@ -217,7 +217,7 @@ func TestEveryViolationIsTold(t *testing.T) {
 		fields = append(fields, v.Field)
 	}
 	if wanted := []string{"pools[0].permit_ttl", "pools[0].buckets[1].refill", "pools[0].categories[otp]"}; !slices.Equal(fields, wanted) {
-		t.Errorf("told %v, want %v", fields, wanted)
+		t.Errorf("reported %v, want %v", fields, wanted)
 	}
 }
 
