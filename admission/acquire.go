@@ -165,8 +165,9 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	s.recordGrant(p, id, op.digest(), &a.result.Decision)
 }
 
-// Decide evaluates an Acquire at an instant without changing the state. A shed is final and needs no log
-// entry. A request that would be granted or queued is not shed; the caller must log it.
+// Decide evaluates an Acquire at an instant without changing the state. A shed can be returned to the
+// client without a log entry. A request that would be granted or queued is not shed; the caller must log
+// it.
 func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	at = max(at, s.t)
 	a := &pendingAcquire{op: op}

@@ -120,9 +120,9 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 
 // refusalOf returns a shed that explains why the waiter is not granted now.
 //
-// If no limit blocks it, the reservation from this log entry's dispatch is the reason. That covers a waiter
-// that was behind one which a poll moved forward with its flow's due entries, and a waiter that is itself
-// the reserver because its turn comes in the next log entry.
+// If no limit blocks it, the reason is the reservation that this log entry's dispatch ended with. That
+// happens when a poll moved another waiter ahead together with its flow's due entries, or when this waiter
+// is itself the reserver because its turn comes in the next log entry.
 func (s *State) refusalOf(w *waiter) Decision {
 	c := s.checkLimits(w.flow, w.need(), s.t)
 	if p := c.pool; c.reason == ReasonNone && p.reserved &&

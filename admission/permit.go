@@ -56,8 +56,7 @@ type permitRow struct {
 	// billed is the slot time in microseconds that its tag has been charged, if billedUnit is UnitTime.
 	billed     int64
 	billedUnit FairnessUnit
-	// entry is the key of the claimed due entry, or empty. occurrence identifies which run of it is
-	// claimed.
+	// entry is the key of the claimed due entry, or empty. occurrence is its dueEntry.occurrence.
 	entry      string
 	occurrence uint64
 	worker     string

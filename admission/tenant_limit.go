@@ -22,7 +22,8 @@ type fullLimit struct {
 // not count as new.
 func (t *tenant) fullLimits(l *lane, now Instant) []fullLimit { return t.fullLimitsWith(0, 0, l, now) }
 
-// fullLimitsWith is fullLimits when others more tenants enter at the same time, of which fresh are new.
+// fullLimitsWith is fullLimits for a tenant that enters together with other tenants. others is their
+// number, and fresh the number of them that are new.
 func (t *tenant) fullLimitsWith(others, fresh int64, l *lane, now Instant) (limits []fullLimit) {
 	p := t.pool
 	if t.resident() || !t.unconfigured() {
@@ -112,8 +113,7 @@ func (p *pool) idleBy(now Instant) bool {
 	return ok && first.at <= now
 }
 
-// noteIdle schedules or cancels the tenant's idle check. Call it after any change that can make a tenant
-// idle.
+// noteIdle schedules or cancels the tenant's idle check. Call it after the tenant's work or buckets change.
 func (s *State) noteIdle(t *tenant) {
 	at := Instant(0)
 	if t.permits == 0 && t.entries == 0 && t.waiting == 0 && t.reports == 0 && !t.row.paused && t.pausedGroups == 0 {
