@@ -5,10 +5,12 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// serveDue gives the demand's next entry to the first poll that takes it. A
-// demand whose cycle is full for every poll is set aside until the end, and so is one
-// with more overdue entries than this log entry may bury. checked is the usage that the
-// pool has tokens for.
+// This file turns due entries into claims during dispatch, singly or in batches, and caps each node's
+// permits.
+
+// serveDue grants the flow's next entry to the first poll that accepts it. The flow is skipped for the rest
+// of the dispatch if no poll accepts it, or if it has more overdue entries than this log entry may
+// dead-letter. checked is the usage that the pool is known to have tokens for.
 func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
 	to := d.pollFor(f)
 	if to == nil || d.deadLettered == overdueLimit && d.due.overdue(d.fair.firstEntry(f)) {
@@ -31,7 +33,7 @@ func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
 	d.moved(f.tenant)
 }
 
-// pollFor returns the first poll that takes the demand's next entry, or nil.
+// pollFor returns the first poll that accepts the flow's next entry, or nil.
 func (d *dispatch) pollFor(f *flow) *poll {
 	for _, q := range d.polls {
 		if q.takes(f) && !d.permits.nodeFull(q.op.Node, f.tenant) {
@@ -41,9 +43,8 @@ func (d *dispatch) pollFor(f *flow) *poll {
 	return nil
 }
 
-// head returns the demand's next entry: the first of the route whose turn it is.
-// A wall clock that stepped back can leave queues ready whose head is not due any
-// more; they go dormant again.
+// head returns the flow's next entry: the first of the route whose turn it is. If the wall clock stepped
+// back, a ready queue's head may no longer be due; such a queue becomes dormant again.
 func (d *dispatch) head(f *flow) (*dueEntry, bool) {
 	for !f.ring.empty() {
 		q := f.ring.front.ready[0]
@@ -55,8 +56,7 @@ func (d *dispatch) head(f *flow) (*dueEntry, bool) {
 	return nil, false
 }
 
-// claim grants the entry's permit to the poll, or one for a batch that begins with
-// it.
+// claim grants the poll a permit for e, or for a batch that starts with e.
 func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 	u := e.usage()
 	entries := []*dueEntry{d.begin(f, e)}
@@ -80,7 +80,7 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 	q.take(d.claimOf(permitRef{permit: p}, e))
 }
 
-// begin takes the entry out of its queue for another attempt.
+// begin removes the entry from its queue and starts an attempt. It returns the writable row.
 func (d *dispatch) begin(f *flow, e *dueEntry) *dueEntry {
 	d.due.rotate(f.ring.front)
 	d.due.dequeue(e)
@@ -95,16 +95,15 @@ func (d *dispatch) begin(f *flow, e *dueEntry) *dueEntry {
 	return e
 }
 
-// A batch is one permit for several entries of one tenant: one slot, one call of
-// the provider. Each entry has its part of it, with a token and an outcome of its
-// own. The parts stand in State.parts, those of one permit side by side; the slot
-// is free when the last is gone.
+// A batch is one permit for several entries of one tenant: one slot and one provider call. Each entry is a
+// part, with its own permit token and outcome. The parts of a permit are adjacent in permitTable.parts. The
+// slot is released when the last part ends.
 
-// batches says whether the poll is given batches of the demand.
+// batches reports whether the poll receives the flow's entries in batches.
 func (q *poll) batches(f *flow) bool { return q.op.Batch && f.lane.batch.Size > 0 }
 
-// roomIn returns how many of the demand's entries may go into one permit of the
-// poll: no more than there are tokens for.
+// roomIn returns how many of the flow's entries fit in one permit, given the batch size, the poll's
+// remaining room and the available tokens.
 func (d *dispatch) roomIn(q *poll, f *flow, first *dueEntry) int64 {
 	if !q.batches(f) || first.terms().costly() {
 		return 1
@@ -125,10 +124,10 @@ func (x *dueIndex) joinsBatch(e, first *dueEntry) bool {
 	return !e.terms().costly() && !x.overdue(e) && p.namedCategory(e.category) == p.namedCategory(first.category)
 }
 
-// claimBatch grants one permit for all the entries to the poll.
+// claimBatch grants the poll one permit for all the entries.
 func (d *dispatch) claimBatch(q *poll, f *flow, entries []*dueEntry) {
 	p := d.grant(f, grantSpec{Usage: limit.Usage{Cost: int64(len(entries)), Category: entries[0].category}, ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID})
-	p.batch, p.Cost = true, 1 // what each part cost
+	p.batch, p.Cost = true, 1 // the cost of each part
 	q.count(f)
 	q.lastBatch++
 	for _, e := range entries {
@@ -148,12 +147,11 @@ func (d *dispatch) claimBatch(q *poll, f *flow, entries []*dueEntry) {
 	}
 }
 
-// A fleet of machines that each own a part of the work polls with that part: a
-// node holds no more than its part of what a tenant may have, rounded up. So one
-// machine can't take all of a tenant's permits while the others stand idle.
+// When the work is partitioned over a fleet, each node polls with the fraction that it owns. It may hold
+// that fraction of a tenant's max_active, rounded up, so one node cannot take all of the tenant's permits
+// while the others are idle.
 
-// nodeHolding counts the live permits of a tenant that a node holds. Its key is
-// all but the count.
+// nodeHolding counts a tenant's live permits on one node. Every field but held is part of the key.
 type nodeHolding struct {
 	pool   uint32
 	node   string
@@ -171,7 +169,7 @@ func nodeHoldingLess(a, b nodeHolding) bool {
 	return a.tenant.num < b.tenant.num
 }
 
-// countOnNode keeps State.nodes true as a permit comes or goes.
+// countOnNode adds n to the count in permitTable.nodes when a permit starts or ends.
 func (pt *permitTable) countOnNode(p *permitRow, n int64) {
 	if p.node == "" {
 		return
@@ -188,7 +186,7 @@ func (pt *permitTable) countOnNode(p *permitRow, n int64) {
 	pt.nodes.Set(key)
 }
 
-// nodeCap is the most permits of the tenant that the node may hold, 0 for any number.
+// nodeCap returns how many of the tenant's permits the node may hold, or 0 for no limit.
 func (t *tenant) nodeCap(n Node) int64 {
 	if n.ID == "" || n.Total <= 0 {
 		return 0
@@ -196,7 +194,7 @@ func (t *tenant) nodeCap(n Node) int64 {
 	return (t.config.maxActive*n.Owned + n.Total - 1) / n.Total
 }
 
-// nodeFull says whether the node holds its whole part of the tenant's permits.
+// nodeFull reports whether the node has reached its cap for the tenant.
 func (pt *permitTable) nodeFull(n Node, t *tenant) bool {
 	most := t.nodeCap(n)
 	if most == 0 || !t.known() {
@@ -206,8 +204,8 @@ func (pt *permitTable) nodeFull(n Node, t *tenant) bool {
 	return now.held >= most
 }
 
-// fullOn calls fn with the tenants of which the node holds its whole part, as many
-// at most as it holds permits.
+// fullOn calls fn for each tenant whose cap the node has reached. It visits only tenants that have a permit
+// on the node.
 func (pt *permitTable) fullOn(n Node, p *pool, fn func(*tenant)) {
 	if n.ID == "" {
 		return

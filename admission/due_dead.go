@@ -7,19 +7,19 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// Dead entries wait for an operator: in the index, and in pool.graves in the
-// order of their deaths. They leave by being revived (schedule.go), redriven or
-// purged, and at last by age.
+// A dead letter is an entry that failed permanently. It stays in the due index, and in pool.deadLetters in
+// order of failure, until it is scheduled again (due_schedule.go), redriven, purged or too old.
 
-// deadKey is a dead entry's key in pool.graves.
+// deadKey is a dead letter's key in pool.deadLetters.
 type deadKey struct {
-	seq   uint64 // the row's, given out at its death
+	seq   uint64 // the entry's seq, assigned by markDead
 	entry *dueEntry
 }
 
 func deadKeyLess(a, b deadKey) bool { return a.seq < b.seq }
 
-// markDead makes an entry dead that is in no queue, or not in the index yet.
+// markDead marks an entry as a dead letter and emits the event. The entry must be in no queue; it need not
+// be in the index yet.
 func (s *State) markDead(e *dueEntry) {
 	s.seq++
 	e.state, e.seq = entryDead, s.seq
@@ -30,8 +30,8 @@ func (s *State) markDead(e *dueEntry) {
 	s.emit(t.pool, EventEntryDead, t.id, e.key)
 }
 
-// deadLetter ends an entry that failed for good. A recurring one leaves a dead letter
-// of this occurrence and goes on as after a miss at that time.
+// deadLetter ends an entry that failed permanently. A recurring entry leaves a dead letter for this
+// occurrence and continues as if it had reported a miss at that time.
 func (s *State) deadLetter(e *dueEntry, at Wall) {
 	if e.recur == nil {
 		s.markDead(e)
@@ -46,13 +46,11 @@ func (s *State) deadLetter(e *dueEntry, at Wall) {
 	s.due.recur(e, false, at)
 }
 
-// keptOccurrences is how many occurrences that died are kept of one key, redriven
-// ones included.
+// keptOccurrences is the number of failed occurrences kept per key, including redriven ones.
 const keptOccurrences = 64
 
-// trimOccurrences drops the occurrence under the entry's key that has been dead for
-// longest where there are more than may be: of the key, or of entries at all. So what
-// fails again and again takes no more room than is left.
+// trimOccurrences drops the oldest dead occurrence of the entry's key if the key has too many, or if an
+// entry limit is exceeded. An entry that keeps failing therefore uses only spare room.
 func (s *State) trimOccurrences(e *dueEntry) {
 	var oldest *dueEntry
 	kept := 0
@@ -70,18 +68,17 @@ func (s *State) trimOccurrences(e *dueEntry) {
 	}
 }
 
-// crowded says whether there are more entries than the demand's lane may fill.
+// crowded reports whether the pool or the tenant has more entries than the lane's allowance.
 func (f *flow) crowded() bool {
 	p, l := f.tenant.pool, f.lane
 	return p.entries > l.allowance(p.limits.Entries) || f.tenant.entries > l.allowance(p.limits.EntriesPerTenant)
 }
 
-// sweepLimit bounds the dead entries that go by age in one log entry; the next
-// goes on.
+// sweepLimit bounds the dead letters that one log entry drops for their age. The rest carries over.
 const sweepLimit = 1000
 
-// sweep drops dead entries that are older than the pool keeps them, the oldest
-// first. Age is on the cluster's clock: a step of the wall clock sweeps nothing.
+// sweep drops dead letters older than dead_retention, oldest first, and returns the remaining budget. Age
+// is in cluster time, so a step of the wall clock drops nothing.
 func (s *State) sweep(p *pool, budget int) int {
 	for ; budget > 0; budget-- {
 		first, ok := p.deadLetters.Min()
@@ -99,16 +96,15 @@ func (s *State) sweepOne(e *dueEntry) {
 }
 
 const (
-	// MaxRedrive is the most entries that one Redrive or PurgeDead is for.
+	// MaxRedrive is the maximum number of entries that one Redrive or PurgeDead affects.
 	MaxRedrive = 1000
-	// deadScanLimit bounds the graves that one Redrive or PurgeDead looks at.
+	// deadScanLimit bounds the dead letters that one Redrive or PurgeDead scans.
 	deadScanLimit = 5000
 )
 
-// redrive puts dead entries back into line. Each keeps what it was scheduled
-// with, has all its attempts again, and stands where one would that is scheduled
-// now. An occurrence of a recurring entry, whose key the next one holds, runs
-// beside it.
+// redrive queues dead letters again. Each keeps its settings, gets all its attempts back, and takes the
+// position of a newly scheduled entry. A redriven occurrence runs alongside the recurring entry that has
+// the same key.
 func (s *State) redrive(op *Redrive) *DeadResult {
 	v := s.scanDead(op.Pool, op.Filter, op.Limit, op.From)
 	start := max(s.w, op.From.Due)
@@ -127,7 +123,7 @@ func (s *State) redrive(op *Redrive) *DeadResult {
 	return &v.DeadResult
 }
 
-// revive queues a dead entry, due at that time.
+// revive queues a dead letter with a new due time.
 func (x *dueIndex) revive(e *dueEntry, due Wall) {
 	e.flow().tenant.pool.deadLetters.Delete(deadKey{seq: e.seq})
 	next := *e.extra
@@ -140,7 +136,7 @@ func (x *dueIndex) revive(e *dueEntry, due Wall) {
 	x.queueAgain(e, due)
 }
 
-// purge drops dead entries.
+// purge deletes dead letters.
 func (s *State) purge(op *PurgeDead) *DeadResult {
 	v := s.scanDead(op.Pool, op.Filter, op.Limit, op.From)
 	for _, e := range v.found {
@@ -149,14 +145,13 @@ func (s *State) purge(op *PurgeDead) *DeadResult {
 	return &v.DeadResult
 }
 
-// deadScan is a walk along the graves.
+// deadScan is the result of one scan of pool.deadLetters.
 type deadScan struct {
 	DeadResult
 	found []*dueEntry
 }
 
-// scanDead returns up to limit entries that the filter selects, from a place on, and
-// where to go on.
+// scanDead returns up to limit dead letters after the cursor that match the filter, and the next cursor.
 func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) deadScan {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -166,19 +161,19 @@ func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) 
 		return deadScan{DeadResult: DeadResult{Err: unknownLane(pool, "filter.lane", f.Lane)}}
 	}
 	if from.Until == 0 {
-		from.Until = s.seq // what dies later, and so what dies again, is not meant
+		from.Until = s.seq // exclude later failures, including those of redriven entries
 	}
-	v, looked := deadScan{}, 0
+	v, scanned := deadScan{}, 0
 	limit = min(max(limit, 1), MaxRedrive)
 	collection.Ascend(p.deadLetters, deadKey{seq: from.After + 1}, func(key deadKey) bool {
 		if key.seq > from.Until {
 			return false
 		}
-		if len(v.found) == limit || looked == deadScanLimit {
+		if len(v.found) == limit || scanned == deadScanLimit {
 			v.Next = from
 			return false
 		}
-		looked++
+		scanned++
 		from.After = key.seq
 		if key.entry.matches(&f) {
 			v.found = append(v.found, key.entry)
@@ -189,14 +184,14 @@ func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) 
 	return v
 }
 
-// matches says whether the filter means a dead entry.
+// matches reports whether the filter selects this dead letter.
 func (e *dueEntry) matches(f *DeadFilter) bool {
 	fl := e.flow()
 	return (f.Tenant == "" || f.Tenant == fl.tenant.id) && (f.Lane == "" || f.Lane == fl.lane.name) &&
 		strings.HasPrefix(e.key, f.KeyPrefix) && (f.Outcome == 0 || f.Outcome == e.lastOutcome())
 }
 
-// lastOutcome returns how a dead entry's last attempt ended.
+// lastOutcome returns the outcome of a dead letter's last attempt.
 func (e *dueEntry) lastOutcome() Outcome {
 	h := e.history()
 	return h[len(h)-1].Outcome

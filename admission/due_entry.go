@@ -6,13 +6,13 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// dueIndex stores the due entries of all pools, in their queues and routes. It tells the
-// scheduler when a flow's due work changes.
+// dueIndex stores the due entries of all pools, in their queues and routes. It notifies the scheduler when
+// a flow's due work changes.
 type dueIndex struct {
 	*counters
 	fair    *scheduler
 	entries collection.Tree[entryItem]
-	// queued has the queued entries by queue and place, and delayed those that wait for a retry.
+	// queued holds the queued entries by queue and position, and delayed those that wait for a retry.
 	queued, delayed entryTree
 	// dueQueues are the rows of the ready queues.
 	dueQueues   collection.Tree[queueItem]
@@ -31,7 +31,7 @@ func newDueIndex(c *counters, fair *scheduler) dueIndex {
 	}
 }
 
-// entryState is where an entry is; in exactly one of these.
+// entryState is the lifecycle state of a due entry.
 type entryState uint8
 
 const (
@@ -40,47 +40,45 @@ const (
 	entryDead
 )
 
-// dueEntry is an entry of the due-work index, keyed by tenant and key. While it
-// is queued it also stands in line or delayed.
+// dueEntry is a unit of due work, keyed by tenant and key. While its state is entryQueued, it is also in
+// dueIndex.queued or dueIndex.delayed.
 type dueEntry struct {
 	version  uint32
 	state    entryState
 	delayed  bool
 	relative bool
-	// unstarted counts how often it was given back unstarted.
+	// unstarted counts its releases as NOT_STARTED; see freeReturns.
 	unstarted uint8
-	// occurrence tells an occurrence that died from its recurring entry; 0 for every
-	// other entry.
+	// occurrence distinguishes a failed occurrence from its recurring entry. It is 0 for other entries.
 	occurrence uint64
-	// attempts counts those begun.
+	// attempts counts the attempts started.
 	attempts    int32
 	maxAttempts int32
 	// dedupe means that finishing with DONE leaves a receipt.
 	dedupe bool
 	// throttles counts consecutive 429s that doubled its delay.
 	throttles uint8
-	// givenAttempts and given are max_attempts and the due time or delay as
-	// given, by which a repeated Schedule is known.
+	// givenAttempts and given are max_attempts and the due time or delay as the caller sent them. They
+	// identify a repeated Schedule.
 	givenAttempts int32
 	given         int64
-	// queue is the one it stands in, or stood in when it was claimed.
+	// queue is its current queue, or its last one if it is not queued.
 	queue *queue
 	retry *RetryPolicy
-	// recur is how it comes back, nil if it does not.
+	// recur is nil unless the entry is recurring.
 	recur    *recurrence
 	key      string
 	category string
-	// due is when it may be claimed next. first and seq are its place in line:
-	// when it first came due, then the order of arrival. Of a dead one seq is its
-	// place among the dead.
+	// due is when it can next be claimed. first and seq are its queue position: its first due time, then
+	// its order of arrival. A dead letter's seq is its position in pool.deadLetters.
 	due, first Wall
 	seq        uint64
 	claim      permitKey
-	// extra is what failed attempts left, a pending rerun and the terms; nil without any.
+	// extra is nil unless the entry has failed attempts, a pending rerun or terms.
 	extra *entryExtra
 }
 
-// entryItem keys an entry in State.entries.
+// entryItem keys an entry in dueIndex.entries.
 type entryItem struct {
 	tenant     uint64
 	key        string
@@ -103,11 +101,11 @@ func (e *dueEntry) item() entryItem { return entryItem{e.flow().tenant.num, e.ke
 func (e *dueEntry) place() place { return place{e.first, e.seq} }
 func (e *dueEntry) flow() *flow  { return e.queue.route.flow }
 
-// entry returns the tenant's entry of that key, or nil.
+// entry returns the tenant's entry with that key, or nil.
 func (x *dueIndex) entry(t *tenant, key string) *dueEntry { return x.occurrence(t, key, 0) }
 
-// occurrence returns the entry, or with a letter one that died of its
-// occurrences, or nil.
+// occurrence returns a failed occurrence of the key, or the entry itself for occurrence 0. It returns nil
+// if there is none.
 func (x *dueIndex) occurrence(t *tenant, key string, occurrence uint64) *dueEntry {
 	if !t.known() {
 		return nil
@@ -116,8 +114,7 @@ func (x *dueIndex) occurrence(t *tenant, key string, occurrence uint64) *dueEntr
 	return found.row
 }
 
-// writeEntry returns the entry for writing. While it is queued its keys must not
-// change.
+// writeEntry returns the entry for writing. The sort keys of a queued entry must not change.
 func (x *dueIndex) writeEntry(e *dueEntry) *dueEntry {
 	if e.version == x.version {
 		return e
@@ -130,7 +127,7 @@ func (x *dueIndex) writeEntry(e *dueEntry) *dueEntry {
 
 // insertEntry adds a row that is not in the index.
 func (x *dueIndex) insertEntry(e *dueEntry) {
-	x.entries.Load(e.item()) // Set, without a search for what comes last: all of a snapshot does
+	x.entries.Load(e.item()) // like Set, but fast for ascending keys, as in a restore
 	f := e.flow()
 	p := f.tenant.pool
 	p.entries++
@@ -149,7 +146,7 @@ func (x *dueIndex) insertEntry(e *dueEntry) {
 	}
 }
 
-// removeEntry drops a row that is in no queue.
+// removeEntry deletes an entry, which must be in no queue.
 func (s *State) removeEntry(e *dueEntry) {
 	s.due.entries.Delete(e.item())
 	f := e.flow()
@@ -173,7 +170,7 @@ func (s *State) removeEntry(e *dueEntry) {
 	s.noteIdle(f.tenant)
 }
 
-// occurrences returns the tenant's entry of that key and all letters of it.
+// occurrences returns the tenant's entry with that key and all its failed occurrences.
 func (x *dueIndex) occurrences(t *tenant, key string) (all []*dueEntry) {
 	if !t.known() {
 		return nil
@@ -188,45 +185,41 @@ func (x *dueIndex) occurrences(t *tenant, key string) (all []*dueEntry) {
 	return all
 }
 
-// claimed returns the entry that is claimed by what is held and not cancelled.
+// claimed returns the entry that ref claims. The claim must not be cancelled.
 func (x *dueIndex) claimed(ref permitRef) *dueEntry {
 	return x.occurrence(ref.permit.flow.tenant, ref.entry(), ref.occurrence())
 }
 
-// Attempt is an attempt at an entry that failed.
+// Attempt is a failed attempt at a due entry.
 type Attempt struct {
 	// Number counts from 1.
 	Number int32
 	// Outcome is OutcomeFailed, OutcomeDead, OutcomeExpired or OutcomeDeadlineExceeded.
 	Outcome Outcome
 	EndedAt Wall
-	// WorkerID is who held the claim, as the worker called itself.
+	// WorkerID is the ID that the claim's holder supplied.
 	WorkerID string
 }
 
-// keptAttempts is how many failed attempts of an entry are remembered.
+// keptAttempts is the number of failed attempts kept per entry.
 const keptAttempts = 8
 
-// entryExtra is what failed attempts left of an entry: most entries have none. It is
-// never changed, only replaced, so that rows may share it.
+// entryExtra holds the fields that most entries do not need, so that dueEntry stays small. It is immutable,
+// so rows can share it.
 type entryExtra struct {
-	// attempts are the latest ones, in their order. They outlive a redrive, not an
-	// occurrence.
+	// attempts are the latest failures, oldest first. A redrive keeps them; the next occurrence does not.
 	attempts []Attempt
-	// diedAt and deadSince are when it died, by either clock, while it is dead.
+	// diedAt and deadSince are when it was dead-lettered, in wall and cluster time. A redrive clears them.
 	diedAt    Wall
 	deadSince Instant
-	// redriven says that its place in line is that of its redrive; firstDue is
-	// then when it first came due.
+	// redriven means that a redrive set its queue position. firstDue is then its original due time.
 	redriven bool
 	firstDue Wall
-	// rerun is as rare as a failure, and is kept here so that dueEntry stays small.
-	rerun *rerun
-	// terms are here for the same reason.
-	terms terms
+	rerun    *rerun
+	terms    terms
 }
 
-// noteFailure remembers an attempt that failed. The row must be writable.
+// noteFailure records a failed attempt. The row must be writable.
 func (e *dueEntry) noteFailure(a Attempt) {
 	next := entryExtra{}
 	if e.extra != nil {
@@ -237,7 +230,7 @@ func (e *dueEntry) noteFailure(a Attempt) {
 	e.extra = &next
 }
 
-// history returns the latest failed attempts. It must not be changed.
+// history returns the latest failed attempts. The caller must not modify them.
 func (e *dueEntry) history() []Attempt {
 	if e.extra == nil {
 		return nil

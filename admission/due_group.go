@@ -6,17 +6,16 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// A group is a set of entries of one tenant that can be paused together: one run,
-// one campaign. What is replicated of it is that it is paused, known or not by an
-// entry; its queues follow from the entries.
+// A group is a set of one tenant's entries that can be paused together, such as a run or a campaign. Only
+// the pause is replicated, and it can exist without entries. A group's queues derive from its entries.
 
-// groupKey finds the queues of a named group.
+// groupKey is a group's key in dueIndex.grouped.
 type groupKey struct {
 	tenant *tenant
 	name   string
 }
 
-// pausedGroup is the row of a group that is paused.
+// pausedGroup is the row of a paused group.
 type pausedGroup struct {
 	tenant *tenant
 	name   string
@@ -29,7 +28,7 @@ func pausedGroupLess(a, b pausedGroup) bool {
 	return a.name < b.name
 }
 
-// groupPaused says whether the tenant's group of that name is paused.
+// groupPaused reports whether the tenant's group is paused.
 func (x *dueIndex) groupPaused(t *tenant, name string) bool {
 	if t.pausedGroups == 0 {
 		return false
@@ -38,7 +37,7 @@ func (x *dueIndex) groupPaused(t *tenant, name string) bool {
 	return ok
 }
 
-// joinGroup enters a new queue of a named group among those.
+// joinGroup adds a new queue to its named group.
 func (x *dueIndex) joinGroup(q *queue) {
 	x.groupQueues.Set(q.name(), q)
 	t := q.route.flow.tenant
@@ -48,7 +47,7 @@ func (x *dueIndex) joinGroup(q *queue) {
 	x.grouped.Set(key, append(x.grouped.Get(key), q))
 }
 
-// leaveGroup takes a queue out of those of its group.
+// leaveGroup removes a queue from its group.
 func (x *dueIndex) leaveGroup(q *queue) {
 	x.groupQueues.Delete(q.name())
 	key := groupKey{q.route.flow.tenant, q.group}
@@ -61,8 +60,7 @@ func (x *dueIndex) leaveGroup(q *queue) {
 	}
 }
 
-// pauseGroup holds a group of the tenant, or lets it go. The cost goes by the
-// queues that the group has, not by its entries.
+// pauseGroup pauses or resumes a group. Its cost depends on the number of queues, not of entries.
 func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
 	if s.due.groupPaused(t, name) == on {
 		if t.resident() {
@@ -84,7 +82,7 @@ func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
 	}
 	queues := slices.Clone(s.due.grouped.Get(groupKey{t, name}))
 	slices.SortFunc(queues, func(a, b *queue) int { return a.head.compare(b.head) })
-	for _, q := range queues { // routes that have turns again come in this order
+	for _, q := range queues { // resumed routes join the ring in this order
 		s.due.setPaused(q, on)
 	}
 	s.noteIdle(t)
@@ -103,7 +101,7 @@ func (x *dueIndex) forgetPausedGroup(g pausedGroup) {
 	g.tenant.pool.pausedGroups--
 }
 
-// forgetPausedGroups forgets those of a tenant that goes with its pool.
+// forgetPausedGroups removes a tenant's paused groups when its pool is removed.
 func (x *dueIndex) forgetPausedGroups(t *tenant) {
 	var paused []pausedGroup
 	collection.Ascend(x.pausedGroups, pausedGroup{tenant: t}, func(g pausedGroup) bool {
@@ -117,7 +115,7 @@ func (x *dueIndex) forgetPausedGroups(t *tenant) {
 	}
 }
 
-// setPaused moves a queue between what is served and what is held.
+// setPaused pauses or resumes a queue, and moves its due count to the matching total.
 func (x *dueIndex) setPaused(q *queue, on bool) {
 	if q.row == nil {
 		q.paused = on

@@ -7,8 +7,10 @@ import (
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
-// finishClaim ends a claim on an entry as its worker, or its absence, says. at is
-// when the attempt ended.
+// This file decides what follows a claim: removal, a retry, a dead letter, the next occurrence or a rerun.
+
+// finishClaim applies the outcome of a claim that was released or has expired. at is when the attempt
+// ended.
 func (s *State) finishClaim(ref permitRef, outcome Outcome, hit bool, at Wall) {
 	e := s.due.claimed(ref)
 	if outcome == OutcomeDone && e.dedupe {
@@ -49,7 +51,7 @@ func (s *State) finishClaim(ref permitRef, outcome Outcome, hit bool, at Wall) {
 	}
 }
 
-// retry queues an entry whose attempt failed at that time, or buries it.
+// retry queues an entry whose attempt failed at that time, or dead-letters it.
 func (s *State) retry(e *dueEntry, outcome Outcome, at Wall) {
 	if outcome == OutcomeDead || e.attempts >= e.maxAttempts {
 		s.deadLetter(e, at)
@@ -58,7 +60,7 @@ func (s *State) retry(e *dueEntry, outcome Outcome, at Wall) {
 	s.due.queueAgain(e, at.Add(backoff(e.retry, e.key, e.attempts)))
 }
 
-// freeReturns is how often an entry may be given back unstarted.
+// freeReturns is how many NOT_STARTED releases use no attempt. Later ones count as failures.
 const freeReturns = 3
 
 func (x *dueIndex) queueAgain(e *dueEntry, due Wall) {
@@ -66,9 +68,8 @@ func (x *dueIndex) queueAgain(e *dueEntry, due Wall) {
 	x.enqueue(e)
 }
 
-// backoff is how long an entry waits after its n-th attempt failed: base·2^(n-1),
-// at most max, half of it fixed and half by a hash ("equal jitter"), so that
-// what failed together does not return together.
+// backoff returns the delay after an entry's n-th failed attempt: base·2^(n-1), capped at max. Half is
+// fixed and half comes from a hash ("equal jitter"), so entries that fail together do not retry together.
 func backoff(r *RetryPolicy, key string, n int32) time.Duration {
 	d := r.Max
 	if shift := n - 1; shift < 40 && r.Base<<shift>>shift == r.Base {
@@ -93,44 +94,40 @@ func (x *dueIndex) recur(e *dueEntry, hit bool, at Wall) {
 	x.queueAgain(e, due)
 }
 
-// recurrence is how an entry comes back: on a fixed grid (every), or a fixed
-// delay after each report (cadence). A value in a row is never changed, only
-// replaced.
+// recurrence is how an entry repeats: at fixed boundaries (every), or after a delay from each outcome
+// (cadence). It is immutable once stored in a row.
 type recurrence struct {
 	every   time.Duration
 	cadence *CadencePolicy
 
-	// behind counts the boundaries of the grid that are still to be caught up,
-	// the present one included; the grid goes on at resume then. It is 0 while
-	// nothing is caught up.
+	// behind counts the boundaries left to catch up on, including the current one, and is 0 outside a
+	// catch-up. Afterwards the schedule continues at resume.
 	behind int32
 	resume Wall
-	// misses counts the reports without a hit since the last one.
+	// misses counts the consecutive outcomes without a hit.
 	misses int32
 }
 
-// catchUp is how many missed boundaries are delivered; older ones go first, the
-// rest is skipped and counted.
+// catchUp is how many missed boundaries are delivered, oldest first. The rest are skipped and counted.
 const catchUp = 64
 
-// measure looks at how far a grid is behind as its boundary is claimed, and
-// returns how many boundaries are skipped for good. Only a claim with no
-// catch-up in progress measures.
+// measure starts a catch-up if later boundaries have passed by the time this one is claimed, and returns
+// how many are skipped permanently. It does nothing during a catch-up.
 func (r recurrence) measure(boundary, now Wall) (next recurrence, skipped int64) {
 	if r.every == 0 || r.behind > 0 {
 		return r, 0
 	}
 	missed := int64(max(now.Sub(boundary), 0)/r.every) + 1
 	if missed == 1 {
-		return r, 0 // a retry of this boundary looks again
+		return r, 0 // a retry of this boundary measures again
 	}
 	r.resume = boundary + Wall(missed)*Wall(r.every)
 	r.behind = int32(min(missed, catchUp))
 	return r, missed - int64(r.behind)
 }
 
-// following returns the recurrence after the occurrence at boundary has ended, and
-// when the next one is due. hit and at say how the report was and when.
+// following returns the recurrence and the next due time after the occurrence at boundary has ended. hit
+// and at are that occurrence's result and end time.
 func (r recurrence) following(boundary Wall, hit bool, at Wall) (next recurrence, due Wall) {
 	if r.cadence != nil {
 		r.misses++
@@ -146,8 +143,7 @@ func (r recurrence) following(boundary Wall, hit bool, at Wall) (next recurrence
 	return r, boundary.Add(r.every)
 }
 
-// cadenceDelay is base after a hit, and base·factor^n after the n-th miss in a row, at
-// most max.
+// cadenceDelay returns base after a hit and base·factor^n after n consecutive misses, capped at max.
 func cadenceDelay(c *CadencePolicy, misses int32) time.Duration {
 	d := c.Base
 	for range misses {

@@ -7,24 +7,23 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// poll is a NextDue that is being served: room for due entries of this very
-// entry.
+// poll is a NextDue being served. It exists only during its log entry.
 type poll struct {
 	op     *NextDue
 	pool   *pool
 	result *NextDueResult
-	tenant *tenant // whose entries alone it claims, or nil
-	lanes  []bool  // by rank: the lanes asked for
-	left   []int64 // by rank: permits that the call's own limits leave
+	tenant *tenant // the only tenant to claim from, or nil for all
+	lanes  []bool  // by rank: the requested lanes
+	left   []int64 // by rank: permits left under the call's lane limits
 	tokens []Token
-	got    map[*flow]int64 // permits, for lanes with a cycle limit
-	cycled []*flow         // those that had their cycle
-	// lastBatch is the number of the last batch that it was given.
+	got    map[*flow]int64 // permits granted, in lanes with a cycle limit
+	cycled []*flow         // flows that reached the cycle limit
+	// lastBatch is the number of the last batch granted to it.
 	lastBatch int32
 }
 
-// preparePoll prepares a NextDue for dispatch. It returns nil when the answer needs
-// none: an error or a replay.
+// preparePoll prepares a NextDue for dispatch. The poll is nil if the result is already final: an error, a
+// replay or a refusal.
 func (s *State) preparePoll(op *NextDue) (*poll, *NextDueResult) {
 	res := &NextDueResult{op: op}
 	p := s.pools.byName(op.Pool)
@@ -53,26 +52,26 @@ func (s *State) preparePoll(op *NextDue) (*poll, *NextDueResult) {
 	return q, res
 }
 
-// highest returns the highest lane that the poll asks for.
+// highest returns the highest lane that the poll requests.
 func (q *poll) highest() *lane { return q.pool.lanes[slices.Index(q.lanes, true)] }
 
-// lanesNamed returns, by rank, which lanes are among the names; none means all.
+// lanesNamed returns, by rank, which lanes are named. An empty list selects all.
 func (p *pool) lanesNamed(names []string) ([]bool, *Error) {
-	asked := make([]bool, len(p.lanes))
+	requested := make([]bool, len(p.lanes))
 	for _, l := range p.lanes {
-		asked[l.rank] = len(names) == 0
+		requested[l.rank] = len(names) == 0
 	}
 	for _, name := range names {
 		l := p.lane(name)
 		if l == nil {
 			return nil, unknownLane(p.name, "lanes", name)
 		}
-		asked[l.rank] = true
+		requested[l.rank] = true
 	}
-	return asked, nil
+	return requested, nil
 }
 
-// laneLimits returns, by rank, the most permits that a call takes of each lane.
+// laneLimits returns, by rank, the maximum number of permits that a call takes from each lane.
 func (p *pool) laneLimits(named map[string]int64) ([]int64, *Error) {
 	most := make([]int64, len(p.lanes))
 	for _, l := range p.lanes {
@@ -88,8 +87,8 @@ func (p *pool) laneLimits(named map[string]int64) ([]int64, *Error) {
 	return most, nil
 }
 
-// replayPoll answers a poll whose request id claimed entries before with those
-// of its claims that still live.
+// replayPoll reports whether the poll's request ID has already claimed entries. If so, it sets the result
+// to the claims that are still live, or to an error if the request differs.
 func (s *State) replayPoll(q *poll) bool {
 	seen, err := q.pool.request("", q.op.RequestID, q.op.digest(), s.t)
 	if err != nil {
@@ -128,21 +127,21 @@ func (s *State) claimOf(ref permitRef, e *dueEntry) Claim {
 	}
 }
 
-// wants says whether the poll still has room for an entry of the lane.
+// wants reports whether the poll has room for an entry of the lane.
 func (q *poll) wants(l *lane) bool {
 	return !q.full() && q.lanes[l.rank] && q.left[l.rank] > 0 && (q.op.Batch || !l.batch.Only)
 }
 
-// takes says whether the poll still has room for an entry of the demand.
+// takes reports whether the poll accepts another entry of the flow.
 func (q *poll) takes(f *flow) bool {
 	return q.wants(f.lane) && q.mayServe(f.tenant) && !q.capped(f)
 }
 
-// mayServe says whether the poll asks for work of that tenant.
+// mayServe reports whether the poll requests the tenant's work.
 func (q *poll) mayServe(t *tenant) bool { return q.tenant == nil || q.tenant == t }
 
-// first returns the first demand in the order that the poll asks for. Where it
-// asks for one tenant alone, that is wherever the tenant stands.
+// first returns the fair-queue position that the poll would serve next: the front or, for a single-tenant
+// poll, that tenant's position.
 func (q *poll) first(tr *track, k classKind) (position, bool) {
 	if q.tenant == nil {
 		return tr.classes[k].Front(fromEntries)
@@ -158,19 +157,19 @@ func (q *poll) first(tr *track, k classKind) (position, bool) {
 
 func (q *poll) full() bool { return len(q.result.Claims) >= q.op.MaxItems }
 
-// capped says whether the demand has had its cycle in this call.
+// capped reports whether the flow has reached its cycle limit in this call.
 func (q *poll) capped(f *flow) bool {
 	return f.lane.cycleLimit > 0 && q.got[f] >= f.lane.cycleLimit
 }
 
-// count counts a permit that the poll is given.
+// count charges a granted permit to the poll's lane and cycle limits.
 func (q *poll) count(f *flow) {
 	q.left[f.lane.rank]--
 	if f.lane.cycleLimit > 0 {
 		if q.got == nil {
 			q.got = map[*flow]int64{}
 		}
-		for own := range f.tenant.flowsIn(f.lane) { // its tracks share the cycle
+		for own := range f.tenant.flowsIn(f.lane) { // a tenant's tracks share one cycle limit
 			if q.got[own]++; q.capped(own) {
 				q.cycled = append(q.cycled, own)
 			}
@@ -178,10 +177,10 @@ func (q *poll) count(f *flow) {
 	}
 }
 
-// usualClaims is for how many claims room is made at once.
+// usualClaims is the initial capacity for a poll's claims.
 const usualClaims = 16
 
-// take books a claim to the poll.
+// take adds a claim to the poll's result.
 func (q *poll) take(c Claim) {
 	if q.tokens == nil {
 		room := min(q.op.MaxItems, usualClaims)
@@ -191,8 +190,8 @@ func (q *poll) take(c Claim) {
 	q.result.Claims = append(q.result.Claims, c)
 }
 
-// finishPoll closes the poll after dispatch, when all are seated. It notes for the
-// shedding who still waits and had its cycle.
+// finishPoll completes a poll after dispatch, once all flows are requeued. It records the request ID and,
+// for the shedding report, the queued flows that reached their cycle limit.
 func (s *State) finishPoll(q *poll) {
 	q.result.full = q.full()
 	for _, f := range q.cycled {
@@ -205,5 +204,5 @@ func (s *State) finishPoll(q *poll) {
 	}
 }
 
-// claimNonce keeps the tokens of one call's claims apart from each other.
+// claimNonce derives a distinct nonce for each claim of one call.
 func claimNonce(nonce uint64, i int) uint64 { return nonce + uint64(i)*0x9e3779b97f4a7c15 }

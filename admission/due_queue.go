@@ -2,46 +2,44 @@ package admission
 
 import "github.com/admitd/admit/admission/internal/collection"
 
-// queue is the entries of one group in a route. They stand in State.line by their
-// place in line: the first due time, then the order of arrival. Those that wait
-// for a retry stand in State.delayed by when they come due again and return to
-// their old place then.
+// queue holds the entries of one group in a route. They are in dueIndex.queued, ordered by first due time
+// and then by arrival. Entries that wait for a retry are in dueIndex.delayed, ordered by retry time, and
+// regain their original position when it comes.
 //
-// A queue whose head is due is ready. Time makes queues ready, not entries: a
-// blast of a million entries becomes ready in one step and can't stand in front of
-// the single entry that is due next. How many of a ready queue's entries are due
-// is counted up afterwards, a bounded number in each log entry.
+// A queue is ready if its head is due, and dormant otherwise. Whole queues become ready, not single
+// entries, so a burst of a million entries takes one step and cannot delay the next due entry. A ready
+// queue's due entries are counted afterwards, a bounded number per log entry.
 type queue struct {
 	route *route
 	group string
-	// paused says that its group is: it comes due as ever, but is not served.
+	// paused means that its group is paused: it still becomes ready, but is not served.
 	paused bool
-	num    uint64    // only of this process: keys of the indexes
+	num    uint64    // index key, local to this process
 	row    *queueRow // nil unless ready
-	// queued counts the entries in line and delayed, retries the latter.
+	// queued counts all its entries, and retries the delayed ones among them.
 	queued, retries int64
-	// counted counts those in line up to row.ripe.
+	// counted is the number of entries counted as due: those up to row.countedTo.
 	counted int64
-	// timer is its key in lane.dormant or lane.ripening while it is in one.
+	// timer is its key in lane.dormant or lane.counting, or zero if it is in neither.
 	timer queueDue
-	// head is the place of its head while it is ready.
+	// head is the position of its first entry while it is ready.
 	head place
-	// at is its index in route.ready or demand.parked while it is ready, sibling that in
-	// State.grouped.
+	// at is its index in route.ready or flow.pausedQueues while it is ready. sibling is its index in
+	// dueIndex.grouped.
 	at, sibling int
 }
 
-// queueRow is what is replicated of a ready queue.
+// queueRow is the replicated state of a ready queue.
 type queueRow struct {
 	version uint32
 	*queue
-	// turn is its route's place in the ring, 0 if another queue keeps it.
+	// turn is its route's position in the ring, or 0 if this queue does not store it.
 	turn uint64
-	// countedTo is the place in line up to which entries are counted as due.
+	// countedTo is the position up to which entries are counted as due.
 	countedTo place
 }
 
-// queueItem keys a ready queue in State.dueQueues.
+// queueItem keys a ready queue in dueIndex.dueQueues.
 type queueItem struct {
 	tenant uint64
 	row    *queueRow
@@ -63,10 +61,10 @@ func queueLess(a, b queueItem) bool {
 	return a.row.group < b.row.group
 }
 
-// entryTree is queued entries by queue and place.
+// entryTree orders queued entries by queue and position.
 type entryTree = collection.Tree[queueKey]
 
-// queueKey is an entry's key in State.line or State.delayed.
+// queueKey is an entry's key in dueIndex.queued or dueIndex.delayed.
 type queueKey struct {
 	queue uint64
 	at    place
@@ -80,7 +78,7 @@ func queueKeyLess(a, b queueKey) bool {
 	return a.at.compare(b.at) < 0
 }
 
-// queueName finds a queue by its names.
+// queueName identifies a queue.
 type queueName struct {
 	flow  *flow
 	route string
@@ -89,8 +87,7 @@ type queueName struct {
 
 func (q *queue) name() queueName { return queueName{q.route.flow, q.route.name, q.group} }
 
-// queueOf returns the queue of those names, made on first use and dropped with its
-// last entry.
+// queueOf returns the named queue, creating it on first use. A queue is dropped with its last entry.
 func (x *dueIndex) queueOf(key queueName) *queue {
 	r := x.routeOf(key.flow, key.route)
 	q := r.ungrouped
@@ -111,7 +108,7 @@ func (x *dueIndex) queueOf(key queueName) *queue {
 	return q
 }
 
-// dropQueue forgets a queue that has no entry, and its route with its last queue.
+// dropQueue removes an empty queue, and its route if that has no other queue.
 func (x *dueIndex) dropQueue(q *queue) {
 	if q.group == "" {
 		q.route.ungrouped = nil
@@ -123,12 +120,12 @@ func (x *dueIndex) dropQueue(q *queue) {
 	}
 }
 
-// firstIn returns the first entry of the queue in line or delayed.
+// firstIn returns the queue's first entry in tree.
 func (q *queue) firstIn(tree entryTree) (queueKey, bool) {
 	return q.firstAfter(tree, place{first: beginning})
 }
 
-// firstAfter returns the first entry of the queue at or after a place.
+// firstAfter returns the queue's first entry in tree at or after a position.
 func (q *queue) firstAfter(tree entryTree, at place) (found queueKey, ok bool) {
 	collection.Ascend(tree, queueKey{queue: q.num, at: at}, func(s queueKey) bool {
 		found, ok = s, s.queue == q.num
@@ -137,7 +134,7 @@ func (q *queue) firstAfter(tree entryTree, at place) (found queueKey, ok bool) {
 	return found, ok
 }
 
-// firstQueued returns the first entry of the queue in line.
+// firstQueued returns the queue's first entry that is not delayed.
 func (x *dueIndex) firstQueued(q *queue) (queueKey, bool) {
 	if q.queued == q.retries {
 		return queueKey{}, false
@@ -145,7 +142,7 @@ func (x *dueIndex) firstQueued(q *queue) (queueKey, bool) {
 	return q.firstIn(x.queued)
 }
 
-// firstRetry returns the first entry of the queue in delayed.
+// firstRetry returns the queue's first delayed entry.
 func (x *dueIndex) firstRetry(q *queue) (queueKey, bool) {
 	if q.retries == 0 {
 		return queueKey{}, false
@@ -153,9 +150,8 @@ func (x *dueIndex) firstRetry(q *queue) (queueKey, bool) {
 	return q.firstIn(x.delayed)
 }
 
-// enqueue puts a queued entry into its queue. A retry waits until it is promoted,
-// though it be due: so the order in which queues become ready depends on when
-// that is, not on when it was found out.
+// enqueue adds an entry to its queue. A retry stays delayed until it is promoted, even if it is already
+// due, so queues become ready in order of due time, regardless of when a failure was noticed.
 func (x *dueIndex) enqueue(e *dueEntry) {
 	e.queue = x.queueOf(e.queue.name())
 	e.delayed = e.due > e.first
@@ -163,7 +159,7 @@ func (x *dueIndex) enqueue(e *dueEntry) {
 	x.refresh(e.queue)
 }
 
-// link puts a queued entry into line or delayed.
+// link inserts an entry into dueIndex.queued or dueIndex.delayed.
 func (x *dueIndex) link(e *dueEntry) {
 	q := e.queue
 	q.queued++
@@ -179,7 +175,7 @@ func (x *dueIndex) link(e *dueEntry) {
 	}
 }
 
-// dequeue takes a queued entry out of its queue.
+// dequeue removes an entry from its queue, and drops the queue if that empties it.
 func (x *dueIndex) dequeue(e *dueEntry) {
 	q := e.queue
 	x.unlink(e)
@@ -189,7 +185,7 @@ func (x *dueIndex) dequeue(e *dueEntry) {
 	}
 }
 
-// unlink takes the entry out of line or delayed.
+// unlink reverses link.
 func (x *dueIndex) unlink(e *dueEntry) {
 	q := e.queue
 	q.queued--
@@ -205,7 +201,7 @@ func (x *dueIndex) unlink(e *dueEntry) {
 	}
 }
 
-// countDue keeps the counts of due entries.
+// countDue adds n to the due counts of the queue, its flow and its lane.
 func (x *dueIndex) countDue(q *queue, n int64) {
 	q.counted += n
 	f := q.route.flow

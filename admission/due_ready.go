@@ -2,10 +2,12 @@ package admission
 
 import "github.com/admitd/admit/admission/internal/collection"
 
-// queuesDue is queues by when they next have something due.
+// This file promotes due work as time passes: it makes dormant queues ready and counts their due entries.
+
+// queuesDue orders queues by their next due time.
 type queuesDue = collection.Tree[queueDue]
 
-// queueDue is a queue's key in lane.dormant or lane.ripening.
+// queueDue is a queue's key in lane.dormant or lane.counting.
 type queueDue struct {
 	at    place
 	queue *queue
@@ -13,38 +15,38 @@ type queueDue struct {
 
 func queueDueLess(a, b queueDue) bool { return a.at.compare(b.at) < 0 }
 
-// refresh keeps all that depends on the queue's entries true after they changed.
+// refresh updates the queue's readiness, head and timer after its entries changed.
 func (x *dueIndex) refresh(q *queue) {
-	inLine, ok := x.firstQueued(q)
-	if q.row != nil && (!ok || inLine.at.first > x.w) {
+	first, ok := x.firstQueued(q)
+	if q.row != nil && (!ok || first.at.first > x.w) {
 		x.unready(q)
 		return
 	}
-	x.placeBy(q, inLine, ok)
+	x.placeBy(q, first, ok)
 }
 
-// place keeps the queue's head and its key among the dormant or ripening true.
+// place updates the queue's head and timer.
 func (x *dueIndex) place(q *queue) {
-	inLine, ok := x.firstQueued(q)
-	x.placeBy(q, inLine, ok)
+	first, ok := x.firstQueued(q)
+	x.placeBy(q, first, ok)
 }
 
-func (x *dueIndex) placeBy(q *queue, inLine queueKey, ok bool) {
+func (x *dueIndex) placeBy(q *queue, first queueKey, ok bool) {
 	if q.row == nil {
-		x.setTimer(q, x.headDue(q, inLine, ok))
+		x.setTimer(q, x.headDue(q, first, ok))
 		return
 	}
-	x.movedHead(q, inLine.at)
+	x.movedHead(q, first.at)
 	x.setTimer(q, x.nextUncounted(q))
 }
 
 // headDue returns when the dormant queue's first entry comes due.
-func (x *dueIndex) headDue(q *queue, inLine queueKey, anyInLine bool) queueDue {
-	if d, ok := x.firstRetry(q); ok && (!anyInLine || d.at.compare(inLine.at) < 0) {
+func (x *dueIndex) headDue(q *queue, first queueKey, anyQueued bool) queueDue {
+	if d, ok := x.firstRetry(q); ok && (!anyQueued || d.at.compare(first.at) < 0) {
 		return queueDue{d.at, q}
 	}
-	if anyInLine {
-		return queueDue{inLine.at, q}
+	if anyQueued {
+		return queueDue{first.at, q}
 	}
 	return queueDue{}
 }
@@ -56,11 +58,11 @@ func (x *dueIndex) nextUncounted(q *queue) queueDue {
 	}
 	after := q.row.countedTo
 	after.seq++
-	inLine, ok := q.firstAfter(x.queued, after)
-	return x.headDue(q, inLine, ok)
+	first, ok := q.firstAfter(x.queued, after)
+	return x.headDue(q, first, ok)
 }
 
-// setTimer keeps the queue's key among the dormant or ripening true.
+// setTimer moves the queue's key in lane.dormant or lane.counting. A zero key removes it.
 func (x *dueIndex) setTimer(q *queue, at queueDue) {
 	if q.timer == at {
 		return
@@ -78,7 +80,7 @@ func (x *dueIndex) setTimer(q *queue, at queueDue) {
 	}
 }
 
-// unready takes the queue out of service; it goes dormant if it has entries.
+// unready takes the queue out of service. It becomes dormant if it has entries.
 func (x *dueIndex) unready(q *queue) {
 	x.setTimer(q, queueDue{})
 	x.countDue(q, -q.counted)
@@ -100,16 +102,15 @@ func (x *dueIndex) writeQueue(q *queue) *queueRow {
 	return q.row
 }
 
-// promoteBudget bounds the work of one log entry on what comes due; the next goes
-// on. An entry that is only counted costs 1. A queue that becomes ready, or of
-// which more is counted, and a retry that returns to its place cost moveCost.
+// promoteBudget bounds the promotion work of one log entry; the rest carries over. Counting an entry costs
+// 1. Making a queue ready, resuming its count or moving a retry back to its position costs moveCost.
 const (
 	promoteBudget = 25_000
 	moveCost      = 100
 )
 
-// promoteAll promotes what has come due. Where that is more than one log entry may
-// do, every pool is the first one in turn.
+// promoteAll promotes due work in all pools. The first pool rotates with the log index, so none starves
+// when the budget runs out.
 func (s *State) promoteAll() {
 	budget := promoteBudget
 	n := len(s.pools.list)
@@ -120,9 +121,8 @@ func (s *State) promoteAll() {
 	}
 }
 
-// promote makes the lane's queues ready whose head is due, oldest first, and goes
-// on counting the due entries of those that are. It returns the budget that is
-// left.
+// promote makes the lane's dormant queues ready if their head is due, oldest first, and then continues
+// counting in the ready ones. It returns the remaining budget.
 func (x *dueIndex) promote(l *lane, budget int) int {
 	for ; budget > 0; budget -= moveCost {
 		next, ok := l.dormant.Min()
@@ -154,14 +154,13 @@ func (x *dueIndex) ready(q *queue) {
 	q.head = first.at
 	x.dueQueues.Set(q.row.item())
 	x.offer(q)
-	x.countUp(q, moveCost) // a short queue is done with at one go
+	x.countUp(q, moveCost) // count a short queue in one step
 	x.setTimer(q, x.nextUncounted(q))
 	x.fair.markDirty(q.route.flow)
 }
 
-// countMore counts a ready queue's entries that have come due, as far as the budget
-// goes, and returns what is left of it. Those that waited for a retry return to
-// their place in line first.
+// countMore moves a ready queue's due retries back to their positions, and then counts its due entries
+// within the budget. It returns the remaining budget.
 func (x *dueIndex) countMore(q *queue, budget int) int {
 	for ; budget > 0; budget -= moveCost {
 		back, ok := x.firstRetry(q)
@@ -175,8 +174,7 @@ func (x *dueIndex) countMore(q *queue, budget int) int {
 	return budget
 }
 
-// countUp counts up to most further entries of a ready queue as due, and returns
-// how many it did.
+// countUp counts more entries of a ready queue as due, no more than most, and returns how many.
 func (x *dueIndex) countUp(q *queue, most int) int {
 	counted, at := 0, q.row.countedTo
 	collection.Ascend(x.queued, queueKey{queue: q.num, at: place{at.first, at.seq + 1}}, func(next queueKey) bool {
@@ -194,7 +192,7 @@ func (x *dueIndex) countUp(q *queue, most int) int {
 	return counted
 }
 
-// rejoin moves an entry whose retry has come due from delayed into line.
+// rejoin moves an entry whose retry is due from dueIndex.delayed to dueIndex.queued.
 func (x *dueIndex) rejoin(e *dueEntry) {
 	x.unlink(e)
 	e = x.writeEntry(e)
@@ -202,11 +200,10 @@ func (x *dueIndex) rejoin(e *dueEntry) {
 	x.link(e)
 }
 
-// In a lane whose batches linger, a tenant's entries are no demand until there are
-// enough of them for a whole batch, or the oldest has been due for that long. They
-// have no seat until then, and a place in pool.lingering instead.
+// In a lane with batch.linger, a flow's entries are not demand until they fill a batch or the oldest has
+// been due for the linger time. Until then the flow is in pool.lingering instead of the fair queue.
 
-// lingerEnd is a demand's place in pool.lingering.
+// lingerEnd is a flow's key in pool.lingering.
 type lingerEnd struct {
 	at   Wall
 	flow *flow
@@ -219,10 +216,10 @@ func lingerEndLess(a, b lingerEnd) bool {
 	return flowLess(a.flow, b.flow)
 }
 
-// lingers says whether the demand's entries wait for more of them.
+// lingers reports whether the flow's entries are waiting for a batch to fill.
 func (f *flow) lingers() bool { return f.row.lingers != 0 }
 
-// relinger decides anew until when the demand's entries wait for more of them.
+// relinger recomputes when the flow stops lingering.
 func (s *scheduler) relinger(f *flow) {
 	until := Wall(0)
 	if rules := f.lane.batch; rules.Linger > 0 && f.due < rules.Size && !f.ring.empty() {
@@ -234,7 +231,7 @@ func (s *scheduler) relinger(f *flow) {
 	s.setLinger(f, until)
 }
 
-// setLinger keeps pool.lingering true; 0 takes the demand out.
+// setLinger updates the flow's key in pool.lingering. An until of 0 removes it.
 func (s *scheduler) setLinger(f *flow, until Wall) {
 	if until == f.row.lingers {
 		return
@@ -249,7 +246,7 @@ func (s *scheduler) setLinger(f *flow, until Wall) {
 	}
 }
 
-// endLingering marks the demands that have waited long enough for more.
+// endLingering marks the flows whose linger time has passed as dirty.
 func (s *scheduler) endLingering(p *pool) {
 	for range wakeLimit {
 		next, ok := p.lingering.Min()

@@ -7,30 +7,28 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
-// A route is a tenant's sub-queue in a lane: those that have something due take
-// turns in their demand's ring. Its entries stand in a queue for each group, so
-// that a group can be paused by itself; among the queues that may be served the
-// one whose head has the earliest place goes first, as if there were but one.
+// A route is a sub-queue of a flow. Routes with due entries are served round-robin from the flow's ring. A
+// route has one queue per group, so that a group can be paused alone. It serves the earliest head among its
+// ready queues, as if they were merged.
 type route struct {
 	flow *flow
 	name string
-	// queues counts those that it has; ungrouped is that of entries without a group.
+	// queues counts its queues. ungrouped is the one for entries without a group.
 	queues    int
 	ungrouped *queue
-	// ready is a heap of those that may be served, by their heads.
+	// ready holds the ready queues that are not paused, ordered by head.
 	ready collection.Heap[*queue]
-	// turns is the ready queue whose row keeps the route's turn, nil while the
-	// route is in no ring.
+	// turns is the ready queue whose row stores the route's turn, or nil if the route is not in the ring.
 	turns *queue
 	// next and prev link the ring.
 	next, prev *route
-	// head is the place of its first head while it is in the ring, and top its index
-	// in demand.heads.
+	// head is the position of its earliest entry and top is its index in flow.heads, while it is in the
+	// ring.
 	head place
 	top  int
 }
 
-// place is a place in line: earlier first due times first, then arrival.
+// place is a queue position, ordered by first due time and then by arrival.
 type place struct {
 	first Wall
 	seq   uint64
@@ -46,14 +44,13 @@ func (p place) compare(q place) int {
 // beginning is before every wall time.
 const beginning = Wall(math.MinInt64)
 
-// routeKey finds a route by name.
+// routeKey is a route's key in dueIndex.routes.
 type routeKey struct {
 	flow *flow
 	name string
 }
 
-// routeOf returns the demand's route of that name, made on first use and dropped
-// with its last queue.
+// routeOf returns the flow's named route, creating it on first use. A route is dropped with its last queue.
 func (x *dueIndex) routeOf(f *flow, name string) *route {
 	key := routeKey{f, name}
 	r := x.routes.Get(key)
@@ -64,8 +61,7 @@ func (x *dueIndex) routeOf(f *flow, name string) *route {
 	return r
 }
 
-// offer lets a ready queue be served; one of a paused group only shows that it
-// could be.
+// offer makes a ready queue available for dispatch. A paused one is only listed in flow.pausedQueues.
 func (x *dueIndex) offer(q *queue) {
 	r := q.route
 	if q.paused {
@@ -84,7 +80,7 @@ func (x *dueIndex) offer(q *queue) {
 	x.setHead(r)
 }
 
-// retract takes back an offer. The last one takes the route out of the ring.
+// retract reverses offer. A route leaves the ring with its last ready queue.
 func (x *dueIndex) retract(q *queue) {
 	r := q.route
 	if q.paused {
@@ -98,8 +94,8 @@ func (x *dueIndex) retract(q *queue) {
 	x.setHead(r)
 }
 
-// passTurn has another queue keep the route's turn, or takes the route out of the
-// ring if there is none.
+// passTurn moves the route's turn to another ready queue, or removes the route from the ring if it has
+// none.
 func (x *dueIndex) passTurn(r *route) {
 	was := x.writeQueue(r.turns)
 	if len(r.ready) == 0 {
@@ -112,7 +108,7 @@ func (x *dueIndex) passTurn(r *route) {
 	was.turn = 0
 }
 
-// rotate sends the ring's head to its end.
+// rotate moves a route to the back of the ring.
 func (x *dueIndex) rotate(r *route) {
 	x.seq++
 	x.writeQueue(r.turns).turn = x.seq
@@ -120,13 +116,13 @@ func (x *dueIndex) rotate(r *route) {
 	r.flow.ring.pushBack(r)
 }
 
-// movedHead keeps an offer true after the queue's head became another.
+// movedHead updates the heaps and totals after a ready queue's head changed.
 func (x *dueIndex) movedHead(q *queue, to place) {
 	if q.head == to {
 		return
 	}
 	q.head = to
-	if f := q.route.flow; f.lane.pool.weighsEntries() { // its seat depends on its first entry
+	if f := q.route.flow; f.lane.pool.weighsEntries() { // its queue state depends on its first entry
 		x.fair.markDirty(f)
 	}
 	if f := q.route.flow; q.paused {
@@ -138,7 +134,7 @@ func (x *dueIndex) movedHead(q *queue, to place) {
 	x.setHead(q.route)
 }
 
-// setHead keeps the route's place among the heads of its demand true.
+// setHead updates the route's position in flow.heads.
 func (x *dueIndex) setHead(r *route) {
 	f, was := r.flow, r.head
 	in := r.top < len(f.heads) && f.heads[r.top] == r
@@ -165,8 +161,7 @@ func (q *queue) SetIndex(index int)   { q.at = index }
 func (r *route) Before(o *route) bool { return r.head.compare(o.head) < 0 }
 func (r *route) SetIndex(index int)   { r.top = index }
 
-// ring is a demand's ready routes, which take turns: a circular list through the
-// routes themselves.
+// ring is a flow's ready routes in round-robin order, as an intrusive circular list.
 type ring struct{ front *route }
 
 func (g *ring) empty() bool { return g.front == nil }

@@ -6,7 +6,9 @@ import (
 	"github.com/admitd/admit/admission/internal/idempotency"
 )
 
-// schedule upserts entries, each on its own.
+// This file applies Schedule and Unschedule, which add, replace and remove due entries.
+
+// schedule upserts entries. Each succeeds or fails independently.
 func (s *State) schedule(op *Schedule) *ScheduleResult {
 	p := s.pools.open(op.Pool)
 	if p == nil {
@@ -75,7 +77,8 @@ func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence
 	s.due.enqueue(e)
 }
 
-// newEntry resolves a spec. Lane and retry are those of this moment for good.
+// newEntry builds an entry from a spec. Its lane and retry policy are fixed now; later policies do not
+// change them.
 func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall) *dueEntry {
 	p := f.tenant.pool
 	attempts := spec.MaxAttempts
@@ -101,7 +104,7 @@ func (spec *EntrySpec) due(now Wall) Wall {
 	return spec.DueAt
 }
 
-// given is the due time or the delay as it was given.
+// given returns the due time or the delay as the caller sent it.
 func (spec *EntrySpec) given() int64 {
 	if spec.Relative {
 		return int64(spec.DueIn)
@@ -109,14 +112,14 @@ func (spec *EntrySpec) given() int64 {
 	return int64(spec.DueAt)
 }
 
-// sameAs says whether the spec is what the entry was last scheduled with.
+// sameAs reports whether the entry was last scheduled with this spec.
 func (e *dueEntry) sameAs(spec *EntrySpec) bool {
 	return e.category == spec.Category && e.queue.route.name == spec.Route && e.queue.group == spec.Group && e.dedupe == spec.Dedupe &&
 		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && e.givenAttempts == spec.MaxAttempts &&
 		e.terms() == spec.terms()
 }
 
-// recurrenceFor resolves how the entry is to come back, nil if it is not.
+// recurrenceFor returns the spec's recurrence, or nil if it does not recur.
 func (t *tenant) recurrenceFor(spec *EntrySpec) (*recurrence, *Error) {
 	switch {
 	case spec.Every > 0:
@@ -140,7 +143,7 @@ func (e *dueEntry) sameRecurrence(spec *EntrySpec) bool {
 	return e.recur.every == spec.Every
 }
 
-// entryRefusal says why the tenant may have no further entry in the lane.
+// entryRefusal returns why the tenant cannot add an entry to the lane, or ReasonNone.
 func (s *State) entryRefusal(t *tenant, l *lane) Reason {
 	p := t.pool
 	switch {
@@ -152,7 +155,7 @@ func (s *State) entryRefusal(t *tenant, l *lane) Reason {
 	return ReasonNone
 }
 
-// withdraw takes an entry out of the index. A claim on it lives on as cancelled.
+// withdraw removes an entry in any state. A claim on it stays live, marked as cancelled.
 func (s *State) withdraw(e *dueEntry) (wasClaimed bool) {
 	switch e.state {
 	case entryQueued:
@@ -165,8 +168,7 @@ func (s *State) withdraw(e *dueEntry) (wasClaimed bool) {
 	return wasClaimed
 }
 
-// unschedule removes an entry, whatever its state, and what was redriven of its
-// occurrences; those that are dead stay.
+// unschedule removes an entry in any state, and its redriven occurrences. Dead occurrences stay.
 func (s *State) unschedule(op Unschedule) *UnscheduleResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -224,8 +226,8 @@ func (op *Schedule) digest() uint64 {
 	return max(sum, 1)
 }
 
-// scheduleOnce applies the entries that no earlier call with this request ID got accepted,
-// and replays the status of the others.
+// scheduleOnce applies the entries that no earlier call with this request ID had accepted, and replays the
+// status of the others.
 func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
 	digest, before := op.digest(), ""
 	if r := p.seen.Receipt("", op.RequestID, s.t); r != nil {

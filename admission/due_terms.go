@@ -32,7 +32,7 @@ func (e *dueEntry) terms() terms {
 	return e.extra.terms
 }
 
-// extraOf returns the past of an entry, or an occurrence, that has not failed yet.
+// extraOf returns the extra fields of an entry or occurrence that has not failed yet.
 func extraOf(t terms) *entryExtra {
 	if t == (terms{}) {
 		return nil
@@ -45,7 +45,7 @@ func (e *dueEntry) usage() limit.Usage { return e.terms().usage(e.category) }
 // weighsEntries reports whether entries can differ in the tokens that they take.
 func (p *pool) weighsEntries() bool { return p.costlyEntries > 0 || p.bucketCategories != "" }
 
-// checkTerms returns the status of an entry whose costs cannot be scheduled, if so.
+// checkTerms reports whether the spec's costs can be scheduled. If not, it also returns the entry's result.
 func (f *flow) checkTerms(spec *EntrySpec, now Instant) (_ ScheduledEntry, ok bool) {
 	t := spec.terms()
 	if !t.costly() {
@@ -62,8 +62,8 @@ func (f *flow) checkTerms(spec *EntrySpec, now Instant) (_ ScheduledEntry, ok bo
 	return ScheduledEntry{Status: ScheduleShed, Reason: NeverGrantable}, f.grantable(&u, now)
 }
 
-// deadline returns when the entry becomes a dead letter if it is queued, or 0. A redrive
-// removes it.
+// deadline returns when the entry is dead-lettered if it is still queued, or 0 for never. A redrive removes
+// the deadline.
 func (e *dueEntry) deadline() Wall {
 	switch {
 	case e.extra == nil || e.extra.redriven:
@@ -85,7 +85,7 @@ func entryDeadlineLess(a, b entryDeadline) bool {
 	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.seq, b.seq)) < 0
 }
 
-// indexDeadline enters a queued entry's deadline, if it has one, or removes it.
+// indexDeadline adds a queued entry's deadline, if any, to pool.entryDeadlines, or removes it.
 func (e *dueEntry) indexDeadline(add bool) {
 	if at := e.deadline(); at != 0 && add {
 		e.flow().lane.pool.entryDeadlines.Set(entryDeadline{at, e.seq, e})
@@ -94,11 +94,11 @@ func (e *dueEntry) indexDeadline(add bool) {
 	}
 }
 
-// overdueLimit bounds the entries of a pool that one log entry buries by their deadline, and
-// again those that its polls come across.
+// overdueLimit bounds the overdue entries that one log entry dead-letters in a pool. Its polls may
+// dead-letter as many again.
 const overdueLimit = 1000
 
-// deadLetterOverdue makes dead letters of the entries whose deadline has passed, oldest first.
+// deadLetterOverdue dead-letters the entries whose deadline has passed, oldest first.
 func (s *State) deadLetterOverdue(p *pool) {
 	for range overdueLimit {
 		next, ok := p.entryDeadlines.Min()

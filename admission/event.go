@@ -12,6 +12,8 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
+// This file records admit's own events in a pool's stream. event_stream.go has the stream's API.
+
 // The types of the events that admit itself records.
 const (
 	EventEntryDead       = "admit.entry.dead"
@@ -33,8 +35,8 @@ func (s *State) emit(p *pool, eventType, tenant, key string) {
 	}
 }
 
-// ageStreams reports the pauses that have run out and drops old events. It runs before
-// the entry's operations, which may pause a bucket again or publish a dropped ID.
+// ageStreams reports expired pauses and drops old events. It runs before the log entry's operations, which
+// may pause a bucket again or publish a dropped ID.
 func (s *State) ageStreams() {
 	trims, resumes := trimLimit, resumeLimit
 	for _, p := range s.pools.list {
@@ -61,8 +63,8 @@ func (s *State) streamDeadline(p *pool) Instant {
 	return min(at, p.events.NextPauseEnd())
 }
 
-// emitExpired reports a permit, or one entry of a batch. A sidecar's share is left out:
-// it cannot be renewed, so its expiry is no fault.
+// emitExpired reports the expiry of a permit, or of one part of a batch. It skips token shares: they cannot
+// be renewed, so their expiry is normal.
 func (s *State) emitExpired(ref permitRef) {
 	t := ref.permit.flow.tenant
 	if !t.pool.events.Enabled() || ref.permit.shareAsked > 0 {
@@ -75,13 +77,13 @@ func (s *State) emitExpired(ref permitRef) {
 	s.emit(t.pool, EventPermitExpired, t.id, key)
 }
 
-// The start and end events of a pause or a yield alternate. What is under way when events
-// are enabled is reported as starting then, and what a policy removes as ending.
+// The start and end events of a pause or a yield alternate. One that is in effect when events are enabled
+// is reported as starting then, and one that a policy removes as ending.
 
-// resumeLimit bounds the pauses whose end one log entry reports; the next goes on.
+// resumeLimit bounds the pause ends that one log entry reports. The rest carries over.
 const resumeLimit = 1000
 
-// notePause reports a change of a bucket's pause, if there was one. tenant counts only for a TENANT bucket.
+// notePause emits an event if a bucket's pause changed. tenant is used only for a TENANT bucket.
 func (s *State) notePause(p *pool, tenant string, b *limit.Bucket) {
 	if b.Scope() != ScopeTenant {
 		tenant = ""

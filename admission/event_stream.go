@@ -7,6 +7,9 @@ import (
 	"github.com/admitd/admit/admission/internal/eventlog"
 )
 
+// This file has the operations and reads of a pool's event stream: publishing, reading and consumer
+// offsets.
+
 // Publish appends an application's events in order, except those whose tenant and ID are
 // still retained. Its result is a *PublishResult.
 type Publish struct {
@@ -50,7 +53,7 @@ func (s *State) publish(op *Publish) *PublishResult {
 	return res
 }
 
-// streamOf returns the enabled stream of a pool, which is nil if the name is unknown.
+// streamOf returns a pool's stream, or an error if p is nil or keeps no events.
 func streamOf(p *pool, name string) (*eventlog.Log, *Error) {
 	switch {
 	case p == nil:
@@ -64,7 +67,7 @@ func streamOf(p *pool, name string) (*eventlog.Log, *Error) {
 	return &p.events, nil
 }
 
-// The limits on consumers. Those of the whole pool count only against the first.
+// The limits on consumers. A consumer without a tenant counts only against MaxConsumers.
 const (
 	MaxConsumers          = 1000
 	MaxConsumersPerTenant = 100
@@ -76,7 +79,7 @@ type CommitOffset struct {
 	Consumer Consumer
 }
 
-// DeleteConsumer forgets a consumer. Its result is a *ConsumerResult.
+// DeleteConsumer deletes a consumer. Its result is a *ConsumerResult.
 type DeleteConsumer struct {
 	Pool, Tenant, Name string
 }
@@ -85,7 +88,7 @@ type DeleteConsumer struct {
 type ConsumerResult struct {
 	// Offset is the stored offset after a commit.
 	Offset uint64
-	// Deleted says that a deletion found the consumer.
+	// Deleted reports whether a DeleteConsumer found the consumer.
 	Deleted bool
 	Err     *Error
 }
@@ -149,8 +152,8 @@ func (s *State) EventRange(pool string) (StreamRange, *Error) {
 	return StreamRange{p.num, first, next}, nil
 }
 
-// Events returns up to limit events from an offset on. It fails with EventsExpired or
-// OffsetAhead unless the offset is retained or is the next one.
+// Events returns up to limit events, starting at an offset. It fails with EventsExpired or OffsetAhead
+// unless the offset is retained or is the next one.
 func (s *State) Events(pool string, from uint64, limit int) ([]*Event, *Error) {
 	r, err := s.EventRange(pool)
 	switch {

@@ -7,6 +7,9 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
+// This file finds the feature level that an operation needs, so that callers can keep it out of the log
+// until every node can apply it.
+
 // gatedOp is an operation that needs more than level 1, always or for some fields.
 type gatedOp interface {
 	requiredLevel() (level FeatureLevel, feature string)
@@ -110,8 +113,8 @@ func (*Publish) requiredLevel() (FeatureLevel, string) { return Level2, "Publish
 func (*CommitOffset) requiredLevel() (FeatureLevel, string)   { return Level2, "CommitOffset" }
 func (*DeleteConsumer) requiredLevel() (FeatureLevel, string) { return Level2, "DeleteConsumer" }
 
-// extendedID returns the first identifier in op that is valid only from level 2 on, and
-// its field. Both are empty if there is none.
+// extendedID returns the first identifier in op that needs the extendedIDs rule, and its field. Both are
+// empty if there is none.
 func extendedID(op Op) (field, id string) {
 	check := func(name, value string) {
 		if id == "" && !ident.ValidBasic(value) && ident.Valid(value) {

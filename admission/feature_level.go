@@ -13,9 +13,9 @@ const (
 // LatestLevel returns the highest feature level that this version supports.
 func LatestLevel() FeatureLevel { return Level2 }
 
-// A rule is a change of behaviour that a feature level brings. Code asks for it by name, with
-// FeatureLevel.has. What applies without it is in the legacy_ files, unless that is nothing.
-// docs/upgrade.md describes each rule for operators.
+// A rule is a change of behaviour that a feature level introduces. Code checks it by name, with
+// FeatureLevel.has. The earlier behaviour, if there was any, is in legacy_level1.go. docs/upgrade.md
+// describes each rule for operators.
 type rule uint8
 
 const (
@@ -37,11 +37,11 @@ const (
 	arriveAtBack
 	// evictDespiteTags: a tag keeps no idle tenant counted against limits.tenants.
 	evictDespiteTags
-	// pollsCountByLane: a poll holds back the virtual time only of the lanes that it asks for.
+	// pollsCountByLane: a poll holds back the virtual time only of the lanes that it requests.
 	pollsCountByLane
 	// oldestBreaksTies: a tenant's flows that are queued again after a grant enter oldest first.
 	oldestBreaksTies
-	// blameNewerWaiter: a waiter that is queued behind a newer one of its flow is shed for that one's reason.
+	// blameNewerWaiter: a waiter queued behind a newer one of its flow is shed for that one's reason.
 	blameNewerWaiter
 	// waitersKeepCategory: a waiter remembers its category.
 	waitersKeepCategory
