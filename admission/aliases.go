@@ -40,33 +40,55 @@ func NewNames(names []string) Names { return packed.NewNames(names) }
 
 // A policy and its parts, with the meaning and defaults that the API documents.
 type (
-	Policy         = policy.Policy
-	PoolPolicy     = policy.Pool
-	BucketPolicy   = policy.Bucket
+	// Policy is the configuration of all pools.
+	Policy = policy.Policy
+	// PoolPolicy configures one pool: its slots, buckets, lanes and tenants.
+	PoolPolicy = policy.Pool
+	// BucketPolicy configures a token bucket.
+	BucketPolicy = policy.Bucket
+	// BucketOverride is one tenant's settings for a TENANT bucket.
 	BucketOverride = policy.BucketOverride
-	Scope          = policy.Scope
-	Calendar       = policy.Calendar
-	Window         = policy.Window
-	TokenShare     = policy.TokenShare
-	OnLoss         = policy.OnLoss
-	LanePolicy     = policy.Lane
-	BatchPolicy    = policy.Batch
-	YieldPolicy    = policy.Yield
-	TenantPolicy   = policy.Tenant
+	// Scope is what a limit applies to: a pool, tenant, lane or key.
+	Scope = policy.Scope
+	// Calendar is the window and IANA time zone at whose boundaries a bucket resets.
+	Calendar = policy.Calendar
+	// Window is the length of a calendar window: an hour, day, week or month.
+	Window = policy.Window
+	// TokenShare is how many of a bucket's tokens sidecars may lease, and on what terms.
+	TokenShare = policy.TokenShare
+	// OnLoss is what a sidecar does when it has no tokens and cannot reach the cluster.
+	OnLoss = policy.OnLoss
+	// LanePolicy configures a lane, which is a strict priority class.
+	LanePolicy = policy.Lane
+	// BatchPolicy is how many of one tenant's due entries may share a permit.
+	BatchPolicy = policy.Batch
+	// YieldPolicy is when a lane stops admitting work in favour of higher lanes.
+	YieldPolicy = policy.Yield
+	// TenantPolicy is a tenant's weight and limits.
+	TenantPolicy = policy.Tenant
+	// FairnessPolicy is what tenant weights divide, and whether they cover callers that do not wait.
 	FairnessPolicy = policy.Fairness
-	FairnessUnit   = policy.FairnessUnit
-	RetryPolicy    = policy.Retry
-	CadencePolicy  = policy.Cadence
-	LimitsPolicy   = policy.Limits
-	EventsPolicy   = policy.Events
-	EnvoyRule      = policy.EnvoyRule
-	EnvoyEntry     = policy.EnvoyEntry
-	EnvoyOptions   = policy.EnvoyOptions
+	// FairnessUnit is how the fair queue measures a grant: by count, cost or slot time.
+	FairnessUnit = policy.FairnessUnit
+	// RetryPolicy is the attempt limit and backoff for due entries that fail.
+	RetryPolicy = policy.Retry
+	// CadencePolicy is a named backoff schedule for recurring entries.
+	CadencePolicy = policy.Cadence
+	// LimitsPolicy bounds what a pool holds in memory.
+	LimitsPolicy = policy.Limits
+	// EventsPolicy enables a pool's event stream and bounds its retention.
+	EventsPolicy = policy.Events
+	// EnvoyRule maps Envoy rate limit descriptors to a pool's buckets.
+	EnvoyRule = policy.EnvoyRule
+	// EnvoyEntry matches one entry of an Envoy descriptor.
+	EnvoyEntry = policy.EnvoyEntry
+	// EnvoyOptions are a pool's settings for Envoy, apart from its rules.
+	EnvoyOptions = policy.EnvoyOptions
 	// Violation is one rule that a policy breaks.
 	Violation = policy.Violation
 )
 
-// Absent stands for "not given" in fields where 0 has a meaning.
+// Absent means "not set" in fields where 0 is a valid value.
 const Absent = policy.Absent
 
 // The values of a policy's enumerations.
@@ -102,7 +124,7 @@ const (
 	MaxLanes      = policy.MaxLanes
 	MaxCategories = policy.MaxCategories
 	MaxOverrides  = policy.MaxOverrides
-	MaxTenantRows = policy.MaxTenantRows // of one PutTenants
+	MaxTenantRows = policy.MaxTenantRows // per PutTenants
 	MaxWeight     = policy.MaxWeight
 	MaxAttempts   = policy.MaxAttempts
 	MaxItems      = policy.MaxItems

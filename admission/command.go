@@ -2,65 +2,64 @@ package admission
 
 import "time"
 
-// Entry is one log entry: operations that are decided together at one moment.
-// The core sees nothing of the world but entries; the same entries give the
-// same state, byte for byte.
+// This file defines the engine's input: log entries and their operations. result.go has the output.
+
+// Entry is one log entry: operations that are decided together at one moment. Log entries are the engine's
+// only input, so the same ones produce the same state, byte for byte.
 type Entry struct {
-	// Index is the entry's place in the log, greater than the one before.
+	// Index is its position in the log. It must exceed the previous one.
 	Index uint64
-	// T and W are the moment of the decision. A T below the last one counts as
-	// the last one.
+	// T and W are the cluster and wall time of the decision. A T below the previous one counts as the
+	// previous one.
 	T Instant
 	W Wall
-	// Ops are the operations. None is a tick: time moves on.
+	// Ops are the operations. A log entry without any is a tick, which only advances time.
 	Ops []Op
-	// Boundaries are those that State.MissingBoundaries asked for. They need Level2.
+	// Boundaries are those that State.MissingBoundaries requested. They need Level2.
 	Boundaries []Boundary
 }
 
-// Op is an operation. The set is closed: the types of this file.
+// Op is an operation. Only this package's types implement it.
 //
-// An Op must have passed the limits that the API states (lengths, ranges,
-// counts): the core decides, it does not validate. Out of range values must not
-// panic all the same.
+// The caller must have validated it against the API's limits on lengths, ranges and counts: the engine
+// decides, and does not validate. Even so, an out-of-range value must not cause a panic.
 type Op interface{ isOp() }
 
-// TermStart opens a leader's term. Nobody led for Gap: time moves on by it, and
-// live permits are credited with it.
+// TermStart starts a leader's term. Gap is the time without a leader: cluster time advances by it, and live
+// permits are extended by it.
 type TermStart struct {
 	Gap time.Duration
 }
 
-// AnyRevision as ApplyPolicy.ExpectedRevision accepts whatever is in force.
+// AnyRevision, as ApplyPolicy.ExpectedRevision, accepts any current revision.
 const AnyRevision = -1
 
 // ApplyPolicy replaces the policy. Its result is a *PolicyResult.
 type ApplyPolicy struct {
 	Policy Policy
-	// ExpectedRevision is the revision that must be in force, or AnyRevision.
+	// ExpectedRevision must equal the current revision, or be AnyRevision.
 	ExpectedRevision int64
-	// Drain lets pools and lanes go that are in use: they take nothing new, and
-	// are gone when they are empty.
+	// Drain allows the removal of pools and lanes that are in use. They accept no new work, and are deleted
+	// once they are empty.
 	Drain bool
 	// AppliedBy names the caller in the policy history. It needs Level2.
 	AppliedBy string
 }
 
-// PutTenants gives tenants rows of their own: each stands in place of the
-// policy's override, and what it leaves open is the default's. Either all rows
-// are put or none. Its result is a *PutTenantsResult.
+// PutTenants sets or removes runtime overrides, atomically. A runtime override replaces the policy's
+// override for its tenant, and its unset fields use the defaults. Its result is a *PutTenantsResult.
 type PutTenants struct {
 	Pool string
 	Rows []TenantPut
 }
 
-// TenantPut is one tenant's row, or with Remove that it is to have none.
+// TenantPut sets one tenant's runtime override or, with Remove, deletes it.
 type TenantPut struct {
 	Tenant TenantPolicy
 	Remove bool
 }
 
-// TargetKind says what a Pause holds.
+// TargetKind is the kind of thing that a Pause applies to.
 type TargetKind uint8
 
 // The kinds of targets.
@@ -71,18 +70,18 @@ const (
 	TargetGroup
 )
 
-// Pause holds a tenant, lane, POOL bucket or group of entries, or with Resume
-// lets it go. Its result is a *PauseResult.
+// Pause pauses a tenant, lane, POOL bucket or group of entries, or with Resume resumes it. Its result is a
+// *PauseResult.
 type Pause struct {
 	Pool string
 	Kind TargetKind
 	Name string
-	// Tenant is that of a group, else empty.
+	// Tenant is the group's tenant for TargetGroup, and otherwise empty.
 	Tenant string
 	Resume bool
 }
 
-// Acquire asks for one permit. Its result is an *AcquireResult.
+// Acquire requests one permit. Its result is an *AcquireResult.
 type Acquire struct {
 	Pool     string
 	Tenant   string
@@ -94,45 +93,40 @@ type Acquire struct {
 	Keys  Keys
 	// TTL 0 means the pool's permit_ttl.
 	TTL time.Duration
-	// MaxWait is how long it waits in line where it can't be granted at once; 0
-	// not at all. Its result then says that it waits, and State.Ended how the wait
-	// ended.
+	// MaxWait is how long it may be queued if it cannot be granted at once; 0 means no wait. The result of
+	// a queued request has Decision.Waiter set, and State.Ended later reports the outcome.
 	MaxWait time.Duration
-	// LockKey names what only so many permits of the tenant may hold, or is empty.
+	// LockKey, if set, names a lock that at most lock_max_active of the tenant's permits may hold.
 	LockKey string
-	// DedupeKey names the job, whoever sends it, or is empty.
+	// DedupeKey, if set, identifies the job across callers.
 	DedupeKey string
 	RequestID string
-	// IssuedAt is when the caller first sent it by its own clock, 0 if not told.
+	// IssuedAt is when the caller first sent it, by the caller's clock, or 0 if unknown.
 	IssuedAt Wall
-	// RateOnly takes tokens and no slot. There is a permit only with Settle, to
-	// correct the cost by.
+	// RateOnly takes tokens and no slot. It gets a permit only with Settle, so that a Release can correct
+	// the cost.
 	RateOnly bool
 	Settle   bool
-	// Backlog is what waits behind it in the caller's own queue, as in
-	// ReportDemand, 0 if not told.
+	// Backlog is the work behind it in the caller's own queue, as in ReportDemand, or 0 if unknown.
 	Backlog  int64
 	WorkerID string
 	// Nonce is 64 random bits for the permit's token.
 	Nonce uint64
 }
 
-// WaiterKey is where in the log an Acquire began to wait. The zero key names
-// none.
+// WaiterKey identifies a waiter by the log position of its Acquire. The zero key means no waiter.
 type WaiterKey struct {
 	Index    uint64
 	Position uint32
 }
 
-// Detach says that nobody listens for a waiting Acquire any more. It has no
-// result (nil).
+// Detach records that a waiter's caller has disconnected. Its result is nil.
 type Detach struct {
 	Waiter WaiterKey
 }
 
-// ReportDemand says what waits in a queue that admit does not own. It holds until
-// its TTL is over or another report of the same tenant and lane replaces it. Its
-// result is a *ReportResult.
+// ReportDemand reports the backlog of an external queue. The report lasts until its TTL ends or another one
+// for the same tenant and lane replaces it. Its result is a *ReportResult.
 type ReportDemand struct {
 	Pool     string
 	Tenant   string
@@ -149,24 +143,23 @@ type NextDue struct {
 	// TTL 0 means the pool's permit_ttl.
 	TTL      time.Duration
 	WorkerID string
-	// Lanes restricts the call to these lanes; none means all.
+	// Lanes restricts the call to these lanes. Empty means all.
 	Lanes []string
-	// Tenant restricts it to this tenant's entries, empty not.
+	// Tenant, if set, restricts the call to this tenant's entries.
 	Tenant string
-	// LaneLimits are the most permits that this call takes in a lane; a lane that
-	// is not named has no such limit.
+	// LaneLimits caps the permits that this call takes, by lane. Other lanes have no such limit.
 	LaneLimits map[string]int64
-	// Node is who polls and how large a part of the work is its own, or zero.
+	// Node is the polling machine and its fraction of the work, or zero.
 	Node Node
-	// Batch has lanes with batches give several entries under one permit.
+	// Batch accepts several entries under one permit, in lanes that have batches.
 	Batch     bool
 	RequestID string
-	// Nonce is 64 random bits; each claim's token mixes in its place.
+	// Nonce is 64 random bits, from which each claim's token derives its own.
 	Nonce uint64
 }
 
-// Node is a machine of a fleet. It owns Owned parts of Total, and of each tenant
-// it may hold no more than that part of max_active, rounded up.
+// Node is a machine in a fleet that owns Owned of Total partitions. It may hold at most that fraction of
+// each tenant's max_active, rounded up.
 type Node struct {
 	ID string
 	// Owned is at least 1 and at most Total.
@@ -190,48 +183,44 @@ const (
 	OutcomeThrottled
 	OutcomeNotStarted
 	OutcomeDead
-	// OutcomeExpired is what the core notes when a holder vanished; no Release
-	// carries it.
+	// OutcomeExpired is recorded when a permit expires. No Release carries it.
 	OutcomeExpired
-	// OutcomeDeadlineExceeded is noted for an entry that was still queued at its
-	// deadline; no Release carries it.
+	// OutcomeDeadlineExceeded is recorded for an entry that was still queued at its deadline. No Release
+	// carries it.
 	OutcomeDeadlineExceeded
 )
 
-// Take takes tokens of buckets by their names, for all of its parts together or for
-// none. There is no permit, no turn and no wait: who asks is told at once. Its result
-// is a *TakeResult.
+// Take takes tokens from named buckets, for all of its parts or for none. It gets no permit, uses no fair
+// turn and never waits. Its result is a *TakeResult.
 type Take struct {
 	Pool  string
 	Parts []TakePart
 }
 
-// TakePart is one of the things for which tokens are taken. Parts that name one bucket
-// take their sum of it.
+// TakePart is one charge of a Take. Parts that name the same bucket are summed.
 type TakePart struct {
-	// Tenant is whose TENANT buckets are meant and who may be paused, empty where there
-	// are none.
+	// Tenant selects the TENANT buckets, and its pause applies. It is empty if the part has no tenant.
 	Tenant   string
 	Category string
-	// Buckets are the names of those to take of. One that the pool does not have is
-	// passed over, and so is a TENANT bucket without a tenant.
+	// Buckets names the buckets to charge. Unknown ones are skipped, as are TENANT buckets without a
+	// Tenant.
 	Buckets []string
-	// Tokens is the cost; 0 only asks whether there is a token, a negative one gives
-	// back, at most what is missing.
+	// Tokens is the cost. 0 only checks that a token is available. A negative cost is a refund, which at
+	// most fills the bucket.
 	Tokens int64
-	// Shadow has the part only say what would be: it refuses nothing, and takes nothing
-	// that is not there, unless it overdraws.
+	// Shadow only reports what would happen: the part refuses nothing, and takes only tokens that are
+	// available, unless it overdraws.
 	Shadow bool
-	// Key selects one value of each KEY bucket; without it they are passed over. These
-	// values belong to no tenant, so no Acquire shares them.
+	// Key selects one value of each KEY bucket; without it they are skipped. These values belong to no
+	// tenant, so no Acquire shares them.
 	Key      string
 	WhenFull WhenFull
-	// Overdraw charges the KEY buckets even if the Take is refused, down to a debt of one
-	// capacity. Zero tokens then ask whether there is a debt.
+	// Overdraw charges the KEY buckets even if the Take is refused, down to a debt of one capacity. With
+	// zero tokens, it checks for a debt.
 	Overdraw bool
 }
 
-// WhenFull is what a KEY bucket that has limits.keys values does with another.
+// WhenFull is how a KEY bucket handles a new value once it has reached limits.keys.
 type WhenFull uint8
 
 // The choices.
@@ -244,61 +233,59 @@ const (
 	FullGrow
 )
 
-// LeaseShare asks for tokens of every bucket that a permit of the tenant's charges, for
-// a sidecar to grant from. They are a permit that holds no slot, moves nobody's tag and
-// is never extended: its release says how many were spent, and when it expires all of
-// them were. Its result is a *LeaseShareResult.
+// LeaseShare requests a token share: tokens from every bucket that the tenant's permits charge, for a
+// sidecar to grant locally. The share is a permit that holds no slot, moves no tag and cannot be renewed.
+// Its release reports how many tokens were spent; if it expires, all count as spent. Its result is a
+// *LeaseShareResult.
 type LeaseShare struct {
 	Pool     string
 	Tenant   string
 	Category string
-	// Tokens is how many the sidecar would use beside what it holds, at least 1.
+	// Tokens is how many more the sidecar wants, at least 1.
 	Tokens int64
-	// Node is the sidecar: of each bucket's share it holds no more than its part,
-	// rounded up.
+	// Node is the sidecar. It may hold at most its fraction of each bucket's share.max, rounded up.
 	Node Node
 	// Nonce is 64 random bits for the permit's token.
 	Nonce uint64
 }
 
-// Release gives a permit back. Its result is a *ReleaseResult.
+// Release ends a permit. Its result is a *ReleaseResult.
 type Release struct {
 	Token   Token
 	Outcome Outcome
-	// Miss reports with OutcomeDone that nothing was found, for a cadence.
+	// Miss, with OutcomeDone, reports that the attempt found nothing, so that a cadence backs off.
 	Miss bool
 	// ActualCost settles the estimate, or is Absent.
 	ActualCost int64
-	// ActualCosts settle the estimates by meter. Observed is what the provider says is
-	// left, by bucket.
+	// ActualCosts settle the estimates, by meter. Observed is the remaining tokens that the provider
+	// reported, by bucket.
 	ActualCosts, Observed Amounts
-	// RetryAfter is what the provider asked for, or Absent.
+	// RetryAfter is the delay that the provider requested, or Absent.
 	RetryAfter time.Duration
 	// Bucket is the one to pause with OutcomeThrottled. Empty means every POOL
 	// bucket that the permit charged.
 	Bucket string
-	// TenantOnly keeps the release from holding up other tenants: it pauses no POOL
-	// bucket, and charges none more than the estimate. It needs Level2.
+	// TenantOnly keeps the release from blocking other tenants: it pauses no POOL bucket, and charges none
+	// more than the estimate. It needs Level2.
 	TenantOnly bool
 }
 
-// EntrySpec is a due-work entry as its producer describes it.
+// EntrySpec is a due entry as its producer describes it.
 type EntrySpec struct {
 	Tenant   string
 	Key      string
 	Category string
 	Route    string
 	Group    string
-	// DueAt is the due time unless Relative, then DueIn counts from the entry's W.
+	// DueAt is the due time. With Relative, DueIn is used instead, and counts from the log entry's W.
 	DueAt    Wall
 	DueIn    time.Duration
 	Relative bool
-	// Every makes it recur on a fixed grid from the due time on, 0 not.
+	// Every, if set, repeats it at this fixed interval from the due time.
 	Every time.Duration
-	// Cadence makes it recur at the pool's cadence of that name, empty not.
+	// Cadence, if set, repeats it at the pool's cadence with this name.
 	Cadence string
-	// MaxAttempts 0 means the pool's. Recurring entries count them for each
-	// occurrence.
+	// MaxAttempts 0 means the pool's. It applies to each occurrence of a recurring entry.
 	MaxAttempts int32
 	// Dedupe skips a key that is running or finished recently. Rerun runs a key that is
 	// running once more afterwards. At most one of Dedupe, Rerun, Every and Cadence is set.
@@ -323,14 +310,14 @@ type Schedule struct {
 	Digest uint64
 }
 
-// Unschedule removes an entry, and what was redriven of its occurrences. Its result is an *UnscheduleResult.
+// Unschedule removes an entry and its redriven occurrences. Its result is an *UnscheduleResult.
 type Unschedule struct {
 	Pool   string
 	Tenant string
 	Key    string
 }
 
-// DeadFilter selects dead entries of a pool. Empty fields select all.
+// DeadFilter selects dead letters of a pool. Empty fields select all.
 type DeadFilter struct {
 	Tenant    string
 	Lane      string
@@ -339,29 +326,28 @@ type DeadFilter struct {
 	Outcome Outcome
 }
 
-// DeadCursor is where a Redrive or PurgeDead goes on where one before it ended.
-// The zero cursor is the beginning.
+// DeadCursor lets a Redrive or PurgeDead continue where the previous one stopped. The zero cursor is the
+// start.
 type DeadCursor struct {
-	// After and Until are places among the dead: that of the last one looked at,
-	// and the last one that the first call could mean.
+	// After is the position of the last dead letter scanned. Until is the last position that existed at the
+	// first call.
 	After, Until uint64
-	// Due is when the next one that is redriven comes due, at the rate.
+	// Due is the due time of the next redriven entry, given Redrive.PerSecond.
 	Due Wall
 }
 
-// Redrive puts up to Limit dead entries back into line, those first that have
-// been dead for longest. Its result is a *DeadResult.
+// Redrive queues up to Limit dead letters again, oldest first. Its result is a *DeadResult.
 type Redrive struct {
 	Pool   string
 	Filter DeadFilter
 	// Limit is 1 to MaxRedrive.
 	Limit int
-	// PerSecond spreads their due times, 0 not.
+	// PerSecond, if set, spreads their due times at this rate.
 	PerSecond int64
 	From      DeadCursor
 }
 
-// PurgeDead drops up to Limit dead entries. Its result is a *DeadResult.
+// PurgeDead deletes up to Limit dead letters. Its result is a *DeadResult.
 type PurgeDead struct {
 	Pool   string
 	Filter DeadFilter

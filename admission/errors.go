@@ -8,8 +8,7 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// ErrorReason says why an operation could not be decided. Its text is the name
-// that the API publishes.
+// ErrorReason is why an operation could not be decided. Its value is the name that the API publishes.
 type ErrorReason string
 
 // The reasons.
@@ -34,19 +33,19 @@ const (
 	OffsetAhead      ErrorReason = "OFFSET_AHEAD"
 )
 
-// Error is why an operation could not be decided. It changed nothing.
+// Error is why an operation could not be decided. An operation that fails with one changes nothing.
 type Error struct {
 	Reason ErrorReason
-	// Field is the request's field at fault, by its API name, or empty.
+	// Field is the API name of the invalid request field, or empty.
 	Field string
-	// Message says what is wrong. It is part of the result digest, so a released
-	// message must never change. Show users Text instead.
+	// Message describes the problem. It is part of the result digest, so a released message must never
+	// change. Show users Text instead.
 	Message string
-	// Meta are facts that a program may want, as name and value in turn.
+	// Meta holds machine-readable details, as alternating names and values.
 	Meta []string
 }
 
-// Error returns the message.
+// Error returns the reason and the text.
 func (e *Error) Error() string { return string(e.Reason) + ": " + e.Text() }
 
 // Text returns the message to show to users. It may be reworded in any release.
@@ -99,8 +98,7 @@ func notShared(pool, message string) *Error {
 	return &Error{Reason: NotShared, Message: message, Meta: []string{"pool", pool}}
 }
 
-// limitReached says that one of the pool's limits has no room for what an
-// operator wants.
+// limitReached returns the error for an operator's command that exceeds one of the pool's limits.
 func limitReached(pool, limit string, capacity int64) *Error {
 	n := strconv.FormatInt(capacity, 10)
 	return &Error{

@@ -5,7 +5,9 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// buckets tests the buckets of some scopes.
+// This file is the token-bucket part of a limitCheck. acquire_check.go has the rest.
+
+// buckets checks the buckets of the given scopes.
 func (c *limitCheck) buckets(scopes limit.Scopes) {
 	view := c.flow.tenant.buckets(c.now)
 	if part := c.part; part != nil {
@@ -16,13 +18,13 @@ func (c *limitCheck) buckets(scopes limit.Scopes) {
 	}
 	for b := range view.Buckets(scopes, &c.need.Usage) {
 		c.bucket(&b, b.Charge())
-		if c.need.seq == notWaiting && c.pool.keysFull(&b) { // waiters have a limit of their own
+		if c.need.seq == notWaiting && c.pool.keysFull(&b) { // limits.waiting bounds the waiters instead
 			c.noRoomForKey(&b)
 		}
 	}
 }
 
-// bucket tests one bucket, of which the lane leaves a part, and the tenant a reserve on top.
+// bucket checks one bucket. The request must leave the lane's reserve and the tenant's fair-share reserve.
 func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 	leave, reserve := c.flow.lane.leave(b), c.flow.reserve(b, asked)
 	why, readyAt := NeverGrantable, logtime.Never
@@ -51,8 +53,8 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 	}, readyAt)
 }
 
-// reservedBy returns why the bucket refuses a waiter that goes first, if it does. Time alone
-// then frees nothing.
+// reservedBy returns why the bucket refuses a waiter ahead of this request, if it does. The request then
+// has no predictable ready time.
 func (c *limitCheck) reservedBy(b *limit.Bucket) (why Reason) {
 	switch {
 	case b.Scope() == ScopeTenant && c.ownShort != nil:
@@ -72,7 +74,7 @@ func (c *limitCheck) reservedBy(b *limit.Bucket) (why Reason) {
 	return why
 }
 
-// takeBucket tests a bucket for one part of a Take, on top of what the parts before it take.
+// takeBucket checks a bucket for one part of a Take, on top of what earlier parts take.
 func (c *limitCheck) takeBucket(b *limit.Bucket) {
 	asked, before := b.Charge(), c.take.before(c.flow.tenant, c.part, b)
 	if c.part.Overdraw && c.part.Tokens == 0 {

@@ -7,6 +7,8 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
+// This file applies a Release to buckets: actual costs, observed levels and provider throttling.
+
 // settleCost corrects the estimates in the COST buckets that charged them, and reports whether
 // the release named a meter that none of them has.
 func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
@@ -73,7 +75,7 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 	return ignored
 }
 
-// maxThrottleDoublings takes firstThrottle past the largest max_pause.
+// maxThrottleDoublings takes limit.FirstBackoff past the largest max_pause.
 const maxThrottleDoublings = 17
 
 // throttle handles a provider's 429. It pauses the named bucket, or else every POOL bucket that

@@ -12,14 +12,15 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// A share is tokens that a sidecar holds, to grant from without asking. It is a permit
-// that holds no slot: it charged what it is, lives on the lease clock, and is released or
-// expires. It is decided with the Takes, after all else of its entry, takes no turn and
-// moves nobody's tag. While it lives its tokens are lent: they do not refill. So what a
-// bucket granted and what sidecars hold of it is never more than its capacity, and what
-// they really spent keeps the bucket's law in any span, however late they spent it.
+// A token share is a lease of tokens that a sidecar grants from locally. It is a permit without a slot: it
+// is charged for its tokens, runs on the lease clock, and ends by release or expiry. Shares are decided
+// with the Takes, last in their log entry, and use no fair turn and move no tag.
+//
+// While a share is live, its tokens are lent and do not refill. A bucket's grants plus its lent tokens
+// therefore never exceed its capacity, and actual spending stays within the rate limit in any interval,
+// however late a sidecar spends.
 
-// shareTerms are what a share's buckets say of it together.
+// shareTerms are the combined share settings of a token share's buckets.
 type shareTerms struct {
 	ttl, idleReturn time.Duration
 	onLoss          OnLoss
@@ -27,7 +28,7 @@ type shareTerms struct {
 	safePeriod      time.Duration
 }
 
-// checkShare decides a LeaseShare, changing nothing, and returns whose it is.
+// checkShare decides a LeaseShare without changing the state. It also returns the flow and the terms.
 func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *LeaseShareResult) {
 	res := &LeaseShareResult{Revision: s.revision}
 	p := s.pools.byName(op.Pool)
@@ -62,7 +63,7 @@ func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *Leas
 	return f, terms, res
 }
 
-// unshared says why sidecars may hold no tokens for the tenant, or nothing.
+// unshared returns why sidecars cannot lease these buckets' tokens for the tenant, or nil.
 func (t *tenant) unshared(buckets []limit.Bucket) *Error {
 	switch {
 	case t.pool.shadow:
@@ -78,7 +79,7 @@ func (t *tenant) unshared(buckets []limit.Bucket) *Error {
 	return nil
 }
 
-// checkOneToken examines an Acquire that would take a single token.
+// checkOneToken runs the limit check for a rate-only Acquire of one token, and checks limits.shares.
 func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
 	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true, Settle: true}
 	p := f.tenant.pool
@@ -94,11 +95,11 @@ func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
 	return &c
 }
 
-// asked is the number of tokens that it asks for.
+// asked returns the requested number of tokens, clamped to the valid range.
 func (op *LeaseShare) asked() int64 { return min(max(op.Tokens, 1), MaxTokens) }
 
-// shareSize returns how many more tokens of every bucket the sidecar may hold. If that is none,
-// the check gets a reason and no limit: other sidecars hold them.
+// shareSize returns how many more tokens the sidecar may hold of every bucket. If its allowance is used up,
+// the check gets a reason but no blocking limit.
 func (s *State) shareSize(c *limitCheck, op *LeaseShare, buckets []limit.Bucket) int64 {
 	n, t := op.asked(), c.flow.tenant
 	for i := range buckets {
@@ -112,7 +113,7 @@ func (s *State) shareSize(c *limitCheck, op *LeaseShare, buckets []limit.Bucket)
 	return n
 }
 
-// termsOf returns the strictest of what the buckets say.
+// termsOf returns the strictest of the buckets' share settings.
 func termsOf(buckets []limit.Bucket) shareTerms {
 	terms := shareTerms{ttl: math.MaxInt64, idleReturn: math.MaxInt64, onLoss: OnLossOpen}
 	for i := range buckets {
@@ -148,10 +149,9 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 	return res
 }
 
-// DecideLease returns what a LeaseShare would come to at an instant, changing nothing,
-// and whether that stands: then nothing would change, and nothing needs to be logged for
-// it.
-func (s *State) DecideLease(at Instant, op *LeaseShare) (r *LeaseShareResult, stands bool) {
+// DecideLease returns the result that a LeaseShare would have at an instant, without changing the state. If
+// final is true, applying it would change nothing, so it need not be logged.
+func (s *State) DecideLease(at Instant, op *LeaseShare) (r *LeaseShareResult, final bool) {
 	at = max(at, s.t)
 	f, _, res := s.checkShare(op, at)
 	switch {
@@ -160,20 +160,18 @@ func (s *State) DecideLease(at Instant, op *LeaseShare) (r *LeaseShareResult, st
 	case res.Shed == nil, f.tenant.pool.yieldStale(at, s.w.Add(at.Sub(s.t))):
 		return res, false
 	case res.Shed.Reason == Cardinality && f.tenant.pool.idleBy(at):
-		return res, false // an entry would find room first
+		return res, false // a log entry would evict idle tenants first
 	}
 	return res, true
 }
 
-// What sidecars hold of a bucket is counted in its state, and follows from the permits
-// that are shares.
-
-// lend marks the tokens of a permit that is a token lease as lent.
+// lend marks a permit's tokens as lent, if it is a token share. A bucket's lent count is derived from these
+// permits.
 func (s *State) lend(p *permitRow) {
 	s.eachLent(p, func(b limit.Bucket) { b.Lend(p.Cost) })
 }
 
-// endLoan ends the loan, if the permit is a token lease. Its tokens refill from now on.
+// endLoan ends the loan, if the permit is a token share. Its tokens refill from now on.
 func (s *State) endLoan(p *permitRow) {
 	s.eachLent(p, func(b limit.Bucket) { b.EndLoan(p.Cost) })
 }
@@ -189,7 +187,7 @@ func (s *State) eachLent(p *permitRow, fn func(limit.Bucket)) {
 	}
 }
 
-// holdsOf reports whether the token lease holds tokens of the bucket.
+// holdsOf reports whether the token share holds tokens of the bucket.
 func (p *permitRow) holdsOf(b *limit.Bucket) bool { return b.ChargedCost(&p.Usage, p.generation) }
 
 // recountLent recomputes the lent tokens after a policy change. A bucket that has forgotten
@@ -207,7 +205,7 @@ func (s *State) recountLent(p *pool) {
 	})
 }
 
-// firstShare returns when, on the lease clock, the bucket's first token lease ends, or Never.
+// firstShare returns when, on the lease clock, the bucket's first token share ends, or Never.
 func (pt *permitTable) firstShare(t *tenant, b *limit.Bucket) Instant {
 	first := logtime.Never
 	if shares := t.sharesOf(b); shares != nil {
@@ -221,7 +219,7 @@ func (pt *permitTable) firstShare(t *tenant, b *limit.Bucket) Instant {
 	return first
 }
 
-// sharesOf returns the token leases that may hold tokens of the bucket, or nil.
+// sharesOf returns the token shares that may hold tokens of the bucket, or nil.
 func (t *tenant) sharesOf(b *limit.Bucket) collection.Tree[expiry] {
 	if b.Scope() == ScopeTenant {
 		return t.shares
@@ -244,8 +242,7 @@ func (t *tenant) removeShare(e expiry) {
 	}
 }
 
-// nodeWant is what a sidecar holds of a bucket, and would use beside that by its latest
-// share of it.
+// nodeWant is the tokens that a sidecar holds of a bucket, and the demand that its latest share left unmet.
 type nodeWant struct {
 	node        string
 	held, unmet int64
@@ -254,9 +251,8 @@ type nodeWant struct {
 
 func (w *nodeWant) wants() int64 { return w.held + w.unmet }
 
-// shareAllowance returns how many tokens of the bucket the node that asks for so many may hold
-// more: of what is left of share.max, its max-min fair part of that, no more than its
-// part of the fleet.
+// shareAllowance returns how many more tokens of the bucket a node may hold. The limits are the unlent part
+// of share.max, the node's max-min fair share, and its fraction of the fleet.
 func (pt *permitTable) shareAllowance(n Node, asked int64, b *limit.Bucket, shares collection.Tree[expiry]) int64 {
 	most := b.Share().Max
 	own, others := pt.wantsOf(n.ID, b, shares)
@@ -265,7 +261,7 @@ func (pt *permitTable) shareAllowance(n Node, asked int64, b *limit.Bucket, shar
 	return min(most-b.Lent(), level-own.held)
 }
 
-// wantsOf returns what the node and what the others hold and want of the bucket.
+// wantsOf returns the holdings and unmet demand for the bucket, of this node and of the others.
 func (pt *permitTable) wantsOf(node string, b *limit.Bucket, shares collection.Tree[expiry]) (own nodeWant, others []nodeWant) {
 	own.node = node
 	if shares == nil {
@@ -295,9 +291,9 @@ func (pt *permitTable) wantsOf(node string, b *limit.Bucket, shares collection.T
 	return own, others
 }
 
-// fairLevel returns the least level to which all can be served without more than most
-// being asked for in vain: who wants less has what it wants, and the others have as much
-// as each other, but for what does not divide.
+// fairLevel returns the max-min fair level: the smallest cap per node at which the nodes use up most, or
+// most if their demand is lower. Nodes that want less are fully served; the others get equal amounts, up to
+// rounding.
 func fairLevel(wants []nodeWant, most int64) int64 {
 	slices.SortFunc(wants, func(a, b nodeWant) int { return cmp.Compare(a.wants(), b.wants()) })
 	left := most
@@ -311,21 +307,21 @@ func fairLevel(wants []nodeWant, most int64) int64 {
 	return most
 }
 
-// ceiling returns the node's part of so many, rounded up.
+// ceiling returns the node's fraction of most, rounded up.
 func (n Node) ceiling(most int64) int64 {
 	if n.Total <= 0 {
 		return most
 	}
 	owned := min(max(n.Owned, 0), n.Total)
 	hi, lo := bits.Mul64(uint64(most), uint64(owned))
-	part, rest := bits.Div64(hi, lo, uint64(n.Total)) // at most most, so it fits
+	part, rest := bits.Div64(hi, lo, uint64(n.Total)) // owned <= Total, so the quotient fits
 	if rest > 0 {
 		part++
 	}
 	return int64(part)
 }
 
-// slower says whether n tokens in each period are fewer than m in each of another.
+// slower reports whether n tokens per period is a lower rate than m per other.
 func slower(n int64, period time.Duration, m int64, other time.Duration) bool {
 	hi, lo := bits.Mul64(uint64(n), uint64(other))
 	hi2, lo2 := bits.Mul64(uint64(m), uint64(period))

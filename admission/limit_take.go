@@ -9,11 +9,11 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// A Take is decided after all else of its entry: what waits in line has gone before,
-// and who still waits for tokens of the pool holds up who comes after him. It takes no
-// turn, and so moves nobody's tag.
+// A Take charges named buckets atomically, without a permit or a wait. It is decided last in its log entry,
+// so waiters are served first, and one that reserves the pool's tokens blocks a Take that ranks behind it.
+// A Take uses no fair turn and moves no tag.
 
-// takeCheck is a Take that is being decided at a moment.
+// takeCheck is the working state for deciding one Take.
 type takeCheck struct {
 	*State
 	op     *Take
@@ -23,17 +23,17 @@ type takeCheck struct {
 	// holder reserves the pool's tokens, if reserved.
 	holder   position
 	reserved bool
-	// tenants are those of its parts, made up where the pool does not know them.
+	// tenants are those of its parts. An unknown tenant gets a temporary, unregistered value.
 	tenants []*tenant
-	// asked is what the parts so far take of each bucket, newcomers the tenants that
-	// become known by it.
+	// asked is what the parts so far take from each bucket, and newTenants the tenants that they would
+	// register.
 	asked      map[askedBucket]int64
 	newTenants []*tenant
 	// newKeys counts the rows that the parts so far add to each KEY bucket.
 	newKeys map[string]int64
 }
 
-// askedBucket is a bucket by its name, of the pool where tenant is nil.
+// askedBucket is a key of takeCheck.asked. tenant is set only for a TENANT bucket.
 type askedBucket struct {
 	tenant *tenant
 	bucket string
@@ -41,11 +41,11 @@ type askedBucket struct {
 	key string
 }
 
-// maxAsked bounds the sum that is asked of a bucket: none holds so much.
+// maxAsked caps the sum asked of a bucket, to avoid overflow. It exceeds every capacity.
 const maxAsked = 2 * MaxTokens
 
-// checkTake decides a Take, changing nothing. Parts that only watch come last: they stand
-// in no other's way.
+// checkTake decides a Take without changing the state. Shadow parts are checked last, so that they cannot
+// block an enforced part.
 func (s *State) checkTake(op *Take, at Instant) *takeCheck {
 	k := &takeCheck{State: s, op: op, pool: s.pools.byName(op.Pool), at: at, result: &TakeResult{}}
 	if k.pool == nil || k.pool.draining {
@@ -66,10 +66,10 @@ func (s *State) checkTake(op *Take, at Instant) *takeCheck {
 	return k
 }
 
-// shadowed says whether the part only says what would be.
+// shadowed reports whether the part is in shadow mode.
 func (k *takeCheck) shadowed(part *TakePart) bool { return part.Shadow || k.pool.shadow }
 
-// checkPart returns why the part is held, beside what those before it take, or nil.
+// checkPart returns why the part is refused, given what earlier parts take, or nil.
 func (k *takeCheck) checkPart(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
@@ -97,13 +97,13 @@ func (k *takeCheck) checkPart(part *TakePart) *Shed {
 	return c.shed()
 }
 
-// checkNewTenant tests whether the pool lets in a tenant whose own buckets are to be charged.
+// checkNewTenant checks that the pool has room for a tenant whose TENANT buckets are to be charged.
 func (k *takeCheck) checkNewTenant(c *limitCheck, t *tenant, l *lane) {
 	others, fresh := int64(0), int64(0)
 	for _, other := range k.newTenants {
 		if other != t {
 			others++
-			if !other.known() { // one that is spare needs a place, but is not new
+			if !other.known() { // an evictable tenant needs room, but is not new
 				fresh++
 			}
 		}
@@ -114,7 +114,7 @@ func (k *takeCheck) checkNewTenant(c *limitCheck, t *tenant, l *lane) {
 	c.readyAt = t.returnsAt(l, c.readyAt)
 }
 
-// note counts what the part takes, for those that come after it.
+// note records what the part takes, for the checks of later parts.
 func (k *takeCheck) note(part *TakePart, t *tenant) {
 	if part.Tokens == 0 {
 		return
@@ -136,7 +136,7 @@ func (k *takeCheck) note(part *TakePart, t *tenant) {
 	}
 }
 
-// before returns what the parts so far take of a bucket.
+// before returns what the parts so far take from a bucket.
 func (k *takeCheck) before(t *tenant, part *TakePart, b *limit.Bucket) int64 {
 	return k.asked[askedOf(t, part, b)]
 }
@@ -151,7 +151,7 @@ func askedOf(t *tenant, part *TakePart, b *limit.Bucket) askedBucket {
 	return askedBucket{bucket: b.Name()}
 }
 
-// tenant returns the tenant of that id, the same each time.
+// tenant returns the tenant with that ID. All parts get the same value, even if it is unregistered.
 func (k *takeCheck) tenant(id string) *tenant {
 	for _, t := range k.tenants {
 		if t.id == id {
@@ -163,8 +163,8 @@ func (k *takeCheck) tenant(id string) *tenant {
 	return t
 }
 
-// laneOf returns the lane of a part, and whether the pool takes requests of its tenant.
-// A category that the pool does not map any more means the tenant's own lane.
+// laneOf returns a part's lane, and whether the pool accepts its tenant. A category that the pool no longer
+// maps falls back to the tenant's lane.
 func (t *tenant) laneOf(part *TakePart) (l *lane, known bool) {
 	known = part.Tenant == "" || t.refused() == nil
 	if l := t.pool.categories[part.Category]; l != nil {
@@ -173,7 +173,7 @@ func (t *tenant) laneOf(part *TakePart) (l *lane, known bool) {
 	return t.config.lane, known
 }
 
-// scopes returns those of the buckets that the part can take from.
+// scopes returns the bucket scopes that the part can take from.
 func (p *TakePart) scopes() limit.Scopes {
 	scopes := limit.PoolScope
 	if p.Tenant != "" {
@@ -190,7 +190,7 @@ func (p *TakePart) usage() *limit.Usage {
 	return &limit.Usage{Cost: max(p.Tokens, -p.Tokens), Category: p.Category}
 }
 
-// roomFor reports whether the part may add a key to a bucket that has so many.
+// roomFor reports whether the part may add a key to a bucket that already has that many.
 func (p *pool) roomFor(part *TakePart, keys int64) bool {
 	return part.WhenFull == FullGrow || keys < p.limits.Keys
 }
@@ -248,7 +248,7 @@ func (k *takeCheck) chargeKeys(part *TakePart) {
 	}
 }
 
-// charge charges the part's other buckets.
+// charge charges the part's POOL and TENANT buckets.
 func (k *takeCheck) charge(part *TakePart) {
 	t := k.tenant(part.Tenant)
 	own := t.charged(part, k.t)
@@ -265,8 +265,8 @@ func (k *takeCheck) charge(part *TakePart) {
 	}
 }
 
-// noteProtected moves the marks of a part's tenant. One for which the pool has no room stays
-// unknown, and so counts as quiet.
+// noteProtected advances the protection marks of a part's tenant. A tenant that the pool has no room for
+// stays unregistered, and so counts as having used nothing.
 func (k *takeCheck) noteProtected(part *TakePart) {
 	t := k.tenant(part.Tenant)
 	l, _ := t.laneOf(part)
@@ -281,8 +281,8 @@ func (k *takeCheck) noteProtected(part *TakePart) {
 	}
 }
 
-// creditTake returns the tokens of those parts of a Take that give some back, whatever
-// becomes of the others: they say what has come to an end.
+// creditTake refunds the parts with negative tokens. It does so even if the Take is refused, because they
+// report work that has already ended.
 func (s *State) creditTake(op *Take) {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -304,23 +304,23 @@ func (s *State) creditTake(op *Take) {
 	}
 }
 
-// DecideTake returns what a Take would come to at an instant, changing nothing, and
-// whether that stands: then nothing would change, and nothing needs to be logged for it.
-// What it gives back is not reckoned in.
-func (s *State) DecideTake(at Instant, op *Take) (r *TakeResult, stands bool) {
+// DecideTake returns the result that a Take would have at an instant, without changing the state. If final
+// is true, applying it would change nothing, so it need not be logged. The result ignores the Take's own
+// refunds.
+func (s *State) DecideTake(at Instant, op *Take) (r *TakeResult, final bool) {
 	at = max(at, s.t)
 	k := s.checkTake(op, at)
 	switch {
 	case k.result.Err != nil:
 		return k.result, true
 	case k.pool.yieldStale(at, s.w.Add(at.Sub(s.t))):
-		return k.result, false // only an entry can tell
+		return k.result, false // only a log entry re-evaluates yields
 	}
 	changes := false
 	for i := range op.Parts {
 		held := k.result.Held[i]
 		if held != nil && held.Reason == Cardinality && (k.pool.idleBy(at) || op.Parts[i].Key != "" && k.pool.buckets.SweepDue(at)) {
-			return k.result, false // an entry would find room first
+			return k.result, false // a log entry would free room first
 		}
 		changes = changes || op.Parts[i].Tokens < 0 || k.charges(i)
 	}

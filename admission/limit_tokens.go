@@ -8,6 +8,9 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
+// This file connects the engine to package limit. It finds the buckets for a usage, checks whether and when
+// they have its tokens, and advances calendar windows.
+
 // buckets returns the pool's buckets as the tenant sees them, for reading.
 func (t *tenant) buckets(now Instant) limit.View {
 	var account *limit.Account
@@ -17,7 +20,7 @@ func (t *tenant) buckets(now Instant) limit.View {
 	return t.pool.buckets.TenantView(t.id, t.config.plan, account, now)
 }
 
-// writeBuckets returns them for writing.
+// writeBuckets is tenant.buckets for writing.
 func (s *State) writeBuckets(t *tenant) limit.View {
 	if t.known() && t.pool.buckets.Len(ScopeTenant) > 0 {
 		s.writeTenant(t)
@@ -29,7 +32,7 @@ func (a *Acquire) usage() limit.Usage {
 	return limit.Usage{Cost: a.Cost, Category: a.Category, Costs: a.Costs, Keys: a.Keys}
 }
 
-// hasTokens reports whether every bucket, of any scope, gives the usage to the flow now.
+// hasTokens reports whether every bucket, of any scope, has the usage's tokens for the flow now.
 func (f *flow) hasTokens(u *limit.Usage, now Instant) bool {
 	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
 		if !b.Gives(b.Charge(), f.lane.leaveFor(f, &b, b.Charge())) || f.lane.pool.keysFull(&b) {
@@ -39,7 +42,7 @@ func (f *flow) hasTokens(u *limit.Usage, now Instant) bool {
 	return true
 }
 
-// shortage returns the POOL buckets that cannot give the usage to the lane now. d is as in leaveFor.
+// shortage returns the POOL buckets that lack the usage's tokens for the lane now. f may be nil.
 func (l *lane) shortage(f *flow, u *limit.Usage, now Instant) (short limit.Mask) {
 	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
 		if !b.Gives(b.Charge(), l.leaveFor(f, &b, b.Charge())) {
@@ -57,7 +60,7 @@ func (l *lane) leave(b *limit.Bucket) int64 {
 	return l.leaveTokens[b.Index()]
 }
 
-// leaveFor adds what a flow must leave to other tenants when it takes n. d may be nil.
+// leaveFor is leave plus what a flow must leave for other tenants when it takes n. f may be nil.
 func (l *lane) leaveFor(f *flow, b *limit.Bucket, n int64) int64 {
 	if f == nil || l.pool.protected == 0 {
 		return l.leave(b)
@@ -173,8 +176,8 @@ func rateReasonOf(b *limit.Bucket) Reason {
 // zone database, so the leader puts each boundary into the log. Windows are numbered, and the
 // number only grows: a wall clock that steps back reopens none.
 
-// MissingBoundaries returns the calendars for which an entry at w with these operations must
-// carry a Boundary. Without one, a window stays open past its end.
+// MissingBoundaries returns the calendars for which a log entry at w with these operations must carry a
+// Boundary. Without one, a window stays open past its end.
 func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
 	add := func(c Calendar) {
 		if c.Window != 0 && !slices.Contains(missing, c) {
@@ -200,7 +203,7 @@ func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
 	return missing
 }
 
-// turnCalendars opens the windows that this log entry begins.
+// turnCalendars opens the windows that start with this log entry.
 func (s *State) turnCalendars(p *pool) {
 	// Wakeups at the end of a window are predictions, which a step of the wall clock makes late.
 	reset, tenantReset := p.buckets.Advance(s.moment())

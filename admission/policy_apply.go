@@ -9,8 +9,9 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// applyPolicy puts a policy into force. Identities outlive it: pools, lanes and
-// buckets keep their state under their names.
+// This file applies a policy to the pools, and keeps the policy history.
+
+// applyPolicy replaces the policy. Pools, lanes and buckets keep their state by name.
 func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	res, left := s.tryPolicy(op)
 	if res.Changed {
@@ -23,7 +24,7 @@ func (s *State) applyPolicy(op ApplyPolicy) *PolicyResult {
 	return res
 }
 
-// CheckPolicy returns what ApplyPolicy would, changing nothing.
+// CheckPolicy returns the result that an ApplyPolicy would have, without changing the state.
 func (s *State) CheckPolicy(op ApplyPolicy) *PolicyResult {
 	if err := s.featureLevel.Check(op); err != nil {
 		return &PolicyResult{Revision: s.revision, Err: err}
@@ -32,7 +33,7 @@ func (s *State) CheckPolicy(op ApplyPolicy) *PolicyResult {
 	return res
 }
 
-// tryPolicy returns what would come of the policy, and what would drain.
+// tryPolicy returns the result of applying the policy, and the pools and lanes that would drain.
 func (s *State) tryPolicy(op ApplyPolicy) (*PolicyResult, Policy) {
 	res := &PolicyResult{Revision: s.revision}
 	if op.ExpectedRevision != AnyRevision && op.ExpectedRevision != s.revision {
@@ -61,8 +62,8 @@ func revisionConflict(expected, actual int64) *Error {
 	}
 }
 
-// configure makes the pools what the policy says, and keeps what drains. previous is
-// as for reconfigurePool.
+// configure creates, updates and drops pools to match the policy, keeping those that drain. previous is as
+// in reconfigurePool.
 func (s *State) configure(previous *Policy) {
 	old := s.pools.names
 	s.pools.list, s.pools.names = nil, make(map[string]*pool, len(s.policy.Pools))
@@ -81,7 +82,7 @@ func (s *State) configure(previous *Policy) {
 	}
 }
 
-// poolNames are those of the policy, then those that drain as a whole.
+// poolNames returns the policy's pools, followed by the removed pools that are draining.
 func (s *State) poolNames() []string {
 	var names []string
 	for i := range s.policy.Pools {
@@ -100,7 +101,7 @@ func (s *State) addPool(p *pool) {
 	s.pools.names[p.name] = p
 }
 
-// configurePool makes the pool what the policy says of it.
+// configurePool updates the pool to match its effective policy.
 func (s *State) configurePool(p *pool) {
 	own, cfg := policy.FindPool(&s.policy, p.name), policy.WithDefaults(s.effectivePolicy(p))
 	p.draining, p.refuseUnknown, p.shadow = own == nil, cfg.RefuseUnknown, cfg.Shadow
@@ -124,7 +125,7 @@ func (s *State) configurePool(p *pool) {
 	s.reconfigureTenants(p)
 	s.recountLent(p)
 	s.indexWaiterCosts(p)
-	//unordered: each lock lets in its own
+	//unordered: each lock admits only its own waiters
 	for _, l := range p.locks.Unordered() {
 		s.waiters.balanceLock(l)
 	}
@@ -172,7 +173,7 @@ func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
 	p.configureProtection(s.t)
 }
 
-// dropPool forgets a pool that is not in use.
+// dropPool deletes a pool that is not in use.
 func (s *State) dropPool(p *pool) {
 	//unordered: each row is dropped by itself
 	for _, row := range p.runtimeOverrides {
@@ -190,15 +191,15 @@ func (s *State) dropPool(p *pool) {
 	}
 }
 
-// keptRevisions bounds the policies that are kept beside the one in force.
+// keptRevisions is the number of earlier policies kept.
 const keptRevisions = 20
 
-// RevisionRow is a policy that was in force.
+// RevisionRow is one revision in the policy history.
 type RevisionRow struct {
 	Revision  int64
 	AppliedAt Wall
 	Policy    Policy
-	// AppliedBy names who applied it, or is empty if that is not known.
+	// AppliedBy names the caller that applied it, or is empty if unknown.
 	AppliedBy string
 }
 
@@ -206,8 +207,7 @@ func (s *State) currentRevision() RevisionRow {
 	return RevisionRow{s.revision, s.appliedAt, s.policy, s.appliedBy}
 }
 
-// archivePolicy keeps the policy in force as one that was. The list is replaced and never
-// changed: images share it.
+// archivePolicy adds the current policy to the history. It replaces the slice, because snapshots share it.
 func (s *State) archivePolicy() {
 	if s.revision == 0 {
 		return
@@ -216,8 +216,8 @@ func (s *State) archivePolicy() {
 	s.revisions = kept[max(len(kept)-keptRevisions, 0):]
 }
 
-// Revisions returns the policies that were in force and are still known, oldest
-// first, and last the one that is. They must not be changed.
+// Revisions returns the policy history, oldest first, ending with the current policy. The caller must not
+// modify the policies.
 func (s *State) Revisions() []RevisionRow {
 	if s.revision == 0 {
 		return nil
@@ -225,8 +225,8 @@ func (s *State) Revisions() []RevisionRow {
 	return append(slices.Clone(s.revisions), s.currentRevision())
 }
 
-// RevisionOf returns the policy of a revision, or of 0 the one in force: nothing
-// before the first. It must not be changed.
+// RevisionOf returns a revision of the policy. Revision 0 selects the current one, which is empty before
+// the first ApplyPolicy. The caller must not modify it.
 func (s *State) RevisionOf(revision int64) (RevisionRow, *Error) {
 	if revision == 0 || revision == s.revision {
 		return s.currentRevision(), nil

@@ -8,12 +8,11 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// What the policy has no more and is in use still drains: it takes nothing new,
-// finishes what it has, and is gone when it is empty. Until then it stands in
-// State.draining, as the policy last had it: a pool with all that is its own, a
-// lane in a pool of the same name and nothing else.
+// A pool or lane that is removed from the policy while in use drains: it accepts no new work, finishes what
+// it has, and is deleted once it is empty. Until then State.draining keeps its last configuration: the
+// whole pool or, for a lane, a pool with only a name and the draining lanes.
 
-// open returns the pool of that name if it takes new work, or nil.
+// open returns the named pool if it accepts new work, or nil.
 func (r *registry) open(name string) *pool {
 	if p := r.byName(name); p != nil && !p.draining {
 		return p
@@ -21,8 +20,8 @@ func (r *registry) open(name string) *pool {
 	return nil
 }
 
-// removedBy returns what is in use and not in the next policy, as the pools that
-// drain and as what to tell of them.
+// removedBy returns the pools and lanes that are in use but missing from the next policy, both in the form
+// of State.draining and as a report for the result.
 func (s *State) removedBy(next *Policy) (left Policy, report []Draining) {
 	for _, p := range s.pools.list {
 		cfg := policy.FindPool(next, p.name)
@@ -47,8 +46,8 @@ func (s *State) removedBy(next *Policy) (left Policy, report []Draining) {
 	return left, report
 }
 
-// effectivePolicy returns what a pool is configured by: the policy, with the lanes that
-// drain below all others. A pool that drains as a whole is no more in the policy.
+// effectivePolicy returns a pool's configuration: its policy, with draining lanes below all others. A
+// draining pool uses its last policy.
 func (s *State) effectivePolicy(p *pool) *PoolPolicy {
 	cfg, left := policy.FindPool(&s.policy, p.name), policy.FindPool(&s.draining, p.name)
 	switch {
@@ -74,7 +73,7 @@ func (s *State) finishDrains() {
 	s.configure(nil)
 }
 
-// drained says whether anything that drains is empty.
+// drained reports whether any draining pool or lane is empty.
 func (s *State) drained() bool {
 	for i := range s.draining.Pools {
 		p := s.pools.byName(s.draining.Pools[i].Name)
@@ -90,8 +89,8 @@ func (s *State) drained() bool {
 	return false
 }
 
-// checkRemoval says why a policy may not leave behind what it does: it is in
-// use and not to drain, or too much would drain at once.
+// checkRemoval rejects a policy that removes something in use without Drain, or that would leave too many
+// pools or lanes draining.
 func (s *State) checkRemoval(op *ApplyPolicy, left Policy) *Error {
 	for i := range left.Pools {
 		p := s.pools.byName(left.Pools[i].Name)
@@ -108,7 +107,7 @@ func (s *State) checkRemoval(op *ApplyPolicy, left Policy) *Error {
 		}
 	}
 	if op.Drain {
-		return nil // entries keep the lane that their category meant
+		return nil // entries stay in the lane that their category mapped to
 	}
 	for _, p := range s.pools.list {
 		cfg := policy.FindPool(&op.Policy, p.name)
@@ -121,7 +120,7 @@ func (s *State) checkRemoval(op *ApplyPolicy, left Policy) *Error {
 	return nil
 }
 
-// use is what stands in the way of removing something.
+// use counts what blocks the removal of a pool, lane or category.
 type use struct{ permits, waiters, entries int64 }
 
 func (l *lane) use() use { return use{l.permits, l.waiters, l.entries} }

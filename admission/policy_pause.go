@@ -2,7 +2,9 @@ package admission
 
 import "github.com/admitd/admit/admission/internal/limit"
 
-// pause holds a tenant, a lane, a POOL bucket or a group, or lets it go.
+// This file applies an operator's Pause. limit_settle.go has the pauses that a provider causes.
+
+// pause pauses or resumes a tenant, a lane, a POOL bucket or a group.
 func (s *State) pause(op Pause) *PauseResult {
 	p := s.pools.byName(op.Pool)
 	if p == nil {
@@ -28,8 +30,8 @@ func (s *State) pause(op Pause) *PauseResult {
 	}}
 }
 
-// ensureRegistered makes a tenant known that an operator names, as by a request in the top
-// lane.
+// ensureRegistered registers a tenant that an operator names, under the same limits as a request in the
+// highest lane.
 func (s *State) ensureRegistered(t *tenant) *Error {
 	if t.resident() {
 		return nil
@@ -71,7 +73,7 @@ func (s *scheduler) pauseLane(l *lane, on bool) {
 	}
 }
 
-// pauseBucket pauses or resumes a POOL bucket, and reports whether there is one of that name.
+// pauseBucket pauses or resumes a POOL bucket, and reports whether it exists.
 func (s *State) pauseBucket(p *pool, name string, on bool) (found bool) {
 	for b := range p.buckets.View(s.t).All(limit.PoolScope) {
 		if b.Name() != name {

@@ -9,9 +9,8 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// An Explanation says why something waits, and what it waits for. It comes from the
-// same examination as every refusal, only that here what lets it pass is told as
-// well.
+// An Explanation describes why a request or a due entry waits, and for what. It comes from the same limit
+// check as every refusal, but also lists the limits that pass.
 type Explanation struct {
 	At       Instant
 	Index    uint64
@@ -19,34 +18,32 @@ type Explanation struct {
 	Pool     string
 	Tenant   string
 	Lane     string
-	// Shed is why it would not be admitted now, nil if it would.
+	// Shed is why it would not be admitted now, or nil if it would be.
 	Shed *Shed
-	// Limits are all that were consulted.
+	// Limits are all the limits that were checked.
 	Limits []Consulted
 	Share  TenantState
 	Line   LineState
-	// Reserved is who reserves the pool's tokens, or nil.
+	// Reserved is the request that reserves the pool's tokens, or nil.
 	Reserved *Reservation
-	// Entry is set where an entry was asked about, Permit where a permit was or where
-	// the entry is claimed under one.
+	// Entry is set if the query names a due entry. Permit is set if it names a permit or a claimed entry.
 	Entry  *EntryState
 	Permit *PermitInfo
 }
 
-// Consulted is a limit that was consulted. Reason is none where it lets the request
-// pass.
+// Consulted is a limit that was checked. Reason is ReasonNone if the request passes it.
 type Consulted struct {
 	Limit
 	Reason Reason
 }
 
-// TenantState is what its tenant may have, and has.
+// TenantState is a tenant's settings and current usage, in an Explanation.
 type TenantState struct {
 	Entitled  bool
 	Weight    int64
 	Preferred int64
-	// Counted are the live permits that count against Preferred: those of this lane
-	// and the lanes above. Active are all of the tenant's.
+	// Counted is the live permits that count against Preferred: those in this lane and higher ones. Active
+	// is all of the tenant's.
 	Counted int64
 	Active  int64
 	// MaxActive 0 means no cap.
@@ -54,49 +51,48 @@ type TenantState struct {
 	Paused    bool
 }
 
-// LineState is what stands before it in its lane.
+// LineState describes what is ahead of a request or a due entry in its lane.
 type LineState struct {
-	// Tag is where it stands in the order of its class, Floor the order's virtual time.
+	// Tag is its tag in the fair queue of its class, and Floor is that queue's virtual time.
 	Tag, Floor int64
-	// Own are the tenant's own waiters that came before.
+	// Own counts the tenant's own earlier waiters.
 	Own int64
-	// Waiting and Due count the others before it: tenants whose requests wait, and
-	// tenants whose entries are due.
+	// Waiting and Due count the other tenants ahead of it: those with waiters, and those with due entries.
 	Waiting, Due int64
-	// First are the first few of them.
+	// First lists the first few of them.
 	First []Ahead
 }
 
-// Ahead is a tenant that goes before.
+// Ahead is a tenant that is ahead in the fair queue.
 type Ahead struct {
 	Tenant   string
 	Entitled bool
-	// Due are its entries, Waiting its requests in line.
+	// Due counts its due entries, and Waiting its waiters.
 	Due, Waiting int64
 }
 
-// Reservation is a request that lacks nothing but the pool's tokens.
+// Reservation is a request that lacks only the pool's tokens.
 type Reservation struct {
 	Tenant, Lane string
 	Cost         int64
-	// TokensIn is the time until it has them, if nothing takes any, or Absent.
+	// TokensIn is the time until it has them, if nothing else takes any, or Absent.
 	TokensIn time.Duration
-	// Before says that it goes before what was asked about.
+	// Before reports whether it is ahead of the subject of the query.
 	Before bool
 }
 
-// ExplainQuery names what to explain: a request, or else an entry or a permit.
+// ExplainQuery names what to explain: Permit if it is set, else Key, else Request.
 type ExplainQuery struct {
-	// Request is asked as a dry run. With the RequestID of one that waits, that one
-	// is explained where it stands.
+	// Request is evaluated as a dry run. If its RequestID is a waiter's, that waiter is explained at its
+	// position.
 	Request Acquire
-	// Key is an entry's of the request's tenant, or empty.
+	// Key names a due entry of the request's pool and tenant, or is empty.
 	Key string
-	// Permit is a permit's token, or zero.
+	// Permit is a permit token, or zero.
 	Permit Token
 }
 
-// Explain says why something waits. It changes nothing.
+// Explain reports why something waits. It does not change the state.
 func (s *State) Explain(at Instant, w Wall, q *ExplainQuery) (*Explanation, *Error) {
 	at = max(at, s.t)
 	e := &Explanation{At: at, Index: s.index, Revision: s.revision}
@@ -125,7 +121,7 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	if err != nil {
 		return err
 	}
-	fresh := *op // whatever its id was granted before
+	fresh := *op // ignore an earlier grant for this request ID
 	fresh.RequestID = ""
 	op = &fresh
 	a := &pendingAcquire{op: op, flow: p.tenant(op.Tenant).flowOn(lane.trackOf(op.Category))}
@@ -133,21 +129,20 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	c.runAcquire(a)
 	e.conclude(c)
 	if d := s.Decide(e.At, op); d.Decision.Shed == nil && !p.shadow {
-		e.Shed = nil // an entry of this moment would first make room
+		e.Shed = nil // a log entry would free room first
 	}
 	return nil
 }
 
-// explainNeed examines what a demand needs that stands where one of its sources
-// does.
+// explainNeed explains a need at the queue position of one of the flow's sources.
 func (s *State) explainNeed(e *Explanation, f *flow, n need, src source) {
 	c := s.fullLimitCheck(e, f, n, src)
 	c.run()
 	e.conclude(c)
 }
 
-// fullLimitCheck begins an examination that tells what passes, too, and
-// describes the demand.
+// fullLimitCheck starts a limit check that also records the limits that pass. It fills in the explanation's
+// tenant, reservation and queue position.
 func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *limitCheck {
 	c := s.newLimitCheck(f, n, e.At)
 	c.full = true
@@ -185,11 +180,10 @@ func (e *Explanation) describe(f *flow) {
 	}
 }
 
-// aheadShown bounds those named that stand ahead.
+// aheadShown bounds the length of LineState.First.
 const aheadShown = 5
 
-// seqOf returns where the source stands among equal tags: last if it stands
-// nowhere.
+// seqOf returns the source's tie-breaker among equal tags. A source that is not queued sorts last.
 func (f *flow) seqOf(src source) uint64 {
 	if src < queuedSources && f.row != nil && f.row.sources[src].state.queued() {
 		return f.row.sources[src].seq
@@ -197,8 +191,7 @@ func (f *flow) seqOf(src source) uint64 {
 	return math.MaxUint64
 }
 
-// lineOf tells who stands before the demand in its track, if it stands in that
-// place among equal tags.
+// lineOf returns what is ahead of the flow in its track. seq breaks ties between equal tags.
 func (s *State) lineOf(f *flow, seq uint64) LineState {
 	k := f.kind()
 	at := LineState{Tag: f.tagIn(k), Floor: f.class(k).Floor()}
@@ -213,7 +206,7 @@ func (s *State) lineOf(f *flow, seq uint64) LineState {
 			}
 			first = append(first, c.firstOthers(src, before, f)...)
 			if of == k && f.row != nil && f.row.sources[src].state == queuedAs(k) && f.position(src).Before(end) {
-				before-- // its own
+				before-- // exclude the flow itself
 			}
 			if src == fromEntries {
 				at.Due += before
@@ -241,7 +234,7 @@ func (c *class) firstOthers(src source, n int64, own *flow) (first []position) {
 	return first
 }
 
-// name adds the tenants at the positions to the first few.
+// name appends the tenants at these positions to First, until it is full.
 func (l *LineState) name(first []position, k classKind) {
 	for _, p := range first {
 		if len(l.First) == aheadShown {
@@ -254,8 +247,7 @@ func (l *LineState) name(first []position, k classKind) {
 	}
 }
 
-// ownAhead counts the tenant's own waiters in the lane's queues before a place in
-// line.
+// ownAhead counts the flow's queued waiters that arrived before seq.
 func (wl *waitList) ownAhead(f *flow, seq uint64) int64 {
 	n := int64(0)
 	for src := fromWaiters; src <= fromRateWaiters; src++ {
@@ -265,30 +257,28 @@ func (wl *waitList) ownAhead(f *flow, seq uint64) int64 {
 	return n
 }
 
-// EntryState is how an entry stands.
+// EntryState is the status of a due entry, in an Explanation.
 type EntryState struct {
 	ListedEntry
-	// DueIn is the time until it comes due, not positive once it is.
+	// DueIn is the time until it is due, or at most 0 if it already is.
 	DueIn time.Duration
-	// Ahead counts the entries of its route before it, and RoutesAhead the routes of
-	// its tenant in its lane whose turn comes before its own, maxRoutesAhead at most.
-	// Both are 0 where it is not due, or its group is paused.
+	// Ahead counts the entries ahead of it in its route. RoutesAhead counts the tenant's routes in the lane
+	// whose turn comes first, up to 1000. Both are 0 if its queue is not ready, it waits for a retry, or
+	// its group is paused.
 	Ahead       int64
 	RoutesAhead int64
 }
 
-// maxRoutesAhead bounds the routes that are counted, and the groups of its own
-// route whose entries are.
+// maxRoutesAhead bounds the routes that turnOf counts, and the queues whose entries it counts.
 const maxRoutesAhead = 1000
 
-// PermitInfo is how a permit stands.
+// PermitInfo is the status of a permit.
 type PermitInfo struct {
 	Permit
 	Entry  string
 	Worker string
 	Cost   int64
-	// Borrowed says that it is beyond what the tenant is entitled to, Uncounted that
-	// it holds no slot.
+	// Borrowed means that it exceeds the tenant's entitlement, and Uncounted that it holds no slot.
 	Borrowed  bool
 	Uncounted bool
 }
@@ -321,7 +311,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	return nil
 }
 
-// turnOf tells what goes before a queued entry within its demand.
+// turnOf counts the entries and routes ahead of a queued entry within its flow.
 func (x *dueIndex) turnOf(e *dueEntry) (entries, routes int64) {
 	r := e.queue.route
 	if e.queue.row == nil || e.queue.paused || e.delayed {

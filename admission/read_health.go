@@ -6,7 +6,9 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// PoolHealth is how one pool stands.
+// This file reports the status of pools, lanes and POOL buckets, and the usage of a pool's limits.
+
+// PoolHealth is the status of one pool.
 type PoolHealth struct {
 	Pool string
 	// MaxActive 0 means no cap.
@@ -17,41 +19,37 @@ type PoolHealth struct {
 	Tenants   int64
 	Entries   int64
 	Dead      int64
-	// Waiting are requests in line.
+	// Waiting counts the queued requests.
 	Waiting int64
-	// Swept counts the dead entries that were dropped for their age or number.
+	// Swept counts the dead letters dropped for their age or number.
 	Swept int64
-	// Skipped counts the boundaries of fixed grids that were missed for good.
+	// Skipped counts the boundaries of recurring entries that were missed and not caught up on.
 	Skipped int64
-	// Expired counts the permits that ended by themselves.
+	// Expired counts the permits that expired.
 	Expired int64
-	// Debt is by how much the permits exceed MaxActive, TenantDebt by how much they
-	// exceed the caps of their tenants, all together.
+	// Debt is the number of permits above MaxActive. TenantDebt is the total above the tenants' caps.
 	Debt, TenantDebt int64
 	Held             []HeldTotal
-	// Draining says that the policy has it no more: it goes when it is empty.
+	// Draining means that it was removed from the policy, and is deleted once it is empty.
 	Draining bool
 }
 
-// LaneHealth is how one lane stands.
+// LaneHealth is the status of one lane.
 type LaneHealth struct {
 	LaneState
 	Active int64
-	// Borrowed are those of Active that were beyond what their tenants are entitled to
-	// when they were granted.
+	// Borrowed counts the active permits that exceeded their tenant's entitlement when they were granted.
 	Borrowed int64
-	// ReclaimWait counts the tenants that wait for a slot which they are entitled to:
-	// none is free.
+	// ReclaimWait counts the entitled tenants that wait because no slot is free.
 	ReclaimWait int64
-	// ReclaimAge is how long the oldest of what these want has been due or waiting; what
-	// is only reported has no age.
+	// ReclaimAge is how long their oldest demand has been due or waiting. Reported demand has no age.
 	ReclaimAge time.Duration
 	Waiting    int64
 	Paused     bool
-	Draining   bool // as for pools
+	Draining   bool // as in PoolHealth
 }
 
-// BucketHealth is how one POOL bucket stands.
+// BucketHealth is the status of one bucket.
 type BucketHealth struct {
 	Bucket   string
 	Level    int64
@@ -59,7 +57,7 @@ type BucketHealth struct {
 	Paused   bool
 	// PausedFor is the time until a provider's pause ends, or Absent.
 	PausedFor time.Duration
-	// Lent are the tokens that sidecars hold.
+	// Lent is the number of tokens that sidecars hold.
 	Lent int64
 }
 
@@ -74,8 +72,8 @@ func bucketHealth(b *limit.Bucket, now Instant) BucketHealth {
 	return h
 }
 
-// Health shows the pool of that name, or every pool if it is empty, in the order
-// of the policy. A pool that does not exist shows nothing.
+// Health returns the status of the named pool, or of every pool in policy order if the name is empty. It
+// returns nothing for an unknown pool.
 func (s *State) Health(at Instant, w Wall, pool string) []PoolHealth {
 	var rows []PoolHealth
 	for _, p := range s.pools.list {
@@ -114,17 +112,16 @@ func (s *State) poolHealth(p *pool, at Instant, w Wall) PoolHealth {
 	return h
 }
 
-// LimitUse is how full one of a pool's limits is.
+// LimitUse is the usage of one of a pool's limits.
 type LimitUse struct {
 	// Limit is its name in the policy.
 	Limit string
-	// Used of a limit of each tenant's is what the tenant with the most uses.
-	// Where Schedule has a separate table, it is the size of the fuller one.
+	// Used is the highest usage of any tenant for a per-tenant limit. If Schedule has a separate table, it
+	// is the size of the fuller one.
 	Used, Capacity int64
 }
 
-// Limits shows how full the limits of a pool are, none for a pool that does not
-// exist.
+// Limits returns the usage of a pool's limits, or nil for an unknown pool.
 func (s *State) Limits(at Instant, pool string) []LimitUse {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -151,15 +148,14 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 	return append(all, LimitUse{"keys", p.buckets.MostKeys(), p.limits.Keys})
 }
 
-// peak is the most of something that any tenant has, while each has one more or
-// one less at a time.
+// peak tracks the maximum of a per-tenant count that changes by one at a time.
 type peak struct {
 	most int64
-	// tenants counts those that have so many, none left out but those with none.
+	// tenants maps each non-zero count to the number of tenants that have it.
 	tenants map[int64]int64
 }
 
-// move notes that a tenant has from that many one more or one less.
+// move records that one tenant's count went up or down by one.
 func (p *peak) move(from, to int64) {
 	if p.tenants == nil {
 		p.tenants = map[int64]int64{}
@@ -172,7 +168,7 @@ func (p *peak) move(from, to int64) {
 	if to > 0 {
 		p.tenants[to]++
 	}
-	if to > p.most || p.tenants[p.most] == 0 { // the one that had the most has one less
+	if to > p.most || p.tenants[p.most] == 0 { // a new maximum, or its only holder went down
 		p.most = to
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"github.com/admitd/admit/admission/internal/collection"
 )
 
+// This file looks up and lists due entries, dead letters and permits. The lists read an Image, so that a
+// long scan does not block Apply.
+
 // ListFilter selects entries of a pool. Empty fields select all.
 type ListFilter struct {
 	Pool   string
@@ -17,7 +20,7 @@ type ListFilter struct {
 	DueBefore Wall
 }
 
-// ListedEntry is an entry as those see it who look.
+// ListedEntry is the public view of a due entry.
 type ListedEntry struct {
 	Tenant   string
 	Key      string
@@ -25,7 +28,7 @@ type ListedEntry struct {
 	Lane     string
 	Route    string
 	Group    string
-	// Claimed and Dead say where it is; neither, and it is queued.
+	// Claimed and Dead are its state. If neither is set, it is queued.
 	Claimed bool
 	Dead    bool
 	DueAt   Wall
@@ -34,15 +37,15 @@ type ListedEntry struct {
 	Seq         uint64
 	Attempts    int32
 	MaxAttempts int32
-	// Every and Cadence are how it comes back, as scheduled.
+	// Every and Cadence are its recurrence, as scheduled.
 	Every   time.Duration
 	Cadence string
-	// History are the latest failed attempts, the oldest first; of an entry that
-	// recurs only those of this occurrence.
+	// History is the latest failed attempts, oldest first. For a recurring entry it covers only this
+	// occurrence.
 	History []Attempt
-	// DiedAt is when it died; 0 unless it is dead.
+	// DiedAt is when it was dead-lettered, or 0 if it is not a dead letter.
 	DiedAt Wall
-	// Place is that in ListDead.
+	// Place is its cursor in ListDead.
 	Place DeadPlace
 	// Dedupe is as scheduled. RerunPending means that it runs again after its current claim.
 	Dedupe, RerunPending bool
@@ -52,16 +55,16 @@ type ListedEntry struct {
 	Deadline Wall
 }
 
-// DeadPlace is the place of an entry in ListDead. The zero place is before all.
+// DeadPlace is a cursor for ListDead. The zero value is the start.
 type DeadPlace struct {
-	// Tenant is the tenant's number, which no other ever has.
+	// Tenant is the tenant's number, which is never reused.
 	Tenant uint64
 	Key    string
-	// Letter tells the occurrences of one recurring entry apart, 0 for others.
+	// Letter distinguishes the occurrences of a recurring entry. It is 0 for other entries.
 	Letter uint64
 }
 
-// GetEntry shows one entry, also one that is dead.
+// GetEntry returns one entry, which may be a dead letter.
 func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -74,9 +77,8 @@ func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
 	return e.listed(), nil
 }
 
-// ListEntries returns the first limit queued and claimed entries after the given
-// place, by due time, then by arrival. It goes through all entries of the
-// tenant, or of every tenant.
+// ListEntries returns up to limit queued and claimed entries after the cursor, ordered by due time and then
+// by arrival. It scans all entries of the tenant, or of every tenant if the filter names none.
 func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit int) ([]ListedEntry, *Error) {
 	if limit <= 0 {
 		return nil, nil
@@ -111,7 +113,7 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	return rows, nil
 }
 
-// checkLane refuses a lane that the pool does not have.
+// checkLane rejects a lane that the pool does not have.
 func (im *Image) checkLane(field, pool, lane string) *Error {
 	for _, p := range im.pools {
 		if p.Name == pool && lane != "" && !slices.ContainsFunc(p.Lanes, func(l LaneRow) bool { return l.Name == lane }) {
@@ -121,9 +123,8 @@ func (im *Image) checkLane(field, pool, lane string) *Error {
 	return nil
 }
 
-// ListDead returns the first limit dead entries after the given place that the
-// filter selects, by tenant in the order in which the pool came to know them, then
-// by key and letter.
+// ListDead returns up to limit dead letters after the cursor that match the filter. They are ordered by
+// when their tenant was registered, then by key and occurrence.
 func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int) ([]ListedEntry, *Error) {
 	if err := im.checkLane("filter.lane", pool, f.Lane); err != nil {
 		return nil, err
@@ -139,8 +140,8 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 	return rows, err
 }
 
-// entriesOf calls fn with the pool's entries from a place on, of one tenant if it
-// is named.
+// entriesOf calls fn for the pool's entries, starting at a cursor, until fn returns false. A non-empty
+// tenant restricts it to that tenant.
 func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*dueEntry) bool) *Error {
 	if !im.hasPool(pool) {
 		return poolNotFound(pool)
@@ -148,7 +149,7 @@ func (im *Image) entriesOf(pool, tenant string, from DeadPlace, fn func(*dueEntr
 	only := uint64(0)
 	if tenant != "" {
 		if only = im.tenantNumber(pool, tenant); only == 0 {
-			return nil // not known: has none
+			return nil // an unknown tenant has no entries
 		}
 		if from.Tenant < only {
 			from = DeadPlace{Tenant: only}
@@ -167,7 +168,7 @@ func (im *Image) hasPool(name string) bool {
 	return slices.ContainsFunc(im.pools, func(p PoolRow) bool { return p.Name == name })
 }
 
-// tenantNumber returns the number of a pool's tenant, 0 if it is not known.
+// tenantNumber returns the number of a pool's tenant, or 0 if it is unknown.
 func (im *Image) tenantNumber(pool, id string) (num uint64) {
 	collection.Scan(im.tenants, func(i tenantItem) bool {
 		if t := i.row; t.pool.name == pool && t.id == id {
@@ -222,20 +223,19 @@ type PermitFilter struct {
 	Tenant string
 }
 
-// PermitPlace is the place of a permit in ListPermits, which goes by age. The zero
-// place is before all.
+// PermitPlace is a cursor for ListPermits. The zero value is the start.
 type PermitPlace struct {
 	Index    uint64
 	Position uint32
 }
 
-// ListedPermit is a live permit as those see it who look: without its token, which
-// is for its holder.
+// ListedPermit is the public view of a live permit. It omits the permit token, which only the holder may
+// have.
 type ListedPermit struct {
 	Fence  int64
 	Tenant string
 	Lane   string
-	// HeldFor is the time since it was granted, ExpiresIn that until it expires.
+	// HeldFor is the time since it was granted, and ExpiresIn the time until it expires.
 	HeldFor   time.Duration
 	ExpiresIn time.Duration
 	Cost      int64
@@ -244,19 +244,19 @@ type ListedPermit struct {
 	LockKey   string
 	Cancelled bool
 	Borrowed  bool
-	// Uncounted says that it holds no slot, Batch that it is of several entries.
+	// Uncounted means that it holds no slot, and Batch that it covers several entries.
 	Uncounted bool
 	Batch     bool
-	// Share says that the sidecar that Worker names holds it, to grant from.
+	// Share means that it is a token share, held by the sidecar that Worker names.
 	Share bool
 	Place PermitPlace
 }
 
-// permitAges is the number of the ends of PermitAges.
+// permitAges is the number of bounds in PermitAges.
 const permitAges = 5
 
-// PermitAges returns the upper ends of the classes that permits are counted in by age;
-// one more class has all that are older.
+// PermitAges returns the exclusive upper bounds of the permit age histogram. A last class holds all older
+// permits.
 func PermitAges() [permitAges]time.Duration {
 	return [...]time.Duration{time.Second, 10 * time.Second, time.Minute, 10 * time.Minute, time.Hour}
 }
@@ -264,9 +264,8 @@ func PermitAges() [permitAges]time.Duration {
 // PermitsByAge counts permits in the classes of PermitAges.
 type PermitsByAge [permitAges + 1]int64
 
-// ListPermits returns the first limit live permits after the given place that the
-// filter selects, the oldest first. It goes through the permits of all pools after
-// that place up to the last that it returns.
+// ListPermits returns up to limit live permits after the cursor that match the filter, oldest first. It
+// scans the permits of all pools from the cursor until the page is full.
 func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limit int) ([]ListedPermit, *Error) {
 	if !im.hasPool(f.Pool) {
 		return nil, poolNotFound(f.Pool)
@@ -282,8 +281,7 @@ func (im *Image) ListPermits(at Instant, f PermitFilter, after PermitPlace, limi
 	return rows, nil
 }
 
-// PermitsByAge counts all live permits that the filter selects. It goes through those
-// of all pools.
+// PermitsByAge counts the live permits that match the filter. It scans the permits of all pools.
 func (im *Image) PermitsByAge(at Instant, f PermitFilter) (counts PermitsByAge) {
 	at = max(at, im.header.T)
 	ages := PermitAges()

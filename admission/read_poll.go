@@ -8,8 +8,10 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// Remembers says whether the NextDue has the request id of an earlier one: its
-// answer waits for nothing.
+// This file has the reads behind long polling: whether a NextDue is worth logging now, and when to retry
+// it.
+
+// Remembers reports whether the NextDue repeats an earlier request ID, so that its response need not wait.
 func (s *State) Remembers(op *NextDue) bool {
 	p := s.pools.byName(op.Pool)
 	if p == nil || op.RequestID == "" {
@@ -18,20 +20,19 @@ func (s *State) Remembers(op *NextDue) bool {
 	return p.seen.HasRequest("", op.RequestID)
 }
 
-// Idle is what a NextDue is answered that claims nothing: pass it to
-// State.Shedding, to learn who is held back from this very call.
+// Idle returns the response for a NextDue that claims nothing. Pass it to State.Shedding to learn which
+// tenants are held back from that call.
 func (s *State) Idle(op *NextDue) *NextDueResult {
 	_, res := s.preparePoll(op)
 	return res
 }
 
-// PollDelay says whether a NextDue would be served at that moment (0), or after
-// what time it is worth asking again; ok is false if only an event can help.
-// It may be early, never late.
+// PollDelay returns 0 if a NextDue would be served at that moment, or else how long to wait before
+// retrying. ok is false if time alone cannot help. The delay may be too short, but never too long.
 func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, ok bool) {
 	q, _ := s.preparePoll(op)
 	if q == nil {
-		return 0, true // to be told
+		return 0, true // the result is already final
 	}
 	at, soonest := max(at, s.t), logtime.Never
 	if ends, found := q.nextLinger(); found {
@@ -62,8 +63,8 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 	return max(soonest.Sub(at), 0), true
 }
 
-// AwaitsRoom says whether work is due for a NextDue that only what others hold keeps
-// from it: a permit that ends may be what it waits for.
+// AwaitsRoom reports whether a NextDue has due work that only live permits may be blocking, so that the end
+// of a permit could let it be served.
 func (s *State) AwaitsRoom(op *NextDue) bool {
 	q, _ := s.preparePoll(op)
 	if q == nil {
@@ -94,7 +95,7 @@ func (q *poll) awaitsRoom(tr *track) bool {
 	return at == heldFor(TenantCap) || at == heldFor(LaneCap)
 }
 
-// HasRoom says whether a NextDue could be served at that moment, had it work.
+// HasRoom reports whether a NextDue could be served at that moment if work were due.
 func (s *State) HasRoom(at Instant, op *NextDue) bool {
 	q, _ := s.preparePoll(op)
 	if q == nil {
@@ -111,39 +112,35 @@ func (s *State) HasRoom(at Instant, op *NextDue) bool {
 	return false
 }
 
-// dormantLook bounds the queues in a lane among which those are looked for that
-// matter to one poll.
+// dormantLook bounds the queues that firstDue scans for one poll.
 const dormantLook = 64
 
-// nextDue returns when the lane's next queue comes due that the poll may be served
-// from, or something more of one whose entries wait for enough of them. It may be
-// early.
+// nextDue returns when the lane next has something due for the poll: a dormant queue, or another entry of a
+// lingering flow. The time may be early.
 func (q *poll) nextDue(l *lane) (due Wall, ok bool) {
 	due, ok = firstDue(l.dormant, func(f *flow) bool { return q.mayServe(f.tenant) })
 	if l.batch.Linger == 0 {
 		return due, ok
 	}
-	more, ripens := firstDue(l.counting, func(f *flow) bool { return q.mayServe(f.tenant) && f.lingers() })
-	if ripens && (!ok || more < due) {
+	more, found := firstDue(l.counting, func(f *flow) bool { return q.mayServe(f.tenant) && f.lingers() })
+	if found && (!ok || more < due) {
 		return more, true
 	}
 	return due, ok
 }
 
-// firstDue returns when the first queue of a demand that matters comes due. It may
-// be early.
+// firstDue returns the first due time among the queues of the flows that matter. The time may be early.
 func firstDue(queues queuesDue, matters func(*flow) bool) (due Wall, ok bool) {
-	looked := 0
+	scanned := 0
 	collection.Scan(queues, func(next queueDue) bool {
-		looked++
-		due, ok = next.at.first, looked == dormantLook || matters(next.queue.route.flow)
+		scanned++
+		due, ok = next.at.first, scanned == dormantLook || matters(next.queue.route.flow)
 		return !ok
 	})
 	return due, ok
 }
 
-// nextTokens returns when tokens come for a demand that the poll may be served
-// from.
+// nextTokens returns the next token wakeup of a flow that the poll may serve.
 func (q *poll) nextTokens() (at Instant, ok bool) {
 	if q.tenant == nil {
 		next, ok := q.pool.rates.Min()
@@ -157,8 +154,7 @@ func (q *poll) nextTokens() (at Instant, ok bool) {
 	return at, ok
 }
 
-// nextLinger returns when entries that the poll may be given have waited long
-// enough for more.
+// nextLinger returns when the next flow that the poll may serve stops lingering.
 func (q *poll) nextLinger() (ends Wall, ok bool) {
 	if q.tenant == nil {
 		next, ok := q.pool.lingering.Min()
@@ -172,8 +168,8 @@ func (q *poll) nextLinger() (ends Wall, ok bool) {
 	return ends, ok
 }
 
-// servable returns the first demand of the class, and whether one could be served to the
-// poll, if whoever reserves the pool's tokens does not come before.
+// servable returns the poll's first position in the class, and whether the poll could be served from the
+// class. It cannot be if holder, which reserves the pool's tokens, is ahead, or if the node is at its caps.
 func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (position, bool) {
 	first, ok := q.first(tr, k)
 	if !ok || holder != nil && positionAfter(first, *holder) {
@@ -191,9 +187,8 @@ func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (pos
 	return first, n > 0
 }
 
-// entryTokensAt returns when the first of a class's entries that the poll could be served
-// will have the pool's tokens. It follows the dispatch, so that an entry behind one that lacks
-// tokens wakes no poll in vain.
+// entryTokensAt returns when the pool will have tokens for the first entry of the class that the poll could
+// claim. It mirrors dispatch, so an entry behind one that lacks tokens does not wake the poll.
 func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, holder *position, now Instant) Instant {
 	var room [4]position
 	firsts := room[:0]
@@ -211,7 +206,7 @@ func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, ho
 			soonest = min(soonest, l.tokensAt(first.Flow, &u, now))
 		}
 		short := l.shortage(first.Flow, &u, now)
-		soonest = min(soonest, l.firstTokensAt(first.Flow, &u, short&l.pool.buckets.Selective(), now)) // frees those behind it
+		soonest = min(soonest, l.firstTokensAt(first.Flow, &u, short&l.pool.buckets.Selective(), now)) // unblocks the entries behind it
 		if !gate.passesOver(first, &u, short, now) {
 			if short != 0 {
 				gate.lacksCommon(&u)

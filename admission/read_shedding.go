@@ -10,18 +10,19 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// SheddingQuery says what of a pool's shedding to show.
+// This file builds the shedding report: which demand in a pool is held back, and why.
+
+// SheddingQuery selects what a shedding report covers.
 type SheddingQuery struct {
 	Pool string
-	// Tenant restricts the held rows to one tenant; empty shows up to HeldRows
-	// tenants.
+	// Tenant restricts the held rows to one tenant. If it is empty, up to HeldRows tenants are returned.
 	Tenant   string
 	HeldRows int
-	// Call is the NextDue that is being answered, or nil.
+	// Call is the result of the NextDue that the report accompanies, or nil.
 	Call *NextDueResult
 }
 
-// Shedding is the state of a pool beside an answer.
+// Shedding is the status of a pool that accompanies a response.
 type Shedding struct {
 	At       Instant
 	Index    uint64
@@ -32,21 +33,21 @@ type Shedding struct {
 	More     bool
 }
 
-// LaneState is how one lane stands. OldestAge is 0 when Depth is.
+// LaneState is the status of one lane. OldestAge is 0 if Depth is.
 type LaneState struct {
 	Lane      string
 	Depth     int64
 	OldestAge time.Duration
-	// Yielding says that it takes nothing new for the sake of lanes above.
+	// Yielding means that it admits nothing new, in favour of higher lanes.
 	Yielding bool
 }
 
-// HeldTenant is what one tenant has held back in one lane.
+// HeldTenant is one tenant's held demand in one lane.
 type HeldTenant struct {
 	Tenant string
 	Lane   string
 	Reason Reason
-	// Due are entries, Waiting requests in line.
+	// Due counts due entries, and Waiting queued requests.
 	Due       int64
 	Waiting   int64
 	OldestAge time.Duration
@@ -60,8 +61,8 @@ type HeldTotal struct {
 	Tenants int64
 }
 
-// Shedding shows who is held back in a pool, and why. It is no part of any result
-// and changes nothing; the cost depends on the rows shown, not on the backlog.
+// Shedding reports which tenants are held back in a pool, and why. It is not part of any result and does
+// not change the state. Its cost depends on the rows returned, not on the backlog.
 func (s *State) Shedding(at Instant, w Wall, q SheddingQuery) Shedding {
 	p := s.pools.byName(q.Pool)
 	if p == nil {
@@ -78,8 +79,8 @@ func (s *State) Shedding(at Instant, w Wall, q SheddingQuery) Shedding {
 	return out
 }
 
-// Wants says whether a tenant has demand in a pool that could be held. Who has none is
-// shown the same Shedding as every other such tenant of the pool.
+// Wants reports whether a tenant has demand in a pool that could be held. All tenants without any get the
+// same Shedding.
 func (s *State) Wants(pool, tenant string) bool {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -89,7 +90,7 @@ func (s *State) Wants(pool, tenant string) bool {
 	return t != nil && slices.ContainsFunc(t.flows, func(f *flow) bool { return f.row != nil && f.row.totals.wants })
 }
 
-// shedView is one look at a pool's shedding.
+// shedView is the working state for one shedding report.
 type shedView struct {
 	*State
 	pool *pool
@@ -99,14 +100,14 @@ type shedView struct {
 	// holder reserves the pool's tokens, if reserved.
 	holder   position
 	reserved bool
-	// heads are the pool's, if it has buckets with categories.
+	// heads is pool.heads, if the pool has buckets with categories.
 	heads []queueHead
 	// tracks are in the order of pool.tracks.
 	tracks []laneReasons
 }
 
-// laneReasons are what holds everybody in a track of a lane: all of it, and by class and by
-// whether tokens are all that is needed.
+// laneReasons are the reasons that hold every tenant in a track. all applies to any demand. slot and tokens
+// are by class, for demand that needs a slot and for rate-only demand.
 type laneReasons struct {
 	all    Reason
 	slot   [classCount]Reason
@@ -129,8 +130,8 @@ func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	return v
 }
 
-// of returns what holds a demand that stands so; something that holds everybody
-// may come before a reason of its tenant's own.
+// of returns why a flow with these totals is held. A track-wide reason can take precedence over the
+// tenant's own.
 func (r *laneReasons) of(at *flowTotals) Reason {
 	switch {
 	case at.held != ReasonNone:
@@ -157,7 +158,7 @@ func (l *lane) state(w Wall) LaneState {
 	return row
 }
 
-// oldestAge is how long the first has been there, 0 if there is none.
+// oldestAge returns the age of the first item, or 0 if there is none.
 func oldestAge(list collection.Tree[flowAge], w Wall) time.Duration {
 	if first, ok := list.Min(); ok {
 		return max(w.Sub(first.since), 0)
@@ -165,7 +166,7 @@ func oldestAge(list collection.Tree[flowAge], w Wall) time.Duration {
 	return 0
 }
 
-// totals counts the held by reason.
+// totals counts the pool's held flows by reason.
 func (v *shedView) totals() []HeldTotal {
 	var n [reasonCount]int64
 	for _, l := range v.pool.lanes {
@@ -182,8 +183,8 @@ func (v *shedView) totals() []HeldTotal {
 	return rows
 }
 
-// laneTotals counts the lane's held by reason. Entries that nothing holds are counted
-// with them, since the call may have left them.
+// laneTotals counts the lane's held flows by reason. Flows with eligible entries count under ReasonNone,
+// because the call may have left them unclaimed.
 func (v *shedView) laneTotals(l *lane) (n [reasonCount]heldCount) {
 	for _, tr := range l.tracks {
 		own := &v.tracks[tr.index]
@@ -203,8 +204,7 @@ func (v *shedView) laneTotals(l *lane) (n [reasonCount]heldCount) {
 	return n
 }
 
-// laneReason returns why the pool lets nothing of the lane's class pass, whosever
-// it is.
+// laneReason returns why the pool admits nothing from this track and class, whatever the tenant.
 func (v *shedView) laneReason(tr *track, k classKind, rateOnly bool) Reason {
 	l, why := tr.lane, ReasonNone
 	switch {
@@ -217,7 +217,7 @@ func (v *shedView) laneReason(tr *track, k classKind, rateOnly bool) Reason {
 		why = ReclaimWait
 	}
 	u, first := limit.Usage{Cost: 1, Category: tr.category}, position{}
-	if !rateOnly && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry holds up the others
+	if !rateOnly && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry blocks the others
 		if first, _ = tr.classes[k].First(fromEntries); first.Flow != nil {
 			u = v.fair.headUsage(first.Flow, fromEntries)
 		}
@@ -240,8 +240,8 @@ func (v *shedView) laneReason(tr *track, k classKind, rateOnly bool) Reason {
 	return why
 }
 
-// behind says whether the class comes after whoever reserves the pool's tokens.
-// The whole of a reserver's own class is told as behind it.
+// behind reports whether the class is behind the request that reserves the pool's tokens. All of that
+// request's own class counts as behind it.
 func (v *shedView) behind(l *lane, k classKind) bool {
 	if !v.reserved {
 		return false
@@ -250,8 +250,8 @@ func (v *shedView) behind(l *lane, k classKind) bool {
 	return l.rank > by.lane.rank || l == by.lane && k >= by.kind()
 }
 
-// tenants returns the rows of up to limit tenants. It starts at another one each
-// second, so that all are seen in turn.
+// tenants returns the rows of up to limit tenants. The starting point changes every second, so that all
+// tenants appear over time.
 func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
 	shown := 0
 	visit := func(t *tenant) bool {
@@ -284,7 +284,7 @@ func (v *shedView) tenants(limit int) (rows []HeldTenant, more bool) {
 	return rows, more
 }
 
-// maxUnheld bounds how many tenants that are not held are passed over.
+// maxUnheld bounds how many tenants without held demand one report skips.
 const maxUnheld = 1000
 
 // appendRows appends the rows of one tenant, highest lane first.
@@ -302,17 +302,17 @@ func (v *shedView) appendRows(rows []HeldTenant, t *tenant) []HeldTenant {
 	return rows
 }
 
-// row returns the demand's row, if it is held.
+// row returns the flow's row, and whether the flow is held.
 func (v *shedView) row(f *flow) (HeldTenant, bool) {
 	row := f.row.held(v.w)
 	why := v.reason(f)
-	if row.Reason = v.callReason(f, why); why != ReasonNone && row.Reason == why { // a call's own reason goes with the call
+	if row.Reason = v.callReason(f, why); why != ReasonNone && row.Reason == why { // a per-call reason has no retry time
 		row.RetryAfter = v.retryAfter(f)
 	}
 	return row, row.Reason != ReasonNone
 }
 
-// held returns what the row tells of itself, but for the reason.
+// held returns the flow's HeldTenant, without a reason or a retry time.
 func (row *flowRow) held(w Wall) HeldTenant {
 	at := &row.totals
 	h := HeldTenant{Tenant: row.tenant.id, Lane: row.lane.name, Due: at.due, Waiting: at.waiting, RetryAfter: Absent}
@@ -322,12 +322,12 @@ func (row *flowRow) held(w Wall) HeldTenant {
 	return h
 }
 
-// reason returns what holds the demand but for the call that is answered.
+// reason returns why the flow is held, ignoring per-call reasons.
 func (v *shedView) reason(f *flow) Reason {
 	return v.tracks[f.track.index].of(&f.row.totals)
 }
 
-// retryAfter returns the time after which one more of the demand could be served.
+// retryAfter returns the time until the flow could get its next grant, or Absent.
 func (v *shedView) retryAfter(f *flow) time.Duration {
 	if f.row.totals.held == Paused {
 		return Absent

@@ -1,9 +1,9 @@
 package admission
 
-// What a NextDue that is answered left is told with the call's own reasons beside
-// those of pool and tenant.
+// This file adds per-call reasons to a shedding report: why a NextDue left due work unclaimed, apart from
+// the limits of the pool and the tenant.
 
-// asked says whether the call that is answered asked for the demand.
+// asked reports whether the call requested the flow's lane and tenant.
 func (v *shedView) asked(f *flow) bool {
 	return v.askedLane(f.lane) && (v.call.op.Tenant == "" || v.call.op.Tenant == f.tenant.id)
 }
@@ -12,7 +12,7 @@ func (v *shedView) askedLane(l *lane) bool {
 	return v.call != nil && l.rank < len(v.call.lanes) && v.call.lanes[l.rank]
 }
 
-// callReason returns why the call left the demand that otherwise is held for why.
+// callReason returns why the call left the flow unclaimed. why is the flow's reason without the call.
 func (v *shedView) callReason(f *flow, why Reason) Reason {
 	if !v.asked(f) || !f.has(fromEntries) {
 		return why
@@ -26,8 +26,7 @@ func (v *shedView) callReason(f *flow, why Reason) Reason {
 	return v.laneCallReason(f.lane, why)
 }
 
-// laneCallReason returns why the call left what is held for why in the lane,
-// whosever it is.
+// laneCallReason is callReason for the reasons that apply to every tenant in the lane.
 func (v *shedView) laneCallReason(l *lane, why Reason) Reason {
 	why = firstReason(why, v.call.refused)
 	if l.batch.Only && !v.call.op.Batch {
@@ -53,7 +52,7 @@ func (v *shedView) cycleCapped(f *flow) bool {
 	return false
 }
 
-// callTotals moves to the call's reasons those with entries that it left in the lane.
+// callTotals moves the lane's flows with unclaimed entries to their per-call reasons in n.
 func (v *shedView) callTotals(l *lane, n *[reasonCount]heldCount) {
 	if !v.askedLane(l) {
 		return
@@ -94,7 +93,7 @@ func (v *shedView) callTotals(l *lane, n *[reasonCount]heldCount) {
 	}
 }
 
-// flowOf returns the demand that a result names.
+// flowOf returns the flow that a result names, or an empty one if it no longer exists.
 func (v *shedView) flowOf(key flowKey) *flow {
 	found, ok := v.State.tenants.Get(tenantItem{num: key.tenant})
 	if !ok || found.row.pool.lane(key.lane) == nil {

@@ -8,24 +8,24 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// TenantStatus is how one tenant of a pool stands.
+// This file has the reads about tenants: their settings, usage, lanes and bucket levels.
+
+// TenantStatus is the settings and usage of one tenant of a pool.
 type TenantStatus struct {
-	// Share is what holds for it, with nothing left open but caps that it does not
-	// have.
+	// Share is its effective settings, with defaults filled in. Only caps that it does not have are unset.
 	Share   TenantPolicy
 	Source  ConfigSource
 	Paused  bool
 	Active  int64
 	Debt    int64
 	Entries int64
-	// Buckets are its own, in the order of the policy.
+	// Buckets are its TENANT buckets, in policy order.
 	Buckets []BucketHealth
-	// Unknown says that the pool has no word of it: it is shown as it would begin.
+	// Unknown means that it is neither tracked nor configured. It is shown as a new tenant would start.
 	Unknown bool
 }
 
-// TenantStatus shows one tenant. One that is not known is shown as it would
-// begin.
+// TenantStatus returns one tenant's status. An unknown tenant is shown as it would start.
 func (s *State) TenantStatus(at Instant, pool, tenant string) (TenantStatus, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -38,8 +38,8 @@ func (s *State) TenantStatus(at Instant, pool, tenant string) (TenantStatus, *Er
 	return t.status(max(at, s.t)), nil
 }
 
-// ListTenants shows the first limit tenants after the id that the pool knows or
-// has a word of.
+// ListTenants returns up to limit tenants that are tracked or have an override, in ID order after the given
+// ID.
 func (s *State) ListTenants(at Instant, pool, after string, limit int) ([]TenantStatus, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -52,8 +52,7 @@ func (s *State) ListTenants(at Instant, pool, after string, limit int) ([]Tenant
 	return list, nil
 }
 
-// tenantAfter returns the first id after the given one that is known, overridden
-// or put.
+// tenantAfter returns the next ID that is tracked, or has a policy or runtime override.
 func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 	from := id + "\x00"
 	found := func(candidate string) bool {
@@ -97,12 +96,12 @@ func (t *tenant) status(now Instant) TenantStatus {
 	return st
 }
 
-// TenantHealth is how one tenant of a pool stands.
+// TenantHealth is the usage of one tenant of a pool.
 type TenantHealth struct {
 	Active int64
-	// Debt is by how much the tenant's permits exceed its cap.
+	// Debt is the number of permits above the tenant's cap.
 	Debt int64
-	// Levels are the tokens in its own buckets, in the order of the policy.
+	// Levels are the tokens in its TENANT buckets, in policy order.
 	Levels []BucketLevel
 }
 
@@ -112,7 +111,7 @@ type BucketLevel struct {
 	Level  int64
 }
 
-// Tenant shows one tenant of a pool. One that is not known shows full buckets.
+// Tenant returns one tenant's usage. An unknown tenant has full buckets.
 func (s *State) Tenant(at Instant, pool, tenant string) TenantHealth {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -126,8 +125,7 @@ func (s *State) Tenant(at Instant, pool, tenant string) TenantHealth {
 	return h
 }
 
-// LaneOf returns the lane that work of a category counts in, or why it can't be
-// told.
+// LaneOf returns the lane for a tenant's work of a category.
 func (s *State) LaneOf(pool, tenant, category string) (lane string, err *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -140,7 +138,7 @@ func (s *State) LaneOf(pool, tenant, category string) (lane string, err *Error) 
 	return l.name, nil
 }
 
-// HasPool says whether there is a pool of that name.
+// HasPool reports whether the pool exists.
 func (s *State) HasPool(pool string) bool { return s.pools.byName(pool) != nil }
 
 // CategoryLane returns the lane that a pool maps a category to, or "".
@@ -151,8 +149,8 @@ func (s *State) CategoryLane(pool, category string) string {
 	return ""
 }
 
-// PermitOwner returns whose permit a token names. The lane is empty once the permit has
-// ended, and all three once it is forgotten.
+// PermitOwner returns the owner of the permit that a token names. The lane is empty once the permit has
+// ended, and all three are once it is forgotten.
 func (s *State) PermitOwner(t Token) (pool, tenant, lane string) {
 	p := s.permits.lookup(t).permit
 	if p != nil {
@@ -162,25 +160,25 @@ func (s *State) PermitOwner(t Token) (pool, tenant, lane string) {
 	return pool, tenant, lane
 }
 
-// TakeLevel is how a bucket stands for who takes of it.
+// TakeLevel is the status of a bucket as one request sees it.
 type TakeLevel struct {
 	Bucket   string
 	Scope    Scope
 	Capacity int64
-	// Refill tokens come back in each Period; both are 0 where it never refills.
+	// Refill tokens are added every Period. Both are 0 if the bucket does not refill.
 	Refill int64
 	Period time.Duration
-	// Left are the tokens that may be taken now, what the lane leaves aside.
+	// Left is the number of tokens that can be taken now, excluding reserves.
 	Left int64
-	// FullIn is the time until it is full again, in whole milliseconds, rounded up; 0 if
-	// it is, and Absent if time alone does not fill it.
+	// FullIn is the time until it is full, rounded up to milliseconds. It is 0 if the bucket is full, and
+	// Absent if time alone does not fill it.
 	FullIn time.Duration
 	// NoRoom reports that a KEY bucket does not track the value and has no room for it.
 	NoRoom bool
 }
 
-// TakeLevels shows how the buckets of each part of a Take stand at an instant, in the
-// order in which the part names them. Those that the pool does not have are left out.
+// TakeLevels returns the bucket levels for each part of a Take at an instant, in the order in which the
+// part names them. Unknown buckets are omitted.
 func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 	p := s.pools.byName(op.Pool)
 	if p == nil || p.draining {
@@ -204,7 +202,7 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 	return rows
 }
 
-// level describes a bucket to the tenant in a lane.
+// level returns a bucket's status for the tenant in a lane.
 func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 	n := b.Numbers()
 	v := TakeLevel{Bucket: b.Name(), Scope: b.Scope(), Capacity: n.Capacity, Refill: n.Refill, Period: n.Period}

@@ -11,9 +11,8 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// A Picture is a pool's shedding at one index, for as long as anybody holds it: it
-// may be read from any goroutine, while the state moves on. It is made without
-// looking at who is held; that is for its reader.
+// A View is an immutable, point-in-time view of a pool's shedding. Any goroutine may read it while the
+// state changes. Creating one does not scan the held tenants; its reader does.
 type View struct {
 	// Shedding has no held rows.
 	Shedding
@@ -21,16 +20,16 @@ type View struct {
 	w      Wall
 	flows  collection.Tree[flowItem]
 	tracks map[*track]laneView
-	// oneTenantBucket says that tenants have one bucket each at most: when its tokens come,
-	// nothing of the tenant's own holds entries that wait for them.
+	// oneTenantBucket means that each tenant has one bucket, so that once it has tokens no other TENANT
+	// bucket can hold the entries that wait for it.
 	oneTenantBucket bool
 }
 
-// laneView is what a picture shows of a track.
+// laneView is a View's copy of one track's status.
 type laneView struct {
 	laneReasons
-	// readyAt is when the pool has tokens for one entry, never where it also lacks
-	// something that time alone does not free.
+	// readyAt is when the pool has tokens for one entry, by class. It is Never if time alone is not enough,
+	// or if the time depends on the entry.
 	readyAt [classCount]Instant
 }
 
@@ -41,8 +40,8 @@ type HeldFilter struct {
 	Reason Reason
 }
 
-// View returns who is held back in a pool. Rows that it shares with the state are
-// copied by the state when it next writes them.
+// View returns a point-in-time view of a pool's held demand. It shares rows with the state, which copies
+// them on its next write.
 func (s *State) View(at Instant, w Wall, pool string) (*View, *Error) {
 	p := s.pools.byName(pool)
 	if p == nil {
@@ -62,7 +61,7 @@ func (s *State) View(at Instant, w Wall, pool string) (*View, *Error) {
 
 func (v *shedView) laneView(tr *track) laneView {
 	l, view := tr.lane, laneView{laneReasons: v.tracks[tr.index]}
-	alike := !l.pool.weighsEntries() && l.pool.protected == 0 // else the time depends on the entry
+	alike := !l.pool.weighsEntries() && l.pool.protected == 0 // otherwise the time depends on the entry
 	for k := range classCount {
 		view.readyAt[k] = logtime.Never
 		if alike && !l.yielding && !l.paused && l.slotFor(k) && !v.behind(l, k) {
@@ -72,9 +71,8 @@ func (v *shedView) laneView(tr *track) laneView {
 	return view
 }
 
-// All returns the held rows that the filter selects: tenants in the order in which
-// the pool came to know them, lanes by name. RetryAfter is absent from more of them
-// than in State.Shedding: of demand that waits in line it is not told.
+// All returns the held rows that match the filter, ordered by when their tenant was registered and then by
+// lane name. RetryAfter is Absent more often than in State.Shedding, for example for a row with waiters.
 func (v *View) All(f HeldFilter) iter.Seq[HeldTenant] {
 	return func(yield func(HeldTenant) bool) {
 		collection.Scan(v.flows, func(i flowItem) bool {
@@ -95,15 +93,15 @@ func (v *View) All(f HeldFilter) iter.Seq[HeldTenant] {
 	}
 }
 
-// retryAfter returns the time after which one more of the demand's entries could be
-// served, where the row alone tells.
+// retryAfter returns the time until the flow's next entry could be served, or Absent if the row alone does
+// not determine it.
 func (v *View) retryAfter(r *flowRow, view *laneView) time.Duration {
 	at, readyAt := r.sources[fromEntries], logtime.Never
 	switch {
 	case r.totals.waiting > 0:
 	case at.state.queued():
 		readyAt = view.readyAt[at.state.class()]
-	case at.state == heldFor(TenantRate) && at.wakeAt != 0 && v.oneTenantBucket: // of which class it will be is not known
+	case at.state == heldFor(TenantRate) && at.wakeAt != 0 && v.oneTenantBucket: // its class by then is unknown
 		readyAt = max(at.wakeAt, view.readyAt[entitled], view.readyAt[borrowing])
 	}
 	if readyAt <= v.At {
@@ -112,10 +110,10 @@ func (v *View) retryAfter(r *flowRow, view *laneView) time.Duration {
 	return untilMillis(v.At, readyAt)
 }
 
-// TopTenant is what one tenant has held back.
+// TopTenant is one tenant's held demand across lanes.
 type TopTenant struct {
 	Tenant string
-	// Held are its rows, one for each lane; Due and Waiting their sums.
+	// Held has one row per lane. Due and Waiting are their sums.
 	Held         []HeldTenant
 	Due, Waiting int64
 }
@@ -124,8 +122,8 @@ func (t *TopTenant) more(o *TopTenant) bool {
 	return cmp.Or(cmp.Compare(t.Due+t.Waiting, o.Due+o.Waiting), cmp.Compare(o.Tenant, t.Tenant)) > 0
 }
 
-// Top returns the n tenants with the most held that the filter selects, due entries
-// and waiting requests together, the first of them first.
+// Top returns the n tenants with the most held demand that matches the filter, largest first. Demand is due
+// entries plus waiters.
 func (v *View) Top(n int, f HeldFilter) []TopTenant {
 	var top leastHeld
 	own := TopTenant{}
@@ -139,7 +137,7 @@ func (v *View) Top(n int, f HeldFilter) []TopTenant {
 		}
 	}
 	for row := range v.All(f) {
-		if row.Tenant != own.Tenant { // rows of one tenant follow each other
+		if row.Tenant != own.Tenant { // a tenant's rows are adjacent
 			add()
 			own = TopTenant{Tenant: row.Tenant}
 		}
@@ -156,7 +154,7 @@ func (v *View) Top(n int, f HeldFilter) []TopTenant {
 	return top
 }
 
-// leastHeld is a heap whose first tenant has the least held.
+// leastHeld is a heap whose first tenant has the least held demand.
 type leastHeld []TopTenant
 
 func (h leastHeld) Len() int           { return len(h) }

@@ -2,25 +2,23 @@ package admission
 
 import "time"
 
-// Result is what an operation did: for each Op of an Entry the type that the
-// Op's comment names. TermStart has none (nil). Results belong to the log: every
-// replica computes the same.
+// Result is the outcome of one Op, of the type that the Op's comment names. It is nil for TermStart and
+// Detach. Results are deterministic: every replica computes the same ones.
 type Result any
 
 // PolicyResult is the result of ApplyPolicy.
 type PolicyResult struct {
 	Revision int64
 	Changed  bool
-	// Draining is what goes only when it is empty.
+	// Draining lists the removed pools and lanes that are not empty yet.
 	Draining []Draining
 	Err      *Error
 }
 
-// Draining is a pool, or a lane of one, that takes nothing new and goes when it
-// is empty.
+// Draining is a removed pool or lane that accepts no new work, and is deleted once it is empty.
 type Draining struct {
 	Pool string
-	// Lane is empty where the whole pool goes.
+	// Lane is empty if the whole pool is draining.
 	Lane    string
 	Permits int64
 	Entries int64
@@ -29,7 +27,7 @@ type Draining struct {
 
 // PutTenantsResult is the result of PutTenants.
 type PutTenantsResult struct {
-	// Changed counts the rows that are not as before.
+	// Changed counts the runtime overrides that were added, changed or removed.
 	Changed int
 	Err     *Error
 }
@@ -39,7 +37,7 @@ type PauseResult struct {
 	Err *Error
 }
 
-// PermitState is what has become of a permit.
+// PermitState is the lifecycle state of a permit.
 type PermitState uint8
 
 // The states of a permit.
@@ -48,8 +46,7 @@ const (
 	PermitReleased
 	PermitLost
 	PermitCancelled
-	// PermitSpent is that of a rate_only grant: tokens were taken and there is
-	// nothing to give back.
+	// PermitSpent is the state of a rate-only grant that took tokens and has nothing to release.
 	PermitSpent
 )
 
@@ -64,23 +61,21 @@ type Permit struct {
 	State     PermitState
 }
 
-// Decision grants, sheds or waits: Shed is nil and Waiter zero exactly when it
-// grants.
+// Decision is a grant, a shed or a wait. It is a grant exactly if Shed is nil and Waiter is zero.
 type Decision struct {
 	Permit Permit
-	// Borrowed says that the permit is beyond what the tenant is entitled to.
+	// Borrowed means that the permit exceeds the tenant's entitlement.
 	Borrowed bool
-	// WouldShed is why a pool that only watches would have refused. The permit
-	// was charged nothing and counts in no cap.
+	// WouldShed is why a pool in shadow mode would have refused. The permit was charged nothing and counts
+	// against no cap.
 	WouldShed *Shed
 	Shed      *Shed
-	// Waiter names the Acquire in line. Its end is told by State.Ended after a
-	// later entry.
+	// Waiter identifies the queued Acquire. State.Ended reports its outcome after a later log entry.
 	Waiter   WaiterKey
 	Replayed bool
 }
 
-// Granted says whether the caller may work.
+// Granted reports whether the caller may proceed.
 func (d *Decision) Granted() bool { return d.Shed == nil && d.Waiter == WaiterKey{} }
 
 // WaitEnd is how the wait of an Acquire ended.
@@ -102,37 +97,36 @@ type AcquireResult struct {
 	Err      *Error
 }
 
-// Claim is an entry under a permit.
+// Claim is a due entry with its permit.
 type Claim struct {
 	Permit   Permit
 	Key      string
 	Category string
 	Route    string
 	Group    string
-	// DueAt is when the entry, or this occurrence of it, first came due: with
-	// Every a boundary of the grid.
+	// DueAt is when the entry, or this occurrence of it, first came due. With Every, it is a boundary of
+	// the schedule.
 	DueAt   Wall
 	Attempt int32
-	// CatchUp says that later boundaries are due as well.
+	// CatchUp means that later boundaries are also due.
 	CatchUp bool
-	// Batch is the same for the claims of one answer that share a permit, 0 for a
-	// claim with a permit of its own.
+	// Batch is equal for the claims of one response that share a permit, and 0 for a claim with its own.
 	Batch int32
 	// Cost and Costs are as scheduled.
 	Cost  int64
 	Costs Amounts
 }
 
-// NextDueResult is the result of NextDue. Pass it to State.Shedding to learn
-// who was held back by this very call.
+// NextDueResult is the result of NextDue. Pass it to State.Shedding to learn which tenants this call left
+// unserved.
 type NextDueResult struct {
 	Claims   []Claim
 	Replayed bool
 	Err      *Error
 
-	// What held back the rest: lanes by rank that were asked for and what the
-	// call's own limits left of them, MaxItems reached, demands set aside for their
-	// cycle limit, or the call refused.
+	// These fields explain to State.Shedding why work was left. lanes and left are as in poll, full means
+	// that MaxItems was reached, cycleCapped lists the flows at their cycle limit, and refused is why the
+	// whole call was.
 	op          *NextDue
 	lanes       []bool
 	left        []int64
@@ -141,7 +135,7 @@ type NextDueResult struct {
 	refused     Reason
 }
 
-// flowKey names a demand in a result.
+// flowKey identifies a flow in a result.
 type flowKey struct {
 	tenant      uint64
 	lane, track string
@@ -162,21 +156,21 @@ const (
 // RenewResult is the result of Renew: one Renewal for each token.
 type RenewResult struct {
 	Renewals []Renewal
-	// Pool and Tenant are those of the first known token, or empty.
+	// Pool and Tenant are those of the first known permit token, or empty.
 	Pool, Tenant string
 }
 
-// Renewal is what became of one token.
+// Renewal is the result for one permit token.
 type Renewal struct {
 	Result LeaseResult
-	// ExpiresIn is set with LeaseRenewed, else 0.
+	// ExpiresIn is set only with LeaseRenewed.
 	ExpiresIn time.Duration
 }
 
 // ReleaseResult is the result of Release.
 type ReleaseResult struct {
 	Result LeaseResult
-	// Pool and Tenant are those of the permit, empty if it is not known.
+	// Pool and Tenant are those of the permit, or empty if it is unknown.
 	Pool, Tenant string
 	Err          *Error
 	// BucketIgnored reports that the release named a bucket or meter that it cannot affect.
@@ -185,30 +179,30 @@ type ReleaseResult struct {
 
 // TakeResult is the result of Take.
 type TakeResult struct {
-	// Held says of each part why it is refused, or would be if it did not only watch; nil
-	// where it is not. A part that gives back never is.
+	// Held has, for each part, why it is refused (or would be, in shadow mode), or nil. A refund is never
+	// refused.
 	Held []*Shed
-	// Refused says that a part which does not only watch is: nothing was taken.
+	// Refused means that an enforced part was refused, so nothing was taken, except by TakePart.Overdraw.
 	Refused bool
 	Err     *Error
 }
 
-// LeaseShareResult is the result of LeaseShare: without Shed and Err a share.
+// LeaseShareResult is the result of LeaseShare. It is a grant if Shed and Err are nil.
 type LeaseShareResult struct {
-	// Permit is the share, and Tokens how many it is.
+	// Permit is the token share, and Tokens its size.
 	Permit Permit
 	Tokens int64
-	// Revision is that of the policy by which it was decided.
+	// Revision is the policy revision that decided it.
 	Revision int64
-	// IdleReturn is after how long without a request it is to be given back.
+	// IdleReturn is how long the sidecar may keep the share without a request before releasing it.
 	IdleReturn time.Duration
-	// OnLoss is what to do without tokens and without the cluster: with OnLossSafe to let
-	// Safe tokens through in each SafePeriod.
+	// OnLoss is what the sidecar does when it has no tokens and cannot reach the cluster. With OnLossSafe
+	// it allows Safe tokens per SafePeriod.
 	OnLoss     OnLoss
 	Safe       int64
 	SafePeriod time.Duration
-	// Shed is why a permit for a single token would be refused. Where other sidecars hold
-	// all that they may, nothing is among its Blocking.
+	// Shed is why a request for a single token would be refused. Its Blocking is empty if the only cause is
+	// that sidecars already hold all that they may.
 	Shed *Shed
 	Err  *Error
 }
@@ -227,14 +221,13 @@ const (
 	ScheduleRerun
 )
 
-// ScheduleResult is the result of Schedule: one row for each entry, or Err for
-// all.
+// ScheduleResult is the result of Schedule: one row per entry, or Err if the whole request failed.
 type ScheduleResult struct {
 	Entries []ScheduledEntry
 	Err     *Error
 }
 
-// ScheduledEntry is what became of one entry.
+// ScheduledEntry is the result for one entry.
 type ScheduledEntry struct {
 	Status ScheduleStatus
 	// Reason is set with ScheduleShed.
@@ -253,9 +246,9 @@ type UnscheduleResult struct {
 
 // DeadResult is the result of Redrive and PurgeDead.
 type DeadResult struct {
-	// Count is how many entries it redrove or dropped.
+	// Count is the number of dead letters redriven or deleted.
 	Count int
-	// Next is where to go on. The zero cursor says that no more are left.
+	// Next is the cursor for the next call, or zero if none are left.
 	Next DeadCursor
 	Err  *Error
 }

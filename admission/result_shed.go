@@ -6,10 +6,12 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// Reason is why demand is held back, in precedence.
+// This file defines how a refusal is reported: its reason, the blocking limits and when to retry.
+
+// Reason is why demand is held back.
 type Reason uint8
 
-// The reasons. Their order is the order in which they are told.
+// The reasons, in order of precedence: if several apply, the first is reported.
 const (
 	ReasonNone Reason = iota
 	NeverGrantable
@@ -51,7 +53,7 @@ func (r Reason) String() string {
 	return reasonNames[r]
 }
 
-// firstReason returns the reason that is told first.
+// firstReason returns the reason that takes precedence. ReasonNone loses to any other.
 func firstReason(a, b Reason) Reason {
 	if a == ReasonNone || b != ReasonNone && b < a {
 		return b
@@ -59,7 +61,7 @@ func firstReason(a, b Reason) Reason {
 	return a
 }
 
-// onlyIf returns the reason if it applies.
+// onlyIf returns why if blocks is true, and otherwise ReasonNone.
 func onlyIf(blocks bool, why Reason) Reason {
 	if !blocks {
 		return ReasonNone
@@ -67,19 +69,18 @@ func onlyIf(blocks bool, why Reason) Reason {
 	return why
 }
 
-// final says whether waiting can't help: it is told at once, however long the
-// caller would wait.
+// final reports whether a request is refused at once for this reason, whatever its max_wait.
 func (r Reason) final() bool { return r != ReasonNone && r != Paused && r <= BatchOnly }
 
-// permanent says whether only another policy can lift what is refused for that reason.
+// permanent reports whether only a policy change can lift a refusal for this reason.
 func (r Reason) permanent() bool {
 	return r == NeverGrantable || r == Blocked || r == Exhausted || r == BatchOnly
 }
 
-// Shed is a refusal: why, and when to come back.
+// Shed is a refusal: its reason, and when to retry.
 type Shed struct {
 	Reason Reason
-	// Lane is the one that the request's category means.
+	// Lane is the lane that the request maps to.
 	Lane     string
 	Blocking []Limit
 	// RetryAfter, PollAfter and EarliestExpiry are whole milliseconds, rounded
@@ -87,7 +88,7 @@ type Shed struct {
 	RetryAfter     time.Duration
 	PollAfter      time.Duration
 	EarliestExpiry time.Duration
-	// MaxGrantable is set with NeverGrantable, else Absent.
+	// MaxGrantable is set with NeverGrantable, and is otherwise Absent.
 	MaxGrantable int64
 }
 
@@ -104,7 +105,7 @@ type Limit struct {
 	Holders    int64
 }
 
-// full says whether nothing is left of the limit for what is asked.
+// full reports whether the limit has no room for Asked.
 func (l *Limit) full() bool { return l.Used+l.Asked > l.Capacity-l.Reserve }
 
 // untilMillis returns the time from now to at, rounded up to at least a millisecond, or Absent

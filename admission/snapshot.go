@@ -15,8 +15,8 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// Image is the state at one index, for as long as anybody holds it: copies of
-// the trees, made without copying a row. It may be read from any goroutine.
+// Image is an immutable snapshot of the state at one index. It clones the trees without copying a row, and
+// any goroutine may read it.
 type Image struct {
 	header    Header
 	policy    PolicyRow
@@ -27,8 +27,8 @@ type Image struct {
 	rows
 }
 
-// rows are an Image's copies of the trees. In a large tree each item has the first part of its
-// key beside the row, because a search that read every row on its way would miss the cache.
+// rows are an Image's clones of the trees. Items of large trees store a key prefix next to the row pointer,
+// because a search that read every row on its path would miss the CPU cache.
 type rows struct {
 	overrides    collection.Tree[*overrideRow]
 	tenants      collection.Tree[tenantItem]
@@ -43,7 +43,7 @@ type rows struct {
 	dones        collection.Tree[*doneRow]
 }
 
-// cloneRows copies the trees without copying a row.
+// cloneRows clones the trees without copying a row.
 func (s *State) cloneRows() rows {
 	return rows{
 		overrides:    collection.Clone(s.overrides),
@@ -60,7 +60,7 @@ func (s *State) cloneRows() rows {
 	}
 }
 
-// poolImage holds the rows that a pool's own parts store.
+// poolImage is the snapshot of a pool's buckets, request IDs and events.
 type poolImage struct {
 	name    string
 	num     uint32
@@ -77,15 +77,15 @@ func (p *pool) image() poolImage {
 	return im
 }
 
-// Header is what an Image knows beside its rows.
+// Header is the part of an Image that is not rows.
 type Header struct {
 	Index       uint64
 	T           Instant
 	W           Wall
 	LeaseOffset time.Duration
 	Epoch       uint16
-	// Grants and Seq are the counters behind fences and places in line; Pools is
-	// the last number given to a pool.
+	// Grants and Seq are the counters behind fences and queue positions. Pools is the last number given to
+	// a pool.
 	Grants int64
 	Seq    uint64
 	Pools  uint32
@@ -96,8 +96,8 @@ type Header struct {
 	FeatureLevel FeatureLevel
 }
 
-// Snapshot returns the state as it is. Rows that the image shares with the state
-// are copied by the state when it next writes them.
+// Snapshot returns an Image of the current state. It shares rows with the state, which copies them on its
+// next write.
 func (s *State) Snapshot() *Image {
 	im := &Image{
 		header: Header{
@@ -116,19 +116,19 @@ func (s *State) Snapshot() *Image {
 	return im
 }
 
-// Header returns what the image knows beside its rows.
+// Header returns the image's clocks and counters.
 func (im *Image) Header() Header { return im.header }
 
-// Rows returns the image's rows in the order that Restore needs: the policy, those
-// before it, then pools, put rows, keys, tenants, paused groups, demands, queues, entries, permits, parts of
-// permits, layers, waiters, released permits, requests, jobs done, receipts, each sorted by key,
-// and last the event streams.
+// Rows returns the image's rows in the order that Restore needs: the policy, earlier revisions, pools,
+// runtime overrides, keys, tenants, paused groups, flows, queues, due entries, permits, batch parts, refund
+// layers, waiters, ended permits, request IDs, done dedupe keys and receipts, each sorted by key, and last
+// the event streams.
 func (im *Image) Rows() iter.Seq[Row] {
 	return im.rowsWith(func(i entryItem) Row { return i.export() })
 }
 
-// Stream is Rows for who keeps none of them: an entry comes as an *DueEntryRow that the next
-// one overwrites. Millions of entries would else leave as much garbage as the state has bytes.
+// Stream is Rows for callers that keep no row: each due entry is a *DueEntryRow that the next one
+// overwrites. Otherwise millions of entries would produce as much garbage as the state is large.
 func (im *Image) Stream() iter.Seq[Row] {
 	var row DueEntryRow
 	return im.rowsWith(func(i entryItem) Row {
@@ -183,7 +183,7 @@ func all[R Row](rows []R, yield func(Row) bool) bool {
 	return true
 }
 
-// exportAll yields every row of a tree, and reports whether to go on.
+// exportAll yields every row of a tree, and reports whether to continue.
 func exportAll[T any, R Row](tree collection.Tree[T], yield func(Row) bool, export func(T) R) bool {
 	return exportSeq(func(visit func(T) bool) { collection.Scan(tree, visit) }, yield, export)
 }
@@ -206,8 +206,8 @@ func exportPools(pools []poolImage, yield func(Row) bool, export func(*poolImage
 	return true
 }
 
-// Digest names the image's content: two states that would answer alike have the
-// same.
+// Digest returns a hash of the image's content. Two states that would behave identically have the same
+// digest.
 func (im *Image) Digest() uint64 {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%+v\n", im.header)
@@ -224,7 +224,7 @@ func (im *Image) Digest() uint64 {
 		case PutRow:
 			fmt.Fprintf(h, "%T %s ", row, row.Pool)
 			policy.DescribeTenant(h, row.Tenant)
-		case FlowRow: // these two keep their released names
+		case FlowRow: // these two are hashed under their released names
 			fmt.Fprintf(h, "admission.DemandRow %+v\n", row)
 		case DueEntryRow:
 			fmt.Fprintf(h, "admission.EntryRow %+v\n", row)

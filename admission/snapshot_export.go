@@ -6,6 +6,8 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
+// This file converts the engine's internal rows to the exported ones in snapshot_row.go.
+
 func (p *pool) row() PoolRow {
 	b := p.buckets.Row()
 	r := PoolRow{
@@ -167,7 +169,7 @@ func exportMarks(marks []mark) Amounts {
 	return NewAmounts(m)
 }
 
-// exportStream yields the rows of a pool's stream, and reports whether to go on.
+// exportStream yields the rows of a pool's stream, and reports whether to continue.
 func (p *poolImage) exportStream(yield func(Row) bool) bool {
 	if p.events == nil {
 		return true

@@ -1,5 +1,7 @@
 package admission
 
+// This file turns a restored state into the initial state of a new cluster.
+
 // ForkSummary counts what Fork found in the state.
 type ForkSummary struct {
 	// Entries and DeadLetters were kept. Entries excludes dead letters.

@@ -10,8 +10,8 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// Restore builds a state from an image's header and rows, in the order of
-// Image.Rows or Image.Stream: it keeps no *DueEntryRow. Rows that do not fit together are an error.
+// Restore builds a state from an image's header and rows, in the order of Image.Rows or Image.Stream. It
+// does not retain a *DueEntryRow. It fails if the rows are inconsistent.
 func Restore(h Header, rows iter.Seq2[Row, error]) (*State, error) {
 	r := &restorer{
 		State:   NewAt(h.FeatureLevel),
@@ -51,9 +51,9 @@ type restorer struct {
 	request []pendingRequest
 	dones   []*doneRow
 	retries map[RetryPolicy]*RetryPolicy
-	// cadences are shared like retries.
+	// cadences and retries intern the policies that entries share.
 	cadences map[CadencePolicy]*CadencePolicy
-	// names stand for the queues of entries that are in none.
+	// names holds the placeholder queues; see named.
 	names map[queueName]*queue
 }
 
@@ -111,7 +111,7 @@ func (r *restorer) add(row Row) error {
 	return fmt.Errorf("unknown row")
 }
 
-// buildPools makes the pools once the policy and every PoolRow are known.
+// buildPools creates the pools, once the policy and every PoolRow have been read.
 func (r *restorer) buildPools() error {
 	if r.built {
 		return nil
@@ -205,7 +205,7 @@ func (r *restorer) flow(tenant uint64, lane, track string) (*flow, error) {
 	return t.flowOn(l.trackOf(track)), nil
 }
 
-// known is demand for rows that come after the demands.
+// known is like flow, but fails unless the flow's FlowRow has been read.
 func (r *restorer) known(tenant uint64, lane, track string) (*flow, error) {
 	f, err := r.flow(tenant, lane, track)
 	if err == nil && f.row == nil {
@@ -214,9 +214,9 @@ func (r *restorer) known(tenant uint64, lane, track string) (*flow, error) {
 	return f, err
 }
 
-// buildIndexes makes what follows from the rows.
+// buildIndexes rebuilds the indexes from the rows.
 func (r *restorer) buildIndexes() error {
-	// Those that keep no turn last: their routes are in a ring then.
+	// Queues with turn 0 wrap around and sort last, so that their routes are already in a ring.
 	slices.SortFunc(r.ready, func(a, b *queueRow) int { return cmp.Compare(a.turn-1, b.turn-1) })
 	for _, row := range r.ready {
 		first, ok := row.firstIn(r.due.queued)
@@ -256,7 +256,7 @@ func (r *restorer) buildIndexes() error {
 	return nil
 }
 
-// restoreFlow gives a demand the seats and places that its row says.
+// restoreFlow adds a flow to the fair queue and the wakeup indexes, as its row records.
 func (s *scheduler) restoreFlow(f *flow) {
 	for src, own := range f.row.sources {
 		if own.state.queued() && source(src) < queuedSources {

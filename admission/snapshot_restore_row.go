@@ -8,6 +8,8 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
+// This file converts each exported row back to the engine's internal form, and checks its references.
+
 func (r *restorer) addLayer(row LayerRow) error {
 	return r.inPool(row.Pool, func(p *pool) error {
 		view := p.buckets.View(r.t)
@@ -137,8 +139,8 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 	return nil
 }
 
-// named returns one shared queue, which is not there, for all entries that only
-// name it.
+// named returns a shared placeholder queue, which is in no index. Claimed entries and dead letters use it
+// only for their flow, route and group.
 func (r *restorer) named(key queueName) *queue {
 	if r.names[key] == nil {
 		r.names[key] = &queue{route: &route{flow: key.flow, name: key.route}, group: key.group}
@@ -146,7 +148,7 @@ func (r *restorer) named(key queueName) *queue {
 	return r.names[key]
 }
 
-// recurrence returns how the entry comes back.
+// recurrence returns the entry's recurrence, or nil.
 func (r *restorer) recurrence(row *DueEntryRow) *recurrence {
 	if row.Every == 0 && row.Cadence.Name == "" {
 		return nil
@@ -161,7 +163,7 @@ func (r *restorer) recurrence(row *DueEntryRow) *recurrence {
 	return rec
 }
 
-// retry returns one shared policy for all entries with equal ones.
+// retry interns a retry policy, so that entries share equal ones.
 func (r *restorer) retry(p RetryPolicy) *RetryPolicy {
 	p.MaxAttempts = 0 // each entry has its own
 	if r.retries[p] == nil {
@@ -231,7 +233,7 @@ func (r *restorer) addEnded(row EndedRow) error {
 	return err
 }
 
-// pendingRequest is a request ID that is added once all are read, in the order of their age.
+// pendingRequest is a request ID that is added after all have been read, oldest first.
 type pendingRequest struct {
 	pool *pool
 	*idempotency.Request[grantRecord]

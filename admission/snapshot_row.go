@@ -6,12 +6,11 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// Row is one row of an Image. The set is closed: the types of this file,
-// those of event_rows.go, KeyRow, LayerRow, RevisionRow and ReceiptRow.
+// Row is one row of an Image: a unit of replicated state, as Restore reads it. Only RevisionRow and types
+// in this file implement it.
 type Row interface{ isRow() }
 
-// PolicyRow is the policy in force. Draining is what else there is until it is
-// empty: whole pools, and of others the lanes.
+// PolicyRow is the current policy. Draining holds the removed pools and lanes that are not empty yet.
 type PolicyRow struct {
 	Policy   Policy
 	Draining Policy
@@ -19,7 +18,7 @@ type PolicyRow struct {
 	AppliedBy string
 }
 
-// PoolRow is what a pool has beside its policy.
+// PoolRow is a pool's state, apart from its policy.
 type PoolRow struct {
 	Name      string
 	Num       uint32
@@ -27,23 +26,23 @@ type PoolRow struct {
 	Skipped   int64
 	Swept     int64
 	Expired   int64
-	// Lanes and Buckets are in the order of the policy, lanes that drain last;
-	// Fair tells of the TENANT buckets.
+	// Lanes and Buckets are in policy order, with draining lanes last. Buckets has the POOL buckets, and
+	// Fair describes the TENANT buckets.
 	Lanes   []LaneRow
 	Buckets []BucketRow
 	Fair    []ChargeRow
-	// NewTenants is what is missing from limits.new_tenants_per_second.
+	// NewTenants is the state of the bucket behind limits.new_tenants_per_second.
 	NewTenants BucketRow
-	// Keyed tells of the KEY buckets.
+	// Keyed describes the KEY buckets.
 	Keyed     []ChargeRow
 	Calendars []CalendarRow
-	// Tracks are those with a category; a lane's own is in its LaneRow.
+	// Tracks are the category tracks. A lane's default track is in its LaneRow.
 	Tracks []TrackRow
-	// Fronts are for Buckets in a pool that protects, else empty.
+	// Fronts parallels Buckets in a pool with fairness.protect, and is otherwise empty.
 	Fronts []FrontRow
 }
 
-// TrackRow is the fair order of one category in a lane. The arrays are by class.
+// TrackRow is the fair queue of one category in a lane. The arrays are by class.
 type TrackRow struct {
 	Lane, Category                       string
 	Floors, Tops, Shifts, Offsets, Steps [2]int64
@@ -54,12 +53,11 @@ type FrontRow struct {
 	Mark, Weight int64
 }
 
-// LaneRow is what a lane has beside its policy. Floors, Tops and Shifts are by
-// class.
+// LaneRow is a lane's state, apart from its policy. The arrays are by class.
 type LaneRow struct {
 	Name   string
 	Paused bool
-	// Yielding says that it takes nothing new for the sake of lanes above.
+	// Yielding means that it admits nothing new, in favour of higher lanes.
 	Yielding bool
 	Floors   [2]int64
 	Tops     [2]int64
@@ -73,7 +71,7 @@ type LaneRow struct {
 type (
 	// BucketRow is the state of one bucket.
 	BucketRow = limit.BucketRow
-	// ChargeRow is since when a bucket charges permits, and when its charge changed.
+	// ChargeRow records since when a bucket has charged permits, and when its charge changed.
 	ChargeRow = limit.ChargeRow
 	// CalendarRow is the current window of a calendar.
 	CalendarRow = limit.CalendarRow
@@ -109,42 +107,39 @@ type ReceiptRow struct {
 	Seq      uint64
 }
 
-// PutRow is a tenant's row of its own.
+// PutRow is a tenant's runtime override.
 type PutRow struct {
 	Pool   string
 	Tenant TenantPolicy
 }
 
-// FlowRow is what a tenant wants in a lane. Tags and Rems are by class.
+// FlowRow is one tenant's work in one track of a lane. Tags and Rems are by class.
 type FlowRow struct {
 	Tenant uint64
 	Lane   string
 	Tags   [2]int64
 	Rems   [2]int64
 	Weight int64
-	// Lingers is until when its due entries wait for a whole batch, 0 if they do
-	// not.
+	// Lingers is when its due entries stop waiting for a full batch, or 0 if they are not waiting.
 	Lingers Wall
 	// UncappedAt is when a limit of its tenant last stopped holding it, or 0.
 	UncappedAt Wall
-	// Seats are by source: due entries, waiters, rate_only waiters, and what is
-	// reported.
+	// Seats are the queue states by source: due entries, waiters, rate-only waiters and reported demand.
 	Seats [4]QueueStateRow
-	// Backlog is what was reported, until Reported on the cluster's clock.
+	// Backlog is the reported demand, which expires at Reported in cluster time.
 	Backlog  int64
 	Reported Instant
-	// Track is the category of its track, or empty for the lane's own.
+	// Track is the category of its track, or empty for the lane's default track.
 	Track string
 	// Totals are its tenant's tags over all tracks of the lane, by class, if it has several.
 	Totals [2]int64
-	// Credit is what it was charged too much, and Estimate how long its permits are
-	// expected to last, in tag units.
+	// Credit is what it was overcharged, and Estimate the expected duration of its permits, in tag units.
 	Credit, Estimate int64
 	// Marks are how far it has used each protected bucket, by name.
 	Marks Amounts
 }
 
-// QueueStateRow is where one source of a demand stands.
+// QueueStateRow is the queue state of one source of a flow.
 type QueueStateRow struct {
 	Seat   uint8
 	Key    int64
@@ -152,13 +147,13 @@ type QueueStateRow struct {
 	WakeAt Instant
 }
 
-// QueueRow is a queue with something due: the entries of one group in a route.
+// QueueRow is a ready queue: one group's entries in a route, of which the first is due.
 type QueueRow struct {
 	Tenant uint64
 	Lane   string
 	Route  string
 	Group  string
-	// Turn is the route's place in the ring, 0 if another queue of it keeps that.
+	// Turn is the route's position in the ring, or 0 if this queue does not store it.
 	Turn      uint64
 	RipeFirst Wall
 	RipeSeq   uint64
@@ -166,13 +161,13 @@ type QueueRow struct {
 	Track string
 }
 
-// PausedGroupRow is a group that is paused, with entries or without.
+// PausedGroupRow is a paused group, which need not have entries.
 type PausedGroupRow struct {
 	Tenant uint64
 	Group  string
 }
 
-// DueEntryRow is an entry of the due-work index.
+// DueEntryRow is a due entry in any state.
 type DueEntryRow struct {
 	Tenant        uint64
 	Key           string
@@ -191,19 +186,19 @@ type DueEntryRow struct {
 	Attempts      int32
 	Unstarted     uint8
 	Throttles     uint8
-	Retry         RetryPolicy // with MaxAttempts the entry's own
+	Retry         RetryPolicy // MaxAttempts is the entry's own
 	ClaimIndex    uint64
 	ClaimPosition uint32
-	// History are the latest failed attempts. DiedAt and BuriedAt are by wall and
-	// by cluster time, 0 unless it is dead.
+	// History is the latest failed attempts. DiedAt and BuriedAt are when it was dead-lettered, in wall and
+	// cluster time, or 0.
 	History  []Attempt
 	DiedAt   Wall
 	BuriedAt Instant
 	Redriven bool
-	CameDue  Wall // of one that was redriven
+	CameDue  Wall // the original due time, if Redriven
 	Letter   uint64
 	Every    time.Duration
-	Cadence  CadencePolicy // no name: none
+	Cadence  CadencePolicy // no name means none
 	Behind   int32
 	Resume   Wall
 	Misses   int32
@@ -234,23 +229,22 @@ type PermitRow struct {
 	Entry     string
 	Letter    uint64
 	Worker    string
-	// Node is whose part of the tenant's permits it counts in, or empty.
+	// Node is the node whose cap it counts against, or empty.
 	Node string
-	// Batch says that it is of several entries; Cost is then that of each.
+	// Batch means that it covers several entries. Cost is then the cost of each.
 	Batch     bool
 	LockKey   string
 	DedupeKey string
-	// Uncounted says that it holds no slot: of a rate_only grant, or let through
-	// by a pool that only watches.
+	// Uncounted means that it holds no slot: it is rate-only, a token share, or granted in shadow mode.
 	Uncounted bool
 	Borrowed  bool
-	// Wanted makes it a share of the sidecar that Worker names: the tokens it asked for.
+	// Wanted, if set, marks a token share of the sidecar that Worker names. It is the tokens requested.
 	Wanted int64
 	// Track is as in FlowRow. Category is set only where a bucket names it.
 	Track, Category string
 	Costs           Amounts
 	Keys            Keys
-	// Billed is what it has counted as in the fair order, in tag units of BilledIn.
+	// Billed is what the fair queue has charged for it, in tag units of BilledIn.
 	Billed   int64
 	BilledIn FairnessUnit
 }
@@ -266,8 +260,7 @@ type PartRow struct {
 	Cancelled bool
 }
 
-// WaiterRow is an Acquire in line. Until and DetachedUntil are on the lease
-// clock.
+// WaiterRow is a queued Acquire. Until and DetachedUntil are on the lease clock.
 type WaiterRow struct {
 	Key       WaiterKey
 	Seq       uint64
@@ -285,10 +278,9 @@ type WaiterRow struct {
 	Nonce     uint64
 	AskedAt   Wall
 	Until     Instant
-	// DetachedUntil is when it ends unless somebody asks again, 0 while somebody
-	// listens.
+	// DetachedUntil is when it ends unless its caller retries, or 0 while a caller is attached.
 	DetachedUntil Instant
-	// Track is as in FlowRow. Category is empty at level 1.
+	// Track is as in FlowRow. Category is empty without the waitersKeepCategory rule.
 	Track, Category string
 	Costs           Amounts
 	Keys            Keys
@@ -315,7 +307,7 @@ type EndedRow struct {
 	Expired bool
 }
 
-// RequestRow is a request id with what it was granted.
+// RequestRow is a request ID and what it was granted.
 type RequestRow struct {
 	Pool   string
 	Tenant string

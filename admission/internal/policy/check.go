@@ -21,7 +21,7 @@ const (
 	MaxLanes        = 16
 	MaxCategories   = 1000
 	MaxOverrides    = 10_000
-	MaxTenantRows   = 1000 // of one PutTenants
+	MaxTenantRows   = 1000 // per PutTenants
 	MaxWeight       = 1_000_000
 	MaxAttempts     = 1000
 	MaxItems        = 1000
@@ -32,7 +32,7 @@ const (
 	MinEvery        = time.Second
 	maxRetryBase    = 24 * time.Hour
 	maxRetryMax     = 30 * 24 * time.Hour
-	maxMemory       = 1_000_000_000 // of any limit
+	maxMemory       = 1_000_000_000 // upper bound of every limit
 	maxEventCount   = 1_000_000
 	reservedNameMsg = "another name: max_active, leave_slots, lane_max_active, paused, yield, lock_key and dedupe_key name limits of their own"
 )
@@ -115,7 +115,7 @@ func (c *checker) name(field, name string) {
 	}
 }
 
-// between checks a number; 0 stands for absent unless the range holds it.
+// between checks a number's range. 0 means absent, and always passes.
 func (c *checker) between(field string, n, least, most int64) {
 	if n != 0 && (n < least || n > most) {
 		c.add(field, "%d to %d", least, most)

@@ -6,6 +6,8 @@ import (
 	"time"
 )
 
+// This file validates buckets, token shares and fairness settings.
+
 func (b *Bucket) validScope() bool {
 	return b.Scope == ScopePool || b.Scope == ScopeTenant || b.Scope == ScopeKey
 }
@@ -91,10 +93,10 @@ func (c *checker) bucketNumbers(at string, b *Bucket) {
 	c.duration(at+".period", b.Period, time.Millisecond, MaxPeriod)
 }
 
-// maxBucketCategories bounds the tracks of a pool, which each grant looks at.
+// maxBucketCategories bounds a pool's tracks, because each grant visits them.
 const maxBucketCategories = 64
 
-// quotas checks meters, categories, keys, windows and fairness, and what they are combined with.
+// quotas checks meters, categories, keys, windows and fairness, and their combinations with other fields.
 func (c *checker) quotas(at string, p *Pool) {
 	for i := range p.Buckets {
 		at, b := fmt.Sprintf("%s.buckets[%d]", at, i), &p.Buckets[i]
@@ -121,7 +123,7 @@ func (c *checker) quotas(at string, p *Pool) {
 	}
 }
 
-// selection checks which requests a bucket charges, and by what.
+// selection checks the fields that select which requests and costs a bucket charges.
 func (c *checker) selection(at string, p *Pool, b *Bucket) {
 	if b.Meter != "" {
 		c.name(at+".meter", b.Meter)

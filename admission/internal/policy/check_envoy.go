@@ -9,6 +9,8 @@ import (
 	"github.com/admitd/admit/admission/internal/ident"
 )
 
+// This file validates a pool's Envoy rules.
+
 // The ranges of the rules for Envoy.
 const (
 	MaxEnvoyRules   = 1000
@@ -18,7 +20,7 @@ const (
 	maxEnvoyDomain  = 256
 )
 
-// envoyDomains checks that a domain selects one pool. taken has the pools' names.
+// envoyDomains checks that each domain selects one pool. taken initially holds the pools' names.
 func (c *checker) envoyDomains(p Policy, taken map[string]bool) {
 	for i := range p.Pools {
 		domain := p.Pools[i].EnvoyOptions.Domain
@@ -151,7 +153,8 @@ func (c *checker) envoyBuckets(at string, p *Pool, r *EnvoyRule) {
 	}
 }
 
-// envoyTenant checks that different descriptors can't make one id by chance.
+// envoyTenant checks a rule's tenant template, so that different descriptors cannot produce the same ID by
+// accident.
 func (c *checker) envoyTenant(at string, r *EnvoyRule) {
 	rest, first := r.Tenant, true
 	plain := func(text string) {

@@ -10,6 +10,8 @@ import (
 	"github.com/admitd/admit/admission/internal/ident"
 )
 
+// This file validates tenant defaults and overrides.
+
 func (c *checker) tenants(at string, p *Pool) {
 	defaults := at + ".tenants.defaults"
 	if p.Defaults.ID != "" {
@@ -28,7 +30,7 @@ func (c *checker) tenants(at string, p *Pool) {
 	}
 }
 
-// tenantOverride checks what one tenant has of its own; ids are those of the others.
+// tenantOverride checks one tenant's override. ids holds the IDs seen so far.
 func (c *checker) tenantOverride(at string, p *Pool, t *Tenant, ids map[string]bool) {
 	switch {
 	case c.extendedIDs && !ident.Valid(t.ID):

@@ -7,6 +7,8 @@ import (
 	"slices"
 )
 
+// This file compares policies, and serializes them for digests.
+
 // Equal reports whether two policies have the same fields.
 func Equal(p, q Policy) bool { return slices.EqualFunc(p.Pools, q.Pools, PoolsEqual) }
 
@@ -58,7 +60,7 @@ func TenantsEqual(t, u Tenant) bool {
 		maps.Equal(t.LaneMaxActive, u.LaneMaxActive) && maps.Equal(t.Buckets, u.Buckets)
 }
 
-// Describe writes a text that is the same for equal policies, for digests.
+// Describe writes a canonical text for digests: equal policies produce the same text.
 func Describe(w io.Writer, p Policy) {
 	for _, pool := range p.Pools {
 		tenants := append([]Tenant{pool.Defaults}, pool.Overrides...)

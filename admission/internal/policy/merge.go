@@ -24,7 +24,7 @@ func Merge(t, patch, defaults *Tenant) {
 	}
 	for _, name := range collection.SortedKeys(patch.Buckets) {
 		b, old := patch.Buckets[name], t.Buckets[name]
-		if !b.Blocked { // a blocked bucket takes no numbers
+		if !b.Blocked { // a blocked bucket has no capacity, refill or period
 			b = BucketOverride{
 				Capacity: cmp.Or(b.Capacity, old.Capacity), Refill: cmp.Or(b.Refill, old.Refill),
 				Period: cmp.Or(b.Period, old.Period), Blocked: old.Blocked,

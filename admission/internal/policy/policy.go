@@ -7,8 +7,8 @@ import (
 	"github.com/admitd/admit/admission/internal/packed"
 )
 
-// Policy is the whole of what operators decide, with the meaning and the
-// defaults that the API documents. Zero and nil mean absent.
+// Policy is the configuration of all pools, with the meaning and defaults that the API documents. Zero and
+// nil mean absent.
 type Policy struct {
 	Pools []Pool
 }
@@ -23,7 +23,7 @@ type Pool struct {
 	Categories map[string]string
 	Defaults   Tenant
 	Overrides  []Tenant
-	// RefuseUnknown refuses tenants without an override or a row of their own.
+	// RefuseUnknown refuses tenants that have neither a policy override nor a runtime override.
 	RefuseUnknown bool
 	Cadences      []Cadence
 	Retry         Retry
@@ -31,28 +31,27 @@ type Pool struct {
 	Limits        Limits
 	// LockMaxActive is how many permits may hold one lock key.
 	LockMaxActive int64
-	// DoneRetention is how long a dedupe key that is done is remembered.
+	// DoneRetention is how long a finished dedupe key is remembered.
 	DoneRetention time.Duration
-	// DeadRetention is how long a dead entry is kept, in cluster time.
+	// DeadRetention is how long a dead letter is kept, in cluster time.
 	DeadRetention time.Duration
-	// Shadow lets through what would be shed, and only says so.
+	// Shadow admits requests that would be shed, and only reports the reason.
 	Shadow bool
-	// Envoy are the rules for the descriptors of Envoy's requests: the first that matches
-	// one decides it.
+	// Envoy holds the rules for Envoy's descriptors. The first rule that matches a descriptor decides it.
 	Envoy        []EnvoyRule
 	EnvoyOptions EnvoyOptions
 	Fairness     Fairness
 	Events       Events
 }
 
-// Fairness says what weights divide, and for whom.
+// Fairness is what tenant weights divide, and which callers they cover.
 type Fairness struct {
 	Unit FairnessUnit
 	// Protect extends fairness to callers that do not wait.
 	Protect bool
 }
 
-// FairnessUnit is what a grant counts as in the fair order.
+// FairnessUnit is how the fair queue measures a grant.
 type FairnessUnit uint8
 
 // The units.
@@ -62,19 +61,19 @@ const (
 	UnitTime
 )
 
-// EnvoyRule says what of the pool a descriptor takes. The core keeps it, and does not
-// know descriptors: who asks for them makes Takes of them.
+// EnvoyRule maps Envoy descriptors to a pool's buckets. The engine only stores it; the server matches
+// descriptors and turns them into Takes.
 type EnvoyRule struct {
 	Name string
-	// Match is the keys that the descriptor has, no more and no fewer, and of each the
-	// value, `*` for any, or the beginning of it and a `*`.
+	// Match lists exactly the keys that the descriptor must have. Each value is a literal, `*` for any
+	// value, or a prefix followed by `*`.
 	Match map[string]string
-	// Tenant is a tenant's id, with `{key}` for the value of that key. Empty means the
-	// rule's name and, each after a `/`, the values for which there is a `*`.
+	// Tenant is a template for the tenant ID, in which `{key}` is that key's value. Empty means the rule's
+	// name followed by the values that matched a `*`, separated by `/`.
 	Tenant   string
 	Category string
 	Buckets  []string
-	// Unlimited lets it pass; there are no buckets then.
+	// Unlimited always allows the descriptor. The rule then has no buckets.
 	Unlimited bool
 	Shadow    bool
 	// Entries replaces Match: the descriptor's entries in order.
@@ -116,37 +115,36 @@ type Bucket struct {
 	PerPermit bool
 	Blocked   bool
 	OneShot   bool
-	// Share has no max where sidecars may hold nothing of it.
+	// Share has Max 0 if sidecars may not lease the bucket's tokens.
 	Share TokenShare
 	// Meter names the request's cost that it charges, or is empty.
 	Meter string
-	// Categories are those that it applies to; none means all.
+	// Categories restricts the bucket to these categories. Empty means all.
 	Categories packed.Names
 	// Key names the request's key that selects a bucket of ScopeKey.
 	Key string
-	// Calendar has a window where the bucket resets at boundaries instead of refilling.
+	// Calendar has a Window if the bucket resets at boundaries instead of refilling.
 	Calendar Calendar
 }
 
-// TokenShare says how much of a bucket sidecars may hold, and on what terms.
+// TokenShare is how many of a bucket's tokens sidecars may lease, and on what terms.
 type TokenShare struct {
-	// Max is the most tokens that they hold together.
+	// Max caps the tokens that all sidecars hold together.
 	Max int64
-	// TTL is how long one may hold tokens; IdleReturn after how long without a request
-	// for them it is to give them back.
+	// TTL is the length of a lease. IdleReturn is how long a sidecar keeps tokens without a request for
+	// them.
 	TTL        time.Duration
 	IdleReturn time.Duration
-	// OnLoss is what one does that holds nothing and can't reach the cluster: with
-	// OnLossSafe it lets Safe tokens through in each of the bucket's periods.
+	// OnLoss applies when a sidecar has no tokens and cannot reach the cluster. With OnLossSafe it allows
+	// Safe tokens per bucket period.
 	OnLoss OnLoss
 	Safe   int64
 }
 
-// OnLoss is what a sidecar does with requests for which it holds nothing while it
-// can't reach the cluster.
+// OnLoss is what a sidecar does with requests when it has no tokens and cannot reach the cluster.
 type OnLoss uint8
 
-// What a sidecar may do. None means closed.
+// The choices. Zero means OnLossClosed.
 const (
 	OnLossClosed OnLoss = iota + 1
 	OnLossOpen
@@ -159,49 +157,47 @@ type Lane struct {
 	LeaveSlots       int64
 	LeaveTokens      map[string]int64
 	TenantCycleLimit int64
-	// Batch has no size where the lane has no batches.
+	// Batch has Size 0 if the lane has no batches.
 	Batch Batch
-	// Yield is nil where the lane never yields.
+	// Yield is nil if the lane never yields.
 	Yield *Yield
 }
 
-// Batch says how many entries of one tenant may share a permit.
+// Batch is how many of one tenant's due entries may share a permit.
 type Batch struct {
 	Size int64
 	// Only refuses permits for single requests and entries.
 	Only bool
-	// Linger is how long due entries wait for a whole batch.
+	// Linger is how long due entries wait for a full batch.
 	Linger time.Duration
 }
 
-// Yield says when a lane takes nothing new for the sake of those above: on
-// above a mark of their depth or age, off when both are at or under the low ones.
+// Yield is when a lane stops admitting work in favour of higher lanes. It starts when their depth or age
+// exceeds the upper threshold, and ends when both are at or below the resume thresholds.
 type Yield struct {
-	// Above and Resume are depths, where 0 has a meaning: Above is Absent where
-	// depth does not matter, Resume for half of it.
+	// Above and Resume are depths, for which 0 is valid. An Absent Above ignores depth; an Absent Resume
+	// means half of Above.
 	Above  int64
 	Resume int64
-	// AboveAge and ResumeAge are ages of the oldest; AboveAge is 0 where age does
-	// not matter, ResumeAge for half of it.
+	// AboveAge and ResumeAge are ages of the oldest work. A zero AboveAge ignores age; a zero ResumeAge
+	// means half of AboveAge.
 	AboveAge  time.Duration
 	ResumeAge time.Duration
 }
 
-// Tenant is a tenant's share and limits. A nil or zero field of an
-// override is the default's.
+// Tenant is a tenant's weight and limits. In an override, a nil or zero field uses the default.
 type Tenant struct {
 	ID              string
 	Weight          int64
 	PreferredActive *int64
 	MaxActive       int64
 	Lane            string
-	// LaneMaxActive caps, from a lane down, the permits that it may hold there
-	// together.
+	// LaneMaxActive caps, by lane, the tenant's total permits in that lane and all lower ones.
 	LaneMaxActive map[string]int64
 	Buckets       map[string]BucketOverride
 }
 
-// BucketOverride is one tenant's own numbers for a TENANT bucket.
+// BucketOverride is one tenant's settings for a TENANT bucket.
 type BucketOverride struct {
 	Capacity int64
 	Refill   int64
@@ -209,15 +205,15 @@ type BucketOverride struct {
 	Blocked  bool
 }
 
-// Retry says what happens to entries whose attempt fails.
+// Retry is the attempt limit and backoff for due entries that fail.
 type Retry struct {
 	MaxAttempts int32
 	Base        time.Duration
 	Max         time.Duration
 }
 
-// Cadence is a named rhythm for recurring entries: base after a hit,
-// base·factor^n after the n-th miss in a row, at most max.
+// Cadence is a named backoff schedule for recurring entries. The delay is Base after a hit and
+// Base·Factor^n after n consecutive misses, capped at Max.
 type Cadence struct {
 	Name   string
 	Base   time.Duration
@@ -229,23 +225,22 @@ type Cadence struct {
 type Limits struct {
 	Entries          int64
 	EntriesPerTenant int64
-	// Tenants are those known without an override or a row of their own,
-	// NewTenantsPerSecond how many of them may be new.
+	// Tenants bounds the tracked tenants that have no override, and NewTenantsPerSecond their arrival rate.
 	Tenants             int64
 	NewTenantsPerSecond int64
-	// TenantRows are those that PutTenants keeps.
+	// TenantRows bounds the runtime overrides.
 	TenantRows       int64
 	RequestIDs       int64
 	EndedPermits     int64
 	Waiting          int64
 	WaitingPerTenant int64
-	// PausedGroups are those of all tenants together.
+	// PausedGroups bounds the paused groups of all tenants together.
 	PausedGroups int64
-	// DedupeKeys are those remembered as done.
+	// DedupeKeys bounds the remembered dedupe keys.
 	DedupeKeys int64
-	// Shares are those that sidecars hold at a time.
+	// Shares bounds the live token shares.
 	Shares int64
-	// Keys are the values of each KEY bucket that are not full.
+	// Keys bounds, for each KEY bucket, the values whose bucket is not full.
 	Keys int64
 }
 
@@ -260,16 +255,16 @@ const (
 	WindowMonth
 )
 
-// Calendar is a window in an IANA time zone; an empty one means UTC.
+// Calendar is a window in an IANA time zone. An empty TimeZone means UTC.
 type Calendar struct {
 	Window   Window
 	TimeZone string
 }
 
-// Scope says what a limit belongs to.
+// Scope is what a limit applies to.
 type Scope uint8
 
-// The scopes. Buckets have all but ScopeLane.
+// The scopes. A bucket cannot have ScopeLane.
 const (
 	ScopePool Scope = iota + 1
 	ScopeTenant
@@ -289,9 +284,9 @@ type Events struct {
 type Violation struct {
 	// Field is the path in the policy, for example `pools[0].buckets[1].name`.
 	Field string
-	// Message says what was expected.
+	// Message describes what was expected.
 	Message string
 }
 
-// Absent stands for "not given" in fields where 0 has a meaning.
+// Absent means "not set" in fields where 0 is a valid value.
 const Absent = -1
