@@ -15,12 +15,16 @@ FAST := $$(go list ./... | grep -v /e2e)
 PROMISE := tools/api.binpb
 BUILD_PROMISE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path proto/admit/forward -o
 
-# RELEASE is the commit of feature level 1. EXTRACT_RELEASE puts its source in a
-# temporary directory, $release, for the rest of a recipe line.
-RELEASE := d816dfa
-EXTRACT_RELEASE = release=$$(mktemp -d) && trap 'rm -rf "$$release"' EXIT && \
-	{ git cat-file -e $(RELEASE) || { echo "commit $(RELEASE) is missing: run git fetch --unshallow" >&2; exit 1; }; } && \
-	git archive $(RELEASE) | tar -x -C "$$release"
+# RELEASES are the released commits, of feature levels 1 and 2. SDK_RELEASES are those that
+# have the Python and TypeScript SDKs. To check against one: make upgrade-test RELEASES=f6632de
+RELEASES     := d816dfa f6632de
+SDK_RELEASES := $(filter-out d816dfa,$(RELEASES))
+
+# $(call each-release,COMMITS,COMMAND) runs a command for each commit, with its source in $release.
+each-release = for commit in $(1); do ( \
+	echo "release $$commit" && release=$$(mktemp -d) && trap 'rm -rf "$$release"' EXIT && \
+	{ git cat-file -e $$commit || { echo "commit $$commit is missing: run git fetch --unshallow" >&2; exit 1; }; } && \
+	git archive $$commit | tar -x -C "$$release" && $(2) ) || exit 1; done
 
 # $(call python-sdk,TARGET) makes a target of the Python SDK, unless Python is missing outside CI.
 python-sdk = @if [ "$$CI" = true ] || python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; \
@@ -108,8 +112,14 @@ breaking: ## check the protobuf API for breaking changes
 	$(BUF) breaking --against $(PROMISE)
 
 .PHONY: api-check
-api-check: ## check that the exported Go API is compatible with the level 1 release
-	@$(EXTRACT_RELEASE) && tools/api-check.sh "$$release"
+api-check: ## check the protobuf and Go APIs, and the SDKs' public names, against RELEASES
+	@$(call each-release,$(RELEASES),$(BUF) breaking --against "$$release" && tools/api-check.sh "$$release")
+	@$(call each-release,$(SDK_RELEASES),$(MAKE) --no-print-directory sdk-api-check RELEASE_DIR="$$release")
+
+.PHONY: sdk-api-check
+sdk-api-check:
+	$(call python-sdk,api-check)
+	$(call typescript-sdk,api-check)
 
 .PHONY: generate-check
 generate-check: ## check that the protobuf code and the API baseline are up to date
@@ -147,9 +157,9 @@ faults: ## run the fault scenarios at full size (KILLS=200 leader kills) and che
 	$(E2E_BENCH) -run '^TestKill9' -bench . -skip BlastVsOTP -kills $(KILLS)
 
 .PHONY: upgrade-test
-upgrade-test: ## upgrade from the level 1 release and roll back, under load (needs Python, nginx, curl)
-	$(EXTRACT_RELEASE) && go build -C "$$release" -o bin/ ./cmd/... && \
-	CI=true ADMIT_E2E_RELEASE="$$release/bin" go test -count=1 -v -timeout 30m ./e2e/upgrade
+upgrade-test: ## upgrade from each of RELEASES and roll back, under load (needs Python, nginx, curl)
+	@$(call each-release,$(RELEASES),go build -C "$$release" -o bin/ ./cmd/... && \
+		CI=true ADMIT_E2E_RELEASE="$$release/bin" go test -count=1 -v -timeout 30m ./e2e/upgrade)
 
 .PHONY: java-test
 java-test: ## compile the Java example and run it against a node (needs Maven and JDK 17)

@@ -3,7 +3,7 @@ BIN := .venv/bin
 PROTOS := admission_service decision due_work_service entry event_service log_position permit shedding
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto)
 
-.PHONY: deps generate generate-check lint test bench
+.PHONY: deps generate generate-check api-check lint test bench
 
 deps: .venv/installed
 
@@ -18,6 +18,10 @@ generate: deps
 generate-check: deps
 	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && $(call protoc,"$$out") && \
 	diff -r -q --exclude='__*' "$$out/admit/v1" src/admit/v1
+
+# `make api-check` in the repository root sets RELEASE_DIR to a release's source tree.
+api-check: deps
+	$(BIN)/python scripts/api_check.py "$(RELEASE_DIR)/client/python/src" src
 
 # The other scripts in e2e/python are older than this check.
 E2E_SCRIPTS := ../../e2e/python/page_traffic.py

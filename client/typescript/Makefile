@@ -1,4 +1,4 @@
-.PHONY: build deps generate generate-check lint test bench
+.PHONY: build deps generate generate-check api-check lint test bench
 
 build: dist/index.js
 deps: node_modules/.package-lock.json
@@ -15,9 +15,14 @@ generate: deps
 generate-check: deps
 	node scripts/generate.mjs | diff src/generated.ts -
 
+# `make api-check` in the repository root sets RELEASE_DIR to a release's source tree.
+api-check: deps
+	node scripts/api-check.mjs "$(RELEASE_DIR)/client/typescript"
+
 # The build is the type check. The web UI has no tools of its own, so it is linted here.
 lint: build
 	node_modules/.bin/eslint .
+	node_modules/.bin/tsc --noEmit --allowJs --strict --skipLibCheck --module node16 --target es2022 --types node scripts/api-check.mjs
 	cd ../../internal/node/page && "$(CURDIR)/node_modules/.bin/eslint" --config "$(CURDIR)/eslint.page.mjs" assets
 
 test: build

@@ -70,6 +70,7 @@ var layers = []layer{
 	{pkg: "./internal/calendar", why: "it gives the core its window boundaries, and no more",
 		may: []string{"./admission"}},
 	{pkg: "./internal/node/tracing", why: leafWhy},
+	{pkg: "./internal/dev/apicheck", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/pagepart", why: leafWhy},
 	{pkg: "./internal/node/page", why: leafWhy},
