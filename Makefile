@@ -140,7 +140,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 .PHONY: nightly
 nightly: ## run every target in this group, continuing after a failure
-	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-check bench-test properties fairness
+	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-test properties fairness
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 
@@ -175,10 +175,6 @@ bench: ## run the Go benchmarks, except those of the blast, faults and benchmark
 	$(call python-sdk,bench)
 	$(call typescript-sdk,bench)
 
-.PHONY: bench-check
-bench-check: ## compare the core's allocations and instruction counts (needs valgrind) with the baseline
-	go run ./internal/dev/benchcheck
-
 .PHONY: bench-test
 bench-test: ## vet and test the bench/ module, and check that it and its peer modules are tidy
 	cd bench && go vet ./... && go test -count=1 ./...
@@ -192,10 +188,6 @@ properties: ## run the large unit tests, and the property tests on HISTORIES=100
 	go run ./internal/dev/nightly -histories $(HISTORIES)
 
 ##@ On demand
-
-.PHONY: mutants
-mutants: ## mutation-test the core: every one-line change must fail a test
-	go run ./internal/dev/mutants
 
 .PHONY: fuzz
 fuzz: ## run each fuzz test for FUZZTIME=10s

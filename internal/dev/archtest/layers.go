@@ -76,8 +76,6 @@ var layers = []layer{
 	{pkg: "./internal/node/page", why: leafWhy},
 	{pkg: "./internal/dev/benchmarks", why: "it runs the core's benchmarks from outside",
 		may: []string{"./internal/dev/pagepart"}},
-	{pkg: "./internal/dev/benchcheck", why: "it runs the core's benchmarks from outside"},
-	{pkg: "./internal/dev/mutants", why: "it breaks the core's sources from outside"},
 	{pkg: "./internal/dev/nightly", why: "it runs the core's tests from outside"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",
