@@ -201,7 +201,7 @@ fuzz: ## run each fuzz test for FUZZTIME=10s
 
 .PHONY: benchmarks
 benchmarks: ## benchmark the core and update docs/benchmarks.md (needs an idle machine)
-	go run ./internal/dev/benchmarks
+	cd bench && go run ./engine
 
 .PHONY: bench-peers
 bench-peers: ## compare admit with other systems and update docs/benchmarks.md (flags in ARGS)

@@ -23,12 +23,12 @@ import (
 	"time"
 
 	"github.com/admitd/admit/bench/echo"
+	"github.com/admitd/admit/bench/internal/pagepart"
 	"github.com/admitd/admit/bench/machine"
 	"github.com/admitd/admit/bench/rawraft"
 	"github.com/admitd/admit/bench/report"
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/run"
-	"github.com/admitd/admit/internal/dev/pagepart"
 )
 
 // servers are what this program also is, in processes of their own.

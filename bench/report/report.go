@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/admitd/admit/bench/internal/pagepart"
 	"github.com/admitd/admit/bench/machine"
 	"github.com/admitd/admit/bench/result"
-	"github.com/admitd/admit/internal/dev/pagepart"
 )
 
 // page is what is written.

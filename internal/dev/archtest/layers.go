@@ -72,10 +72,7 @@ var layers = []layer{
 	{pkg: "./internal/node/tracing", why: leafWhy},
 	{pkg: "./internal/dev/apicheck", why: "it looks at the packages from outside"},
 	{pkg: "./internal/dev/archtest", why: "it looks at the packages from outside"},
-	{pkg: "./internal/dev/pagepart", why: leafWhy},
 	{pkg: "./internal/node/page", why: leafWhy},
-	{pkg: "./internal/dev/benchmarks", why: "it runs the core's benchmarks from outside",
-		may: []string{"./internal/dev/pagepart"}},
 	{pkg: "./internal/dev/nightly", why: "it runs the core's tests from outside"},
 
 	{pkg: "./internal/policy", why: "it turns the API's policy into the core's, and no more",

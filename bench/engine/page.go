@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/admitd/admit/internal/dev/pagepart"
+	"github.com/admitd/admit/bench/internal/pagepart"
 )
 
 // The loads of admission/cost_bench_test.go, in the order of their tables.

@@ -1,8 +1,8 @@
-// Command benchmarks measures what the core costs and writes its part of
+// Command engine measures what the core costs and writes its part of
 // docs/benchmarks.md from the figures. It wants an idle machine, and 6 GB of free memory for the
 // largest backlog; with less it leaves that out and says so.
 //
-//	go run ./internal/dev/benchmarks
+//	cd bench && go run ./engine
 package main
 
 import (
@@ -17,19 +17,19 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/admitd/admit/internal/dev/pagepart"
+	"github.com/admitd/admit/bench/internal/pagepart"
 )
 
 // wantedMemory is what a backlog of ten million takes, in kB, with room to spare.
 const wantedMemory = 6 << 20
 
 func main() {
-	out := flag.String("o", "docs/benchmarks.md", "the page to write")
+	out := flag.String("o", "../docs/benchmarks.md", "the page to write")
 	rounds := flag.Int("rounds", 5, "how often to measure each figure")
 	skip := flag.String("skip", "", "benchmarks to leave out, as go test -skip has them")
 	flag.Parse()
 	if err := run(*out, *rounds, *skip); err != nil {
-		fmt.Fprintln(os.Stderr, "benchmarks:", err)
+		fmt.Fprintln(os.Stderr, "engine:", err)
 		os.Exit(1)
 	}
 }
@@ -79,6 +79,7 @@ func measure(rounds int, bench, benchtime, skip string) ([]*figure, error) {
 	var all bytes.Buffer
 	for range rounds {
 		cmd := exec.Command("go", args...)
+		cmd.Dir = ".."
 		cmd.Stdout, cmd.Stderr = io.MultiWriter(os.Stdout, &all), os.Stderr
 		if err := cmd.Run(); err != nil {
 			return nil, fmt.Errorf("benchmarks %s: %w", bench, err)
