@@ -15,10 +15,9 @@ FAST := $$(go list ./... | grep -v /e2e)
 PROMISE := tools/api.binpb
 BUILD_PROMISE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path proto/admit/forward -o
 
-# RELEASES are the released commits, of feature levels 1 and 2. SDK_RELEASES are those that
-# have the Python and TypeScript SDKs. To check against one: make upgrade-test RELEASES=f6632de
-RELEASES     := d816dfa f6632de
-SDK_RELEASES := $(filter-out d816dfa,$(RELEASES))
+# RELEASES are the released commits, of feature levels 1 and 2. To check against one:
+# make upgrade-test RELEASES=f6632de
+RELEASES := d816dfa f6632de
 
 # $(call each-release,COMMITS,COMMAND) runs a command for each commit, with its source in $release.
 each-release = for commit in $(1); do ( \
@@ -111,13 +110,18 @@ lint: ## run gofmt, go vet, staticcheck, buf lint and the SDKs' linters
 breaking: ## check the protobuf API for breaking changes
 	$(BUF) breaking --against $(PROMISE)
 
+# Storage messages may move between files; golden files check their bytes.
 .PHONY: api-check
 api-check: ## check the protobuf and Go APIs, and the SDKs' public names, against RELEASES
-	@$(call each-release,$(RELEASES),$(BUF) breaking --against "$$release" && tools/api-check.sh "$$release")
-	@$(call each-release,$(SDK_RELEASES),$(MAKE) --no-print-directory sdk-api-check RELEASE_DIR="$$release")
+	@$(call each-release,$(RELEASES),\
+		$(BUF) build "$$release" --exclude-path "$$release/proto/admit/storage" -o "$$release/api.binpb" && \
+		$(BUF) breaking --against "$$release/api.binpb" && tools/api-check.sh "$$release")
+	@$(call each-release,$(filter-out d816dfa,$(RELEASES)),$(MAKE) --no-print-directory api-check-level2 RELEASE_DIR="$$release")
 
-.PHONY: sdk-api-check
-sdk-api-check:
+# d816dfa had no Python or TypeScript SDK, and f6632de changed the API of its bench/.
+.PHONY: api-check-level2
+api-check-level2:
+	cd bench && ../tools/api-check.sh "$(RELEASE_DIR)/bench"
 	$(call python-sdk,api-check)
 	$(call typescript-sdk,api-check)
 
