@@ -70,7 +70,9 @@ def main(released_src: str, current_src: str) -> None:
     breaks = [f"{name}: removed" for name in sorted(set(names(released, "admit")) - set(names(current, "admit")))]
     # `names` reports removals, and an attribute's "value" is only the expression that is assigned to it.
     ignored = (griffe.ObjectRemovedBreakage, griffe.ParameterRemovedBreakage, griffe.AttributeChangedValueBreakage)
-    breaks += [b.explain() for b in griffe.find_breaking_changes(released, current) if not isinstance(b, ignored)]
+    for change in griffe.find_breaking_changes(released, current):
+        if not isinstance(change, ignored):
+            breaks.append(f"{change.obj.path}: {change.kind.value}")
     if breaks:
         sys.exit("\n".join([*breaks, "api-check: these changes break the released Python SDK; keep the old names"]))
 
