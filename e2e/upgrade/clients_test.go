@@ -58,13 +58,29 @@ func (c *cluster) checkCLI(v version) {
 		{"tenant resume calls beta", ""},
 		{"tenant list calls", "beta"},
 		{"demand report calls --tenant beta --backlog 3", ""},
-		{"policy apply testdata/policy.yaml", ""},
+		{"policy apply " + c.policy, ""},
 		{"health", "email"},
 		{"cluster status", "node-3"},
 	} {
 		if out := c.mustAdmitctl(v, strings.Fields(step.args)...); !strings.Contains(out, step.want) {
 			c.t.Errorf("%s admitctl %s: output lacks %q:\n%s", v.name, step.args, step.want, out)
 		}
+	}
+}
+
+// checkQuotas puts level 2 operations in the log and their state in the snapshots, so that
+// the digests compare both versions on them.
+func (c *cluster) checkQuotas(v version) {
+	c.t.Helper()
+	id := client.NewRequestID()
+	acquire := strings.Fields("acquire quotas --tenant acme --costs input=30 --keys user=" + id)
+	c.mustAdmitctl(v, "release", c.mustAdmitctl(v, acquire...), "--actual-costs", "input=10")
+	if _, err := c.admitctl(v, acquire...); err == nil || !strings.Contains(err.Error(), "KEY_RATE") {
+		c.t.Errorf("%s admitctl: a second request with one key got %v, want KEY_RATE", v.name, err)
+	}
+	c.mustAdmitctl(v, "events", "publish", "quotas", "--type", "checked", "--tenant", id, "--id", id)
+	if out := c.mustAdmitctl(v, "events", "quotas", "--tenant", id, "--from", "start", "--limit", "1"); !strings.Contains(out, "checked") {
+		c.t.Errorf("%s admitctl events: output lacks the published event:\n%s", v.name, out)
 	}
 }
 
@@ -96,9 +112,14 @@ func (c *cluster) level2Request(node int) error {
 	return err
 }
 
-func (c *cluster) checkLevel2Refused(nodes ...int) {
+// checkLevel2 expects a level 2 request to be refused at level 1, and accepted above it.
+func (c *cluster) checkLevel2(nodes ...int) {
 	c.t.Helper()
 	for _, node := range nodes {
+		if c.level >= 2 {
+			c.retry("a level 2 request", func() error { return c.level2Request(node) })
+			continue
+		}
 		var got *status.Status
 		harness.WaitFor(c.t, timeout, "a response to a level 2 request", func() bool {
 			got = status.Convert(c.level2Request(node))

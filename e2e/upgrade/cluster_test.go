@@ -1,7 +1,10 @@
 package upgrade
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +28,9 @@ type cluster struct {
 	api   *client.Client
 	// conns reach one node each. They neither retry calls nor follow the leader.
 	conns []*grpc.ClientConn
+	// level is the cluster's feature level, and policy the file of the pools for that level.
+	level  int
+	policy string
 }
 
 func startCluster(t *testing.T, dir string, v version) *cluster {
@@ -45,8 +51,25 @@ func startCluster(t *testing.T, dir string, v version) *cluster {
 		c.conns, addrs = append(c.conns, conn), append(addrs, n.Addr())
 	}
 	c.addrs, c.api = strings.Join(addrs, ","), c.Dial(client.WithRetryFor(timeout))
+	// A leader logs a new cluster's level before its first write. Level 1 does not report a level.
 	c.mustAdmitctl(v, "policy", "apply", "testdata/policy.yaml")
+	c.useLevel(max(int(c.status(c.Leader()).GetFeatureLevel()), 1), v)
 	return c
+}
+
+// useLevel applies the pools that the feature level supports.
+func (c *cluster) useLevel(level int, v version) {
+	c.t.Helper()
+	c.level, c.policy = level, "testdata/policy.yaml"
+	if level >= 2 {
+		base, baseErr := os.ReadFile(c.policy)
+		quotas, quotasErr := os.ReadFile("testdata/level2.yaml")
+		c.policy = filepath.Join(c.t.TempDir(), "policy.yaml")
+		if err := errors.Join(baseErr, quotasErr, os.WriteFile(c.policy, append(base, quotas...), 0o600)); err != nil {
+			c.t.Fatal(err)
+		}
+		c.mustAdmitctl(v, "policy", "apply", c.policy)
+	}
 }
 
 // retry repeats a call until it succeeds: an election can interrupt any call.

@@ -1,4 +1,4 @@
-// Package upgrade tests a rolling upgrade from the level 1 release with real
+// Package upgrade tests a rolling upgrade from a release of any feature level with real
 // binaries. Run it with `make upgrade-test`.
 package upgrade
 
@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/e2e/harness"
 )
 
@@ -23,7 +24,8 @@ const timeout = 3 * time.Minute
 type version struct{ name, admitd, admitctl string }
 
 // TestRollingUpgrade upgrades, rolls back and upgrades again as docs/upgrade.md
-// describes, while workers send through nginx.
+// describes, while workers send through nginx. If the release is below the latest
+// feature level, it then raises the level.
 func TestRollingUpgrade(t *testing.T) {
 	bin := os.Getenv(releaseEnv)
 	if bin == "" {
@@ -35,6 +37,9 @@ func TestRollingUpgrade(t *testing.T) {
 
 	dir := harness.Folder(t)
 	c := startCluster(t, dir, release)
+	released, latest := c.level, int(admission.LatestLevel())
+	behind := released < latest
+	t.Logf("the release is at feature level %d of %d", released, latest)
 	checkStored := c.storeData()
 	load := startLoad(c, dir, release)
 	checkHealthy := func() {
@@ -48,6 +53,12 @@ func TestRollingUpgrade(t *testing.T) {
 		c.checkCLI(release)
 		c.checkCLI(current)
 		c.checkGoClient()
+		if c.level >= 2 {
+			c.checkQuotas(current)
+		}
+		if released >= 2 {
+			c.checkQuotas(release)
+		}
 	}
 	roll := func(v version, nodes ...int) {
 		t.Helper()
@@ -63,36 +74,45 @@ func TestRollingUpgrade(t *testing.T) {
 	roll(current, 0, 1)
 	for _, leader := range []int{2, 0} {
 		c.transferTo(leader)
-		c.checkUpgradeRefused(current, 0, 2)
-		c.checkLevel2Refused(0, 1)
+		if behind {
+			c.checkUpgradeRefused(current, 0, 2)
+		}
+		c.checkLevel2(0, 1)
 		checkClients()
 		checkHealthy()
 	}
 	roll(current, 2)
-	c.checkLevel(1, true)
+	c.checkLevel(released, behind)
 	c.forceSnapshots()
 	checkClients() // leaves log entries after the snapshots for the release to replay
 
 	t.Log("rollback")
 	roll(release, 0, 1, 2)
+	checkClients()
 
 	t.Log("second rolling upgrade")
 	roll(current, 0, 1, 2)
-	c.checkLevel(1, true)
-	c.checkLevel2Refused(0, 1, 2)
+	c.checkLevel(released, behind)
+	c.checkLevel2(0, 1, 2)
 
 	t.Log("cluster upgrade")
 	c.retry("cluster upgrade", func() error {
 		_, err := c.admitctl(current, "cluster", "upgrade")
 		return err
 	})
-	c.checkLevel(2, false)
-	c.retry("a level 2 request", func() error { return c.level2Request(0) })
+	c.checkLevel(latest, false)
+	c.useLevel(latest, current)
+	c.checkLevel2(0)
 	checkClients()
 	checkHealthy()
 
-	t.Log("the release refuses level 2 data, and leaves it usable")
-	c.checkRefusesData(0, release)
+	if behind {
+		t.Log("the release refuses data of the new level, and leaves it usable")
+		c.checkRefusesData(0, release)
+	} else {
+		t.Log("the level is unchanged, so the release can still rejoin")
+		roll(release, 0)
+	}
 	roll(current, 0)
 
 	load.finish()
@@ -100,11 +120,14 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 // checkUpgradeRefused expects cluster upgrade to fail, and a new leader to name the
-// old member.
+// old member. An old leader above level 1 reports that it is at its own latest level.
 func (c *cluster) checkUpgradeRefused(v version, newNode, oldNode int) {
 	c.t.Helper()
 	id := c.status(oldNode).GetNodeId()
 	_, err := c.admitctl(v, "cluster", "upgrade", "--addr", c.Nodes[newNode].Addr())
+	if err == nil && c.level > 1 && int(c.status(c.Leader()).GetFeatureLevel()) == c.level && c.Leader() == oldNode {
+		return
+	}
 	if err == nil {
 		c.t.Fatalf("cluster upgrade succeeded while %s runs the release", id)
 	}
