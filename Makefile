@@ -11,6 +11,9 @@ TARGETS   ?= host
 # FAST is every package outside e2e/.
 FAST := $$(go list ./... | grep -v /e2e)
 
+# BENCH_REPORT is the part of the bench/ module that has no dependencies, and so is checked with every change.
+BENCH_REPORT := ./engine ./internal/...
+
 # PROMISE is the protobuf API baseline. It is committed so that a clean clone can check it.
 PROMISE := tools/api.binpb
 BUILD_PROMISE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path proto/admit/forward -o
@@ -39,11 +42,14 @@ typescript-sdk = @if [ "$$CI" = true ] || command -v npm >/dev/null; \
 MEMORY_DIR := $(shell grep -qs '^tmpfs /dev/shm ' /proc/mounts && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
 	[ "$$(df -Pk /dev/shm | awk 'NR == 2 {print $$4}')" -ge 4194304 ] && echo /dev/shm)
 ifneq ($(MEMORY_DIR),)
-test race: export TMPDIR := $(MEMORY_DIR)
+test test-all race: export TMPDIR := $(MEMORY_DIR)
 endif
 
 # Property tests draw the same inputs in every run of these checks.
-test race: export RAPID_SEED ?= 1
+test test-all race: export RAPID_SEED ?= 1
+
+# Tests run the binaries of `make build`. Without this, each test package builds its own.
+test test-all e2e: export ADMIT_BIN_DIR := $(CURDIR)/bin
 
 .DEFAULT_GOAL := help
 
@@ -73,19 +79,37 @@ promise: ## overwrite the protobuf API baseline, accepting breaking changes
 	$(BUILD_PROMISE) $(PROMISE)
 
 .PHONY: e2e
-e2e: ## run only the end-to-end tests, showing their results and skips
-	go test -count=1 -v ./e2e/...
+e2e: build ## run only the end-to-end tests, showing their results and skips
+	go test -count=1 -v -timeout 20m ./e2e/...
 
 ##@ Checks for every change (.ci/run)
 
-# -count=1 because the test cache does not track the binaries that tests build.
+# QUICK_E2E matches the end-to-end tests that `make test` has time for. test-all runs the others.
+QUICK_E2E := '^Test(DocsReadme|DocsSingleNode|DocsHTTP|GoQuickStart|Kill9)$$'
+
+# The parts run at the same time because all but the first mostly wait.
 .PHONY: test
-test: ## run all tests; one that needs a missing program is skipped, or fails if CI=true
-	go test -count=1 -timeout 20m ./...
-	go test -count=1 -tags admit_clock ./internal/clock
-	$(call python-sdk,test)
-	$(call typescript-sdk,test)
+test: build ## run the unit, SDK and quick end-to-end tests
+	@$(MAKE) --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)),--output-sync) \
+		test-go test-python test-quick-e2e test-typescript
 	@[ "$$CI" = true ] || echo "Tests that need a missing program, such as nginx, are skipped: go test -v names them, .ci/run installs the programs."
+
+# -count=1 because the test cache does not track the binaries that tests run.
+.PHONY: test-all
+test-all: build test ## run make test, then the conformance table and the slow end-to-end tests
+	go test -count=1 -timeout 20m -skip $(QUICK_E2E) ./e2e/...
+
+.PHONY: test-go test-quick-e2e test-python test-typescript
+test-go:
+	go test -count=1 -timeout 20m $(FAST)
+	go test -count=1 -tags admit_clock ./internal/clock
+	cd bench && go test -count=1 $(BENCH_REPORT)
+test-quick-e2e:
+	go test -count=1 -timeout 20m -run $(QUICK_E2E) ./e2e/...
+test-python:
+	$(call python-sdk,test)
+test-typescript:
+	$(call typescript-sdk,test)
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only
 # those for its concurrent commands run with the race detector.
@@ -102,6 +126,7 @@ lint: ## run gofmt, go vet, staticcheck, buf lint and the SDKs' linters
 	@unformatted=$$(gofmt -l .) && test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	go vet ./...
 	$(TOOL) staticcheck ./...
+	staticcheck=$$($(TOOL) -n staticcheck) && cd bench && go vet $(BENCH_REPORT) && "$$staticcheck" $(BENCH_REPORT)
 	$(BUF) lint
 	$(call python-sdk,lint)
 	$(call typescript-sdk,lint)

@@ -13,10 +13,18 @@ import (
 
 var builds sync.Map // from the go command's arguments to func() (string, error), which builds once
 
-// Binary returns the path of one of the module's programs, built once for each set
-// of flags in a run of a test binary. RemoveBinaries removes it.
+// binDirEnv names an absolute directory with the programs of cmd/, already built. `make test`
+// sets it, so that test packages do not each link their own.
+const binDirEnv = "ADMIT_BIN_DIR"
+
+// Binary returns the path of one of the module's programs. Without flags it is the one in
+// $ADMIT_BIN_DIR, if that is set. Otherwise it is built once for each set of flags in a run
+// of a test binary, and RemoveBinaries removes it.
 func Binary(t testing.TB, program string, flags ...string) string {
 	t.Helper()
+	if dir := os.Getenv(binDirEnv); dir != "" && len(flags) == 0 {
+		return filepath.Join(dir, program)
+	}
 	return built(t, program, slices.Concat([]string{"build"}, flags, []string{"./cmd/" + program})...)
 }
 
