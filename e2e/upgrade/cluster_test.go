@@ -27,10 +27,9 @@ type cluster struct {
 	addrs string
 	api   *client.Client
 	// conns reach one node each. They neither retry calls nor follow the leader.
-	conns []*grpc.ClientConn
-	// level is the cluster's feature level, and policy the file of the pools for that level.
-	level  int
-	policy string
+	conns  []*grpc.ClientConn
+	level  int    // the cluster's feature level
+	policy string // the applied policy file, which the release can read
 }
 
 func startCluster(t *testing.T, dir string, v version) *cluster {
@@ -51,25 +50,24 @@ func startCluster(t *testing.T, dir string, v version) *cluster {
 		c.conns, addrs = append(c.conns, conn), append(addrs, n.Addr())
 	}
 	c.addrs, c.api = strings.Join(addrs, ","), c.Dial(client.WithRetryFor(timeout))
-	// A leader logs a new cluster's level before its first write. Level 1 does not report a level.
-	c.mustAdmitctl(v, "policy", "apply", "testdata/policy.yaml")
-	c.useLevel(max(int(c.status(c.Leader()).GetFeatureLevel()), 1), v)
+	c.policy = "testdata/policy.yaml"
+	c.mustAdmitctl(v, "policy", "apply", c.policy)
+	// A new cluster has its level by its first write. A level 1 binary does not report one.
+	if c.level = max(int(c.status(c.Leader()).GetFeatureLevel()), 1); c.level >= 2 {
+		c.addLevel2Pools(v)
+	}
 	return c
 }
 
-// useLevel applies the pools that the feature level supports.
-func (c *cluster) useLevel(level int, v version) {
+func (c *cluster) addLevel2Pools(v version) {
 	c.t.Helper()
-	c.level, c.policy = level, "testdata/policy.yaml"
-	if level >= 2 {
-		base, baseErr := os.ReadFile(c.policy)
-		quotas, quotasErr := os.ReadFile("testdata/level2.yaml")
-		c.policy = filepath.Join(c.t.TempDir(), "policy.yaml")
-		if err := errors.Join(baseErr, quotasErr, os.WriteFile(c.policy, append(base, quotas...), 0o600)); err != nil {
-			c.t.Fatal(err)
-		}
-		c.mustAdmitctl(v, "policy", "apply", c.policy)
+	base, baseErr := os.ReadFile(c.policy)
+	added, addedErr := os.ReadFile("testdata/level2.yaml")
+	c.policy = filepath.Join(c.t.TempDir(), "policy.yaml")
+	if err := errors.Join(baseErr, addedErr, os.WriteFile(c.policy, append(base, added...), 0o600)); err != nil {
+		c.t.Fatal(err)
 	}
+	c.mustAdmitctl(v, "policy", "apply", c.policy)
 }
 
 // retry repeats a call until it succeeds: an election can interrupt any call.

@@ -53,11 +53,9 @@ func TestRollingUpgrade(t *testing.T) {
 		c.checkCLI(release)
 		c.checkCLI(current)
 		c.checkGoClient()
-		if c.level >= 2 {
-			c.checkQuotas(current)
-		}
 		if released >= 2 {
 			c.checkQuotas(release)
+			c.checkQuotas(current)
 		}
 	}
 	roll := func(v version, nodes ...int) {
@@ -101,7 +99,7 @@ func TestRollingUpgrade(t *testing.T) {
 		return err
 	})
 	c.checkLevel(latest, false)
-	c.useLevel(latest, current)
+	c.level = latest
 	c.checkLevel2(0)
 	checkClients()
 	checkHealthy()
@@ -125,7 +123,10 @@ func (c *cluster) checkUpgradeRefused(v version, newNode, oldNode int) {
 	c.t.Helper()
 	id := c.status(oldNode).GetNodeId()
 	_, err := c.admitctl(v, "cluster", "upgrade", "--addr", c.Nodes[newNode].Addr())
-	if err == nil && c.level > 1 && int(c.status(c.Leader()).GetFeatureLevel()) == c.level && c.Leader() == oldNode {
+	if err == nil && c.level > 1 && c.Leader() == oldNode {
+		if got := int(c.status(oldNode).GetFeatureLevel()); got != c.level {
+			c.t.Fatalf("feature level %d, want %d while %s runs the release", got, c.level, id)
+		}
 		return
 	}
 	if err == nil {

@@ -1,4 +1,4 @@
-# Appended to the pools of policy.yaml from feature level 2 on.
+# Appended to the pools of policy.yaml if the release has feature level 2 or higher.
 - name: quotas
   permit_ttl: 1h
   events: {}
