@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"reflect"
 	"testing"
 	"time"
 
@@ -74,4 +75,59 @@ func backlog(entries int) *admission.State {
 		apply(due)
 	}
 	return st
+}
+
+// BenchmarkOp measures encoding and decoding one operation of each type.
+func BenchmarkOp(b *testing.B) {
+	for _, op := range everyOp() {
+		name := reflect.Indirect(reflect.ValueOf(op)).Type().Name()
+		b.Run("encode/"+name, func(b *testing.B) {
+			buf := make([]byte, 0, 4096)
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, err := AppendOp(buf, op); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+		b.Run("decode/"+name, func(b *testing.B) {
+			command := encode(b, Stamp{}, op)
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, _, err := DecodeCommand(1, command); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+// BenchmarkRow measures converting one snapshot row of each type to its message and back.
+func BenchmarkRow(b *testing.B) {
+	for _, row := range everyRow() {
+		name := reflect.TypeOf(row).Name()
+		var own rowMessage
+		b.Run("encode/"+name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, err := own.of(row); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+		b.Run("decode/"+name, func(b *testing.B) {
+			m, err := own.of(row)
+			if err != nil {
+				b.Fatal(err)
+			}
+			var entries []admission.EntryRow
+			b.ReportAllocs()
+			for b.Loop() {
+				entries = entries[:0]
+				if _, err := rowFromStorage(m, &entries); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
 }

@@ -135,12 +135,13 @@ func TestSnapshotsRestoreTheState(t *testing.T) {
 	}
 }
 
-func TestRowsSurviveStorage(t *testing.T) {
+// everyRow is one row of each type, with every field set.
+func everyRow() []admission.Row {
 	token := admission.Token{Epoch: 1, Index: 2, Position: 3, Nonce: 4}
 	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}}
 	bucket := admission.BucketRow{Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8}
 	pair := [2]int64{1, -2}
-	rows := []admission.Row{
+	return []admission.Row{
 		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy(), AppliedBy: "bob"},
 		admission.RevisionRow{Revision: 1, AppliedAt: 2, Policy: fullPolicy(), AppliedBy: "alice"},
 		admission.PoolRow{
@@ -201,7 +202,10 @@ func TestRowsSurviveStorage(t *testing.T) {
 			Pool: "p", Tenant: "t", ID: "r", Digest: 1 << 63, Tokens: []admission.Token{token}, Fence: 1, At: 2, Seq: 3,
 		},
 	}
-	for _, want := range rows {
+}
+
+func TestRowsSurviveStorage(t *testing.T) {
+	for _, want := range everyRow() {
 		checkFilled(t, reflect.ValueOf(want), fmt.Sprintf("%T", want))
 		m, err := new(rowMessage).of(want)
 		if err != nil {
