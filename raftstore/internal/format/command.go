@@ -2,13 +2,13 @@ package format
 
 import (
 	"fmt"
-	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+	"github.com/admitd/admit/raftstore/internal/format/mapper"
 )
 
 // opsField is the number of Command.ops.
@@ -33,7 +33,7 @@ func EncodeCommand(s Stamp, ops [][]byte, opBytes int) ([]byte, error) {
 	b := make([]byte, envelopeSize, head+opBytes+perOp*len(ops))
 	b, err := proto.MarshalOptions{}.MarshalAppend(b, &storagev1.Command{
 		Proposal: s.Proposal, T: int64(s.T), W: int64(s.W), Check: checkToStorage(s.Check),
-		Boundaries: boundariesToStorage(s.Boundaries),
+		Boundaries: mapper.BoundariesToStorage(s.Boundaries),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("encode a command's stamp: %w", err)
@@ -65,7 +65,7 @@ func DecodeCommand(index uint64, b []byte) (admission.Entry, Stamp, error) {
 		W:     admission.Wall(c.W),
 		Ops:   make([]admission.Op, len(c.Ops)),
 
-		Boundaries: boundariesFromStorage(c.Boundaries),
+		Boundaries: mapper.BoundariesFromStorage(c.Boundaries),
 	}
 	for i, op := range c.Ops {
 		if e.Ops[i], err = opFromStorage(op); err != nil {
@@ -84,20 +84,6 @@ func checkToStorage(c Check) *storagev1.Check {
 
 func checkFromStorage(m *storagev1.Check) Check { return Check{m.GetIndex(), m.GetDigest()} }
 
-func boundariesToStorage(boundaries []admission.Boundary) (list []*storagev1.Boundary) {
-	for _, b := range boundaries {
-		list = append(list, &storagev1.Boundary{Calendar: calendarToStorage(b.Calendar), End: int64(b.End)})
-	}
-	return list
-}
-
-func boundariesFromStorage(list []*storagev1.Boundary) (boundaries []admission.Boundary) {
-	for _, m := range list {
-		boundaries = append(boundaries, admission.Boundary{Calendar: calendarFromStorage(m.Calendar), End: admission.Wall(m.End)})
-	}
-	return boundaries
-}
-
 // AppendOp appends op in its log encoding.
 func AppendOp(b []byte, op admission.Op) ([]byte, error) {
 	m, err := opToStorage(op)
@@ -113,61 +99,47 @@ func AppendOp(b []byte, op admission.Op) ([]byte, error) {
 func opToStorage(op admission.Op) (*storagev1.Op, error) {
 	switch op := op.(type) {
 	case *admission.Acquire:
-		return &storagev1.Op{Kind: &storagev1.Op_Acquire{Acquire: acquireToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Acquire{Acquire: mapper.AcquireToStorage(op)}}, nil
 	case *admission.Release:
-		return &storagev1.Op{Kind: &storagev1.Op_Release{Release: releaseToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Release{Release: mapper.ReleaseToStorage(op)}}, nil
 	case *admission.PutTenants:
-		return &storagev1.Op{Kind: &storagev1.Op_PutTenants{PutTenants: putTenantsToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_PutTenants{PutTenants: mapper.PutTenantsToStorage(op)}}, nil
 	case *admission.Take:
-		return &storagev1.Op{Kind: &storagev1.Op_Take{Take: takeToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Take{Take: mapper.TakeToStorage(op)}}, nil
 	case *admission.LeaseShare:
-		return &storagev1.Op{Kind: &storagev1.Op_LeaseShare{LeaseShare: leaseShareToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_LeaseShare{LeaseShare: mapper.LeaseShareToStorage(op)}}, nil
 	case *admission.Renew:
-		return &storagev1.Op{Kind: &storagev1.Op_Renew{Renew: renewToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Renew{Renew: mapper.RenewToStorage(op)}}, nil
 	case *admission.NextDue:
-		return &storagev1.Op{Kind: &storagev1.Op_NextDue{NextDue: nextDueToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_NextDue{NextDue: mapper.NextDueToStorage(op)}}, nil
 	case *admission.Schedule:
-		return &storagev1.Op{Kind: &storagev1.Op_Schedule{Schedule: scheduleToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Schedule{Schedule: mapper.ScheduleToStorage(op)}}, nil
 	case admission.Unschedule:
-		return &storagev1.Op{Kind: &storagev1.Op_Unschedule{Unschedule: &storagev1.Unschedule{
-			Pool: op.Pool, Tenant: op.Tenant, Key: op.Key,
-		}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Unschedule{Unschedule: mapper.UnscheduleToStorage(op)}}, nil
 	case *admission.Redrive:
-		return &storagev1.Op{Kind: &storagev1.Op_Redrive{Redrive: redriveToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Redrive{Redrive: mapper.RedriveToStorage(op)}}, nil
 	case *admission.PurgeDead:
-		return &storagev1.Op{Kind: &storagev1.Op_PurgeDead{PurgeDead: purgeToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_PurgeDead{PurgeDead: mapper.PurgeDeadToStorage(op)}}, nil
 	case *admission.Publish:
-		return &storagev1.Op{Kind: &storagev1.Op_Publish{Publish: publishToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Publish{Publish: mapper.PublishToStorage(op)}}, nil
 	case *admission.CommitOffset:
-		return &storagev1.Op{Kind: &storagev1.Op_CommitOffset{CommitOffset: &storagev1.CommitOffset{
-			Pool: op.Pool, Tenant: op.Consumer.Tenant, Name: op.Consumer.Name, Offset: op.Consumer.Offset,
-		}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_CommitOffset{CommitOffset: mapper.CommitOffsetToStorage(op)}}, nil
 	case *admission.DeleteConsumer:
-		return &storagev1.Op{Kind: &storagev1.Op_DeleteConsumer{DeleteConsumer: &storagev1.DeleteConsumer{
-			Pool: op.Pool, Tenant: op.Tenant, Name: op.Name,
-		}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_DeleteConsumer{DeleteConsumer: mapper.DeleteConsumerToStorage(op)}}, nil
 	case admission.Detach:
-		return &storagev1.Op{Kind: &storagev1.Op_Detach{Detach: &storagev1.Detach{
-			Waiter: waiterKeyToStorage(op.Waiter),
-		}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Detach{Detach: mapper.DetachToStorage(op)}}, nil
 	case *admission.ReportDemand:
-		return &storagev1.Op{Kind: &storagev1.Op_ReportDemand{ReportDemand: reportToStorage(op)}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_ReportDemand{ReportDemand: mapper.ReportDemandToStorage(op)}}, nil
 	case admission.Upgrade:
-		return &storagev1.Op{Kind: &storagev1.Op_Upgrade{Upgrade: &storagev1.Upgrade{Level: uint32(op.Level)}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Upgrade{Upgrade: mapper.UpgradeToStorage(op)}}, nil
 	case admission.TermStart:
-		return &storagev1.Op{Kind: &storagev1.Op_TermStart{TermStart: &storagev1.TermStart{Gap: int64(op.Gap)}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_TermStart{TermStart: mapper.TermStartToStorage(op)}}, nil
 	case admission.ApplyPolicy:
-		return &storagev1.Op{Kind: &storagev1.Op_ApplyPolicy{ApplyPolicy: &storagev1.ApplyPolicy{
-			Policy: policyToStorage(op.Policy), ExpectedRevision: op.ExpectedRevision, Drain: op.Drain, AppliedBy: op.AppliedBy,
-		}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_ApplyPolicy{ApplyPolicy: mapper.ApplyPolicyToStorage(op)}}, nil
 	case *admission.UpdateTenant:
-		return &storagev1.Op{Kind: &storagev1.Op_UpdateTenant{UpdateTenant: &storagev1.UpdateTenant{
-			Pool: op.Pool, Tenant: tenantToStorage(&op.Tenant), Clear: op.Clear,
-		}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_UpdateTenant{UpdateTenant: mapper.UpdateTenantToStorage(op)}}, nil
 	case admission.Pause:
-		return &storagev1.Op{Kind: &storagev1.Op_Pause{Pause: &storagev1.Pause{
-			Pool: op.Pool, Kind: uint32(op.Kind), Name: op.Name, Tenant: op.Tenant, Resume: op.Resume,
-		}}}, nil
+		return &storagev1.Op{Kind: &storagev1.Op_Pause{Pause: mapper.PauseToStorage(op)}}, nil
 	}
 	return nil, fmt.Errorf("unsupported operation type %T", op)
 }
@@ -175,58 +147,47 @@ func opToStorage(op admission.Op) (*storagev1.Op, error) {
 func opFromStorage(m *storagev1.Op) (admission.Op, error) {
 	switch k := m.Kind.(type) {
 	case *storagev1.Op_Acquire:
-		return acquireFromStorage(k.Acquire), nil
+		return mapper.AcquireFromStorage(k.Acquire), nil
 	case *storagev1.Op_Release:
-		return releaseFromStorage(k.Release), nil
+		return mapper.ReleaseFromStorage(k.Release), nil
 	case *storagev1.Op_PutTenants:
-		return putTenantsFromStorage(k.PutTenants), nil
+		return mapper.PutTenantsFromStorage(k.PutTenants), nil
 	case *storagev1.Op_Take:
-		return takeFromStorage(k.Take), nil
+		return mapper.TakeFromStorage(k.Take), nil
 	case *storagev1.Op_LeaseShare:
-		return leaseShareFromStorage(k.LeaseShare), nil
+		return mapper.LeaseShareFromStorage(k.LeaseShare), nil
 	case *storagev1.Op_Renew:
-		return renewFromStorage(k.Renew), nil
+		return mapper.RenewFromStorage(k.Renew), nil
 	case *storagev1.Op_NextDue:
-		return nextDueFromStorage(k.NextDue), nil
+		return mapper.NextDueFromStorage(k.NextDue), nil
 	case *storagev1.Op_Schedule:
-		return scheduleFromStorage(k.Schedule), nil
+		return mapper.ScheduleFromStorage(k.Schedule), nil
 	case *storagev1.Op_Unschedule:
-		u := k.Unschedule
-		return admission.Unschedule{Pool: u.Pool, Tenant: u.Tenant, Key: u.Key}, nil
-	case *storagev1.Op_UpdateTenant:
-		u := k.UpdateTenant
-		return &admission.UpdateTenant{Pool: u.Pool, Tenant: tenantFromStorage(u.Tenant), Clear: u.Clear}, nil
+		return mapper.UnscheduleFromStorage(k.Unschedule), nil
 	case *storagev1.Op_Redrive:
-		return redriveFromStorage(k.Redrive), nil
+		return mapper.RedriveFromStorage(k.Redrive), nil
 	case *storagev1.Op_PurgeDead:
-		return purgeFromStorage(k.PurgeDead), nil
+		return mapper.PurgeDeadFromStorage(k.PurgeDead), nil
 	case *storagev1.Op_Publish:
-		return publishFromStorage(k.Publish), nil
+		return mapper.PublishFromStorage(k.Publish), nil
 	case *storagev1.Op_CommitOffset:
-		c := k.CommitOffset
-		return &admission.CommitOffset{Pool: c.GetPool(), Consumer: admission.Consumer{Tenant: c.GetTenant(), Name: c.GetName(), Offset: c.GetOffset()}}, nil
+		return mapper.CommitOffsetFromStorage(k.CommitOffset), nil
 	case *storagev1.Op_DeleteConsumer:
-		c := k.DeleteConsumer
-		return &admission.DeleteConsumer{Pool: c.GetPool(), Tenant: c.GetTenant(), Name: c.GetName()}, nil
+		return mapper.DeleteConsumerFromStorage(k.DeleteConsumer), nil
 	case *storagev1.Op_Detach:
-		d := k.Detach
-		return admission.Detach{Waiter: waiterKeyFromStorage(d.GetWaiter())}, nil
+		return mapper.DetachFromStorage(k.Detach), nil
 	case *storagev1.Op_ReportDemand:
-		return reportFromStorage(k.ReportDemand), nil
+		return mapper.ReportDemandFromStorage(k.ReportDemand), nil
 	case *storagev1.Op_Upgrade:
-		return admission.Upgrade{Level: admission.FeatureLevel(k.Upgrade.Level)}, CheckLevel(k.Upgrade.Level)
+		return mapper.UpgradeFromStorage(k.Upgrade), CheckLevel(k.Upgrade.Level)
 	case *storagev1.Op_TermStart:
-		return admission.TermStart{Gap: time.Duration(k.TermStart.Gap)}, nil
+		return mapper.TermStartFromStorage(k.TermStart), nil
 	case *storagev1.Op_ApplyPolicy:
-		return admission.ApplyPolicy{
-			Policy: policyFromStorage(k.ApplyPolicy.Policy), ExpectedRevision: k.ApplyPolicy.ExpectedRevision,
-			Drain: k.ApplyPolicy.Drain, AppliedBy: k.ApplyPolicy.AppliedBy,
-		}, nil
+		return mapper.ApplyPolicyFromStorage(k.ApplyPolicy), nil
+	case *storagev1.Op_UpdateTenant:
+		return mapper.UpdateTenantFromStorage(k.UpdateTenant), nil
 	case *storagev1.Op_Pause:
-		p := k.Pause
-		return admission.Pause{
-			Pool: p.Pool, Kind: admission.TargetKind(p.Kind), Name: p.Name, Tenant: p.Tenant, Resume: p.Resume,
-		}, nil
+		return mapper.PauseFromStorage(k.Pause), nil
 	}
 	return nil, fmt.Errorf("%w: an operation must have exactly one type", ErrUnknownFormat)
 }

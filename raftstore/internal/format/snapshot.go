@@ -11,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+	"github.com/admitd/admit/raftstore/internal/format/mapper"
 )
 
 // snapshotFormat is the version of the frames and rows.
@@ -104,17 +105,7 @@ func writeRows(f *frameWriter, rows iter.Seq[admission.Row], turn uint64) (count
 }
 
 func headerToStorage(h admission.Header) *storagev1.SnapshotHeader {
-	return &storagev1.SnapshotHeader{
-		FormatVersion: snapshotFormat, FeatureLevel: uint32(h.FeatureLevel),
-		Index: h.Index, T: int64(h.T), W: int64(h.W), LeaseOffset: int64(h.LeaseOffset), Epoch: uint32(h.Epoch),
-		Grants: h.Grants, Seq: h.Seq, Pools: h.Pools, Revision: h.Revision, AppliedAt: int64(h.AppliedAt),
-	}
-}
-
-func headerFromStorage(m *storagev1.SnapshotHeader) admission.Header {
-	return admission.Header{
-		Index: m.Index, T: admission.Instant(m.T), W: admission.Wall(m.W), LeaseOffset: time.Duration(m.LeaseOffset),
-		Epoch: uint16(m.Epoch), Grants: m.Grants, Seq: m.Seq, Pools: m.Pools, Revision: m.Revision,
-		AppliedAt: admission.Wall(m.AppliedAt), FeatureLevel: admission.FeatureLevel(m.FeatureLevel),
-	}
+	m := mapper.HeaderToStorage(h)
+	m.FormatVersion = snapshotFormat
+	return m
 }

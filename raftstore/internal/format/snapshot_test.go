@@ -11,6 +11,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+	"github.com/admitd/admit/raftstore/internal/format/mapper"
 	"github.com/admitd/admit/raftstore/peer"
 )
 
@@ -229,7 +230,7 @@ func TestHeadersSurviveStorage(t *testing.T) {
 		Index: 1, T: 2, W: 3, LeaseOffset: 4, Epoch: 5, Grants: 6, Seq: 7, Pools: 8, Revision: 9, AppliedAt: 10, FeatureLevel: 2,
 	}
 	checkFilled(t, reflect.ValueOf(want), "Header")
-	if got := headerFromStorage(headerToStorage(want)); got != want {
+	if got := mapper.HeaderFromStorage(headerToStorage(want)); got != want {
 		t.Errorf("%+v became %+v", want, got)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/admitd/admit/admission"
 	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+	"github.com/admitd/admit/raftstore/internal/format/mapper"
 )
 
 // ReadSnapshot builds the state that was written, whole or not at all, and returns
@@ -41,7 +42,7 @@ func ReadSnapshot(r io.Reader) (_ *admission.State, results uint64, _ error) {
 	if err := cmp.Or(CheckLevel(header.FeatureLevel), headerSchema.check(content)); err != nil {
 		return nil, 0, err
 	}
-	st, err := admission.Restore(headerFromStorage(&header), readRows(f))
+	st, err := admission.Restore(mapper.HeaderFromStorage(&header), readRows(f))
 	if err != nil {
 		return nil, 0, fmt.Errorf("restore a snapshot: %w", err)
 	}

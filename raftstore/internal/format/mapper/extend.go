@@ -1,0 +1,58 @@
+package mapper
+
+import (
+	"github.com/admitd/admit/admission"
+	storagev1 "github.com/admitd/admit/proto/admit/storage/v1"
+)
+
+// The generated code calls the functions in this file. They must not call it in turn,
+// because goverter loads the package without it.
+
+// Protobuf has no int, uint8 or uint16, and goverter converts between sizes only when told how.
+
+func widenInt(n int) int64         { return int64(n) }
+func widenUint8(n uint8) uint32    { return uint32(n) }
+func widenUint16(n uint16) uint32  { return uint32(n) }
+func narrowInt(n int64) int        { return int(n) }
+func narrowUint8(n uint32) uint8   { return uint8(n) }
+func narrowUint16(n uint32) uint16 { return uint16(n) }
+
+// The OrNil functions store no message for a zero value. An empty message has other bytes.
+
+func nodeOrNil(n admission.Node) *storagev1.Node {
+	if n == (admission.Node{}) {
+		return nil
+	}
+	return &storagev1.Node{Id: n.ID, Owned: n.Owned, Total: n.Total}
+}
+
+func calendarOrNil(c admission.Calendar) *storagev1.Calendar {
+	if c == (admission.Calendar{}) {
+		return nil
+	}
+	return &storagev1.Calendar{Window: uint32(c.Window), TimeZone: c.TimeZone}
+}
+
+func tokenShareOrNil(t admission.TokenShare) *storagev1.TokenShare {
+	if t == (admission.TokenShare{}) {
+		return nil
+	}
+	return &storagev1.TokenShare{
+		Max: t.Max, Ttl: int64(t.TTL), IdleReturn: int64(t.IdleReturn), OnLoss: uint32(t.OnLoss), Safe: t.Safe,
+	}
+}
+
+func batchOrNil(b admission.BatchPolicy) *storagev1.BatchPolicy {
+	if b == (admission.BatchPolicy{}) {
+		return nil
+	}
+	return &storagev1.BatchPolicy{Size: b.Size, Only: b.Only, Linger: int64(b.Linger)}
+}
+
+// chargeOrNil leaves out the charge of a bucket that does not tell permits apart.
+func chargeOrNil(c admission.ChargeRow) *storagev1.ChargeRow {
+	if c.ID == 0 {
+		return nil
+	}
+	return &storagev1.ChargeRow{Id: c.ID, Flips: c.Flips}
+}
