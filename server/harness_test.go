@@ -1,66 +1,36 @@
 package server
 
 import (
-	"bytes"
-	"context"
+	"crypto/tls"
 	"log/slog"
-	"net"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
-	"google.golang.org/grpc"
+	spb "google.golang.org/genproto/googleapis/rpc/status"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
-	"google.golang.org/grpc/test/bufconn"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+	"github.com/admitd/admit/server/internal/apitest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// harness is a server over a store, and a client of it.
+// harness is a server over a store, and a client of it. It and the helpers below repeat those
+// in the test files of package apitest, which cannot share what names package server.
 type harness struct {
-	admitv1.AdmissionServiceClient
-	due     admitv1.DueWorkServiceClient
-	policy  admitv1.PolicyServiceClient
-	status  admitv1.StatusServiceClient
-	cluster admitv1.ClusterServiceClient
-	shares  admitv1alpha1.ShareServiceClient
-	conn    *grpc.ClientConn
-	server  *Server
-	reg     *prometheus.Registry
-	log     *lockedBuffer
+	*apitest.Client
+	server *Server
 }
-
-// lockedBuffer collects what a server logs.
-type lockedBuffer struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (b *lockedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buf.Write(p)
-}
-
-func (b *lockedBuffer) lines() []string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return strings.Split(strings.TrimSuffix(b.buf.String(), "\n"), "\n")
-}
-
-// discard logs nothing.
-func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 func start(t *testing.T, store Store) *harness {
 	t.Helper()
@@ -69,44 +39,10 @@ func start(t *testing.T, store Store) *harness {
 
 func startWith(t *testing.T, store Store, opts Options, creds credentials.TransportCredentials) *harness {
 	t.Helper()
-	h := &harness{reg: prometheus.NewRegistry(), log: &lockedBuffer{}}
-	log := slog.New(slog.NewTextHandler(h.log, nil))
-	var err error
-	if h.server, err = New(store, opts, log, h.reg); err != nil {
-		t.Fatal(err)
-	}
-	l := bufconn.Listen(1 << 20)
-	served := make(chan error, 1)
-	go func() { served <- h.server.Serve(l) }()
-	h.conn, err = grpc.NewClient("passthrough:///bufconn",
-		grpc.WithTransportCredentials(creds),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := h.conn.Close(); err != nil {
-			t.Error(err)
-		}
-		h.server.Stop(soon(t))
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
+	client, srv := apitest.Serve(t, creds, func(log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
+		return New(store, opts, log, reg)
 	})
-	h.AdmissionServiceClient = admitv1.NewAdmissionServiceClient(h.conn)
-	h.due = admitv1.NewDueWorkServiceClient(h.conn)
-	h.policy = admitv1.NewPolicyServiceClient(h.conn)
-	h.status = admitv1.NewStatusServiceClient(h.conn)
-	h.cluster = admitv1.NewClusterServiceClient(h.conn)
-	h.shares = admitv1alpha1.NewShareServiceClient(h.conn)
-	return h
-}
-
-// soon bounds a call in a test.
-func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	t.Cleanup(cancel)
-	return ctx
+	return &harness{client, srv}
 }
 
 // told is what a caller learns of a failure.
@@ -148,12 +84,63 @@ func tell(t *testing.T, err error) told {
 	return out
 }
 
-var goodToken = admission.Token{Index: 7, Nonce: 9}.String()
-
-func acquire(change func(*admitv1.AcquireRequest)) *admitv1.AcquireRequest {
-	r := &admitv1.AcquireRequest{Pool: "email", Tenant: "acme"}
-	if change != nil {
-		change(r)
+// Package apitest repeats these values for the tests that cannot see them.
+func TestAPITestHasTheServersLimits(t *testing.T) {
+	got := []any{apitest.MaxReceiveBytes, apitest.MaxSessionCalls, apitest.MaxBackups, apitest.EventChunk, apitest.ConnectTimeout, apitest.LeaderTrailer}
+	want := []any{maxReceiveBytes, maxSessionCalls, maxBackups, eventChunk, connectTimeout, leaderTrailer}
+	if !slices.Equal(got, want) {
+		t.Errorf("package apitest has %v, want %v", got, want)
 	}
-	return r
+}
+
+// fakeGuard knows one token.
+type fakeGuard string
+
+func (g fakeGuard) Identify(_ *tls.ConnectionState, token string) (Identity, bool) {
+	return Identity{Name: "ann"}, token == string(g)
+}
+
+// startWithPolicy is a server whose state has the test policy.
+func startWithPolicy(t *testing.T) (*harness, *apitest.Store) {
+	t.Helper()
+	store := apitest.NewStore()
+	h := start(t, store)
+	resp, err := h.Policy.ApplyPolicy(apitest.Soon(t), &admitv1.ApplyPolicyRequest{Policy: apitest.Policy(), ExpectedRevision: proto.Int64(0)})
+	if err != nil || resp.GetRevision() != 1 || !resp.GetChanged() {
+		t.Fatalf("got %v, %v", resp, err)
+	}
+	return h, store
+}
+
+// onlyToken knows one token.
+type onlyToken string
+
+func (o onlyToken) Identify(_ *tls.ConnectionState, token string) (Identity, bool) {
+	return Identity{Name: "she"}, token == string(o)
+}
+
+var inPlain = Options{Peers: insecure.NewCredentials()}
+
+// pair is a node that leads, and one that knows it.
+type pair struct {
+	lead, follow *apitest.Store
+	leader       *harness
+	*harness            // of the follower
+	addr         string // the leader's
+}
+
+func startPair(t *testing.T, opts Options) *pair {
+	t.Helper()
+	p := &pair{lead: apitest.StoreWithPolicy(t), follow: apitest.StoreWithPolicy(t)}
+	p.leader = startWith(t, p.lead, opts, insecure.NewCredentials())
+	p.addr = apitest.Listening(t, p.leader.server)
+	p.follow.Follow(p.addr)
+	p.harness = startWith(t, p.follow, opts, insecure.NewCredentials())
+	return p
+}
+
+// failed is a call's own failure as an error, nil if it has none.
+func failed(a *admitv1alpha1.SessionAnswer) error {
+	f := a.GetFailure()
+	return status.FromProto(&spb.Status{Code: f.GetCode(), Message: f.GetMessage(), Details: f.GetDetails()}).Err()
 }

@@ -16,21 +16,15 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/apitest"
 )
 
 var withHolding = Options{Peers: insecure.NewCredentials(), LeaderWait: time.Minute}
 
-func (f *fakeStore) swapFailure(err error) (old error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	old, f.fail = f.fail, err
-	return old
-}
-
 func (h *harness) awaitHeld(t *testing.T, calls int) {
 	t.Helper()
 	holder := h.server.router.holder
-	until(t, "calls are held", func() bool {
+	apitest.Until(t, "calls are held", func() bool {
 		holder.mu.Lock()
 		defer holder.mu.Unlock()
 		return holder.calls == calls
@@ -38,35 +32,35 @@ func (h *harness) awaitHeld(t *testing.T, calls int) {
 }
 
 func TestHeldCallsSucceedOnceThereIsALeader(t *testing.T) {
-	for name, begin := range map[string]func(*pair) (*fakeStore, error){
-		"another node wins":       func(p *pair) (*fakeStore, error) { return p.follow, p.follow.swapFailure(raftstore.ErrNoQuorum) },
-		"the leader is not ready": func(p *pair) (*fakeStore, error) { return p.lead, p.lead.swapFailure(raftstore.ErrNoQuorum) },
-		"this node replaces a dead leader": func(p *pair) (*fakeStore, error) {
+	for name, begin := range map[string]func(*pair) (*apitest.Store, error){
+		"another node wins":       func(p *pair) (*apitest.Store, error) { return p.follow, p.follow.SwapFailure(raftstore.ErrNoQuorum) },
+		"the leader is not ready": func(p *pair) (*apitest.Store, error) { return p.lead, p.lead.SwapFailure(raftstore.ErrNoQuorum) },
+		"this node replaces a dead leader": func(p *pair) (*apitest.Store, error) {
 			p.leader.server.Stop(t.Context())
 			return p.follow, nil
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, ctx := startPair(t, withHolding), soon(t)
+			p, ctx := startPair(t, withHolding), apitest.Soon(t)
 			store, afterwards := begin(p)
 			done := make(chan error, 3)
-			go func() { _, err := p.Acquire(ctx, otp("acme")); done <- err }()
-			go func() { _, err := p.status.QueueHealth(ctx, &admitv1.QueueHealthRequest{}); done <- err }()
+			go func() { _, err := p.Acquire(ctx, apitest.OTP("acme")); done <- err }()
+			go func() { _, err := p.Status.QueueHealth(ctx, &admitv1.QueueHealthRequest{}); done <- err }()
 			go func() {
-				stream, err := p.status.GetShedding(ctx, &admitv1.GetSheddingRequest{Pool: "email"})
+				stream, err := p.Status.GetShedding(ctx, &admitv1.GetSheddingRequest{Pool: "email"})
 				if err == nil {
 					_, err = stream.Recv()
 				}
 				done <- err
 			}()
-			session := p.session(t, ctx)
-			id := session.send(otp("other"))
+			session := p.Session(t, ctx)
+			id := session.Send(apitest.OTP("other"))
 			p.awaitHeld(t, 4)
-			store.swapFailure(afterwards)
-			if err := errors.Join(<-done, <-done, <-done, failed(session.answer(id))); err != nil {
+			store.SwapFailure(afterwards)
+			if err := errors.Join(<-done, <-done, <-done, failed(session.Answer(id))); err != nil {
 				t.Error(err)
 			}
-			if got := p.lead.index + p.follow.index; got != 4 {
+			if got := p.lead.Index + p.follow.Index; got != 4 {
 				t.Errorf("%d operations were applied, want two policies and two Acquires", got)
 			}
 		})
@@ -74,21 +68,21 @@ func TestHeldCallsSucceedOnceThereIsALeader(t *testing.T) {
 }
 
 func TestHeldCallsEndWhenAbandonedOrOnShutdown(t *testing.T) {
-	p, ctx := startPair(t, withHolding), soon(t)
-	p.follow.swapFailure(raftstore.ErrNoQuorum)
+	p, ctx := startPair(t, withHolding), apitest.Soon(t)
+	p.follow.SwapFailure(raftstore.ErrNoQuorum)
 	done := make(chan error, 1)
-	go func() { _, err := p.Acquire(ctx, otp("acme")); done <- err }()
-	session := p.session(t, ctx)
-	id := session.send(otp("a"), otp("b"))
+	go func() { _, err := p.Acquire(ctx, apitest.OTP("acme")); done <- err }()
+	session := p.Session(t, ctx)
+	id := session.Send(apitest.OTP("a"), apitest.OTP("b"))
 	p.awaitHeld(t, 3)
-	if err := session.stream.Send(&admitv1alpha1.SessionRequest{Abandoned: []uint64{id}}); err != nil {
+	if err := session.Stream.Send(&admitv1alpha1.SessionRequest{Abandoned: []uint64{id}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := failed(session.answer(id)); status.Code(err) != codes.Canceled {
+	if err := failed(session.Answer(id)); status.Code(err) != codes.Canceled {
 		t.Errorf("the abandoned call got %v", err)
 	}
 	p.server.Stop(ctx)
-	for _, err := range []error{<-done, failed(session.answer(id + 1))} {
+	for _, err := range []error{<-done, failed(session.Answer(id + 1))} {
 		if got := tell(t, err).reason; got != "NO_QUORUM" && got != "SHUTTING_DOWN" {
 			t.Errorf("got %v", err)
 		}
@@ -102,7 +96,7 @@ func TestHoldingIsBoundedInTime(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			arrived := time.Now()
-			for h.wait(ctx, otp("acme"), arrived, err) {
+			for h.wait(ctx, apitest.OTP("acme"), arrived, err) {
 			}
 			if got := time.Since(arrived); got != want {
 				t.Errorf("%s: held for %v, want %v", name, got, want)
@@ -123,7 +117,7 @@ func TestHoldingIsBoundedInTime(t *testing.T) {
 
 func TestHoldingIsBoundedInSize(t *testing.T) {
 	for tenantBytes, want := range map[int]int{1: 4096, 1 << 20: 63} {
-		h, req, held := newHolder(time.Hour, nil), otp(strings.Repeat("t", tenantBytes)), 0
+		h, req, held := newHolder(time.Hour, nil), apitest.OTP(strings.Repeat("t", tenantBytes)), 0
 		for held <= want && h.reserve(req, time.Now(), time.Time{}) != nil {
 			held++
 		}

@@ -11,30 +11,26 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/apitest"
 )
 
 // lanesOf applies a policy of pools with two lanes each.
-func lanesOf(f *fakeStore, pools int) {
+func lanesOf(f *apitest.Store, pools int) {
 	var p admission.Policy
 	for i := range pools {
 		p.Pools = append(p.Pools, admission.PoolPolicy{Name: fmt.Sprint("pool-", i), Lanes: []admission.LanePolicy{{Name: "high"}, {Name: "low"}}})
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.apply(raftstore.Request{Op: admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision}})
+	f.ApplyOp(admission.ApplyPolicy{Policy: p, ExpectedRevision: admission.AnyRevision})
 }
 
-func acquireIn(f *fakeStore, pool string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.apply(raftstore.Request{Op: &admission.Acquire{Pool: pool, Tenant: "t", Cost: 1, TTL: time.Hour, Nonce: f.index}})
+func acquireIn(f *apitest.Store, pool string) {
+	f.ApplyOp(&admission.Acquire{Pool: pool, Tenant: "t", Cost: 1, TTL: time.Hour, Nonce: f.Index})
 }
 
 // remembering runs fn beside a history of a store with two pools, in a time of its own.
-func remembering(t *testing.T, fn func(f *fakeStore, h *laneHistory)) {
+func remembering(t *testing.T, fn func(f *apitest.Store, h *laneHistory)) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFakeStore()
+		f := apitest.NewStore()
 		lanesOf(f, 2)
 		h := newLaneHistory(f)
 		h.start()
@@ -65,7 +61,7 @@ func activeLow(samples []*admitv1.PoolSample) (out []int64) {
 }
 
 func TestHistoryShowsHowLanesStood(t *testing.T) {
-	remembering(t, func(f *fakeStore, h *laneHistory) {
+	remembering(t, func(f *apitest.Store, h *laneHistory) {
 		for range 3 {
 			acquireIn(f, "pool-1")
 			pass(historyInterval)
@@ -88,7 +84,7 @@ func TestHistoryShowsHowLanesStood(t *testing.T) {
 }
 
 func TestHistoryIsOfTheLast15Minutes(t *testing.T) {
-	remembering(t, func(f *fakeStore, h *laneHistory) {
+	remembering(t, func(f *apitest.Store, h *laneHistory) {
 		acquireIn(f, "pool-1")
 		pass(historyInterval)
 		acquireIn(f, "pool-1")
@@ -98,9 +94,7 @@ func TestHistoryIsOfTheLast15Minutes(t *testing.T) {
 			t.Errorf("%d samples are left, the first is %v", len(got), got[0])
 		}
 		// While the node is not ready nothing is added, and what is there grows old.
-		f.mu.Lock()
-		f.ready = false
-		f.mu.Unlock()
+		f.SetReady(false)
 		pass(historySpan / 3)
 		if got := len(h.of("pool-1", time.Now())); got != historySamples*2/3 {
 			t.Errorf("%d samples are left of two thirds of the time", got)
@@ -109,7 +103,7 @@ func TestHistoryIsOfTheLast15Minutes(t *testing.T) {
 }
 
 func TestHistoryIsBounded(t *testing.T) {
-	remembering(t, func(f *fakeStore, h *laneHistory) {
+	remembering(t, func(f *apitest.Store, h *laneHistory) {
 		lanesOf(f, historyLanes/2+1)
 		pass(historyInterval)
 		if got := len(h.of(fmt.Sprint("pool-", historyLanes/2-1), time.Now())); got != 1 {
@@ -127,12 +121,12 @@ func TestHistoryIsBounded(t *testing.T) {
 func TestLaneHistory(t *testing.T) {
 	h, _ := startWithPolicy(t)
 	h.server.past.sample(time.Now())
-	got, err := h.status.LaneHistory(soon(t), &admitv1.LaneHistoryRequest{Pool: "email"})
+	got, err := h.Status.LaneHistory(apitest.Soon(t), &admitv1.LaneHistoryRequest{Pool: "email"})
 	if err != nil || len(got.GetSamples()) != 1 || got.GetSamples()[0].GetLanes()[0].GetLane() != "transactional" {
 		t.Errorf("got %v, %v", got, err)
 	}
 	for pool, want := range map[string]string{"nowhere": "POOL_NOT_FOUND", "": "INVALID_FIELD"} {
-		_, err := h.status.LaneHistory(soon(t), &admitv1.LaneHistoryRequest{Pool: pool})
+		_, err := h.Status.LaneHistory(apitest.Soon(t), &admitv1.LaneHistoryRequest{Pool: pool})
 		if got := tell(t, err); got.reason != want {
 			t.Errorf("%q: got %+v, want %s", pool, got, want)
 		}

@@ -9,11 +9,12 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/apitest"
 )
 
 // leveledStore rejects what its feature level cannot log, as raftstore does.
 type leveledStore struct {
-	*fakeStore
+	*apitest.Store
 	level admission.FeatureLevel
 }
 
@@ -21,7 +22,7 @@ func (s leveledStore) Do(ctx context.Context, reqs ...raftstore.Request) ([]raft
 	if err := s.level.Check(reqs[0].Op); err != nil {
 		return nil, err
 	}
-	return s.fakeStore.Do(ctx, reqs...)
+	return s.Store.Do(ctx, reqs...)
 }
 
 func TestPolicyHistoryNamesTheCallerFromLevel2(t *testing.T) {
@@ -29,8 +30,8 @@ func TestPolicyHistoryNamesTheCallerFromLevel2(t *testing.T) {
 		admission.Level1: {"", ""},
 		admission.Level2: {"bob\ufffd[2J\ufffd", "ann"},
 	} {
-		store := leveledStore{newFakeStore(), level}
-		store.state = admission.NewAt(level)
+		store := leveledStore{apitest.NewStore(), level}
+		store.State = admission.NewAt(level)
 		s := &policyService{store: store, reads: reads{replica: store}, log: slog.New(slog.DiscardHandler)}
 		for pool, name := range []string{"ann", "bob\x1b[2J\xff"} {
 			ctx := context.WithValue(t.Context(), identityKey{}, Identity{Name: name})

@@ -19,6 +19,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
+	"github.com/admitd/admit/server/internal/apitest"
 	"github.com/admitd/admit/server/internal/traffic"
 )
 
@@ -105,7 +106,7 @@ func refuseInSession(b *testing.B, conn *grpc.ClientConn, calls int, next func()
 		req := &admitv1alpha1.SessionRequest{}
 		for range benchCallers {
 			sent++
-			c := call(next())
+			c := apitest.Call(next())
 			c.Id = uint64(sent)
 			req.Calls = append(req.Calls, c)
 		}
@@ -136,7 +137,7 @@ func startFullPool(b *testing.B) (*trafficCounter, *grpc.ClientConn) {
 		}
 	}
 	reg := prometheus.NewRegistry()
-	store, err := raftstore.Open(raftstore.Config{Dir: b.TempDir()}, discard(), reg, clock.System())
+	store, err := raftstore.Open(raftstore.Config{Dir: b.TempDir()}, apitest.Discard(), reg, clock.System())
 	must(err)
 	b.Cleanup(func() { must(store.Close()) })
 	for changed := store.ReadyChanged(); !store.Ready(); changed = store.ReadyChanged() {
@@ -149,7 +150,7 @@ func startFullPool(b *testing.B) (*trafficCounter, *grpc.ClientConn) {
 		_, err = store.Do(b.Context(), raftstore.Request{Op: op})
 		must(err)
 	}
-	server, err := New(store, Options{}, discard(), reg)
+	server, err := New(store, Options{}, apitest.Discard(), reg)
 	must(err)
 	counter := server.router.traffic
 	counter.configure()

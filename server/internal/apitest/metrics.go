@@ -1,0 +1,38 @@
+package apitest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+)
+
+// Gather returns the families of our own metrics, sorted by name.
+func Gather(t *testing.T, reg *prometheus.Registry) []*dto.MetricFamily {
+	t.Helper()
+	all, err := reg.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var ours []*dto.MetricFamily
+	for _, f := range all {
+		if strings.HasPrefix(f.GetName(), "admit_") {
+			ours = append(ours, f)
+		}
+	}
+	return ours
+}
+
+// Gauge is the sum of a metric's series.
+func (h *Client) Gauge(t *testing.T, name string) (sum float64) {
+	for _, f := range Gather(t, h.Reg) {
+		if f.GetName() != name {
+			continue
+		}
+		for _, m := range f.GetMetric() {
+			sum += m.GetGauge().GetValue() + m.GetCounter().GetValue()
+		}
+	}
+	return sum
+}
