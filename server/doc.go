@@ -26,6 +26,11 @@
 //     that the leader knew when they began.
 //   - metrics.go counts decisions; collector.go shows the state at each scrape.
 //     No label ever holds a tenant or a key.
-//   - traces.go makes the spans of calls, and debug.go logs what is decided about a
-//     pool, each where that is wanted and else for nothing.
+//   - internal/tracing makes the spans of calls, and internal/debuglog logs the decisions
+//     about a pool. Neither costs anything while it is off. store_wrappers.go connects them
+//     to the Store.
+//   - internal/eventhub wakes the WatchEvents calls of event_watch.go.
+//   - internal/lanehistory keeps 15 minutes of lane samples, and internal/traffic counts each
+//     tenant's grants and refusals.
+//   - internal/apitest has the fake store, and the tests that use only the exported API.
 package server

@@ -8,6 +8,7 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/eventhub"
 	"github.com/admitd/admit/server/internal/limiter"
 )
 
@@ -19,7 +20,7 @@ type eventService struct {
 	admitv1.UnsafeEventServiceServer
 	store Store
 	reads reads
-	hub   *eventHub
+	hub   *eventhub.Hub
 }
 
 func (s *eventService) Publish(ctx context.Context, in *admitv1.PublishRequest) (*admitv1.PublishResponse, error) {

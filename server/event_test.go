@@ -6,7 +6,7 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/apitest"
-	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/eventhub"
 )
 
 // startStream is a server whose pool "email" has an event stream.
@@ -18,25 +18,18 @@ func startStream(t *testing.T) (*harness, *apitest.Store) {
 	return start(t, store), store
 }
 
-// The heartbeat would deliver the event too, so this checks the signal itself.
-func TestAnEventWakesOnlyItsPoolsWatchers(t *testing.T) {
+// The heartbeat would deliver the event too, so this checks that the server runs its hub.
+func TestTheServerWakesWatchers(t *testing.T) {
 	n, store := startStream(t)
-	hub := n.server.events
-	for _, pool := range []string{"email", "sms"} {
-		if err := hub.join(convert.EventFilter{Pool: pool}); err != nil {
-			t.Fatal(err)
-		}
+	if err := n.server.events.Join("email", ""); err != nil {
+		t.Fatal(err)
 	}
-	hub.wake()
-	email, sms := hub.changed("email"), hub.changed("sms")
+	changed := n.server.events.Changed("email")
 	store.ApplyOp(&admission.Publish{Pool: "email", Events: []admission.EventSpec{{ID: "1", Type: "paid"}}})
 	select {
-	case <-email:
-	case <-apitest.Patient(t).Done():
+	case <-changed:
+	case <-apitest.Soon(t).Done():
 		t.Fatal("the watchers were not woken")
-	}
-	if hub.changed("sms") != sms {
-		t.Error("another pool's watchers were woken")
 	}
 }
 
@@ -51,7 +44,7 @@ func TestWatchersAreLimited(t *testing.T) {
 	}
 	fill := func(tenant string, count int) {
 		for range count {
-			if err := n.server.events.join(convert.EventFilter{Pool: "email", Tenant: tenant}); err != nil {
+			if err := n.server.events.Join("email", tenant); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -62,11 +55,11 @@ func TestWatchersAreLimited(t *testing.T) {
 			t.Errorf("tenant %q: got %v, want OVERLOADED", tenant, err)
 		}
 	}
-	fill("acme", maxWatchersPerTenant)
+	fill("acme", eventhub.MaxWatchersPerTenant)
 	wantFull("acme")
-	fill("", maxWatchers-maxWatchersPerTenant)
+	fill("", eventhub.MaxWatchers-eventhub.MaxWatchersPerTenant)
 	wantFull("rival")
-	n.server.events.leave(convert.EventFilter{Pool: "email", Tenant: "acme"})
+	n.server.events.Leave("email", "acme")
 	if err := open("acme"); err != nil {
 		t.Fatal(err)
 	}

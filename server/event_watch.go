@@ -32,10 +32,10 @@ func (s *eventService) WatchEvents(in *admitv1.WatchEventsRequest, stream grpc.S
 	if err != nil {
 		return err
 	}
-	if err := s.hub.join(f); err != nil {
+	if err := s.hub.Join(f.Pool, f.Tenant); err != nil {
 		return err
 	}
-	defer s.hub.leave(f)
+	defer s.hub.Leave(f.Pool, f.Tenant)
 	if _, _, err := s.reads.reach(stream.Context(), false); err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (s *eventService) watch(c *eventCursor, stream grpc.ServerStreamingServer[a
 	heartbeat := time.NewTicker(watchHeartbeat)
 	defer heartbeat.Stop()
 	for due := true; ctx.Err() == nil; {
-		changed := s.hub.changed(c.filter.Pool) // before the read, so that nothing is missed
+		changed := s.hub.Changed(c.filter.Pool) // before the read, so that nothing is missed
 		out, more, err := s.read(c)
 		if err == nil && (due || len(out.Events) > 0) {
 			err, due = stream.Send(out), false

@@ -18,6 +18,7 @@ import (
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
 	"github.com/admitd/admit/server/internal/limiter"
+	"github.com/admitd/admit/server/internal/tracing"
 )
 
 // forwardService answers what other nodes were asked. It passes on to the handlers
@@ -96,7 +97,7 @@ type dispatcher struct {
 	limiter *limiter.Limiter
 	// around goes round each handler.
 	around  grpc.UnaryServerInterceptor
-	traces  *traces
+	traces  *tracing.Tracer
 	codec   encoding.CodecV2
 	methods map[string]boundMethod
 }
@@ -106,7 +107,7 @@ type boundMethod struct {
 	grpc.MethodDesc
 }
 
-func newDispatcher(g *grpc.Server, limiter *limiter.Limiter, log *slog.Logger, traces *traces) *dispatcher {
+func newDispatcher(g *grpc.Server, limiter *limiter.Limiter, log *slog.Logger, traces *tracing.Tracer) *dispatcher {
 	return &dispatcher{
 		server: g, limiter: limiter, around: forwardedChain(log, traces), traces: traces, codec: newMarkingCodec(), methods: make(map[string]boundMethod),
 	}
@@ -134,7 +135,7 @@ func (d *dispatcher) answer(ctx context.Context, c forward.Call) ([]byte, error)
 	ctx = context.WithValue(ctx, forwardedKey{}, true)
 	// Who forwards is a node, who calls is not: it has no more rights here than there.
 	ctx = context.WithValue(ctx, identityKey{}, Identity{Name: c.Principal})
-	ctx = d.traces.belowNode(ctx, c.Traceparent)
+	ctx = d.traces.WithParent(ctx, c.Traceparent)
 	decode := func(v any) error { return d.codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(c.Request)}, v) }
 	resp, err := m.Handler(m.service, ctx, decode, d.around)
 	if err != nil {

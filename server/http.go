@@ -20,6 +20,7 @@ import (
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/limiter"
+	"github.com/admitd/admit/server/internal/tracing"
 )
 
 const (
@@ -197,7 +198,7 @@ func incoming(r *http.Request) context.Context {
 	}
 	md := metadata.MD{}
 	md.Append("authorization", r.Header.Values("Authorization")...)
-	md.Append(traceHeader, r.Header.Values(traceHeader)...)
+	md.Append(tracing.Header, r.Header.Values(tracing.Header)...)
 	return metadata.NewIncomingContext(peer.NewContext(r.Context(), from), md)
 }
 

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/admitd/admit/internal/rpc/repeat"
+	"github.com/admitd/admit/server/internal/tracing"
 )
 
 // middleware builds the interceptor chains, outermost first. Metrics and logging come
@@ -25,7 +26,7 @@ type middleware struct {
 	calls  *grpcprom.ServerMetrics
 	drain  *drain
 	router *router
-	traces *traces
+	traces *tracing.Tracer
 
 	authorizer *authorizer
 }
@@ -37,7 +38,7 @@ func (m *middleware) unary(gate checkpoint) grpc.UnaryServerInterceptor {
 		logCalls(m.log),
 		selector.UnaryServerInterceptor(auth.UnaryServerInterceptor(gate.authenticate), gate),
 		rejectMalformed,
-		traceCalls(m.traces.taken),
+		traceCalls(m.traces, m.traces.StartCall),
 		toStatus,
 		recovery.UnaryServerInterceptor(recovery.WithRecoveryHandler(panicError)),
 		m.authorizer.unary(gate),
@@ -59,10 +60,10 @@ func (m *middleware) options(gate checkpoint) []grpc.ServerOption {
 }
 
 // forwardedChain is the chain for calls that a follower has already authenticated, authorized and counted.
-func forwardedChain(log *slog.Logger, traces *traces) grpc.UnaryServerInterceptor {
+func forwardedChain(log *slog.Logger, traces *tracing.Tracer) grpc.UnaryServerInterceptor {
 	return chain(
 		logCalls(log.With("forwarded", true)),
-		traceCalls(traces.forwarded),
+		traceCalls(traces, traces.StartForwarded),
 		rejectMalformed,
 		toStatus,
 		recovery.UnaryServerInterceptor(recovery.WithRecoveryHandler(panicError)),
@@ -92,14 +93,16 @@ func rejectMalformedStream(srv any, stream grpc.ServerStream, _ *grpc.StreamServ
 	return handler(srv, &decodingStream{stream})
 }
 
-func traceCalls(start func(ctx context.Context, method string, req any) (context.Context, trace.Span)) grpc.UnaryServerInterceptor {
+func traceCalls(
+	traces *tracing.Tracer, start func(ctx context.Context, method string, req any) (context.Context, trace.Span),
+) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		ctx, span := start(ctx, info.FullMethod, req)
 		if fields := traceFields(ctx); fields != nil {
 			logging.AddFields(ctx, fields)
 		}
 		resp, err := handler(ctx, req)
-		endCall(span, resp, err)
+		traces.EndCall(span, resp, err)
 		return resp, err
 	}
 }

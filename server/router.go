@@ -16,6 +16,8 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/debuglog"
+	"github.com/admitd/admit/server/internal/tracing"
 )
 
 // leaderTrailer tells callers where the leader is, beside answers that came from
@@ -29,8 +31,8 @@ const leaderTrailer = "admit-leader"
 type router struct {
 	store   Store
 	drain   *drain
-	traces  *traces
-	debug   *debugger
+	traces  *tracing.Tracer
+	debug   *debuglog.Logger
 	holder  *holder
 	traffic *trafficCounter
 	// forwarder is nil where the node is alone.
@@ -38,7 +40,7 @@ type router struct {
 	following sync.WaitGroup
 }
 
-// follow tells the forwarder and the debugger who leads, until the drain begins.
+// follow tells the forwarder and the decision log who leads, until the drain begins.
 func (r *router) follow() {
 	for {
 		changed := r.store.ReadyChanged()
@@ -47,7 +49,7 @@ func (r *router) follow() {
 		r.holder.setLeader(leader.NodeID)
 		r.traffic.setLeading(leader.NodeID == r.store.NodeID())
 		if leader.NodeID != r.store.NodeID() {
-			r.debug.endAll("this node does not lead any more")
+			r.debug.EndAll("this node does not lead any more")
 		}
 		select {
 		case <-changed:
@@ -133,11 +135,11 @@ func (r *router) forward(
 	if err != nil {
 		return nil, err
 	}
-	span := r.traces.onward(ctx, method, leader.LeaderAddr)
-	call.Traceparent = traceparent(span)
+	span := r.traces.StartHop(ctx, method, leader.LeaderAddr)
+	call.Traceparent = tracing.Traceparent(span)
 	answer, err := r.forwarder.Do(ctx, leader.LeaderAddr, call, stop)
 	err = r.explain(ctx, leader, err, stop != nil)
-	endOnward(span, err)
+	r.traces.EndHop(span, err)
 	return answer, err
 }
 

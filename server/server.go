@@ -28,7 +28,11 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
+	"github.com/admitd/admit/server/internal/debuglog"
+	"github.com/admitd/admit/server/internal/eventhub"
+	"github.com/admitd/admit/server/internal/lanehistory"
 	"github.com/admitd/admit/server/internal/limiter"
+	"github.com/admitd/admit/server/internal/tracing"
 )
 
 // Limits of the transport. A caller that sends or asks for more is refused
@@ -62,8 +66,8 @@ type Server struct {
 	health      *healthReporter
 	drain       *drain
 	router      *router
-	past        *laneHistory
-	events      *eventHub
+	past        *lanehistory.History
+	events      *eventhub.Hub
 	connections hangup.Connections
 
 	// For calls over HTTP.
@@ -102,15 +106,15 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	traffic := newTrafficCounter(store)
 	decisions, sessions := newMetrics(traffic), newSessionMetrics()
 	forwards, overHTTP := forward.NewMetrics(), newHTTPCounter()
-	past, envoy, shares := newLaneHistory(store), newEnvoyMetrics(), newShareMetrics()
+	past, envoy, shares := lanehistory.New(store), newEnvoyMetrics(), newShareMetrics()
 	collectors := slices.Concat(decisions.collectors(), sessions.collectors(), forwards.Collectors(), overload.Collectors(),
-		past.collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{calls, overHTTP, newStateCollector(store)})
+		past.Collectors(), envoy.collectors(), shares.collectors(), []prometheus.Collector{calls, overHTTP, newStateCollector(store)})
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
 	}
-	debug := &debugger{log: log, nodeID: store.NodeID()}
+	debug := debuglog.New(log)
 	store = debuggedStore{store, debug}
-	traces := newTraces(opts.Traces)
+	traces := tracing.New(opts.Traces, tracing.Codes{Call: spanStatus, Hop: hopCode})
 	if traces != nil {
 		store = tracedStore{store}
 	}
@@ -127,10 +131,10 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	})
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares, traffic: traffic})
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))
-	s.events = newEventHub(store)
+	s.events = eventhub.New(store)
 	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
-	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug))
+	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug, store.NodeID()))
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
 	ratelimitv3.RegisterRateLimitServiceServer(api, &envoyService{store: store, metrics: envoy, traffic: traffic, log: log})
 	if opts.Peers != nil {
@@ -143,8 +147,8 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	calls.InitializeMetrics(g)
 	s.health.start()
 	s.router.start()
-	s.past.start()
-	s.events.start(drain.ctx)
+	s.past.Start()
+	s.events.Start(drain.ctx)
 	traffic.start(drain.ctx)
 	return s, nil
 }
@@ -213,9 +217,9 @@ func (s *Server) Stop(ctx context.Context) {
 	cut()
 	s.httpInFlight.stop(ctx)
 	s.router.close()
-	s.router.debug.close()
+	s.router.debug.Close()
 	s.router.traffic.close()
-	s.past.close()
-	s.events.close()
+	s.past.Close()
+	s.events.Close()
 	s.health.close()
 }

@@ -14,6 +14,7 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/tracing"
 )
 
 // sessionCall is one call of a session. What the interceptors see to for calls that
@@ -66,7 +67,7 @@ func (c *sessionCall) prepare() (err error) {
 	}
 	if told := c.in.GetTraceparent(); told != "" && c.span == nil {
 		method, req := c.request()
-		c.span = c.session.router.traces.carried(c.session.ctx, told, method, req)
+		c.span = c.session.router.traces.StartSessionCall(c.session.ctx, told, method, req)
 	}
 	c.Span = c.span
 	return err
@@ -103,11 +104,11 @@ func (c *sessionCall) passOn() bool {
 		return false
 	}
 	c.leader = leader
-	span := s.router.traces.onward(c.traced(), method, leader.LeaderAddr)
-	out.Traceparent = traceparent(span)
+	span := s.router.traces.StartHop(c.traced(), method, leader.LeaderAddr)
+	out.Traceparent = tracing.Traceparent(span)
 	abandon := s.router.forwarder.Start(leader.LeaderAddr, out, c.Deadline, func(response []byte, err error) {
 		c.response, c.err = response, s.router.explain(s.ctx, leader, err, c.waits())
-		endOnward(span, c.err)
+		s.router.traces.EndHop(span, c.err)
 		s.settled(c)
 	})
 	s.mu.Lock()
@@ -145,8 +146,8 @@ func (c *sessionCall) request() (method string, req proto.Message) {
 func (c *sessionCall) answer() *admitv1alpha1.SessionAnswer {
 	out := &admitv1alpha1.SessionAnswer{Id: c.in.GetId()}
 	err := c.err
-	if c.leader == nil && c.session.debug.pools.Load() != nil {
-		c.session.debug.decided(c.session.ctx, []raftstore.Request{c.Request}, []raftstore.Answer{c.decided}, err)
+	if c.leader == nil && c.session.debug.Active() {
+		c.session.debug.Decided(c.session.ctx, []raftstore.Request{c.Request}, []raftstore.Answer{c.decided}, err)
 	}
 	switch {
 	case err != nil:
@@ -161,7 +162,7 @@ func (c *sessionCall) answer() *admitv1alpha1.SessionAnswer {
 		err = statusError(err, repeat.Safe(req))
 		out.Outcome = &admitv1alpha1.SessionAnswer_Failure{Failure: writeStatus(err)}
 	}
-	endCall(c.span, payload(out), err)
+	c.session.router.traces.EndCall(c.span, payload(out), err)
 	c.session.counts.ended(method, callLogger{c.session.log}.sessionCall(c.traced(), method, c.timer.began, err))
 	return out
 }

@@ -11,6 +11,7 @@ import (
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/debuglog"
 )
 
 // The limits of a session that its proto states, and how much one message of answers
@@ -28,7 +29,7 @@ type sessionService struct {
 	counts  *sessionMetrics
 	drain   *drain
 	log     *slog.Logger
-	debug   *debugger
+	debug   *debuglog.Logger
 
 	authorizer *authorizer
 }
@@ -287,7 +288,7 @@ func (s *session) end() {
 	defer s.mu.Unlock()
 	s.counts.calls.Sub(float64(len(s.open)))
 	for _, c := range s.open {
-		endCall(c.span, nil, statusError(context.Canceled, true))
+		c.session.router.traces.EndCall(c.span, nil, statusError(context.Canceled, true))
 	}
 	s.open = nil
 }

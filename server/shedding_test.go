@@ -12,7 +12,7 @@ import (
 // So many pictures are read at the same time, and no more.
 func TestPicturesAreBounded(t *testing.T) {
 	store := apitest.NewStore()
-	s := newStatusService(reads{store, &router{}}, nil, &debugger{})
+	s := newStatusService(reads{store, &router{}}, nil, nil, "")
 	for range maxPictures {
 		s.pictures <- struct{}{}
 	}

@@ -274,6 +274,9 @@ func spanStatus(err error) (code int, fault bool) {
 	return int(c), fault
 }
 
+// hopCode is the status code on the span of a call that could not be forwarded.
+func hopCode(err error) int { return int(status.Code(statusError(err, true))) }
+
 // logLevel is how loudly a call's end is told. A change of leader is a line of the
 // node's, and metrics count the calls that were refused over it: not one line each.
 func logLevel(code codes.Code) logging.Level {

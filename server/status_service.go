@@ -9,13 +9,16 @@ import (
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/convert"
+	"github.com/admitd/admit/server/internal/debuglog"
+	"github.com/admitd/admit/server/internal/lanehistory"
 )
 
 type statusService struct {
 	admitv1.UnsafeStatusServiceServer
 	reads   reads
-	history *laneHistory
-	debug   *debugger
+	history *lanehistory.History
+	debug   *debuglog.Logger
+	nodeID  string
 	// pictures has a place for each picture, and each list of permits, that is being
 	// read.
 	pictures chan struct{}
@@ -25,8 +28,8 @@ type statusService struct {
 // that the state has left behind.
 const maxPictures = 8
 
-func newStatusService(reads reads, past *laneHistory, debug *debugger) *statusService {
-	return &statusService{reads: reads, history: past, debug: debug, pictures: make(chan struct{}, maxPictures)}
+func newStatusService(reads reads, past *lanehistory.History, debug *debuglog.Logger, nodeID string) *statusService {
+	return &statusService{reads: reads, history: past, debug: debug, nodeID: nodeID, pictures: make(chan struct{}, maxPictures)}
 }
 
 func (s *statusService) QueueHealth(ctx context.Context, in *admitv1.QueueHealthRequest) (*admitv1.QueueHealthResponse, error) {
@@ -66,7 +69,7 @@ func (s *statusService) LaneHistory(ctx context.Context, in *admitv1.LaneHistory
 	if !known {
 		return nil, unknownPool(pool)
 	}
-	return &admitv1.LaneHistoryResponse{Samples: s.history.of(pool, time.Now())}, nil
+	return &admitv1.LaneHistoryResponse{Samples: s.history.Pool(pool, time.Now())}, nil
 }
 
 func (s *statusService) GetTenant(ctx context.Context, in *admitv1.GetTenantRequest) (*admitv1.GetTenantResponse, error) {
@@ -130,10 +133,10 @@ func (s *statusService) DebugPool(ctx context.Context, in *admitv1.DebugPoolRequ
 	if !known {
 		return nil, unknownPool(pool)
 	}
-	if err := s.debug.watch(ctx, pool, span); err != nil {
+	if err := s.debug.Watch(ctx, pool, span, identityOf(ctx).Name); err != nil {
 		return nil, err
 	}
-	return &admitv1.DebugPoolResponse{NodeId: s.debug.nodeID, Duration: durationpb.New(span)}, nil
+	return &admitv1.DebugPoolResponse{NodeId: s.nodeID, Duration: durationpb.New(span)}, nil
 }
 
 func unknownPool(pool string) error {

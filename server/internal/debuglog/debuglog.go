@@ -1,4 +1,7 @@
-package server
+// Package debuglog logs each decision about selected pools for a limited time, as DebugPool
+// requests. It limits the number of pools and the lines per second, and never logs a permit
+// token or a caller's key.
+package debuglog
 
 import (
 	"context"
@@ -21,11 +24,10 @@ const (
 	maxDebugLines = 100
 )
 
-// debugger logs what is decided here about some pools, each for a while. What is not
+// Logger logs what is decided here about some pools, each for a while. What is not
 // logged costs one look at a pointer.
-type debugger struct {
-	log    *slog.Logger
-	nodeID string
+type Logger struct {
+	log *slog.Logger
 	// pools are those that are logged, nil for none; a map is not changed once it is here.
 	pools atomic.Pointer[map[string]*debugged]
 
@@ -40,8 +42,15 @@ type debugger struct {
 // debugged is a pool that is logged until its timer ends that.
 type debugged struct{ timer *time.Timer }
 
-// watch has a pool logged for so long from now on; 0 ends it.
-func (d *debugger) watch(ctx context.Context, pool string, span time.Duration) error {
+// New returns a Logger that writes to log. It logs no pool until Watch is called.
+func New(log *slog.Logger) *Logger { return &Logger{log: log} }
+
+// Active reports whether any pool is logged, so that a caller can skip building the
+// arguments of Decided.
+func (d *Logger) Active() bool { return d.pools.Load() != nil }
+
+// Watch has a pool logged for so long from now on; 0 ends it. The log names the caller who asked.
+func (d *Logger) Watch(ctx context.Context, pool string, span time.Duration, caller string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.copyLocked()
@@ -60,7 +69,7 @@ func (d *debugger) watch(ctx context.Context, pool string, span time.Duration) e
 	w.timer = time.AfterFunc(span, func() { d.expire(pool, w) })
 	now[pool] = w
 	d.pools.Store(&now)
-	d.log.InfoContext(ctx, "decision logging started", "pool", pool, "duration", span, "caller", identityOf(ctx).Name)
+	d.log.InfoContext(ctx, "decision logging started", "pool", pool, "duration", span, "caller", caller)
 	return nil
 }
 
@@ -73,7 +82,7 @@ func tooManyDebugged(pool string) error {
 }
 
 // expire ends the logging of a pool whose time is up, unless it was begun anew.
-func (d *debugger) expire(pool string, w *debugged) {
+func (d *Logger) expire(pool string, w *debugged) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.copyLocked()[pool] == w {
@@ -81,8 +90,8 @@ func (d *debugger) expire(pool string, w *debugged) {
 	}
 }
 
-// endAll ends the logging of all pools.
-func (d *debugger) endAll(why string) {
+// EndAll ends the logging of all pools.
+func (d *Logger) EndAll(why string) {
 	if d.pools.Load() == nil {
 		return
 	}
@@ -93,15 +102,15 @@ func (d *debugger) endAll(why string) {
 	}
 }
 
-// close is endAll, for good.
-func (d *debugger) close() {
+// Close is EndAll, permanently.
+func (d *Logger) Close() {
 	d.mu.Lock()
 	d.closed = true
 	d.mu.Unlock()
-	d.endAll("the node stops")
+	d.EndAll("the node stops")
 }
 
-func (d *debugger) endLocked(why, pool string) {
+func (d *Logger) endLocked(why, pool string) {
 	now := d.copyLocked()
 	w := now[pool]
 	if w == nil {
@@ -118,7 +127,7 @@ func (d *debugger) endLocked(why, pool string) {
 }
 
 // copyLocked returns the pools that are logged, to be changed.
-func (d *debugger) copyLocked() map[string]*debugged {
+func (d *Logger) copyLocked() map[string]*debugged {
 	now := make(map[string]*debugged)
 	if p := d.pools.Load(); p != nil {
 		maps.Copy(now, *p)
@@ -126,7 +135,7 @@ func (d *debugger) copyLocked() map[string]*debugged {
 	return now
 }
 
-func (d *debugger) tellLeftLocked() {
+func (d *Logger) tellLeftLocked() {
 	if d.left > 0 {
 		d.log.Info("decision log lines dropped by the rate limit", "left_out", d.left)
 	}
@@ -134,7 +143,7 @@ func (d *debugger) tellLeftLocked() {
 }
 
 // room says whether one more line may be written now.
-func (d *debugger) room() bool {
+func (d *Logger) room() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if now := time.Now(); now.Sub(d.second) >= time.Second {
@@ -149,8 +158,8 @@ func (d *debugger) room() bool {
 	return true
 }
 
-// decided logs what became of requests, where that is about a pool that is logged.
-func (d *debugger) decided(ctx context.Context, reqs []raftstore.Request, answers []raftstore.Answer, err error) {
+// Decided logs what became of requests, where that is about a pool that is logged.
+func (d *Logger) Decided(ctx context.Context, reqs []raftstore.Request, answers []raftstore.Answer, err error) {
 	pools := d.pools.Load()
 	if pools == nil {
 		return
@@ -172,26 +181,4 @@ func (d *debugger) decided(ctx context.Context, reqs []raftstore.Request, answer
 func elsewhere(err error) bool {
 	var leader *raftstore.NotLeaderError
 	return errors.As(err, &leader)
-}
-
-// debuggedStore logs what a store decides where that is wanted.
-type debuggedStore struct {
-	Store
-	debug *debugger
-}
-
-// Do implements Decider.
-func (s debuggedStore) Do(ctx context.Context, reqs ...raftstore.Request) ([]raftstore.Answer, error) {
-	answers, err := s.Store.Do(ctx, reqs...)
-	s.debug.decided(ctx, reqs, answers, err)
-	return answers, err
-}
-
-// NextDue implements Decider.
-func (s debuggedStore) NextDue(ctx context.Context, req raftstore.Request, maxWait time.Duration) (raftstore.Answer, error) {
-	a, err := s.Store.NextDue(ctx, req, maxWait)
-	if s.debug.pools.Load() != nil {
-		s.debug.decided(ctx, []raftstore.Request{req}, []raftstore.Answer{a}, err)
-	}
-	return a, err
 }

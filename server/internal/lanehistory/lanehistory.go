@@ -1,4 +1,6 @@
-package server
+// Package lanehistory samples each lane's depth, active permits and oldest age every 5 seconds,
+// and keeps the last 15 minutes in memory for the LaneHistory call.
+package lanehistory
 
 import (
 	"context"
@@ -23,9 +25,15 @@ const (
 	historyLanes    = 1000
 )
 
-// laneHistory remembers how the lanes stood, as this node saw them. It is kept in memory
+// Store is the node's state.
+type Store interface {
+	Ready() bool
+	ViewAt(raftstore.ReadPoint, func(*admission.State, admission.Instant, admission.Wall))
+}
+
+// History remembers how the lanes stood, as this node saw them. It is kept in memory
 // alone: what a node did not see is missing, and while it is not ready it sees nothing.
-type laneHistory struct {
+type History struct {
 	store         Store
 	kept, leftOut prometheus.Gauge
 
@@ -51,12 +59,13 @@ type laneSample struct {
 	oldest        time.Duration
 }
 
-func newLaneHistory(store Store) *laneHistory {
+// New returns an empty History of a store.
+func New(store Store) *History {
 	gauge := func(name, help string) prometheus.Gauge {
 		return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	return &laneHistory{
+	return &History{
 		store:   store,
 		kept:    gauge("admit_history_lanes", "Lanes for which this node keeps 15 minutes of history (at most 1000)."),
 		leftOut: gauge("admit_history_lanes_left_out", "Lanes without history because the limit of 1000 was reached."),
@@ -64,12 +73,13 @@ func newLaneHistory(store Store) *laneHistory {
 	}
 }
 
-func (h *laneHistory) collectors() []prometheus.Collector {
+// Collectors returns the metrics to register.
+func (h *History) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{h.kept, h.leftOut}
 }
 
-// start looks at the lanes until close.
-func (h *laneHistory) start() {
+// Start looks at the lanes until Close.
+func (h *History) Start() {
 	go func() {
 		defer close(h.done)
 		ticker := time.NewTicker(historyInterval)
@@ -78,7 +88,7 @@ func (h *laneHistory) start() {
 			select {
 			case now := <-ticker.C:
 				if h.store.Ready() {
-					h.sample(now)
+					h.Sample(now)
 				}
 			case <-h.ctx.Done():
 				return
@@ -87,14 +97,14 @@ func (h *laneHistory) start() {
 	}()
 }
 
-// close ends what start began.
-func (h *laneHistory) close() {
+// Close ends what Start began.
+func (h *History) Close() {
 	h.cancel()
 	<-h.done
 }
 
-// sample remembers how the lanes stand, in the place of what is oldest.
-func (h *laneHistory) sample(now time.Time) {
+// Sample remembers how the lanes stand, in the place of what is oldest.
+func (h *History) Sample(now time.Time) {
 	var pools []admission.PoolHealth
 	h.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, w admission.Wall) {
 		pools = st.Health(at, w, "")
@@ -123,8 +133,8 @@ func countLanes(pools []admission.PoolHealth) (n int) {
 	return n
 }
 
-// of returns what is remembered of a pool, the oldest first.
-func (h *laneHistory) of(pool string, now time.Time) []*admitv1.PoolSample {
+// Pool returns what is remembered of a pool, the oldest first.
+func (h *History) Pool(pool string, now time.Time) []*admitv1.PoolSample {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var out []*admitv1.PoolSample

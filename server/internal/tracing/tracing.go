@@ -1,9 +1,10 @@
-package server
+// Package tracing makes the OpenTelemetry spans of a call: on the node that receives it, on
+// its hop to the leader, and on the leader. No span holds a permit token or a caller's key.
+package tracing
 
 import (
 	"context"
 	"strings"
-	"time"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -12,35 +13,46 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	"github.com/admitd/admit/raftstore"
 )
 
 const (
-	// traceHeader is where callers tell their place in a trace, as W3C writes it.
-	traceHeader = "traceparent"
+	// Header is where callers tell their place in a trace, as W3C writes it.
+	Header = "traceparent"
 	// maxTraceparent bounds that in the messages that have a field for it.
 	maxTraceparent = 128
 	// ours are the calls that are traced: not probes of health.
 	ours = "/admit."
 )
 
-// traces makes the spans of calls. It is nil where nothing is traced, and costs nothing
+// Tracer makes the spans of calls. It is nil where nothing is traced, and costs nothing
 // then; a span that nobody records is nil too.
-type traces struct{ tracer trace.Tracer }
+type Tracer struct {
+	tracer trace.Tracer
+	codes  Codes
+}
 
-func newTraces(p trace.TracerProvider) *traces {
+// Codes map errors to gRPC status codes, which only package server knows how to do.
+type Codes struct {
+	// Call returns the code of a call's status, and whether the server is at fault.
+	Call func(error) (code int, fault bool)
+	// Hop returns the code of an error in forwarding a call.
+	Hop func(error) int
+}
+
+// New returns a Tracer, or nil if p is nil.
+func New(p trace.TracerProvider, codes Codes) *Tracer {
 	if p == nil {
 		return nil
 	}
-	return &traces{p.Tracer("github.com/admitd/admit/server")}
+	return &Tracer{p.Tracer("github.com/admitd/admit/server"), codes}
 }
 
-// taken begins the span of a call that a caller made here.
-func (t *traces) taken(ctx context.Context, method string, req any) (context.Context, trace.Span) {
+// StartCall begins the span of a call that a caller made here.
+func (t *Tracer) StartCall(ctx context.Context, method string, req any) (context.Context, trace.Span) {
 	if t == nil || !strings.HasPrefix(method, ours) {
 		return ctx, nil
 	}
-	if told := metadata.ValueFromIncomingContext(ctx, traceHeader); len(told) == 1 {
+	if told := metadata.ValueFromIncomingContext(ctx, Header); len(told) == 1 {
 		ctx = below(ctx, told[0])
 	}
 	return t.serve(ctx, method, req)
@@ -49,35 +61,35 @@ func (t *traces) taken(ctx context.Context, method string, req any) (context.Con
 // below is a context whose spans are below that which a caller tells. What is no
 // traceparent is passed over.
 func below(ctx context.Context, traceparent string) context.Context {
-	return propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{traceHeader: traceparent})
+	return propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{Header: traceparent})
 }
 
-// belowNode is below for what another node tells, or nobody.
-func (t *traces) belowNode(ctx context.Context, traceparent string) context.Context {
+// WithParent returns a context whose spans are children of the one that another node names, if any.
+func (t *Tracer) WithParent(ctx context.Context, traceparent string) context.Context {
 	if t == nil || traceparent == "" {
 		return ctx
 	}
 	return below(ctx, traceparent)
 }
 
-// forwarded begins the span of a call that another node took, if that one traces it.
-func (t *traces) forwarded(ctx context.Context, method string, req any) (context.Context, trace.Span) {
+// StartForwarded begins the span of a call that another node took, if that one traces it.
+func (t *Tracer) StartForwarded(ctx context.Context, method string, req any) (context.Context, trace.Span) {
 	if t == nil || !trace.SpanContextFromContext(ctx).IsSampled() {
 		return ctx, nil
 	}
 	return t.serve(ctx, method, req)
 }
 
-// carried begins the span of a call of a session, if its caller traces it.
-func (t *traces) carried(ctx context.Context, traceparent, method string, req any) trace.Span {
+// StartSessionCall begins the span of a call of a session, if its caller traces it.
+func (t *Tracer) StartSessionCall(ctx context.Context, traceparent, method string, req any) trace.Span {
 	if t == nil || traceparent == "" || len(traceparent) > maxTraceparent {
 		return nil
 	}
-	_, span := t.forwarded(below(ctx, traceparent), method, req)
+	_, span := t.StartForwarded(below(ctx, traceparent), method, req)
 	return span
 }
 
-func (t *traces) serve(ctx context.Context, method string, req any) (context.Context, trace.Span) {
+func (t *Tracer) serve(ctx context.Context, method string, req any) (context.Context, trace.Span) {
 	traced, span := t.tracer.Start(ctx, method[1:], trace.WithSpanKind(trace.SpanKindServer))
 	if !span.IsRecording() {
 		return ctx, nil
@@ -86,8 +98,8 @@ func (t *traces) serve(ctx context.Context, method string, req any) (context.Con
 	return traced, span
 }
 
-// onward begins the span of a call's way to the leader, if the call is traced.
-func (t *traces) onward(ctx context.Context, method, leader string) trace.Span {
+// StartHop begins the span of a call's way to the leader, if the call is traced.
+func (t *Tracer) StartHop(ctx context.Context, method, leader string) trace.Span {
 	if t == nil || !trace.SpanFromContext(ctx).IsRecording() {
 		return nil
 	}
@@ -96,23 +108,23 @@ func (t *traces) onward(ctx context.Context, method, leader string) trace.Span {
 	return span
 }
 
-// traceparent is a span as those below it are told of it.
-func traceparent(span trace.Span) string {
+// Traceparent is a span as those below it are told of it.
+func Traceparent(span trace.Span) string {
 	if span == nil {
 		return ""
 	}
 	out := propagation.MapCarrier{}
 	propagation.TraceContext{}.Inject(trace.ContextWithSpan(context.Background(), span), out)
-	return out[traceHeader]
+	return out[Header]
 }
 
-// endCall ends the span of a call that was answered so. It is an error where the fault is
+// EndCall ends the span of a call that was answered so. It is an error where the fault is
 // not the caller's.
-func endCall(span trace.Span, resp any, err error) {
+func (t *Tracer) EndCall(span trace.Span, resp any, err error) {
 	if span == nil {
 		return
 	}
-	code, fault := spanStatus(err)
+	code, fault := t.codes.Call(err)
 	span.SetAttributes(attribute.Int("rpc.grpc.status_code", code))
 	switch {
 	case fault:
@@ -123,14 +135,14 @@ func endCall(span trace.Span, resp any, err error) {
 	span.End()
 }
 
-// endOnward ends the span of a call's way to the leader.
-func endOnward(span trace.Span, err error) {
+// EndHop ends the span of a call's way to the leader.
+func (t *Tracer) EndHop(span trace.Span, err error) {
 	if span == nil {
 		return
 	}
 	code := 0
 	if err != nil {
-		code, _ = spanStatus(statusError(err, true))
+		code = t.codes.Hop(err)
 		span.SetStatus(codes.Error, "")
 	}
 	span.SetAttributes(attribute.Int("rpc.grpc.status_code", code))
@@ -196,25 +208,4 @@ func ofDecision(d *admitv1.Decision) []attribute.KeyValue {
 		out = append(out, attribute.String("admit.reason", strings.TrimPrefix(shed.GetReason().String(), "REASON_")))
 	}
 	return out
-}
-
-// tracedStore tells the store which calls are traced.
-type tracedStore struct{ Store }
-
-// Do implements Decider.
-func (s tracedStore) Do(ctx context.Context, reqs ...raftstore.Request) ([]raftstore.Answer, error) {
-	if span := trace.SpanFromContext(ctx); span.IsRecording() {
-		for i := range reqs {
-			reqs[i].Span = span
-		}
-	}
-	return s.Store.Do(ctx, reqs...)
-}
-
-// NextDue implements Decider.
-func (s tracedStore) NextDue(ctx context.Context, req raftstore.Request, maxWait time.Duration) (raftstore.Answer, error) {
-	if span := trace.SpanFromContext(ctx); span.IsRecording() {
-		req.Span = span
-	}
-	return s.Store.NextDue(ctx, req, maxWait)
 }
