@@ -13,12 +13,20 @@ type ListFlags struct {
 // pageSize is the most that the API returns at once.
 const pageSize = 1000
 
-// Page is how many rows to ask for, with n listed already; 0 means none.
-func (f *ListFlags) Page(n int) int32 {
-	if f.Limit == 0 {
-		return pageSize
+// EachPage calls fetch for one page after another, until the last page, f.Limit rows (0 for
+// all) or an error. fetch returns the number of rows so far and the next page's token.
+func (f *ListFlags) EachPage(fetch func(size int32, token string) (total int, next string, err error)) error {
+	total, token := 0, ""
+	for {
+		size := pageSize
+		if f.Limit > 0 {
+			size = min(f.Limit-total, pageSize)
+		}
+		var err error
+		if total, token, err = fetch(int32(size), token); err != nil || token == "" || total == f.Limit {
+			return err
+		}
 	}
-	return int32(min(f.Limit-n, pageSize))
 }
 
 func (f *ListFlags) Check() error {

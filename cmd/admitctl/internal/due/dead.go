@@ -96,19 +96,14 @@ json.`,
 // listDead turns the pages into one answer.
 func listDead(ctx context.Context, c *client.Client, req *admitv1.ListDeadRequest, f *cli.ListFlags) (*admitv1.ListDeadResponse, error) {
 	all := &admitv1.ListDeadResponse{}
-	for {
-		req.PageSize = f.Page(len(all.GetEntries()))
+	err := f.EachPage(func(size int32, token string) (int, string, error) {
+		req.PageSize, req.PageToken = size, token
 		resp, err := c.DueWork().ListDead(ctx, req)
-		if err != nil {
-			return nil, err
-		}
 		all.Entries = append(all.Entries, resp.GetEntries()...)
 		all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
-		if all.NextPageToken == "" || len(all.Entries) == f.Limit {
-			return all, nil
-		}
-		req.PageToken = all.NextPageToken
-	}
+		return len(all.Entries), all.NextPageToken, err
+	})
+	return all, err
 }
 
 func deadTable(w io.Writer, entries []*admitv1.Entry) {

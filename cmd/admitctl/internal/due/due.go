@@ -63,19 +63,14 @@ func (a *app) dueListCommand() *cobra.Command {
 // listEntries turns the pages into one answer.
 func listEntries(ctx context.Context, c *client.Client, req *admitv1.ListEntriesRequest, f *cli.ListFlags) (*admitv1.ListEntriesResponse, error) {
 	all := &admitv1.ListEntriesResponse{}
-	for {
-		req.PageSize = f.Page(len(all.GetEntries()))
+	err := f.EachPage(func(size int32, token string) (int, string, error) {
+		req.PageSize, req.PageToken = size, token
 		resp, err := c.DueWork().ListEntries(ctx, req)
-		if err != nil {
-			return nil, err
-		}
 		all.Entries = append(all.Entries, resp.GetEntries()...)
 		all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
-		if all.NextPageToken == "" || len(all.Entries) == f.Limit {
-			return all, nil
-		}
-		req.PageToken = all.NextPageToken
-	}
+		return len(all.Entries), all.NextPageToken, err
+	})
+	return all, err
 }
 
 // entryTable has columns for costs and deadlines only if an entry has one.

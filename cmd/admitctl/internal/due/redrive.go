@@ -100,25 +100,22 @@ func (a *app) eachDead(
 	defer c.Close()
 	bar := a.NewProgress()
 	defer bar.End()
-	for n := int32(0); ; {
-		before := n
-		var next string
-		timed, cancel := context.WithTimeout(ctx, a.Timeout)
-		n, next, err = call(timed, c, f.Page(int(n)))
-		cancel()
-		if err != nil {
-			if before > 0 {
-				a.Say("%d entries were %s before the error", before, done)
+	var total int32
+	return f.EachPage(func(size int32, token string) (int, string, error) {
+		if token != "" {
+			part := -1.0
+			if f.Limit > 0 {
+				part = float64(total) / float64(f.Limit)
 			}
-			return err
+			bar.At(part, fmt.Sprintf("%d %s", total, done))
 		}
-		if next == "" || int(n) == f.Limit {
-			return nil
+		timed, cancel := context.WithTimeout(ctx, a.Timeout)
+		defer cancel()
+		n, next, err := call(timed, c, size)
+		if err != nil && total > 0 {
+			a.Say("%d entries were %s before the error", total, done)
 		}
-		part := -1.0
-		if f.Limit > 0 {
-			part = float64(n) / float64(f.Limit)
-		}
-		bar.At(part, fmt.Sprintf("%d %s", n, done))
-	}
+		total = n
+		return int(n), next, err
+	})
 }

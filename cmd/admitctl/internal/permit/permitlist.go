@@ -53,22 +53,17 @@ permit by its fence.`,
 // listPermits turns the pages into one answer.
 func listPermits(ctx context.Context, c *client.Client, req *admitv1.ListPermitsRequest, f *cli.ListFlags) (*admitv1.ListPermitsResponse, error) {
 	all := &admitv1.ListPermitsResponse{}
-	for {
-		req.PageSize = f.Page(len(all.GetPermits()))
+	err := f.EachPage(func(size int32, token string) (int, string, error) {
+		req.PageSize, req.PageToken = size, token
 		resp, err := c.Status().ListPermits(ctx, req)
-		if err != nil {
-			return nil, err
-		}
 		all.Permits = append(all.Permits, resp.GetPermits()...)
-		if req.GetPageToken() == "" {
+		if token == "" {
 			all.Ages = resp.GetAges()
 		}
-		all.LogIndex, all.NextPageToken = resp.GetLogIndex(), resp.GetNextPageToken()
-		if all.NextPageToken == "" || len(all.Permits) == f.Limit {
-			return all, nil
-		}
-		req.PageToken = all.NextPageToken
-	}
+		all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
+		return len(all.Permits), all.NextPageToken, err
+	})
+	return all, err
 }
 
 func permitTable(w io.Writer, list *admitv1.ListPermitsResponse) {

@@ -70,19 +70,14 @@ runtime override, sorted by ID.`,
 func ListTenants(ctx context.Context, c *client.Client, pool string, f *cli.ListFlags) (*admitv1.ListTenantsResponse, error) {
 	all := &admitv1.ListTenantsResponse{}
 	req := &admitv1.ListTenantsRequest{Pool: pool}
-	for {
-		req.PageSize = f.Page(len(all.GetTenants()))
+	err := f.EachPage(func(size int32, token string) (int, string, error) {
+		req.PageSize, req.PageToken = size, token
 		resp, err := c.Status().ListTenants(ctx, req)
-		if err != nil {
-			return nil, err
-		}
 		all.Tenants = append(all.Tenants, resp.GetTenants()...)
 		all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
-		if all.NextPageToken == "" || len(all.Tenants) == f.Limit {
-			return all, nil
-		}
-		req.PageToken = all.NextPageToken
-	}
+		return len(all.Tenants), all.NextPageToken, err
+	})
+	return all, err
 }
 
 func TenantTable(w io.Writer, tenants []*admitv1.TenantStatus) {
