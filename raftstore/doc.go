@@ -25,7 +25,7 @@
 // # Members
 //
 // Members talk on a port of their own (package peer). A node without data looks for
-// a cluster and joins it, or founds one with others; see membership.seek. It is given
+// a cluster and joins it, or founds one with others; see member_bootstrap.go. It is given
 // a vote when it has caught up, and nobody but an operator removes it.
 //
 // # What the owner owes
@@ -34,6 +34,21 @@
 // or the log holds what this version cannot read. The owner is to end the
 // process, loudly; nothing here does. One process at a time uses a data
 // directory; a second is refused with [ErrInUse].
+//
+// # Files
+//
+// A file's name begins with its topic:
+//
+//   - store: opening, settings, errors and metrics.
+//   - write: a call from [Store.Do] through the queues and the proposer to its answer.
+//   - poll: long polls. read: linearizable reads and views of the state.
+//   - fsm: applying entries, and checking their results against digests.
+//   - leader: terms, the leader lease, failover and transfer.
+//   - member: bootstrap, discovery, joining, removal and feature level upgrades.
+//   - time: the leaderless gap and calendar boundaries. snapshot: when to take one.
+//   - recover: backup, restore and offline recovery.
+//   - raft: adapters for the Raft library's logger and transport.
+//   - cluster: the test cluster, and tests of faults across nodes.
 //
 // Package internal/format encodes commands and snapshots, and internal/disk stores them.
 // DESIGN.md, beside this file, gives reasons.
