@@ -18,6 +18,9 @@ BENCH_REPORT := ./engine ./internal/...
 PROMISE := tools/api.binpb
 BUILD_PROMISE = $(BUF) build --exclude-source-info --path proto/admit/v1 --path proto/admit/forward -o
 
+# MAPPERS is the generated code that copies fields to and from the storage messages.
+MAPPERS := raftstore/internal/format/mapper/mapper_gen.go
+
 # RELEASES are the released commits, of feature levels 1 and 2. To check against one:
 # make upgrade-test RELEASES=f6632de
 RELEASES := d816dfa f6632de
@@ -67,8 +70,9 @@ build: ## build admitd and admitctl into bin/
 	go build -o bin/ ./cmd/...
 
 .PHONY: generate
-generate: ## regenerate the protobuf code, the policy schema and the API baseline
+generate: ## regenerate the protobuf code, the storage mappers, the policy schema and the API baseline
 	$(BUF) generate
+	go generate ./$(dir $(MAPPERS))
 	go generate ./internal/policy
 	$(call python-sdk,generate)
 	$(call typescript-sdk,generate)
@@ -151,12 +155,14 @@ api-check-level2:
 	$(call typescript-sdk,api-check)
 
 .PHONY: generate-check
-generate-check: ## check that the protobuf code and the API baseline are up to date
+generate-check: ## check that the generated code and the API baseline are up to date
 	@out=$$(mktemp -d) && trap 'rm -rf "$$out"' EXIT && \
 	$(BUF) generate --output "$$out" && \
 	diff -r -q --exclude='*.proto' "$$out/proto" proto && \
 	$(BUILD_PROMISE) "$$out/api.binpb" && \
 	cmp "$$out/api.binpb" $(PROMISE)
+	@old=$$(mktemp) && cp $(MAPPERS) "$$old" && trap 'cp "$$old" $(MAPPERS); rm "$$old"' EXIT && \
+	go generate ./$(dir $(MAPPERS)) && cmp "$$old" $(MAPPERS)
 	$(call python-sdk,generate-check)
 	$(call typescript-sdk,generate-check)
 
@@ -174,7 +180,7 @@ nightly: ## run every target in this group, continuing after a failure
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 
 .PHONY: fairness
-fairness: ## check every fairness figure in docs/simulation-profiles.md
+fairness: ## check every fairness figure in docs/reference/simulation-profiles.md
 	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -run 'FairnessUnits|Protect'
 
 .PHONY: blast
@@ -229,9 +235,9 @@ fuzz: ## run each fuzz test for FUZZTIME=10s
 	done
 
 .PHONY: benchmarks
-benchmarks: ## benchmark the core and update docs/benchmarks.md (needs an idle machine)
+benchmarks: ## benchmark the core and update docs/reference/benchmarks.md (needs an idle machine)
 	cd bench && go run ./engine
 
 .PHONY: bench-peers
-bench-peers: ## compare admit with other systems and update docs/benchmarks.md (flags in ARGS)
+bench-peers: ## compare admit with other systems and update docs/reference/benchmarks.md (flags in ARGS)
 	cd bench && go run . $(ARGS)

@@ -99,12 +99,12 @@ func (s *Store) countRefusal(err error) error {
 // Picture returns who is held back in a pool at this moment, or at a point that this
 // node has reached, to be read for as long as it takes: nothing changes it. It is
 // made in no time, however many are held.
-func (s *Store) Picture(point ReadPoint, pool string) (*admission.Picture, error) {
+func (s *Store) Picture(point ReadPoint, pool string) (*admission.View, error) {
 	t := s.term.Load()
 	s.fsm.mu.Lock() // as for a snapshot
 	defer s.fsm.mu.Unlock()
 	at, w := s.present(s.fsm.st, t, point)
-	p, err := s.fsm.st.Picture(at, w, pool)
+	p, err := s.fsm.st.View(at, w, pool)
 	if err != nil {
 		return nil, err
 	}

@@ -73,7 +73,7 @@ func (r reads) imageAt(ctx context.Context, stale bool) (im *admission.Image, at
 }
 
 // picture returns who is held back in a pool, to be read for as long as it takes.
-func (r reads) picture(ctx context.Context, stale bool, pool string) (*admission.Picture, convert.Age, error) {
+func (r reads) picture(ctx context.Context, stale bool, pool string) (*admission.View, convert.Age, error) {
 	p, old, err := r.reach(ctx, stale)
 	if err != nil {
 		return nil, nil, err

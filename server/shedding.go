@@ -30,7 +30,7 @@ func (s *statusService) begin() (done func(), err error) {
 
 // picture takes a picture of a pool, or refuses while too many are read. The caller
 // calls done.
-func (s *statusService) picture(ctx context.Context, stale bool, pool string) (p *admission.Picture, old convert.Age, done func(), err error) {
+func (s *statusService) picture(ctx context.Context, stale bool, pool string) (p *admission.View, old convert.Age, done func(), err error) {
 	if done, err = s.begin(); err != nil {
 		return nil, nil, nil, err
 	}

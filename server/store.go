@@ -57,5 +57,5 @@ type Replica interface {
 	Image() *admission.Image
 	// Picture returns who is held back in a pool, at the time of ViewAt, to be read
 	// for as long as it takes.
-	Picture(p raftstore.ReadPoint, pool string) (*admission.Picture, error)
+	Picture(p raftstore.ReadPoint, pool string) (*admission.View, error)
 }

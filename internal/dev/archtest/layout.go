@@ -162,6 +162,7 @@ func checkGenerated(files sources) []string {
 		switch {
 		case path.Ext(name) == ".proto":
 			wrong = append(wrong, checkProto(files, name)...)
+		case name == "raftstore/internal/format/mapper/mapper_gen.go": // goverter's; make generate-check covers it
 		case isGenerated(text):
 			source := sourceLine.FindSubmatch(text)
 			if source == nil || !strings.HasPrefix(name, "proto/") || path.Dir(name) != "proto/"+path.Dir(string(source[1])) {

@@ -51,7 +51,7 @@ func poolRowFromStorage(m *storagev1.PoolRow) (admission.Row, error) {
 	return r, nil
 }
 
-func demandRowToStorage(r admission.DemandRow) *storagev1.DemandRow {
+func demandRowToStorage(r admission.FlowRow) *storagev1.DemandRow {
 	m := mapper.DemandRowToStorage(r)
 	m.Tags, m.Rems, m.Totals, m.Seats = r.Tags[:], r.Rems[:], omitZeros(r.Totals), seatsToStorage(r.Seats[:])
 	return m
@@ -91,7 +91,7 @@ func byClass(to *[2]int64, from []int64) error {
 	return nil
 }
 
-func seatsToStorage(rows []admission.SeatRow) []*storagev1.SeatRow {
+func seatsToStorage(rows []admission.QueueStateRow) []*storagev1.SeatRow {
 	list := make([]*storagev1.SeatRow, len(rows))
 	for i, r := range rows {
 		list[i] = mapper.SeatRowToStorage(r)
@@ -99,7 +99,7 @@ func seatsToStorage(rows []admission.SeatRow) []*storagev1.SeatRow {
 	return list
 }
 
-func seatsFromStorage(to []admission.SeatRow, from []*storagev1.SeatRow) error {
+func seatsFromStorage(to []admission.QueueStateRow, from []*storagev1.SeatRow) error {
 	if len(from) != len(to) {
 		return fmt.Errorf("%w: a row with %d seats", ErrCorrupt, len(from))
 	}
@@ -109,7 +109,7 @@ func seatsFromStorage(to []admission.SeatRow, from []*storagev1.SeatRow) error {
 	return nil
 }
 
-func fillEntry(m *storagev1.EntryRow, retry *storagev1.RetryPolicy, r *admission.EntryRow) {
+func fillEntry(m *storagev1.EntryRow, retry *storagev1.RetryPolicy, r *admission.DueEntryRow) {
 	*m = storagev1.EntryRow{Retry: retry}
 	mapper.FillEntryRow(m, r)
 	mapper.FillRetryPolicy(retry, r.Retry)

@@ -58,15 +58,15 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 		mapper.FillKeyRow(&m.key, r)
 		m.keyKind.Key, m.row.Kind = &m.key, &m.keyKind
 		return &m.row, nil
-	case admission.DemandRow:
+	case admission.FlowRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Demand{Demand: demandRowToStorage(r)}}, nil
 	case admission.PausedGroupRow:
 		return &storagev1.Row{Kind: &storagev1.Row_PausedGroup{PausedGroup: mapper.PausedGroupRowToStorage(r)}}, nil
 	case admission.QueueRow:
 		return &storagev1.Row{Kind: &storagev1.Row_Queue{Queue: mapper.QueueRowToStorage(r)}}, nil
-	case admission.EntryRow:
+	case admission.DueEntryRow:
 		return m.of(&r)
-	case *admission.EntryRow:
+	case *admission.DueEntryRow:
 		fillEntry(&m.entry, &m.retry, r)
 		m.kind.Entry, m.row.Kind = &m.entry, &m.kind
 		return &m.row, nil
@@ -100,7 +100,7 @@ func (m *rowMessage) of(row admission.Row) (*storagev1.Row, error) {
 
 // rowFromStorage returns the row of a message. An entry is appended to entries, and returned
 // as a pointer there.
-func rowFromStorage(m *storagev1.Row, entries *[]admission.EntryRow) (admission.Row, error) {
+func rowFromStorage(m *storagev1.Row, entries *[]admission.DueEntryRow) (admission.Row, error) {
 	switch k := m.Kind.(type) {
 	case *storagev1.Row_Policy:
 		return mapper.PolicyRowFromStorage(k.Policy), nil

@@ -161,14 +161,14 @@ func everyRow() []admission.Row {
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
 		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},
 		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4},
-		admission.DemandRow{
+		admission.FlowRow{
 			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,
 			Track: "c", Credit: 8, Estimate: 9, Marks: "b=1,", Totals: [2]int64{10, 11},
-			Seats: [4]admission.SeatRow{{Seat: 4, Key: 3, Seq: 5, WakeAt: 6}, {Seat: 7, Key: 1, Seq: 8, WakeAt: 9}, {Seat: 1, Key: 9, Seq: 2, WakeAt: 3}, {Seat: 4, Key: 2, Seq: 5, WakeAt: 6}},
+			Seats: [4]admission.QueueStateRow{{Seat: 4, Key: 3, Seq: 5, WakeAt: 6}, {Seat: 7, Key: 1, Seq: 8, WakeAt: 9}, {Seat: 1, Key: 9, Seq: 2, WakeAt: 3}, {Seat: 4, Key: 2, Seq: 5, WakeAt: 6}},
 		},
 		admission.PausedGroupRow{Tenant: 1, Group: "g"},
 		admission.QueueRow{Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c"},
-		admission.EntryRow{
+		admission.DueEntryRow{
 			Tenant: 1, Key: "k", Lane: "l", Route: "r", Category: "c", Group: "g", State: 2, Delayed: true,
 			Relative: true, Given: 3, GivenAttempts: 4, Due: 5, First: 6, Seq: 7, Attempts: 8, Unstarted: 9, Throttles: 3,
 			Retry:      admission.RetryPolicy{MaxAttempts: 1, Base: 2, Max: 3},
@@ -212,8 +212,8 @@ func TestRowsSurviveStorage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := rowFromStorage(m, new([]admission.EntryRow))
-		if entry, ok := got.(*admission.EntryRow); ok {
+		got, err := rowFromStorage(m, new([]admission.DueEntryRow))
+		if entry, ok := got.(*admission.DueEntryRow); ok {
 			got = *entry
 		}
 		if err != nil {

@@ -55,7 +55,7 @@ type block struct {
 	content []byte
 	rows    []admission.Row
 	// entries are what the rows of entries point to.
-	entries []admission.EntryRow
+	entries []admission.DueEntryRow
 	// footer is set in the last one: how many rows there were.
 	footer *storagev1.SnapshotFooter
 	err    error

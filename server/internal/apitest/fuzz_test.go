@@ -164,7 +164,7 @@ func (h *history) lookAround(pool string) {
 	if list, failed := h.state.ListTenants(h.entry.T, pool, "", 3); failed == nil {
 		convert.WriteTenants(h.entry.Index, convert.TenantListing{Pool: pool, Size: 2}, list)
 	}
-	shot, failed := h.state.Picture(h.entry.T, h.entry.W, pool)
+	shot, failed := h.state.View(h.entry.T, h.entry.W, pool)
 	if failed != nil {
 		return
 	}

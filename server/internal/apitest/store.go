@@ -170,10 +170,10 @@ func (f *Store) Image() *admission.Image {
 	return f.State.Snapshot()
 }
 
-func (f *Store) Picture(p raftstore.ReadPoint, pool string) (*admission.Picture, error) {
+func (f *Store) Picture(p raftstore.ReadPoint, pool string) (*admission.View, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	picture, err := f.State.Picture(max(f.at, p.T), max(f.wall, p.W), pool)
+	picture, err := f.State.View(max(f.at, p.T), max(f.wall, p.W), pool)
 	if err != nil {
 		return nil, err
 	}

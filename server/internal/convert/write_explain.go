@@ -47,7 +47,7 @@ func WriteExplanation(e *admission.Explanation) *admitv1.Explanation {
 	return out
 }
 
-func writeShare(s *admission.ShareState) *admitv1.TenantShare {
+func writeShare(s *admission.TenantState) *admitv1.TenantShare {
 	out := &admitv1.TenantShare{
 		Entitled: s.Entitled, Weight: s.Weight, PreferredActive: s.Preferred,
 		Counted: s.Counted, Active: s.Active, Paused: s.Paused,

@@ -94,7 +94,7 @@ func WriteTenant(t admission.TenantStatus) *admitv1.TenantStatus {
 	return out
 }
 
-var shareSources = map[admission.ShareSource]admitv1.TenantStatus_Source{
+var shareSources = map[admission.ConfigSource]admitv1.TenantStatus_Source{
 	admission.FromDefault: admitv1.TenantStatus_SOURCE_DEFAULT,
 	admission.FromPolicy:  admitv1.TenantStatus_SOURCE_POLICY,
 	admission.FromPut:     admitv1.TenantStatus_SOURCE_PUT,

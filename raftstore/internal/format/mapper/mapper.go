@@ -135,8 +135,8 @@ type Mappers interface {
 	KeyRowFromStorage(*storagev1.KeyRow) admission.KeyRow
 	// goverter:update m
 	// goverter:ignore Retry Rerun Cadence
-	FillEntryRow(m *storagev1.EntryRow, source *admission.EntryRow)
-	EntryRowFromStorage(*storagev1.EntryRow) admission.EntryRow
+	FillEntryRow(m *storagev1.EntryRow, source *admission.DueEntryRow)
+	EntryRowFromStorage(*storagev1.EntryRow) admission.DueEntryRow
 	// goverter:update m
 	FillRetryPolicy(m *storagev1.RetryPolicy, source admission.RetryPolicy)
 
@@ -147,9 +147,9 @@ type Mappers interface {
 	// goverter:ignore Lanes Tracks
 	PoolRowFromStorage(*storagev1.PoolRow) admission.PoolRow
 	// goverter:ignore Tags Rems Totals Seats
-	DemandRowToStorage(admission.DemandRow) *storagev1.DemandRow
+	DemandRowToStorage(admission.FlowRow) *storagev1.DemandRow
 	// goverter:ignore Tags Rems Totals Seats
-	DemandRowFromStorage(*storagev1.DemandRow) admission.DemandRow
+	DemandRowFromStorage(*storagev1.DemandRow) admission.FlowRow
 	// goverter:ignore FormatVersion Results
 	HeaderToStorage(admission.Header) *storagev1.SnapshotHeader
 	HeaderFromStorage(*storagev1.SnapshotHeader) admission.Header
@@ -173,8 +173,8 @@ type Mappers interface {
 	AttemptToStorage(admission.Attempt) *storagev1.Attempt
 	// goverter:map Worker WorkerID
 	AttemptFromStorage(*storagev1.Attempt) admission.Attempt
-	SeatRowToStorage(admission.SeatRow) *storagev1.SeatRow
-	SeatRowFromStorage(*storagev1.SeatRow) admission.SeatRow
+	SeatRowToStorage(admission.QueueStateRow) *storagev1.SeatRow
+	SeatRowFromStorage(*storagev1.SeatRow) admission.QueueStateRow
 	EntrySpecToStorage(admission.EntrySpec) *storagev1.EntrySpec
 	CadencePolicyToStorage(admission.CadencePolicy) *storagev1.CadencePolicy
 	BoundariesToStorage([]admission.Boundary) []*storagev1.Boundary

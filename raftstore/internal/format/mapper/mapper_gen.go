@@ -5,75 +5,76 @@ package mapper
 
 import (
 	admission "github.com/admitd/admit/admission"
+
 	v1 "github.com/admitd/admit/proto/admit/storage/v1"
 	"time"
 )
 
 func init() {
 	consumerOfCommit = func(source *v1.CommitOffset) admission.Consumer {
-		var admissionConsumer admission.Consumer
+		var eventlogConsumer admission.Consumer
 		if source != nil {
-			admissionConsumer.Tenant = (*source).Tenant
-			admissionConsumer.Name = (*source).Name
-			admissionConsumer.Offset = (*source).Offset
+			eventlogConsumer.Tenant = (*source).Tenant
+			eventlogConsumer.Name = (*source).Name
+			eventlogConsumer.Offset = (*source).Offset
 		}
-		return admissionConsumer
+		return eventlogConsumer
 	}
 	consumerOfRow = func(source *v1.ConsumerRow) admission.Consumer {
-		var admissionConsumer admission.Consumer
+		var eventlogConsumer admission.Consumer
 		if source != nil {
-			admissionConsumer.Tenant = (*source).Tenant
-			admissionConsumer.Name = (*source).Name
-			admissionConsumer.Offset = (*source).Offset
+			eventlogConsumer.Tenant = (*source).Tenant
+			eventlogConsumer.Name = (*source).Name
+			eventlogConsumer.Offset = (*source).Offset
 		}
-		return admissionConsumer
+		return eventlogConsumer
 	}
 	envoyOptionsOfPool = func(source *v1.PoolPolicy) admission.EnvoyOptions {
-		var admissionEnvoyOptions admission.EnvoyOptions
+		var policyEnvoyOptions admission.EnvoyOptions
 		if source != nil {
-			admissionEnvoyOptions.Domain = (*source).EnvoyDomain
-			admissionEnvoyOptions.DescriptorLimits = (*source).EnvoyDescriptorLimits
-			admissionEnvoyOptions.OmitHeaders = (*source).EnvoyOmitHeaders
+			policyEnvoyOptions.Domain = (*source).EnvoyDomain
+			policyEnvoyOptions.DescriptorLimits = (*source).EnvoyDescriptorLimits
+			policyEnvoyOptions.OmitHeaders = (*source).EnvoyOmitHeaders
 		}
-		return admissionEnvoyOptions
+		return policyEnvoyOptions
 	}
 	eventOfRow = func(source *v1.EventRow) admission.Event {
-		var admissionEvent admission.Event
+		var eventlogEvent admission.Event
 		if source != nil {
-			admissionEvent.Offset = (*source).Offset
-			admissionEvent.Time = admission.Wall((*source).Time)
-			admissionEvent.At = admission.Instant((*source).At)
-			admissionEvent.EventSpec = pStoragev1EventSpecToAdmissionEventSpec((*source).Spec)
+			eventlogEvent.Offset = (*source).Offset
+			eventlogEvent.Time = admission.Wall((*source).Time)
+			eventlogEvent.At = admission.Instant((*source).At)
+			eventlogEvent.EventSpec = pStoragev1EventSpecToEventlogEventSpec((*source).Spec)
 		}
-		return admissionEvent
+		return eventlogEvent
 	}
 	eventsOfPool = func(source *v1.PoolPolicy) admission.EventsPolicy {
-		var admissionEventsPolicy admission.EventsPolicy
+		var policyEvents admission.EventsPolicy
 		if source != nil {
-			admissionEventsPolicy.Enabled = (*source).Events
-			admissionEventsPolicy.MaxCount = (*source).EventsMaxCount
-			admissionEventsPolicy.MaxAge = time.Duration((*source).EventsMaxAge)
+			policyEvents.Enabled = (*source).Events
+			policyEvents.MaxCount = (*source).EventsMaxCount
+			policyEvents.MaxAge = time.Duration((*source).EventsMaxAge)
 		}
-		return admissionEventsPolicy
+		return policyEvents
 	}
 	fairnessOfPool = func(source *v1.PoolPolicy) admission.FairnessPolicy {
-		var admissionFairnessPolicy admission.FairnessPolicy
+		var policyFairness admission.FairnessPolicy
 		if source != nil {
-			admissionFairnessPolicy.Unit = admission.FairnessUnit(narrowUint8((*source).FairnessUnit))
-			admissionFairnessPolicy.Protect = (*source).FairnessProtect
+			policyFairness.Unit = admission.FairnessUnit(narrowUint8((*source).FairnessUnit))
+			policyFairness.Protect = (*source).FairnessProtect
 		}
-		return admissionFairnessPolicy
+		return policyFairness
 	}
 }
-func pStoragev1EventSpecToAdmissionEventSpec(source *v1.EventSpec) admission.EventSpec {
-	var admissionEventSpec admission.EventSpec
+func pStoragev1EventSpecToEventlogEventSpec(source *v1.EventSpec) admission.EventSpec {
+	var eventlogEventSpec admission.EventSpec
 	if source != nil {
-		admissionEventSpec.ID = (*source).Id
-		admissionEventSpec.Type = (*source).Type
-		admissionEventSpec.Tenant = (*source).Tenant
-		admissionEventSpec.Key = (*source).Key
+		eventlogEventSpec.ID = (*source).Id
+		eventlogEventSpec.Type = (*source).Type
+		eventlogEventSpec.Tenant = (*source).Tenant
+		eventlogEventSpec.Key = (*source).Key
 	}
-	return admissionEventSpec
+	return eventlogEventSpec
 }
 func AcquireFromStorage(source *v1.Acquire) *admission.Acquire {
 	var pAdmissionAcquire *admission.Acquire
@@ -115,11 +116,11 @@ func AcquireToStorage(source *admission.Acquire) *v1.Acquire {
 		storagev1Acquire.MaxWait = timeDurationToInt64((*source).MaxWait)
 		storagev1Acquire.LockKey = (*source).LockKey
 		storagev1Acquire.DedupeKey = (*source).DedupeKey
-		storagev1Acquire.IssuedAt = admissionWallToInt64((*source).IssuedAt)
+		storagev1Acquire.IssuedAt = logtimeWallToInt64((*source).IssuedAt)
 		storagev1Acquire.RateOnly = (*source).RateOnly
 		storagev1Acquire.Settle = (*source).Settle
 		storagev1Acquire.Backlog = (*source).Backlog
-		storagev1Acquire.Costs = admissionAmountsToString((*source).Costs)
+		storagev1Acquire.Costs = packedAmountsToString((*source).Costs)
 		storagev1Acquire.Keys = string((*source).Keys)
 		pStoragev1Acquire = &storagev1Acquire
 	}
@@ -128,7 +129,7 @@ func AcquireToStorage(source *admission.Acquire) *v1.Acquire {
 func ApplyPolicyFromStorage(source *v1.ApplyPolicy) admission.ApplyPolicy {
 	var admissionApplyPolicy admission.ApplyPolicy
 	if source != nil {
-		admissionApplyPolicy.Policy = pStoragev1PolicyToAdmissionPolicy((*source).Policy)
+		admissionApplyPolicy.Policy = pStoragev1PolicyToPolicyPolicy((*source).Policy)
 		admissionApplyPolicy.ExpectedRevision = (*source).ExpectedRevision
 		admissionApplyPolicy.Drain = (*source).Drain
 		admissionApplyPolicy.AppliedBy = (*source).AppliedBy
@@ -137,7 +138,7 @@ func ApplyPolicyFromStorage(source *v1.ApplyPolicy) admission.ApplyPolicy {
 }
 func ApplyPolicyToStorage(source admission.ApplyPolicy) *v1.ApplyPolicy {
 	var storagev1ApplyPolicy v1.ApplyPolicy
-	storagev1ApplyPolicy.Policy = admissionPolicyToPStoragev1Policy(source.Policy)
+	storagev1ApplyPolicy.Policy = policyPolicyToPStoragev1Policy(source.Policy)
 	storagev1ApplyPolicy.ExpectedRevision = source.ExpectedRevision
 	storagev1ApplyPolicy.Drain = source.Drain
 	storagev1ApplyPolicy.AppliedBy = source.AppliedBy
@@ -162,21 +163,21 @@ func AttemptToStorage(source admission.Attempt) *v1.Attempt {
 	return &storagev1Attempt
 }
 func BoundariesFromStorage(source []*v1.Boundary) []admission.Boundary {
-	var admissionBoundaryList []admission.Boundary
+	var limitBoundaryList []admission.Boundary
 	if source != nil {
-		admissionBoundaryList = make([]admission.Boundary, len(source))
+		limitBoundaryList = make([]admission.Boundary, len(source))
 		for i := 0; i < len(source); i++ {
-			admissionBoundaryList[i] = pStoragev1BoundaryToAdmissionBoundary(source[i])
+			limitBoundaryList[i] = pStoragev1BoundaryToLimitBoundary(source[i])
 		}
 	}
-	return admissionBoundaryList
+	return limitBoundaryList
 }
 func BoundariesToStorage(source []admission.Boundary) []*v1.Boundary {
 	var pStoragev1BoundaryList []*v1.Boundary
 	if source != nil {
 		pStoragev1BoundaryList = make([]*v1.Boundary, len(source))
 		for i := 0; i < len(source); i++ {
-			pStoragev1BoundaryList[i] = admissionBoundaryToPStoragev1Boundary(source[i])
+			pStoragev1BoundaryList[i] = limitBoundaryToPStoragev1Boundary(source[i])
 		}
 	}
 	return pStoragev1BoundaryList
@@ -249,36 +250,36 @@ func DeleteConsumerToStorage(source *admission.DeleteConsumer) *v1.DeleteConsume
 	}
 	return pStoragev1DeleteConsumer
 }
-func DemandRowFromStorage(source *v1.DemandRow) admission.DemandRow {
-	var admissionDemandRow admission.DemandRow
+func DemandRowFromStorage(source *v1.DemandRow) admission.FlowRow {
+	var admissionFlowRow admission.FlowRow
 	if source != nil {
-		admissionDemandRow.Tenant = (*source).Tenant
-		admissionDemandRow.Lane = (*source).Lane
-		admissionDemandRow.Weight = (*source).Weight
-		admissionDemandRow.Lingers = admission.Wall((*source).Lingers)
-		admissionDemandRow.UncappedAt = admission.Wall((*source).UncappedAt)
-		admissionDemandRow.Backlog = (*source).Backlog
-		admissionDemandRow.Reported = admission.Instant((*source).Reported)
-		admissionDemandRow.Track = (*source).Track
-		admissionDemandRow.Credit = (*source).Credit
-		admissionDemandRow.Estimate = (*source).Estimate
-		admissionDemandRow.Marks = admission.Amounts((*source).Marks)
+		admissionFlowRow.Tenant = (*source).Tenant
+		admissionFlowRow.Lane = (*source).Lane
+		admissionFlowRow.Weight = (*source).Weight
+		admissionFlowRow.Lingers = admission.Wall((*source).Lingers)
+		admissionFlowRow.UncappedAt = admission.Wall((*source).UncappedAt)
+		admissionFlowRow.Backlog = (*source).Backlog
+		admissionFlowRow.Reported = admission.Instant((*source).Reported)
+		admissionFlowRow.Track = (*source).Track
+		admissionFlowRow.Credit = (*source).Credit
+		admissionFlowRow.Estimate = (*source).Estimate
+		admissionFlowRow.Marks = admission.Amounts((*source).Marks)
 	}
-	return admissionDemandRow
+	return admissionFlowRow
 }
-func DemandRowToStorage(source admission.DemandRow) *v1.DemandRow {
+func DemandRowToStorage(source admission.FlowRow) *v1.DemandRow {
 	var storagev1DemandRow v1.DemandRow
 	storagev1DemandRow.Tenant = source.Tenant
 	storagev1DemandRow.Lane = source.Lane
 	storagev1DemandRow.Weight = source.Weight
 	storagev1DemandRow.Backlog = source.Backlog
-	storagev1DemandRow.Reported = admissionInstantToInt64(source.Reported)
-	storagev1DemandRow.Lingers = admissionWallToInt64(source.Lingers)
-	storagev1DemandRow.UncappedAt = admissionWallToInt64(source.UncappedAt)
+	storagev1DemandRow.Reported = logtimeInstantToInt64(source.Reported)
+	storagev1DemandRow.Lingers = logtimeWallToInt64(source.Lingers)
+	storagev1DemandRow.UncappedAt = logtimeWallToInt64(source.UncappedAt)
 	storagev1DemandRow.Track = source.Track
 	storagev1DemandRow.Credit = source.Credit
 	storagev1DemandRow.Estimate = source.Estimate
-	storagev1DemandRow.Marks = admissionAmountsToString(source.Marks)
+	storagev1DemandRow.Marks = packedAmountsToString(source.Marks)
 	return &storagev1DemandRow
 }
 func DetachFromStorage(source *v1.Detach) admission.Detach {
@@ -335,55 +336,55 @@ func EndedRowToStorage(source admission.EndedRow) *v1.EndedRow {
 	storagev1EndedRow.Expired = source.Expired
 	return &storagev1EndedRow
 }
-func EntryRowFromStorage(source *v1.EntryRow) admission.EntryRow {
-	var admissionEntryRow admission.EntryRow
+func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
+	var admissionDueEntryRow admission.DueEntryRow
 	if source != nil {
-		admissionEntryRow.Tenant = (*source).Tenant
-		admissionEntryRow.Key = (*source).Key
-		admissionEntryRow.Lane = (*source).Lane
-		admissionEntryRow.Route = (*source).Route
-		admissionEntryRow.Category = (*source).Category
-		admissionEntryRow.Group = (*source).Group
-		admissionEntryRow.State = narrowUint8((*source).State)
-		admissionEntryRow.Delayed = (*source).Delayed
-		admissionEntryRow.Relative = (*source).Relative
-		admissionEntryRow.Given = (*source).Given
-		admissionEntryRow.GivenAttempts = (*source).GivenAttempts
-		admissionEntryRow.Due = admission.Wall((*source).Due)
-		admissionEntryRow.First = admission.Wall((*source).First)
-		admissionEntryRow.Seq = (*source).Seq
-		admissionEntryRow.Attempts = (*source).Attempts
-		admissionEntryRow.Unstarted = narrowUint8((*source).Unstarted)
-		admissionEntryRow.Throttles = narrowUint8((*source).Throttles)
-		admissionEntryRow.Retry = pStoragev1RetryPolicyToAdmissionRetryPolicy((*source).Retry)
-		admissionEntryRow.ClaimIndex = (*source).ClaimIndex
-		admissionEntryRow.ClaimPosition = (*source).ClaimPosition
+		admissionDueEntryRow.Tenant = (*source).Tenant
+		admissionDueEntryRow.Key = (*source).Key
+		admissionDueEntryRow.Lane = (*source).Lane
+		admissionDueEntryRow.Route = (*source).Route
+		admissionDueEntryRow.Category = (*source).Category
+		admissionDueEntryRow.Group = (*source).Group
+		admissionDueEntryRow.State = narrowUint8((*source).State)
+		admissionDueEntryRow.Delayed = (*source).Delayed
+		admissionDueEntryRow.Relative = (*source).Relative
+		admissionDueEntryRow.Given = (*source).Given
+		admissionDueEntryRow.GivenAttempts = (*source).GivenAttempts
+		admissionDueEntryRow.Due = admission.Wall((*source).Due)
+		admissionDueEntryRow.First = admission.Wall((*source).First)
+		admissionDueEntryRow.Seq = (*source).Seq
+		admissionDueEntryRow.Attempts = (*source).Attempts
+		admissionDueEntryRow.Unstarted = narrowUint8((*source).Unstarted)
+		admissionDueEntryRow.Throttles = narrowUint8((*source).Throttles)
+		admissionDueEntryRow.Retry = pStoragev1RetryPolicyToPolicyRetry((*source).Retry)
+		admissionDueEntryRow.ClaimIndex = (*source).ClaimIndex
+		admissionDueEntryRow.ClaimPosition = (*source).ClaimPosition
 		if (*source).History != nil {
-			admissionEntryRow.History = make([]admission.Attempt, len((*source).History))
+			admissionDueEntryRow.History = make([]admission.Attempt, len((*source).History))
 			for i := 0; i < len((*source).History); i++ {
-				admissionEntryRow.History[i] = AttemptFromStorage((*source).History[i])
+				admissionDueEntryRow.History[i] = AttemptFromStorage((*source).History[i])
 			}
 		}
-		admissionEntryRow.DiedAt = admission.Wall((*source).DiedAt)
-		admissionEntryRow.BuriedAt = admission.Instant((*source).BuriedAt)
-		admissionEntryRow.Redriven = (*source).Redriven
-		admissionEntryRow.CameDue = admission.Wall((*source).CameDue)
-		admissionEntryRow.Letter = (*source).Letter
-		admissionEntryRow.Every = time.Duration((*source).Every)
-		admissionEntryRow.Cadence = pStoragev1CadencePolicyToAdmissionCadencePolicy((*source).Cadence)
-		admissionEntryRow.Behind = (*source).Behind
-		admissionEntryRow.Resume = admission.Wall((*source).Resume)
-		admissionEntryRow.Misses = (*source).Misses
-		admissionEntryRow.Dedupe = (*source).Dedupe
-		admissionEntryRow.Rerun = pStoragev1EntrySpecToAdmissionEntrySpec((*source).Rerun)
-		admissionEntryRow.RerunDue = admission.Wall((*source).RerunDue)
-		admissionEntryRow.Track = (*source).Track
-		admissionEntryRow.Cost = (*source).Cost
-		admissionEntryRow.Costs = admission.Amounts((*source).Costs)
-		admissionEntryRow.DeadlineAt = admission.Wall((*source).DeadlineAt)
-		admissionEntryRow.DeadlineIn = time.Duration((*source).DeadlineIn)
+		admissionDueEntryRow.DiedAt = admission.Wall((*source).DiedAt)
+		admissionDueEntryRow.BuriedAt = admission.Instant((*source).BuriedAt)
+		admissionDueEntryRow.Redriven = (*source).Redriven
+		admissionDueEntryRow.CameDue = admission.Wall((*source).CameDue)
+		admissionDueEntryRow.Letter = (*source).Letter
+		admissionDueEntryRow.Every = time.Duration((*source).Every)
+		admissionDueEntryRow.Cadence = pStoragev1CadencePolicyToPolicyCadence((*source).Cadence)
+		admissionDueEntryRow.Behind = (*source).Behind
+		admissionDueEntryRow.Resume = admission.Wall((*source).Resume)
+		admissionDueEntryRow.Misses = (*source).Misses
+		admissionDueEntryRow.Dedupe = (*source).Dedupe
+		admissionDueEntryRow.Rerun = pStoragev1EntrySpecToAdmissionEntrySpec((*source).Rerun)
+		admissionDueEntryRow.RerunDue = admission.Wall((*source).RerunDue)
+		admissionDueEntryRow.Track = (*source).Track
+		admissionDueEntryRow.Cost = (*source).Cost
+		admissionDueEntryRow.Costs = admission.Amounts((*source).Costs)
+		admissionDueEntryRow.DeadlineAt = admission.Wall((*source).DeadlineAt)
+		admissionDueEntryRow.DeadlineIn = time.Duration((*source).DeadlineIn)
 	}
-	return admissionEntryRow
+	return admissionDueEntryRow
 }
 func EntrySpecToStorage(source admission.EntrySpec) *v1.EntrySpec {
 	var storagev1EntrySpec v1.EntrySpec
@@ -392,7 +393,7 @@ func EntrySpecToStorage(source admission.EntrySpec) *v1.EntrySpec {
 	storagev1EntrySpec.Category = source.Category
 	storagev1EntrySpec.Route = source.Route
 	storagev1EntrySpec.Group = source.Group
-	storagev1EntrySpec.DueAt = admissionWallToInt64(source.DueAt)
+	storagev1EntrySpec.DueAt = logtimeWallToInt64(source.DueAt)
 	storagev1EntrySpec.DueIn = timeDurationToInt64(source.DueIn)
 	storagev1EntrySpec.Relative = source.Relative
 	storagev1EntrySpec.MaxAttempts = source.MaxAttempts
@@ -402,7 +403,7 @@ func EntrySpecToStorage(source admission.EntrySpec) *v1.EntrySpec {
 	storagev1EntrySpec.Rerun = source.Rerun
 	storagev1EntrySpec.Cost = source.Cost
 	storagev1EntrySpec.Costs = string(source.Costs)
-	storagev1EntrySpec.DeadlineAt = admissionWallToInt64(source.DeadlineAt)
+	storagev1EntrySpec.DeadlineAt = logtimeWallToInt64(source.DeadlineAt)
 	storagev1EntrySpec.DeadlineIn = timeDurationToInt64(source.DeadlineIn)
 	return &storagev1EntrySpec
 }
@@ -418,12 +419,12 @@ func EventRowToStorage(source admission.EventRow) *v1.EventRow {
 	var storagev1EventRow v1.EventRow
 	storagev1EventRow.Pool = source.Pool
 	storagev1EventRow.Offset = source.Event.Offset
-	storagev1EventRow.Time = admissionWallToInt64(source.Event.Time)
+	storagev1EventRow.Time = logtimeWallToInt64(source.Event.Time)
 	storagev1EventRow.At = int64(source.Event.At)
-	storagev1EventRow.Spec = admissionEventSpecToPStoragev1EventSpec(source.Event.EventSpec)
+	storagev1EventRow.Spec = eventlogEventSpecToPStoragev1EventSpec(source.Event.EventSpec)
 	return &storagev1EventRow
 }
-func FillEntryRow(target *v1.EntryRow, source *admission.EntryRow) {
+func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 	if source != nil {
 		target.Tenant = source.Tenant
 		target.Key = source.Key
@@ -436,8 +437,8 @@ func FillEntryRow(target *v1.EntryRow, source *admission.EntryRow) {
 		target.Relative = source.Relative
 		target.Given = source.Given
 		target.GivenAttempts = source.GivenAttempts
-		target.Due = admissionWallToInt64(source.Due)
-		target.First = admissionWallToInt64(source.First)
+		target.Due = logtimeWallToInt64(source.Due)
+		target.First = logtimeWallToInt64(source.First)
 		target.Seq = source.Seq
 		target.Attempts = source.Attempts
 		target.Unstarted = widenUint8(source.Unstarted)
@@ -449,22 +450,22 @@ func FillEntryRow(target *v1.EntryRow, source *admission.EntryRow) {
 				target.History[i] = AttemptToStorage(source.History[i])
 			}
 		}
-		target.DiedAt = admissionWallToInt64(source.DiedAt)
+		target.DiedAt = logtimeWallToInt64(source.DiedAt)
 		target.Letter = source.Letter
 		target.Every = timeDurationToInt64(source.Every)
 		target.Behind = source.Behind
-		target.Resume = admissionWallToInt64(source.Resume)
+		target.Resume = logtimeWallToInt64(source.Resume)
 		target.Misses = source.Misses
 		target.BuriedAt = int64(source.BuriedAt)
 		target.Redriven = source.Redriven
-		target.CameDue = admissionWallToInt64(source.CameDue)
+		target.CameDue = logtimeWallToInt64(source.CameDue)
 		target.Dedupe = source.Dedupe
-		target.RerunDue = admissionWallToInt64(source.RerunDue)
+		target.RerunDue = logtimeWallToInt64(source.RerunDue)
 		target.Throttles = widenUint8(source.Throttles)
 		target.Track = source.Track
 		target.Cost = source.Cost
 		target.Costs = string(source.Costs)
-		target.DeadlineAt = admissionWallToInt64(source.DeadlineAt)
+		target.DeadlineAt = logtimeWallToInt64(source.DeadlineAt)
 		target.DeadlineIn = timeDurationToInt64(source.DeadlineIn)
 	}
 }
@@ -475,8 +476,8 @@ func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
 	target.Value = source.Value
 	target.Used = source.Used
 	target.Rem = source.Rem
-	target.At = admissionInstantToInt64(source.At)
-	target.CheckAt = admissionInstantToInt64(source.CheckAt)
+	target.At = logtimeInstantToInt64(source.At)
+	target.CheckAt = logtimeInstantToInt64(source.CheckAt)
 }
 func FillRetryPolicy(target *v1.RetryPolicy, source admission.RetryPolicy) {
 	target.MaxAttempts = source.MaxAttempts
@@ -504,15 +505,15 @@ func HeaderToStorage(source admission.Header) *v1.SnapshotHeader {
 	var storagev1SnapshotHeader v1.SnapshotHeader
 	storagev1SnapshotHeader.FeatureLevel = uint32(source.FeatureLevel)
 	storagev1SnapshotHeader.Index = source.Index
-	storagev1SnapshotHeader.T = admissionInstantToInt64(source.T)
-	storagev1SnapshotHeader.W = admissionWallToInt64(source.W)
+	storagev1SnapshotHeader.T = logtimeInstantToInt64(source.T)
+	storagev1SnapshotHeader.W = logtimeWallToInt64(source.W)
 	storagev1SnapshotHeader.LeaseOffset = timeDurationToInt64(source.LeaseOffset)
 	storagev1SnapshotHeader.Epoch = widenUint16(source.Epoch)
 	storagev1SnapshotHeader.Grants = source.Grants
 	storagev1SnapshotHeader.Seq = source.Seq
 	storagev1SnapshotHeader.Pools = source.Pools
 	storagev1SnapshotHeader.Revision = source.Revision
-	storagev1SnapshotHeader.AppliedAt = admissionWallToInt64(source.AppliedAt)
+	storagev1SnapshotHeader.AppliedAt = logtimeWallToInt64(source.AppliedAt)
 	return &storagev1SnapshotHeader
 }
 func KeyRowFromStorage(source *v1.KeyRow) admission.KeyRow {
@@ -636,7 +637,7 @@ func OpenPauseRowToStorage(source admission.OpenPauseRow) *v1.OpenPauseRow {
 	storagev1OpenPauseRow.Pool = source.Pool
 	storagev1OpenPauseRow.Tenant = source.Tenant
 	storagev1OpenPauseRow.Bucket = source.Bucket
-	storagev1OpenPauseRow.Until = admissionInstantToInt64(source.Until)
+	storagev1OpenPauseRow.Until = logtimeInstantToInt64(source.Until)
 	return &storagev1OpenPauseRow
 }
 func PartRowFromStorage(source *v1.PartRow) admission.PartRow {
@@ -733,7 +734,7 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Fence = source.Fence
 	storagev1PermitRow.Tenant = source.Tenant
 	storagev1PermitRow.Lane = source.Lane
-	storagev1PermitRow.Expires = admissionInstantToInt64(source.Expires)
+	storagev1PermitRow.Expires = logtimeInstantToInt64(source.Expires)
 	storagev1PermitRow.Ttl = timeDurationToInt64(source.TTL)
 	storagev1PermitRow.Cost = source.Cost
 	storagev1PermitRow.BucketIds = source.BucketIDs
@@ -747,7 +748,7 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Node = source.Node
 	storagev1PermitRow.Batch = source.Batch
 	storagev1PermitRow.Letter = source.Letter
-	storagev1PermitRow.Granted = admissionInstantToInt64(source.Granted)
+	storagev1PermitRow.Granted = logtimeInstantToInt64(source.Granted)
 	storagev1PermitRow.Wanted = source.Wanted
 	storagev1PermitRow.Track = source.Track
 	storagev1PermitRow.Category = source.Category
@@ -760,70 +761,70 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 func PolicyRowFromStorage(source *v1.PolicyRow) admission.PolicyRow {
 	var admissionPolicyRow admission.PolicyRow
 	if source != nil {
-		admissionPolicyRow.Policy = pStoragev1PolicyToAdmissionPolicy((*source).Policy)
-		admissionPolicyRow.Draining = pStoragev1PolicyToAdmissionPolicy((*source).Draining)
+		admissionPolicyRow.Policy = pStoragev1PolicyToPolicyPolicy((*source).Policy)
+		admissionPolicyRow.Draining = pStoragev1PolicyToPolicyPolicy((*source).Draining)
 		admissionPolicyRow.AppliedBy = (*source).AppliedBy
 	}
 	return admissionPolicyRow
 }
 func PolicyRowToStorage(source admission.PolicyRow) *v1.PolicyRow {
 	var storagev1PolicyRow v1.PolicyRow
-	storagev1PolicyRow.Policy = admissionPolicyToPStoragev1Policy(source.Policy)
-	storagev1PolicyRow.Draining = admissionPolicyToPStoragev1Policy(source.Draining)
+	storagev1PolicyRow.Policy = policyPolicyToPStoragev1Policy(source.Policy)
+	storagev1PolicyRow.Draining = policyPolicyToPStoragev1Policy(source.Draining)
 	storagev1PolicyRow.AppliedBy = source.AppliedBy
 	return &storagev1PolicyRow
 }
 func PoolPolicyFromStorage(source *v1.PoolPolicy) admission.PoolPolicy {
-	var admissionPoolPolicy admission.PoolPolicy
+	var policyPool admission.PoolPolicy
 	if source != nil {
-		admissionPoolPolicy.Name = (*source).Name
-		admissionPoolPolicy.MaxActive = (*source).MaxActive
-		admissionPoolPolicy.PermitTTL = time.Duration((*source).PermitTtl)
+		policyPool.Name = (*source).Name
+		policyPool.MaxActive = (*source).MaxActive
+		policyPool.PermitTTL = time.Duration((*source).PermitTtl)
 		if (*source).Buckets != nil {
-			admissionPoolPolicy.Buckets = make([]admission.BucketPolicy, len((*source).Buckets))
+			policyPool.Buckets = make([]admission.BucketPolicy, len((*source).Buckets))
 			for i := 0; i < len((*source).Buckets); i++ {
-				admissionPoolPolicy.Buckets[i] = pStoragev1BucketPolicyToAdmissionBucketPolicy((*source).Buckets[i])
+				policyPool.Buckets[i] = pStoragev1BucketPolicyToPolicyBucket((*source).Buckets[i])
 			}
 		}
 		if (*source).Lanes != nil {
-			admissionPoolPolicy.Lanes = make([]admission.LanePolicy, len((*source).Lanes))
+			policyPool.Lanes = make([]admission.LanePolicy, len((*source).Lanes))
 			for j := 0; j < len((*source).Lanes); j++ {
-				admissionPoolPolicy.Lanes[j] = pStoragev1LanePolicyToAdmissionLanePolicy((*source).Lanes[j])
+				policyPool.Lanes[j] = pStoragev1LanePolicyToPolicyLane((*source).Lanes[j])
 			}
 		}
-		admissionPoolPolicy.Categories = (*source).Categories
-		admissionPoolPolicy.Defaults = pStoragev1TenantPolicyToAdmissionTenantPolicy((*source).Defaults)
+		policyPool.Categories = (*source).Categories
+		policyPool.Defaults = pStoragev1TenantPolicyToPolicyTenant((*source).Defaults)
 		if (*source).Overrides != nil {
-			admissionPoolPolicy.Overrides = make([]admission.TenantPolicy, len((*source).Overrides))
+			policyPool.Overrides = make([]admission.TenantPolicy, len((*source).Overrides))
 			for k := 0; k < len((*source).Overrides); k++ {
-				admissionPoolPolicy.Overrides[k] = pStoragev1TenantPolicyToAdmissionTenantPolicy((*source).Overrides[k])
+				policyPool.Overrides[k] = pStoragev1TenantPolicyToPolicyTenant((*source).Overrides[k])
 			}
 		}
-		admissionPoolPolicy.RefuseUnknown = (*source).RefuseUnknown
+		policyPool.RefuseUnknown = (*source).RefuseUnknown
 		if (*source).Cadences != nil {
-			admissionPoolPolicy.Cadences = make([]admission.CadencePolicy, len((*source).Cadences))
+			policyPool.Cadences = make([]admission.CadencePolicy, len((*source).Cadences))
 			for l := 0; l < len((*source).Cadences); l++ {
-				admissionPoolPolicy.Cadences[l] = pStoragev1CadencePolicyToAdmissionCadencePolicy((*source).Cadences[l])
+				policyPool.Cadences[l] = pStoragev1CadencePolicyToPolicyCadence((*source).Cadences[l])
 			}
 		}
-		admissionPoolPolicy.Retry = pStoragev1RetryPolicyToAdmissionRetryPolicy((*source).Retry)
-		admissionPoolPolicy.MaxPause = time.Duration((*source).MaxPause)
-		admissionPoolPolicy.Limits = pStoragev1LimitsPolicyToAdmissionLimitsPolicy((*source).Limits)
-		admissionPoolPolicy.LockMaxActive = (*source).LockMaxActive
-		admissionPoolPolicy.DoneRetention = time.Duration((*source).DoneRetention)
-		admissionPoolPolicy.DeadRetention = time.Duration((*source).DeadRetention)
-		admissionPoolPolicy.Shadow = (*source).Shadow
+		policyPool.Retry = pStoragev1RetryPolicyToPolicyRetry((*source).Retry)
+		policyPool.MaxPause = time.Duration((*source).MaxPause)
+		policyPool.Limits = pStoragev1LimitsPolicyToPolicyLimits((*source).Limits)
+		policyPool.LockMaxActive = (*source).LockMaxActive
+		policyPool.DoneRetention = time.Duration((*source).DoneRetention)
+		policyPool.DeadRetention = time.Duration((*source).DeadRetention)
+		policyPool.Shadow = (*source).Shadow
 		if (*source).Envoy != nil {
-			admissionPoolPolicy.Envoy = make([]admission.EnvoyRule, len((*source).Envoy))
+			policyPool.Envoy = make([]admission.EnvoyRule, len((*source).Envoy))
 			for m := 0; m < len((*source).Envoy); m++ {
-				admissionPoolPolicy.Envoy[m] = pStoragev1EnvoyRuleToAdmissionEnvoyRule((*source).Envoy[m])
+				policyPool.Envoy[m] = pStoragev1EnvoyRuleToPolicyEnvoyRule((*source).Envoy[m])
 			}
 		}
-		admissionPoolPolicy.EnvoyOptions = envoyOptionsOfPool(source)
-		admissionPoolPolicy.Fairness = fairnessOfPool(source)
-		admissionPoolPolicy.Events = eventsOfPool(source)
+		policyPool.EnvoyOptions = envoyOptionsOfPool(source)
+		policyPool.Fairness = fairnessOfPool(source)
+		policyPool.Events = eventsOfPool(source)
 	}
-	return admissionPoolPolicy
+	return policyPool
 }
 func PoolPolicyToStorage(source admission.PoolPolicy) *v1.PoolPolicy {
 	var storagev1PoolPolicy v1.PoolPolicy
@@ -833,26 +834,26 @@ func PoolPolicyToStorage(source admission.PoolPolicy) *v1.PoolPolicy {
 	if source.Buckets != nil {
 		storagev1PoolPolicy.Buckets = make([]*v1.BucketPolicy, len(source.Buckets))
 		for i := 0; i < len(source.Buckets); i++ {
-			storagev1PoolPolicy.Buckets[i] = admissionBucketPolicyToPStoragev1BucketPolicy(source.Buckets[i])
+			storagev1PoolPolicy.Buckets[i] = policyBucketToPStoragev1BucketPolicy(source.Buckets[i])
 		}
 	}
 	if source.Lanes != nil {
 		storagev1PoolPolicy.Lanes = make([]*v1.LanePolicy, len(source.Lanes))
 		for j := 0; j < len(source.Lanes); j++ {
-			storagev1PoolPolicy.Lanes[j] = admissionLanePolicyToPStoragev1LanePolicy(source.Lanes[j])
+			storagev1PoolPolicy.Lanes[j] = policyLaneToPStoragev1LanePolicy(source.Lanes[j])
 		}
 	}
 	storagev1PoolPolicy.Categories = source.Categories
-	storagev1PoolPolicy.Defaults = admissionTenantPolicyToPStoragev1TenantPolicy(source.Defaults)
+	storagev1PoolPolicy.Defaults = policyTenantToPStoragev1TenantPolicy(source.Defaults)
 	if source.Overrides != nil {
 		storagev1PoolPolicy.Overrides = make([]*v1.TenantPolicy, len(source.Overrides))
 		for k := 0; k < len(source.Overrides); k++ {
-			storagev1PoolPolicy.Overrides[k] = admissionTenantPolicyToPStoragev1TenantPolicy(source.Overrides[k])
+			storagev1PoolPolicy.Overrides[k] = policyTenantToPStoragev1TenantPolicy(source.Overrides[k])
 		}
 	}
-	storagev1PoolPolicy.Retry = admissionRetryPolicyToPStoragev1RetryPolicy(source.Retry)
+	storagev1PoolPolicy.Retry = policyRetryToPStoragev1RetryPolicy(source.Retry)
 	storagev1PoolPolicy.MaxPause = timeDurationToInt64(source.MaxPause)
-	storagev1PoolPolicy.Limits = admissionLimitsPolicyToPStoragev1LimitsPolicy(source.Limits)
+	storagev1PoolPolicy.Limits = policyLimitsToPStoragev1LimitsPolicy(source.Limits)
 	if source.Cadences != nil {
 		storagev1PoolPolicy.Cadences = make([]*v1.CadencePolicy, len(source.Cadences))
 		for l := 0; l < len(source.Cadences); l++ {
@@ -867,7 +868,7 @@ func PoolPolicyToStorage(source admission.PoolPolicy) *v1.PoolPolicy {
 	if source.Envoy != nil {
 		storagev1PoolPolicy.Envoy = make([]*v1.EnvoyRule, len(source.Envoy))
 		for m := 0; m < len(source.Envoy); m++ {
-			storagev1PoolPolicy.Envoy[m] = admissionEnvoyRuleToPStoragev1EnvoyRule(source.Envoy[m])
+			storagev1PoolPolicy.Envoy[m] = policyEnvoyRuleToPStoragev1EnvoyRule(source.Envoy[m])
 		}
 	}
 	storagev1PoolPolicy.FairnessUnit = widenUint8(uint8(source.Fairness.Unit))
@@ -892,26 +893,26 @@ func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
 		if (*source).Buckets != nil {
 			admissionPoolRow.Buckets = make([]admission.BucketRow, len((*source).Buckets))
 			for i := 0; i < len((*source).Buckets); i++ {
-				admissionPoolRow.Buckets[i] = pStoragev1BucketRowToAdmissionBucketRow((*source).Buckets[i])
+				admissionPoolRow.Buckets[i] = pStoragev1BucketRowToLimitBucketRow((*source).Buckets[i])
 			}
 		}
 		if (*source).Fair != nil {
 			admissionPoolRow.Fair = make([]admission.ChargeRow, len((*source).Fair))
 			for j := 0; j < len((*source).Fair); j++ {
-				admissionPoolRow.Fair[j] = pStoragev1ChargeRowToAdmissionChargeRow((*source).Fair[j])
+				admissionPoolRow.Fair[j] = pStoragev1ChargeRowToLimitChargeRow((*source).Fair[j])
 			}
 		}
-		admissionPoolRow.NewTenants = pStoragev1BucketRowToAdmissionBucketRow((*source).NewTenants)
+		admissionPoolRow.NewTenants = pStoragev1BucketRowToLimitBucketRow((*source).NewTenants)
 		if (*source).Keyed != nil {
 			admissionPoolRow.Keyed = make([]admission.ChargeRow, len((*source).Keyed))
 			for k := 0; k < len((*source).Keyed); k++ {
-				admissionPoolRow.Keyed[k] = pStoragev1ChargeRowToAdmissionChargeRow((*source).Keyed[k])
+				admissionPoolRow.Keyed[k] = pStoragev1ChargeRowToLimitChargeRow((*source).Keyed[k])
 			}
 		}
 		if (*source).Calendars != nil {
 			admissionPoolRow.Calendars = make([]admission.CalendarRow, len((*source).Calendars))
 			for l := 0; l < len((*source).Calendars); l++ {
-				admissionPoolRow.Calendars[l] = pStoragev1CalendarRowToAdmissionCalendarRow((*source).Calendars[l])
+				admissionPoolRow.Calendars[l] = pStoragev1CalendarRowToLimitCalendarRow((*source).Calendars[l])
 			}
 		}
 		if (*source).Fronts != nil {
@@ -931,7 +932,7 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 	if source.Buckets != nil {
 		storagev1PoolRow.Buckets = make([]*v1.BucketRow, len(source.Buckets))
 		for i := 0; i < len(source.Buckets); i++ {
-			storagev1PoolRow.Buckets[i] = admissionBucketRowToPStoragev1BucketRow(source.Buckets[i])
+			storagev1PoolRow.Buckets[i] = limitBucketRowToPStoragev1BucketRow(source.Buckets[i])
 		}
 	}
 	if source.Fair != nil {
@@ -943,7 +944,7 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 	storagev1PoolRow.Skipped = source.Skipped
 	storagev1PoolRow.Swept = source.Swept
 	storagev1PoolRow.Expired = source.Expired
-	storagev1PoolRow.NewTenants = admissionBucketRowToPStoragev1BucketRow(source.NewTenants)
+	storagev1PoolRow.NewTenants = limitBucketRowToPStoragev1BucketRow(source.NewTenants)
 	if source.Keyed != nil {
 		storagev1PoolRow.Keyed = make([]*v1.ChargeRow, len(source.Keyed))
 		for k := 0; k < len(source.Keyed); k++ {
@@ -953,7 +954,7 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 	if source.Calendars != nil {
 		storagev1PoolRow.Calendars = make([]*v1.CalendarRow, len(source.Calendars))
 		for l := 0; l < len(source.Calendars); l++ {
-			storagev1PoolRow.Calendars[l] = admissionCalendarRowToPStoragev1CalendarRow(source.Calendars[l])
+			storagev1PoolRow.Calendars[l] = limitCalendarRowToPStoragev1CalendarRow(source.Calendars[l])
 		}
 	}
 	if source.Fronts != nil {
@@ -972,7 +973,7 @@ func PublishFromStorage(source *v1.Publish) *admission.Publish {
 		if (*source).Events != nil {
 			admissionPublish.Events = make([]admission.EventSpec, len((*source).Events))
 			for i := 0; i < len((*source).Events); i++ {
-				admissionPublish.Events[i] = pStoragev1EventSpecToAdmissionEventSpec2((*source).Events[i])
+				admissionPublish.Events[i] = pStoragev1EventSpecToEventlogEventSpec2((*source).Events[i])
 			}
 		}
 		pAdmissionPublish = &admissionPublish
@@ -987,7 +988,7 @@ func PublishToStorage(source *admission.Publish) *v1.Publish {
 		if (*source).Events != nil {
 			storagev1Publish.Events = make([]*v1.EventSpec, len((*source).Events))
 			for i := 0; i < len((*source).Events); i++ {
-				storagev1Publish.Events[i] = admissionEventSpecToPStoragev1EventSpec((*source).Events[i])
+				storagev1Publish.Events[i] = eventlogEventSpecToPStoragev1EventSpec((*source).Events[i])
 			}
 		}
 		pStoragev1Publish = &storagev1Publish
@@ -1022,14 +1023,14 @@ func PutRowFromStorage(source *v1.PutRow) admission.PutRow {
 	var admissionPutRow admission.PutRow
 	if source != nil {
 		admissionPutRow.Pool = (*source).Pool
-		admissionPutRow.Tenant = pStoragev1TenantPolicyToAdmissionTenantPolicy((*source).Tenant)
+		admissionPutRow.Tenant = pStoragev1TenantPolicyToPolicyTenant((*source).Tenant)
 	}
 	return admissionPutRow
 }
 func PutRowToStorage(source admission.PutRow) *v1.PutRow {
 	var storagev1PutRow v1.PutRow
 	storagev1PutRow.Pool = source.Pool
-	storagev1PutRow.Tenant = admissionTenantPolicyToPStoragev1TenantPolicy(source.Tenant)
+	storagev1PutRow.Tenant = policyTenantToPStoragev1TenantPolicy(source.Tenant)
 	return &storagev1PutRow
 }
 func PutTenantsFromStorage(source *v1.PutTenants) *admission.PutTenants {
@@ -1080,7 +1081,7 @@ func QueueRowToStorage(source admission.QueueRow) *v1.QueueRow {
 	storagev1QueueRow.Lane = source.Lane
 	storagev1QueueRow.Route = source.Route
 	storagev1QueueRow.Turn = source.Turn
-	storagev1QueueRow.RipeFirst = admissionWallToInt64(source.RipeFirst)
+	storagev1QueueRow.RipeFirst = logtimeWallToInt64(source.RipeFirst)
 	storagev1QueueRow.RipeSeq = source.RipeSeq
 	storagev1QueueRow.Group = source.Group
 	storagev1QueueRow.Track = source.Track
@@ -1106,7 +1107,7 @@ func ReceiptRowToStorage(source admission.ReceiptRow) *v1.ReceiptRow {
 	storagev1ReceiptRow.Key = source.Key
 	storagev1ReceiptRow.Digest = source.Digest
 	storagev1ReceiptRow.Statuses = source.Statuses
-	storagev1ReceiptRow.At = admissionInstantToInt64(source.At)
+	storagev1ReceiptRow.At = logtimeInstantToInt64(source.At)
 	storagev1ReceiptRow.Seq = source.Seq
 	return &storagev1ReceiptRow
 }
@@ -1164,8 +1165,8 @@ func ReleaseToStorage(source *admission.Release) *v1.Release {
 		storagev1Release.Bucket = (*source).Bucket
 		storagev1Release.Miss = (*source).Miss
 		storagev1Release.TenantOnly = (*source).TenantOnly
-		storagev1Release.ActualCosts = admissionAmountsToString((*source).ActualCosts)
-		storagev1Release.Observed = admissionAmountsToString((*source).Observed)
+		storagev1Release.ActualCosts = packedAmountsToString((*source).ActualCosts)
+		storagev1Release.Observed = packedAmountsToString((*source).Observed)
 		pStoragev1Release = &storagev1Release
 	}
 	return pStoragev1Release
@@ -1254,7 +1255,7 @@ func RequestRowToStorage(source admission.RequestRow) *v1.RequestRow {
 		}
 	}
 	storagev1RequestRow.Fence = source.Fence
-	storagev1RequestRow.At = admissionInstantToInt64(source.At)
+	storagev1RequestRow.At = logtimeInstantToInt64(source.At)
 	storagev1RequestRow.Seq = source.Seq
 	return &storagev1RequestRow
 }
@@ -1263,7 +1264,7 @@ func RevisionRowFromStorage(source *v1.RevisionRow) admission.RevisionRow {
 	if source != nil {
 		admissionRevisionRow.Revision = (*source).Revision
 		admissionRevisionRow.AppliedAt = admission.Wall((*source).AppliedAt)
-		admissionRevisionRow.Policy = pStoragev1PolicyToAdmissionPolicy((*source).Policy)
+		admissionRevisionRow.Policy = pStoragev1PolicyToPolicyPolicy((*source).Policy)
 		admissionRevisionRow.AppliedBy = (*source).AppliedBy
 	}
 	return admissionRevisionRow
@@ -1271,8 +1272,8 @@ func RevisionRowFromStorage(source *v1.RevisionRow) admission.RevisionRow {
 func RevisionRowToStorage(source admission.RevisionRow) *v1.RevisionRow {
 	var storagev1RevisionRow v1.RevisionRow
 	storagev1RevisionRow.Revision = source.Revision
-	storagev1RevisionRow.AppliedAt = admissionWallToInt64(source.AppliedAt)
-	storagev1RevisionRow.Policy = admissionPolicyToPStoragev1Policy(source.Policy)
+	storagev1RevisionRow.AppliedAt = logtimeWallToInt64(source.AppliedAt)
+	storagev1RevisionRow.Policy = policyPolicyToPStoragev1Policy(source.Policy)
 	storagev1RevisionRow.AppliedBy = source.AppliedBy
 	return &storagev1RevisionRow
 }
@@ -1310,21 +1311,21 @@ func ScheduleToStorage(source *admission.Schedule) *v1.Schedule {
 	}
 	return pStoragev1Schedule
 }
-func SeatRowFromStorage(source *v1.SeatRow) admission.SeatRow {
-	var admissionSeatRow admission.SeatRow
+func SeatRowFromStorage(source *v1.SeatRow) admission.QueueStateRow {
+	var admissionQueueStateRow admission.QueueStateRow
 	if source != nil {
-		admissionSeatRow.Seat = narrowUint8((*source).Seat)
-		admissionSeatRow.Key = (*source).Key
-		admissionSeatRow.Seq = (*source).Seq
-		admissionSeatRow.WakeAt = admission.Instant((*source).WakeAt)
+		admissionQueueStateRow.Seat = narrowUint8((*source).Seat)
+		admissionQueueStateRow.Key = (*source).Key
+		admissionQueueStateRow.Seq = (*source).Seq
+		admissionQueueStateRow.WakeAt = admission.Instant((*source).WakeAt)
 	}
-	return admissionSeatRow
+	return admissionQueueStateRow
 }
-func SeatRowToStorage(source admission.SeatRow) *v1.SeatRow {
+func SeatRowToStorage(source admission.QueueStateRow) *v1.SeatRow {
 	var storagev1SeatRow v1.SeatRow
 	storagev1SeatRow.Seat = widenUint8(source.Seat)
 	storagev1SeatRow.Seq = source.Seq
-	storagev1SeatRow.WakeAt = admissionInstantToInt64(source.WakeAt)
+	storagev1SeatRow.WakeAt = logtimeInstantToInt64(source.WakeAt)
 	storagev1SeatRow.Key = source.Key
 	return &storagev1SeatRow
 }
@@ -1382,7 +1383,7 @@ func TenantRowFromStorage(source *v1.TenantRow) admission.TenantRow {
 		if (*source).Buckets != nil {
 			admissionTenantRow.Buckets = make([]admission.BucketRow, len((*source).Buckets))
 			for i := 0; i < len((*source).Buckets); i++ {
-				admissionTenantRow.Buckets[i] = pStoragev1BucketRowToAdmissionBucketRow((*source).Buckets[i])
+				admissionTenantRow.Buckets[i] = pStoragev1BucketRowToLimitBucketRow((*source).Buckets[i])
 			}
 		}
 	}
@@ -1397,10 +1398,10 @@ func TenantRowToStorage(source admission.TenantRow) *v1.TenantRow {
 	if source.Buckets != nil {
 		storagev1TenantRow.Buckets = make([]*v1.BucketRow, len(source.Buckets))
 		for i := 0; i < len(source.Buckets); i++ {
-			storagev1TenantRow.Buckets[i] = admissionBucketRowToPStoragev1BucketRow(source.Buckets[i])
+			storagev1TenantRow.Buckets[i] = limitBucketRowToPStoragev1BucketRow(source.Buckets[i])
 		}
 	}
-	storagev1TenantRow.IdleAt = admissionInstantToInt64(source.IdleAt)
+	storagev1TenantRow.IdleAt = logtimeInstantToInt64(source.IdleAt)
 	storagev1TenantRow.Spare = source.Spare
 	return &storagev1TenantRow
 }
@@ -1437,7 +1438,7 @@ func UpdateTenantFromStorage(source *v1.UpdateTenant) *admission.UpdateTenant {
 	if source != nil {
 		var admissionUpdateTenant admission.UpdateTenant
 		admissionUpdateTenant.Pool = (*source).Pool
-		admissionUpdateTenant.Tenant = pStoragev1TenantPolicyToAdmissionTenantPolicy((*source).Tenant)
+		admissionUpdateTenant.Tenant = pStoragev1TenantPolicyToPolicyTenant((*source).Tenant)
 		admissionUpdateTenant.Clear = (*source).Clear
 		pAdmissionUpdateTenant = &admissionUpdateTenant
 	}
@@ -1448,7 +1449,7 @@ func UpdateTenantToStorage(source *admission.UpdateTenant) *v1.UpdateTenant {
 	if source != nil {
 		var storagev1UpdateTenant v1.UpdateTenant
 		storagev1UpdateTenant.Pool = (*source).Pool
-		storagev1UpdateTenant.Tenant = admissionTenantPolicyToPStoragev1TenantPolicy((*source).Tenant)
+		storagev1UpdateTenant.Tenant = policyTenantToPStoragev1TenantPolicy((*source).Tenant)
 		storagev1UpdateTenant.Clear = (*source).Clear
 		pStoragev1UpdateTenant = &storagev1UpdateTenant
 	}
@@ -1510,75 +1511,21 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.Settle = source.Settle
 	storagev1WaiterRow.Worker = source.Worker
 	storagev1WaiterRow.Nonce = source.Nonce
-	storagev1WaiterRow.AskedAt = admissionWallToInt64(source.AskedAt)
-	storagev1WaiterRow.Until = admissionInstantToInt64(source.Until)
-	storagev1WaiterRow.DetachedUntil = admissionInstantToInt64(source.DetachedUntil)
+	storagev1WaiterRow.AskedAt = logtimeWallToInt64(source.AskedAt)
+	storagev1WaiterRow.Until = logtimeInstantToInt64(source.Until)
+	storagev1WaiterRow.DetachedUntil = logtimeInstantToInt64(source.DetachedUntil)
 	storagev1WaiterRow.Track = source.Track
 	storagev1WaiterRow.Category = source.Category
-	storagev1WaiterRow.Costs = admissionAmountsToString(source.Costs)
+	storagev1WaiterRow.Costs = packedAmountsToString(source.Costs)
 	storagev1WaiterRow.Keys = string(source.Keys)
-	storagev1WaiterRow.ParkedUntil = admissionInstantToInt64(source.ParkedUntil)
+	storagev1WaiterRow.ParkedUntil = logtimeInstantToInt64(source.ParkedUntil)
 	return &storagev1WaiterRow
-}
-func admissionAmountsToString(source admission.Amounts) string {
-	return string(source)
-}
-func admissionBoundaryToPStoragev1Boundary(source admission.Boundary) *v1.Boundary {
-	var storagev1Boundary v1.Boundary
-	storagev1Boundary.Calendar = calendarOrNil(source.Calendar)
-	storagev1Boundary.End = int64(source.End)
-	return &storagev1Boundary
-}
-func admissionBucketOverrideToPStoragev1BucketOverride(source admission.BucketOverride) *v1.BucketOverride {
-	var storagev1BucketOverride v1.BucketOverride
-	storagev1BucketOverride.Capacity = source.Capacity
-	storagev1BucketOverride.Refill = source.Refill
-	storagev1BucketOverride.Period = timeDurationToInt64(source.Period)
-	storagev1BucketOverride.Blocked = source.Blocked
-	return &storagev1BucketOverride
-}
-func admissionBucketPolicyToPStoragev1BucketPolicy(source admission.BucketPolicy) *v1.BucketPolicy {
-	var storagev1BucketPolicy v1.BucketPolicy
-	storagev1BucketPolicy.Name = source.Name
-	storagev1BucketPolicy.Scope = widenUint8(uint8(source.Scope))
-	storagev1BucketPolicy.Capacity = source.Capacity
-	storagev1BucketPolicy.Refill = source.Refill
-	storagev1BucketPolicy.Period = timeDurationToInt64(source.Period)
-	storagev1BucketPolicy.PerPermit = source.PerPermit
-	storagev1BucketPolicy.Blocked = source.Blocked
-	storagev1BucketPolicy.OneShot = source.OneShot
-	storagev1BucketPolicy.Share = tokenShareOrNil(source.Share)
-	storagev1BucketPolicy.Meter = source.Meter
-	storagev1BucketPolicy.Categories = string(source.Categories)
-	storagev1BucketPolicy.Key = source.Key
-	storagev1BucketPolicy.Calendar = calendarOrNil(source.Calendar)
-	return &storagev1BucketPolicy
-}
-func admissionBucketRowToPStoragev1BucketRow(source admission.BucketRow) *v1.BucketRow {
-	var storagev1BucketRow v1.BucketRow
-	storagev1BucketRow.Charge = chargeOrNil(source.Charge)
-	storagev1BucketRow.Used = source.Used
-	storagev1BucketRow.Rem = source.Rem
-	storagev1BucketRow.At = admissionInstantToInt64(source.At)
-	storagev1BucketRow.PausedUntil = admissionInstantToInt64(source.PausedUntil)
-	storagev1BucketRow.PausedByHand = source.PausedByHand
-	storagev1BucketRow.Throttles = source.Throttles
-	storagev1BucketRow.UsedLimit = source.UsedLimit
-	storagev1BucketRow.Window = source.Window
-	return &storagev1BucketRow
-}
-func admissionCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.CalendarRow {
-	var storagev1CalendarRow v1.CalendarRow
-	storagev1CalendarRow.Calendar = calendarOrNil(source.Calendar)
-	storagev1CalendarRow.Window = source.Window
-	storagev1CalendarRow.End = admissionWallToInt64(source.End)
-	return &storagev1CalendarRow
 }
 func admissionDeadCursorToPStoragev1DeadCursor(source admission.DeadCursor) *v1.DeadCursor {
 	var storagev1DeadCursor v1.DeadCursor
 	storagev1DeadCursor.After = source.After
 	storagev1DeadCursor.Until = source.Until
-	storagev1DeadCursor.Due = admissionWallToInt64(source.Due)
+	storagev1DeadCursor.Due = logtimeWallToInt64(source.Due)
 	return &storagev1DeadCursor
 }
 func admissionDeadFilterToPStoragev1DeadFilter(source admission.DeadFilter) *v1.DeadFilter {
@@ -1589,76 +1536,11 @@ func admissionDeadFilterToPStoragev1DeadFilter(source admission.DeadFilter) *v1.
 	storagev1DeadFilter.Outcome = widenUint8(uint8(source.Outcome))
 	return &storagev1DeadFilter
 }
-func admissionEnvoyEntryToPStoragev1EnvoyEntry(source admission.EnvoyEntry) *v1.EnvoyEntry {
-	var storagev1EnvoyEntry v1.EnvoyEntry
-	storagev1EnvoyEntry.Key = source.Key
-	storagev1EnvoyEntry.Value = source.Value
-	storagev1EnvoyEntry.Shared = source.Shared
-	return &storagev1EnvoyEntry
-}
-func admissionEnvoyRuleToPStoragev1EnvoyRule(source admission.EnvoyRule) *v1.EnvoyRule {
-	var storagev1EnvoyRule v1.EnvoyRule
-	storagev1EnvoyRule.Name = source.Name
-	storagev1EnvoyRule.Match = source.Match
-	storagev1EnvoyRule.Tenant = source.Tenant
-	storagev1EnvoyRule.Category = source.Category
-	storagev1EnvoyRule.Buckets = source.Buckets
-	storagev1EnvoyRule.Unlimited = source.Unlimited
-	storagev1EnvoyRule.Shadow = source.Shadow
-	if source.Entries != nil {
-		storagev1EnvoyRule.Entries = make([]*v1.EnvoyEntry, len(source.Entries))
-		for i := 0; i < len(source.Entries); i++ {
-			storagev1EnvoyRule.Entries[i] = admissionEnvoyEntryToPStoragev1EnvoyEntry(source.Entries[i])
-		}
-	}
-	storagev1EnvoyRule.Overdraw = source.Overdraw
-	storagev1EnvoyRule.Replaces = source.Replaces
-	storagev1EnvoyRule.DenyWhenFull = source.DenyWhenFull
-	return &storagev1EnvoyRule
-}
-func admissionEventSpecToPStoragev1EventSpec(source admission.EventSpec) *v1.EventSpec {
-	var storagev1EventSpec v1.EventSpec
-	storagev1EventSpec.Id = source.ID
-	storagev1EventSpec.Type = source.Type
-	storagev1EventSpec.Tenant = source.Tenant
-	storagev1EventSpec.Key = source.Key
-	return &storagev1EventSpec
-}
 func admissionFrontRowToPStoragev1FrontRow(source admission.FrontRow) *v1.FrontRow {
 	var storagev1FrontRow v1.FrontRow
 	storagev1FrontRow.Mark = source.Mark
 	storagev1FrontRow.Weight = source.Weight
 	return &storagev1FrontRow
-}
-func admissionInstantToInt64(source admission.Instant) int64 {
-	return int64(source)
-}
-func admissionLanePolicyToPStoragev1LanePolicy(source admission.LanePolicy) *v1.LanePolicy {
-	var storagev1LanePolicy v1.LanePolicy
-	storagev1LanePolicy.Name = source.Name
-	storagev1LanePolicy.LeaveSlots = source.LeaveSlots
-	storagev1LanePolicy.LeaveTokens = source.LeaveTokens
-	storagev1LanePolicy.TenantCycleLimit = source.TenantCycleLimit
-	storagev1LanePolicy.Yield = pAdmissionYieldPolicyToPStoragev1YieldPolicy(source.Yield)
-	storagev1LanePolicy.Batch = batchOrNil(source.Batch)
-	return &storagev1LanePolicy
-}
-func admissionLimitsPolicyToPStoragev1LimitsPolicy(source admission.LimitsPolicy) *v1.LimitsPolicy {
-	var storagev1LimitsPolicy v1.LimitsPolicy
-	storagev1LimitsPolicy.Entries = source.Entries
-	storagev1LimitsPolicy.EntriesPerTenant = source.EntriesPerTenant
-	storagev1LimitsPolicy.Tenants = source.Tenants
-	storagev1LimitsPolicy.RequestIds = source.RequestIDs
-	storagev1LimitsPolicy.EndedPermits = source.EndedPermits
-	storagev1LimitsPolicy.Waiting = source.Waiting
-	storagev1LimitsPolicy.WaitingPerTenant = source.WaitingPerTenant
-	storagev1LimitsPolicy.DedupeKeys = source.DedupeKeys
-	storagev1LimitsPolicy.PausedGroups = source.PausedGroups
-	storagev1LimitsPolicy.Shares = source.Shares
-	storagev1LimitsPolicy.NewTenantsPerSecond = source.NewTenantsPerSecond
-	storagev1LimitsPolicy.TenantRows = source.TenantRows
-	storagev1LimitsPolicy.Keys = source.Keys
-	return &storagev1LimitsPolicy
 }
 func admissionNodeToPStoragev1Node(source admission.Node) *v1.Node {
 	var storagev1Node v1.Node
@@ -1666,23 +1548,6 @@ func admissionNodeToPStoragev1Node(source admission.Node) *v1.Node {
 	storagev1Node.Owned = source.Owned
 	storagev1Node.Total = source.Total
 	return &storagev1Node
-}
-func admissionPolicyToPStoragev1Policy(source admission.Policy) *v1.Policy {
-	var storagev1Policy v1.Policy
-	if source.Pools != nil {
-		storagev1Policy.Pools = make([]*v1.PoolPolicy, len(source.Pools))
-		for i := 0; i < len(source.Pools); i++ {
-			storagev1Policy.Pools[i] = PoolPolicyToStorage(source.Pools[i])
-		}
-	}
-	return &storagev1Policy
-}
-func admissionRetryPolicyToPStoragev1RetryPolicy(source admission.RetryPolicy) *v1.RetryPolicy {
-	var storagev1RetryPolicy v1.RetryPolicy
-	storagev1RetryPolicy.MaxAttempts = source.MaxAttempts
-	storagev1RetryPolicy.Base = timeDurationToInt64(source.Base)
-	storagev1RetryPolicy.Max = timeDurationToInt64(source.Max)
-	return &storagev1RetryPolicy
 }
 func admissionTakePartToPStoragev1TakePart(source admission.TakePart) *v1.TakePart {
 	var storagev1TakePart v1.TakePart
@@ -1696,25 +1561,9 @@ func admissionTakePartToPStoragev1TakePart(source admission.TakePart) *v1.TakePa
 	storagev1TakePart.Overdraw = source.Overdraw
 	return &storagev1TakePart
 }
-func admissionTenantPolicyToPStoragev1TenantPolicy(source admission.TenantPolicy) *v1.TenantPolicy {
-	var storagev1TenantPolicy v1.TenantPolicy
-	storagev1TenantPolicy.Id = source.ID
-	storagev1TenantPolicy.Weight = source.Weight
-	storagev1TenantPolicy.PreferredActive = source.PreferredActive
-	storagev1TenantPolicy.MaxActive = source.MaxActive
-	storagev1TenantPolicy.Lane = source.Lane
-	if source.Buckets != nil {
-		storagev1TenantPolicy.Buckets = make(map[string]*v1.BucketOverride, len(source.Buckets))
-		for key, value := range source.Buckets {
-			storagev1TenantPolicy.Buckets[key] = admissionBucketOverrideToPStoragev1BucketOverride(value)
-		}
-	}
-	storagev1TenantPolicy.LaneMaxActive = source.LaneMaxActive
-	return &storagev1TenantPolicy
-}
 func admissionTenantPutToPStoragev1TenantPut(source admission.TenantPut) *v1.TenantPut {
 	var storagev1TenantPut v1.TenantPut
-	storagev1TenantPut.Tenant = admissionTenantPolicyToPStoragev1TenantPolicy(source.Tenant)
+	storagev1TenantPut.Tenant = policyTenantToPStoragev1TenantPolicy(source.Tenant)
 	storagev1TenantPut.Remove = source.Remove
 	return &storagev1TenantPut
 }
@@ -1732,10 +1581,47 @@ func admissionWaiterKeyToPStoragev1WaiterKey(source admission.WaiterKey) *v1.Wai
 	storagev1WaiterKey.Position = source.Position
 	return &storagev1WaiterKey
 }
-func admissionWallToInt64(source admission.Wall) int64 {
+func eventlogEventSpecToPStoragev1EventSpec(source admission.EventSpec) *v1.EventSpec {
+	var storagev1EventSpec v1.EventSpec
+	storagev1EventSpec.Id = source.ID
+	storagev1EventSpec.Type = source.Type
+	storagev1EventSpec.Tenant = source.Tenant
+	storagev1EventSpec.Key = source.Key
+	return &storagev1EventSpec
+}
+func limitBoundaryToPStoragev1Boundary(source admission.Boundary) *v1.Boundary {
+	var storagev1Boundary v1.Boundary
+	storagev1Boundary.Calendar = calendarOrNil(source.Calendar)
+	storagev1Boundary.End = int64(source.End)
+	return &storagev1Boundary
+}
+func limitBucketRowToPStoragev1BucketRow(source admission.BucketRow) *v1.BucketRow {
+	var storagev1BucketRow v1.BucketRow
+	storagev1BucketRow.Charge = chargeOrNil(source.Charge)
+	storagev1BucketRow.Used = source.Used
+	storagev1BucketRow.Rem = source.Rem
+	storagev1BucketRow.At = logtimeInstantToInt64(source.At)
+	storagev1BucketRow.PausedUntil = logtimeInstantToInt64(source.PausedUntil)
+	storagev1BucketRow.PausedByHand = source.PausedByHand
+	storagev1BucketRow.Throttles = source.Throttles
+	storagev1BucketRow.UsedLimit = source.UsedLimit
+	storagev1BucketRow.Window = source.Window
+	return &storagev1BucketRow
+}
+func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.CalendarRow {
+	var storagev1CalendarRow v1.CalendarRow
+	storagev1CalendarRow.Calendar = calendarOrNil(source.Calendar)
+	storagev1CalendarRow.Window = source.Window
+	storagev1CalendarRow.End = logtimeWallToInt64(source.End)
+	return &storagev1CalendarRow
+}
+func logtimeInstantToInt64(source admission.Instant) int64 {
 	return int64(source)
 }
-func pAdmissionYieldPolicyToPStoragev1YieldPolicy(source *admission.YieldPolicy) *v1.YieldPolicy {
+func logtimeWallToInt64(source admission.Wall) int64 {
+	return int64(source)
+}
+func pPolicyYieldToPStoragev1YieldPolicy(source *admission.YieldPolicy) *v1.YieldPolicy {
 	var pStoragev1YieldPolicy *v1.YieldPolicy
 	if source != nil {
 		var storagev1YieldPolicy v1.YieldPolicy
@@ -1747,101 +1633,101 @@ func pAdmissionYieldPolicyToPStoragev1YieldPolicy(source *admission.YieldPolicy)
 	}
 	return pStoragev1YieldPolicy
 }
-func pStoragev1BatchPolicyToAdmissionBatchPolicy(source *v1.BatchPolicy) admission.BatchPolicy {
-	var admissionBatchPolicy admission.BatchPolicy
+func pStoragev1BatchPolicyToPolicyBatch(source *v1.BatchPolicy) admission.BatchPolicy {
+	var policyBatch admission.BatchPolicy
 	if source != nil {
-		admissionBatchPolicy.Size = (*source).Size
-		admissionBatchPolicy.Only = (*source).Only
-		admissionBatchPolicy.Linger = time.Duration((*source).Linger)
+		policyBatch.Size = (*source).Size
+		policyBatch.Only = (*source).Only
+		policyBatch.Linger = time.Duration((*source).Linger)
 	}
-	return admissionBatchPolicy
+	return policyBatch
 }
-func pStoragev1BoundaryToAdmissionBoundary(source *v1.Boundary) admission.Boundary {
-	var admissionBoundary admission.Boundary
+func pStoragev1BoundaryToLimitBoundary(source *v1.Boundary) admission.Boundary {
+	var limitBoundary admission.Boundary
 	if source != nil {
-		admissionBoundary.Calendar = pStoragev1CalendarToAdmissionCalendar((*source).Calendar)
-		admissionBoundary.End = admission.Wall((*source).End)
+		limitBoundary.Calendar = pStoragev1CalendarToPolicyCalendar((*source).Calendar)
+		limitBoundary.End = admission.Wall((*source).End)
 	}
-	return admissionBoundary
+	return limitBoundary
 }
-func pStoragev1BucketOverrideToAdmissionBucketOverride(source *v1.BucketOverride) admission.BucketOverride {
-	var admissionBucketOverride admission.BucketOverride
+func pStoragev1BucketOverrideToPolicyBucketOverride(source *v1.BucketOverride) admission.BucketOverride {
+	var policyBucketOverride admission.BucketOverride
 	if source != nil {
-		admissionBucketOverride.Capacity = (*source).Capacity
-		admissionBucketOverride.Refill = (*source).Refill
-		admissionBucketOverride.Period = time.Duration((*source).Period)
-		admissionBucketOverride.Blocked = (*source).Blocked
+		policyBucketOverride.Capacity = (*source).Capacity
+		policyBucketOverride.Refill = (*source).Refill
+		policyBucketOverride.Period = time.Duration((*source).Period)
+		policyBucketOverride.Blocked = (*source).Blocked
 	}
-	return admissionBucketOverride
+	return policyBucketOverride
 }
-func pStoragev1BucketPolicyToAdmissionBucketPolicy(source *v1.BucketPolicy) admission.BucketPolicy {
-	var admissionBucketPolicy admission.BucketPolicy
+func pStoragev1BucketPolicyToPolicyBucket(source *v1.BucketPolicy) admission.BucketPolicy {
+	var policyBucket admission.BucketPolicy
 	if source != nil {
-		admissionBucketPolicy.Name = (*source).Name
-		admissionBucketPolicy.Scope = admission.Scope(narrowUint8((*source).Scope))
-		admissionBucketPolicy.Capacity = (*source).Capacity
-		admissionBucketPolicy.Refill = (*source).Refill
-		admissionBucketPolicy.Period = time.Duration((*source).Period)
-		admissionBucketPolicy.PerPermit = (*source).PerPermit
-		admissionBucketPolicy.Blocked = (*source).Blocked
-		admissionBucketPolicy.OneShot = (*source).OneShot
-		admissionBucketPolicy.Share = pStoragev1TokenShareToAdmissionTokenShare((*source).Share)
-		admissionBucketPolicy.Meter = (*source).Meter
-		admissionBucketPolicy.Categories = admission.Names((*source).Categories)
-		admissionBucketPolicy.Key = (*source).Key
-		admissionBucketPolicy.Calendar = pStoragev1CalendarToAdmissionCalendar((*source).Calendar)
+		policyBucket.Name = (*source).Name
+		policyBucket.Scope = admission.Scope(narrowUint8((*source).Scope))
+		policyBucket.Capacity = (*source).Capacity
+		policyBucket.Refill = (*source).Refill
+		policyBucket.Period = time.Duration((*source).Period)
+		policyBucket.PerPermit = (*source).PerPermit
+		policyBucket.Blocked = (*source).Blocked
+		policyBucket.OneShot = (*source).OneShot
+		policyBucket.Share = pStoragev1TokenShareToPolicyTokenShare((*source).Share)
+		policyBucket.Meter = (*source).Meter
+		policyBucket.Categories = admission.Names((*source).Categories)
+		policyBucket.Key = (*source).Key
+		policyBucket.Calendar = pStoragev1CalendarToPolicyCalendar((*source).Calendar)
 	}
-	return admissionBucketPolicy
+	return policyBucket
 }
-func pStoragev1BucketRowToAdmissionBucketRow(source *v1.BucketRow) admission.BucketRow {
-	var admissionBucketRow admission.BucketRow
+func pStoragev1BucketRowToLimitBucketRow(source *v1.BucketRow) admission.BucketRow {
+	var limitBucketRow admission.BucketRow
 	if source != nil {
-		admissionBucketRow.Charge = pStoragev1ChargeRowToAdmissionChargeRow((*source).Charge)
-		admissionBucketRow.Used = (*source).Used
-		admissionBucketRow.Rem = (*source).Rem
-		admissionBucketRow.At = admission.Instant((*source).At)
-		admissionBucketRow.PausedUntil = admission.Instant((*source).PausedUntil)
-		admissionBucketRow.PausedByHand = (*source).PausedByHand
-		admissionBucketRow.Throttles = (*source).Throttles
-		admissionBucketRow.UsedLimit = (*source).UsedLimit
-		admissionBucketRow.Window = (*source).Window
+		limitBucketRow.Charge = pStoragev1ChargeRowToLimitChargeRow((*source).Charge)
+		limitBucketRow.Used = (*source).Used
+		limitBucketRow.Rem = (*source).Rem
+		limitBucketRow.At = admission.Instant((*source).At)
+		limitBucketRow.PausedUntil = admission.Instant((*source).PausedUntil)
+		limitBucketRow.PausedByHand = (*source).PausedByHand
+		limitBucketRow.Throttles = (*source).Throttles
+		limitBucketRow.UsedLimit = (*source).UsedLimit
+		limitBucketRow.Window = (*source).Window
 	}
-	return admissionBucketRow
+	return limitBucketRow
 }
-func pStoragev1CadencePolicyToAdmissionCadencePolicy(source *v1.CadencePolicy) admission.CadencePolicy {
-	var admissionCadencePolicy admission.CadencePolicy
+func pStoragev1CadencePolicyToPolicyCadence(source *v1.CadencePolicy) admission.CadencePolicy {
+	var policyCadence admission.CadencePolicy
 	if source != nil {
-		admissionCadencePolicy.Name = (*source).Name
-		admissionCadencePolicy.Base = time.Duration((*source).Base)
-		admissionCadencePolicy.Factor = (*source).Factor
-		admissionCadencePolicy.Max = time.Duration((*source).Max)
+		policyCadence.Name = (*source).Name
+		policyCadence.Base = time.Duration((*source).Base)
+		policyCadence.Factor = (*source).Factor
+		policyCadence.Max = time.Duration((*source).Max)
 	}
-	return admissionCadencePolicy
+	return policyCadence
 }
-func pStoragev1CalendarRowToAdmissionCalendarRow(source *v1.CalendarRow) admission.CalendarRow {
-	var admissionCalendarRow admission.CalendarRow
+func pStoragev1CalendarRowToLimitCalendarRow(source *v1.CalendarRow) admission.CalendarRow {
+	var limitCalendarRow admission.CalendarRow
 	if source != nil {
-		admissionCalendarRow.Calendar = pStoragev1CalendarToAdmissionCalendar((*source).Calendar)
-		admissionCalendarRow.Window = (*source).Window
-		admissionCalendarRow.End = admission.Wall((*source).End)
+		limitCalendarRow.Calendar = pStoragev1CalendarToPolicyCalendar((*source).Calendar)
+		limitCalendarRow.Window = (*source).Window
+		limitCalendarRow.End = admission.Wall((*source).End)
 	}
-	return admissionCalendarRow
+	return limitCalendarRow
 }
-func pStoragev1CalendarToAdmissionCalendar(source *v1.Calendar) admission.Calendar {
-	var admissionCalendar admission.Calendar
+func pStoragev1CalendarToPolicyCalendar(source *v1.Calendar) admission.Calendar {
+	var policyCalendar admission.Calendar
 	if source != nil {
-		admissionCalendar.Window = admission.Window(narrowUint8((*source).Window))
-		admissionCalendar.TimeZone = (*source).TimeZone
+		policyCalendar.Window = admission.Window(narrowUint8((*source).Window))
+		policyCalendar.TimeZone = (*source).TimeZone
 	}
-	return admissionCalendar
+	return policyCalendar
 }
-func pStoragev1ChargeRowToAdmissionChargeRow(source *v1.ChargeRow) admission.ChargeRow {
-	var admissionChargeRow admission.ChargeRow
+func pStoragev1ChargeRowToLimitChargeRow(source *v1.ChargeRow) admission.ChargeRow {
+	var limitChargeRow admission.ChargeRow
 	if source != nil {
-		admissionChargeRow.ID = (*source).Id
-		admissionChargeRow.Flips = (*source).Flips
+		limitChargeRow.ID = (*source).Id
+		limitChargeRow.Flips = (*source).Flips
 	}
-	return admissionChargeRow
+	return limitChargeRow
 }
 func pStoragev1DeadCursorToAdmissionDeadCursor(source *v1.DeadCursor) admission.DeadCursor {
 	var admissionDeadCursor admission.DeadCursor
@@ -1885,46 +1771,46 @@ func pStoragev1EntrySpecToAdmissionEntrySpec(source *v1.EntrySpec) admission.Ent
 	}
 	return admissionEntrySpec
 }
-func pStoragev1EnvoyEntryToAdmissionEnvoyEntry(source *v1.EnvoyEntry) admission.EnvoyEntry {
-	var admissionEnvoyEntry admission.EnvoyEntry
+func pStoragev1EnvoyEntryToPolicyEnvoyEntry(source *v1.EnvoyEntry) admission.EnvoyEntry {
+	var policyEnvoyEntry admission.EnvoyEntry
 	if source != nil {
-		admissionEnvoyEntry.Key = (*source).Key
-		admissionEnvoyEntry.Value = (*source).Value
-		admissionEnvoyEntry.Shared = (*source).Shared
+		policyEnvoyEntry.Key = (*source).Key
+		policyEnvoyEntry.Value = (*source).Value
+		policyEnvoyEntry.Shared = (*source).Shared
 	}
-	return admissionEnvoyEntry
+	return policyEnvoyEntry
 }
-func pStoragev1EnvoyRuleToAdmissionEnvoyRule(source *v1.EnvoyRule) admission.EnvoyRule {
-	var admissionEnvoyRule admission.EnvoyRule
+func pStoragev1EnvoyRuleToPolicyEnvoyRule(source *v1.EnvoyRule) admission.EnvoyRule {
+	var policyEnvoyRule admission.EnvoyRule
 	if source != nil {
-		admissionEnvoyRule.Name = (*source).Name
-		admissionEnvoyRule.Match = (*source).Match
-		admissionEnvoyRule.Tenant = (*source).Tenant
-		admissionEnvoyRule.Category = (*source).Category
-		admissionEnvoyRule.Buckets = (*source).Buckets
-		admissionEnvoyRule.Unlimited = (*source).Unlimited
-		admissionEnvoyRule.Shadow = (*source).Shadow
+		policyEnvoyRule.Name = (*source).Name
+		policyEnvoyRule.Match = (*source).Match
+		policyEnvoyRule.Tenant = (*source).Tenant
+		policyEnvoyRule.Category = (*source).Category
+		policyEnvoyRule.Buckets = (*source).Buckets
+		policyEnvoyRule.Unlimited = (*source).Unlimited
+		policyEnvoyRule.Shadow = (*source).Shadow
 		if (*source).Entries != nil {
-			admissionEnvoyRule.Entries = make([]admission.EnvoyEntry, len((*source).Entries))
+			policyEnvoyRule.Entries = make([]admission.EnvoyEntry, len((*source).Entries))
 			for i := 0; i < len((*source).Entries); i++ {
-				admissionEnvoyRule.Entries[i] = pStoragev1EnvoyEntryToAdmissionEnvoyEntry((*source).Entries[i])
+				policyEnvoyRule.Entries[i] = pStoragev1EnvoyEntryToPolicyEnvoyEntry((*source).Entries[i])
 			}
 		}
-		admissionEnvoyRule.Overdraw = (*source).Overdraw
-		admissionEnvoyRule.Replaces = (*source).Replaces
-		admissionEnvoyRule.DenyWhenFull = (*source).DenyWhenFull
+		policyEnvoyRule.Overdraw = (*source).Overdraw
+		policyEnvoyRule.Replaces = (*source).Replaces
+		policyEnvoyRule.DenyWhenFull = (*source).DenyWhenFull
 	}
-	return admissionEnvoyRule
+	return policyEnvoyRule
 }
-func pStoragev1EventSpecToAdmissionEventSpec2(source *v1.EventSpec) admission.EventSpec {
-	var admissionEventSpec admission.EventSpec
+func pStoragev1EventSpecToEventlogEventSpec2(source *v1.EventSpec) admission.EventSpec {
+	var eventlogEventSpec admission.EventSpec
 	if source != nil {
-		admissionEventSpec.ID = (*source).Id
-		admissionEventSpec.Type = (*source).Type
-		admissionEventSpec.Tenant = (*source).Tenant
-		admissionEventSpec.Key = (*source).Key
+		eventlogEventSpec.ID = (*source).Id
+		eventlogEventSpec.Type = (*source).Type
+		eventlogEventSpec.Tenant = (*source).Tenant
+		eventlogEventSpec.Key = (*source).Key
 	}
-	return admissionEventSpec
+	return eventlogEventSpec
 }
 func pStoragev1FrontRowToAdmissionFrontRow(source *v1.FrontRow) admission.FrontRow {
 	var admissionFrontRow admission.FrontRow
@@ -1934,36 +1820,36 @@ func pStoragev1FrontRowToAdmissionFrontRow(source *v1.FrontRow) admission.FrontR
 	}
 	return admissionFrontRow
 }
-func pStoragev1LanePolicyToAdmissionLanePolicy(source *v1.LanePolicy) admission.LanePolicy {
-	var admissionLanePolicy admission.LanePolicy
+func pStoragev1LanePolicyToPolicyLane(source *v1.LanePolicy) admission.LanePolicy {
+	var policyLane admission.LanePolicy
 	if source != nil {
-		admissionLanePolicy.Name = (*source).Name
-		admissionLanePolicy.LeaveSlots = (*source).LeaveSlots
-		admissionLanePolicy.LeaveTokens = (*source).LeaveTokens
-		admissionLanePolicy.TenantCycleLimit = (*source).TenantCycleLimit
-		admissionLanePolicy.Batch = pStoragev1BatchPolicyToAdmissionBatchPolicy((*source).Batch)
-		admissionLanePolicy.Yield = pStoragev1YieldPolicyToPAdmissionYieldPolicy((*source).Yield)
+		policyLane.Name = (*source).Name
+		policyLane.LeaveSlots = (*source).LeaveSlots
+		policyLane.LeaveTokens = (*source).LeaveTokens
+		policyLane.TenantCycleLimit = (*source).TenantCycleLimit
+		policyLane.Batch = pStoragev1BatchPolicyToPolicyBatch((*source).Batch)
+		policyLane.Yield = pStoragev1YieldPolicyToPPolicyYield((*source).Yield)
 	}
-	return admissionLanePolicy
+	return policyLane
 }
-func pStoragev1LimitsPolicyToAdmissionLimitsPolicy(source *v1.LimitsPolicy) admission.LimitsPolicy {
-	var admissionLimitsPolicy admission.LimitsPolicy
+func pStoragev1LimitsPolicyToPolicyLimits(source *v1.LimitsPolicy) admission.LimitsPolicy {
+	var policyLimits admission.LimitsPolicy
 	if source != nil {
-		admissionLimitsPolicy.Entries = (*source).Entries
-		admissionLimitsPolicy.EntriesPerTenant = (*source).EntriesPerTenant
-		admissionLimitsPolicy.Tenants = (*source).Tenants
-		admissionLimitsPolicy.NewTenantsPerSecond = (*source).NewTenantsPerSecond
-		admissionLimitsPolicy.TenantRows = (*source).TenantRows
-		admissionLimitsPolicy.RequestIDs = (*source).RequestIds
-		admissionLimitsPolicy.EndedPermits = (*source).EndedPermits
-		admissionLimitsPolicy.Waiting = (*source).Waiting
-		admissionLimitsPolicy.WaitingPerTenant = (*source).WaitingPerTenant
-		admissionLimitsPolicy.PausedGroups = (*source).PausedGroups
-		admissionLimitsPolicy.DedupeKeys = (*source).DedupeKeys
-		admissionLimitsPolicy.Shares = (*source).Shares
-		admissionLimitsPolicy.Keys = (*source).Keys
+		policyLimits.Entries = (*source).Entries
+		policyLimits.EntriesPerTenant = (*source).EntriesPerTenant
+		policyLimits.Tenants = (*source).Tenants
+		policyLimits.NewTenantsPerSecond = (*source).NewTenantsPerSecond
+		policyLimits.TenantRows = (*source).TenantRows
+		policyLimits.RequestIDs = (*source).RequestIds
+		policyLimits.EndedPermits = (*source).EndedPermits
+		policyLimits.Waiting = (*source).Waiting
+		policyLimits.WaitingPerTenant = (*source).WaitingPerTenant
+		policyLimits.PausedGroups = (*source).PausedGroups
+		policyLimits.DedupeKeys = (*source).DedupeKeys
+		policyLimits.Shares = (*source).Shares
+		policyLimits.Keys = (*source).Keys
 	}
-	return admissionLimitsPolicy
+	return policyLimits
 }
 func pStoragev1NodeToAdmissionNode(source *v1.Node) admission.Node {
 	var admissionNode admission.Node
@@ -1974,26 +1860,26 @@ func pStoragev1NodeToAdmissionNode(source *v1.Node) admission.Node {
 	}
 	return admissionNode
 }
-func pStoragev1PolicyToAdmissionPolicy(source *v1.Policy) admission.Policy {
-	var admissionPolicy admission.Policy
+func pStoragev1PolicyToPolicyPolicy(source *v1.Policy) admission.Policy {
+	var policyPolicy admission.Policy
 	if source != nil {
 		if (*source).Pools != nil {
-			admissionPolicy.Pools = make([]admission.PoolPolicy, len((*source).Pools))
+			policyPolicy.Pools = make([]admission.PoolPolicy, len((*source).Pools))
 			for i := 0; i < len((*source).Pools); i++ {
-				admissionPolicy.Pools[i] = PoolPolicyFromStorage((*source).Pools[i])
+				policyPolicy.Pools[i] = PoolPolicyFromStorage((*source).Pools[i])
 			}
 		}
 	}
-	return admissionPolicy
+	return policyPolicy
 }
-func pStoragev1RetryPolicyToAdmissionRetryPolicy(source *v1.RetryPolicy) admission.RetryPolicy {
-	var admissionRetryPolicy admission.RetryPolicy
+func pStoragev1RetryPolicyToPolicyRetry(source *v1.RetryPolicy) admission.RetryPolicy {
+	var policyRetry admission.RetryPolicy
 	if source != nil {
-		admissionRetryPolicy.MaxAttempts = (*source).MaxAttempts
-		admissionRetryPolicy.Base = time.Duration((*source).Base)
-		admissionRetryPolicy.Max = time.Duration((*source).Max)
+		policyRetry.MaxAttempts = (*source).MaxAttempts
+		policyRetry.Base = time.Duration((*source).Base)
+		policyRetry.Max = time.Duration((*source).Max)
 	}
-	return admissionRetryPolicy
+	return policyRetry
 }
 func pStoragev1TakePartToAdmissionTakePart(source *v1.TakePart) admission.TakePart {
 	var admissionTakePart admission.TakePart
@@ -2009,42 +1895,42 @@ func pStoragev1TakePartToAdmissionTakePart(source *v1.TakePart) admission.TakePa
 	}
 	return admissionTakePart
 }
-func pStoragev1TenantPolicyToAdmissionTenantPolicy(source *v1.TenantPolicy) admission.TenantPolicy {
-	var admissionTenantPolicy admission.TenantPolicy
+func pStoragev1TenantPolicyToPolicyTenant(source *v1.TenantPolicy) admission.TenantPolicy {
+	var policyTenant admission.TenantPolicy
 	if source != nil {
-		admissionTenantPolicy.ID = (*source).Id
-		admissionTenantPolicy.Weight = (*source).Weight
-		admissionTenantPolicy.PreferredActive = (*source).PreferredActive
-		admissionTenantPolicy.MaxActive = (*source).MaxActive
-		admissionTenantPolicy.Lane = (*source).Lane
-		admissionTenantPolicy.LaneMaxActive = (*source).LaneMaxActive
+		policyTenant.ID = (*source).Id
+		policyTenant.Weight = (*source).Weight
+		policyTenant.PreferredActive = (*source).PreferredActive
+		policyTenant.MaxActive = (*source).MaxActive
+		policyTenant.Lane = (*source).Lane
+		policyTenant.LaneMaxActive = (*source).LaneMaxActive
 		if (*source).Buckets != nil {
-			admissionTenantPolicy.Buckets = make(map[string]admission.BucketOverride, len((*source).Buckets))
+			policyTenant.Buckets = make(map[string]admission.BucketOverride, len((*source).Buckets))
 			for key, value := range (*source).Buckets {
-				admissionTenantPolicy.Buckets[key] = pStoragev1BucketOverrideToAdmissionBucketOverride(value)
+				policyTenant.Buckets[key] = pStoragev1BucketOverrideToPolicyBucketOverride(value)
 			}
 		}
 	}
-	return admissionTenantPolicy
+	return policyTenant
 }
 func pStoragev1TenantPutToAdmissionTenantPut(source *v1.TenantPut) admission.TenantPut {
 	var admissionTenantPut admission.TenantPut
 	if source != nil {
-		admissionTenantPut.Tenant = pStoragev1TenantPolicyToAdmissionTenantPolicy((*source).Tenant)
+		admissionTenantPut.Tenant = pStoragev1TenantPolicyToPolicyTenant((*source).Tenant)
 		admissionTenantPut.Remove = (*source).Remove
 	}
 	return admissionTenantPut
 }
-func pStoragev1TokenShareToAdmissionTokenShare(source *v1.TokenShare) admission.TokenShare {
-	var admissionTokenShare admission.TokenShare
+func pStoragev1TokenShareToPolicyTokenShare(source *v1.TokenShare) admission.TokenShare {
+	var policyTokenShare admission.TokenShare
 	if source != nil {
-		admissionTokenShare.Max = (*source).Max
-		admissionTokenShare.TTL = time.Duration((*source).Ttl)
-		admissionTokenShare.IdleReturn = time.Duration((*source).IdleReturn)
-		admissionTokenShare.OnLoss = admission.OnLoss(narrowUint8((*source).OnLoss))
-		admissionTokenShare.Safe = (*source).Safe
+		policyTokenShare.Max = (*source).Max
+		policyTokenShare.TTL = time.Duration((*source).Ttl)
+		policyTokenShare.IdleReturn = time.Duration((*source).IdleReturn)
+		policyTokenShare.OnLoss = admission.OnLoss(narrowUint8((*source).OnLoss))
+		policyTokenShare.Safe = (*source).Safe
 	}
-	return admissionTokenShare
+	return policyTokenShare
 }
 func pStoragev1TokenToAdmissionToken(source *v1.Token) admission.Token {
 	var admissionToken admission.Token
@@ -2064,17 +1950,132 @@ func pStoragev1WaiterKeyToAdmissionWaiterKey(source *v1.WaiterKey) admission.Wai
 	}
 	return admissionWaiterKey
 }
-func pStoragev1YieldPolicyToPAdmissionYieldPolicy(source *v1.YieldPolicy) *admission.YieldPolicy {
-	var pAdmissionYieldPolicy *admission.YieldPolicy
+func pStoragev1YieldPolicyToPPolicyYield(source *v1.YieldPolicy) *admission.YieldPolicy {
+	var pPolicyYield *admission.YieldPolicy
 	if source != nil {
-		var admissionYieldPolicy admission.YieldPolicy
-		admissionYieldPolicy.Above = (*source).Above
-		admissionYieldPolicy.Resume = (*source).Resume
-		admissionYieldPolicy.AboveAge = time.Duration((*source).AboveAge)
-		admissionYieldPolicy.ResumeAge = time.Duration((*source).ResumeAge)
-		pAdmissionYieldPolicy = &admissionYieldPolicy
+		var policyYield admission.YieldPolicy
+		policyYield.Above = (*source).Above
+		policyYield.Resume = (*source).Resume
+		policyYield.AboveAge = time.Duration((*source).AboveAge)
+		policyYield.ResumeAge = time.Duration((*source).ResumeAge)
+		pPolicyYield = &policyYield
 	}
-	return pAdmissionYieldPolicy
+	return pPolicyYield
+}
+func packedAmountsToString(source admission.Amounts) string {
+	return string(source)
+}
+func policyBucketOverrideToPStoragev1BucketOverride(source admission.BucketOverride) *v1.BucketOverride {
+	var storagev1BucketOverride v1.BucketOverride
+	storagev1BucketOverride.Capacity = source.Capacity
+	storagev1BucketOverride.Refill = source.Refill
+	storagev1BucketOverride.Period = timeDurationToInt64(source.Period)
+	storagev1BucketOverride.Blocked = source.Blocked
+	return &storagev1BucketOverride
+}
+func policyBucketToPStoragev1BucketPolicy(source admission.BucketPolicy) *v1.BucketPolicy {
+	var storagev1BucketPolicy v1.BucketPolicy
+	storagev1BucketPolicy.Name = source.Name
+	storagev1BucketPolicy.Scope = widenUint8(uint8(source.Scope))
+	storagev1BucketPolicy.Capacity = source.Capacity
+	storagev1BucketPolicy.Refill = source.Refill
+	storagev1BucketPolicy.Period = timeDurationToInt64(source.Period)
+	storagev1BucketPolicy.PerPermit = source.PerPermit
+	storagev1BucketPolicy.Blocked = source.Blocked
+	storagev1BucketPolicy.OneShot = source.OneShot
+	storagev1BucketPolicy.Share = tokenShareOrNil(source.Share)
+	storagev1BucketPolicy.Meter = source.Meter
+	storagev1BucketPolicy.Categories = string(source.Categories)
+	storagev1BucketPolicy.Key = source.Key
+	storagev1BucketPolicy.Calendar = calendarOrNil(source.Calendar)
+	return &storagev1BucketPolicy
+}
+func policyEnvoyEntryToPStoragev1EnvoyEntry(source admission.EnvoyEntry) *v1.EnvoyEntry {
+	var storagev1EnvoyEntry v1.EnvoyEntry
+	storagev1EnvoyEntry.Key = source.Key
+	storagev1EnvoyEntry.Value = source.Value
+	storagev1EnvoyEntry.Shared = source.Shared
+	return &storagev1EnvoyEntry
+}
+func policyEnvoyRuleToPStoragev1EnvoyRule(source admission.EnvoyRule) *v1.EnvoyRule {
+	var storagev1EnvoyRule v1.EnvoyRule
+	storagev1EnvoyRule.Name = source.Name
+	storagev1EnvoyRule.Match = source.Match
+	storagev1EnvoyRule.Tenant = source.Tenant
+	storagev1EnvoyRule.Category = source.Category
+	storagev1EnvoyRule.Buckets = source.Buckets
+	storagev1EnvoyRule.Unlimited = source.Unlimited
+	storagev1EnvoyRule.Shadow = source.Shadow
+	if source.Entries != nil {
+		storagev1EnvoyRule.Entries = make([]*v1.EnvoyEntry, len(source.Entries))
+		for i := 0; i < len(source.Entries); i++ {
+			storagev1EnvoyRule.Entries[i] = policyEnvoyEntryToPStoragev1EnvoyEntry(source.Entries[i])
+		}
+	}
+	storagev1EnvoyRule.Overdraw = source.Overdraw
+	storagev1EnvoyRule.Replaces = source.Replaces
+	storagev1EnvoyRule.DenyWhenFull = source.DenyWhenFull
+	return &storagev1EnvoyRule
+}
+func policyLaneToPStoragev1LanePolicy(source admission.LanePolicy) *v1.LanePolicy {
+	var storagev1LanePolicy v1.LanePolicy
+	storagev1LanePolicy.Name = source.Name
+	storagev1LanePolicy.LeaveSlots = source.LeaveSlots
+	storagev1LanePolicy.LeaveTokens = source.LeaveTokens
+	storagev1LanePolicy.TenantCycleLimit = source.TenantCycleLimit
+	storagev1LanePolicy.Yield = pPolicyYieldToPStoragev1YieldPolicy(source.Yield)
+	storagev1LanePolicy.Batch = batchOrNil(source.Batch)
+	return &storagev1LanePolicy
+}
+func policyLimitsToPStoragev1LimitsPolicy(source admission.LimitsPolicy) *v1.LimitsPolicy {
+	var storagev1LimitsPolicy v1.LimitsPolicy
+	storagev1LimitsPolicy.Entries = source.Entries
+	storagev1LimitsPolicy.EntriesPerTenant = source.EntriesPerTenant
+	storagev1LimitsPolicy.Tenants = source.Tenants
+	storagev1LimitsPolicy.RequestIds = source.RequestIDs
+	storagev1LimitsPolicy.EndedPermits = source.EndedPermits
+	storagev1LimitsPolicy.Waiting = source.Waiting
+	storagev1LimitsPolicy.WaitingPerTenant = source.WaitingPerTenant
+	storagev1LimitsPolicy.DedupeKeys = source.DedupeKeys
+	storagev1LimitsPolicy.PausedGroups = source.PausedGroups
+	storagev1LimitsPolicy.Shares = source.Shares
+	storagev1LimitsPolicy.NewTenantsPerSecond = source.NewTenantsPerSecond
+	storagev1LimitsPolicy.TenantRows = source.TenantRows
+	storagev1LimitsPolicy.Keys = source.Keys
+	return &storagev1LimitsPolicy
+}
+func policyPolicyToPStoragev1Policy(source admission.Policy) *v1.Policy {
+	var storagev1Policy v1.Policy
+	if source.Pools != nil {
+		storagev1Policy.Pools = make([]*v1.PoolPolicy, len(source.Pools))
+		for i := 0; i < len(source.Pools); i++ {
+			storagev1Policy.Pools[i] = PoolPolicyToStorage(source.Pools[i])
+		}
+	}
+	return &storagev1Policy
+}
+func policyRetryToPStoragev1RetryPolicy(source admission.RetryPolicy) *v1.RetryPolicy {
+	var storagev1RetryPolicy v1.RetryPolicy
+	storagev1RetryPolicy.MaxAttempts = source.MaxAttempts
+	storagev1RetryPolicy.Base = timeDurationToInt64(source.Base)
+	storagev1RetryPolicy.Max = timeDurationToInt64(source.Max)
+	return &storagev1RetryPolicy
+}
+func policyTenantToPStoragev1TenantPolicy(source admission.TenantPolicy) *v1.TenantPolicy {
+	var storagev1TenantPolicy v1.TenantPolicy
+	storagev1TenantPolicy.Id = source.ID
+	storagev1TenantPolicy.Weight = source.Weight
+	storagev1TenantPolicy.PreferredActive = source.PreferredActive
+	storagev1TenantPolicy.MaxActive = source.MaxActive
+	storagev1TenantPolicy.Lane = source.Lane
+	if source.Buckets != nil {
+		storagev1TenantPolicy.Buckets = make(map[string]*v1.BucketOverride, len(source.Buckets))
+		for key, value := range source.Buckets {
+			storagev1TenantPolicy.Buckets[key] = policyBucketOverrideToPStoragev1BucketOverride(value)
+		}
+	}
+	storagev1TenantPolicy.LaneMaxActive = source.LaneMaxActive
+	return &storagev1TenantPolicy
 }
 func timeDurationToInt64(source time.Duration) int64 {
 	return int64(source)
