@@ -11,9 +11,8 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// BenchmarkDigest measures what it costs to note the results of an entry of 64 Acquires,
-// half of them granted.
-func BenchmarkDigest(b *testing.B) {
+// acquireResults returns the results of an entry of 64 Acquires, half of them granted.
+func acquireResults() []admission.Result {
 	var results []admission.Result
 	for i := range 32 {
 		tenant := fmt.Sprintf("tenant-%d", i)
@@ -22,6 +21,26 @@ func BenchmarkDigest(b *testing.B) {
 			State: admission.PermitLive,
 		}}}, &admission.AcquireResult{Decision: admission.Decision{Shed: &admission.Shed{Reason: admission.PoolCap}}})
 	}
+	return results
+}
+
+func TestDigestDoesNotAllocate(t *testing.T) {
+	results := acquireResults()
+	var (
+		d     Digests
+		index uint64
+	)
+	got := testing.AllocsPerRun(100, func() {
+		index++
+		d.Reset(d.After(index, results, nil))
+	})
+	if got != 0 {
+		t.Errorf("%v allocations per entry, want none", got)
+	}
+}
+
+func BenchmarkDigest(b *testing.B) {
+	results := acquireResults()
 	var d Digests
 	b.ReportAllocs()
 	for i := range b.N {
@@ -120,7 +139,7 @@ func BenchmarkRow(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			var entries []admission.EntryRow
+			var entries []admission.DueEntryRow
 			b.ReportAllocs()
 			for b.Loop() {
 				entries = entries[:0]
