@@ -77,6 +77,9 @@ func TestScripts(t *testing.T) {
 
 // admitd is the path of the real binary, built once.
 var admitd = sync.OnceValues(func() (string, error) {
+	if dir := os.Getenv("ADMIT_BIN_DIR"); dir != "" {
+		return filepath.Join(dir, "admitd"), nil
+	}
 	path := filepath.Join(binaries, "admitd")
 	out, err := exec.Command("go", "build", "-o", path, "github.com/admitd/admit/cmd/admitd").CombinedOutput()
 	if err != nil {
