@@ -4,7 +4,7 @@ package admission
 // change to a decision is gated on it, so a log always replays to the same results.
 type FeatureLevel uint32
 
-// The feature levels. docs/upgrade.md lists what each one changes.
+// The feature levels. docs/operate/upgrade.md lists what each one changes.
 const (
 	Level1 FeatureLevel = 1
 	Level2 FeatureLevel = 2
@@ -14,7 +14,7 @@ const (
 func LatestLevel() FeatureLevel { return Level2 }
 
 // A rule is a change of behaviour that a feature level introduces. Code checks it by name, with
-// FeatureLevel.has. The earlier behaviour, if there was any, is in legacy_level1.go. docs/upgrade.md
+// FeatureLevel.has. The earlier behaviour, if there was any, is in legacy_level1.go. docs/operate/upgrade.md
 // describes each rule for operators.
 type rule uint8
 

@@ -12,5 +12,5 @@ func (f *fsm) annotatePanic(index uint64) {
 }
 
 func discardHint(index uint64) string {
-	return fmt.Sprintf("`admitd recover --before-index %d` discards this entry and all later ones (see docs/recovery.md)", index)
+	return fmt.Sprintf("`admitd recover --before-index %d` discards this entry and all later ones (see docs/operate/recovery.md)", index)
 }

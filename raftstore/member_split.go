@@ -44,7 +44,7 @@ func (m *membership) reportSplit(other peer.Hello) {
 	if due {
 		m.s.log.Error("a peer belongs to another cluster, and both clusters may grant permits; keep one (after a restore or recovery, "+
 			"one restored or recovered node) and restart the other nodes with empty data directories, or correct join if the "+
-			"clusters are meant to be separate (see docs/recovery.md)",
+			"clusters are meant to be separate (see docs/operate/recovery.md)",
 			"cluster_id", id.ClusterID, "peer_cluster_id", other.ClusterID, "peer", other.NodeID, "peer_addr", other.PeerAddr)
 	}
 }

@@ -34,7 +34,7 @@ func (d *lostLogDetector) AppendEntries(id raft.ServerID, addr raft.ServerAddres
 		d.acked[id] = req.PrevLogEntry + uint64(len(req.Entries))
 	case resp.LastLog < d.acked[id]:
 		d.s.log.Warn("a member lost log entries that it had acknowledged; never restore one node from an old copy, "+
-			"which can lose writes and repeat fences (see docs/recovery.md)",
+			"which can lose writes and repeat fences (see docs/operate/recovery.md)",
 			"member", id, "acknowledged_index", d.acked[id], "last_index", resp.LastLog)
 		delete(d.acked, id)
 	}

@@ -1,5 +1,5 @@
 // Package admitd is admit as its users run it: real admitd processes with a log on
-// disk, three of them with certificates between them as docs/operations.md has it,
+// disk, three of them with certificates between them as docs/start/local-cluster.md has it,
 // or one alone.
 package admitd
 

@@ -23,7 +23,7 @@ const timeout = 3 * time.Minute
 // version is one build of the programs.
 type version struct{ name, admitd, admitctl string }
 
-// TestRollingUpgrade upgrades, rolls back and upgrades again as docs/upgrade.md
+// TestRollingUpgrade upgrades, rolls back and upgrades again as docs/operate/upgrade.md
 // describes, while workers send through nginx. If the release is below the latest
 // feature level, it then raises the level.
 func TestRollingUpgrade(t *testing.T) {
