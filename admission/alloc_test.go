@@ -25,6 +25,15 @@ func TestAllocationsPerDecision(t *testing.T) {
 		step   func(*bench) func()
 	}{
 		{"grant", marketing, 4, func(s *bench) func() { return applying(s, time.Microsecond, acquire()) }},
+		{"grants to many tenants", marketing, 4, func(s *bench) func() {
+			op, names := acquire(), s.crowd(100)
+			apply := applying(s, time.Microsecond, op)
+			return func() {
+				op.Nonce++
+				op.Tenant = names[op.Nonce%uint64(len(names))]
+				apply()
+			}
+		}},
 		{"grant and expiry", marketing, 5, func(s *bench) func() { return applying(s, time.Second, acquire()) }},
 		{"grant with a key", keyed, 9, func(s *bench) func() {
 			op := acquire()

@@ -231,22 +231,6 @@ func BenchmarkLongestWait(b *testing.B) {
 	}
 }
 
-// An uncontended Acquire allocates only its result, its permit and an occasional tree node.
-func TestAcquireAllocatesLittle(t *testing.T) {
-	s := newBench(marketing)
-	names := s.crowd(100)
-	req := &Acquire{Pool: "p", Category: "otp", Cost: 1}
-	ops, i := []Op{req}, 0
-	got := testing.AllocsPerRun(2000, func() {
-		i++
-		req.Tenant, req.Nonce = names[i%len(names)], uint64(i)
-		s.apply(time.Microsecond, ops...)
-	})
-	if got > 4 {
-		t.Errorf("an Acquire makes %v allocations, want at most 4", got)
-	}
-}
-
 // BenchmarkLongestGrant measures the slowest log entry while 10,000 waiters are granted at the end
 // of a provider's pause.
 func BenchmarkLongestGrant(b *testing.B) {

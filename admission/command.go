@@ -31,7 +31,7 @@ type TermStart struct {
 	Gap time.Duration
 }
 
-// AnyRevision, as ApplyPolicy.ExpectedRevision, accepts any current revision.
+// AnyRevision is the ApplyPolicy.ExpectedRevision that accepts any current revision.
 const AnyRevision = -1
 
 // ApplyPolicy replaces the policy. Its result is a *PolicyResult.

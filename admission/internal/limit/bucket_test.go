@@ -164,6 +164,28 @@ func TestAPausedBucketDoesNotAccumulate(t *testing.T) {
 	want(t, "accumulates afterwards", f.bucket().Accumulates(), true)
 }
 
+func TestLentTokensRefillOnlyAfterTheLoanEnds(t *testing.T) {
+	f := newFixture(policy.Bucket{Name: "b", Scope: policy.ScopePool, Capacity: 10, Refill: 1, Period: time.Second})
+	f.bucket().Take(6)
+	f.bucket().Lend(4)
+	f.wait(60)
+	want(t, "available during the loan", f.bucket().Available(), 6)
+	want(t, "has 7 at", f.bucket().ReadyAt(7, 0), logtime.Never)
+	want(t, "7 await the loan", f.bucket().AwaitsLoan(7, 0), true)
+	f.bucket().EndLoan(4)
+	want(t, "is full at", f.bucket().ReadyAt(10, 0), 64*second)
+}
+
+func TestAnObservedLevelOnlyLowersTheBucket(t *testing.T) {
+	eachBucket(t, func(t *testing.T, _ string, b policy.Bucket) {
+		f := newFixture(b)
+		f.bucket().Take(2)
+		want(t, "lowered by a higher level", f.bucket().Observe(9), false)
+		want(t, "lowered by a lower level", f.bucket().Observe(3), true)
+		want(t, "available", f.bucket().Available(), 3)
+	})
+}
+
 func TestFullKeysAreSwept(t *testing.T) {
 	f := newFixture(policy.Bucket{Name: "b", Scope: policy.ScopeKey, Key: "user", Capacity: 10, Refill: 1, Period: time.Second})
 	f.bucket().Take(2)

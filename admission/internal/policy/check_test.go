@@ -220,11 +220,3 @@ func TestEveryViolationIsTold(t *testing.T) {
 		t.Errorf("reported %v, want %v", fields, wanted)
 	}
 }
-
-// want fails unless got equals wanted.
-func want[T comparable](t *testing.T, what string, got, wanted T) {
-	t.Helper()
-	if got != wanted {
-		t.Errorf("%s: %v, want %v", what, got, wanted)
-	}
-}
