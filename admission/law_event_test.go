@@ -5,31 +5,11 @@ import (
 	"math"
 	"slices"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/admitd/admit/admission/internal/limit"
 )
-
-func drawEvents(t *rapid.T) EventsPolicy {
-	if odds(t, "no events", 3) {
-		return EventsPolicy{}
-	}
-	return EventsPolicy{Enabled: true, MaxCount: one[int64](t, "max_count", 0, 0, 0, 20), MaxAge: one(t, "max_age", 0, time.Minute)}
-}
-
-func (h *history) drawEventOp(t *rapid.T) Op {
-	pool, tenant := h.drawPoolName(t), one(t, "tenant", "", "a")
-	switch name := one(t, "name", keyNames[:3]...); number(t, "event op", 0, 3) {
-	case 0:
-		return &CommitOffset{Pool: pool, Consumer: Consumer{Tenant: tenant, Name: name, Offset: uint64(number(t, "offset", 0, 6))}}
-	case 1:
-		return &DeleteConsumer{Pool: pool, Tenant: tenant, Name: name}
-	default:
-		return &Publish{Pool: pool, Events: []EventSpec{{ID: name, Type: one(t, "type", "x", "x", "y"), Tenant: tenant}}}
-	}
-}
 
 // streams is the law that a watcher who has read every event knows what is paused, which
 // lanes yield and which entries have died, and that offsets have no gaps [I17].

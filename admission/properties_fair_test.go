@@ -133,7 +133,7 @@ func serveByWeight(t *testing.T, r *rapid.T, preferred int64, kind classKind) {
 			for range number(r, "entries", 1, 60) {
 				keys++
 				spec := in(0, tenant, fmt.Sprint(keys))
-				spec.Route = routeNames[keys%2]
+				spec.Route = []string{"", "r"}[keys%2]
 				specs = append(specs, spec)
 			}
 			s.plan(specs...)

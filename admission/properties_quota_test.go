@@ -140,7 +140,7 @@ func (r *quotaRun) apply(e Entry) []Result {
 	for _, c := range r.MissingBoundaries(e.W, e.Ops) {
 		e.Boundaries = append(e.Boundaries, Boundary{Calendar: c, End: (e.W/windowLength(c) + 1) * windowLength(c)})
 	}
-	r.Logf("%v", step{e})
+	r.Logf("%v", lazyEntry(e))
 	revision := r.revision
 	results := r.Apply(e)
 	for _, result := range results {
@@ -168,8 +168,10 @@ func (r *quotaRun) apply(e Entry) []Result {
 	return results
 }
 
-// String prints the entry only if a failure needs it.
-func (s step) String() string { return describe(s.Entry) }
+// lazyEntry formats a log entry only if a failure prints it.
+type lazyEntry Entry
+
+func (e lazyEntry) String() string { return describe(Entry(e)) }
 
 // noteChange notes what an entry does before it grants.
 func (r *quotaRun) noteChange(op Op, result Result) {

@@ -251,8 +251,8 @@ func TestRetryAfterComesTrue(t *testing.T) {
 // a permit expired till then, which is an event of its own.
 func TestPollDelayIsNeverLate(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
-		poll := &NextDue{Pool: h.drawPoolName(t), MaxItems: 1}
-		h.drawScope(t, poll)
+		poll := h.draw(t, "NextDue").(*NextDue)
+		poll.MaxItems, poll.RequestID = 1, ""
 		wait, ok := h.PollDelay(h.t, h.w, poll)
 		if !ok {
 			wait = time.Hour
@@ -293,13 +293,14 @@ func TestNothingIsStranded(t *testing.T) {
 			for _, tenant := range tenantNames {
 				ops = append(ops, Pause{Pool: p.Name, Kind: TargetTenant, Name: tenant, Resume: true},
 					&PutTenants{Pool: p.Name, Rows: []TenantPut{{Tenant: TenantPolicy{ID: tenant}, Remove: true}}})
-				for _, group := range groupNames[2:] {
+				for _, group := range groupNames {
 					ops = append(ops, Pause{Pool: p.Name, Kind: TargetGroup, Tenant: tenant, Name: group, Resume: true})
 				}
 			}
 			ops = append(ops, &NextDue{Pool: p.Name, MaxItems: 1000})
 		}
-		e := h.later(time.Hour, append([]Op{ApplyPolicy{Policy: open, ExpectedRevision: AnyRevision}}, ops...)...)
+		// An hour after the longest TTL, the retry delays of expired claims are over too.
+		e := h.later(2*time.Hour, append([]Op{ApplyPolicy{Policy: open, ExpectedRevision: AnyRevision}}, ops...)...)
 		e.W = h.highest.Add(100 * time.Hour)
 		s.Apply(e)
 		check(t, s)

@@ -9,18 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
-
-// describe prints an entry with its operations.
-func describe(e Entry) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "entry %d at %v, wall %v", e.Index, time.Duration(e.T), time.Duration(e.W))
-	for _, op := range e.Ops {
-		fmt.Fprintf(&b, "\n\t%T %+v", op, op)
-	}
-	return b.String()
-}
 
 // Tally counts what random histories were made of, so that one can see what they
 // tried. The nightly adds up the tallies of a run and wants each operation ("op")

@@ -12,11 +12,15 @@ import (
 type scripted struct {
 	*agreement
 	t *testing.T
+	// The last log entry.
+	index uint64
+	at    admission.Instant
+	wall  admission.Wall
 }
 
 func script(t *testing.T, pool admission.PoolPolicy) *scripted {
 	a := &agreement{t: t, core: admission.New(), n: &naive{}, seen: tally{}}
-	s := &scripted{a, t}
+	s := &scripted{agreement: a, t: t}
 	s.apply(pool)
 	return s
 }

@@ -1,6 +1,9 @@
 package reference
 
-import "github.com/admitd/admit/admission"
+import (
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/admission/internal/history"
+)
 
 // lists compares what both list of a pool: now of one tenant, now of all.
 func (a *agreement) lists(w admission.Wall, p *naivePool) {
@@ -8,7 +11,7 @@ func (a *agreement) lists(w admission.Wall, p *naivePool) {
 	name, turn := p.policy.Name, int(a.n.index)
 	f := admission.ListFilter{Pool: name}
 	if turn%2 == 0 {
-		f.Tenant = tenantNames[turn/2%len(tenantNames)]
+		f.Tenant = history.Tenants[turn/2%len(history.Tenants)]
 	}
 	if turn%3 == 0 {
 		f.DueBefore = w
@@ -17,7 +20,7 @@ func (a *agreement) lists(w admission.Wall, p *naivePool) {
 		f.Lane = p.lanes[0].name
 	}
 	a.same("entries of "+name, p.listEntries(f), a.pages(f))
-	for _, tenant := range tenantNames {
+	for _, tenant := range history.Tenants {
 		dead := admission.DeadFilter{Tenant: tenant, Lane: f.Lane}
 		a.same("the dead of "+name, p.listDead(dead), a.deadPages(name, dead))
 	}

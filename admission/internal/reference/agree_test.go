@@ -12,20 +12,28 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/admission/internal/history"
 )
 
-// TestAgree applies random entries under random policies to State and to naive:
+// modelled are the features that the reference model covers; doc.go lists its gaps.
+const modelled = history.All &^ (history.Events | history.InvalidPolicies | history.LargePools | history.LingerRewind)
+
+// TestAgree applies random log entries under random policies to State and to naive:
 // every result and every view must be the same.
 func TestAgree(t *testing.T) {
 	seen := tally{}
-	rapid.Check(t, func(rt *rapid.T) {
-		run := newAgreement(rt, seen)
-		rt.Repeat(map[string]func(*rapid.T){"entry": func(rt *rapid.T) {
-			run.rt = rt
-			if run.chance(20, "restore") {
-				run.restore()
+	rapid.Check(t, func(t *rapid.T) {
+		g := history.New(t, modelled)
+		a := &agreement{t: t, core: admission.New(), n: &naive{}, seen: seen, windows: g.Uses(history.Windows)}
+		step := func(e admission.Entry, ahead time.Duration) { g.Observe(a.core, e, a.step(e, ahead)) }
+		step(g.First(g.Policy(t)), 0)
+		t.Repeat(map[string]func(*rapid.T){"entry": func(t *rapid.T) {
+			if rapid.IntRange(0, 19).Draw(t, "restore") == 19 {
+				a.restore()
 			}
-			run.step(run.entry(), run.span())
+			most := rapid.SampledFrom([]int{2, 1, 3, 8}).Draw(t, "most ops") // only a single operation is foretold
+			unit := rapid.SampledFrom([]time.Duration{0, time.Millisecond, 100 * time.Millisecond, 1, time.Second, 10 * time.Second})
+			step(g.Next(t, a.core, most), unit.Draw(t, "ahead")*time.Duration(rapid.IntRange(1, 12).Draw(t, "times")))
 		}})
 	})
 	seen.Report(t)
@@ -39,7 +47,8 @@ type agreement struct {
 	seen tally
 	// cursors are those of the core, with what they are to naive.
 	cursors map[admission.DeadCursor]admission.DeadCursor
-	generator
+	// windows is set if buckets may have calendars.
+	windows bool
 }
 
 // failer is what a run needs of a test.
@@ -68,9 +77,14 @@ func (a *agreement) step(e admission.Entry, ahead time.Duration) []admission.Res
 	foretold(got)
 	a.views(e, got, ahead)
 	a.state()
-	a.note(e, got, a.n)
-	a.noteGraves(a.n.pools)
 	return got
+}
+
+// asLogged returns the log entry with only the boundaries that the engine asks for.
+func (a *agreement) asLogged(e admission.Entry) admission.Entry {
+	missing := a.core.MissingBoundaries(e.W, e.Ops)
+	e.Boundaries = deleteIf(e.Boundaries, func(b admission.Boundary) bool { return !slices.Contains(missing, b.Calendar) })
+	return e
 }
 
 // ended compares the waits that the entry ended.
@@ -120,7 +134,7 @@ func knownThen(e admission.Entry, end admission.WaitEnd) admission.WaitEnd {
 // nor what may be forgotten by then, nor whom tokens that come let claim his share.
 func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	deadline, ok := a.core.Deadline()
-	stepped := e.W.Sub(a.n.w) != max(e.T, a.n.t).Sub(a.n.t) && slices.Contains(a.quotas, "windows") // it knows no wall to come
+	stepped := e.W.Sub(a.n.w) != max(e.T, a.n.t).Sub(a.n.t) && a.windows // it knows no wall to come
 	if len(e.Ops) != 1 || ok && deadline <= e.T || stepped {
 		return func([]admission.Result) {}
 	}
@@ -285,7 +299,7 @@ func (a *agreement) pool(at admission.Instant, w admission.Wall, p *naivePool) {
 	a.same("limits of "+name, a.n.limitUse(p, at), a.core.Limits(at, name))
 	a.same("next due in "+name, a.n.nextDueIn(name, w), a.core.NextDueIn(name, w))
 	a.lists(w, p)
-	for _, tenant := range tenantNames {
+	for _, tenant := range history.Tenants {
 		got := a.core.Shedding(at, w, admission.SheddingQuery{Pool: name, Tenant: tenant, HeldRows: 1})
 		slices.SortFunc(got.Held, byTenant)
 		want := a.n.shedding(at, w, name, tenant, nil)
@@ -302,7 +316,7 @@ func (a *agreement) ahead(at admission.Instant, w admission.Wall) {
 	for _, p := range a.n.pools {
 		name := p.policy.Name
 		a.same("buckets of "+name, a.n.health(at, w, p).Buckets, a.core.Health(at, w, name)[0].Buckets)
-		for _, tenant := range tenantNames {
+		for _, tenant := range history.Tenants {
 			a.same("tenant "+tenant, a.n.tenantHealth(at, p, tenant), a.core.Tenant(at, name, tenant))
 			want, wantErr := a.n.tenantStatus(at, p, tenant)
 			got, gotErr := a.core.TenantStatus(at, name, tenant)

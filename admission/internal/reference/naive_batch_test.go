@@ -20,13 +20,6 @@ func (p *naivePool) lingers(d *naiveDemand, w admission.Wall) bool {
 	return terms.Linger > 0 && len(ripe) > 0 && int64(len(ripe)) < terms.Size && ripe[0].first.Add(terms.Linger) > w
 }
 
-// mayLinger says whether there are lanes whose entries wait for a whole batch.
-func (n *naive) mayLinger() bool {
-	return slices.ContainsFunc(n.pools, func(p *naivePool) bool {
-		return slices.ContainsFunc(p.policy.Lanes, func(l admission.LanePolicy) bool { return l.Batch.Linger > 0 })
-	})
-}
-
 // nextLinger is when the next entries have waited long enough for more of them.
 func (p *naivePool) nextLinger(w admission.Wall) (end admission.Wall, ok bool) {
 	for _, t := range p.tenants {

@@ -80,7 +80,9 @@ func (p *naivePool) behind(limits, before []naiveLimit, d *naiveDemand, want nai
 		same := func(l naiveLimit) bool { return l.bucket && l.Name == r.Name && l.Scope == r.Scope }
 		if i := slices.IndexFunc(limits, same); i >= 0 {
 			limits[i].RetryAfter = admission.Absent
-			limits[i].reason = min(limits[i].reason, r.reason)
+			if r.reason != admission.NeverGrantable { // that is about the other's cost
+				limits[i].reason = min(limits[i].reason, r.reason)
+			}
 			continue
 		}
 		i := p.bucketNamed(r.Name)

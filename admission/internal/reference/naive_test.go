@@ -141,7 +141,8 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 	results := make([]admission.Result, len(e.Ops))
 	for _, op := range e.Ops {
 		if start, ok := op.(admission.TermStart); ok {
-			n.t, n.offset = n.t.Add(start.Gap), n.offset+start.Gap
+			gap := max(start.Gap, 0) // time never goes back
+			n.t, n.offset = n.t.Add(gap), n.offset+gap
 		}
 	}
 	n.boundaries = e.Boundaries

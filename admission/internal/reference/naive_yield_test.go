@@ -98,7 +98,11 @@ func (n *naive) yields(p *naivePool, asks []*naiveAsk, at admission.Instant, w a
 		}
 		byDepth, byAge := terms.Above != admission.Absent, terms.AboveAge > 0
 		above := byDepth && depth > terms.Above || byAge && oldest > terms.AboveAge
-		low := (!byDepth || depth <= terms.Resume) && (!byAge || oldest <= terms.ResumeAge)
+		resume := terms.Resume
+		if resume == admission.Absent {
+			resume = terms.Above / 2
+		}
+		low := (!byDepth || depth <= resume) && (!byAge || oldest <= orElse(terms.ResumeAge, terms.AboveAge/2))
 		all[rank] = above || l.yielding && !low
 	}
 	return all

@@ -40,7 +40,9 @@ const (
 // test: give it a row, or better, put its code where it belongs.
 var layers = []layer{
 	{pkg: "./admission/internal/reference", why: "the reference model is tested against the engine only",
-		tests: []string{"./admission", "./internal/logline"}},
+		tests: []string{"./admission", "./admission/internal/history", "./internal/logline"}},
+	{pkg: "./admission/internal/history", why: "generated histories use only the engine's exported API",
+		may: []string{"./admission"}},
 	{pkg: "./admission/...", why: coreWhy, never: []ban{
 		{pkg: "./proto/...", why: "API, storage and core evolve apart; whoever stands between converts", deep: true},
 		{pkg: "google.golang.org/...", why: coreWhy, deep: true},
@@ -166,6 +168,7 @@ var everywhere = []ban{
 		why: "internal/node/tracing alone sends spans"},
 	{pkg: "go.opentelemetry.io/otel", why: "it is what is global of OpenTelemetry; a provider is passed on like a logger"},
 	{pkg: "./internal/dev/...", except: "./internal/dev/...", tests: true, why: "development tools must not ship"},
+	{pkg: "./admission/internal/history", tests: true, why: "the history generator is test support and must not ship"},
 	{pkg: "github.com/jackc/...", except: "./internal/outbox", tests: true, why: "only the outbox relay talks to PostgreSQL"},
 	{pkg: "./internal/outbox", except: "./cmd/admitctl/...", why: "only admitctl may depend on pgx"},
 	{pkg: "./cmd/...", except: "./cmd/...", why: "main packages are the top"},

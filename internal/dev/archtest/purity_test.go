@@ -21,6 +21,9 @@ func TestCoreIsPure(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range listed {
+		if p.ImportPath == modulePath+"/admission/internal/history" {
+			continue // it draws random test input with rapid; layers.go lets only tests import it
+		}
 		t.Run(strings.TrimPrefix(p.ImportPath, modulePath+"/"), func(t *testing.T) {
 			if len(p.IgnoredGoFiles) > 0 {
 				t.Errorf("%q are for some machines only: every replica must run the same core", p.IgnoredGoFiles)

@@ -1,0 +1,109 @@
+package history
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+func (g *Generator) schedule() *admission.Schedule {
+	op := &admission.Schedule{Pool: g.pool()}
+	op.Entries = list(g, "entries", 1, pick(g, "most entries", 3, 6), func() admission.EntrySpec { return g.entrySpec(op.Pool) })
+	if g.oneIn(3, "of one tenant") { // so that batches fill
+		for i := range op.Entries {
+			op.Entries[i].Tenant, op.Entries[i].Category = op.Entries[0].Tenant, op.Entries[0].Category
+		}
+	}
+	if g.Uses(ScheduleOptions) && g.s.FeatureLevel() >= admission.Level2 && !g.oneIn(3, "no options") {
+		return g.withOptions(op)
+	}
+	return op
+}
+
+// withOptions adds a request ID, dedupe and rerun to a Schedule, or returns an earlier one as a
+// retry. It favours claimed keys, where the options matter.
+func (g *Generator) withOptions(op *admission.Schedule) *admission.Schedule {
+	earlier := where(g.sent, func(op admission.Op) bool { _, ok := op.(*admission.Schedule); return ok })
+	if len(earlier) > 0 && g.oneIn(4, "retry") {
+		return pick(g, "earlier", earlier...).(*admission.Schedule)
+	}
+	claimed := where(g.claims, func(c admission.Claim) bool { return g.live(c.Permit.Token) })
+	if len(claimed) > 0 && !g.oneIn(3, "any key") {
+		c := pick(g, "claim", claimed...)
+		op.Pool, op.Entries[0].Tenant, op.Entries[0].Key = c.Permit.Pool, c.Permit.Tenant, c.Key
+	}
+	op.RequestID = rarely(g, 2, "request_id", "r1", "r2", "r3", "id0")
+	for i := range op.Entries {
+		if e := &op.Entries[i]; e.Every == 0 && e.Cadence == "" {
+			option := pick(g, "option", "", "rerun", "dedupe")
+			e.Dedupe, e.Rerun = option == "dedupe", option == "rerun"
+		}
+	}
+	return op
+}
+
+func (g *Generator) entrySpec(pool string) admission.EntrySpec {
+	spec := admission.EntrySpec{
+		Tenant: g.tenant(), Key: pick(g, "key", entryKeys...), Category: g.category(pool), Route: rarely(g, 2, "route", "r", "s"),
+		Group: rarely(g, 2, "group", Groups...), MaxAttempts: pick[int32](g, "max_attempts", 0, 0, 1, 1, 2),
+	}
+	if spec.Relative = g.oneIn(2, "relative"); spec.Relative {
+		spec.DueIn = rarely(g, 2, "due_in", 400*time.Millisecond, time.Second, 2*time.Second, 10*time.Second)
+	} else {
+		const second = admission.Wall(time.Second)
+		spec.DueAt = pick(g, "from", g.wall, g.wall/second*second) + second*pick[admission.Wall](g, "due_at", 0, 0, 0, -1, -2, -60, 1, 1, 5, 30)
+	}
+	switch pick(g, "recurs", "", "", "", "", "every", "every", "cadence") {
+	case "every":
+		spec.Every = pick(g, "every", time.Second, 3*time.Second, time.Second, 3*time.Second, time.Minute)
+	case "cadence":
+		spec.Cadence = pick(g, "cadence", "c", "c", "c", "d")
+	default:
+		if g.sometimes(Terms, 5, "deadline_at") {
+			spec.DeadlineAt = g.wall.Add(pick(g, "deadline", 5*time.Second, time.Minute, time.Second, 0))
+		} else if g.sometimes(Terms, 4, "deadline_in") {
+			spec.DeadlineIn = pick(g, "deadline", 5*time.Second, time.Minute, time.Millisecond)
+		}
+	}
+	if g.sometimes(Terms, 2, "has a cost") {
+		if spec.Cost = pick[int64](g, "cost", 2, 1, 3, 5, 0); g.sometimes(Meters, 2, "has costs") {
+			spec.Costs = g.costs(pool)
+		}
+	}
+	return spec
+}
+
+func (g *Generator) nextDue() *admission.NextDue {
+	op := &admission.NextDue{
+		Pool: g.pool(), MaxItems: pick(g, "max_items", 1, 2, 3, 5, 10, 10), TTL: g.ttl(), Nonce: g.nonce(), RequestID: g.requestID(),
+		WorkerID: pick(g, "worker", "", "w"), Batch: g.oneIn(2, "batch"), Tenant: rarely(g, 5, "one tenant", Tenants...),
+	}
+	if g.oneIn(4, "one lane") {
+		op.Lanes = []string{g.lane(op.Pool)}
+	}
+	if g.oneIn(4, "lane limit") {
+		op.LaneLimits = map[string]int64{g.lane(op.Pool): g.number("lane limit", 0, 2)}
+	}
+	if g.oneIn(2, "of a node") {
+		op.Node = g.node("n1", "n1", "n2")
+	}
+	return op
+}
+
+// purge draws a selection of dead letters, mostly in a pool that has some.
+func (g *Generator) purge() *admission.PurgeDead {
+	op := &admission.PurgeDead{Pool: g.pool(), Limit: pick(g, "limit", 1, 2, admission.MaxRedrive), Filter: admission.DeadFilter{
+		Tenant: rarely(g, 4, "tenant", Tenants...), KeyPrefix: rarely(g, 4, "prefix", "k", "k", "k1"),
+		Outcome: rarely(g, 4, "outcome", admission.OutcomeFailed, admission.OutcomeDead, admission.OutcomeExpired, admission.OutcomeDeadlineExceeded),
+	}}
+	if pools := g.poolsWhere(func(h admission.PoolHealth) bool { return h.Dead > 0 }); len(pools) > 0 && !g.oneIn(6, "any pool") {
+		op.Pool = pick(g, "pool", pools...)
+	}
+	if g.oneIn(6, "one lane") {
+		op.Filter.Lane = g.lane(op.Pool)
+	}
+	if len(g.cursors) > 0 && g.oneIn(2, "continues") {
+		op.From = recent(g, "cursor", 3, g.cursors)
+	}
+	return op
+}

@@ -1,0 +1,124 @@
+package history
+
+import (
+	"slices"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission"
+)
+
+func (g *Generator) nonce() uint64 { return rapid.Uint64().Draw(g.t, "nonce") }
+
+func (g *Generator) maxWait() time.Duration {
+	return pick(g, "max_wait", 10*time.Second, time.Minute, 20*time.Second, time.Second, 3*time.Second)
+}
+
+func (g *Generator) acquire() *admission.Acquire {
+	op := &admission.Acquire{
+		Pool: g.pool(), Tenant: g.tenant(), Cost: pick[int64](g, "cost", 1, 1, 1, 1, 1, 1, 2, 2, 3, 5, 9, 40), TTL: g.ttl(),
+		RequestID: g.requestID(), Nonce: g.nonce(), RateOnly: g.oneIn(6, "rate_only"),
+		LockKey: rarely(g, 3, "lock_key", "l", "l", "l", "m"), DedupeKey: rarely(g, 3, "dedupe_key", "j", "j", "k"),
+		Backlog: rarely[int64](g, 4, "backlog", 1, 2, 3, 4, 5, admission.Absent, admission.Absent),
+	}
+	op.Category, op.Settle = g.category(op.Pool), op.RateOnly && g.oneIn(2, "settle")
+	if g.oneIn(2, "waits") {
+		op.MaxWait = g.maxWait()
+	}
+	if (op.LockKey != "" || op.DedupeKey != "") && g.oneIn(2, "few tenants") { // so that the keys collide
+		op.Tenant = pick(g, "tenant", "a", "a", "a", "b")
+	}
+	if g.oneIn(10, "issued") {
+		const window = 10 * time.Minute // of request IDs
+		op.IssuedAt = g.wall.Add(-pick(g, "age", 0, time.Second, window-1, window, time.Hour, -time.Minute))
+	}
+	if g.Uses(Meters) {
+		op.Costs = g.costs(op.Pool)
+	}
+	if g.Uses(Keys) { // few values of few tenants, so that they collide
+		keys := map[string]string{}
+		for _, name := range []string{"user", "ip"}[:pick(g, "keys", 1, 1, 2, 0)] {
+			keys[name] = pick(g, "value", "u", "u", "v=1:,")
+		}
+		if op.Keys = admission.NewKeys(keys); !g.oneIn(3, "any tenant") {
+			op.Tenant = "a"
+		}
+	}
+	return op
+}
+
+// contend draws an Acquire that mostly waits, and that little else than a bucket or a cap refuses.
+func (g *Generator) contend() *admission.Acquire {
+	op := g.acquire()
+	op.RequestID, op.LockKey, op.DedupeKey, op.IssuedAt, op.Backlog = "", "", "", 0, 0
+	op.Category, op.Cost = pick(g, "category", "x", "", "y"), pick[int64](g, "cost", 1, 2, 1, 3)
+	if g.oneIn(2, "waits") {
+		op.MaxWait = g.maxWait()
+	}
+	return op
+}
+
+// costs draws costs, mostly of meters that the pool has.
+func (g *Generator) costs(pool string) admission.Amounts {
+	anyMeter := g.oneIn(16, "any meter")
+	return g.amounts(where(meters, func(meter string) bool {
+		return anyMeter || slices.ContainsFunc(g.policyOf(pool).Buckets, func(b admission.BucketPolicy) bool { return b.Meter == meter })
+	}), 1, 0, 2, 3, 1, 2, 5)
+}
+
+func (g *Generator) live(token admission.Token) bool {
+	_, _, lane := g.s.PermitOwner(token)
+	return lane != ""
+}
+
+// token draws a permit token: mostly a live one, sometimes one that ended or was never granted.
+func (g *Generator) token() admission.Token {
+	if len(g.tokens) == 0 || g.oneIn(24, "unknown token") {
+		return admission.Token{Index: pick(g, "index", g.s.Index()+1, uint64(g.number("index", 0, 9))), Position: 1, Nonce: 7}
+	}
+	from := where(g.tokens, g.live)
+	if len(from) == 0 || g.oneIn(3, "any token") {
+		from = g.tokens
+	}
+	token := recent(g, "token", pick(g, "among", 4, 8, 21), from)
+	if g.oneIn(24, "wrong nonce") {
+		token.Nonce++
+	}
+	return token
+}
+
+func (g *Generator) release() *admission.Release {
+	op := &admission.Release{
+		Token: g.token(), Miss: g.oneIn(3, "miss"), TenantOnly: g.sometimes(TenantOnly, 4, "tenant_only"),
+		ActualCost: admission.Absent, RetryAfter: admission.Absent,
+		Outcome: pick(g, "outcome", admission.OutcomeDone, admission.OutcomeDone, admission.OutcomeFailed, admission.OutcomeFailed,
+			admission.OutcomeThrottled, admission.OutcomeThrottled, admission.OutcomeNotStarted, admission.OutcomeDead),
+	}
+	if g.oneIn(2, "settles") {
+		op.ActualCost = pick[int64](g, "actual_cost", 0, 0, 1, 1, 2, 2, 5, 20, 50)
+	}
+	if op.Outcome == admission.OutcomeThrottled || g.oneIn(4, "fields of a 429") {
+		pool, _, _ := g.s.PermitOwner(op.Token)
+		op.RetryAfter = pick(g, "retry_after", admission.Absent, admission.Absent, 0, 400*time.Millisecond, 5*time.Second, time.Hour)
+		op.Bucket = pick(g, "bucket", "", g.bucketName(pool))
+	}
+	if g.sometimes(Meters, 2, "actual_costs") {
+		op.ActualCosts = g.amounts(meters, 0, 2, 1, 5, 50)
+	}
+	if g.sometimes(Meters, 3, "observed") {
+		op.Observed = g.amounts([]string{buckets[0], buckets[1], buckets[2], keyBuckets[0]}, 0, 1, 2, 50)
+	}
+	return op
+}
+
+func (g *Generator) take() *admission.Take {
+	pool := g.pool()
+	return &admission.Take{Pool: pool, Parts: list(g, "parts", 1, 3, func() admission.TakePart {
+		return admission.TakePart{
+			Tenant: pick(g, "tenant", append([]string{""}, Tenants...)...), Category: g.category(pool),
+			Buckets: list(g, "buckets", 1, 2, func() string { return g.bucketName(pool) }),
+			Tokens:  pick[int64](g, "tokens", 1, 1, 1, 1, 1, 1, 2, 2, 3, 3, 0, 0, -1, -2, -3, 40), Shadow: g.oneIn(5, "shadow"),
+		}
+	})}
+}

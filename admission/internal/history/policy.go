@@ -1,0 +1,325 @@
+package history
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission"
+)
+
+// Policy draws a valid policy.
+func (g *Generator) Policy(t *rapid.T) admission.Policy {
+	return rapid.Custom(func(t *rapid.T) admission.Policy {
+		g.t = t
+		return g.validPolicy()
+	}).Draw(t, "policy")
+}
+
+func (g *Generator) validPolicy() admission.Policy {
+	for {
+		p := admission.Policy{Pools: []admission.PoolPolicy{g.poolPolicy(Pools[0])}}
+		if !g.Uses(Contention) && g.oneIn(3, "two pools") {
+			p.Pools = append(p.Pools, g.poolPolicy(Pools[1]))
+		}
+		if g.oneIn(40, "without the first pool") {
+			p.Pools = p.Pools[1:]
+		}
+		if len(p.Validate()) == 0 {
+			return p
+		}
+	}
+}
+
+// applyPolicy draws a new policy, the same one, or one with a single change.
+func (g *Generator) applyPolicy() admission.ApplyPolicy {
+	p, revision, _ := g.s.Policy()
+	switch {
+	case len(p.Pools) == 0 || g.oneIn(3, "new policy"):
+		p = g.validPolicy()
+	case !g.oneIn(8, "same policy"):
+		changed := admission.Policy{Pools: slices.Clone(p.Pools)}
+		change := pick(g, "change", g.setBuckets, g.setLanes, g.reorderLanes, g.setTenants, g.setLimits, g.setSlots, g.setCadences)
+		change(&changed.Pools[g.number("pool", 0, int64(len(p.Pools)-1))])
+		if p = changed; !g.Uses(InvalidPolicies) && len(p.Validate()) > 0 {
+			p = g.validPolicy()
+		}
+	}
+	return admission.ApplyPolicy{
+		Policy: p, Drain: g.oneIn(2, "drain"),
+		ExpectedRevision: pick(g, "expected_revision", admission.AnyRevision, admission.AnyRevision, admission.AnyRevision, revision, revision, revision-1),
+	}
+}
+
+func (g *Generator) poolPolicy(name string) admission.PoolPolicy {
+	p := admission.PoolPolicy{
+		Name:          name,
+		PermitTTL:     pick(g, "permit_ttl", 0, 0, 5*time.Second, time.Second),
+		MaxPause:      pick(g, "max_pause", 0, 2*time.Second, time.Minute),
+		DeadRetention: pick(g, "dead_retention", 0, time.Minute, 5*time.Minute),
+		DoneRetention: pick(g, "done_retention", 0, time.Second, 3*time.Second, time.Minute),
+		LockMaxActive: pick[int64](g, "lock_max_active", 0, 0, 2),
+		Shadow:        !g.Uses(Contention) && g.oneIn(14, "shadow"),
+		Retry: admission.RetryPolicy{
+			MaxAttempts: int32(g.number("max_attempts", 0, 3)),
+			Base:        pick(g, "base", 0, time.Millisecond, 700*time.Millisecond, 3*time.Second),
+			Max:         pick(g, "max", 0, 5*time.Second),
+		},
+	}
+	if g.Uses(Events) && !g.oneIn(3, "no events") {
+		p.Events = admission.EventsPolicy{Enabled: true, MaxCount: rarely[int64](g, 4, "max_count", 20), MaxAge: pick(g, "max_age", 0, time.Minute)}
+	}
+	if g.Uses(Units) {
+		p.Fairness.Unit = pick(g, "unit", admission.UnitCost, admission.UnitTime, admission.UnitCost, admission.UnitGrant)
+	}
+	p.Fairness.Protect = g.Uses(Protect) && !g.oneIn(6, "unprotected")
+	g.setSlots(&p)
+	g.setBuckets(&p)
+	g.setLanes(&p)
+	g.setTenants(&p)
+	g.setLimits(&p)
+	g.setCadences(&p)
+	return p
+}
+
+func (g *Generator) setSlots(p *admission.PoolPolicy) {
+	most := int64(4)
+	if g.Uses(LargePools) {
+		most = 6
+	}
+	p.MaxActive = pick(g, "max_active", 0, 0, 1, 1, 2, 3, 4, most)
+	if p.Fairness.Unit == admission.UnitTime {
+		p.MaxActive = cmp.Or(p.MaxActive, 3)
+	}
+	if p.Fairness.Protect && p.MaxActive > 0 && g.oneIn(2, "more slots") {
+		p.MaxActive = g.number("max_active", 4, 5)
+	}
+}
+
+func (g *Generator) setBuckets(p *admission.PoolPolicy) {
+	p.Buckets = nil
+	shared := !g.oneIn(3, "no token shares")
+	for i, name := range buckets {
+		// A name mostly keeps its scope, so that buckets survive a change of policy.
+		scopes := []admission.Scope{admission.ScopePool, admission.ScopeTenant}
+		switch {
+		case i == 0 && g.Uses(Protect|BucketCategories):
+			p.Buckets = append(p.Buckets, g.bucket(p, name, admission.ScopePool, shared))
+		case g.oneIn(2+i/2*2, "bucket"):
+			p.Buckets = append(p.Buckets, g.bucket(p, name, scopes[(i+rarely(g, 4, "other scope", 1))%2], shared))
+		}
+	}
+	if g.Uses(Keys) {
+		for _, name := range keyBuckets[:pick(g, "key buckets", 1, 1, 2, 0)] {
+			p.Buckets = append(p.Buckets, g.bucket(p, name, admission.ScopeKey, false))
+		}
+	}
+}
+
+func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission.Scope, shared bool) admission.BucketPolicy {
+	b := admission.BucketPolicy{
+		Name: name, Scope: scope, PerPermit: g.oneIn(3, "per_permit"),
+		Capacity: pick[int64](g, "capacity", 3, 2, 1, 2, 3, 4, 5, 6, 7, 8, 10), Refill: pick[int64](g, "refill", 1, 1, 1, 2, 3, 4, 7),
+		Period: pick(g, "period", time.Second, time.Second, 7*time.Second, 7*time.Second, 100*time.Millisecond, time.Second/3, time.Minute),
+	}
+	if g.Uses(Contention) {
+		b.Capacity, b.Period = b.Capacity+2, max(b.Period, time.Second)
+	}
+	switch {
+	case scope == admission.ScopeKey:
+		b.Key, b.Capacity, b.Refill = pick(g, "key", "user", "user", "user", "ip"), g.number("capacity", 1, 5), 1
+	case g.oneIn(15, "blocked"):
+		b.Capacity, b.Refill, b.Period, b.Blocked = 0, 0, 0, true
+	case g.oneIn(10, "one_shot"):
+		b.Refill, b.Period, b.OneShot = 0, 0, true
+		return b
+	}
+	if !b.Blocked && g.sometimes(Windows, 2, "calendar") {
+		b.Refill, b.Period, b.Calendar.Window = 0, 0, pick(g, "window", admission.WindowHour, admission.WindowDay)
+	}
+	if protected := p.Fairness.Protect && scope == admission.ScopePool; shared && b.Refill > 0 && !protected && !g.oneIn(10, "no token share") {
+		b.PerPermit, b.Share = false, g.tokenShare(b.Capacity)
+	}
+	if g.Uses(Meters) && !b.PerPermit {
+		b.Meter = pick(g, "meter", "in", "out", "in", "")
+	}
+	if g.Uses(BucketCategories) {
+		b.Categories = admission.NewNames(pick(g, "categories", categories[:1], nil, categories[1:2], categories[:2]))
+	}
+	return b
+}
+
+func (g *Generator) tokenShare(capacity int64) admission.TokenShare {
+	share := admission.TokenShare{
+		Max:        pick(g, "share max", capacity, g.number("share max", 1, capacity)),
+		TTL:        pick(g, "share ttl", 0, time.Second, time.Minute),
+		IdleReturn: pick(g, "idle_return", 0, time.Second, 100*time.Millisecond),
+		OnLoss:     pick(g, "on_loss", 0, admission.OnLossClosed, admission.OnLossOpen, admission.OnLossSafe),
+	}
+	if share.OnLoss == admission.OnLossSafe {
+		share.Safe = g.number("safe", 1, capacity)
+	}
+	return share
+}
+
+func (g *Generator) setLanes(p *admission.PoolPolicy) {
+	p.Lanes, p.Categories = nil, map[string]string{}
+	count := pick(g, "lane count", 1, 2, 3, 0, 2, 3)
+	if g.Uses(Contention) {
+		count = min(count, pick(g, "lane count", 1, 2))
+	}
+	for _, name := range rapid.Permutation(lanes).Draw(g.t, "lanes")[:count] {
+		p.Lanes = append(p.Lanes, g.lanePolicy(p, name))
+	}
+	for _, category := range categories {
+		named := slices.ContainsFunc(p.Buckets, func(b admission.BucketPolicy) bool { return b.Categories.Has(category) })
+		if named || g.Uses(Contention) || !g.oneIn(8, "unmapped") {
+			p.Categories[category] = pick(g, "lane", laneNames(p)...)
+		}
+	}
+}
+
+func laneNames(p *admission.PoolPolicy) (names []string) {
+	if len(p.Lanes) == 0 {
+		return []string{"default"}
+	}
+	for _, l := range p.Lanes {
+		names = append(names, l.Name)
+	}
+	return names
+}
+
+// lanePolicy draws the lane below those that p already has.
+func (g *Generator) lanePolicy(p *admission.PoolPolicy, name string) admission.LanePolicy {
+	l := admission.LanePolicy{Name: name, TenantCycleLimit: rarely[int64](g, 2, "tenant_cycle_limit", 1, 1, 2)}
+	if g.oneIn(3, "batches") {
+		l.Batch = admission.BatchPolicy{
+			Size: g.number("batch size", 2, 3), Only: !g.Uses(Contention) && g.oneIn(3, "only batches"),
+			Linger: rarely(g, 2, "linger", 400*time.Millisecond, time.Second, 3*time.Second, 10*time.Second),
+		}
+	}
+	if p.MaxActive > 1 && g.oneIn(3, "leaves slots") {
+		l.LeaveSlots = pick(g, "leave_slots", 1, min(2, p.MaxActive-1), p.MaxActive-1)
+	}
+	for _, b := range p.Buckets {
+		if b.Scope == admission.ScopePool && !b.Blocked && g.oneIn(4, "leaves tokens") {
+			l.LeaveTokens = with(l.LeaveTokens, b.Name, g.number("leave_tokens", 0, b.Capacity-1))
+		}
+	}
+	if len(p.Lanes) > 0 && g.oneIn(3, "yields") {
+		y := &admission.YieldPolicy{Above: pick[int64](g, "above", 0, 1, 3, admission.Absent, admission.Absent)}
+		y.Resume = g.number("resume", admission.Absent, max(y.Above, 0))
+		if y.Above == admission.Absent || g.oneIn(3, "by age") {
+			y.AboveAge = pick(g, "above_age", time.Second, 100*time.Millisecond, 4*time.Second, 5*time.Second)
+			y.ResumeAge = pick(g, "resume_age", 0, y.AboveAge/2, y.AboveAge)
+		}
+		l.Yield = y
+	}
+	return l
+}
+
+// with sets a key of a map that may be nil.
+func with[V any](m map[string]V, key string, v V) map[string]V {
+	if m == nil {
+		m = map[string]V{}
+	}
+	m[key] = v
+	return m
+}
+
+func (g *Generator) reorderLanes(p *admission.PoolPolicy) {
+	if len(p.Lanes) > 0 {
+		p.Lanes = rapid.Permutation(p.Lanes).Draw(g.t, "lanes")
+		p.Lanes[0].Yield = nil
+	}
+}
+
+func (g *Generator) setTenants(p *admission.PoolPolicy) {
+	p.Defaults, p.Overrides = admission.TenantPolicy{}, nil
+	p.Defaults = g.tenantPolicy(p, "")
+	for _, id := range Tenants {
+		if g.oneIn(3, "override") {
+			p.Overrides = append(p.Overrides, g.tenantPolicy(p, id))
+		}
+	}
+	p.RefuseUnknown = !g.Uses(Contention) && g.oneIn(8, "refuse_unknown")
+}
+
+// tenantPolicy draws an override, or the defaults if id is empty. It is occasionally invalid.
+func (g *Generator) tenantPolicy(p *admission.PoolPolicy, id string) admission.TenantPolicy {
+	t := admission.TenantPolicy{
+		ID: id, Weight: pick[int64](g, "weight", 0, 1, 2, 3, 7), MaxActive: pick[int64](g, "tenant max_active", 0, 0, 0, 1, 1, 2, 2, 3, 4),
+	}
+	if g.oneIn(2, "prefers") {
+		t.PreferredActive = new(pick[int64](g, "preferred_active", 1, 2, 0, 3, 4))
+		if most := cmp.Or(t.MaxActive, p.Defaults.MaxActive); most > 0 && !g.oneIn(10, "above max_active") {
+			*t.PreferredActive = min(*t.PreferredActive, most)
+		}
+	}
+	if len(p.Lanes) > 0 && g.oneIn(3, "own lane") {
+		t.Lane = pick(g, "lane", p.Lanes...).Name
+	}
+	if len(p.Lanes) > 0 && g.oneIn(4, "lane cap") {
+		t.LaneMaxActive = map[string]int64{pick(g, "capped lane", p.Lanes...).Name: g.number("lane_max_active", 1, 2)}
+	}
+	for _, b := range p.Buckets {
+		if id != "" && b.Scope == admission.ScopeTenant && g.oneIn(2, "own bucket") {
+			t.Buckets = with(t.Buckets, b.Name, g.bucketOverride(b))
+		}
+	}
+	return t
+}
+
+func (g *Generator) bucketOverride(b admission.BucketPolicy) admission.BucketOverride {
+	if g.oneIn(7, "blocked") {
+		return admission.BucketOverride{Blocked: true}
+	}
+	o := admission.BucketOverride{Capacity: g.number("own capacity", 1, 12)}
+	if !b.OneShot && b.Calendar.Window == 0 {
+		o.Refill, o.Period = g.number("own refill", 1, 5), pick(g, "own period", time.Second, 3*time.Second)
+	}
+	if !b.Blocked && g.oneIn(2, "inherits") { // a blocked bucket has no numbers to inherit
+		o = admission.BucketOverride{
+			Capacity: pick(g, "own capacity", 0, 1, o.Capacity), Refill: pick(g, "own refill", 0, o.Refill), Period: pick(g, "own period", 0, o.Period),
+		}
+	}
+	return o
+}
+
+func (g *Generator) setLimits(p *admission.PoolPolicy) {
+	limit := func(label string, of ...int64) int64 { return rarely(g, 4, label, of...) }
+	if !g.Uses(Contention) {
+		p.Limits = admission.LimitsPolicy{
+			Entries:             limit("entries", 6, 5, 10),
+			EntriesPerTenant:    limit("entries_per_tenant", 3, 4),
+			Tenants:             limit("tenants", 2, 3, 1),
+			NewTenantsPerSecond: limit("new_tenants_per_second", 1, 2),
+			TenantRows:          limit("tenant_rows", 1, 2),
+			RequestIDs:          limit("request_ids", 2, 2, 4, 10),
+			EndedPermits:        limit("ended_permits", 2, 1, 4),
+			Waiting:             limit("waiting", 3, 2, 2, 10),
+			WaitingPerTenant:    limit("waiting_per_tenant", 1, 1, 2, 10),
+			DedupeKeys:          limit("dedupe_keys", 2, 1, 1, 10),
+			PausedGroups:        limit("paused_groups", 1),
+			Shares:              rarely[int64](g, 3, "shares", 1, 2, 3),
+		}
+	}
+	if g.Uses(Keys) {
+		p.Limits.Keys = pick[int64](g, "keys", 0, 0, 2, 1)
+	}
+}
+
+func (g *Generator) setCadences(p *admission.PoolPolicy) {
+	p.Cadences = nil
+	for i, name := range []string{"c", "d"} {
+		if !g.oneIn(3-i, "no cadence") {
+			base := time.Duration(g.number("cadence base", 1, 3)) * time.Second
+			p.Cadences = append(p.Cadences, admission.CadencePolicy{
+				Name: name, Base: base, Factor: g.number("factor", 0, 3),
+				Max: pick(g, "cadence max", 0, base, 3*time.Second, 5*time.Second, 10*time.Second),
+			})
+		}
+	}
+}
