@@ -92,13 +92,13 @@ func (d *dispatch) decideAcquire(a *pendingAcquire) {
 		}
 		return
 	}
-	reserved := d.reserved && !a.flow.exempt(a.op.MaxWait == 0, d.holder, d.t)
+	reserved := d.reserved && !a.flow.exempt(a.op.MaxWait == 0, d.reserver, d.t)
 	if !reserved && d.canGrant(a, d.t) {
 		d.grantAcquire(a)
 		return
 	}
 	var c limitCheck
-	d.checkAcquire(&c, a, d.t, d.holder, reserved)
+	d.checkAcquire(&c, a, d.t, d.reserver, reserved)
 	switch {
 	case a.flow.tenant.pool.shadow:
 		d.grantShadowed(a, c.shed())
@@ -106,7 +106,7 @@ func (d *dispatch) decideAcquire(a *pendingAcquire) {
 		d.addWaiter(a)
 		if !d.reserved && c.onlyPoolTokens {
 			d.reserved = true
-			d.holder = position{Flow: a.flow, Source: d.waiters.get(a.result.Decision.Waiter).source()}
+			d.reserver = position{Flow: a.flow, Source: d.waiters.get(a.result.Decision.Waiter).source()}
 		}
 	default:
 		a.result.Decision.Shed = c.shed()
@@ -115,7 +115,7 @@ func (d *dispatch) decideAcquire(a *pendingAcquire) {
 
 // canGrant reports whether the request can be granted, assuming that it is next in the fair queue.
 func (s *State) canGrant(a *pendingAcquire, now Instant) bool {
-	return a.flow.tenant.mayRegister(a.flow.lane, now) && !a.requestIDsFull(now) && !a.jobsFull() && s.fits(a.flow, a.op.need(), now)
+	return a.flow.tenant.mayRegister(a.flow.lane, now) && !a.requestIDsFull(now) && !a.dedupeKeysFull() && s.fits(a.flow, a.op.need(), now)
 }
 
 // grantAcquire grants the request. The caller has checked canGrant.
@@ -124,7 +124,7 @@ func (s *State) grantAcquire(a *pendingAcquire) {
 	s.fair.dequeueAll(f)
 	p := s.grant(f, grantSpec{
 		Usage: op.usage(), ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID,
-		lock: op.LockKey, job: op.DedupeKey, rateOnly: op.RateOnly, settle: op.Settle,
+		lock: op.LockKey, dedupeKey: op.DedupeKey, rateOnly: op.RateOnly, settle: op.Settle,
 	})
 	s.recordGrant(p, op.RequestID, op.digest(), &a.result.Decision)
 }
@@ -156,7 +156,7 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	}
 	s.registerFlow(f)
 	p := s.permits.newPermit(f, grantSpec{Usage: limit.Usage{Cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
-	p.uncounted = true
+	p.slotless = true
 	s.insertPermit(p)
 	id := op.RequestID
 	if a.requestIDsFull(s.t) {
@@ -179,14 +179,14 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	if t.pool.shadow || t.pool.yieldStale(at, s.w.Add(at.Sub(s.t))) {
 		return a.result
 	}
-	holder, reserved := s.fair.reservation(t.pool, at)
-	reserved = reserved && a.flow.passed(holder) && !a.flow.exempt(op.MaxWait == 0, holder, at)
+	reserver, reserved := s.fair.reservation(t.pool, at)
+	reserved = reserved && a.flow.wouldBeBehind(reserver) && !a.flow.exempt(op.MaxWait == 0, reserver, at)
 	room := t.mayEnter(a.flow.lane, at)
-	if room && !reserved && !a.requestIDsFull(at) && !a.jobsFull() && s.fits(a.flow, op.need(), at) {
+	if room && !reserved && !a.requestIDsFull(at) && !a.dedupeKeysFull() && s.fits(a.flow, op.need(), at) {
 		return a.result
 	}
 	var c limitCheck
-	s.checkAcquire(&c, a, at, holder, reserved)
+	s.checkAcquire(&c, a, at, reserver, reserved)
 	if c.reason == Cardinality && op.Keys != "" && t.pool.buckets.SweepDue(at) {
 		return a.result // a log entry would drop full KEY buckets first
 	}
@@ -204,9 +204,9 @@ type need struct {
 	// rateOnly means that it takes tokens but no slot.
 	rateOnly bool
 	// single means that it is not a due entry, and so never part of a batch.
-	single bool
-	lock   string
-	job    string // the dedupe key
+	single    bool
+	lock      string
+	dedupeKey string // the dedupe key
 	// seq is its arrival order among waiters, or notWaiting.
 	seq uint64
 }
@@ -216,11 +216,11 @@ type need struct {
 const notWaiting = math.MaxUint64
 
 func (a *Acquire) need() need {
-	return need{single: true, Usage: a.usage(), noWait: a.MaxWait == 0, rateOnly: a.RateOnly, lock: a.LockKey, job: a.DedupeKey, seq: notWaiting}
+	return need{single: true, Usage: a.usage(), noWait: a.MaxWait == 0, rateOnly: a.RateOnly, lock: a.LockKey, dedupeKey: a.DedupeKey, seq: notWaiting}
 }
 
 func (w *waiter) need() need {
-	n := need{single: true, Usage: w.Usage, rateOnly: w.rateOnly, job: w.jobKey, seq: w.seq}
+	n := need{single: true, Usage: w.Usage, rateOnly: w.rateOnly, dedupeKey: w.dedupeKey, seq: w.seq}
 	if w.lock != nil {
 		n.lock = w.lock.name.key
 	}
@@ -240,7 +240,7 @@ func (s *State) fits(f *flow, n need, now Instant) bool {
 	if !f.hasTokens(&n.Usage, now) || t.pool.buckets.Selective() != 0 && len(f.reservers(&n, now)) > 0 {
 		return false
 	}
-	live, done := t.duplicate(n.job, now)
+	live, done := t.duplicate(n.dedupeKey, now)
 	return !live && !done && !t.lockBusy(n.lock, n.seq) && f.shortWaiter(n.seq, now) == nil
 }
 

@@ -15,9 +15,9 @@ type limitCheck struct {
 	flow  *flow
 	need  need
 	now   Instant
-	// holder is the waiter ahead that reserves the pool's tokens, or nil. If it lacks no tokens, the next
+	// reserver is the waiter ahead that reserves the pool's tokens, or nil. If it lacks no tokens, the next
 	// log entry serves it.
-	holder *position
+	reserver *position
 	// reservers are the waiters ahead that reserve buckets of its category.
 	reservers []queueHead
 	// ownShort is an earlier waiter of its flow that lacks the tenant's tokens, or nil.
@@ -60,8 +60,8 @@ func (c *limitCheck) begin(s *State, f *flow, now Instant) {
 // checkLimits checks one permit against every limit.
 func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
 	c := s.newLimitCheck(f, n, now)
-	if holder, ok := s.fair.reservation(c.pool, now); ok && f.goesAfter(n, holder) {
-		c.holder = new(holder)
+	if reserver, ok := s.fair.reservation(c.pool, now); ok && f.goesAfter(n, reserver) {
+		c.reserver = new(reserver)
 	}
 	c.run()
 	return c
@@ -69,12 +69,12 @@ func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
 
 // checkAcquire records in c, which must be zero, why the request is blocked: every blocking limit, the
 // first reason by precedence, and when an uncontended retry would succeed. reserved means that the request
-// is behind holder, which reserves the pool's tokens.
-func (s *State) checkAcquire(c *limitCheck, a *pendingAcquire, now Instant, holder position, reserved bool) {
+// is behind reserver, which reserves the pool's tokens.
+func (s *State) checkAcquire(c *limitCheck, a *pendingAcquire, now Instant, reserver position, reserved bool) {
 	c.begin(s, a.flow, now)
 	c.need = a.op.need()
 	if reserved {
-		c.holder = new(holder)
+		c.reserver = new(reserver)
 	}
 	c.runAcquire(a)
 }
@@ -92,8 +92,8 @@ func (c *limitCheck) runAcquire(a *pendingAcquire) {
 		c.consult(onlyIf(a.requestIDsFull(now), Cardinality), limit, c.pool.requestsFreeAt(l))
 	}
 	if a.op.DedupeKey != "" {
-		limit := l.memoryLimit("limits.dedupe_keys", ScopePool, limits.DedupeKeys, int64(c.pool.jobs.Len()))
-		c.consult(onlyIf(a.jobsFull(), Cardinality), limit, logtime.Never)
+		limit := l.memoryLimit("limits.dedupe_keys", ScopePool, limits.DedupeKeys, int64(c.pool.dedupeKeys.Len()))
+		c.consult(onlyIf(a.dedupeKeysFull(), Cardinality), limit, logtime.Never)
 	}
 	c.readyAt = t.returnsAt(l, c.readyAt)
 	if a.op.MaxWait == 0 || c.reason == ReasonNone || c.final {
@@ -126,16 +126,16 @@ func (c *limitCheck) run() {
 		c.buckets(limit.PoolScope | limit.TenantScope) // a Take lists its KEY buckets last
 	}
 	c.onlyPoolTokens = c.commonShort > 0 && c.commonShort == len(c.blocking)
-	if h := c.holder; h != nil && c.reason == ReasonNone && shortageAt(*h, c.now) == 0 {
+	if h := c.reserver; h != nil && c.reason == ReasonNone && shortageAt(*h, c.now) == 0 {
 		c.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, logtime.Never)
 	}
 }
 
 func (c *limitCheck) duplicate() {
-	if c.need.job == "" {
+	if c.need.dedupeKey == "" {
 		return
 	}
-	live, done := c.flow.tenant.duplicate(c.need.job, c.now)
+	live, done := c.flow.tenant.duplicate(c.need.dedupeKey, c.now)
 	l := Limit{Name: "dedupe_key", Scope: ScopeTenant, Capacity: 1, Asked: 1}
 	if live || done {
 		l.Used = 1
@@ -143,7 +143,7 @@ func (c *limitCheck) duplicate() {
 	if live {
 		l.Holders = 1
 	}
-	c.consultHeld(onlyIf(live || done, Duplicate), l, c.state.permits.jobEnds(c.flow.tenant, c.need.job))
+	c.consultHeld(onlyIf(live || done, Duplicate), l, c.state.permits.dedupeKeyFreeAt(c.flow.tenant, c.need.dedupeKey))
 	c.permanent = c.permanent || done && !live
 }
 
@@ -300,10 +300,10 @@ func (t *tenant) lockEnds(key string) Instant {
 	return logtime.Never
 }
 
-// jobEnds returns the expiry of the permit that holds the tenant's dedupe key, or Never.
-func (pt *permitTable) jobEnds(t *tenant, key string) Instant {
-	if j := t.pool.jobs.Get(jobName{t.id, key}); j != nil && j.live {
-		return pt.get(j.permit).expires
+// dedupeKeyFreeAt returns the expiry of the permit that holds the tenant's dedupe key, or Never.
+func (pt *permitTable) dedupeKeyFreeAt(t *tenant, key string) Instant {
+	if k := t.pool.dedupeKeys.Get(dedupeName{t.id, key}); k != nil && k.live {
+		return pt.get(k.permit).expires
 	}
 	return logtime.Never
 }

@@ -16,10 +16,10 @@ type lock struct {
 	active int64
 	// waiters counts all waiters that need it, including detached ones.
 	waiters int64
-	// open has the waiters that are in their flows' queues, and held those that wait on the lock. Both are
-	// in arrival order.
-	open, held collection.Tree[*waiter]
-	permits    collection.Tree[expiry] // its holders, by expiry
+	// admitted has the waiters that are in their flows' queues, and blocked those that wait on the lock.
+	// Both are in arrival order.
+	admitted, blocked collection.Tree[*waiter]
+	permits           collection.Tree[expiry] // its holders, by expiry
 }
 
 type lockName struct {
@@ -38,7 +38,7 @@ func (t *tenant) lockFor(key string) *lock {
 	name := lockName{t, key}
 	l := t.pool.locks.Get(name)
 	if l == nil {
-		l = &lock{name: name, open: collection.NewTree(seqLess), held: collection.NewTree(seqLess), permits: collection.NewTree(expiryLess)}
+		l = &lock{name: name, admitted: collection.NewTree(seqLess), blocked: collection.NewTree(seqLess), permits: collection.NewTree(expiryLess)}
 		t.pool.locks.Set(name, l)
 	}
 	return l
@@ -47,35 +47,35 @@ func (t *tenant) lockFor(key string) *lock {
 // balanceLock queues as many of the lock's waiters as it has room for, earliest first, and holds the rest.
 func (wl *waitList) balanceLock(l *lock) {
 	room := int(max(l.name.tenant.pool.lockMax-l.active, 0))
-	for l.open.Len() > room {
-		wl.holdLast(l)
+	for l.admitted.Len() > room {
+		wl.blockLast(l)
 	}
-	for l.held.Len() > 0 && l.open.Len() < room {
+	for l.blocked.Len() > 0 && l.admitted.Len() < room {
 		wl.admitNext(l)
 	}
 	for {
-		last, ok := l.open.Max()
-		first, waits := l.held.Min()
+		last, ok := l.admitted.Max()
+		first, waits := l.blocked.Min()
 		if !ok || !waits || last.seq < first.seq {
 			return
 		}
-		wl.holdLast(l)
+		wl.blockLast(l)
 		wl.admitNext(l)
 	}
 }
 
 func (wl *waitList) admitNext(l *lock) {
-	w, _ := l.held.PopMin()
+	w, _ := l.blocked.PopMin()
 	w.flow.locked--
-	l.open.Set(w)
+	l.admitted.Set(w)
 	wl.enqueue(w)
 }
 
-func (wl *waitList) holdLast(l *lock) {
-	w, _ := l.open.PopMax()
+func (wl *waitList) blockLast(l *lock) {
+	w, _ := l.admitted.PopMax()
 	wl.dequeue(w)
 	w.flow.locked++
-	l.held.Set(w)
+	l.blocked.Set(w)
 }
 
 // takeLock adds a holder to the key's lock. An empty key is ignored.
@@ -119,7 +119,7 @@ func (t *tenant) lockBusy(key string, seq uint64) bool {
 		return false
 	}
 	ahead := int64(0)
-	for _, waiting := range []collection.Tree[*waiter]{l.open, l.held} {
+	for _, waiting := range []collection.Tree[*waiter]{l.admitted, l.blocked} {
 		collection.Scan(waiting, func(w *waiter) bool {
 			if w.seq >= seq {
 				return false
@@ -139,17 +139,17 @@ func (t *tenant) lockHolders(key string) int64 {
 	return 0
 }
 
-// A job is the state of a tenant's dedupe key. It has at most one live permit, and none is granted while
+// dedupeKey is the state of a tenant's dedupe key. It has at most one live permit, and none is granted while
 // the key is recorded as done.
-type job struct {
+type dedupeKey struct {
 	live    bool
 	permit  permitKey // while it is live
 	done    *doneRow
 	waiters []*waiter
 }
 
-// jobName identifies a job. It uses the tenant's ID because a done record outlives an evicted tenant.
-type jobName struct {
+// dedupeName identifies a dedupe key. It uses the tenant's ID because a done record outlives an evicted tenant.
+type dedupeName struct {
 	tenant string
 	key    string
 }
@@ -157,7 +157,7 @@ type jobName struct {
 // doneRow records that a job is done, for pool.doneRetention.
 type doneRow struct {
 	pool *pool
-	name jobName
+	name dedupeName
 	at   Instant
 	seq  uint64
 }
@@ -172,70 +172,70 @@ func doneLess(a, b *doneRow) bool {
 	return a.name.key < b.name.key
 }
 
-// jobFor returns the tenant's job for a dedupe key, or nil if the key is empty. It creates the job on first
-// use; dropJob deletes it.
-func (t *tenant) jobFor(key string) *job {
+// dedupeKeyFor returns the state of a tenant's dedupe key, or nil if the key is empty. It creates that on
+// first use; dropDedupeKey deletes it.
+func (t *tenant) dedupeKeyFor(key string) *dedupeKey {
 	if key == "" {
 		return nil
 	}
-	name := jobName{t.id, key}
-	j := t.pool.jobs.Get(name)
-	if j == nil {
-		j = &job{}
-		t.pool.jobs.Set(name, j)
+	name := dedupeName{t.id, key}
+	k := t.pool.dedupeKeys.Get(name)
+	if k == nil {
+		k = &dedupeKey{}
+		t.pool.dedupeKeys.Set(name, k)
 	}
-	return j
+	return k
 }
 
-// takeJob gives the permit its dedupe key, and sheds the waiters for the same key.
-func (s *State) takeJob(p *permitRow) {
-	j := p.flow.tenant.jobFor(p.job)
-	if j == nil {
+// holdDedupeKey gives the permit its dedupe key, and sheds the waiters for the same key.
+func (s *State) holdDedupeKey(p *permitRow) {
+	k := p.flow.tenant.dedupeKeyFor(p.dedupeKey)
+	if k == nil {
 		return
 	}
-	j.live, j.permit = true, p.token.key()
-	for _, w := range slices.Clone(j.waiters) {
+	k.live, k.permit = true, p.token.key()
+	for _, w := range slices.Clone(k.waiters) {
 		s.endWait(w, s.refusalOf(w))
 	}
 }
 
-// freeJob frees a dedupe key whose permit has ended, and records the job as done if done is set.
-func (s *State) freeJob(t *tenant, key string, done bool) {
-	j := t.jobFor(key)
-	if j == nil {
+// freeDedupeKey frees a dedupe key whose permit has ended, and records the key as done if done is set.
+func (s *State) freeDedupeKey(t *tenant, key string, done bool) {
+	k := t.dedupeKeyFor(key)
+	if k == nil {
 		return
 	}
-	j.live = false
+	k.live = false
 	if done {
 		s.seq++
-		s.insertDone(&doneRow{pool: t.pool, name: jobName{t.id, key}, at: s.t, seq: s.seq})
+		s.insertDone(&doneRow{pool: t.pool, name: dedupeName{t.id, key}, at: s.t, seq: s.seq})
 	}
-	t.pool.dropJob(jobName{t.id, key})
+	t.pool.dropDedupeKey(dedupeName{t.id, key})
 }
 
 func (s *State) insertDone(r *doneRow) {
 	s.dones.Set(r)
 	r.pool.dones.Push(r)
-	j := r.pool.jobs.Get(r.name)
-	if j == nil {
-		j = &job{}
-		r.pool.jobs.Set(r.name, j)
+	k := r.pool.dedupeKeys.Get(r.name)
+	if k == nil {
+		k = &dedupeKey{}
+		r.pool.dedupeKeys.Set(r.name, k)
 	}
-	j.done = r
+	k.done = r
 }
 
-func (w *waiter) leaveJob() {
-	if w.job == nil {
+func (w *waiter) leaveDedupeKey() {
+	if w.dedupe == nil {
 		return
 	}
-	i := slices.Index(w.job.waiters, w)
-	w.job.waiters = slices.Delete(w.job.waiters, i, i+1)
-	w.flow.tenant.pool.dropJob(jobName{w.flow.tenant.id, w.jobKey})
+	i := slices.Index(w.dedupe.waiters, w)
+	w.dedupe.waiters = slices.Delete(w.dedupe.waiters, i, i+1)
+	w.flow.tenant.pool.dropDedupeKey(dedupeName{w.flow.tenant.id, w.dedupeKey})
 }
 
-func (p *pool) dropJob(name jobName) {
-	if j := p.jobs.Get(name); j != nil && !j.live && j.done == nil && len(j.waiters) == 0 {
-		p.jobs.Delete(name)
+func (p *pool) dropDedupeKey(name dedupeName) {
+	if k := p.dedupeKeys.Get(name); k != nil && !k.live && k.done == nil && len(k.waiters) == 0 {
+		p.dedupeKeys.Delete(name)
 	}
 }
 
@@ -249,22 +249,22 @@ func (s *State) forgetDone(p *pool) {
 
 func (s *State) dropDone(r *doneRow) {
 	s.dones.Delete(r)
-	r.pool.jobs.Get(r.name).done = nil
-	r.pool.dropJob(r.name)
+	r.pool.dedupeKeys.Get(r.name).done = nil
+	r.pool.dropDedupeKey(r.name)
 }
 
 // duplicate reports whether the tenant's dedupe key has a live permit, and whether it is recorded as done.
 func (t *tenant) duplicate(key string, now Instant) (live, done bool) {
-	j := t.pool.jobs.Get(jobName{t.id, key})
-	if key == "" || j == nil {
+	k := t.pool.dedupeKeys.Get(dedupeName{t.id, key})
+	if key == "" || k == nil {
 		return false, false
 	}
-	return j.live, j.done != nil && now.Sub(j.done.at) < t.pool.doneRetention
+	return k.live, k.done != nil && now.Sub(k.done.at) < t.pool.doneRetention
 }
 
-// jobsFull reports whether the request has a new dedupe key for which limits.dedupe_keys has no room.
-func (a *pendingAcquire) jobsFull() bool {
+// dedupeKeysFull reports whether the request has a new dedupe key for which limits.dedupe_keys has no room.
+func (a *pendingAcquire) dedupeKeysFull() bool {
 	p, l := a.flow.tenant.pool, a.flow.lane
-	name := jobName{a.flow.tenant.id, a.op.DedupeKey}
-	return name.key != "" && p.jobs.Get(name) == nil && int64(p.jobs.Len()) >= l.allowance(p.limits.DedupeKeys)
+	name := dedupeName{a.flow.tenant.id, a.op.DedupeKey}
+	return name.key != "" && p.dedupeKeys.Get(name) == nil && int64(p.dedupeKeys.Len()) >= l.allowance(p.limits.DedupeKeys)
 }

@@ -29,7 +29,7 @@ func (wl *waitList) parksUntil(w *waiter) Instant {
 // park moves a waiter out of its queue until the given instant, or back into it if that is 0.
 func (wl *waitList) park(w *waiter, until Instant) {
 	wl.deactivate(w)
-	wl.writeWaiter(w).parked = until
+	wl.writeWaiter(w).parkedUntil = until
 	wl.activate(w)
 }
 
@@ -37,10 +37,10 @@ func (wl *waitList) park(w *waiter, until Instant) {
 func (wl *waitList) countParked(w *waiter, n int64) {
 	f := w.flow
 	if f.parked += n; n > 0 {
-		f.lane.pool.parked.Set(deadline{w.row.parked, w})
+		f.lane.pool.parked.Set(deadline{w.row.parkedUntil, w})
 		f.lane.pool.parkedByTenant.Set(waiterCost{tenant: f.tenant.num, seq: w.seq, waiter: w})
 	} else {
-		f.lane.pool.parked.Delete(deadline{w.row.parked, w})
+		f.lane.pool.parked.Delete(deadline{w.row.parkedUntil, w})
 		f.lane.pool.parkedByTenant.Delete(waiterCost{tenant: f.tenant.num, seq: w.seq})
 	}
 	wl.fair.markDirty(f)

@@ -55,7 +55,7 @@ func TestRequestIDsAreRememberedForTheWindow(t *testing.T) {
 }
 
 // Reusing a request ID for a different request is an error.
-func TestAnIDIsOneRequest(t *testing.T) {
+func TestReusedRequestIDIsRejected(t *testing.T) {
 	for name, differ := range map[string]func(*Acquire){
 		"category":   func(a *Acquire) { a.Category = "c" },
 		"cost":       func(a *Acquire) { a.Cost = 2 },
@@ -80,7 +80,7 @@ func TestAnIDIsOneRequest(t *testing.T) {
 }
 
 // A replay returns the permit's current state.
-func TestReplaysTellThePresentState(t *testing.T) {
+func TestReplayReturnsCurrentPermitState(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	req := func(id string) *Acquire {
 		return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: id, TTL: time.Minute}
@@ -99,7 +99,7 @@ func TestReplaysTellThePresentState(t *testing.T) {
 
 // A pool at limits.request_ids refuses a new ID with an exact retry_after. Requests without an ID
 // are not affected.
-func TestFullMemoryOfRequestIDsRefusesForATime(t *testing.T) {
+func TestRequestIDLimitHasExactRetryAfter(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{RequestIDs: 1}})
 	req := func(id string) *Acquire { return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: id} }
 	s.acquire(req("one"))
@@ -171,7 +171,7 @@ func TestAJobIsDoneForItsRetention(t *testing.T) {
 }
 
 // The expiry of a permit in a higher lane frees no slot under a lower lane's leave_slots.
-func TestWhatFreesASlotEndsInTheLanesThatHoldIt(t *testing.T) {
+func TestHigherLaneExpiryFreesNoReservedSlot(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		MaxActive: 3, Lanes: []LanePolicy{{Name: "high"}, {Name: "low", LeaveSlots: 2}},
 		Categories: map[string]string{"urgent": "high"},
@@ -232,7 +232,7 @@ func TestForgettingIsBounded(t *testing.T) {
 }
 
 // An expired request ID can be reused before it has been removed.
-func TestAnIDOfBeforeIsReplaced(t *testing.T) {
+func TestExpiredRequestIDCanBeReused(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	req := &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id"}
 	s.acquire(req)

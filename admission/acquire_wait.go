@@ -20,12 +20,12 @@ func (s *State) addWaiter(a *pendingAcquire) {
 	w := &waiter{
 		key: WaiterKey{s.index, s.positions}, seq: s.seq, flow: f, Usage: op.usage(), ttl: op.TTL, settle: op.Settle,
 		rateOnly: op.RateOnly, requestID: op.RequestID, digest: op.digest(), worker: op.WorkerID, nonce: op.Nonce,
-		askedAt: s.w, lock: f.tenant.lockFor(op.LockKey), job: f.tenant.jobFor(op.DedupeKey), jobKey: op.DedupeKey,
+		askedAt: s.w, lock: f.tenant.lockFor(op.LockKey), dedupe: f.tenant.dedupeKeyFor(op.DedupeKey), dedupeKey: op.DedupeKey,
 	}
 	if !s.featureLevel.has(waitersKeepCategory) {
 		w.Category = ""
 	}
-	s.insertWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parked: s.waiters.parksUntil(w)})
+	s.insertWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parkedUntil: s.waiters.parksUntil(w)})
 	a.result.Decision.Waiter = w.key
 	s.fair.requeue(f)
 }
@@ -47,8 +47,8 @@ func (s *State) insertWaiter(w *waiter, row *waiterRow) {
 	if w.lock != nil {
 		w.lock.waiters++
 	}
-	if w.job != nil {
-		w.job.waiters = append(w.job.waiters, w)
+	if w.dedupe != nil {
+		w.dedupe.waiters = append(w.dedupe.waiters, w)
 	}
 	s.setIdle(t, 0, false)
 	if w.attached() {
@@ -111,7 +111,7 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 		s.waiters.byID.Delete(requestKey{t.pool.num, t.id, w.requestID})
 	}
 	w.leaveLock()
-	w.leaveJob()
+	w.leaveDedupeKey()
 	s.noteIdle(t)
 	w.end = &AcquireResult{Decision: d}
 	s.waitEnds = append(s.waitEnds, WaitEnd{w.key, t.pool.name, t.id, w.end})
@@ -128,11 +128,11 @@ func (s *State) refusalOf(w *waiter) Decision {
 	if p := c.pool; c.reason == ReasonNone && p.reserved &&
 		(w.flow.goesAfter(w.need(), p.reserver) || p.reserver.Flow.headWaiter(p.reserver.Source) == w) {
 		c = s.newLimitCheck(w.flow, w.need(), s.t)
-		c.holder = &p.reserver
+		c.reserver = &p.reserver
 		c.run()
 	}
-	if c.reason == ReasonNone && (w.row.parked != 0 || c.pool.hasTracks()) { // it has only just been unblocked
-		c.add(cmp.Or(onlyIf(w.row.parked != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
+	if c.reason == ReasonNone && (w.row.parkedUntil != 0 || c.pool.hasTracks()) { // it has only just been unblocked
+		c.add(cmp.Or(onlyIf(w.row.parkedUntil != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
 	}
 	return Decision{Shed: c.shed()}
 }
@@ -209,13 +209,13 @@ func (s *State) Ended() []WaitEnd { return s.waitEnds }
 type probe struct {
 	result *AcquireResult
 	waiter *waiter
-	// detached is the waiter's waiterRow.detached before the probe, which is restored afterwards.
+	// detached is the waiter's waiterRow.detachedUntil before the probe, which is restored afterwards.
 	detached Instant
 }
 
 // startProbe makes a waiter eligible in this log entry, even if it is detached.
 func (s *State) startProbe(w *waiter, r *AcquireResult) {
-	s.probes = append(s.probes, probe{r, w, w.row.detached})
+	s.probes = append(s.probes, probe{r, w, w.row.detachedUntil})
 	if !w.attached() {
 		s.waiters.attach(w, 0)
 	}

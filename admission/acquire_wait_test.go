@@ -64,7 +64,7 @@ func TestWaitersAreServedInParts(t *testing.T) {
 
 // At level 1, a refund to a one_shot bucket serves its waiter. Later levels end the wait earlier:
 // see TestOneShotWaitersCanBeServed.
-func TestSettlementServesWhoWaitsForOneShotTokens(t *testing.T) {
+func TestLevel1RefundServesOneShotWaiter(t *testing.T) {
 	s := &story{T: t, State: NewAt(Level1)}
 	s.put(PoolPolicy{MaxActive: 2, Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 10, OneShot: true}}})
 	first := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 6}).Permit
@@ -108,7 +108,7 @@ func TestAWaitThatEndsWasHeld(t *testing.T) {
 }
 
 // A wait ends at once if a tenant's new override makes it impossible to grant.
-func TestAPutEndsWhatItMakesImpossible(t *testing.T) {
+func TestOverrideEndsUngrantableWaits(t *testing.T) {
 	s := New()
 	fair := BucketPolicy{Name: "fair", Scope: ScopeTenant, Capacity: 2, Refill: 1, Period: time.Second}
 	p := PoolPolicy{Name: "p", MaxActive: 1, Buckets: []BucketPolicy{fair}}
@@ -126,7 +126,7 @@ func TestAPutEndsWhatItMakesImpossible(t *testing.T) {
 
 // Waiters that an override makes impossible no longer reserve pool tokens, so each gets a
 // retry_after for the pool's bucket.
-func TestWhatAPutMakesImpossibleReservesNothing(t *testing.T) {
+func TestUngrantableWaitersReserveNothing(t *testing.T) {
 	fair := BucketPolicy{Name: "fair", Scope: ScopeTenant, Capacity: 9, Refill: 1, Period: time.Second}
 	s := tell(t, PoolPolicy{Buckets: append(perSecond(ScopePool, 3), fair)})
 	s.acquire(&Acquire{Pool: "p", Tenant: "x", Cost: 2})
@@ -154,7 +154,7 @@ func perSecond(scope Scope, capacity int64) []BucketPolicy {
 }
 
 // The limits on waiters also apply to a paused tenant.
-func TestWhatIsPausedWaitsWithinTheLimits(t *testing.T) {
+func TestWaiterLimitsApplyToPausedTenant(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{WaitingPerTenant: 1}})
 	s.do(Pause{Pool: "p", Kind: TargetTenant, Name: "a"})
 	want(t, "the first is shed", s.acquire(inLineFor("a", 1)).Shed != nil, false)
@@ -166,7 +166,7 @@ func TestWhatIsPausedWaitsWithinTheLimits(t *testing.T) {
 
 // A waiter that lacks its tenant's tokens neither blocks the tenant's due entries nor changes their
 // retry_after.
-func TestEntriesAreToldNothingOfTheirTenantsWaiter(t *testing.T) {
+func TestWaiterDoesNotBlockItsTenantsEntries(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 3)})
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 3})
 	s.plan(in(0, "a", "k"))
@@ -193,7 +193,7 @@ func TestEntriesHideNoReservation(t *testing.T) {
 
 // A poll moves a waiter forward to the position of its tenant's due entries. A wait that times out
 // behind it reports POOL_RATE, although it would have been first without the poll.
-func TestWhoseWaitEndsIsToldWhoCameForward(t *testing.T) {
+func TestTimeoutReportsWaiterMovedAheadByPoll(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 3)})
 	s.plan(in(0, "a", "k"))
 	s.acquire(&Acquire{Pool: "p", Tenant: "c", Cost: 3})
@@ -229,11 +229,11 @@ func TestWaitersGoFirstOfTheirTenant(t *testing.T) {
 }
 
 // A small request does not overtake its tenant's waiter that needs more of the same tokens.
-func TestWhoNeedsLessDoesNotPassHisTenantsWaiter(t *testing.T) {
+func TestSmallRequestDoesNotOvertakeOwnWaiter(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 3)})
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 2})
 	s.acquire(inLineFor("a", 3))
-	shed := s.ask("a").Shed
+	shed := s.acquireOne("a").Shed
 	if shed == nil || shed.Reason != TenantRate {
 		t.Errorf("behind a waiter: %+v, want a wait for tokens of the tenant", shed)
 	}
@@ -242,7 +242,7 @@ func TestWhoNeedsLessDoesNotPassHisTenantsWaiter(t *testing.T) {
 
 // Waits that time out in one log entry each report what blocked them, even if that was another of
 // those waits.
-func TestWaitsThatEndTogetherAreToldWhatHeldThem(t *testing.T) {
+func TestSimultaneousTimeoutsReportTheirReasons(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 3)})
 	s.acquire(&Acquire{Pool: "p", Tenant: "x", Cost: 2, TTL: time.Hour, RateOnly: true})
 	first := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 3, MaxWait: 500 * time.Millisecond, RateOnly: true})
@@ -259,7 +259,7 @@ func TestWaitsThatEndTogetherAreToldWhatHeldThem(t *testing.T) {
 
 // A retry of a queued request without max_wait returns the waiter's state at the end of the log
 // entry, which may have granted it.
-func TestWhoLooksInIsToldWhatCameOfHisPlace(t *testing.T) {
+func TestRetryWithoutMaxWaitReturnsWaiterState(t *testing.T) {
 	try := func(wait time.Duration) *Acquire {
 		return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "id", MaxWait: wait}
 	}
@@ -283,7 +283,7 @@ func TestWhoLooksInIsToldWhatCameOfHisPlace(t *testing.T) {
 }
 
 // A detached waiter that reattaches keeps its position at the lock too.
-func TestWhoComesBackHasHisPlaceAtTheLock(t *testing.T) {
+func TestReattachedWaiterKeepsLockPosition(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1})
 	holder := s.granted("x")
 	req := func(id string) *Acquire {
@@ -319,7 +319,7 @@ func TestALockFreedBelowIsTakenAboveAtOnce(t *testing.T) {
 
 // Unpolled due entries are not demand, so the tags of b and d advance with the virtual time. A
 // tenant without due entries that arrives in the same log entry as b therefore goes first.
-func TestTagsThatMoveWithTheFloorCountAmongThoseWhoAsk(t *testing.T) {
+func TestUnpolledTagsAdvanceWithVirtualTime(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1})
 	held := s.granted("x")
 	s.plan(in(0, "b", "k"), in(0, "d", "k"))
@@ -336,7 +336,7 @@ func TestTagsThatMoveWithTheFloorCountAmongThoseWhoAsk(t *testing.T) {
 }
 
 // A waiter that was at its tenant's cap enters the fair queue behind a later rate-only one.
-func TestAWaiterBehindALaterOneOfItsTenantIsToldWhy(t *testing.T) {
+func TestWaiterBehindNewerWaiterHasAReason(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 5), Defaults: TenantPolicy{MaxActive: 1}})
 	held := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5}).Permit
 	key := s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: 2 * time.Second}).Waiter

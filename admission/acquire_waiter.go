@@ -46,9 +46,9 @@ type waiter struct {
 	worker    string
 	nonce     uint64
 	askedAt   Wall
-	lock      *lock // nil without a lock key
-	job       *job  // nil without a dedupe key
-	jobKey    string
+	lock      *lock      // nil without a lock key
+	dedupe    *dedupeKey // nil without a dedupe key
+	dedupeKey string
 	row       *waiterRow
 	// queued means that it is in its flow's queue.
 	queued bool
@@ -60,11 +60,11 @@ type waiter struct {
 type waiterRow struct {
 	version uint32
 	*waiter
-	// until is when the wait times out. detached is when it ends unless a caller reattaches, or 0 while one
-	// is attached. Both are on the lease clock.
-	until, detached Instant
-	// parked is when it returns to its queue from waiting for a KEY bucket, or 0.
-	parked Instant
+	// until is when the wait times out. detachedUntil is when it ends unless a caller reattaches, or 0
+	// while one is attached. Both are on the lease clock.
+	until, detachedUntil Instant
+	// parkedUntil is when it returns to its queue from waiting for a KEY bucket, or 0.
+	parkedUntil Instant
 }
 
 func (k WaiterKey) compare(o WaiterKey) int {
@@ -83,7 +83,7 @@ func (w *waiter) source() source {
 }
 
 // attached reports whether a caller is waiting for the result.
-func (w *waiter) attached() bool { return w.row.detached == 0 }
+func (w *waiter) attached() bool { return w.row.detachedUntil == 0 }
 
 // waiterQueueKey is a waiter's key in waitList.queues.
 type waiterQueueKey struct {
@@ -140,12 +140,12 @@ func (w *waiter) ends() Instant {
 	if w.attached() {
 		return w.row.until
 	}
-	return min(w.row.until, w.row.detached)
+	return min(w.row.until, w.row.detachedUntil)
 }
 
 // activate adds a waiter to its flow's queue, its lock or the parked waiters, whichever applies.
 func (wl *waitList) activate(w *waiter) {
-	if w.row.parked != 0 {
+	if w.row.parkedUntil != 0 {
 		wl.countParked(w, 1)
 		return
 	}
@@ -153,7 +153,7 @@ func (wl *waitList) activate(w *waiter) {
 		wl.enqueue(w)
 		return
 	}
-	w.lock.held.Set(w)
+	w.lock.blocked.Set(w)
 	w.flow.locked++
 	wl.balanceLock(w.lock)
 	wl.fair.markDirty(w.flow)
@@ -161,7 +161,7 @@ func (wl *waitList) activate(w *waiter) {
 
 // deactivate undoes activate.
 func (wl *waitList) deactivate(w *waiter) {
-	if w.row.parked != 0 {
+	if w.row.parkedUntil != 0 {
 		wl.countParked(w, -1)
 		return
 	}
@@ -173,8 +173,8 @@ func (wl *waitList) deactivate(w *waiter) {
 		return
 	}
 	if queued {
-		w.lock.open.Delete(w)
-	} else if _, waited := w.lock.held.Delete(w); waited {
+		w.lock.admitted.Delete(w)
+	} else if _, waited := w.lock.blocked.Delete(w); waited {
 		w.flow.locked--
 	}
 	wl.balanceLock(w.lock)
@@ -222,7 +222,7 @@ func (wl *waitList) attach(w *waiter, maxWait time.Duration) {
 	was := w.attached()
 	wl.setDeadline(w, max(w.row.until, wl.lease().Add(maxWait)), 0)
 	if !was {
-		wl.writeWaiter(w).parked = wl.parksUntil(w) // it missed refunds and policy changes while detached
+		wl.writeWaiter(w).parkedUntil = wl.parksUntil(w) // it missed refunds and policy changes while detached
 		wl.activate(w)
 	}
 }
@@ -231,7 +231,7 @@ func (wl *waitList) setDeadline(w *waiter, until, detached Instant) {
 	deadlines := w.flow.tenant.pool.deadlines
 	deadlines.Delete(deadline{w.ends(), w})
 	row := wl.writeWaiter(w)
-	row.until, row.detached = until, detached
+	row.until, row.detachedUntil = until, detached
 	deadlines.Set(deadline{w.ends(), w})
 }
 

@@ -15,7 +15,7 @@ func (s *State) Apply(e Entry) []Result {
 	s.ageStreams()
 	s.finishDrains()
 	s.applyStage(e.Ops, results, s.applyAdminOp)
-	s.applyStage(e.Ops, results, s.applyHolderOp)
+	s.applyStage(e.Ops, results, s.applyPermitOp)
 	for _, p := range s.pools.list {
 		s.endExhausted(p)
 	}
@@ -61,7 +61,7 @@ func (s *State) advance(e *Entry) {
 	}
 	s.boundaries = e.Boundaries
 	for _, p := range s.pools.list {
-		s.turnCalendars(p)
+		s.openWindows(p)
 	}
 }
 
@@ -88,8 +88,8 @@ func (s *State) applyAdminOp(op Op) Result {
 	return nil
 }
 
-// applyHolderOp applies a renewal, a release, or the refunds of a Take.
-func (s *State) applyHolderOp(op Op) Result {
+// applyPermitOp applies a renewal, a release, or the refunds of a Take.
+func (s *State) applyPermitOp(op Op) Result {
 	switch op := op.(type) {
 	case *Renew:
 		return s.renew(op)

@@ -157,7 +157,7 @@ func BenchmarkLongestDue(b *testing.B) {
 				longest(b, func() bool {
 					s.apply(passed, &NextDue{Pool: "p", MaxItems: 10}, &Acquire{Pool: "p", Tenant: "tenant-0", Category: "otp", Cost: 1})
 					passed = time.Millisecond
-					return s.ripening()
+					return s.countingDue()
 				})
 			}
 		})

@@ -43,13 +43,13 @@ func (b *bench) blast(n, tenants int) {
 		}
 		b.apply(0, op)
 	}
-	for b.ripening() {
+	for b.countingDue() {
 		b.apply(0)
 	}
 }
 
-// ripening reports whether some due entries have not been counted yet.
-func (b *bench) ripening() bool {
+// countingDue reports whether some due entries have not been counted yet.
+func (b *bench) countingDue() bool {
 	due, ok := b.Due()
 	return ok && due <= b.w
 }

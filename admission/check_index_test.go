@@ -182,8 +182,8 @@ func (c *census) checkGroups() {
 	}
 }
 
-// checkDemands checks each flow's ring of routes, counts and queue state.
-func (c *census) checkDemands() {
+// checkFlows checks each flow's ring of routes, counts and queue state.
+func (c *census) checkFlows() {
 	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
 		f := row.flow
@@ -210,14 +210,14 @@ func (c *census) checkDemands() {
 		c.equal(where+" due of paused groups", f.pausedDue, parked)
 		c.equal(where+" ready queues of paused groups", len(f.pausedQueues), len(c.parked[f]))
 		c.equal(where+" heads", len(f.heads), c.turning[f])
-		c.checkSeat(where, f)
+		c.checkQueueState(where, f)
 		return true
 	})
 }
 
-// checkSeat checks that each source of a flow has the queue state that classify returns, and is in
+// checkQueueState checks that each source of a flow has the queue state that classify returns, and is in
 // the matching index [I7].
-func (c *census) checkSeat(where string, f *flow) {
+func (c *census) checkQueueState(where string, f *flow) {
 	for src := range sourceCount {
 		own, where := f.row.sources[src], fmt.Sprintf("%s source %d", where, src)
 		to, wakeAt := c.fair.classify(f, src)
@@ -229,7 +229,7 @@ func (c *census) checkSeat(where string, f *flow) {
 			c.equal(where+" wakes", own.wakeAt, wakeAt)
 		}
 		if own.wakeAt != 0 {
-			_, ok := f.tenant.pool.wakeups(src).Get(wakeup{own.wakeAt, f, src})
+			_, ok := f.tenant.pool.wakeupsOf(src).Get(wakeup{own.wakeAt, f, src})
 			c.equal(where+" waits for tokens", ok, true)
 		}
 		if !own.state.queued() || src >= queuedSources {
@@ -296,13 +296,13 @@ func (c *census) checkLanes(p *pool) {
 				}
 				for src := range sourceCount {
 					at := f.row.sources[src]
-					if at.wakeAt != 0 && p.wakeups(src) == p.rates {
+					if at.wakeAt != 0 && p.wakeupsOf(src) == p.wakeups {
 						rates++
 					} else if at.wakeAt != 0 {
 						waiterRates++
 					}
 				}
-				if f.row.reported != 0 {
+				if f.row.reportedUntil != 0 {
 					reports++
 				}
 			}
@@ -315,8 +315,8 @@ func (c *census) checkLanes(p *pool) {
 			c.checkTrack(where+"/"+tr.category, tr)
 		}
 	}
-	c.equal("pool "+p.name+" rates", p.rates.Len(), rates)
-	c.equal("pool "+p.name+" rates of waiters", p.waiterRates.Len(), waiterRates)
+	c.equal("pool "+p.name+" rates", p.wakeups.Len(), rates)
+	c.equal("pool "+p.name+" rates of waiters", p.waiterWakeups.Len(), waiterRates)
 	c.equal("pool "+p.name+" reports", p.reports.Len(), reports)
 }
 
@@ -341,7 +341,7 @@ func (c *census) checkTenants(p *pool) {
 			if f.row.totals.wants {
 				wants++
 			}
-			if f.row.reported != 0 {
+			if f.row.reportedUntil != 0 {
 				reports++
 			}
 		}
@@ -395,7 +395,7 @@ func (c *census) checkIdle(where string, t *tenant) {
 	place, index := idleKey{t.row.idleAt, t}, t.pool.idle
 	if t.row.evictable {
 		index = t.pool.evictable
-		c.equal(where+" is unconfigured, not ahead of the virtual time, and has full buckets", t.unconfigured() && !t.ahead() && full <= c.t, true)
+		c.equal(where+" is unconfigured, not ahead of the virtual time, and has full buckets", t.unconfigured() && !t.keepsTurn() && full <= c.t, true)
 	}
 	_, ok := index.Get(place)
 	c.equal(where+" is where its row says", ok, true)

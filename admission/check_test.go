@@ -30,7 +30,7 @@ func check(t tester, s *State) {
 	c.checkLayers()
 	c.checkQueues()
 	c.checkGroups()
-	c.checkDemands()
+	c.checkFlows()
 	c.checkWaiters()
 	c.checkLingering()
 	for _, p := range s.pools.list {
@@ -51,7 +51,7 @@ func checkPrompt(t tester, s *State) {
 		if first, ok := p.expiries.Min(); ok && first.at <= s.lease() {
 			t.Errorf("pool %s: a permit that expired at %d lives at %d", p.name, first.at, s.lease())
 		}
-		for _, tree := range []collection.Tree[wakeup]{p.rates, p.waiterRates} {
+		for _, tree := range []collection.Tree[wakeup]{p.wakeups, p.waiterWakeups} {
 			if first, ok := tree.Min(); ok && first.at <= s.t {
 				t.Errorf("pool %s: a flow whose tokens came at %d still waits at %d", p.name, first.at, s.t)
 			}
@@ -62,7 +62,7 @@ func checkPrompt(t tester, s *State) {
 		if first, ok := p.reports.Min(); ok && first.at <= s.t {
 			t.Errorf("pool %s: a report that was over at %d holds at %d", p.name, first.at, s.t)
 		}
-		if first, ok := p.comesDue(); ok && first <= s.w {
+		if first, ok := p.nextDueAt(); ok && first <= s.w {
 			t.Errorf("pool %s: what was due at %d is not known as due, now is %d", p.name, first, s.w)
 		}
 	}
@@ -198,7 +198,7 @@ func (c *census) checkPermits() {
 		where := "permit " + p.token.String()
 		c.equal(where+" is keyed by its token", i.permitKey, p.token.key())
 		c.equal(where+" has a known flow", f.row != nil && slices.Contains(f.tenant.flows, f), true)
-		if !p.uncounted {
+		if !p.slotless {
 			c.active[f]++
 			lanes[f.lane]++
 			if p.borrowed {
@@ -217,20 +217,20 @@ func (c *census) checkPermits() {
 		}
 		_, expires := f.tenant.pool.expiries.Get(p.expiry())
 		c.equal(where+" will expire", expires, true)
-		c.equal(where+" holds a slot", p.slot != nil, !p.uncounted)
+		c.equal(where+" holds a slot", p.slot != nil, !p.slotless)
 		if p.slot != nil {
 			c.equal(where+" holds a slot of its flow", f.slots[p.slot.index] == p.slot, true)
 			c.equal(where+" holds it as long as it lives", p.slot.ends, p.expires)
 			c.equal(where+" ends no sooner than the first", f.slots[0].ends <= p.slot.ends, true)
 		}
 		_, held := f.lane.slots.Get(p.expiry())
-		c.equal(where+" holds a slot of its lane", held, !p.uncounted)
+		c.equal(where+" holds a slot of its lane", held, !p.slotless)
 		if l := f.tenant.lockFor(p.lock); l != nil {
 			_, held = l.permits.Get(p.expiry())
 			c.equal(where+" is among its lock's", held, true)
 		}
-		if p.job != "" {
-			c.equal(where+" does its job", f.tenant.jobFor(p.job).permit, i.permitKey)
+		if p.dedupeKey != "" {
+			c.equal(where+" does its job", f.tenant.dedupeKeyFor(p.dedupeKey).permit, i.permitKey)
 		}
 		c.equal(where+" has a fence of its own", !fences[p.fence] && p.fence <= int64(c.epoch)<<fenceBits|c.grants, true)
 		fences[p.fence] = true
@@ -311,16 +311,16 @@ func (c *census) checkLingering() {
 	lingering := map[*pool]int{}
 	collection.Scan(c.fair.flows, func(i flowItem) bool {
 		row := i.row
-		if row.lingers == 0 {
+		if row.lingersUntil == 0 {
 			return true
 		}
 		f := row.flow
 		where := "flow " + f.tenant.id + "/" + f.lane.name
 		lingering[f.tenant.pool]++
-		_, ok := f.tenant.pool.lingering.Get(lingerEnd{f.row.lingers, f})
+		_, ok := f.tenant.pool.lingering.Get(lingerEnd{f.row.lingersUntil, f})
 		c.equal(where+" will stop waiting for a batch", ok, true)
 		oldest, found := f.oldestDue()
-		c.equal(where+" waits for its oldest", found && f.row.lingers == oldest.Add(f.lane.batch.Linger), true)
+		c.equal(where+" waits for its oldest", found && f.row.lingersUntil == oldest.Add(f.lane.batch.Linger), true)
 		c.equal(where+" has no whole batch", f.due < f.lane.batch.Size, true)
 		return true
 	})

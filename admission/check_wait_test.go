@@ -14,7 +14,7 @@ func (c *census) checkWaiters() {
 	type count struct{ queued, locked, parked int64 }
 	flows, pools, tenants, lanes := map[*flow]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
 	locks, ids, queued := map[*lock]int64{}, 0, 0
-	jobs := map[*job]int{}
+	jobs := map[*dedupeKey]int{}
 	collection.Scan(c.waiters.rows, func(row *waiterRow) bool {
 		w := row.waiter
 		f := w.flow
@@ -33,9 +33,9 @@ func (c *census) checkWaiters() {
 			ids++
 			c.equal(where+" is found by its id", c.waiters.byID.Get(requestKey{f.tenant.pool.num, f.tenant.id, w.requestID}) == w, true)
 		}
-		if w.job != nil {
-			jobs[w.job]++
-			c.equal(where+" is among its job's", slices.Contains(w.job.waiters, w), true)
+		if w.dedupe != nil {
+			jobs[w.dedupe]++
+			c.equal(where+" is among its job's", slices.Contains(w.dedupe.waiters, w), true)
 		}
 		at, inQueue := c.waiters.queues.Get(w.queueKey())
 		c.equal(where+" is queued", inQueue && at.waiter == w, w.queued)
@@ -44,8 +44,8 @@ func (c *census) checkWaiters() {
 			flows[f].queued++
 			c.equal(where+" that is queued has a caller attached", w.attached(), true)
 		}
-		_, parked := f.tenant.pool.parked.Get(deadline{row.parked, w})
-		if c.equal(where+" is parked while a caller is attached", parked, row.parked != 0 && w.attached()); parked {
+		_, parked := f.tenant.pool.parked.Get(deadline{row.parkedUntil, w})
+		if c.equal(where+" is parked while a caller is attached", parked, row.parkedUntil != 0 && w.attached()); parked {
 			flows[f].parked++
 		}
 		if w.lock == nil {
@@ -53,8 +53,8 @@ func (c *census) checkWaiters() {
 			return true
 		}
 		locks[w.lock]++
-		_, open := w.lock.open.Get(w)
-		_, held := w.lock.held.Get(w)
+		_, open := w.lock.admitted.Get(w)
+		_, held := w.lock.blocked.Get(w)
 		c.equal(where+" has its lock", f.tenant.pool.locks.Get(w.lock.name) == w.lock, true)
 		c.equal(where+" is let in by its lock if it is queued", open, w.queued)
 		c.equal(where+" waits for its lock if it is not", held, w.attached() && !w.queued && !parked)
@@ -107,15 +107,15 @@ func (c *census) checkHeads(f *flow) {
 }
 
 // checkKeys checks locks and dedupe keys against the permits that hold them [I4].
-func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) {
-	held, live := map[lockName]int64{}, map[jobName]int64{}
+func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*dedupeKey]int) {
+	held, live := map[lockName]int64{}, map[dedupeName]int64{}
 	collection.Scan(c.permits.live, func(i permitItem) bool {
 		if t := i.row.flow.tenant; t.pool == p {
 			if i.row.lock != "" {
 				held[lockName{t, i.row.lock}]++
 			}
-			if i.row.job != "" {
-				live[jobName{t.id, i.row.job}]++
+			if i.row.dedupeKey != "" {
+				live[dedupeName{t.id, i.row.dedupeKey}]++
 			}
 		}
 		return true
@@ -128,15 +128,15 @@ func (c *census) checkKeys(p *pool, waiting map[*lock]int64, jobs map[*job]int) 
 		c.equal(where+" waiters", l.waiters, waiting[l])
 		c.equal(where+" is needed", l.active > 0 || l.waiters > 0, true)
 		room := max(p.lockMax-l.active, 0)
-		c.equal(where+" lets in as many as have room", int64(l.open.Len()), min(room, int64(l.open.Len()+l.held.Len())))
-		last, some := l.open.Max()
-		first, others := l.held.Min()
+		c.equal(where+" lets in as many as have room", int64(l.admitted.Len()), min(room, int64(l.admitted.Len()+l.blocked.Len())))
+		last, some := l.admitted.Max()
+		first, others := l.blocked.Min()
 		c.equal(where+" lets in the first", !some || !others || last.seq < first.seq, true)
 		delete(held, name)
 	}
 	c.equal("locks of permits that are not known", len(held), 0)
 	done := 0
-	for name, j := range p.jobs.Unordered() {
+	for name, j := range p.dedupeKeys.Unordered() {
 		where := "job " + name.tenant + "/" + name.key
 		c.equal(where+" is live", j.live, live[name] > 0)
 		c.equal(where+" is live once", live[name] <= 1, true)

@@ -77,7 +77,7 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 	})
 	e.claim = p.token.key()
 	q.count(f)
-	q.take(d.claimOf(permitRef{permit: p}, e))
+	q.addClaim(d.claimOf(permitRef{permit: p}, e))
 }
 
 // begin removes the entry from its queue and starts an attempt. It returns the writable row.
@@ -143,7 +143,7 @@ func (d *dispatch) claimBatch(q *poll, f *flow, entries []*dueEntry) {
 		e.claim = part.token.key()
 		c := d.claimOf(permitRef{p, part}, e)
 		c.Batch = q.lastBatch
-		q.take(c)
+		q.addClaim(c)
 	}
 }
 
@@ -197,7 +197,7 @@ func (t *tenant) nodeCap(n Node) int64 {
 // nodeFull reports whether the node has reached its cap for the tenant.
 func (pt *permitTable) nodeFull(n Node, t *tenant) bool {
 	most := t.nodeCap(n)
-	if most == 0 || !t.known() {
+	if most == 0 || !t.registered() {
 		return false
 	}
 	now, _ := pt.nodes.Get(nodeHolding{pool: t.pool.num, node: n.ID, tenant: t})

@@ -199,7 +199,7 @@ func TestAPartThrottlesTheTenant(t *testing.T) {
 }
 
 // PollDelay accounts for a future entry that will fill a lingering batch.
-func TestAPollIsWorthItWhenABatchFills(t *testing.T) {
+func TestPollDelayCountsEntryThatFillsBatch(t *testing.T) {
 	s := tell(t, mailing(BatchPolicy{Linger: time.Minute}))
 	s.plan(in(0, "a", "k1"), in(0, "a", "k2"), in(time.Second, "a", "k3"))
 	wait, _ := s.PollDelay(s.t, s.w, &NextDue{Pool: "p", MaxItems: 9, Batch: true})
@@ -232,7 +232,7 @@ func TestNodeGetsItsSlotsBack(t *testing.T) {
 	want(t, "claims after a release", len(s.claimFor(9, node).Claims), 1)
 }
 
-func TestIdlePollIsToldOfItsNode(t *testing.T) {
+func TestIdlePollReportsNodeCap(t *testing.T) {
 	s := tell(t, PoolPolicy{Defaults: TenantPolicy{MaxActive: 3}})
 	s.plan(in(0, "a", "k1"), in(0, "a", "k2"))
 	op := &NextDue{Pool: "p", MaxItems: 1, Node: Node{ID: "n", Owned: 1, Total: 3}}

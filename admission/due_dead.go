@@ -63,13 +63,13 @@ func (s *State) trimOccurrences(e *dueEntry) {
 			oldest = o
 		}
 	}
-	if kept > keptOccurrences || e.flow().crowded() {
+	if kept > keptOccurrences || e.flow().overEntryLimit() {
 		s.sweepOne(oldest)
 	}
 }
 
-// crowded reports whether the pool or the tenant has more entries than the lane's allowance.
-func (f *flow) crowded() bool {
+// overEntryLimit reports whether the pool or the tenant has more entries than the lane's allowance.
+func (f *flow) overEntryLimit() bool {
 	p, l := f.tenant.pool, f.lane
 	return p.entries > l.allowance(p.limits.Entries) || f.tenant.entries > l.allowance(p.limits.EntriesPerTenant)
 }

@@ -63,7 +63,7 @@ func TestHistoryOfFailedAttempts(t *testing.T) {
 }
 
 // NOT_STARTED and THROTTLED add no history, and a successful occurrence clears it.
-func TestWhatLeavesNoHistory(t *testing.T) {
+func TestOutcomesThatAddNoHistory(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 9, Refill: 9, Period: time.Second}}})
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, Every: time.Hour})
 	s.release(s.poll(1)[0].Permit.Token, with(OutcomeNotStarted))
@@ -78,7 +78,7 @@ func TestWhatLeavesNoHistory(t *testing.T) {
 
 // Dead letters age by the cluster clock, so a wall clock step does not affect them. A shorter
 // retention applies at once.
-func TestTheDeadAreSweptByAge(t *testing.T) {
+func TestDeadLettersAreSweptByAge(t *testing.T) {
 	policy := PoolPolicy{DeadRetention: time.Hour}
 	s := tell(t, policy)
 	s.dies(in(0, "a", "1"))
@@ -290,7 +290,7 @@ func TestRedrivenOccurrencesAreKept(t *testing.T) {
 
 // Dead occurrences count against the limits on entries. At a limit, a new one replaces the oldest
 // of its key, or is dropped.
-func TestLettersKeepWithinTheLimits(t *testing.T) {
+func TestDeadOccurrencesCountAgainstEntryLimits(t *testing.T) {
 	for name, limits := range map[string]LimitsPolicy{
 		"of the pool":   {Entries: 4, EntriesPerTenant: 10},
 		"of the tenant": {EntriesPerTenant: 4},

@@ -107,7 +107,7 @@ func (x *dueIndex) entry(t *tenant, key string) *dueEntry { return x.occurrence(
 // occurrence returns a failed occurrence of the key, or the entry itself for occurrence 0. It returns nil
 // if there is none.
 func (x *dueIndex) occurrence(t *tenant, key string, occurrence uint64) *dueEntry {
-	if !t.known() {
+	if !t.registered() {
 		return nil
 	}
 	found, _ := x.entries.Get(entryItem{tenant: t.num, key: key, occurrence: occurrence})
@@ -172,7 +172,7 @@ func (s *State) removeEntry(e *dueEntry) {
 
 // occurrences returns the tenant's entry with that key and all its failed occurrences.
 func (x *dueIndex) occurrences(t *tenant, key string) (all []*dueEntry) {
-	if !t.known() {
+	if !t.registered() {
 		return nil
 	}
 	collection.Ascend(x.entries, entryItem{tenant: t.num, key: key}, func(i entryItem) bool {

@@ -9,15 +9,15 @@ import (
 
 // poll is a NextDue being served. It exists only during its log entry.
 type poll struct {
-	op     *NextDue
-	pool   *pool
-	result *NextDueResult
-	tenant *tenant // the only tenant to claim from, or nil for all
-	lanes  []bool  // by rank: the requested lanes
-	left   []int64 // by rank: permits left under the call's lane limits
-	tokens []Token
-	got    map[*flow]int64 // permits granted, in lanes with a cycle limit
-	cycled []*flow         // flows that reached the cycle limit
+	op      *NextDue
+	pool    *pool
+	result  *NextDueResult
+	tenant  *tenant // the only tenant to claim from, or nil for all
+	lanes   []bool  // by rank: the requested lanes
+	left    []int64 // by rank: permits left under the call's lane limits
+	tokens  []Token
+	granted map[*flow]int64 // permits granted, in lanes with a cycle limit
+	cycled  []*flow         // flows that reached the cycle limit
 	// lastBatch is the number of the last batch granted to it.
 	lastBatch int32
 }
@@ -159,18 +159,18 @@ func (q *poll) full() bool { return len(q.result.Claims) >= q.op.MaxItems }
 
 // capped reports whether the flow has reached its cycle limit in this call.
 func (q *poll) capped(f *flow) bool {
-	return f.lane.cycleLimit > 0 && q.got[f] >= f.lane.cycleLimit
+	return f.lane.cycleLimit > 0 && q.granted[f] >= f.lane.cycleLimit
 }
 
 // count charges a granted permit to the poll's lane and cycle limits.
 func (q *poll) count(f *flow) {
 	q.left[f.lane.rank]--
 	if f.lane.cycleLimit > 0 {
-		if q.got == nil {
-			q.got = map[*flow]int64{}
+		if q.granted == nil {
+			q.granted = map[*flow]int64{}
 		}
 		for own := range f.tenant.flowsIn(f.lane) { // a tenant's tracks share one cycle limit
-			if q.got[own]++; q.capped(own) {
+			if q.granted[own]++; q.capped(own) {
 				q.cycled = append(q.cycled, own)
 			}
 		}
@@ -180,8 +180,8 @@ func (q *poll) count(f *flow) {
 // usualClaims is the initial capacity for a poll's claims.
 const usualClaims = 16
 
-// take adds a claim to the poll's result.
-func (q *poll) take(c Claim) {
+// addClaim adds a claim to the poll's result.
+func (q *poll) addClaim(c Claim) {
 	if q.tokens == nil {
 		room := min(q.op.MaxItems, usualClaims)
 		q.tokens, q.result.Claims = make([]Token, 0, room), make([]Claim, 0, room)

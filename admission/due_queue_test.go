@@ -198,7 +198,7 @@ func TestAResumedGroupComesBackInOrder(t *testing.T) {
 }
 
 // Entries that are scheduled or retried in a paused group wait too. Live permits are not affected.
-func TestWhatComesToAPausedGroupWaits(t *testing.T) {
+func TestNewEntriesOfPausedGroupWait(t *testing.T) {
 	s := tell(t, PoolPolicy{Retry: RetryPolicy{Base: time.Second}})
 	s.setGroup("g", false)
 	want(t, "a tenant with a paused group", s.pools.byName("p").tenants.Len(), 1)

@@ -217,10 +217,10 @@ func lingerEndLess(a, b lingerEnd) bool {
 }
 
 // lingers reports whether the flow's entries are waiting for a batch to fill.
-func (f *flow) lingers() bool { return f.row.lingers != 0 }
+func (f *flow) lingers() bool { return f.row.lingersUntil != 0 }
 
-// relinger recomputes when the flow stops lingering.
-func (s *scheduler) relinger(f *flow) {
+// updateLinger recomputes when the flow stops lingering.
+func (s *scheduler) updateLinger(f *flow) {
 	until := Wall(0)
 	if rules := f.lane.batch; rules.Linger > 0 && f.due < rules.Size && !f.ring.empty() {
 		oldest, _ := f.oldestDue()
@@ -233,15 +233,15 @@ func (s *scheduler) relinger(f *flow) {
 
 // setLinger updates the flow's key in pool.lingering. An until of 0 removes it.
 func (s *scheduler) setLinger(f *flow, until Wall) {
-	if until == f.row.lingers {
+	if until == f.row.lingersUntil {
 		return
 	}
 	row := s.writeFlow(f)
 	lingering := f.tenant.pool.lingering
-	if row.lingers != 0 {
-		lingering.Delete(lingerEnd{row.lingers, f})
+	if row.lingersUntil != 0 {
+		lingering.Delete(lingerEnd{row.lingersUntil, f})
 	}
-	if row.lingers = until; until != 0 {
+	if row.lingersUntil = until; until != 0 {
 		lingering.Set(lingerEnd{until, f})
 	}
 }
@@ -253,7 +253,7 @@ func (s *scheduler) endLingering(p *pool) {
 		if !ok || next.at > s.w {
 			return
 		}
-		s.relinger(next.flow)
+		s.updateLinger(next.flow)
 		s.markDirty(next.flow)
 	}
 }

@@ -75,7 +75,7 @@ func numbered(n int) (events []EventSpec) {
 	return events
 }
 
-func TestEveryDeathAndExpiryIsOneEvent(t *testing.T) {
+func TestEachDeadLetterAndExpiryIsOneEvent(t *testing.T) {
 	s := tell(t, PoolPolicy{Events: withEvents, PermitTTL: time.Second, Retry: RetryPolicy{MaxAttempts: 1}})
 	saw := s.watch()
 	for key, outcome := range map[string]Outcome{"failed": OutcomeFailed, "dead": OutcomeDead} {

@@ -10,10 +10,10 @@ import "slices"
 type dispatch struct {
 	*State
 	polls []*poll
-	// reserved means that holder lacks only the pool's tokens, or that its turn comes in the next log
+	// reserved means that reserver lacks only the pool's tokens, or that its turn comes in the next log
 	// entry. Nothing behind it is granted.
 	reserved bool
-	holder   position
+	reserver position
 	// served counts the waiters that were granted.
 	served int
 	// short means that the due entries of the current class lack tokens. passedOver are its tracks whose
@@ -36,7 +36,7 @@ func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
 	s.fair.polled = len(polls) > 0
 	p.groupPending(acquires, s.seq)
 	d.serveAll(p)
-	p.reserved, p.reserver = d.reserved, d.holder
+	p.reserved, p.reserver = d.reserved, d.reserver
 	s.fair.requeueDirty() // the skipped flows
 	for _, q := range polls {
 		s.finishPoll(q)
@@ -104,7 +104,7 @@ func (d *dispatch) serveNext(next position, due bool) {
 	case entries:
 		d.serveDue(f, &u)
 	case short != 0 || d.served == serveLimit:
-		d.holder, d.reserved = next, true
+		d.reserver, d.reserved = next, true
 	default:
 		d.serveWaiter(next)
 	}
@@ -165,7 +165,7 @@ func (d *dispatch) serveWaiter(at position) {
 	n := w.need()
 	spec := grantSpec{
 		Usage: w.Usage, ttl: w.ttl, nonce: w.nonce, worker: w.worker,
-		lock: n.lock, job: n.job, rateOnly: w.rateOnly, settle: w.settle,
+		lock: n.lock, dedupeKey: n.dedupeKey, rateOnly: w.rateOnly, settle: w.settle,
 	}
 	d.served++
 	result := d.endWait(w, Decision{})

@@ -76,13 +76,13 @@ type flowRow struct {
 	rems    [classCount]int64 // remainders of the division by weight
 	weight  int64             // the weight that rems were computed with
 	sources [sourceCount]sourceState
-	// backlog is the reported demand, which expires at the instant in reported.
-	backlog  int64
-	reported Instant
+	// backlog is the reported demand, which expires at reportedUntil.
+	backlog       int64
+	reportedUntil Instant
 	// totals is derived from the other state. It is in the row so that a View can read it.
 	totals flowTotals
-	// lingers is when its due entries stop waiting for a full batch, or 0.
-	lingers Wall
+	// lingersUntil is when its due entries stop waiting for a full batch, or 0.
+	lingersUntil Wall
 	// uncappedAt is when a limit of its tenant last stopped holding it, or 0. It is recorded only in pools
 	// with a yield.
 	uncappedAt Wall
@@ -224,14 +224,14 @@ func (s queueState) reason() Reason {
 	return Reason(s - heldBase)
 }
 
-// serves reports whether the flow has due entries to serve that are not waiting for a full batch.
-func (f *flow) serves() bool { return !f.ring.empty() && !f.lingers() }
+// hasServableEntries reports whether the flow has due entries to serve that are not waiting for a full batch.
+func (f *flow) hasServableEntries() bool { return !f.ring.empty() && !f.lingers() }
 
 // has reports whether the source has any demand.
 func (f *flow) has(src source) bool {
 	switch src {
 	case fromEntries: // including those of paused groups
-		return len(f.pausedQueues) > 0 || f.serves()
+		return len(f.pausedQueues) > 0 || f.hasServableEntries()
 	case fromReports:
 		return f.row.backlog > 0
 	}

@@ -70,11 +70,11 @@ func (f *flow) marks() []mark {
 // lag returns how far the flow is behind the front of a bucket, and span, the cap on that lag. span is half
 // a bucket at the flow's weight, or at the leading tenant's weight if that is lower, whose grants would
 // otherwise outrun it. An overspend makes the lag negative.
-func (fl *flow) lag(f *front) (lag, span int64) {
-	weight := fl.tenant.config.weight
-	span = wholeBucket / 2 / min(weight, cmp.Or(f.Weight, weight))
-	for _, m := range fl.marks() {
-		if lag = f.Mark - m.at; m.bucket == f.bucket && lag > -maxLead { // otherwise the mark has wrapped around
+func (f *flow) lag(fr *front) (lag, span int64) {
+	weight := f.tenant.config.weight
+	span = wholeBucket / 2 / min(weight, cmp.Or(fr.Weight, weight))
+	for _, m := range f.marks() {
+		if lag = fr.Mark - m.at; m.bucket == fr.bucket && lag > -maxLead { // otherwise the mark has wrapped around
 			return min(lag, span), span
 		}
 	}
@@ -117,34 +117,34 @@ func (f *flow) overtakes(waiter position, lacks limit.Mask, now Instant) bool {
 	return true
 }
 
-// exempt reports whether a request may bypass holder's reservation of the pool's tokens.
-func (f *flow) exempt(noWait bool, holder position, now Instant) bool {
-	return noWait && f.lane.pool.protected != 0 && f.overtakes(holder, shortageAt(holder, now), now)
+// exempt reports whether a request may bypass reserver's reservation of the pool's tokens.
+func (f *flow) exempt(noWait bool, reserver position, now Instant) bool {
+	return noWait && f.lane.pool.protected != 0 && f.overtakes(reserver, shortageAt(reserver, now), now)
 }
 
 // noteUse advances the flow's mark in a protected bucket by n tokens, which is negative for a refund. Only
 // a grant moves the front, so after an overspend the tenant waits until the others catch up.
-func (s *State) noteUse(fl *flow, b *limit.Bucket, n int64, granted bool) {
-	if fl.lane.pool.protected&b.Mask() == 0 || n == 0 {
+func (s *State) noteUse(f *flow, b *limit.Bucket, n int64, granted bool) {
+	if f.lane.pool.protected&b.Mask() == 0 || n == 0 {
 		return
 	}
-	f, weight := &fl.lane.pool.fronts[b.Index()], fl.tenant.config.weight
+	fr, weight := &f.lane.pool.fronts[b.Index()], f.tenant.config.weight
 	step := (mulDiv(max(n, -n), wholeBucket, b.Capacity(), 2*wholeBucket) + weight - 1) / weight
 	if n < 0 {
 		step = -step
 	}
-	lag, _ := fl.lag(f)
-	at := f.Mark - lag + step
+	lag, _ := f.lag(fr)
+	at := fr.Mark - lag + step
 	if granted && step > lag {
-		f.FrontRow = FrontRow{Mark: at, Weight: weight}
+		fr.FrontRow = FrontRow{Mark: at, Weight: weight}
 	}
-	own := fl.tenant.flow(fl.lane)
+	own := f.tenant.flow(f.lane)
 	s.registerFlow(own)
 	row := s.fair.writeFlow(own)
 	// Snapshots share the slice.
 	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
-		return m.bucket == f.bucket
-	}), mark{f.bucket, at})
+		return m.bucket == fr.bucket
+	}), mark{fr.bucket, at})
 }
 
 // dropMarks deletes the tenant's marks in buckets that are no longer protected, whose fronts were reset.

@@ -14,7 +14,7 @@ import (
 // derived from the queue, not stored.
 
 // reservation returns the waiter that reserves the pool's tokens at that instant, if there is one.
-func (s *scheduler) reservation(p *pool, now Instant) (holder position, ok bool) {
+func (s *scheduler) reservation(p *pool, now Instant) (reserver position, ok bool) {
 	first, waits := p.firstWaiter(now)
 	if !waits || s.outdated(first) {
 		return first, false
@@ -87,15 +87,15 @@ func tokensReadyAt(p position, now Instant) Instant {
 	return p.Flow.lane.tokensAt(p.Flow, usageAt(p), now)
 }
 
-// passed reports whether a new request of the flow would be behind a position.
-func (f *flow) passed(p position) bool {
+// wouldBeBehind reports whether a new request of the flow would be behind a position.
+func (f *flow) wouldBeBehind(p position) bool {
 	return positionAfter(position{Tag: f.laneTag(f.kind()), Seq: math.MaxUint64, Flow: f}, p)
 }
 
 // goesAfter reports whether the flow's need is behind a position, which may be that of its own waiter.
 func (f *flow) goesAfter(n need, p position) bool {
 	if f != p.Flow {
-		return f.passed(p)
+		return f.wouldBeBehind(p)
 	}
 	first := f.headWaiter(p.Source) // nil if it has just ended
 	return first != nil && (n.seq > first.seq || f.queuedAfter(n, p.Source))

@@ -71,7 +71,7 @@ func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 	u := s.headUsage(f, src)
 	why, at := t.rateReason(&u, s.t)
 	switch {
-	case t.paused() || f.lane.paused, src == fromEntries && !f.serves(): // or only paused groups have entries
+	case t.paused() || f.lane.paused, src == fromEntries && !f.hasServableEntries(): // or only paused groups have entries
 		return heldFor(Paused), logtime.Never
 	case src == fromEntries && t.pool.costlyEntries > 0 && !f.grantable(&u, s.t): // it would block all behind it
 		return heldFor(NeverGrantable), logtime.Never
@@ -175,7 +175,7 @@ func (s *scheduler) requeue(f *flow) {
 // reclassify updates the queue states of the flow's sources. Those that enter a fair queue are only
 // collected; the caller must then call enqueueEntrants.
 func (s *scheduler) reclassify(f *flow) {
-	s.relinger(f)
+	s.updateLinger(f)
 	for src := range sourceCount {
 		if src == fromEntries && f.skipped {
 			continue
@@ -288,13 +288,13 @@ func wakeupLess(a, b wakeup) bool {
 	return a.source < b.source
 }
 
-// wakeups returns the wakeup index for a source. Waiters have their own, because they need no poll and so
+// wakeupsOf returns the wakeup index for a source. Waiters have their own, because they need no poll and so
 // their wakeups count towards State.Deadline.
-func (p *pool) wakeups(src source) collection.Tree[wakeup] {
+func (p *pool) wakeupsOf(src source) collection.Tree[wakeup] {
 	if src == fromWaiters || src == fromRateWaiters {
-		return p.waiterRates
+		return p.waiterWakeups
 	}
-	return p.rates
+	return p.wakeups
 }
 
 // setWake sets a source's wakeup time. Never removes the wakeup.
@@ -306,7 +306,7 @@ func (s *scheduler) setWake(f *flow, src source, at Instant) {
 		return
 	}
 	own := &s.writeFlow(f).sources[src]
-	tree := f.tenant.pool.wakeups(src)
+	tree := f.tenant.pool.wakeupsOf(src)
 	if own.wakeAt != 0 {
 		tree.Delete(wakeup{own.wakeAt, f, src})
 	}
@@ -320,7 +320,7 @@ const wakeLimit = 2000
 
 // wake marks the flows dirty whose tokens have refilled.
 func (s *scheduler) wake(p *pool) {
-	for _, tree := range []collection.Tree[wakeup]{p.waiterRates, p.rates} {
+	for _, tree := range []collection.Tree[wakeup]{p.waiterWakeups, p.wakeups} {
 		for range wakeLimit {
 			next, ok := tree.Min()
 			if !ok || next.at > s.t {

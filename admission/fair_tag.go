@@ -91,7 +91,7 @@ func (s *scheduler) charge(f *flow, k classKind, amount int64) {
 	}
 	s.advanceTag(f, k, tag, s.spendCredit(f, amount))
 	if tracks {
-		s.keepUp(c)
+		s.advanceSiblings(c)
 	}
 }
 
@@ -241,8 +241,8 @@ func (p *pool) namedCategory(category string) string {
 // oneItem returns the usage of a due entry without costs in the track.
 func (tr *track) oneItem() *limit.Usage { return &limit.Usage{Cost: 1, Category: tr.category} }
 
-// keepUp advances the offsets of the lane's other tracks after a class was served.
-func (s *scheduler) keepUp(served *class) {
+// advanceSiblings advances the offsets of the lane's other tracks after a class was served.
+func (s *scheduler) advanceSiblings(served *class) {
 	l, k := served.lane, served.kind
 	for _, tr := range l.tracks {
 		if c := &tr.classes[k]; c != served {

@@ -91,7 +91,7 @@ func TestTheEntitledGoFirst(t *testing.T) {
 
 // A tenant that lacks one bucket's tokens while another is paused reports the pause once the tokens
 // have refilled.
-func TestReasonOfTheHeldIsTheOneInForce(t *testing.T) {
+func TestHeldTenantReportsCurrentReason(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{
 		{Name: "rate", Scope: ScopeTenant, Capacity: 1, Refill: 1, Period: time.Second},
 		{Name: "provider", Scope: ScopeTenant, Capacity: 9, Refill: 1, Period: time.Second},
@@ -109,7 +109,7 @@ func TestReasonOfTheHeldIsTheOneInForce(t *testing.T) {
 }
 
 // Unpolled due entries do not delay their tenant's waiters.
-func TestDueEntriesDoNotSetBackWhoWaits(t *testing.T) {
+func TestUnpolledEntriesDoNotDelayWaiters(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1})
 	held := s.granted("x")
 	s.plan(in(0, "idle", "due"), in(0, "both", "due"))
@@ -134,7 +134,7 @@ func TestDueEntriesDoNotSetBackWhoWaits(t *testing.T) {
 
 // A lower lane yields to a request whose lock is free, but not to one that waits for a held lock
 // and so cannot be served.
-func TestLanesDoNotYieldToWhoWaitsForALock(t *testing.T) {
+func TestLanesDoNotYieldToLockWaiters(t *testing.T) {
 	for key, reason := range map[string]Reason{"held": ReasonNone, "free": LaneYield} {
 		s := tell(t, PoolPolicy{
 			Lanes:      []LanePolicy{{Name: "high"}, {Name: "low", Yield: &YieldPolicy{}}},

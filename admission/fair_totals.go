@@ -24,9 +24,9 @@ type flowTotals struct {
 	wants bool
 	// held is the first reason, by precedence, for which any of its work is held.
 	held Reason
-	// open means that at least one source is queued, in class.
-	open  bool
-	class classKind
+	// queued means that at least one source is queued, in class.
+	queued bool
+	class  classKind
 	// slot means that some queued work needs a slot. entries means that it has due entries, queued or held.
 	slot, entries bool
 	depth         int64
@@ -62,7 +62,7 @@ func (s *scheduler) updateTotals(f *flow) {
 
 // entitled returns the flow's key in lane.entitled, or the zero key if it does not belong there.
 func (totals *flowTotals) entitled() flowAge {
-	if totals.held == ReasonNone && totals.open && totals.slot && totals.class == entitled {
+	if totals.held == ReasonNone && totals.queued && totals.slot && totals.class == entitled {
 		return totals.listed
 	}
 	return flowAge{}
@@ -90,7 +90,7 @@ func (tr *track) count(totals *flowTotals, n int64) {
 		if totals.entries {
 			c.entries += n
 		}
-	case totals.open:
+	case totals.queued:
 		c := &tr.open[totals.class]
 		if totals.slot {
 			c.slot += n
@@ -126,14 +126,14 @@ func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
 			now.held = firstReason(now.held, at.reason())
 			continue
 		}
-		now.open, now.class = true, at.class()
+		now.queued, now.class = true, at.class()
 		now.slot = now.slot || src != fromRateWaiters
 		now.depth += f.size(src)
 		if since, ok := s.oldest(f, src); ok && (now.listed.flow == nil || since < now.listed.since) {
 			now.listed = flowAge{since, f.tenant.num, f}
 		}
 	}
-	if now.open && f.lane.pool.yields {
+	if now.queued && f.lane.pool.yields {
 		now.pressing = f.pressingKey(now.listed)
 	}
 	if f.row.sources[fromReports].state == queuedEntitled {
@@ -238,7 +238,7 @@ func (s *State) report(f *flow, backlog int64, ttl time.Duration) {
 	if !f.tenant.mayRegister(f.lane, s.t) {
 		return
 	}
-	if backlog == 0 && (f.row == nil || f.row.reported == 0) {
+	if backlog == 0 && (f.row == nil || f.row.reportedUntil == 0) {
 		return // nothing to clear
 	}
 	s.registerFlow(f)
@@ -252,11 +252,11 @@ func (s *State) report(f *flow, backlog int64, ttl time.Duration) {
 func (s *State) setReport(f *flow, backlog int64, until Instant) {
 	row := s.fair.writeFlow(f)
 	t := f.tenant
-	if row.reported != 0 {
-		t.pool.reports.Delete(reportEnd{row.reported, f})
+	if row.reportedUntil != 0 {
+		t.pool.reports.Delete(reportEnd{row.reportedUntil, f})
 		t.reports--
 	}
-	row.backlog, row.reported = backlog, until
+	row.backlog, row.reportedUntil = backlog, until
 	if until != 0 {
 		t.pool.reports.Set(reportEnd{until, f})
 		t.reports++

@@ -58,7 +58,7 @@ func (d *dead) begin() {
 	d.retention = map[string]time.Duration{}
 }
 
-func (d *dead) bury(h *history, x *life) {
+func (d *dead) deadLetter(h *history, x *life) {
 	d.deaths++
 	x.state, x.place, x.died = entryDead, d.deaths, h.t
 	d.graves[x.pool] = append(d.graves[x.pool], x)

@@ -123,11 +123,11 @@ func (l *lives) retry(h *history, x *life, outcome Outcome, at Wall) {
 		occurrence := *x
 		occurrence.letter, occurrence.rhythm = x.seq, rhythm{}
 		l.entries[occurrence.lifeKey] = &occurrence
-		l.bury(h, &occurrence)
+		l.deadLetter(h, &occurrence)
 		l.trim(h, &occurrence)
 		x.recur(false, at)
 	default:
-		l.bury(h, x)
+		l.deadLetter(h, x)
 	}
 }
 

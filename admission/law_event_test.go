@@ -120,7 +120,7 @@ func (w *watcher) follow(h *history, e Entry, p *pool, now *watcher) {
 }
 
 // A stream must not make an idle leader propose ticks without end.
-func TestStreamsComeToRest(t *testing.T) {
+func TestIdleStreamsStopTicking(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		for range 3 {
 			h.apply(h.later(0))

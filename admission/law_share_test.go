@@ -143,7 +143,7 @@ func (h *history) checkShare(op *LeaseShare, r *LeaseShareResult) {
 
 // DecideLease returns what a log entry with only that LeaseShare would, and a result that needs no
 // log entry grants nothing. A retry succeeds at retry_after, and not a millisecond earlier [I12].
-func TestSharesAreForetold(t *testing.T) {
+func TestDecideLeaseAgreesWithApply(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawLease(t)
 		h.apply(h.later(0)) // runs all pending time-driven work first

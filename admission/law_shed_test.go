@@ -345,7 +345,7 @@ func (r *recount) stored(tenant, name string) (row BucketRow, lent int64) {
 		case b.Name() != name:
 		case b.Scope() == ScopePool:
 			return r.pool.buckets.Row().Pool[b.Index()], b.Lent()
-		case t.known():
+		case t.registered():
 			return t.row.account.Rows()[b.Index()], b.Lent()
 		}
 	}

@@ -68,7 +68,7 @@ func (r *rates) taken(h *history, op *Take, res *TakeResult, charges bool) {
 // DecideTake returns what a log entry with only that Take would, and a result that needs no log
 // entry changes nothing. A retry succeeds at the longest retry_after of its parts, and not a
 // millisecond earlier [I12].
-func TestTakesAreForetold(t *testing.T) {
+func TestDecideTakeAgreesWithApply(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawTake(t)
 		h.apply(h.later(0)) // runs all pending time-driven work first
@@ -180,7 +180,7 @@ func TestATakeIsAllOrNothing(t *testing.T) {
 }
 
 // A Take of 0 tokens only checks, and a refund fills a bucket at most to its capacity.
-func TestATakeOfNothingOnlyAsks(t *testing.T) {
+func TestTakeOfZeroTokensOnlyChecks(t *testing.T) {
 	s := tell(t, site(PoolPolicy{}))
 	s.taken(part("a", 2, "each"))
 	want(t, "there is none to ask for", s.taken(part("a", 0, "each")).Refused, true)
@@ -194,7 +194,7 @@ func TestATakeOfNothingOnlyAsks(t *testing.T) {
 
 // A shadow part never refuses the Take, is charged only if its tokens are available, and is checked
 // after the other parts.
-func TestAPartThatWatchesStandsInNobodysWay(t *testing.T) {
+func TestShadowPartNeverRefusesTake(t *testing.T) {
 	s := tell(t, site(PoolPolicy{}))
 	shadow := part("a", 2, "all")
 	shadow.Shadow = true
@@ -230,7 +230,7 @@ func TestATakeKeepsTheLaws(t *testing.T) {
 
 // A Take with more new tenants than new_tenants_per_second gets no retry_after, because it can
 // never succeed.
-func TestTooManyNewTenantsAtOnceAreToldNoTime(t *testing.T) {
+func TestTakeWithTooManyNewTenantsHasNoRetryAfter(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 9), Limits: LimitsPolicy{NewTenantsPerSecond: 2}})
 	r := s.taken(part("a", 1, "rate"), part("b", 1, "rate"), part("c", 1, "rate"))
 	if h := r.Held[2]; h == nil || h.Reason != Cardinality || h.RetryAfter != Absent {
@@ -239,7 +239,7 @@ func TestTooManyNewTenantsAtOnceAreToldNoTime(t *testing.T) {
 }
 
 // An evictable tenant does not count as new, so it fits in the same Take as a new one.
-func TestWhoWasHereComesInBesideANewTenant(t *testing.T) {
+func TestEvictableTenantIsNotNewInTake(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: perSecond(ScopeTenant, 1), Limits: LimitsPolicy{NewTenantsPerSecond: 1}})
 	s.taken(part("a", 1, "rate"))
 	s.wait(time.Second)

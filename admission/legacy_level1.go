@@ -22,9 +22,9 @@ func (s *State) legacyThrottle(p *permitRow, op *Release) *Error {
 	return &Error{Reason: InvalidField, Field: "bucket", Message: "must be named: the pool does not have exactly one POOL bucket that the permit charged"}
 }
 
-// legacyAhead is ahead without evictDespiteTags. Arrivals start at the virtual time, so dropping a tag
+// legacyKeepsTurn is keepsTurn without evictDespiteTags. Arrivals start at the virtual time, so dropping a tag
 // above it would move the tenant forward.
-func (t *tenant) legacyAhead() bool {
+func (t *tenant) legacyKeepsTurn() bool {
 	for _, f := range t.flows {
 		for k := range classCount {
 			if f.row.tags[k] > f.class(k).Floor() {

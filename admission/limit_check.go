@@ -62,8 +62,8 @@ func (c *limitCheck) reservedBy(b *limit.Bucket) (why Reason) {
 			why = refusal(b, n, 0, TenantRate)
 		}
 	case b.Scope() == ScopePool:
-		if c.holder != nil {
-			why = lacks(*c.holder, b)
+		if c.reserver != nil {
+			why = lacks(*c.reserver, b)
 		}
 		for _, h := range c.reservers {
 			if h.lacks&b.Mask() != 0 {

@@ -48,7 +48,7 @@ func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *Leas
 	for b := range t.buckets(at).Buckets(limit.PoolScope|limit.TenantScope, &limit.Usage{Category: op.Category}) {
 		buckets = append(buckets, b)
 	}
-	if res.Err = t.unshared(buckets); res.Err != nil {
+	if res.Err = t.checkShareable(buckets); res.Err != nil {
 		return f, shareTerms{}, res
 	}
 	terms := termsOf(buckets)
@@ -63,8 +63,8 @@ func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *Leas
 	return f, terms, res
 }
 
-// unshared returns why sidecars cannot lease these buckets' tokens for the tenant, or nil.
-func (t *tenant) unshared(buckets []limit.Bucket) *Error {
+// checkShareable returns why sidecars cannot lease these buckets' tokens for the tenant, or nil.
+func (t *tenant) checkShareable(buckets []limit.Bucket) *Error {
 	switch {
 	case t.pool.shadow:
 		return notShared(t.pool.name, "the pool only watches")
@@ -83,9 +83,9 @@ func (t *tenant) unshared(buckets []limit.Bucket) *Error {
 func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
 	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true, Settle: true}
 	p := f.tenant.pool
-	holder, reserved := s.fair.reservation(p, at)
+	reserver, reserved := s.fair.reservation(p, at)
 	var c limitCheck
-	s.checkAcquire(&c, &pendingAcquire{op: one, flow: f}, at, holder, reserved && f.goesAfter(one.need(), holder))
+	s.checkAcquire(&c, &pendingAcquire{op: one, flow: f}, at, reserver, reserved && f.goesAfter(one.need(), reserver))
 	shares := f.lane.memoryLimit("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
 	first := logtime.Never
 	if next, ok := p.shares.Min(); ok {
@@ -142,7 +142,7 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 	u := limit.Usage{Cost: res.Tokens, Category: op.Category}
 	s.takeTokens(f, &u)
 	p := s.permits.newPermit(f, grantSpec{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
-	p.generation, p.uncounted, p.shareAsked = f.tenant.pool.buckets.Generation(), true, op.asked()
+	p.generation, p.slotless, p.shareAsked = f.tenant.pool.buckets.Generation(), true, op.asked()
 	s.insertPermit(p)
 	res.Permit = s.permits.view(p, s.t)
 	s.fair.requeueTenant(f.tenant)

@@ -20,8 +20,8 @@ type takeCheck struct {
 	pool   *pool
 	at     Instant
 	result *TakeResult
-	// holder reserves the pool's tokens, if reserved.
-	holder   position
+	// reserver reserves the pool's tokens, if reserved.
+	reserver position
 	reserved bool
 	// tenants are those of its parts. An unknown tenant gets a temporary, unregistered value.
 	tenants []*tenant
@@ -54,7 +54,7 @@ func (s *State) checkTake(op *Take, at Instant) *takeCheck {
 	}
 	k.result.Held = make([]*Shed, len(op.Parts))
 	k.asked = make(map[askedBucket]int64, len(op.Parts))
-	k.holder, k.reserved = s.fair.reservation(k.pool, at)
+	k.reserver, k.reserved = s.fair.reservation(k.pool, at)
 	for _, shadow := range []bool{false, true} {
 		for i := range op.Parts {
 			if part := &op.Parts[i]; part.Tokens >= 0 && k.shadowed(part) == shadow {
@@ -77,8 +77,8 @@ func (k *takeCheck) checkPart(part *TakePart) *Shed {
 		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, rateOnly: true, single: true, seq: notWaiting,
 	}, k.at)
 	c.take, c.part = k, part
-	if k.reserved && c.flow.goesAfter(c.need, k.holder) && !c.flow.exempt(true, k.holder, k.at) {
-		c.holder = &k.holder
+	if k.reserved && c.flow.goesAfter(c.need, k.reserver) && !c.flow.exempt(true, k.reserver, k.at) {
+		c.reserver = &k.reserver
 	}
 	if !known {
 		c.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, logtime.Never)
@@ -103,7 +103,7 @@ func (k *takeCheck) checkNewTenant(c *limitCheck, t *tenant, l *lane) {
 	for _, other := range k.newTenants {
 		if other != t {
 			others++
-			if !other.known() { // an evictable tenant needs room, but is not new
+			if !other.registered() { // an evictable tenant needs room, but is not new
 				fresh++
 			}
 		}
@@ -276,7 +276,7 @@ func (k *takeCheck) noteProtected(part *TakePart) {
 	for b := range k.pool.buckets.View(k.t).Named(limit.PoolScope, part.usage(), part.Buckets, "") {
 		k.noteUse(t.flow(l), &b, b.Charge(), true)
 	}
-	if t.known() {
+	if t.registered() {
 		k.noteIdle(t)
 	}
 }
@@ -297,7 +297,7 @@ func (s *State) creditTake(op *Take) {
 		for b := range s.writeBuckets(t).Named(part.scopes(), part.usage(), part.Buckets, part.Key) {
 			b.Credit(b.Charge())
 		}
-		if t.known() && t.charged(part, s.t) {
+		if t.registered() && t.charged(part, s.t) {
 			s.fair.markTenantDirty(t)
 			s.noteIdle(t)
 		}

@@ -287,7 +287,7 @@ func TestAShareOutlivesItsPolicy(t *testing.T) {
 
 // A token share is refused unless every bucket is shared, and at most limits.shares are live at a
 // time.
-func TestWhatIsNotShared(t *testing.T) {
+func TestTokenShareRefusals(t *testing.T) {
 	req := &LeaseShare{Pool: "p", Tenant: "a", Tokens: 1, Node: Node{ID: "n", Owned: 1, Total: 1}}
 	refused := func(what string, p PoolPolicy) {
 		t.Helper()

@@ -22,7 +22,7 @@ func (t *tenant) buckets(now Instant) limit.View {
 
 // writeBuckets is tenant.buckets for writing.
 func (s *State) writeBuckets(t *tenant) limit.View {
-	if t.known() && t.pool.buckets.Len(ScopeTenant) > 0 {
+	if t.registered() && t.pool.buckets.Len(ScopeTenant) > 0 {
 		s.writeTenant(t)
 	}
 	return t.buckets(s.t)
@@ -203,8 +203,8 @@ func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
 	return missing
 }
 
-// turnCalendars opens the windows that start with this log entry.
-func (s *State) turnCalendars(p *pool) {
+// openWindows opens the windows that start with this log entry.
+func (s *State) openWindows(p *pool) {
 	// Wakeups at the end of a window are predictions, which a step of the wall clock makes late.
 	reset, tenantReset := p.buckets.Advance(s.moment())
 	if reset {

@@ -62,12 +62,12 @@ type permitRow struct {
 	worker     string
 	// node is the node whose share of the tenant's permits it counts against, or empty.
 	node string
-	// lock and job are the lock key and dedupe key that it holds, or empty.
-	lock, job string
-	// uncounted means that it holds no slot. Otherwise slot is its item in flow.slots.
-	uncounted bool
-	slot      *slot
-	borrowed  bool
+	// lock and dedupeKey are the keys that it holds, or empty.
+	lock, dedupeKey string
+	// slotless means that it holds no slot. Otherwise slot is its item in flow.slots.
+	slotless bool
+	slot     *slot
+	borrowed bool
 	// batch means that its due entries are in permitTable.parts.
 	batch bool
 	// shareAsked is 0 unless the permit is a token share of the sidecar named by worker. Then it is the
@@ -137,7 +137,7 @@ func (pt *permitTable) addExpiry(p *permitRow) {
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Set(p.expiry())
 	}
-	if !p.uncounted {
+	if !p.slotless {
 		p.flow.lane.slots.Load(p.expiry())
 		p.slot = &slot{ends: p.expires}
 		p.flow.slots.Push(p.slot)
@@ -152,7 +152,7 @@ func (pt *permitTable) removeExpiry(p *permitRow) {
 	if l := p.flow.tenant.lockFor(p.lock); l != nil {
 		l.permits.Delete(p.expiry())
 	}
-	if !p.uncounted {
+	if !p.slotless {
 		p.flow.lane.slots.Delete(p.expiry())
 		p.flow.slots.Remove(p.slot.index)
 	}

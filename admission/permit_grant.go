@@ -12,13 +12,13 @@ import (
 // grantSpec describes the permit to grant.
 type grantSpec struct {
 	limit.Usage
-	ttl        time.Duration
-	nonce      uint64
-	worker     string
-	entry      string
-	occurrence uint64
-	node       string
-	lock, job  string
+	ttl             time.Duration
+	nonce           uint64
+	worker          string
+	entry           string
+	occurrence      uint64
+	node            string
+	lock, dedupeKey string
 	// rateOnly means that it takes tokens but no slot. Its permit is then stored only if settle is set, so
 	// that the cost can be settled later.
 	rateOnly, settle bool
@@ -40,7 +40,7 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 		p.billedUnit, p.billed = unit, amount
 	}
 	p.generation, p.borrowed = f.tenant.pool.buckets.Generation(), kind == borrowing
-	if p.uncounted = spec.rateOnly; spec.rateOnly && !spec.settle {
+	if p.slotless = spec.rateOnly; spec.rateOnly && !spec.settle {
 		p.token = Token{}
 		s.noteIdle(f.tenant)
 		return p
@@ -65,7 +65,7 @@ func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
 		flow:    f,
 		granted: pt.t,
 		expires: pt.lease().Add(ttl),
-		ttl:     ttl, Usage: spec.Usage, entry: spec.entry, occurrence: spec.occurrence, worker: spec.worker, node: spec.node, lock: spec.lock, job: spec.job,
+		ttl:     ttl, Usage: spec.Usage, entry: spec.entry, occurrence: spec.occurrence, worker: spec.worker, node: spec.node, lock: spec.lock, dedupeKey: spec.dedupeKey,
 	}
 }
 
@@ -91,7 +91,7 @@ func (s *State) insertPermit(p *permitRow) {
 	s.permits.countOnNode(p, 1)
 	t := p.flow.tenant
 	s.waiters.takeLock(t, p.lock)
-	s.takeJob(p)
+	s.holdDedupeKey(p)
 	s.setIdle(t, 0, false)
 }
 
@@ -105,7 +105,7 @@ func (s *State) removePermit(p *permitRow, done bool) {
 	s.permits.countOnNode(p, -1)
 	t := p.flow.tenant
 	s.waiters.freeLock(t, p.lock)
-	s.freeJob(t, p.job, done)
+	s.freeDedupeKey(t, p.dedupeKey, done)
 	s.fair.markTenantDirty(t)
 	s.noteIdle(t)
 }
@@ -114,7 +114,7 @@ func (p *permitRow) count(n int64) {
 	f := p.flow
 	f.lane.permits += n
 	f.tenant.permits += n
-	if p.uncounted {
+	if p.slotless {
 		return
 	}
 	if p.borrowed {

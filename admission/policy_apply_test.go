@@ -21,7 +21,7 @@ func (s *story) policyError(expected int64, pools ...PoolPolicy) ErrorReason {
 }
 
 // A policy that removes a pool, lane or category that is in use is rejected as a whole.
-func TestWhatIsInUseStays(t *testing.T) {
+func TestPolicyCannotRemoveWhatIsInUse(t *testing.T) {
 	full := PoolPolicy{
 		Name: "p", Lanes: []LanePolicy{{Name: "a"}, {Name: "b"}, {Name: "c"}},
 		Categories: map[string]string{"x": "a", "y": "b"},

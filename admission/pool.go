@@ -76,23 +76,23 @@ type poolPermits struct {
 	// debt is the total of tenant.debt.
 	debt int64
 	// expired counts the permits that have expired so far.
-	expired  int64
-	expiries collection.Tree[expiry]     // live permits by expiry on the lease clock
-	shares   collection.Tree[expiry]     // the live permits that are token shares
-	ended    collection.Queue[*endedRow] // oldest first
-	locks    collection.Map[lockName, *lock]
-	jobs     collection.Map[jobName, *job]
-	dones    collection.Queue[*doneRow] // oldest first
+	expired    int64
+	expiries   collection.Tree[expiry]     // live permits by expiry on the lease clock
+	shares     collection.Tree[expiry]     // the live permits that are token shares
+	ended      collection.Queue[*endedRow] // oldest first
+	locks      collection.Map[lockName, *lock]
+	dedupeKeys collection.Map[dedupeName, *dedupeKey]
+	dones      collection.Queue[*doneRow] // oldest first
 }
 
 // poolFlows indexes a pool's flows by what will next change them.
 type poolFlows struct {
 	wanting collection.Tree[wantKey] // tenants with demand, in the order of their hash
-	// rates has the wakeups of due entries and reports that wait for their tenant's tokens, and waiterRates
+	// wakeups has the wakeups of due entries and reports that wait for their tenant's tokens, and waiterWakeups
 	// those of waiters.
-	rates, waiterRates collection.Tree[wakeup]
-	lingering          collection.Tree[lingerEnd] // flows whose due entries wait for a full batch
-	reports            collection.Tree[reportEnd] // flows with a report, by when it ends
+	wakeups, waiterWakeups collection.Tree[wakeup]
+	lingering              collection.Tree[lingerEnd] // flows whose due entries wait for a full batch
+	reports                collection.Tree[reportEnd] // flows with a report, by when it ends
 	// pending are the Acquires of a dispatch, by rank; empty otherwise.
 	pending []pendingQueues
 	// reserved means, from a dispatch to the end of its log entry, that reserver held the pool's
@@ -139,7 +139,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		},
 		poolPermits: poolPermits{expiries: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess)},
 		poolFlows: poolFlows{
-			wanting: collection.NewTree(wantKeyLess), rates: collection.NewTree(wakeupLess), waiterRates: collection.NewTree(wakeupLess),
+			wanting: collection.NewTree(wantKeyLess), wakeups: collection.NewTree(wakeupLess), waiterWakeups: collection.NewTree(wakeupLess),
 			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(reportLess),
 		},
 		poolWaiters: poolWaiters{

@@ -86,7 +86,7 @@ func (h *history) checkAhead(t tester, e *Explanation) {
 
 // A View keeps the rows that Shedding returned when it was taken, however the state changes. Its
 // retry_after is the same or absent.
-func TestPicturesStay(t *testing.T) {
+func TestViewsDoNotChange(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		type shot struct {
 			*View
@@ -115,7 +115,7 @@ func TestPicturesStay(t *testing.T) {
 			slices.SortFunc(got, byName)
 			slices.SortFunc(s.want, byName)
 			want(t, "held rows", fmt.Sprint(got), fmt.Sprint(s.want))
-			checkPictureParts(t, s.View)
+			checkViewParts(t, s.View)
 		}
 	})
 }
@@ -124,8 +124,8 @@ func byName(a, b HeldTenant) int {
 	return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.Lane, b.Lane))
 }
 
-// checkPictureParts checks a View's filtered and top lists against its full list.
-func checkPictureParts(t *rapid.T, v *View) {
+// checkViewParts checks a View's filtered and top lists against its full list.
+func checkViewParts(t *rapid.T, v *View) {
 	all := slices.Collect(v.All(HeldFilter{}))
 	held := map[string]int64{}
 	for _, row := range all {
@@ -267,12 +267,12 @@ func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bo
 	case "lock_key":
 		return p.lock == op.LockKey
 	case "dedupe_key":
-		return p.job == op.DedupeKey
+		return p.dedupeKey == op.DedupeKey
 	case "max_active", "preferred_active":
-		return !p.uncounted
+		return !p.slotless
 	}
 	for rank, above := range policy.Lanes(cfg)[:rankOf(cfg, lane)+1] {
-		counts := !p.uncounted && rankOf(cfg, p.flow.lane.name) >= rank
+		counts := !p.slotless && rankOf(cfg, p.flow.lane.name) >= rank
 		leaves := l.Name == "leave_slots" && above.LeaveSlots == l.Reserve && from("", rank) == l.Used
 		capped := l.Name == "lane_max_active" && laneCapsOf(cfg, op.Tenant)[above.Name] == l.Capacity && from(op.Tenant, rank) == l.Used
 		if counts && (leaves || capped) {

@@ -210,7 +210,7 @@ func (h *history) lone(op *Acquire) bool {
 // tokens come.
 func (p *pool) quiet() bool {
 	quiet := p.waiting == 0 && !p.yields
-	collection.Scan(p.rates, func(next wakeup) bool {
+	collection.Scan(p.wakeups, func(next wakeup) bool {
 		quiet = quiet && next.source != fromReports
 		return quiet
 	})

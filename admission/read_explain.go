@@ -146,14 +146,14 @@ func (s *State) explainNeed(e *Explanation, f *flow, n need, src source) {
 func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *limitCheck {
 	c := s.newLimitCheck(f, n, e.At)
 	c.full = true
-	if holder, ok := s.fair.reservation(c.pool, e.At); ok {
-		before := f.passed(holder) && (src == sourceCount || holder.Flow != f) && !f.exempt(n.noWait, holder, e.At)
+	if reserver, ok := s.fair.reservation(c.pool, e.At); ok {
+		before := f.wouldBeBehind(reserver) && (src == sourceCount || reserver.Flow != f) && !f.exempt(n.noWait, reserver, e.At)
 		if before {
-			c.holder = &holder
+			c.reserver = &reserver
 		}
 		e.Reserved = &Reservation{
-			Tenant: holder.Flow.tenant.id, Lane: holder.Flow.lane.name, Cost: usageAt(holder).Cost, Before: before,
-			TokensIn: untilMillis(e.At, tokensReadyAt(holder, e.At)),
+			Tenant: reserver.Flow.tenant.id, Lane: reserver.Flow.lane.name, Cost: usageAt(reserver).Cost, Before: before,
+			TokensIn: untilMillis(e.At, tokensReadyAt(reserver, e.At)),
 		}
 	}
 	e.describe(f)
@@ -348,6 +348,6 @@ func (pt *permitTable) permitInfo(ref permitRef, now Instant) *PermitInfo {
 	p := ref.permit
 	return &PermitInfo{
 		Permit: pt.viewOf(ref, now), Entry: ref.entry(), Worker: p.worker, Cost: p.Cost,
-		Borrowed: p.borrowed, Uncounted: p.uncounted,
+		Borrowed: p.borrowed, Uncounted: p.slotless,
 	}
 }

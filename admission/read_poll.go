@@ -41,9 +41,9 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 	if woken, found := q.nextTokens(); found {
 		soonest = min(soonest, woken)
 	}
-	var holder *position
+	var reserver *position
 	if first, reserved := s.fair.reservation(q.pool, at); reserved {
-		holder = &first
+		reserver = &first
 	}
 	var gate entryGate
 	stale := q.pool.yieldStale(at, w)
@@ -53,7 +53,7 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 		}
 		for k := range classCount {
 			if q.wants(l) && (!l.yielding || stale) && l.slotFor(k) && !gate.closed {
-				soonest = min(soonest, s.entryTokensAt(q, l, k, &gate, holder, at))
+				soonest = min(soonest, s.entryTokensAt(q, l, k, &gate, reserver, at))
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func firstDue(queues queuesDue, matters func(*flow) bool) (due Wall, ok bool) {
 // nextTokens returns the next token wakeup of a flow that the poll may serve.
 func (q *poll) nextTokens() (at Instant, ok bool) {
 	if q.tenant == nil {
-		next, ok := q.pool.rates.Min()
+		next, ok := q.pool.wakeups.Min()
 		return next.at, ok
 	}
 	for _, f := range q.tenant.flows {
@@ -161,18 +161,18 @@ func (q *poll) nextLinger() (ends Wall, ok bool) {
 		return next.at, ok
 	}
 	for _, f := range q.tenant.flows {
-		if f.lingers() && (!ok || f.row.lingers < ends) {
-			ends, ok = f.row.lingers, true
+		if f.lingers() && (!ok || f.row.lingersUntil < ends) {
+			ends, ok = f.row.lingersUntil, true
 		}
 	}
 	return ends, ok
 }
 
 // servable returns the poll's first position in the class, and whether the poll could be served from the
-// class. It cannot be if holder, which reserves the pool's tokens, is ahead, or if the node is at its caps.
-func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (position, bool) {
+// class. It cannot be if reserver, which reserves the pool's tokens, is ahead, or if the node is at its caps.
+func (s *State) servable(q *poll, tr *track, k classKind, reserver *position) (position, bool) {
 	first, ok := q.first(tr, k)
-	if !ok || holder != nil && positionAfter(first, *holder) {
+	if !ok || reserver != nil && positionAfter(first, *reserver) {
 		return first, false
 	}
 	if q.tenant != nil {
@@ -189,11 +189,11 @@ func (s *State) servable(q *poll, tr *track, k classKind, holder *position) (pos
 
 // entryTokensAt returns when the pool will have tokens for the first entry of the class that the poll could
 // claim. It mirrors dispatch, so an entry behind one that lacks tokens does not wake the poll.
-func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, holder *position, now Instant) Instant {
+func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, reserver *position, now Instant) Instant {
 	var room [4]position
 	firsts := room[:0]
 	for _, tr := range l.tracks {
-		if first, ok := s.servable(q, tr, k, holder); ok {
+		if first, ok := s.servable(q, tr, k, reserver); ok {
 			firsts = append(firsts, first)
 		}
 	}
@@ -224,7 +224,7 @@ func (s *State) NextDueIn(pool string, w Wall) time.Duration {
 	if p == nil {
 		return Absent
 	}
-	if first, ok := p.comesDue(); ok {
+	if first, ok := p.nextDueAt(); ok {
 		return ceilMillis(max(first.Sub(w), 0))
 	}
 	return Absent

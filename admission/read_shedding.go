@@ -97,18 +97,18 @@ type shedView struct {
 	at   Instant
 	w    Wall
 	call *NextDueResult
-	// holder reserves the pool's tokens, if reserved.
-	holder   position
+	// reserver reserves the pool's tokens, if reserved.
+	reserver position
 	reserved bool
 	// heads is pool.heads, if the pool has buckets with categories.
 	heads []queueHead
 	// tracks are in the order of pool.tracks.
-	tracks []laneReasons
+	tracks []trackReasons
 }
 
-// laneReasons are the reasons that hold every tenant in a track. all applies to any demand. slot and tokens
+// trackReasons are the reasons that hold every tenant in a track. all applies to any demand. slot and tokens
 // are by class, for demand that needs a slot and for rate-only demand.
-type laneReasons struct {
+type trackReasons struct {
 	all    Reason
 	slot   [classCount]Reason
 	tokens [classCount]Reason
@@ -116,12 +116,12 @@ type laneReasons struct {
 
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	v := &shedView{State: s, pool: p, at: max(at, s.t), w: w}
-	v.holder, v.reserved = s.fair.reservation(p, v.at)
+	v.reserver, v.reserved = s.fair.reservation(p, v.at)
 	if p.buckets.Selective() != 0 {
 		v.heads = p.heads(v.at)
 	}
 	for _, tr := range p.tracks {
-		own := laneReasons{all: v.laneReason(tr, entitled, true)}
+		own := trackReasons{all: v.laneReason(tr, entitled, true)}
 		for k := range classCount {
 			own.slot[k], own.tokens[k] = v.laneReason(tr, k, false), v.laneReason(tr, k, true)
 		}
@@ -132,13 +132,13 @@ func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 
 // of returns why a flow with these totals is held. A track-wide reason can take precedence over the
 // tenant's own.
-func (r *laneReasons) of(at *flowTotals) Reason {
+func (r *trackReasons) of(at *flowTotals) Reason {
 	switch {
 	case at.held != ReasonNone:
 		return firstReason(at.held, r.all)
-	case at.open && at.slot:
+	case at.queued && at.slot:
 		return r.slot[at.class]
-	case at.open:
+	case at.queued:
 		return r.tokens[at.class]
 	}
 	return ReasonNone
@@ -229,7 +229,7 @@ func (v *shedView) laneReason(tr *track, k classKind, rateOnly bool) Reason {
 			why = firstReason(why, refusal(&b, n, l.leaveFor(first.Flow, &b, n), FairShare))
 		}
 		if v.behind(l, k) {
-			why = firstReason(why, lacks(v.holder, &b))
+			why = firstReason(why, lacks(v.reserver, &b))
 		}
 		for _, h := range v.heads {
 			if h.lacks&b.Mask() != 0 && h.Flow.lane.turn(h.class) <= l.turn(k) {
@@ -246,7 +246,7 @@ func (v *shedView) behind(l *lane, k classKind) bool {
 	if !v.reserved {
 		return false
 	}
-	by := v.holder.Flow
+	by := v.reserver.Flow
 	return l.rank > by.lane.rank || l == by.lane && k >= by.kind()
 }
 
@@ -341,8 +341,8 @@ func (v *shedView) retryAfter(f *flow) time.Duration {
 		}
 	}
 	c := v.newLimitCheck(f, n, v.at)
-	if v.behind(f.lane, f.kind()) && v.holder.Flow != f {
-		c.holder = &v.holder
+	if v.behind(f.lane, f.kind()) && v.reserver.Flow != f {
+		c.reserver = &v.reserver
 	}
 	c.run()
 	if c.reason == ReasonNone || f.queued == [2]int64{} && !f.has(fromEntries) {

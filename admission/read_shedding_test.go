@@ -8,7 +8,7 @@ import (
 // These tests cover shed reasons: each can be reported, and they follow their precedence.
 
 // A tenant at its cycle limit reports CYCLE_CAP even if the poll was also full.
-func TestCycleCapIsToldBeforeBatchFull(t *testing.T) {
+func TestCycleCapPrecedesBatchFull(t *testing.T) {
 	s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "l", TenantCycleLimit: 1}}})
 	s.plan(in(0, "a", "1"), in(0, "a", "2"), in(0, "b", "1"), in(0, "b", "2"))
 	call := s.do(&NextDue{Pool: "p", MaxItems: 1})[0].(*NextDueResult)
@@ -50,7 +50,7 @@ func TestACallsOwnReasonHasNoRetryAfter(t *testing.T) {
 }
 
 // A refused poll's reason takes precedence for due entries, and does not apply to waiters.
-func TestARefusedCallIsToldSoFirst(t *testing.T) {
+func TestRefusedPollReasonTakesPrecedence(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Limits: LimitsPolicy{RequestIDs: 1}})
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "i"})
 	s.acquire(&Acquire{Pool: "p", Tenant: "b", Cost: 1, MaxWait: time.Minute})
@@ -293,7 +293,7 @@ func (s *story) allHold(op *Acquire, of []Reason) {
 }
 
 // Every reason is reported in some scenario.
-func TestEveryReasonIsTold(t *testing.T) {
+func TestEveryReasonIsReported(t *testing.T) {
 	for r := ReasonNone + 1; r < reasonCount; r++ {
 		t.Run(r.String(), func(t *testing.T) { want(t, "reported reason", told(t, r), r) })
 	}
@@ -301,7 +301,7 @@ func TestEveryReasonIsTold(t *testing.T) {
 
 // If two reasons apply, the one with higher precedence is reported. This checks each adjacent pair,
 // or a nearby pair where the two cannot apply together.
-func TestTheFirstReasonIsTold(t *testing.T) {
+func TestReasonPrecedence(t *testing.T) {
 	apart := map[[2]Reason]string{
 		{Exhausted, QueueFull}:   "a request that can never succeed does not report a full queue",
 		{QueueFull, Cardinality}: "nor does one beyond a cardinality limit; see below for entries",
@@ -319,7 +319,7 @@ func TestTheFirstReasonIsTold(t *testing.T) {
 }
 
 // A Schedule that exceeds both limits.entries and limits.tenants reports QUEUE_FULL.
-func TestAFullIndexIsToldBeforeCardinality(t *testing.T) {
+func TestQueueFullPrecedesCardinality(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Entries: 1, Tenants: 1}})
 	s.plan(in(0, "b", "k"))
 	want(t, "both", s.plan(in(0, "a", "k"))[0].Reason, QueueFull)
@@ -329,13 +329,13 @@ func TestAFullIndexIsToldBeforeCardinality(t *testing.T) {
 }
 
 // Slots and tokens that a lane leaves to higher lanes are reported as a reserve.
-func TestAReserveIsTold(t *testing.T) {
+func TestLaneReserveIsReported(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		MaxActive: 2, Buckets: []BucketPolicy{hourly("rate", ScopePool)}, Categories: map[string]string{"high": "high"},
 		Lanes: []LanePolicy{{Name: "high"}, {Name: "low", LeaveSlots: 1, LeaveTokens: map[string]int64{"rate": 4}}},
 	})
 	s.granted("a")
-	d := s.ask("a")
+	d := s.acquireOne("a")
 	want(t, "reason", shedOf(d), PoolCap)
 	reserves := map[string]int64{}
 	for _, l := range d.Shed.Blocking {

@@ -32,7 +32,7 @@ func (s *State) TenantStatus(at Instant, pool, tenant string) (TenantStatus, *Er
 		return TenantStatus{}, poolNotFound(pool)
 	}
 	t := p.tenant(tenant)
-	if err := t.refused(); err != nil && !t.known() {
+	if err := t.refused(); err != nil && !t.registered() {
 		return TenantStatus{}, err
 	}
 	return t.status(max(at, s.t)), nil
@@ -76,7 +76,7 @@ func (t *tenant) status(now Instant) TenantStatus {
 	st := TenantStatus{
 		Share:  TenantPolicy{ID: t.id, Weight: cfg.weight, PreferredActive: &cfg.preferred, MaxActive: cfg.maxActive, Lane: cfg.lane.name},
 		Source: cfg.source, Paused: t.paused(), Active: t.active, Debt: t.debt(), Entries: t.entries,
-		Unknown: !t.known() && t.unconfigured(),
+		Unknown: !t.registered() && t.unconfigured(),
 	}
 	for rank, most := range cfg.laneMax {
 		if most > 0 {

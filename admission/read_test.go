@@ -38,7 +38,7 @@ func limitsOf(e *Explanation) string {
 }
 
 // Explain lists every limit, including those that do not block.
-func TestExplainTellsEveryLimit(t *testing.T) {
+func TestExplainListsEveryLimit(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		MaxActive: 3, Lanes: []LanePolicy{{Name: "high"}, {Name: "low", LeaveSlots: 1}},
 		Categories: map[string]string{"c": "low"}, Defaults: TenantPolicy{MaxActive: 2, Lane: "low"}, LockMaxActive: 1,
@@ -65,7 +65,7 @@ func TestExplainTellsEveryLimit(t *testing.T) {
 
 // Explain reports a waiter's position: behind its tenant's earlier waiters, and behind tenants with
 // a lower tag.
-func TestExplainTellsWhoIsAhead(t *testing.T) {
+func TestExplainReportsQueuePosition(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Buckets: []BucketPolicy{{Name: "rate", Scope: ScopePool, Capacity: 5, Refill: 1, Period: time.Second}}})
 	s.granted("z")
 	wait := func(tenant, id string, cost int64) {
@@ -92,7 +92,7 @@ func TestExplainTellsWhoIsAhead(t *testing.T) {
 }
 
 // Explain names the waiter that reserves the pool's tokens, and the time until it has them.
-func TestExplainTellsWhoReserves(t *testing.T) {
+func TestExplainNamesReservingWaiter(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "rate", Scope: ScopePool, Capacity: 5, Refill: 1, Period: time.Second}}})
 	s.granted("z")
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5, MaxWait: time.Minute, RequestID: "big"})
@@ -137,7 +137,7 @@ func TestOldestAgeFollowsTheHeadOfTheLine(t *testing.T) {
 	want(t, "age of one that was due before", age(), time.Minute)
 }
 
-func TestHealthTellsWhoWaitsInALane(t *testing.T) {
+func TestHealthReportsLaneWaiters(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}})
 	s.granted("a")
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, MaxWait: time.Minute})
@@ -239,7 +239,7 @@ func TestListDead(t *testing.T) {
 }
 
 // Taking a View does no work per held tenant.
-func TestPictureOfManyHeld(t *testing.T) {
+func TestViewDoesNoWorkPerHeldTenant(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, PermitTTL: time.Hour})
 	s.quick = true
 	s.granted("z")
@@ -268,7 +268,7 @@ func TestPictureOfManyHeld(t *testing.T) {
 }
 
 // A View has a retry_after for rows that only need time.
-func TestPictureTellsWhenToRetry(t *testing.T) {
+func TestViewHasRetryAfter(t *testing.T) {
 	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{
 		{Name: "rate", Scope: ScopePool, Capacity: 1, Refill: 1, Period: time.Second},
 		{Name: "fair", Scope: ScopeTenant, Capacity: 1, Refill: 1, Period: time.Minute},

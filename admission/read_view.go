@@ -19,15 +19,15 @@ type View struct {
 	pool   *pool
 	w      Wall
 	flows  collection.Tree[flowItem]
-	tracks map[*track]laneView
+	tracks map[*track]trackView
 	// oneTenantBucket means that each tenant has one bucket, so that once it has tokens no other TENANT
 	// bucket can hold the entries that wait for it.
 	oneTenantBucket bool
 }
 
-// laneView is a View's copy of one track's status.
-type laneView struct {
-	laneReasons
+// trackView is a View's copy of one track's status.
+type trackView struct {
+	trackReasons
 	// readyAt is when the pool has tokens for one entry, by class. It is Never if time alone is not enough,
 	// or if the time depends on the entry.
 	readyAt [classCount]Instant
@@ -50,17 +50,17 @@ func (s *State) View(at Instant, w Wall, pool string) (*View, *Error) {
 	v := s.shedView(p, at, w)
 	view := &View{
 		Shedding: Shedding{At: v.at, Index: s.index, Revision: s.revision, Lanes: v.laneStates(), Totals: v.totals()},
-		pool:     p, w: w, flows: collection.Clone(s.fair.flows), tracks: map[*track]laneView{}, oneTenantBucket: p.buckets.Len(ScopeTenant) == 1,
+		pool:     p, w: w, flows: collection.Clone(s.fair.flows), tracks: map[*track]trackView{}, oneTenantBucket: p.buckets.Len(ScopeTenant) == 1,
 	}
 	s.version++
 	for _, tr := range p.tracks {
-		view.tracks[tr] = v.laneView(tr)
+		view.tracks[tr] = v.trackView(tr)
 	}
 	return view, nil
 }
 
-func (v *shedView) laneView(tr *track) laneView {
-	l, view := tr.lane, laneView{laneReasons: v.tracks[tr.index]}
+func (v *shedView) trackView(tr *track) trackView {
+	l, view := tr.lane, trackView{trackReasons: v.tracks[tr.index]}
 	alike := !l.pool.weighsEntries() && l.pool.protected == 0 // otherwise the time depends on the entry
 	for k := range classCount {
 		view.readyAt[k] = logtime.Never
@@ -95,7 +95,7 @@ func (v *View) All(f HeldFilter) iter.Seq[HeldTenant] {
 
 // retryAfter returns the time until the flow's next entry could be served, or Absent if the row alone does
 // not determine it.
-func (v *View) retryAfter(r *flowRow, view *laneView) time.Duration {
+func (v *View) retryAfter(r *flowRow, view *trackView) time.Duration {
 	at, readyAt := r.sources[fromEntries], logtime.Never
 	switch {
 	case r.totals.waiting > 0:

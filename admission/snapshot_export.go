@@ -40,8 +40,8 @@ func (i tenantItem) export() TenantRow {
 func (i flowItem) export() FlowRow {
 	row := i.row
 	r := FlowRow{
-		Tenant: row.tenant.num, Lane: row.lane.name, Tags: row.tags, Rems: row.rems, Weight: row.weight, Lingers: row.lingers,
-		Backlog: row.backlog, Reported: row.reported, UncappedAt: row.uncappedAt,
+		Tenant: row.tenant.num, Lane: row.lane.name, Tags: row.tags, Rems: row.rems, Weight: row.weight, Lingers: row.lingersUntil,
+		Backlog: row.backlog, Reported: row.reportedUntil, UncappedAt: row.uncappedAt,
 		Track: row.track.category, Totals: row.laneTags, Credit: row.credit, Estimate: row.estimate, Marks: exportMarks(row.marks),
 	}
 	for src, at := range row.sources {
@@ -95,7 +95,7 @@ func (i permitItem) export() PermitRow {
 		Token: p.token, Fence: p.fence, Tenant: p.flow.tenant.num, Lane: p.flow.lane.name,
 		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.Cost, BucketIDs: p.generation,
 		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
-		LockKey: p.lock, DedupeKey: p.job, Uncounted: p.uncounted, Borrowed: p.borrowed, Batch: p.batch,
+		LockKey: p.lock, DedupeKey: p.dedupeKey, Uncounted: p.slotless, Borrowed: p.borrowed, Batch: p.batch,
 		Wanted: p.shareAsked, Track: p.flow.track.category, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
 		Billed: p.billed, BilledIn: p.billedUnit,
 	}
@@ -110,9 +110,9 @@ func (r *waiterRow) export() WaiterRow {
 	n := r.need()
 	return WaiterRow{
 		Key: r.key, Seq: r.seq, Tenant: r.flow.tenant.num, Lane: r.flow.lane.name, Cost: r.Cost, TTL: r.ttl,
-		LockKey: n.lock, DedupeKey: n.job, RequestID: r.requestID, Digest: r.digest, RateOnly: r.rateOnly,
-		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detached,
-		Track: r.flow.track.category, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parked,
+		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.rateOnly,
+		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
+		Track: r.flow.track.category, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parkedUntil,
 	}
 }
 

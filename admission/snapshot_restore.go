@@ -205,11 +205,11 @@ func (r *restorer) flow(tenant uint64, lane, track string) (*flow, error) {
 	return t.flowOn(l.trackOf(track)), nil
 }
 
-// known is like flow, but fails unless the flow's FlowRow has been read.
-func (r *restorer) known(tenant uint64, lane, track string) (*flow, error) {
+// restoredFlow is like flow, but fails unless the flow's FlowRow has been read.
+func (r *restorer) restoredFlow(tenant uint64, lane, track string) (*flow, error) {
 	f, err := r.flow(tenant, lane, track)
 	if err == nil && f.row == nil {
-		err = fmt.Errorf("tenant %d has no demand in lane %q", tenant, lane)
+		err = fmt.Errorf("tenant %d has no flow in lane %q", tenant, lane)
 	}
 	return f, err
 }
@@ -221,7 +221,7 @@ func (r *restorer) buildIndexes() error {
 	for _, row := range r.ready {
 		first, ok := row.firstIn(r.due.queued)
 		if !ok {
-			return fmt.Errorf("ready queue %q/%q has no entry in line", row.route.name, row.group)
+			return fmt.Errorf("ready queue %q/%q has no queued entry", row.route.name, row.group)
 		}
 		row.head = first.at
 		r.due.offer(row.queue)
@@ -263,7 +263,7 @@ func (s *scheduler) restoreFlow(f *flow) {
 			s.insertPosition(f, source(src))
 		}
 		if own.wakeAt != 0 {
-			f.tenant.pool.wakeups(source(src)).Set(wakeup{own.wakeAt, f, source(src)})
+			f.tenant.pool.wakeupsOf(source(src)).Set(wakeup{own.wakeAt, f, source(src)})
 		}
 	}
 	s.updateTotals(f)

@@ -60,23 +60,23 @@ func (r *restorer) addFlow(row FlowRow) error {
 		return err
 	}
 	own := &flowRow{
-		flow: f, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reported: row.Reported,
-		lingers: row.Lingers, uncappedAt: row.UncappedAt, laneTags: row.Totals,
+		flow: f, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reportedUntil: row.Reported,
+		lingersUntil: row.Lingers, uncappedAt: row.UncappedAt, laneTags: row.Totals,
 		credit: row.Credit, estimate: row.Estimate, marks: restoreMarks(row.Marks),
 	}
 	for src, at := range row.Seats {
 		own.sources[src] = sourceState{queueState(at.Seat), at.Key, at.Seq, at.WakeAt}
 		if queueState(at.Seat).reason() >= reasonCount {
-			return fmt.Errorf("unknown seat %d", at.Seat)
+			return fmt.Errorf("unknown queue state %d", at.Seat)
 		}
 	}
 	r.fair.addFlow(f, own)
-	if own.reported != 0 {
-		f.tenant.pool.reports.Set(reportEnd{own.reported, f})
+	if own.reportedUntil != 0 {
+		f.tenant.pool.reports.Set(reportEnd{own.reportedUntil, f})
 		f.tenant.reports++
 	}
-	if own.lingers != 0 {
-		f.tenant.pool.lingering.Set(lingerEnd{own.lingers, f})
+	if own.lingersUntil != 0 {
+		f.tenant.pool.lingering.Set(lingerEnd{own.lingersUntil, f})
 	}
 	r.flows = append(r.flows, f)
 	return nil
@@ -92,7 +92,7 @@ func (r *restorer) addPausedGroup(row PausedGroupRow) error {
 }
 
 func (r *restorer) addQueue(row QueueRow) error {
-	f, err := r.known(row.Tenant, row.Lane, row.Track)
+	f, err := r.restoredFlow(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (r *restorer) addQueue(row QueueRow) error {
 }
 
 func (r *restorer) addEntry(row *DueEntryRow) error {
-	f, err := r.known(row.Tenant, row.Lane, row.Track)
+	f, err := r.restoredFlow(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
@@ -173,14 +173,14 @@ func (r *restorer) retry(p RetryPolicy) *RetryPolicy {
 }
 
 func (r *restorer) addPermit(row PermitRow) error {
-	f, err := r.known(row.Tenant, row.Lane, row.Track)
+	f, err := r.restoredFlow(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
 	p := &permitRow{
 		cancelled: row.Cancelled, generation: row.BucketIDs, token: row.Token, fence: row.Fence, flow: f,
 		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, occurrence: row.Letter, worker: row.Worker, node: row.Node,
-		lock: row.LockKey, job: row.DedupeKey, uncounted: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
+		lock: row.LockKey, dedupeKey: row.DedupeKey, slotless: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
 		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
 	}
 	if p.entry != "" && !p.cancelled && r.due.claimed(permitRef{permit: p}) == nil {
@@ -207,7 +207,7 @@ func (r *restorer) addPart(row PartRow) error {
 }
 
 func (r *restorer) addWaiter(row WaiterRow) error {
-	f, err := r.known(row.Tenant, row.Lane, row.Track)
+	f, err := r.restoredFlow(row.Tenant, row.Lane, row.Track)
 	if err != nil {
 		return err
 	}
@@ -215,15 +215,15 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		key: row.Key, seq: row.Seq, flow: f, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys},
 		ttl: row.TTL, settle: row.Settle, rateOnly: row.RateOnly,
 		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
-		lock: f.tenant.lockFor(row.LockKey), job: f.tenant.jobFor(row.DedupeKey), jobKey: row.DedupeKey,
+		lock: f.tenant.lockFor(row.LockKey), dedupe: f.tenant.dedupeKeyFor(row.DedupeKey), dedupeKey: row.DedupeKey,
 	}
-	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detached: row.DetachedUntil, parked: row.ParkedUntil})
+	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parkedUntil: row.ParkedUntil})
 	return nil
 }
 
 func (r *restorer) addDone(row DoneRow) error {
 	p, err := r.pool(row.Pool)
-	r.dones = append(r.dones, &doneRow{pool: p, name: jobName{row.Tenant, row.Key}, at: row.At, seq: row.Seq})
+	r.dones = append(r.dones, &doneRow{pool: p, name: dedupeName{row.Tenant, row.Key}, at: row.At, seq: row.Seq})
 	return err
 }
 

@@ -79,11 +79,12 @@ type (
 
 // TenantRow is a tenant of a pool.
 type TenantRow struct {
-	Num     uint64
-	Pool    string
-	ID      string
-	Paused  bool
-	IdleAt  Instant
+	Num    uint64
+	Pool   string
+	ID     string
+	Paused bool
+	IdleAt Instant
+	// Spare means that it is evictable: equal to a new tenant, except that it does not count as new.
 	Spare   bool
 	Buckets []BucketRow
 }
@@ -154,7 +155,8 @@ type QueueRow struct {
 	Route  string
 	Group  string
 	// Turn is the route's position in the ring, or 0 if this queue does not store it.
-	Turn      uint64
+	Turn uint64
+	// RipeFirst and RipeSeq are the position up to which its entries are counted as due.
 	RipeFirst Wall
 	RipeSeq   uint64
 	// Track is as in FlowRow.

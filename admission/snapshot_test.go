@@ -12,7 +12,7 @@ import (
 
 // A restored state assigns queue positions in the same order, although it registered the tenant's
 // flows in a different one.
-func TestRestoredTenantsAreSeatedInTheSameOrder(t *testing.T) {
+func TestRestoreKeepsQueueOrder(t *testing.T) {
 	one := int64(1)
 	s := tell(t, PoolPolicy{
 		Lanes:      []LanePolicy{{Name: "a"}, {Name: "b"}, {Name: "c"}},
@@ -55,7 +55,7 @@ func TestForkFreesLocksButRefundsNothing(t *testing.T) {
 	s.acquire(locked)
 	s.Fork(0)
 	want(t, "fence of the next holder", s.acquire(locked).Permit.Fence, 2)
-	want(t, "a third request is shed", s.ask("a").Shed != nil, true)
+	want(t, "a third request is shed", s.acquireOne("a").Shed != nil, true)
 }
 
 func TestForkOfAnyState(t *testing.T) {

@@ -124,7 +124,7 @@ func (s *State) deadline(p *pool) Instant {
 	if first, ok := p.reports.Min(); ok {
 		at = min(at, first.at)
 	}
-	if first, ok := p.waiterRates.Min(); ok {
+	if first, ok := p.waiterWakeups.Min(); ok {
 		at = min(at, first.at)
 	}
 	if p.waiting > 0 && p.yieldStale(s.t, s.w) {
@@ -144,7 +144,7 @@ func (s *State) deadline(p *pool) Instant {
 // too, so that depths are accurate without polls, and repeat until everything due is counted.
 func (s *State) Due() (w Wall, ok bool) {
 	for _, p := range s.pools.list {
-		if first, found := p.comesDue(); found && (!ok || first < w) {
+		if first, found := p.nextDueAt(); found && (!ok || first < w) {
 			w, ok = first, true
 		}
 		if first, found := p.lingering.Min(); found && (!ok || first.at < w) {
@@ -162,8 +162,8 @@ func (s *State) Due() (w Wall, ok bool) {
 	return w, ok
 }
 
-// comesDue returns the earliest due time of the pool's entries that are not yet counted as due.
-func (p *pool) comesDue() (w Wall, ok bool) {
+// nextDueAt returns the earliest due time of the pool's entries that are not yet counted as due.
+func (p *pool) nextDueAt() (w Wall, ok bool) {
 	for _, l := range p.lanes {
 		for _, tree := range []queuesDue{l.dormant, l.counting} {
 			if first, found := tree.Min(); found && (!ok || first.at.first < w) {

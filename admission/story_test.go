@@ -55,8 +55,8 @@ func (s *story) entry(e Entry) []Result {
 	return results
 }
 
-// ask acquires one permit of cost 1.
-func (s *story) ask(tenant string) Decision {
+// acquireOne acquires one permit of cost 1.
+func (s *story) acquireOne(tenant string) Decision {
 	s.Helper()
 	return s.acquire(&Acquire{Pool: "p", Tenant: tenant, Cost: 1})
 }
@@ -73,7 +73,7 @@ func (s *story) acquire(op *Acquire) Decision {
 // granted acquires a permit, and fails if it is shed.
 func (s *story) granted(tenant string) Permit {
 	s.Helper()
-	d := s.ask(tenant)
+	d := s.acquireOne(tenant)
 	if d.Shed != nil {
 		s.Fatalf("acquire of %s: shed %s, want a permit", tenant, d.Shed.Reason)
 	}
@@ -83,7 +83,7 @@ func (s *story) granted(tenant string) Permit {
 // shed tries to acquire a permit, and fails unless it is shed for the given reason.
 func (s *story) shed(tenant string, want Reason) *Shed {
 	s.Helper()
-	d := s.ask(tenant)
+	d := s.acquireOne(tenant)
 	if d.Shed == nil || d.Shed.Reason != want {
 		s.Fatalf("acquire of %s: %+v, want it shed with %s", tenant, d, want)
 	}

@@ -82,11 +82,10 @@ func (p *pool) tenant(id string) *tenant {
 	return &tenant{pool: p, id: id, config: p.configOf(id)}
 }
 
-// known reports whether the tenant is registered.
-func (t *tenant) known() bool { return t.row != nil }
+func (t *tenant) registered() bool { return t.row != nil }
 
 // resident reports whether the tenant is registered and not evictable.
-func (t *tenant) resident() bool { return t.known() && !t.row.evictable }
+func (t *tenant) resident() bool { return t.registered() && !t.row.evictable }
 
 // unconfigured reports whether the tenant has no override, in the policy or at runtime.
 func (t *tenant) unconfigured() bool { return t.config.source == FromDefault }
@@ -100,7 +99,7 @@ func (p *pool) countUnconfigured(t *tenant, n int64) {
 
 // register adds a temporary tenant to the state.
 func (s *State) register(t *tenant) {
-	if t.known() {
+	if t.registered() {
 		return
 	}
 	s.countNewTenant(t)
@@ -130,7 +129,7 @@ func (s *State) writeTenant(t *tenant) *tenantRow {
 }
 
 // paused reports whether an operator paused the tenant.
-func (t *tenant) paused() bool { return t.known() && t.row.paused }
+func (t *tenant) paused() bool { return t.registered() && t.row.paused }
 
 // activeUpTo counts the tenant's slots in the lane of that rank and all higher lanes.
 func (t *tenant) activeUpTo(rank int) int64 {

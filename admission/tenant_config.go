@@ -118,7 +118,7 @@ func (s *State) dropLanes(t *tenant) {
 			kept = append(kept, f)
 			continue
 		}
-		if f.row.reported != 0 {
+		if f.row.reportedUntil != 0 {
 			s.setReport(f, 0, 0)
 		}
 		s.fair.requeue(f)

@@ -32,7 +32,7 @@ func (t *tenant) fullLimitsWith(others, fresh int64, l *lane, now Instant) (limi
 	if p.unconfigured+others >= l.allowance(p.limits.Tenants) {
 		limits = append(limits, fullLimit{l.memoryLimit("limits.tenants", ScopePool, p.limits.Tenants, p.unconfigured+others), logtime.Never})
 	}
-	if t.known() {
+	if t.registered() {
 		return limits
 	}
 	b := p.newTenants.At(now)
@@ -47,7 +47,7 @@ func (t *tenant) fullLimitsWith(others, fresh int64, l *lane, now Instant) (limi
 // that is idle by then needs room in limits.tenants again; if that is full now, the result is Never. After
 // evictableFor it has been evicted, and also counts as new.
 func (t *tenant) returnsAt(l *lane, at Instant) Instant {
-	if at == logtime.Never || !t.known() || !t.unconfigured() || t.row.idleAt == 0 || t.row.idleAt > at || t.ahead() {
+	if at == logtime.Never || !t.registered() || !t.unconfigured() || t.row.idleAt == 0 || t.row.idleAt > at || t.keepsTurn() {
 		return at
 	}
 	others := t.pool.unconfigured
@@ -90,7 +90,7 @@ const (
 	evictableFor = 100 * time.Second
 	// forgetLimit bounds a pool's idle checks, and its evictions of each kind, in one log entry.
 	forgetLimit = 2000
-	// idleRecheck is the delay before an idle tenant is checked again if tenant.ahead keeps it resident.
+	// idleRecheck is the delay before an idle tenant is checked again if tenant.keepsTurn holds.
 	idleRecheck = Instant(1e9)
 )
 
@@ -164,7 +164,7 @@ func (s *State) forgetIdle(p *pool) {
 		switch t := next.tenant; {
 		case t.row.account.FullLate(t.config.plan, s.t):
 			s.noteIdle(t)
-		case t.ahead():
+		case t.keepsTurn():
 			s.setIdle(t, s.t+min(idleRecheck, math.MaxInt64-s.t), false)
 		case t.unconfigured():
 			s.setIdle(t, next.at, true)
@@ -193,12 +193,12 @@ func (s *State) evictExcess(p *pool) {
 	}
 }
 
-// ahead reports whether an idle tenant must stay resident because of its tags or marks. A tenant gains
+// keepsTurn reports whether an idle tenant must stay resident because of its tags or marks. A tenant gains
 // nothing by losing its tag, so tags never use up room in limits.tenants. Tenants with an override are
 // outside that limit and are never evictable, so they stay to keep their turn.
-func (t *tenant) ahead() bool {
+func (t *tenant) keepsTurn() bool {
 	if !t.pool.featureLevel.has(evictDespiteTags) {
-		return t.legacyAhead()
+		return t.legacyKeepsTurn()
 	}
 	return !t.unconfigured() && (t.awaitsTurn() || t.leads())
 }

@@ -13,7 +13,7 @@ import (
 
 // A tenant that comes and goes counts against new_tenants_per_second once, however short its
 // permits are.
-func TestWhoComesBackIsNotNew(t *testing.T) {
+func TestReturningTenantIsNotNew(t *testing.T) {
 	for what, use := range map[string]func(s *story, tenant string){
 		"short permits": func(s *story, tenant string) { s.release(s.granted(tenant).Token) },
 		"tokens only": func(s *story, tenant string) {
@@ -39,7 +39,7 @@ func TestWhoComesBackIsNotNew(t *testing.T) {
 }
 
 // A tenant that returns after evictableFor counts as new again.
-func TestWhoComesBackLateIsNew(t *testing.T) {
+func TestTenantReturningAfterEvictionIsNew(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{NewTenantsPerSecond: 1}})
 	s.release(s.granted("a").Token)
 	s.wait(evictableFor)
@@ -50,7 +50,7 @@ func TestWhoComesBackLateIsNew(t *testing.T) {
 }
 
 // When a new tenant needs room, the tenant that has been evictable longest is evicted.
-func TestWhoIsSpareLongestMakesRoom(t *testing.T) {
+func TestOldestEvictableTenantIsEvicted(t *testing.T) {
 	s := tell(t, PoolPolicy{Limits: LimitsPolicy{Tenants: 3}})
 	known := func() (all string) {
 		collection.Scan(s.pools.byName("p").named, func(t *tenant) bool {
@@ -76,7 +76,7 @@ func TestWhoIsSpareLongestMakesRoom(t *testing.T) {
 
 // An evictable tenant needs room under limits.tenants to return, so it cannot use the top lane's
 // tenth from a lower lane.
-func TestWhoIsSpareNeedsAPlaceAgain(t *testing.T) {
+func TestEvictableTenantNeedsRoomToReturn(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Categories: map[string]string{"otp": "high", "bulk": "low"},
 		Limits: LimitsPolicy{Tenants: 10},
@@ -101,7 +101,7 @@ func TestWhoIsSpareNeedsAPlaceAgain(t *testing.T) {
 }
 
 // A tenant that gets a runtime override is no longer kept for evictableFor.
-func TestARowOfItsOwnEndsSparing(t *testing.T) {
+func TestOverrideEndsEvictableState(t *testing.T) {
 	s := tell(t, PoolPolicy{})
 	s.release(s.granted("a").Token)
 	s.wait(time.Second)
@@ -119,7 +119,7 @@ func TestSpentTokensKeepNoTenant(t *testing.T) {
 	want(t, "tenants", s.tenants.Len(), 0)
 }
 
-func TestATermForgetsNobodyInItsOwnEntry(t *testing.T) {
+func TestTermStartEvictsNoTenant(t *testing.T) {
 	s := newBench(PoolPolicy{MaxActive: 1, PermitTTL: time.Hour})
 	s.apply(0, &Acquire{Pool: "p", Tenant: "holder", Cost: 1, Backlog: Absent})
 	got := s.apply(0, &Acquire{Pool: "p", Tenant: "passing", Cost: 1, MaxWait: time.Minute, Backlog: Absent})
@@ -215,7 +215,7 @@ func shedOf(d Decision) Reason {
 }
 
 // A refusal reports the part of a limit that is kept for the top lane.
-func TestARefusalTellsTheTenth(t *testing.T) {
+func TestRefusalReportsTopLaneReserve(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, MaxActive: 1,
 		Limits: LimitsPolicy{Waiting: 10, WaitingPerTenant: 10, RequestIDs: 10, DedupeKeys: 10},

@@ -116,7 +116,7 @@ func TestIdleTenantsMakeRoomForNewOnes(t *testing.T) {
 
 // A tenant that will be evicted before its tokens refill gets no retry_after if limits.tenants
 // would then have no room for it.
-func TestWhoLosesItsPlaceIsToldNoTime(t *testing.T) {
+func TestNoRetryAfterIfEvictedFromFullPool(t *testing.T) {
 	policy := PoolPolicy{Buckets: perSecond(ScopePool, 1), Limits: LimitsPolicy{Tenants: 3}}
 	s := tell(t, policy)
 	for _, tenant := range []string{"a", "b"} {
@@ -134,7 +134,7 @@ func TestWhoLosesItsPlaceIsToldNoTime(t *testing.T) {
 
 // For a tenant that will be evicted before its tokens refill, retry_after allows for
 // new_tenants_per_second.
-func TestWhoIsForgottenTillThenIsToldWhenItMayBeNew(t *testing.T) {
+func TestRetryAfterAllowsForNewTenantRate(t *testing.T) {
 	s := tell(t, PoolPolicy{
 		Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1, Refill: 10, Period: 6 * time.Second}},
 		Limits:  LimitsPolicy{NewTenantsPerSecond: 1},

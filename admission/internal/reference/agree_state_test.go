@@ -177,7 +177,7 @@ func coreFacts(core *admission.State) facts {
 			f.add("tenant %s/%s paused %v spare %v", r.Pool, r.ID, r.Paused, r.Spare)
 		case admission.PausedGroupRow:
 			f.add("paused group %s/%s/%s", tenants[r.Tenant].Pool, tenants[r.Tenant].ID, r.Group)
-		case admission.DemandRow:
+		case admission.FlowRow:
 			t := tenants[r.Tenant]
 			lane := tracks[t.Pool+"/"+r.Lane+"/"+r.Track]
 			f.account(t.Pool, t.ID, r.Lane+"/"+r.Track, r.Credit, r.Estimate, r.Marks.Map())
@@ -188,7 +188,7 @@ func coreFacts(core *admission.State) facts {
 				f.tag(t.Pool, t.ID, r.Lane+"/"+r.Track, class, r.Tags[class], r.Rems[class], lane.Floors[class])
 			}
 			seats = append(seats, seatsOf(t, r, lane)...)
-		case admission.EntryRow:
+		case admission.DueEntryRow:
 			t := tenants[r.Tenant]
 			f.add("entry %s/%s/%s in %s due %d first %d attempts %d unstarted %d died %d %d letter %v redriven %v %d history %v",
 				t.Pool, t.ID, r.Key, r.Lane, r.Due, r.First, r.Attempts, r.Unstarted,
@@ -228,7 +228,7 @@ type seated struct {
 	seq                uint64
 }
 
-func seatsOf(t admission.TenantRow, r admission.DemandRow, lane admission.TrackRow) (seats []seated) {
+func seatsOf(t admission.TenantRow, r admission.FlowRow, lane admission.TrackRow) (seats []seated) {
 	for source, seat := range r.Seats[:sources] {
 		if class := int(seat.Seat) - 1; class == entitled || class == borrowing {
 			tag := seat.Key

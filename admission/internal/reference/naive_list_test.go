@@ -42,7 +42,7 @@ func (n *naive) tenantStatus(at admission.Instant, p *naivePool, tenant string) 
 }
 
 // sourceOf is where the numbers of a tenant come from.
-func (p *naivePool) sourceOf(tenant string) admission.ShareSource {
+func (p *naivePool) sourceOf(tenant string) admission.ConfigSource {
 	own := func(row admission.TenantPolicy) bool { return row.ID == tenant }
 	switch {
 	case slices.ContainsFunc(p.puts, own):
