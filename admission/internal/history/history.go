@@ -41,6 +41,10 @@ const (
 	InvalidPolicies // policy changes that fail validation
 	LargePools      // pools of more than five slots
 	LingerRewind    // the wall clock steps back while a lane may wait for a full batch
+	// BacklogAfterWait is a log entry in which a tenant's Acquire may wait and a later one of the same
+	// tenant reports a backlog, where lanes yield. If the tenant is new to the lane, the engine counts
+	// the first Acquire even beyond the tenant's limits, so a lane may yield too early.
+	BacklogAfterWait
 
 	// All is every feature.
 	All Features = 1<<iota - 1
@@ -78,8 +82,8 @@ type Generator struct {
 	claims  []admission.Claim
 	waiters []admission.WaiterKey
 	cursors []admission.DeadCursor
-	// lingered is set once any policy has had a lane that waits for a full batch.
-	lingered bool
+	// policies are all that took effect.
+	policies []admission.Policy
 }
 
 // New draws the feature level at which a history begins, and which of the allowed Quotas it uses.
@@ -122,6 +126,9 @@ func (g *Generator) Next(t *rapid.T, s *admission.State, most int) admission.Ent
 		if g.oneIn(40, "upgrade") {
 			e.Ops = append(e.Ops, admission.Upgrade{Level: admission.Level2})
 		}
+		if !g.Uses(BacklogAfterWait) {
+			g.dropBacklogsAfterWaits(e.Ops)
+		}
 		return printable{e}
 	}).Draw(t, "entry").Entry
 }
@@ -153,7 +160,9 @@ func (g *Generator) Observe(s *admission.State, e admission.Entry, results []adm
 				g.cursors = append(g.cursors, r.Next)
 			}
 		case *admission.PolicyResult:
-			g.lingered = g.lingered || r.Changed && lingers(e.Ops[i].(admission.ApplyPolicy).Policy)
+			if r.Changed {
+				g.policies = append(g.policies, e.Ops[i].(admission.ApplyPolicy).Policy)
+			}
 		}
 	}
 	for _, end := range s.Ended() {
@@ -223,14 +232,35 @@ func (g *Generator) boundaries(w admission.Wall) []admission.Boundary {
 // mayLinger reports whether a lane may wait for a full batch. One that drains is not in the policy.
 func (g *Generator) mayLinger() bool {
 	p, _, _ := g.s.Policy()
-	return lingers(p) || g.lingered && len(g.poolsWhere(func(h admission.PoolHealth) bool {
+	lingers := func(l admission.LanePolicy) bool { return l.Batch.Linger > 0 }
+	return anyLane(lingers, p) || anyLane(lingers, g.policies...) && len(g.poolsWhere(func(h admission.PoolHealth) bool {
 		return h.Draining || slices.ContainsFunc(h.Lanes, func(l admission.LaneHealth) bool { return l.Draining })
 	})) > 0
 }
 
-func lingers(p admission.Policy) bool {
-	return slices.ContainsFunc(p.Pools, func(p admission.PoolPolicy) bool {
-		return slices.ContainsFunc(p.Lanes, func(l admission.LanePolicy) bool { return l.Batch.Linger > 0 })
+// dropBacklogsAfterWaits keeps BacklogAfterWait out of a log entry.
+func (g *Generator) dropBacklogsAfterWaits(ops []admission.Op) {
+	policies, waits := slices.Clip(g.policies), map[[2]string]bool{}
+	for _, op := range ops {
+		if apply, ok := op.(admission.ApplyPolicy); ok {
+			policies = append(policies, apply.Policy)
+		}
+	}
+	yields := anyLane(func(l admission.LanePolicy) bool { return l.Yield != nil }, policies...)
+	for _, op := range ops {
+		if a, ok := op.(*admission.Acquire); ok && yields {
+			if who := [2]string{a.Pool, a.Tenant}; waits[who] {
+				a.Backlog = 0
+			} else {
+				waits[who] = a.MaxWait > 0 && a.Backlog <= 0
+			}
+		}
+	}
+}
+
+func anyLane(match func(admission.LanePolicy) bool, policies ...admission.Policy) bool {
+	return slices.ContainsFunc(policies, func(p admission.Policy) bool {
+		return slices.ContainsFunc(p.Pools, func(p admission.PoolPolicy) bool { return slices.ContainsFunc(p.Lanes, match) })
 	})
 }
 

@@ -10,9 +10,9 @@ import (
 
 // kinds lists each kind of operation as often as it should be drawn.
 var kinds = weighted(map[string]int{
-	"Acquire": 17, "Release": 12, "Schedule": 11, "NextDue": 10, "retry": 5, "Take": 6, "LeaseShare": 6, "Renew": 4,
-	"ReportDemand": 4, "Detach": 3, "Unschedule": 3, "Redrive": 3, "PurgeDead": 1, "Pause": 3, "ApplyPolicy": 2,
-	"PutTenants": 3, "UpdateTenant": 2, "TermStart": 1, "event": 3,
+	"Acquire": 14, "Release": 13, "Schedule": 14, "NextDue": 12, "retry": 6, "Take": 6, "LeaseShare": 6, "Renew": 6,
+	"ReportDemand": 5, "Detach": 3, "Unschedule": 3, "Redrive": 3, "PurgeDead": 1, "Pause": 3, "ApplyPolicy": 2,
+	"PutTenants": 3, "UpdateTenant": 2, "TermStart": 1, "event": 4,
 })
 
 // contendedKinds are most of the operations of a history with Contention.
@@ -209,7 +209,7 @@ func (g *Generator) updateTenant() *admission.UpdateTenant {
 }
 
 func (g *Generator) pause() admission.Pause {
-	op := admission.Pause{Pool: g.pool(), Resume: g.oneIn(2, "resume")}
+	op := admission.Pause{Pool: g.pool(), Resume: !g.oneIn(3, "pause")}
 	switch op.Kind = pick(g, "kind", admission.TargetTenant, admission.TargetLane, admission.TargetBucket, admission.TargetGroup, admission.TargetGroup); op.Kind {
 	case admission.TargetTenant:
 		op.Name = g.tenant()

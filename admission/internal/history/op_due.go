@@ -92,7 +92,7 @@ func (g *Generator) nextDue() *admission.NextDue {
 
 // purge draws a selection of dead letters, mostly in a pool that has some.
 func (g *Generator) purge() *admission.PurgeDead {
-	op := &admission.PurgeDead{Pool: g.pool(), Limit: pick(g, "limit", 1, 2, admission.MaxRedrive), Filter: admission.DeadFilter{
+	op := &admission.PurgeDead{Pool: g.pool(), Limit: pick(g, "limit", 1, 1, 2, admission.MaxRedrive), Filter: admission.DeadFilter{
 		Tenant: rarely(g, 4, "tenant", Tenants...), KeyPrefix: rarely(g, 4, "prefix", "k", "k", "k1"),
 		Outcome: rarely(g, 4, "outcome", admission.OutcomeFailed, admission.OutcomeDead, admission.OutcomeExpired, admission.OutcomeDeadlineExceeded),
 	}}

@@ -92,8 +92,8 @@ func (g *Generator) release() *admission.Release {
 	op := &admission.Release{
 		Token: g.token(), Miss: g.oneIn(3, "miss"), TenantOnly: g.sometimes(TenantOnly, 4, "tenant_only"),
 		ActualCost: admission.Absent, RetryAfter: admission.Absent,
-		Outcome: pick(g, "outcome", admission.OutcomeDone, admission.OutcomeDone, admission.OutcomeFailed, admission.OutcomeFailed,
-			admission.OutcomeThrottled, admission.OutcomeThrottled, admission.OutcomeNotStarted, admission.OutcomeDead),
+		Outcome: pick(g, "outcome", admission.OutcomeDone, admission.OutcomeFailed, admission.OutcomeThrottled,
+			admission.OutcomeNotStarted, admission.OutcomeDead),
 	}
 	if g.oneIn(2, "settles") {
 		op.ActualCost = pick[int64](g, "actual_cost", 0, 0, 1, 1, 2, 2, 5, 20, 50)

@@ -244,7 +244,7 @@ func (g *Generator) setTenants(p *admission.PoolPolicy) {
 			p.Overrides = append(p.Overrides, g.tenantPolicy(p, id))
 		}
 	}
-	p.RefuseUnknown = !g.Uses(Contention) && g.oneIn(8, "refuse_unknown")
+	p.RefuseUnknown = !g.Uses(Contention) && g.oneIn(6, "refuse_unknown")
 }
 
 // tenantPolicy draws an override, or the defaults if id is empty. It is occasionally invalid.
@@ -261,8 +261,8 @@ func (g *Generator) tenantPolicy(p *admission.PoolPolicy, id string) admission.T
 	if len(p.Lanes) > 0 && g.oneIn(3, "own lane") {
 		t.Lane = pick(g, "lane", p.Lanes...).Name
 	}
-	if len(p.Lanes) > 0 && g.oneIn(4, "lane cap") {
-		t.LaneMaxActive = map[string]int64{pick(g, "capped lane", p.Lanes...).Name: g.number("lane_max_active", 1, 2)}
+	if len(p.Lanes) > 0 && g.oneIn(3, "lane cap") {
+		t.LaneMaxActive = map[string]int64{pick(g, "capped lane", p.Lanes...).Name: pick[int64](g, "lane_max_active", 1, 1, 2)}
 	}
 	for _, b := range p.Buckets {
 		if id != "" && b.Scope == admission.ScopeTenant && g.oneIn(2, "own bucket") {

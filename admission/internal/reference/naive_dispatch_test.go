@@ -311,7 +311,7 @@ func (n *naive) serveDue(c *naiveContest, turn naiveTurn) (served bool) {
 		return false
 	}
 	if source := d.waiterIn(turn.class); source != dueSource {
-		turn.source, turn.seq, turn.tag = source, d.places[source].seq, d.tagOf(source)+p.order(d, turn.class).offset
+		turn.source = source // at the position of the entries
 		return n.serveOrReserve(c, turn, true)
 	}
 	if n.passOver(c, turn) {

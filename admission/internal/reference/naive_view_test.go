@@ -382,7 +382,13 @@ func (n *naive) servedIn(d *naiveDemand, source int) time.Duration {
 	if len(queue) == 0 || queue[0].pool.hastened() {
 		return admission.Absent
 	}
-	return retryAfter(n.waiterLimits(queue[0], n.t))
+	limits := n.waiterLimits(queue[0], n.t)
+	if len(limits) == 0 && slices.ContainsFunc(n.blocked(queue[0].pool, n.t), func(b naiveBlocked) bool {
+		return b.d.lane == d.lane && b.d.track == d.track && b.source == source
+	}) { // a change of policy left it behind a waiter that needs another bucket
+		return admission.Absent
+	}
+	return retryAfter(limits)
 }
 
 // nextDueIn is the time until the pool's next entry comes due, or Absent.
