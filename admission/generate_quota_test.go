@@ -8,8 +8,11 @@ import (
 	"time"
 )
 
-// quotaDice makes up policies and operations that use meters, categories, keys, windows and
-// fairness together. Each step of a history has its own seed, so steps can be left out.
+// quotaDice generates the policies and operations of TestQuotaLaws. Each step of a history has its
+// own seed, so steps can be left out.
+//
+// It is separate from package history because it scales amounts up to MaxTokens, and keeps to what
+// quotaAudit can book: one pool, no shadow mode, and no override that raises a bucket.
 type quotaDice struct {
 	*rand.Rand
 	// scale multiplies capacities and costs.

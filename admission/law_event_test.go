@@ -12,10 +12,10 @@ import (
 )
 
 // streams is the law that a watcher who has read every event knows what is paused, which
-// lanes yield and which entries have died, and that offsets have no gaps [I17].
+// lanes yield and which entries were dead-lettered, and that offsets have no gaps [I17].
 type streams map[*pool]*watcher
 
-// watcher is what a pool's events have told so far.
+// watcher is the state that a pool's events imply so far.
 type watcher struct {
 	next     uint64
 	underWay map[EventSpec]bool
@@ -51,7 +51,7 @@ func (all streams) see(h *history, e Entry, _ []Result) {
 
 func changesPolicy(e Entry) bool { return countOps[ApplyPolicy](e) > 0 }
 
-// reenabled says that events may have been turned off and on again within the entry.
+// reenabled reports whether the log entry may have turned events off and on again.
 func reenabled(e Entry) bool { return countOps[ApplyPolicy](e) > 1 }
 
 func countOps[T Op](e Entry) (n int) {

@@ -10,20 +10,21 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// given is a permit that an entry granted, with what it was asked for.
+// This file has the basic laws of TestHistories, and the helpers that laws use to read a policy.
+
+// given is a permit that a log entry granted, with the operation that requested it.
 type given struct {
 	Permit
 	op   Op
 	cost int64
-	key  string // of the entry that it claims
-	// free says that a pool that only watches let it through.
+	key  string // of the due entry that it claims
+	// free is set if a pool in shadow mode let it through.
 	free bool
-	// shared says that it is a part of the same permit as the grant before.
+	// shared is set if it is part of the same batch permit as the previous grant.
 	shared bool
 }
 
-// poolPolicy returns what holds for a pool: the policy, with the tenants' own rows
-// in place of its overrides, and with what drains.
+// poolPolicy returns a pool's effective policy, including runtime overrides and draining lanes.
 func (h *history) poolPolicy(pool string) *PoolPolicy {
 	p := h.pools.byName(pool)
 	if p == nil {
@@ -39,8 +40,8 @@ func (h *history) poolPolicy(pool string) *PoolPolicy {
 	return withRows(h.effectivePolicy(p), rows)
 }
 
-// withRows returns the pool with these in place of overrides, less the numbers
-// that do not fit its buckets.
+// withRows returns the pool with these runtime overrides in place of its own, without the
+// bucket settings that do not fit its buckets.
 func withRows(p *PoolPolicy, rows []TenantPolicy) *PoolPolicy {
 	q := *p
 	q.Overrides = slices.DeleteFunc(slices.Clone(p.Overrides), func(o TenantPolicy) bool {
@@ -70,8 +71,8 @@ func laneCapsOf(p *PoolPolicy, id string) map[string]int64 {
 	return p.Defaults.LaneMaxActive
 }
 
-// laneCapReached says whether one more permit of the tenant in the lane would be more
-// than a cap of its own allows, of n live ones.
+// laneCapReached reports whether one more permit in the lane would exceed one of the tenant's
+// lane caps, given the live permits n.
 func laneCapReached(p *PoolPolicy, n actives, tenant, lane string) bool {
 	lanes, used := policy.Lanes(p), int64(0)
 	for rank := len(lanes) - 1; rank >= 0; rank-- {
@@ -83,8 +84,7 @@ func laneCapReached(p *PoolPolicy, n actives, tenant, lane string) bool {
 	return false
 }
 
-// settingsOf returns what a tenant gets by the policy: its override over the
-// defaults, with words for what is absent.
+// settingsOf returns a tenant's settings: its override, then the pool's defaults, then the built-in ones.
 func settingsOf(p *PoolPolicy, id string) (maxActive, preferred, weight int64) {
 	maxActive, weight = p.Defaults.MaxActive, cmp.Or(p.Defaults.Weight, 1)
 	if p.Defaults.PreferredActive != nil {
@@ -134,8 +134,7 @@ func (n actives) count(pool, lane, tenant string) int64 {
 	return sum
 }
 
-// answers is the law that every operation gets its answer, and that the answer
-// makes sense by itself.
+// answers is the law that every operation has a result that is consistent in itself.
 type answers struct{}
 
 func (answers) see(h *history, e Entry, results []Result) {
@@ -183,7 +182,7 @@ func (h *history) checkDecision(op *Acquire, r *AcquireResult) {
 	}
 }
 
-// checkGranted checks that a permit answered as live is.
+// checkGranted checks that a permit returned as live exists.
 func (h *history) checkGranted(p Permit) {
 	held := h.permits.lookup(p.Token)
 	row := held.permit
@@ -210,8 +209,8 @@ func (h *history) checkShed(s *Shed) {
 }
 
 // caps is the law that no permit is granted above a cap, nor while one is
-// exceeded [I2]. Permits of an entry all live at its end, so that the last count
-// is the greatest.
+// exceeded [I2]. All permits that a log entry grants are live at its end, so the
+// final count is the highest.
 type caps struct{}
 
 func (caps) see(h *history, e Entry, results []Result) {
@@ -248,8 +247,8 @@ func (caps) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// scopes is the law that a call gets only what it asks for: of its lanes, within
-// its limits, of its tenant, and for its node no more than that node's part.
+// scopes is the law that a poll claims only from its lanes and tenant, within its lane
+// limits, and no more than its node's part.
 type scopes struct{}
 
 func (scopes) see(h *history, e Entry, results []Result) {
@@ -285,7 +284,7 @@ func (scopes) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// limits says whether the call may take no more than n permits of the lane.
+// limits reports whether taken permits reach the poll's limit for the lane.
 func (n *NextDue) limits(lane string, taken int64) bool {
 	most, limited := n.LaneLimits[lane]
 	return limited && taken >= most
@@ -302,8 +301,7 @@ func (h *history) onNode(pool, tenant, node string) (n int64) {
 	return n
 }
 
-// nodePartOf is the least whole number that is no less than the node's part of the
-// tenant's max_active, 0 for any number.
+// nodePartOf returns the node's part of the tenant's max_active, rounded up, or 0 for no limit.
 func nodePartOf(p *PoolPolicy, n Node, tenant string) int64 {
 	maxActive, _, _ := settingsOf(p, tenant)
 	if n.ID == "" || maxActive == 0 {
@@ -317,7 +315,7 @@ func nodePartOf(p *PoolPolicy, n Node, tenant string) int64 {
 }
 
 // fences is the law that fences increase in the order of grants, and that no
-// token is given twice [I4].
+// permit token is issued twice [I4].
 type fences struct {
 	last   int64
 	tokens map[Token]bool
@@ -329,7 +327,7 @@ func (f *fences) see(h *history, e Entry, results []Result) {
 	}
 	for _, g := range h.grants {
 		if g.free && !g.lasting() {
-			continue // nothing was given
+			continue // no permit was issued
 		}
 		if g.Fence <= f.last {
 			h.Errorf("fence %d was given after %d", g.Fence, f.last)
@@ -341,7 +339,7 @@ func (f *fences) see(h *history, e Entry, results []Result) {
 	}
 }
 
-// floors is the law that no floor decreases [I7]; check holds the rest of it.
+// floors is the law that virtual time never decreases [I7]. check verifies the rest of I7.
 type floors map[*class]int64
 
 func (f floors) see(h *history, _ Entry, _ []Result) {

@@ -35,14 +35,14 @@ type quotaRun struct {
 	tester
 	*State
 	tally Tally
-	// twin was restored from a snapshot, and is spared what was refused.
+	// twin was restored from a snapshot, and does not get the refused requests.
 	twin    *State
 	audit   quotaAudit
 	held    []Token
 	waiting map[WaiterKey]*Acquire
-	// left are the waiters that lost their leader. Nobody listens for their reason.
+	// left are the waiters that lost their leader. No caller is attached to receive their reason.
 	left map[WaiterKey]bool
-	// expiring are the deadlines of entries, by tenant and key.
+	// expiring are the deadlines of due entries, by tenant and key.
 	expiring map[[2]string]Wall
 	// granted counts all grants so far.
 	granted int
@@ -135,7 +135,7 @@ func (r *quotaRun) after(d time.Duration, ops ...Op) []Result {
 	return r.apply(Entry{Index: r.index + 1, T: r.t.Add(d), W: r.w.Add(d), Ops: ops})
 }
 
-// apply applies an entry as the leader would, and checks the laws that hold after each.
+// apply applies a log entry as the leader would, and checks the laws that hold after each.
 func (r *quotaRun) apply(e Entry) []Result {
 	for _, c := range r.MissingBoundaries(e.W, e.Ops) {
 		e.Boundaries = append(e.Boundaries, Boundary{Calendar: c, End: (e.W/windowLength(c) + 1) * windowLength(c)})
@@ -173,7 +173,7 @@ type lazyEntry Entry
 
 func (e lazyEntry) String() string { return describe(Entry(e)) }
 
-// noteChange notes what an entry does before it grants.
+// noteChange notes what a log entry does before it grants.
 func (r *quotaRun) noteChange(op Op, result Result) {
 	switch op := op.(type) {
 	case *Release:
@@ -238,7 +238,7 @@ func (r *quotaRun) noteDecision(op *Acquire, d *Decision) {
 	}
 }
 
-// noteGrant books a grant. shared says that it is a further part of a batch.
+// noteGrant books a grant. shared is set for the later parts of a batch.
 func (r *quotaRun) noteGrant(p Permit, u limit.Usage, shared bool) {
 	r.Logf("\tgranted to %s: %+v", p.Tenant, u)
 	r.granted++
@@ -250,7 +250,7 @@ func (r *quotaRun) noteGrant(p Permit, u limit.Usage, shared bool) {
 	r.audit.book(r, r.t, p, u, func(b *auditedBucket) bool { return !shared || !b.PerPermit })
 }
 
-// checkTwin checks that a restored state goes on alike, and that a refusal leaves no trace.
+// checkTwin checks that a restored state behaves the same, and that a refusal leaves no trace.
 func (r *quotaRun) checkTwin(e Entry, results []Result) {
 	if r.twin == nil {
 		return
@@ -269,7 +269,7 @@ func (r *quotaRun) checkTwin(e Entry, results []Result) {
 	sameLooks(r, r.State, r.twin, nil)
 }
 
-// catchUp applies the entries that the state asks for now.
+// catchUp applies the log entries that the state asks for now.
 func (r *quotaRun) catchUp() {
 	for range 20 {
 		r.after(0)
@@ -294,7 +294,7 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	r.catchUp()
 	p := r.pools.list[0]
 	if p.yieldStale(r.t, r.w) {
-		return // only an entry can tell
+		return // only a log entry updates yields
 	}
 	decided := r.Decide(r.t, op).Decision.Shed
 	explained, err := r.Explain(r.t, r.w, &ExplainQuery{Request: *op})
@@ -317,7 +317,7 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	if shed.RetryAfter == Absent || !p.quiet() {
 		return
 	}
-	// A tenant that is forgotten meanwhile comes back as new, and may take the protected tokens.
+	// A tenant that is evicted meanwhile comes back as new, and may take the protected tokens.
 	forgettable := p.protected != 0 && t.registered() && t.unconfigured()
 	if r.after(shed.RetryAfter-time.Millisecond, op)[0].(*AcquireResult).Decision.Shed == nil {
 		if forgettable && slices.ContainsFunc(shed.Blocking, func(l Limit) bool { return l.Reserve > 0 }) && p.tenant(op.Tenant) != t {
@@ -351,7 +351,7 @@ func (r *quotaRun) checkWorkConserved(entries bool) {
 }
 
 // runOut lets time pass only as Deadline, Due and PollDelay ask. They must be neither late
-// nor ask again and again in vain.
+// nor ask repeatedly without effect.
 func (r *quotaRun) runOut() {
 	r.catchUp()
 	for fruitless, turns := 0, 0; turns < 40; turns++ {

@@ -13,11 +13,10 @@ import (
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
-// What a run of these tests tries is logged under -v; -rapid.checks sets how much
-// (100 by default).
+// These tests check properties of random histories. -v logs a tally of what they tried, and
+// -rapid.checks sets the number of histories (100 by default).
 
-// Every law holds in every history, and all that is kept twice is true after each
-// entry.
+// Every law holds in every history, and all derived state is correct after each log entry.
 func TestHistories(t *testing.T) {
 	n := NewTally()
 	rapid.Check(t, func(t *rapid.T) {
@@ -36,8 +35,7 @@ func TestHistories(t *testing.T) {
 }
 
 // A plain run draws the same histories each time, so that it fails for a change
-// and not by chance. Whoever says how many to draw, as the nightly does, is given
-// new ones.
+// and not by chance. A run with -rapid.checks, such as the nightly one, draws new ones.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	chosen := false
@@ -52,7 +50,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// withHistory runs a history and looks at it between entries.
+// withHistory runs random histories and calls look between log entries.
 func withHistory(t *testing.T, look func(t *rapid.T, h *history)) {
 	n := NewTally()
 	rapid.Check(t, func(t *rapid.T) {
@@ -66,18 +64,17 @@ func withHistory(t *testing.T, look func(t *rapid.T, h *history)) {
 	n.Report(t)
 }
 
-// whatIf applies operations so much later to a copy of the state.
+// whatIf applies operations to a copy of the state, d after the last log entry.
 func (h *history) whatIf(t tester, d time.Duration, ops ...Op) (*State, []Result) {
 	t.Helper()
 	s := restored(t, h.State)
 	return s, s.Apply(h.later(d, ops...))
 }
 
-// Whatever is refused, stale or repeated changes nothing: the state is that of the
-// same entry without it [I6]. (With several pools, they are dispatched in the order
-// in which the entry first asks of them, so that places in line, which are numbered
-// over all pools, may be numbered otherwise. So may they after somebody looked in whose
-// earlier try is in line.)
+// A refused, stale or repeated operation changes nothing: the state equals that after the same
+// log entry without it [I6]. Two cases are skipped because they may renumber queue positions,
+// which all pools share: several pools, which are dispatched in the order in which the log entry
+// first names them, and a retry of a request that is still queued.
 func TestRefusalsLeaveNoTrace(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		if len(h.policy.Pools) > 1 {
@@ -101,7 +98,7 @@ func TestRefusalsLeaveNoTrace(t *testing.T) {
 	})
 }
 
-// hasQueuedWaiters says whether the operation is an Acquire of which a try is in line.
+// inLine reports whether the operation is an Acquire whose request ID is queued.
 func inLine(s *State, op Op) bool {
 	a, ok := op.(*Acquire)
 	if !ok || a.RequestID == "" || s.pools.byName(a.Pool) == nil {
@@ -110,8 +107,8 @@ func inLine(s *State, op Op) bool {
 	return s.waiters.byID.Get(requestKey{s.pools.byName(a.Pool).num, a.Tenant, a.RequestID}) != nil
 }
 
-// toldTwice says whether two Acquires of the entry have one request id and a backlog
-// is told with it: that of the second counts only in an entry without the first.
+// toldTwice reports whether two Acquires of the log entry share a request ID and one reports a
+// backlog. The second one's backlog counts only in a log entry without the first.
 func toldTwice(e Entry) bool {
 	seen := map[[3]string]int64{}
 	for _, op := range e.Ops {
@@ -128,7 +125,7 @@ func toldTwice(e Entry) bool {
 	return false
 }
 
-// refused says whether an operation's result promises that it changed nothing.
+// refused reports whether an operation's result promises that it changed nothing.
 func refused(h *history, op Op, r Result) bool {
 	switch r := r.(type) {
 	case *PolicyResult:
@@ -136,7 +133,7 @@ func refused(h *history, op Op, r Result) bool {
 	case *PauseResult:
 		return r.Err != nil
 	case *AcquireResult:
-		a := op.(*Acquire) // its backlog counts whatever was decided, and so does that it would wait
+		a := op.(*Acquire) // its backlog and its readiness to wait count even if it is shed
 		noted := r.Err == nil && (a.Backlog > 0 || a.MaxWait > 0 && h.pools.byName(a.Pool).yields)
 		return !noted && (r.Err != nil || r.Decision.Shed != nil || r.Decision.Replayed)
 	case *NextDueResult:
@@ -169,10 +166,9 @@ func refused(h *history, op Op, r Result) bool {
 	return false
 }
 
-// A decision without an entry says what an entry with that Acquire alone would.
-// Decided ahead of the state, a grant is one too: time only frees; but whether
-// enough is forgotten to remember one more, only an entry can tell. (A refusal
-// ahead of the state may be out of date, for permits may expire till then.)
+// Decide returns what a log entry with only that Acquire would. A grant decided for a later time
+// holds too, because time only frees capacity, except that only a log entry can show whether a
+// memory limit has room. A refusal for a later time may be out of date, because permits may expire.
 func TestDecideAgreesWithApply(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawAcquire(t)
@@ -184,9 +180,9 @@ func TestDecideAgreesWithApply(t *testing.T) {
 		if shed := applied.Decision.Shed; granted && shed != nil && shed.Reason != Cardinality {
 			t.Fatalf("decided a grant, applied %s", shed.Reason)
 		}
-		h.apply(h.later(ahead)) // time passes first, so that nothing is left for the entry to free
+		h.apply(h.later(ahead)) // time passes first, so that nothing is left for the log entry to free
 		if p := h.pools.byName(op.Pool); p != nil && p.yieldStale(h.t, h.w) {
-			return // only an entry can tell
+			return // only a log entry updates yields
 		}
 		decided = h.Decide(h.t, op)
 		_, results = h.whatIf(t, 0, op)
@@ -198,16 +194,14 @@ func TestDecideAgreesWithApply(t *testing.T) {
 	})
 }
 
-// lone says whether an Acquire that does not wait is asked where nothing else takes
-// what comes free.
+// lone reports whether the Acquire does not wait and nothing else takes capacity that becomes free.
 func (h *history) lone(op *Acquire) bool {
 	p := h.pools.byName(op.Pool)
 	return op.MaxWait == 0 && (p == nil || p.quiet())
 }
 
-// quiet says whether time alone gives the pool's tokens and slots to nobody: nobody
-// waits, no lane may begin to yield, and nobody is reported to want a slot once his
-// tokens come.
+// quiet reports whether time alone gives away none of the pool's tokens and slots: there are no
+// waiters, no lane may begin to yield, and no reported demand is waiting for tokens.
 func (p *pool) quiet() bool {
 	quiet := p.waiting == 0 && !p.yields
 	collection.Scan(p.wakeups, func(next wakeup) bool {
@@ -217,9 +211,8 @@ func (p *pool) quiet() bool {
 	return quiet
 }
 
-// A told retry_after comes true for a lone retry, and a millisecond earlier it
-// would have been too early [I12]. What was told counts on the backlog that came with
-// the ask.
+// A lone retry succeeds after retry_after, and not a millisecond earlier [I12]. The value assumes
+// the backlog that the request reported.
 func TestRetryAfterComesTrue(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		op := h.drawAcquire(t)
@@ -233,7 +226,7 @@ func TestRetryAfterComesTrue(t *testing.T) {
 		}
 		next := *h
 		if next.State = told; !next.lone(op) {
-			return // his backlog is demand now
+			return // its backlog is demand now
 		}
 		after := d.Decision.Shed.RetryAfter
 		_, results = next.whatIf(t, after, op)
@@ -248,7 +241,7 @@ func TestRetryAfterComesTrue(t *testing.T) {
 }
 
 // PollDelay may be early, never late: before its time a poll gets nothing, unless
-// a permit expired till then, which is an event of its own.
+// a permit expires first, which is an event of its own.
 func TestPollDelayIsNeverLate(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		poll := h.draw(t, "NextDue").(*NextDue)
@@ -274,14 +267,14 @@ func TestPollDelayIsNeverLate(t *testing.T) {
 	})
 }
 
-// Nothing is stranded: once nothing holds it, every entry that is not dead is
+// Nothing is stranded: once nothing holds it, every due entry that is not dead-lettered is
 // claimed, whatever happened before [I5].
 func TestNothingIsStranded(t *testing.T) {
 	withHistory(t, func(t *rapid.T, h *history) {
 		s := restored(t, h.State)
 		open, ops := Policy{}, []Op(nil)
 		for _, pool := range s.pools.list {
-			p := s.effectivePolicy(pool) // with what drains
+			p := s.effectivePolicy(pool) // including draining lanes
 			open.Pools = append(open.Pools, PoolPolicy{Name: p.Name, Lanes: p.Lanes, Categories: p.Categories})
 			lanes := policy.Lanes(&open.Pools[len(open.Pools)-1])
 			free := make([]LanePolicy, len(lanes))

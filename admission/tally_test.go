@@ -11,12 +11,11 @@ import (
 	"testing"
 )
 
-// Tally counts what random histories were made of, so that one can see what they
-// tried. The nightly adds up the tallies of a run and wants each operation ("op")
-// and each reason ("reason") often.
+// Tally counts the operations and results in random histories. The nightly run adds up the
+// tallies and fails if any operation ("op") or shed reason ("reason") is rare.
 type Tally map[string]int
 
-// NewTally returns a tally in which whatever should occur has not yet.
+// NewTally returns a tally that lists every operation and reason at zero.
 func NewTally() Tally {
 	n := Tally{}
 	for _, op := range []Op{
@@ -36,7 +35,7 @@ func opName(op Op) string {
 	return "op " + name[strings.LastIndex(name, ".")+1:]
 }
 
-// Count counts an operation and what became of it.
+// Count counts an operation and its result.
 func (n Tally) Count(op Op, r Result) {
 	n[opName(op)]++
 	switch r := r.(type) {
@@ -118,7 +117,7 @@ func (n Tally) Ended(end WaitEnd) {
 	}
 }
 
-// Held counts rows of what is held.
+// Held counts the reasons why tenants are held.
 func (n Tally) Held(rows []HeldTenant) {
 	for _, row := range rows {
 		n["held "+row.Reason.String()]++
@@ -139,7 +138,7 @@ func (n Tally) outcome(what string, err *Error, done string) {
 	n[what+" "+done]++
 }
 
-// Report logs the tally, as the nightly reads it.
+// Report logs the counts in the format that internal/dev/nightly parses.
 func (n Tally) Report(t *testing.T) {
 	for _, what := range slices.Sorted(maps.Keys(n)) {
 		t.Logf("tally %8d  %s", n[what], what)
