@@ -49,7 +49,7 @@ func TestEveryPropertyRunsNightly(t *testing.T) {
 	}
 }
 
-// isRandom says whether a test checks random histories, itself or by probe.
+// isRandom reports whether a test checks random histories, itself or through withHistory.
 func isRandom(test *ast.FuncDecl) (random bool) {
 	ast.Inspect(test, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -57,7 +57,7 @@ func isRandom(test *ast.FuncDecl) (random bool) {
 			from, ok := n.X.(*ast.Ident)
 			random = random || ok && from.Name == "rapid" && n.Sel.Name == "Check"
 		case *ast.Ident:
-			random = random || n.Name == "probe"
+			random = random || n.Name == "withHistory"
 		}
 		return true
 	})
