@@ -119,8 +119,8 @@ func (g *Generator) retry() admission.Op {
 	switch op := recent(g, "sent", 8, sent).(type) {
 	case *admission.Acquire:
 		again := *op
-		if again.Nonce = pick(g, "nonce", op.Nonce, g.nonce()); op.MaxWait > 0 && g.oneIn(3, "other max_wait") {
-			again.MaxWait = g.maxWait()
+		if again.Nonce = pick(g, "nonce", op.Nonce, g.nonce()); g.oneIn(2, "other max_wait") {
+			again.MaxWait = pick(g, "max_wait", 0, g.maxWait())
 		}
 		return &again
 	case *admission.NextDue:
