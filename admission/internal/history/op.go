@@ -11,8 +11,8 @@ import (
 // kinds lists each kind of operation as often as it should be drawn. The weights add up to 128,
 // which Dice divides evenly.
 var kinds = weighted(map[string]int{
-	"Acquire": 17, "Release": 18, "Schedule": 17, "NextDue": 15, "retry": 9, "Take": 7, "LeaseShare": 6, "Renew": 7,
-	"ReportDemand": 5, "Detach": 4, "Unschedule": 3, "Redrive": 4, "PurgeDead": 1, "Pause": 3, "ApplyPolicy": 2,
+	"Acquire": 17, "Release": 18, "Schedule": 16, "NextDue": 15, "retry": 9, "Take": 6, "LeaseShare": 6, "Renew": 7,
+	"ReportDemand": 5, "Detach": 4, "Unschedule": 3, "Redrive": 4, "PurgeDead": 1, "Pause": 4, "ApplyPolicy": 3,
 	"PutTenants": 3, "UpdateTenant": 2, "TermStart": 1, "event": 4,
 })
 

@@ -20,6 +20,9 @@ func diff(path string, want, got reflect.Value) string {
 		}
 		return fmt.Sprintf("%s: want %v, got %v", path, want, got)
 	}
+	if reflect.DeepEqual(want.Interface(), got.Interface()) { // the usual case, and much faster
+		return ""
+	}
 	switch want.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		if want.IsNil() || got.IsNil() {
@@ -37,10 +40,7 @@ func diff(path string, want, got reflect.Value) string {
 		if want.Kind() == reflect.Map && want.Len()+got.Len() == 0 {
 			return ""
 		}
-		if !reflect.DeepEqual(want.Interface(), got.Interface()) {
-			return fmt.Sprintf("%s: want %v, got %v", path, want, got)
-		}
-		return ""
+		return fmt.Sprintf("%s: want %v, got %v", path, want, got)
 	}
 }
 

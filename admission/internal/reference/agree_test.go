@@ -283,7 +283,7 @@ func (a *agreement) shedding(at admission.Instant, w admission.Wall, op *admissi
 		return
 	}
 	i := slices.IndexFunc(a.n.calls, func(c *naiveCall) bool { return c.op == op })
-	want := a.n.shedding(at, w, op.Pool, "", a.n.calls[i])
+	want := a.n.shedding(at, w, op.Pool, a.n.calls[i])
 	got := a.core.Shedding(at, w, admission.SheddingQuery{Pool: op.Pool, HeldRows: 1000, Call: res})
 	slices.SortFunc(got.Held, byTenant)
 	a.seen.Held(got.Held)
@@ -300,10 +300,12 @@ func (a *agreement) pool(at admission.Instant, w admission.Wall, p *naivePool) {
 	a.same("limits of "+name, a.n.limitUse(p, at), a.core.Limits(at, name))
 	a.same("next due in "+name, a.n.nextDueIn(name, w), a.core.NextDueIn(name, w))
 	a.lists(w, p)
+	all := a.n.shedding(at, w, name, nil)
 	for _, tenant := range history.Tenants {
 		got := a.core.Shedding(at, w, admission.SheddingQuery{Pool: name, Tenant: tenant, HeldRows: 1})
 		slices.SortFunc(got.Held, byTenant)
-		want := a.n.shedding(at, w, name, tenant, nil)
+		want := all
+		want.Held = deleteIf(all.Held, func(row admission.HeldTenant) bool { return row.Tenant != tenant })
 		a.same("shedding for "+tenant, want, got)
 		if !a.core.Wants(name, tenant) { // all such tenants are shown one and the same
 			a.same("what is held of "+tenant, 0, len(want.Held))

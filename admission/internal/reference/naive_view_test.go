@@ -248,7 +248,7 @@ func totals(rows []admission.HeldTenant) []admission.HeldTotal {
 // shedding is the state of a pool as it stands beside an answer: all held rows,
 // or those of one tenant.
 func (n *naive) shedding(
-	at admission.Instant, w admission.Wall, pool, tenant string, call *naiveCall,
+	at admission.Instant, w admission.Wall, pool string, call *naiveCall,
 ) admission.Shedding {
 	s := admission.Shedding{At: at, Index: n.index, Revision: n.revision}
 	p := n.pool(pool)
@@ -258,9 +258,8 @@ func (n *naive) shedding(
 	for _, l := range p.lanes {
 		s.Lanes = append(s.Lanes, n.laneState(p, l, at, w))
 	}
-	rows := n.heldRows(p, at, w, call)
-	s.Totals = totals(rows)
-	s.Held = deleteIf(rows, func(row admission.HeldTenant) bool { return tenant != "" && row.Tenant != tenant })
+	s.Held = n.heldRows(p, at, w, call)
+	s.Totals = totals(s.Held)
 	return s
 }
 
