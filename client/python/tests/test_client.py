@@ -157,6 +157,12 @@ def test_fork(node, spawn, parent):
     assert "skipping fork() handlers" not in process.log.read_text()
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_closing_a_client_keeps_the_runtime_for_forks(node, spawn):
+    process = spawn(sys.executable, TESTS / "closing.py")
+    assert process.wait(30) == 0, process.log.read_text()
+
+
 def test_outage_ends_an_unlimited_wait(free_port, monkeypatch):
     sleep, slept = time.sleep, []
 

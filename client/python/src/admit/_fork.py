@@ -10,6 +10,8 @@ import time
 import weakref
 from typing import Protocol
 
+import grpc
+
 _GRACE = 0.05  # most calls end by themselves; long polls are cancelled, and retried by their callers
 _CANCEL_TIMEOUT = 2.0
 
@@ -23,11 +25,21 @@ class ForkGuard:
     def __init__(self) -> None:
         self.child_is_safe = True
         self._idle = True
+        self._anchor: grpc.Channel | None = None
         self._gate = threading.RLock()
         self._calls: list[Channels] = []
         self._pollers: weakref.WeakSet[Channels] = weakref.WeakSet()
         if hasattr(os, "register_at_fork"):  # not on Windows
             os.register_at_fork(before=self._before, after_in_parent=self._in_parent, after_in_child=self._in_child)
+
+    def keep_runtime(self) -> None:
+        """Keep gRPC's runtime alive with a channel that never connects.
+
+        Closing the last channel shuts the runtime down in the background. A child that is
+        forked meanwhile hangs when it opens a channel.
+        """
+        if self._anchor is None:
+            self._anchor = grpc.insecure_channel("unix:unused")
 
     def add_poller(self, channels: Channels) -> None:
         """Register channels that keep a thread inside gRPC between calls."""

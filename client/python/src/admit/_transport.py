@@ -103,6 +103,7 @@ class Transport(ABC):
                 "gRPC cannot be used in a process forked from a running AsyncClient or during a call; "
                 "fork earlier, or use the spawn or forkserver start method"
             )
+        guard.keep_runtime()
         config = self._config
         if not config.tls:
             return self._grpc.insecure_channel(address, _CHANNEL_OPTIONS)
