@@ -8,13 +8,14 @@ type FeatureLevel uint32
 const (
 	Level1 FeatureLevel = 1
 	Level2 FeatureLevel = 2
+	Level3 FeatureLevel = 3
 )
 
 // LatestLevel returns the highest feature level that this version supports.
-func LatestLevel() FeatureLevel { return Level2 }
+func LatestLevel() FeatureLevel { return Level3 }
 
 // A rule is a change of behaviour that a feature level introduces. Code checks it by name, with
-// FeatureLevel.has. The earlier behaviour, if there was any, is in legacy_level1.go. docs/operate/upgrade.md
+// FeatureLevel.has. The earlier behaviour, if there was any, is in a legacy_ file. docs/operate/upgrade.md
 // describes each rule for operators.
 type rule uint8
 
@@ -49,6 +50,15 @@ const (
 	yieldToAdmissible
 	// eventStreams: event streams can be read.
 	eventStreams
+
+	// Level 3: scheduling.
+
+	// Level 3: accounting.
+
+	// Level 3: due entries.
+
+	// Level 3: memory limits.
+
 	ruleCount
 )
 
@@ -69,6 +79,14 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	waitersKeepCategory:    Level2,
 	yieldToAdmissible:      Level2,
 	eventStreams:           Level2,
+
+	// Scheduling.
+
+	// Accounting.
+
+	// Due entries.
+
+	// Memory limits.
 }
 
 // has reports whether a rule applies at this level.

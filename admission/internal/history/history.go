@@ -41,6 +41,7 @@ const (
 	InvalidPolicies // policy changes that fail validation
 	LargePools      // pools of more than five slots
 	LingerRewind    // the wall clock steps back while a lane may wait for a full batch
+	EarlierLevels   // a history that begins below the latest feature level, and is upgraded
 	// BacklogAfterWait is a log entry in which a tenant's Acquire may wait and a later one of the same
 	// tenant reports a backlog, where lanes yield. If the tenant is new to the lane, the engine counts
 	// the first Acquire even beyond the tenant's limits, so a lane may yield too early.
@@ -48,7 +49,7 @@ const (
 
 	// All is every feature.
 	All Features = 1<<iota - 1
-	// Quotas are used only by histories that begin at level 2. Each history draws a subset, so that
+	// Quotas are used only by histories that begin at level 2 or later. Each history draws a subset, so that
 	// one feature's refusals do not hide the others.
 	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Contention
 )
@@ -89,8 +90,11 @@ type Generator struct {
 // New draws the feature level at which a history begins, and which of the allowed Quotas it uses.
 func New(t *rapid.T, allowed Features) *Generator {
 	g := &Generator{t: t, features: allowed &^ Quotas}
-	g.level = pick(g, "level", admission.Level2, admission.Level2, admission.Level1)
-	if allowed&Quotas != 0 && g.level == admission.Level2 && !g.oneIn(5, "no quotas") {
+	g.level = admission.LatestLevel()
+	if g.Uses(EarlierLevels) {
+		g.level = pick(g, "level", g.level, g.level, g.level, admission.Level2, admission.Level1)
+	}
+	if allowed&Quotas != 0 && g.level >= admission.Level2 && !g.oneIn(5, "no quotas") {
 		for f := Meters; f&Quotas != 0; f <<= 1 {
 			if !g.oneIn(3, "without a quota feature") {
 				g.features |= f & allowed
@@ -124,7 +128,7 @@ func (g *Generator) Next(t *rapid.T, s *admission.State, most int) admission.Ent
 			e.Ops = append(e.Ops, g.op())
 		}
 		if g.oneIn(40, "upgrade") {
-			e.Ops = append(e.Ops, admission.Upgrade{Level: admission.Level2})
+			e.Ops = append(e.Ops, admission.Upgrade{Level: min(s.FeatureLevel()+1, admission.LatestLevel())})
 		}
 		if !g.Uses(BacklogAfterWait) {
 			g.dropBacklogsAfterWaits(e.Ops)
