@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
 )
 
@@ -22,7 +23,7 @@ func TestALoneNodeIsItsOnlyMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Member{NodeID: n.NodeID(), Voter: true, Leader: true, Reachable: true, MaxLevel: 2, Applied: n.index()}
+	want := Member{NodeID: n.NodeID(), Voter: true, Leader: true, Reachable: true, MaxLevel: admission.LatestLevel(), Applied: n.index()}
 	if len(members) != 1 || members[0] != want {
 		t.Errorf("the members are %+v, want %+v", members, want)
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 )
@@ -23,7 +24,7 @@ func TestMembersAreShownAsTheStoreSeesThem(t *testing.T) {
 		{NodeID: "n3", PeerAddr: "10.0.0.3:7421", LastContact: -1},
 	}
 	got, err := start(t, store).Cluster.ListMembers(Soon(t), &admitv1.ListMembersRequest{})
-	want := &admitv1.ListMembersResponse{NodeId: "n1", LeaderId: "n2", FeatureLevel: 2, Members: []*admitv1.Member{
+	want := &admitv1.ListMembersResponse{NodeId: "n1", LeaderId: "n2", FeatureLevel: uint32(admission.LatestLevel()), Members: []*admitv1.Member{
 		{
 			NodeId: "n1", PeerAddr: "10.0.0.1:7421", GrpcAddr: "10.0.0.1:7420", Voter: true, Reachable: true,
 			LastContact: durationpb.New(0), AppliedIndex: 7, DecisionsDigest: new(uint64(11)),
