@@ -19,7 +19,7 @@ type scripted struct {
 }
 
 func script(t *testing.T, pool admission.PoolPolicy) *scripted {
-	a := &agreement{t: t, core: admission.New(), n: &naive{}, seen: tally{}}
+	a := &agreement{t: t, core: admission.NewAt(admission.LatestLevel()), n: &naive{}, seen: tally{}}
 	s := &scripted{agreement: a, t: t}
 	s.apply(pool)
 	return s

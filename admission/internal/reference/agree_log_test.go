@@ -19,7 +19,7 @@ func TestAgreeOnALog(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	a := &agreement{t: quiet{t}, core: admission.New(), n: &naive{}, seen: tally{}}
+	a := &agreement{t: quiet{t}, core: admission.NewAt(admission.LatestLevel()), n: &naive{}, seen: tally{}}
 	entries := 0
 	err = logline.Read(f, func(l logline.Line) error {
 		entries++

@@ -25,7 +25,7 @@ func TestAgree(t *testing.T) {
 	seen := tally{}
 	rapid.Check(t, func(t *rapid.T) {
 		g := history.New(t, modelled)
-		a := &agreement{t: t, core: admission.New(), n: &naive{}, seen: seen, windows: g.Uses(history.Windows)}
+		a := &agreement{t: t, core: admission.NewAt(admission.LatestLevel()), n: &naive{}, seen: seen, windows: g.Uses(history.Windows)}
 		step := func(e admission.Entry, ahead time.Duration) { g.Observe(a.core, e, a.step(e, ahead)) }
 		step(g.First(g.Policy(t)), 0)
 		t.Repeat(map[string]func(*rapid.T){"entry": func(t *rapid.T) {

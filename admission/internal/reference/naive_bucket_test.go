@@ -130,14 +130,14 @@ func (b *naiveBucket) endLoan(terms naiveTerms, at admission.Instant, amount int
 // change goes on under new terms: what was used stays used, but no more than
 // fits where the capacity was lowered; a part of a token is rounded down to what
 // the new period can express.
-func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant, level admission.FeatureLevel) {
+func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant) {
 	b.settle(old, at)
 	if now.period != old.period {
 		for fence, low := range b.lows {
 			b.lows[fence] = new(big.Rat).SetInt(new(big.Int).Quo(low.Num(), low.Denom()))
 		}
 	}
-	keeps := level >= admission.Level2 && (now.fixed() || old.fixed() && now.capacity == 0)
+	keeps := now.fixed() || old.fixed() && now.capacity == 0
 	if used := b.used(old, at); keeps && used > 0 {
 		b.mostUsed = max(b.mostUsed, 2*old.capacity, used)
 	}

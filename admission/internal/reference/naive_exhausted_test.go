@@ -1,13 +1,8 @@
 package reference
 
-import "github.com/admitd/admit/admission"
-
 // endExhausted ends the waits for more than a one_shot bucket has left, and reports
 // whether there were any.
 func (n *naive) endExhausted(p *naivePool) bool {
-	if n.level < admission.Level2 {
-		return false
-	}
 	lost := n.waitersOf(p, func(w *naiveWaiter) bool {
 		for i, b := range p.policy.Buckets {
 			terms := p.bucketTerms(i, w.op.Tenant)

@@ -95,7 +95,7 @@ func (n *naive) changeKeys(old, now *naivePool) {
 		}
 		was, terms := old.bucketTerms(j, k.tenant), now.bucketTerms(i, k.tenant)
 		if was != terms {
-			k.change(was, terms, n.t, n.level)
+			k.change(was, terms, n.t)
 			k.mostUsed = 0
 			k.endRefunds()
 		}

@@ -159,15 +159,11 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	}
 	var throttled []int
 	ignored := false
-	tenantOnly := op.TenantOnly && n.level >= admission.Level2
+	tenantOnly := op.TenantOnly
 	if op.Outcome == admission.OutcomeThrottled {
 		throttled = p.throttled(op.Bucket)
 		wrongName := op.Bucket != "" && len(throttled) == 0
 		rejected := wrongName && p.entry == nil
-		if n.level < admission.Level2 {
-			shared := deleteIf(p.pool.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Scope != admission.ScopePool })
-			rejected = len(throttled) == 0 || op.Bucket == "" && len(shared) != 1
-		}
 		if wrongName {
 			throttled, ignored = p.throttled(""), true
 		}
@@ -258,7 +254,7 @@ func (n *naive) expire() {
 		if p.whole == nil {
 			p.pool.expired++
 		}
-		if n.level >= admission.Level2 && !p.batch {
+		if !p.batch {
 			n.remember(p, admission.LeaseLost)
 		}
 		if p.entry != nil && !p.cancelled {

@@ -83,7 +83,7 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 			if !tenantOnly || b.Scope != admission.ScopePool {
 				c.bucket.overspend(terms, n.t, actual-c.amount)
 			}
-		case n.level < admission.Level2 || p.asked > 0:
+		case p.asked > 0:
 			c.bucket.take(terms, n.t, actual-c.amount)
 		default:
 			c.bucket.refund(terms, n.t, p.grantFence(), c.amount-actual)

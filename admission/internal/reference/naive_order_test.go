@@ -127,7 +127,7 @@ func (n *naive) seat(p *naivePool) {
 // tag is with what tag a demand stands in an order, or would. What its entries were
 // moved on by is its own only while nothing else of it waits there.
 func (p *naivePool) tag(d *naiveDemand, class int) int64 {
-	if order := p.order(d, class); p.level >= admission.Level2 && p.arrives(d, class) {
+	if order := p.order(d, class); p.arrives(d, class) {
 		turn := (orElse(order.lastMean, naiveUnit)-1)/p.terms(d.tenant.id).Weight + 1
 		return max(order.floor, min(order.lastTop, order.lastFloor+turn))
 	}
@@ -148,7 +148,7 @@ func (p *naivePool) arrives(d *naiveDemand, class int) bool {
 // polledFor reports whether the due entries of a lane hold its floor back.
 func (n *naive) polledFor(lane string) bool {
 	return slices.ContainsFunc(n.polls, func(c *naiveCall) bool {
-		return n.level < admission.Level2 || len(c.op.Lanes) == 0 || slices.Contains(c.op.Lanes, lane)
+		return len(c.op.Lanes) == 0 || slices.Contains(c.op.Lanes, lane)
 	})
 }
 

@@ -90,7 +90,7 @@ func (n *naive) adopt(before []*naivePool, policy admission.PoolPolicy) *naivePo
 			return p
 		}
 	}
-	p := &naivePool{level: n.level, policy: policy, newcomers: newNaiveBucket()}
+	p := &naivePool{policy: policy, newcomers: newNaiveBucket()}
 	for _, l := range policy.Lanes {
 		p.lanes = append(p.lanes, newNaiveLane(l.Name))
 	}
@@ -122,7 +122,7 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 		}
 	}
 	p.dropMarks()
-	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t, n.level)
+	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t)
 	for _, t := range p.tenants {
 		kept := t.demands[:0]
 		for _, d := range t.demands {
@@ -156,7 +156,7 @@ func (n *naive) changeBucket(
 ) *naiveBucket {
 	for j, was := range old.policy.Buckets {
 		if was.Name == b.Name && was.Scope == b.Scope {
-			had[j].change(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t, n.level)
+			had[j].change(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t)
 			n.disown(had[j], was, b)
 			return had[j]
 		}

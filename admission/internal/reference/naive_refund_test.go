@@ -2,7 +2,6 @@ package reference
 
 import (
 	"math/big"
-	"slices"
 
 	"github.com/admitd/admit/admission"
 )
@@ -36,31 +35,4 @@ func (p *naivePermit) grantFence() int64 {
 		return p.whole.fence
 	}
 	return p.fence
-}
-
-// upgradeBuckets replaces the lows, which level 1 does not record, by those that the live
-// permits alone would have left.
-func (n *naive) upgradeBuckets() {
-	replays := map[*naiveBucket]*naiveBucket{}
-	terms := map[*naiveBucket]naiveTerms{}
-	for _, p := range n.permits {
-		for i := range p.pool.policy.Buckets {
-			b := p.bucket(i)
-			if p.batch || p.asked > 0 || !slices.ContainsFunc(p.charged, func(c naiveCharge) bool { return c.bucket == b && c.estimated }) {
-				continue
-			}
-			if replays[b] == nil {
-				replays[b], terms[b] = newNaiveBucket(), p.pool.bucketTerms(i, p.tenant)
-			}
-			replays[b].take(terms[b], p.granted, p.cost)
-			replays[b].lows[p.grantFence()] = replays[b].missing
-		}
-	}
-	for b, replay := range replays {
-		replay.settle(terms[b], n.t)
-		b.lows = replay.lows
-	}
-	for _, p := range n.pools {
-		n.endExhausted(p)
-	}
 }

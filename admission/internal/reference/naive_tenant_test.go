@@ -138,11 +138,8 @@ func (p *naivePool) makeRoom() {
 func (p *naivePool) ahead(t *naiveTenant) bool {
 	return slices.ContainsFunc(t.demands, func(d *naiveDemand) bool {
 		orders := p.lane(d.lane).track(d.track).orders
-		if p.level >= admission.Level2 {
-			placed := func(class int) bool { return orders[class].floor < orders[class].top && !p.arrives(d, class) }
-			return p.named(t.id) && (placed(entitled) || placed(borrowing) || p.leads(d))
-		}
-		return d.tags[entitled] > orders[entitled].floor || d.tags[borrowing] > orders[borrowing].floor
+		placed := func(class int) bool { return orders[class].floor < orders[class].top && !p.arrives(d, class) }
+		return p.named(t.id) && (placed(entitled) || placed(borrowing) || p.leads(d))
 	})
 }
 

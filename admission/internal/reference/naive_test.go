@@ -13,7 +13,6 @@ import (
 // worked out. Of admission it knows the words (operations, results, policy) and
 // no code. The naive_*_test.go files are all of it.
 type naive struct {
-	level  admission.FeatureLevel // 0 until the first upgrade
 	index  uint64
 	t      admission.Instant
 	w      admission.Wall
@@ -48,7 +47,6 @@ type naive struct {
 // naivePool is a pool. Its tenants are never dropped; one that the rules would
 // have forgotten is not known.
 type naivePool struct {
-	level   admission.FeatureLevel
 	policy  admission.PoolPolicy // with the defaults filled in
 	puts    []admission.TenantPolicy
 	lanes   []*naiveLane
@@ -155,15 +153,7 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		case admission.TermStart:
 			n.detachAll()
 		case admission.Upgrade:
-			from := max(n.level, admission.Level1)
-			n.level = max(from, op.Level)
-			if from < n.level {
-				n.upgradeBuckets()
-			}
-			for _, p := range n.pools {
-				p.level = n.level
-			}
-			results[i] = &admission.UpgradeResult{From: from, To: n.level}
+			results[i] = &admission.UpgradeResult{From: op.Level, To: op.Level} // it is at the latest level already
 		case admission.ApplyPolicy:
 			results[i] = n.applyPolicy(op)
 		case *admission.PutTenants:

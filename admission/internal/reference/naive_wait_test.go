@@ -225,7 +225,7 @@ func (n *naive) isBehind(w *naiveWaiter, by *naiveTurn) bool {
 func (n *naive) comesAfter(p *naivePool, d *naiveDemand, seq uint64, by *naiveTurn) bool {
 	if d == by.d {
 		queue := n.queue(d, by.source)
-		return len(queue) > 0 && (seq > queue[0].seq || n.level >= admission.Level2 && n.enteredAfter(seq, by))
+		return len(queue) > 0 && (seq > queue[0].seq || n.enteredAfter(seq, by))
 	}
 	other := *by
 	other.class = n.share(p, by.d) // a policy of this entry may have changed it

@@ -90,10 +90,7 @@ func (n *naive) yields(p *naivePool, asks []*naiveAsk, at admission.Instant, w a
 		var depth int64
 		var oldest time.Duration
 		for _, above := range p.lanes[:rank] {
-			more, old := n.depth(p, above.name, asks, at, w)
-			if n.level >= admission.Level2 {
-				more, old = n.pressure(p, above.name, asks, at, w)
-			}
+			more, old := n.pressure(p, above.name, asks, at, w)
 			depth, oldest = depth+more, max(oldest, old)
 		}
 		byDepth, byAge := terms.Above != admission.Absent, terms.AboveAge > 0
@@ -184,7 +181,7 @@ func (n *naive) headroom(p *naivePool, d *naiveDemand, want naiveWant, batch int
 
 // noteCapped tracks when a limit of the tenant stops holding a source, now of that class.
 func (n *naive) noteCapped(p *naivePool, d *naiveDemand, source, class int) {
-	if d.capped[source] && class != noClass && n.level >= admission.Level2 && p.yields() {
+	if d.capped[source] && class != noClass && p.yields() {
 		d.uncappedAt = n.w
 	}
 	excused := d.tenant.paused || p.lane(d.lane).paused || source == dueSource && d.aside
