@@ -38,8 +38,8 @@ type Error struct {
 	Reason ErrorReason
 	// Field is the API name of the invalid request field, or empty.
 	Field string
-	// Message describes the problem. It is part of the result digest, so a released message must never
-	// change. Show users Text instead.
+	// Message describes the problem. Below feature level 3 it is part of the result digest, so a message
+	// that those levels return must never change. Show users Text instead.
 	Message string
 	// Meta holds machine-readable details, as alternating names and values.
 	Meta []string

@@ -55,6 +55,9 @@ const (
 
 	// Level 3: accounting.
 
+	// unhashedMessages: the digest of results leaves out Error.Message.
+	unhashedMessages
+
 	// Level 3: due entries.
 
 	// Level 3: memory limits.
@@ -83,6 +86,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	// Scheduling.
 
 	// Accounting.
+	unhashedMessages: Level3,
 
 	// Due entries.
 
@@ -91,6 +95,9 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 // has reports whether a rule applies at this level.
 func (l FeatureLevel) has(r rule) bool { return l >= ruleLevels[r] }
+
+// HashesMessages reports whether the digest that nodes compare includes Error.Message at this level.
+func (l FeatureLevel) HashesMessages() bool { return !l.has(unhashedMessages) }
 
 // Upgrade raises the feature level to Level, which must not exceed LatestLevel. It never
 // lowers it. Its result is an *UpgradeResult.

@@ -135,7 +135,7 @@ func (f *fsm) stop(index uint64, err error) error {
 // and the digests.
 func (f *fsm) digest(index uint64, told format.Check, results []admission.Result) error {
 	own, known := f.digests.At(told.Index)
-	after := f.digests.After(index, results, f.st.Ended())
+	after := f.digests.After(f.st.FeatureLevel(), index, results, f.st.Ended())
 	f.mu.Lock()
 	f.digests.Reset(after)
 	f.mu.Unlock()

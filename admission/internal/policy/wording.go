@@ -1,8 +1,8 @@
 package policy
 
-// Reworded returns the current wording of a released message. Nodes compare a digest of
-// their results, including Error.Message, so editing a message at its source would make
-// old and new nodes appear to diverge. Reword it here.
+// Reworded returns the current wording of a message that feature level 1 or 2 returns. At those
+// levels nodes compare a digest that includes Error.Message, so editing one at its source would make
+// their logs appear to diverge. Reword it here. A message that only later levels return can be edited.
 func Reworded(message string) string {
 	switch message {
 	case "the pool admits no tenant that it has no word of":

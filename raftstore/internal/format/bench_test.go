@@ -32,7 +32,7 @@ func TestDigestDoesNotAllocate(t *testing.T) {
 	)
 	got := testing.AllocsPerRun(100, func() {
 		index++
-		d.Reset(d.After(index, results, nil))
+		d.Reset(d.After(admission.LatestLevel(), index, results, nil))
 	})
 	if got != 0 {
 		t.Errorf("%v allocations per entry, want none", got)
@@ -44,7 +44,7 @@ func BenchmarkDigest(b *testing.B) {
 	var d Digests
 	b.ReportAllocs()
 	for i := range b.N {
-		d.Reset(d.After(uint64(i+1), results, nil))
+		d.Reset(d.After(admission.LatestLevel(), uint64(i+1), results, nil))
 	}
 }
 

@@ -28,15 +28,15 @@ type Digests struct {
 const recentDigests = 1024
 
 // After returns the digest after an entry, of what it came to and what came of those
-// who waited.
-func (d *Digests) After(index uint64, results []admission.Result, ended []admission.WaitEnd) Check {
+// who waited. level is the feature level after the entry.
+func (d *Digests) After(level admission.FeatureLevel, index uint64, results []admission.Result, ended []admission.WaitEnd) Check {
 	h := hash(d.Last.Digest)
 	h.uint(index)
 	for _, r := range results {
-		h.value(reflect.ValueOf(r))
+		h.value(reflect.ValueOf(r), level.HashesMessages())
 	}
 	for _, e := range ended {
-		h.value(reflect.ValueOf(e))
+		h.value(reflect.ValueOf(e), level.HashesMessages())
 	}
 	return Check{index, uint64(h)}
 }
@@ -81,30 +81,33 @@ func word(s string) (w uint64) {
 // what is zero, or empty, is not. What is not exported is the core's own affair. Of a
 // struct it adds the names of fields and what is in them, unless that is nothing: so
 // versions of this program that differ in their fields agree as long as they decide
-// alike.
-func (h *hash) value(v reflect.Value) (shows bool) {
+// alike. Unless messages is set, the wording of errors is left out too.
+func (h *hash) value(v reflect.Value, messages bool) (shows bool) {
 	if !v.IsValid() { // no result
 		h.uint(0)
 		return false
 	}
-	return h.part(v, exported(v.Type()))
+	return h.part(v, exported(v.Type()), messages)
 }
 
 // part is value where the fields of its type are known.
-func (h *hash) part(v reflect.Value, fields []field) (shows bool) {
+func (h *hash) part(v reflect.Value, fields []field, messages bool) (shows bool) {
 	var n uint64
 	switch v.Kind() {
 	case reflect.Pointer:
 		if !v.IsNil() {
 			h.uint(1)
-			h.part(v.Elem(), fields)
+			h.part(v.Elem(), fields, messages)
 			return true
 		}
 	case reflect.Struct:
 		for i := range fields {
 			f, before := &fields[i], *h
+			if f.message && !messages {
+				continue
+			}
 			h.uint(f.name)
-			if h.part(v.Field(f.place), f.fields) {
+			if h.part(v.Field(f.place), f.fields, messages) {
 				shows = true
 			} else {
 				*h = before
@@ -115,7 +118,7 @@ func (h *hash) part(v reflect.Value, fields []field) (shows bool) {
 	case reflect.Slice, reflect.Array:
 		h.uint(uint64(v.Len()))
 		for i := range v.Len() {
-			shows = h.part(v.Index(i), fields) || shows
+			shows = h.part(v.Index(i), fields, messages) || shows
 		}
 		return shows || v.Kind() == reflect.Slice && v.Len() > 0
 	case reflect.String:
@@ -144,6 +147,8 @@ type field struct {
 	name uint64
 	// fields are those of its type.
 	fields []field
+	// message marks admission.Error.Message.
+	message bool
 }
 
 // exportedFields keeps what exported returned, by type: the answer never changes.
@@ -163,7 +168,8 @@ func exported(of reflect.Type) (fields []field) {
 			if f := of.Field(i); f.IsExported() {
 				var name hash
 				name.string(f.Name)
-				fields = append(fields, field{i, uint64(name), exported(f.Type)})
+				message := of == reflect.TypeFor[admission.Error]() && f.Name == "Message"
+				fields = append(fields, field{i, uint64(name), exported(f.Type), message})
 			}
 		}
 		slices.SortFunc(fields, func(a, b field) int { return cmp.Compare(a.name, b.name) })

@@ -9,7 +9,7 @@ import (
 
 func digestOf(index uint64, results ...admission.Result) uint64 {
 	var d Digests
-	return d.After(index, results, nil).Digest
+	return d.After(admission.Level2, index, results, nil).Digest
 }
 
 func TestDigestsTellResultsApart(t *testing.T) {
@@ -37,6 +37,26 @@ func TestDigestsTellResultsApart(t *testing.T) {
 	}
 }
 
+func TestDigestsLeaveOutMessagesFromLevel3(t *testing.T) {
+	digest := func(level admission.FeatureLevel, err admission.Error) uint64 {
+		var d Digests
+		return d.After(level, 1,
+			[]admission.Result{&admission.ScheduleResult{Entries: []admission.ScheduledEntry{{Err: &err}}}},
+			[]admission.WaitEnd{{Result: &admission.AcquireResult{Err: &err}}}).Digest
+	}
+	original := admission.Error{Reason: admission.InvalidField, Field: "cost", Message: "one wording"}
+	reworded, otherField := original, original
+	reworded.Message, otherField.Field = "another", "ttl"
+	for level, wantSame := range map[admission.FeatureLevel]bool{admission.Level1: false, admission.Level2: false, admission.Level3: true} {
+		if same := digest(level, original) == digest(level, reworded); same != wantSame {
+			t.Errorf("level %d: same digest after rewording = %t, want %t", level, same, wantSame)
+		}
+		if digest(level, original) == digest(level, otherField) {
+			t.Errorf("level %d: the error's field does not change the digest", level)
+		}
+	}
+}
+
 // A member whose version hashed otherwise would be stopped as one that decides otherwise.
 func TestDigestsStayAsTheyAre(t *testing.T) {
 	permit := admission.Permit{Token: admission.Token{Index: 3, Nonce: 9}, Fence: 7, Tenant: "a tenant's long name"}
@@ -59,7 +79,7 @@ func TestDigestsDoNotDependOnTheLayout(t *testing.T) {
 	}
 	digest := func(v any) uint64 {
 		var h hash
-		h.value(reflect.ValueOf(v))
+		h.value(reflect.ValueOf(v), true)
 		return uint64(h)
 	}
 	before := digest(struct {
@@ -98,7 +118,7 @@ func TestDigestsAreKeptForAWhile(t *testing.T) {
 		t.Error("there is one before the first entry")
 	}
 	for i := range uint64(2 * recentDigests) {
-		d.Reset(d.After(i+1, nil, nil))
+		d.Reset(d.After(admission.Level2, i+1, nil, nil))
 	}
 	if got, known := d.At(2 * recentDigests); !known || got != d.Last.Digest {
 		t.Errorf("the last is %x (%t), want %x", got, known, d.Last.Digest)

@@ -68,7 +68,7 @@ func (l frozenLog) replay(t *testing.T, restore bool) {
 			t.Fatalf("entry %d: %v", index, err)
 		}
 		results := state.Apply(entry)
-		d.Reset(d.After(index, results, state.Ended()))
+		d.Reset(d.After(state.FeatureLevel(), index, results, state.Ended()))
 		want, pinned := l.checkpoints[index]
 		if !pinned {
 			continue
