@@ -1,5 +1,7 @@
 package admission
 
+import "github.com/admitd/admit/admission/internal/limit"
+
 // FeatureLevel selects the version of the rules. It is replicated state, and every
 // change to a decision is gated on it, so a log always replays to the same results.
 type FeatureLevel uint32
@@ -57,6 +59,8 @@ const (
 
 	// unhashedMessages: the digest of results leaves out Error.Message.
 	unhashedMessages
+	// refundUnspent: NOT_STARTED and THROTTLED return tokens even if the release reports no cost.
+	refundUnspent
 
 	// Level 3: due entries.
 
@@ -87,6 +91,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 	// Accounting.
 	unhashedMessages: Level3,
+	refundUnspent:    Level3,
 
 	// Due entries.
 
@@ -95,6 +100,13 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 // has reports whether a rule applies at this level.
 func (l FeatureLevel) has(r rule) bool { return l >= ruleLevels[r] }
+
+// bucketRules returns the rules that package limit applies itself.
+func (l FeatureLevel) bucketRules() limit.Rules {
+	return limit.Rules{
+		RefundPermits: l.has(refundUnspent),
+	}
+}
 
 // HashesMessages reports whether the digest that nodes compare includes Error.Message at this level.
 func (l FeatureLevel) HashesMessages() bool { return !l.has(unhashedMessages) }
@@ -128,6 +140,7 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 	s.featureLevel = max(from, op.Level)
 	for _, p := range s.pools.list {
 		p.featureLevel = s.featureLevel
+		p.buckets.SetRules(s.featureLevel.bucketRules())
 	}
 	gains := func(r rule) bool { return !from.has(r) && s.featureLevel.has(r) }
 	if gains(boundedRefunds) {

@@ -101,14 +101,14 @@ func (r *rates) see(h *history, e Entry, results []Result) {
 		for name, b := range r.charged(h, g) {
 			switch {
 			case b.spec.PerPermit && !g.shared:
-				b.add(h, name, 1)
+				b.addEstimate(h, name, g.Token, 1)
 			case !b.spec.PerPermit:
 				r.permits[g.Token].byCost[name] = true
 				if op, ok := g.op.(*LeaseShare); ok {
 					b.grant(h, name, g.cost)
 					r.lend(h, op, r.permits[g.Token], name, b)
 				} else {
-					b.addEstimate(h, name, g)
+					b.addEstimate(h, name, g.Token, g.cost)
 				}
 			}
 		}
@@ -205,32 +205,45 @@ func (b *bucketHistory) adopt(next BucketPolicy, now Instant) {
 func (r *rates) giveBack(h *history, op *Release, res *ReleaseResult) {
 	g, ok := r.permits[op.Token]
 	settled := res.Err == nil && (res.Result == LeaseReleased || res.Result == LeaseCancelled)
-	if !ok || !settled || op.ActualCost == Absent || op.ActualCost >= g.cost || h.poolPolicy(g.Pool) == nil {
+	if !ok || !settled || h.poolPolicy(g.Pool) == nil {
 		return
 	}
-	for name, b := range r.charged(h, g.given) {
-		if g.byCost[name] {
-			if i, ok := b.grants[op.Token]; ok {
-				b.events[i].tokens = op.ActualCost
-			} else {
-				b.events = append(b.events, bucketEvent{h.t, op.ActualCost - g.cost})
-			}
-			if _, share := g.op.(*LeaseShare); !share {
-				b.spend(h.t, op.ActualCost-g.cost)
-			}
+	_, share := g.op.(*LeaseShare)
+	idle := h.FeatureLevel() >= Level3 && !share && op.ActualCost <= 0
+	for _, spec := range h.poolPolicy(g.Pool).Buckets {
+		b := r.bucket(h, g.Pool, spec, g.Tenant)
+		i, booked := b.grants[op.Token]
+		unspent := idle && (op.Outcome == OutcomeNotStarted || op.Outcome == OutcomeThrottled && spec.OneShot)
+		byCost, charge, actual := g.byCost[bucketKey(g.Pool, spec, g.Tenant)], g.cost, op.ActualCost
+		if !byCost {
+			charge, actual = 1, Absent
+		}
+		if unspent && (byCost || !g.shared) {
+			actual = 0
+		}
+		if actual == Absent || actual >= charge {
+			continue
+		}
+		if booked {
+			b.events[i].tokens = actual
+		} else {
+			b.events = append(b.events, bucketEvent{h.t, actual - charge})
+		}
+		if !share {
+			b.spend(h.t, actual-charge)
 		}
 	}
 }
 
 // addEstimate books a grant whose cost may be settled later.
-func (b *bucketHistory) addEstimate(h *history, name string, g given) {
+func (b *bucketHistory) addEstimate(h *history, name string, token Token, tokens int64) {
 	if b.grants == nil {
 		b.grants = map[Token]int{}
 	}
 	if h.FeatureLevel() >= Level2 {
-		b.grants[g.Token] = len(b.events)
+		b.grants[token] = len(b.events)
 	}
-	b.add(h, name, g.cost)
+	b.add(h, name, tokens)
 }
 
 // add books a grant whose tokens are spent at once.

@@ -9,11 +9,29 @@ import (
 
 // This file applies a Release to buckets: actual costs, observed levels and provider throttling.
 
+// settle corrects a permit's charges by what its release reports, and returns the result of settleCost.
+func (s *State) settle(ref permitRef, op *Release) (ignored bool) {
+	p := ref.permit
+	if s.featureLevel.has(refundUnspent) {
+		s.settlePermitCharge(ref, op)
+	}
+	if op.ActualCost == Absent && op.ActualCosts == "" && !s.spentNothing(p, op) {
+		return false
+	}
+	ignored = s.settleCost(p, op)
+	if p.Keys != "" {
+		s.waiters.unparkRefunded(p)
+	}
+	return ignored
+}
+
 // settleCost corrects the estimates in the COST buckets that charged them, and reports whether
 // the release named a meter that none of them has.
 func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 	if op.ActualCost != Absent {
 		s.fair.billCost(p, op.ActualCost)
+	} else if op.Outcome == OutcomeNotStarted && s.spentNothing(p, op) {
+		s.fair.billCost(p, 0)
 	}
 	var settled []string
 	for b := range s.writeBuckets(p.flow.tenant).Charged(limit.AllScopes, &p.Usage, p.generation) {
@@ -25,19 +43,56 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		case named:
 			settled = append(settled, b.Meter())
 			s.settleBucket(p, op, &b, actual)
-		case metered || op.ActualCost == Absent:
-			b.Skip()
-		default:
+		case !metered && op.ActualCost != Absent:
 			s.settleBucket(p, op, &b, op.ActualCost)
+		case s.unspentIn(&b, p, op):
+			s.settleBucket(p, op, &b, 0)
+		default:
+			b.Skip()
 		}
-	}
-	if p.Keys != "" {
-		s.waiters.unparkRefunded(p)
 	}
 	for meter := range op.ActualCosts.All() {
 		ignored = ignored || !slices.Contains(settled, meter)
 	}
 	return ignored
+}
+
+// spentNothing reports whether a release says, by its outcome, that the provider did no work. A cost
+// above 0 contradicts that. A token share's outcome says nothing about the requests that it granted.
+func (c *counters) spentNothing(p *permitRow, op *Release) bool {
+	if op.Outcome != OutcomeNotStarted && op.Outcome != OutcomeThrottled || p.shareAsked > 0 || op.ActualCost > 0 {
+		return false
+	}
+	for _, cost := range op.ActualCosts.All() {
+		if cost > 0 {
+			return false
+		}
+	}
+	return c.featureLevel.has(refundUnspent)
+}
+
+// unspentIn reports whether the outcome settles a bucket at 0. A throttled call did reach the provider, so
+// it counts against a rate, but not against an allowance.
+func (c *counters) unspentIn(b *limit.Bucket, p *permitRow, op *Release) bool {
+	return c.spentNothing(p, op) && (op.Outcome == OutcomeNotStarted || b.Fixed())
+}
+
+// settlePermitCharge returns the token of each PERMIT bucket in which the permit is unspent. A batch has
+// one such token, which returns with the last part unless any part has spent it.
+func (s *State) settlePermitCharge(ref permitRef, op *Release) {
+	p, last := ref.permit, s.permits.isLast(ref)
+	if last && !s.spentNothing(p, op) {
+		return
+	}
+	for b := range s.writeBuckets(p.flow.tenant).Charged(limit.AllScopes, &p.Usage, p.generation) {
+		switch {
+		case !b.PerPermit() || !b.Refundable(p.fence):
+		case !s.unspentIn(&b, p, op):
+			b.Forfeit(p.fence)
+		case last:
+			s.settleBucket(p, op, &b, 0)
+		}
+	}
 }
 
 func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual int64) {

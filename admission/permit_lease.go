@@ -61,9 +61,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 		}
 	}
 	s.endLoan(p)
-	if op.ActualCost != Absent || op.ActualCosts != "" {
-		res.BucketIgnored = s.settleCost(p, op) || res.BucketIgnored
-	}
+	res.BucketIgnored = s.settle(ref, op) || res.BucketIgnored
 	if op.Observed != "" {
 		res.BucketIgnored = s.observe(p, op) || res.BucketIgnored
 	}

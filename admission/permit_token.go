@@ -92,6 +92,19 @@ func (pt *permitTable) firstPart(p *permitRow) (first *partRow) {
 	return first
 }
 
+// isLast reports whether the permit ends with ref: it is no batch, or has no other live part.
+func (pt *permitTable) isLast(ref permitRef) bool {
+	if ref.part == nil {
+		return true
+	}
+	last := true
+	collection.Ascend(pt.parts, partItem{permitKey: ref.part.permit}, func(i partItem) bool {
+		last = i.row == ref.part || i.row.permit != ref.part.permit
+		return i.row == ref.part
+	})
+	return last
+}
+
 // permitRef is what a permit token refers to: a permit, or a part of a batch permit.
 type permitRef struct {
 	permit *permitRow // nil if no live permit matches

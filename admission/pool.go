@@ -132,7 +132,7 @@ type poolEntries struct {
 
 func newPool(name string, num uint32, level FeatureLevel) *pool {
 	return &pool{
-		name: name, num: num, featureLevel: level, buckets: limit.NewSet(), seen: idempotency.New[grantRecord](),
+		name: name, num: num, featureLevel: level, buckets: limit.NewSet(level.bucketRules()), seen: idempotency.New[grantRecord](),
 		poolTenants: poolTenants{
 			named: collection.NewTree(nameLess), runtimeOverrides: map[string]*overrideRow{},
 			idle: collection.NewTree(idleKeyLess), evictable: collection.NewTree(idleKeyLess),

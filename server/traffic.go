@@ -153,7 +153,11 @@ func (t *trafficCounter) renewed(op *admission.Renew, res *admission.RenewResult
 
 func (t *trafficCounter) released(op *admission.Release, res *admission.ReleaseResult, out *admitv1.ReleaseResponse) {
 	if res.Result == admission.LeaseReleased || res.Result == admission.LeaseCancelled {
-		t.recorder.Release(op.Token, op.ActualCost)
+		cost := op.ActualCost
+		if cost == admission.Absent && op.Outcome == admission.OutcomeNotStarted {
+			cost = 0
+		}
+		t.recorder.Release(op.Token, cost)
 	}
 	t.show(&out.Shedding, res.Pool, res.Tenant)
 }

@@ -137,6 +137,9 @@ func (b *Bucket) Capacity() int64 { return b.spec.capacity }
 // Refills reports whether tokens come back continuously while the bucket is not paused.
 func (b *Bucket) Refills() bool { return b.spec.refill > 0 }
 
+// Fixed reports whether the bucket is a window or one_shot allowance.
+func (b *Bucket) Fixed() bool { return b.spec.fixed() }
+
 // Numbers returns the configuration in force, with a tenant's override, for display.
 func (b *Bucket) Numbers() policy.BucketOverride { return b.spec.numbers() }
 

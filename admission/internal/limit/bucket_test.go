@@ -34,7 +34,7 @@ type fixture struct {
 }
 
 func newFixture(buckets ...policy.Bucket) *fixture {
-	f := &fixture{Set: NewSet()}
+	f := &fixture{Set: NewSet(Rules{RefundPermits: true})}
 	f.account = f.NewAccount(1)
 	f.configure(buckets...)
 	return f

@@ -2,6 +2,7 @@ package limit
 
 import (
 	"math"
+	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
 )
@@ -15,12 +16,37 @@ import (
 // grant's Take in every bucket. Fences must increase.
 func (v View) OpenRefund(u *Usage, fence int64) {
 	for b := range v.Buckets(AllScopes, u) {
-		if !b.perPermit {
+		if !b.perPermit || v.set.rules.RefundPermits && b.spec.refillsSlowly() {
 			b.open()
 			b.pushLayer(fence)
 			b.store()
 		}
 	}
+}
+
+// instantRefill is a time in which no release can follow its grant. A PERMIT bucket that refills a
+// token faster has no layers, which would slow down every grant in the busiest pools.
+const instantRefill = 100 * time.Microsecond
+
+func (s *spec) refillsSlowly() bool { return s.refill <= int64(s.period/instantRefill) }
+
+// Refundable reports whether the bucket tracks a refund for the grant with that fence.
+func (b *Bucket) Refundable(fence int64) bool {
+	key := layer{bucket: b.stack().id, fence: fence}
+	if _, ok := b.spec.layers.Get(key); ok {
+		return true
+	}
+	key.empty = true
+	_, ok := b.spec.layers.Get(key)
+	return ok
+}
+
+// Forfeit ends the refund of the grant with that fence in this bucket alone.
+func (b *Bucket) Forfeit(fence int64) {
+	b.open()
+	s := b.stack()
+	b.state.layered = b.spec.mergeLayer(s.id, s.sum, fence)
+	b.store()
 }
 
 // CloseRefund stops tracking a grant that has ended. It visits every bucket, since one may

@@ -19,13 +19,23 @@ type Set struct {
 	calendars           []*calendar
 	layers              collection.Tree[layer]
 	generation          Generation
+	rules               *Rules
 	// meters and selective follow from the specs.
 	meters    packed.Names
 	selective Mask
 }
 
+// Rules switch on the behaviour of later feature levels. All are set at the latest.
+type Rules struct {
+	// RefundPermits tracks refunds in buckets that charge PERMIT too.
+	RefundPermits bool
+}
+
 // NewSet returns a set without buckets.
-func NewSet() *Set { return &Set{layers: collection.NewTree(layerLess)} }
+func NewSet(rules Rules) *Set { return &Set{layers: collection.NewTree(layerLess), rules: &rules} }
+
+// SetRules replaces the rules after an upgrade.
+func (s *Set) SetRules(rules Rules) { *s.rules = rules }
 
 // Moment is the time of a log entry, with the window boundaries that it carries.
 type Moment struct {
@@ -39,7 +49,7 @@ type Moment struct {
 // a fixed allowance.
 func (s *Set) Configure(buckets []policy.Bucket, at Moment, keepUsage bool) {
 	old := *s
-	*s = Set{layers: old.layers, generation: old.generation}
+	*s = Set{layers: old.layers, generation: old.generation, rules: old.rules}
 	var meters []string
 	for i := range buckets {
 		next := newSpec(&buckets[i])

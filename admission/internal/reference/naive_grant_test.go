@@ -1,6 +1,10 @@
 package reference
 
-import "github.com/admitd/admit/admission"
+import (
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
 
 // serve grants the first waiter of a source.
 func (n *naive) serve(p *naivePool, turn naiveTurn) {
@@ -62,7 +66,9 @@ func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit
 		}
 		b, amount := permit.bucket(i), want.tokens(policy)
 		b.take(p.bucketTerms(i, permit.tenant), n.t, amount)
-		b.lows[permit.fence] = b.missing
+		if terms := p.bucketTerms(i, permit.tenant); !policy.PerPermit || time.Duration(terms.refill)*100*time.Microsecond <= terms.period {
+			b.lows[permit.fence] = b.missing
+		}
 		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit})
 		n.markUse(p, i, turn.d, amount, true)
 	}

@@ -186,7 +186,11 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
 	n.endLoan(p)
-	n.billCost(p, op.ActualCost)
+	if p.idle(op) && op.Outcome == admission.OutcomeNotStarted {
+		n.billCost(p, 0)
+	} else {
+		n.billCost(p, op.ActualCost)
+	}
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored
 	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
 	n.billEnd(p)

@@ -62,6 +62,12 @@ func (p *naivePermit) chargeIn(i int) (naiveCharge, bool) {
 	return naiveCharge{}, false
 }
 
+// idle reports whether a release says that the provider did nothing, and names no cost against it.
+func (p *naivePermit) idle(op *admission.Release) bool {
+	costs := append(slices.Collect(maps.Values(amounts(op.ActualCosts))), op.ActualCost)
+	return (op.Outcome == admission.OutcomeNotStarted || op.Outcome == admission.OutcomeThrottled) && p.asked == 0 && slices.Max(costs) <= 0
+}
+
 // settlePermit replaces the estimates by the actual costs, and reports whether a meter
 // was ignored.
 func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly bool) (ignored bool) {
@@ -72,12 +78,29 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 		if _, metered := amounts(p.want.costs)[b.Meter]; !told && !metered {
 			actual, told = op.ActualCost, op.ActualCost != admission.Absent
 		}
-		if !charged || !c.estimated || !told {
+		if !charged {
 			continue
 		}
-		delete(unused, b.Meter)
-		n.markUse(p.pool, i, p.demand(), actual-c.amount, false)
 		terms := p.pool.bucketTerms(i, p.tenant)
+		unspent := p.idle(op) && (op.Outcome == admission.OutcomeNotStarted || terms.fixed())
+		switch {
+		case !c.estimated: // one token, also for a whole batch
+			if !unspent {
+				delete(c.bucket.lows, p.grantFence())
+			}
+			others := slices.ContainsFunc(n.permits, func(o *naivePermit) bool { return o != p && p.whole != nil && o.whole == p.whole })
+			if others || c.bucket.lows[p.grantFence()] == nil {
+				continue
+			}
+			actual = 0
+		case told:
+			delete(unused, b.Meter)
+		case unspent:
+			actual = 0
+		default:
+			continue
+		}
+		n.markUse(p.pool, i, p.demand(), actual-c.amount, false)
 		switch {
 		case actual > c.amount:
 			if !tenantOnly || b.Scope != admission.ScopePool {
@@ -90,7 +113,7 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 		}
 	}
 	n.countKeys(p.pool)
-	if op.ActualCost != admission.Absent || op.ActualCosts != "" {
+	if op.ActualCost != admission.Absent || op.ActualCosts != "" || p.idle(op) {
 		n.repark(p)
 	}
 	return len(unused) > 0
