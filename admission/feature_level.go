@@ -61,6 +61,9 @@ const (
 	unhashedMessages
 	// refundUnspent: NOT_STARTED and THROTTLED return tokens even if the release reports no cost.
 	refundUnspent
+	// feedbackFollowsGrant: a release reaches the buckets and the window that its grant charged, whatever
+	// policy edits and boundaries came since.
+	feedbackFollowsGrant
 
 	// Level 3: due entries.
 
@@ -90,8 +93,9 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	// Scheduling.
 
 	// Accounting.
-	unhashedMessages: Level3,
-	refundUnspent:    Level3,
+	unhashedMessages:     Level3,
+	feedbackFollowsGrant: Level3,
+	refundUnspent:        Level3,
 
 	// Due entries.
 
@@ -105,6 +109,7 @@ func (l FeatureLevel) has(r rule) bool { return l >= ruleLevels[r] }
 func (l FeatureLevel) bucketRules() limit.Rules {
 	return limit.Rules{
 		RefundPermits: l.has(refundUnspent),
+		FollowGrants:  l.has(feedbackFollowsGrant),
 	}
 }
 

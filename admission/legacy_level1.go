@@ -11,13 +11,15 @@ import (
 // legacyThrottle is throttle without throttleAllBuckets.
 func (s *State) legacyThrottle(p *permitRow, op *Release) *Error {
 	if op.Bucket != "" {
-		if s.pauseCharged(p, op.Bucket, op.RetryAfter) {
+		if found, _ := s.pauseCharged(p, op.Bucket, op.RetryAfter); found {
 			return nil
 		}
 		return bucketNotCharged()
 	}
-	if p.flow.tenant.pool.buckets.Len(ScopePool) == 1 && s.pauseCharged(p, "", op.RetryAfter) {
-		return nil
+	if p.flow.tenant.pool.buckets.Len(ScopePool) == 1 {
+		if found, _ := s.pauseCharged(p, "", op.RetryAfter); found {
+			return nil
+		}
 	}
 	return &Error{Reason: InvalidField, Field: "bucket", Message: "must be named: the pool does not have exactly one POOL bucket that the permit charged"}
 }

@@ -38,10 +38,11 @@ func (s *State) settleCost(p *permitRow, op *Release) (ignored bool) {
 		if b.PerPermit() {
 			continue
 		}
-		actual, named := op.ActualCosts.Get(b.Meter())
-		switch _, metered := p.Costs.Get(b.Meter()); {
+		meter := b.MeterIn(p.generation)
+		actual, named := op.ActualCosts.Get(meter)
+		switch _, metered := p.Costs.Get(meter); {
 		case named:
-			settled = append(settled, b.Meter())
+			settled = append(settled, meter)
 			s.settleBucket(p, op, &b, actual)
 		case !metered && op.ActualCost != Absent:
 			s.settleBucket(p, op, &b, op.ActualCost)
@@ -96,6 +97,9 @@ func (s *State) settlePermitCharge(ref permitRef, op *Release) {
 }
 
 func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual int64) {
+	if p.outlivedWindow(b) {
+		return
+	}
 	s.noteUse(p.flow, b, actual-b.Charge(), false)
 	if b.Scope() == ScopePool && s.tenantOnly(op) {
 		actual = min(actual, b.Charge())
@@ -110,6 +114,12 @@ func (s *State) settleBucket(p *permitRow, op *Release, b *limit.Bucket, actual 
 	b.Settle(actual, fence)
 }
 
+// outlivedWindow reports whether the window that the permit was charged in has ended, so that its release
+// says nothing about the bucket. A token share's tokens stay charged across a boundary.
+func (p *permitRow) outlivedWindow(b *limit.Bucket) bool {
+	return p.shareAsked == 0 && b.ResetSince(p.generation)
+}
+
 // observe lowers the buckets that a permit charged to the levels that the provider reported.
 // It reports whether one of them was ignored.
 func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
@@ -121,7 +131,7 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 				b.Skip()
 				continue
 			}
-			if found = true; b.Observe(level) {
+			if found = true; !p.outlivedWindow(&b) && b.Observe(level) {
 				t.markCharged()
 			}
 		}
@@ -144,33 +154,36 @@ func (s *State) throttle(ref permitRef, op *Release) (bucketIgnored bool, err *E
 	if !s.featureLevel.has(throttleAllBuckets) {
 		return false, s.legacyThrottle(p, op)
 	}
+	var found, paused bool
 	if op.Bucket != "" && (!tenantOnly || !p.flow.tenant.pool.buckets.Has(ScopePool, op.Bucket)) {
-		if s.pauseCharged(p, op.Bucket, op.RetryAfter) {
-			return false, nil
-		}
-		if ref.entry() == "" {
+		if found, paused = s.pauseCharged(p, op.Bucket, op.RetryAfter); !found && ref.entry() == "" {
 			return false, bucketNotCharged()
 		}
 	}
-	paused := !tenantOnly && s.pauseCharged(p, "", op.RetryAfter)
+	if !found && !tenantOnly {
+		_, paused = s.pauseCharged(p, "", op.RetryAfter)
+	}
 	if !paused && ref.entry() != "" && !ref.cancelled() {
 		s.due.delayThrottled(ref, op.RetryAfter)
 	}
-	return op.Bucket != "", nil
+	return op.Bucket != "" && !found, nil
 }
 
-// pauseCharged pauses the named bucket, or every POOL bucket if name is empty, among
-// those that the permit charged. It reports whether there was one.
-func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration) (found bool) {
+// pauseCharged pauses the named bucket, or every POOL bucket if name is empty, among those that the
+// permit charged. It reports whether there was one, and whether one was still in the permit's window.
+func (s *State) pauseCharged(p *permitRow, name string, retryAfter time.Duration) (found, paused bool) {
 	t := p.flow.tenant
 	for b := range s.writeBuckets(t).Charged(limit.PoolScope|limit.TenantScope, &p.Usage, p.generation) {
-		if b.Name() == name || name == "" && b.Scope() == ScopePool {
+		if b.Name() != name && (name != "" || b.Scope() != ScopePool) {
+			continue
+		}
+		if found = true; !p.outlivedWindow(&b) {
 			b.Throttle(retryAfter, t.pool.maxPause)
 			s.notePause(t.pool, t.id, &b)
-			found = true
+			paused = true
 		}
 	}
-	return found
+	return found, paused
 }
 
 // delayThrottled moves a claimed entry's due time, so that workers do not retry it in a

@@ -73,6 +73,8 @@ type (
 	BucketRow = limit.BucketRow
 	// ChargeRow records since when a bucket has charged permits, and when its charge changed.
 	ChargeRow = limit.ChargeRow
+	// EditRow is a bucket's meter and categories before they changed.
+	EditRow = limit.EditRow
 	// CalendarRow is the current window of a calendar.
 	CalendarRow = limit.CalendarRow
 )

@@ -43,7 +43,8 @@ func (a *Account) Migrate(from, to Plan, now logtime.Instant, keepUsage bool) {
 	states := make([]state, len(to.specs))
 	for i, was := range from.specs {
 		if next := specNamed(to.specs, was.name); next != nil {
-			b := Bucket{spec: was, now: now, home: &a.states[i], account: a.num}
+			b := Bucket{spec: was, now: now, account: a.num}
+			b.load(&a.states[i])
 			states[next.index] = b.reshape(next, keepUsage)
 		} else {
 			was.dropLayers(a.num)

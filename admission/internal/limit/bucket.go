@@ -111,12 +111,7 @@ func (b *Bucket) PerPermit() bool { return b.perPermit }
 
 // ChargeFor returns what another usage takes of the bucket, if the bucket applies to it.
 func (b *Bucket) ChargeFor(u *Usage) (n int64, applies bool) {
-	return b.spec.charge(u, b.spec.perPermit), b.spec.applies(u)
-}
-
-// ChargedCost reports whether a grant of that usage and generation was charged its cost here.
-func (b *Bucket) ChargedCost(u *Usage, g Generation) bool {
-	return b.spec.history.since <= g && b.spec.applies(u) && !b.spec.perPermitIn(g)
+	return b.spec.charge(u), b.spec.applies(u)
 }
 
 // Name returns the bucket's name in the policy.
@@ -127,9 +122,6 @@ func (b *Bucket) Scope() policy.Scope { return b.spec.scope }
 
 // Index returns its position among the pool's buckets of the same scope.
 func (b *Bucket) Index() int { return b.spec.index }
-
-// Meter returns the name of the cost that it charges, or "".
-func (b *Bucket) Meter() string { return b.spec.meter }
 
 // Capacity returns the tokens that it holds when it is full.
 func (b *Bucket) Capacity() int64 { return b.spec.capacity }

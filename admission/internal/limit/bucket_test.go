@@ -34,7 +34,7 @@ type fixture struct {
 }
 
 func newFixture(buckets ...policy.Bucket) *fixture {
-	f := &fixture{Set: NewSet(Rules{RefundPermits: true})}
+	f := &fixture{Set: NewSet(Rules{RefundPermits: true, FollowGrants: true})}
 	f.account = f.NewAccount(1)
 	f.configure(buckets...)
 	return f

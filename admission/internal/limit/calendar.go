@@ -54,7 +54,10 @@ func (c *calendar) advance(at Moment) (turned bool) {
 // and whether a TENANT bucket was: earlier results of ReadyAt may then be too late.
 func (s *Set) Advance(at Moment) (reset, tenantReset bool) {
 	for _, c := range s.calendars {
-		if c.advance(at) {
+		if window := c.Window; c.advance(at) {
+			if c.Window != window {
+				s.noteReset(c)
+			}
 			reset = true
 			tenantReset = tenantReset || slices.ContainsFunc(s.tenant, func(b *spec) bool { return b.calendar == c })
 		}

@@ -189,13 +189,15 @@ func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
 	if was.numbers() == next.numbers() && was.calendar == next.calendar {
 		return
 	}
-	was.dropKeyLayers() // live permits lose their refunds, which only admits less
+	if !s.rules.FollowGrants {
+		legacyReshapeKeys(was, next, now)
+		return
+	}
 	collection.Scan(collection.Clone(next.keys.rows), func(row keyRow) bool {
-		st := row.state(was)
-		st.keepUsage(was, next)
-		st.reshape(was, next, now)
-		row.setState(&st)
-		next.keys.rows.Set(row)
+		b := Bucket{spec: was, now: now}
+		b.loadRow(&row, true)
+		b.reshape(next, true)
+		b.store()
 		return true
 	})
 }

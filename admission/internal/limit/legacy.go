@@ -1,6 +1,7 @@
 package limit
 
 import (
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/policy"
 )
@@ -44,4 +45,18 @@ func (f *Backfill) Finish() {
 		r.real.trimLayers()
 		r.real.store()
 	}
+}
+
+// legacyReshapeKeys gives the rows of a KEY bucket new numbers without Rules.FollowGrants. Live
+// permits lose their refunds.
+func legacyReshapeKeys(was, next *spec, now logtime.Instant) {
+	was.dropKeyLayers()
+	collection.Scan(collection.Clone(next.keys.rows), func(row keyRow) bool {
+		st := row.state(was)
+		st.keepUsage(was, next)
+		st.reshape(was, next, now)
+		row.setState(&st)
+		next.keys.rows.Set(row)
+		return true
+	})
 }

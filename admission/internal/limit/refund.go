@@ -50,7 +50,7 @@ func (b *Bucket) Forfeit(fence int64) {
 }
 
 // CloseRefund stops tracking a grant that has ended. It visits every bucket, since one may
-// have forgotten that it charged the grant (see keptFlips).
+// have forgotten that it charged the grant (see keptChanges).
 func (v View) CloseRefund(u *Usage, fence int64) {
 	if v.set.layers.Len() == 0 {
 		return

@@ -29,6 +29,8 @@ type Set struct {
 type Rules struct {
 	// RefundPermits tracks refunds in buckets that charge PERMIT too.
 	RefundPermits bool
+	// FollowGrants keeps what a grant was charged known through policy edits and boundaries.
+	FollowGrants bool
 }
 
 // NewSet returns a set without buckets.
@@ -84,7 +86,9 @@ func (s *Set) addPool(next *spec, old *Set, now logtime.Instant, keepUsage bool)
 	var st state
 	was := specNamed(old.pool, next.name)
 	if was != nil {
-		st = (&Bucket{spec: was, now: now, home: &old.states[was.index]}).reshape(next, keepUsage)
+		b := Bucket{spec: was, now: now}
+		b.load(&old.states[was.index])
+		st = b.reshape(next, keepUsage)
 	}
 	next.index, next.history = len(s.pool), s.historyOf(next, was)
 	if next.categories != "" {
@@ -93,10 +97,9 @@ func (s *Set) addPool(next *spec, old *Set, now logtime.Instant, keepUsage bool)
 	s.pool, s.states = append(s.pool, next), append(s.states, st)
 }
 
-// reshape returns the state of a POOL or TENANT bucket under its next spec.
+// reshape returns the state of a bucket under its next spec.
 func (b *Bucket) reshape(next *spec, keepUsage bool) state {
-	b.load(b.home)
-	b.trimLayers()
+	b.open()
 	if next.period != b.spec.period {
 		s := b.stack()
 		s.roundDown()

@@ -29,6 +29,18 @@ type BucketRow struct {
 type ChargeRow struct {
 	ID    Generation
 	Flips []Generation
+	// Edits are the changes of its meter or categories. LastReset is the first generation after its last
+	// boundary, or 0.
+	Edits     []EditRow
+	LastReset Generation
+}
+
+// String is what a snapshot's digest hashes. It omits the fields of later feature levels while they are empty.
+func (r ChargeRow) String() string {
+	if len(r.Edits) == 0 && r.LastReset == 0 {
+		return fmt.Sprintf("{ID:%d Flips:%v}", r.ID, r.Flips)
+	}
+	return fmt.Sprintf("{ID:%d Flips:%v Edits:%+v LastReset:%d}", r.ID, r.Flips, r.Edits, r.LastReset)
 }
 
 // CalendarRow is the current window of a calendar. End is 0 until the log has carried it.
@@ -83,9 +95,11 @@ func stateOf(r BucketRow) state {
 	}
 }
 
-func (h chargeHistory) row() ChargeRow { return ChargeRow{ID: h.since, Flips: h.flips} }
+func (h *chargeHistory) row() ChargeRow { return ChargeRow{h.since, h.flips, h.edits, h.reset} }
 
-func historyFrom(r ChargeRow) chargeHistory { return chargeHistory{since: r.ID, flips: r.Flips} }
+func historyFrom(r ChargeRow) *chargeHistory {
+	return &chargeHistory{r.ID, r.Flips, r.Edits, r.LastReset}
+}
 
 // Row returns the set's row.
 func (s *Set) Row() SetRow {

@@ -2,7 +2,6 @@ package limit
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -34,11 +33,11 @@ type spec struct {
 	oneShot  bool
 	blocked  bool
 
-	// These say which requests it charges, and by what.
-	perPermit  bool
-	meter, key string
-	categories packed.Names
-	history    chargeHistory
+	chargeTerms
+	// key names the request key that selects a KEY bucket.
+	key string
+	// history is shared with the tenants' own specs.
+	history *chargeHistory
 
 	// share is nil unless sidecars may lease its tokens.
 	share *policy.TokenShare
@@ -50,8 +49,8 @@ type spec struct {
 func newSpec(b *policy.Bucket) *spec {
 	s := &spec{
 		name: b.Name, scope: b.Scope, capacity: b.Capacity, refill: b.Refill, period: b.Period,
-		perPermit: b.PerPermit, blocked: b.Blocked, oneShot: b.OneShot,
-		meter: b.Meter, key: b.Key, categories: b.Categories,
+		blocked: b.Blocked, oneShot: b.OneShot, key: b.Key,
+		chargeTerms: chargeTerms{b.PerPermit, b.Meter, b.Categories},
 	}
 	if b.Share.Max > 0 {
 		s.share = new(b.Share)
@@ -88,67 +87,31 @@ func (s *spec) override(o policy.BucketOverride) *spec {
 	return &own
 }
 
-func (s *spec) applies(u *Usage) bool { return s.categories == "" || s.categories.Has(u.Category) }
-
-// charge returns the tokens that a usage takes.
-func (s *spec) charge(u *Usage, perPermit bool) int64 {
-	switch {
-	case perPermit:
-		return 1
-	case s.meter == "":
-		return u.Cost
-	}
-	return s.metered(u)
+// chargeTerms say which requests a bucket charges, and by what.
+type chargeTerms struct {
+	perPermit  bool
+	meter      string
+	categories packed.Names
 }
 
-func (s *spec) metered(u *Usage) int64 {
-	if n, ok := u.Costs.Get(s.meter); ok {
+func (t *chargeTerms) applies(u *Usage) bool {
+	return t.categories == "" || t.categories.Has(u.Category)
+}
+
+// charge returns the tokens that a usage takes.
+func (t *chargeTerms) charge(u *Usage) int64 {
+	switch {
+	case t.perPermit:
+		return 1
+	case t.meter == "":
+		return u.Cost
+	}
+	return t.metered(u)
+}
+
+func (t *chargeTerms) metered(u *Usage) int64 {
+	if n, ok := u.Costs.Get(t.meter); ok {
 		return n
 	}
 	return u.Cost
-}
-
-// A Generation identifies the buckets that a pool had when it granted a permit. It lets a
-// release find the buckets that the grant charged, even after a policy change.
-type Generation = uint32
-
-// chargeHistory records which grants a bucket charged, and how.
-type chargeHistory struct {
-	// since is the first generation that it charged. It tells it from earlier buckets of its name.
-	since Generation
-	// flips are the generations at which its charge changed between COST and PERMIT, oldest first.
-	flips []Generation
-}
-
-// keptFlips bounds the flips. Permits from before the oldest are no longer settled.
-const keptFlips = 16
-
-// historyOf returns the history of a bucket that replaces was, or is new if that is nil.
-func (s *Set) historyOf(next, was *spec) chargeHistory {
-	if was != nil && (was.meter != next.meter || was.categories != next.categories) {
-		was = nil // what it charged earlier permits is no longer known
-	}
-	if was != nil && was.perPermit == next.perPermit {
-		return was.history
-	}
-	s.generation++
-	if was == nil {
-		return chargeHistory{since: s.generation}
-	}
-	h := chargeHistory{since: was.history.since, flips: append(slices.Clone(was.history.flips), s.generation)}
-	if len(h.flips) > keptFlips {
-		h.since, h.flips = h.flips[0], h.flips[1:]
-	}
-	return h
-}
-
-// perPermitIn reports whether the bucket charged 1 for each permit in a generation.
-func (s *spec) perPermitIn(g Generation) bool {
-	perPermit := s.perPermit
-	for _, flip := range s.history.flips {
-		if flip > g {
-			perPermit = !perPermit
-		}
-	}
-	return perPermit
 }

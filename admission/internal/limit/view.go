@@ -126,19 +126,14 @@ func (b *Bucket) selects(s *spec, u *Usage, f *filter) bool {
 	switch {
 	case u == nil:
 		return true
-	case !s.applies(u):
+	case f != nil && !f.named:
+		terms := s.termsIn(f.generation)
+		b.perPermit, b.charge = terms.perPermit, terms.charge(u)
+		return s.history.since <= f.generation && terms.applies(u)
+	case !s.applies(u), f != nil && !slices.Contains(f.names, s.name):
 		return false
-	case f == nil:
-	case f.named:
-		if !slices.Contains(f.names, s.name) {
-			return false
-		}
-	case s.history.since > f.generation:
-		return false
-	default:
-		b.perPermit = s.perPermitIn(f.generation)
 	}
-	b.charge = s.charge(u, b.perPermit)
+	b.charge = s.charge(u)
 	return true
 }
 

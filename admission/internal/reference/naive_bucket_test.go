@@ -18,6 +18,8 @@ type naiveBucket struct {
 	lows map[int64]*big.Rat
 	// mostUsed is how high earlier capacities of a one_shot bucket let usage go.
 	mostUsed int64
+	// window counts the boundaries that it has passed.
+	window int
 
 	pausedUntil admission.Instant
 	byHand      bool

@@ -69,7 +69,7 @@ func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit
 		if terms := p.bucketTerms(i, permit.tenant); !policy.PerPermit || time.Duration(terms.refill)*100*time.Microsecond <= terms.period {
 			b.lows[permit.fence] = b.missing
 		}
-		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit})
+		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit, policy.Meter, b.window})
 		n.markUse(p, i, turn.d, amount, true)
 	}
 	n.countKeys(p)

@@ -84,8 +84,7 @@ func (n *naive) checkKeys(p *naivePool) {
 	n.countKeys(p)
 }
 
-// changeKeys keeps the values of the KEY buckets whose name and key stay. New numbers end
-// the refunds of live permits.
+// changeKeys keeps the values of the KEY buckets whose name and key stay.
 func (n *naive) changeKeys(old, now *naivePool) {
 	now.keys = nil
 	for _, k := range old.keys {
@@ -97,9 +96,7 @@ func (n *naive) changeKeys(old, now *naivePool) {
 		if was != terms {
 			k.change(was, terms, n.t)
 			k.mostUsed = 0
-			k.endRefunds()
 		}
-		n.disown(k.naiveBucket, old.policy.Buckets[j], now.policy.Buckets[i])
 		now.keys = append(now.keys, k)
 	}
 }

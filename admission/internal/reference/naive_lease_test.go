@@ -50,7 +50,13 @@ type naiveCharge struct {
 	name      string
 	amount    int64
 	estimated bool
+	// meter and window are the bucket's at the grant.
+	meter  string
+	window int
 }
+
+// over reports whether the window that the permit was charged in has ended. Lent tokens outlast it.
+func (p *naivePermit) over(c naiveCharge) bool { return c.window != c.bucket.window && p.asked == 0 }
 
 type naiveEnded struct {
 	token  admission.Token
@@ -181,6 +187,10 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 			}
 		}
 	}
+	throttled = deleteIf(throttled, func(i int) bool {
+		c, _ := p.chargeIn(i)
+		return p.over(c)
+	})
 	for _, i := range throttled {
 		terms := p.pool.bucketTerms(i, p.tenant)
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)

@@ -2,7 +2,6 @@ package reference
 
 import (
 	"maps"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,8 +73,8 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 	unused := amounts(op.ActualCosts)
 	for i, b := range p.pool.policy.Buckets {
 		c, charged := p.chargeIn(i)
-		actual, told := amounts(op.ActualCosts)[b.Meter]
-		if _, metered := amounts(p.want.costs)[b.Meter]; !told && !metered {
+		actual, told := amounts(op.ActualCosts)[c.meter]
+		if _, metered := amounts(p.want.costs)[c.meter]; !told && !metered {
 			actual, told = op.ActualCost, op.ActualCost != admission.Absent
 		}
 		if !charged {
@@ -94,10 +93,13 @@ func (n *naive) settlePermit(p *naivePermit, op *admission.Release, tenantOnly b
 			}
 			actual = 0
 		case told:
-			delete(unused, b.Meter)
+			delete(unused, c.meter)
 		case unspent:
 			actual = 0
 		default:
+			continue
+		}
+		if p.over(c) {
 			continue
 		}
 		n.markUse(p.pool, i, p.demand(), actual-c.amount, false)
@@ -129,7 +131,9 @@ func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly b
 		if !charged || !told || tenantOnly && b.Scope == admission.ScopePool {
 			continue
 		}
-		delete(unused, b.Name)
+		if delete(unused, b.Name); p.over(c) {
+			continue
+		}
 		terms := p.pool.bucketTerms(i, p.tenant)
 		c.bucket.settle(terms, n.t)
 		level := terms.capacity - c.bucket.used(terms, n.t)
@@ -139,18 +143,6 @@ func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly b
 	}
 	n.countKeys(p.pool)
 	return len(unused) > 0
-}
-
-// disown makes a bucket forget the live permits when its meter or categories change:
-// they are not settled, and what sidecars hold counts as spent.
-func (n *naive) disown(b *naiveBucket, was, now admission.BucketPolicy) {
-	if was.Meter == now.Meter && was.Categories == now.Categories {
-		return
-	}
-	b.missing, b.lent = new(big.Rat).Add(b.missing, rat(b.lent)), 0
-	for _, p := range n.permits {
-		p.charged = deleteIf(p.charged, func(c naiveCharge) bool { return c.bucket == b })
-	}
 }
 
 // grantLevels are how the buckets of an Acquire stand, by scope.

@@ -157,7 +157,6 @@ func (n *naive) changeBucket(
 	for j, was := range old.policy.Buckets {
 		if was.Name == b.Name && was.Scope == b.Scope {
 			had[j].change(old.bucketTerms(j, tenant), now.bucketTerms(i, tenant), n.t)
-			n.disown(had[j], was, b)
 			return had[j]
 		}
 	}

@@ -77,10 +77,7 @@ func (n *naive) turnWindows(p *naivePool) {
 // reopen gives all tokens back. Earlier permits have nothing left to be refunded.
 func (b *naiveBucket) reopen() {
 	b.missing, b.mostUsed = new(big.Rat), 0
-	b.endRefunds()
-}
-
-func (b *naiveBucket) endRefunds() {
+	b.window++
 	for fence := range b.lows {
 		b.lows[fence] = new(big.Rat)
 	}

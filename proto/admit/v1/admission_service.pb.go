@@ -753,7 +753,9 @@ type ReleaseRequest struct {
 	// The actual cost if `cost` was an estimate, 0 to 2^53. Unspent tokens are
 	// refunded to the buckets that charged COST, unless they have already
 	// refilled. Overspending becomes debt of at most one capacity. Unset keeps
-	// the estimate.
+	// the estimate, with two exceptions from feature level 3. If the release
+	// reports no cost above 0, NOT_STARTED settles every bucket at 0, and
+	// THROTTLED every window and one_shot bucket, also one that charges PERMIT.
 	ActualCost *int64 `protobuf:"varint,3,opt,name=actual_cost,json=actualCost,proto3,oneof" json:"actual_cost,omitempty"`
 	// With THROTTLED: the delay the provider requested, 0 to 366 d, capped at the
 	// pool's max_pause. Defaults to 1 s, doubling while throttling continues.

@@ -850,7 +850,11 @@ type ChargeRow struct {
 	// The bucket's id.
 	Id uint32 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The ids at which its charge changed, oldest first.
-	Flips         []uint32 `protobuf:"varint,2,rep,packed,name=flips,proto3" json:"flips,omitempty"`
+	Flips []uint32 `protobuf:"varint,2,rep,packed,name=flips,proto3" json:"flips,omitempty"`
+	// The changes of its meter or categories, oldest first. From feature level 3.
+	Edits []*EditRow `protobuf:"bytes,3,rep,name=edits,proto3" json:"edits,omitempty"`
+	// The first id after its last window boundary, or 0. From feature level 3.
+	LastReset     uint32 `protobuf:"varint,4,opt,name=last_reset,json=lastReset,proto3" json:"last_reset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -899,6 +903,84 @@ func (x *ChargeRow) GetFlips() []uint32 {
 	return nil
 }
 
+func (x *ChargeRow) GetEdits() []*EditRow {
+	if x != nil {
+		return x.Edits
+	}
+	return nil
+}
+
+func (x *ChargeRow) GetLastReset() uint32 {
+	if x != nil {
+		return x.LastReset
+	}
+	return 0
+}
+
+// EditRow is a bucket's meter and categories before they changed.
+type EditRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id at which they changed.
+	Before uint32 `protobuf:"varint,1,opt,name=before,proto3" json:"before,omitempty"`
+	// The meter, or empty.
+	Meter string `protobuf:"bytes,2,opt,name=meter,proto3" json:"meter,omitempty"`
+	// The categories, packed as in the bucket's policy.
+	Categories    string `protobuf:"bytes,3,opt,name=categories,proto3" json:"categories,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EditRow) Reset() {
+	*x = EditRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EditRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EditRow) ProtoMessage() {}
+
+func (x *EditRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EditRow.ProtoReflect.Descriptor instead.
+func (*EditRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *EditRow) GetBefore() uint32 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *EditRow) GetMeter() string {
+	if x != nil {
+		return x.Meter
+	}
+	return ""
+}
+
+func (x *EditRow) GetCategories() string {
+	if x != nil {
+		return x.Categories
+	}
+	return ""
+}
+
 // PoolRow is what a pool has beside its policy.
 type PoolRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -936,7 +1018,7 @@ type PoolRow struct {
 
 func (x *PoolRow) Reset() {
 	*x = PoolRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -948,7 +1030,7 @@ func (x *PoolRow) String() string {
 func (*PoolRow) ProtoMessage() {}
 
 func (x *PoolRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -961,7 +1043,7 @@ func (x *PoolRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolRow.ProtoReflect.Descriptor instead.
 func (*PoolRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PoolRow) GetName() string {
@@ -1089,7 +1171,7 @@ type LaneRow struct {
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1183,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1196,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LaneRow) GetName() string {
@@ -1207,7 +1289,7 @@ type BucketRow struct {
 
 func (x *BucketRow) Reset() {
 	*x = BucketRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1219,7 +1301,7 @@ func (x *BucketRow) String() string {
 func (*BucketRow) ProtoMessage() {}
 
 func (x *BucketRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1232,7 +1314,7 @@ func (x *BucketRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketRow.ProtoReflect.Descriptor instead.
 func (*BucketRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *BucketRow) GetCharge() *ChargeRow {
@@ -1323,7 +1405,7 @@ type LayerRow struct {
 
 func (x *LayerRow) Reset() {
 	*x = LayerRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +1417,7 @@ func (x *LayerRow) String() string {
 func (*LayerRow) ProtoMessage() {}
 
 func (x *LayerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1348,7 +1430,7 @@ func (x *LayerRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LayerRow.ProtoReflect.Descriptor instead.
 func (*LayerRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *LayerRow) GetPool() string {
@@ -1430,7 +1512,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1442,7 +1524,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1455,7 +1537,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -1550,7 +1632,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1562,7 +1644,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1575,7 +1657,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -1701,7 +1783,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1713,7 +1795,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1726,7 +1808,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -1783,7 +1865,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +1877,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +1890,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -1880,7 +1962,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +1974,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +1987,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -1937,7 +2019,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2031,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2044,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2009,7 +2091,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2021,7 +2103,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2034,7 +2116,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2099,7 +2181,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2193,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2206,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2166,7 +2248,7 @@ type KeyRow struct {
 
 func (x *KeyRow) Reset() {
 	*x = KeyRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2178,7 +2260,7 @@ func (x *KeyRow) String() string {
 func (*KeyRow) ProtoMessage() {}
 
 func (x *KeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2191,7 +2273,7 @@ func (x *KeyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRow.ProtoReflect.Descriptor instead.
 func (*KeyRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *KeyRow) GetPool() string {
@@ -2313,10 +2395,19 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"applied_by\x18\x04 \x01(\tR\tappliedBy\"T\n" +
 	"\x06PutRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x126\n" +
-	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"1\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x1e.admit.storage.v1.TenantPolicyR\x06tenant\"\x81\x01\n" +
 	"\tChargeRow\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x14\n" +
-	"\x05flips\x18\x02 \x03(\rR\x05flips\"\xc7\x04\n" +
+	"\x05flips\x18\x02 \x03(\rR\x05flips\x12/\n" +
+	"\x05edits\x18\x03 \x03(\v2\x19.admit.storage.v1.EditRowR\x05edits\x12\x1d\n" +
+	"\n" +
+	"last_reset\x18\x04 \x01(\rR\tlastReset\"W\n" +
+	"\aEditRow\x12\x16\n" +
+	"\x06before\x18\x01 \x01(\rR\x06before\x12\x14\n" +
+	"\x05meter\x18\x02 \x01(\tR\x05meter\x12\x1e\n" +
+	"\n" +
+	"categories\x18\x03 \x01(\tR\n" +
+	"categories\"\xc7\x04\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -2446,7 +2537,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -2455,79 +2546,81 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*RevisionRow)(nil),    // 4: admit.storage.v1.RevisionRow
 	(*PutRow)(nil),         // 5: admit.storage.v1.PutRow
 	(*ChargeRow)(nil),      // 6: admit.storage.v1.ChargeRow
-	(*PoolRow)(nil),        // 7: admit.storage.v1.PoolRow
-	(*LaneRow)(nil),        // 8: admit.storage.v1.LaneRow
-	(*BucketRow)(nil),      // 9: admit.storage.v1.BucketRow
-	(*LayerRow)(nil),       // 10: admit.storage.v1.LayerRow
-	(*TenantRow)(nil),      // 11: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 12: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 13: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 14: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 15: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 16: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 17: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 18: admit.storage.v1.FrontRow
-	(*KeyRow)(nil),         // 19: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 20: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 21: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 22: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 23: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 24: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 25: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 26: admit.storage.v1.PartRow
-	(*ReceiptRow)(nil),     // 27: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 28: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 29: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 30: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 31: admit.storage.v1.OpenPauseRow
-	(*Policy)(nil),         // 32: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 33: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 34: admit.storage.v1.Calendar
+	(*EditRow)(nil),        // 7: admit.storage.v1.EditRow
+	(*PoolRow)(nil),        // 8: admit.storage.v1.PoolRow
+	(*LaneRow)(nil),        // 9: admit.storage.v1.LaneRow
+	(*BucketRow)(nil),      // 10: admit.storage.v1.BucketRow
+	(*LayerRow)(nil),       // 11: admit.storage.v1.LayerRow
+	(*TenantRow)(nil),      // 12: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 13: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 14: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 15: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 16: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 17: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 18: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 19: admit.storage.v1.FrontRow
+	(*KeyRow)(nil),         // 20: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 21: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 22: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 23: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 24: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 25: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 26: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 27: admit.storage.v1.PartRow
+	(*ReceiptRow)(nil),     // 28: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 29: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 30: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 31: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 32: admit.storage.v1.OpenPauseRow
+	(*Policy)(nil),         // 33: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 34: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 35: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	3,  // 0: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	4,  // 1: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
-	7,  // 2: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
+	8,  // 2: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	5,  // 3: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	11, // 4: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	19, // 5: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	12, // 6: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	14, // 7: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	20, // 8: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	21, // 9: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	22, // 10: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	23, // 11: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	24, // 12: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	25, // 13: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	26, // 14: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	15, // 15: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	10, // 16: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	27, // 17: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	28, // 18: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	29, // 19: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	30, // 20: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	31, // 21: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	32, // 22: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	32, // 23: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	32, // 24: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	33, // 25: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	8,  // 26: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	9,  // 27: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 28: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	9,  // 29: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 30: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	16, // 31: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	17, // 32: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	18, // 33: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	6,  // 34: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	9,  // 35: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	13, // 36: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	34, // 37: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	38, // [38:38] is the sub-list for method output_type
-	38, // [38:38] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	12, // 4: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	20, // 5: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	13, // 6: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	15, // 7: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	21, // 8: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	22, // 9: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	23, // 10: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	24, // 11: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	25, // 12: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	26, // 13: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	27, // 14: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	16, // 15: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	11, // 16: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	28, // 17: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	29, // 18: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	30, // 19: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	31, // 20: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	32, // 21: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	33, // 22: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	33, // 23: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	33, // 24: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	34, // 25: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	7,  // 26: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
+	9,  // 27: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	10, // 28: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 29: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	10, // 30: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 31: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	17, // 32: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	18, // 33: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	19, // 34: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	6,  // 35: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	10, // 36: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	14, // 37: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	35, // 38: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	39, // [39:39] is the sub-list for method output_type
+	39, // [39:39] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -2568,7 +2661,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

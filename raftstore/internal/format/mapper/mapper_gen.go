@@ -1726,6 +1726,13 @@ func pStoragev1ChargeRowToLimitChargeRow(source *v1.ChargeRow) admission.ChargeR
 	if source != nil {
 		limitChargeRow.ID = (*source).Id
 		limitChargeRow.Flips = (*source).Flips
+		if (*source).Edits != nil {
+			limitChargeRow.Edits = make([]admission.EditRow, len((*source).Edits))
+			for i := 0; i < len((*source).Edits); i++ {
+				limitChargeRow.Edits[i] = pStoragev1EditRowToLimitEditRow((*source).Edits[i])
+			}
+		}
+		limitChargeRow.LastReset = (*source).LastReset
 	}
 	return limitChargeRow
 }
@@ -1747,6 +1754,15 @@ func pStoragev1DeadFilterToAdmissionDeadFilter(source *v1.DeadFilter) admission.
 		admissionDeadFilter.Outcome = admission.Outcome(narrowUint8((*source).Outcome))
 	}
 	return admissionDeadFilter
+}
+func pStoragev1EditRowToLimitEditRow(source *v1.EditRow) admission.EditRow {
+	var limitEditRow admission.EditRow
+	if source != nil {
+		limitEditRow.Before = (*source).Before
+		limitEditRow.Meter = (*source).Meter
+		limitEditRow.Categories = admission.Names((*source).Categories)
+	}
+	return limitEditRow
 }
 func pStoragev1EntrySpecToAdmissionEntrySpec(source *v1.EntrySpec) admission.EntrySpec {
 	var admissionEntrySpec admission.EntrySpec

@@ -1,0 +1,105 @@
+package limit
+
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/packed"
+)
+
+// A Generation identifies the buckets and windows that a pool had when it granted a permit. It lets
+// a release find what the grant charged, even after a policy change.
+type Generation = uint32
+
+// chargeHistory records which grants a bucket charged, and how. Its slices are immutable, because
+// snapshots share them.
+type chargeHistory struct {
+	// since is the first generation that it charged. It tells it from earlier buckets of its name.
+	since Generation
+	// flips are the generations at which its charge changed between COST and PERMIT, oldest first.
+	flips []Generation
+	// edits are the changes of its meter or categories, oldest first.
+	edits []EditRow
+	// reset is the first generation after its last boundary, or 0.
+	reset Generation
+}
+
+// EditRow is the meter and the categories that a bucket had before a generation.
+type EditRow struct {
+	Before     Generation
+	Meter      string
+	Categories packed.Names
+}
+
+// keptChanges bounds the flips, and the edits. Permits from before the oldest are no longer settled.
+const keptChanges = 16
+
+// historyOf returns the history of a bucket that replaces was, or is new if that is nil.
+func (s *Set) historyOf(next, was *spec) *chargeHistory {
+	if was != nil && was.chargeTerms == next.chargeTerms {
+		return was.history
+	}
+	s.generation++
+	edited := was != nil && (was.meter != next.meter || was.categories != next.categories)
+	if was == nil || edited && !s.rules.FollowGrants {
+		return &chargeHistory{since: s.generation}
+	}
+	h := *was.history
+	if was.perPermit != next.perPermit {
+		h.flips = append(slices.Clone(h.flips), s.generation)
+	}
+	if edited {
+		h.edits = append(slices.Clone(h.edits), EditRow{s.generation, was.meter, was.categories})
+	}
+	if len(h.flips) > keptChanges {
+		h.since, h.flips = max(h.since, h.flips[0]), h.flips[1:]
+	}
+	if len(h.edits) > keptChanges {
+		h.since, h.edits = max(h.since, h.edits[0].Before), h.edits[1:]
+	}
+	return &h
+}
+
+// termsIn returns how the bucket charged the grants of a generation.
+func (s *spec) termsIn(g Generation) chargeTerms {
+	terms := s.chargeTerms
+	for _, flip := range s.history.flips {
+		if flip > g {
+			terms.perPermit = !terms.perPermit
+		}
+	}
+	for _, e := range s.history.edits {
+		if e.Before > g {
+			terms.meter, terms.categories = e.Meter, e.Categories
+			break
+		}
+	}
+	return terms
+}
+
+// noteReset starts a generation for the buckets whose calendar has opened a new window.
+func (s *Set) noteReset(c *calendar) {
+	if !s.rules.FollowGrants {
+		return
+	}
+	s.generation++
+	for _, specs := range [...][]*spec{s.pool, s.tenant, s.keyed} {
+		for _, b := range specs {
+			if b.calendar == c {
+				b.history.reset = s.generation
+			}
+		}
+	}
+}
+
+// ResetSince reports whether a window has ended since the grants of a generation. What they were
+// charged is gone with it.
+func (b *Bucket) ResetSince(g Generation) bool { return b.spec.history.reset > g }
+
+// MeterIn returns the name of the cost that the bucket charged the grants of a generation, or "".
+func (b *Bucket) MeterIn(g Generation) string { return b.spec.termsIn(g).meter }
+
+// ChargedCost reports whether a grant of that usage and generation was charged its cost here.
+func (b *Bucket) ChargedCost(u *Usage, g Generation) bool {
+	terms := b.spec.termsIn(g)
+	return b.spec.history.since <= g && terms.applies(u) && !terms.perPermit
+}
