@@ -64,6 +64,8 @@ const (
 	// feedbackFollowsGrant: a release reaches the buckets and the window that its grant charged, whatever
 	// policy edits and boundaries came since.
 	feedbackFollowsGrant
+	// observedAtGrant: an observed level gains what has refilled since the grant.
+	observedAtGrant
 
 	// Level 3: due entries.
 
@@ -95,6 +97,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	// Accounting.
 	unhashedMessages:     Level3,
 	feedbackFollowsGrant: Level3,
+	observedAtGrant:      Level3,
 	refundUnspent:        Level3,
 
 	// Due entries.

@@ -122,6 +122,9 @@ func (p *permitRow) outlivedWindow(b *limit.Bucket) bool {
 
 // observe lowers the buckets that a permit charged to the levels that the provider reported.
 // It reports whether one of them was ignored.
+//
+// Later grants are not deducted from a level: the provider may have counted them already, a bucket that
+// is lowered too far cannot be raised again, and their own releases report newer levels.
 func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 	t := p.flow.tenant
 	for name, level := range op.Observed.All() {
@@ -130,6 +133,9 @@ func (s *State) observe(p *permitRow, op *Release) (ignored bool) {
 			if b.Name() != name || b.Scope() == ScopePool && s.tenantOnly(op) {
 				b.Skip()
 				continue
+			}
+			if s.featureLevel.has(observedAtGrant) {
+				level = b.Refilled(level, p.granted)
 			}
 			if found = true; !p.outlivedWindow(&b) && b.Observe(level) {
 				t.markCharged()

@@ -149,6 +149,14 @@ func (b *Bucket) Credit(n int64) {
 	b.store()
 }
 
+// Refilled returns the level of a bucket that held that many tokens at an earlier instant and has only
+// refilled since. Pauses do not count: they do not stop the provider's own refill.
+func (b *Bucket) Refilled(level int64, since logtime.Instant) int64 {
+	then := state{used: max(b.spec.capacity-level, 0), at: since, window: b.state.window}
+	then.advance(b.spec, b.now)
+	return max(b.spec.capacity-then.used, level)
+}
+
 // Observe lowers the bucket to the level that the provider reported, and reports whether that
 // changed it. It creates no debt.
 func (b *Bucket) Observe(level int64) (lowered bool) {

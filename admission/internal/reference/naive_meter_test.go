@@ -136,6 +136,10 @@ func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly b
 		}
 		terms := p.pool.bucketTerms(i, p.tenant)
 		c.bucket.settle(terms, n.t)
+		if terms.refills() {
+			provider := naiveBucket{missing: rat(max(terms.capacity-left, 0)), at: p.granted}
+			left = max(left, terms.capacity-provider.used(terms, n.t))
+		}
 		level := terms.capacity - c.bucket.used(terms, n.t)
 		if left -= c.bucket.lent; left < level {
 			c.bucket.missing = rat(terms.capacity - min(max(left, 0), level) - c.bucket.lent)

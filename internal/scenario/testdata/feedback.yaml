@@ -45,6 +45,14 @@ tests:
   - {restore: {}}
   - {at: 3s, acquire: {pool: llm, tenant: b, cost: 500}, expect: {granted: 1}}
 
+- name: observed describes the time of the grant
+  steps:
+  - {acquire: {pool: llm, tenant: a, cost: 100, as: "P{n}"}, times: 2, expect: {granted: 2}}
+  - {at: 3500ms, release: {permit: P1, observed: {input: 200, budget: 500}}, expect: {ok: true}}
+  - {state: {pool: llm}, expect: {buckets: {input: 550}, tenant_buckets: {a: {budget: 500}}}}
+  - {at: 1m, release: {permit: P2, observed: {input: 0}}, expect: {ok: true}}
+  - {state: {pool: llm}, expect: {buckets: {input: 1000}}}
+
 - name: observed never raises a bucket
   steps:
   - {acquire: {pool: llm, tenant: a, cost: 300, as: "P{n}"}, times: 2, expect: {granted: 2}}

@@ -785,7 +785,9 @@ type ReleaseRequest struct {
 	// Tokens that the provider reported as left, by bucket name, each 0 to 2^53; at
 	// most 32. Each bucket is lowered to at most that level, and never raised. A
 	// bucket that the permit did not charge is ignored (see bucket_ignored), and so
-	// is a POOL bucket with tenant_only. Requires feature level 2.
+	// is a POOL bucket with tenant_only. Requires feature level 2. From level 3, a
+	// level describes the time of the grant: refill since then is added, and it is
+	// dropped if the bucket's window has ended.
 	Observed      map[string]int64 `protobuf:"bytes,9,rep,name=observed,proto3" json:"observed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
