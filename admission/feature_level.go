@@ -66,6 +66,10 @@ const (
 	feedbackFollowsGrant
 	// observedAtGrant: an observed level gains what has refilled since the grant.
 	observedAtGrant
+	// backOffWithoutPeriod: the pause after a 429 also doubles in a bucket that does not refill.
+	backOffWithoutPeriod
+	// correctFarBoundaries: a window that ends implausibly far ahead gets the end that the clock implies now.
+	correctFarBoundaries
 
 	// Level 3: due entries.
 
@@ -98,6 +102,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	unhashedMessages:     Level3,
 	feedbackFollowsGrant: Level3,
 	observedAtGrant:      Level3,
+	backOffWithoutPeriod: Level3,
+	correctFarBoundaries: Level3,
 	refundUnspent:        Level3,
 
 	// Due entries.
@@ -111,8 +117,10 @@ func (l FeatureLevel) has(r rule) bool { return l >= ruleLevels[r] }
 // bucketRules returns the rules that package limit applies itself.
 func (l FeatureLevel) bucketRules() limit.Rules {
 	return limit.Rules{
-		RefundPermits: l.has(refundUnspent),
-		FollowGrants:  l.has(feedbackFollowsGrant),
+		RefundPermits:        l.has(refundUnspent),
+		FollowGrants:         l.has(feedbackFollowsGrant),
+		BackOffWithoutPeriod: l.has(backOffWithoutPeriod),
+		CorrectFarBoundaries: l.has(correctFarBoundaries),
 	}
 }
 

@@ -185,10 +185,8 @@ func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
 		}
 	}
 	for _, p := range s.pools.list {
-		for c := range p.buckets.Windows() {
-			if w >= c.End {
-				add(c.Calendar)
-			}
+		for c := range p.buckets.MissingBoundaries(w) {
+			add(c)
 		}
 	}
 	for _, op := range ops {

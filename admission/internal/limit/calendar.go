@@ -3,6 +3,7 @@ package limit
 import (
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/policy"
@@ -23,6 +24,7 @@ type calendar struct {
 	CalendarRow
 	// endsAt is End in cluster time as of the last log entry, or Never if it is not known.
 	endsAt logtime.Instant
+	rules  *Rules
 }
 
 // windowAt returns the window of an instant, which may be later than the last log entry.
@@ -33,16 +35,44 @@ func (c *calendar) windowAt(now logtime.Instant) uint64 {
 	return c.Window
 }
 
-// advance takes the next boundary if the window is over or had no known end, and reports
-// whether it did.
+// needsBoundary reports whether the window is over at w, has no known end, or ends too far ahead.
+//
+// An end more than two windows ahead means that the clock was wrong when the window opened, or is now. A
+// smaller step back keeps the end, since an earlier one would give out the allowance twice.
+func (c *calendar) needsBoundary(w logtime.Wall) bool {
+	return w >= c.End || c.rules.CorrectFarBoundaries && c.End > w.Add(2*longestWindow(c.Calendar.Window))
+}
+
+// longestWindow ignores daylight saving time.
+func longestWindow(w policy.Window) time.Duration {
+	const day = 24 * time.Hour
+	switch w {
+	case policy.WindowHour:
+		return time.Hour
+	case policy.WindowDay:
+		return day
+	case policy.WindowWeek:
+		return 7 * day
+	}
+	return 31 * day
+}
+
+// advance takes the next boundary if it needs one, and reports whether it did. Correcting an end keeps
+// the window and its usage, and so does a clock that returns to the end that was corrected.
 func (c *calendar) advance(at Moment) (turned bool) {
 	for _, b := range at.Boundaries {
-		if b.Calendar == c.Calendar && at.W >= c.End && b.End > at.W {
-			if c.End != 0 {
-				c.Window++
-			}
-			c.End, turned = b.End, true
+		if b.Calendar != c.Calendar || b.End <= at.W || !c.needsBoundary(at.W) {
+			continue
 		}
+		switch {
+		case at.W < c.End:
+			c.FormerEnd = c.End
+		case c.End == 0 || b.End == c.FormerEnd:
+			c.FormerEnd = 0
+		default:
+			c.Window, c.FormerEnd = c.Window+1, 0
+		}
+		c.End, turned = b.End, true
 	}
 	if c.endsAt = logtime.Never; c.End > at.W {
 		c.endsAt = at.T.Add(c.End.Sub(at.W))
@@ -50,8 +80,8 @@ func (c *calendar) advance(at Moment) (turned bool) {
 	return turned
 }
 
-// Advance moves the set to the time of a log entry. It reports whether any bucket was reset,
-// and whether a TENANT bucket was: earlier results of ReadyAt may then be too late.
+// Advance moves the set to the time of a log entry. It reports whether any window has a new end,
+// and whether a TENANT bucket's has: earlier results of ReadyAt may then be too late.
 func (s *Set) Advance(at Moment) (reset, tenantReset bool) {
 	for _, c := range s.calendars {
 		if window := c.Window; c.advance(at) {
@@ -77,6 +107,17 @@ func (s *Set) Windows() iter.Seq[Boundary] {
 	}
 }
 
+// MissingBoundaries yields the calendars for which a log entry at w must carry a Boundary.
+func (s *Set) MissingBoundaries(w logtime.Wall) iter.Seq[policy.Calendar] {
+	return func(yield func(policy.Calendar) bool) {
+		for _, c := range s.calendars {
+			if c.needsBoundary(w) && !yield(c.Calendar) {
+				return
+			}
+		}
+	}
+}
+
 // calendarFor returns the calendar for a bucket, or nil if it has no window. It keeps one that
 // the last policy had.
 func (s *Set) calendarFor(of policy.Calendar, old []*calendar, at Moment) *calendar {
@@ -87,7 +128,7 @@ func (s *Set) calendarFor(of policy.Calendar, old []*calendar, at Moment) *calen
 	if i := slices.IndexFunc(s.calendars, same); i >= 0 {
 		return s.calendars[i]
 	}
-	c := &calendar{CalendarRow: CalendarRow{Calendar: of, Window: 1}}
+	c := &calendar{CalendarRow: CalendarRow{Calendar: of, Window: 1}, rules: s.rules}
 	if i := slices.IndexFunc(old, same); i >= 0 {
 		c = old[i]
 	}

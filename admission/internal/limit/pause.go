@@ -22,15 +22,23 @@ func (b *Bucket) PausedUntil() logtime.Instant {
 }
 
 // Throttle pauses a POOL or TENANT bucket because its provider refused a call, for at most
-// longest. If retryAfter is policy.Absent, the pause doubles with each refusal until one period
+// longest. If retryAfter is policy.Absent, the pause doubles with each refusal until the quiet time
 // passes without any. Reports during a pause do not add up.
 func (b *Bucket) Throttle(retryAfter, longest time.Duration) {
 	b.state.throttle(b.spec, b.now, retryAfter, longest)
 	b.store()
 }
 
+// quietTime is how long after a pause the backoff starts over: one period, or a minute if there is none.
+func (s *spec) quietTime() time.Duration {
+	if s.period == 0 && s.rules.BackOffWithoutPeriod {
+		return time.Minute
+	}
+	return s.period
+}
+
 func (b *state) throttle(s *spec, now logtime.Instant, retryAfter, longest time.Duration) {
-	if now >= b.pausedUntil.Add(s.period) {
+	if now >= b.pausedUntil.Add(s.quietTime()) {
 		b.throttles = 0
 	}
 	if retryAfter == policy.Absent {

@@ -19,7 +19,7 @@ type Set struct {
 	calendars           []*calendar
 	layers              collection.Tree[layer]
 	generation          Generation
-	rules               *Rules
+	rules               *Rules // shared with the specs and calendars
 	// meters and selective follow from the specs.
 	meters    packed.Names
 	selective Mask
@@ -31,6 +31,10 @@ type Rules struct {
 	RefundPermits bool
 	// FollowGrants keeps what a grant was charged known through policy edits and boundaries.
 	FollowGrants bool
+	// BackOffWithoutPeriod gives a bucket that does not refill a quiet time; see spec.quietTime.
+	BackOffWithoutPeriod bool
+	// CorrectFarBoundaries replaces the end of a window that a wrong clock has put far ahead.
+	CorrectFarBoundaries bool
 }
 
 // NewSet returns a set without buckets.
@@ -56,6 +60,7 @@ func (s *Set) Configure(buckets []policy.Bucket, at Moment, keepUsage bool) {
 	for i := range buckets {
 		next := newSpec(&buckets[i])
 		next.calendar, next.layers = s.calendarFor(buckets[i].Calendar, old.calendars, at), s.layers
+		next.rules = s.rules
 		if next.meter != "" {
 			meters = append(meters, next.meter)
 		}

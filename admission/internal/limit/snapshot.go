@@ -48,6 +48,16 @@ type CalendarRow struct {
 	Calendar policy.Calendar
 	Window   uint64
 	End      logtime.Wall
+	// FormerEnd is the End that a correction replaced during this window, or 0.
+	FormerEnd logtime.Wall
+}
+
+// String is as for ChargeRow.
+func (r CalendarRow) String() string {
+	if r.FormerEnd == 0 {
+		return fmt.Sprintf("{Calendar:%+v Window:%d End:%d}", r.Calendar, r.Window, r.End)
+	}
+	return fmt.Sprintf("{Calendar:%+v Window:%d End:%d FormerEnd:%d}", r.Calendar, r.Window, r.End, r.FormerEnd)
 }
 
 // KeyRow is the stored state of the KEY bucket of one tenant and value.

@@ -41,7 +41,8 @@ type spec struct {
 
 	// share is nil unless sidecars may lease its tokens.
 	share *policy.TokenShare
-	// layers is the Set's tree. keys is nil unless the scope is KEY.
+	// rules and layers are the Set's. keys is nil unless the scope is KEY.
+	rules  *Rules
 	layers collection.Tree[layer]
 	keys   *keyTable
 }

@@ -100,7 +100,7 @@ func (b *state) readyAt(s *spec, n, leave int64) logtime.Instant {
 func (b *state) fullAt(s *spec) logtime.Instant {
 	quiet := logtime.Instant(0)
 	if b.throttles > 0 {
-		quiet = b.pausedUntil.Add(s.period)
+		quiet = b.pausedUntil.Add(s.quietTime())
 	}
 	if b.used == 0 {
 		if b.pausedByHand {

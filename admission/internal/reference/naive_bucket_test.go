@@ -181,7 +181,7 @@ func (b *naiveBucket) hold(terms naiveTerms, at admission.Instant, resume bool) 
 // for how long, a report counts once for each pause.
 func (b *naiveBucket) throttle(terms naiveTerms, at admission.Instant, retryAfter, maxPause time.Duration) {
 	b.settle(terms, at)
-	if at >= b.pausedUntil.Add(terms.period) {
+	if at >= b.pausedUntil.Add(orElse(terms.period, time.Minute)) {
 		b.throttles = 0
 	}
 	if retryAfter == admission.Absent {
@@ -199,7 +199,7 @@ func (b *naiveBucket) throttle(terms naiveTerms, at admission.Instant, retryAfte
 // forgottenAt is from when on a bucket is like one that nobody used.
 func (b *naiveBucket) forgottenAt(terms naiveTerms, at admission.Instant) (when admission.Instant, ok bool) {
 	if b.throttles > 0 {
-		when = b.pausedUntil.Add(terms.period)
+		when = b.pausedUntil.Add(orElse(terms.period, time.Minute))
 	}
 	if b.lent > 0 {
 		return 0, false

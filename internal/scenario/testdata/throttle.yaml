@@ -54,3 +54,22 @@ tests:
   - {next_due: {pool: none}, expect: {claims: {}, next_due_in: 1s}}
   - {at: 1s, next_due: {pool: none, max_items: 2}, expect: {claims: {a: 1}, attempts: {k1: 1}}}
   - {at: 2s, next_due: {pool: none, max_items: 2}, expect: {claims: {a: 1}, attempts: {k2: 1}}}
+
+- name: the pause doubles in buckets without a period, until a quiet minute
+  policy:
+    pools:
+    - name: p
+      permit_ttl: 1h
+      buckets:
+      - {name: weekly, scope: POOL, capacity: 100, window: WEEK}
+      - {name: trial, scope: TENANT, capacity: 100, one_shot: true}
+  steps:
+  - {acquire: {pool: p, tenant: a, as: "P{n}"}, times: 5, expect: {granted: 5}}
+  - {release: {permit: P1, outcome: THROTTLED}}
+  - {at: 30s, release: {permit: P2, outcome: THROTTLED}}
+  - {acquire: {pool: p, tenant: b}, expect: {reason: PROVIDER_PAUSED, retry_after: 2s}}
+  - {at: 92s, release: {permit: P3, outcome: THROTTLED}}
+  - {acquire: {pool: p, tenant: b}, expect: {reason: PROVIDER_PAUSED, retry_after: 1s}}
+  - {at: 100s, release: {permit: P4, outcome: THROTTLED, bucket: trial}}
+  - {at: 110s, release: {permit: P5, outcome: THROTTLED, bucket: trial}}
+  - {acquire: {pool: p, tenant: a}, expect: {reason: PROVIDER_PAUSED, retry_after: 2s}}

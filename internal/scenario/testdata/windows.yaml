@@ -118,6 +118,26 @@ tests:
   - {at: +31m, acquire: {pool: hour, tenant: a}, expect: {shed: 1, retry_after: 59m}}
   - {at: +59m, acquire: {pool: hour, tenant: a, cost: 10}, expect: {granted: 1}}
 
+- name: a window that a wrong clock opened ends at the next true boundary
+  start: 2030-01-01T10:20:00Z
+  steps:
+  - {set_clock: {to: 2032-05-05T05:05:00Z}}
+  - {acquire: {pool: hour, tenant: a, cost: 10}, expect: {granted: 1}}
+  - {set_clock: {to: 2030-01-01T10:30:00Z}}
+  - {acquire: {pool: hour, tenant: a}, expect: {shed: 1, retry_after: 30m}}
+  - {at: +30m, acquire: {pool: hour, tenant: a, cost: 10}, expect: {granted: 1}}
+
+- name: a clock that goes far back and returns reopens no window
+  start: 2030-01-01T10:20:00Z
+  steps:
+  - {acquire: {pool: hour, tenant: a, cost: 10}, expect: {granted: 1}}
+  - {set_clock: {to: 2028-01-01T00:00:00Z}}
+  - {acquire: {pool: hour, tenant: a}, expect: {shed: 1}}
+  - {restore: {}}
+  - {set_clock: {to: 2030-01-01T10:30:00Z}}
+  - {acquire: {pool: hour, tenant: a}, expect: {shed: 1, retry_after: 30m}}
+  - {at: +30m, acquire: {pool: hour, tenant: a, cost: 10}, expect: {granted: 1}}
+
 - name: a window survives a new leader and a new policy
   steps:
   - {acquire: {pool: hour, tenant: a, rate_only: true, cost: 10}, expect: {granted: 1}}

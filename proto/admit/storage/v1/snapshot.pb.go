@@ -2012,7 +2012,9 @@ type CalendarRow struct {
 	// The window's number.
 	Window uint64 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"`
 	// Its end in wall time, or 0 if not known.
-	End           int64 `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`
+	End int64 `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`
+	// The end that a correction replaced during this window, or 0. From feature level 3.
+	FormerEnd     int64 `protobuf:"varint,4,opt,name=former_end,json=formerEnd,proto3" json:"former_end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2064,6 +2066,13 @@ func (x *CalendarRow) GetWindow() uint64 {
 func (x *CalendarRow) GetEnd() int64 {
 	if x != nil {
 		return x.End
+	}
+	return 0
+}
+
+func (x *CalendarRow) GetFormerEnd() int64 {
+	if x != nil {
+		return x.FormerEnd
 	}
 	return 0
 }
@@ -2499,11 +2508,13 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05track\x18\b \x01(\tR\x05track\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"o\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\x8e\x01\n" +
 	"\vCalendarRow\x126\n" +
 	"\bcalendar\x18\x01 \x01(\v2\x1a.admit.storage.v1.CalendarR\bcalendar\x12\x16\n" +
 	"\x06window\x18\x02 \x01(\x04R\x06window\x12\x10\n" +
-	"\x03end\x18\x03 \x01(\x03R\x03end\"\xae\x01\n" +
+	"\x03end\x18\x03 \x01(\x03R\x03end\x12\x1d\n" +
+	"\n" +
+	"former_end\x18\x04 \x01(\x03R\tformerEnd\"\xae\x01\n" +
 	"\bTrackRow\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x1a\n" +
 	"\bcategory\x18\x02 \x01(\tR\bcategory\x12\x16\n" +

@@ -2020,6 +2020,11 @@ func (m *CalendarRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.FormerEnd != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FormerEnd))
+		i--
+		dAtA[i] = 0x20
+	}
 	if m.End != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.End))
 		i--
@@ -3230,6 +3235,9 @@ func (m *CalendarRow) SizeVT() (n int) {
 	}
 	if m.End != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.End))
+	}
+	if m.FormerEnd != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.FormerEnd))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -8315,6 +8323,25 @@ func (m *CalendarRow) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.End |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FormerEnd", wireType)
+			}
+			m.FormerEnd = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FormerEnd |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

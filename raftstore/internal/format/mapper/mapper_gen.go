@@ -1613,6 +1613,7 @@ func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.C
 	storagev1CalendarRow.Calendar = calendarOrNil(source.Calendar)
 	storagev1CalendarRow.Window = source.Window
 	storagev1CalendarRow.End = logtimeWallToInt64(source.End)
+	storagev1CalendarRow.FormerEnd = logtimeWallToInt64(source.FormerEnd)
 	return &storagev1CalendarRow
 }
 func logtimeInstantToInt64(source admission.Instant) int64 {
@@ -1710,6 +1711,7 @@ func pStoragev1CalendarRowToLimitCalendarRow(source *v1.CalendarRow) admission.C
 		limitCalendarRow.Calendar = pStoragev1CalendarToPolicyCalendar((*source).Calendar)
 		limitCalendarRow.Window = (*source).Window
 		limitCalendarRow.End = admission.Wall((*source).End)
+		limitCalendarRow.FormerEnd = admission.Wall((*source).FormerEnd)
 	}
 	return limitCalendarRow
 }
