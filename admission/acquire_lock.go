@@ -178,11 +178,15 @@ func (t *tenant) dedupeKeyFor(key string) *dedupeKey {
 	if key == "" {
 		return nil
 	}
-	name := dedupeName{t.id, key}
-	k := t.pool.dedupeKeys.Get(name)
+	return t.pool.dedupeKeyNamed(dedupeName{t.id, key})
+}
+
+func (p *pool) dedupeKeyNamed(name dedupeName) *dedupeKey {
+	k := p.dedupeKeys.Get(name)
 	if k == nil {
 		k = &dedupeKey{}
-		t.pool.dedupeKeys.Set(name, k)
+		p.dedupeKeys.Set(name, k)
+		p.dedupeCounts.Add(name.tenant, 1)
 	}
 	return k
 }
@@ -216,12 +220,7 @@ func (s *State) freeDedupeKey(t *tenant, key string, done bool) {
 func (s *State) insertDone(r *doneRow) {
 	s.dones.Set(r)
 	r.pool.dones.Push(r)
-	k := r.pool.dedupeKeys.Get(r.name)
-	if k == nil {
-		k = &dedupeKey{}
-		r.pool.dedupeKeys.Set(r.name, k)
-	}
-	k.done = r
+	r.pool.dedupeKeyNamed(r.name).done = r
 }
 
 func (w *waiter) leaveDedupeKey() {
@@ -236,6 +235,7 @@ func (w *waiter) leaveDedupeKey() {
 func (p *pool) dropDedupeKey(name dedupeName) {
 	if k := p.dedupeKeys.Get(name); k != nil && !k.live && k.done == nil && len(k.waiters) == 0 {
 		p.dedupeKeys.Delete(name)
+		p.dedupeCounts.Add(name.tenant, -1)
 	}
 }
 
@@ -266,5 +266,5 @@ func (t *tenant) duplicate(key string, now Instant) (live, done bool) {
 func (a *pendingAcquire) dedupeKeysFull() bool {
 	p, l := a.flow.tenant.pool, a.flow.lane
 	name := dedupeName{a.flow.tenant.id, a.op.DedupeKey}
-	return name.key != "" && p.dedupeKeys.Get(name) == nil && int64(p.dedupeKeys.Len()) >= l.allowance(p.limits.DedupeKeys)
+	return name.key != "" && p.dedupeKeys.Get(name) == nil && !p.dedupeCounts.Accepts(name.tenant, 1, l.tableLimit(p.limits.DedupeKeys))
 }

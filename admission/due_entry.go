@@ -135,7 +135,7 @@ func (x *dueIndex) insertEntry(e *dueEntry) {
 	f.tenant.entries++
 	f.lane.entries++
 	if e.dedupe {
-		p.dedupeEntries++
+		p.seen.DedupeKeys.Add(f.tenant.id, 1)
 	}
 	if e.terms().costly() {
 		p.costlyEntries++
@@ -156,7 +156,7 @@ func (s *State) removeEntry(e *dueEntry) {
 	f.tenant.entries--
 	f.lane.entries--
 	if e.dedupe {
-		p.dedupeEntries--
+		p.seen.DedupeKeys.Add(f.tenant.id, -1)
 	}
 	if e.terms().costly() {
 		p.costlyEntries--

@@ -50,7 +50,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	case spec.Rerun && running:
 		s.due.writeEntry(old).setRerun(*spec, spec.due(s.w))
 		return ScheduledEntry{Status: ScheduleRerun}
-	case spec.Dedupe && (old == nil || !old.dedupe) && p.entryDedupeKeys() >= lane.allowance(p.limits.DedupeKeys):
+	case spec.Dedupe && (old == nil || !old.dedupe) && t.entryDedupeKeysFull(lane):
 		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
 	}
 	status := Scheduled
@@ -63,9 +63,6 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	s.queueEntry(f, spec, spec.due(s.w), recur)
 	return ScheduledEntry{Status: status}
 }
-
-// entryDedupeKeys counts unfinished dedupe entries too, so each has room for its receipt.
-func (p *pool) entryDedupeKeys() int64 { return p.dedupeEntries + int64(p.seen.DoneKeys()) }
 
 // queueEntry adds a new entry to the index and to its queue.
 func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence) {

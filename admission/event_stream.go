@@ -107,9 +107,9 @@ func (s *State) commitOffset(op *CommitOffset) *ConsumerResult {
 	case c.Offset >= next:
 		return &ConsumerResult{Err: offsetAhead(op.Pool, c.Offset, next)}
 	case known:
-	case log.ConsumerCount() >= MaxConsumers:
+	case !log.ConsumerCounts().Accepts(c.Tenant, 1, s.pools.byName(op.Pool).tableLimit(MaxConsumers)):
 		return &ConsumerResult{Err: tooManyConsumers(op.Pool, "consumers", MaxConsumers)}
-	case c.Tenant != "" && len(log.Consumers(c.Tenant)) >= MaxConsumersPerTenant:
+	case c.Tenant != "" && log.ConsumerCounts().Held(c.Tenant) >= MaxConsumersPerTenant:
 		return &ConsumerResult{Err: tooManyConsumers(op.Pool, "consumers_per_tenant", MaxConsumersPerTenant)}
 	}
 	return &ConsumerResult{Offset: log.Commit(c)}

@@ -222,7 +222,11 @@ func TestConsumersMoveForwardAndAreLimited(t *testing.T) {
 	for i := range MaxConsumers - MaxConsumersPerTenant {
 		want(s, "commit", s.commit("", fmt.Sprint("c", i), 0).Err, nil)
 	}
-	want(s, "limit", s.commit("b", "more", 0).Err.meta("limit"), "consumers")
+	want(s, "limit", s.commit("", "more", 0).Err.meta("limit"), "consumers")
+	for i := range MaxConsumers / 10 {
+		want(s, "a commit of a tenant below its share", s.commit("b", fmt.Sprint("c", i), 0).Err, nil)
+	}
+	want(s, "limit after a tenth more", s.commit("c", "more", 0).Err.meta("limit"), "consumers")
 	want(s, "a known consumer at the limit", s.commit("a", "c0", 1), ConsumerResult{Offset: 1})
 	s.do(&DeleteConsumer{Pool: "p", Tenant: "a", Name: "c0"})
 	want(s, "after a deletion", s.commit("a", "more", 0), ConsumerResult{})

@@ -75,6 +75,9 @@ const (
 
 	// Level 3: memory limits.
 
+	// tableOverflow: a full table accepts a tenth more from tenants that hold less than an equal share.
+	tableOverflow
+
 	ruleCount
 )
 
@@ -109,6 +112,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	// Due entries.
 
 	// Memory limits.
+	tableOverflow: Level3,
 }
 
 // has reports whether a rule applies at this level.

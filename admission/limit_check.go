@@ -81,8 +81,8 @@ func (c *limitCheck) takeBucket(b *limit.Bucket) {
 		asked = 0
 	}
 	c.bucket(b, asked+before)
-	keys, isNew := b.NewKey()
-	if isNew && c.part.WhenFull == FullDeny && before == 0 && !c.pool.roomFor(c.part, keys+c.take.newKeys[b.Name()]) {
+	_, isNew := b.NewKey()
+	if isNew && c.part.WhenFull == FullDeny && before == 0 && !c.pool.roomFor(c.part, b, c.take.newKeys[b.Name()]) {
 		c.noRoomForKey(b)
 	}
 }

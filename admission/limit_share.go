@@ -91,7 +91,7 @@ func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
 	if next, ok := p.shares.Min(); ok {
 		first = next.at
 	}
-	c.consultHeld(onlyIf(shares.full(), Cardinality), shares, first)
+	c.consultHeld(onlyIf(f.sharesFull(), Cardinality), shares, first)
 	return &c
 }
 
@@ -229,6 +229,7 @@ func (t *tenant) sharesOf(b *limit.Bucket) collection.Tree[expiry] {
 
 func (t *tenant) addShare(e expiry) {
 	t.pool.shares.Set(e)
+	t.pool.shareCounts.Add(t.id, 1)
 	if t.shares == nil {
 		t.shares = collection.NewTree(expiryLess)
 	}
@@ -237,6 +238,7 @@ func (t *tenant) addShare(e expiry) {
 
 func (t *tenant) removeShare(e expiry) {
 	t.pool.shares.Delete(e)
+	t.pool.shareCounts.Add(t.id, -1)
 	if t.shares.Delete(e); t.shares.Len() == 0 {
 		t.shares = nil
 	}

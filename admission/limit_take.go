@@ -190,9 +190,9 @@ func (p *TakePart) usage() *limit.Usage {
 	return &limit.Usage{Cost: max(p.Tokens, -p.Tokens), Category: p.Category}
 }
 
-// roomFor reports whether the part may add a key to a bucket that already has that many.
-func (p *pool) roomFor(part *TakePart, keys int64) bool {
-	return part.WhenFull == FullGrow || keys < p.limits.Keys
+// roomFor reports whether the part may add a key to a bucket, after earlier parts have added that many.
+func (p *pool) roomFor(part *TakePart, b *limit.Bucket, earlier int64) bool {
+	return part.WhenFull == FullGrow || p.roomForKeys(b, earlier+1)
 }
 
 // charged reports whether the part takes from the tenant's own buckets.
@@ -242,7 +242,7 @@ func (k *takeCheck) charges(i int) bool {
 // chargeKeys charges the part's KEY buckets, except those that have no room for it.
 func (k *takeCheck) chargeKeys(part *TakePart) {
 	for b := range k.pool.buckets.View(k.t).Named(part.scopes()&limit.KeyScope, part.usage(), part.Buckets, part.Key) {
-		if keys, isNew := b.NewKey(); !isNew || k.pool.roomFor(part, keys) {
+		if _, isNew := b.NewKey(); !isNew || k.pool.roomFor(part, &b, 0) {
 			b.Overdraw(b.Charge())
 		}
 	}

@@ -102,8 +102,8 @@ func (t *tenant) keysReadyAt(u *limit.Usage, now Instant) Instant {
 
 // keysFull reports whether a charge needs a new key, for which limits.keys has no room.
 func (p *pool) keysFull(b *limit.Bucket) bool {
-	keys, isNew := b.NewKey()
-	return isNew && keys >= p.limits.Keys && b.Charge() > 0
+	_, isNew := b.NewKey()
+	return isNew && b.Charge() > 0 && !p.roomForKeys(b, 1)
 }
 
 // grantable reports whether the usage fits into the POOL and TENANT buckets when they are full.

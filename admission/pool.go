@@ -83,6 +83,8 @@ type poolPermits struct {
 	locks      collection.Map[lockName, *lock]
 	dedupeKeys collection.Map[dedupeName, *dedupeKey]
 	dones      collection.Queue[*doneRow] // oldest first
+	// shareCounts and dedupeCounts count shares and dedupeKeys by tenant.
+	shareCounts, dedupeCounts Occupancy
 }
 
 // poolFlows indexes a pool's flows by what will next change them.
@@ -119,12 +121,12 @@ type poolWaiters struct {
 type poolEntries struct {
 	entries     int64 // including dead letters
 	mostEntries peak  // the highest count of any tenant
-	// costlyEntries counts those with costs, and dedupeEntries those scheduled with dedupe.
-	costlyEntries, dedupeEntries int64
-	categoryUse                  map[string]int64
-	entryDeadlines               collection.Tree[entryDeadline] // of queued entries
-	deadLetters                  collection.Tree[deadKey]       // oldest first
-	pausedGroups                 int64
+	// costlyEntries counts those with costs.
+	costlyEntries  int64
+	categoryUse    map[string]int64
+	entryDeadlines collection.Tree[entryDeadline] // of queued entries
+	deadLetters    collection.Tree[deadKey]       // oldest first
+	pausedGroups   int64
 	// swept counts the dead letters that were dropped for their age or number, and skipped the
 	// boundaries of recurring entries that never ran.
 	swept, skipped int64

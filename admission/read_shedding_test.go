@@ -106,7 +106,7 @@ var causes = [reasonCount]cause{
 	},
 	Cardinality: {
 		policy: func(p *PoolPolicy, _ *TenantPolicy) { p.Limits.DedupeKeys = 1 },
-		first:  func(s *story) { s.acquire(&Acquire{Pool: "p", Tenant: "b", Category: "high", Cost: 1, DedupeKey: "x"}) },
+		first:  func(s *story) { s.acquire(&Acquire{Pool: "p", Tenant: "a", Category: "high", Cost: 1, DedupeKey: "x"}) },
 		ask:    func(op *Acquire) { op.DedupeKey = "y" },
 	},
 	BatchOnly: {policy: func(p *PoolPolicy, _ *TenantPolicy) { p.Lanes[1].Batch = BatchPolicy{Size: 2, Only: true} }},

@@ -193,8 +193,8 @@ func (s *State) TakeLevels(at Instant, op *Take) [][]TakeLevel {
 		for j := range part.Buckets {
 			for b := range t.buckets(at).Named(part.scopes(), part.usage(), part.Buckets[j:j+1], part.Key) {
 				level := t.level(l, &b, at)
-				keys, isNew := b.NewKey()
-				level.NoRoom = isNew && !p.roomFor(part, keys)
+				_, isNew := b.NewKey()
+				level.NoRoom = isNew && !p.roomFor(part, &b, 0)
 				rows[i] = append(rows[i], level)
 			}
 		}

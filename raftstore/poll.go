@@ -32,7 +32,7 @@ type polls struct {
 	// all has all groups, pools those of each pool.
 	all    turns
 	pools  map[string]*turns
-	parked int
+	parked admission.Occupancy
 }
 
 // parkedPoll is one NextDue.
@@ -96,7 +96,7 @@ func (ps *polls) enter(ctx context.Context, req Request, park bool) (*parkedPoll
 	case !now && !park:
 		ps.dropIfEmpty(g)
 		return nil, nil
-	case ps.parked >= ps.limit:
+	case !ps.parked.Accepts(op.Tenant, 1, admission.TableLimit(int64(ps.limit))):
 		ps.dropIfEmpty(g)
 		return nil, &OverloadedError{Queue: pollsQueue, RetryAfter: time.Second}
 	}
@@ -263,9 +263,9 @@ func (ps *polls) delay(op *admission.NextDue) (wait time.Duration, ok bool) {
 
 // count notes that p joins or leaves those waiting.
 func (ps *polls) count(g *pollGroup, p *parkedPoll, n int) {
-	ps.parked += n
+	ps.parked.Add(p.op.Tenant, int64(n))
 	if !p.park {
 		g.hasty += n
 	}
-	ps.t.s.metrics.parked.Set(float64(ps.parked))
+	ps.t.s.metrics.parked.Set(float64(ps.parked.Total()))
 }

@@ -76,7 +76,7 @@ func (ps *polls) attach(items []*item, bytes int) ([]*item, int) {
 	}
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if ps.parked == 0 {
+	if ps.parked.Total() == 0 {
 		return items, bytes
 	}
 	at, _ := ps.t.now()

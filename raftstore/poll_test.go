@@ -53,7 +53,7 @@ func (n *node) waitParked(want int) {
 	deadline := time.Now().Add(10 * time.Second)
 	for {
 		ps.mu.Lock()
-		got := ps.parked
+		got := int(ps.parked.Total())
 		ps.mu.Unlock()
 		if got == want {
 			return
@@ -223,8 +223,14 @@ func TestParkedPollsAreBounded(t *testing.T) {
 	if p := receive(t, n.poll(ctx, 1, 0)); p.err != nil {
 		t.Errorf("a poll that doesn't wait: %v", p.err)
 	}
+	other := make(chan polled, 1)
+	go func() { // a tenant below its share still gets a place
+		_, err := n.NextDue(ctx, Request{Op: &admission.NextDue{Pool: "mail", Tenant: "acme", MaxItems: 1}}, time.Hour)
+		other <- polled{err: err}
+	}()
+	n.waitParked(3)
 	cancel()
-	for _, w := range []<-chan polled{first, second} {
+	for _, w := range []<-chan polled{first, second, other} {
 		if p := receive(t, w); p.err != context.Canceled {
 			t.Errorf("a cancelled poll: %v", p.err)
 		}

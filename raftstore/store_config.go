@@ -24,7 +24,7 @@ type Config struct {
 	SnapshotEntries uint64
 	SnapshotBytes   int64
 	// ParkedPolls is how many NextDue calls may wait for work at once. Default
-	// 10,000.
+	// 10,000. Tenants with less than an equal share of them may add a tenth more.
 	ParkedPolls int
 	// Cluster makes the node a member of a cluster. Without it the node is alone
 	// and talks to nobody.

@@ -58,6 +58,8 @@ func TestWatchersAreLimited(t *testing.T) {
 	fill("acme", eventhub.MaxWatchersPerTenant)
 	wantFull("acme")
 	fill("", eventhub.MaxWatchers-eventhub.MaxWatchersPerTenant)
+	wantFull("")
+	fill("small", eventhub.MaxWatchers/10)
 	wantFull("rival")
 	n.server.events.Leave("email", "acme")
 	if err := open("acme"); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/occupancy"
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
@@ -37,6 +38,8 @@ type Log struct {
 	events    collection.Tree[*Event]
 	published collection.Map[eventID, *Event]
 	consumers collection.Tree[Consumer]
+	// consumerCounts counts them by tenant.
+	consumerCounts occupancy.Table
 	// pauseEnds indexes pauses by time.
 	pauses, pauseEnds collection.Tree[Pause]
 }
@@ -147,7 +150,10 @@ func (l *Log) Consumer(tenant, name string) (Consumer, bool) {
 
 // Commit creates a consumer or moves it forward, and returns its offset. The log must exist.
 func (l *Log) Commit(c Consumer) uint64 {
-	old, _ := l.consumers.Get(c)
+	old, known := l.consumers.Get(c)
+	if !known {
+		l.consumerCounts.Add(c.Tenant, 1)
+	}
 	c.Offset = max(c.Offset, old.Offset)
 	l.consumers.Set(c)
 	return c.Offset
@@ -156,11 +162,14 @@ func (l *Log) Commit(c Consumer) uint64 {
 // DeleteConsumer reports whether there was such a consumer.
 func (l *Log) DeleteConsumer(tenant, name string) bool {
 	_, deleted := l.consumers.Delete(Consumer{Tenant: tenant, Name: name})
+	if deleted {
+		l.consumerCounts.Add(tenant, -1)
+	}
 	return deleted
 }
 
-// ConsumerCount returns the number of consumers of all tenants.
-func (l *Log) ConsumerCount() int { return l.consumers.Len() }
+// ConsumerCounts returns the number of consumers by tenant. The caller must not change it.
+func (l *Log) ConsumerCounts() *occupancy.Table { return &l.consumerCounts }
 
 // Consumers returns a tenant's consumers, or all of them if tenant is empty.
 func (l *Log) Consumers(tenant string) (found []Consumer) {

@@ -45,7 +45,7 @@ func TestReceiptsOfEachKindAreBoundedApart(t *testing.T) {
 	want(t, "a replaced one counts as new", s.Receipt("", "x", 0) != nil, true)
 	s.Expire(window, 10)
 	want(t, "IDs after the window", s.ScheduleIDs(), 0)
-	want(t, "done keys after the window", s.DoneKeys(), 1)
+	want(t, "done keys after the window", s.DedupeKeys.Total(), 1)
 	want(t, "a done key after its retention", s.Receipt("a", "job", 2*window), nil)
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/occupancy"
 )
 
 // Receipt records something that Schedule must not repeat: a request ID, or the key of a
@@ -28,6 +29,9 @@ type receipts struct {
 	// scheduleIDs and doneKeys index the two kinds by age.
 	scheduleIDs, doneKeys collection.Tree[*Receipt]
 	doneRetention         time.Duration
+	// DedupeKeys counts the keys of finished entries by tenant. The engine adds its unfinished dedupe
+	// entries, so that each has room for its receipt.
+	DedupeKeys occupancy.Table
 }
 
 func newReceipts() receipts {
@@ -67,15 +71,14 @@ func (s *receipts) AddReceipt(r *Receipt) {
 	}
 	if old, replaced := s.byKey.Set(r); replaced {
 		byAge.Delete(old)
+	} else if r.Tenant != "" {
+		s.DedupeKeys.Add(r.Tenant, 1)
 	}
 	byAge.Set(r)
 }
 
 // ScheduleIDs returns the number of receipts for request IDs.
 func (s *receipts) ScheduleIDs() int { return s.scheduleIDs.Len() }
-
-// DoneKeys returns the number of receipts for finished entries.
-func (s *receipts) DoneKeys() int { return s.doneKeys.Len() }
 
 // EvictScheduleIDs drops the oldest receipts for request IDs above limit, up to budget of them.
 func (s *receipts) EvictScheduleIDs(limit, budget int) {
@@ -94,6 +97,9 @@ func (s *receipts) expireReceipts(now logtime.Instant, budget int) {
 			}
 			byAge.Delete(r)
 			s.byKey.Delete(r)
+			if r.Tenant != "" {
+				s.DedupeKeys.Add(r.Tenant, -1)
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/occupancy"
 )
 
 // keyTable stores a KEY bucket: one bucket for each tenant and value of its key. Only those that
@@ -18,6 +19,8 @@ type keyTable struct {
 	checks collection.Tree[keyCheck]
 	// layered is state.layered of the few rows that have live permits.
 	layered collection.Map[string, amount]
+	// counts has the number of rows by tenant.
+	counts occupancy.Table
 }
 
 // keyRow is the compact form of a state. Its name comes from keyName.
@@ -56,6 +59,11 @@ const (
 )
 
 func keyName(tenant, value string) string { return tenant + keySeparator + value }
+
+func keyTenant(name string) string {
+	tenant, _, _ := strings.Cut(name, keySeparator)
+	return tenant
+}
 
 // hashKey is FNV-1a.
 func hashKey(name string) uint64 {
@@ -98,6 +106,11 @@ func (b *Bucket) NewKey() (rows int64, isNew bool) {
 	return int64(b.spec.keys.rows.Len()), true
 }
 
+// AcceptsKeys reports whether a KEY bucket has room for n more rows of this value's tenant.
+func (b *Bucket) AcceptsKeys(n int64, l occupancy.Limit) bool {
+	return b.spec.keys.counts.Accepts(keyTenant(b.key.name), n, l)
+}
+
 func (t *keyTable) store(b *Bucket) {
 	t.setLayered(b.key.name, b.state.layered)
 	if !b.key.stored {
@@ -109,7 +122,9 @@ func (t *keyTable) store(b *Bucket) {
 	}
 	row := keyRow{hash: b.key.hash, name: b.key.name, checkAt: b.key.checkAt}
 	row.setState(&b.state)
-	t.rows.Set(row)
+	if _, replaced := t.rows.Set(row); !replaced {
+		t.counts.Add(keyTenant(row.name), 1)
+	}
 }
 
 func (t *keyTable) setLayered(name string, sum amount) {
@@ -155,6 +170,7 @@ func (s *spec) recheck(row *keyRow, now logtime.Instant) {
 	b.store()
 	if !b.key.stored {
 		s.keys.rows.Delete(*row)
+		s.keys.counts.Add(keyTenant(row.name), -1)
 	}
 }
 

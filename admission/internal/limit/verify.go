@@ -57,6 +57,7 @@ func (c *verifier) stack(s stack) {
 
 func (c *verifier) keys(s *spec) {
 	c.require(s, s.keys.checks.Len() == s.keys.rows.Len(), "there is one check for each key")
+	c.require(s, s.keys.counts.Total() == int64(s.keys.rows.Len()), "each key is counted for its tenant")
 	for _, row := range s.keys.rows.Items() {
 		_, ok := s.keys.checks.Get(keyCheck{row.checkAt, row.hash})
 		c.require(s, ok, "each key will be checked")

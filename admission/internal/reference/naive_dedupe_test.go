@@ -1,6 +1,11 @@
 package reference
 
-import "github.com/admitd/admit/admission"
+import (
+	"maps"
+	"slices"
+
+	"github.com/admitd/admit/admission"
+)
 
 // naiveDone is a dedupe key whose job is done.
 type naiveDone struct {
@@ -73,7 +78,8 @@ func (n *naive) jobs(p *naivePool) map[[2]string]bool {
 func (n *naive) dedupeLimits(p *naivePool, op *admission.Acquire, lane string) []naiveLimit {
 	most, known := p.policy.Limits.DedupeKeys, n.jobs(p)
 	used, part := int64(len(known)), p.part(lane, most)
-	if op.DedupeKey == "" || known[[2]string{op.Tenant, op.DedupeKey}] || used < part {
+	owners := ownersOf(slices.Collect(maps.Keys(known)), func(job [2]string) string { return job[0] })
+	if op.DedupeKey == "" || known[[2]string{op.Tenant, op.DedupeKey}] || !p.crowdedFor(lane, owners, op.Tenant, most) {
 		return nil
 	}
 	return []naiveLimit{{reason: admission.Cardinality, Limit: admission.Limit{

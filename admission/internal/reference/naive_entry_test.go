@@ -106,7 +106,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 	if refused := n.refuseCosts(p, lane, spec); refused != nil {
 		return *refused
 	}
-	if spec.Dedupe && (old == nil || !old.spec.Dedupe) && p.entryDedupeKeys() >= p.part(lane, p.policy.Limits.DedupeKeys) {
+	if spec.Dedupe && (old == nil || !old.spec.Dedupe) && p.crowdedFor(lane, p.entryDedupeKeys(), spec.Tenant, p.policy.Limits.DedupeKeys) {
 		return admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: admission.Cardinality}
 	}
 	if old == nil {

@@ -113,7 +113,8 @@ func (p *naivePool) keyRoom(op *admission.Acquire) (all []naiveLimit) {
 		if b.Scope != admission.ScopeKey || !want.needs(b) || want.tokens(b) == 0 {
 			continue
 		}
-		if used := p.keysInUse(b); used >= most && p.key(b, op.Tenant, op.Keys).checkAt == 0 {
+		owners := ownersOf(deleteIf(p.keysOf(b), func(k *naiveKey) bool { return k.checkAt == 0 }), func(k *naiveKey) string { return k.tenant })
+		if used := p.keysInUse(b); crowded(owners, op.Tenant, most, whole) && p.key(b, op.Tenant, op.Keys).checkAt == 0 {
 			all = append(all, naiveLimit{reason: admission.Cardinality, Limit: admission.Limit{
 				Name: "limits.keys", Scope: admission.ScopePool, Capacity: most, Used: used, Asked: 1, RetryAfter: admission.Absent,
 			}})

@@ -49,8 +49,12 @@ func (p *naivePool) hasFinished(spec admission.EntrySpec) bool {
 	return slices.ContainsFunc(p.finished, func(d naiveDone) bool { return d.tenant == spec.Tenant && d.key == spec.Key })
 }
 
-func (p *naivePool) entryDedupeKeys() int64 {
-	return int64(len(p.finished) + len(deleteIf(p.entries, func(e *naiveEntry) bool { return !e.spec.Dedupe })))
+// entryDedupeKeys has the tenant of each dedupe entry, finished or not.
+func (p *naivePool) entryDedupeKeys() []string {
+	unfinished := deleteIf(p.entries, func(e *naiveEntry) bool { return !e.spec.Dedupe })
+	return append(
+		ownersOf(p.finished, func(d naiveDone) string { return d.tenant }),
+		ownersOf(unfinished, func(e *naiveEntry) string { return e.tenant })...)
 }
 
 // startRerun turns an entry whose claim ended into its rerun, and reports whether it had one.

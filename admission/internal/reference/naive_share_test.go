@@ -168,7 +168,7 @@ func (n *naive) shareHeld(p *naivePool, op *admission.LeaseShare, lane string) *
 	one := &admission.Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true}
 	limits := n.askLimits(p, one, d, by)
 	shares := n.sharesOf(p)
-	if most := p.policy.Limits.Shares; int64(len(shares)) >= p.part(lane, most) {
+	if most := p.policy.Limits.Shares; p.crowdedFor(lane, ownersOf(shares, func(s *naivePermit) string { return s.tenant }), op.Tenant, most) {
 		limits = append(limits, naiveLimit{reason: admission.Cardinality, Limit: admission.Limit{
 			Name: "limits.shares", Scope: admission.ScopePool, Capacity: most, Used: int64(len(shares)), Asked: 1,
 			Reserve: most - p.part(lane, most), RetryAfter: admission.Absent,

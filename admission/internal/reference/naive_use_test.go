@@ -21,7 +21,7 @@ func (n *naive) limitUse(p *naivePool, at admission.Instant) []admission.LimitUs
 		{Limit: "ended_permits", Used: int64(len(ended)), Capacity: limits.EndedPermits},
 		{Limit: "waiting", Used: n.use(p, "").Waiting, Capacity: limits.Waiting},
 		{Limit: "waiting_per_tenant", Used: waiting, Capacity: limits.WaitingPerTenant},
-		{Limit: "dedupe_keys", Used: max(int64(len(n.jobs(p))), p.entryDedupeKeys()), Capacity: limits.DedupeKeys},
+		{Limit: "dedupe_keys", Used: int64(max(len(n.jobs(p)), len(p.entryDedupeKeys()))), Capacity: limits.DedupeKeys},
 		{Limit: "paused_groups", Used: int64(len(p.pausedGroups)), Capacity: limits.PausedGroups},
 		{Limit: "shares", Used: int64(len(n.sharesOf(p))), Capacity: limits.Shares},
 	}, p.keyUse()...)

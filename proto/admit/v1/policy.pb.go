@@ -1874,6 +1874,9 @@ func (x *Cadence) GetMax() *durationpb.Duration {
 // Limits bounds a pool's in-memory state. A tenth of each limit is reserved for
 // the top lane; lower lanes can use 90%, rounded up. Ended permits, paused
 // groups and runtime overrides have no lane and no reserve.
+//
+// At the limit of request_ids, dedupe_keys, shares or keys, a tenth more (at
+// least one) is accepted from tenants that hold less than an equal share.
 type Limits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Entries, including dead ones. Defaults to 10,000,000. At the limit,

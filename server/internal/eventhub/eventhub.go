@@ -38,8 +38,7 @@ type Hub struct {
 	running sync.WaitGroup
 
 	mu       sync.Mutex
-	watchers int
-	byTenant map[string]int
+	watchers admission.Occupancy
 	feeds    map[string]*eventFeed
 }
 
@@ -53,7 +52,7 @@ type eventFeed struct {
 
 // New returns a Hub without watchers.
 func New(replica Replica) *Hub {
-	return &Hub{replica: replica, joined: make(chan struct{}, 1), byTenant: map[string]int{}, feeds: map[string]*eventFeed{}}
+	return &Hub{replica: replica, joined: make(chan struct{}, 1), feeds: map[string]*eventFeed{}}
 }
 
 // Start follows the log until ctx ends.
@@ -112,15 +111,14 @@ func (h *Hub) wake() (index uint64, watched bool) {
 func (h *Hub) Join(pool, tenant string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.watchers >= MaxWatchers || tenant != "" && h.byTenant[tenant] >= MaxWatchersPerTenant {
+	if !h.watchers.Accepts(tenant, 1, admission.TableLimit(MaxWatchers)) || tenant != "" && h.watchers.Held(tenant) >= MaxWatchersPerTenant {
 		return &raftstore.OverloadedError{Queue: "watchers", RetryAfter: retryWhenFull}
 	}
 	if h.feeds[pool] == nil {
 		h.feeds[pool] = &eventFeed{changed: make(chan struct{})}
 	}
 	h.feeds[pool].watchers++
-	h.byTenant[tenant]++
-	h.watchers++
+	h.watchers.Add(tenant, 1)
 	select {
 	case h.joined <- struct{}{}:
 	default:
@@ -132,10 +130,7 @@ func (h *Hub) Join(pool, tenant string) error {
 func (h *Hub) Leave(pool, tenant string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.watchers--
-	if h.byTenant[tenant]--; h.byTenant[tenant] == 0 {
-		delete(h.byTenant, tenant)
-	}
+	h.watchers.Add(tenant, -1)
 	if h.feeds[pool].watchers--; h.feeds[pool].watchers == 0 {
 		delete(h.feeds, pool)
 	}

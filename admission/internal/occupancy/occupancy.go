@@ -1,0 +1,63 @@
+// Package occupancy keeps one tenant from filling a table that all tenants share. It counts each
+// tenant's rows, and a full table accepts a tenth more from tenants that hold less than an equal share.
+package occupancy
+
+import "github.com/admitd/admit/admission/internal/collection"
+
+// Table counts the rows of a shared table by tenant. Rows that belong to no tenant count under
+// the empty name. The zero Table is empty.
+type Table struct {
+	total int64
+	held  collection.Map[string, int64]
+}
+
+// Add counts n more rows of a tenant, or fewer if n is negative.
+func (t *Table) Add(tenant string, n int64) {
+	t.total += n
+	if held := t.held.Get(tenant) + n; held == 0 {
+		t.held.Delete(tenant)
+	} else {
+		t.held.Set(tenant, held)
+	}
+}
+
+// Total returns the number of rows.
+func (t *Table) Total() int64 { return t.total }
+
+// Held returns the number of rows of a tenant.
+func (t *Table) Held(tenant string) int64 { return t.held.Get(tenant) }
+
+// Limit is the size of a table, as it applies to one request.
+type Limit struct {
+	// Rows is the size at which the table is full.
+	Rows int64
+	// Overflow is how many more it accepts from tenants that hold less than an equal share.
+	Overflow int64
+}
+
+// LimitOf returns the limit of a table with that many rows. Its overflow is a tenth, and at least one.
+func LimitOf(rows int64) Limit { return Limit{rows, max(rows/10, 1)} }
+
+// LeavingTenth returns the limit for a request that must leave a tenth of the rows, and of the
+// overflow, to more urgent ones. It still gets the overflow of a table that those have filled.
+func (l Limit) LeavingTenth() Limit {
+	return Limit{l.Rows - l.Rows/10, l.Rows/10 + l.Overflow - l.Overflow/10}
+}
+
+// Accepts reports whether the tenant may add n rows.
+func (t *Table) Accepts(tenant string, n int64, l Limit) bool {
+	if t.total+n <= l.Rows {
+		return true
+	}
+	return t.total+n <= l.Rows+l.Overflow && t.BelowShare(tenant, n-1, l.Rows)
+}
+
+// BelowShare reports whether the tenant, with extra more rows, holds less than an equal share of
+// that many. The rows are shared by this tenant and those that hold any.
+func (t *Table) BelowShare(tenant string, extra, rows int64) bool {
+	held, tenants := t.held.Get(tenant), int64(t.held.Len())
+	if held == 0 {
+		tenants++
+	}
+	return (held+extra)*tenants < rows
+}

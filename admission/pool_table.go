@@ -1,0 +1,50 @@
+package admission
+
+import (
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/occupancy"
+)
+
+// This file decides whether the tables that a pool's tenants share have room. Package occupancy has the
+// rule, which keeps one tenant from filling a table for all.
+
+// Occupancy counts the rows of a shared table by tenant, and decides who may add one.
+type Occupancy = occupancy.Table
+
+// TableLimit returns the limit of a shared table with that many rows.
+func TableLimit(rows int64) occupancy.Limit { return occupancy.LimitOf(rows) }
+
+// tableLimit returns the limit of a table that has no reserve for the top lane.
+func (p *pool) tableLimit(rows int64) occupancy.Limit {
+	if !p.featureLevel.has(tableOverflow) {
+		return legacyTableLimit(rows)
+	}
+	return occupancy.LimitOf(rows)
+}
+
+// tableLimit returns the limit of a table for a request in the lane. See allowance.
+func (l *lane) tableLimit(rows int64) occupancy.Limit {
+	switch {
+	case !l.pool.featureLevel.has(tableOverflow):
+		return legacyTableLimit(l.allowance(rows))
+	case l.rank == 0:
+		return occupancy.LimitOf(rows)
+	}
+	return occupancy.LimitOf(rows).LeavingTenth()
+}
+
+// roomForKeys reports whether a KEY bucket has room for n more values of b's tenant.
+func (p *pool) roomForKeys(b *limit.Bucket, n int64) bool {
+	return b.AcceptsKeys(n, p.tableLimit(p.limits.Keys))
+}
+
+// entryDedupeKeysFull reports whether limits.dedupe_keys has no room for a dedupe entry of the tenant.
+func (t *tenant) entryDedupeKeysFull(l *lane) bool {
+	return !t.pool.seen.DedupeKeys.Accepts(t.id, 1, l.tableLimit(t.pool.limits.DedupeKeys))
+}
+
+// sharesFull reports whether limits.shares has no room for a token share of the flow.
+func (f *flow) sharesFull() bool {
+	p := f.tenant.pool
+	return !p.shareCounts.Accepts(f.tenant.id, 1, f.lane.tableLimit(p.limits.Shares))
+}
