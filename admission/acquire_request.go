@@ -3,9 +3,11 @@ package admission
 import (
 	"hash/fnv"
 	"strconv"
+	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // This file makes requests idempotent. A pool remembers what each request ID was granted, so that a retry
@@ -14,31 +16,60 @@ import (
 // forgetBatch bounds the old records of each kind that one log entry drops from a pool.
 const forgetBatch = 2000
 
-// grantRecord is what a request ID was granted.
-type grantRecord struct {
-	tokens []Token
-	fence  int64 // of an Acquire
-}
-
 // request returns what the ID was granted, or nil. Reusing an ID for a different request is an error.
 func (p *pool) request(tenant, id string, digest uint64, now Instant) (*grantRecord, *Error) {
 	if id == "" {
 		return nil, nil
 	}
-	switch r := p.seen.Request(tenant, id, now); {
-	case r == nil:
+	switch r, ok := p.seen.Grants.Get(tenant, id, now); {
+	case !ok:
 		return nil, nil
 	case r.Digest != digest:
 		return nil, requestMismatch()
 	default:
-		return &r.Result, nil
+		return new(unpackGrant(r.Result)), nil
 	}
 }
 
-// noteRequest remembers what an ID was granted.
+// noteRequest remembers what an Acquire's ID was granted.
 func (s *State) noteRequest(p *pool, tenant, id string, digest uint64, granted grantRecord) {
+	s.noteGrant(p, idempotency.Request{Tenant: tenant, ID: id, Digest: digest}, granted)
+}
+
+// notePoll remembers what a NextDue has claimed.
+func (s *State) notePoll(p *pool, op *NextDue, claims []Token) {
+	s.noteGrant(p, idempotency.Request{Owner: op.Tenant, ID: op.RequestID, Digest: op.digest()}, grantRecord{tokens: claims})
+}
+
+func (s *State) noteGrant(p *pool, r idempotency.Request, granted grantRecord) {
+	live := make([]idempotency.Permit, 0, usualClaims)
+	for _, token := range granted.tokens {
+		live = append(live, token.held())
+	}
+	r.Result = string(granted.pack(make([]byte, 0, 64)))
+	s.storeRequest(p, p.seen.Grants, &r, live)
+}
+
+// noteSchedule remembers the statuses of a Schedule, one byte for each entry. The ID counts against the
+// tenant of the first entry.
+func (s *State) noteSchedule(p *pool, op *Schedule, digest uint64, statuses []byte) {
+	r := &idempotency.Request{Owner: op.Entries[0].Tenant, ID: op.RequestID, Digest: digest, Result: string(statuses)}
+	s.storeRequest(p, p.seen.Schedules, r, nil)
+}
+
+// storeRequest stores a request as of now. In a full table it takes the place of an ended one, if there is any.
+func (s *State) storeRequest(p *pool, table *idempotency.Table, r *idempotency.Request, live []idempotency.Permit) {
 	s.seq++
-	p.seen.AddRequest(&idempotency.Request[grantRecord]{Tenant: tenant, ID: id, Digest: digest, Result: granted, At: s.t, Seq: s.seq})
+	r.At, r.Seq = s.t, s.seq
+	if !s.featureLevel.has(evictRequestIDs) {
+		p.legacyStoreRequest(table, r, live)
+		return
+	}
+	if int64(table.Len()) >= p.limits.RequestIDs {
+		table.Evict(0, 1)
+	}
+	r.RetryFor = idempotency.RetryFor(r.ID)
+	table.Add(r, live...)
 }
 
 // issueReceipt stores a receipt as of now.
@@ -48,19 +79,49 @@ func (s *State) issueReceipt(p *pool, r *idempotency.Receipt) {
 	p.seen.AddReceipt(r)
 }
 
-// requestsFreeAt returns when the pool can remember one more ID for the lane.
+// requestsFreeAt returns when time alone makes room for an ID that was refused in the lane. That is unknown,
+// because it depends on when permits end.
 func (p *pool) requestsFreeAt(l *lane) Instant {
-	return p.seen.RoomAt(int(l.allowance(p.limits.RequestIDs)))
+	if !p.featureLevel.has(evictRequestIDs) {
+		return p.legacyRequestsFreeAt(l)
+	}
+	return logtime.Never
+}
+
+// requestIDsFull reports whether the IDs of live permits leave no room for one of the tenant in the lane.
+func (l *lane) requestIDsFull(tenant string, now Instant) bool {
+	p := l.pool
+	if !p.featureLevel.has(evictRequestIDs) {
+		return now < p.legacyRequestsFreeAt(l)
+	}
+	return !p.seen.Grants.Accepts(tenant, l.tableLimit(p.limits.RequestIDs), now)
 }
 
 // requestIDsFull reports whether the request has an ID for which limits.request_ids has no room.
 func (a *pendingAcquire) requestIDsFull(now Instant) bool {
-	return a.op.RequestID != "" && now < a.flow.tenant.pool.requestsFreeAt(a.flow.lane)
+	return a.op.RequestID != "" && a.flow.lane.requestIDsFull(a.op.Tenant, now)
 }
 
-// forgetOld drops the request IDs, receipts and ended permits that are too old.
+// RequestIDWindow returns the age below which the pool has evicted no request ID: 10 minutes, unless
+// limits.request_ids was reached. It does not know of evictions before the state was restored.
+func (s *State) RequestIDWindow(at Instant, pool string) time.Duration {
+	p := s.pools.byName(pool)
+	if p == nil {
+		return 0
+	}
+	at = max(at, s.t)
+	return min(p.seen.Grants.EffectiveWindow(at), p.seen.Schedules.EffectiveWindow(at))
+}
+
+// forgetOld drops the request IDs, receipts and ended permits that are too old, and the ended IDs that a
+// lowered limit has no room for.
 func (s *State) forgetOld(p *pool) {
 	p.seen.Expire(s.t, forgetBatch)
+	if s.featureLevel.has(evictRequestIDs) {
+		limit := p.tableLimit(p.limits.RequestIDs)
+		p.seen.Grants.Evict(limit.Rows+limit.Overflow, forgetBatch)
+		p.seen.Schedules.Evict(limit.Rows, forgetBatch)
+	}
 	past := s.t.Add(-idempotency.Window)
 	for n := 0; n < forgetBatch && p.ended.Len() > 0 && p.ended.Front().at <= past; n++ {
 		s.permits.forgetEnded(p)

@@ -97,10 +97,10 @@ func TestReplayReturnsCurrentPermitState(t *testing.T) {
 	want(t, "fence of an expired permit", s.acquire(req("lost")).Permit.Fence, lost.Permit.Fence)
 }
 
-// A pool at limits.request_ids refuses a new ID with an exact retry_after. Requests without an ID
+// At level 2, a pool at limits.request_ids refuses a new ID with an exact retry_after. Requests without an ID
 // are not affected.
 func TestRequestIDLimitHasExactRetryAfter(t *testing.T) {
-	s := tell(t, PoolPolicy{Limits: LimitsPolicy{RequestIDs: 1}})
+	s := tellAtLevel2(t, PoolPolicy{Limits: LimitsPolicy{RequestIDs: 1}})
 	req := func(id string) *Acquire { return &Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: id} }
 	s.acquire(req("one"))
 	s.wait(time.Minute)

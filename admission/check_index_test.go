@@ -9,6 +9,7 @@ import (
 	"github.com/admitd/admit/admission/internal/idempotency"
 	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/occupancy"
 )
 
 // This file is the part of check that verifies the indexes of due queues, flows, lanes and tenants.
@@ -437,17 +438,28 @@ func (c *census) checkMemory(p *pool) {
 		endedQueue = append(endedQueue, p.ended.At(i).seq)
 	}
 	c.equal("pool "+p.name+" released permits", endedQueue, ended)
-	requests := slices.SortedFunc(p.seen.Snapshot().Requests, func(a, b *idempotency.Request[grantRecord]) int { return cmp.Compare(a.Seq, b.Seq) })
+	var live int64
+	requests := slices.Collect(p.seen.Snapshot().Grants)
+	for _, r := range requests {
+		if slices.ContainsFunc(unpackGrant(r.Result).tokens, func(t Token) bool { return c.permits.lookup(t).permit != nil }) {
+			live++
+		}
+	}
 	c.equal("pool "+p.name+" request ids", p.seen.Requests(), len(requests))
-	for i, r := range requests {
-		c.equal("pool "+p.name+" end of a request id", p.seen.RoomAt(len(requests)-i), r.At.Add(idempotency.Window))
+	roomAmong := func(rows int64) bool { return p.seen.Grants.Accepts("", occupancy.Limit{Rows: rows}, 0) }
+	c.equal("pool "+p.name+" counts its live request ids", !roomAmong(live) && roomAmong(live+1), true)
+	if !c.featureLevel.has(evictRequestIDs) {
+		slices.SortFunc(requests, func(a, b idempotency.Request) int { return cmp.Compare(a.Seq, b.Seq) })
+		for i, r := range requests {
+			c.equal("pool "+p.name+" end of a request id", p.seen.Grants.RoomAt(len(requests)-i), r.At.Add(idempotency.Window))
+		}
 	}
 }
 
 // requestIDs counts the request IDs that all pools store.
 func (s *State) requestIDs() (n int) {
 	for _, p := range s.pools.list {
-		n += len(slices.Collect(p.seen.Snapshot().Requests))
+		n += len(slices.Collect(p.seen.Snapshot().Grants))
 	}
 	return n
 }

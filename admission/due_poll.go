@@ -45,7 +45,7 @@ func (s *State) preparePoll(op *NextDue) (*poll, *NextDueResult) {
 	if s.replayPoll(q) {
 		return nil, res
 	}
-	if op.RequestID != "" && s.t < p.requestsFreeAt(q.highest()) {
+	if op.RequestID != "" && q.highest().requestIDsFull(op.Tenant, s.t) {
 		res.refused = Cardinality
 		return nil, res
 	}
@@ -200,7 +200,7 @@ func (s *State) finishPoll(q *poll) {
 		}
 	}
 	if q.op.RequestID != "" && len(q.tokens) > 0 {
-		s.noteRequest(q.pool, "", q.op.RequestID, q.op.digest(), grantRecord{tokens: q.tokens})
+		s.notePoll(q.pool, q.op, q.tokens)
 	}
 }
 

@@ -1,10 +1,6 @@
 package admission
 
-import (
-	"strconv"
-
-	"github.com/admitd/admit/admission/internal/idempotency"
-)
+import "strconv"
 
 // This file applies Schedule and Unschedule, which add, replace and remove due entries.
 
@@ -227,11 +223,11 @@ func (op *Schedule) digest() uint64 {
 // status of the others.
 func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
 	digest, before := op.digest(), ""
-	if r := p.seen.Receipt("", op.RequestID, s.t); r != nil {
+	if r, ok := p.seen.Schedules.Get("", op.RequestID, s.t); ok {
 		if r.Digest != digest {
 			return &ScheduleResult{Err: requestMismatch()}
 		}
-		before = r.Statuses
+		before = r.Result
 	}
 	statuses := make([]byte, max(len(before), int(op.Offset)+len(op.Entries)))
 	copy(statuses, before)
@@ -248,9 +244,7 @@ func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
 		}
 	}
 	if accepted {
-		s.issueReceipt(p, &idempotency.Receipt{Key: op.RequestID, Digest: digest, Statuses: string(statuses)})
-		// Clients add IDs on their own, so a full table evicts instead of refusing work.
-		p.seen.EvictScheduleIDs(int(p.limits.RequestIDs), forgetBatch)
+		s.noteSchedule(p, op, digest, statuses)
 	}
 	return res
 }

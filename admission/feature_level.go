@@ -77,6 +77,8 @@ const (
 
 	// tableOverflow: a full table accepts a tenth more from tenants that hold less than an equal share.
 	tableOverflow
+	// evictRequestIDs: a full table of request IDs evicts ended ones by tenant, and marked IDs end early.
+	evictRequestIDs
 
 	ruleCount
 )
@@ -112,7 +114,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	// Due entries.
 
 	// Memory limits.
-	tableOverflow: Level3,
+	tableOverflow:   Level3,
+	evictRequestIDs: Level3,
 }
 
 // has reports whether a rule applies at this level.
@@ -165,6 +168,11 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 	gains := func(r rule) bool { return !from.has(r) && s.featureLevel.has(r) }
 	if gains(boundedRefunds) {
 		s.backfillRefunds()
+	}
+	if gains(evictRequestIDs) {
+		for _, p := range s.pools.list {
+			p.seen.Grants.DropSuperseded()
+		}
 	}
 	if gains(shedExhaustedWaiters) {
 		for _, p := range s.pools.list {

@@ -208,9 +208,11 @@ func (k *exclusive) ends(h *history, e Entry, results []Result) {
 }
 
 // once is the law that a request ID is granted once within the idempotency window, and that a
-// repeated call replays that grant [I3].
+// repeated call replays that grant [I3]. See mayForget for the exceptions.
 type once struct {
 	seen map[[3]string]onceGranted
+	// small has the pools that have had a limit of request IDs which a history can reach.
+	small map[string]bool
 }
 
 type onceGranted struct {
@@ -221,7 +223,10 @@ type onceGranted struct {
 
 func (o *once) see(h *history, e Entry, results []Result) {
 	if o.seen == nil {
-		o.seen = map[[3]string]onceGranted{}
+		o.seen, o.small = map[[3]string]onceGranted{}, map[string]bool{}
+	}
+	for _, p := range h.pools.list {
+		o.small[p.name] = o.small[p.name] || p.limits.RequestIDs < 1000
 	}
 	o.dropPools(h)
 	fresh := map[[3]string]int{}
@@ -245,10 +250,10 @@ func (o *once) see(h *history, e Entry, results []Result) {
 			}
 			continue
 		}
-		if fresh[key]++; fresh[key] > 1 {
+		if fresh[key]++; fresh[key] > 1 && !o.mayForget(h, key, o.seen[key]) {
 			h.Fatalf("%v was granted twice in one entry", key)
 		}
-		if old, ok := o.seen[key]; ok && h.t.Sub(old.at) < idempotency.Window {
+		if old, ok := o.seen[key]; ok && h.t.Sub(old.at) < idempotency.Window && !o.mayForget(h, key, old) {
 			h.Fatalf("%v was granted again %s after the first time", key, h.t.Sub(old.at))
 		}
 		o.seen[key] = onceGranted{h.t, asked, tokens}
@@ -267,6 +272,17 @@ func (o *once) see(h *history, e Entry, results []Result) {
 			}
 		}
 	}
+}
+
+// mayForget reports whether level 3 allows an ID to be forgotten early: after its marked retry period, or
+// once its permits have ended if it is marked or the table can be full.
+func (o *once) mayForget(h *history, key [3]string, g onceGranted) bool {
+	if !h.featureLevel.has(evictRequestIDs) {
+		return false
+	}
+	period := idempotency.RetryFor(key[2])
+	live := slices.ContainsFunc(g.tokens, func(t Token) bool { return h.permits.lookup(t).permit != nil })
+	return period > 0 && h.t.Sub(g.at) >= period || !live && (period > 0 || o.small[key[0]])
 }
 
 // inLine reports whether a different request with the same ID is waiting, or was until this log

@@ -1,8 +1,28 @@
 package admission
 
-import "github.com/admitd/admit/admission/internal/occupancy"
+import (
+	"github.com/admitd/admit/admission/internal/idempotency"
+	"github.com/admitd/admit/admission/internal/occupancy"
+)
 
 // This file has the rules for full tables below level 3.
 
 // legacyTableLimit has no overflow: a full table refuses every tenant.
 func legacyTableLimit(rows int64) occupancy.Limit { return occupancy.Limit{Rows: rows} }
+
+// legacyStoreRequest stores a request without an owner or a mark. Only Schedule's table evicts, whoever
+// holds the oldest ID.
+func (p *pool) legacyStoreRequest(table *idempotency.Table, r *idempotency.Request, live []idempotency.Permit) {
+	r.Owner = ""
+	if table == p.seen.Grants {
+		table.AddKeepingSuperseded(r, live...)
+		return
+	}
+	table.Add(r)
+	table.EvictOldest(p.limits.RequestIDs, forgetBatch)
+}
+
+// legacyRequestsFreeAt returns when enough IDs have expired to remember one more for the lane.
+func (p *pool) legacyRequestsFreeAt(l *lane) Instant {
+	return p.seen.Grants.RoomAt(int(l.allowance(p.limits.RequestIDs)))
+}

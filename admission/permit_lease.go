@@ -100,6 +100,7 @@ func (s *State) expire(p *pool, budget int) int {
 // endRef ends a permit or one part of a batch permit, which ends with its last part. done is as in
 // removePermit.
 func (s *State) endRef(ref permitRef, done bool) {
+	ref.permit.flow.tenant.pool.seen.Grants.End(ref.token().held())
 	if ref.part != nil {
 		s.permits.parts.Delete(partItem{permitKey: ref.part.token.key()})
 		if s.permits.firstPart(ref.permit) != nil {

@@ -22,7 +22,7 @@ type pool struct {
 
 	buckets *limit.Set
 	events  eventlog.Log
-	seen    *idempotency.Store[grantRecord]
+	seen    *idempotency.Store
 	protection
 
 	poolTenants
@@ -134,7 +134,7 @@ type poolEntries struct {
 
 func newPool(name string, num uint32, level FeatureLevel) *pool {
 	return &pool{
-		name: name, num: num, featureLevel: level, buckets: limit.NewSet(level.bucketRules()), seen: idempotency.New[grantRecord](),
+		name: name, num: num, featureLevel: level, buckets: limit.NewSet(level.bucketRules()), seen: idempotency.New(),
 		poolTenants: poolTenants{
 			named: collection.NewTree(nameLess), runtimeOverrides: map[string]*overrideRow{},
 			idle: collection.NewTree(idleKeyLess), evictable: collection.NewTree(idleKeyLess),

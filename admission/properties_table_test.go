@@ -39,6 +39,8 @@ var sharedTables = []sharedTable{
 		func(s *story, tenant, lane, name string) Reason {
 			return s.plan(EntrySpec{Tenant: tenant, Key: name, Category: lane, Relative: true, Dedupe: true})[0].Reason
 		}},
+	{"request_ids", func(rows int64) PoolPolicy { return PoolPolicy{Limits: LimitsPolicy{RequestIDs: rows}} },
+		acquiring(func(op *Acquire, name string) { op.RequestID = name })},
 	{"shares", func(rows int64) PoolPolicy {
 		p := sharing(1000)
 		p.Buckets[0].Capacity, p.Limits.Shares = 1000, rows

@@ -134,7 +134,7 @@ func (s *State) Limits(at Instant, pool string) []LimitUse {
 		{"tenants", p.unconfigured, p.limits.Tenants},
 		{"new_tenants_per_second", fresh.Capacity() - fresh.Available(), p.limits.NewTenantsPerSecond},
 		{"tenant_rows", int64(len(p.runtimeOverrides)), p.limits.TenantRows},
-		{"request_ids", int64(max(p.seen.Requests(), p.seen.ScheduleIDs())), p.limits.RequestIDs},
+		{"request_ids", int64(max(p.seen.Requests(), p.seen.Schedules.Len())), p.limits.RequestIDs},
 		{"ended_permits", int64(p.ended.Len()), p.limits.EndedPermits},
 		{"waiting", p.waiting, p.limits.Waiting},
 		{"waiting_per_tenant", p.mostWaiting.most, p.limits.WaitingPerTenant},

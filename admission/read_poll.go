@@ -17,7 +17,7 @@ func (s *State) Remembers(op *NextDue) bool {
 	if p == nil || op.RequestID == "" {
 		return false
 	}
-	return p.seen.HasRequest("", op.RequestID)
+	return p.seen.Grants.Has("", op.RequestID)
 }
 
 // Idle returns the response for a NextDue that claims nothing. Pass it to State.Shedding to learn which

@@ -53,6 +53,7 @@ func TestACallsOwnReasonHasNoRetryAfter(t *testing.T) {
 func TestRefusedPollReasonTakesPrecedence(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1, Limits: LimitsPolicy{RequestIDs: 1}})
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, RequestID: "i"})
+	s.acquire(&Acquire{Pool: "p", Tenant: "d", Cost: 1, RequestID: "overflow", RateOnly: true, Settle: true})
 	s.acquire(&Acquire{Pool: "p", Tenant: "b", Cost: 1, MaxWait: time.Minute})
 	s.plan(in(0, "c", "k"))
 	call := s.do(&NextDue{Pool: "p", MaxItems: 1, RequestID: "j"})[0].(*NextDueResult)

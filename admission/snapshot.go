@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -65,7 +66,7 @@ type poolImage struct {
 	name    string
 	num     uint32
 	buckets limit.Snapshot
-	seen    idempotency.Snapshot[grantRecord]
+	seen    idempotency.Snapshot
 	events  *eventlog.Snapshot // nil if the pool never had events
 }
 
@@ -228,6 +229,8 @@ func (im *Image) Digest() uint64 {
 			fmt.Fprintf(h, "admission.DemandRow %+v\n", row)
 		case DueEntryRow:
 			fmt.Fprintf(h, "admission.EntryRow %+v\n", row)
+		case RequestRow, ReceiptRow: // without the fields of level 3, unless they are set
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%T %+v", row, row), " Owner: RetryFor:0s}", "}", 1))
 		default:
 			fmt.Fprintf(h, "%T %+v\n", row, row)
 		}

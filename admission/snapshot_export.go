@@ -134,16 +134,22 @@ func (p *poolImage) exportLayers(yield func(Row) bool) bool {
 }
 
 func (p *poolImage) exportRequests(yield func(Row) bool) bool {
-	return exportSeq(p.seen.Requests, yield, func(r *idempotency.Request[grantRecord]) RequestRow {
+	return exportSeq(p.seen.Grants, yield, func(r idempotency.Request) RequestRow {
+		granted := unpackGrant(r.Result)
 		return RequestRow{
-			Pool: p.name, Tenant: r.Tenant, ID: r.ID, Digest: r.Digest, Tokens: r.Result.tokens, Fence: r.Result.fence, At: r.At, Seq: r.Seq,
+			Pool: p.name, Tenant: r.Tenant, ID: r.ID, Digest: r.Digest, Tokens: granted.tokens, Fence: granted.fence, At: r.At, Seq: r.Seq,
+			Owner: r.Owner, RetryFor: r.RetryFor,
 		}
 	})
 }
 
 func (p *poolImage) exportReceipts(yield func(Row) bool) bool {
-	return exportSeq(p.seen.Receipts, yield, func(r *idempotency.Receipt) ReceiptRow {
-		return ReceiptRow{Pool: p.name, Tenant: r.Tenant, Key: r.Key, Digest: r.Digest, Statuses: []byte(r.Statuses), At: r.At, Seq: r.Seq}
+	return exportSeq(p.seen.Schedules, yield, func(r idempotency.Request) ReceiptRow {
+		return ReceiptRow{
+			Pool: p.name, Key: r.ID, Digest: r.Digest, Statuses: []byte(r.Result), At: r.At, Seq: r.Seq, Owner: r.Owner, RetryFor: r.RetryFor,
+		}
+	}) && exportSeq(p.seen.Receipts, yield, func(r *idempotency.Receipt) ReceiptRow {
+		return ReceiptRow{Pool: p.name, Tenant: r.Tenant, Key: r.Key, At: r.At, Seq: r.Seq}
 	})
 }
 

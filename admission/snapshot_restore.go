@@ -48,7 +48,6 @@ type restorer struct {
 	flows   []*flow
 	ready   []*queueRow
 	ended   []*endedRow
-	request []pendingRequest
 	dones   []*doneRow
 	retries map[RetryPolicy]*RetryPolicy
 	// cadences and retries intern the policies that entries share.
@@ -248,10 +247,6 @@ func (r *restorer) buildIndexes() error {
 	slices.SortFunc(r.dones, func(a, b *doneRow) int { return cmp.Compare(a.seq, b.seq) })
 	for _, d := range r.dones {
 		r.insertDone(d)
-	}
-	slices.SortFunc(r.request, func(a, b pendingRequest) int { return cmp.Compare(a.Seq, b.Seq) })
-	for _, q := range r.request {
-		q.pool.seen.AddRequest(q.Request)
 	}
 	return nil
 }

@@ -22,9 +22,13 @@ func (r *restorer) addLayer(row LayerRow) error {
 
 func (r *restorer) addReceipt(row ReceiptRow) error {
 	p, err := r.pool(row.Pool)
-	if err == nil {
-		p.seen.AddReceipt(&idempotency.Receipt{
-			Tenant: row.Tenant, Key: row.Key, Digest: row.Digest, Statuses: string(row.Statuses), At: row.At, Seq: row.Seq,
+	switch {
+	case err != nil:
+	case row.Tenant != "":
+		p.seen.AddReceipt(&idempotency.Receipt{Tenant: row.Tenant, Key: row.Key, At: row.At, Seq: row.Seq})
+	default:
+		p.seen.Schedules.Add(&idempotency.Request{
+			ID: row.Key, Owner: row.Owner, Digest: row.Digest, Result: string(row.Statuses), At: row.At, Seq: row.Seq, RetryFor: row.RetryFor,
 		})
 	}
 	return err
@@ -233,18 +237,23 @@ func (r *restorer) addEnded(row EndedRow) error {
 	return err
 }
 
-// pendingRequest is a request ID that is added after all have been read, oldest first.
-type pendingRequest struct {
-	pool *pool
-	*idempotency.Request[grantRecord]
-}
-
+// addRequest needs the permits and parts, whose rows come earlier.
 func (r *restorer) addRequest(row RequestRow) error {
 	p, err := r.pool(row.Pool)
-	r.request = append(r.request, pendingRequest{p, &idempotency.Request[grantRecord]{
-		Tenant: row.Tenant, ID: row.ID, Digest: row.Digest, Result: grantRecord{row.Tokens, row.Fence}, At: row.At, Seq: row.Seq,
-	}})
-	return err
+	if err != nil {
+		return err
+	}
+	var live []idempotency.Permit
+	for _, token := range row.Tokens {
+		if r.permits.lookup(token).permit != nil {
+			live = append(live, token.held())
+		}
+	}
+	p.seen.Grants.Add(&idempotency.Request{
+		Tenant: row.Tenant, ID: row.ID, Owner: row.Owner, Digest: row.Digest, Result: string(grantRecord{row.Tokens, row.Fence}.pack(nil)),
+		At: row.At, Seq: row.Seq, RetryFor: row.RetryFor,
+	}, live...)
+	return nil
 }
 
 func restoreMarks(amounts Amounts) (marks []mark) {

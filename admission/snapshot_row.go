@@ -108,6 +108,9 @@ type ReceiptRow struct {
 	Statuses []byte
 	At       Instant
 	Seq      uint64
+	// Owner and RetryFor are as in RequestRow.
+	Owner    string
+	RetryFor time.Duration
 }
 
 // PutRow is a tenant's runtime override.
@@ -321,6 +324,10 @@ type RequestRow struct {
 	Fence  int64
 	At     Instant
 	Seq    uint64
+	// Owner is the tenant that an ID without a Tenant counts against, or empty.
+	Owner string
+	// RetryFor is the retry period that the ID is marked with, or 0.
+	RetryFor time.Duration
 }
 
 func (PolicyRow) isRow()      {}

@@ -67,7 +67,7 @@ type Work struct {
 	ReportLimits bool
 }
 
-func (w Work) request() *admitv1.AcquireRequest {
+func (w Work) request(c *Client) *admitv1.AcquireRequest {
 	r := &admitv1.AcquireRequest{
 		Pool: w.Pool, Tenant: w.Tenant, Category: w.Category,
 		RequestId: w.RequestID, WorkerId: w.WorkerID,
@@ -82,7 +82,7 @@ func (w Work) request() *admitv1.AcquireRequest {
 		r.Cost = &w.Cost
 	}
 	if r.RequestId == "" && !w.spends() {
-		r.RequestId = NewRequestID()
+		r.RequestId = c.NewRetryID(w.MaxWait)
 	}
 	return r
 }
@@ -126,7 +126,7 @@ func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
 	for w.MaxWait > maxServerWait {
 		part, asked := w, time.Now()
 		part.MaxWait = maxServerWait
-		d, err := c.acquire(ctx, part, part.request())
+		d, err := c.acquire(ctx, part, part.request(c))
 		wait, later := comeBack(d.Shed)
 		if err != nil || !later || wait >= time.Until(until) {
 			return d, err
@@ -136,7 +136,7 @@ func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
 		}
 		w.MaxWait = max(time.Until(until), 0)
 	}
-	return c.acquire(ctx, w, w.request())
+	return c.acquire(ctx, w, w.request(c))
 }
 
 // Take takes w.Cost bucket tokens and no slot, waiting up to w.MaxWait. A denial is a
@@ -150,7 +150,7 @@ func (c *Client) Take(ctx context.Context, w Work) error {
 // any state.
 func (c *Client) DryRun(ctx context.Context, w Work) (Decision, error) {
 	w.MaxWait = min(w.MaxWait, maxServerWait)
-	req := w.request()
+	req := w.request(c)
 	req.DryRun = true
 	return c.acquire(ctx, w, req)
 }

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,8 +33,8 @@ func TestAcquireTellsThePermitAndWhenToStop(t *testing.T) {
 			t.Errorf("must stop after %v, want %v", got, want)
 		}
 		r := noted(f, &f.acquires)[0].req
-		if r.GetRequestId() == "" {
-			t.Error("sent no request_id")
+		if !strings.HasPrefix(r.GetRequestId(), "admit-retry-30s-") {
+			t.Errorf("sent request_id %q, want one that is marked with the retry period", r.GetRequestId())
 		}
 		if r.GetPool() != "email" || r.GetCategory() != "otp" || r.GetCost() != 3 || r.GetTtl().AsDuration() != 5*time.Second || r.GetWorkerId() != "w1" {
 			t.Errorf("sent %v", r)

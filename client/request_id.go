@@ -1,7 +1,26 @@
 package client
 
-import "github.com/google/uuid"
+import (
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/google/uuid"
+)
 
 // NewRequestID returns a random, time-ordered request ID (UUID version 7, RFC 9562).
 // Time ordering keeps recent IDs close together in the cluster's index.
 func NewRequestID() string { return uuid.Must(uuid.NewV7()).String() }
+
+// retryMargin is for an attempt that is still on its way when the client gives up.
+const retryMargin = 15 * time.Second
+
+// NewRetryID returns a request ID for one call that only this client retries, as with
+// [Client.Retry]. wait is how long the call may be queued. From feature level 3, the
+// cluster forgets the ID when its permits end or the retries would have ended. Use
+// [NewRequestID] for an ID that is stored, or that the caller retries with later.
+func (c *Client) NewRetryID(wait time.Duration) string {
+	const longest = 10 * time.Minute // the cluster remembers no ID for longer
+	period := min(max(wait, 0), longest) + min(max(c.retryFor, 0), longest) + retryMargin
+	return "admit-retry-" + strconv.Itoa(int(math.Ceil(period.Seconds()))) + "s-" + NewRequestID()
+}

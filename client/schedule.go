@@ -18,14 +18,15 @@ import (
 // If a cluster at feature level 1 rejects the generated ID, Schedule sends the request
 // once without it. An ID that the caller set is never dropped.
 func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (resp *admitv1.ScheduleResponse, err error) {
+	detection := min(keepaliveTime+keepaliveTimeout, c.retryFor)
 	withID := req
 	if req.GetRequestId() == "" {
-		withID = &admitv1.ScheduleRequest{RequestId: NewRequestID()}
+		withID = &admitv1.ScheduleRequest{RequestId: c.NewRetryID(detection)}
 		proto.Merge(withID, req)
 	}
 	// No per-try timeout: a busy cluster serves large batches last. Keepalive detects
 	// a frozen node instead, which must not use up the retry period.
-	detected := time.Now().Add(min(keepaliveTime+keepaliveTimeout, c.retryFor))
+	detected := time.Now().Add(detection)
 	err = c.retryFrom(ctx, detected, func(context.Context) (err error) {
 		resp, err = c.dueWork.Schedule(ctx, withID)
 		return err

@@ -175,7 +175,7 @@ func (r *run) free(slots int) {
 func (r *run) claim(ctx context.Context, n int) ([][]*Claim, error) {
 	req := &admitv1.NextDueRequest{
 		Pool: r.Pool, MaxItems: int32(n), Lanes: r.Lanes, Tenant: r.Tenant, WorkerId: r.ID,
-		Ttl: optionalDuration(r.TTL), RequestId: NewRequestID(),
+		Ttl: optionalDuration(r.TTL), RequestId: r.Client.NewRetryID(pollFor + releaseWithin),
 		MaxWait: optionalDuration(pollFor), Batch: r.BatchHandler != nil,
 	}
 	claims, err := r.ask(ctx, req)

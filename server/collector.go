@@ -1,6 +1,8 @@
 package server
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/admitd/admit/admission"
@@ -19,7 +21,7 @@ type stateCollector struct {
 	tenants, entries, dead, swept, held          *prometheus.Desc
 	limitUsed, limitCapacity, expired, debt      *prometheus.Desc
 	lent                                         *prometheus.Desc
-	rank                                         *prometheus.Desc
+	rank, requestIDWindow                        *prometheus.Desc
 }
 
 func newStateCollector(replica Replica) *stateCollector {
@@ -42,20 +44,21 @@ func newStateCollector(replica Replica) *stateCollector {
 			"pool", "lane"),
 		debt: desc("cap_debt", "Live permits above the pool's cap, or the total above its tenants' caps.",
 			"pool", "cap"),
-		waiting:       desc("waiting", "Queued requests.", "pool", "lane"),
-		yielding:      desc("lane_yielding", "1 while the lane yields to higher-priority lanes.", "pool", "lane"),
-		lanePaused:    desc("lane_paused", "1 while an operator has paused the lane.", "pool", "lane"),
-		level:         desc("bucket_level", "Tokens in a bucket of scope POOL, below 0 while it is in debt.", "pool", "bucket"),
-		lent:          desc("bucket_lent", "Tokens leased to sidecars from a bucket of scope POOL.", "pool", "bucket"),
-		capacity:      desc("bucket_capacity", "Token capacity of a bucket of scope POOL.", "pool", "bucket"),
-		bucketPaused:  desc("bucket_paused", "1 while an operator or provider throttling has paused the bucket.", "pool", "bucket"),
-		tenants:       desc("tenants_active", "Tenants that the pool currently tracks.", "pool"),
-		entries:       desc("entries", "Scheduled entries, excluding dead-lettered ones.", "pool"),
-		dead:          desc("entries_dead", "Dead entries.", "pool"),
-		swept:         desc("entries_swept_total", "Dead-lettered entries dropped by the age or count limit.", "pool"),
-		limitUsed:     desc("limit_used", "Usage of a pool limit; for a per-tenant limit, the highest usage of any tenant.", "pool", "limit"),
-		limitCapacity: desc("limit_capacity", "Capacity of a pool limit.", "pool", "limit"),
-		held:          desc("held", "Pairs of tenant and lane that are held, by reason.", "pool", "reason"),
+		waiting:         desc("waiting", "Queued requests.", "pool", "lane"),
+		yielding:        desc("lane_yielding", "1 while the lane yields to higher-priority lanes.", "pool", "lane"),
+		lanePaused:      desc("lane_paused", "1 while an operator has paused the lane.", "pool", "lane"),
+		level:           desc("bucket_level", "Tokens in a bucket of scope POOL, below 0 while it is in debt.", "pool", "bucket"),
+		lent:            desc("bucket_lent", "Tokens leased to sidecars from a bucket of scope POOL.", "pool", "bucket"),
+		capacity:        desc("bucket_capacity", "Token capacity of a bucket of scope POOL.", "pool", "bucket"),
+		bucketPaused:    desc("bucket_paused", "1 while an operator or provider throttling has paused the bucket.", "pool", "bucket"),
+		tenants:         desc("tenants_active", "Tenants that the pool currently tracks.", "pool"),
+		entries:         desc("entries", "Scheduled entries, excluding dead-lettered ones.", "pool"),
+		dead:            desc("entries_dead", "Dead entries.", "pool"),
+		swept:           desc("entries_swept_total", "Dead-lettered entries dropped by the age or count limit.", "pool"),
+		limitUsed:       desc("limit_used", "Usage of a pool limit; for a per-tenant limit, the highest usage of any tenant.", "pool", "limit"),
+		limitCapacity:   desc("limit_capacity", "Capacity of a pool limit.", "pool", "limit"),
+		requestIDWindow: desc("request_id_window_seconds", "Age below which no request ID has been evicted; 600 unless limits.request_ids is reached.", "pool"),
+		held:            desc("held", "Pairs of tenant and lane that are held, by reason.", "pool", "reason"),
 	}
 }
 
@@ -64,7 +67,7 @@ func (c *stateCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		c.revision, c.permits, c.depth, c.oldest, c.waiting, c.yielding, c.lanePaused, c.level, c.lent, c.capacity, c.bucketPaused,
 		c.tenants, c.entries, c.dead, c.swept, c.held, c.limitUsed, c.limitCapacity,
-		c.expired, c.borrowed, c.reclaim, c.reclaimAge, c.debt, c.rank,
+		c.expired, c.borrowed, c.reclaim, c.reclaimAge, c.debt, c.rank, c.requestIDWindow,
 	} {
 		ch <- d
 	}
@@ -74,12 +77,12 @@ func (c *stateCollector) Describe(ch chan<- *prometheus.Desc) {
 func (c *stateCollector) Collect(ch chan<- prometheus.Metric) {
 	var pools []admission.PoolHealth
 	var revision int64
-	limits := map[string][]admission.LimitUse{}
+	limits, windows := map[string][]admission.LimitUse{}, map[string]time.Duration{}
 	c.replica.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, w admission.Wall) {
 		_, revision, _ = st.Policy()
 		pools = st.Health(at, w, "")
 		for _, p := range pools {
-			limits[p.Pool] = st.Limits(at, p.Pool)
+			limits[p.Pool], windows[p.Pool] = st.Limits(at, p.Pool), st.RequestIDWindow(at, p.Pool)
 		}
 	})
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
@@ -88,6 +91,7 @@ func (c *stateCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(c.revision, float64(revision))
 	for _, p := range pools {
 		c.collectPool(gauge, p)
+		gauge(c.requestIDWindow, windows[p.Pool].Seconds(), p.Pool)
 		ch <- prometheus.MustNewConstMetric(c.swept, prometheus.CounterValue, float64(p.Swept), p.Pool)
 		ch <- prometheus.MustNewConstMetric(c.expired, prometheus.CounterValue, float64(p.Expired), p.Pool)
 		for _, l := range limits[p.Pool] {

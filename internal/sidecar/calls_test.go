@@ -68,7 +68,7 @@ func TestIDsAreGiven(t *testing.T) {
 		if _, err := w.NextDue(t.Context(), due); err != nil {
 			t.Fatal(err)
 		}
-		if got := seen[*admitv1.NextDueRequest](m.node); len(got) != 2 || got[0].GetRequestId() == "" || got[0].GetRequestId() != got[1].GetRequestId() {
+		if got := seen[*admitv1.NextDueRequest](m.node); len(got) != 2 || !strings.HasPrefix(got[0].GetRequestId(), "admit-retry-") || got[0].GetRequestId() != got[1].GetRequestId() {
 			t.Errorf("the node was asked %v", got)
 		}
 		both := &admitv1.BatchAcquireRequest{Requests: []*admitv1.AcquireRequest{work, {Pool: "email", Tenant: "acme", RequestId: "mine"}}}
@@ -76,7 +76,7 @@ func TestIDsAreGiven(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := seen[*admitv1.BatchAcquireRequest](m.node)[0].GetRequests()
-		if got[0].GetRequestId() == "" || got[1].GetRequestId() != "mine" {
+		if !strings.HasPrefix(got[0].GetRequestId(), "admit-retry-") || got[1].GetRequestId() != "mine" {
 			t.Errorf("the node was asked %v", got)
 		}
 	})

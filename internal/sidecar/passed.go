@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/rpc/repeat"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -75,7 +74,7 @@ func (m *passedMethod) unary(srv any, ctx context.Context, decode func(any) erro
 // retries do not repeat a finished job.
 func (m *passedMethod) scheduleWithID(ctx context.Context, in *admitv1.ScheduleRequest) (any, error) {
 	withID := proto.CloneOf(in)
-	withID.RequestId = client.NewRequestID()
+	withID.RequestId = m.up.client.NewRetryID(0)
 	out, err := m.invoke(ctx, withID)
 	if reasonOf(err) == reasonUpgradeRequired {
 		return m.invoke(ctx, in)

@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -20,7 +21,7 @@ func TestScheduleIsRetriedUnderOneID(t *testing.T) {
 		})
 		_, err := admitv1.NewDueWorkServiceClient(m.worker()).Schedule(t.Context(), &admitv1.ScheduleRequest{Pool: "email"})
 		got := seen[*admitv1.ScheduleRequest](m.node)
-		if err != nil || len(got) != 2 || got[0].RequestId == "" || got[0].RequestId != got[1].RequestId {
+		if err != nil || len(got) != 2 || !strings.HasPrefix(got[0].RequestId, "admit-retry-") || got[0].RequestId != got[1].RequestId {
 			t.Errorf("sent %v, error %v; want two tries with one ID", got, err)
 		}
 	})

@@ -33,7 +33,7 @@ func (u *upstream) acquire(ctx context.Context, in *admitv1.AcquireRequest) (res
 	asking, end := u.during(ctx, wait)
 	defer end()
 	if unnamed(in) {
-		in = named(in)
+		in = u.named(in, wait)
 		tell(ctx, in.GetRequestId())
 	}
 	began := time.Now()
@@ -53,12 +53,11 @@ func (u *upstream) acquire(ctx context.Context, in *admitv1.AcquireRequest) (res
 
 // batchAcquire asks for many.
 func (u *upstream) batchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (resp *admitv1.BatchAcquireResponse, err error) {
-	var wait time.Duration
+	wait := longestWait(in)
 	all := &admitv1.BatchAcquireRequest{Requests: make([]*admitv1.AcquireRequest, len(in.GetRequests()))}
 	for i, r := range in.GetRequests() {
-		wait = max(wait, r.GetMaxWait().AsDuration())
 		if all.Requests[i] = r; unnamed(r) {
-			all.Requests[i] = named(r)
+			all.Requests[i] = u.named(r, wait)
 		}
 	}
 	asking, end := u.during(ctx, wait)
@@ -84,6 +83,13 @@ func (u *upstream) batchAcquire(ctx context.Context, in *admitv1.BatchAcquireReq
 	return resp, u.gate.explain(ctx, err)
 }
 
+func longestWait(in *admitv1.BatchAcquireRequest) (wait time.Duration) {
+	for _, r := range in.GetRequests() {
+		wait = max(wait, r.GetMaxWait().AsDuration())
+	}
+	return wait
+}
+
 // acquireOnce asks for tokens alone. There is nothing to give back, so that the call ends
 // with its worker.
 func (u *upstream) acquireOnce(ctx context.Context, in *admitv1.AcquireRequest) (*admitv1.AcquireResponse, error) {
@@ -99,11 +105,7 @@ func (u *upstream) acquireOnce(ctx context.Context, in *admitv1.AcquireRequest) 
 
 // batchAcquireOnce is acquireOnce for many.
 func (u *upstream) batchAcquireOnce(ctx context.Context, in *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error) {
-	var wait time.Duration
-	for _, r := range in.GetRequests() {
-		wait = max(wait, r.GetMaxWait().AsDuration())
-	}
-	asking, end := u.with(ctx, wait)
+	asking, end := u.with(ctx, longestWait(in))
 	defer end()
 	var resp *admitv1.BatchAcquireResponse
 	err := u.once(asking, func(ctx context.Context) (err error) {
@@ -129,7 +131,7 @@ func (u *upstream) nextDue(ctx context.Context, in *admitv1.NextDueRequest) (res
 	defer end()
 	if in.GetRequestId() == "" {
 		in = proto.CloneOf(in)
-		in.RequestId = client.NewRequestID()
+		in.RequestId = u.client.NewRetryID(wait)
 		tell(ctx, in.GetRequestId())
 	}
 	began := time.Now()
@@ -208,15 +210,15 @@ func (u *upstream) retry(ctx context.Context, wait time.Duration, call func(cont
 
 // unnamed says whether an Acquire is given a request_id here, so that it can be sent
 // again. One that takes tokens alone is not: what would be lost by it is a few tokens, and
-// the cluster remembers each id for ten minutes.
+// the cluster would have to remember each id.
 func unnamed(r *admitv1.AcquireRequest) bool {
 	return r.GetRequestId() == "" && !r.GetDryRun() && (!r.GetRateOnly() || r.GetSettle())
 }
 
 // named is a request with an id.
-func named(r *admitv1.AcquireRequest) *admitv1.AcquireRequest {
+func (u *upstream) named(r *admitv1.AcquireRequest, wait time.Duration) *admitv1.AcquireRequest {
 	r = proto.CloneOf(r)
-	r.RequestId = client.NewRequestID()
+	r.RequestId = u.client.NewRetryID(wait)
 	return r
 }
 

@@ -183,7 +183,12 @@ func (g *Generator) bucketName(pool string) string {
 // tenant favours the first tenants, so that they often meet their own limits.
 func (g *Generator) tenant() string { return Tenants[pick(g, "tenant", 0, 0, 0, 1, 1, 2, 3, 4)] }
 
-func (g *Generator) requestID() string { return rarely(g, 2, "request_id", "id0", "id1", "id2") }
+func (g *Generator) requestID() string {
+	return rarely(g, 2, "request_id", "id0", "id1", "id2", markedID)
+}
+
+// markedID is a request ID as a client generates it for its own retries.
+const markedID = "admit-retry-20s-id"
 
 func (g *Generator) ttl() time.Duration {
 	return pick(g, "ttl", 0, 0, 0, time.Second, 3*time.Second, 20*time.Second, 30*time.Second, time.Hour)

@@ -32,7 +32,7 @@ func (g *Generator) withOptions(op *admission.Schedule) *admission.Schedule {
 		c := pick(g, "claim", claimed...)
 		op.Pool, op.Entries[0].Tenant, op.Entries[0].Key = c.Permit.Pool, c.Permit.Tenant, c.Key
 	}
-	op.RequestID = rarely(g, 2, "request_id", "r1", "r2", "r3", "id0")
+	op.RequestID = rarely(g, 2, "request_id", "r1", "r2", "r3", "id0", markedID)
 	for i := range op.Entries {
 		if e := &op.Entries[i]; e.Every == 0 && e.Cadence == "" {
 			option := pick(g, "option", "", "rerun", "dedupe")

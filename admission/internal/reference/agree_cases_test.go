@@ -120,9 +120,9 @@ func TestACycleThatIsOverIsToldWhenTheCallIsFullToo(t *testing.T) {
 	want(t, "reason", held[0].Reason, admission.CycleCap)
 }
 
-func TestTheWaitForARequestIDCountsAllThatAreTooMany(t *testing.T) {
+func TestALoweredLimitOfRequestIDsRefusesNobody(t *testing.T) {
 	s := script(t, admission.PoolPolicy{})
-	for i := range 3 {
+	for i := range 4 {
 		op := ask("a", 1)
 		op.RequestID = fmt.Sprint(i)
 		s.do(time.Minute, op)
@@ -130,7 +130,7 @@ func TestTheWaitForARequestIDCountsAllThatAreTooMany(t *testing.T) {
 	s.apply(admission.PoolPolicy{Limits: admission.LimitsPolicy{RequestIDs: 2}})
 	op := ask("a", 1)
 	op.RequestID = "new"
-	want(t, "wait", refusal(t, s.do(0, op)[0]).RetryAfter, 9*time.Minute)
+	want(t, "granted", s.do(0, op)[0].(*admission.AcquireResult).Decision.Granted(), true)
 }
 
 // No more than 1000 permits expire in one entry; the others still count.

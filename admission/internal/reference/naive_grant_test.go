@@ -40,7 +40,7 @@ func (n *naive) hand(p *naivePool, op *admission.Acquire, permit *naivePermit, d
 		d.Permit.State, d.Permit.ExpiresIn, d.Permit.Token = admission.PermitSpent, 0, admission.Token{}
 	}
 	if op.RequestID != "" {
-		n.requests = append(n.requests, naiveRequest{
+		n.keep(naiveRequest{
 			pool: p, tenant: op.Tenant, id: op.RequestID, body: bodyOf(op), at: n.t, permit: d.Permit,
 		})
 	}

@@ -81,7 +81,7 @@ func (n *naive) live(token admission.Token) *naivePermit {
 func (n *naive) forgetOld(p *naivePool) {
 	old := func(at admission.Instant) bool { return n.t.Sub(at) >= naiveWindow }
 	n.ended = deleteIf(n.ended, func(e naiveEnded) bool { return e.pool == p && old(e.at) })
-	n.requests = deleteIf(n.requests, func(r naiveRequest) bool { return r.pool == p && old(r.at) })
+	n.forgetRequests(p)
 	kept := n.doneOf(p, n.t)
 	n.done = deleteIf(n.done, func(d naiveDone) bool { return d.pool == p && !slices.Contains(kept, d) })
 }

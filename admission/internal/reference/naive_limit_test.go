@@ -239,11 +239,10 @@ func (n *naive) memoryLimits(p *naivePool, op *admission.Acquire, lane string) [
 	all := append(n.dedupeLimits(p, op, lane), p.keyRoom(op)...)
 	most := p.policy.Limits.RequestIDs
 	part := p.part(lane, most)
-	if ids := n.requestsOf(p); op.RequestID != "" && int64(len(ids)) >= part {
-		last := ids[int64(len(ids))-part] // with which there is room again
+	if ids := n.requestsOf(p); op.RequestID != "" && n.idsFull(p, op.Tenant, lane) {
 		all = append(all, naiveLimit{reason: admission.Cardinality, Limit: admission.Limit{
 			Name: "limits.request_ids", Scope: admission.ScopePool, Capacity: most, Used: int64(len(ids)), Asked: 1,
-			Reserve: most - part, RetryAfter: naiveWindow - n.t.Sub(last.at),
+			Reserve: most - part, RetryAfter: admission.Absent,
 		}})
 	}
 	return append(all, n.closed(p, op.Tenant, lane)...)

@@ -20,7 +20,7 @@ type naiveRequest struct {
 
 func (n *naive) request(p *naivePool, tenant, id string) (naiveRequest, bool) {
 	for _, r := range n.requests {
-		if r.pool == p && r.tenant == tenant && r.id == id && n.t.Sub(r.at) < naiveWindow {
+		if r.pool == p && r.tenant == tenant && r.id == id && !outlived(id, n.t.Sub(r.at)) {
 			return r, true
 		}
 	}
@@ -30,6 +30,54 @@ func (n *naive) request(p *naivePool, tenant, id string) (naiveRequest, bool) {
 // requestsOf are the ids that a pool remembers, oldest first.
 func (n *naive) requestsOf(p *naivePool) []naiveRequest {
 	return deleteIf(n.requests, func(r naiveRequest) bool { return r.pool != p })
+}
+
+// owner is the tenant that an id counts against.
+func (r naiveRequest) owner() string {
+	if poll, ok := r.body.(admission.NextDue); ok {
+		return poll.Tenant
+	}
+	return r.tenant
+}
+
+// ongoing says whether any permit of a request lives.
+func (n *naive) ongoing(r naiveRequest) bool {
+	return n.live(r.permit.Token) != nil || slices.ContainsFunc(r.claims, func(c admission.Claim) bool { return n.live(c.Permit.Token) != nil })
+}
+
+// idsFull says whether the ids of live permits leave no room for one of a tenant.
+func (n *naive) idsFull(p *naivePool, tenant, lane string) bool {
+	live := deleteIf(n.requestsOf(p), func(r naiveRequest) bool { return !n.ongoing(r) })
+	return p.crowdedFor(lane, ownersOf(live, naiveRequest.owner), tenant, p.policy.Limits.RequestIDs)
+}
+
+// keep remembers a request, in place of an ended one if the pool has its limit of them.
+func (n *naive) keep(r naiveRequest) {
+	if int64(len(n.requestsOf(r.pool))) >= r.pool.policy.Limits.RequestIDs {
+		n.evictRequest(r.pool)
+	}
+	n.requests = append(n.requests, r)
+}
+
+// evictRequest forgets an ended id, and says whether there was one.
+func (n *naive) evictRequest(p *naivePool) bool {
+	ids := n.requestsOf(p)
+	i := evictable(ownersOf(ids, naiveRequest.owner), func(i int) bool { return !n.ongoing(ids[i]) })
+	if i >= 0 {
+		n.requests = deleteIf(n.requests, func(r naiveRequest) bool { return r.pool == p && r.tenant == ids[i].tenant && r.id == ids[i].id })
+	}
+	return i >= 0
+}
+
+// forgetRequests forgets the ids that are too old or too many, and marked ones whose permits have ended.
+func (n *naive) forgetRequests(p *naivePool) {
+	n.requests = deleteIf(n.requests, func(r naiveRequest) bool {
+		_, marked := lifetime(r.id)
+		return r.pool == p && (outlived(r.id, n.t.Sub(r.at)) || marked && r.permit.State != admission.PermitSpent && !n.ongoing(r))
+	})
+	most := p.policy.Limits.RequestIDs
+	for int64(len(n.requestsOf(p))) > most+max(most/10, 1) && n.evictRequest(p) {
+	}
 }
 
 // highest is the highest lane that a call asks for.
@@ -109,7 +157,7 @@ func (n *naive) closeCall(call *naiveCall) {
 	}
 	body := *call.op
 	body.Nonce = 0
-	n.requests = append(n.requests, naiveRequest{
+	n.keep(naiveRequest{
 		pool: call.pool, id: call.op.RequestID, body: body, at: n.t, claims: call.res.Claims,
 	})
 }

@@ -34,14 +34,22 @@ func (n *naive) scheduleOnce(p *naivePool, op *admission.Schedule) *admission.Sc
 		res.Entries = append(res.Entries, row)
 	}
 	if len(accepted) > before {
+		p.trimSchedules(p.policy.Limits.RequestIDs - 1)
 		p.schedules = append(deleteIf(p.schedules, sameID), naiveSchedule{op, accepted, n.t})
-		p.schedules = p.schedules[max(0, len(p.schedules)-int(p.policy.Limits.RequestIDs)):]
 	}
 	return res
 }
 
+func (p *naivePool) trimSchedules(most int64) {
+	for int64(len(p.schedules)) > most {
+		i := evictable(ownersOf(p.schedules, func(r naiveSchedule) string { return r.op.Entries[0].Tenant }), func(int) bool { return true })
+		p.schedules = slices.Delete(slices.Clone(p.schedules), i, i+1)
+	}
+}
+
 func (n *naive) forgetSchedules(p *naivePool) {
-	p.schedules = deleteIf(p.schedules, func(r naiveSchedule) bool { return n.t.Sub(r.at) >= naiveWindow })
+	p.schedules = deleteIf(p.schedules, func(r naiveSchedule) bool { return outlived(r.op.RequestID, n.t.Sub(r.at)) })
+	p.trimSchedules(p.policy.Limits.RequestIDs)
 	p.finished = deleteIf(p.finished, func(d naiveDone) bool { return n.t.Sub(d.at) >= p.policy.DoneRetention })
 }
 

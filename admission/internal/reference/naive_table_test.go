@@ -1,6 +1,10 @@
 package reference
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+	"time"
+)
 
 // crowded says whether a table refuses a tenant one more row. owners has the tenant of each row, and
 // part is what the request's lane may fill of a number of rows.
@@ -26,4 +30,29 @@ func ownersOf[T any](rows []T, owner func(T) string) (owners []string) {
 		owners = append(owners, owner(row))
 	}
 	return owners
+}
+
+// lifetime is how long a request ID is remembered at most, and whether it is marked with that.
+func lifetime(id string) (d time.Duration, marked bool) {
+	var seconds time.Duration
+	if _, err := fmt.Sscanf(id, "admit-retry-%ds-", &seconds); err != nil {
+		return naiveWindow, false
+	}
+	return seconds * time.Second, true
+}
+
+func outlived(id string, age time.Duration) bool {
+	d, _ := lifetime(id)
+	return age >= d
+}
+
+// evictable returns the index of the oldest ended row of the tenant that has most rows, or -1.
+func evictable(owners []string, ended func(i int) bool) int {
+	best, most := -1, 0
+	for i, owner := range owners {
+		if held := len(deleteIf(owners, func(other string) bool { return other != owner })); ended(i) && held > most {
+			best, most = i, held
+		}
+	}
+	return best
 }

@@ -1,3 +1,4 @@
+import json
 import pickle
 import sys
 import threading
@@ -20,6 +21,16 @@ def test_permit_is_renewed_and_released(client):
         with pytest.raises(admit.ShedError, match="LOCK_BUSY"):
             double(1)
     assert [double(1), double(2)] == [2, 4]
+
+
+def test_generated_request_ids_end_with_their_permits(client):
+    def request_ids() -> int:
+        [pool] = json.loads(run("admitctl", "health", "jobs", "-o", "json"))["pools"]
+        return next(int(limit.get("used", 0)) for limit in pool["limits"] if limit["limit"] == "request_ids")
+
+    with client.permit("jobs", "acme"):
+        assert request_ids() == 1
+    assert request_ids() == 0
 
 
 def test_denial_has_details(client):

@@ -3,7 +3,7 @@ import { LeaseLost, ShedError } from './errors';
 import type { AcquireRequest } from './generated';
 import type { Keeper } from './keeper';
 import { Lease } from './lease';
-import { now, sleep, timeOrderedId } from './time';
+import { now, sleep } from './time';
 
 const MAX_SERVER_WAIT_MS = 60_000;
 // Each replacement costs tokens, and a TTL below the latency would never succeed.
@@ -60,7 +60,7 @@ export async function acquire(keeper: Keeper, options: Request & TakeOptions): P
     // A sidecar grants tokens locally only to a request with no ID and no wait, so try that first.
     const local = tokensOnly && first && keeper.cluster.viaSidecar;
     const waitMs = local ? 0 : Math.max(Math.min(deadline - now(), MAX_SERVER_WAIT_MS), 0);
-    request.requestId = local ? undefined : timeOrderedId();
+    request.requestId = local ? undefined : keeper.cluster.retryId(waitMs);
     const [{ decision, shedding, limits }, sent] = await keeper.cluster.call('Acquire', request, { waitMs, signal }).catch(async (error) => {
       if (signal?.aborted && !local) await abandon(keeper, request);
       throw error;

@@ -3,11 +3,16 @@ import { ATTEMPT_MS, Connection } from './connection';
 import type { Credentials } from './credentials';
 import { AdmitError, RpcError } from './errors';
 import type { Methods } from './generated';
-import { now, sleep } from './time';
+import { now, sleep, timeOrderedId } from './time';
 
 const MAX_DISCOVERED = 8;
 
 export type Input<T> = { [K in keyof T]?: T[K] extends (infer E)[] ? Partial<E>[] : T[K] };
+
+/** For an attempt that is still on its way when the client gives up. */
+const RETRY_MARGIN_MS = 15_000;
+/** The cluster remembers no request ID for longer. */
+const LONGEST_RETRY_MS = 600_000;
 
 interface CallOptions {
   /** The request's max_wait. A retry sends what is left of it. */
@@ -26,6 +31,12 @@ export class Cluster {
   constructor(private readonly addresses: string[], private readonly credentials: Credentials, private readonly retryForMs: number) {
     this.nodes = addresses.map((address) => this.connect(address));
     this.current = this.nodes[0];
+  }
+
+  /** Returns a request ID that the cluster may forget when its permits or this client's retries have ended. */
+  retryId(waitMs = 0): string {
+    const ms = Math.min(waitMs + this.retryForMs + RETRY_MARGIN_MS, LONGEST_RETRY_MS);
+    return `admit-retry-${Math.ceil(ms / 1000)}s-${timeOrderedId()}`;
   }
 
   /** Returns the response and when its attempt was sent. The request must be safe to repeat. */

@@ -3,7 +3,6 @@ import type { Cluster } from './cluster';
 import { RpcError } from './errors';
 import type { ScheduleResult, Shedding } from './generated';
 import { MAX_BATCH } from './keeper';
-import { timeOrderedId } from './time';
 
 // A busy cluster serves large batches last.
 const LARGE_BATCH = 32;
@@ -63,7 +62,7 @@ export async function schedule(cluster: Cluster, pool: string, entries: Entry[])
   for (let i = 0; i < entries.length; i += MAX_BATCH) {
     const request = { pool, entries: entries.slice(i, i + MAX_BATCH) };
     const attemptMs = request.entries.length > LARGE_BATCH ? LARGE_BATCH_MS : undefined;
-    const [response] = await cluster.call('Schedule', { ...request, requestId: timeOrderedId() }, { attemptMs }).catch((error) => {
+    const [response] = await cluster.call('Schedule', { ...request, requestId: cluster.retryId(attemptMs) }, { attemptMs }).catch((error) => {
       if (!(error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED')) throw error;
       // Feature level 1 has no request IDs, and without one a retry could repeat a finished job.
       return cluster.call('Schedule', request, { attemptMs, retryForMs: 0 });

@@ -3,7 +3,7 @@ import { ATTEMPT_MS } from './connection';
 import { Drained, RpcError } from './errors';
 import { type Keeper, MAX_BATCH, outcomeOf } from './keeper';
 import { Lease, type Permit } from './lease';
-import { sleep, timeOrderedId } from './time';
+import { sleep } from './time';
 
 const POLL_MS = 30_000;
 const POLL_PAUSE_MS = 200;
@@ -93,7 +93,7 @@ export class Worker {
   private async claim(maxItems: number): Promise<Batch[]> {
     const { cluster } = this.keeper;
     const { signal } = this.stopping;
-    const request = { ...this.options, maxItems, requestId: timeOrderedId() };
+    const request = { ...this.options, maxItems, requestId: cluster.retryId(POLL_MS) };
     const [{ claims, shedding }, sent] = await cluster.call('NextDue', request, { waitMs: POLL_MS, signal }).catch((error) => {
       if (!signal.aborted) throw error;
       // The cancelled poll may have claimed entries. The same request ID finds them.

@@ -9,7 +9,7 @@ import { admitctl, dir, startNode, startSidecar, until } from './servers.mjs';
 
 const buckets = [{ name: 'provider', scope: 'POOL', capacity: 10, refill: 1, period: '3600s' }];
 const node = await startNode([
-  ...['locks', 'dates', 'stop', 'drain', 'cancel', 'bulk'].map((name) => ({ name })),
+  ...['locks', 'dates', 'stop', 'drain', 'cancel', 'bulk', 'ids'].map((name) => ({ name })),
   ...['tokens', 'throttle'].map((name) => ({ name, buckets })),
   { name: 'outcomes', retry: { base: '3600s', max: '3600s' } },
   { name: 'batches', lanes: [{ name: 'bulk', batch: { size: 3, only: true } }] },
@@ -23,6 +23,12 @@ function connect(t, options, address = node.address) {
   t.after(() => client.close());
   return client;
 }
+
+test('a generated request ID ends with its permit', async (t) => {
+  const ids = async () => Number((await node.ctl('health', 'ids')).pools[0].limits.find(({ limit }) => limit === 'request_ids').used ?? 0);
+  assert.equal(await connect(t).permit('ids', { tenant }, ids), 1);
+  assert.equal(await ids(), 0);
+});
 
 test('a lock is held beyond its TTL, then passes to the next waiter', async (t) => {
   const client = connect(t);

@@ -113,10 +113,15 @@ type AcquireRequest struct {
 	// of cluster time. If empty, a retry is a new call. Reusing the ID with
 	// different fields (other than max_wait, issued_at and backlog) is
 	// FAILED_PRECONDITION (REQUEST_MISMATCH).
+	//
+	// Once the permit has ended, a pool at limits.request_ids may forget the ID
+	// sooner. An ID that begins with "admit-retry-30s-", for any number of seconds,
+	// is forgotten when the permit ends or after that time. A retry with a
+	// forgotten ID is a new call.
 	RequestId string `protobuf:"bytes,9,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// When the call was first sent, by the caller's clock; keep it across
-	// retries. Request IDs are retained for 10 minutes, so an older request is
-	// FAILED_PRECONDITION (STALE_REQUEST) instead of being granted twice. Unset
+	// retries. Request IDs are retained for at most 10 minutes, so an older request
+	// is FAILED_PRECONDITION (STALE_REQUEST) instead of being granted twice. Unset
 	// skips this check.
 	IssuedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=issued_at,json=issuedAt,proto3" json:"issued_at,omitempty"`
 	// Take bucket tokens but no slot. Unless `settle` is set, the permit is SPENT

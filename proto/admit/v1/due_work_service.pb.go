@@ -108,6 +108,7 @@ type ScheduleRequest struct {
 	// retry with the same ID and entries does not apply accepted entries again, even
 	// if they have finished. Entries that were SHED or ERROR are tried again. The same
 	// ID with different entries is REQUEST_MISMATCH. Requires feature level 2.
+	// It can be forgotten sooner, like AcquireRequest.request_id.
 	RequestId     string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1890,11 +1890,12 @@ type Limits struct {
 	// LIMIT_REACHED. An idle tenant (no work or demand, not paused, full buckets)
 	// is evicted after 100 s, or sooner if its place is needed.
 	Tenants *int64 `protobuf:"varint,3,opt,name=tenants,proto3,oneof" json:"tenants,omitempty"`
-	// Retained request IDs. Defaults to 1,000,000. At the limit, calls with a new
-	// ID are shed with CARDINALITY. A NextDue counts toward its highest lane.
+	// Retained request IDs. Defaults to 1,000,000. At the limit, a new ID evicts
+	// the oldest ID of ended permits, from the tenant that holds most. Calls are
+	// shed with CARDINALITY only if the IDs of live permits reach the limit. A
+	// NextDue counts toward its highest lane.
 	//
-	// Schedule has a separate table of this size, which evicts its oldest ID when
-	// full.
+	// Schedule has a separate table of this size, which evicts in the same way.
 	RequestIds *int64 `protobuf:"varint,4,opt,name=request_ids,json=requestIds,proto3,oneof" json:"request_ids,omitempty"`
 	// Ended permits retained for late calls. Defaults to 100,000. The oldest are
 	// evicted first and then return LEASE_LOST.

@@ -190,7 +190,7 @@ func everyRow() []admission.Row {
 			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, Worker: "w", Nonce: 1 << 63,
 			AskedAt: 7, Until: 8, DetachedUntil: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", ParkedUntil: 10,
 		},
-		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2},
+		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2, Owner: "o", RetryFor: 3},
 		admission.StreamRow{Pool: "p", First: 1},
 		admission.EventRow{Pool: "p", Event: admission.Event{
 			Offset: 1, Time: 2, At: 3, EventSpec: admission.EventSpec{ID: "i", Type: "paid", Tenant: "t", Key: "k"},
@@ -200,7 +200,7 @@ func everyRow() []admission.Row {
 		admission.DoneRow{Pool: "p", Tenant: "t", Key: "d", At: 1, Seq: 2},
 		admission.EndedRow{Token: token, Pool: "p", Tenant: "t", At: 1, Seq: 2, Expired: true},
 		admission.RequestRow{
-			Pool: "p", Tenant: "t", ID: "r", Digest: 1 << 63, Tokens: []admission.Token{token}, Fence: 1, At: 2, Seq: 3,
+			Pool: "p", Tenant: "t", ID: "r", Digest: 1 << 63, Tokens: []admission.Token{token}, Fence: 1, At: 2, Seq: 3, Owner: "o", RetryFor: 4,
 		},
 	}
 }

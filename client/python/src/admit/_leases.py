@@ -15,7 +15,7 @@ from ._limits import BucketLimit
 from ._options import for_proto
 from ._permit import Permit
 from ._renewer import Renewer
-from ._rpc import Rpc, new_request_id
+from ._rpc import Rpc
 from .v1 import permit_pb2 as pb
 from .v1.admission_service_pb2 import AcquireRequest, BatchReleaseRequest, ReleaseRequest, RenewRequest
 
@@ -37,10 +37,10 @@ class Leases:
         request = AcquireRequest(rate_only=rate_only, **fields)
         expired = 0
         while True:
-            if wait or not rate_only:  # a sidecar grants tokens locally only without an ID
-                request.request_id = new_request_id()
             began = time.monotonic()
             queue_for = min(max(deadline - began, 0), MAX_WAIT)
+            if wait or not rate_only:  # a sidecar grants tokens locally only without an ID
+                request.request_id = self.rpc.retry_id(queue_for)
             try:
                 return await self._acquire_once(request, queue_for)
             except LeaseLost:

@@ -1,5 +1,6 @@
 """Retries and node rotation."""
 
+import math
 import os
 import random
 import time
@@ -13,6 +14,8 @@ from ._errors import EventsExpired, RpcError
 from ._transport import Transport
 
 ATTEMPT_TIMEOUT = 3.0
+LONGEST_RETRY = 600.0  # the cluster remembers no request ID for longer
+_RETRY_MARGIN = 15.0  # for an attempt that is still on its way when the client gives up
 
 
 def new_request_id() -> str:
@@ -39,6 +42,11 @@ class Nodes:
 class Rpc:
     def __init__(self, config: Config, nodes: Nodes, transport: Transport) -> None:
         self.retry_for, self.nodes, self.transport = config.retry_for, nodes, transport
+
+    def retry_id(self, wait: float = 0) -> str:
+        """Return a request ID that the cluster may forget when its permits or this client's retries have ended."""
+        seconds = math.ceil(min(wait + self.retry_for + _RETRY_MARGIN, LONGEST_RETRY))
+        return f"admit-retry-{seconds}s-{new_request_id()}"
 
     async def call(
         self, request: Any, *, wait: float = 0, timeout: float = ATTEMPT_TIMEOUT, retry: bool = True

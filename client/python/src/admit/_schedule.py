@@ -5,7 +5,7 @@ from typing import Any
 
 from ._errors import AdmitError, RpcError, ShedError
 from ._options import Entry, check_type, for_proto, parse
-from ._rpc import ATTEMPT_TIMEOUT, Rpc, new_request_id
+from ._rpc import ATTEMPT_TIMEOUT, Rpc
 from .v1.decision_pb2 import Shed
 from .v1.due_work_service_pb2 import ScheduleRequest, ScheduleResult, UnscheduleRequest
 from .v1.entry_pb2 import EntrySpec
@@ -21,10 +21,11 @@ async def schedule(rpc: Rpc, pool: str, entry: Mapping[str, Any]) -> str:
 
 async def schedule_many(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]]) -> list[str | AdmitError]:
     check_type("pool", pool, str)
-    request = ScheduleRequest(pool=pool, entries=[_spec(e) for e in entries], request_id=new_request_id())
+    request = ScheduleRequest(pool=pool, entries=[_spec(e) for e in entries])
     if not request.entries:
         return []
     timeout = ATTEMPT_TIMEOUT + len(request.entries) / 100  # a busy cluster serves large batches last
+    request.request_id = rpc.retry_id(timeout)
     try:
         response, _ = await rpc.call(request, timeout=timeout)
     except RpcError as error:

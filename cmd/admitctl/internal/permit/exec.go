@@ -114,7 +114,7 @@ func (e *execution) admit(ctx context.Context, work client.Work) error {
 	case *e.wait <= 0:
 		// Do comes back until it is admitted. Asking first under the id that Do
 		// will use makes it find the permit, or not begin.
-		work.RequestID = client.NewRequestID()
+		work.RequestID = c.NewRetryID(longestWait) // covers the retries of both calls
 		if err := e.askOnce(ctx, c, work); err != nil {
 			return e.ended(ctx, e.nameFullBuckets(started, c, work, err))
 		}

@@ -1179,7 +1179,11 @@ type ReceiptRow struct {
 	// When it was written, in cluster time.
 	At int64 `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`
 	// Orders receipts by age.
-	Seq           uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
+	Seq uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The tenant that a request ID counts against.
+	Owner string `protobuf:"bytes,8,opt,name=owner,proto3" json:"owner,omitempty"`
+	// As in RequestRow.
+	RetryFor      int64 `protobuf:"varint,9,opt,name=retry_for,json=retryFor,proto3" json:"retry_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1259,6 +1263,20 @@ func (x *ReceiptRow) GetAt() int64 {
 func (x *ReceiptRow) GetSeq() uint64 {
 	if x != nil {
 		return x.Seq
+	}
+	return 0
+}
+
+func (x *ReceiptRow) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *ReceiptRow) GetRetryFor() int64 {
+	if x != nil {
+		return x.RetryFor
 	}
 	return 0
 }
@@ -1372,7 +1390,11 @@ type RequestRow struct {
 	// When it was granted, in cluster time.
 	At int64 `protobuf:"varint,7,opt,name=at,proto3" json:"at,omitempty"`
 	// Its place in line.
-	Seq           uint64 `protobuf:"varint,8,opt,name=seq,proto3" json:"seq,omitempty"`
+	Seq uint64 `protobuf:"varint,8,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The tenant that a poll's ID counts against, or empty.
+	Owner string `protobuf:"bytes,9,opt,name=owner,proto3" json:"owner,omitempty"`
+	// The retry period that the ID is marked with, in nanoseconds, or 0.
+	RetryFor      int64 `protobuf:"varint,10,opt,name=retry_for,json=retryFor,proto3" json:"retry_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1459,6 +1481,20 @@ func (x *RequestRow) GetAt() int64 {
 func (x *RequestRow) GetSeq() uint64 {
 	if x != nil {
 		return x.Seq
+	}
+	return 0
+}
+
+func (x *RequestRow) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *RequestRow) GetRetryFor() int64 {
+	if x != nil {
+		return x.RetryFor
 	}
 	return 0
 }
@@ -1585,7 +1621,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x10\n" +
-	"\x03seq\x18\x05 \x01(\x04R\x03seq\"\xa0\x01\n" +
+	"\x03seq\x18\x05 \x01(\x04R\x03seq\"\xd3\x01\n" +
 	"\n" +
 	"ReceiptRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
@@ -1594,14 +1630,16 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06digest\x18\x04 \x01(\x06R\x06digest\x12\x1a\n" +
 	"\bstatuses\x18\x05 \x01(\fR\bstatuses\x12\x0e\n" +
 	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x10\n" +
-	"\x03seq\x18\a \x01(\x04R\x03seq\"\xa1\x01\n" +
+	"\x03seq\x18\a \x01(\x04R\x03seq\x12\x14\n" +
+	"\x05owner\x18\b \x01(\tR\x05owner\x12\x1b\n" +
+	"\tretry_for\x18\t \x01(\x03R\bretryFor\"\xa1\x01\n" +
 	"\bEndedRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x10\n" +
 	"\x03seq\x18\x05 \x01(\x04R\x03seq\x12\x18\n" +
-	"\aexpired\x18\x06 \x01(\bR\aexpired\"\xc9\x01\n" +
+	"\aexpired\x18\x06 \x01(\bR\aexpired\"\xfc\x01\n" +
 	"\n" +
 	"RequestRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
@@ -1611,7 +1649,10 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06tokens\x18\x05 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x14\n" +
 	"\x05fence\x18\x06 \x01(\x03R\x05fence\x12\x0e\n" +
 	"\x02at\x18\a \x01(\x03R\x02at\x12\x10\n" +
-	"\x03seq\x18\b \x01(\x04R\x03seqB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x03seq\x18\b \x01(\x04R\x03seq\x12\x14\n" +
+	"\x05owner\x18\t \x01(\tR\x05owner\x12\x1b\n" +
+	"\tretry_for\x18\n" +
+	" \x01(\x03R\bretryForB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_work_rows_proto_rawDescOnce sync.Once

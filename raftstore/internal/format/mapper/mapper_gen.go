@@ -1097,6 +1097,8 @@ func ReceiptRowFromStorage(source *v1.ReceiptRow) admission.ReceiptRow {
 		admissionReceiptRow.Statuses = (*source).Statuses
 		admissionReceiptRow.At = admission.Instant((*source).At)
 		admissionReceiptRow.Seq = (*source).Seq
+		admissionReceiptRow.Owner = (*source).Owner
+		admissionReceiptRow.RetryFor = time.Duration((*source).RetryFor)
 	}
 	return admissionReceiptRow
 }
@@ -1109,6 +1111,8 @@ func ReceiptRowToStorage(source admission.ReceiptRow) *v1.ReceiptRow {
 	storagev1ReceiptRow.Statuses = source.Statuses
 	storagev1ReceiptRow.At = logtimeInstantToInt64(source.At)
 	storagev1ReceiptRow.Seq = source.Seq
+	storagev1ReceiptRow.Owner = source.Owner
+	storagev1ReceiptRow.RetryFor = timeDurationToInt64(source.RetryFor)
 	return &storagev1ReceiptRow
 }
 func RedriveFromStorage(source *v1.Redrive) *admission.Redrive {
@@ -1239,6 +1243,8 @@ func RequestRowFromStorage(source *v1.RequestRow) admission.RequestRow {
 		admissionRequestRow.Fence = (*source).Fence
 		admissionRequestRow.At = admission.Instant((*source).At)
 		admissionRequestRow.Seq = (*source).Seq
+		admissionRequestRow.Owner = (*source).Owner
+		admissionRequestRow.RetryFor = time.Duration((*source).RetryFor)
 	}
 	return admissionRequestRow
 }
@@ -1257,6 +1263,8 @@ func RequestRowToStorage(source admission.RequestRow) *v1.RequestRow {
 	storagev1RequestRow.Fence = source.Fence
 	storagev1RequestRow.At = logtimeInstantToInt64(source.At)
 	storagev1RequestRow.Seq = source.Seq
+	storagev1RequestRow.Owner = source.Owner
+	storagev1RequestRow.RetryFor = timeDurationToInt64(source.RetryFor)
 	return &storagev1RequestRow
 }
 func RevisionRowFromStorage(source *v1.RevisionRow) admission.RevisionRow {

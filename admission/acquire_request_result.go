@@ -1,0 +1,43 @@
+package admission
+
+import (
+	"encoding/binary"
+
+	"github.com/admitd/admit/admission/internal/idempotency"
+)
+
+// grantRecord is what a request ID was granted.
+type grantRecord struct {
+	tokens []Token
+	fence  int64 // of an Acquire
+}
+
+// pack appends the record as an idempotency.Request.Result. The encoding exists only in memory.
+func (g grantRecord) pack(b []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(g.fence))
+	for _, t := range g.tokens {
+		for _, n := range [...]uint64{uint64(t.Epoch), t.Index, uint64(t.Position), t.Nonce} {
+			b = binary.AppendUvarint(b, n)
+		}
+	}
+	return b
+}
+
+func unpackGrant(packed string) grantRecord {
+	b := []byte(packed)
+	next := func() uint64 {
+		n, size := binary.Uvarint(b)
+		b = b[size:]
+		return n
+	}
+	g := grantRecord{fence: int64(next())}
+	for len(b) > 0 {
+		g.tokens = append(g.tokens, Token{Epoch: uint16(next()), Index: next(), Position: uint32(next()), Nonce: next()})
+	}
+	return g
+}
+
+// held returns the permit as a table of request IDs names it.
+func (t Token) held() idempotency.Permit {
+	return idempotency.Permit{Index: t.Index, Position: t.Position}
+}

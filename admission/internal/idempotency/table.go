@@ -1,0 +1,235 @@
+package idempotency
+
+import (
+	"math"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+	"github.com/admitd/admit/admission/internal/occupancy"
+)
+
+// Permit identifies a permit by where in the log it was granted.
+type Permit struct {
+	Index    uint64
+	Position uint32
+}
+
+// Table is a set of request IDs. An ID is live while any of its permits is, and ended otherwise. Only
+// ended IDs are evicted: a retry that was granted a second live permit would run its work twice.
+type Table struct {
+	// byID has the replicated rows. The other fields are indexes.
+	byID, byExpiry collection.Tree[*row]
+
+	// permits finds the row of a live permit, and live counts the live permits of each live row.
+	permits    collection.Map[Permit, *row]
+	live       collection.Map[*row, int]
+	liveCounts occupancy.Table
+
+	// ended has the ended rows by holder and age. largest has their holders.
+	ended   collection.Tree[*row]
+	holders collection.Map[string, *holder]
+	largest collection.Heap[*holder]
+	spare   *holder // the last one removed, for reuse
+
+	// evictedUpTo is when the newest ID was stored that this process has evicted, if evicted. No
+	// decision reads it.
+	evictedUpTo logtime.Instant
+	evicted     bool
+}
+
+// holder is a tenant that has ended rows.
+type holder struct {
+	// rows counts its live and ended rows.
+	rows int64
+	// oldest is its oldest ended row.
+	oldest *row
+	index  int // in Table.largest
+}
+
+func (h *holder) SetIndex(index int) { h.index = index }
+
+func (h *holder) Before(o *holder) bool {
+	return h.rows > o.rows || h.rows == o.rows && h.oldest.seq < o.oldest.seq
+}
+
+// newTable puts a sentinel last in byExpiry and first in ended, because an empty tree frees its root.
+func newTable() *Table {
+	t := &Table{byID: collection.NewTree(idLess), byExpiry: collection.NewTree(expiryLess), ended: collection.NewTree(holderLess)}
+	t.byExpiry.Set(&row{expires: logtime.Never, seq: math.MaxUint64})
+	t.ended.Set(newRow(&Request{}))
+	return t
+}
+
+// Len returns the number of requests, including expired ones that have not been dropped.
+func (t *Table) Len() int { return t.byExpiry.Len() - 1 }
+
+func (t *Table) find(tenant, id string) (*row, bool) {
+	if t.byID.Len() == 0 {
+		return nil, false
+	}
+	return t.byID.Get(newRow(&Request{Tenant: tenant, ID: id}))
+}
+
+// Get returns the request with that ID, unless there is none or it has expired.
+func (t *Table) Get(tenant, id string, now logtime.Instant) (Request, bool) {
+	r, ok := t.find(tenant, id)
+	if !ok || r.expires <= now {
+		return Request{}, false
+	}
+	return r.request(), true
+}
+
+// Has reports whether the ID is stored, even if it has expired.
+func (t *Table) Has(tenant, id string) bool {
+	_, ok := t.find(tenant, id)
+	return ok
+}
+
+// Add stores a request with its live permits. It replaces any request with the same ID.
+func (t *Table) Add(request *Request, live ...Permit) {
+	if old, replaced := t.add(request, live); replaced {
+		t.byExpiry.Delete(old)
+	}
+}
+
+func (t *Table) add(request *Request, live []Permit) (old *row, replaced bool) {
+	r := newRow(request)
+	if old, replaced = t.byID.Set(r); replaced {
+		t.unindex(old)
+	}
+	t.byExpiry.Set(r)
+	if len(live) == 0 {
+		t.addEnded(r)
+		return old, replaced
+	}
+	for _, p := range live {
+		t.permits.Set(p, r)
+	}
+	t.live.Set(r, len(live))
+	t.countLive(r, 1)
+	return old, replaced
+}
+
+// End records that a permit has ended. With its last permit, a request that has RetryFor is dropped.
+func (t *Table) End(p Permit) {
+	r := t.permits.Get(p)
+	if r == nil {
+		return
+	}
+	t.permits.Delete(p)
+	switch left := t.live.Get(r); {
+	case left == 0: // the request has expired
+	case left > 1:
+		t.live.Set(r, left-1)
+	case r.retryFor() > 0:
+		t.drop(r)
+	default:
+		t.unindex(r)
+		t.addEnded(r)
+	}
+}
+
+// Accepts reports whether the tenant may add an ID. Ended IDs make room, and so do expired ones.
+func (t *Table) Accepts(tenant string, limit occupancy.Limit, now logtime.Instant) bool {
+	return t.liveCounts.Accepts(tenant, 1, limit) || t.expiredBy(now) != nil
+}
+
+// Evict drops ended IDs while the table has more than size, up to budget of them. Each is the oldest of
+// the tenant that holds most.
+func (t *Table) Evict(size int64, budget int) {
+	for ; budget > 0 && int64(t.Len()) > size && len(t.largest) > 0; budget-- {
+		t.evict(t.largest[0].oldest)
+	}
+}
+
+func (t *Table) evict(r *row) {
+	t.evictedUpTo, t.evicted = max(t.evictedUpTo, r.at()), true
+	t.drop(r)
+}
+
+// EffectiveWindow returns the age below which no ID has been evicted, at most Window.
+func (t *Table) EffectiveWindow(now logtime.Instant) time.Duration {
+	if !t.evicted {
+		return Window
+	}
+	return min(now.Sub(t.evictedUpTo), Window)
+}
+
+// expiredBy returns the first row that has expired by then, or nil.
+func (t *Table) expiredBy(now logtime.Instant) *row {
+	if r, _ := t.byExpiry.Min(); t.Len() > 0 && r.expires <= now {
+		return r
+	}
+	return nil
+}
+
+func (t *Table) expire(now logtime.Instant, budget int) {
+	for r := t.expiredBy(now); r != nil && budget > 0; r, budget = t.expiredBy(now), budget-1 {
+		if t.superseded(r) {
+			t.byExpiry.Delete(r)
+		} else {
+			t.drop(r)
+		}
+	}
+}
+
+func (t *Table) drop(r *row) {
+	t.byID.Delete(r)
+	t.byExpiry.Delete(r)
+	t.unindex(r)
+}
+
+// unindex removes a row from the indexes of live or ended rows.
+func (t *Table) unindex(r *row) {
+	if t.live.Get(r) > 0 {
+		t.live.Delete(r)
+		t.countLive(r, -1)
+	} else {
+		t.removeEnded(r)
+	}
+}
+
+func (t *Table) countLive(r *row, n int64) {
+	t.liveCounts.Add(r.holder(), n)
+	if h := t.holders.Get(r.holder()); h != nil {
+		h.rows += n
+		t.largest.Fix(h.index)
+	}
+}
+
+func (t *Table) addEnded(r *row) {
+	t.ended.Load(r)
+	h := t.holders.Get(r.holder())
+	if h == nil {
+		if h, t.spare = t.spare, nil; h == nil {
+			h = new(holder)
+		}
+		h.rows, h.oldest = t.liveCounts.Held(r.holder())+1, r
+		t.holders.Set(r.holder(), h)
+		t.largest.Push(h)
+		return
+	}
+	if h.rows++; r.seq < h.oldest.seq {
+		h.oldest = r
+	}
+	t.largest.Fix(h.index)
+}
+
+func (t *Table) removeEnded(r *row) {
+	t.ended.Delete(r)
+	h := t.holders.Get(r.holder())
+	if h.rows--; h.rows == t.liveCounts.Held(r.holder()) {
+		t.holders.Delete(r.holder())
+		t.largest.Remove(h.index)
+		h.oldest, t.spare = nil, h
+		return
+	}
+	if h.oldest == r {
+		collection.Ascend(t.ended, r, func(next *row) bool {
+			h.oldest = next
+			return false
+		})
+	}
+	t.largest.Fix(h.index)
+}
