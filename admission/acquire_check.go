@@ -211,10 +211,10 @@ func (c *limitCheck) slots() {
 			c.consultHeld(onlyIf(limit.Used >= p.maxActive-above.leaveSlots, PoolCap), limit, p.firstExpiry(above.rank))
 		}
 	}
-	if c.need.noWait && t.slotReserve() > 0 && p.active < p.maxActive {
+	if c.need.noWait && c.flow.slotReserve() > 0 && p.active < p.maxActive {
 		limit := slotLimit("max_active", ScopePool, p.maxActive, p.active)
-		limit.Reserve = t.slotReserve()
-		c.consultHeld(onlyIf(t.slotsReserved(), FairShare), limit, p.firstExpiry(0))
+		limit.Reserve = c.flow.slotReserve()
+		c.consultHeld(onlyIf(c.flow.slotsReserved(), FairShare), limit, p.firstExpiry(0))
 	}
 	if k := c.flow.kind(); p.keptFor(l, k) > 0 {
 		limit := slotLimit("preferred_active", ScopePool, p.maxActive, p.active)

@@ -189,7 +189,7 @@ func (c *census) checkQuotas(p *pool) {
 	where := "pool " + p.name
 	var weight, parked, costly int64
 	for _, t := range p.tenants.Unordered() {
-		if t.active > 0 {
+		if t.active > 0 && p.protectsSlots() {
 			weight += t.config.weight
 		}
 		for _, f := range t.flows {
@@ -198,6 +198,17 @@ func (c *census) checkQuotas(p *pool) {
 		}
 	}
 	c.equal(where+" weight of holders", p.holderWeight, weight)
+	for _, l := range p.lanes {
+		var counted [classCount]holders
+		for _, t := range p.tenants.Unordered() {
+			for k, n := range t.slotsIn(l) {
+				if h, w := counted[k], t.config.weight; n > 0 && p.protectsSlots() {
+					counted[k] = holders{h.tenants + 1, h.slots + n, h.weight + w, h.squares + n*n*squareUnit/w}
+				}
+			}
+		}
+		c.equal(where+" holders of lane "+l.name, l.holders, counted)
+	}
 	c.equal(where+" parked waiters", int64(p.parked.Len()), parked)
 	c.equal(where+" parked waiters by tenant", int64(p.parkedByTenant.Len()), parked)
 	deadlines := 0

@@ -1,23 +1,207 @@
 package admission
 
-// This file applies fairness.protect to slots.
+import "slices"
 
-// slotReserve returns the slots that a call which does not wait must leave free. That is a sixteenth of the
-// pool if the tenant holds exactly its weighted share of the slots in use, and scales with what it holds,
-// up to half the pool.
-func (t *tenant) slotReserve() int64 {
-	p := t.pool
-	if !p.fairness.Protect || t.active == 0 || p.maxActive < 4 {
+// This file applies fairness.protect to slots. A call that does not wait must leave some slots free, and
+// the more its tenant holds for its weight, the more it leaves. The tenant that holds least is therefore
+// the first to get a freed slot, however seldom it asks. Tenants are compared within one lane and class.
+//
+// Slots are whole, and a fair share such as 2.5 is not. So a tenant also counts by its average, which lets
+// it hold 3 after a time with 2. Only grants and releases change any of this, so a shed needs no log entry.
+
+const (
+	// wholeSlot is a slot in the units of averages.
+	wholeSlot = int64(1) << 16
+	// squareUnit keeps a square precise when it is divided by the largest weight.
+	squareUnit = int64(1) << 24
+	// maxExtra bounds holders.extra.
+	maxExtra = 3 * wholeSlot
+	// minProtectedSlots is the least room of which a slot is kept free.
+	minProtectedSlots = 4
+	// averagedJobs is how many job durations an average covers.
+	averagedJobs = 8
+	// slotMark names the mark that stores a tenant's average in a lane. No bucket can have this name. Like
+	// any mark without a protected bucket, it is dropped by a policy change.
+	slotMark = "max_active"
+)
+
+// holders are the tenants that hold slots in one lane and class. They are counted only with protect.
+type holders struct {
+	tenants, slots, weight int64
+	// squares is the sum of slots²/weight, in squareUnit.
+	squares int64
+}
+
+// add adds a tenant that holds some slots, or with n = -1 removes it.
+func (h *holders) add(n, slots, weight int64) {
+	h.tenants += n
+	h.slots += n * slots
+	h.weight += n * weight
+	h.squares += n * mulDiv(slots*slots, squareUnit, weight, 1<<48)
+}
+
+// level returns what a heavy tenant of this weight holds, in wholeSlot. That is the average over the slots
+// of what their holder has for its weight, so quiet tenants hardly lower it.
+func (h *holders) level(weight int64) int64 {
+	return mulDiv(h.squares, weight, h.slots*(squareUnit/wholeSlot), MaxSlots*wholeSlot)
+}
+
+// reserve returns the slots to leave free for a holder that counts as holding this much, in wholeSlot. It
+// is a sixteenth of the room at the holder's weighted share of the slots in use, and in proportion, plus
+// extra.
+func (h *holders) reserve(counted, weight, extra, free int64) int64 {
+	room := h.slots + free
+	if room < minProtectedSlots {
 		return 0
 	}
-	return mulDiv(max(p.maxActive/8, 2)*t.active, p.holderWeight, 2*p.active*t.config.weight, p.maxActive/2)
+	byShare := mulDiv(counted, h.weight, h.slots*weight, 16*wholeSlot) * max(room/8, 2) / 2
+	return min(max(byShare+extra, 0)/wholeSlot, room/2)
+}
+
+// extra tells apart heavy tenants, whose reserves by share differ by less than a slot. It is one slot at
+// the level of the other holders, and changes by one for each quarter of a slot above or below it.
+func (h holders) extra(counted, held, weight int64) int64 {
+	if h.add(-1, held, weight); h.tenants == 0 {
+		return 0
+	}
+	return within(wholeSlot+4*(counted-h.level(weight)), maxExtra)
+}
+
+// heavyReserve returns about the most that a tenant at the level leaves.
+func (h *holders) heavyReserve(free int64) int64 {
+	if h.tenants == 0 {
+		return 0
+	}
+	return h.reserve(h.level(h.weight), h.weight, min(h.tenants-1, 1)*maxExtra, free)
+}
+
+func within(n, most int64) int64 { return min(max(n, -most), most) }
+
+// protectsSlots reports whether the pool counts its holders.
+func (p *pool) protectsSlots() bool { return p.fairness.Protect && p.maxActive >= minProtectedSlots }
+
+// slotReserve returns how many of the pool's free slots a call that does not wait must leave.
+func (f *flow) slotReserve() int64 {
+	t, p := f.tenant, f.lane.pool
+	switch {
+	case !p.protectsSlots():
+		return 0
+	case !p.featureLevel.has(protectSlotsByLane):
+		return t.legacySlotReserve()
+	}
+	kind := f.kind()
+	free, usable := p.maxActive-p.active, f.lane.usableSlots(kind)
+	if usable <= 0 {
+		return 0
+	}
+	// What goes first keeps its reserve for itself. Otherwise, it would be leaving those slots to this call.
+	ahead := int64(0)
+	for _, l := range p.lanes[:f.lane.rank+1] {
+		for k := range l.holders {
+			if l != f.lane || classKind(k) < kind {
+				ahead += l.holders[k].heavyReserve(free)
+			}
+		}
+	}
+	held := t.slotsIn(f.lane)
+	if held[kind] == 0 || ahead >= free {
+		return min(ahead, free)
+	}
+	usable = min(usable, free-ahead)
+	counted := held[kind] * wholeSlot
+	if average, ok := t.averageSlots(f.lane); ok {
+		counted += within((average-(held[entitled]+held[borrowing])*wholeSlot)*3/4, wholeSlot)
+	}
+	peers, weight := &f.lane.holders[kind], t.config.weight
+	if own := peers.reserve(counted, weight, peers.extra(counted, held[kind], weight), usable); own > 0 {
+		return free - usable + own
+	}
+	return ahead
 }
 
 // slotsReserved reports whether the free slots are all reserved for other tenants.
-func (t *tenant) slotsReserved() bool {
-	reserve := t.slotReserve()
-	return reserve > 0 && t.pool.maxActive-t.pool.active <= reserve
+func (f *flow) slotsReserved() bool {
+	p, reserve := f.lane.pool, f.slotReserve()
+	return reserve > 0 && p.maxActive-p.active <= reserve
 }
 
-// holdingWeight is what the tenant adds to pool.holderWeight.
-func (t *tenant) holdingWeight() int64 { return min(t.active, 1) * t.config.weight }
+// usableSlots counts the free slots that leave_slots and reported demand let the lane's class take.
+func (l *lane) usableSlots(k classKind) int64 {
+	p := l.pool
+	usable := p.maxActive - p.active - p.keptFor(l, k)
+	for _, above := range p.lanes[:l.rank+1] {
+		if above.leaveSlots > 0 {
+			usable = min(usable, p.maxActive-above.leaveSlots-p.activeFrom(above.rank))
+		}
+	}
+	return usable
+}
+
+// slotsIn counts the tenant's slots in a lane, by class. Higher lanes use up its entitlement first.
+func (t *tenant) slotsIn(l *lane) (held [classCount]int64) {
+	above := t.activeUpTo(l.rank - 1)
+	all := t.activeUpTo(l.rank) - above
+	held[entitled] = min(max(t.config.preferred-above, 0), all)
+	held[borrowing] = all - held[entitled]
+	return held
+}
+
+// countAsHolder adds the tenant to the holders of each lane and class, or with n = -1 removes it.
+func (t *tenant) countAsHolder(n int64) {
+	if t.active == 0 || !t.pool.protectsSlots() {
+		return
+	}
+	t.pool.holderWeight += n * t.config.weight
+	for _, l := range t.pool.lanes {
+		for k, held := range t.slotsIn(l) {
+			if held > 0 {
+				l.holders[k].add(n, held, t.config.weight)
+			}
+		}
+	}
+}
+
+// recountHolders counts the holders after a policy change, which may reorder the lanes or switch protect.
+func (p *pool) recountHolders() {
+	p.holderWeight = 0
+	for _, l := range p.lanes {
+		l.holders = [classCount]holders{}
+	}
+	//unordered: these are sums
+	for _, t := range p.tenants.Unordered() {
+		t.countAsHolder(1)
+	}
+}
+
+// averageSlots returns how many slots the tenant has held in a lane lately, in wholeSlot. ok is false until
+// one of its permits there has ended.
+func (t *tenant) averageSlots(l *lane) (average int64, ok bool) {
+	for own := range t.flowsIn(l) {
+		if i := slices.IndexFunc(own.row.marks, isSlotMark); i >= 0 {
+			return own.row.marks[i].at, true
+		}
+	}
+	return 0, false
+}
+
+func isSlotMark(m mark) bool { return m.bucket == slotMark }
+
+// noteSlotEnd updates the average of a permit's tenant, before the permit is removed. A tenant that holds
+// n slots ends permits n times as often, so weighting each by 1/n gives an average over time without a clock.
+func (s *State) noteSlotEnd(p *permitRow) {
+	t, l := p.flow.tenant, p.flow.lane
+	if p.slotless || !t.pool.protectsSlots() || !s.featureLevel.has(protectSlotsByLane) {
+		return
+	}
+	held := t.activeUpTo(l.rank) - t.activeUpTo(l.rank-1)
+	average, ok := t.averageSlots(l)
+	if !ok {
+		average = held * wholeSlot
+	}
+	average += (held*wholeSlot - average) / (averagedJobs * held)
+	own := t.flow(l)
+	s.registerFlow(own)
+	row := s.fair.writeFlow(own)
+	// Snapshots share the slice.
+	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), isSlotMark), mark{slotMark, average})
+}

@@ -80,6 +80,11 @@ const (
 	// evictRequestIDs: a full table of request IDs evicts ended ones by tenant, and marked IDs end early.
 	evictRequestIDs
 
+	// Level 3: protected slots.
+
+	// protectSlotsByLane: protect divides slots by weight, within one lane and class.
+	protectSlotsByLane
+
 	ruleCount
 )
 
@@ -116,6 +121,9 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	// Memory limits.
 	tableOverflow:   Level3,
 	evictRequestIDs: Level3,
+
+	// Protected slots.
+	protectSlotsByLane: Level3,
 }
 
 // has reports whether a rule applies at this level.

@@ -101,6 +101,7 @@ func (s *State) removePermit(p *permitRow, done bool) {
 	s.permits.removeExpiry(p)
 	s.writeBuckets(p.flow.tenant).CloseRefund(&p.Usage, p.fence)
 	s.fair.billEnd(p)
+	s.noteSlotEnd(p)
 	p.count(-1)
 	s.permits.countOnNode(p, -1)
 	t := p.flow.tenant
@@ -120,11 +121,12 @@ func (p *permitRow) count(n int64) {
 	if p.borrowed {
 		f.lane.borrowed += n
 	}
-	debt, weight := f.tenant.debt(), f.tenant.holdingWeight()
+	debt := f.tenant.debt()
+	f.tenant.countAsHolder(-1)
 	f.active += n
 	f.lane.active += n
 	f.tenant.active += n
 	f.tenant.pool.active += n
 	f.tenant.pool.debt += f.tenant.debt() - debt
-	f.tenant.pool.holderWeight += f.tenant.holdingWeight() - weight
+	f.tenant.countAsHolder(1)
 }

@@ -19,6 +19,7 @@ type lane struct {
 	permits     int64 // including those that hold no slot
 	entries     int64 // including dead letters
 	waiters     int64
+	holders     [classCount]holders
 
 	// track is the lane's own track, and the first of tracks. clocks has the virtual time that the tracks
 	// share, by class.

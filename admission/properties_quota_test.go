@@ -310,7 +310,7 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	}
 	t := p.tenant(op.Tenant)
 	l, _ := t.laneFor(op.Category)
-	excused := op.LockKey != "" || shed.Reason == Cardinality || !op.RateOnly && t.slotsReserved()
+	excused := op.LockKey != "" || shed.Reason == Cardinality || !op.RateOnly && t.flow(l).slotsReserved()
 	if r.heldInVain(&pendingWork{"", t.flowOn(l.trackOf(op.Category)), op.usage(), op.RateOnly, excused, false}, r.pending(false)) {
 		r.Fatalf("a call that fits is refused: %+v", shed)
 	}

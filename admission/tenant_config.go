@@ -92,6 +92,7 @@ func (s *State) reconfigureTenants(p *pool) {
 		s.fair.dropMarks(t)
 		s.reconfigureTenant(t)
 	}
+	p.recountHolders()
 }
 
 // reconfigureTenant gives a registered tenant its current settings, and carries its buckets over.
@@ -99,9 +100,9 @@ func (s *State) reconfigureTenant(t *tenant) {
 	was, debt := t.config, t.debt()
 	s.setIdle(t, 0, false)
 	t.pool.countUnconfigured(t, -1)
-	t.pool.holderWeight -= t.holdingWeight()
+	t.countAsHolder(-1)
 	t.config = t.pool.configOf(t.id)
-	t.pool.holderWeight += t.holdingWeight()
+	t.countAsHolder(1)
 	t.pool.countUnconfigured(t, 1)
 	t.pool.debt += t.debt() - debt
 	s.writeTenant(t).account.Migrate(was.plan, t.config.plan, s.t, s.featureLevel.has(keepFixedUsage))

@@ -120,7 +120,7 @@ func simulateCallers(t *testing.T, policy string, callers []*caller, waiting int
 	for i, s := range r.sources {
 		callers[i].offered, callers[i].amount = float64(s.jobs), float64(s.grants)
 	}
-	return r.report(0).Pools[0]
+	return r.report(len(callers)).Pools[0]
 }
 
 // Beside a tenant that offers 20 times the limit, a quiet one has 99% of its calls granted,
@@ -181,36 +181,87 @@ func TestProtectRate(t *testing.T) {
 	publish(t, "Rate limits with protect", rows)
 }
 
-// Slots cannot be taken back, so there is no target: protect must help the quiet tenants,
-// and cost at most 13% of the slots.
+// slotFigures are the results of callers that do not wait and hold a slot for 10 s on average.
+type slotFigures struct {
+	// quiet is the granted fraction of the quiet tenant that fared worst, and use that of the slots.
+	quiet, use float64
+	// atStart is the share error of the heavy tenants' grants in the first two minutes, and settled that of
+	// their slot time in the next ten.
+	atStart, settled float64
+}
+
+func measureSlots(t *testing.T, slots int, protect bool, crowds []crowd) (f slotFigures) {
+	t.Helper()
+	callers, overrides := callersOf(crowds)
+	policy := fmt.Sprintf("pools: [{name: p, max_active: %d, fairness: {protect: %t}, %s}]", slots, protect, overrides)
+	start := simulateCallers(t, policy, callers, 0, "2m", "{exponential: 10s}")
+	_, f.atStart = protection(callers)
+	whole := simulateCallers(t, policy, callers, 0, "12m", "{exponential: 10s}") // the same run, continued
+	f.quiet, _ = protection(callers)
+	f.use = *whole.SlotUse
+	for _, c := range callers {
+		c.amount = slotSeconds(whole, c.id) - slotSeconds(start, c.id)
+	}
+	_, f.settled = protection(callers)
+	return f
+}
+
+func slotSeconds(pool PoolReport, tenant string) float64 {
+	return pool.Tenants[slices.IndexFunc(pool.Tenants, func(r TenantReport) bool { return r.Tenant == tenant })].SlotSeconds
+}
+
+// With four slots or more for each tenant, heavy tenants settle within 15% of their weighted share. Slots
+// cannot be taken back, so quiet tenants have no target, but protect must help them.
 func TestProtectSlots(t *testing.T) {
 	parallelUnlessUpdating(t)
-	flood := crowd{1, 1, 400, false}
+	flood, smallFlood := crowd{1, 1, 400, false}, crowd{1, 1, 40, false}
 	tests := []struct {
 		name   string
+		slots  int
 		crowds []crowd
+		// minUse is the least fraction of the slots that protect must leave in use.
+		minUse float64
+		// always runs it for every change, and not only nightly. noTarget only measures the share error.
+		always, noTarget bool
 	}{
-		{"2", []crowd{flood, {1, 1, 4.5, true}}},
-		{"3: heavy weights 1:3", []crowd{flood, {1, 3, 60, false}, {1, 1, 1.8, true}}},
-		{"50: 25 heavy", []crowd{flood, {24, 1, 4, false}, {25, 1, 0.18, true}}},
+		{name: "2: 1 heavy", slots: 200, minUse: 0.87, crowds: []crowd{flood, {1, 1, 4.5, true}}},
+		{name: "3: 2 heavy, weights 1:3", slots: 200, minUse: 0.87, crowds: []crowd{flood, {1, 3, 60, false}, {1, 1, 1.8, true}}},
+		{name: "50: 25 heavy", slots: 200, minUse: 0.87, crowds: []crowd{flood, {24, 1, 4, false}, {25, 1, 0.18, true}}},
+		{name: "50: 25 heavy, weights 1 and 3", slots: 200, minUse: 0.87, crowds: []crowd{flood, {12, 1, 3, false}, {12, 3, 6, false}, {25, 1, 0.12, true}}},
+		{name: "50: all heavy, weights 1 and 3", slots: 200, minUse: 0.87, crowds: []crowd{flood, {24, 1, 1, false}, {25, 3, 3, false}}},
+		{name: "10: 7 heavy", slots: 40, minUse: 0.87, always: true, crowds: []crowd{smallFlood, {6, 1, 2, false}, {3, 1, 0.18, true}}},
+		{name: "10: all heavy, weights 1 and 3", slots: 40, minUse: 0.87, always: true, crowds: []crowd{smallFlood, {4, 1, 1, false}, {5, 3, 3, false}}},
+		{name: "4: 3 heavy, weights 1:1:2", slots: 16, minUse: 0.87, crowds: []crowd{smallFlood, {1, 1, 1.6, false}, {1, 2, 3.2, false}, {1, 1, 0.14, true}}},
+		{name: "2: both heavy, weights 1:3", slots: 8, minUse: 0.75, crowds: []crowd{smallFlood, {1, 3, 3, false}}},
+		{name: "50: 1 heavy", slots: 200, minUse: 0.5, crowds: []crowd{flood, {49, 1, 0.18, true}}},
+		{name: "10: all heavy, weights 1 and 20", slots: 40, minUse: 0.87, noTarget: true, crowds: []crowd{smallFlood, {4, 1, 0.2, false}, {5, 20, 4, false}}},
+		{name: "20: all heavy", slots: 40, minUse: 0.87, noTarget: true, crowds: []crowd{smallFlood, {19, 1, 1, false}}},
+		{name: "40: all heavy", slots: 40, minUse: 0.87, noTarget: true, crowds: []crowd{smallFlood, {39, 1, 0.5, false}}},
+		{name: "80: all heavy", slots: 40, minUse: 0.87, noTarget: true, crowds: []crowd{smallFlood, {79, 1, 0.25, false}}},
 	}
-	rows := []string{"TENANTS\tPROTECT\tQUIET GRANTED\tSHARE ERROR\tSLOT USE"}
+	rows := []string{"TENANTS\tSLOTS\tPROTECT\tQUIET GRANTED\tSHARE ERROR\tAT START\tSLOT USE"}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			if len(test.crowds) > 2 && !allFigures() {
+			if !test.always && !allFigures() {
 				t.Skip("runs with make fairness")
 			}
-			var quiets, uses []float64
-			for _, protect := range []bool{false, true} {
-				callers, overrides := callersOf(test.crowds)
-				policy := fmt.Sprintf("pools: [{name: p, max_active: 200, fairness: {protect: %t}, %s}]", protect, overrides)
-				use := *simulateCallers(t, policy, callers, 0, "2m", "{exponential: 10s}").SlotUse
-				quiet, heavy := protection(callers)
-				quiets, uses = append(quiets, quiet), append(uses, use)
-				rows = append(rows, strings.Join([]string{test.name, fmt.Sprint(protect), percent(quiet), percent(heavy), percent(use)}, "\t"))
+			measure := func(protect bool) slotFigures {
+				f := measureSlots(t, test.slots, protect, test.crowds)
+				quiet := "-"
+				if !math.IsInf(f.quiet, 1) {
+					quiet = percent(f.quiet)
+				}
+				rows = append(rows, fmt.Sprintf("%s\t%d\t%t\t%s\t%s\t%s\t%s", test.name, test.slots, protect, quiet, percent(f.settled), percent(f.atStart), percent(f.use)))
+				return f
 			}
-			if quiets[1] <= 2*quiets[0] || slices.Min(uses) < 0.87 {
-				t.Errorf("without and with protect: quiet granted %.3f, slot use %.3f", quiets, uses)
+			on := measure(true)
+			if on.settled > 0.15 && !test.noTarget || on.use < test.minUse {
+				t.Errorf("share error %s, slot use %s", percent(on.settled), percent(on.use))
+			}
+			if slices.ContainsFunc(test.crowds, func(c crowd) bool { return c.quiet }) {
+				if off := measure(false); on.quiet <= 2*off.quiet {
+					t.Errorf("quiet tenants are granted %s with protect, and %s without", percent(on.quiet), percent(off.quiet))
+				}
 			}
 		})
 	}

@@ -115,7 +115,7 @@ func (n *naive) give(call *naiveCall, permit *naivePermit, e *naiveEntry, batch 
 // endWhole ends a batch's permit with the last of its parts.
 func (n *naive) endWhole(part *naivePermit) {
 	if !slices.ContainsFunc(n.permits, func(p *naivePermit) bool { return p.whole == part.whole }) {
-		n.permits = deleteIf(n.permits, func(p *naivePermit) bool { return p == part.whole })
+		n.dropPermits(part.whole)
 		n.billEnd(part.whole)
 	}
 }

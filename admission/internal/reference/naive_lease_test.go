@@ -89,7 +89,7 @@ func (n *naive) forgetOld(p *naivePool) {
 // remember remembers a permit that ended, and forgets the oldest if that is
 // one too many.
 func (n *naive) remember(p *naivePermit, result admission.LeaseResult) {
-	n.permits = deleteIf(n.permits, func(other *naivePermit) bool { return other == p })
+	n.dropPermits(p)
 	n.ended = append(n.ended, naiveEnded{p.token, p.pool, p.tenant, n.t, result})
 	surplus := -p.pool.policy.Limits.EndedPermits
 	for _, e := range n.ended {
@@ -261,7 +261,7 @@ func (n *naive) expire() {
 	due := deleteIf(n.permits, func(p *naivePermit) bool { return p.expires > now })
 	slices.SortStableFunc(due, func(a, b *naivePermit) int { return int(a.expires.Sub(b.expires)) })
 	due = due[:min(len(due), naiveSweep)]
-	n.permits = deleteIf(n.permits, func(p *naivePermit) bool { return slices.Contains(due, p) })
+	n.dropPermits(due...)
 	for _, p := range due {
 		n.endLoan(p)
 		n.billEnd(p)

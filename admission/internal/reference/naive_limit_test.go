@@ -72,7 +72,7 @@ func (n *naive) poolLimits(p *naivePool, d *naiveDemand, want naiveWant, at admi
 		return all
 	}
 	if want.noWait {
-		all = append(all, n.fairSlots(p, d.tenant.id)...)
+		all = append(all, n.fairSlots(p, d, at)...)
 	}
 	return append(all, n.classSlots(p, d.lane, n.share(p, d), at)...)
 }

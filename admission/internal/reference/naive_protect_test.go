@@ -122,25 +122,3 @@ func (p *naivePool) passes(d *naiveDemand, want naiveWant, waiter *naiveDemand, 
 		return !p.protects(p.policy.Buckets[i]) || p.dip(i, d.tenant.id, d.lane) <= p.dip(i, waiter.tenant.id, d.lane)
 	})
 }
-
-// fairSlots blocks a call that does not wait from the last free slots: a sixteenth of the
-// pool if its tenant holds its weighted share of those in use, and in proportion up to half.
-func (n *naive) fairSlots(p *naivePool, tenant string) []naiveLimit {
-	held := func(id string) int64 { return n.active(p, func(own string, _ int) bool { return own == id }) }
-	most, inUse := p.policy.MaxActive, n.active(p, func(string, int) bool { return true })
-	if !p.policy.Fairness.Protect || most < 4 || inUse >= most || held(tenant) == 0 {
-		return nil
-	}
-	var weights int64
-	for _, t := range p.tenants {
-		if held(t.id) > 0 {
-			weights += p.terms(t.id).Weight
-		}
-	}
-	l := admission.Limit{
-		Name: "max_active", Scope: admission.ScopePool, Capacity: most,
-		Reserve: min(most/2, max(most/8, 2)*held(tenant)*weights/(2*inUse*p.terms(tenant).Weight)),
-	}
-	anyone := func(permit *naivePermit) bool { return permit.pool == p && !permit.uncounted }
-	return n.slotLimit(p, naiveLimit{Limit: l, reason: admission.FairShare, frees: anyone}, anyone)
-}

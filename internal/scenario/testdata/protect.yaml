@@ -5,6 +5,13 @@ policy:
   - {name: api, fairness: {protect: true}, buckets: [{name: b, scope: POOL, capacity: 100, refill: 1, period: 1s}]}
   - {name: daily, fairness: {protect: true}, max_active: 1000, buckets: [{name: b, scope: POOL, capacity: 100, window: DAY}]}
   - {name: slots, fairness: {protect: true}, max_active: 80}
+  - name: lanes
+    fairness: {protect: true}
+    max_active: 80
+    lanes: [{name: codes}, {name: news, leave_slots: 16}]
+    categories: {code: codes, news: news}
+  - {name: shared, fairness: {protect: true}, max_active: 80, lanes: [{name: codes}, {name: news}], categories: {code: codes, news: news}}
+  - {name: classes, fairness: {protect: true}, max_active: 80, tenants: {overrides: [{id: paying, preferred_active: 16}]}}
 tests:
 - name: without it the first caller takes everything
   steps:
@@ -57,6 +64,29 @@ tests:
   steps:
   - {acquire: {pool: slots, tenant: heavy}, times: 200, expect: {granted: 75, reason: FAIR_SHARE}}
   - {acquire: {pool: slots, tenant: quiet}, times: 5, expect: {granted: 5}}
+
+- name: the holders of a lower lane do not count against the slots of a higher one
+  steps:
+  - {acquire: {pool: lanes, tenant: "shop{n}", category: news, max_wait: 1s}, times: 64, expect: {granted: 64}}
+  - {restore: {}}
+  - {acquire: {pool: lanes, tenant: bank, category: code}, times: 16, expect: {granted: 15, reason: FAIR_SHARE}}
+  - {acquire: {pool: lanes, tenant: quiet, category: code}, expect: {granted: 1}}
+
+- name: nor do borrowers against an entitled tenant
+  steps:
+  - {acquire: {pool: classes, tenant: "shop{n}", max_wait: 1s}, times: 64, expect: {granted: 64}}
+  - {acquire: {pool: classes, tenant: paying}, times: 16, expect: {granted: 15, reason: FAIR_SHARE}}
+
+- name: a lane with leave_slots keeps its reserve within the slots that it may use
+  steps:
+  - {acquire: {pool: lanes, tenant: heavy, category: news}, times: 80, expect: {granted: 60, reason: FAIR_SHARE}}
+  - {acquire: {pool: lanes, tenant: quiet, category: news}, times: 4, expect: {granted: 4}}
+
+- name: the slots that a heavy tenant leaves are for its own lane
+  steps:
+  - {acquire: {pool: shared, tenant: bank, category: code}, times: 80, expect: {granted: 75}}
+  - {acquire: {pool: shared, tenant: shop, category: news}, expect: {reason: FAIR_SHARE}}
+  - {acquire: {pool: shared, tenant: quiet, category: code}, times: 5, expect: {granted: 5}}
 
 - name: a tenant that waits can use every slot
   steps:
