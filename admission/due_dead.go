@@ -196,3 +196,6 @@ func (e *dueEntry) lastOutcome() Outcome {
 	h := e.history()
 	return h[len(h)-1].Outcome
 }
+
+// diedQueued reports whether a dead letter was given up in the queue, and not after a failed attempt.
+func (e *dueEntry) diedQueued() bool { return e.lastOutcome() == OutcomeDeadlineExceeded }

@@ -24,10 +24,12 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	t := p.tenant(spec.Tenant)
 	old := s.due.entry(t, spec.Key)
 	running := old != nil && old.state == entryClaimed
-	switch {
-	case old != nil && old.sameAs(spec) && (!spec.Rerun || old.state == entryQueued):
-		return ScheduledEntry{Status: ScheduleUnchanged}
-	case spec.Dedupe && (running || p.seen.Receipt(spec.Tenant, spec.Key, s.t) != nil):
+	if old != nil && old.sameAs(spec) {
+		if res, kept := s.keepEqual(old, spec); kept {
+			return res
+		}
+	}
+	if spec.Dedupe && (running || p.seen.Receipt(spec.Tenant, spec.Key, s.t) != nil) {
 		return ScheduledEntry{Status: ScheduleDuplicate}
 	}
 	lane, err := t.laneFor(spec.Category)
@@ -45,7 +47,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	switch {
 	case spec.Rerun && running:
 		s.due.writeEntry(old).setRerun(*spec, spec.due(s.w))
-		return ScheduledEntry{Status: ScheduleRerun}
+		return ScheduledEntry{Status: ScheduleRerun, dead: s.tooLate(spec)}
 	case spec.Dedupe && (old == nil || !old.dedupe) && t.entryDedupeKeysFull(lane):
 		return ScheduledEntry{Status: ScheduleShed, Reason: Cardinality}
 	}
@@ -57,7 +59,28 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 		return ScheduledEntry{Status: ScheduleShed, Reason: why}
 	}
 	s.queueEntry(f, spec, spec.due(s.w), recur)
-	return ScheduledEntry{Status: status}
+	return ScheduledEntry{Status: status, dead: s.tooLate(spec)}
+}
+
+// keepEqual handles a spec that equals an existing entry's. It reports false if the spec must be scheduled
+// like any other.
+func (s *State) keepEqual(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kept bool) {
+	unchanged := ScheduledEntry{Status: ScheduleUnchanged}
+	switch {
+	case spec.Rerun && old.state != entryQueued:
+		return unchanged, false
+	case old.state == entryClaimed || !s.featureLevel.has(scheduleMeansRun):
+		return unchanged, true
+	case old.state == entryDead: // a job that failed stays dead, or producers that repeat it would retry it for ever
+		unchanged.dead = true
+		return unchanged, !old.diedQueued() || s.tooLate(spec)
+	case s.due.overdue(old):
+		return unchanged, false
+	case spec.Rerun && spec.DeadlineIn > 0 && s.due.extendDeadline(old, spec.deadline(s.w)):
+		return ScheduledEntry{Status: ScheduleReplaced}, true
+	}
+	unchanged.dead = old.deadline() != 0 && old.deadline() <= old.due
+	return unchanged, true
 }
 
 // queueEntry adds a new entry to the index and to its queue.
@@ -109,7 +132,7 @@ func (spec *EntrySpec) given() int64 {
 func (e *dueEntry) sameAs(spec *EntrySpec) bool {
 	return e.category == spec.Category && e.queue.route.name == spec.Route && e.queue.group == spec.Group && e.dedupe == spec.Dedupe &&
 		e.sameRecurrence(spec) && e.relative == spec.Relative && e.given == spec.given() && e.givenAttempts == spec.MaxAttempts &&
-		e.terms() == spec.terms()
+		e.terms().asScheduled() == spec.terms()
 }
 
 // recurrenceFor returns the spec's recurrence, or nil if it does not recur.
@@ -239,8 +262,8 @@ func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
 			continue
 		}
 		res.Entries[i] = s.scheduleOne(p, &op.Entries[i])
-		if status := res.Entries[i].Status; status != ScheduleShed && status != ScheduleError {
-			part[i], accepted = byte(status), true
+		if r := res.Entries[i]; r.Status != ScheduleShed && r.Status != ScheduleError && !r.dead { // a receipt cannot hold dead
+			part[i], accepted = byte(r.Status), true
 		}
 	}
 	if accepted {

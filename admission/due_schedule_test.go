@@ -308,3 +308,19 @@ func TestDeadLettersOfOneEntryAreListedEach(t *testing.T) {
 		t.Errorf("%d dead and %d entries after it was unscheduled, want only the dead letters", h.Dead, h.Entries)
 	}
 }
+
+func TestScheduleReportsWorkThatWillNotRun(t *testing.T) {
+	s := tell(t, PoolPolicy{Retry: RetryPolicy{MaxAttempts: 1}})
+	schedule := func(id string, spec EntrySpec) ScheduledEntry {
+		return s.do(&Schedule{Pool: "p", RequestID: id, Entries: []EntrySpec{spec}})[0].(*ScheduleResult).Entries[0]
+	}
+	job := EntrySpec{Tenant: "a", Key: "job", Relative: true}
+	want(t, "a new job", schedule("", job), ScheduledEntry{Status: Scheduled})
+	s.release(s.poll(1)[0].Permit.Token, with(OutcomeFailed))
+	for range 2 {
+		want(t, "a job that failed", schedule("first", job), ScheduledEntry{Status: ScheduleUnchanged, dead: true})
+	}
+	late := EntrySpec{Tenant: "a", Key: "late", Relative: true, DeadlineAt: s.w}
+	want(t, "a past deadline", schedule("second", late), ScheduledEntry{Status: Scheduled, dead: true})
+	want(t, "its retry", schedule("second", late), ScheduledEntry{Status: ScheduleUnchanged, dead: true})
+}

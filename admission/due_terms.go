@@ -7,7 +7,8 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// terms are an entry's costs and deadline, as scheduled. Most entries have none.
+// terms are an entry's costs and deadline, as scheduled. Most entries have none. With deadlineIn,
+// deadlineAt is 0 until a rerun extends the deadline.
 type terms struct {
 	cost       int64
 	costs      Amounts
@@ -17,6 +18,14 @@ type terms struct {
 
 func (spec *EntrySpec) terms() terms {
 	return terms{spec.Cost, spec.Costs, spec.DeadlineAt, spec.DeadlineIn}
+}
+
+// asScheduled returns the terms without an extension of the deadline.
+func (t terms) asScheduled() terms {
+	if t.deadlineIn > 0 {
+		t.deadlineAt = 0
+	}
+	return t
 }
 
 func (t terms) costly() bool { return t.cost > 1 || t.costs != "" }
@@ -69,9 +78,38 @@ func (e *dueEntry) deadline() Wall {
 	case e.extra == nil || e.extra.redriven:
 		return 0
 	case e.extra.terms.deadlineIn > 0:
-		return max(e.first.Add(e.extra.terms.deadlineIn), 1)
+		return max(e.first.Add(e.extra.terms.deadlineIn), e.extra.terms.deadlineAt, 1)
 	}
 	return e.extra.terms.deadlineAt
+}
+
+// deadline returns the deadline of a spec that is scheduled now, or 0 for none.
+func (spec *EntrySpec) deadline(now Wall) Wall {
+	if spec.DeadlineIn > 0 {
+		return max(spec.due(now).Add(spec.DeadlineIn), 1)
+	}
+	return spec.DeadlineAt
+}
+
+// tooLate reports whether a spec's deadline comes before it could be claimed.
+func (c *counters) tooLate(spec *EntrySpec) bool {
+	at := spec.deadline(c.w)
+	return at != 0 && at <= max(c.w, spec.due(c.w)) && c.featureLevel.has(scheduleMeansRun)
+}
+
+// extendDeadline moves a queued entry's deadline to a later time, and reports whether it did. The entry
+// keeps its position, so frequent reruns cannot starve it.
+func (x *dueIndex) extendDeadline(e *dueEntry, to Wall) bool {
+	if at := e.deadline(); at == 0 || to <= at {
+		return false
+	}
+	x.unlink(e)
+	e = x.writeEntry(e)
+	next := *e.extra
+	next.terms.deadlineAt = to
+	e.extra = &next
+	x.link(e)
+	return true
 }
 
 // entryDeadline is a queued entry's key in pool.entryDeadlines.

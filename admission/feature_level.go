@@ -73,6 +73,10 @@ const (
 
 	// Level 3: due entries.
 
+	// scheduleMeansRun: Schedule replaces an equal entry that never got to run, a rerun restarts deadline_in,
+	// and a result says so if its entry will not run.
+	scheduleMeansRun
+
 	// Level 3: memory limits.
 
 	// tableOverflow: a full table accepts a tenth more from tenants that hold less than an equal share.
@@ -117,6 +121,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	refundUnspent:        Level3,
 
 	// Due entries.
+	scheduleMeansRun: Level3,
 
 	// Memory limits.
 	tableOverflow:   Level3,

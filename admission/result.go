@@ -236,7 +236,11 @@ type ScheduledEntry struct {
 	Err *Error
 	// Replayed means that Status comes from an earlier call with the same request ID.
 	Replayed bool
+	dead     bool
 }
+
+// Dead reports that the entry will not run: it is a dead letter, or becomes one before it can be claimed.
+func (e ScheduledEntry) Dead() bool { return e.dead }
 
 // UnscheduleResult is the result of Unschedule.
 type UnscheduleResult struct {

@@ -106,6 +106,7 @@ func TestOutboxSetsInvalidRowsAside(t *testing.T) {
 		{"mixed", "jobs", "event_type, due_in", "'order.paid', '1s'", "INVALID_FIELD: event_type"},
 		{"utf8", "jobs", "route", `E'\xff'`, "INVALID_FIELD: a text column"},
 		{"costly", "metered", "costs", `'{"input": 101}'`, "NEVER_GRANTABLE"},
+		{"late", "jobs", "deadline_at", "now() - interval '1 hour'", "DEAD_LETTER"},
 	} {
 		o.exec("INSERT INTO admit_outbox (pool, tenant, key, "+c.columns+") VALUES ($1, 'acme', $2, "+c.values+")", c.pool, c.key)
 		want[c.key] = c.want

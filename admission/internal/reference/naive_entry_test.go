@@ -26,6 +26,8 @@ type naiveEntry struct {
 	letter     bool                // an occurrence that died
 	occurrence uint64              // its place in line then
 
+	extended admission.Wall // the deadline that a rerun asked for
+
 	throttleDelay time.Duration // the last one that doubled
 
 	dead     bool
@@ -55,6 +57,12 @@ func (e *naiveEntry) join(d *naiveDemand) { e.lane, e.track, d.used = d.lane, d.
 
 func (e *naiveEntry) of(d *naiveDemand) bool {
 	return e.tenant == d.tenant.id && e.lane == d.lane && e.track == d.track
+}
+
+// failed reports whether a dead entry died of an attempt.
+func (e *naiveEntry) failed() bool {
+	last := e.history[len(e.history)-1].Outcome
+	return last == admission.OutcomeFailed || last == admission.OutcomeDead || last == admission.OutcomeExpired
 }
 
 func (e *naiveEntry) queued() bool { return e.claim == nil && !e.dead }
@@ -87,10 +95,32 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 	old := p.entry(spec.Tenant, spec.Key)
 	rerun, running := spec.Rerun, old != nil && old.claim != nil
 	spec.Rerun = false // an option of the call, not a field of the entry
-	if old != nil && sameSpec(old.spec, spec) && (old.queued() || !rerun) {
-		return admission.ScheduledEntry{Status: admission.ScheduleUnchanged}
+	due := spec.DueAt
+	if spec.Relative {
+		due = n.w.Add(spec.DueIn)
+	}
+	deadline := (&naiveEntry{spec: spec, first: due}).deadline()
+	n.doomed = deadline != 0 && deadline <= max(n.w, due)
+	if old != nil && sameSpec(old.spec, spec) {
+		unchanged := admission.ScheduledEntry{Status: admission.ScheduleUnchanged}
+		switch at := old.deadline(); {
+		case running && !rerun:
+			n.doomed = false
+			return unchanged
+		case old.dead && !rerun && (n.doomed || old.failed()):
+			n.doomed = true
+			return unchanged
+		case !old.queued(), at != 0 && at <= n.w:
+		case rerun && spec.DeadlineIn > 0 && at != 0 && deadline > at:
+			old.extended = deadline
+			return admission.ScheduledEntry{Status: admission.ScheduleReplaced}
+		default:
+			n.doomed = at != 0 && at <= old.due
+			return unchanged
+		}
 	}
 	if spec.Dedupe && (running || p.hasFinished(spec)) {
+		n.doomed = false
 		return admission.ScheduledEntry{Status: admission.ScheduleDuplicate}
 	}
 	lane, err := p.laneOf(spec.Tenant, spec.Category)
@@ -114,11 +144,8 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 			return admission.ScheduledEntry{Status: admission.ScheduleShed, Reason: reason}
 		}
 	}
-	e := &naiveEntry{tenant: spec.Tenant, spec: spec, lane: lane, retry: p.policy.Retry, due: spec.DueAt, cadence: cadence}
+	e := &naiveEntry{tenant: spec.Tenant, spec: spec, lane: lane, retry: p.policy.Retry, due: due, cadence: cadence}
 	e.retry.MaxAttempts = orElse(spec.MaxAttempts, e.retry.MaxAttempts)
-	if spec.Relative {
-		e.due = n.w.Add(spec.DueIn)
-	}
 	e.first = e.due
 	if rerun && running {
 		old.rerun = e

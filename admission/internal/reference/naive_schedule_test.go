@@ -26,7 +26,10 @@ func (n *naive) scheduleOnce(p *naivePool, op *admission.Schedule) *admission.Sc
 	for i, spec := range op.Entries {
 		var row admission.ScheduledEntry
 		if row.Status, row.Replayed = accepted[i]; !row.Replayed {
-			row = n.scheduleOne(p, spec)
+			if row = n.scheduleOne(p, spec); n.doomed {
+				res.Entries = append(res.Entries, row)
+				continue
+			}
 		}
 		if row.Err == nil && row.Reason == admission.ReasonNone {
 			accepted[i] = row.Status

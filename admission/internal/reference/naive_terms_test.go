@@ -66,7 +66,7 @@ func (e *naiveEntry) deadline() admission.Wall {
 	case e.redriven:
 		return 0
 	case e.spec.DeadlineIn > 0:
-		return e.first.Add(e.spec.DeadlineIn)
+		return max(e.first.Add(e.spec.DeadlineIn), e.extended)
 	}
 	return e.spec.DeadlineAt
 }

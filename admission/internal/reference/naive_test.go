@@ -40,6 +40,7 @@ type naive struct {
 	calls   []*naiveCall
 	ends    []admission.WaitEnd
 	glances []naiveGlance
+	doomed  bool // the entry that was last scheduled will not run
 
 	boundaries []admission.Boundary
 }

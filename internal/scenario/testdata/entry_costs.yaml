@@ -122,6 +122,28 @@ tests:
   - {schedule: {pool: sms, tenant: a, key: k}}
   - {at: 1m, next_due: {pool: sms}, expect: {keys: [k]}}
 
+- name: an equal entry revives one that missed its deadline
+  steps:
+  - &code {schedule: {pool: sms, tenant: a, key: k, deadline_in: 5s, dedupe: true}}
+  - {at: 5s, state: {pool: sms}, expect: {dead: 1}}
+  - *code
+  - {state: {pool: sms}, expect: {dead: 0, due: 1}}
+
+- name: also in the log entry in which that deadline passes
+  steps:
+  - *code
+  - {at: 5s, schedule: {pool: sms, tenant: a, key: k, deadline_in: 5s, dedupe: true}}
+  - {at: 9s, next_due: {pool: sms}, expect: {keys: [k]}}
+
+- name: a rerun restarts deadline_in and keeps its place
+  steps:
+  - {schedule: {pool: sms, tenant: a, key: "k{n}", deadline_in: 5s, rerun: true}, times: 2}
+  - {schedule: {pool: sms, tenant: a, key: later}}
+  - {at: 4s, schedule: {pool: sms, tenant: a, key: "k{n}", deadline_in: 5s, rerun: true}, times: 2}
+  - {restore: {}}
+  - {at: 8999ms, next_due: {pool: sms}, expect: {keys: [k1]}}
+  - {at: 9s, state: {pool: sms}, expect: {dead_letters: {k2: DEADLINE_EXCEEDED}}}
+
 - name: a redrive removes the deadline and keeps the cost
   steps:
   - {schedule: {pool: llm, tenant: a, key: k, cost: 9, deadline_in: 5s}}

@@ -33,7 +33,8 @@ const (
 	ScheduleResult_STATUS_SCHEDULED ScheduleResult_Status = 1
 	// The same entry was there already; nothing changed.
 	ScheduleResult_STATUS_UNCHANGED ScheduleResult_Status = 2
-	// The entry replaced one with different fields.
+	// The entry replaced one with different fields or one that never got to run,
+	// or a rerun restarted its deadline_in.
 	ScheduleResult_STATUS_REPLACED ScheduleResult_Status = 3
 	// The index is full and the entry was rejected; see `reason`.
 	ScheduleResult_STATUS_SHED ScheduleResult_Status = 4
@@ -240,7 +241,11 @@ type ScheduleResult struct {
 	// With ERROR: why, for example UNKNOWN_CATEGORY.
 	Error *ItemError `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	// The status comes from an earlier call with this request_id; nothing changed.
-	Replayed      bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	Replayed bool `protobuf:"varint,4,opt,name=replayed,proto3" json:"replayed,omitempty"`
+	// The entry will not run: an equal one failed and is a dead letter, or its
+	// deadline comes before it can be claimed. Redrive it, or schedule it with
+	// `rerun` or other fields. Set from feature level 3.
+	Dead          bool `protobuf:"varint,5,opt,name=dead,proto3" json:"dead,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -299,6 +304,13 @@ func (x *ScheduleResult) GetError() *ItemError {
 func (x *ScheduleResult) GetReplayed() bool {
 	if x != nil {
 		return x.Replayed
+	}
+	return false
+}
+
+func (x *ScheduleResult) GetDead() bool {
+	if x != nil {
+		return x.Dead
 	}
 	return false
 }
@@ -1269,12 +1281,13 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x10ScheduleResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.admit.v1.ScheduleResultR\aresults\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
-	"\adecided\x18\x03 \x03(\v2\x15.admit.v1.LogPositionR\adecided\"\xe9\x02\n" +
+	"\adecided\x18\x03 \x03(\v2\x15.admit.v1.LogPositionR\adecided\"\xfd\x02\n" +
 	"\x0eScheduleResult\x127\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x1f.admit.v1.ScheduleResult.StatusR\x06status\x12(\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12)\n" +
 	"\x05error\x18\x03 \x01(\v2\x13.admit.v1.ItemErrorR\x05error\x12\x1a\n" +
-	"\breplayed\x18\x04 \x01(\bR\breplayed\"\xac\x01\n" +
+	"\breplayed\x18\x04 \x01(\bR\breplayed\x12\x12\n" +
+	"\x04dead\x18\x05 \x01(\bR\x04dead\"\xac\x01\n" +
 	"\x06Status\x12\x16\n" +
 	"\x12STATUS_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10STATUS_SCHEDULED\x10\x01\x12\x14\n" +

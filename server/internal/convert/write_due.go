@@ -19,7 +19,7 @@ func WriteSchedule(a raftstore.Answer, r *admission.ScheduleResult) *admitv1.Sch
 		out.Decided = append(out.Decided, WritePlace(p))
 	}
 	for i, e := range r.Entries {
-		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: Reasons[e.Reason], Replayed: e.Replayed}
+		row := &admitv1.ScheduleResult{Status: scheduleStatuses[e.Status], Reason: Reasons[e.Reason], Replayed: e.Replayed, Dead: e.Dead()}
 		if e.Err != nil {
 			row.Error = ItemError(e.Err, "entries", i)
 		}

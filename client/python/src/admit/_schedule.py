@@ -1,5 +1,6 @@
 """Adding and removing due entries."""
 
+import logging
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -10,6 +11,8 @@ from .v1.decision_pb2 import Shed
 from .v1.due_work_service_pb2 import ScheduleRequest, ScheduleResult, UnscheduleRequest
 from .v1.entry_pb2 import EntrySpec
 from .v1.shedding_pb2 import Shedding
+
+log = logging.getLogger("admit")
 
 
 async def schedule(rpc: Rpc, pool: str, entry: Mapping[str, Any]) -> str:
@@ -33,6 +36,8 @@ async def schedule_many(rpc: Rpc, pool: str, entries: Iterable[Mapping[str, Any]
             raise
         request.request_id = ""  # feature level 1 has no IDs here, so a retry could repeat a finished job
         response, _ = await rpc.call(request, timeout=timeout, retry=False)
+    if dead := [entry.key for entry, result in zip(request.entries, response.results, strict=False) if result.dead]:
+        log.warning("%d entries of pool %r will not run: they are dead letters, such as %r", len(dead), pool, dead[0])
     return [_result(result, response.shedding) for result in response.results]
 
 

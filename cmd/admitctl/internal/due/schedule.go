@@ -202,6 +202,9 @@ func (a *app) sendBatch(
 		return nil, nil, fmt.Errorf("the node returned %d results for %d entries", n, len(batch))
 	}
 	for i, r := range resp.GetResults() {
+		if r.GetDead() {
+			a.Say("%swill not run: the entry is a dead letter or past its deadline; redrive it, or use --rerun or a later deadline", batch[i].where)
+		}
 		switch r.GetStatus() {
 		case admitv1.ScheduleResult_STATUS_SHED:
 			a.Say("%sshed: %s", batch[i].where, cli.APIName(r.GetReason(), "REASON_"))

@@ -37,7 +37,7 @@ class ScheduleResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[ScheduleResult, _Mapping]]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Iterable[_Union[_log_position_pb2.LogPosition, _Mapping]]] = ...) -> None: ...
 
 class ScheduleResult(_message.Message):
-    __slots__ = ("status", "reason", "error", "replayed")
+    __slots__ = ("status", "reason", "error", "replayed", "dead")
     class Status(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
         __slots__ = ()
         STATUS_UNSPECIFIED: _ClassVar[ScheduleResult.Status]
@@ -60,11 +60,13 @@ class ScheduleResult(_message.Message):
     REASON_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     REPLAYED_FIELD_NUMBER: _ClassVar[int]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
     status: ScheduleResult.Status
     reason: _shedding_pb2.Reason
     error: _decision_pb2.ItemError
     replayed: bool
-    def __init__(self, status: _Optional[_Union[ScheduleResult.Status, str]] = ..., reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ..., replayed: _Optional[bool] = ...) -> None: ...
+    dead: bool
+    def __init__(self, status: _Optional[_Union[ScheduleResult.Status, str]] = ..., reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ..., replayed: _Optional[bool] = ..., dead: _Optional[bool] = ...) -> None: ...
 
 class UnscheduleRequest(_message.Message):
     __slots__ = ("pool", "tenant", "key")
