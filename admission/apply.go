@@ -23,6 +23,7 @@ func (s *State) Apply(e Entry) []Result {
 	s.applyStage(e.Ops, results, s.applyProducerOp)
 	for _, p := range s.pools.list {
 		s.deadLetterOverdue(p)
+		s.deadLetterOversized(p)
 	}
 	s.promoteAll()
 	for _, p := range s.pools.list {

@@ -211,7 +211,7 @@ func (c *census) checkQuotas(p *pool) {
 	}
 	c.equal(where+" parked waiters", int64(p.parked.Len()), parked)
 	c.equal(where+" parked waiters by tenant", int64(p.parkedByTenant.Len()), parked)
-	deadlines := 0
+	deadlines, oversized := 0, 0
 	for _, i := range c.due.entries.Items() {
 		e := i.row
 		if e.flow().lane.pool != p {
@@ -220,6 +220,9 @@ func (c *census) checkQuotas(p *pool) {
 		if e.terms().costly() {
 			costly++
 		}
+		if e.state == entryQueued && c.due.oversized(e) {
+			oversized++
+		}
 		if e.state == entryQueued && e.deadline() != 0 {
 			deadlines++
 			found, _ := p.entryDeadlines.Get(entryDeadline{at: e.deadline(), seq: e.seq})
@@ -227,5 +230,6 @@ func (c *census) checkQuotas(p *pool) {
 		}
 	}
 	c.equal(where+" costly entries", p.costlyEntries, costly)
+	c.equal(where+" oversized entries", p.oversized.Len(), oversized)
 	c.equal(where+" entry deadlines", p.entryDeadlines.Len(), deadlines)
 }

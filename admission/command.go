@@ -188,6 +188,8 @@ const (
 	// OutcomeDeadlineExceeded is recorded for an entry that was still queued at its deadline. No Release
 	// carries it.
 	OutcomeDeadlineExceeded
+	// OutcomeNeverGrantable is recorded for a queued entry that no longer fits a bucket. No Release carries it.
+	OutcomeNeverGrantable
 )
 
 // Take takes tokens from named buckets, for all of its parts or for none. It gets no permit, uses no fair

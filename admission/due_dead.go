@@ -198,4 +198,6 @@ func (e *dueEntry) lastOutcome() Outcome {
 }
 
 // diedQueued reports whether a dead letter was given up in the queue, and not after a failed attempt.
-func (e *dueEntry) diedQueued() bool { return e.lastOutcome() == OutcomeDeadlineExceeded }
+func (e *dueEntry) diedQueued() bool {
+	return e.lastOutcome() == OutcomeDeadlineExceeded || e.lastOutcome() == OutcomeNeverGrantable
+}

@@ -322,3 +322,30 @@ func TestDeadOccurrencesCountAgainstEntryLimits(t *testing.T) {
 		})
 	}
 }
+
+func TestOversizedEntriesDieInBoundedSteps(t *testing.T) {
+	lower := &PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: TenantPolicy{ID: "a", Buckets: map[string]BucketOverride{"b": {Capacity: 4}}}}}}
+	for name, level := range map[string]FeatureLevel{"by an override": Level3, "by the upgrade": Level2} {
+		t.Run(name, func(t *testing.T) {
+			s := &story{T: t, State: NewAt(level), quick: true}
+			s.w = birth
+			s.put(PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeTenant, Capacity: 10, OneShot: true}}})
+			specs := []EntrySpec{{Tenant: "a", Key: "fits", Relative: true, Cost: 4}, {Tenant: "other", Key: "k", Relative: true, Cost: 5}}
+			for i := range oversizedLimit + 7 {
+				specs = append(specs, EntrySpec{Tenant: "a", Key: fmt.Sprint(i), Relative: true, DueIn: time.Hour, Cost: 5})
+			}
+			s.plan(specs...)
+			dead := func() int { return s.pools.byName("p").deadLetters.Len() }
+			if s.do(lower); level == Level2 {
+				want(t, "dead letters at level 2", dead(), 0)
+				s.do(Upgrade{Level: Level3})
+			}
+			want(t, "dead letters after one log entry", dead(), oversizedLimit)
+			s.State = restored(t, s.State)
+			due, _ := s.Due()
+			want(t, "the next log entry is due", due <= s.w, true)
+			s.do()
+			want(t, "dead letters after two", dead(), oversizedLimit+7)
+		})
+	}
+}

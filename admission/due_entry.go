@@ -194,7 +194,7 @@ func (x *dueIndex) claimed(ref permitRef) *dueEntry {
 type Attempt struct {
 	// Number counts from 1.
 	Number int32
-	// Outcome is OutcomeFailed, OutcomeDead, OutcomeExpired or OutcomeDeadlineExceeded.
+	// Outcome is OutcomeFailed, OutcomeDead, OutcomeExpired, OutcomeDeadlineExceeded or OutcomeNeverGrantable.
 	Outcome Outcome
 	EndedAt Wall
 	// WorkerID is the ID that the claim's holder supplied.

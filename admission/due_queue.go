@@ -163,7 +163,7 @@ func (x *dueIndex) enqueue(e *dueEntry) {
 func (x *dueIndex) link(e *dueEntry) {
 	q := e.queue
 	q.queued++
-	e.indexDeadline(true)
+	x.indexTerms(e, true)
 	if e.delayed {
 		q.retries++
 		x.delayed.Set(queueKey{q.num, place{e.due, e.seq}, e})
@@ -189,7 +189,7 @@ func (x *dueIndex) dequeue(e *dueEntry) {
 func (x *dueIndex) unlink(e *dueEntry) {
 	q := e.queue
 	q.queued--
-	e.indexDeadline(false)
+	x.indexTerms(e, false)
 	if e.delayed {
 		q.retries--
 		x.delayed.Delete(queueKey{queue: q.num, at: place{e.due, e.seq}})

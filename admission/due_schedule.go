@@ -74,7 +74,7 @@ func (s *State) keepEqual(old *dueEntry, spec *EntrySpec) (_ ScheduledEntry, kep
 	case old.state == entryDead: // a job that failed stays dead, or producers that repeat it would retry it for ever
 		unchanged.dead = true
 		return unchanged, !old.diedQueued() || s.tooLate(spec)
-	case s.due.overdue(old):
+	case s.due.overdue(old), s.due.oversized(old):
 		return unchanged, false
 	case spec.Rerun && spec.DeadlineIn > 0 && s.due.extendDeadline(old, spec.deadline(s.w)):
 		return ScheduledEntry{Status: ScheduleReplaced}, true

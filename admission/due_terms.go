@@ -123,6 +123,14 @@ func entryDeadlineLess(a, b entryDeadline) bool {
 	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.seq, b.seq)) < 0
 }
 
+// indexTerms adds a queued entry to the indexes of what can dead-letter it, or removes it.
+func (x *dueIndex) indexTerms(e *dueEntry, add bool) {
+	e.indexDeadline(add)
+	if e.terms().costly() {
+		x.indexSize(e, add)
+	}
+}
+
 // indexDeadline adds a queued entry's deadline, if any, to pool.entryDeadlines, or removes it.
 func (e *dueEntry) indexDeadline(add bool) {
 	if at := e.deadline(); at != 0 && add {
@@ -149,10 +157,18 @@ func (s *State) deadLetterOverdue(p *pool) {
 
 func (x *dueIndex) overdue(e *dueEntry) bool { return e.deadline() != 0 && e.deadline() <= x.w }
 
-func (s *State) missDeadline(e *dueEntry) {
+func (s *State) missDeadline(e *dueEntry) { s.giveUp(e, OutcomeDeadlineExceeded, e.deadline()) }
+
+// giveUp dead-letters a queued entry, or its current occurrence.
+func (s *State) giveUp(e *dueEntry, outcome Outcome, at Wall) {
 	s.due.dequeue(e)
 	s.fair.markDirty(e.flow())
 	e = s.due.writeEntry(e)
-	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: OutcomeDeadlineExceeded, EndedAt: e.deadline()})
+	if e.recur != nil { // as at a claim, so that it too catches up on a bounded number
+		next, skipped := e.recur.measure(e.first, s.w)
+		e.recur = &next
+		e.flow().tenant.pool.skipped += skipped
+	}
+	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: outcome, EndedAt: at})
 	s.deadLetter(e, s.w)
 }

@@ -1,6 +1,9 @@
 package admission
 
-import "github.com/admitd/admit/admission/internal/limit"
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
 
 // FeatureLevel selects the version of the rules. It is replicated state, and every
 // change to a decision is gated on it, so a log always replays to the same results.
@@ -76,6 +79,8 @@ const (
 	// scheduleMeansRun: Schedule replaces an equal entry that never got to run, a rerun restarts deadline_in,
 	// and a result says so if its entry will not run.
 	scheduleMeansRun
+	// deadLetterOversized: a queued entry that no longer fits a bucket becomes a dead letter.
+	deadLetterOversized
 
 	// Level 3: memory limits.
 
@@ -121,7 +126,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	refundUnspent:        Level3,
 
 	// Due entries.
-	scheduleMeansRun: Level3,
+	scheduleMeansRun:    Level3,
+	deadLetterOversized: Level3,
 
 	// Memory limits.
 	tableOverflow:   Level3,
@@ -192,6 +198,12 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 			s.indexWaiterCosts(p)
 			s.endExhausted(p)
 		}
+	}
+	if gains(deadLetterOversized) {
+		collection.Scan(s.tenants, func(i tenantItem) bool {
+			s.due.reviewSizes(i.row.tenant)
+			return true
+		})
 	}
 	return &UpgradeResult{From: from, To: s.featureLevel}
 }

@@ -125,6 +125,7 @@ type poolEntries struct {
 	costlyEntries  int64
 	categoryUse    map[string]int64
 	entryDeadlines collection.Tree[entryDeadline] // of queued entries
+	oversized      collection.Tree[entryDeadline] // queued entries that no longer fit a bucket
 	deadLetters    collection.Tree[deadKey]       // oldest first
 	pausedGroups   int64
 	// swept counts the dead letters that were dropped for their age or number, and skipped the
@@ -149,6 +150,7 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		},
 		poolEntries: poolEntries{
 			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),
+			oversized: collection.NewTree(entryDeadlineLess),
 		},
 	}
 }

@@ -140,7 +140,7 @@ func (s *State) deadline(p *pool) Instant {
 }
 
 // Due returns the next wall time at which an uncounted entry comes due, a batch stops lingering, a bucket's
-// window ends while work waits, or an entry reaches its deadline. The caller must apply a log entry then
+// window ends while work waits, or an entry is to be dead-lettered. The caller must apply a log entry then
 // too, so that depths are accurate without polls, and repeat until everything due is counted.
 func (s *State) Due() (w Wall, ok bool) {
 	for _, p := range s.pools.list {
@@ -156,6 +156,9 @@ func (s *State) Due() (w Wall, ok bool) {
 			}
 		}
 		if first, found := p.entryDeadlines.Min(); found && (!ok || first.at < w) {
+			w, ok = first.at, true
+		}
+		if first, found := p.oversized.Min(); found && (!ok || first.at < w) {
 			w, ok = first.at, true
 		}
 	}

@@ -21,9 +21,12 @@ type tenant struct {
 	active  int64
 	permits int64 // including those that hold no slot
 	entries int64 // including dead letters
-	waiting int64 // waiters
-	reports int64 // live demand reports
-	wanting int   // flows with demand
+	// highestCost is at least any cost of its queued entries that have costs. It only saves scans, so
+	// replicas may differ.
+	highestCost int64
+	waiting     int64 // waiters
+	reports     int64 // live demand reports
+	wanting     int   // flows with demand
 	// pausedGroups counts its rows in dueIndex.pausedGroups.
 	pausedGroups int
 	// shares are its live permits that are token shares, or nil if there are none.

@@ -107,6 +107,7 @@ func (s *State) reconfigureTenant(t *tenant) {
 	t.pool.debt += t.debt() - debt
 	s.writeTenant(t).account.Migrate(was.plan, t.config.plan, s.t, s.featureLevel.has(keepFixedUsage))
 	t.markCharged()
+	s.due.reviewSizes(t)
 	s.fair.markTenantDirty(t)
 	s.noteIdle(t)
 }

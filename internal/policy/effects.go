@@ -23,6 +23,7 @@ type Effect struct {
 // Live is how a pool stands under the policy in force.
 type Live struct {
 	Active  int64
+	Entries int64
 	Tenants []LiveTenant
 }
 
@@ -47,6 +48,7 @@ func Effects(was, is admission.Policy, live map[string]Live) []Effect {
 				e.events()
 				e.buckets()
 				e.tenants()
+				e.oversized()
 				all = append(all, e.all...)
 			}
 		}

@@ -77,8 +77,11 @@ func outcomeName(outcome admission.Outcome) string {
 			return name
 		}
 	}
-	if outcome == admission.OutcomeDeadlineExceeded {
+	switch outcome {
+	case admission.OutcomeDeadlineExceeded:
 		return "DEADLINE_EXCEEDED"
+	case admission.OutcomeNeverGrantable:
+		return "NEVER_GRANTABLE"
 	}
 	return "EXPIRED"
 }

@@ -94,7 +94,8 @@ func (g *Generator) nextDue() *admission.NextDue {
 func (g *Generator) purge() *admission.PurgeDead {
 	op := &admission.PurgeDead{Pool: g.pool(), Limit: pick(g, "limit", 1, 1, 2, admission.MaxRedrive), Filter: admission.DeadFilter{
 		Tenant: rarely(g, 4, "tenant", Tenants...), KeyPrefix: rarely(g, 4, "prefix", "k", "k", "k1"),
-		Outcome: rarely(g, 4, "outcome", admission.OutcomeFailed, admission.OutcomeDead, admission.OutcomeExpired, admission.OutcomeDeadlineExceeded),
+		Outcome: rarely(g, 4, "outcome", admission.OutcomeFailed, admission.OutcomeDead, admission.OutcomeExpired, admission.OutcomeDeadlineExceeded,
+			admission.OutcomeNeverGrantable),
 	}}
 	if pools := g.poolsWhere(func(h admission.PoolHealth) bool { return h.Dead > 0 }); len(pools) > 0 && !g.oneIn(6, "any pool") {
 		op.Pool = pick(g, "pool", pools...)

@@ -110,7 +110,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 		case old.dead && !rerun && (n.doomed || old.failed()):
 			n.doomed = true
 			return unchanged
-		case !old.queued(), at != 0 && at <= n.w:
+		case !old.queued(), at != 0 && at <= n.w, n.oversized(p, old):
 		case rerun && spec.DeadlineIn > 0 && at != 0 && deadline > at:
 			old.extended = deadline
 			return admission.ScheduledEntry{Status: admission.ScheduleReplaced}

@@ -89,3 +89,33 @@ func (n *naive) buryOverdue(p *naivePool) {
 		}
 	}
 }
+
+// oversized reports whether a bucket could not grant an entry even when full.
+func (n *naive) oversized(p *naivePool, e *naiveEntry) bool {
+	return len(n.tooCostly(p, e.tenant, e.lane, wantOfEntry(e.spec))) > 0
+}
+
+// nextOversized is the queued oversized entry that is given up first, and when: at once, unless it recurs.
+func (n *naive) nextOversized(p *naivePool) (first *naiveEntry, at admission.Wall) {
+	for _, e := range p.entries {
+		when := admission.Wall(1)
+		if e.recurs() {
+			when = e.due
+		}
+		if e.queued() && (first == nil || when < at || when == at && e.seq < first.seq) && n.oversized(p, e) {
+			first, at = e, when
+		}
+	}
+	return first, at
+}
+
+func (n *naive) buryOversized(p *naivePool) {
+	for e, at := n.nextOversized(p); e != nil && at <= n.w; e, at = n.nextOversized(p) {
+		e.claim = &naivePermit{} // it is in no queue any more
+		n.refresh(p, e)
+		e.measure(p, n.w)
+		e.note(admission.Attempt{Number: e.attempts + 1, Outcome: admission.OutcomeNeverGrantable, EndedAt: n.w})
+		n.bury(p, e, n.w)
+		n.requeued(p, e)
+	}
+}

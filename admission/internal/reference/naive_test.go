@@ -206,6 +206,7 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 	}
 	for _, p := range n.pools {
 		n.buryOverdue(p)
+		n.buryOversized(p)
 	}
 	n.promote()
 	n.dispatch(e.Ops, results)

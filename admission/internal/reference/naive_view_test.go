@@ -420,6 +420,9 @@ func (n *naive) due() (due admission.Wall, ok bool) {
 		if comes, more := n.comesDue(p); more && (!any || comes < at) {
 			at, any = comes, true
 		}
+		if e, when := n.nextOversized(p); e != nil && (!any || when < at) {
+			at, any = when, true
+		}
 		if first := p.byDeadline(); len(first) > 0 && (!any || first[0].deadline() < at) {
 			at, any = first[0].deadline(), true
 		}

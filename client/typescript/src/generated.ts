@@ -36,7 +36,7 @@ export interface LogPosition { index: number; position?: number; waitEnd: boolea
 export type DecisionSource = 'UNSPECIFIED' | 'CLUSTER' | 'SHARE' | 'FALLBACK';
 export interface BucketLimit { bucket: string; scope: LimitScope; capacity: number; remaining: number; fullInMs?: number }
 export interface RenewResult { result: LeaseResult; expiresInMs?: number }
-export type Outcome = 'UNSPECIFIED' | 'DONE' | 'FAILED' | 'THROTTLED' | 'NOT_STARTED' | 'DEAD' | 'EXPIRED' | 'DEADLINE_EXCEEDED';
+export type Outcome = 'UNSPECIFIED' | 'DONE' | 'FAILED' | 'THROTTLED' | 'NOT_STARTED' | 'DEAD' | 'EXPIRED' | 'DEADLINE_EXCEEDED' | 'NEVER_GRANTABLE';
 export type Finding = 'UNSPECIFIED' | 'HIT' | 'MISS';
 export type LeaseResult = 'UNSPECIFIED' | 'RENEWED' | 'RELEASED' | 'ALREADY_RELEASED' | 'LEASE_LOST' | 'CANCELLED';
 export interface NodeShare { id: string; owned: number; total: number }
@@ -88,7 +88,7 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"DecisionSource":{"values":{"DECISION_SOURCE_UNSPECIFIED":0,"DECISION_SOURCE_CLUSTER":1,"DECISION_SOURCE_SHARE":2,"DECISION_SOURCE_FALLBACK":3}}}],
   ["admit.v1",{"BucketLimit":{"fields":{"bucket":{"type":"string","id":1},"scope":{"type":"Limit.Scope","id":2},"capacity":{"type":"int64","id":3},"remaining":{"type":"int64","id":4},"fullIn":{"type":"google.protobuf.Duration","id":5}}}}],
   ["admit.v1",{"RenewResult":{"fields":{"result":{"type":"LeaseResult","id":1},"expiresIn":{"type":"google.protobuf.Duration","id":2}}}}],
-  ["admit.v1",{"Outcome":{"values":{"OUTCOME_UNSPECIFIED":0,"OUTCOME_DONE":1,"OUTCOME_FAILED":2,"OUTCOME_THROTTLED":3,"OUTCOME_NOT_STARTED":4,"OUTCOME_DEAD":5,"OUTCOME_EXPIRED":6,"OUTCOME_DEADLINE_EXCEEDED":7}}}],
+  ["admit.v1",{"Outcome":{"values":{"OUTCOME_UNSPECIFIED":0,"OUTCOME_DONE":1,"OUTCOME_FAILED":2,"OUTCOME_THROTTLED":3,"OUTCOME_NOT_STARTED":4,"OUTCOME_DEAD":5,"OUTCOME_EXPIRED":6,"OUTCOME_DEADLINE_EXCEEDED":7,"OUTCOME_NEVER_GRANTABLE":8}}}],
   ["admit.v1",{"Finding":{"values":{"FINDING_UNSPECIFIED":0,"FINDING_HIT":1,"FINDING_MISS":2}}}],
   ["admit.v1",{"LeaseResult":{"values":{"LEASE_RESULT_UNSPECIFIED":0,"LEASE_RESULT_RENEWED":1,"LEASE_RESULT_RELEASED":2,"LEASE_RESULT_ALREADY_RELEASED":3,"LEASE_RESULT_LEASE_LOST":4,"LEASE_RESULT_CANCELLED":5}}}],
   ["admit.v1",{"NodeShare":{"fields":{"id":{"type":"string","id":1},"owned":{"type":"int64","id":2},"total":{"type":"int64","id":3}}}}],

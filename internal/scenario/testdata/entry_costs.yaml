@@ -56,7 +56,41 @@ tests:
   - {schedule: {pool: p, tenant: a, key: big, cost: 80}}
   - {schedule: {pool: p, tenant: b, key: small}}
   - {policy: {pools: [{name: p, buckets: [{name: b, scope: POOL, capacity: 50, refill: 10, period: 1s}]}]}}
-  - {next_due: {pool: p, max_items: 10}, expect: {keys: [small], held: {a: {reason: NEVER_GRANTABLE}}}}
+  - {next_due: {pool: p, max_items: 10}, expect: {keys: [small]}}
+  - {state: {pool: p}, expect: {dead_letters: {big: NEVER_GRANTABLE}}}
+  - {schedule: {pool: p, tenant: a, key: big, cost: 80}, expect: {error: NEVER_GRANTABLE}}
+  - {redrive: {pool: p}}
+  - {state: {pool: p}, expect: {due: 0, dead_letters: {big: NEVER_GRANTABLE}}}
+  - {policy: &roomy {pools: [{name: p, buckets: [{name: b, scope: POOL, capacity: 100, refill: 10, period: 1s}]}]}}
+  - {schedule: {pool: p, tenant: a, key: big, cost: 80}}
+  - {next_due: {pool: p}, expect: {keys: [big]}}
+
+- name: the retry or the rerun of a claim dies too, here of a new leave_tokens
+  policy: *roomy
+  steps:
+  - {schedule: {pool: p, tenant: a, key: "k{n}", cost: 40}, times: 2}
+  - {next_due: {pool: p, max_items: 2, as: c}, expect: {keys: [k1, k2]}}
+  - {schedule: {pool: p, tenant: a, key: k2, cost: 40, rerun: true}}
+  - policy: &tight
+      pools:
+      - name: p
+        lanes: [{name: high}, {name: default, leave_tokens: {b: 70}}]
+        buckets: [{name: b, scope: POOL, capacity: 100, refill: 10, period: 1s}]
+  - {state: {pool: p}, expect: {dead: 0}}
+  - {release: {permit: c.k1, outcome: FAILED}}
+  - {release: {permit: c.k2}}
+  - {state: {pool: p}, expect: {dead_letters: {k1: NEVER_GRANTABLE, k2: NEVER_GRANTABLE}}}
+
+- name: a recurring entry loses only the occurrences that come due while it does not fit
+  policy: *roomy
+  steps:
+  - {schedule: {pool: p, tenant: a, key: k, cost: 40, due_in: 1m, every: 1m}}
+  - {policy: *tight}
+  - {at: 59s, state: {pool: p}, expect: {dead: 0}}
+  - {restore: {}}
+  - {at: 150s, state: {pool: p}, expect: {dead: 2}}
+  - {policy: *roomy}
+  - {at: 3m, next_due: {pool: p}, expect: {keys: [k]}}
 
 - name: a fresh login code does not wait behind an hour of stale ones
   steps:

@@ -758,8 +758,8 @@ type DeadFilter struct {
 	Lane string `protobuf:"bytes,2,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Filter by key prefix, in the same format as a key. Empty means all.
 	KeyPrefix string `protobuf:"bytes,3,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
-	// Filter by the last attempt's outcome: FAILED, DEAD or EXPIRED. Unset means
-	// all.
+	// Filter by the last attempt's outcome: FAILED, DEAD, EXPIRED,
+	// DEADLINE_EXCEEDED or NEVER_GRANTABLE. Unset means all.
 	Outcome       Outcome `protobuf:"varint,4,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

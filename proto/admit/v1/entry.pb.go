@@ -779,7 +779,7 @@ type Attempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Which attempt it was, from 1.
 	Number int32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	// How it ended: FAILED, DEAD or EXPIRED.
+	// How it ended: FAILED, DEAD, EXPIRED, DEADLINE_EXCEEDED or NEVER_GRANTABLE.
 	Outcome Outcome `protobuf:"varint,2,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
 	// When the attempt ended; with EXPIRED, the permit's expiry time.
 	EndedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`

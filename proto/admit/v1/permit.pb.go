@@ -114,6 +114,9 @@ const (
 	// The entry's deadline passed before it was claimed. Appears only in entry
 	// history; in a Release it is INVALID_ARGUMENT.
 	Outcome_OUTCOME_DEADLINE_EXCEEDED Outcome = 7
+	// The entry no longer fitted a bucket, after a change of policy or override.
+	// Appears only in entry history; in a Release it is INVALID_ARGUMENT.
+	Outcome_OUTCOME_NEVER_GRANTABLE Outcome = 8
 )
 
 // Enum value maps for Outcome.
@@ -127,6 +130,7 @@ var (
 		5: "OUTCOME_DEAD",
 		6: "OUTCOME_EXPIRED",
 		7: "OUTCOME_DEADLINE_EXCEEDED",
+		8: "OUTCOME_NEVER_GRANTABLE",
 	}
 	Outcome_value = map[string]int32{
 		"OUTCOME_UNSPECIFIED":       0,
@@ -137,6 +141,7 @@ var (
 		"OUTCOME_DEAD":              5,
 		"OUTCOME_EXPIRED":           6,
 		"OUTCOME_DEADLINE_EXCEEDED": 7,
+		"OUTCOME_NEVER_GRANTABLE":   8,
 	}
 )
 
@@ -428,7 +433,7 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x15PERMIT_STATE_RELEASED\x10\x02\x12\x15\n" +
 	"\x11PERMIT_STATE_LOST\x10\x03\x12\x1a\n" +
 	"\x16PERMIT_STATE_CANCELLED\x10\x04\x12\x16\n" +
-	"\x12PERMIT_STATE_SPENT\x10\x05*\xbe\x01\n" +
+	"\x12PERMIT_STATE_SPENT\x10\x05*\xdb\x01\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_DONE\x10\x01\x12\x12\n" +
@@ -437,7 +442,8 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x13OUTCOME_NOT_STARTED\x10\x04\x12\x10\n" +
 	"\fOUTCOME_DEAD\x10\x05\x12\x13\n" +
 	"\x0fOUTCOME_EXPIRED\x10\x06\x12\x1d\n" +
-	"\x19OUTCOME_DEADLINE_EXCEEDED\x10\a*E\n" +
+	"\x19OUTCOME_DEADLINE_EXCEEDED\x10\a\x12\x1b\n" +
+	"\x17OUTCOME_NEVER_GRANTABLE\x10\b*E\n" +
 	"\aFinding\x12\x17\n" +
 	"\x13FINDING_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vFINDING_HIT\x10\x01\x12\x10\n" +

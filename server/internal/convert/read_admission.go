@@ -163,7 +163,7 @@ func (c Checker) outcome(field string, o admitv1.Outcome) admission.Outcome {
 		return admission.OutcomeNotStarted
 	case admitv1.Outcome_OUTCOME_DEAD:
 		return admission.OutcomeDead
-	case admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED:
+	case admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED, admitv1.Outcome_OUTCOME_NEVER_GRANTABLE:
 		c.Fail(field, "is %s, which appears only in entry history; use FAILED or DEAD", o)
 		return admission.OutcomeDone
 	default:

@@ -69,8 +69,10 @@ func (c Checker) deadFilter(in *admitv1.DeadFilter) admission.DeadFilter {
 		f.Outcome = admission.OutcomeExpired
 	case admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED:
 		f.Outcome = admission.OutcomeDeadlineExceeded
+	case admitv1.Outcome_OUTCOME_NEVER_GRANTABLE:
+		f.Outcome = admission.OutcomeNeverGrantable
 	default:
-		c.Fail("filter.outcome", "is %s, must be FAILED, DEAD, EXPIRED or DEADLINE_EXCEEDED", in.GetOutcome())
+		c.Fail("filter.outcome", "is %s, must be FAILED, DEAD, EXPIRED, DEADLINE_EXCEEDED or NEVER_GRANTABLE", in.GetOutcome())
 	}
 	return f
 }

@@ -110,6 +110,7 @@ var failures = map[admission.Outcome]admitv1.Outcome{
 	admission.OutcomeExpired: admitv1.Outcome_OUTCOME_EXPIRED,
 
 	admission.OutcomeDeadlineExceeded: admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED,
+	admission.OutcomeNeverGrantable:   admitv1.Outcome_OUTCOME_NEVER_GRANTABLE,
 }
 
 // WriteDead makes a page as writeEntries does.

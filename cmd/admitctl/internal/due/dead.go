@@ -38,6 +38,7 @@ var deadReasons = map[string]admitv1.Outcome{
 	"DEAD":              admitv1.Outcome_OUTCOME_DEAD,
 	"EXPIRED":           admitv1.Outcome_OUTCOME_EXPIRED,
 	"DEADLINE_EXCEEDED": admitv1.Outcome_OUTCOME_DEADLINE_EXCEEDED,
+	"NEVER_GRANTABLE":   admitv1.Outcome_OUTCOME_NEVER_GRANTABLE,
 }
 
 func (f *deadFlags) register(cmd *cobra.Command) {
@@ -45,7 +46,7 @@ func (f *deadFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.filter.Tenant, "tenant", "", "filter by tenant")
 	flags.StringVar(&f.filter.Lane, "lane", "", "filter by lane")
 	flags.StringVar(&f.filter.KeyPrefix, "key-prefix", "", "filter by key prefix")
-	flags.StringVar(&f.reason, "reason", "", "filter by final outcome: FAILED, DEAD, EXPIRED or DEADLINE_EXCEEDED")
+	flags.StringVar(&f.reason, "reason", "", "filter by final outcome: FAILED, DEAD, EXPIRED, DEADLINE_EXCEEDED or NEVER_GRANTABLE")
 	reasons := slices.Sorted(maps.Keys(deadReasons))
 	_ = cmd.RegisterFlagCompletionFunc("reason", cobra.FixedCompletions(reasons, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
@@ -56,7 +57,7 @@ func (f *deadFlags) check() error {
 	}
 	outcome, ok := deadReasons[strings.ToUpper(f.reason)]
 	if !ok {
-		return &cli.UsageError{Problem: fmt.Sprintf("--reason: expected FAILED, DEAD, EXPIRED or DEADLINE_EXCEEDED, got %q", f.reason)}
+		return &cli.UsageError{Problem: fmt.Sprintf("--reason: expected FAILED, DEAD, EXPIRED, DEADLINE_EXCEEDED or NEVER_GRANTABLE, got %q", f.reason)}
 	}
 	f.filter.Outcome = outcome
 	return nil

@@ -151,7 +151,7 @@ func livePools(ctx context.Context, c *client.Client, was, is *admitv1.Policy) (
 		if err != nil {
 			return nil, err
 		}
-		l := policy.Live{Active: health.GetPools()[0].GetActive()}
+		l := policy.Live{Active: health.GetPools()[0].GetActive(), Entries: health.GetPools()[0].GetEntries()}
 		for _, t := range tenants.GetTenants() {
 			l.Tenants = append(l.Tenants, policy.LiveTenant{
 				ID: t.GetShare().GetId(), Active: t.GetActive(), Put: t.GetSource() == admitv1.TenantStatus_SOURCE_PUT,

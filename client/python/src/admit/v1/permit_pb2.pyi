@@ -28,6 +28,7 @@ class Outcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     OUTCOME_DEAD: _ClassVar[Outcome]
     OUTCOME_EXPIRED: _ClassVar[Outcome]
     OUTCOME_DEADLINE_EXCEEDED: _ClassVar[Outcome]
+    OUTCOME_NEVER_GRANTABLE: _ClassVar[Outcome]
 
 class Finding(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -57,6 +58,7 @@ OUTCOME_NOT_STARTED: Outcome
 OUTCOME_DEAD: Outcome
 OUTCOME_EXPIRED: Outcome
 OUTCOME_DEADLINE_EXCEEDED: Outcome
+OUTCOME_NEVER_GRANTABLE: Outcome
 FINDING_UNSPECIFIED: Finding
 FINDING_HIT: Finding
 FINDING_MISS: Finding

@@ -1,0 +1,82 @@
+package admission
+
+import (
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// An entry is oversized if a bucket could not grant it even when full. Schedule refuses one, but a
+// later policy or override can make one. pool.oversized indexes those that are queued, until they are
+// dead-lettered.
+
+// oversizedKey is an entry's key in pool.oversized. A recurring entry loses each occurrence only when
+// that is due, and so runs again once it fits. Any other entry goes at once.
+func (e *dueEntry) oversizedKey() entryDeadline {
+	if e.recur != nil {
+		return entryDeadline{e.due, e.seq, e}
+	}
+	return entryDeadline{1, e.seq, e}
+}
+
+// oversized reports whether an entry is to be dead-lettered for its cost.
+func (x *dueIndex) oversized(e *dueEntry) bool {
+	u := e.usage()
+	return x.featureLevel.has(deadLetterOversized) && e.terms().costly() && !e.flow().grantable(&u, x.t)
+}
+
+// indexSize updates pool.oversized for an entry with costs that is queued, or no longer is.
+func (x *dueIndex) indexSize(e *dueEntry, queued bool) {
+	t := e.flow().tenant
+	t.highestCost = max(t.highestCost, e.terms().cost, 1)
+	for _, cost := range e.terms().costs.All() {
+		t.highestCost = max(t.highestCost, cost)
+	}
+	if queued && x.oversized(e) {
+		t.pool.oversized.Set(e.oversizedKey())
+	} else if t.pool.oversized.Len() > 0 {
+		t.pool.oversized.Delete(e.oversizedKey())
+	}
+}
+
+// reviewSizes updates pool.oversized after a tenant's buckets or lanes have changed. It scans the
+// tenant's entries only if the result may differ.
+func (x *dueIndex) reviewSizes(t *tenant) {
+	if t.highestCost == 0 || t.pool.oversized.Len() == 0 && t.fitsEverywhere(t.highestCost, x.t) {
+		return
+	}
+	collection.Ascend(x.entries, entryItem{tenant: t.num}, func(i entryItem) bool {
+		if i.tenant == t.num && i.row.state == entryQueued && i.row.terms().costly() {
+			x.indexSize(i.row, true)
+		}
+		return i.tenant == t.num
+	})
+}
+
+// fitsEverywhere reports whether each COST bucket of the tenant can hold a cost, even for the lowest lane.
+func (t *tenant) fitsEverywhere(cost int64, now Instant) bool {
+	lowest := t.pool.lanes[len(t.pool.lanes)-1]
+	for b := range t.buckets(now).All(limit.PoolScope | limit.TenantScope) {
+		n := cost
+		if b.PerPermit() {
+			n = 1
+		}
+		if b.TooSmall(n, lowest.leave(&b)) {
+			return false
+		}
+	}
+	return true
+}
+
+// oversizedLimit bounds the oversized entries that one log entry dead-letters in a pool. The rest carries over.
+const oversizedLimit = 1000
+
+// deadLetterOversized dead-letters the oversized entries, oldest first.
+func (s *State) deadLetterOversized(p *pool) {
+	for range oversizedLimit {
+		next, ok := p.oversized.Min()
+		if !ok || next.at > s.w {
+			return
+		}
+		s.giveUp(next.entry, OutcomeNeverGrantable, s.w)
+	}
+}
