@@ -31,6 +31,7 @@ const (
 	EventsDisabled   ErrorReason = "EVENTS_DISABLED"
 	EventsExpired    ErrorReason = "EVENTS_EXPIRED"
 	OffsetAhead      ErrorReason = "OFFSET_AHEAD"
+	StreamChanged    ErrorReason = "STREAM_CHANGED"
 )
 
 // Error is why an operation could not be decided. An operation that fails with one changes nothing.

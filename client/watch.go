@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,7 +67,8 @@ func (e *EventsExpiredError) Unwrap() error { return e.err }
 
 // WatchEvents yields events in order, each once, until ctx ends. After the first response
 // it reconnects for as long as it takes. An error, such as [EventsExpiredError], is the last
-// value; the end of ctx is not an error.
+// value; the end of ctx is not an error. A loop that outlives a restore of the cluster ends
+// with STREAM_CHANGED.
 //
 // With a Consumer, an event counts as processed when the loop goes on to the next one.
 // Progress is committed in batches and when the loop ends. An event at which the body
@@ -95,6 +97,7 @@ type watcher struct {
 	client *Client
 	yield  func(*admitv1.Event, error) bool
 
+	streamID  string // the stream that next belongs to
 	next      uint64 // the first offset not yet processed; 0 before the first response
 	committed uint64 // next, as of the last commit
 	commitAt  time.Time
@@ -136,7 +139,7 @@ func (r *watcher) stream(ctx context.Context) error {
 			break
 		}
 		silence.Stop() // the body may take any time
-		r.failures = 0
+		r.failures, r.streamID = 0, cmp.Or(r.streamID, resp.GetStreamId())
 		if more, err := r.deliver(ctx, resp); !more {
 			return err
 		}
@@ -155,7 +158,7 @@ func (r *watcher) stream(ctx context.Context) error {
 }
 
 func (r *watcher) request() *admitv1.WatchEventsRequest {
-	req := &admitv1.WatchEventsRequest{Pool: r.Pool, Types: r.Types, Tenant: r.Tenant}
+	req := &admitv1.WatchEventsRequest{Pool: r.Pool, Types: r.Types, Tenant: r.Tenant, StreamId: r.streamID}
 	switch {
 	case r.next != 0:
 		req.Start = &admitv1.WatchEventsRequest_FromOffset{FromOffset: r.next}
@@ -206,7 +209,7 @@ func (r *watcher) commit(ctx context.Context) error {
 		return nil
 	}
 	_, err := r.client.events.CommitOffset(ctx, &admitv1.CommitOffsetRequest{
-		Pool: r.Pool, Tenant: r.Tenant, Consumer: r.Consumer, Offset: r.next - 1,
+		Pool: r.Pool, Tenant: r.Tenant, Consumer: r.Consumer, Offset: r.next - 1, StreamId: r.streamID,
 	})
 	if err == nil {
 		r.committed = r.next

@@ -169,6 +169,38 @@ func TestEventsSurviveFailoverAndRestore(t *testing.T) {
 	}
 }
 
+func TestWatcherStopsAfterARestore(t *testing.T) {
+	t.Parallel()
+	dir := harness.Folder(t)
+	cluster, file := harness.StartCluster(t, dir, 1), filepath.Join(dir, "admit.backup")
+	node := cluster.Nodes[0]
+	u := newEventUser(t, node.Dial)
+	u.createPool()
+	node.Admitctl("cluster", "backup", file, "--timeout", eventLimit.String())
+	watch := client.Watch{Pool: eventPool, Consumer: "audit", Types: []string{"order.*"}}
+	u.publish("lost", 3)
+	next, stop := iter.Pull2(u.WatchEvents(u.ctx, watch))
+	defer stop()
+	for range 3 {
+		if _, err, _ := next(); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	node.Kill()
+	node.Wipe()
+	node.RunOffline("restore", file)
+	node.Restart()
+	offsets := u.publish("new", 4)
+	if e, err, _ := next(); err == nil || !strings.Contains(err.Error(), "restored") {
+		t.Fatalf("the old watcher got %v, %v; want STREAM_CHANGED", e, err)
+	}
+	stop()
+	if got := u.read(watch, offsets[3]+1); len(got) != len(offsets) {
+		t.Errorf("its consumer continues with %v, want all %d new events", got, len(offsets))
+	}
+}
+
 func TestStalledWatcherDoesNotStopDecisions(t *testing.T) {
 	t.Parallel()
 	node := harness.StartNode(t, harness.Folder(t))

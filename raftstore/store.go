@@ -149,6 +149,10 @@ func (s *Store) run(leads <-chan bool) {
 // NodeID returns the node's identity: it lives and dies with the data.
 func (s *Store) NodeID() string { return s.nodeID }
 
+// ClusterID returns the ID of the node's cluster, or "" if it has none yet. A restore or a recovery
+// starts a cluster with a new one.
+func (s *Store) ClusterID() string { return s.ident.Get().ClusterID }
+
 // Failed returns a channel that is closed when the store can't go on; Err then
 // says why. The owner is to end the process: some of the store may hang.
 func (s *Store) Failed() <-chan struct{} { return s.failed }

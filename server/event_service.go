@@ -21,6 +21,8 @@ type eventService struct {
 	store Store
 	reads reads
 	hub   *eventhub.Hub
+	// clusterID is part of each stream's ID.
+	clusterID func() string
 }
 
 func (s *eventService) Publish(ctx context.Context, in *admitv1.PublishRequest) (*admitv1.PublishResponse, error) {
@@ -45,6 +47,17 @@ func (s *eventService) CommitOffset(ctx context.Context, in *admitv1.CommitOffse
 	op, err := convert.ReadCommitOffset(in)
 	if err != nil {
 		return nil, err
+	}
+	if id := in.GetStreamId(); id != "" {
+		if _, _, err := s.reads.reach(ctx, false); err != nil {
+			return nil, err
+		}
+		check := func(_ *admission.State, now admission.StreamRange) *admission.Error {
+			return s.checkStream(op.Pool, id, now)
+		}
+		if _, err := s.viewStream(op.Pool, check); err != nil {
+			return nil, err
+		}
 	}
 	_, res, err := do[*admission.ConsumerResult](ctx, s.store, op)
 	if err != nil {

@@ -88,6 +88,9 @@ func (s *eventService) read(c *eventCursor) (out *admitv1.WatchEventsResponse, m
 	pool := c.filter.Pool
 	retained, err := s.viewStream(pool, func(st *admission.State, now admission.StreamRange) (failed *admission.Error) {
 		if c.start != nil {
+			if failed = s.checkStream(pool, c.start.GetStreamId(), now); failed != nil {
+				return failed
+			}
 			c.stream, c.next, c.start = now.ID, startOffset(st, now, c.start), nil
 		}
 		if now.ID != c.stream {
@@ -103,7 +106,7 @@ func (s *eventService) read(c *eventCursor) (out *admitv1.WatchEventsResponse, m
 		return nil, false, err
 	}
 	c.next += uint64(len(chunk))
-	out = &admitv1.WatchEventsResponse{NextOffset: c.next}
+	out = &admitv1.WatchEventsResponse{NextOffset: c.next, StreamId: s.streamID(retained)}
 	for _, e := range chunk {
 		if c.filter.Matches(e) {
 			out.Events = append(out.Events, convert.WriteEvent(e))

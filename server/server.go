@@ -112,6 +112,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	if err := register(reg, collectors...); err != nil {
 		return nil, err
 	}
+	clusterID := clusterIDOf(store) // before the store is wrapped
 	debug := debuglog.New(log)
 	store = debuggedStore{store, debug}
 	traces := tracing.New(opts.Traces, tracing.Codes{Call: spanStatus, Hop: hopCode})
@@ -132,7 +133,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares, traffic: traffic})
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))
 	s.events = eventhub.New(store)
-	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events})
+	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events, clusterID: clusterID})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug, store.NodeID()))
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})

@@ -101,3 +101,16 @@ def test_fork_in_the_loop(node, spawn):
     process = spawn(sys.executable, TESTS / "forking_events.py")
     assert process.wait(120) == 0, process.log.read_text()
     assert "skipping fork() handlers" not in process.log.read_text()
+
+
+def test_commits_nothing_to_another_stream(client, tmp_path):
+    client.publish(POOL, "old")
+    events = client.events(POOL, consumer="audit", types=["old", "new"])
+    assert next(events).type == "old"
+    (tmp_path / "other.yaml").write_text("pools: [{name: other}]")
+    for policy in (tmp_path / "other.yaml", TESTS / "policy.yaml"):
+        run("admitctl", "policy", "apply", str(policy))
+    client.publish_many(POOL, [{"type": "new"}] * 3)
+    with pytest.raises(admit.AdmitError):
+        next(events)
+    assert committed() == {}

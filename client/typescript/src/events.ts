@@ -58,6 +58,8 @@ export class Watch {
   private readonly stopping = new AbortController();
   /** The first offset not yet processed, or 0 before the first response. */
   private next = 0;
+  /** The stream that `next` belongs to. */
+  private streamId = '';
   private committed = 0;
   private commitAt = 0;
 
@@ -93,7 +95,8 @@ export class Watch {
 
   private async *deliver(): AsyncGenerator<AdmitEvent, void, undefined> {
     const { signal } = this.stopping;
-    for await (const { events, nextOffset } of this.cluster.stream('WatchEvents', () => this.request(), signal)) {
+    for await (const { events, nextOffset, streamId } of this.cluster.stream('WatchEvents', () => this.request(), signal)) {
+      this.streamId ||= streamId;
       for (const event of events) {
         await this.advance(event.offset);
         if (signal.aborted) return;
@@ -107,7 +110,7 @@ export class Watch {
     const { types, tenant, consumer, fromStart } = this.options;
     const fromOffset = this.next || this.options.fromOffset;
     const start = fromOffset ? { fromOffset } : fromStart ? { fromStart } : { consumer };
-    return { pool: this.pool, types, tenant, ...start };
+    return { pool: this.pool, types, tenant, streamId: this.streamId, ...start };
   }
 
   /** Records that every event before `next` is processed or filtered out. */
@@ -122,9 +125,9 @@ export class Watch {
   }
 
   private async commit(retryForMs?: number): Promise<void> {
-    const { pool, next, options: { consumer, tenant } } = this;
+    const { pool, next, streamId, options: { consumer, tenant } } = this;
     if (consumer === undefined || next <= this.committed) return;
-    await this.cluster.call('CommitOffset', { pool, tenant, consumer, offset: next - 1 }, { retryForMs });
+    await this.cluster.call('CommitOffset', { pool, tenant, consumer, offset: next - 1, streamId }, { retryForMs });
     this.committed = next;
   }
 }

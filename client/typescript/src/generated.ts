@@ -26,9 +26,9 @@ export interface UnscheduleRequest { pool: string; tenant: string; key: string }
 export interface UnscheduleResponse { wasClaimed: boolean; decided?: LogPosition }
 export interface PublishRequest { pool: string; events: EventSpec[] }
 export interface PublishResponse { results: PublishResult[]; shedding?: Shedding }
-export interface WatchEventsRequest { pool: string; types: string[]; tenant: string; fromOffset?: number; fromStart?: boolean; consumer?: string }
-export interface WatchEventsResponse { events: Event[]; nextOffset: number }
-export interface CommitOffsetRequest { pool: string; consumer: string; tenant: string; offset: number }
+export interface WatchEventsRequest { pool: string; types: string[]; tenant: string; fromOffset?: number; fromStart?: boolean; consumer?: string; streamId: string }
+export interface WatchEventsResponse { events: Event[]; nextOffset: number; streamId: string }
+export interface CommitOffsetRequest { pool: string; consumer: string; tenant: string; offset: number; streamId: string }
 export interface CommitOffsetResponse { offset: number }
 export interface Decision { permit?: Permit; shed?: Shed; wouldGrant?: WouldGrant; replayed: boolean; borrowed: boolean; wouldShed?: Shed }
 export interface Shedding { clusterTimeMs?: number; logIndex: number; policyRevision: number; lanes: LaneState[]; held: HeldTenant[]; totals: HeldTotal[]; more: boolean; ageMs?: number; truncated: boolean; traffic?: TenantTraffic }
@@ -76,9 +76,9 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"UnscheduleResponse":{"fields":{"wasClaimed":{"type":"bool","id":1},"decided":{"type":"LogPosition","id":2}}}}],
   ["admit.v1",{"PublishRequest":{"fields":{"pool":{"type":"string","id":1},"events":{"rule":"repeated","type":"EventSpec","id":2}}}}],
   ["admit.v1",{"PublishResponse":{"fields":{"results":{"rule":"repeated","type":"PublishResult","id":1},"shedding":{"type":"Shedding","id":2}}}}],
-  ["admit.v1",{"WatchEventsRequest":{"oneofs":{"start":{"oneof":["fromOffset","fromStart","consumer"]}},"fields":{"pool":{"type":"string","id":1},"types":{"rule":"repeated","type":"string","id":2},"tenant":{"type":"string","id":3},"fromOffset":{"type":"uint64","id":4},"fromStart":{"type":"bool","id":5},"consumer":{"type":"string","id":6}}}}],
-  ["admit.v1",{"WatchEventsResponse":{"fields":{"events":{"rule":"repeated","type":"Event","id":1},"nextOffset":{"type":"uint64","id":2}}}}],
-  ["admit.v1",{"CommitOffsetRequest":{"fields":{"pool":{"type":"string","id":1},"consumer":{"type":"string","id":2},"tenant":{"type":"string","id":3},"offset":{"type":"uint64","id":4}}}}],
+  ["admit.v1",{"WatchEventsRequest":{"oneofs":{"start":{"oneof":["fromOffset","fromStart","consumer"]}},"fields":{"pool":{"type":"string","id":1},"types":{"rule":"repeated","type":"string","id":2},"tenant":{"type":"string","id":3},"fromOffset":{"type":"uint64","id":4},"fromStart":{"type":"bool","id":5},"consumer":{"type":"string","id":6},"streamId":{"type":"string","id":7}}}}],
+  ["admit.v1",{"WatchEventsResponse":{"fields":{"events":{"rule":"repeated","type":"Event","id":1},"nextOffset":{"type":"uint64","id":2},"streamId":{"type":"string","id":3}}}}],
+  ["admit.v1",{"CommitOffsetRequest":{"fields":{"pool":{"type":"string","id":1},"consumer":{"type":"string","id":2},"tenant":{"type":"string","id":3},"offset":{"type":"uint64","id":4},"streamId":{"type":"string","id":5}}}}],
   ["admit.v1",{"CommitOffsetResponse":{"fields":{"offset":{"type":"uint64","id":1}}}}],
   ["google.protobuf",{"Duration":{"fields":{"seconds":{"type":"int64","id":1},"nanos":{"type":"int32","id":2}}}}],
   ["google.protobuf",{"Timestamp":{"fields":{"seconds":{"type":"int64","id":1},"nanos":{"type":"int32","id":2}}}}],

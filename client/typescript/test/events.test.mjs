@@ -1,8 +1,10 @@
 // What is specific to this SDK. Failover and retention are in e2e/conformance.
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client, PublishError } from '@admitd/client';
-import { startNode, until } from './servers.mjs';
+import { admitctl, dir, startNode, until } from './servers.mjs';
 
 const node = await startNode([...['publish', 'close', 'now'].map((name) => ({ name, events: {} })), { name: 'quiet' }]);
 
@@ -60,4 +62,21 @@ test('rejects bad options and pools without events', async (t) => {
   assert.throws(() => client.events('now', { fromOffset: 1, fromStart: true }), /not both/);
   await assert.rejects(client.publish('now', { key: 'k' }), /type must be a string/);
   await assert.rejects(client.events('quiet').next(), { reason: 'EVENTS_DISABLED' });
+});
+
+test('commits nothing to another stream', async (t) => {
+  const pools = [{ name: 'again', events: {} }];
+  const { address } = await startNode(pools);
+  const client = new Client(address);
+  t.after(() => client.close());
+  await client.publish('again', { type: 'old' });
+  const events = client.events('again', { consumer: 'audit', types: ['old', 'new'] });
+  assert.equal((await events.next()).value.type, 'old');
+  for (const next of [[{ name: 'other' }], pools]) {
+    writeFileSync(join(dir, 'again.json'), JSON.stringify({ pools: next }));
+    await admitctl('policy', 'apply', 'again.json', '--addr', address);
+  }
+  await client.publish('again', [{ type: 'new' }, { type: 'new' }, { type: 'new' }]);
+  await assert.rejects(events.next());
+  assert.doesNotMatch(await admitctl('events', 'consumers', 'again', '--addr', address), /audit/);
 });

@@ -386,7 +386,10 @@ type WatchEventsRequest struct {
 	//	*WatchEventsRequest_FromOffset
 	//	*WatchEventsRequest_FromStart
 	//	*WatchEventsRequest_Consumer
-	Start         isWatchEventsRequest_Start `protobuf_oneof:"start"`
+	Start isWatchEventsRequest_Start `protobuf_oneof:"start"`
+	// The `stream_id` that `from_offset` came with. If the stream has another, the call
+	// fails with STREAM_CHANGED. Empty skips the check.
+	StreamId      string `protobuf:"bytes,7,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -476,6 +479,13 @@ func (x *WatchEventsRequest) GetConsumer() string {
 	return ""
 }
 
+func (x *WatchEventsRequest) GetStreamId() string {
+	if x != nil {
+		return x.StreamId
+	}
+	return ""
+}
+
 type isWatchEventsRequest_Start interface {
 	isWatchEventsRequest_Start()
 }
@@ -509,7 +519,10 @@ type WatchEventsResponse struct {
 	Events []*Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	// The `from_offset` that continues after this response. It also passes events that
 	// the filter skipped.
-	NextOffset    uint64 `protobuf:"varint,2,opt,name=next_offset,json=nextOffset,proto3" json:"next_offset,omitempty"`
+	NextOffset uint64 `protobuf:"varint,2,opt,name=next_offset,json=nextOffset,proto3" json:"next_offset,omitempty"`
+	// Identifies the stream that the offsets belong to. Send it back with them. It is new
+	// in a new cluster, as after a restore, and for a pool that was removed and added again.
+	StreamId      string `protobuf:"bytes,3,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -556,6 +569,13 @@ func (x *WatchEventsResponse) GetNextOffset() uint64 {
 		return x.NextOffset
 	}
 	return 0
+}
+
+func (x *WatchEventsResponse) GetStreamId() string {
+	if x != nil {
+		return x.StreamId
+	}
+	return ""
 }
 
 // ListEventsRequest selects events.
@@ -716,7 +736,9 @@ type CommitOffsetRequest struct {
 	// for a consumer of the whole pool.
 	Tenant string `protobuf:"bytes,3,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// The last offset that it has processed.
-	Offset        uint64 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	Offset uint64 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	// The `stream_id` that `offset` came with, as in WatchEventsRequest.
+	StreamId      string `protobuf:"bytes,5,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -777,6 +799,13 @@ func (x *CommitOffsetRequest) GetOffset() uint64 {
 		return x.Offset
 	}
 	return 0
+}
+
+func (x *CommitOffsetRequest) GetStreamId() string {
+	if x != nil {
+		return x.StreamId
+	}
+	return ""
 }
 
 // CommitOffsetResponse confirms a commit.
@@ -1154,7 +1183,7 @@ const file_admit_v1_event_service_proto_rawDesc = "" +
 	"\rPublishResult\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\x04R\x06offset\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\bR\tduplicate\x12)\n" +
-	"\x05error\x18\x03 \x01(\v2\x13.admit.v1.ItemErrorR\x05error\"\xc1\x01\n" +
+	"\x05error\x18\x03 \x01(\v2\x13.admit.v1.ItemErrorR\x05error\"\xde\x01\n" +
 	"\x12WatchEventsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
 	"\x05types\x18\x02 \x03(\tR\x05types\x12\x16\n" +
@@ -1163,12 +1192,14 @@ const file_admit_v1_event_service_proto_rawDesc = "" +
 	"fromOffset\x12\x1f\n" +
 	"\n" +
 	"from_start\x18\x05 \x01(\bH\x00R\tfromStart\x12\x1c\n" +
-	"\bconsumer\x18\x06 \x01(\tH\x00R\bconsumerB\a\n" +
-	"\x05start\"_\n" +
+	"\bconsumer\x18\x06 \x01(\tH\x00R\bconsumer\x12\x1b\n" +
+	"\tstream_id\x18\a \x01(\tR\bstreamIdB\a\n" +
+	"\x05start\"|\n" +
 	"\x13WatchEventsResponse\x12'\n" +
 	"\x06events\x18\x01 \x03(\v2\x0f.admit.v1.EventR\x06events\x12\x1f\n" +
 	"\vnext_offset\x18\x02 \x01(\x04R\n" +
-	"nextOffset\"\x81\x01\n" +
+	"nextOffset\x12\x1b\n" +
+	"\tstream_id\x18\x03 \x01(\tR\bstreamId\"\x81\x01\n" +
 	"\x11ListEventsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
 	"\x05types\x18\x02 \x03(\tR\x05types\x12\x16\n" +
@@ -1179,12 +1210,13 @@ const file_admit_v1_event_service_proto_rawDesc = "" +
 	"\x06events\x18\x01 \x03(\v2\x0f.admit.v1.EventR\x06events\x12!\n" +
 	"\ffirst_offset\x18\x02 \x01(\x04R\vfirstOffset\x12\x1f\n" +
 	"\vnext_offset\x18\x03 \x01(\x04R\n" +
-	"nextOffset\"u\n" +
+	"nextOffset\"\x92\x01\n" +
 	"\x13CommitOffsetRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x1a\n" +
 	"\bconsumer\x18\x02 \x01(\tR\bconsumer\x12\x16\n" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x16\n" +
-	"\x06offset\x18\x04 \x01(\x04R\x06offset\".\n" +
+	"\x06offset\x18\x04 \x01(\x04R\x06offset\x12\x1b\n" +
+	"\tstream_id\x18\x05 \x01(\tR\bstreamId\".\n" +
 	"\x14CommitOffsetResponse\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\x04R\x06offset\"X\n" +
 	"\x14ListConsumersRequest\x12\x12\n" +

@@ -32,7 +32,8 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // EventService is the durable event stream of a pool whose policy has `events`.
-// Offsets start at 1, have no gaps, and survive failover and restore.
+// Offsets start at 1, have no gaps, and survive failover. After a restore or a
+// recovery the latest offsets are used again, under a new `stream_id`.
 //
 // Every method can return INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE
 // and FAILED_PRECONDITION (EVENTS_DISABLED, UPGRADE_REQUIRED).
@@ -45,14 +46,16 @@ type EventServiceClient interface {
 	// once, and another at least every 10 s, even without events.
 	//
 	// Errors: OUT_OF_RANGE (EVENTS_EXPIRED) if the next event is no longer retained;
-	// OUT_OF_RANGE (OFFSET_AHEAD) if the offset is beyond the end of the stream.
+	// OUT_OF_RANGE (OFFSET_AHEAD) if the offset is beyond the end of the stream;
+	// FAILED_PRECONDITION (STREAM_CHANGED).
 	WatchEvents(ctx context.Context, in *WatchEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchEventsResponse], error)
 	// ListEvents returns the newest retained events.
 	ListEvents(ctx context.Context, in *ListEventsRequest, opts ...grpc.CallOption) (*ListEventsResponse, error)
 	// CommitOffset stores how far a consumer has processed the stream, creating the
 	// consumer if needed. An offset below the stored one changes nothing.
 	//
-	// Errors: OUT_OF_RANGE (OFFSET_AHEAD); FAILED_PRECONDITION (LIMIT_REACHED).
+	// Errors: OUT_OF_RANGE (OFFSET_AHEAD); FAILED_PRECONDITION (LIMIT_REACHED,
+	// STREAM_CHANGED).
 	CommitOffset(ctx context.Context, in *CommitOffsetRequest, opts ...grpc.CallOption) (*CommitOffsetResponse, error)
 	// ListConsumers returns the pool's consumers by tenant and name.
 	ListConsumers(ctx context.Context, in *ListConsumersRequest, opts ...grpc.CallOption) (*ListConsumersResponse, error)
@@ -142,7 +145,8 @@ func (c *eventServiceClient) DeleteConsumer(ctx context.Context, in *DeleteConsu
 // for forward compatibility.
 //
 // EventService is the durable event stream of a pool whose policy has `events`.
-// Offsets start at 1, have no gaps, and survive failover and restore.
+// Offsets start at 1, have no gaps, and survive failover. After a restore or a
+// recovery the latest offsets are used again, under a new `stream_id`.
 //
 // Every method can return INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE
 // and FAILED_PRECONDITION (EVENTS_DISABLED, UPGRADE_REQUIRED).
@@ -155,14 +159,16 @@ type EventServiceServer interface {
 	// once, and another at least every 10 s, even without events.
 	//
 	// Errors: OUT_OF_RANGE (EVENTS_EXPIRED) if the next event is no longer retained;
-	// OUT_OF_RANGE (OFFSET_AHEAD) if the offset is beyond the end of the stream.
+	// OUT_OF_RANGE (OFFSET_AHEAD) if the offset is beyond the end of the stream;
+	// FAILED_PRECONDITION (STREAM_CHANGED).
 	WatchEvents(*WatchEventsRequest, grpc.ServerStreamingServer[WatchEventsResponse]) error
 	// ListEvents returns the newest retained events.
 	ListEvents(context.Context, *ListEventsRequest) (*ListEventsResponse, error)
 	// CommitOffset stores how far a consumer has processed the stream, creating the
 	// consumer if needed. An offset below the stored one changes nothing.
 	//
-	// Errors: OUT_OF_RANGE (OFFSET_AHEAD); FAILED_PRECONDITION (LIMIT_REACHED).
+	// Errors: OUT_OF_RANGE (OFFSET_AHEAD); FAILED_PRECONDITION (LIMIT_REACHED,
+	// STREAM_CHANGED).
 	CommitOffset(context.Context, *CommitOffsetRequest) (*CommitOffsetResponse, error)
 	// ListConsumers returns the pool's consumers by tenant and name.
 	ListConsumers(context.Context, *ListConsumersRequest) (*ListConsumersResponse, error)

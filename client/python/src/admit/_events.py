@@ -129,6 +129,7 @@ class Watch:
             else:
                 self._pending.extend(response.events)
                 self._received = self._request.from_offset = response.next_offset
+                self._request.stream_id = self._request.stream_id or response.stream_id
                 return
 
     async def _read(self) -> Any:
@@ -162,7 +163,11 @@ class Watch:
     async def _commit(self, retry: bool = True) -> None:
         if self._consumer is not None and (offset := self._next) > self._committed:
             request = pb.CommitOffsetRequest(
-                pool=self._request.pool, tenant=self._request.tenant, consumer=self._consumer, offset=offset - 1
+                pool=self._request.pool,
+                tenant=self._request.tenant,
+                consumer=self._consumer,
+                offset=offset - 1,
+                stream_id=self._request.stream_id,
             )
             await self._rpc.call(request, retry=retry)
             self._committed = offset

@@ -66,28 +66,32 @@ class PublishResult(_message.Message):
     def __init__(self, offset: _Optional[int] = ..., duplicate: _Optional[bool] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ...) -> None: ...
 
 class WatchEventsRequest(_message.Message):
-    __slots__ = ("pool", "types", "tenant", "from_offset", "from_start", "consumer")
+    __slots__ = ("pool", "types", "tenant", "from_offset", "from_start", "consumer", "stream_id")
     POOL_FIELD_NUMBER: _ClassVar[int]
     TYPES_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     FROM_OFFSET_FIELD_NUMBER: _ClassVar[int]
     FROM_START_FIELD_NUMBER: _ClassVar[int]
     CONSUMER_FIELD_NUMBER: _ClassVar[int]
+    STREAM_ID_FIELD_NUMBER: _ClassVar[int]
     pool: str
     types: _containers.RepeatedScalarFieldContainer[str]
     tenant: str
     from_offset: int
     from_start: bool
     consumer: str
-    def __init__(self, pool: _Optional[str] = ..., types: _Optional[_Iterable[str]] = ..., tenant: _Optional[str] = ..., from_offset: _Optional[int] = ..., from_start: _Optional[bool] = ..., consumer: _Optional[str] = ...) -> None: ...
+    stream_id: str
+    def __init__(self, pool: _Optional[str] = ..., types: _Optional[_Iterable[str]] = ..., tenant: _Optional[str] = ..., from_offset: _Optional[int] = ..., from_start: _Optional[bool] = ..., consumer: _Optional[str] = ..., stream_id: _Optional[str] = ...) -> None: ...
 
 class WatchEventsResponse(_message.Message):
-    __slots__ = ("events", "next_offset")
+    __slots__ = ("events", "next_offset", "stream_id")
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     NEXT_OFFSET_FIELD_NUMBER: _ClassVar[int]
+    STREAM_ID_FIELD_NUMBER: _ClassVar[int]
     events: _containers.RepeatedCompositeFieldContainer[Event]
     next_offset: int
-    def __init__(self, events: _Optional[_Iterable[_Union[Event, _Mapping]]] = ..., next_offset: _Optional[int] = ...) -> None: ...
+    stream_id: str
+    def __init__(self, events: _Optional[_Iterable[_Union[Event, _Mapping]]] = ..., next_offset: _Optional[int] = ..., stream_id: _Optional[str] = ...) -> None: ...
 
 class ListEventsRequest(_message.Message):
     __slots__ = ("pool", "types", "tenant", "limit", "stale")
@@ -114,16 +118,18 @@ class ListEventsResponse(_message.Message):
     def __init__(self, events: _Optional[_Iterable[_Union[Event, _Mapping]]] = ..., first_offset: _Optional[int] = ..., next_offset: _Optional[int] = ...) -> None: ...
 
 class CommitOffsetRequest(_message.Message):
-    __slots__ = ("pool", "consumer", "tenant", "offset")
+    __slots__ = ("pool", "consumer", "tenant", "offset", "stream_id")
     POOL_FIELD_NUMBER: _ClassVar[int]
     CONSUMER_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
+    STREAM_ID_FIELD_NUMBER: _ClassVar[int]
     pool: str
     consumer: str
     tenant: str
     offset: int
-    def __init__(self, pool: _Optional[str] = ..., consumer: _Optional[str] = ..., tenant: _Optional[str] = ..., offset: _Optional[int] = ...) -> None: ...
+    stream_id: str
+    def __init__(self, pool: _Optional[str] = ..., consumer: _Optional[str] = ..., tenant: _Optional[str] = ..., offset: _Optional[int] = ..., stream_id: _Optional[str] = ...) -> None: ...
 
 class CommitOffsetResponse(_message.Message):
     __slots__ = ("offset",)

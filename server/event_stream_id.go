@@ -1,0 +1,34 @@
+package server
+
+import (
+	"fmt"
+
+	"github.com/admitd/admit/admission"
+)
+
+// streamID names one history of a pool's offsets. Another cluster may have forked from the same
+// state, and a pool that is added again starts over.
+func (s *eventService) streamID(r admission.StreamRange) string {
+	return fmt.Sprintf("%s-%d", s.clusterID(), r.ID)
+}
+
+// clusterIDOf returns the store's ClusterID method. It is optional, so that Store stays compatible.
+func clusterIDOf(store Store) func() string {
+	if s, ok := store.(interface{ ClusterID() string }); ok {
+		return s.ClusterID
+	}
+	return func() string { return "" }
+}
+
+// checkStream fails if a caller's offset comes from another stream. An empty ID passes.
+func (s *eventService) checkStream(pool, id string, r admission.StreamRange) *admission.Error {
+	now := s.streamID(r)
+	if id == "" || id == now {
+		return nil
+	}
+	return &admission.Error{
+		Reason: admission.StreamChanged, Field: "stream_id", Meta: []string{"pool", pool, "stream_id", now},
+		Message: fmt.Sprintf("pool %q has event stream %s, not %.64s, so its offsets may name other events: the cluster was restored, "+
+			"recovered or converted, or the pool was added again; start the reader again from its consumer or from the start", pool, now, id),
+	}
+}
