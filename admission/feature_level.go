@@ -88,6 +88,8 @@ const (
 	tableOverflow
 	// evictRequestIDs: a full table of request IDs evicts ended ones by tenant, and marked IDs end early.
 	evictRequestIDs
+	// throttlePublish: a tenant that would push out the recent events of others is told to wait.
+	throttlePublish
 
 	// Level 3: protected slots.
 
@@ -132,6 +134,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	// Memory limits.
 	tableOverflow:   Level3,
 	evictRequestIDs: Level3,
+	throttlePublish: Level3,
 
 	// Protected slots.
 	protectSlotsByLane: Level3,

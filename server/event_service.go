@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -30,6 +31,11 @@ func (s *eventService) Publish(ctx context.Context, in *admitv1.PublishRequest) 
 	op, err := convert.ReadPublish(in)
 	if err != nil {
 		return nil, err
+	}
+	var delay time.Duration
+	s.store.ViewAt(raftstore.ReadPoint{}, func(st *admission.State, at admission.Instant, _ admission.Wall) { delay = st.PublishDelay(at, op) })
+	if delay > 0 {
+		return nil, &raftstore.OverloadedError{Queue: "tenant's event", RetryAfter: delay}
 	}
 	answer, res, err := do[*admission.PublishResult](ctx, s.store, op)
 	if err != nil {

@@ -38,8 +38,8 @@ type Log struct {
 	events    collection.Tree[*Event]
 	published collection.Map[eventID, *Event]
 	consumers collection.Tree[Consumer]
-	// consumerCounts counts them by tenant.
-	consumerCounts occupancy.Table
+	// consumerCounts and eventCounts count them by tenant.
+	consumerCounts, eventCounts occupancy.Table
 	// pauseEnds indexes pauses by time.
 	pauses, pauseEnds collection.Tree[Pause]
 }
@@ -63,6 +63,7 @@ func (l *Log) create() {
 
 func (l *Log) clear() {
 	l.events, l.published = collection.NewTree(eventLess), collection.Map[eventID, *Event]{}
+	l.eventCounts = occupancy.Table{}
 	l.pauses, l.pauseEnds = collection.NewTree(pauseLess), collection.NewTree(pauseEndLess)
 }
 
@@ -87,13 +88,16 @@ func (l *Log) Append(spec EventSpec, t logtime.Instant, w logtime.Wall) uint64 {
 func (l *Log) add(e *Event) {
 	l.next = e.Offset + 1
 	l.events.Load(e)
+	l.count(e, 1)
 	if e.ID != "" {
 		l.published.Set(eventID{e.Tenant, e.ID}, e)
 	}
 }
 
 func (l *Log) dropOldest() {
-	if e, _ := l.events.PopMin(); e.ID != "" {
+	e, _ := l.events.PopMin()
+	l.count(e, -1)
+	if e.ID != "" {
 		l.published.Delete(eventID{e.Tenant, e.ID})
 	}
 }

@@ -41,6 +41,9 @@ type EventServiceClient interface {
 	// Publish appends up to 1000 application events, in order. An event whose `id` is
 	// still retained for its tenant is not appended again, so retries are safe. A
 	// malformed event fails the whole call, and the error names it (`events[3].type`).
+	//
+	// Errors: RESOURCE_EXHAUSTED (OVERLOADED), with a retry delay, if one tenant's
+	// events would push out those that others published in the last minute.
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*PublishResponse, error)
 	// WatchEvents streams events in order until cancelled. The first response comes at
 	// once, and another at least every 10 s, even without events.
@@ -154,6 +157,9 @@ type EventServiceServer interface {
 	// Publish appends up to 1000 application events, in order. An event whose `id` is
 	// still retained for its tenant is not appended again, so retries are safe. A
 	// malformed event fails the whole call, and the error names it (`events[3].type`).
+	//
+	// Errors: RESOURCE_EXHAUSTED (OVERLOADED), with a retry delay, if one tenant's
+	// events would push out those that others published in the last minute.
 	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
 	// WatchEvents streams events in order until cancelled. The first response comes at
 	// once, and another at least every 10 s, even without events.

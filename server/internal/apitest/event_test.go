@@ -265,3 +265,12 @@ func TestATenantScopeLimitsEventsAndConsumers(t *testing.T) {
 		t.Errorf("after revocation: got %+v", got)
 	}
 }
+
+func TestPublishThrottlesOnlyTheTenantThatFloods(t *testing.T) {
+	n := startEvents(t, 20)
+	n.publish(1, "paid", "quiet", "")
+	n.publish(16, "paid", "flood", "")
+	_, err := n.Publish(Patient(t), &admitv1.PublishRequest{Pool: "email", Events: []*admitv1.EventSpec{{Id: "more", Type: "paid", Tenant: "flood"}}})
+	wantCode(t, "Publish", err, codes.ResourceExhausted)
+	n.publish(1, "paid", "quiet", "")
+}

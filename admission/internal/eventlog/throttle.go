@@ -1,0 +1,33 @@
+package eventlog
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// ProtectedFor is how long one tenant's publishing cannot push out another's event.
+const ProtectedFor = time.Minute
+
+// PublishDelay returns how long a tenant must wait before it appends n events. A tenant with an equal
+// share or more waits while nine tenths of the log would be newer than ProtectedFor, unless the log has
+// no other tenant's events. The last tenth is for the others, and for calls in flight.
+func (l *Log) PublishDelay(tenant string, n int64, now logtime.Instant) time.Duration {
+	size, counts := l.policy.MaxCount, &l.eventCounts
+	if counts.Held(tenant) == counts.Total() || counts.BelowShare(tenant, n-1, size) {
+		return 0
+	}
+	newer := max(size-size/10-n, 0)
+	e, ok := l.events.GetAt(l.events.Len() - 1 - int(newer))
+	if !ok {
+		return 0
+	}
+	return max(ProtectedFor-now.Sub(e.At), 0)
+}
+
+// count counts an event for its tenant. The events of the whole pool are not protected.
+func (l *Log) count(e *Event, n int64) {
+	if e.Tenant != "" {
+		l.eventCounts.Add(e.Tenant, n)
+	}
+}

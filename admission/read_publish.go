@@ -1,0 +1,21 @@
+package admission
+
+import (
+	"slices"
+	"time"
+)
+
+// PublishDelay returns how long a Publish should be held back, so that one tenant does not push the others'
+// recent events out of the stream. It is 0 for a call with the events of several tenants, or of none: the
+// delay would hold up those too. Apply does not enforce it.
+func (s *State) PublishDelay(at Instant, op *Publish) time.Duration {
+	log, err := streamOf(s.pools.open(op.Pool), op.Pool)
+	if err != nil || len(op.Events) == 0 || !s.featureLevel.has(throttlePublish) {
+		return 0
+	}
+	tenant := op.Events[0].Tenant
+	if tenant == "" || slices.ContainsFunc(op.Events, func(e EventSpec) bool { return e.Tenant != tenant }) {
+		return 0
+	}
+	return log.PublishDelay(tenant, int64(len(op.Events)), max(at, s.t))
+}
