@@ -1,8 +1,11 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"runtime/debug"
+	"runtime/metrics"
+	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
@@ -15,9 +18,19 @@ const (
 	memoryShare = 0.75
 )
 
+// Load alone, without any backlog, can keep about baseHeap live: a pool's request IDs and ended
+// permits at their default limits. To stay small under load, the heap grows beyond baseTarget only
+// by minGrowth, or for what is live beyond baseHeap.
+const (
+	baseHeap     = 180 << 20
+	baseTarget   = 280 << 20
+	minGrowth    = 40
+	tuneInterval = 250 * time.Millisecond
+)
+
 // manageMemory returns the heap's limit in bytes. Where that can't be found out the
 // heap grows as Go has it grow by itself.
-func manageMemory(lookup func(string) (string, bool)) (limit int64, err error) {
+func manageMemory(ctx context.Context, lookup func(string) (string, bool)) (limit int64, err error) {
 	limit, err = memlimit.Set(
 		memlimit.WithRatio(memoryShare),
 		memlimit.WithProvider(memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)),
@@ -27,6 +40,32 @@ func manageMemory(lookup func(string) (string, bool)) (limit int64, err error) {
 	}
 	if _, set := lookup("GOGC"); !set {
 		debug.SetGCPercent(heapGrowth)
+		go tuneCollector(ctx)
 	}
 	return limit, nil
+}
+
+// gcPercent returns the GOGC for a live heap of that many bytes.
+func gcPercent(live int64) int {
+	target := max(baseTarget, (live-baseHeap)*(100+heapGrowth)/100)
+	return int(min(max((target-live)*100/max(live, 1), minGrowth), heapGrowth))
+}
+
+// tuneCollector keeps GOGC at gcPercent until ctx ends.
+func tuneCollector(ctx context.Context) {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	ticker := time.NewTicker(tuneInterval)
+	defer ticker.Stop()
+	for current := heapGrowth; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		metrics.Read(live)
+		if next := gcPercent(int64(live[0].Value.Uint64())); next != current { // a change stops the world briefly
+			debug.SetGCPercent(next)
+			current = next
+		}
+	}
 }
