@@ -7,6 +7,8 @@ FUZZTIME  ?= 10s
 HISTORIES ?= 100000
 KILLS     ?= 200
 TARGETS   ?= host
+SOAK      ?= .
+SOAK_FOR  ?= 15m
 
 # FAST is every package outside e2e/.
 FAST := $$(go list ./... | grep -v /e2e)
@@ -175,7 +177,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 .PHONY: nightly
 nightly: ## run every target in this group, continuing after a failure
-	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-test properties fairness
+	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-test properties fairness soak
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 
@@ -190,6 +192,13 @@ blast: ## check login code latency and provider throughput during a 10,000-messa
 .PHONY: faults
 faults: ## run the fault scenarios at full size (KILLS=200 leader kills) and check recovery times
 	$(E2E_BENCH) -run '^TestKill9' -bench . -skip BlastVsOTP -kills $(KILLS)
+
+# The load "release" is the Go driver, built with the client of the newest release.
+.PHONY: soak
+soak: ## run each SDK at full speed for SOAK_FOR=15m and check refusals and memory (SOAK=python selects loads)
+	@$(call each-release,$(lastword $(RELEASES)),cp -R e2e/soak/driver "$$release/soak-driver" && \
+		go build -C "$$release" -o driver ./soak-driver && \
+		go test ./e2e/soak -count=1 -v -timeout 0 -benchtime 1x -bench 'Soak/($(SOAK))' -soak-for $(SOAK_FOR) -release-driver "$$release/driver")
 
 .PHONY: upgrade-test
 upgrade-test: ## upgrade from each of RELEASES and roll back, under load (needs Python, nginx, curl)

@@ -1,0 +1,105 @@
+// Package soak runs each SDK at full speed against a node with default settings. No call may be refused,
+// and the node's memory must stay flat. `make soak` runs it.
+package soak
+
+import (
+	"bufio"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/e2e/harness"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+var (
+	duration = flag.Duration("soak-for", 15*time.Minute, "how long each load runs")
+	release  = flag.String("release-driver", "", "the Go driver, built with the client of a release")
+)
+
+const (
+	maxResident = 400_000_000
+	// maxGrowth bounds the peak of the last third of a run, relative to that of the second.
+	maxGrowth = 1.2
+	// reports is the number of lines that a run prints.
+	reports = 15
+)
+
+func TestMain(m *testing.M) {
+	defer harness.RemoveBinaries()
+	m.Run()
+}
+
+func BenchmarkSoak(b *testing.B) {
+	for _, workload := range []string{"permits", "tokens", "jobs"} {
+		b.Run("go-"+workload, func(b *testing.B) { soak(b, harness.Program(b, "e2e/soak/driver"), workload) })
+	}
+	b.Run("python", func(b *testing.B) { soak(b, harness.PythonSDK(b), "../../client/python/tests/soak_driver.py") })
+	b.Run("typescript", func(b *testing.B) {
+		harness.BuildTypeScriptSDK(b)
+		soak(b, "node", "../../client/typescript/test/soak-driver.mjs")
+	})
+	b.Run("release", func(b *testing.B) {
+		if *release == "" {
+			b.Skip("-release-driver is not set: run make soak")
+		}
+		soak(b, *release, "permits")
+	})
+}
+
+func soak(b *testing.B, driver ...string) {
+	node := harness.StartNode(b, filepath.Join(harness.Folder(b), "node"))
+	policy := &admitv1.Policy{Pools: []*admitv1.Pool{{Name: "p"}}}
+	if _, err := node.Dial().Policy().ApplyPolicy(b.Context(), &admitv1.ApplyPolicyRequest{Policy: policy}); err != nil {
+		b.Fatal(err)
+	}
+	counts := startDriver(b, node, driver)
+	var granted, refused, peak int64
+	var resident []int64
+	start, reported := time.Now(), 0
+	for time.Since(start) < *duration {
+		if _, err := fmt.Fscanln(counts, &granted, &refused); err != nil {
+			b.Fatalf("read the driver's counts: %v", err)
+		}
+		var now int64
+		now, peak = node.ResidentBytes()
+		resident = append(resident, now)
+		if elapsed := time.Since(start); elapsed >= *duration*time.Duration(reported+1)/reports {
+			reported++ // b.Log would print only the first lines, and only at the end
+			fmt.Printf("%s %5.0f s: %9d granted, %d refused, RSS %d MB, peak %d MB\n", b.Name(), elapsed.Seconds(), granted, refused, now/1e6, peak/1e6)
+		}
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(float64(granted)/time.Since(start).Seconds(), "grants/s")
+	b.ReportMetric(float64(peak)/1e6, "peak-MB")
+	if refused > 0 || granted == 0 {
+		b.Errorf("%d calls were granted and %d refused, want all granted", granted, refused)
+	}
+	if peak > maxResident {
+		b.Errorf("the node's RSS reached %d MB, want at most %d", peak/1e6, maxResident/1_000_000)
+	}
+	n := len(resident)
+	if before, last := slices.Max(resident[n/3:2*n/3+1]), slices.Max(resident[2*n/3:]); float64(last) > maxGrowth*float64(before) {
+		b.Errorf("the node's RSS grew from %d to %d MB in the last third of the run", before/1e6, last/1e6)
+	}
+}
+
+// startDriver runs a driver until the benchmark ends, and returns its output.
+func startDriver(b *testing.B, node *harness.Node, driver []string) *bufio.Reader {
+	cmd := exec.CommandContext(b.Context(), driver[0], driver[1:]...)
+	cmd.Env, cmd.Stderr = append(os.Environ(), "ADMIT_ADDR="+node.Addr(), "no_proxy=*"), os.Stderr
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		b.Fatalf("start %v: %v", driver, err)
+	}
+	b.Cleanup(func() { _ = cmd.Wait() }) // it was killed
+	return bufio.NewReader(out)
+}
