@@ -43,6 +43,7 @@ var layers = []layer{
 		tests: []string{"./admission", "./admission/internal/history", "./internal/logline"}},
 	{pkg: "./admission/internal/history", why: "generated histories use only the engine's exported API",
 		may: []string{"./admission"}},
+	{pkg: "./admission/internal/laws", why: "the laws see only requests and responses", tests: []string{"./admission"}},
 	{pkg: "./admission/...", why: coreWhy, never: []ban{
 		{pkg: "./proto/...", why: "API, storage and core evolve apart; whoever stands between converts", deep: true},
 		{pkg: "google.golang.org/...", why: coreWhy, deep: true},

@@ -1,0 +1,20 @@
+// Package laws tests what admit guarantees its users, under random policies and workloads. The tests
+// see only requests and responses, so they catch the faults that the engine and its reference model share.
+//
+// Each law_ file states one law. Most draw a world: a pool with one scarce resource, streams of work that
+// compete for it, and random features that must not change the outcome. They run it in virtual time,
+// often twice with one difference, and compare what each stream received.
+//
+//	check_test.go      runs a law on many seeds, and reduces a failure to the features that cause it
+//	world_test.go      the pool, the streams and the polls
+//	features_test.go   the features; idle_limits_test.go has the limits that no workload reaches
+//	leader_test.go     drives the engine as the leader does
+//	run_test.go        plays a world's streams against the leader
+//	tolerance_test.go  derives the fair shares and every tolerance
+//	coverage_test.go   fails if no law draws a policy field
+//
+// A plain run checks the same few seeds each time. To check more, or one:
+//
+//	go test ./admission/internal/laws -cases 10000
+//	go test ./admission/internal/laws -run TestPriority -seed 17
+package laws

@@ -1,0 +1,206 @@
+package laws
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// feature is something that any world may have, because every law holds with it. add leaves the world as
+// it is if the feature does not suit the streams.
+type feature struct {
+	name  string
+	oneIn int
+	add   func(*world, *rand.Rand)
+}
+
+var features = []feature{
+	{"unit", 2, addUnit},
+	{"protect", 3, func(w *world, _ *rand.Rand) { w.pool.Fairness.Protect = !w.leases() }},
+	{"weights", 2, addWeights},
+	{"entitlement", 5, addEntitlement},
+	{"reserve", 4, addReserve},
+	{"yield", 3, addYield},
+	{"batch", 2, addBatch},
+	{"cycle limit", 5, func(w *world, r *rand.Rand) { w.lane(pick(r, high, low)).TenantCycleLimit = pick[int64](r, 1, 2) }},
+	{"locks", 5, addLocks},
+	{"rate only", 4, addRateOnly},
+	{"routes", 3, addRoutes},
+	{"default lane", 6, addDefaultLane},
+	{"bucket overrides", 6, addBucketOverrides},
+	{"known tenants", 8, addKnownTenants},
+	{"failures", 6, addFailures},
+	{"edit", 4, func(w *world, r *rand.Rand) {
+		if !w.leases() {
+			w.addLater(r, pick(r, idleLimits...))
+		}
+	}},
+	{"restore", 3, func(w *world, r *rand.Rand) {
+		w.steps = append(w.steps, step{midRun(r), "restore from a snapshot", (*leader).restore})
+	}},
+}
+
+// addFeatures draws the features of a world that has its streams and polls.
+func (w *world) addFeatures() {
+	for _, f := range features {
+		w.option(f.name, f.oneIn, func(r *rand.Rand) { f.add(w, r) })
+	}
+	if !w.leases() {
+		for _, limit := range idleLimits {
+			w.option(limit.name, 6, func(r *rand.Rand) { limit.add(r, &w.pool) })
+		}
+	}
+}
+
+// leases reports whether a stream leases tokens. Every bucket must then allow that, and protect does not.
+func (w *world) leases() bool { return w.anyStream(func(s *stream) bool { return s.mode == lease }) }
+
+// addSidecar sometimes adds a stream that leases the scarce tokens.
+func (w *world) addSidecar(lane string) {
+	if b := w.bucket(); w.IntN(8) == 0 && b != nil && !b.PerPermit && b.Meter == "" {
+		b.Share = admission.TokenShare{Max: capacity / 4, TTL: 5 * time.Second, IdleReturn: time.Second, OnLoss: admission.OnLossSafe, Safe: 1}
+		w.addStream("sidecar", lane, []mode{lease}, smallSizes)
+	}
+}
+
+func addUnit(w *world, r *rand.Rand) {
+	w.pool.Fairness.Unit = pick(r, admission.UnitCost, admission.UnitCost, admission.UnitTime)
+	if w.pool.Fairness.Unit == admission.UnitTime && w.pool.MaxActive == 0 {
+		w.pool.MaxActive = manySlots
+	}
+}
+
+func addWeights(w *world, r *rand.Rand) {
+	for _, s := range w.streams {
+		w.override(s.tenant).Weight = pick[int64](r, 1, 2, 3)
+	}
+}
+
+// addEntitlement entitles all tenants, or only those of the low lane, unless the law entitles one itself.
+func addEntitlement(w *world, r *rand.Rand) {
+	for _, o := range w.pool.Overrides {
+		if o.PreferredActive != nil {
+			return
+		}
+	}
+	if r.IntN(2) == 0 {
+		w.pool.Defaults.PreferredActive = new(int64(manySlots))
+		return
+	}
+	for _, s := range w.streams {
+		if o := w.override(s.tenant); s.lane == low && o.MaxActive == 0 {
+			o.PreferredActive = new(int64(manySlots))
+		}
+	}
+}
+
+// addReserve makes the low lane leave slots or tokens, but not so many that a request no longer fits.
+func addReserve(w *world, r *rand.Rand) {
+	switch b := w.bucket(); {
+	case b == nil:
+		w.lane(low).LeaveSlots = pick[int64](r, 1, 2)
+	case b.Scope == admission.ScopePool:
+		leave := int64(capacity / 4)
+		for _, s := range w.streams {
+			leave = min(leave, capacity-w.tokens(s))
+		}
+		w.lane(low).LeaveTokens = map[string]int64{scarce: leave}
+	}
+}
+
+// addYield makes the low lane yield to the smallest backlog.
+func addYield(w *world, r *rand.Rand) {
+	w.lane(low).Yield = pick(r,
+		&admission.YieldPolicy{Above: 2, Resume: 1},
+		&admission.YieldPolicy{Above: admission.Absent, Resume: admission.Absent, AboveAge: 4 * time.Second, ResumeAge: 2 * time.Second})
+}
+
+// addBatch gives batches to a lane whose due entries have no costs.
+func addBatch(w *world, r *rand.Rand) {
+	for _, lane := range []string{high, low} {
+		hasCosts := func(s *stream) bool { return s.lane == lane && s.mode == due && (s.cost != 1 || s.costs != nil) }
+		single := func(s *stream) bool { return s.lane == lane && s.mode != due }
+		if !w.anyStream(hasCosts) {
+			w.lane(lane).Batch = admission.BatchPolicy{Size: 3, Only: !w.anyStream(single) && r.IntN(2) == 0, Linger: pick(r, 0, time.Second)}
+		}
+	}
+	for i := range w.polls {
+		w.polls[i].Batch, w.polls[i].MaxItems = true, 4
+	}
+}
+
+// addLocks makes every Acquire hold a lock that has room for all, unless the law uses a lock itself.
+func addLocks(w *world, _ *rand.Rand) {
+	if w.anyStream(func(s *stream) bool { return s.lock != "" }) {
+		return
+	}
+	w.pool.LockMaxActive = manySlots
+	for _, s := range w.streams {
+		if s.mode == wait || s.mode == try {
+			s.lock = "roomy"
+		}
+	}
+}
+
+// addRateOnly makes some Acquires take no slot. That would change what they count as under TIME, and
+// would free them from their tenant's cap.
+func addRateOnly(w *world, r *rand.Rand) {
+	if w.bucket() == nil || w.pool.Fairness.Unit == admission.UnitTime {
+		return
+	}
+	for _, s := range w.streams {
+		s.rateOnly = (s.mode == wait || s.mode == try) && s.lock == "" && w.override(s.tenant).MaxActive == 0 && r.IntN(2) == 0
+	}
+}
+
+func addRoutes(w *world, _ *rand.Rand) {
+	for _, s := range w.streams {
+		if s.mode == due {
+			s.route = s.name
+		}
+	}
+}
+
+// addDefaultLane makes the first stream reach its lane without a category.
+func addDefaultLane(w *world, _ *rand.Rand) {
+	if b, s := w.bucket(), w.streams[0]; b == nil || b.Categories == "" {
+		w.override(s.tenant).Lane, s.category = s.lane, ""
+	}
+}
+
+// addBucketOverrides adds a tiny TENANT bucket, which overrides make huge for every tenant that has work.
+func addBucketOverrides(w *world, _ *rand.Rand) {
+	if w.leases() {
+		return
+	}
+	const name = idlePrefix + "overridden"
+	w.pool.Buckets = append(w.pool.Buckets, admission.BucketPolicy{Name: name, Scope: admission.ScopeTenant, Capacity: 1, Refill: 1, Period: time.Hour})
+	w.overrideBucket("absent", name, admission.BucketOverride{Blocked: true})
+	for _, s := range w.streams {
+		w.overrideBucket(s.tenant, name, admission.BucketOverride{Capacity: manyTokens, Refill: manyTokens, Period: time.Second})
+	}
+}
+
+func (w *world) overrideBucket(tenant, bucket string, with admission.BucketOverride) {
+	o := w.override(tenant)
+	if o.Buckets == nil {
+		o.Buckets = map[string]admission.BucketOverride{}
+	}
+	o.Buckets[bucket] = with
+}
+
+func addKnownTenants(w *world, _ *rand.Rand) {
+	w.pool.RefuseUnknown = true
+	for _, s := range w.streams {
+		w.override(s.tenant)
+	}
+}
+
+// addFailures makes the first stream's work fail, so that its entries are retried, die and cause events.
+func addFailures(w *world, _ *rand.Rand) {
+	w.streams[0].outcome = admission.OutcomeFailed
+	w.pool.Retry = admission.RetryPolicy{MaxAttempts: 2, Base: time.Second, Max: time.Second}
+	w.pool.Events = admission.EventsPolicy{Enabled: true, MaxCount: 10, MaxAge: time.Minute}
+	w.pool.PermitTTL, w.pool.DeadRetention = 5*time.Second, time.Minute
+}

@@ -1,0 +1,47 @@
+package laws
+
+import (
+	"fmt"
+	"testing"
+)
+
+// While a higher lane has queued work that lacks only shared tokens or slots, lower lanes get none of
+// them. The same holds for entitled tenants against borrowers.
+func TestPriority(t *testing.T) { check(t, 25, priority) }
+
+func priority(t *trial) error {
+	w := drawWorld(t)
+	urgentLane, otherLane, order := high, low, "lanes"
+	if t.IntN(3) == 0 {
+		urgentLane, order = pick(t, high, low), "entitlement"
+		otherLane, w.override("urgent").PreferredActive = urgentLane, new(int64(manySlots))
+	}
+	urgent := w.addStream("urgent", urgentLane, queuedModes, allSizes)
+	modes := w.allModes()
+	w.addCrowd(otherLane, modes, allSizes)
+	w.addSidecar(otherLane)
+	w.addPolls(w.streams, anyFilter...)
+	w.addFeatures()
+	w.noteWorld()
+	t.kind = fmt.Sprintf("%s by %s, urgent %s", w.resource(), order, urgent.mode)
+
+	served := w.play()
+	t.note("served  %v", served)
+	for _, s := range w.streams[1:] {
+		if served[s.name] > 0 {
+			return fmt.Errorf("%s got %.0f while urgent work was queued", s.name, served[s.name])
+		}
+	}
+	if owed := w.supply(urgentLane) - w.slack(urgent, 1); served[urgent.name] < owed {
+		return fmt.Errorf("urgent got %.0f, and is owed at least %.0f", served[urgent.name], owed)
+	}
+	return nil
+}
+
+// resource names what is scarce.
+func (w *world) resource() string {
+	if w.bucket() == nil {
+		return "slots"
+	}
+	return describe(w.bucket().Scope) + " tokens"
+}

@@ -1,0 +1,69 @@
+package laws
+
+import (
+	"fmt"
+	"testing"
+)
+
+// Work is held only by a limit that it takes from, and only for earlier work that the wait helps. Work
+// that cannot run holds up nobody, not even its own tenant, and makes no lane yield.
+func TestNoUselessWaiting(t *testing.T) { check(t, 30, noUselessWaiting) }
+
+func noUselessWaiting(t *trial) error {
+	draw, mayLose := drawStuckWorld, 0.0
+	if t.IntN(5) == 0 {
+		draw, mayLose = drawUnpolledWorld, 0.05
+	}
+	w, stuck, others := draw(t)
+	w.noteWorld()
+
+	alone := w.without(stuck)
+	before, after := alone.play(), w.play()
+	t.note("served  %v without %s, %v with it", before, stuck.name, after)
+	if err := alone.compare(others, before, after, mayLose); err != nil {
+		return err
+	}
+	// The obstacle itself is in both runs, so they could be equally bad.
+	for _, s := range others {
+		if s.queued() && before[s.name] == 0 {
+			return fmt.Errorf("%s got nothing even without %s", s.name, stuck.name)
+		}
+	}
+	return nil
+}
+
+// drawStuckWorld returns a world in which an obstacle stops one stream, in the others' lane or above it.
+func drawStuckWorld(t *trial) (w *world, stuck *stream, others []*stream) {
+	w, o, lane := drawWorld(t), pick(t, obstacles...), pick(t, high, low)
+	others = w.addCrowd(lane, pick(t, queuedModes, w.allModes()), smallSizes)
+	modes, whose := queuedModes, "another tenant"
+	if o.waitersOnly {
+		modes = []mode{wait}
+	}
+	stuck = w.addStream("stuck", pick(t, high, lane), modes, allSizes)
+	stuck.from = 0
+	if o.sharesTenant && t.IntN(3) == 0 {
+		stuck.tenant, whose = others[0].tenant, "the same tenant"
+	}
+	o.add(w, stuck, others)
+	w.addPolls(w.streams, anyFilter...)
+	w.addFeatures()
+	t.kind = fmt.Sprintf("%s, %s of %s", o.name, stuck.mode, whose)
+	return w, stuck, others
+}
+
+// drawUnpolledWorld returns a world with due entries that no poll asks for. They may cost the others 5%.
+func drawUnpolledWorld(t *trial) (w *world, unpolled *stream, others []*stream) {
+	w, lane := drawWorld(t), pick(t, high, low)
+	others = w.addCrowd(lane, pick(t, queuedModes, w.allModes()), smallSizes)
+	unpolled = w.addStream("unpolled", pick(t, high, lane), []mode{due}, allSizes)
+	if unpolled.lane == lane {
+		w.addPolls(others, "tenant")
+	} else {
+		w.addPolls(others, "tenant", "lane")
+	}
+	w.addFeatures()
+	w.lane(low).Yield = nil // these entries could run, so a lane rightly yields to them
+	t.kind = "unpolled entries, " + w.resource()
+	return w, unpolled, others
+}

@@ -1,0 +1,155 @@
+package laws
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+const (
+	poolName = "p"
+	// tickInterval is the least time between two ticks, as on a real leader. A poll that claimed nothing
+	// rests as long.
+	tickInterval = 5 * time.Millisecond
+	// boundary is when every calendar's window ends, and ends again. No world runs that long.
+	boundary = 20 * time.Minute
+	epoch    = admission.Wall(1.9e18)
+	never    = time.Duration(math.MaxInt64)
+)
+
+// leader drives one pool in virtual time, and logs what a real leader would: no refusals, no waiting
+// polls, and a tick when the engine asks for one.
+type leader struct {
+	trial *trial
+	state *admission.State
+	pool  admission.PoolPolicy
+	// now counts from the start of the run.
+	now, nextTick time.Duration
+	timers        []timer
+	polls         []*parkedPoll
+	waiters       map[admission.WaiterKey]func(*admission.AcquireResult)
+	// onClaims gets the claims of each poll. Like every callback, it must log through a timer.
+	onClaims func([]admission.Claim)
+}
+
+type timer struct {
+	at   time.Duration
+	fire func()
+}
+
+// parkedPoll is a NextDue that waits, and is sent again as soon as it returns.
+type parkedPoll struct {
+	op admission.NextDue
+	// lookAt is when to ask PollDelay again, and restUntil the earliest time for that.
+	lookAt, restUntil time.Duration
+}
+
+func newLeader(t *trial, pool admission.PoolPolicy) *leader {
+	l := &leader{
+		trial: t, state: admission.NewAt(admission.LatestLevel()),
+		waiters: map[admission.WaiterKey]func(*admission.AcquireResult){},
+	}
+	l.edit(func(p *admission.PoolPolicy) { *p = pool })
+	return l
+}
+
+func (l *leader) instant() admission.Instant { return admission.Instant(l.now) }
+func (l *leader) wall() admission.Wall       { return epoch.Add(l.now) }
+
+// must stops the tests if the engine rejects a request, which means that a generator is wrong.
+func (l *leader) must(err *admission.Error) {
+	if err != nil {
+		panic(fmt.Sprintf("seed %d: %v", l.trial.seed, err))
+	}
+}
+
+// edit applies a changed policy.
+func (l *leader) edit(change func(*admission.PoolPolicy)) {
+	l.pool.Buckets = slices.Clone(l.pool.Buckets)
+	change(&l.pool)
+	l.trial.pools = append(l.trial.pools, l.pool)
+	policy := admission.Policy{Pools: []admission.PoolPolicy{l.pool}}
+	l.must(l.log(admission.ApplyPolicy{Policy: policy, ExpectedRevision: admission.AnyRevision}).(*admission.PolicyResult).Err)
+}
+
+// restore replaces the state with one restored from its snapshot.
+func (l *leader) restore() {
+	image := l.state.Snapshot()
+	state, err := admission.Restore(image.Header(), func(yield func(admission.Row, error) bool) {
+		for row := range image.Rows() {
+			if !yield(row, nil) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		panic(fmt.Sprintf("seed %d: restoring a snapshot: %v", l.trial.seed, err))
+	}
+	l.state = state
+}
+
+// acquire calls done with the final result, now or when the wait ends.
+func (l *leader) acquire(op *admission.Acquire, done func(*admission.AcquireResult)) {
+	result := new(l.state.Decide(l.instant(), op))
+	if result.Err == nil && result.Decision.Shed == nil {
+		result = l.log(op).(*admission.AcquireResult)
+	}
+	l.must(result.Err)
+	if key := result.Decision.Waiter; key != (admission.WaiterKey{}) {
+		l.waiters[key] = done
+		return
+	}
+	done(result)
+}
+
+// release returns a Release that reports nothing but its outcome.
+func release(token admission.Token, outcome admission.Outcome) *admission.Release {
+	return &admission.Release{Token: token, Outcome: outcome, ActualCost: admission.Absent, RetryAfter: admission.Absent}
+}
+
+// log applies one operation in a log entry of its own, with the polls that it may serve.
+func (l *leader) log(op admission.Op) admission.Result {
+	var polls []*parkedPoll
+	switch op.(type) {
+	case *admission.Release:
+		polls = l.pollsThat(l.state.AwaitsRoom)
+	case *admission.Schedule:
+		polls = l.pollsThat(func(op *admission.NextDue) bool { return l.state.HasRoom(l.instant(), op) })
+	}
+	return l.apply([]admission.Op{op}, polls)[0]
+}
+
+func (l *leader) pollsThat(mayBeServed func(*admission.NextDue) bool) (polls []*parkedPoll) {
+	for _, p := range l.polls {
+		if mayBeServed(&p.op) {
+			polls = append(polls, p)
+		}
+	}
+	return polls
+}
+
+func (l *leader) apply(ops []admission.Op, polls []*parkedPoll) []admission.Result {
+	e := admission.Entry{Index: l.state.Index() + 1, T: l.instant(), W: l.wall(), Ops: ops}
+	for _, p := range polls {
+		e.Ops = append(e.Ops, new(p.op))
+	}
+	for _, c := range l.state.MissingBoundaries(e.W, e.Ops) {
+		e.Boundaries = append(e.Boundaries, admission.Boundary{Calendar: c, End: epoch.Add(l.now.Truncate(boundary) + boundary)})
+	}
+	results := l.state.Apply(e)
+	for _, end := range l.state.Ended() {
+		l.waiters[end.Waiter](end.Result)
+		delete(l.waiters, end.Waiter)
+	}
+	for _, result := range results[len(ops):] {
+		l.must(result.(*admission.NextDueResult).Err)
+		l.onClaims(result.(*admission.NextDueResult).Claims)
+	}
+	for _, p := range l.polls {
+		p.lookAt = max(l.now, p.restUntil)
+	}
+	return results
+}

@@ -1,0 +1,162 @@
+package laws
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// An obstacle stops one stream for the rest of the run, by a limit that has room for all other streams or
+// does not apply to them. The stream starts first, and uses up the limit itself.
+type obstacle struct {
+	name string
+	// sharesTenant allows other streams of the same tenant. waitersOnly excludes due entries.
+	sharesTenant, waitersOnly bool
+	add                       func(w *world, stuck *stream, others []*stream)
+}
+
+var obstacles = []obstacle{
+	{"POOL window", true, false, budget(admission.ScopePool, window)},
+	{"TENANT window", true, false, budget(admission.ScopeTenant, window)},
+	{"KEY window", true, true, budget(admission.ScopeKey, window)},
+	{"slow TENANT bucket", true, false, budget(admission.ScopeTenant, slow)},
+	{"slow KEY bucket", true, true, budget(admission.ScopeKey, slow)},
+	{"category window", true, false, categoryLimit(window)},
+	{"slow category bucket", true, false, categoryLimit(slow)},
+	{"paused bucket", true, false, pausedBucket},
+	{"debt, and a charge of 0", true, false, debt},
+	{"lowered capacity", true, false, loweredCapacity},
+	{"one_shot", false, false, oneShot},
+	{"tenant cap", false, false, tenantCap},
+	{"lock", true, true, busyLock},
+}
+
+const (
+	obstacleName = "obstacle"
+	budgetSize   = 1_000_000
+)
+
+func window(w *world, b *admission.BucketPolicy) { b.Calendar = drawCalendar(w.Rand) }
+func slow(_ *world, b *admission.BucketPolicy)   { b.Refill, b.Period = 1, time.Hour }
+
+// budget adds a metered bucket with room for one request of the stuck stream. What is left is plenty for
+// the others. The stream may reserve a refilling bucket, so its tenant's other work takes nothing from that.
+func budget(scope admission.Scope, kind func(*world, *admission.BucketPolicy)) func(*world, *stream, []*stream) {
+	return func(w *world, stuck *stream, others []*stream) {
+		b := admission.BucketPolicy{Name: obstacleName, Scope: scope, Capacity: budgetSize, Meter: "images"}
+		if scope == admission.ScopeKey {
+			b.Key = "user"
+		}
+		kind(w, &b)
+		w.pool.Buckets = append(w.pool.Buckets, b)
+		stuck.setImages(budgetSize * 6 / 10)
+		for _, s := range others {
+			if s.tenant == stuck.tenant && scope == admission.ScopeTenant && b.Refill > 0 {
+				s.setImages(0)
+			}
+		}
+	}
+}
+
+func (s *stream) setImages(n int64) {
+	if s.costs == nil {
+		s.costs = map[string]int64{}
+	}
+	s.costs["images"] = n
+}
+
+// categoryLimit allows one permit to the stuck stream's category, from the start or during its backlog.
+func categoryLimit(kind func(*world, *admission.BucketPolicy)) func(*world, *stream, []*stream) {
+	return func(w *world, stuck *stream, _ []*stream) {
+		b := ownCategoryBucket(stuck)
+		b.Scope, b.Capacity, b.PerPermit = pick(w, admission.ScopePool, admission.ScopeTenant), 1, true
+		kind(w, &b)
+		late := false
+		w.option("late limit", 2, func(*rand.Rand) { late = true })
+		if !late {
+			w.pool.Buckets = append(w.pool.Buckets, b)
+			return
+		}
+		w.steps = append(w.steps, step{5 * time.Second, "add the bucket " + describe(b), func(l *leader) {
+			l.edit(func(p *admission.PoolPolicy) { p.Buckets = append(p.Buckets, b) })
+		}})
+	}
+}
+
+func ownCategoryBucket(stuck *stream) admission.BucketPolicy {
+	stuck.category = categories[stuck.lane][2]
+	return admission.BucketPolicy{Name: obstacleName, Scope: admission.ScopePool, Categories: admission.NewNames([]string{stuck.category})}
+}
+
+func pausedBucket(w *world, stuck *stream, _ []*stream) {
+	b := ownCategoryBucket(stuck)
+	b.Capacity, b.Refill, b.Period = manyTokens, manyTokens, time.Second
+	w.pool.Buckets, w.pool.MaxPause = append(w.pool.Buckets, b), time.Hour
+	if w.IntN(2) == 0 {
+		w.steps = append(w.steps, step{pick(w, 0, 5*time.Second), "an operator pauses the obstacle", func(l *leader) {
+			l.must(l.log(admission.Pause{Pool: poolName, Kind: admission.TargetBucket, Name: obstacleName}).(*admission.PauseResult).Err)
+		}})
+		return
+	}
+	w.callOnce(stuck, "is THROTTLED by the obstacle for an hour", func(op *admission.Release) {
+		op.Outcome, op.Bucket, op.RetryAfter = admission.OutcomeThrottled, obstacleName, time.Hour
+	})
+}
+
+// debt overspends a POOL bucket from which the others take nothing.
+func debt(w *world, stuck *stream, others []*stream) {
+	budget(admission.ScopePool, pick(w, window, slow))(w, stuck, others)
+	stuck.setImages(1)
+	for _, s := range others {
+		s.setImages(0)
+	}
+	w.callOnce(stuck, "overspends the obstacle", func(op *admission.Release) {
+		op.ActualCosts = admission.NewAmounts(map[string]int64{"images": budgetSize * 3 / 2})
+	})
+}
+
+// loweredCapacity makes queued work larger than its bucket.
+func loweredCapacity(w *world, stuck *stream, others []*stream) {
+	budget(admission.ScopeTenant, slow)(w, stuck, others)
+	w.steps = append(w.steps, step{5 * time.Second, "halve the obstacle's capacity", func(l *leader) {
+		l.edit(func(p *admission.PoolPolicy) {
+			p.Buckets[slices.IndexFunc(p.Buckets, func(b admission.BucketPolicy) bool { return b.Name == obstacleName })].Capacity /= 2
+		})
+	}})
+}
+
+func oneShot(w *world, stuck *stream, _ []*stream) {
+	w.pool.Buckets = append(w.pool.Buckets, admission.BucketPolicy{Name: obstacleName, Scope: admission.ScopeTenant, Capacity: manyTokens, OneShot: true})
+	w.overrideBucket(stuck.tenant, obstacleName, admission.BucketOverride{Capacity: 2*stuck.cost - 1})
+}
+
+func tenantCap(w *world, stuck *stream, _ []*stream) {
+	w.override(stuck.tenant).MaxActive = 1
+	w.callOnce(stuck, "keeps its permit", nil)
+}
+
+func busyLock(w *world, stuck *stream, _ []*stream) {
+	stuck.lock = "busy"
+	w.callOnce(stuck, "keeps its permit", nil)
+}
+
+// callOnce acquires a permit like the stream's before any stream starts, also in a run without the stream.
+// It releases the permit with this feedback, or keeps it if that is nil.
+func (w *world) callOnce(s *stream, what string, feedback func(*admission.Release)) {
+	w.steps = append(w.steps, step{0, "one call like " + s.name + "'s " + what, func(l *leader) {
+		op := s.request("")
+		op.TTL, op.RateOnly = time.Hour, false
+		l.acquire(op, func(result *admission.AcquireResult) {
+			if !result.Decision.Granted() {
+				panic("the first call of a run was shed: " + describe(result.Decision.Shed))
+			}
+			if feedback != nil {
+				op := release(result.Decision.Permit.Token, admission.OutcomeDone)
+				feedback(op)
+				l.must(l.log(op).(*admission.ReleaseResult).Err)
+			}
+		})
+	}})
+}
