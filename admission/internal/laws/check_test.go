@@ -63,8 +63,8 @@ func (t *trial) note(format string, args ...any) {
 
 func pick[T any](r interface{ IntN(int) int }, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// check runs a law on consecutive seeds. cases is their number in a plain run.
-func check(t *testing.T, cases int, l law) {
+// checkLaw runs a law on consecutive seeds. cases is their number in a plain run.
+func checkLaw(t *testing.T, cases int, l law) {
 	t.Parallel()
 	first := cmp.Or(*seedFlag, 1)
 	switch {

@@ -55,6 +55,9 @@ func describeValue(v reflect.Value) string {
 	}
 	switch v.Kind() {
 	case reflect.Pointer:
+		if v.IsNil() {
+			return "none"
+		}
 		return describeValue(v.Elem())
 	case reflect.Slice:
 		for _, item := range v.Seq2() {

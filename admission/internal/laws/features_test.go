@@ -24,6 +24,9 @@ var features = []feature{
 	{"yield", 3, addYield},
 	{"batch", 2, addBatch},
 	{"cycle limit", 5, func(w *world, r *rand.Rand) { w.lane(pick(r, high, low)).TenantCycleLimit = pick[int64](r, 1, 2) }},
+	{"lane cap", 8, func(w *world, _ *rand.Rand) {
+		w.override(w.streams[0].tenant).LaneMaxActive = map[string]int64{low: manySlots}
+	}},
 	{"locks", 5, addLocks},
 	{"rate only", 4, addRateOnly},
 	{"routes", 3, addRoutes},
@@ -72,8 +75,9 @@ func addUnit(w *world, r *rand.Rand) {
 }
 
 func addWeights(w *world, r *rand.Rand) {
+	w.pool.Defaults.Weight = pick[int64](r, 1, 2)
 	for _, s := range w.streams {
-		w.override(s.tenant).Weight = pick[int64](r, 1, 2, 3)
+		w.override(s.tenant).Weight = pick[int64](r, 0, 1, 3)
 	}
 }
 
@@ -163,9 +167,9 @@ func addRoutes(w *world, _ *rand.Rand) {
 }
 
 // addDefaultLane makes the first stream reach its lane without a category.
-func addDefaultLane(w *world, _ *rand.Rand) {
+func addDefaultLane(w *world, r *rand.Rand) {
 	if b, s := w.bucket(), w.streams[0]; b == nil || b.Categories == "" {
-		w.override(s.tenant).Lane, s.category = s.lane, ""
+		*pick(r, &w.pool.Defaults.Lane, &w.override(s.tenant).Lane), s.category = s.lane, ""
 	}
 }
 

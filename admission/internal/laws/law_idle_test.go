@@ -9,7 +9,7 @@ import (
 )
 
 // Adding a limit that is never reached, even during a backlog, changes nobody's service.
-func TestIdleLimitsChangeNothing(t *testing.T) { check(t, 12, idleLimitsChangeNothing) }
+func TestIdleLimitsChangeNothing(t *testing.T) { checkLaw(t, 12, idleLimitsChangeNothing) }
 
 func idleLimitsChangeNothing(t *trial) error {
 	plain, lane := drawWorld(t), pick(t, high, low)

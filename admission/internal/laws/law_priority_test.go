@@ -7,7 +7,7 @@ import (
 
 // While a higher lane has queued work that lacks only shared tokens or slots, lower lanes get none of
 // them. The same holds for entitled tenants against borrowers.
-func TestPriority(t *testing.T) { check(t, 25, priority) }
+func TestPriority(t *testing.T) { checkLaw(t, 25, priority) }
 
 func priority(t *trial) error {
 	w := drawWorld(t)

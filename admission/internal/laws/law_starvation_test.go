@@ -9,7 +9,7 @@ import (
 
 // Queued work that fits the capacity of its limits gets its weighted share, whatever its size and however
 // others ask.
-func TestNoStarvation(t *testing.T) { check(t, 30, noStarvation) }
+func TestNoStarvation(t *testing.T) { checkLaw(t, 30, noStarvation) }
 
 func noStarvation(t *trial) error {
 	if t.IntN(4) == 0 {

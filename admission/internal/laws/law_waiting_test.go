@@ -7,7 +7,7 @@ import (
 
 // Work is held only by a limit that it takes from, and only for earlier work that the wait helps. Work
 // that cannot run holds up nobody, not even its own tenant, and makes no lane yield.
-func TestNoUselessWaiting(t *testing.T) { check(t, 30, noUselessWaiting) }
+func TestNoUselessWaiting(t *testing.T) { checkLaw(t, 30, noUselessWaiting) }
 
 func noUselessWaiting(t *trial) error {
 	draw, mayLose := drawStuckWorld, 0.0

@@ -70,6 +70,14 @@ func (s *stream) request(id string) *admission.Acquire {
 	}
 }
 
+func (s *stream) entry(key string) admission.EntrySpec {
+	entry := admission.EntrySpec{Tenant: s.tenant, Key: key, Category: s.category, Route: s.route, Relative: true, Costs: admission.NewAmounts(s.costs)}
+	if s.cost > 1 { // a lane with batches allows no cost
+		entry.Cost = s.cost
+	}
+	return entry
+}
+
 // enqueue adds one piece of work to a stream's backlog.
 func (r *run) enqueue(s *stream) {
 	r.sent++
@@ -98,11 +106,7 @@ func (r *run) dequeue(s *stream, id string) {
 
 func (r *run) schedule(s *stream, key string) {
 	r.queue[s] = append(r.queue[s], key)
-	entry := admission.EntrySpec{Tenant: s.tenant, Key: key, Category: s.category, Route: s.route, Relative: true, Costs: admission.NewAmounts(s.costs)}
-	if s.cost > 1 {
-		entry.Cost = s.cost
-	}
-	result := r.log(&admission.Schedule{Pool: poolName, Entries: []admission.EntrySpec{entry}}).(*admission.ScheduleResult)
+	result := r.log(&admission.Schedule{Pool: poolName, Entries: []admission.EntrySpec{s.entry(key)}}).(*admission.ScheduleResult)
 	r.must(result.Err)
 	r.must(result.Entries[0].Err)
 	if result.Entries[0].Status != admission.Scheduled {

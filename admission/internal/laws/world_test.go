@@ -132,10 +132,10 @@ func (w *world) override(tenant string) *admission.TenantPolicy {
 func (w *world) weight(tenant string) int64 {
 	for _, o := range w.pool.Overrides {
 		if o.ID == tenant {
-			return cmp.Or(o.Weight, 1)
+			return cmp.Or(o.Weight, w.pool.Defaults.Weight, 1)
 		}
 	}
-	return 1
+	return cmp.Or(w.pool.Defaults.Weight, 1)
 }
 
 func (w *world) anyStream(that func(*stream) bool) bool { return slices.ContainsFunc(w.streams, that) }

@@ -39,7 +39,7 @@ func run(histories, least int, heavy bool) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if out, err := exec.Command("go", "test", "-c", "-o", dir+"/", "./"+enginePkg, "./"+referencePkg).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-c", "-o", dir+"/", "./"+enginePkg, "./"+referencePkg, "./"+lawsPkg).CombinedOutput(); err != nil {
 		return fmt.Errorf("building the tests: %w\n%s", err, out)
 	}
 	r := &runner{binDir: dir, total: histories, began: time.Now()}

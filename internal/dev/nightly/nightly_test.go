@@ -14,7 +14,7 @@ import (
 // Every test of the core that runs random histories is in the table.
 func TestEveryPropertyRunsNightly(t *testing.T) {
 	var files []string
-	for _, pkg := range []string{enginePkg, referencePkg} {
+	for _, pkg := range []string{enginePkg, referencePkg, lawsPkg} {
 		tests, err := filepath.Glob("../../../" + pkg + "/*_test.go")
 		if err != nil || len(tests) == 0 {
 			t.Fatalf("%s: found %v, %v", pkg, tests, err)
@@ -49,7 +49,7 @@ func TestEveryPropertyRunsNightly(t *testing.T) {
 	}
 }
 
-// isRandom reports whether a test checks random histories, itself or through withHistory.
+// isRandom reports whether a test checks random histories, itself or through withHistory or checkLaw.
 func isRandom(test *ast.FuncDecl) (random bool) {
 	ast.Inspect(test, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -57,7 +57,7 @@ func isRandom(test *ast.FuncDecl) (random bool) {
 			from, ok := n.X.(*ast.Ident)
 			random = random || ok && from.Name == "rapid" && n.Sel.Name == "Check"
 		case *ast.Ident:
-			random = random || n.Name == "withHistory"
+			random = random || n.Name == "withHistory" || n.Name == "checkLaw"
 		}
 		return true
 	})

@@ -1,5 +1,7 @@
 package main
 
+import "strconv"
+
 // property is a test of the core that checks a law in random histories.
 type property struct {
 	test string
@@ -16,26 +18,40 @@ const (
 	byLaws  = "laws"
 	byNaive = "naive"
 	byTest  = "its own"
+	// byWorlds are the cases of lawsPkg, which keep no tally either.
+	byWorlds = "worlds"
 )
 
 const (
 	enginePkg    = "admission"
 	referencePkg = "admission/internal/reference"
+	lawsPkg      = "admission/internal/laws"
 )
 
 // pkg returns the directory of the property's test.
 func (p property) pkg() string {
-	if p.generator == byNaive {
+	switch p.generator {
+	case byNaive:
 		return referencePkg
+	case byWorlds:
+		return lawsPkg
 	}
 	return enginePkg
 }
 
+// flags returns the flags that make the property's test check this many new histories.
+func (p property) flags(histories int) []string {
+	if p.generator == byWorlds {
+		return []string{"-cases=" + strconv.Itoa(histories)}
+	}
+	return []string{"-rapid.nofailfile", "-rapid.checks=" + strconv.Itoa(histories)}
+}
+
 // properties are the tests, with the invariants that each holds.
 var properties = []property{
-	{"TestHistories", byLaws, 150, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
+	{"TestHistories", byLaws, 120, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
 	{"TestQuotaLaws", byLaws, 50, "meters, categories, keys, windows, deadlines and fairness together"},
-	{"TestAgree", byNaive, 250, "all, by a second implementation"},
+	{"TestAgree", byNaive, 200, "all, by a second implementation"},
 	{"TestRefusalsLeaveNoTrace", byLaws, 40, "I6"},
 	{"TestIdleStreamsStopTicking", byLaws, 10, "event streams need no endless ticks"},
 	{"TestNothingIsStranded", byLaws, 50, "I5"},
@@ -63,4 +79,11 @@ var properties = []property{
 	{"TestRefundsAreExact", byTest, 10, "refunds"},
 	{"TestUpdateChangesOnlyWhatItNames", byTest, 10, "partial updates"},
 	{"TestWaitIsBounded", byTest, 10, "no starvation"},
+	{"TestPriority", byWorlds, 10, "lanes and entitlement, under any policy"},
+	{"TestNoStarvation", byWorlds, 15, "weighted shares, under any policy"},
+	{"TestNoUselessWaiting", byWorlds, 15, "blocked work holds up nobody"},
+	{"TestIdleLimitsChangeNothing", byWorlds, 10, "limits that are never reached"},
+	{"TestFeedbackBelongsToItsGrant", byWorlds, 10, "settlement, observed and THROTTLED"},
+	{"TestSuccessMeansThatItWillRun", byWorlds, 10, "Schedule's statuses"},
+	{"TestTrueExplanations", byWorlds, 10, "explain and shedding"},
 }

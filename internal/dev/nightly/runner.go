@@ -88,8 +88,7 @@ func (r *runner) run(j job) {
 		return
 	}
 	binary := filepath.Join(r.binDir, filepath.Base(j.pkg())+".test")
-	cmd := exec.Command(binary, "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$",
-		"-rapid.nofailfile", "-rapid.checks="+strconv.Itoa(j.histories))
+	cmd := exec.Command(binary, append(j.flags(j.histories), "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$")...)
 	cmd.Dir = j.pkg()
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
 	out, err := cmd.CombinedOutput()

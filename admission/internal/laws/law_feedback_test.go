@@ -1,0 +1,120 @@
+package laws
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// Settlement, observed and THROTTLED apply to the buckets and the window that the grant charged, also after
+// a policy edit. Each case runs two scripts that must leave a bucket in the same state.
+func TestFeedbackBelongsToItsGrant(t *testing.T) { checkLaw(t, 1000, feedbackBelongsToItsGrant) }
+
+func feedbackBelongsToItsGrant(t *trial) error {
+	q := drawQuota(t)
+	one, other := pick(t, editCommutes, editCommutes, newBucketIsUntouched, lateFeedback, outcomeSettles)(q)
+	t.option("restore", 3, func(r *rand.Rand) {
+		one = slices.Insert(one, 1+r.IntN(len(one)), action{"restore", func(r *scriptRun) { r.restore() }})
+	})
+	t.kind += ", " + describe(q.bucket.Scope) + " " + q.kind
+	q.noteWorld()
+	t.note("request %s", describe(q.request))
+	if got, want := q.run(one), q.run(other); got != want {
+		return fmt.Errorf("the first script leaves %s, the second %s", got, want)
+	}
+	return nil
+}
+
+// editCommutes: an edit between a grant and its release has the effect of one after the release.
+func editCommutes(q *quota) (one, other []action) {
+	q.trial.kind = "edit"
+	feedback := q.drawFeedback()
+	edits := []action{
+		editQuota("add a category", func(b *admission.BucketPolicy) { b.Categories = admission.NewNames([]string{"a", "b", "c"}) }),
+		editQuota("drop the grant's category", func(b *admission.BucketPolicy) { b.Categories = admission.NewNames([]string{"b"}) }),
+		{"add a bucket in front", func(r *scriptRun) {
+			r.edit(func(p *admission.PoolPolicy) {
+				p.Buckets = slices.Insert(p.Buckets, 0, admission.BucketPolicy{Name: "front", Scope: admission.ScopeTenant, Capacity: manyTokens, OneShot: true})
+			})
+		}},
+	}
+	if q.bucket.OneShot { // which cannot have categories
+		edits = edits[2:]
+	}
+	if feedback.name != observedName { // which is what is left of a certain capacity
+		edits = append(edits, editQuota("raise the capacity", func(b *admission.BucketPolicy) { b.Capacity += 500 }))
+	}
+	if q.bucket.Refill > 0 {
+		edits = append(edits, editQuota("double the refill", func(b *admission.BucketPolicy) { b.Refill *= 2 }))
+	}
+	edit := pick(q, edits...)
+	return []action{grant, edit, feedback}, []action{grant, feedback, edit}
+}
+
+// newBucketIsUntouched: feedback does not reach a bucket that the grant did not charge.
+func newBucketIsUntouched(q *quota) (one, other []action) {
+	q.trial.kind = "new bucket"
+	bucket := q.bucket
+	add := action{"add the bucket", func(r *scriptRun) {
+		r.edit(func(p *admission.PoolPolicy) { p.Buckets = append(removeBucket(p.Buckets, quotaName), bucket) })
+	}}
+	if bucket.OneShot || q.IntN(2) == 0 {
+		q.pool.Buckets[0] = admission.BucketPolicy{Name: "other", Scope: admission.ScopePool, Capacity: manyTokens, Refill: 1, Period: time.Second, Meter: bucket.Meter, Categories: admission.NewNames([]string{"a"})}
+	} else {
+		add.name = "give the bucket the grant's category"
+		q.pool.Buckets[0].Categories = admission.NewNames([]string{"b"})
+	}
+	settle := q.settle(q.drawActual())
+	return []action{grant, add, settle}, []action{grant, add, done}
+}
+
+// lateFeedback: feedback describes the time of the grant. A new window has none of it, and refill counts.
+func lateFeedback(q *quota) (one, other []action) {
+	if q.bucket.Calendar.Window != 0 {
+		q.trial.kind = "boundary"
+		feedback, again := pick(q, q.settle(q.drawActual()), q.observe(), outcome(admission.OutcomeNotStarted)), action{"another grant", grantAnother}
+		return []action{grant, pass(boundary), again, feedback}, []action{grant, pass(boundary), again, done}
+	}
+	q.trial.kind = "late observed"
+	observe, delay := q.observe(), pass(time.Duration(1+q.IntN(200))*time.Second)
+	return []action{grant, delay, observe}, []action{grant, observe, delay}
+}
+
+// outcomeSettles: without a cost, NOT_STARTED settles at 0, FAILED keeps the estimate, and THROTTLED
+// settles at 0 unless the bucket refills.
+func outcomeSettles(q *quota) (one, other []action) {
+	o := pick(q, admission.OutcomeNotStarted, admission.OutcomeThrottled, admission.OutcomeFailed)
+	q.trial.kind = describe(o)
+	afterPause := pass(2 * time.Second)
+	switch {
+	case o == admission.OutcomeFailed:
+		other = []action{grant, done, afterPause}
+	case o == admission.OutcomeThrottled && q.bucket.Refill > 0:
+		other = []action{grant, feedback("THROTTLED at the estimate", func(op *admission.Release) {
+			op.Outcome, op.ActualCost, op.ActualCosts = o, q.request.Cost, q.request.Costs
+		}), afterPause}
+	default:
+		other = []action{afterPause}
+	}
+	return []action{grant, outcome(o), afterPause}, other
+}
+
+// drawFeedback returns a release that affects the bucket.
+func (q *quota) drawFeedback() action {
+	choices := []action{q.settle(q.drawActual()), q.settle(q.drawActual()), q.observe(), outcome(admission.OutcomeNotStarted)}
+	if q.bucket.Scope != admission.ScopeKey { // which cannot be paused
+		name := pick(q, quotaName, "")
+		choices = append(choices, feedback("THROTTLED by "+cmp.Or(name, "any bucket"), func(op *admission.Release) {
+			op.Outcome, op.Bucket, op.RetryAfter = admission.OutcomeThrottled, name, time.Minute
+		}))
+	}
+	return pick(q, choices...)
+}
+
+// drawActual returns a refund or an overspend that leaves no debt, since an edit may change the most debt.
+func (q *quota) drawActual() int64 { return q.Int64N(quotaSize) }
