@@ -7,6 +7,7 @@ import (
 	"hash/fnv"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +19,7 @@ var (
 	casesFlag = flag.Int("cases", 0, "how many cases of each law to check (default: a few, or one with -seed)")
 	seedFlag  = flag.Uint64("seed", 0, "the seed of the first case (default: 1, or random with -cases)")
 	showFlag  = flag.Int("show", 3, "how many failures of each law to print")
+	kindFlag  = flag.String("kind", "", "print only the failures whose kind matches this regular expression")
 )
 
 // A law draws one case and returns how the engine broke it, or nil.
@@ -73,7 +75,7 @@ func checkLaw(t *testing.T, cases int, l law) {
 	case *seedFlag > 0:
 		cases = cmp.Or(*casesFlag, 1)
 	}
-	failures, drawn, failed := 0, map[string]int{}, map[string]int{}
+	failures, shown, drawn, failed := 0, 0, map[string]int{}, map[string]int{}
 	for i := range uint64(cases) {
 		c := newTrial(first+i, nil)
 		err := l(c)
@@ -82,7 +84,8 @@ func checkLaw(t *testing.T, cases int, l law) {
 			continue
 		}
 		failed[c.kind]++
-		if failures++; failures <= *showFlag {
+		if failures++; shown < *showFlag && regexp.MustCompile(*kindFlag).MatchString(c.kind) {
+			shown++
 			c, err = reduce(l, c, err)
 			t.Errorf("seed %d, %s: %v\n%s\nrerun: go test ./admission/internal/laws -run '^%s$' -seed %d",
 				c.seed, c.kind, err, strings.Join(c.story, "\n"), t.Name(), c.seed)
