@@ -47,7 +47,9 @@ func describeValue(v reflect.Value) string {
 	case reflect.TypeFor[admission.FairnessUnit]():
 		return []string{"GRANT", "COST", "TIME"}[v.Uint()]
 	case reflect.TypeFor[admission.Outcome]():
-		return []string{"", "DONE", "FAILED", "THROTTLED", "NOT_STARTED", "DEAD", "EXPIRED", "DEADLINE_EXCEEDED", "NEVER_GRANTABLE"}[v.Uint()]
+		if names := []string{"", "DONE", "FAILED", "THROTTLED", "NOT_STARTED", "DEAD", "EXPIRED", "DEADLINE_EXCEEDED"}; v.Uint() < uint64(len(names)) {
+			return names[v.Uint()]
+		}
 	case reflect.TypeFor[admission.Amounts]():
 		return fmt.Sprint(admission.Amounts(v.String()).Map())
 	case reflect.TypeFor[admission.Keys]():

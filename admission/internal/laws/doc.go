@@ -8,8 +8,10 @@
 //	check_test.go      runs a law on many seeds, and reduces a failure to the features that cause it
 //	world_test.go      the pool, the streams and the polls
 //	features_test.go   the features; idle_limits_test.go has the limits that no workload reaches
+//	obstacles_test.go  the limits that stop one stream
 //	leader_test.go     drives the engine as the leader does
 //	run_test.go        plays a world's streams against the leader
+//	script_test.go     plays one grant and its release
 //	tolerance_test.go  derives the fair shares and every tolerance
 //	coverage_test.go   fails if no law draws a policy field
 //

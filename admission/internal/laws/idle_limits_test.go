@@ -23,9 +23,7 @@ var idleLimits = []idleLimit{
 	idleBucket("rate", func(*rand.Rand, *admission.BucketPolicy) {}),
 	idleBucket("meter", func(_ *rand.Rand, b *admission.BucketPolicy) { b.Meter = "output" }),
 	idleBucket("permits", func(_ *rand.Rand, b *admission.BucketPolicy) { b.PerPermit = true }),
-	idleBucket("category", func(r *rand.Rand, b *admission.BucketPolicy) {
-		b.Categories = admission.NewNames(pick(r, []string{"a", "c"}, []string{"b", "d"}, []string{"a", "b", "c", "d"}))
-	}),
+	idleCategory,
 	idleBucket("window", func(r *rand.Rand, b *admission.BucketPolicy) { b.Refill, b.Period, b.Calendar = 0, 0, drawCalendar(r) }),
 	idleBucket("credit", func(r *rand.Rand, b *admission.BucketPolicy) {
 		b.Scope, b.Key = pick(r, admission.ScopePool, admission.ScopeTenant), ""
@@ -50,6 +48,10 @@ var idleLimits = []idleLimit{
 		}
 	}},
 }
+
+var idleCategory = idleBucket("category", func(r *rand.Rand, b *admission.BucketPolicy) {
+	b.Categories = admission.NewNames(pick(r, []string{"a", "c"}, []string{"b", "d"}, []string{"a", "b", "c", "d"}))
+})
 
 // idleBucket returns the limit that adds a huge refilling bucket of any scope, as changed by shape.
 func idleBucket(name string, shape func(*rand.Rand, *admission.BucketPolicy)) idleLimit {

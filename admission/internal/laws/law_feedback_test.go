@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,7 +47,7 @@ func editCommutes(q *quota) (one, other []action) {
 	if q.bucket.OneShot { // which cannot have categories
 		edits = edits[2:]
 	}
-	if feedback.name != observedName { // which is what is left of a certain capacity
+	if !strings.HasPrefix(feedback.name, observedName) { // which is what is left of a certain capacity
 		edits = append(edits, editQuota("raise the capacity", func(b *admission.BucketPolicy) { b.Capacity += 500 }))
 	}
 	if q.bucket.Refill > 0 {

@@ -18,7 +18,8 @@ func idleLimitsChangeNothing(t *trial) error {
 	plain.addPolls(plain.streams, anyFilter...)
 	plain.addFeatures()
 
-	limited, limit := *plain, pick(t, slices.Concat(idleLimits, idleLimits[3:4], idleLimits[3:4])...)
+	// A bucket with categories is drawn most often, because it changes how work is queued.
+	limited, limit := *plain, pick(t, slices.Concat(idleLimits, []idleLimit{idleCategory, idleCategory})...)
 	limited.steps = slices.Clone(plain.steps)
 	r := rand.New(rand.NewPCG(t.Uint64(), 0))
 	t.kind = fmt.Sprintf("%s, %s from the start", plain.resource(), limit.name)

@@ -67,7 +67,7 @@ func successMeansThatItWillRun(t *trial) error {
 	p.runUntil(p.now + time.Minute) // enough to refill the bucket for this entry and those ahead
 	if p.runs == 0 {
 		after, _ := p.state.GetEntry(poolName, entry.Tenant, jobKey)
-		return fmt.Errorf("Schedule reported success, but the entry did not run: %s", describe(after))
+		return fmt.Errorf("the entry was scheduled with success, and did not run: %s", describe(after))
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 const (
 	quotaName    = "quota"
 	quotaSize    = 1000
-	observedName = "release with observed"
+	observedName = "release with observed "
 )
 
 // quota is a pool with one bucket of any kind, on which scripts act with one permit.
@@ -136,7 +136,8 @@ func (q *quota) settle(actual int64) action {
 }
 
 func (q *quota) observe() action {
-	left := admission.NewAmounts(map[string]int64{quotaName: q.Int64N(quotaSize / 2)})
-	q.note("observed %s", describe(left))
-	return feedback(observedName, func(op *admission.Release) { op.Observed = left })
+	left := q.Int64N(quotaSize / 2)
+	return feedback(fmt.Sprint(observedName, left), func(op *admission.Release) {
+		op.Observed = admission.NewAmounts(map[string]int64{quotaName: left})
+	})
 }
