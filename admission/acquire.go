@@ -32,7 +32,7 @@ func (s *State) prepareAcquire(a *pendingAcquire, now Instant) bool {
 		a.result.Err = err
 		return false
 	}
-	a.flow = t.flowOn(lane.trackOf(op.Category))
+	a.flow = t.flowOn(lane.trackFor(new(op.usage())))
 	return !s.replayAcquire(a, now)
 }
 
@@ -84,41 +84,53 @@ func (s *State) replayedPermit(seen *grantRecord, f *flow, now Instant) (v Permi
 }
 
 // decideAcquire grants the request if no limit blocks it. Otherwise the request is queued if it can wait,
-// and shed if not. A pool in shadow mode always grants.
-func (d *dispatch) decideAcquire(a *pendingAcquire) {
-	if d.replayAcquire(a, d.t) { // a retry of an earlier request in this log entry
-		if w := d.waiters.get(a.result.Decision.Waiter); w != nil {
-			d.retryWaiter(w, a.op, &a.result)
-		}
-		return
-	}
-	reserved := d.reserved && !a.flow.exempt(a.op.MaxWait == 0, d.reserver, d.t)
-	if !reserved && d.canGrant(a, d.t) {
-		d.grantAcquire(a)
-		return
+// and shed if not. A pool in shadow mode always grants. It reports whether the state changed.
+func (d *dispatch) decideAcquire(a *pendingAcquire) bool {
+	if d.retried(a) {
+		return true
 	}
 	var c limitCheck
-	d.checkAcquire(&c, a, d.t, d.reserver, reserved)
+	c.begin(d.State, a.flow, a.op.need(), d.t)
+	c.rank, c.asides, c.carriesOver = a.flow.arrivalRank(), d.asides, d.carriesOver
+	if !d.carriesOver && a.hasRoom(d.t) && a.flow.tenant.mayRegister(a.flow.lane, d.t) && c.passes() {
+		d.grantAcquire(a)
+		return true
+	}
+	c.runAcquire(a)
+	return d.refuse(a, &c)
+}
+
+// retried handles the retry of an earlier request in this log entry, and reports whether it is one.
+func (d *dispatch) retried(a *pendingAcquire) bool {
+	if !d.replayAcquire(a, d.t) {
+		return false
+	}
+	if w := d.waiters.get(a.result.Decision.Waiter); w != nil {
+		d.retryWaiter(w, a.op, &a.result)
+	}
+	return true
+}
+
+// refuse queues or sheds a request that the check blocks, and reports whether the state changed.
+func (s *State) refuse(a *pendingAcquire, c *limitCheck) bool {
 	switch {
-	case a.flow.tenant.pool.shadow:
-		d.grantShadowed(a, c.shed())
+	case c.pool.shadow:
+		s.grantShadowed(a, c.shed())
 	case a.op.MaxWait > 0 && !c.final:
-		d.addWaiter(a)
-		if !d.reserved && c.onlyPoolTokens {
-			d.reserved = true
-			d.reserver = position{Flow: a.flow, Source: d.waiters.get(a.result.Decision.Waiter).source()}
-		}
+		s.addWaiter(a)
 	default:
 		a.result.Decision.Shed = c.shed()
+		return false
 	}
+	return true
 }
 
-// canGrant reports whether the request can be granted, assuming that it is next in the fair queue.
-func (s *State) canGrant(a *pendingAcquire, now Instant) bool {
-	return a.flow.tenant.mayRegister(a.flow.lane, now) && !a.requestIDsFull(now) && !a.dedupeKeysFull() && s.fits(a.flow, a.op.need(), now)
+// hasRoom reports whether the pool's tables have room for the request's ID and dedupe key.
+func (a *pendingAcquire) hasRoom(now Instant) bool {
+	return !a.requestIDsFull(now) && !a.dedupeKeysFull()
 }
 
-// grantAcquire grants the request. The caller has checked canGrant.
+// grantAcquire grants the request. The caller has checked every limit.
 func (s *State) grantAcquire(a *pendingAcquire) {
 	f, op := a.flow, a.op
 	s.fair.dequeueAll(f)
@@ -179,14 +191,13 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	if t.pool.shadow || t.pool.yieldStale(at, s.w.Add(at.Sub(s.t))) {
 		return a.result
 	}
-	reserver, reserved := s.fair.reservation(t.pool, at)
-	reserved = reserved && a.flow.wouldBeBehind(reserver) && !a.flow.exempt(op.MaxWait == 0, reserver, at)
-	room := t.mayEnter(a.flow.lane, at)
-	if room && !reserved && !a.requestIDsFull(at) && !a.dedupeKeysFull() && s.fits(a.flow, op.need(), at) {
+	var c limitCheck
+	c.begin(s, a.flow, op.need(), at)
+	c.findAhead(nil)
+	if c.asides.stale || t.pool.leaseEnded(at) || t.mayEnter(a.flow.lane, at) && a.hasRoom(at) && c.passes() {
 		return a.result
 	}
-	var c limitCheck
-	s.checkAcquire(&c, a, at, reserver, reserved)
+	c.runAcquire(a)
 	if c.reason == Cardinality && op.Keys != "" && t.pool.buckets.SweepDue(at) {
 		return a.result // a log entry would drop full KEY buckets first
 	}
@@ -207,13 +218,23 @@ type need struct {
 	single    bool
 	lock      string
 	dedupeKey string // the dedupe key
-	// seq is its arrival order among waiters, or notWaiting.
+	// seq is its order of arrival within its tenant, or notWaiting.
 	seq uint64
 }
 
-// notWaiting is the seq of a request that is not queued, which puts it behind every waiter. A due entry has
-// seq 0, so no waiter of its own flow blocks it.
+// notWaiting is the seq of a request that is not queued, which puts it behind all queued work.
 const notWaiting = math.MaxUint64
+
+// source returns the source that the need is queued in, or would be.
+func (n *need) source() source {
+	switch {
+	case !n.single:
+		return fromEntries
+	case n.rateOnly:
+		return fromRateWaiters
+	}
+	return fromWaiters
+}
 
 func (a *Acquire) need() need {
 	return need{single: true, Usage: a.usage(), noWait: a.MaxWait == 0, rateOnly: a.RateOnly, lock: a.LockKey, dedupeKey: a.DedupeKey, seq: notWaiting}
@@ -225,23 +246,6 @@ func (w *waiter) need() need {
 		n.lock = w.lock.name.key
 	}
 	return n
-}
-
-// fits reports whether the flow can be granted n now. It checks slots, reserves, buckets, caps, keys and
-// pauses.
-func (s *State) fits(f *flow, n need, now Instant) bool {
-	t, l := f.tenant, f.lane
-	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
-		return false
-	}
-	if !n.rateOnly && (f.capReason() != ReasonNone || !l.slotFor(f.kind()) || n.noWait && f.slotsReserved()) {
-		return false
-	}
-	if !f.hasTokens(&n.Usage, now) || t.pool.buckets.Selective() != 0 && len(f.reservers(&n, now)) > 0 {
-		return false
-	}
-	live, done := t.duplicate(n.dedupeKey, now)
-	return !live && !done && !t.lockBusy(n.lock, n.seq) && f.shortWaiter(n.seq, now) == nil
 }
 
 // capReason returns the tenant cap that denies the flow another slot, or ReasonNone.

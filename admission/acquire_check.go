@@ -7,21 +7,20 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// limitCheck collects the limits that block one permit, from which a Shed is built. Unlike fits, it does
-// not stop at the first one.
+// limitCheck collects the limits that block one permit, from which a Shed is built. passes is the quick test
+// for whether there is any.
 type limitCheck struct {
 	state *State
 	pool  *pool
 	flow  *flow
 	need  need
 	now   Instant
-	// reserver is the waiter ahead that reserves the pool's tokens, or nil. If it lacks no tokens, the next
-	// log entry serves it.
-	reserver *position
-	// reservers are the waiters ahead that reserve buckets of its category.
-	reservers []queueHead
-	// ownShort is an earlier waiter of its flow that lacks the tenant's tokens, or nil.
-	ownShort *waiter
+	// rank is its place in the fair order, and asides what the work ahead keeps from it.
+	rank   rank
+	asides setAsides
+	// carriesOver means that a waiter ahead is served in the next log entry.
+	carriesOver bool
+	legacy      legacyCheck
 
 	reason   Reason
 	blocking []Limit
@@ -30,10 +29,10 @@ type limitCheck struct {
 	// Never.
 	expires      Instant
 	maxGrantable int64 // the highest cost that can ever be granted
-	// commonShort counts the POOL buckets without categories that block it.
-	commonShort int
-	// onlyPoolTokens means that those buckets are all that blocks it.
-	onlyPoolTokens bool
+	// behind are the POOL buckets in which a set-aside blocks it.
+	behind limit.Mask
+	// windowAt is when the last window ends that has too little left for it, or 0.
+	windowAt Instant
 	// final means that it is shed even if it is willing to wait.
 	final bool
 	// permanent means that neither time nor a release clears one of the blocking limits.
@@ -48,35 +47,55 @@ type limitCheck struct {
 }
 
 func (s *State) newLimitCheck(f *flow, n need, now Instant) *limitCheck {
-	c := &limitCheck{need: n}
-	c.begin(s, f, now)
+	c := &limitCheck{}
+	c.begin(s, f, n, now)
 	return c
 }
 
-func (c *limitCheck) begin(s *State, f *flow, now Instant) {
-	c.state, c.pool, c.flow, c.now, c.readyAt, c.expires, c.maxGrantable = s, f.tenant.pool, f, now, now, logtime.Never, Absent
+// begin prepares a check, which must be zero.
+func (c *limitCheck) begin(s *State, f *flow, n need, now Instant) {
+	c.state, c.pool, c.flow, c.need, c.now = s, f.tenant.pool, f, n, now
+	c.readyAt, c.expires, c.maxGrantable = now, logtime.Never, Absent
+}
+
+// findAhead finds what the work ahead keeps from the need. The due entries that the polls request count as
+// awaited.
+func (c *limitCheck) findAhead(polls []*poll) {
+	if !c.pool.featureLevel.has(setAside) {
+		c.legacyFindReserver()
+		return
+	}
+	c.rank = c.flow.rankOf(&c.need)
+	c.asides = c.state.asidesBefore(c.rank, polls, c.now)
+}
+
+// passes reports whether the need can be granted now. It checks slots, reserves, buckets, caps, keys and pauses.
+func (c *limitCheck) passes() bool {
+	f, n, t, l := c.flow, &c.need, c.flow.tenant, c.flow.lane
+	if !c.pool.featureLevel.has(setAside) {
+		return c.legacy.reserver == nil && c.state.legacyFits(f, *n, c.now)
+	}
+	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
+		return false
+	}
+	if !n.rateOnly && (f.capReason() != ReasonNone || !c.asides.slotFor(c.rank) || n.noWait && f.slotsReserved()) {
+		return false
+	}
+	for b := range t.buckets(c.now).Buckets(limit.AllScopes, &n.Usage) {
+		if b.Charge() > 0 && (!b.Gives(b.Charge(), c.leave(&b, b.Charge())) || c.pool.keysFull(&b)) {
+			return false
+		}
+	}
+	live, done := t.duplicate(n.dedupeKey, c.now)
+	return !live && !done && !t.lockBusy(n.lock, n.seq)
 }
 
 // checkLimits checks one permit against every limit.
 func (s *State) checkLimits(f *flow, n need, now Instant) *limitCheck {
 	c := s.newLimitCheck(f, n, now)
-	if reserver, ok := s.fair.reservation(c.pool, now); ok && f.goesAfter(n, reserver) {
-		c.reserver = new(reserver)
-	}
+	c.findAhead(nil)
 	c.run()
 	return c
-}
-
-// checkAcquire records in c, which must be zero, why the request is blocked: every blocking limit, the
-// first reason by precedence, and when an uncontended retry would succeed. reserved means that the request
-// is behind reserver, which reserves the pool's tokens.
-func (s *State) checkAcquire(c *limitCheck, a *pendingAcquire, now Instant, reserver position, reserved bool) {
-	c.begin(s, a.flow, now)
-	c.need = a.op.need()
-	if reserved {
-		c.reserver = new(reserver)
-	}
-	c.runAcquire(a)
 }
 
 // runAcquire checks the request against every limit, including the pool's memory limits.
@@ -96,6 +115,9 @@ func (c *limitCheck) runAcquire(a *pendingAcquire) {
 		c.consult(onlyIf(a.dedupeKeysFull(), Cardinality), limit, logtime.Never)
 	}
 	c.readyAt = t.returnsAt(l, c.readyAt)
+	if a.op.MaxWait > 0 {
+		c.waitsUntil(now.Add(a.op.MaxWait))
+	}
 	if a.op.MaxWait == 0 || c.reason == ReasonNone || c.final {
 		return // it would not be queued
 	}
@@ -103,6 +125,16 @@ func (c *limitCheck) runAcquire(a *pendingAcquire) {
 	c.consult(onlyIf(all.full(), QueueFull), all, logtime.Never)
 	own := l.memoryLimit("limits.waiting_per_tenant", ScopeTenant, limits.WaitingPerTenant, t.waiting)
 	c.consult(onlyIf(own.full(), QueueFull), own, logtime.Never)
+}
+
+// waitsUntil makes the refusal final if a window ends only after the wait does.
+func (c *limitCheck) waitsUntil(end Instant) {
+	if c.windowAt <= end || c.final {
+		return
+	}
+	if c.final = true; c.readyAt == logtime.Never { // today's slots and set-asides do not last that long
+		c.readyAt = c.windowAt
+	}
 }
 
 func (c *limitCheck) run() {
@@ -116,19 +148,23 @@ func (c *limitCheck) run() {
 	if l := c.flow.lane; l.yield != nil || l.yielding {
 		c.consult(onlyIf(l.yielding, LaneYield), Limit{Name: "yield", Scope: ScopeLane, Asked: 1}, logtime.Never)
 	}
-	if c.pool.buckets.Selective() != 0 {
-		c.reservers = c.flow.reservers(&c.need, c.now)
+	if !c.pool.featureLevel.has(setAside) {
+		c.legacyFindShort()
+		defer c.legacyFinish()
 	}
-	c.ownShort = c.flow.shortWaiter(c.need.seq, c.now)
 	if c.part == nil {
 		c.buckets(limit.AllScopes)
 	} else {
 		c.buckets(limit.PoolScope | limit.TenantScope) // a Take lists its KEY buckets last
 	}
-	c.onlyPoolTokens = c.commonShort > 0 && c.commonShort == len(c.blocking)
-	if h := c.reserver; h != nil && c.reason == ReasonNone && shortageAt(*h, c.now) == 0 {
-		c.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, logtime.Never)
+	if c.carriesOver && c.reason == ReasonNone {
+		c.behindWaiters()
 	}
+}
+
+// behindWaiters records that the waiters ahead are more than one log entry serves.
+func (c *limitCheck) behindWaiters() {
+	c.add(PoolRate, Limit{Name: "waiting", Scope: ScopePool, Capacity: serveLimit, Used: serveLimit, Asked: 1}, logtime.Never)
 }
 
 func (c *limitCheck) duplicate() {
@@ -215,6 +251,11 @@ func (c *limitCheck) slots() {
 		limit := slotLimit("max_active", ScopePool, p.maxActive, p.active)
 		limit.Reserve = c.flow.slotReserve()
 		c.consultHeld(onlyIf(c.flow.slotsReserved(), FairShare), limit, p.firstExpiry(0))
+	}
+	if kept := c.asides.slotsFrom(0, c.rank); kept > 0 && l.slotFor(c.flow.kind()) {
+		limit := slotLimit("max_active", ScopePool, p.maxActive, p.active)
+		limit.Reserve = kept
+		c.consultHeld(onlyIf(!c.asides.slotFor(c.rank), PoolCap), limit, p.firstExpiry(0))
 	}
 	if k := c.flow.kind(); p.keptFor(l, k) > 0 {
 		limit := slotLimit("preferred_active", ScopePool, p.maxActive, p.active)

@@ -9,51 +9,100 @@ import (
 	"github.com/admitd/admit/admission/internal/packed"
 )
 
-// This file keeps waiters that a bucket cannot serve from blocking others: it parks those that lack a KEY
-// bucket, and sheds those for which a one_shot bucket is exhausted.
-//
-// A parked waiter stays outside its flow's queue until the tokens refill, so that one user of a tenant does
-// not block the tenant's other users. It returns to its original position.
+// This file keeps waiters that a bucket cannot serve from blocking others. It parks those that lack a KEY
+// bucket, so that one user of a tenant does not block the tenant's other users, and those that wait for a
+// window. It sheds those that would time out first.
 
-// parksUntil returns when the waiter's KEY buckets will have its tokens, or 0 if it need not be parked.
-func (wl *waitList) parksUntil(w *waiter) Instant {
-	if w.Keys == "" {
-		return 0
+func (row *waiterRow) parked() bool { return row.parking.parked() }
+
+// parkingOf returns why the waiter must be parked, or zero.
+func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
+	if !wl.featureLevel.has(setAside) {
+		return w.legacyParking(now)
 	}
-	if at := w.flow.tenant.keysReadyAt(&w.Usage, wl.t); at > wl.t {
-		return at
+	f, need, keysAt := w.flow, w.need(), Instant(0)
+	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, &w.Usage) {
+		switch n, leave := b.Charge(), f.lane.leave(&b); {
+		case n == 0:
+		case parksOn(&b, leave, false):
+			if at := b.ReadyAt(n, leave); at > to.until {
+				to = parkingOn(&b, n, leave, w.seq)
+				to.until = at
+			}
+		case b.Scope() != ScopeKey:
+		default:
+			if aside := f.ownAside(&need, &b, now); !b.Gives(n, aside) {
+				keysAt = max(keysAt, b.ReadyAt(n, 0), min(b.ReadyAt(n, aside), now.Add(recheckAfter)))
+			}
+		}
 	}
-	return 0
+	if !to.parked() {
+		to.until = keysAt
+	}
+	return to
 }
 
-// park moves a waiter out of its queue until the given instant, or back into it if that is 0.
-func (wl *waitList) park(w *waiter, until Instant) {
+// parkWaiter parks a waiter that a bucket cannot serve now, or sheds it if a window ends only after its wait.
+func (s *State) parkWaiter(w *waiter) {
+	if to := s.waiters.parkingOf(w, s.t); to.Bucket == "" || to.until <= w.row.until.Add(s.leaseOffset) {
+		s.waiters.park(w, to)
+		return
+	}
+	s.endWait(w, s.refusalOf(w))
+}
+
+// park moves a waiter out of its queue, or back to its original position if to is zero.
+func (wl *waitList) park(w *waiter, to parking) {
 	wl.deactivate(w)
-	wl.writeWaiter(w).parkedUntil = until
+	wl.writeWaiter(w).parking = to
 	wl.activate(w)
 }
 
 // countParked adds a parked waiter to the indexes if n is 1, and removes it if n is -1.
 func (wl *waitList) countParked(w *waiter, n int64) {
-	f := w.flow
+	f, at := w.flow, w.row.parking
 	if f.parked += n; n > 0 {
-		f.lane.pool.parked.Set(deadline{w.row.parkedUntil, w})
+		f.lane.pool.parked.Set(deadline{at.until, w})
 		f.lane.pool.parkedByTenant.Set(waiterCost{tenant: f.tenant.num, seq: w.seq, waiter: w})
 	} else {
-		f.lane.pool.parked.Delete(deadline{w.row.parkedUntil, w})
+		f.lane.pool.parked.Delete(deadline{at.until, w})
 		f.lane.pool.parkedByTenant.Delete(waiterCost{tenant: f.tenant.num, seq: w.seq})
+	}
+	switch at.index(f.tenant, nil, w, n > 0); {
+	case at.Bucket == "":
+		w.indexKeys(n > 0)
+	case at.Shared:
+		f.parkedOnPool += n
+	case at.reason() != KeyRate:
+		f.parkedOnTenant += n
 	}
 	wl.fair.markDirty(f)
 }
 
-// unpark requeues up to limit waiters whose parking ends at or before until.
-func (wl *waitList) unpark(p *pool, until Instant, limit int) {
-	for range limit {
+// parkedReason returns why the flow's waiters are parked, or ReasonNone.
+func (f *flow) parkedReason() Reason {
+	return cmp.Or(onlyIf(f.parkedOnTenant > 0, TenantRate), onlyIf(f.parkedOnPool > 0, PoolRate), onlyIf(f.parked > 0, KeyRate))
+}
+
+// unparkDue rechecks up to wakeLimit waiters whose parking has ended.
+func (s *State) unparkDue(p *pool) {
+	for range wakeLimit {
 		next, ok := p.parked.Min()
-		if !ok || next.at > until {
+		switch {
+		case !ok || next.at > s.t:
 			return
+		case s.featureLevel.has(setAside):
+			s.parkWaiter(next.waiter)
+		default:
+			s.waiters.park(next.waiter, parking{})
 		}
-		wl.park(next.waiter, 0)
+	}
+}
+
+// unparkAll requeues all parked waiters. Those that still do not fit are parked again at their turn.
+func (wl *waitList) unparkAll(p *pool) {
+	for _, at := range p.parked.Items() {
+		wl.park(at.waiter, parking{})
 	}
 }
 
@@ -69,20 +118,8 @@ func (wl *waitList) unparkRefunded(p *permitRow) {
 		return parked.tenant == t.num
 	})
 	for _, w := range sharing {
-		wl.park(w, wl.parksUntil(w))
+		wl.park(w, wl.parkingOf(w, wl.t))
 	}
-}
-
-// parks parks the waiter at a position if an earlier grant has taken its key's tokens.
-func (d *dispatch) parks(at position) bool {
-	w := at.Flow.headWaiter(at.Source)
-	if w == nil || d.waiters.parksUntil(w) == 0 {
-		return false
-	}
-	d.waiters.park(w, d.waiters.parksUntil(w))
-	d.fair.requeueTenant(at.Flow.tenant)
-	d.moved(at.Flow.tenant)
-	return true
 }
 
 // A request for more than a one_shot bucket has left is shed on arrival. A waiter is shed as soon as the

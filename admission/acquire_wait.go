@@ -25,9 +25,13 @@ func (s *State) addWaiter(a *pendingAcquire) {
 	if !s.featureLevel.has(waitersKeepCategory) {
 		w.Category = ""
 	}
-	s.insertWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parkedUntil: s.waiters.parksUntil(w)})
+	s.insertWaiter(w, &waiterRow{version: s.version, waiter: w, until: s.lease().Add(op.MaxWait), parking: s.waiters.parkingOf(w, s.t)})
 	a.result.Decision.Waiter = w.key
-	s.fair.requeue(f)
+	if f.tenant.competesWithItself() {
+		s.fair.requeueTenant(f.tenant)
+	} else {
+		s.fair.requeue(f)
+	}
 }
 
 // insertWaiter adds a waiter and its row to the state and its indexes.
@@ -96,6 +100,19 @@ func (s *State) detachAll() {
 
 // endWait removes the waiter from the state and records the decision for Ended.
 func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
+	t := w.flow.tenant
+	s.removeWaiter(w)
+	if s.featureLevel.has(setAside) {
+		s.waiters.wakeNextOnKeys(w)
+	}
+	s.noteIdle(t)
+	w.end = &AcquireResult{Decision: d}
+	s.waitEnds = append(s.waitEnds, WaitEnd{w.key, t.pool.name, t.id, w.end})
+	return w.end
+}
+
+// removeWaiter undoes insertWaiter.
+func (s *State) removeWaiter(w *waiter) {
 	if w.attached() {
 		s.waiters.deactivate(w)
 	}
@@ -112,27 +129,16 @@ func (s *State) endWait(w *waiter, d Decision) *AcquireResult {
 	}
 	w.leaveLock()
 	w.leaveDedupeKey()
-	s.noteIdle(t)
-	w.end = &AcquireResult{Decision: d}
-	s.waitEnds = append(s.waitEnds, WaitEnd{w.key, t.pool.name, t.id, w.end})
-	return w.end
 }
 
 // refusalOf returns a shed that explains why the waiter is not granted now.
-//
-// If no limit blocks it, the reason is the reservation that this log entry's dispatch ended with. That
-// happens when a poll moved another waiter ahead together with its flow's due entries, or when this waiter
-// is itself the reserver because its turn comes in the next log entry.
 func (s *State) refusalOf(w *waiter) Decision {
 	c := s.checkLimits(w.flow, w.need(), s.t)
-	if p := c.pool; c.reason == ReasonNone && p.reserved &&
-		(w.flow.goesAfter(w.need(), p.reserver) || p.reserver.Flow.headWaiter(p.reserver.Source) == w) {
-		c = s.newLimitCheck(w.flow, w.need(), s.t)
-		c.reserver = &p.reserver
-		c.run()
+	if !s.featureLevel.has(setAside) {
+		return Decision{Shed: s.legacyRefusal(w, c)}
 	}
-	if c.reason == ReasonNone && (w.row.parkedUntil != 0 || c.pool.hasTracks()) { // it has only just been unblocked
-		c.add(cmp.Or(onlyIf(w.row.parkedUntil != 0, KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
+	if c.waitsUntil(w.row.until.Add(s.leaseOffset)); c.reason == ReasonNone { // its turn comes in the next log entry
+		c.add(cmp.Or(onlyIf(w.row.parked(), w.row.parking.reason()), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
 	}
 	return Decision{Shed: c.shed()}
 }
@@ -180,7 +186,7 @@ func (s *State) endWaits() {
 	for i := range n {
 		p := s.pools.list[(int(s.index%uint64(n))+i)%n]
 		budget = s.endWaitsOf(p, budget)
-		p.reserved, p.reserver = false, position{}
+		p.legacy.reserved, p.legacy.reserver = false, position{}
 	}
 	s.fair.requeueDirty()
 }

@@ -191,10 +191,10 @@ func TestEntriesHideNoReservation(t *testing.T) {
 	}
 }
 
-// A poll moves a waiter forward to the position of its tenant's due entries. A wait that times out
-// behind it reports POOL_RATE, although it would have been first without the poll.
+// At level 2, a poll moves a waiter forward to the position of its tenant's due entries. A wait that times
+// out behind it reports POOL_RATE, although it would have been first without the poll.
 func TestTimeoutReportsWaiterMovedAheadByPoll(t *testing.T) {
-	s := tell(t, PoolPolicy{Buckets: perSecond(ScopePool, 3)})
+	s := tellAt(t, Level2, PoolPolicy{Buckets: perSecond(ScopePool, 3)})
 	s.plan(in(0, "a", "k"))
 	s.acquire(&Acquire{Pool: "p", Tenant: "c", Cost: 3})
 	short := inLineFor("b", 1)

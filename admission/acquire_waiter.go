@@ -63,8 +63,7 @@ type waiterRow struct {
 	// until is when the wait times out. detachedUntil is when it ends unless a caller reattaches, or 0
 	// while one is attached. Both are on the lease clock.
 	until, detachedUntil Instant
-	// parkedUntil is when it returns to its queue from waiting for a KEY bucket, or 0.
-	parkedUntil Instant
+	parking              parking
 }
 
 func (k WaiterKey) compare(o WaiterKey) int {
@@ -107,21 +106,6 @@ func (f *flow) headWaiter(src source) *waiter {
 	return f.firstQueued[src-fromWaiters]
 }
 
-// shortWaiter returns a head of the flow's waiter queues that arrived before seq and lacks the tenant's
-// tokens, or nil.
-func (f *flow) shortWaiter(seq uint64, now Instant) *waiter {
-	for src := fromWaiters; src <= fromRateWaiters; src++ {
-		w := f.headWaiter(src)
-		if w == nil || w.seq >= seq {
-			continue
-		}
-		if why, _ := f.tenant.rateReason(&w.Usage, now); why != ReasonNone {
-			return w
-		}
-	}
-	return nil
-}
-
 // deadline is a waiter's key in pool.deadlines.
 type deadline struct {
 	at     Instant
@@ -145,7 +129,7 @@ func (w *waiter) ends() Instant {
 
 // activate adds a waiter to its flow's queue, its lock or the parked waiters, whichever applies.
 func (wl *waitList) activate(w *waiter) {
-	if w.row.parkedUntil != 0 {
+	if w.row.parked() {
 		wl.countParked(w, 1)
 		return
 	}
@@ -161,7 +145,7 @@ func (wl *waitList) activate(w *waiter) {
 
 // deactivate undoes activate.
 func (wl *waitList) deactivate(w *waiter) {
-	if w.row.parkedUntil != 0 {
+	if w.row.parked() {
 		wl.countParked(w, -1)
 		return
 	}
@@ -184,6 +168,7 @@ func (wl *waitList) deactivate(w *waiter) {
 func (wl *waitList) enqueue(w *waiter) {
 	w.queued = true
 	wl.queues.Set(w.queueKey())
+	w.indexKeys(true)
 	f, k := w.flow, w.source()-fromWaiters
 	if f.queued[k]++; f.queued[k] == 1 || w.seq < f.firstQueued[k].seq {
 		f.firstQueued[k] = w
@@ -194,6 +179,7 @@ func (wl *waitList) enqueue(w *waiter) {
 func (wl *waitList) dequeue(w *waiter) {
 	w.queued = false
 	wl.queues.Delete(w.queueKey())
+	w.indexKeys(false)
 	f, k := w.flow, w.source()-fromWaiters
 	if f.queued[k]--; f.queued[k] == 0 {
 		f.firstQueued[k] = nil
@@ -222,7 +208,7 @@ func (wl *waitList) attach(w *waiter, maxWait time.Duration) {
 	was := w.attached()
 	wl.setDeadline(w, max(w.row.until, wl.lease().Add(maxWait)), 0)
 	if !was {
-		wl.writeWaiter(w).parkedUntil = wl.parksUntil(w) // it missed refunds and policy changes while detached
+		wl.writeWaiter(w).parking = wl.parkingOf(w, wl.t) // it missed refunds and policy changes while detached
 		wl.activate(w)
 	}
 }

@@ -23,8 +23,10 @@ func (s *State) Apply(e Entry) []Result {
 	s.applyStage(e.Ops, results, s.applyProducerOp)
 	for _, p := range s.pools.list {
 		s.deadLetterOverdue(p)
+		s.due.sweepQueues(p)
 		s.deadLetterOversized(p)
 	}
+	s.wakeRefunded()
 	s.promoteAll()
 	for _, p := range s.pools.list {
 		s.fair.endLingering(p)
@@ -33,6 +35,7 @@ func (s *State) Apply(e Entry) []Result {
 	s.decide(e.Ops, results)
 	s.endWaits()
 	s.applyStage(e.Ops, results, s.applyTokenOp)
+	s.parkHeld()
 	s.fair.endRounds()
 	for _, p := range s.pools.list {
 		s.evictExcess(p)
@@ -126,7 +129,8 @@ func (s *State) runTimers() {
 		s.forgetDone(p)
 		s.forgetIdle(p)
 		p.buckets.SweepKeys(s.t, forgetLimit)
-		s.waiters.unpark(p, s.t, wakeLimit)
+		s.unparkDue(p)
+		s.fair.endLeases(p)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // checkQueues checks that each due queue is either ready, with a row, or in its lane's dormant
 // index.
 func (c *census) checkQueues() {
-	c.offered, c.parked = map[*route][]*queue{}, map[*flow][]*queue{}
+	c.offered, c.paused, c.parked = map[*route][]*queue{}, map[*flow][]*queue{}, map[*flow][]*queue{}
 	dormant, counting := map[*lane]int{}, map[*lane]int{}
 	ready, queues := 0, map[*route]int{}
 	for q := range c.everyQueue {
@@ -46,11 +46,17 @@ func (c *census) checkQueues() {
 		if q.timer.queue != nil {
 			counting[f.lane]++
 		}
-		if q.paused {
+		c.equal(where+" knows its first entry", q.first.usage() == queued.entry.usage() && q.first.seq == queued.entry.seq, true)
+		switch {
+		case q.paused:
+			c.equal(where+" is parked while it is paused", q.parked(), false)
+			c.paused[f] = append(c.paused[f], q)
+		case q.parked():
+			c.checkParked(where, f, q.row.parking)
 			c.parked[f] = append(c.parked[f], q)
-			continue
+		default:
+			c.offered[q.route] = append(c.offered[q.route], q)
 		}
-		c.offered[q.route] = append(c.offered[q.route], q)
 	}
 	c.equal("ready queues", c.due.dueQueues.Len(), ready)
 	c.checkRoutes(queues)
@@ -65,15 +71,15 @@ func (c *census) checkQueues() {
 // everyQueue yields the ungrouped queues, then the grouped ones, and checks the key of each.
 func (c *census) everyQueue(yield func(*queue) bool) {
 	for key, r := range c.due.routes.Unordered() {
-		if r.ungrouped == nil {
+		if r.plain == nil {
 			continue
 		}
-		c.equal(fmt.Sprintf("route %q knows its own", key.name), r.ungrouped.route == r && r.ungrouped.group == "", true)
-		if !yield(r.ungrouped) {
+		c.equal(fmt.Sprintf("route %q knows its own", key.name), r.plain.route == r && r.plain.group == "", true)
+		if !yield(r.plain) {
 			return
 		}
 	}
-	for key, q := range c.due.groupQueues.Unordered() {
+	for key, q := range c.due.otherQueues.Unordered() {
 		c.equal(fmt.Sprintf("queue %q/%q is keyed by its names", key.route, key.group), key, q.name())
 		if !yield(q) {
 			return
@@ -108,11 +114,34 @@ func (c *census) checkRoutes(queues map[*route]int) {
 			c.equal(where+" has one turn", q.row.turn != 0, q == r.turns)
 		}
 	}
-	for f, parked := range c.parked {
-		for _, q := range parked {
-			c.equal(q.group+" is parked without a turn", q.row.turn, uint64(0))
-			c.equal(q.group+" is in its place", f.pausedQueues[q.at] == q, true)
-			c.equal(q.group+" is no older than the first", q.head.compare(f.pausedQueues[0].head) >= 0, true)
+}
+
+// checkOutOfService checks a flow's heap of paused or parked queues, and their count of due entries.
+func (c *census) checkOutOfService(where string, heap, queues []*queue, due int64) {
+	c.equal(where+" queues", len(heap), len(queues))
+	for _, q := range queues {
+		c.equal(where+" queue has no turn", q.row.turn, uint64(0))
+		c.equal(where+" queue is in its place", heap[q.at] == q, true)
+		c.equal(where+" queue is no older than the first", q.head.compare(heap[0].head) >= 0, true)
+		due -= q.counted
+	}
+	c.equal(where+" due entries that no queue has", due, int64(0))
+}
+
+// checkParked checks that work which is parked on a bucket is indexed, and that the bucket is still too low.
+func (c *census) checkParked(where string, f *flow, at parking) {
+	if at.Bucket == "" {
+		return
+	}
+	t, key := f.tenant, parkedKey{tenant: f.tenant.num, bucket: at.Bucket, need: at.Need, seq: at.Seq}
+	if at.Shared {
+		key.tenant = 0
+	}
+	_, ok := t.pool.parkedByNeed.Get(key)
+	c.equal(where+" is indexed by its need", ok, true)
+	for b := range t.buckets(c.t).All(limit.PoolScope | limit.TenantScope) {
+		if b.Name() == at.Bucket && !b.Windowed() { // a window can end before the log says so
+			c.equal(where+" does not fit", b.Available() < at.Need, true)
 		}
 	}
 }
@@ -164,10 +193,10 @@ func (c *census) checkGroups() {
 		for i, q := range queues {
 			grouped++
 			c.equal("group "+key.name+" knows its queues", q.sibling == i && q.group == key.name && q.route.flow.tenant == key.tenant, true)
-			c.equal("group "+key.name+" has living queues", c.due.groupQueues.Get(q.name()) == q, true)
+			c.equal("group "+key.name+" has living queues", c.due.otherQueues.Get(q.name()) == q, true)
 		}
 	}
-	c.equal("queues of groups", grouped, c.due.groupQueues.Len())
+	c.equal("queues of groups", grouped, c.due.otherQueues.Len())
 	tenants, pools := map[*tenant]int{}, map[*pool]int64{}
 	collection.Scan(c.due.pausedGroups, func(g pausedGroup) bool {
 		tenants[g.tenant]++
@@ -204,12 +233,8 @@ func (c *census) checkFlows() {
 		}
 		c.equal(where+" ring", n, c.turning[f])
 		c.equal(where+" due", f.due, due)
-		parked := int64(0)
-		for _, q := range c.parked[f] {
-			parked += q.counted
-		}
-		c.equal(where+" due of paused groups", f.pausedDue, parked)
-		c.equal(where+" ready queues of paused groups", len(f.pausedQueues), len(c.parked[f]))
+		c.checkOutOfService(where+" paused", f.pausedQueues, c.paused[f], f.pausedDue)
+		c.checkOutOfService(where+" parked", f.parkedQueues, c.parked[f], f.parkedDue)
 		c.equal(where+" heads", len(f.heads), c.turning[f])
 		c.checkQueueState(where, f)
 		return true
@@ -222,12 +247,15 @@ func (c *census) checkQueueState(where string, f *flow) {
 	for src := range sourceCount {
 		own, where := f.row.sources[src], fmt.Sprintf("%s source %d", where, src)
 		to, wakeAt := c.fair.classify(f, src)
-		c.equal(where+" queue state", own.state, to)
 		if wakeAt == logtime.Never {
 			wakeAt = 0
 		}
-		if !hasWindows(f.tenant.pool) { // a window's end moves with the wall clock
-			c.equal(where+" wakes", own.wakeAt, wakeAt)
+		// A set-aside in a tenant's bucket can begin or end without requeueing the tenant. The work behind it
+		// is then checked at its turn, or by its wakeup.
+		rechecked := own.state == heldFor(TenantRate) && own.wakeAt != 0 && own.wakeAt <= max(wakeAt, c.t.Add(recheckAfter))
+		if !f.tenant.competesWithItself() || !rechecked && (!own.state.queued() || to != heldFor(TenantRate)) {
+			c.equal(where+" queue state", own.state, to)
+			c.equal(where+" wakes", own.wakeAt == wakeAt || hasWindows(f.tenant.pool), true) // a window's end moves with the wall clock
 		}
 		if own.wakeAt != 0 {
 			_, ok := f.tenant.pool.wakeupsOf(src).Get(wakeup{own.wakeAt, f, src})
@@ -238,7 +266,7 @@ func (c *census) checkQueueState(where string, f *flow) {
 		}
 		class := f.class(own.state.class())
 		at, found := f.position(src), false
-		at.Tag = class.Tag(src, at.Tag)
+		at.Tag, at.Source = class.Tag(at.Source, at.Tag), src
 		class.Scan(src, func(p position) bool {
 			found = p == at
 			return !found
@@ -277,7 +305,7 @@ func (c *census) firstInRing(f *flow) (oldest Wall) {
 
 // checkLanes checks each lane's totals against its flows.
 func (c *census) checkLanes(p *pool) {
-	rates, waiterRates, reports := 0, 0, 0
+	rates, waiterRates, reports, leases := 0, 0, 0, 0
 	for rank, l := range p.lanes {
 		where := "lane " + p.name + "/" + l.name
 		c.equal(where+" rank", l.rank, rank)
@@ -288,6 +316,9 @@ func (c *census) checkLanes(p *pool) {
 		for _, t := range p.tenants.Unordered() {
 			for f := range t.flowsIn(l) {
 				counted.depth += f.row.totals.depth
+				if f.row.lease.pins() {
+					counted.pinned++
+				}
 				counted.kept += f.row.totals.kept
 				if f.row.totals.listed.flow != nil {
 					listed++
@@ -309,13 +340,22 @@ func (c *census) checkLanes(p *pool) {
 			}
 		}
 		c.equal(where+" depth", l.depth, counted.depth)
+		c.equal(where+" pinned", l.pinned, counted.pinned)
+		leases += int(l.pinned)
 		c.equal(where+" kept", l.kept, counted.kept)
 		c.equal(where+" oldest", l.oldest.Len(), listed)
 		c.equal(where+" entitled", l.entitled.Len(), entitled)
 		for _, tr := range l.tracks {
-			c.checkTrack(where+"/"+tr.category, tr)
+			c.checkTrack(where+"/"+tr.name, tr)
+			counted.depth -= tr.depth
+			for k := range classCount {
+				own := &tr.classes[k]
+				c.equal(where+" positions", tr.queued[k], own.Len(fromEntries)+own.Len(fromWaiters)+own.Len(fromRateWaiters))
+			}
 		}
+		c.equal(where+" depth that no track has", counted.depth, int64(0))
 	}
+	c.equal("pool "+p.name+" leases", p.leases.Len(), leases)
 	c.equal("pool "+p.name+" rates", p.wakeups.Len(), rates)
 	c.equal("pool "+p.name+" rates of waiters", p.waiterWakeups.Len(), waiterRates)
 	c.equal("pool "+p.name+" reports", p.reports.Len(), reports)

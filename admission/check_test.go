@@ -76,11 +76,11 @@ type census struct {
 	queued  map[*queue]int64        // queued entries, delayed ones included
 	retries map[*queue]int64        // delayed entries
 	claims  map[permitKey]*dueEntry // claimed entries by their permit
-	// offered holds the ready queues that may be served, and parked those of paused groups. turning
+	// offered holds the ready queues that may be served, and paused and parked the others. turning
 	// counts the routes in each flow's ring.
-	offered map[*route][]*queue
-	parked  map[*flow][]*queue
-	turning map[*flow]int
+	offered        map[*route][]*queue
+	paused, parked map[*flow][]*queue
+	turning        map[*flow]int
 }
 
 // equal fails unless got and want are deeply equal.

@@ -14,7 +14,7 @@ func (c *census) checkWaiters() {
 	type count struct{ queued, locked, parked int64 }
 	flows, pools, tenants, lanes := map[*flow]*count{}, map[*pool]int64{}, map[*tenant]int64{}, map[*lane]int64{}
 	locks, ids, queued := map[*lock]int64{}, 0, 0
-	jobs := map[*dedupeKey]int{}
+	jobs, keys := map[*dedupeKey]int{}, map[*pool]int{}
 	collection.Scan(c.waiters.rows, func(row *waiterRow) bool {
 		w := row.waiter
 		f := w.flow
@@ -44,9 +44,16 @@ func (c *census) checkWaiters() {
 			flows[f].queued++
 			c.equal(where+" that is queued has a caller attached", w.attached(), true)
 		}
-		_, parked := f.tenant.pool.parked.Get(deadline{row.parkedUntil, w})
-		if c.equal(where+" is parked while a caller is attached", parked, row.parkedUntil != 0 && w.attached()); parked {
+		_, parked := f.tenant.pool.parked.Get(deadline{row.parking.until, w})
+		if c.equal(where+" is parked while a caller is attached", parked, row.parked() && w.attached()); parked {
 			flows[f].parked++
+			c.checkParked(where, f, row.parking)
+		}
+		for key, value := range w.Keys.All() {
+			_, indexed := f.tenant.pool.keyWaiters.Get(keyWaiter{f.num, w.source(), key, value, w.seq, w})
+			if c.equal(where+" is indexed by key", indexed, w.queued || parked && row.parking.Bucket == ""); indexed {
+				keys[f.tenant.pool]++
+			}
 		}
 		if w.lock == nil {
 			c.equal(where+" without a lock is queued while a caller is attached", w.queued, w.attached() && !parked)
@@ -68,6 +75,7 @@ func (c *census) checkWaiters() {
 	for _, p := range c.pools.list {
 		c.equal("pool "+p.name+" waiting", p.waiting, pools[p])
 		c.equal("pool "+p.name+" deadlines", int64(p.deadlines.Len()), pools[p])
+		c.equal("pool "+p.name+" waiters by key", p.keyWaiters.Len(), keys[p])
 		c.equal("pool "+p.name+" unchecked charges", len(p.charged), 0)
 		if p.waiterCosts != nil {
 			c.equal("pool "+p.name+" waiter costs", int64(p.waiterCosts.Len()), 2*pools[p])

@@ -8,18 +8,22 @@ import (
 // This file turns due entries into claims during dispatch, singly or in batches, and caps each node's
 // permits.
 
-// serveDue grants the flow's next entry to the first poll that accepts it. The flow is skipped for the rest
-// of the dispatch if no poll accepts it, or if it has more overdue entries than this log entry may
-// dead-letter. checked is the usage that the pool is known to have tokens for.
-func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
-	to := d.pollFor(f)
-	if to == nil || d.deadLettered == overdueLimit && d.due.overdue(d.fair.firstEntry(f)) {
-		d.fair.dequeue(f, fromEntries)
-		d.fair.updateTotals(f)
-		f.skipped = true
-		d.fair.markDirty(f)
-		return
+// skips takes the flow's due entries out of the rest of the dispatch, and reports true, if no poll accepts
+// them, or if it has more overdue entries than this log entry may dead-letter.
+func (d *dispatch) skips(f *flow) bool {
+	if d.pollFor(f) != nil && (d.deadLettered < overdueLimit || !d.due.overdue(f.firstEntry())) {
+		return false
 	}
+	d.fair.dequeue(f, fromEntries)
+	d.fair.updateTotals(f)
+	f.skipped = true
+	d.fair.markDirty(f)
+	return true
+}
+
+// serveDue grants the flow's next entry to the first poll that accepts it. checked is the usage that the pool
+// is known to have tokens for.
+func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
 	switch e, ok := d.head(f); {
 	case !ok, f.lane.pool.weighsEntries() && e.usage() != *checked: // the wall clock stepped back
 	case d.due.overdue(e):
@@ -27,7 +31,7 @@ func (d *dispatch) serveDue(f *flow, checked *limit.Usage) {
 		d.missDeadline(e)
 	default:
 		d.fair.dequeueAll(f)
-		d.claim(to, f, e)
+		d.claim(d.pollFor(f), f, e)
 	}
 	d.fair.requeueTenant(f.tenant)
 	d.moved(f.tenant)
@@ -58,9 +62,9 @@ func (d *dispatch) head(f *flow) (*dueEntry, bool) {
 
 // claim grants the poll a permit for e, or for a batch that starts with e.
 func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
-	u := e.usage()
+	u, room := e.usage(), d.roomIn(q, f, e)
 	entries := []*dueEntry{d.begin(f, e)}
-	for room := d.roomIn(q, f, e); int64(len(entries)) < room; {
+	for int64(len(entries)) < room {
 		e, ok := d.head(f)
 		if !ok || !d.due.joinsBatch(e, entries[0]) {
 			break
@@ -83,6 +87,7 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 // begin removes the entry from its queue and starts an attempt. It returns the writable row.
 func (d *dispatch) begin(f *flow, e *dueEntry) *dueEntry {
 	d.due.rotate(f.ring.front)
+	d.fair.noteArrival(f)
 	d.due.dequeue(e)
 	e = d.due.writeEntry(e)
 	e.state = entryClaimed
@@ -111,8 +116,12 @@ func (d *dispatch) roomIn(q *poll, f *flow, first *dueEntry) int64 {
 	u := first.usage()
 	n := min(f.lane.batch.Size, int64(q.op.MaxItems-len(q.result.Claims)))
 	for b := range f.tenant.buckets(d.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
-		if !b.PerPermit() {
-			n = min(n, b.Available()-f.lane.leaveFor(f, &b, 1))
+		switch {
+		case b.PerPermit():
+		case b.Scope() == ScopePool:
+			n = min(n, b.Available()-d.asides.leave(f.arrivalRank(), &b, 1, false))
+		default:
+			n = min(n, b.Available()-f.ownAside(&need{Usage: u, seq: f.arrival(fromEntries)}, &b, d.t))
 		}
 	}
 	return n

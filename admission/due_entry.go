@@ -15,9 +15,10 @@ type dueIndex struct {
 	// queued holds the queued entries by queue and position, and delayed those that wait for a retry.
 	queued, delayed entryTree
 	// dueQueues are the rows of the ready queues.
-	dueQueues   collection.Tree[queueItem]
-	routes      collection.Map[routeKey, *route]
-	groupQueues collection.Map[queueName, *queue]
+	dueQueues collection.Tree[queueItem]
+	routes    collection.Map[routeKey, *route]
+	// otherQueues are all but the routes' plain queues.
+	otherQueues collection.Map[queueName, *queue]
 	// grouped are the queues of each named group.
 	grouped      collection.Map[groupKey, []*queue]
 	pausedGroups collection.Tree[pausedGroup]

@@ -39,7 +39,6 @@ func (x *dueIndex) groupPaused(t *tenant, name string) bool {
 
 // joinGroup adds a new queue to its named group.
 func (x *dueIndex) joinGroup(q *queue) {
-	x.groupQueues.Set(q.name(), q)
 	t := q.route.flow.tenant
 	q.paused = x.groupPaused(t, q.group)
 	key := groupKey{t, q.group}
@@ -49,7 +48,6 @@ func (x *dueIndex) joinGroup(q *queue) {
 
 // leaveGroup removes a queue from its group.
 func (x *dueIndex) leaveGroup(q *queue) {
-	x.groupQueues.Delete(q.name())
 	key := groupKey{q.route.flow.tenant, q.group}
 	queues := x.grouped.Get(key)
 	last := len(queues) - 1
@@ -120,6 +118,9 @@ func (x *dueIndex) setPaused(q *queue, on bool) {
 	if q.row == nil {
 		q.paused = on
 		return
+	}
+	if q.parked() {
+		x.park(q, parking{})
 	}
 	n := q.counted
 	x.countDue(q, -n)

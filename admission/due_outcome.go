@@ -184,7 +184,7 @@ func (e *dueEntry) setRerun(spec EntrySpec, due Wall) {
 func (s *State) startRerun(old *dueEntry, r *rerun) {
 	f := old.flow()
 	if lane, err := f.tenant.laneFor(r.spec.Category); err == nil {
-		f = f.tenant.flowOn(lane.trackOf(r.spec.Category))
+		f = f.tenant.flowOn(lane.trackFor(new(r.spec.terms().usage(r.spec.Category))))
 	}
 	due := r.due
 	if old.due > s.w { // THROTTLED delayed the entry

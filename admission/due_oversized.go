@@ -21,7 +21,7 @@ func (e *dueEntry) oversizedKey() entryDeadline {
 // oversized reports whether an entry is to be dead-lettered for its cost.
 func (x *dueIndex) oversized(e *dueEntry) bool {
 	u := e.usage()
-	return x.featureLevel.has(deadLetterOversized) && e.terms().costly() && !e.flow().grantable(&u, x.t)
+	return x.featureLevel.has(deadLetterOversized) && e.terms().costly() && !e.flow().tenant.flowOn(e.track()).grantable(&u, x.t)
 }
 
 // indexSize updates pool.oversized for an entry with costs that is queued, or no longer is.

@@ -20,6 +20,9 @@ type poll struct {
 	cycled  []*flow         // flows that reached the cycle limit
 	// lastBatch is the number of the last batch granted to it.
 	lastBatch int32
+	// ignoresRoom makes it want the entries that it requests even if it is full, to find what holds them.
+	// observes means that it only looks at them for a report, so it does not make them count as awaited.
+	ignoresRoom, observes bool
 }
 
 // preparePoll prepares a NextDue for dispatch. The poll is nil if the result is already final: an error, a
@@ -127,8 +130,17 @@ func (s *State) claimOf(ref permitRef, e *dueEntry) Claim {
 	}
 }
 
+// requests reports whether the poll asks for entries of the lane.
+func (q *poll) requests(l *lane) bool {
+	most, limited := q.op.LaneLimits[l.name]
+	return q.lanes[l.rank] && (!limited || most > 0) && (q.op.Batch || !l.batch.Only)
+}
+
 // wants reports whether the poll has room for an entry of the lane.
 func (q *poll) wants(l *lane) bool {
+	if q.ignoresRoom {
+		return q.requests(l)
+	}
 	return !q.full() && q.lanes[l.rank] && q.left[l.rank] > 0 && (q.op.Batch || !l.batch.Only)
 }
 
@@ -150,9 +162,41 @@ func (q *poll) first(tr *track, k classKind) (position, bool) {
 	if f.row == nil || f.row.sources[fromEntries].state != queuedAs(k) {
 		return position{}, false
 	}
-	at, c := f.position(fromEntries), f.class(k)
-	at.Tag = c.Shared(c.Tag(fromEntries, at.Tag))
-	return at, true
+	return f.front(fromEntries), true
+}
+
+// offered returns the position that the poll would claim from next in a class, if it wants the lane. A
+// dispatch skips the tenants whose cap the poll's node has reached as it meets them; a read looks past them.
+func (s *State) offered(q *poll, tr *track, k classKind) (position, bool) {
+	if !q.wants(tr.lane) {
+		return position{}, false
+	}
+	at, ok := q.first(tr, k)
+	if !ok || !q.ignoresRoom || !s.permits.nodeFull(q.op.Node, at.Flow.tenant) {
+		return at, ok
+	}
+	if ok = false; q.tenant == nil {
+		tr.classes[k].Scan(fromEntries, func(next position) bool {
+			at, ok = next.Flow.front(fromEntries), !s.permits.nodeFull(q.op.Node, next.Flow.tenant)
+			return !ok
+		})
+	}
+	return at, ok
+}
+
+// held reports whether a flow of the track that the poll may serve has due entries and is held for a reason.
+func (q *poll) held(tr *track, why Reason) bool {
+	if q.tenant == nil || tr.held[why].entries == 0 {
+		return tr.held[why].entries > 0
+	}
+	f := q.tenant.flowOn(tr)
+	return f.row != nil && f.row.totals.entries && f.row.totals.held == why
+}
+
+// anyPoll returns a poll for every due entry of the pool, for a read.
+func (p *pool) anyPoll() *poll {
+	lanes, _ := p.lanesNamed(nil)
+	return &poll{op: &NextDue{Batch: true}, pool: p, lanes: lanes, ignoresRoom: true}
 }
 
 func (q *poll) full() bool { return len(q.result.Claims) >= q.op.MaxItems }

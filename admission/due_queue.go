@@ -1,6 +1,10 @@
 package admission
 
-import "github.com/admitd/admit/admission/internal/collection"
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
 
 // queue holds the entries of one group in a route. They are in dueIndex.queued, ordered by first due time
 // and then by arrival. Entries that wait for a retry are in dueIndex.delayed, ordered by retry time, and
@@ -12,6 +16,7 @@ import "github.com/admitd/admit/admission/internal/collection"
 type queue struct {
 	route *route
 	group string
+	size  entrySize
 	// paused means that its group is paused: it still becomes ready, but is not served.
 	paused bool
 	num    uint64    // index key, local to this process
@@ -22,10 +27,11 @@ type queue struct {
 	counted int64
 	// timer is its key in lane.dormant or lane.counting, or zero if it is in neither.
 	timer queueDue
-	// head is the position of its first entry while it is ready.
-	head place
-	// at is its index in route.ready or flow.pausedQueues while it is ready. sibling is its index in
-	// dueIndex.grouped.
+	// head is the position of its first entry while it is ready. first is that entry, or an earlier copy of its row.
+	head  place
+	first *dueEntry
+	// at is its index in route.ready, flow.pausedQueues or flow.parkedQueues while it is ready. sibling is its
+	// index in dueIndex.grouped.
 	at, sibling int
 }
 
@@ -37,6 +43,7 @@ type queueRow struct {
 	turn uint64
 	// countedTo is the position up to which entries are counted as due.
 	countedTo place
+	parking   parking
 }
 
 // queueItem keys a ready queue in dueIndex.dueQueues.
@@ -58,7 +65,7 @@ func queueLess(a, b queueItem) bool {
 	if in != other {
 		return in.name < other.name
 	}
-	return a.row.group < b.row.group
+	return cmp.Or(cmp.Compare(a.row.group, b.row.group), cmp.Compare(a.row.size.meter, b.row.size.meter), cmp.Compare(a.row.size.least, b.row.size.least)) < 0
 }
 
 // entryTree orders queued entries by queue and position.
@@ -83,26 +90,33 @@ type queueName struct {
 	flow  *flow
 	route string
 	group string
+	size  entrySize
 }
 
-func (q *queue) name() queueName { return queueName{q.route.flow, q.route.name, q.group} }
+func (q *queue) name() queueName { return queueName{q.route.flow, q.route.name, q.group, q.size} }
+
+// plain reports whether it names its route's queue for entries without a group or a size.
+func (n queueName) plain() bool { return n.group == "" && n.size == entrySize{} }
 
 // queueOf returns the named queue, creating it on first use. A queue is dropped with its last entry.
 func (x *dueIndex) queueOf(key queueName) *queue {
 	r := x.routeOf(key.flow, key.route)
-	q := r.ungrouped
-	if key.group != "" {
-		q = x.groupQueues.Get(key)
+	q := r.plain
+	if !key.plain() {
+		q = x.otherQueues.Get(key)
 	}
 	if q != nil {
 		return q
 	}
 	x.locals++
-	q = &queue{route: r, group: key.group, num: x.locals}
+	q = &queue{route: r, group: key.group, size: key.size, num: x.locals}
 	r.queues++
-	if q.group == "" {
-		r.ungrouped = q
+	if key.plain() {
+		r.plain = q
 	} else {
+		x.otherQueues.Set(key, q)
+	}
+	if q.group != "" {
 		x.joinGroup(q)
 	}
 	return q
@@ -110,9 +124,12 @@ func (x *dueIndex) queueOf(key queueName) *queue {
 
 // dropQueue removes an empty queue, and its route if that has no other queue.
 func (x *dueIndex) dropQueue(q *queue) {
-	if q.group == "" {
-		q.route.ungrouped = nil
+	if key := q.name(); key.plain() {
+		q.route.plain = nil
 	} else {
+		x.otherQueues.Delete(key)
+	}
+	if q.group != "" {
 		x.leaveGroup(q)
 	}
 	if q.route.queues--; q.route.queues == 0 {
@@ -153,7 +170,9 @@ func (x *dueIndex) firstRetry(q *queue) (queueKey, bool) {
 // enqueue adds an entry to its queue. A retry stays delayed until it is promoted, even if it is already
 // due, so queues become ready in order of due time, regardless of when a failure was noticed.
 func (x *dueIndex) enqueue(e *dueEntry) {
-	e.queue = x.queueOf(e.queue.name())
+	to := e.queue.name()
+	to.flow = x.flowFor(e)
+	x.setQueue(e, to)
 	e.delayed = e.due > e.first
 	x.link(e)
 	x.refresh(e.queue)
@@ -212,6 +231,11 @@ func (x *dueIndex) countDue(q *queue, n int64) {
 		}
 		return
 	}
+	if q.parked() {
+		f.parkedDue += n
+		x.fair.writeFlow(f).totals.due += n
+		return
+	}
 	f.due += n
 	if f.lane.batch.Linger > 0 {
 		x.fair.markDirty(f)
@@ -221,5 +245,6 @@ func (x *dueIndex) countDue(q *queue, n int64) {
 	if row.sources[fromEntries].state.queued() {
 		row.totals.depth += n
 		f.lane.depth += n
+		f.track.depth += n
 	}
 }

@@ -36,7 +36,7 @@ func (x *dueIndex) placeBy(q *queue, first queueKey, ok bool) {
 		x.setTimer(q, x.headDue(q, first, ok))
 		return
 	}
-	x.movedHead(q, first.at)
+	x.movedHead(q, first)
 	x.setTimer(q, x.nextUncounted(q))
 }
 
@@ -86,7 +86,7 @@ func (x *dueIndex) unready(q *queue) {
 	x.countDue(q, -q.counted)
 	x.retract(q)
 	x.dueQueues.Delete(q.row.item())
-	q.row = nil
+	q.row, q.first = nil, nil
 	x.fair.markDirty(q.route.flow)
 	x.place(q)
 }
@@ -151,7 +151,10 @@ func (x *dueIndex) ready(q *queue) {
 		first, _ = x.firstQueued(q)
 	}
 	q.row = &queueRow{version: x.version, queue: q, countedTo: place{first: beginning}}
-	q.head = first.at
+	q.head, q.first = first.at, first.entry
+	if f := q.route.flow; f.ring.empty() {
+		x.fair.noteArrival(f)
+	}
 	x.dueQueues.Set(q.row.item())
 	x.offer(q)
 	x.countUp(q, moveCost) // count a short queue in one step

@@ -13,9 +13,9 @@ import (
 type route struct {
 	flow *flow
 	name string
-	// queues counts its queues. ungrouped is the one for entries without a group.
-	queues    int
-	ungrouped *queue
+	// queues counts its queues. plain is the one for entries without a group or a size.
+	queues int
+	plain  *queue
 	// ready holds the ready queues that are not paused, ordered by head.
 	ready collection.Heap[*queue]
 	// turns is the ready queue whose row stores the route's turn, or nil if the route is not in the ring.
@@ -61,11 +61,16 @@ func (x *dueIndex) routeOf(f *flow, name string) *route {
 	return r
 }
 
-// offer makes a ready queue available for dispatch. A paused one is only listed in flow.pausedQueues.
+// offer makes a ready queue available for dispatch. One that is paused or parked is only listed in its flow.
 func (x *dueIndex) offer(q *queue) {
 	r := q.route
 	if q.paused {
 		r.flow.pausedQueues.Push(q)
+		return
+	}
+	if q.parked() {
+		r.flow.parkedQueues.Push(q)
+		q.row.parking.index(r.flow.tenant, q, nil, true)
 		return
 	}
 	r.ready.Push(q)
@@ -85,6 +90,11 @@ func (x *dueIndex) retract(q *queue) {
 	r := q.route
 	if q.paused {
 		r.flow.pausedQueues.Remove(q.at)
+		return
+	}
+	if q.parked() {
+		r.flow.parkedQueues.Remove(q.at)
+		q.row.parking.index(r.flow.tenant, q, nil, false)
 		return
 	}
 	r.ready.Remove(q.at)
@@ -117,16 +127,21 @@ func (x *dueIndex) rotate(r *route) {
 }
 
 // movedHead updates the heaps and totals after a ready queue's head changed.
-func (x *dueIndex) movedHead(q *queue, to place) {
-	if q.head == to {
+func (x *dueIndex) movedHead(q *queue, to queueKey) {
+	if q.first = to.entry; q.head == to.at {
 		return
 	}
-	q.head = to
+	q.head = to.at
 	if f := q.route.flow; f.lane.pool.weighsEntries() { // its queue state depends on its first entry
 		x.fair.markDirty(f)
 	}
 	if f := q.route.flow; q.paused {
 		f.pausedQueues.Fix(q.at)
+		x.fair.updateTotals(f)
+		return
+	}
+	if f := q.route.flow; q.parked() {
+		f.parkedQueues.Fix(q.at)
 		x.fair.updateTotals(f)
 		return
 	}

@@ -40,7 +40,7 @@ func (s *State) scheduleOne(p *pool, spec *EntrySpec) ScheduledEntry {
 	if err != nil {
 		return ScheduledEntry{Status: ScheduleError, Err: err}
 	}
-	f := t.flowOn(lane.trackOf(spec.Category))
+	f := t.flowOn(lane.trackFor(new(spec.terms().usage(spec.Category))))
 	if refused, ok := f.checkTerms(spec, s.t); !ok {
 		return refused
 	}
@@ -93,8 +93,7 @@ func (s *State) queueEntry(f *flow, spec *EntrySpec, due Wall, recur *recurrence
 	s.due.enqueue(e)
 }
 
-// newEntry builds an entry from a spec. Its lane and retry policy are fixed now; later policies do not
-// change them.
+// newEntry builds an entry from a spec. Its retry policy is fixed now; later policies do not change it.
 func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall) *dueEntry {
 	p := f.tenant.pool
 	attempts := spec.MaxAttempts
@@ -106,7 +105,7 @@ func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall) *dueEntry {
 		version: x.version, state: entryQueued,
 		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
 		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, extra: extraOf(spec.terms()),
-		queue: x.queueOf(queueName{f, spec.Route, spec.Group}),
+		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group}),
 		key:   spec.Key, category: spec.Category,
 		due: due, first: due, seq: x.seq,
 	}

@@ -128,8 +128,9 @@ func TestEntriesOfACallAreDecidedEachOnItsOwn(t *testing.T) {
 	want(t, "no such entry", r[2].(*UnscheduleResult).Err.Reason, EntryNotFound)
 }
 
-// An entry keeps the lane and retry policy that applied when it was scheduled.
-func TestLaneAndRetryAreStampedOnEntries(t *testing.T) {
+// An entry moves to the lane that the current policy gives it, and keeps the retry policy that applied when
+// it was scheduled.
+func TestEntriesFollowTheirLaneAndKeepTheirRetries(t *testing.T) {
 	policy := PoolPolicy{
 		Lanes: []LanePolicy{{Name: "a"}, {Name: "b"}}, Categories: map[string]string{"x": "a"},
 		Retry: RetryPolicy{MaxAttempts: 2, Base: time.Minute},
@@ -140,8 +141,9 @@ func TestLaneAndRetryAreStampedOnEntries(t *testing.T) {
 	s.plan(spec)
 	policy.Categories, policy.Retry = map[string]string{"x": "b"}, RetryPolicy{MaxAttempts: 9, Base: time.Second}
 	s.put(policy)
-	claim := s.poll(1, "a")[0]
-	want(t, "lane", claim.Permit.Lane, "a")
+	want(t, "claims in the old lane", len(s.poll(1, "a")), 0)
+	claim := s.poll(1, "b")[0]
+	want(t, "lane", claim.Permit.Lane, "b")
 	s.release(claim.Permit.Token, with(OutcomeFailed))
 	s.wait(30*time.Second - 1)
 	want(t, "claims before half the delay", len(s.poll(1)), 0)

@@ -9,20 +9,18 @@ import "slices"
 // queue and are never scanned, so the cost depends on neither the backlog nor the number of blocked flows.
 type dispatch struct {
 	*State
+	pool  *pool
 	polls []*poll
-	// reserved means that reserver lacks only the pool's tokens, or that its turn comes in the next log
-	// entry. Nothing behind it is granted.
-	reserved bool
-	reserver position
-	// served counts the waiters that were granted.
-	served int
-	// short means that the due entries of the current class lack tokens. passedOver are its tracks whose
-	// due entries are blocked by a category's bucket.
-	short      bool
-	passedOver []*track
-	gate       entryGate
+	// asides are those of the work that the current pass has gone by.
+	asides setAsides
+	// ordered counts the lanes whose pending Acquires have been put in order.
+	ordered int
+	// served counts the waiters that were granted, and parked the waiters and due entries that were parked.
+	served, parked int
 	// deadLettered counts the due entries that polls found past their deadline.
 	deadLettered int
+	// carriesOver means that a waiter's turn comes in the next log entry. Nothing behind it is granted.
+	carriesOver bool
 }
 
 // serveLimit bounds the grants to a pool's waiters in one log entry; the rest carries over. Many waiters
@@ -31,136 +29,114 @@ const serveLimit = 250
 
 // dispatch decides the pending Acquires and serves the waiters and polls of one pool.
 func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
+	if !s.featureLevel.has(setAside) {
+		s.legacyDispatch(p, acquires, polls)
+		return
+	}
 	s.updateYields(p, acquires)
-	d := dispatch{State: s, polls: polls}
-	s.fair.polled = len(polls) > 0
+	d := dispatch{State: s, pool: p, polls: polls}
 	p.groupPending(acquires, s.seq)
-	d.serveAll(p)
-	p.reserved, p.reserver = d.reserved, d.reserver
+	for d.parkHeld(); d.pass(); d.parkHeld() {
+		d.shedExhausted(p)
+	}
+	clear(s.fair.passed[:cap(s.fair.passed)])
+	s.fair.passed = s.fair.passed[:0]
 	s.fair.requeueDirty() // the skipped flows
 	for _, q := range polls {
 		s.finishPoll(q)
+		s.renewLeases(q)
 	}
 }
 
-// serveAll serves each lane and class in turn. A grant can unblock a waiter whose turn has passed, by
-// making room on its lock; the pass then restarts from the first turn.
-func (d *dispatch) serveAll(p *pool) {
-	ordered := 0
-	for d.fair.turn = 0; d.fair.turn < len(p.lanes)*int(classCount); d.fair.turn++ {
-		l, k := p.lanes[d.fair.turn/int(classCount)], classKind(d.fair.turn%int(classCount))
-		if l.rank == ordered {
-			p.pending[l.rank].init()
-			ordered++
+// pass goes through the fair order until it has changed something, and reports whether it has. Any change
+// can unblock work whose turn has passed, so the next pass starts from the top.
+func (d *dispatch) pass() bool {
+	d.fair.passed = d.fair.passed[:0]
+	d.asides, d.carriesOver = setAsides{ahead: d.fair.passed}, false
+	for _, l := range d.pool.lanes {
+		if l.rank == d.ordered {
+			d.pool.pending[l.rank].init()
+			d.ordered++
 		}
-		if p.featureLevel.has(pollsCountByLane) {
-			d.fair.polled = slices.ContainsFunc(d.polls, func(q *poll) bool { return q.lanes[l.rank] })
-		}
-		d.fair.overtaken = false
-		d.serve(l, k)
-		if d.fair.overtaken {
-			d.fair.turn = -1
-		}
-	}
-	d.fair.turn = 0
-}
-
-// serve serves one class of one lane until its pending Acquires are decided and nothing else can be
-// granted, or until a flow enters an earlier turn.
-func (d *dispatch) serve(l *lane, k classKind) {
-	queues := &l.pool.pending[l.rank]
-	d.short, d.passedOver = d.gate.closed, d.passedOver[:0]
-	for !d.fair.overtaken {
-		pq := queues.first(k)
-		next, due, ok := d.next(l, k)
-		switch {
-		case pq == nil && !ok:
-			return
-		case pq != nil && (!ok || pq.before(next)):
-			a := pq.first
-			a.flow = pq.flow
-			d.decideAcquire(a)
-			queues.advance()
-		default:
-			d.serveNext(next, due)
-		}
-		d.shedExhausted(l.pool)
-	}
-}
-
-// serveNext serves the work at a position, or records why it is blocked. due means that the position is
-// that of due entries, even if a waiter of the same flow takes the turn.
-func (d *dispatch) serveNext(next position, due bool) {
-	f, entries := next.Flow, next.Source == fromEntries
-	u := d.fair.headUsage(f, next.Source)
-	short := f.lane.shortage(f, &u, d.t)
-	switch {
-	case u.Keys != "" && d.parks(next):
-	case due && d.gate.passesOver(next, &u, short, d.t):
-		d.passedOver = append(d.passedOver, f.track)
-	case short != 0 && entries:
-		d.short = true // later due entries must not overtake it
-		d.gate.lacksCommon(&u)
-	case entries:
-		d.serveDue(f, &u)
-	case short != 0 || d.served == serveLimit:
-		d.reserver, d.reserved = next, true
-	default:
-		d.serveWaiter(next)
-	}
-}
-
-// next returns the position to serve next: the first waiter, or the first due entry that a poll has room
-// for, unless due entries lack tokens.
-func (d *dispatch) next(l *lane, k classKind) (first position, due, ok bool) {
-	if d.reserved {
-		return first, false, false
-	}
-	first, ok = l.firstWaiter(k, d.t)
-	if len(d.polls) > 0 && !d.short && !l.yielding && l.slotFor(k) {
-		if at, found := d.nextDue(l, k); found && (!ok || at.Before(first)) {
-			return at.Flow.waiterOr(at, k), true, true
-		}
-	}
-	return first, false, ok
-}
-
-// waiterOr gives the turn of the flow's due entries to its first waiter in the class, if it has one. It
-// returns due with the source that is to be served.
-func (f *flow) waiterOr(due position, k classKind) position {
-	own := due
-	for src := fromWaiters; src < queuedSources; src++ {
-		if f.row.sources[src].state == queuedAs(k) && (own == due || f.position(src).Before(own)) {
-			own = f.position(src)
-		}
-	}
-	due.Source = own.Source
-	return due
-}
-
-// nextDue returns the first position in the class with due entries that a poll has room for.
-func (d *dispatch) nextDue(l *lane, k classKind) (first position, found bool) {
-	for _, q := range d.polls {
-		if !q.wants(l) {
+		if len(d.pool.pending[l.rank]) == 0 && l.waiters == 0 && len(d.polls) == 0 && !l.awaited(d.t) {
 			continue
 		}
-		for _, tr := range l.tracks {
-			if at, ok := q.first(tr, k); ok && (!found || at.Before(first)) && !slices.Contains(d.passedOver, tr) {
-				first, found = at, true
+		d.fair.polled = l.lease.waitsForPool(d.t) || slices.ContainsFunc(d.polls, func(q *poll) bool { return q.tenant == nil && q.requests(l) })
+		for k := range classCount {
+			if d.serve(l, k) {
+				return true
 			}
 		}
 	}
-	return first, found
+	return false
+}
+
+// serve goes through one class of a lane, merging its heads with its pending Acquires. It reports whether it
+// changed something.
+func (d *dispatch) serve(l *lane, k classKind) bool {
+	queues := &d.pool.pending[l.rank]
+	var room [4]head
+	heads := d.appendHeads(room[:0], l, k, d.polls, d.t)
+	for {
+		switch pq := queues.first(k); {
+		case pq != nil && (len(heads) == 0 || pq.before(heads[0].position)):
+			a := pq.first
+			a.flow = pq.flow
+			changed := d.decideAcquire(a)
+			if queues.advance(); changed {
+				return true
+			}
+		case len(heads) == 0:
+			return false
+		case d.serveHead(&heads[0]):
+			return true
+		default:
+			heads = heads[1:]
+		}
+	}
+}
+
+// serveHead grants or parks a head and reports true, or else sets its cost aside.
+func (d *dispatch) serveHead(h *head) bool {
+	f := h.Flow
+	if h.polled && d.skips(f) || d.reclassified(h) {
+		return true
+	}
+	switch d.examine(h, &d.asides, d.t); {
+	case h.misfit && d.parked < parkLimit:
+		d.park(f, h.Source)
+		return true
+	case !h.ready() || h.entries() && !h.polled || d.carriesOver:
+	case h.entries():
+		d.serveDue(f, &h.usage)
+		return true
+	case d.served < serveLimit:
+		d.serveWaiter(h.position)
+		return true
+	default:
+		d.carriesOver = true
+	}
+	d.asides.add(h)
+	d.fair.passed = d.asides.ahead
+	return false
+}
+
+// reclassified requeues the head's tenant and reports true if the head should not be queued any more: a lease
+// has begun that sets its tenant's tokens aside, or another grant took its lock or dedupe key.
+func (d *dispatch) reclassified(h *head) bool {
+	f := h.Flow
+	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.fair.queueable(f, h.Source)) {
+		return false
+	}
+	d.fair.requeueTenant(f.tenant)
+	d.moved(f.tenant)
+	return true
 }
 
 // serveWaiter grants the first waiter at the position.
 func (d *dispatch) serveWaiter(at position) {
 	f := at.Flow
 	w := f.headWaiter(at.Source)
-	if w == nil { // another grant took its lock or dedupe key
-		d.fair.requeue(f)
-		return
-	}
 	d.fair.dequeueAll(f)
 	n := w.need()
 	spec := grantSpec{
@@ -168,6 +144,7 @@ func (d *dispatch) serveWaiter(at position) {
 		lock: n.lock, dedupeKey: n.dedupeKey, rateOnly: w.rateOnly, settle: w.settle,
 	}
 	d.served++
+	d.fair.notePassedOver(f)
 	result := d.endWait(w, Decision{})
 	d.recordGrant(d.grant(f, spec), w.requestID, w.digest, &result.Decision)
 	d.moved(f.tenant)

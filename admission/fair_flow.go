@@ -6,6 +6,7 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
 )
 
 // flow is one tenant's work in one track of a lane, and the unit of fair queueing. The pointer is stable
@@ -21,17 +22,21 @@ type flow struct {
 	slots  collection.Heap[*slot] // its permits' slots, by expiry
 	ring   ring                   // routes with due entries to serve, in round-robin order
 	heads  collection.Heap[*route]
-	due    int64 // entries counted as due, except those of paused groups
+	due    int64 // entries counted as due, except those of paused groups and parked queues
 	// pausedQueues is a heap of the ready queues of paused groups, by their heads; pausedDue
 	// counts their entries that are counted as due.
 	pausedQueues collection.Heap[*queue]
 	pausedDue    int64
+	// parkedQueues and parkedDue are the same for parked queues.
+	parkedQueues collection.Heap[*queue]
+	parkedDue    int64
 	// queued counts the queued waiters: those that need a slot, then the rate-only ones. locked counts the
 	// waiters that wait on a lock.
 	queued [2]int64
 	locked int64
-	// parked counts the waiters that are parked for a KEY bucket.
-	parked int64
+	// parked counts the parked waiters, and the other two those of them that are parked on a POOL or a TENANT
+	// bucket.
+	parked, parkedOnPool, parkedOnTenant int64
 	// firstQueued is the head of each of the two waiter queues, or nil.
 	firstQueued [2]*waiter
 	// dirty means that it is marked for requeueDirty.
@@ -60,13 +65,44 @@ func (f *flow) oldestPaused() (due Wall, ok bool) {
 	return f.pausedQueues[0].head.first, true
 }
 
-// headPlace returns the arrival order of the source's next waiter or due entry.
+// headPlace returns the order in which the source enters a fair queue: that of its first work, except that
+// due entries go behind the waiters that they give way to.
 func (f *flow) headPlace(src source) place {
-	if src == fromEntries {
-		return f.ring.front.head
+	if src != fromEntries {
+		return f.headWaiter(src).place()
 	}
-	return f.headWaiter(src).place()
+	at := f.ring.front.head
+	for _, w := range f.firstQueued {
+		if w != nil && f.givesWay(w) && w.place().compare(at) > 0 {
+			at = w.place()
+		}
+	}
+	return at
 }
+
+// givesWay reports whether the flow's due entries go behind one of its waiters. A caller is waiting, so they
+// do. But once a waiter has been served ahead of an entry, later ones no longer pass it.
+func (f *flow) givesWay(w *waiter) bool {
+	return f.lane.pool.featureLevel.has(setAside) && (!f.row.passedOver || w.seq <= f.row.entryArrival)
+}
+
+// headUsage returns the usage of the source's next waiter or due entry.
+func (f *flow) headUsage(src source) limit.Usage {
+	if w := f.headWaiter(src); w != nil {
+		return w.Usage
+	}
+	switch {
+	case src != fromEntries || !f.lane.pool.weighsEntries():
+	case !f.ring.empty():
+		return f.firstEntry().usage()
+	case len(f.parkedQueues) > 0:
+		return f.parkedQueues[0].first.usage()
+	}
+	return *f.track.oneItem()
+}
+
+// firstEntry is dispatch.head without the check of the wall clock, for reading. The ring must not be empty.
+func (f *flow) firstEntry() *dueEntry { return f.ring.front.ready[0].first }
 
 // flowRow is the replicated part of a flow.
 type flowRow struct {
@@ -86,6 +122,12 @@ type flowRow struct {
 	// uncappedAt is when a limit of its tenant last stopped holding it, or 0. It is recorded only in pools
 	// with a yield.
 	uncappedAt Wall
+	// entryArrival is the last sequence number issued before its first due entry became the first or,
+	// if passedOver, before one of its waiters was first served ahead of that entry.
+	entryArrival uint64
+	passedOver   bool
+	// lease is that of the polls for its tenant.
+	lease pollLease
 	// laneTags is FlowRow.Totals; credit, estimate and marks are also described there. Snapshots share
 	// marks, so it is replaced, never modified.
 	laneTags         [classCount]int64
@@ -117,7 +159,7 @@ const (
 	queuedSources = fairqueue.Sources // all but reports
 )
 
-func (f *flow) key() flowKey { return flowKey{f.tenant.num, f.lane.name, f.track.category} }
+func (f *flow) key() flowKey { return flowKey{f.tenant.num, f.lane.name, f.track.name} }
 
 // flowItem is a flow's item in scheduler.flows.
 type flowItem struct {
@@ -145,7 +187,7 @@ func (tr *track) compare(o *track) int {
 	if tr.lane != o.lane {
 		return cmp.Compare(tr.lane.name, o.lane.name)
 	}
-	return cmp.Compare(tr.category, o.category)
+	return cmp.Compare(tr.name, o.name)
 }
 
 // flow returns the tenant's flow in the lane's own track.
@@ -168,7 +210,20 @@ func (s *State) registerFlow(f *flow) {
 		return
 	}
 	s.register(f.tenant)
-	s.fair.addFlow(f, &flowRow{version: s.version, flow: f, weight: f.tenant.config.weight})
+	s.fair.addNewFlow(f)
+}
+
+// registeredFlow returns a registered tenant's flow in a track, and registers it if needed.
+func (s *scheduler) registeredFlow(t *tenant, tr *track) *flow {
+	f := t.flowOn(tr)
+	if f.row == nil {
+		s.addNewFlow(f)
+	}
+	return f
+}
+
+func (s *scheduler) addNewFlow(f *flow) {
+	s.addFlow(f, &flowRow{version: s.version, flow: f, weight: f.tenant.config.weight})
 }
 
 // addFlow adds a flow and its row to the state and its indexes.
@@ -179,6 +234,7 @@ func (s *scheduler) addFlow(f *flow, row *flowRow) {
 	i, _ := slices.BinarySearchFunc(t.flows, f.track, func(other *flow, tr *track) int { return other.track.compare(tr) })
 	f.track.flows++
 	t.flows = slices.Insert(t.flows, i, f)
+	f.indexLease(1)
 	s.flows.Set(row.item())
 }
 
@@ -230,8 +286,8 @@ func (f *flow) hasServableEntries() bool { return !f.ring.empty() && !f.lingers(
 // has reports whether the source has any demand.
 func (f *flow) has(src source) bool {
 	switch src {
-	case fromEntries: // including those of paused groups
-		return len(f.pausedQueues) > 0 || f.hasServableEntries()
+	case fromEntries: // including those that are paused or parked
+		return len(f.pausedQueues)+len(f.parkedQueues) > 0 || f.hasServableEntries()
 	case fromReports:
 		return f.row.backlog > 0
 	}
@@ -242,6 +298,7 @@ func (f *flow) has(src source) bool {
 // otherwise write the row back.
 func (s *scheduler) removeFlow(f *flow) {
 	f.dirty = false
+	f.indexLease(-1)
 	f.track.flows--
 	s.flows.Delete(f.row.item())
 }

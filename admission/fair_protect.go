@@ -12,6 +12,9 @@ import (
 // tenant may use the reserve by as much as it lags behind the heaviest tenants, by weight. The heaviest
 // therefore take turns at the halfway level, and leave the rest to lighter tenants. Only grants change this
 // state, so a shed needs no log entry, and retry_after is exact unless the tenant is evicted first.
+//
+// Each class of each lane has its own front, and sees the bucket as if later classes had taken nothing. So
+// the reserve never holds urgent work back for the sake of less urgent work.
 
 // wholeBucket is a bucket's capacity in the units of marks. Marks wrap around; only their
 // distance from the front counts.
@@ -21,33 +24,52 @@ const wholeBucket = int64(1) << 40
 type protection struct {
 	// protected are the POOL buckets that have a reserve.
 	protected limit.Mask
-	// fronts has one item for each POOL bucket.
-	fronts []front
 	// holderWeight is the total weight of the tenants that hold a slot.
 	holderWeight int64
 }
 
-// front is how far the heaviest tenants have used a bucket. It is zero unless the bucket is protected.
+// front is how far the heaviest tenants of a lane's class have used a bucket. It is zero unless the bucket is
+// protected.
 type front struct {
-	bucket    string
+	// name names the tenants' marks: the bucket's name, with a suffix in the entitled class.
+	name      string
 	protected bool
 	FrontRow
 }
 
+// laterUnit is one token in FrontRow.Later. Each token that the class takes itself counts 1 against it, so
+// that a class which uses the whole refill rebuilds its reserve, at a cost of 3% while it does.
+const laterUnit = 32
+
+func (f *flow) frontOf(b *limit.Bucket) *front { return &f.lane.fronts[f.kind()][b.Index()] }
+
 // configureProtection rebuilds the fronts for a new policy, keeping those of buckets that stay protected.
 func (p *pool) configureProtection(now Instant) {
-	old := p.fronts
-	p.protected, p.fronts = 0, nil
+	p.protected = 0
 	for b := range p.buckets.View(now).All(limit.PoolScope) {
-		f := front{bucket: b.Name(), protected: p.fairness.Protect && b.Refills()}
-		if f.protected {
+		if p.fairness.Protect && b.Refills() {
 			p.protected |= b.Mask()
-			if i := slices.IndexFunc(old, func(o front) bool { return o.bucket == f.bucket }); i >= 0 {
-				f.FrontRow = old[i].FrontRow
-			}
 		}
-		p.fronts = append(p.fronts, f)
 	}
+	if !p.featureLevel.has(protectWithinClass) {
+		p.legacyShareFronts(now)
+		return
+	}
+	for _, l := range p.lanes {
+		l.fronts = [classCount][]front{p.newFronts(l.fronts[entitled], "+", now), p.newFronts(l.fronts[borrowing], "", now)}
+	}
+}
+
+// newFronts returns a front for each POOL bucket, as it is in old if that has it.
+func (p *pool) newFronts(old []front, suffix string, now Instant) (fronts []front) {
+	for b := range p.buckets.View(now).All(limit.PoolScope) {
+		f := front{name: b.Name() + suffix, protected: p.protected&b.Mask() != 0}
+		if i := slices.IndexFunc(old, func(o front) bool { return o.name == f.name }); i >= 0 && f.protected {
+			f.FrontRow = old[i].FrontRow
+		}
+		fronts = append(fronts, f)
+	}
+	return fronts
 }
 
 // mark is a tenant's use of a protected bucket in one lane, divided by its weight.
@@ -74,7 +96,7 @@ func (f *flow) lag(fr *front) (lag, span int64) {
 	weight := f.tenant.config.weight
 	span = wholeBucket / 2 / min(weight, cmp.Or(fr.Weight, weight))
 	for _, m := range f.marks() {
-		if lag = fr.Mark - m.at; m.bucket == fr.bucket && lag > -maxLead { // otherwise the mark has wrapped around
+		if lag = fr.Mark - m.at; m.bucket == fr.name && lag > -maxLead { // otherwise the mark has wrapped around
 			return min(lag, span), span
 		}
 	}
@@ -85,7 +107,7 @@ func (f *flow) lag(fr *front) (lag, span int64) {
 // leave that many more.
 func (f *flow) dip(b *limit.Bucket) int64 {
 	half := (b.Capacity() - f.lane.leave(b)) / 2
-	lag, span := f.lag(&f.lane.pool.fronts[b.Index()])
+	lag, span := f.lag(f.frontOf(b))
 	if lag < 0 {
 		return -mulDiv(half, -lag, span, half)
 	}
@@ -99,27 +121,29 @@ func (f *flow) reserve(b *limit.Bucket, n int64) int64 {
 		return 0
 	}
 	room := b.Capacity() - f.lane.leave(b)
-	return max(min(room/2-f.dip(b), room-n), 0)
+	return max(min(room/2-f.dip(b), room-n)-f.frontOf(b).Later/laterUnit, 0)
 }
 
-// overtakes reports whether a call that does not wait may pass a waiter that lacks these
-// buckets. Without that, a heavy tenant that waits would shut out a quiet one that does not.
-func (f *flow) overtakes(waiter position, lacks limit.Mask, now Instant) bool {
-	p := f.lane.pool
-	if lacks == 0 || lacks&^p.protected != 0 || f.lane != waiter.Flow.lane {
-		return false
-	}
-	for b := range p.buckets.View(now).All(limit.PoolScope) {
-		if lacks&b.Mask() != 0 && f.dip(&b) <= waiter.Flow.dip(&b) {
-			return false
+// lagsMore reports whether a call of the flow that does not wait may pass the queued work of another flow of
+// its class. Without that, a heavy tenant that waits would shut out a quiet one that does not.
+func (f *flow) lagsMore(other *flow, b *limit.Bucket) bool {
+	return f.lane.pool.protected&b.Mask() != 0 && f.dip(b) > other.dip(b)
+}
+
+// noteLater updates what each class has seen later classes take, after the flow was granted n tokens.
+func (f *flow) noteLater(b *limit.Bucket, n int64) {
+	own, before := f.lane.turn(f.kind()), max(b.Capacity()-b.Available()-n, 0)
+	for _, l := range f.lane.pool.lanes {
+		for k := range classCount {
+			fr := &l.fronts[k][b.Index()]
+			switch fr.Later = min(fr.Later, before*laterUnit); { // the rest has refilled
+			case l.turn(k) < own:
+				fr.Later += n * laterUnit
+			case l.turn(k) == own:
+				fr.Later = max(fr.Later-n, 0)
+			}
 		}
 	}
-	return true
-}
-
-// exempt reports whether a request may bypass reserver's reservation of the pool's tokens.
-func (f *flow) exempt(noWait bool, reserver position, now Instant) bool {
-	return noWait && f.lane.pool.protected != 0 && f.overtakes(reserver, shortageAt(reserver, now), now)
 }
 
 // noteUse advances the flow's mark in a protected bucket by n tokens, which is negative for a refund. Only
@@ -128,7 +152,10 @@ func (s *State) noteUse(f *flow, b *limit.Bucket, n int64, granted bool) {
 	if f.lane.pool.protected&b.Mask() == 0 || n == 0 {
 		return
 	}
-	fr, weight := &f.lane.pool.fronts[b.Index()], f.tenant.config.weight
+	if granted && s.featureLevel.has(protectWithinClass) {
+		f.noteLater(b, n)
+	}
+	fr, weight := f.frontOf(b), f.tenant.config.weight
 	step := (mulDiv(max(n, -n), wholeBucket, b.Capacity(), 2*wholeBucket) + weight - 1) / weight
 	if n < 0 {
 		step = -step
@@ -136,23 +163,24 @@ func (s *State) noteUse(f *flow, b *limit.Bucket, n int64, granted bool) {
 	lag, _ := f.lag(fr)
 	at := fr.Mark - lag + step
 	if granted && step > lag {
-		fr.FrontRow = FrontRow{Mark: at, Weight: weight}
+		fr.Mark, fr.Weight = at, weight
 	}
 	own := f.tenant.flow(f.lane)
 	s.registerFlow(own)
 	row := s.fair.writeFlow(own)
 	// Snapshots share the slice.
 	row.marks = append(slices.DeleteFunc(slices.Clone(row.marks), func(m mark) bool {
-		return m.bucket == fr.bucket
-	}), mark{fr.bucket, at})
+		return m.bucket == fr.name
+	}), mark{fr.name, at})
 }
 
 // dropMarks deletes the tenant's marks in buckets that are no longer protected, whose fronts were reset.
 func (s *scheduler) dropMarks(t *tenant) {
-	stale := func(m mark) bool {
-		return !slices.ContainsFunc(t.pool.fronts, func(f front) bool { return f.protected && f.bucket == m.bucket })
-	}
 	for _, fl := range t.flows {
+		stale := func(m mark) bool {
+			names := func(f front) bool { return f.protected && f.name == m.bucket }
+			return !slices.ContainsFunc(fl.lane.fronts[entitled], names) && !slices.ContainsFunc(fl.lane.fronts[borrowing], names)
+		}
 		if slices.ContainsFunc(fl.row.marks, stale) {
 			s.writeFlow(fl).marks = slices.DeleteFunc(slices.Clone(fl.row.marks), stale)
 		}
@@ -173,10 +201,15 @@ func (t *tenant) displayedReserve(l *lane, b *limit.Bucket) int64 {
 
 // leads reports whether evicting the tenant would let it take more of a protected bucket.
 func (t *tenant) leads() bool {
-	for i := range t.pool.fronts {
-		for _, f := range t.flows {
-			if lag, span := f.lag(&t.pool.fronts[i]); t.pool.fronts[i].protected && lag < span {
-				return true
+	if t.pool.protected == 0 {
+		return false
+	}
+	for _, f := range t.flows {
+		for _, fronts := range f.lane.fronts {
+			for i := range fronts {
+				if lag, span := f.lag(&fronts[i]); fronts[i].protected && lag < span {
+					return true
+				}
 			}
 		}
 	}

@@ -1,10 +1,10 @@
 package admission
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
-	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
@@ -17,23 +17,23 @@ import (
 type scheduler struct {
 	*counters
 	flows collection.Tree[flowItem]
-	// queued is dueIndex.queued, which is read here for the cost of a flow's first due entry.
-	queued entryTree
 	// dirty are the flows to requeue, and entering their sources that are about to enter a fair queue.
 	dirty    []*flow
 	entering []entrant
 	// inRound are the fair queues that are in a round.
 	inRound []*class
-	// polled means that the current dispatch serves polls.
+	// polled means that the due entries of the lane that is being served have a poll, or a lease for one.
 	polled bool
-	// turn is the lane and class that the current dispatch serves. overtaken means that a flow has entered
-	// an earlier turn.
+	// passed are the heads ahead of the work that is being served, which have something set aside.
+	passed []head
+	// turn is the lane and class that a legacyDispatch serves. overtaken means that a flow has entered an
+	// earlier turn.
 	turn      int
 	overtaken bool
 }
 
-func newScheduler(c *counters, queued entryTree) scheduler {
-	return scheduler{counters: c, flows: collection.NewTree(flowItemLess), queued: queued}
+func newScheduler(c *counters) scheduler {
+	return scheduler{counters: c, flows: collection.NewTree(flowItemLess)}
 }
 
 // markDirty marks the flow for requeueDirty.
@@ -62,58 +62,35 @@ func (s *scheduler) markPoolDirty(p *pool) {
 }
 
 // classify returns the queue state that a source should have. If the source waits for tokens, it also
-// returns when they refill; otherwise Never.
+// returns when to check it again; otherwise Never.
 func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 	if !f.has(src) {
 		return notQueued, logtime.Never
 	}
 	t := f.tenant
-	u := s.headUsage(f, src)
-	why, at := t.rateReason(&u, s.t)
+	u := f.headUsage(src)
+	why, at := s.ownShortage(f, src, &u)
 	switch {
-	case t.paused() || f.lane.paused, src == fromEntries && !f.hasServableEntries(): // or only paused groups have entries
+	case t.paused() || f.lane.paused:
 		return heldFor(Paused), logtime.Never
+	case src == fromEntries && !f.hasServableEntries():
+		return heldFor(cmp.Or(f.parkedEntriesReason(), Paused)), logtime.Never // or only paused groups have entries
 	case src == fromEntries && t.pool.costlyEntries > 0 && !f.grantable(&u, s.t): // it would block all behind it
 		return heldFor(NeverGrantable), logtime.Never
 	case why == Blocked || why == Exhausted:
-		return heldFor(why), logtime.Never
+		return heldFor(why), at
 	case src != fromRateWaiters && f.capReason() != ReasonNone:
 		return heldFor(f.capReason()), logtime.Never
 	case why != ReasonNone:
 		return heldFor(why), at
 	}
-	if before := s.shortBefore(f, src); before != nil {
-		why, at = t.rateReason(&before.Usage, s.t)
-		return heldFor(why), at
-	}
 	return queuedAs(f.kind()), logtime.Never
 }
 
-// shortBefore returns the head of the flow's other waiter queue, if it arrived before this source's head
-// and lacks the tenant's tokens, which both need. Otherwise it returns nil.
-func (s *scheduler) shortBefore(f *flow, src source) *waiter {
-	own := f.headWaiter(src)
-	if own == nil {
-		return nil
-	}
-	return f.shortWaiter(own.seq, s.t)
-}
-
-// headUsage returns the usage of the source's next waiter or due entry.
-func (s *scheduler) headUsage(f *flow, src source) limit.Usage {
-	if w := f.headWaiter(src); w != nil {
-		return w.Usage
-	}
-	if src == fromEntries && f.lane.pool.weighsEntries() && !f.ring.empty() {
-		return s.firstEntry(f).usage()
-	}
-	return limit.Usage{Cost: 1, Category: f.track.category}
-}
-
-// firstEntry is dispatch.head without the check of the wall clock. The ring must not be empty.
-func (s *scheduler) firstEntry(f *flow) *dueEntry {
-	first, _ := f.ring.front.ready[0].firstIn(s.queued)
-	return first.entry
+// queueable reports whether a source belongs in a fair queue.
+func (s *scheduler) queueable(f *flow, src source) bool {
+	to, _ := s.classify(f, src)
+	return to.queued()
 }
 
 // requeueTenant requeues the tenant's flows after a grant. Skipped due entries stay out until the dispatch
@@ -155,6 +132,11 @@ func (s *scheduler) requeueDirty() {
 		return
 	}
 	for _, f := range s.dirty {
+		if f.dirty && f.tenant.competesWithItself() {
+			s.markTenantDirty(f.tenant)
+		}
+	}
+	for _, f := range s.dirty {
 		if !f.dirty { // removed since it was marked
 			continue
 		}
@@ -185,6 +167,10 @@ func (s *scheduler) reclassify(f *flow) {
 			s.noteUncapped(f, src)
 			s.dequeue(f, src)
 			s.entering = append(s.entering, entrant{f.headPlace(src), src, f})
+			if w := f.headWaiter(src); w != nil && f.givesWay(w) && f.row.sources[fromEntries].state.queued() {
+				s.dequeue(f, fromEntries)
+				s.entering = append(s.entering, entrant{f.headPlace(fromEntries), fromEntries, f})
+			}
 			continue
 		}
 		s.setState(f, src, to, wakeAt)
@@ -194,7 +180,7 @@ func (s *scheduler) reclassify(f *flow) {
 
 // enqueueEntrants adds the collected sources to their fair queues, oldest first.
 func (s *scheduler) enqueueEntrants() {
-	slices.SortFunc(s.entering, func(a, b entrant) int { return a.at.compare(b.at) })
+	slices.SortFunc(s.entering, func(a, b entrant) int { return cmp.Or(a.at.compare(b.at), cmp.Compare(b.source, a.source)) })
 	for _, e := range s.entering {
 		to, wakeAt := s.classify(e.flow, e.source)
 		s.setState(e.flow, e.source, to, wakeAt)
@@ -224,6 +210,7 @@ func (s *scheduler) dequeue(f *flow, src source) {
 		c := f.class(from.class())
 		s.raiseTag(f, from.class())
 		c.Remove(f.position(src))
+		f.track.queued[c.kind]--
 		s.beginRound(c)
 	}
 	s.writeFlow(f).sources[src].state = notQueued
@@ -254,7 +241,7 @@ func (s *scheduler) enqueue(f *flow, src source, to queueState) {
 	s.seq++
 	s.raiseTag(f, to.class())
 	own := &s.writeFlow(f).sources[src]
-	own.state, own.key, own.seq = to, f.class(to.class()).Key(src, f.row.tags[to.class()]), s.seq
+	own.state, own.key, own.seq = to, f.class(to.class()).Key(f.storedAs(src), f.row.tags[to.class()]), s.seq
 	s.insertPosition(f, src)
 }
 
@@ -262,13 +249,21 @@ func (s *scheduler) enqueue(f *flow, src source, to queueState) {
 func (s *scheduler) insertPosition(f *flow, src source) {
 	k := f.row.sources[src].state.class()
 	f.class(k).Insert(f.position(src))
+	f.track.queued[k]++
 	s.overtaken = s.overtaken || f.lane.turn(k) < s.turn
 }
 
 // position returns a queued source's key in its fair queue.
 func (f *flow) position(src source) position {
 	own := &f.row.sources[src]
-	return position{Tag: own.key, Seq: own.seq, Flow: f, Source: src}
+	return position{Tag: own.key, Seq: own.seq, Flow: f, Source: f.storedAs(src)}
+}
+
+// front returns a queued source's position as fairqueue.Queue.Front would.
+func (f *flow) front(src source) position {
+	at, c := f.position(src), f.class(f.row.sources[src].state.class())
+	at.Tag, at.Source = c.Shared(c.Tag(at.Source, at.Tag)), src
+	return at
 }
 
 // wakeup is the key in pool.wakeups of a source that waits for tokens.

@@ -1,14 +1,6 @@
 package admission
 
-import (
-	"cmp"
-	"iter"
-	"slices"
-
-	"github.com/admitd/admit/admission/internal/fairqueue"
-	"github.com/admitd/admit/admission/internal/limit"
-	"github.com/admitd/admit/admission/internal/policy"
-)
+import "github.com/admitd/admit/admission/internal/fairqueue"
 
 // This file maintains the flows' tags for start-time fair queueing (Goyal, Vin, Cheng 1996), with one
 // instance for each track and class. A grant advances the tenant's tag by one unit divided by its weight,
@@ -53,7 +45,7 @@ func (f *flow) tagIn(k classKind) int64 {
 	}
 	tag := max(f.row.tags[k], c.Floor())
 	if own := f.row.sources[fromEntries]; own.state == queuedAs(k) && !f.hasQueuedWaiters(k) {
-		tag = max(tag, c.Tag(fromEntries, own.key))
+		tag = max(tag, c.Tag(f.storedAs(fromEntries), own.key))
 	}
 	return tag
 }
@@ -82,9 +74,7 @@ func (s *scheduler) charge(f *flow, k classKind, amount int64) {
 	f.granting = false
 	s.beginRound(c)
 	c.Serve(tag, s.polled)
-	if f.lane.pool.fairness.Unit != UnitGrant {
-		c.Sample(amount)
-	}
+	c.sample(amount)
 	tracks := len(f.lane.tracks) > 1
 	if tracks {
 		f.lane.clocks[k] = max(f.lane.clocks[k], c.Shared(c.Floor()))
@@ -154,124 +144,4 @@ func (t *tenant) awaitsTurn() bool {
 		}
 	}
 	return false
-}
-
-// A track is a separate set of fair queues within a lane. Each category that a bucket names has one, and
-// all other work uses the lane's own, so work that lacks such a bucket blocks no other category. Tracks
-// compete by their tags plus an offset, which rises while a track is idle or blocked so that it earns no
-// credit.
-type track struct {
-	lane     *lane
-	category string
-	// index is its index in pool.tracks.
-	index   int
-	classes [classCount]class
-	// held counts the held flows by reason, and open the other flows with demand by class.
-	held [reasonCount]heldCount
-	open [classCount]openCount
-	// flows counts the registered flows.
-	flows int
-}
-
-func (tr *track) init(l *lane, category string) {
-	tr.lane, tr.category = l, category
-	for k := range classCount {
-		c := &tr.classes[k]
-		c.lane, c.kind = l, k
-		c.Clear()
-	}
-	i, _ := slices.BinarySearchFunc(l.tracks, category, func(o *track, name string) int { return cmp.Compare(o.category, name) })
-	l.tracks = slices.Insert(l.tracks, i, tr)
-}
-
-// trackOf returns the category's track, or the lane's own if it has none.
-func (l *lane) trackOf(category string) *track {
-	for _, tr := range l.tracks[1:] {
-		if tr.category == category {
-			return tr
-		}
-	}
-	return &l.track
-}
-
-// addTrack returns the category's track, creating it if needed.
-func (l *lane) addTrack(category string) *track {
-	tr := l.trackOf(category)
-	if tr.category != category {
-		tr = &track{}
-		tr.init(l, category)
-	}
-	return tr
-}
-
-// configureTracks creates a track for each category that a bucket names. A track that is no longer named
-// stays while it has flows.
-func (p *pool) configureTracks(cfg *PoolPolicy) {
-	named := policy.BucketCategories(cfg)
-	for _, l := range p.lanes {
-		l.tracks = slices.DeleteFunc(l.tracks, func(tr *track) bool {
-			return tr.category != "" && tr.flows == 0 && (p.categories[tr.category] != l || !named.Has(tr.category))
-		})
-	}
-	for category := range named.All() {
-		p.categories[category].addTrack(category)
-	}
-	p.bucketCategories = named
-	p.indexTracks()
-}
-
-func (p *pool) indexTracks() {
-	p.tracks = nil
-	for _, l := range p.lanes {
-		for _, tr := range l.tracks {
-			tr.index, p.tracks = len(p.tracks), append(p.tracks, tr)
-		}
-	}
-}
-
-// namedCategory returns the category if a bucket names it. Otherwise it returns "", which is charged the
-// same.
-func (p *pool) namedCategory(category string) string {
-	if p.bucketCategories.Has(category) {
-		return category
-	}
-	return ""
-}
-
-// oneItem returns the usage of a due entry without costs in the track.
-func (tr *track) oneItem() *limit.Usage { return &limit.Usage{Cost: 1, Category: tr.category} }
-
-// advanceSiblings advances the offsets of the lane's other tracks after a class was served.
-func (s *scheduler) advanceSiblings(served *class) {
-	l, k := served.lane, served.kind
-	for _, tr := range l.tracks {
-		if c := &tr.classes[k]; c != served {
-			c.KeepUp(&served.Queue, l.clocks[k], s.polled)
-		}
-	}
-}
-
-// flowsIn yields the tenant's registered flows in a lane, at most one for each track.
-func (t *tenant) flowsIn(l *lane) iter.Seq[*flow] {
-	return func(yield func(*flow) bool) {
-		for _, f := range t.flows {
-			if f.lane == l && !yield(f) {
-				return
-			}
-		}
-	}
-}
-
-// addToTotal adds step to the tenant's total over all tracks of the lane, and returns the total. A track's
-// next turn is never before the total, so a tenant gains nothing by using more tracks.
-func (s *scheduler) addToTotal(f *flow, k classKind, step int64) int64 {
-	total := f.lane.clocks[k]
-	for own := range f.tenant.flowsIn(f.lane) {
-		total = max(total, own.row.laneTags[k])
-	}
-	total = min(total+step, fairqueue.MaxTag)
-	for own := range f.tenant.flowsIn(f.lane) {
-		s.writeFlow(own).laneTags[k] = total
-	}
-	return total
 }

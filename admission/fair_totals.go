@@ -51,6 +51,7 @@ func (s *scheduler) updateTotals(f *flow) {
 	s.writeFlow(f).totals = now
 	l := f.lane
 	l.depth += now.depth - was.depth
+	f.track.depth += now.depth - was.depth
 	l.kept += now.kept - was.kept
 	f.track.count(&was, -1)
 	f.track.count(&now, 1)
@@ -105,15 +106,16 @@ func (tr *track) count(totals *flowTotals, n int64) {
 
 func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
 	now.wants = f.locked+f.parked > 0
-	now.due, now.waiting = f.due, f.queued[0]+f.queued[1]+f.locked+f.parked
+	now.due, now.waiting = f.due+f.parkedDue, f.queued[0]+f.queued[1]+f.locked+f.parked
 	oldest, found := f.oldestDue()
+	if len(f.parkedQueues) > 0 && (!found || f.parkedQueues[0].head.first < oldest) {
+		oldest, found = f.parkedQueues[0].head.first, true
+	}
 	if found {
 		now.oldest = oldest
 	}
-	if f.locked > 0 {
-		now.held = LockBusy
-	} else if f.parked > 0 {
-		now.held = KeyRate
+	if f.locked+f.parked > 0 || len(f.parkedQueues) > 0 {
+		now.held = firstReason(cmp.Or(onlyIf(f.locked > 0, LockBusy), f.parkedReason()), f.parkedEntriesReason())
 	}
 	for src := range sourceCount {
 		now.wants = now.wants || f.has(src)
@@ -141,8 +143,8 @@ func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
 	}
 	if now.held == Paused {
 		now.due += f.pausedDue
-		if parked, ok := f.oldestPaused(); ok && (!found || parked < oldest) {
-			now.oldest = parked
+		if paused, ok := f.oldestPaused(); ok && (!found || paused < oldest) {
+			now.oldest = paused
 		}
 	}
 	return now
@@ -184,7 +186,7 @@ func flowAgeLess(a, b flowAge) bool {
 	if a.tenant != b.tenant || a.flow == b.flow {
 		return a.tenant < b.tenant
 	}
-	return a.flow.track.category < b.flow.track.category
+	return a.flow.track.name < b.flow.track.name
 }
 
 // noteWant updates pool.wanting when a flow gains or loses demand.
@@ -205,13 +207,13 @@ func (s *scheduler) noteWant(f *flow, wanted, wants bool) {
 // defaultReportTTL is how long a demand report without a TTL is valid.
 const defaultReportTTL = 5 * time.Second
 
-// reportEnd is a flow's key in pool.reports.
-type reportEnd struct {
+// flowTimer is a flow's key in pool.reports and pool.leases.
+type flowTimer struct {
 	at   Instant
 	flow *flow
 }
 
-func reportLess(a, b reportEnd) bool {
+func flowTimerLess(a, b flowTimer) bool {
 	if a.at != b.at {
 		return a.at < b.at
 	}
@@ -229,7 +231,7 @@ func (s *State) reportDemand(op *ReportDemand) *ReportResult {
 	if err != nil {
 		return &ReportResult{Err: err}
 	}
-	s.report(t.flowOn(lane.trackOf(op.Category)), op.Backlog, op.TTL)
+	s.report(t.flowOn(lane.categoryTrack(op.Category)), op.Backlog, op.TTL)
 	return &ReportResult{}
 }
 
@@ -253,12 +255,12 @@ func (s *State) setReport(f *flow, backlog int64, until Instant) {
 	row := s.fair.writeFlow(f)
 	t := f.tenant
 	if row.reportedUntil != 0 {
-		t.pool.reports.Delete(reportEnd{row.reportedUntil, f})
+		t.pool.reports.Delete(flowTimer{row.reportedUntil, f})
 		t.reports--
 	}
 	row.backlog, row.reportedUntil = backlog, until
 	if until != 0 {
-		t.pool.reports.Set(reportEnd{until, f})
+		t.pool.reports.Set(flowTimer{until, f})
 		t.reports++
 	}
 	s.fair.markDirty(f)

@@ -157,7 +157,7 @@ func (s *scheduler) rebase(l *lane, k classKind, lead int64) {
 			row.tags[k], row.laneTags[k] = c.Rebased(row.tags[k], lead), min(max(row.laneTags[k]-l.clocks[k], 0), lead)
 			for src := range queuedSources {
 				if own := &row.sources[src]; own.state == queuedAs(k) {
-					own.key = c.Rebased(c.Tag(src, own.key), lead)
+					own.key = c.Rebased(c.Tag(f.storedAs(src), own.key), lead)
 					c.Insert(f.position(src))
 				}
 			}
@@ -167,4 +167,17 @@ func (s *scheduler) rebase(l *lane, k classKind, lead int64) {
 		tr.classes[k].Rebase(l.clocks[k], lead)
 	}
 	l.clocks[k] = 0
+}
+
+// sample records a grant's amount, which places arrivals where amounts differ.
+func (c *class) sample(amount int64) {
+	switch p := c.lane.pool; {
+	case p.fairness.Unit == UnitGrant:
+	case !p.featureLevel.has(arriveByMedian):
+		c.SampleMean(amount)
+	case p.fairness.Unit == UnitCost:
+		c.Sample(amount, costUnit)
+	default:
+		c.Sample(amount, firstEstimate)
+	}
 }

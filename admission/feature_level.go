@@ -1,9 +1,6 @@
 package admission
 
-import (
-	"github.com/admitd/admit/admission/internal/collection"
-	"github.com/admitd/admit/admission/internal/limit"
-)
+import "github.com/admitd/admit/admission/internal/limit"
 
 // FeatureLevel selects the version of the rules. It is replicated state, and every
 // change to a decision is gated on it, so a log always replays to the same results.
@@ -57,6 +54,17 @@ const (
 	eventStreams
 
 	// Level 3: scheduling.
+
+	// setAside: blocked work is parked or has its cost set aside, and a charge of 0 consults no bucket.
+	setAside
+	// queuesFollowPolicy: queued work moves to the lane and track that the current policy gives it.
+	queuesFollowPolicy
+	// protectWithinClass: fairness.protect divides tokens only within one lane and class.
+	protectWithinClass
+	// yieldToRunnable: a lane does not yield to backlog that a window or a category's bucket holds.
+	yieldToRunnable
+	// arriveByMedian: one large grant does not send arriving tenants far back.
+	arriveByMedian
 
 	// Level 3: accounting.
 
@@ -118,6 +126,11 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	eventStreams:           Level2,
 
 	// Scheduling.
+	setAside:           Level3,
+	queuesFollowPolicy: Level3,
+	protectWithinClass: Level3,
+	yieldToRunnable:    Level3,
+	arriveByMedian:     Level3,
 
 	// Accounting.
 	unhashedMessages:     Level3,
@@ -202,11 +215,10 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 			s.endExhausted(p)
 		}
 	}
-	if gains(deadLetterOversized) {
-		collection.Scan(s.tenants, func(i tenantItem) bool {
-			s.due.reviewSizes(i.row.tenant)
-			return true
-		})
+	if gains(setAside) {
+		for _, p := range s.pools.list {
+			s.adoptSetAside(p)
+		}
 	}
 	return &UpgradeResult{From: from, To: s.featureLevel}
 }

@@ -269,6 +269,9 @@ func (l *ledger) actions(available func() int64) map[string]func(*rapid.T) {
 		"claim a batch": func(*rapid.T) {
 			l.do(&Schedule{Pool: "p", Entries: []EntrySpec{in(0, "a", "x"), in(0, "a", "y"), in(0, "a", "z")}})
 			l.book(&NextDue{Pool: "p", MaxItems: 3, Batch: true})
+			for _, key := range []string{"x", "y", "z"} { // tokens would be set aside for those that are left
+				l.do(Unschedule{Pool: "p", Tenant: "a", Key: key})
+			}
 		},
 		"settle": func(t *rapid.T) {
 			if len(l.open) == 0 {

@@ -119,7 +119,7 @@ type pendingWork struct {
 func (s *State) pending(entries bool) (all []pendingWork) {
 	for _, row := range s.waiters.rows.Items() {
 		if w := row.waiter; w.attached() {
-			all = append(all, pendingWork{"a waiter", w.flow, w.Usage, w.rateOnly, w.lock != nil, w.row.parkedUntil == 0})
+			all = append(all, pendingWork{"a waiter", w.flow, w.Usage, w.rateOnly, w.lock != nil, !w.row.parked()})
 		}
 	}
 	for _, i := range s.due.entries.Items() {

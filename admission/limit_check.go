@@ -24,54 +24,64 @@ func (c *limitCheck) buckets(scopes limit.Scopes) {
 	}
 }
 
-// bucket checks one bucket. The request must leave the lane's reserve and the tenant's fair-share reserve.
-func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
-	leave, reserve := c.flow.lane.leave(b), c.flow.reserve(b, asked)
-	why, readyAt := NeverGrantable, logtime.Never
-	if b.TooSmall(asked, leave) {
-		if most := b.Capacity() - leave; c.maxGrantable == Absent || most < c.maxGrantable {
-			c.maxGrantable = most
-		}
-	} else {
-		if why = refusal(b, asked, leave, rateReasonOf(b)); why == ReasonNone && reserve > 0 {
-			why = refusal(b, asked, leave+reserve, FairShare)
-		}
-		if reserved := c.reservedBy(b); reserved != ReasonNone {
-			why = firstReason(why, reserved)
-		} else if why != ReasonNone {
-			readyAt = b.ReadyAt(asked, leave+reserve)
-		}
-		if why != ReasonNone && b.AwaitsLoan(asked, leave) {
-			c.expires = min(c.expires, c.state.permits.firstShare(c.flow.tenant, b))
-		}
+// leave returns the tokens that the need must leave in a bucket when it takes n.
+func (c *limitCheck) leave(b *limit.Bucket, n int64) int64 {
+	if b.Scope() == ScopePool {
+		return c.asides.leave(c.rank, b, n, c.need.noWait)
 	}
-	if why != ReasonNone && b.Mask()&^c.pool.buckets.Selective() != 0 {
-		c.commonShort++
+	if c.part != nil && b.Scope() == ScopeKey { // a Take's keys belong to no tenant
+		return 0
 	}
-	c.consult(why, Limit{
-		Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: leave + reserve,
-	}, readyAt)
+	return c.flow.ownAside(&c.need, b, c.now)
 }
 
-// reservedBy returns why the bucket refuses a waiter ahead of this request, if it does. The request then
-// has no predictable ready time.
-func (c *limitCheck) reservedBy(b *limit.Bucket) (why Reason) {
-	switch {
-	case b.Scope() == ScopeTenant && c.ownShort != nil:
-		if n, applies := b.ChargeFor(&c.ownShort.Usage); applies {
-			why = refusal(b, n, 0, TenantRate)
-		}
-	case b.Scope() == ScopePool:
-		if c.reserver != nil {
-			why = lacks(*c.reserver, b)
-		}
-		for _, h := range c.reservers {
-			if h.lacks&b.Mask() != 0 {
-				why = firstReason(why, lacks(h.position, b))
-			}
-		}
+// bucket checks one bucket. The request must leave the lane's reserve, the tenant's fair-share reserve, and
+// what is set aside for the work ahead.
+func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
+	if !c.pool.featureLevel.has(setAside) {
+		c.legacyBucket(b, asked)
+		return
 	}
-	return why
+	if asked == 0 && c.part == nil {
+		return
+	}
+	leave, rate := c.flow.lane.leave(b), rateReasonOf(b)
+	own := leave + c.flow.reserve(b, asked)
+	all, why, readyAt := own, NeverGrantable, logtime.Never
+	if b.TooSmall(asked, leave) {
+		c.noteTooSmall(b.Capacity() - leave)
+	} else {
+		if why = refusal(b, asked, leave, rate); why == ReasonNone {
+			why = refusal(b, asked, own, FairShare)
+		}
+		readyAt = b.ReadyAt(asked, own)
+		if b.Windowed() && b.Shortage(asked, leave) == limit.Temporary {
+			c.windowAt = max(c.windowAt, readyAt) // whatever is set aside now will be gone by then
+		} else if all = c.leave(b, asked); all > own && b.Shortage(asked, all) != limit.None {
+			why, readyAt = firstReason(why, rate), logtime.Never // it depends on when the work ahead is served
+			c.behind |= b.Mask()
+		}
+		c.noteLoan(b, why, asked, leave)
+	}
+	c.consult(why, bucketLimit(b, asked, min(all, max(own, b.Capacity()))), readyAt)
+}
+
+// noteTooSmall records a bucket that can never give more than most.
+func (c *limitCheck) noteTooSmall(most int64) {
+	if c.maxGrantable == Absent || most < c.maxGrantable {
+		c.maxGrantable = most
+	}
+}
+
+// noteLoan records when a token share ends, if a bucket refuses the request until then.
+func (c *limitCheck) noteLoan(b *limit.Bucket, why Reason, asked, leave int64) {
+	if why != ReasonNone && b.AwaitsLoan(asked, leave) {
+		c.expires = min(c.expires, c.state.permits.firstShare(c.flow.tenant, b))
+	}
+}
+
+func bucketLimit(b *limit.Bucket, asked, reserve int64) Limit {
+	return Limit{Name: b.Name(), Scope: b.Scope(), Capacity: b.Capacity(), Used: b.Capacity() - b.Available(), Asked: asked, Reserve: reserve}
 }
 
 // takeBucket checks a bucket for one part of a Take, on top of what earlier parts take.

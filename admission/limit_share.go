@@ -42,7 +42,7 @@ func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *Leas
 		res.Err = err
 		return nil, shareTerms{}, res
 	}
-	f := t.flowOn(l.trackOf(op.Category))
+	f := t.flowOn(l.categoryTrack(op.Category))
 	var room [4]limit.Bucket
 	buckets := room[:0]
 	for b := range t.buckets(at).Buckets(limit.PoolScope|limit.TenantScope, &limit.Usage{Category: op.Category}) {
@@ -83,9 +83,13 @@ func (t *tenant) checkShareable(buckets []limit.Bucket) *Error {
 func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
 	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true, Settle: true}
 	p := f.tenant.pool
-	reserver, reserved := s.fair.reservation(p, at)
 	var c limitCheck
-	s.checkAcquire(&c, &pendingAcquire{op: one, flow: f}, at, reserver, reserved && f.goesAfter(one.need(), reserver))
+	if c.begin(s, f, one.need(), at); s.featureLevel.has(setAside) {
+		c.findAhead(nil)
+	} else {
+		c.legacyShareReserver()
+	}
+	c.runAcquire(&pendingAcquire{op: one, flow: f})
 	shares := f.lane.memoryLimit("limits.shares", ScopePool, p.limits.Shares, int64(p.shares.Len()))
 	first := logtime.Never
 	if next, ok := p.shares.Min(); ok {
@@ -105,12 +109,20 @@ func (s *State) shareSize(c *limitCheck, op *LeaseShare, buckets []limit.Bucket)
 	for i := range buckets {
 		b := &buckets[i]
 		part := s.permits.shareAllowance(op.Node, op.asked(), b, t.sharesOf(b))
-		if n = min(n, b.Available()-c.flow.lane.leave(b), part); part < 1 {
+		if n = min(n, c.spare(b), part); part < 1 {
 			c.reason, c.readyAt = firstReason(c.reason, rateReasonOf(b)), logtime.Never
 			c.expires = min(c.expires, s.permits.firstShare(t, b))
 		}
 	}
 	return n
+}
+
+// spare returns how many of a bucket's tokens a token share may take.
+func (c *limitCheck) spare(b *limit.Bucket) int64 {
+	if c.pool.featureLevel.has(setAside) {
+		return b.Available() - c.leave(b, 1)
+	}
+	return b.Available() - c.flow.lane.leave(b)
 }
 
 // termsOf returns the strictest of the buckets' share settings.

@@ -10,7 +10,7 @@ import (
 )
 
 // A Take charges named buckets atomically, without a permit or a wait. It is decided last in its log entry,
-// so waiters are served first, and one that reserves the pool's tokens blocks a Take that ranks behind it.
+// so waiters are served first, and it must leave what is set aside for the work ahead of it.
 // A Take uses no fair turn and moves no tag.
 
 // takeCheck is the working state for deciding one Take.
@@ -20,9 +20,6 @@ type takeCheck struct {
 	pool   *pool
 	at     Instant
 	result *TakeResult
-	// reserver reserves the pool's tokens, if reserved.
-	reserver position
-	reserved bool
 	// tenants are those of its parts. An unknown tenant gets a temporary, unregistered value.
 	tenants []*tenant
 	// asked is what the parts so far take from each bucket, and newTenants the tenants that they would
@@ -54,7 +51,6 @@ func (s *State) checkTake(op *Take, at Instant) *takeCheck {
 	}
 	k.result.Held = make([]*Shed, len(op.Parts))
 	k.asked = make(map[askedBucket]int64, len(op.Parts))
-	k.reserver, k.reserved = s.fair.reservation(k.pool, at)
 	for _, shadow := range []bool{false, true} {
 		for i := range op.Parts {
 			if part := &op.Parts[i]; part.Tokens >= 0 && k.shadowed(part) == shadow {
@@ -73,13 +69,11 @@ func (k *takeCheck) shadowed(part *TakePart) bool { return part.Shadow || k.pool
 func (k *takeCheck) checkPart(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
-	c := k.newLimitCheck(t.flowOn(l.trackOf(part.Category)), need{
+	c := k.newLimitCheck(t.flowOn(l.categoryTrack(part.Category)), need{
 		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, rateOnly: true, single: true, seq: notWaiting,
 	}, k.at)
 	c.take, c.part = k, part
-	if k.reserved && c.flow.goesAfter(c.need, k.reserver) && !c.flow.exempt(true, k.reserver, k.at) {
-		c.reserver = &k.reserver
-	}
+	c.findAhead(nil)
 	if !known {
 		c.add(Blocked, Limit{Name: "tenants.unknown", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/limit"
-	"github.com/admitd/admit/admission/internal/logtime"
 )
 
 // This file connects the engine to package limit. It finds the buckets for a usage, checks whether and when
@@ -32,26 +31,6 @@ func (a *Acquire) usage() limit.Usage {
 	return limit.Usage{Cost: a.Cost, Category: a.Category, Costs: a.Costs, Keys: a.Keys}
 }
 
-// hasTokens reports whether every bucket, of any scope, has the usage's tokens for the flow now.
-func (f *flow) hasTokens(u *limit.Usage, now Instant) bool {
-	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
-		if !b.Gives(b.Charge(), f.lane.leaveFor(f, &b, b.Charge())) || f.lane.pool.keysFull(&b) {
-			return false
-		}
-	}
-	return true
-}
-
-// shortage returns the POOL buckets that lack the usage's tokens for the lane now. f may be nil.
-func (l *lane) shortage(f *flow, u *limit.Usage, now Instant) (short limit.Mask) {
-	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
-		if !b.Gives(b.Charge(), l.leaveFor(f, &b, b.Charge())) {
-			short |= b.Mask()
-		}
-	}
-	return short
-}
-
 // leave returns the tokens that the lane must leave in a bucket for higher lanes.
 func (l *lane) leave(b *limit.Bucket) int64 {
 	if b.Scope() != ScopePool {
@@ -66,38 +45,6 @@ func (l *lane) leaveFor(f *flow, b *limit.Bucket, n int64) int64 {
 		return l.leave(b)
 	}
 	return l.leave(b) + f.reserve(b, n)
-}
-
-// tokensAt returns when the shortage will be over, if nothing else takes tokens.
-func (l *lane) tokensAt(f *flow, u *limit.Usage, now Instant) Instant {
-	at := now
-	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
-		at = max(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
-	}
-	return at
-}
-
-// firstTokensAt returns when the first of the POOL buckets that the usage lacks will have its tokens.
-func (l *lane) firstTokensAt(f *flow, u *limit.Usage, lacks limit.Mask, now Instant) Instant {
-	at := logtime.Never
-	if lacks == 0 {
-		return at
-	}
-	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
-		if lacks&b.Mask() != 0 {
-			at = min(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
-		}
-	}
-	return at
-}
-
-// keysReadyAt returns when the KEY buckets will have the usage's tokens.
-func (t *tenant) keysReadyAt(u *limit.Usage, now Instant) Instant {
-	at := now
-	for b := range t.buckets(now).Buckets(limit.KeyScope, u) {
-		at = max(at, b.ReadyAt(b.Charge(), 0))
-	}
-	return at
 }
 
 // keysFull reports whether a charge needs a new key, for which limits.keys has no room.
@@ -127,25 +74,6 @@ func (p *pool) checkMeters(costs Amounts) *Error {
 		}
 	}
 	return nil
-}
-
-// rateReason returns the first reason for which the tenant's own buckets refuse
-// a usage, and the instant from which none does for that reason.
-func (t *tenant) rateReason(u *limit.Usage, now Instant) (Reason, Instant) {
-	why, at := ReasonNone, now
-	for b := range t.buckets(now).Buckets(limit.TenantScope, u) {
-		r := refusal(&b, b.Charge(), 0, TenantRate)
-		if r == ReasonNone {
-			continue
-		}
-		if why == ReasonNone || r < why {
-			why, at = r, now
-		}
-		if r == why {
-			at = max(at, b.ReadyAt(b.Charge(), 0))
-		}
-	}
-	return why, at
 }
 
 // refusal returns why the bucket would not give n tokens above leave. rate is the reason for a
@@ -206,7 +134,7 @@ func (s *State) openWindows(p *pool) {
 	// Wakeups at the end of a window are predictions, which a step of the wall clock makes late.
 	reset, tenantReset := p.buckets.Advance(s.moment())
 	if reset {
-		s.waiters.unpark(p, logtime.Never, p.parked.Len())
+		s.wakeAll(p)
 	}
 	if tenantReset {
 		s.fair.markPoolDirty(p)

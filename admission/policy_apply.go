@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/admitd/admit/admission/internal/collection"
-	"github.com/admitd/admit/admission/internal/logtime"
 	"github.com/admitd/admit/admission/internal/policy"
 )
 
@@ -129,7 +128,9 @@ func (s *State) configurePool(p *pool) {
 	for _, l := range p.locks.Unordered() {
 		s.waiters.balanceLock(l)
 	}
-	s.waiters.unpark(p, logtime.Never, p.parked.Len())
+	s.wakeAll(p)
+	s.retrackWaiters(p)
+	p.startSweep()
 	s.endExhausted(p)
 	s.reviewWaiters(p.waiting, func(t *tenant) bool { return t.pool == p })
 }
@@ -170,6 +171,8 @@ func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
 		buckets = withDescriptorLimits(buckets)
 	}
 	p.buckets.Configure(buckets, s.moment(), s.featureLevel.has(keepFixedUsage))
+	p.narrow = p.buckets.Narrow()
+	s.fair.forgetLacked(p)
 	p.configureProtection(s.t)
 }
 

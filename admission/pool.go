@@ -23,7 +23,10 @@ type pool struct {
 	buckets *limit.Set
 	events  eventlog.Log
 	seen    *idempotency.Store
+	// narrow is buckets.Narrow.
+	narrow limit.Mask
 	protection
+	legacy legacyPool
 
 	poolTenants
 	poolPermits
@@ -94,13 +97,12 @@ type poolFlows struct {
 	// those of waiters.
 	wakeups, waiterWakeups collection.Tree[wakeup]
 	lingering              collection.Tree[lingerEnd] // flows whose due entries wait for a full batch
-	reports                collection.Tree[reportEnd] // flows with a report, by when it ends
+	reports                collection.Tree[flowTimer] // flows with a report, by when it ends
+	leases                 collection.Tree[flowTimer] // flows with a poll's lease, by when it ends
 	// pending are the Acquires of a dispatch, by rank; empty otherwise.
 	pending []pendingQueues
-	// reserved means, from a dispatch to the end of its log entry, that reserver held the pool's
-	// tokens when the dispatch ended.
-	reserved bool
-	reserver position
+	// parkedByNeed has the waiters and queues that are parked on a window or one_shot bucket.
+	parkedByNeed collection.Tree[parkedKey]
 }
 
 // poolWaiters indexes and counts a pool's queued Acquires.
@@ -108,7 +110,8 @@ type poolWaiters struct {
 	waiting     int64
 	mostWaiting peak // the highest count of any tenant
 	deadlines   collection.Tree[deadline]
-	// parked are the waiters that wait for a KEY bucket, by when its tokens refill.
+	keyWaiters  collection.Tree[keyWaiter]
+	// parked are the parked waiters, by when they are checked again.
 	parked         collection.Tree[deadline]
 	parkedByTenant collection.Tree[waiterCost]
 	// waiterCosts indexes the waiters by cost; nil unless a bucket can be exhausted. charged are
@@ -131,6 +134,8 @@ type poolEntries struct {
 	// swept counts the dead letters that were dropped for their age or number, and skipped the
 	// boundaries of recurring entries that never ran.
 	swept, skipped int64
+	// sweep is how far sweepQueues has come.
+	sweep SweepRow
 }
 
 func newPool(name string, num uint32, level FeatureLevel) *pool {
@@ -143,10 +148,12 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		poolPermits: poolPermits{expiries: collection.NewTree(expiryLess), shares: collection.NewTree(expiryLess)},
 		poolFlows: poolFlows{
 			wanting: collection.NewTree(wantKeyLess), wakeups: collection.NewTree(wakeupLess), waiterWakeups: collection.NewTree(wakeupLess),
-			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(reportLess),
+			lingering: collection.NewTree(lingerEndLess), reports: collection.NewTree(flowTimerLess),
+			leases: collection.NewTree(flowTimerLess), parkedByNeed: collection.NewTree(parkedKeyLess),
 		},
 		poolWaiters: poolWaiters{
 			deadlines: collection.NewTree(deadlineLess), parked: collection.NewTree(deadlineLess), parkedByTenant: collection.NewTree(waiterCostLess),
+			keyWaiters: collection.NewTree(keyWaiterLess),
 		},
 		poolEntries: poolEntries{
 			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),
@@ -173,3 +180,6 @@ func (p *pool) activeFrom(rank int) int64 {
 	}
 	return n
 }
+
+// sharesCapacity reports whether the pool has slots or tokens that tenants compete for.
+func (p *pool) sharesCapacity() bool { return p.maxActive > 0 || p.buckets.Len(ScopePool) > 0 }

@@ -32,6 +32,12 @@ type lane struct {
 	// to it.
 	oldest, entitled collection.Tree[flowAge]
 
+	// lease is that of the polls for any tenant, and pinned counts the flows that have their own.
+	lease  pollLease
+	pinned int64
+	// fronts has one item for each POOL bucket, by class.
+	fronts [classCount][]front
+
 	yield    *YieldPolicy
 	yielding bool
 	// pressing indexes the flows that lower lanes may yield to, by the start of their age.

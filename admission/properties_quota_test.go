@@ -311,7 +311,7 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	t := p.tenant(op.Tenant)
 	l, _ := t.laneFor(op.Category)
 	excused := op.LockKey != "" || shed.Reason == Cardinality || !op.RateOnly && t.flow(l).slotsReserved()
-	if r.heldInVain(&pendingWork{"", t.flowOn(l.trackOf(op.Category)), op.usage(), op.RateOnly, excused, false}, r.pending(false)) {
+	if r.heldInVain(&pendingWork{"", t.flowOn(l.trackFor(new(op.usage()))), op.usage(), op.RateOnly, excused, false}, r.pending(false)) {
 		r.Fatalf("a call that fits is refused: %+v", shed)
 	}
 	if shed.RetryAfter == Absent || !p.quiet() {

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"os"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -201,9 +202,9 @@ func (h *history) lone(op *Acquire) bool {
 }
 
 // quiet reports whether time alone gives away none of the pool's tokens and slots: there are no
-// waiters, no lane may begin to yield, and no reported demand is waiting for tokens.
+// waiters or awaited entries, no lane may begin to yield, and no reported demand is waiting for tokens.
 func (p *pool) quiet() bool {
-	quiet := p.waiting == 0 && !p.yields
+	quiet := p.waiting == 0 && !p.yields && !p.leased()
 	collection.Scan(p.wakeups, func(next wakeup) bool {
 		quiet = quiet && next.source != fromReports
 		return quiet
@@ -304,4 +305,9 @@ func TestNothingIsStranded(t *testing.T) {
 			return true
 		})
 	})
+}
+
+// leased reports whether a poll has left a lease in the pool, even one that has ended.
+func (p *pool) leased() bool {
+	return slices.ContainsFunc(p.lanes, func(l *lane) bool { return l.lease.until != 0 || l.pinned > 0 })
 }

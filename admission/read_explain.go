@@ -24,7 +24,7 @@ type Explanation struct {
 	Limits []Consulted
 	Share  TenantState
 	Line   LineState
-	// Reserved is the request that reserves the pool's tokens, or nil.
+	// Reserved is the queued work whose cost is set aside in the pool, or nil.
 	Reserved *Reservation
 	// Entry is set if the query names a due entry. Permit is set if it names a permit or a claimed entry.
 	Entry  *EntryState
@@ -71,13 +71,13 @@ type Ahead struct {
 	Due, Waiting int64
 }
 
-// Reservation is a request that lacks only the pool's tokens.
+// Reservation is a waiter or a due entry that has the pool's tokens, or a slot, set aside.
 type Reservation struct {
 	Tenant, Lane string
 	Cost         int64
 	// TokensIn is the time until it has them, if nothing else takes any, or Absent.
 	TokensIn time.Duration
-	// Before reports whether it is ahead of the subject of the query.
+	// Before reports whether it is ahead of the subject of the query, and holds it back.
 	Before bool
 }
 
@@ -124,7 +124,7 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	fresh := *op // ignore an earlier grant for this request ID
 	fresh.RequestID = ""
 	op = &fresh
-	a := &pendingAcquire{op: op, flow: p.tenant(op.Tenant).flowOn(lane.trackOf(op.Category))}
+	a := &pendingAcquire{op: op, flow: p.tenant(op.Tenant).flowOn(lane.trackFor(new(op.usage())))}
 	c := s.fullLimitCheck(e, a.flow, op.need(), sourceCount)
 	c.runAcquire(a)
 	e.conclude(c)
@@ -146,15 +146,14 @@ func (s *State) explainNeed(e *Explanation, f *flow, n need, src source) {
 func (s *State) fullLimitCheck(e *Explanation, f *flow, n need, src source) *limitCheck {
 	c := s.newLimitCheck(f, n, e.At)
 	c.full = true
-	if reserver, ok := s.fair.reservation(c.pool, e.At); ok {
-		before := f.wouldBeBehind(reserver) && (src == sourceCount || reserver.Flow != f) && !f.exempt(n.noWait, reserver, e.At)
-		if before {
-			c.reserver = &reserver
-		}
-		e.Reserved = &Reservation{
-			Tenant: reserver.Flow.tenant.id, Lane: reserver.Flow.lane.name, Cost: usageAt(reserver).Cost, Before: before,
-			TokensIn: untilMillis(e.At, tokensReadyAt(reserver, e.At)),
-		}
+	if !s.featureLevel.has(setAside) {
+		s.legacyExplainReserver(e, c, src)
+	} else if src == fromEntries { // as a poll for its lane would find it
+		q := c.pool.anyPoll()
+		q.lanes, _ = c.pool.lanesNamed([]string{f.lane.name})
+		c.findAhead([]*poll{q})
+	} else {
+		c.findAhead(nil)
 	}
 	e.describe(f)
 	e.Line = s.lineOf(f, f.seqOf(src))
@@ -169,6 +168,34 @@ func (e *Explanation) conclude(c *limitCheck) {
 	if c.reason != ReasonNone {
 		e.Shed = c.shed()
 	}
+	if c.pool.featureLevel.has(setAside) {
+		e.Reserved = c.reservation()
+	}
+}
+
+// reservation returns the work ahead whose set-aside blocks the need or, if there is none, the first work in
+// the pool that accumulates tokens.
+func (c *limitCheck) reservation() (r *Reservation) {
+	describe := func(h *head, ahead *setAsides) {
+		r = &Reservation{
+			Tenant: h.Flow.tenant.id, Lane: h.Flow.lane.name, Cost: h.usage.Cost, Before: true,
+			TokensIn: untilMillis(c.now, ahead.readyAt(h, c.now)),
+		}
+	}
+	for i, h := range c.asides.ahead {
+		if h.keeps&c.behind != 0 || h.slots > 0 && !c.need.rateOnly && !c.asides.slotFor(c.rank) {
+			describe(&h, &setAsides{ahead: c.asides.ahead[:i], buckets: c.asides.buckets})
+			return r
+		}
+	}
+	c.state.walk(c.pool, nil, c.now, func(h head, ahead setAsides) bool {
+		if h.lacks&h.keeps != 0 {
+			describe(&h, &ahead)
+			r.Before = false
+		}
+		return r == nil
+	})
+	return r
 }
 
 func (e *Explanation) describe(f *flow) {
@@ -199,13 +226,13 @@ func (s *State) lineOf(f *flow, seq uint64) LineState {
 		c := f.class(of)
 		first := []position(nil)
 		for src := range queuedSources {
-			end := position{Tag: c.Key(src, at.Tag), Seq: seq}
+			end := position{Tag: c.Shared(at.Tag), Seq: seq}
 			before := int64(c.Len(src))
 			if of == k {
 				before = c.Rank(src, at.Tag, seq)
 			}
 			first = append(first, c.firstOthers(src, before, f)...)
-			if of == k && f.row != nil && f.row.sources[src].state == queuedAs(k) && f.position(src).Before(end) {
+			if of == k && f.row != nil && f.row.sources[src].state == queuedAs(k) && f.front(src).Before(end) {
 				before-- // exclude the flow itself
 			}
 			if src == fromEntries {
@@ -263,8 +290,8 @@ type EntryState struct {
 	// DueIn is the time until it is due, or at most 0 if it already is.
 	DueIn time.Duration
 	// Ahead counts the entries ahead of it in its route. RoutesAhead counts the tenant's routes in the lane
-	// whose turn comes first, up to 1000. Both are 0 if its queue is not ready, it waits for a retry, or
-	// its group is paused.
+	// whose turn comes first, up to 1000. Both are 0 if its queue is not ready, it waits for a retry or a
+	// window, or its group is paused.
 	Ahead       int64
 	RoutesAhead int64
 }
@@ -297,7 +324,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	switch row.state {
 	case entryQueued:
 		e.Entry.Ahead, e.Entry.RoutesAhead = s.due.turnOf(row)
-		c := s.fullLimitCheck(e, f, need{Usage: row.usage()}, fromEntries)
+		c := s.fullLimitCheck(e, f, row.need(), fromEntries)
 		if row.queue.paused {
 			c.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, logtime.Never)
 		}
@@ -311,10 +338,19 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 	return nil
 }
 
+// need returns what a queued entry requires. Unless it is its flow's first, it is behind that one.
+func (e *dueEntry) need() need {
+	f := e.flow()
+	if f.lane.pool.featureLevel.has(setAside) && (f.ring.empty() || f.firstEntry().seq != e.seq) {
+		return need{Usage: e.usage(), seq: notWaiting}
+	}
+	return need{Usage: e.usage(), seq: f.row.entryArrival}
+}
+
 // turnOf counts the entries and routes ahead of a queued entry within its flow.
 func (x *dueIndex) turnOf(e *dueEntry) (entries, routes int64) {
 	r := e.queue.route
-	if e.queue.row == nil || e.queue.paused || e.delayed {
+	if e.queue.row == nil || e.queue.paused || e.queue.parked() || e.delayed {
 		return 0, 0
 	}
 	for _, q := range r.ready[:min(len(r.ready), maxRoutesAhead)] {

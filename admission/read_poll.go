@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"slices"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -27,7 +26,8 @@ func (s *State) Idle(op *NextDue) *NextDueResult {
 	return res
 }
 
-// PollDelay returns 0 if a NextDue would be served at that moment, or else how long to wait before
+// PollDelay returns 0 if a NextDue should be logged at that moment, because it would be served or to have
+// tokens or slots set aside for it (NextDueResult.Leased). Otherwise it returns how long to wait before
 // retrying. ok is false if time alone cannot help. The delay may be too short, but never too long.
 func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, ok bool) {
 	q, _ := s.preparePoll(op)
@@ -41,26 +41,50 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 	if woken, found := q.nextTokens(); found {
 		soonest = min(soonest, woken)
 	}
-	var reserver *position
-	if first, reserved := s.fair.reservation(q.pool, at); reserved {
-		reserver = &first
-	}
-	var gate entryGate
-	stale := q.pool.yieldStale(at, w)
 	for _, l := range q.pool.lanes {
 		if due, found := q.nextDue(l); found && q.wants(l) {
 			soonest = min(soonest, at.Add(max(due.Sub(w), 0)))
 		}
-		for k := range classCount {
-			if q.wants(l) && (!l.yielding || stale) && l.slotFor(k) && !gate.closed {
-				soonest = min(soonest, s.entryTokensAt(q, l, k, &gate, reserver, at))
-			}
-		}
 	}
+	soonest = min(soonest, s.queuedEntriesAt(q, at, w))
 	if soonest == logtime.Never {
 		return 0, false
 	}
 	return max(soonest.Sub(at), 0), true
+}
+
+// queuedEntriesAt returns when the poll should be logged for the entries that are due already.
+func (s *State) queuedEntriesAt(q *poll, now Instant, w Wall) Instant {
+	if !s.featureLevel.has(setAside) {
+		return s.legacyEntriesAt(q, now, w)
+	}
+	p, soonest := q.pool, logtime.Never
+	found := s.blockages(q, now, func(h head, ahead setAsides) {
+		if h.misfit {
+			soonest = now
+		} else if !h.lacksSlot {
+			soonest = min(soonest, ahead.readyAt(&h, now))
+		}
+		for _, other := range ahead.ahead {
+			if other.entries() && !other.polled {
+				soonest = min(soonest, other.lease.until)
+			}
+		}
+	})
+	for _, l := range p.lanes {
+		if !q.requests(l) {
+			continue
+		}
+		if soonest = min(soonest, q.leaseDue(l, found[l.rank])); l.yielding && l.depth > 0 && p.yieldStale(now, w) {
+			return now
+		}
+	}
+	if p.parkedByNeed.Len() > 0 && p.entries > 0 {
+		for c := range p.buckets.Windows() {
+			soonest = min(soonest, now.Add(max(c.End.Sub(w), 0)))
+		}
+	}
+	return soonest
 }
 
 // AwaitsRoom reports whether a NextDue has due work that only live permits may be blocking, so that the end
@@ -101,11 +125,11 @@ func (s *State) HasRoom(at Instant, op *NextDue) bool {
 	if q == nil {
 		return false
 	}
-	if _, reserved := s.fair.reservation(q.pool, max(at, s.t)); reserved {
+	if at = max(at, s.t); !s.featureLevel.has(setAside) && s.legacyReserved(q.pool, at) {
 		return false
 	}
 	for _, tr := range q.pool.tracks {
-		if l := tr.lane; q.wants(l) && !l.yielding && l.slotFor(entitled) && l.shortage(nil, tr.oneItem(), max(at, s.t)) == 0 {
+		if l := tr.lane; q.wants(l) && !l.yielding && l.slotFor(entitled) && tr.oneItemReason(at) == ReasonNone {
 			return true
 		}
 	}
@@ -166,56 +190,6 @@ func (q *poll) nextLinger() (ends Wall, ok bool) {
 		}
 	}
 	return ends, ok
-}
-
-// servable returns the poll's first position in the class, and whether the poll could be served from the
-// class. It cannot be if reserver, which reserves the pool's tokens, is ahead, or if the node is at its caps.
-func (s *State) servable(q *poll, tr *track, k classKind, reserver *position) (position, bool) {
-	first, ok := q.first(tr, k)
-	if !ok || reserver != nil && positionAfter(first, *reserver) {
-		return first, false
-	}
-	if q.tenant != nil {
-		return first, !s.permits.nodeFull(q.op.Node, q.tenant)
-	}
-	n := tr.classes[k].Len(fromEntries)
-	s.permits.fullOn(q.op.Node, q.pool, func(t *tenant) {
-		if f := t.flowOn(tr); f.row != nil && f.row.sources[fromEntries].state == queuedAs(k) {
-			n--
-		}
-	})
-	return first, n > 0
-}
-
-// entryTokensAt returns when the pool will have tokens for the first entry of the class that the poll could
-// claim. It mirrors dispatch, so an entry behind one that lacks tokens does not wake the poll.
-func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, reserver *position, now Instant) Instant {
-	var room [4]position
-	firsts := room[:0]
-	for _, tr := range l.tracks {
-		if first, ok := s.servable(q, tr, k, reserver); ok {
-			firsts = append(firsts, first)
-		}
-	}
-	slices.SortFunc(firsts, position.Compare)
-	soonest := logtime.Never
-	for _, first := range firsts {
-		first = first.Flow.waiterOr(first, k)
-		u := s.fair.headUsage(first.Flow, first.Source)
-		if !gate.reserved(first, &u, now) {
-			soonest = min(soonest, l.tokensAt(first.Flow, &u, now))
-		}
-		short := l.shortage(first.Flow, &u, now)
-		soonest = min(soonest, l.firstTokensAt(first.Flow, &u, short&l.pool.buckets.Selective(), now)) // unblocks the entries behind it
-		if !gate.passesOver(first, &u, short, now) {
-			if short != 0 {
-				gate.lacksCommon(&u)
-				gate.closed = gate.closed || first.Source != fromEntries // a waiter reserves the pool
-			}
-			break
-		}
-	}
-	return soonest
 }
 
 // NextDueIn returns the time until the pool's next entry comes due, or Absent.

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"hash/fnv"
 	"slices"
 	"strconv"
@@ -97,13 +98,17 @@ type shedView struct {
 	at   Instant
 	w    Wall
 	call *NextDueResult
-	// reserver reserves the pool's tokens, if reserved.
-	reserver position
-	reserved bool
-	// heads is pool.heads, if the pool has buckets with categories.
-	heads []queueHead
+	// blocked are the heads that the pool's tokens or slots hold.
+	blocked []blockedHead
+	legacy  legacyShedView
 	// tracks are in the order of pool.tracks.
 	tracks []trackReasons
+}
+
+// blockedHead is a head with the reason for which it is held.
+type blockedHead struct {
+	head
+	why Reason
 }
 
 // trackReasons are the reasons that hold every tenant in a track. all applies to any demand. slot and tokens
@@ -116,9 +121,10 @@ type trackReasons struct {
 
 func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 	v := &shedView{State: s, pool: p, at: max(at, s.t), w: w}
-	v.reserver, v.reserved = s.fair.reservation(p, v.at)
-	if p.buckets.Selective() != 0 {
-		v.heads = p.heads(v.at)
+	if !s.featureLevel.has(setAside) {
+		v.legacyFindReservers()
+	} else if p.sharesCapacity() && p.wanting.Len() > 0 {
+		v.findBlocked()
 	}
 	for _, tr := range p.tracks {
 		own := trackReasons{all: v.laneReason(tr, entitled, true)}
@@ -128,6 +134,24 @@ func (s *State) shedView(p *pool, at Instant, w Wall) *shedView {
 		v.tracks = append(v.tracks, own)
 	}
 	return v
+}
+
+// findBlocked examines the first work of every fair queue, whether or not it is polled.
+func (v *shedView) findBlocked() {
+	all := v.pool.anyPoll()
+	all.observes = true
+	v.walk(v.pool, []*poll{all}, v.at, func(h head, _ setAsides) bool {
+		why := onlyIf(h.lacksSlot && h.Flow.lane.slotFor(h.class()), PoolCap)
+		for b := range v.pool.buckets.View(v.at).Buckets(limit.PoolScope, &h.usage) {
+			if n, l := b.Charge(), h.Flow.lane; (h.stuck|h.lacks)&b.Mask() != 0 {
+				why = firstReason(why, cmp.Or(refusal(&b, n, l.leave(&b), PoolRate), refusal(&b, n, l.leaveFor(h.Flow, &b, n), FairShare), PoolRate))
+			}
+		}
+		if why != ReasonNone {
+			v.blocked = append(v.blocked, blockedHead{h, why})
+		}
+		return true
+	})
 }
 
 // of returns why a flow with these totals is held. A track-wide reason can take precedence over the
@@ -216,38 +240,28 @@ func (v *shedView) laneReason(tr *track, k classKind, rateOnly bool) Reason {
 	case l.reclaimed(k):
 		why = ReclaimWait
 	}
-	u, first := limit.Usage{Cost: 1, Category: tr.category}, position{}
-	if !rateOnly && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry blocks the others
-		if first, _ = tr.classes[k].First(fromEntries); first.Flow != nil {
-			u = v.fair.headUsage(first.Flow, fromEntries)
-		}
+	if !v.featureLevel.has(setAside) {
+		return v.legacyTokenReason(tr, k, rateOnly, why)
 	}
-	for b := range l.pool.buckets.View(v.at).Buckets(limit.PoolScope, &u) {
-		n := b.Charge()
-		why = firstReason(why, refusal(&b, n, l.leave(&b), PoolRate))
-		if first.Flow != nil {
-			why = firstReason(why, refusal(&b, n, l.leaveFor(first.Flow, &b, n), FairShare))
-		}
-		if v.behind(l, k) {
-			why = firstReason(why, lacks(v.reserver, &b))
-		}
-		for _, h := range v.heads {
-			if h.lacks&b.Mask() != 0 && h.Flow.lane.turn(h.class) <= l.turn(k) {
-				why = firstReason(why, lacks(h.position, &b))
-			}
+	why = firstReason(why, tr.oneItemReason(v.at))
+	for i := range v.blocked {
+		h := &v.blocked[i]
+		own := h.Flow.track == tr && h.class() == k && (h.Source == fromRateWaiters) == rateOnly
+		if own || h.turn <= l.turn(k) && h.lacks&h.keeps&tr.takes != 0 && (!h.entries() || h.lease.until != 0) {
+			why = firstReason(why, h.why)
 		}
 	}
 	return why
 }
 
-// behind reports whether the class is behind the request that reserves the pool's tokens. All of that
-// request's own class counts as behind it.
-func (v *shedView) behind(l *lane, k classKind) bool {
-	if !v.reserved {
-		return false
+// oneItemReason returns why the POOL buckets refuse even the smallest work of the track, or ReasonNone.
+func (tr *track) oneItemReason(now Instant) (why Reason) {
+	for b := range tr.lane.pool.buckets.View(now).Buckets(limit.PoolScope, tr.oneItem()) {
+		if b.Charge() > 0 {
+			why = firstReason(why, refusal(&b, b.Charge(), tr.lane.leave(&b), PoolRate))
+		}
 	}
-	by := v.reserver.Flow
-	return l.rank > by.lane.rank || l == by.lane && k >= by.kind()
+	return why
 }
 
 // tenants returns the rows of up to limit tenants. The starting point changes every second, so that all
@@ -332,7 +346,7 @@ func (v *shedView) retryAfter(f *flow) time.Duration {
 	if f.row.totals.held == Paused {
 		return Absent
 	}
-	n := need{Usage: v.fair.headUsage(f, fromEntries)}
+	n := need{Usage: f.headUsage(fromEntries), seq: f.row.entryArrival}
 	if !f.has(fromEntries) {
 		for src := fromWaiters; src <= fromRateWaiters; src++ {
 			if w := f.headWaiter(src); w != nil {
@@ -341,8 +355,12 @@ func (v *shedView) retryAfter(f *flow) time.Duration {
 		}
 	}
 	c := v.newLimitCheck(f, n, v.at)
-	if v.behind(f.lane, f.kind()) && v.reserver.Flow != f {
-		c.reserver = &v.reserver
+	if v.featureLevel.has(setAside) {
+		c.findAhead(nil)
+		// The time is that of the queue's next claim, whichever tenant gets it.
+		c.asides.ahead = slices.DeleteFunc(c.asides.ahead, func(h head) bool { return h.entries() && h.Flow.track == f.track && h.turn == c.rank.turn })
+	} else if v.legacyBehind(f.lane, f.kind()) && v.legacy.reserver.Flow != f {
+		c.legacy.reserver = &v.legacy.reserver
 	}
 	c.run()
 	if c.reason == ReasonNone || f.queued == [2]int64{} && !f.has(fromEntries) {

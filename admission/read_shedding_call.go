@@ -99,5 +99,5 @@ func (v *shedView) flowOf(key flowKey) *flow {
 	if !ok || found.row.pool.lane(key.lane) == nil {
 		return &flow{}
 	}
-	return found.row.flowOn(found.row.pool.lane(key.lane).trackOf(key.track))
+	return found.row.flowOn(found.row.pool.lane(key.lane).trackNamed(key.track))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
@@ -65,10 +66,30 @@ func (v *shedView) trackView(tr *track) trackView {
 	for k := range classCount {
 		view.readyAt[k] = logtime.Never
 		if alike && !l.yielding && !l.paused && l.slotFor(k) && !v.behind(l, k) {
-			view.readyAt[k] = l.tokensAt(nil, tr.oneItem(), v.at)
+			view.readyAt[k] = tr.oneItemAt(v.at)
 		}
 	}
 	return view
+}
+
+// behind reports whether tokens may be set aside for work ahead of the due entries of a lane's class.
+func (v *shedView) behind(l *lane, k classKind) bool {
+	if !v.featureLevel.has(setAside) {
+		return v.legacyBehind(l, k)
+	}
+	awaited := func(up *lane) bool { return up.depth > 0 && up.awaited(v.at) }
+	return v.pool.waiting > 0 || slices.ContainsFunc(v.pool.lanes[:l.rank], awaited) || k == borrowing && l.queued[entitled] > 0 && awaited(l)
+}
+
+// oneItemAt returns when the POOL buckets will have the tokens for the smallest work of the track.
+func (tr *track) oneItemAt(now Instant) Instant {
+	at := now
+	for b := range tr.lane.pool.buckets.View(now).Buckets(limit.PoolScope, tr.oneItem()) {
+		if b.Charge() > 0 {
+			at = max(at, b.ReadyAt(b.Charge(), tr.lane.leave(&b)))
+		}
+	}
+	return at
 }
 
 // All returns the held rows that match the filter, ordered by when their tenant was registered and then by

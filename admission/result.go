@@ -133,6 +133,7 @@ type NextDueResult struct {
 	full        bool
 	cycleCapped []flowKey
 	refused     Reason
+	leased      bool // see Leased
 }
 
 // flowKey identifies a flow in a result.

@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"slices"
+
 	"github.com/admitd/admit/admission/internal/eventlog"
 	"github.com/admitd/admit/admission/internal/idempotency"
 	"github.com/admitd/admit/admission/internal/limit"
@@ -12,24 +14,37 @@ func (p *pool) row() PoolRow {
 	b := p.buckets.Row()
 	r := PoolRow{
 		Name: p.name, Num: p.num, Skipped: p.skipped, Swept: p.swept, Expired: p.expired, NewTenants: p.newTenants.Row(),
-		BucketIDs: b.Generation, Buckets: b.Pool, Fair: b.Tenant, Keyed: b.Keyed, Calendars: b.Calendars,
+		BucketIDs: b.Generation, Buckets: b.Pool, Fair: b.Tenant, Keyed: b.Keyed, Calendars: b.Calendars, Sweep: p.sweep,
 	}
 	for _, l := range p.lanes {
 		own := l.track.row()
 		r.Lanes = append(r.Lanes, LaneRow{
 			Name: l.name, Paused: l.paused, Yielding: l.yielding,
 			Floors: own.Floors, Tops: own.Tops, Shifts: own.Shifts, Offsets: own.Offsets, Steps: own.Steps, Clocks: l.clocks,
+			Lease: l.lease.row(),
 		})
+		if p.featureLevel.has(protectWithinClass) {
+			r.Lanes[l.rank].Fronts = p.exportFronts(slices.Concat(l.fronts[:]...))
+		}
 		for _, tr := range l.tracks[1:] {
 			r.Tracks = append(r.Tracks, tr.row())
 		}
 	}
+	r.Fronts = p.exportFronts(p.legacy.fronts)
+	return r
+}
+
+func (p *pool) exportFronts(fronts []front) (rows []FrontRow) {
 	if p.fairness.Protect {
-		for _, f := range p.fronts {
-			r.Fronts = append(r.Fronts, f.FrontRow)
+		for _, f := range fronts {
+			rows = append(rows, f.FrontRow)
 		}
 	}
-	return r
+	return rows
+}
+
+func (l pollLease) row() PollLeaseRow {
+	return PollLeaseRow{l.renewed, l.until, l.blocked, uint32(l.lacked), l.slots}
 }
 
 func (i tenantItem) export() TenantRow {
@@ -42,7 +57,8 @@ func (i flowItem) export() FlowRow {
 	r := FlowRow{
 		Tenant: row.tenant.num, Lane: row.lane.name, Tags: row.tags, Rems: row.rems, Weight: row.weight, Lingers: row.lingersUntil,
 		Backlog: row.backlog, Reported: row.reportedUntil, UncappedAt: row.uncappedAt,
-		Track: row.track.category, Totals: row.laneTags, Credit: row.credit, Estimate: row.estimate, Marks: exportMarks(row.marks),
+		Track: row.track.name, Totals: row.laneTags, Credit: row.credit, Estimate: row.estimate, Marks: exportMarks(row.marks),
+		EntryArrival: row.entryArrival, PassedOver: row.passedOver, Lease: row.lease.row(),
 	}
 	for src, at := range row.sources {
 		r.Seats[src] = QueueStateRow{uint8(at.state), at.key, at.seq, at.wakeAt}
@@ -54,7 +70,8 @@ func (i queueItem) export() QueueRow {
 	q := i.row
 	return QueueRow{
 		Tenant: q.route.flow.tenant.num, Lane: q.route.flow.lane.name, Route: q.route.name, Group: q.group,
-		Turn: q.turn, RipeFirst: q.countedTo.first, RipeSeq: q.countedTo.seq, Track: q.route.flow.track.category,
+		Turn: q.turn, RipeFirst: q.countedTo.first, RipeSeq: q.countedTo.seq, Track: q.route.flow.track.name,
+		SizeMeter: q.size.meter, SizeLeast: q.size.least, Parking: q.parking.ParkingRow,
 	}
 }
 
@@ -70,7 +87,7 @@ func (i entryItem) export() DueEntryRow {
 		Relative: e.relative, Given: e.given, GivenAttempts: e.givenAttempts,
 		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Throttles: e.throttles, Retry: retry,
 		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
-		Letter: e.occurrence, Dedupe: e.dedupe, Track: e.flow().track.category,
+		Letter: e.occurrence, Dedupe: e.dedupe, Track: e.flow().track.name, SizeMeter: e.queue.size.meter, SizeLeast: e.queue.size.least,
 	}
 	if r := e.pendingRerun(); r != nil {
 		row.Rerun, row.RerunDue = r.spec, r.due
@@ -96,7 +113,7 @@ func (i permitItem) export() PermitRow {
 		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.Cost, BucketIDs: p.generation,
 		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
 		LockKey: p.lock, DedupeKey: p.dedupeKey, Uncounted: p.slotless, Borrowed: p.borrowed, Batch: p.batch,
-		Wanted: p.shareAsked, Track: p.flow.track.category, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
+		Wanted: p.shareAsked, Track: p.flow.track.name, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
 		Billed: p.billed, BilledIn: p.billedUnit,
 	}
 }
@@ -112,7 +129,7 @@ func (r *waiterRow) export() WaiterRow {
 		Key: r.key, Seq: r.seq, Tenant: r.flow.tenant.num, Lane: r.flow.lane.name, Cost: r.Cost, TTL: r.ttl,
 		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.rateOnly,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
-		Track: r.flow.track.category, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parkedUntil,
+		Track: r.flow.track.name, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parking.until, Parking: r.parking.ParkingRow,
 	}
 }
 
@@ -156,7 +173,7 @@ func (p *poolImage) exportReceipts(yield func(Row) bool) bool {
 func (r *overrideRow) export() PutRow { return PutRow{Pool: r.pool.name, Tenant: r.tenant} }
 
 func (tr *track) row() TrackRow {
-	r := TrackRow{Lane: tr.lane.name, Category: tr.category}
+	r := TrackRow{Lane: tr.lane.name, Category: tr.name}
 	for k := range tr.classes {
 		c := tr.classes[k].Row()
 		r.Floors[k], r.Tops[k], r.Shifts[k], r.Offsets[k], r.Steps[k] = c.Floor, c.Top, c.Shift, c.Offset, c.Step

@@ -136,17 +136,24 @@ func (r *restorer) buildPools() error {
 
 // restore fills a pool that was just configured from its row.
 func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
-	if len(row.Lanes) != len(p.lanes) || len(row.Fronts) > len(p.fronts) {
+	if len(row.Lanes) != len(p.lanes) || len(row.Fronts) > len(p.legacy.fronts) {
 		return fmt.Errorf("lanes or buckets are not those of the policy")
 	}
 	buckets := limit.SetRow{Generation: row.BucketIDs, Pool: row.Buckets, Tenant: row.Fair, Keyed: row.Keyed, Calendars: row.Calendars}
 	if err := p.buckets.Restore(buckets, at); err != nil {
 		return err
 	}
-	p.skipped, p.swept, p.expired = row.Skipped, row.Swept, row.Expired
+	p.skipped, p.swept, p.expired, p.sweep = row.Skipped, row.Swept, row.Expired, row.Sweep
 	for i, lr := range row.Lanes {
 		l := p.lanes[i]
-		l.paused, l.yielding, l.clocks = lr.Paused, lr.Yielding, lr.Clocks
+		l.paused, l.yielding, l.clocks, l.lease = lr.Paused, lr.Yielding, lr.Clocks, restoreLease(lr.Lease)
+		n := p.buckets.Len(ScopePool)
+		if len(lr.Fronts) > int(classCount)*n {
+			return fmt.Errorf("lane %q has more fronts than buckets", lr.Name)
+		}
+		for i, front := range lr.Fronts {
+			l.fronts[i/n][i%n].FrontRow = front
+		}
 		l.track.restore(TrackRow{Floors: lr.Floors, Tops: lr.Tops, Shifts: lr.Shifts, Offsets: lr.Offsets, Steps: lr.Steps})
 	}
 	for _, tr := range row.Tracks {
@@ -157,7 +164,7 @@ func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
 	}
 	p.indexTracks()
 	for i, front := range row.Fronts {
-		p.fronts[i].FrontRow = front
+		p.legacy.fronts[i].FrontRow = front
 	}
 	p.newTenants.Restore(row.NewTenants)
 	p.resolveConfigs(cfg) // the plans must follow the restored buckets
@@ -198,10 +205,10 @@ func (r *restorer) flow(tenant uint64, lane, track string) (*flow, error) {
 	if l == nil {
 		return nil, fmt.Errorf("unknown lane %q", lane)
 	}
-	if l.trackOf(track).category != track {
+	if l.trackNamed(track).name != track {
 		return nil, fmt.Errorf("unknown track %q of lane %q", track, lane)
 	}
-	return t.flowOn(l.trackOf(track)), nil
+	return t.flowOn(l.trackNamed(track)), nil
 }
 
 // restoredFlow is like flow, but fails unless the flow's FlowRow has been read.
@@ -222,17 +229,17 @@ func (r *restorer) buildIndexes() error {
 		if !ok {
 			return fmt.Errorf("ready queue %q/%q has no queued entry", row.route.name, row.group)
 		}
-		row.head = first.at
+		row.head, row.first = first.at, first.entry
 		r.due.offer(row.queue)
 	}
 	//unordered: each queue is placed by itself
 	for _, route := range r.due.routes.Unordered() {
-		if route.ungrouped != nil {
-			r.due.place(route.ungrouped)
+		if route.plain != nil {
+			r.due.place(route.plain)
 		}
 	}
 	//unordered: each queue is placed by itself
-	for _, q := range r.due.groupQueues.Unordered() {
+	for _, q := range r.due.otherQueues.Unordered() {
 		r.due.place(q)
 	}
 	r.fair.dirty = nil

@@ -67,6 +67,7 @@ func (r *restorer) addFlow(row FlowRow) error {
 		flow: f, tags: row.Tags, rems: row.Rems, weight: max(row.Weight, 1), backlog: row.Backlog, reportedUntil: row.Reported,
 		lingersUntil: row.Lingers, uncappedAt: row.UncappedAt, laneTags: row.Totals,
 		credit: row.Credit, estimate: row.Estimate, marks: restoreMarks(row.Marks),
+		entryArrival: row.EntryArrival, passedOver: row.PassedOver, lease: restoreLease(row.Lease),
 	}
 	for src, at := range row.Seats {
 		own.sources[src] = sourceState{queueState(at.Seat), at.Key, at.Seq, at.WakeAt}
@@ -76,7 +77,7 @@ func (r *restorer) addFlow(row FlowRow) error {
 	}
 	r.fair.addFlow(f, own)
 	if own.reportedUntil != 0 {
-		f.tenant.pool.reports.Set(reportEnd{own.reportedUntil, f})
+		f.tenant.pool.reports.Set(flowTimer{own.reportedUntil, f})
 		f.tenant.reports++
 	}
 	if own.lingersUntil != 0 {
@@ -100,8 +101,11 @@ func (r *restorer) addQueue(row QueueRow) error {
 	if err != nil {
 		return err
 	}
-	q := r.due.queueOf(queueName{f, row.Route, row.Group})
-	q.row = &queueRow{queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}}
+	if Reason(row.Parking.Reason) >= reasonCount {
+		return fmt.Errorf("unknown reason %d", row.Parking.Reason)
+	}
+	q := r.due.queueOf(queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}})
+	q.row = &queueRow{queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}, parking: parking{ParkingRow: row.Parking}}
 	r.due.dueQueues.Set(q.row.item())
 	r.ready = append(r.ready, q.row)
 	return nil
@@ -131,7 +135,7 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 		e.setRerun(row.Rerun, row.RerunDue)
 	}
 	e.retry = r.retry(row.Retry)
-	key := queueName{f, row.Route, row.Group}
+	key := queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}}
 	if e.state != entryQueued {
 		e.queue = r.named(key)
 		r.due.insertEntry(e)
@@ -147,7 +151,7 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 // only for their flow, route and group.
 func (r *restorer) named(key queueName) *queue {
 	if r.names[key] == nil {
-		r.names[key] = &queue{route: &route{flow: key.flow, name: key.route}, group: key.group}
+		r.names[key] = &queue{route: &route{flow: key.flow, name: key.route}, group: key.group, size: key.size}
 	}
 	return r.names[key]
 }
@@ -221,7 +225,7 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
 		lock: f.tenant.lockFor(row.LockKey), dedupe: f.tenant.dedupeKeyFor(row.DedupeKey), dedupeKey: row.DedupeKey,
 	}
-	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parkedUntil: row.ParkedUntil})
+	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{row.ParkedUntil, row.Parking}})
 	return nil
 }
 
@@ -254,6 +258,10 @@ func (r *restorer) addRequest(row RequestRow) error {
 		At: row.At, Seq: row.Seq, RetryFor: row.RetryFor,
 	}, live...)
 	return nil
+}
+
+func restoreLease(r PollLeaseRow) pollLease {
+	return pollLease{r.Renewed, r.Until, r.Blocked, limit.Mask(r.Lacked), r.Slots}
 }
 
 func restoreMarks(amounts Amounts) (marks []mark) {

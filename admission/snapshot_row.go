@@ -38,11 +38,39 @@ type PoolRow struct {
 	Calendars []CalendarRow
 	// Tracks are the category tracks. A lane's default track is in its LaneRow.
 	Tracks []TrackRow
-	// Fronts parallels Buckets in a pool with fairness.protect, and is otherwise empty.
+	// Fronts parallels Buckets in a pool with fairness.protect below level 3, and is otherwise empty.
 	Fronts []FrontRow
+	Sweep  SweepRow
 }
 
-// TrackRow is the fair queue of one category in a lane. The arrays are by class.
+// SweepRow is the next due entry to check against a changed policy, if Running.
+type SweepRow struct {
+	Running    bool
+	Tenant     uint64
+	Key        string
+	Occurrence uint64
+}
+
+// PollLeaseRow is the lease of the polls for a lane or a flow. Lacked is a set of POOL buckets, by index.
+type PollLeaseRow struct {
+	Renewed, Until Instant
+	Blocked        bool
+	Lacked         uint32
+	Slots          int64
+}
+
+// ParkingRow is the window or one_shot bucket that a waiter or a queue is parked on, if it has a name.
+type ParkingRow struct {
+	Bucket string
+	// Shared means that it is a POOL bucket.
+	Shared bool
+	// Need is the level at which the work is woken, and Seq breaks ties.
+	Need   int64
+	Seq    uint64
+	Reason uint8
+}
+
+// TrackRow is the fair queue of one track in a lane. Category is the track's name. The arrays are by class.
 type TrackRow struct {
 	Lane, Category                       string
 	Floors, Tops, Shifts, Offsets, Steps [2]int64
@@ -51,6 +79,8 @@ type TrackRow struct {
 // FrontRow is how far the heaviest tenants have used a protected bucket.
 type FrontRow struct {
 	Mark, Weight int64
+	// Later is what later lanes and classes have taken and has not refilled, in 32nds of a token.
+	Later int64
 }
 
 // LaneRow is a lane's state, apart from its policy. The arrays are by class.
@@ -65,6 +95,10 @@ type LaneRow struct {
 	// Offsets and Steps are as in TrackRow. Clocks are the virtual times that all
 	// tracks of the lane keep up with.
 	Offsets, Steps, Clocks [2]int64
+	Lease                  PollLeaseRow
+	// Fronts has an item for each POOL bucket in the entitled class, then in the borrowing class. It is empty
+	// without fairness.protect, and below level 3.
+	Fronts []FrontRow
 }
 
 // The stored state of buckets.
@@ -135,7 +169,7 @@ type FlowRow struct {
 	// Backlog is the reported demand, which expires at Reported in cluster time.
 	Backlog  int64
 	Reported Instant
-	// Track is the category of its track, or empty for the lane's default track.
+	// Track is the name of its track, or empty for the lane's default track.
 	Track string
 	// Totals are its tenant's tags over all tracks of the lane, by class, if it has several.
 	Totals [2]int64
@@ -143,6 +177,10 @@ type FlowRow struct {
 	Credit, Estimate int64
 	// Marks are how far it has used each protected bucket, by name.
 	Marks Amounts
+	// EntryArrival and PassedOver order its first due entry among its tenant's waiters.
+	EntryArrival uint64
+	PassedOver   bool
+	Lease        PollLeaseRow
 }
 
 // QueueStateRow is the queue state of one source of a flow.
@@ -166,6 +204,10 @@ type QueueRow struct {
 	RipeSeq   uint64
 	// Track is as in FlowRow.
 	Track string
+	// Each of its entries takes at least SizeLeast tokens of SizeMeter, or of its cost.
+	SizeMeter string
+	SizeLeast int64
+	Parking   ParkingRow
 }
 
 // PausedGroupRow is a paused group, which need not have entries.
@@ -219,6 +261,9 @@ type DueEntryRow struct {
 	Costs      Amounts
 	DeadlineAt Wall
 	DeadlineIn time.Duration
+	// SizeMeter and SizeLeast are those of its QueueRow.
+	SizeMeter string
+	SizeLeast int64
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.
@@ -291,8 +336,9 @@ type WaiterRow struct {
 	Track, Category string
 	Costs           Amounts
 	Keys            Keys
-	// ParkedUntil is when a KEY bucket that it waits for has its tokens, or 0.
+	// ParkedUntil is when it is checked again if it is parked, or 0.
 	ParkedUntil Instant
+	Parking     ParkingRow
 }
 
 // DoneRow is a dedupe key whose job is done.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
@@ -81,7 +82,7 @@ func New() *State {
 		tenants:  collection.NewTree(tenantLess), overrides: collection.NewTree(overrideLess), dones: collection.NewTree(doneLess),
 	}
 	s.due = newDueIndex(&s.counters, &s.fair)
-	s.fair = newScheduler(&s.counters, s.due.queued)
+	s.fair = newScheduler(&s.counters)
 	s.waiters = newWaitList(&s.counters, &s.fair)
 	s.permits = newPermitTable(&s.counters)
 	return s
@@ -125,7 +126,7 @@ func (s *State) deadline(p *pool) Instant {
 		at = min(at, first.at)
 	}
 	if first, ok := p.waiterWakeups.Min(); ok {
-		at = min(at, first.at)
+		at = min(at, max(first.at, 0))
 	}
 	if p.waiting > 0 && p.yieldStale(s.t, s.w) {
 		return s.t
@@ -133,10 +134,13 @@ func (s *State) deadline(p *pool) Instant {
 	if first, ok := p.parked.Min(); ok {
 		at = min(at, first.at)
 	}
-	if first, waits := p.firstWaiter(s.t); waits { // the waiter ahead of it may have ended
-		at = min(at, tokensReadyAt(first, s.t))
+	if first, ok := p.leases.Min(); ok {
+		at = min(at, first.at)
 	}
-	return min(at, p.categoryTokensAt(s.t))
+	if _, wakes := p.firstFitting(p.buckets.View(s.t), limit.PoolScope, 0); wakes || p.sweep.Running {
+		return s.t
+	}
+	return min(at, s.waitersChangeAt(p))
 }
 
 // Due returns the next wall time at which an uncounted entry comes due, a batch stops lingering, a bucket's

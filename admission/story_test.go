@@ -19,7 +19,12 @@ const birth = Wall(1_700_000_000_000_000_000)
 // tell returns a story at the latest feature level, with p as its pool.
 func tell(t *testing.T, p PoolPolicy) *story {
 	t.Helper()
-	s := &story{T: t, State: NewAt(LatestLevel())}
+	return tellAt(t, LatestLevel(), p)
+}
+
+func tellAt(t *testing.T, level FeatureLevel, p PoolPolicy) *story {
+	t.Helper()
+	s := &story{T: t, State: NewAt(level)}
 	s.w = birth
 	s.put(p)
 	return s

@@ -108,6 +108,9 @@ func (s *State) reconfigureTenant(t *tenant) {
 	s.writeTenant(t).account.Migrate(was.plan, t.config.plan, s.t, s.featureLevel.has(keepFixedUsage))
 	t.markCharged()
 	s.due.reviewSizes(t)
+	if t.config.lane != was.lane && t.entries > 0 {
+		t.pool.startSweep()
+	}
 	s.fair.markTenantDirty(t)
 	s.noteIdle(t)
 }

@@ -96,12 +96,12 @@ func granted(a Answer) bool {
 
 // emptyPolls is how often a poll is proposed that comes back with nothing,
 // though the core thought it would be served. Its answer then stands. One that was
-// attached to an entry on a chance is not counted.
+// attached to an entry on a chance, or logged to renew its lease, is not counted.
 const emptyPolls = 3
 
 // NextDue is Do for one *admission.NextDue, and holds on for up to maxWait while
 // nothing can be claimed. It ends 200 ms before ctx does, to tell the caller. A
-// poll that finds nothing writes nothing to the log.
+// poll that finds nothing due writes nothing to the log.
 //
 // Errors are those of Do; *OverloadedError is also for too many parked polls.
 func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration) (Answer, error) {
@@ -208,7 +208,7 @@ func (t *term) claim(c *call, p *parkedPoll) (Answer, bool, error) {
 	}
 	r := answers[0].Result.(*admission.NextDueResult)
 	served := len(r.Claims) > 0 || r.Replayed || r.Err != nil
-	if !p.attached {
+	if !p.attached && !r.Leased() {
 		p.empty++
 	}
 	again := !served && p.park && p.empty < emptyPolls

@@ -13,7 +13,7 @@ type clock struct {
 	shift int64
 	// offset is added to tags to compare them with those of sibling queues.
 	offset int64
-	// step is the average amount of a grant, or 0 if none was sampled.
+	// step is the typical amount of a grant, or 0 if none was sampled.
 	step int64
 	// startFloor, startTop and startStep are as the round found them. They are valid while inRound.
 	inRound                         bool
@@ -26,7 +26,7 @@ func (c *clock) Floor() int64 { return c.floor }
 // Top returns the highest tag ever issued.
 func (c *clock) Top() int64 { return c.top }
 
-// Step returns the average amount of a grant, or 0.
+// Step returns the typical amount of a grant, or 0.
 func (c *clock) Step() int64 { return c.step }
 
 // Key converts a tag to the key that a position is stored under, which stays the same while it is queued.
@@ -50,6 +50,9 @@ func (c *clock) Shared(tag int64) int64 { return tag + c.offset }
 
 // Local is the inverse of Shared.
 func (c *clock) Local(shared int64) int64 { return shared - c.offset }
+
+// Delay moves the queue back among its siblings.
+func (c *clock) Delay(by int64) { c.offset += by }
 
 // BeginRound must be called before a flow leaves or is charged. It reports whether the queue
 // was not in a round yet, in which case the caller owes an EndRound.
@@ -98,10 +101,18 @@ func (c *clock) Advance(tag, carry, amount, weight int64) (next, nextCarry int64
 // RaiseTop records a tag that the owner has set itself.
 func (c *clock) RaiseTop(tag int64) { c.top = max(c.top, tag) }
 
-// Sample adds a grant's amount to the average, which places arrivals where amounts differ.
-func (c *clock) Sample(amount int64) { c.step = MovingAverage(c.step, amount) }
+// Sample moves the typical amount, which places arrivals where amounts differ, towards that of a
+// grant. It at most doubles or halves, so it follows the median and one large grant does not send
+// arrivals far back. It starts from first.
+func (c *clock) Sample(amount, first int64) {
+	step := cmp.Or(c.step, first)
+	c.step = max(min(amount, 2*step), step/2, 1)
+}
 
-// ResetStep forgets the average.
+// SampleMean is Sample for logs that were written with a moving average.
+func (c *clock) SampleMean(amount int64) { c.step = MovingAverage(c.step, amount) }
+
+// ResetStep forgets the typical amount.
 func (c *clock) ResetStep() { c.step, c.startStep = 0, 0 }
 
 // MovingAverage gives a new sample a quarter of the weight. An average of 0 has no sample yet.

@@ -29,6 +29,10 @@ const (
 	Polled Source = 0
 	// Sources is the number of sources.
 	Sources Source = 3
+	// Pinned stores a position of the Polled source whose own consumer is waiting for it, so it
+	// always holds the virtual time back. Reading the Polled source includes these positions,
+	// and they are all returned with the Source Polled.
+	Pinned = Sources
 )
 
 // Position is a flow's place in a queue: the lowest Tag first, then the lowest Seq.
@@ -55,7 +59,7 @@ func (p Position[F]) Compare(o Position[F]) int {
 // Queue is one instance of the fair order. Call Clear before first use.
 type Queue[F any] struct {
 	// sources hold positions whose Tag is a key; see Key.
-	sources [Sources]collection.Tree[Position[F]]
+	sources [Pinned + 1]collection.Tree[Position[F]]
 	clock
 }
 
@@ -75,15 +79,35 @@ func (q *Queue[F]) Insert(p Position[F]) { q.sources[p.Source].Set(p) }
 func (q *Queue[F]) Remove(p Position[F]) { q.sources[p.Source].Delete(p) }
 
 // Len returns the number of positions of a source.
-func (q *Queue[F]) Len(src Source) int { return q.sources[src].Len() }
+func (q *Queue[F]) Len(src Source) int {
+	if src == Polled {
+		return q.sources[Polled].Len() + q.sources[Pinned].Len()
+	}
+	return q.sources[src].Len()
+}
 
 // First returns the first position of a source.
 func (q *Queue[F]) First(src Source) (Position[F], bool) {
-	first, ok := q.sources[src].Min()
-	if ok {
-		first.Tag = q.Tag(src, first.Tag)
+	first, ok := q.stored(src, 0)
+	if src == Polled {
+		if pinned, found := q.stored(Pinned, 0); found && (!ok || pinned.Before(first)) {
+			return pinned, true
+		}
 	}
 	return first, ok
+}
+
+// stored returns the position with that rank among those that were inserted with a Source.
+func (q *Queue[F]) stored(src Source, rank int) (p Position[F], ok bool) {
+	if rank == 0 {
+		p, ok = q.sources[src].Min()
+	} else {
+		p, ok = q.sources[src].GetAt(rank)
+	}
+	if ok {
+		p.Tag, p.Source = q.Tag(src, p.Tag), src%Pinned
+	}
+	return p, ok
 }
 
 // Front is First with a tag that compares across sibling queues.
@@ -95,24 +119,37 @@ func (q *Queue[F]) Front(src Source) (Position[F], bool) {
 
 // Scan visits the positions of a source in order, until visit returns false.
 func (q *Queue[F]) Scan(src Source, visit func(Position[F]) bool) {
-	collection.Scan(q.sources[src], func(p Position[F]) bool {
-		p.Tag = q.Tag(src, p.Tag)
-		return visit(p)
-	})
+	var own, pinned int
+	for {
+		next, ok := q.stored(src, own)
+		if p, found := q.stored(Pinned, pinned); src == Polled && found && (!ok || p.Before(next)) {
+			next, ok = p, true
+			pinned++
+		} else {
+			own++
+		}
+		if !ok || !visit(next) {
+			return
+		}
+	}
 }
 
 // Rank counts the positions of a source that are before a tag and sequence number.
 func (q *Queue[F]) Rank(src Source, tag int64, seq uint64) int64 {
-	return collection.Rank(q.sources[src], Position[F]{Tag: q.Key(src, tag), Seq: seq}, Position[F].Before)
+	n := collection.Rank(q.sources[src], Position[F]{Tag: q.Key(src, tag), Seq: seq}, Position[F].Before)
+	if src == Polled {
+		n += q.Rank(Pinned, tag, seq)
+	}
+	return n
 }
 
 // lowest returns the lowest queued tag. The Polled source counts only if polled.
 func (q *Queue[F]) lowest(polled bool) (tag int64, ok bool) {
-	for src := range Sources {
+	for src := range Pinned + 1 {
 		if src == Polled && !polled {
 			continue
 		}
-		if first, found := q.First(src); found && (!ok || first.Tag < tag) {
+		if first, found := q.stored(src, 0); found && (!ok || first.Tag < tag) {
 			tag, ok = first.Tag, true
 		}
 	}
@@ -126,7 +163,7 @@ func (q *Queue[F]) Serve(tag int64, polled bool) {
 		tag = min(tag, lowest)
 	}
 	q.floor = max(q.floor, tag)
-	if first, ok := q.First(Polled); ok && first.Tag < q.floor {
+	if first, ok := q.stored(Polled, 0); ok && first.Tag < q.floor {
 		q.shift += q.floor - first.Tag
 		last, _ := q.sources[Polled].Max()
 		q.RaiseTop(last.Tag + q.shift)

@@ -39,6 +39,14 @@ func (b *Bucket) ReadyAt(n, leave int64) logtime.Instant {
 // refilling bucket, but not of a window, a one_shot bucket or one that is paused or blocked.
 func (b *Bucket) Accumulates() bool { return b.Refills() && !b.spec.blocked && !b.Paused() }
 
+// RefillsBefore reports whether the bucket would give n tokens above leave before an instant even if
+// others emptied it now.
+func (b *Bucket) RefillsBefore(n, leave int64, at logtime.Instant) bool {
+	empty := b.state
+	empty.used, empty.rem, empty.at = max(empty.used, b.spec.capacity), 0, b.now
+	return b.Accumulates() && empty.readyAt(b.spec, n, leave) < at
+}
+
 // Take charges n tokens. The caller has checked that the bucket gives them.
 func (b *Bucket) Take(n int64) {
 	b.open()
@@ -123,6 +131,12 @@ func (b *Bucket) Scope() policy.Scope { return b.spec.scope }
 // Index returns its position among the pool's buckets of the same scope.
 func (b *Bucket) Index() int { return b.spec.index }
 
+// Meter returns the name of the cost that it charges, or "".
+func (b *Bucket) Meter() string { return b.spec.meter }
+
+// Key returns the name of the request key that selects a KEY bucket.
+func (b *Bucket) Key() string { return b.spec.key }
+
 // Capacity returns the tokens that it holds when it is full.
 func (b *Bucket) Capacity() int64 { return b.spec.capacity }
 
@@ -131,6 +145,9 @@ func (b *Bucket) Refills() bool { return b.spec.refill > 0 }
 
 // Fixed reports whether the bucket is a window or one_shot allowance.
 func (b *Bucket) Fixed() bool { return b.spec.fixed() }
+
+// Windowed reports whether its tokens come back at calendar boundaries.
+func (b *Bucket) Windowed() bool { return b.spec.calendar != nil }
 
 // Numbers returns the configuration in force, with a tenant's override, for display.
 func (b *Bucket) Numbers() policy.BucketOverride { return b.spec.numbers() }

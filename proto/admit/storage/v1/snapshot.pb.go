@@ -1010,8 +1010,11 @@ type PoolRow struct {
 	Calendars []*CalendarRow `protobuf:"bytes,22,rep,name=calendars,proto3" json:"calendars,omitempty"`
 	// The tracks that have a category. Level 2.
 	Tracks []*TrackRow `protobuf:"bytes,23,rep,name=tracks,proto3" json:"tracks,omitempty"`
-	// One for each POOL bucket if the pool protects, else none. Level 2.
-	Fronts        []*FrontRow `protobuf:"bytes,24,rep,name=fronts,proto3" json:"fronts,omitempty"`
+	// One for each POOL bucket if the pool protects, else none. Level 2 only.
+	Fronts []*FrontRow `protobuf:"bytes,24,rep,name=fronts,proto3" json:"fronts,omitempty"`
+	// How far the due entries have been checked against a changed policy; none if
+	// no check is running. Level 3.
+	Sweep         *SweepRow `protobuf:"bytes,30,opt,name=sweep,proto3" json:"sweep,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1144,6 +1147,168 @@ func (x *PoolRow) GetFronts() []*FrontRow {
 	return nil
 }
 
+func (x *PoolRow) GetSweep() *SweepRow {
+	if x != nil {
+		return x.Sweep
+	}
+	return nil
+}
+
+// SweepRow is the next due entry to check against a changed policy.
+type SweepRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Always true.
+	Running bool `protobuf:"varint,1,opt,name=running,proto3" json:"running,omitempty"`
+	// The tenant's number.
+	Tenant uint64 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The entry's key.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The occurrence, or 0 for the entry itself.
+	Occurrence    uint64 `protobuf:"varint,4,opt,name=occurrence,proto3" json:"occurrence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SweepRow) Reset() {
+	*x = SweepRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SweepRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SweepRow) ProtoMessage() {}
+
+func (x *SweepRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SweepRow.ProtoReflect.Descriptor instead.
+func (*SweepRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *SweepRow) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
+}
+
+func (x *SweepRow) GetTenant() uint64 {
+	if x != nil {
+		return x.Tenant
+	}
+	return 0
+}
+
+func (x *SweepRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *SweepRow) GetOccurrence() uint64 {
+	if x != nil {
+		return x.Occurrence
+	}
+	return 0
+}
+
+// PollLeaseRow says that a poll waits for the due entries of a lane or tenant.
+type PollLeaseRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When the poll was last logged, in cluster time.
+	Renewed int64 `protobuf:"varint,1,opt,name=renewed,proto3" json:"renewed,omitempty"`
+	// When the lease ends, in cluster time, or 0.
+	Until int64 `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`
+	// Whether a limit held the entries.
+	Blocked bool `protobuf:"varint,3,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	// The POOL buckets that they lacked, a bit for each.
+	Lacked uint32 `protobuf:"varint,4,opt,name=lacked,proto3" json:"lacked,omitempty"`
+	// The poll's remaining room if they lacked slots, else 0.
+	Slots         int64 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PollLeaseRow) Reset() {
+	*x = PollLeaseRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PollLeaseRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PollLeaseRow) ProtoMessage() {}
+
+func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PollLeaseRow.ProtoReflect.Descriptor instead.
+func (*PollLeaseRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *PollLeaseRow) GetRenewed() int64 {
+	if x != nil {
+		return x.Renewed
+	}
+	return 0
+}
+
+func (x *PollLeaseRow) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *PollLeaseRow) GetBlocked() bool {
+	if x != nil {
+		return x.Blocked
+	}
+	return false
+}
+
+func (x *PollLeaseRow) GetLacked() uint32 {
+	if x != nil {
+		return x.Lacked
+	}
+	return 0
+}
+
+func (x *PollLeaseRow) GetSlots() int64 {
+	if x != nil {
+		return x.Slots
+	}
+	return 0
+}
+
 // LaneRow is what a lane has beside its policy.
 type LaneRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1164,14 +1329,19 @@ type LaneRow struct {
 	// As in TrackRow; none if all are 0. Level 2.
 	Steps []int64 `protobuf:"varint,8,rep,packed,name=steps,proto3" json:"steps,omitempty"`
 	// The virtual times of the lane's tracks, by class; none if all are 0. Level 2.
-	Clocks        []int64 `protobuf:"varint,9,rep,packed,name=clocks,proto3" json:"clocks,omitempty"`
+	Clocks []int64 `protobuf:"varint,9,rep,packed,name=clocks,proto3" json:"clocks,omitempty"`
+	// The lease of the polls for any tenant, if there is one. Level 3.
+	Lease *PollLeaseRow `protobuf:"bytes,10,opt,name=lease,proto3" json:"lease,omitempty"`
+	// If the pool protects, one for each POOL bucket in the entitled class, then
+	// in the borrowing class. Level 3.
+	Fronts        []*FrontRow `protobuf:"bytes,11,rep,name=fronts,proto3" json:"fronts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1183,7 +1353,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1196,7 +1366,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *LaneRow) GetName() string {
@@ -1262,6 +1432,20 @@ func (x *LaneRow) GetClocks() []int64 {
 	return nil
 }
 
+func (x *LaneRow) GetLease() *PollLeaseRow {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *LaneRow) GetFronts() []*FrontRow {
+	if x != nil {
+		return x.Fronts
+	}
+	return nil
+}
+
 // BucketRow is what is missing from a bucket.
 type BucketRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1289,7 +1473,7 @@ type BucketRow struct {
 
 func (x *BucketRow) Reset() {
 	*x = BucketRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1301,7 +1485,7 @@ func (x *BucketRow) String() string {
 func (*BucketRow) ProtoMessage() {}
 
 func (x *BucketRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1314,7 +1498,7 @@ func (x *BucketRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketRow.ProtoReflect.Descriptor instead.
 func (*BucketRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *BucketRow) GetCharge() *ChargeRow {
@@ -1405,7 +1589,7 @@ type LayerRow struct {
 
 func (x *LayerRow) Reset() {
 	*x = LayerRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1601,7 @@ func (x *LayerRow) String() string {
 func (*LayerRow) ProtoMessage() {}
 
 func (x *LayerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,7 +1614,7 @@ func (x *LayerRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LayerRow.ProtoReflect.Descriptor instead.
 func (*LayerRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LayerRow) GetPool() string {
@@ -1512,7 +1696,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1524,7 +1708,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1537,7 +1721,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -1615,7 +1799,7 @@ type DemandRow struct {
 	// When a limit of its tenant last stopped holding it, in wall time, or 0.
 	// Feature level 2.
 	UncappedAt int64 `protobuf:"varint,10,opt,name=uncapped_at,json=uncappedAt,proto3" json:"uncapped_at,omitempty"`
-	// The category of its track, or empty for the lane's own. Level 2.
+	// The name of its track, or empty for the lane's own. Level 2.
 	Track string `protobuf:"bytes,11,opt,name=track,proto3" json:"track,omitempty"`
 	// What it was overcharged, in tag units. Level 2.
 	Credit int64 `protobuf:"varint,12,opt,name=credit,proto3" json:"credit,omitempty"`
@@ -1625,14 +1809,20 @@ type DemandRow struct {
 	Marks string `protobuf:"bytes,14,opt,name=marks,proto3" json:"marks,omitempty"`
 	// Its tenant's tags over all tracks of the lane, by class; none if all are 0.
 	// Level 2.
-	Totals        []int64 `protobuf:"varint,15,rep,packed,name=totals,proto3" json:"totals,omitempty"`
+	Totals []int64 `protobuf:"varint,15,rep,packed,name=totals,proto3" json:"totals,omitempty"`
+	// The order of its first due entry among its tenant's waiters. Level 3.
+	EntryArrival uint64 `protobuf:"varint,20,opt,name=entry_arrival,json=entryArrival,proto3" json:"entry_arrival,omitempty"`
+	// The lease of the polls for its tenant, if there is one. Level 3.
+	Lease *PollLeaseRow `protobuf:"bytes,21,opt,name=lease,proto3" json:"lease,omitempty"`
+	// Whether one of its waiters has been served ahead of that entry. Level 3.
+	PassedOver    bool `protobuf:"varint,22,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1644,7 +1834,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1657,7 +1847,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -1765,6 +1955,27 @@ func (x *DemandRow) GetTotals() []int64 {
 	return nil
 }
 
+func (x *DemandRow) GetEntryArrival() uint64 {
+	if x != nil {
+		return x.EntryArrival
+	}
+	return 0
+}
+
+func (x *DemandRow) GetLease() *PollLeaseRow {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *DemandRow) GetPassedOver() bool {
+	if x != nil {
+		return x.PassedOver
+	}
+	return false
+}
+
 // SeatRow is where one source of a demand stands.
 type SeatRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1783,7 +1994,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +2006,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +2019,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -1857,15 +2068,21 @@ type QueueRow struct {
 	RipeSeq uint64 `protobuf:"varint,6,opt,name=ripe_seq,json=ripeSeq,proto3" json:"ripe_seq,omitempty"`
 	// The group, or empty.
 	Group string `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`
-	// The category of its track, or empty for the lane's own. Level 2.
-	Track         string `protobuf:"bytes,8,opt,name=track,proto3" json:"track,omitempty"`
+	// The name of its track, or empty for the lane's own. Level 2.
+	Track string `protobuf:"bytes,8,opt,name=track,proto3" json:"track,omitempty"`
+	// The meter that size_least counts, or empty for the cost. Level 3.
+	SizeMeter string `protobuf:"bytes,9,opt,name=size_meter,json=sizeMeter,proto3" json:"size_meter,omitempty"`
+	// The least that each of its entries takes, or 0 if not known. Level 3.
+	SizeLeast int64 `protobuf:"varint,10,opt,name=size_least,json=sizeLeast,proto3" json:"size_least,omitempty"`
+	// What it is parked on, if it is. Level 3.
+	Parking       *ParkingRow `protobuf:"bytes,11,opt,name=parking,proto3" json:"parking,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +2094,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +2107,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -1949,6 +2166,27 @@ func (x *QueueRow) GetTrack() string {
 	return ""
 }
 
+func (x *QueueRow) GetSizeMeter() string {
+	if x != nil {
+		return x.SizeMeter
+	}
+	return ""
+}
+
+func (x *QueueRow) GetSizeLeast() int64 {
+	if x != nil {
+		return x.SizeLeast
+	}
+	return 0
+}
+
+func (x *QueueRow) GetParking() *ParkingRow {
+	if x != nil {
+		return x.Parking
+	}
+	return nil
+}
+
 // PausedGroupRow is a group that is paused.
 type PausedGroupRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1962,7 +2200,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +2212,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +2225,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2021,7 +2259,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2033,7 +2271,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2046,7 +2284,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2082,7 +2320,7 @@ type TrackRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The lane.
 	Lane string `protobuf:"bytes,1,opt,name=lane,proto3" json:"lane,omitempty"`
-	// The category.
+	// The track's name: its category and, from level 3, the meters that it is free of.
 	Category string `protobuf:"bytes,2,opt,name=category,proto3" json:"category,omitempty"`
 	// As in LaneRow.
 	Floors []int64 `protobuf:"varint,3,rep,packed,name=floors,proto3" json:"floors,omitempty"`
@@ -2100,7 +2338,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2112,7 +2350,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2125,7 +2363,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2183,14 +2421,16 @@ type FrontRow struct {
 	// The mark.
 	Mark int64 `protobuf:"varint,1,opt,name=mark,proto3" json:"mark,omitempty"`
 	// The weight that goes with the mark.
-	Weight        int64 `protobuf:"varint,2,opt,name=weight,proto3" json:"weight,omitempty"`
+	Weight int64 `protobuf:"varint,2,opt,name=weight,proto3" json:"weight,omitempty"`
+	// What later lanes and classes have taken, in 32nds of a token. Level 3.
+	Later         int64 `protobuf:"varint,3,opt,name=later,proto3" json:"later,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2442,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2455,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2228,6 +2468,13 @@ func (x *FrontRow) GetMark() int64 {
 func (x *FrontRow) GetWeight() int64 {
 	if x != nil {
 		return x.Weight
+	}
+	return 0
+}
+
+func (x *FrontRow) GetLater() int64 {
+	if x != nil {
+		return x.Later
 	}
 	return 0
 }
@@ -2257,7 +2504,7 @@ type KeyRow struct {
 
 func (x *KeyRow) Reset() {
 	*x = KeyRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2269,7 +2516,7 @@ func (x *KeyRow) String() string {
 func (*KeyRow) ProtoMessage() {}
 
 func (x *KeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2282,7 +2529,7 @@ func (x *KeyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRow.ProtoReflect.Descriptor instead.
 func (*KeyRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *KeyRow) GetPool() string {
@@ -2416,7 +2663,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05meter\x18\x02 \x01(\tR\x05meter\x12\x1e\n" +
 	"\n" +
 	"categories\x18\x03 \x01(\tR\n" +
-	"categories\"\xc7\x04\n" +
+	"categories\"\xf9\x04\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -2433,7 +2680,21 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05keyed\x18\x15 \x03(\v2\x1b.admit.storage.v1.ChargeRowR\x05keyed\x12;\n" +
 	"\tcalendars\x18\x16 \x03(\v2\x1d.admit.storage.v1.CalendarRowR\tcalendars\x122\n" +
 	"\x06tracks\x18\x17 \x03(\v2\x1a.admit.storage.v1.TrackRowR\x06tracks\x122\n" +
-	"\x06fronts\x18\x18 \x03(\v2\x1a.admit.storage.v1.FrontRowR\x06fronts\"\xdd\x01\n" +
+	"\x06fronts\x18\x18 \x03(\v2\x1a.admit.storage.v1.FrontRowR\x06fronts\x120\n" +
+	"\x05sweep\x18\x1e \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\"n\n" +
+	"\bSweepRow\x12\x18\n" +
+	"\arunning\x18\x01 \x01(\bR\arunning\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"occurrence\x18\x04 \x01(\x04R\n" +
+	"occurrence\"\x86\x01\n" +
+	"\fPollLeaseRow\x12\x18\n" +
+	"\arenewed\x18\x01 \x01(\x03R\arenewed\x12\x14\n" +
+	"\x05until\x18\x02 \x01(\x03R\x05until\x12\x18\n" +
+	"\ablocked\x18\x03 \x01(\bR\ablocked\x12\x16\n" +
+	"\x06lacked\x18\x04 \x01(\rR\x06lacked\x12\x14\n" +
+	"\x05slots\x18\x05 \x01(\x03R\x05slots\"\xc7\x02\n" +
 	"\aLaneRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x16\n" +
@@ -2443,7 +2704,10 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06shifts\x18\x06 \x03(\x03R\x06shifts\x12\x18\n" +
 	"\aoffsets\x18\a \x03(\x03R\aoffsets\x12\x14\n" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
-	"\x06clocks\x18\t \x03(\x03R\x06clocks\"\x94\x02\n" +
+	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
+	"\x05lease\x18\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\x122\n" +
+	"\x06fronts\x18\v \x03(\v2\x1a.admit.storage.v1.FrontRowR\x06fronts\"\x94\x02\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -2472,7 +2736,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\bR\x06paused\x125\n" +
 	"\abuckets\x18\x05 \x03(\v2\x1b.admit.storage.v1.BucketRowR\abuckets\x12\x17\n" +
 	"\aidle_at\x18\x06 \x01(\x03R\x06idleAt\x12\x14\n" +
-	"\x05spare\x18\a \x01(\bR\x05spare\"\x91\x03\n" +
+	"\x05spare\x18\a \x01(\bR\x05spare\"\x8d\x04\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -2490,12 +2754,16 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06credit\x18\f \x01(\x03R\x06credit\x12\x1a\n" +
 	"\bestimate\x18\r \x01(\x03R\bestimate\x12\x14\n" +
 	"\x05marks\x18\x0e \x01(\tR\x05marks\x12\x16\n" +
-	"\x06totals\x18\x0f \x03(\x03R\x06totals\"Z\n" +
+	"\x06totals\x18\x0f \x03(\x03R\x06totals\x12#\n" +
+	"\rentry_arrival\x18\x14 \x01(\x04R\fentryArrival\x124\n" +
+	"\x05lease\x18\x15 \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\x12\x1f\n" +
+	"\vpassed_over\x18\x16 \x01(\bR\n" +
+	"passedOver\"Z\n" +
 	"\aSeatRow\x12\x12\n" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +
 	"\awake_at\x18\x03 \x01(\x03R\x06wakeAt\x12\x10\n" +
-	"\x03key\x18\x04 \x01(\x03R\x03key\"\xc6\x01\n" +
+	"\x03key\x18\x04 \x01(\x03R\x03key\"\xbc\x02\n" +
 	"\bQueueRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x14\n" +
@@ -2505,7 +2773,13 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"ripe_first\x18\x05 \x01(\x03R\tripeFirst\x12\x19\n" +
 	"\bripe_seq\x18\x06 \x01(\x04R\aripeSeq\x12\x14\n" +
 	"\x05group\x18\a \x01(\tR\x05group\x12\x14\n" +
-	"\x05track\x18\b \x01(\tR\x05track\">\n" +
+	"\x05track\x18\b \x01(\tR\x05track\x12\x1d\n" +
+	"\n" +
+	"size_meter\x18\t \x01(\tR\tsizeMeter\x12\x1d\n" +
+	"\n" +
+	"size_least\x18\n" +
+	" \x01(\x03R\tsizeLeast\x126\n" +
+	"\aparking\x18\v \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"\x8e\x01\n" +
@@ -2522,10 +2796,11 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x04tops\x18\x04 \x03(\x03R\x04tops\x12\x16\n" +
 	"\x06shifts\x18\x05 \x03(\x03R\x06shifts\x12\x18\n" +
 	"\aoffsets\x18\x06 \x03(\x03R\aoffsets\x12\x14\n" +
-	"\x05steps\x18\a \x03(\x03R\x05steps\"6\n" +
+	"\x05steps\x18\a \x03(\x03R\x05steps\"L\n" +
 	"\bFrontRow\x12\x12\n" +
 	"\x04mark\x18\x01 \x01(\x03R\x04mark\x12\x16\n" +
-	"\x06weight\x18\x02 \x01(\x03R\x06weight\"\xb3\x01\n" +
+	"\x06weight\x18\x02 \x01(\x03R\x06weight\x12\x14\n" +
+	"\x05later\x18\x03 \x01(\x03R\x05later\"\xb3\x01\n" +
 	"\x06KeyRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
@@ -2548,7 +2823,7 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
 	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
@@ -2559,79 +2834,87 @@ var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*ChargeRow)(nil),      // 6: admit.storage.v1.ChargeRow
 	(*EditRow)(nil),        // 7: admit.storage.v1.EditRow
 	(*PoolRow)(nil),        // 8: admit.storage.v1.PoolRow
-	(*LaneRow)(nil),        // 9: admit.storage.v1.LaneRow
-	(*BucketRow)(nil),      // 10: admit.storage.v1.BucketRow
-	(*LayerRow)(nil),       // 11: admit.storage.v1.LayerRow
-	(*TenantRow)(nil),      // 12: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 13: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 14: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 15: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 16: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 17: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 18: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 19: admit.storage.v1.FrontRow
-	(*KeyRow)(nil),         // 20: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 21: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 22: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 23: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 24: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 25: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 26: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 27: admit.storage.v1.PartRow
-	(*ReceiptRow)(nil),     // 28: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 29: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 30: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 31: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 32: admit.storage.v1.OpenPauseRow
-	(*Policy)(nil),         // 33: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 34: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 35: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 9: admit.storage.v1.SweepRow
+	(*PollLeaseRow)(nil),   // 10: admit.storage.v1.PollLeaseRow
+	(*LaneRow)(nil),        // 11: admit.storage.v1.LaneRow
+	(*BucketRow)(nil),      // 12: admit.storage.v1.BucketRow
+	(*LayerRow)(nil),       // 13: admit.storage.v1.LayerRow
+	(*TenantRow)(nil),      // 14: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 15: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 16: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 17: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 18: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 19: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 20: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 21: admit.storage.v1.FrontRow
+	(*KeyRow)(nil),         // 22: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 23: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 24: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 25: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 26: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 27: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 28: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 29: admit.storage.v1.PartRow
+	(*ReceiptRow)(nil),     // 30: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 31: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 32: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 33: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 34: admit.storage.v1.OpenPauseRow
+	(*Policy)(nil),         // 35: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 36: admit.storage.v1.TenantPolicy
+	(*ParkingRow)(nil),     // 37: admit.storage.v1.ParkingRow
+	(*Calendar)(nil),       // 38: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	3,  // 0: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
 	4,  // 1: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
 	8,  // 2: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
 	5,  // 3: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	12, // 4: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	20, // 5: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	13, // 6: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	15, // 7: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	21, // 8: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	22, // 9: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	23, // 10: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	24, // 11: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	25, // 12: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	26, // 13: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	27, // 14: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	16, // 15: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	11, // 16: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	28, // 17: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	29, // 18: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	30, // 19: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	31, // 20: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	32, // 21: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	33, // 22: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	33, // 23: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	33, // 24: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	34, // 25: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	14, // 4: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	22, // 5: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	15, // 6: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	17, // 7: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	23, // 8: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	24, // 9: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	25, // 10: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	26, // 11: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	27, // 12: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	28, // 13: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	29, // 14: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	18, // 15: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	13, // 16: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	30, // 17: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	31, // 18: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	32, // 19: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	33, // 20: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	34, // 21: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	35, // 22: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	35, // 23: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	35, // 24: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	36, // 25: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
 	7,  // 26: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	9,  // 27: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	10, // 28: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	11, // 27: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	12, // 28: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
 	6,  // 29: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	10, // 30: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	12, // 30: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
 	6,  // 31: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	17, // 32: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	18, // 33: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	19, // 34: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	6,  // 35: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	10, // 36: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	14, // 37: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	35, // 38: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	39, // [39:39] is the sub-list for method output_type
-	39, // [39:39] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	19, // 32: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	20, // 33: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	21, // 34: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	9,  // 35: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	10, // 36: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	21, // 37: admit.storage.v1.LaneRow.fronts:type_name -> admit.storage.v1.FrontRow
+	6,  // 38: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	12, // 39: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	16, // 40: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	10, // 41: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	37, // 42: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	38, // 43: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	44, // [44:44] is the sub-list for method output_type
+	44, // [44:44] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -2672,7 +2955,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -92,7 +92,7 @@ type EntryRow struct {
 	RerunDue int64 `protobuf:"varint,33,opt,name=rerun_due,json=rerunDue,proto3" json:"rerun_due,omitempty"`
 	// Consecutive 429s that doubled its delay. Feature level 2.
 	Throttles uint32 `protobuf:"varint,31,opt,name=throttles,proto3" json:"throttles,omitempty"`
-	// The category of its track, or empty for the lane's own. Level 2.
+	// The name of its track, or empty for the lane's own. Level 2.
 	Track string `protobuf:"bytes,35,opt,name=track,proto3" json:"track,omitempty"`
 	// The cost; 0 means 1. Level 2.
 	Cost int64 `protobuf:"varint,36,opt,name=cost,proto3" json:"cost,omitempty"`
@@ -101,7 +101,11 @@ type EntryRow struct {
 	// The deadline in wall time, or 0. Level 2.
 	DeadlineAt int64 `protobuf:"varint,38,opt,name=deadline_at,json=deadlineAt,proto3" json:"deadline_at,omitempty"`
 	// The deadline in nanoseconds after the due time, or 0. Level 2.
-	DeadlineIn    int64 `protobuf:"varint,39,opt,name=deadline_in,json=deadlineIn,proto3" json:"deadline_in,omitempty"`
+	DeadlineIn int64 `protobuf:"varint,39,opt,name=deadline_in,json=deadlineIn,proto3" json:"deadline_in,omitempty"`
+	// As in its QueueRow. Level 3.
+	SizeMeter string `protobuf:"bytes,50,opt,name=size_meter,json=sizeMeter,proto3" json:"size_meter,omitempty"`
+	// As in its QueueRow. Level 3.
+	SizeLeast     int64 `protobuf:"varint,51,opt,name=size_least,json=sizeLeast,proto3" json:"size_least,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -409,6 +413,20 @@ func (x *EntryRow) GetDeadlineIn() int64 {
 	return 0
 }
 
+func (x *EntryRow) GetSizeMeter() string {
+	if x != nil {
+		return x.SizeMeter
+	}
+	return ""
+}
+
+func (x *EntryRow) GetSizeLeast() int64 {
+	if x != nil {
+		return x.SizeLeast
+	}
+	return 0
+}
+
 // Attempt is an attempt at an entry that failed.
 type Attempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -526,7 +544,7 @@ type PermitRow struct {
 	// How many tokens the sidecar asked for that it is a share of, or 0. Its worker is
 	// that sidecar.
 	Wanted int64 `protobuf:"varint,20,opt,name=wanted,proto3" json:"wanted,omitempty"`
-	// The category of its track, or empty for the lane's own. Level 2.
+	// The name of its track, or empty for the lane's own. Level 2.
 	Track string `protobuf:"bytes,21,opt,name=track,proto3" json:"track,omitempty"`
 	// Its category, if a bucket names it. Level 2.
 	Category string `protobuf:"bytes,22,opt,name=category,proto3" json:"category,omitempty"`
@@ -883,7 +901,7 @@ type WaiterRow struct {
 	// When it ends unless somebody asks again, on the lease clock; 0 while somebody
 	// listens.
 	DetachedUntil int64 `protobuf:"varint,17,opt,name=detached_until,json=detachedUntil,proto3" json:"detached_until,omitempty"`
-	// The category of its track, or empty for the lane's own. Level 2.
+	// The name of its track, or empty for the lane's own. Level 2.
 	Track string `protobuf:"bytes,18,opt,name=track,proto3" json:"track,omitempty"`
 	// Its category. Level 2.
 	Category string `protobuf:"bytes,19,opt,name=category,proto3" json:"category,omitempty"`
@@ -891,8 +909,10 @@ type WaiterRow struct {
 	Costs string `protobuf:"bytes,20,opt,name=costs,proto3" json:"costs,omitempty"`
 	// The values for KEY buckets, as packed admission.Keys. Level 2.
 	Keys string `protobuf:"bytes,21,opt,name=keys,proto3" json:"keys,omitempty"`
-	// When a KEY bucket has its tokens, in cluster time, or 0. Level 2.
-	ParkedUntil   int64 `protobuf:"varint,22,opt,name=parked_until,json=parkedUntil,proto3" json:"parked_until,omitempty"`
+	// When it is checked again if it is parked, in cluster time, or 0. Level 2.
+	ParkedUntil int64 `protobuf:"varint,22,opt,name=parked_until,json=parkedUntil,proto3" json:"parked_until,omitempty"`
+	// The window that it is parked on, if it is. Level 3.
+	Parking       *ParkingRow `protobuf:"bytes,30,opt,name=parking,proto3" json:"parking,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1079,6 +1099,13 @@ func (x *WaiterRow) GetParkedUntil() int64 {
 		return x.ParkedUntil
 	}
 	return 0
+}
+
+func (x *WaiterRow) GetParking() *ParkingRow {
+	if x != nil {
+		return x.Parking
+	}
+	return nil
 }
 
 // DoneRow is a job that is done.
@@ -1499,11 +1526,93 @@ func (x *RequestRow) GetRetryFor() int64 {
 	return 0
 }
 
+// ParkingRow is the window or one_shot bucket that work is parked on.
+type ParkingRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bucket's name.
+	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// Whether it is a POOL bucket.
+	Shared bool `protobuf:"varint,2,opt,name=shared,proto3" json:"shared,omitempty"`
+	// The level at which the work is woken.
+	Need int64 `protobuf:"varint,3,opt,name=need,proto3" json:"need,omitempty"`
+	// The order among equal needs.
+	Seq uint64 `protobuf:"varint,4,opt,name=seq,proto3" json:"seq,omitempty"`
+	// The reason that shedding reports, as admission.Reason.
+	Reason        uint32 `protobuf:"varint,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ParkingRow) Reset() {
+	*x = ParkingRow{}
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ParkingRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ParkingRow) ProtoMessage() {}
+
+func (x *ParkingRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ParkingRow.ProtoReflect.Descriptor instead.
+func (*ParkingRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ParkingRow) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *ParkingRow) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *ParkingRow) GetNeed() int64 {
+	if x != nil {
+		return x.Need
+	}
+	return 0
+}
+
+func (x *ParkingRow) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ParkingRow) GetReason() uint32 {
+	if x != nil {
+		return x.Reason
+	}
+	return 0
+}
+
 var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xe5\b\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xa3\t\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -1547,7 +1656,11 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\vdeadline_at\x18& \x01(\x03R\n" +
 	"deadlineAt\x12\x1f\n" +
 	"\vdeadline_in\x18' \x01(\x03R\n" +
-	"deadlineIn\"n\n" +
+	"deadlineIn\x12\x1d\n" +
+	"\n" +
+	"size_meter\x182 \x01(\tR\tsizeMeter\x12\x1d\n" +
+	"\n" +
+	"size_least\x183 \x01(\x03R\tsizeLeast\"n\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
@@ -1589,7 +1702,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\xc9\x04\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\x81\x05\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -1615,7 +1728,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\bcategory\x18\x13 \x01(\tR\bcategory\x12\x14\n" +
 	"\x05costs\x18\x14 \x01(\tR\x05costs\x12\x12\n" +
 	"\x04keys\x18\x15 \x01(\tR\x04keys\x12!\n" +
-	"\fparked_until\x18\x16 \x01(\x03R\vparkedUntil\"i\n" +
+	"\fparked_until\x18\x16 \x01(\x03R\vparkedUntil\x126\n" +
+	"\aparking\x18\x1e \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
@@ -1652,7 +1766,14 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x03seq\x18\b \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05owner\x18\t \x01(\tR\x05owner\x12\x1b\n" +
 	"\tretry_for\x18\n" +
-	" \x01(\x03R\bretryForB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	" \x01(\x03R\bretryFor\"z\n" +
+	"\n" +
+	"ParkingRow\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12\x16\n" +
+	"\x06shared\x18\x02 \x01(\bR\x06shared\x12\x12\n" +
+	"\x04need\x18\x03 \x01(\x03R\x04need\x12\x10\n" +
+	"\x03seq\x18\x04 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\rR\x06reasonB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_work_rows_proto_rawDescOnce sync.Once
@@ -1666,7 +1787,7 @@ func file_admit_storage_v1_work_rows_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_work_rows_proto_rawDescData
 }
 
-var file_admit_storage_v1_work_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_admit_storage_v1_work_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_admit_storage_v1_work_rows_proto_goTypes = []any{
 	(*EntryRow)(nil),      // 0: admit.storage.v1.EntryRow
 	(*Attempt)(nil),       // 1: admit.storage.v1.Attempt
@@ -1677,27 +1798,29 @@ var file_admit_storage_v1_work_rows_proto_goTypes = []any{
 	(*ReceiptRow)(nil),    // 6: admit.storage.v1.ReceiptRow
 	(*EndedRow)(nil),      // 7: admit.storage.v1.EndedRow
 	(*RequestRow)(nil),    // 8: admit.storage.v1.RequestRow
-	(*RetryPolicy)(nil),   // 9: admit.storage.v1.RetryPolicy
-	(*CadencePolicy)(nil), // 10: admit.storage.v1.CadencePolicy
-	(*EntrySpec)(nil),     // 11: admit.storage.v1.EntrySpec
-	(*Token)(nil),         // 12: admit.storage.v1.Token
-	(*WaiterKey)(nil),     // 13: admit.storage.v1.WaiterKey
+	(*ParkingRow)(nil),    // 9: admit.storage.v1.ParkingRow
+	(*RetryPolicy)(nil),   // 10: admit.storage.v1.RetryPolicy
+	(*CadencePolicy)(nil), // 11: admit.storage.v1.CadencePolicy
+	(*EntrySpec)(nil),     // 12: admit.storage.v1.EntrySpec
+	(*Token)(nil),         // 13: admit.storage.v1.Token
+	(*WaiterKey)(nil),     // 14: admit.storage.v1.WaiterKey
 }
 var file_admit_storage_v1_work_rows_proto_depIdxs = []int32{
-	9,  // 0: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
+	10, // 0: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
 	1,  // 1: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
-	10, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
-	11, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
-	12, // 4: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
-	12, // 5: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
-	13, // 6: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
-	12, // 7: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
-	12, // 8: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	11, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
+	12, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
+	13, // 4: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
+	13, // 5: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
+	14, // 6: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
+	9,  // 7: admit.storage.v1.WaiterRow.parking:type_name -> admit.storage.v1.ParkingRow
+	13, // 8: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
+	13, // 9: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_work_rows_proto_init() }
@@ -1713,7 +1836,7 @@ func file_admit_storage_v1_work_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_work_rows_proto_rawDesc), len(file_admit_storage_v1_work_rows_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -60,3 +60,25 @@ func chargeOrNil(c admission.ChargeRow) *storagev1.ChargeRow {
 	}
 	return m
 }
+
+func sweepOrNil(s admission.SweepRow) *storagev1.SweepRow {
+	if !s.Running {
+		return nil
+	}
+	return &storagev1.SweepRow{Running: true, Tenant: s.Tenant, Key: s.Key, Occurrence: s.Occurrence}
+}
+
+// LeaseOrNil is exported for the lanes, which the caller maps.
+func LeaseOrNil(l admission.PollLeaseRow) *storagev1.PollLeaseRow {
+	if l == (admission.PollLeaseRow{}) {
+		return nil
+	}
+	return &storagev1.PollLeaseRow{Renewed: int64(l.Renewed), Until: int64(l.Until), Blocked: l.Blocked, Lacked: l.Lacked, Slots: l.Slots}
+}
+
+func parkingOrNil(p admission.ParkingRow) *storagev1.ParkingRow {
+	if p == (admission.ParkingRow{}) {
+		return nil
+	}
+	return &storagev1.ParkingRow{Bucket: p.Bucket, Shared: p.Shared, Need: p.Need, Seq: p.Seq, Reason: uint32(p.Reason)}
+}

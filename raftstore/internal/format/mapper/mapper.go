@@ -27,7 +27,7 @@ import (
 // goverter:useZeroValueOnPointerInconsistency
 // goverter:useUnderlyingTypeMethods
 // goverter:enum no
-// goverter:extend calendarOrNil tokenShareOrNil batchOrNil chargeOrNil
+// goverter:extend calendarOrNil tokenShareOrNil batchOrNil chargeOrNil sweepOrNil LeaseOrNil parkingOrNil
 // goverter:extend (widen|narrow).*
 type Mappers interface {
 	// Operations.
@@ -173,6 +173,9 @@ type Mappers interface {
 	AttemptToStorage(admission.Attempt) *storagev1.Attempt
 	// goverter:map Worker WorkerID
 	AttemptFromStorage(*storagev1.Attempt) admission.Attempt
+	FrontsToStorage([]admission.FrontRow) []*storagev1.FrontRow
+	FrontsFromStorage([]*storagev1.FrontRow) []admission.FrontRow
+	LeaseFromStorage(*storagev1.PollLeaseRow) admission.PollLeaseRow
 	SeatRowToStorage(admission.QueueStateRow) *storagev1.SeatRow
 	SeatRowFromStorage(*storagev1.SeatRow) admission.QueueStateRow
 	EntrySpecToStorage(admission.EntrySpec) *storagev1.EntrySpec

@@ -264,6 +264,9 @@ func DemandRowFromStorage(source *v1.DemandRow) admission.FlowRow {
 		admissionFlowRow.Credit = (*source).Credit
 		admissionFlowRow.Estimate = (*source).Estimate
 		admissionFlowRow.Marks = admission.Amounts((*source).Marks)
+		admissionFlowRow.EntryArrival = (*source).EntryArrival
+		admissionFlowRow.PassedOver = (*source).PassedOver
+		admissionFlowRow.Lease = LeaseFromStorage((*source).Lease)
 	}
 	return admissionFlowRow
 }
@@ -280,6 +283,9 @@ func DemandRowToStorage(source admission.FlowRow) *v1.DemandRow {
 	storagev1DemandRow.Credit = source.Credit
 	storagev1DemandRow.Estimate = source.Estimate
 	storagev1DemandRow.Marks = packedAmountsToString(source.Marks)
+	storagev1DemandRow.EntryArrival = source.EntryArrival
+	storagev1DemandRow.Lease = LeaseOrNil(source.Lease)
+	storagev1DemandRow.PassedOver = source.PassedOver
 	return &storagev1DemandRow
 }
 func DetachFromStorage(source *v1.Detach) admission.Detach {
@@ -383,6 +389,8 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.Costs = admission.Amounts((*source).Costs)
 		admissionDueEntryRow.DeadlineAt = admission.Wall((*source).DeadlineAt)
 		admissionDueEntryRow.DeadlineIn = time.Duration((*source).DeadlineIn)
+		admissionDueEntryRow.SizeMeter = (*source).SizeMeter
+		admissionDueEntryRow.SizeLeast = (*source).SizeLeast
 	}
 	return admissionDueEntryRow
 }
@@ -467,6 +475,8 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.Costs = string(source.Costs)
 		target.DeadlineAt = logtimeWallToInt64(source.DeadlineAt)
 		target.DeadlineIn = timeDurationToInt64(source.DeadlineIn)
+		target.SizeMeter = source.SizeMeter
+		target.SizeLeast = source.SizeLeast
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
@@ -483,6 +493,26 @@ func FillRetryPolicy(target *v1.RetryPolicy, source admission.RetryPolicy) {
 	target.MaxAttempts = source.MaxAttempts
 	target.Base = timeDurationToInt64(source.Base)
 	target.Max = timeDurationToInt64(source.Max)
+}
+func FrontsFromStorage(source []*v1.FrontRow) []admission.FrontRow {
+	var admissionFrontRowList []admission.FrontRow
+	if source != nil {
+		admissionFrontRowList = make([]admission.FrontRow, len(source))
+		for i := 0; i < len(source); i++ {
+			admissionFrontRowList[i] = pStoragev1FrontRowToAdmissionFrontRow(source[i])
+		}
+	}
+	return admissionFrontRowList
+}
+func FrontsToStorage(source []admission.FrontRow) []*v1.FrontRow {
+	var pStoragev1FrontRowList []*v1.FrontRow
+	if source != nil {
+		pStoragev1FrontRowList = make([]*v1.FrontRow, len(source))
+		for i := 0; i < len(source); i++ {
+			pStoragev1FrontRowList[i] = admissionFrontRowToPStoragev1FrontRow(source[i])
+		}
+	}
+	return pStoragev1FrontRowList
 }
 func HeaderFromStorage(source *v1.SnapshotHeader) admission.Header {
 	var admissionHeader admission.Header
@@ -555,6 +585,17 @@ func LayerRowToStorage(source admission.LayerRow) *v1.LayerRow {
 	storagev1LayerRow.KeyTenant = source.KeyTenant
 	storagev1LayerRow.KeyValue = source.KeyValue
 	return &storagev1LayerRow
+}
+func LeaseFromStorage(source *v1.PollLeaseRow) admission.PollLeaseRow {
+	var admissionPollLeaseRow admission.PollLeaseRow
+	if source != nil {
+		admissionPollLeaseRow.Renewed = admission.Instant((*source).Renewed)
+		admissionPollLeaseRow.Until = admission.Instant((*source).Until)
+		admissionPollLeaseRow.Blocked = (*source).Blocked
+		admissionPollLeaseRow.Lacked = (*source).Lacked
+		admissionPollLeaseRow.Slots = (*source).Slots
+	}
+	return admissionPollLeaseRow
 }
 func LeaseShareFromStorage(source *v1.LeaseShare) *admission.LeaseShare {
 	var pAdmissionLeaseShare *admission.LeaseShare
@@ -915,12 +956,8 @@ func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
 				admissionPoolRow.Calendars[l] = pStoragev1CalendarRowToLimitCalendarRow((*source).Calendars[l])
 			}
 		}
-		if (*source).Fronts != nil {
-			admissionPoolRow.Fronts = make([]admission.FrontRow, len((*source).Fronts))
-			for m := 0; m < len((*source).Fronts); m++ {
-				admissionPoolRow.Fronts[m] = pStoragev1FrontRowToAdmissionFrontRow((*source).Fronts[m])
-			}
-		}
+		admissionPoolRow.Fronts = FrontsFromStorage((*source).Fronts)
+		admissionPoolRow.Sweep = pStoragev1SweepRowToAdmissionSweepRow((*source).Sweep)
 	}
 	return admissionPoolRow
 }
@@ -957,12 +994,8 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 			storagev1PoolRow.Calendars[l] = limitCalendarRowToPStoragev1CalendarRow(source.Calendars[l])
 		}
 	}
-	if source.Fronts != nil {
-		storagev1PoolRow.Fronts = make([]*v1.FrontRow, len(source.Fronts))
-		for m := 0; m < len(source.Fronts); m++ {
-			storagev1PoolRow.Fronts[m] = admissionFrontRowToPStoragev1FrontRow(source.Fronts[m])
-		}
-	}
+	storagev1PoolRow.Fronts = FrontsToStorage(source.Fronts)
+	storagev1PoolRow.Sweep = sweepOrNil(source.Sweep)
 	return &storagev1PoolRow
 }
 func PublishFromStorage(source *v1.Publish) *admission.Publish {
@@ -1072,6 +1105,9 @@ func QueueRowFromStorage(source *v1.QueueRow) admission.QueueRow {
 		admissionQueueRow.RipeFirst = admission.Wall((*source).RipeFirst)
 		admissionQueueRow.RipeSeq = (*source).RipeSeq
 		admissionQueueRow.Track = (*source).Track
+		admissionQueueRow.SizeMeter = (*source).SizeMeter
+		admissionQueueRow.SizeLeast = (*source).SizeLeast
+		admissionQueueRow.Parking = pStoragev1ParkingRowToAdmissionParkingRow((*source).Parking)
 	}
 	return admissionQueueRow
 }
@@ -1085,6 +1121,9 @@ func QueueRowToStorage(source admission.QueueRow) *v1.QueueRow {
 	storagev1QueueRow.RipeSeq = source.RipeSeq
 	storagev1QueueRow.Group = source.Group
 	storagev1QueueRow.Track = source.Track
+	storagev1QueueRow.SizeMeter = source.SizeMeter
+	storagev1QueueRow.SizeLeast = source.SizeLeast
+	storagev1QueueRow.Parking = parkingOrNil(source.Parking)
 	return &storagev1QueueRow
 }
 func ReceiptRowFromStorage(source *v1.ReceiptRow) admission.ReceiptRow {
@@ -1500,6 +1539,7 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.Costs = admission.Amounts((*source).Costs)
 		admissionWaiterRow.Keys = admission.Keys((*source).Keys)
 		admissionWaiterRow.ParkedUntil = admission.Instant((*source).ParkedUntil)
+		admissionWaiterRow.Parking = pStoragev1ParkingRowToAdmissionParkingRow((*source).Parking)
 	}
 	return admissionWaiterRow
 }
@@ -1527,6 +1567,7 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.Costs = packedAmountsToString(source.Costs)
 	storagev1WaiterRow.Keys = string(source.Keys)
 	storagev1WaiterRow.ParkedUntil = logtimeInstantToInt64(source.ParkedUntil)
+	storagev1WaiterRow.Parking = parkingOrNil(source.Parking)
 	return &storagev1WaiterRow
 }
 func admissionDeadCursorToPStoragev1DeadCursor(source admission.DeadCursor) *v1.DeadCursor {
@@ -1548,6 +1589,7 @@ func admissionFrontRowToPStoragev1FrontRow(source admission.FrontRow) *v1.FrontR
 	var storagev1FrontRow v1.FrontRow
 	storagev1FrontRow.Mark = source.Mark
 	storagev1FrontRow.Weight = source.Weight
+	storagev1FrontRow.Later = source.Later
 	return &storagev1FrontRow
 }
 func admissionNodeToPStoragev1Node(source admission.Node) *v1.Node {
@@ -1843,6 +1885,7 @@ func pStoragev1FrontRowToAdmissionFrontRow(source *v1.FrontRow) admission.FrontR
 	if source != nil {
 		admissionFrontRow.Mark = (*source).Mark
 		admissionFrontRow.Weight = (*source).Weight
+		admissionFrontRow.Later = (*source).Later
 	}
 	return admissionFrontRow
 }
@@ -1886,6 +1929,17 @@ func pStoragev1NodeToAdmissionNode(source *v1.Node) admission.Node {
 	}
 	return admissionNode
 }
+func pStoragev1ParkingRowToAdmissionParkingRow(source *v1.ParkingRow) admission.ParkingRow {
+	var admissionParkingRow admission.ParkingRow
+	if source != nil {
+		admissionParkingRow.Bucket = (*source).Bucket
+		admissionParkingRow.Shared = (*source).Shared
+		admissionParkingRow.Need = (*source).Need
+		admissionParkingRow.Seq = (*source).Seq
+		admissionParkingRow.Reason = narrowUint8((*source).Reason)
+	}
+	return admissionParkingRow
+}
 func pStoragev1PolicyToPolicyPolicy(source *v1.Policy) admission.Policy {
 	var policyPolicy admission.Policy
 	if source != nil {
@@ -1906,6 +1960,16 @@ func pStoragev1RetryPolicyToPolicyRetry(source *v1.RetryPolicy) admission.RetryP
 		policyRetry.Max = time.Duration((*source).Max)
 	}
 	return policyRetry
+}
+func pStoragev1SweepRowToAdmissionSweepRow(source *v1.SweepRow) admission.SweepRow {
+	var admissionSweepRow admission.SweepRow
+	if source != nil {
+		admissionSweepRow.Running = (*source).Running
+		admissionSweepRow.Tenant = (*source).Tenant
+		admissionSweepRow.Key = (*source).Key
+		admissionSweepRow.Occurrence = (*source).Occurrence
+	}
+	return admissionSweepRow
 }
 func pStoragev1TakePartToAdmissionTakePart(source *v1.TakePart) admission.TakePart {
 	var admissionTakePart admission.TakePart

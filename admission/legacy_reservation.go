@@ -8,10 +8,51 @@ import (
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
-// This file implements token reservations. The first waiter in fair order that lacks only the pool's tokens
+// This file has the token reservations of the levels without setAside. The first waiter in fair order that lacks only the pool's tokens
 // reserves them: everything behind it waits until it is granted, ends or leaves the queue. This stops small
 // requests from starving a large one. Only waiters keep a reservation from one log entry to the next. It is
 // derived from the queue, not stored.
+
+// legacyPool is the part of a pool that only these levels use.
+type legacyPool struct {
+	// reserved means, from a dispatch to the end of its log entry, that reserver held the pool's
+	// tokens when the dispatch ended.
+	reserved bool
+	reserver position
+	// fronts has one item for each POOL bucket, which all lanes share.
+	fronts []front
+}
+
+// legacyShareFronts gives all lanes and classes the same fronts, as the levels without protectWithinClass do.
+func (p *pool) legacyShareFronts(now Instant) {
+	p.legacy.fronts = p.newFronts(p.legacy.fronts, "", now)
+	for _, l := range p.lanes {
+		l.fronts = [classCount][]front{p.legacy.fronts, p.legacy.fronts}
+	}
+}
+
+// legacyWaitersChangeAt is waitersChangeAt.
+func (p *pool) legacyWaitersChangeAt(now Instant) Instant {
+	at := p.categoryTokensAt(now)
+	if first, waits := p.firstWaiter(now); waits { // the waiter ahead of it may have ended
+		at = min(at, tokensReadyAt(first, now))
+	}
+	return at
+}
+
+// legacyOwnShortage is ownShortage. A waiter that lacks its tenant's tokens blocks the later ones of its flow.
+func (s *scheduler) legacyOwnShortage(f *flow, src source, u *limit.Usage) (Reason, Instant) {
+	why, at := f.tenant.rateReason(u, s.t)
+	if own := f.headWaiter(src); why == ReasonNone && own != nil && (src == fromRateWaiters || f.capReason() == ReasonNone) {
+		if before := f.shortWaiter(own.seq, s.t); before != nil {
+			return f.tenant.rateReason(&before.Usage, s.t)
+		}
+	}
+	if why == Blocked || why == Exhausted {
+		return why, logtime.Never
+	}
+	return why, at
+}
 
 // reservation returns the waiter that reserves the pool's tokens at that instant, if there is one.
 func (s *scheduler) reservation(p *pool, now Instant) (reserver position, ok bool) {
@@ -247,3 +288,56 @@ func (g *entryGate) reserved(at position, u *limit.Usage, now Instant) bool {
 // lacksCommon records that a due entry lacks a bucket that applies to all categories. An entry without
 // costs need not close the gate, because no later entry takes fewer tokens.
 func (g *entryGate) lacksCommon(u *limit.Usage) { g.closed = g.closed || u.Cost > 1 || u.Costs != "" }
+
+// shortage returns the POOL buckets that lack the usage's tokens for the lane now. f may be nil.
+func (l *lane) shortage(f *flow, u *limit.Usage, now Instant) (short limit.Mask) {
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		if !b.Gives(b.Charge(), l.leaveFor(f, &b, b.Charge())) {
+			short |= b.Mask()
+		}
+	}
+	return short
+}
+
+// tokensAt returns when the shortage will be over, if nothing else takes tokens.
+func (l *lane) tokensAt(f *flow, u *limit.Usage, now Instant) Instant {
+	at := now
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		at = max(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
+	}
+	return at
+}
+
+// firstTokensAt returns when the first of the POOL buckets that the usage lacks will have its tokens.
+func (l *lane) firstTokensAt(f *flow, u *limit.Usage, lacks limit.Mask, now Instant) Instant {
+	at := logtime.Never
+	if lacks == 0 {
+		return at
+	}
+	for b := range l.pool.buckets.View(now).Buckets(limit.PoolScope, u) {
+		if lacks&b.Mask() != 0 {
+			at = min(at, b.ReadyAt(b.Charge(), l.leaveFor(f, &b, b.Charge())))
+		}
+	}
+	return at
+}
+
+// overtakes reports whether a call that does not wait may pass a waiter that lacks these
+// buckets. Without that, a heavy tenant that waits would shut out a quiet one that does not.
+func (f *flow) overtakes(waiter position, lacks limit.Mask, now Instant) bool {
+	p := f.lane.pool
+	if lacks == 0 || lacks&^p.protected != 0 || f.lane != waiter.Flow.lane {
+		return false
+	}
+	for b := range p.buckets.View(now).All(limit.PoolScope) {
+		if lacks&b.Mask() != 0 && f.dip(&b) <= waiter.Flow.dip(&b) {
+			return false
+		}
+	}
+	return true
+}
+
+// exempt reports whether a request may bypass reserver's reservation of the pool's tokens.
+func (f *flow) exempt(noWait bool, reserver position, now Instant) bool {
+	return noWait && f.lane.pool.protected != 0 && f.overtakes(reserver, shortageAt(reserver, now), now)
+}

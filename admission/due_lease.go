@@ -1,0 +1,238 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// A poll that waits is not in the log, so the engine cannot see that due entries have a worker. A poll that
+// leaves entries behind for lack of tokens or slots therefore leaves a lease. While it lasts, those entries
+// have their cost set aside, as waiters do. Entries that nobody polls have no lease and cost the others
+// nothing. PollDelay has the leader log a waiting poll when its lease needs renewing.
+
+// pollLease is the lease of the polls for one lane, or of the polls for one tenant on one of its flows.
+type pollLease struct {
+	// renewed is when the last poll was logged that left entries behind, and until when the lease ends.
+	renewed, until Instant
+	// blocked means that a limit held those entries. lacked are the POOL buckets among the limits, and slots
+	// is the poll's remaining room if slots were.
+	blocked bool
+	lacked  limit.Mask
+	slots   int64
+}
+
+// A lease lasts three times the interval between its polls, within these bounds. So it suits a worker that
+// polls on a timer, and ends soon after a busy one stops.
+const (
+	shortestLease = 2 * time.Second
+	longestLease  = time.Minute
+)
+
+func (l pollLease) live(now Instant) bool { return now < l.until }
+
+// pins reports whether a flow with this lease is stored as fairqueue.Pinned. endLeases clears until.
+func (l pollLease) pins() bool { return l.until != 0 }
+
+// waitsForPool reports whether the lease's entries compete with waiters now, and so hold the virtual time back.
+func (l pollLease) waitsForPool(now Instant) bool {
+	return l.live(now) && (l.lacked != 0 || l.slots > 0)
+}
+
+// renewAt returns when a poll that finds this blockage should be logged to keep the lease.
+func (l pollLease) renewAt(found pollLease) Instant {
+	if found.lacked&^l.lacked != 0 || found.slots > 0 && l.slots == 0 {
+		return 0
+	}
+	return min(l.renewed.Add(l.until.Sub(l.renewed)/2), l.until)
+}
+
+// after returns the lease after a poll that found this blockage. A poll without room left may come from a
+// worker that is now busy, so it extends the lease by the least.
+func (l pollLease) after(found pollLease, hasRoom bool, now Instant) pollLease {
+	length := shortestLease
+	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= longestLease {
+		length = min(max(3*gap, shortestLease), longestLease)
+	}
+	found.renewed, found.until = now, min(l.until, now.Add(length))
+	switch {
+	case found.blocked && hasRoom:
+		found.until = now.Add(length)
+	case found.blocked || l.blocked && l.live(now): // the set-aside itself may be why this one was not blocked
+		found.until = max(found.until, now.Add(shortestLease))
+	case !l.live(now):
+		return pollLease{}
+	}
+	return found
+}
+
+// leaseFor returns the live leases that cover a source of the flow, merged.
+func (f *flow) leaseFor(src source, now Instant) (merged pollLease) {
+	if src != fromEntries {
+		return merged
+	}
+	if f.lane.lease.live(now) {
+		merged = f.lane.lease
+	}
+	if own := f.row.lease; own.pins() {
+		merged.until, merged.lacked, merged.slots = max(merged.until, own.until), merged.lacked|own.lacked, max(merged.slots, own.slots)
+	}
+	return merged
+}
+
+// awaited reports whether any of the lane's due entries may have a lease.
+func (l *lane) awaited(now Instant) bool { return l.lease.live(now) || l.pinned > 0 }
+
+// blockages returns, by lane rank, what holds the due entries that the poll requests, whether or not it has
+// room left. Only blocked, lacked and slots (0 or 1) are set. visit is called for each head that it could take.
+func (s *State) blockages(q *poll, now Instant, visit func(head, setAsides)) (found [2 * MaxLanes]pollLease) {
+	p := q.pool
+	if q.ignoresRoom = true; p.sharesCapacity() || visit != nil {
+		s.walk(p, []*poll{q}, now, func(h head, ahead setAsides) bool {
+			if !h.polled {
+				return true
+			}
+			own := &found[h.Flow.lane.rank]
+			own.blocked, own.lacked = own.blocked || !h.ready(), own.lacked|h.stuck|h.lacks
+			if h.lacksSlot {
+				own.slots = 1
+			}
+			if visit != nil {
+				visit(h, ahead)
+			}
+			return true
+		})
+	}
+	for _, tr := range p.tracks {
+		if own := &found[tr.lane.rank]; q.requests(tr.lane) && !tr.lane.yielding {
+			if q.held(tr, PoolRate) { // parked until a window ends
+				own.blocked, own.lacked = true, own.lacked|p.buckets.Fixed()
+			}
+			own.blocked = own.blocked || q.held(tr, TenantRate)
+		}
+	}
+	return found
+}
+
+// renewLeases updates the leases of a poll that has been served.
+func (s *State) renewLeases(q *poll) {
+	if !q.pool.sharesCapacity() && q.pool.buckets.Len(ScopeTenant) == 0 {
+		return // nothing can be set aside
+	}
+	all := s.blockages(q, s.t, nil)
+	for _, l := range q.pool.lanes {
+		if !q.requests(l) {
+			continue
+		}
+		found, room := all[l.rank], min(int64(q.op.MaxItems-len(q.result.Claims)), q.left[l.rank])
+		found.slots *= max(room, 1)
+		if q.tenant == nil {
+			q.result.leased = q.result.leased || found.blocked && l.lease.renewAt(found) <= s.t
+			l.lease = l.lease.after(found, room > 0, s.t)
+			continue
+		}
+		for f := range q.tenant.flowsIn(l) {
+			if f.has(fromEntries) {
+				q.result.leased = q.result.leased || found.blocked && f.row.lease.renewAt(found) <= s.t
+				s.fair.setLease(f, f.row.lease.after(found, room > 0, s.t))
+			}
+		}
+	}
+}
+
+// leaseDue returns when a poll that finds this blockage in a lane should be logged to renew its leases.
+func (q *poll) leaseDue(l *lane, found pollLease) Instant {
+	if !found.blocked {
+		return logtime.Never
+	}
+	if q.tenant == nil {
+		return l.lease.renewAt(found)
+	}
+	at := logtime.Never
+	for f := range q.tenant.flowsIn(l) {
+		if f.has(fromEntries) {
+			at = min(at, f.row.lease.renewAt(found))
+		}
+	}
+	return at
+}
+
+// Leased reports whether the poll had due entries that it could not claim yet, and was logged so that their
+// tokens or slots are set aside. The caller should go on waiting.
+func (r *NextDueResult) Leased() bool { return r.leased }
+
+// setLease replaces the flow's lease. Its due entries keep their position.
+func (s *scheduler) setLease(f *flow, to pollLease) {
+	was := f.row.lease
+	if was == to {
+		return
+	}
+	own := f.row.sources[fromEntries]
+	moves, tag := own.state.queued() && was.pins() != to.pins(), int64(0)
+	if moves {
+		c := f.class(own.state.class())
+		tag = c.Tag(f.storedAs(fromEntries), own.key)
+		c.Remove(f.position(fromEntries))
+	}
+	f.indexLease(-1)
+	row := s.writeFlow(f)
+	row.lease = to
+	f.indexLease(1)
+	if moves {
+		c := f.class(own.state.class())
+		row.sources[fromEntries].key = c.Key(f.storedAs(fromEntries), tag)
+		c.Insert(f.position(fromEntries))
+	}
+}
+
+// indexLease adds the flow's lease to pool.leases if n is 1, and removes it if n is -1.
+func (f *flow) indexLease(n int64) {
+	if !f.row.lease.pins() {
+		return
+	}
+	if f.lane.pinned += n; n > 0 {
+		f.lane.pool.leases.Set(flowTimer{f.row.lease.until, f})
+	} else {
+		f.lane.pool.leases.Delete(flowTimer{f.row.lease.until, f})
+	}
+}
+
+// storedAs returns the source under which the fair queue stores a source of the flow.
+func (f *flow) storedAs(src source) source {
+	if src == fromEntries && f.row.lease.pins() {
+		return fairqueue.Pinned
+	}
+	return src
+}
+
+// endLeases unpins the flows whose lease has ended. They remember when it was renewed.
+func (s *scheduler) endLeases(p *pool) {
+	for range wakeLimit {
+		next, ok := p.leases.Min()
+		if !ok || next.at > s.t {
+			return
+		}
+		s.setLease(next.flow, pollLease{renewed: next.flow.row.lease.renewed})
+		s.markDirty(next.flow)
+	}
+}
+
+// forgetLacked clears the leases' buckets, whose indexes a new policy may change.
+func (s *scheduler) forgetLacked(p *pool) {
+	for _, l := range p.lanes {
+		l.lease.lacked = 0
+	}
+	collection.Scan(p.leases, func(at flowTimer) bool {
+		s.writeFlow(at.flow).lease.lacked = 0
+		return true
+	})
+}
+
+// leaseEnded reports whether a log entry at that instant would unpin a flow.
+func (p *pool) leaseEnded(now Instant) bool {
+	next, ok := p.leases.Min()
+	return ok && next.at <= now
+}

@@ -1,0 +1,88 @@
+package admission
+
+import (
+	"math/bits"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// Due entries are parked by the queue, so that a window can end and reopen in one step whatever the backlog.
+// The first time that an entry does not fit, it moves to a queue of its route for entries of at least some
+// size. A route merges its queues by position, so the entry keeps its place.
+
+// entrySize says that every entry of a queue takes at least so many tokens of a meter, or of its cost if the
+// meter is empty. The zero value says nothing.
+type entrySize struct {
+	meter string
+	least int64
+}
+
+// parkFirst parks the flow's first due entry, and all of its size, if a bucket has too little left for it.
+func (x *dueIndex) parkFirst(f *flow) {
+	q := f.ring.front.ready[0]
+	if q.head.first > x.w { // the wall clock stepped back
+		x.unready(q)
+		return
+	}
+	u := q.first.usage()
+	for b := range f.tenant.buckets(x.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
+		leave := f.lane.leave(&b)
+		if b.Charge() == 0 || !parksOn(&b, leave, true) {
+			continue
+		}
+		if left := b.Available() - leave; q.size.meter != b.Meter() || q.size.least <= left {
+			to := q.name()
+			// Rounding down to a power of two keeps the queues few, and an entry seldom has to move again.
+			to.size = entrySize{b.Meter(), max(left+1, 1<<(bits.Len64(uint64(b.Charge()))-1))}
+			first, _ := x.firstQueued(q)
+			q = x.move(first.entry, to)
+		}
+		if q.row == nil {
+			x.ready(q)
+		}
+		if x.countMore(q, moveCost); !q.parked() {
+			x.seq++
+			x.park(q, parkingOn(&b, q.size.least, leave, x.seq))
+		}
+		return
+	}
+}
+
+func (q *queue) parked() bool { return q.row != nil && q.row.parking.parked() }
+
+// park parks a ready queue, or puts it back into service if to is zero.
+func (x *dueIndex) park(q *queue, to parking) {
+	n := q.counted
+	x.countDue(q, -n)
+	x.retract(q)
+	x.writeQueue(q).parking = to
+	x.offer(q)
+	x.countDue(q, n)
+	x.fair.markDirty(q.route.flow)
+}
+
+// move puts a queued entry into another queue, at the same position, and returns that queue.
+func (x *dueIndex) move(e *dueEntry, to queueName) *queue {
+	x.fair.markDirty(e.flow())
+	x.dequeue(e)
+	e = x.writeEntry(e)
+	x.setQueue(e, to)
+	x.link(e)
+	x.refresh(e.queue)
+	return e.queue
+}
+
+// setQueue assigns an entry that is in no queue to the named one. The row must be writable.
+func (x *dueIndex) setQueue(e *dueEntry, to queueName) {
+	e.flow().lane.entries--
+	e.queue = x.queueOf(to)
+	to.flow.lane.entries++
+}
+
+// parkedEntriesReason returns why the flow's oldest parked entry is parked, or ReasonNone.
+func (f *flow) parkedEntriesReason() Reason {
+	if len(f.parkedQueues) == 0 {
+		return ReasonNone
+	}
+	return f.parkedQueues[0].row.parking.reason()
+}

@@ -1,0 +1,192 @@
+package admission
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// This file is the reservation rule for a tenant's own TENANT and KEY buckets. Its work goes by lane and then
+// by arrival. The first work of each source has its cost set aside, and keeps it while it waits for the pool.
+
+// recheckAfter bounds how long work waits behind its tenant's set-aside before it is checked again. The work
+// ahead can lose its set-aside through another tenant's grant or a pause, which do not requeue this tenant.
+const recheckAfter = time.Second
+
+// arrival returns the order of a source's first work within its tenant. A due entry arrives when it becomes
+// the first, so a tenant's backlog and its waiters do not starve each other.
+func (f *flow) arrival(src source) uint64 {
+	if w := f.headWaiter(src); w != nil {
+		return w.seq
+	}
+	return f.row.entryArrival
+}
+
+// ownAside returns the tokens that the tenant's earlier work keeps from a need in a TENANT or KEY bucket.
+func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) (aside int64) {
+	t := f.tenant
+	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(setAside) {
+		return 0
+	}
+	for _, other := range t.flows {
+		for src := range queuedSources {
+			if other.lane.rank > f.lane.rank {
+				break
+			}
+			u, seq, ok := other.firstIn(src, other == f, n, b, now)
+			if !ok || other.lane == f.lane && (seq > n.seq || seq == n.seq && (n.single || src == fromEntries)) {
+				continue
+			}
+			if cost, applies := b.ChargeFor(&u); applies && cost > 0 && other.accumulates(src, &u, now) {
+				aside = min(aside+cost, maxAsked)
+			}
+		}
+	}
+	return aside
+}
+
+// firstIn returns the usage and arrival of a source's first work that competes with a need for a bucket.
+// own means that the need is of the same flow.
+func (f *flow) firstIn(src source, own bool, n *need, b *limit.Bucket, now Instant) (u limit.Usage, seq uint64, ok bool) {
+	w := f.headWaiter(src)
+	if b.Scope() == ScopeKey {
+		value, _ := n.Keys.Get(b.Key())
+		w = f.firstOnKey(src, b.Key(), value)
+	} else if src == fromEntries && f.hasServableEntries() && (own && !n.single || f.leaseFor(src, now).live(now)) {
+		return f.headUsage(src), f.arrival(src), true
+	}
+	if w == nil {
+		return u, 0, false
+	}
+	return w.Usage, w.seq, true
+}
+
+// accumulates reports whether holding the tenant's later work back helps a source's first work. It does not
+// if a pause, a cap or a bucket that does not accumulate holds that work.
+func (f *flow) accumulates(src source, u *limit.Usage, now Instant) bool {
+	if f.lane.paused || f.lane.yielding || src != fromRateWaiters && f.capReason() != ReasonNone {
+		return false
+	}
+	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
+		if n, leave := b.Charge(), f.lane.leave(&b); n > 0 && (b.TooSmall(n, leave) || !b.Accumulates() && !b.Gives(n, leave)) {
+			return false
+		}
+	}
+	return true
+}
+
+// ownShortage returns why the tenant's buckets refuse a source's first work, and when to check again. That
+// is parkNow if the work must be parked.
+func (s *scheduler) ownShortage(f *flow, src source, u *limit.Usage) (Reason, Instant) {
+	if !s.featureLevel.has(setAside) {
+		return s.legacyOwnShortage(f, src, u)
+	}
+	why, at, misfit := ReasonNone, s.t, false
+	for b := range f.tenant.buckets(s.t).Buckets(limit.TenantScope, u) {
+		n := b.Charge()
+		if n == 0 {
+			continue
+		}
+		r, ready := refusal(&b, n, 0, TenantRate), b.ReadyAt(n, 0)
+		switch {
+		case src == fromReports:
+		case r != ReasonNone:
+			misfit = misfit || parksOn(&b, 0, src == fromEntries)
+		default:
+			own := need{Usage: *u, single: src != fromEntries, seq: f.arrival(src)}
+			aside := f.ownAside(&own, &b, s.t)
+			r, ready = onlyIf(!b.Gives(n, aside), TenantRate), min(b.ReadyAt(n, aside), s.t.Add(recheckAfter))
+		}
+		if r != ReasonNone && firstReason(why, r) == r {
+			if r != why {
+				at = s.t
+			}
+			why, at = r, max(at, ready)
+		}
+	}
+	switch {
+	case misfit:
+		return why, parkNow
+	case why == ReasonNone:
+		return why, logtime.Never
+	}
+	return why, at
+}
+
+// keyWaiter is a key in pool.keyWaiters, which has the waiters that may have their cost set aside in a KEY
+// bucket: those that are queued, or parked until a key's tokens refill.
+type keyWaiter struct {
+	flow       uint64
+	source     source
+	key, value string
+	seq        uint64
+	waiter     *waiter
+}
+
+func keyWaiterLess(a, b keyWaiter) bool {
+	return cmp.Or(
+		cmp.Compare(a.flow, b.flow), cmp.Compare(a.source, b.source), cmp.Compare(a.key, b.key), cmp.Compare(a.value, b.value), cmp.Compare(a.seq, b.seq),
+	) < 0
+}
+
+// indexKeys adds the waiter to pool.keyWaiters or removes it.
+func (w *waiter) indexKeys(add bool) {
+	for key, value := range w.Keys.All() {
+		if at := (keyWaiter{w.flow.num, w.source(), key, value, w.seq, w}); add {
+			w.flow.lane.pool.keyWaiters.Set(at)
+		} else {
+			w.flow.lane.pool.keyWaiters.Delete(at)
+		}
+	}
+}
+
+// firstOnKey returns the source's first waiter with that value of a key, or nil.
+func (f *flow) firstOnKey(src source, key, value string) (first *waiter) {
+	if src == fromEntries || f.queued[src-fromWaiters]+f.parked == 0 {
+		return nil
+	}
+	collection.Ascend(f.lane.pool.keyWaiters, keyWaiter{flow: f.num, source: src, key: key, value: value}, func(at keyWaiter) bool {
+		if at.flow == f.num && at.source == src && at.key == key && at.value == value {
+			first = at.waiter
+		}
+		return false
+	})
+	return first
+}
+
+// wakeNextOnKeys rechecks the parked waiters that are next for the keys of a waiter that has left.
+func (wl *waitList) wakeNextOnKeys(left *waiter) {
+	for key, value := range left.Keys.All() {
+		for _, f := range left.flow.tenant.flows {
+			for src := fromWaiters; src <= fromRateWaiters; src++ {
+				if next := f.firstOnKey(src, key, value); next != nil && next.row.parked() {
+					wl.park(next, wl.parkingOf(next, wl.t))
+				}
+			}
+		}
+	}
+}
+
+// competesWithItself reports whether one source of the tenant can hold another in a TENANT bucket.
+func (t *tenant) competesWithItself() bool {
+	return (len(t.flows) > 1 || t.waiting > 0) && t.pool.buckets.Len(ScopeTenant) > 0 && t.pool.featureLevel.has(setAside)
+}
+
+// noteArrival records that a new due entry has become the flow's first.
+func (s *scheduler) noteArrival(f *flow) {
+	if s.featureLevel.has(setAside) {
+		row := s.writeFlow(f)
+		row.entryArrival, row.passedOver = s.seq, false
+	}
+}
+
+// notePassedOver records that one of the flow's waiters is served while it has due entries.
+func (s *scheduler) notePassedOver(f *flow) {
+	if f.hasServableEntries() && !f.row.passedOver && s.featureLevel.has(setAside) {
+		s.noteArrival(f)
+		f.row.passedOver = true
+	}
+}

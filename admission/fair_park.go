@@ -1,0 +1,174 @@
+package admission
+
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// Holding others back does not help work that needs more than a window or one_shot bucket has left. Such work
+// is parked: it leaves its queue, so that smaller work behind it moves up, and returns to its old position
+// when a boundary, a refund or a policy edit makes room. acquire_park.go parks waiters, and due_park.go due
+// entries.
+
+// parking is why a waiter or a queue of due entries is parked. The zero value means that it is not.
+type parking struct {
+	// until is when a waiter is checked again. A queue has none.
+	until Instant
+	ParkingRow
+}
+
+func (p parking) parked() bool { return p != parking{} }
+
+// parkingOn returns the parking of work that needs n tokens of a bucket above leave.
+func parkingOn(b *limit.Bucket, n, leave int64, seq uint64) parking {
+	why := rateReasonOf(b)
+	if b.Shortage(n, leave) == limit.Exhausted {
+		why = Exhausted
+	}
+	return parking{ParkingRow: ParkingRow{Bucket: b.Name(), Shared: b.Scope() == ScopePool, Need: n + leave, Seq: seq, Reason: uint8(why)}}
+}
+
+// reason returns what shedding reports for the parked work.
+func (p parking) reason() Reason { return cmp.Or(Reason(p.Reason), KeyRate) }
+
+// parksOn reports whether a bucket parks the work that it is the charge of. Due entries stay queued if it has
+// nothing left: all work in their track takes from it, so none could move up.
+func parksOn(b *limit.Bucket, leave int64, entries bool) bool {
+	short := b.Shortage(b.Charge(), leave)
+	return !b.Refills() && short != limit.None && short != limit.Blocked && (!entries || b.Available() > leave)
+}
+
+// parkedKey is a key in pool.parkedByNeed. tenant is 0 for a POOL bucket. One of queue and waiter is set.
+type parkedKey struct {
+	tenant uint64
+	bucket string
+	need   int64
+	seq    uint64
+	queue  *queue
+	waiter *waiter
+}
+
+func parkedKeyLess(a, b parkedKey) bool {
+	return cmp.Or(cmp.Compare(a.tenant, b.tenant), cmp.Compare(a.bucket, b.bucket), cmp.Compare(a.need, b.need), cmp.Compare(a.seq, b.seq)) < 0
+}
+
+// index adds parked work of the tenant to pool.parkedByNeed or removes it.
+func (p parking) index(t *tenant, q *queue, w *waiter, add bool) {
+	key := parkedKey{t.num, p.Bucket, p.Need, p.Seq, q, w}
+	if p.Shared {
+		key.tenant = 0
+	}
+	switch {
+	case p.Bucket == "":
+	case add:
+		t.pool.parkedByNeed.Set(key)
+	default:
+		t.pool.parkedByNeed.Delete(key)
+	}
+}
+
+// firstFitting returns the smallest work that is parked on one of the buckets and would now fit it.
+func (p *pool) firstFitting(view limit.View, scope limit.Scopes, tenant uint64) (first parkedKey, ok bool) {
+	if p.parkedByNeed.Len() == 0 {
+		return first, false
+	}
+	for b := range view.All(scope) {
+		collection.Ascend(p.parkedByNeed, parkedKey{tenant: tenant, bucket: b.Name()}, func(key parkedKey) bool {
+			first, ok = key, key.tenant == tenant && key.bucket == b.Name() && key.need <= b.Available()
+			return false
+		})
+		if ok {
+			break
+		}
+	}
+	return first, ok
+}
+
+const (
+	// parkLimit bounds the work that one dispatch parks; the rest carries over.
+	parkLimit = 2000
+	// refundWakeLimit bounds the work that one log entry wakes for a POOL bucket's refunds, which seldom serve
+	// more. The rest is woken if tokens are still left.
+	refundWakeLimit = 250
+)
+
+// wakeFitting returns up to most of the work that is parked on these buckets and now fits.
+func (s *State) wakeFitting(p *pool, view limit.View, scope limit.Scopes, tenant uint64, most int) {
+	for range most {
+		next, ok := p.firstFitting(view, scope, tenant)
+		if !ok {
+			return
+		}
+		s.wake(next)
+	}
+}
+
+func (s *State) wake(key parkedKey) {
+	if key.queue != nil {
+		s.due.park(key.queue, parking{})
+	} else {
+		s.waiters.park(key.waiter, parking{})
+	}
+}
+
+// wakeRefunded wakes the parked work for which this log entry has made room. Whatever adds to a TENANT bucket
+// marks the tenant's flows dirty.
+func (s *State) wakeRefunded() {
+	for _, p := range s.pools.list {
+		s.wakeFitting(p, p.buckets.View(s.t), limit.PoolScope, 0, refundWakeLimit)
+	}
+	for _, f := range s.fair.dirty {
+		if t := f.tenant; f.dirty && f.parked+int64(len(f.parkedQueues)) > 0 {
+			s.wakeFitting(t.pool, t.buckets(s.t), limit.TenantScope, t.num, t.pool.parkedByNeed.Len())
+		}
+	}
+}
+
+// wakeAll wakes all parked work, after a change that may have made room for any of it.
+func (s *State) wakeAll(p *pool) {
+	for _, key := range p.parkedByNeed.Items() {
+		s.wake(key)
+	}
+	s.waiters.unparkAll(p)
+}
+
+// park parks the first work of a source, or sheds it if it is a waiter that would time out first.
+func (d *dispatch) park(f *flow, src source) {
+	d.parked++
+	if w := f.headWaiter(src); w != nil {
+		d.parkWaiter(w)
+	} else if src == fromEntries && !f.ring.empty() {
+		d.due.parkFirst(f)
+	}
+	d.fair.requeueTenant(f.tenant)
+	d.moved(f.tenant)
+}
+
+// parkNow is the wakeup of a source whose first work must be parked. It is always due.
+const parkNow = Instant(-1)
+
+// parkHeld parks the work that its tenant's own buckets have too little left for. Such work is not in a fair
+// queue, so no pass meets it; classify gives it the wakeup parkNow.
+func (d *dispatch) parkHeld() {
+	if d.pool.buckets.Len(ScopeTenant) == 0 {
+		return
+	}
+	for _, wakeups := range [...]collection.Tree[wakeup]{d.pool.waiterWakeups, d.pool.wakeups} {
+		for next, ok := wakeups.Min(); ok && next.at <= d.t && d.parked < parkLimit; next, ok = wakeups.Min() {
+			d.park(next.flow, next.source)
+		}
+	}
+}
+
+// parkHeld is dispatch.parkHeld for every pool, after the last tokens of a log entry have been taken.
+func (s *State) parkHeld() {
+	if !s.featureLevel.has(setAside) {
+		return
+	}
+	for _, p := range s.pools.list {
+		(&dispatch{State: s, pool: p}).parkHeld()
+	}
+	s.fair.requeueDirty()
+}

@@ -1,0 +1,211 @@
+package admission
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/admitd/admit/admission/internal/fairqueue"
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/policy"
+)
+
+// A track is a separate set of fair queues within a lane, for work that takes from the same buckets. Each
+// category that a bucket names has one, as has each set of meters that work can cost 0 of. So work that lacks
+// a bucket blocks nothing that does not need it. Tracks compete by their tags plus an offset, which rises
+// while a track is idle or blocked so that it earns no credit.
+type track struct {
+	lane *lane
+	// name is category, followed by a space and free if that is not empty.
+	name, category string
+	// free has a 0 for each meter that its work takes nothing of.
+	free Amounts
+	// takes are the POOL buckets that its work takes from.
+	takes limit.Mask
+	// inUse means that the policy gives it new work.
+	inUse bool
+	// variants are the tracks of its category, by the set of meters that they are free of: bit i stands for
+	// meters[i]. Only a track that is free of none has them.
+	meters   []string
+	variants []*track
+	// index is its index in pool.tracks.
+	index   int
+	classes [classCount]class
+	// queued counts the positions in each class, and depth the work behind them.
+	queued [classCount]int
+	depth  int64
+	// held counts the held flows by reason, and open the other flows with demand by class.
+	held [reasonCount]heldCount
+	open [classCount]openCount
+	// flows counts the registered flows.
+	flows int
+}
+
+func (tr *track) init(l *lane, name string) {
+	category, free, _ := strings.Cut(name, " ")
+	tr.lane, tr.name, tr.category, tr.free = l, name, category, Amounts(free)
+	for k := range classCount {
+		c := &tr.classes[k]
+		c.lane, c.kind = l, k
+		c.Clear()
+	}
+	i, _ := slices.BinarySearchFunc(l.tracks, name, func(o *track, name string) int { return cmp.Compare(o.name, name) })
+	l.tracks = slices.Insert(l.tracks, i, tr)
+}
+
+// trackNamed returns the track with that name, or the lane's own if there is none.
+func (l *lane) trackNamed(name string) *track {
+	for _, tr := range l.tracks[1:] {
+		if tr.name == name {
+			return tr
+		}
+	}
+	return &l.track
+}
+
+// categoryTrack returns the track for new work of a category that takes from every meter.
+func (l *lane) categoryTrack(category string) *track {
+	if tr := l.trackNamed(category); tr.inUse || !l.pool.featureLevel.has(queuesFollowPolicy) {
+		return tr
+	}
+	return &l.track
+}
+
+// trackFor returns the track for new work with that usage.
+func (l *lane) trackFor(u *limit.Usage) *track {
+	tr, free := l.categoryTrack(u.Category), 0
+	for i, meter := range tr.meters {
+		if n, ok := u.Costs.Get(meter); ok && n == 0 {
+			free |= 1 << i
+		}
+	}
+	if free == 0 {
+		return tr
+	}
+	return tr.variants[free]
+}
+
+// addTrack returns the track with that name, creating it if needed.
+func (l *lane) addTrack(name string) *track {
+	tr := l.trackNamed(name)
+	if tr.name != name {
+		tr = &track{}
+		tr.init(l, name)
+	}
+	return tr
+}
+
+// configureTracks creates the tracks that the policy's buckets call for. One that is no longer in use stays
+// while it has flows.
+func (p *pool) configureTracks(cfg *PoolPolicy) {
+	p.bucketCategories = policy.BucketCategories(cfg)
+	for _, l := range p.lanes {
+		for _, tr := range l.tracks {
+			tr.inUse, tr.meters, tr.variants = false, nil, nil
+		}
+		l.track.use(cfg.Buckets)
+	}
+	for category := range p.bucketCategories.All() {
+		p.categories[category].addTrack(category).use(cfg.Buckets)
+	}
+	for _, l := range p.lanes {
+		l.tracks = slices.DeleteFunc(l.tracks, func(tr *track) bool { return !tr.inUse && tr.flows == 0 })
+	}
+	p.indexTracks()
+}
+
+// trackMeters bounds the meters of one category whose zero costs get tracks, which double with each.
+const trackMeters = 4
+
+// use puts a category's track in use, and creates its variants.
+func (tr *track) use(buckets []BucketPolicy) {
+	if tr.inUse = true; !tr.lane.pool.featureLevel.has(setAside) {
+		return
+	}
+	for _, b := range buckets {
+		applies := b.Categories == "" || b.Categories.Has(tr.category)
+		if b.Meter != "" && !b.PerPermit && applies && len(tr.meters) < trackMeters && !slices.Contains(tr.meters, b.Meter) {
+			tr.meters = append(tr.meters, b.Meter)
+		}
+	}
+	tr.variants = []*track{tr}
+	for set := 1; set < 1<<len(tr.meters); set++ {
+		free := map[string]int64{}
+		for i, meter := range tr.meters {
+			if set&(1<<i) != 0 {
+				free[meter] = 0
+			}
+		}
+		variant := tr.lane.addTrack(tr.category + " " + string(NewAmounts(free)))
+		variant.inUse, tr.variants = true, append(tr.variants, variant)
+	}
+}
+
+func (p *pool) indexTracks() {
+	p.tracks = nil
+	for _, l := range p.lanes {
+		for _, tr := range l.tracks {
+			tr.index, tr.takes, p.tracks = len(p.tracks), p.buckets.TakenBy(tr.oneItem()), append(p.tracks, tr)
+		}
+	}
+}
+
+// namedCategory returns the category if a bucket names it. Otherwise it returns "", which is charged the
+// same.
+func (p *pool) namedCategory(category string) string {
+	if p.bucketCategories.Has(category) {
+		return category
+	}
+	return ""
+}
+
+// oneItem returns the smallest usage of the track's work.
+func (tr *track) oneItem() *limit.Usage {
+	return &limit.Usage{Cost: 1, Category: tr.category, Costs: tr.free}
+}
+
+// advanceSiblings advances the offsets of the lane's other tracks after a class was served. Tracks that wait
+// for the same bucket advance together, so that their tenants keep their order and share it by weight.
+func (s *scheduler) advanceSiblings(served *class) {
+	l, k := served.lane, served.kind
+	for _, tr := range l.tracks {
+		c := &tr.classes[k]
+		if c == served {
+			continue
+		}
+		lag := int64(0)
+		for i := range s.passed {
+			if h := &s.passed[i]; h.turn == l.turn(k) && h.lacks&h.keeps&tr.takes != 0 && tr.queued[k] > 0 {
+				lag = max(lag, l.clocks[k]-h.Tag)
+			}
+		}
+		c.Delay(lag)
+		c.KeepUp(&served.Queue, l.clocks[k], s.polled)
+	}
+}
+
+// flowsIn yields the tenant's registered flows in a lane, at most one for each track.
+func (t *tenant) flowsIn(l *lane) iter.Seq[*flow] {
+	return func(yield func(*flow) bool) {
+		for _, f := range t.flows {
+			if f.lane == l && !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+// addToTotal adds step to the tenant's total over all tracks of the lane, and returns the total. A track's
+// next turn is never before the total, so a tenant gains nothing by using more tracks.
+func (s *scheduler) addToTotal(f *flow, k classKind, step int64) int64 {
+	total := f.lane.clocks[k]
+	for own := range f.tenant.flowsIn(f.lane) {
+		total = max(total, own.row.laneTags[k])
+	}
+	total = min(total+step, fairqueue.MaxTag)
+	for own := range f.tenant.flowsIn(f.lane) {
+		s.writeFlow(own).laneTags[k] = total
+	}
+	return total
+}

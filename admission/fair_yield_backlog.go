@@ -1,0 +1,190 @@
+package admission
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// A lane does not yield to backlog that a tenant's own limits, a category's bucket or a bucket that does not
+// accumulate holds back, because stopping the lane would not get that backlog served any sooner.
+
+const (
+	// yieldScanLimit bounds the tenants of a lane whose limits one yield decision
+	// examines. The backlog of any others counts in full.
+	yieldScanLimit = 1000
+	// ageless sorts reported demand, which has no age, last in lane.pressing.
+	ageless = Wall(math.MaxInt64)
+)
+
+// admissibleDepth returns how much of the lane's depth those limits would admit now. It is exact only up to
+// mark. Buckets refill without any event, so this cannot be kept as a running total.
+func (l *lane) admissibleDepth(mark int64, now Instant) int64 {
+	// By track: what its POOL buckets still admit, and its depth that has not been examined.
+	room, unexamined := make([]int64, len(l.pool.tracks)), make([]int64, len(l.pool.tracks))
+	most := int64(0)
+	for _, tr := range l.tracks {
+		room[tr.index], _ = tr.poolRoom(need{Usage: *tr.oneItem()}, now)
+		unexamined[tr.index] = tr.depth
+		most += min(room[tr.index], tr.depth)
+	}
+	depth, examined := int64(0), 0
+	collection.Scan(l.pressing, func(at flowAge) bool {
+		i := at.flow.track.index
+		n := min(at.flow.admissible(now), room[i])
+		depth, room[i], unexamined[i] = depth+n, room[i]-n, unexamined[i]-at.flow.row.totals.depth
+		examined++
+		return depth <= mark && depth < most && examined < yieldScanLimit
+	})
+	for _, tr := range l.tracks {
+		depth += min(room[tr.index], unexamined[tr.index])
+	}
+	return depth
+}
+
+// poolRoom returns how many requests or entries like n fit the POOL buckets that a yield does not help with.
+// flowing is false if none does, or if a category's refill is what the track's backlog waits for.
+func (tr *track) poolRoom(n need, now Instant) (room int64, flowing bool) {
+	l, p := tr.lane, tr.lane.pool
+	if room, flowing = math.MaxInt64, true; !p.featureLevel.has(yieldToRunnable) {
+		return room, flowing
+	}
+	for b := range p.buckets.View(now).Buckets(limit.PoolScope, &n.Usage) {
+		// A pause of a bucket that all work takes from stops the lower lanes anyway.
+		if b.Charge() == 0 || b.Refills() && b.Mask()&p.narrow == 0 || b.Accumulates() && b.Mask()&p.buckets.Selective() == 0 {
+			continue
+		}
+		leave := l.leave(&b)
+		fit := (b.Available() - leave) / b.Charge()
+		if !b.Gives(b.Charge(), leave) {
+			return 0, false
+		} else if b.PerPermit() && !n.single {
+			fit *= max(l.batch.Size, 1)
+		}
+		room = min(room, fit)
+		flowing = flowing && (!b.Refills() || fit >= tr.depth || 2*(b.Available()-leave) > b.Capacity()-leave)
+	}
+	return room, flowing
+}
+
+// firstNeed returns the need of a source's first work.
+func (f *flow) firstNeed(src source) need {
+	if w := f.headWaiter(src); w != nil {
+		return w.need()
+	}
+	n := need{Usage: *f.track.oneItem(), single: src != fromEntries}
+	if f.lane.pool.featureLevel.has(yieldToRunnable) {
+		n.Usage = f.headUsage(src)
+	}
+	return n
+}
+
+// admissible returns how much of the flow's demand those limits would admit now. All work of a source is
+// assumed to cost as much as the first.
+func (f *flow) admissible(now Instant) int64 {
+	if f.row == nil {
+		return 0
+	}
+	var sum, most int64
+	for src := range sourceCount {
+		if !f.row.sources[src].state.queued() {
+			continue
+		}
+		room := f.headroom(f.firstNeed(src), now)
+		sum, most = sum+min(f.size(src), room), max(most, room)
+	}
+	return min(sum, most) // the sources draw on the same limits
+}
+
+// headroom returns how many requests or entries like n fit the tenant's caps and buckets, and poolRoom.
+func (f *flow) headroom(n need, now Instant) int64 {
+	t := f.tenant
+	permits, items := int64(MaxSlots), int64(MaxSlots)
+	if !n.rateOnly {
+		permits = f.freeSlots()
+	}
+	for b := range t.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
+		switch {
+		case b.PerPermit():
+			permits = min(permits, b.Available())
+		case b.Charge() > 0:
+			items = min(items, b.Available()/b.Charge())
+		}
+	}
+	if !n.single {
+		permits *= max(f.lane.batch.Size, 1)
+	}
+	room, _ := f.track.poolRoom(n, now)
+	return min(permits, items, room)
+}
+
+// freeSlots returns how many more permits the tenant's caps allow in the lane.
+func (f *flow) freeSlots() int64 {
+	t, free := f.tenant, int64(MaxSlots)
+	if t.config.maxActive > 0 {
+		free = t.config.maxActive - t.active
+	}
+	for rank, limit := range t.config.laneMax {
+		if limit > 0 && rank <= f.lane.rank {
+			free = min(free, limit-t.activeFrom(rank))
+		}
+	}
+	return free
+}
+
+// uncappedAge returns the longest time that work of the lane has waited since its tenant's own limits last
+// held it. Work that poolRoom holds does not count.
+func (l *lane) uncappedAge(now Instant, w Wall) (age time.Duration) {
+	flowing := func(tr *track) bool {
+		_, ok := tr.poolRoom(need{Usage: *tr.oneItem()}, now)
+		return ok && tr.depth > 0
+	}
+	if l.pool.featureLevel.has(yieldToRunnable) && !slices.ContainsFunc(l.tracks, flowing) {
+		return 0
+	}
+	examined := 0
+	collection.Scan(l.pressing, func(at flowAge) bool {
+		if examined++; at.since >= w {
+			return false
+		}
+		if at.flow.flowing(now) || examined == yieldScanLimit {
+			age = w.Sub(at.since)
+		}
+		return age == 0
+	})
+	return age
+}
+
+// flowing reports whether poolRoom lets the first work of any of the flow's queued sources through.
+func (f *flow) flowing(now Instant) bool {
+	for src := range queuedSources {
+		if !f.row.sources[src].state.queued() {
+			continue
+		}
+		if _, ok := f.track.poolRoom(f.firstNeed(src), now); ok {
+			return true
+		}
+	}
+	return false
+}
+
+// pressingKey returns the flow's key in lane.pressing, given its key in lane.oldest.
+func (f *flow) pressingKey(listed flowAge) flowAge {
+	if listed.flow == nil {
+		return flowAge{ageless, f.tenant.num, f}
+	}
+	listed.since = max(listed.since, f.row.uncappedAt)
+	return listed
+}
+
+// noteUncapped restarts the flow's age if a limit of its tenant held a source that is about to enter the
+// fair queue.
+func (s *scheduler) noteUncapped(f *flow, src source) {
+	why := f.row.sources[src].state.reason()
+	if p := f.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && why != ReasonNone && why != Paused {
+		s.writeFlow(f).uncappedAt = s.w
+	}
+}

@@ -1,0 +1,205 @@
+package admission
+
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// This file has the limit checks of the levels without setAside.
+
+// legacyCheck is the part of a limitCheck for the reservations of legacy_reservation.go.
+type legacyCheck struct {
+	// reserver is the waiter ahead that reserves the pool's tokens, or nil. If it lacks no tokens, the next
+	// log entry serves it.
+	reserver *position
+	// reservers are the waiters ahead that reserve buckets of its category.
+	reservers []queueHead
+	// ownShort is an earlier waiter of its flow that lacks the tenant's tokens, or nil.
+	ownShort *waiter
+	// commonShort counts the POOL buckets without categories that block it.
+	commonShort int
+	// onlyPoolTokens means that those buckets are all that blocks it.
+	onlyPoolTokens bool
+}
+
+// legacyFindReserver is findAhead.
+func (c *limitCheck) legacyFindReserver() {
+	f := c.flow
+	reserver, behind := c.state.fair.reservation(c.pool, c.now)
+	switch {
+	case !behind:
+	case c.part == nil && c.need.seq == notWaiting && c.need.single:
+		behind = f.wouldBeBehind(reserver)
+	default:
+		behind = f.goesAfter(c.need, reserver)
+	}
+	if behind && !f.exempt(c.need.noWait, reserver, c.now) {
+		c.legacy.reserver = &reserver
+	}
+}
+
+// legacyShareReserver is findAhead for a token share, which does not overtake under fairness.protect.
+func (c *limitCheck) legacyShareReserver() {
+	if reserver, ok := c.state.fair.reservation(c.pool, c.now); ok && c.flow.goesAfter(c.need, reserver) {
+		c.legacy.reserver = &reserver
+	}
+}
+
+// legacyFindShort finds the waiters ahead that reserve a category's or the tenant's tokens.
+func (c *limitCheck) legacyFindShort() {
+	if c.pool.buckets.Selective() != 0 {
+		c.legacy.reservers = c.flow.reservers(&c.need, c.now)
+	}
+	c.legacy.ownShort = c.flow.shortWaiter(c.need.seq, c.now)
+}
+
+// legacyFinish completes limitCheck.run.
+func (c *limitCheck) legacyFinish() {
+	c.legacy.onlyPoolTokens = c.legacy.commonShort > 0 && c.legacy.commonShort == len(c.blocking)
+	if h := c.legacy.reserver; h != nil && c.reason == ReasonNone && shortageAt(*h, c.now) == 0 {
+		c.behindWaiters()
+	}
+}
+
+func (c *limitCheck) legacyBucket(b *limit.Bucket, asked int64) {
+	leave, reserve := c.flow.lane.leave(b), c.flow.reserve(b, asked)
+	why, readyAt := NeverGrantable, logtime.Never
+	if b.TooSmall(asked, leave) {
+		c.noteTooSmall(b.Capacity() - leave)
+	} else {
+		if why = refusal(b, asked, leave, rateReasonOf(b)); why == ReasonNone && reserve > 0 {
+			why = refusal(b, asked, leave+reserve, FairShare)
+		}
+		if reserved := c.reservedBy(b); reserved != ReasonNone {
+			why = firstReason(why, reserved)
+		} else if why != ReasonNone {
+			readyAt = b.ReadyAt(asked, leave+reserve)
+		}
+		c.noteLoan(b, why, asked, leave)
+	}
+	if why != ReasonNone && b.Mask()&^c.pool.buckets.Selective() != 0 {
+		c.legacy.commonShort++
+	}
+	c.consult(why, bucketLimit(b, asked, leave+reserve), readyAt)
+}
+
+// reservedBy returns why the bucket refuses a waiter ahead of this request, if it does. The request then
+// has no predictable ready time.
+func (c *limitCheck) reservedBy(b *limit.Bucket) (why Reason) {
+	switch {
+	case b.Scope() == ScopeTenant && c.legacy.ownShort != nil:
+		if n, applies := b.ChargeFor(&c.legacy.ownShort.Usage); applies {
+			why = refusal(b, n, 0, TenantRate)
+		}
+	case b.Scope() == ScopePool:
+		if c.legacy.reserver != nil {
+			why = lacks(*c.legacy.reserver, b)
+		}
+		for _, h := range c.legacy.reservers {
+			if h.lacks&b.Mask() != 0 {
+				why = firstReason(why, lacks(h.position, b))
+			}
+		}
+	}
+	return why
+}
+
+// legacyFits reports whether the flow can be granted n now. It checks slots, reserves, buckets, caps, keys and
+// pauses.
+func (s *State) legacyFits(f *flow, n need, now Instant) bool {
+	t, l := f.tenant, f.lane
+	if t.paused() || l.paused || l.yielding || n.single && l.batch.Only {
+		return false
+	}
+	if !n.rateOnly && (f.capReason() != ReasonNone || !l.slotFor(f.kind()) || n.noWait && f.slotsReserved()) {
+		return false
+	}
+	if !f.hasTokens(&n.Usage, now) || t.pool.buckets.Selective() != 0 && len(f.reservers(&n, now)) > 0 {
+		return false
+	}
+	live, done := t.duplicate(n.dedupeKey, now)
+	return !live && !done && !t.lockBusy(n.lock, n.seq) && f.shortWaiter(n.seq, now) == nil
+}
+
+// hasTokens reports whether every bucket, of any scope, has the usage's tokens for the flow now.
+func (f *flow) hasTokens(u *limit.Usage, now Instant) bool {
+	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
+		if !b.Gives(b.Charge(), f.lane.leaveFor(f, &b, b.Charge())) || f.lane.pool.keysFull(&b) {
+			return false
+		}
+	}
+	return true
+}
+
+// keysReadyAt returns when the KEY buckets will have the usage's tokens.
+func (t *tenant) keysReadyAt(u *limit.Usage, now Instant) Instant {
+	at := now
+	for b := range t.buckets(now).Buckets(limit.KeyScope, u) {
+		at = max(at, b.ReadyAt(b.Charge(), 0))
+	}
+	return at
+}
+
+// rateReason returns the first reason for which the tenant's own buckets refuse
+// a usage, and the instant from which none does for that reason.
+func (t *tenant) rateReason(u *limit.Usage, now Instant) (Reason, Instant) {
+	why, at := ReasonNone, now
+	for b := range t.buckets(now).Buckets(limit.TenantScope, u) {
+		r := refusal(&b, b.Charge(), 0, TenantRate)
+		if r == ReasonNone {
+			continue
+		}
+		if why == ReasonNone || r < why {
+			why, at = r, now
+		}
+		if r == why {
+			at = max(at, b.ReadyAt(b.Charge(), 0))
+		}
+	}
+	return why, at
+}
+
+// shortWaiter returns a head of the flow's waiter queues that arrived before seq and lacks the tenant's
+// tokens, or nil.
+func (f *flow) shortWaiter(seq uint64, now Instant) *waiter {
+	for src := fromWaiters; src <= fromRateWaiters; src++ {
+		w := f.headWaiter(src)
+		if w == nil || w.seq >= seq {
+			continue
+		}
+		if why, _ := f.tenant.rateReason(&w.Usage, now); why != ReasonNone {
+			return w
+		}
+	}
+	return nil
+}
+
+// legacyRefusal completes refusalOf's check. If no limit blocks the waiter, the reason is the reservation
+// that this log entry's dispatch ended with. That happens when a poll moved another waiter ahead together
+// with its flow's due entries, or when this waiter is itself the reserver because its turn comes in the
+// next log entry.
+func (s *State) legacyRefusal(w *waiter, c *limitCheck) *Shed {
+	if end := &c.pool.legacy; c.reason == ReasonNone && end.reserved &&
+		(w.flow.goesAfter(w.need(), end.reserver) || end.reserver.Flow.headWaiter(end.reserver.Source) == w) {
+		c = s.newLimitCheck(w.flow, w.need(), s.t)
+		c.legacy.reserver = &end.reserver
+		c.run()
+	}
+	if c.reason == ReasonNone && (w.row.parked() || c.pool.hasTracks()) { // it has only just been unblocked
+		c.add(cmp.Or(onlyIf(w.row.parked(), KeyRate), PoolRate), Limit{Name: "waiting", Scope: ScopePool, Asked: 1}, logtime.Never)
+	}
+	return c.shed()
+}
+
+// legacyParking is parkingOf. Only a KEY bucket parks a waiter, and it reserves nothing there.
+func (w *waiter) legacyParking(now Instant) (to parking) {
+	if w.Keys == "" {
+		return to
+	}
+	if at := w.flow.tenant.keysReadyAt(&w.Usage, now); at > now {
+		to.until = at
+	}
+	return to
+}

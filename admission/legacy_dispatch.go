@@ -1,0 +1,177 @@
+package admission
+
+import "slices"
+
+// legacyDispatch is dispatch without setAside. legacy_reservation.go describes its reservations.
+type legacyDispatch struct {
+	dispatch
+	// reserved means that reserver lacks only the pool's tokens, or that its turn comes in the next log
+	// entry. Nothing behind it is granted.
+	reserved bool
+	reserver position
+	// short means that the due entries of the current class lack tokens. passedOver are its tracks whose
+	// due entries are blocked by a category's bucket.
+	short      bool
+	passedOver []*track
+	gate       entryGate
+}
+
+func (s *State) legacyDispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
+	s.updateYields(p, acquires)
+	d := legacyDispatch{dispatch: dispatch{State: s, pool: p, polls: polls}}
+	s.fair.polled = len(polls) > 0
+	p.groupPending(acquires, s.seq)
+	d.serveAll(p)
+	p.legacy.reserved, p.legacy.reserver = d.reserved, d.reserver
+	s.fair.requeueDirty() // the skipped flows
+	for _, q := range polls {
+		s.finishPoll(q)
+	}
+}
+
+// serveAll serves each lane and class in turn. A grant can unblock a waiter whose turn has passed, by
+// making room on its lock; the pass then restarts from the first turn.
+func (d *legacyDispatch) serveAll(p *pool) {
+	ordered := 0
+	for d.fair.turn = 0; d.fair.turn < len(p.lanes)*int(classCount); d.fair.turn++ {
+		l, k := p.lanes[d.fair.turn/int(classCount)], classKind(d.fair.turn%int(classCount))
+		if l.rank == ordered {
+			p.pending[l.rank].init()
+			ordered++
+		}
+		if p.featureLevel.has(pollsCountByLane) {
+			d.fair.polled = slices.ContainsFunc(d.polls, func(q *poll) bool { return q.lanes[l.rank] })
+		}
+		d.fair.overtaken = false
+		d.serve(l, k)
+		if d.fair.overtaken {
+			d.fair.turn = -1
+		}
+	}
+	d.fair.turn = 0
+}
+
+// serve serves one class of one lane until its pending Acquires are decided and nothing else can be
+// granted, or until a flow enters an earlier turn.
+func (d *legacyDispatch) serve(l *lane, k classKind) {
+	queues := &l.pool.pending[l.rank]
+	d.short, d.passedOver = d.gate.closed, d.passedOver[:0]
+	for !d.fair.overtaken {
+		pq := queues.first(k)
+		next, due, ok := d.next(l, k)
+		switch {
+		case pq == nil && !ok:
+			return
+		case pq != nil && (!ok || pq.before(next)):
+			a := pq.first
+			a.flow = pq.flow
+			d.decideAcquire(a)
+			queues.advance()
+		default:
+			d.serveNext(next, due)
+		}
+		d.shedExhausted(l.pool)
+	}
+}
+
+// serveNext serves the work at a position, or records why it is blocked. due means that the position is
+// that of due entries, even if a waiter of the same flow takes the turn.
+func (d *legacyDispatch) serveNext(next position, due bool) {
+	f, entries := next.Flow, next.Source == fromEntries
+	u := f.headUsage(next.Source)
+	short := f.lane.shortage(f, &u, d.t)
+	switch {
+	case u.Keys != "" && d.parks(next):
+	case due && d.gate.passesOver(next, &u, short, d.t):
+		d.passedOver = append(d.passedOver, f.track)
+	case short != 0 && entries:
+		d.short = true // later due entries must not overtake it
+		d.gate.lacksCommon(&u)
+	case entries && d.skips(f):
+	case entries:
+		d.serveDue(f, &u)
+	case short != 0 || d.served == serveLimit:
+		d.reserver, d.reserved = next, true
+	case f.headWaiter(next.Source) == nil: // another grant took its lock or dedupe key
+		d.fair.requeue(f)
+	default:
+		d.serveWaiter(next)
+	}
+}
+
+// next returns the position to serve next: the first waiter, or the first due entry that a poll has room
+// for, unless due entries lack tokens.
+func (d *legacyDispatch) next(l *lane, k classKind) (first position, due, ok bool) {
+	if d.reserved {
+		return first, false, false
+	}
+	first, ok = l.firstWaiter(k, d.t)
+	if len(d.polls) > 0 && !d.short && !l.yielding && l.slotFor(k) {
+		if at, found := d.nextDue(l, k); found && (!ok || at.Before(first)) {
+			return at.Flow.waiterOr(at, k), true, true
+		}
+	}
+	return first, false, ok
+}
+
+// waiterOr gives the turn of the flow's due entries to its first waiter in the class, if it has one. It
+// returns due with the source that is to be served.
+func (f *flow) waiterOr(due position, k classKind) position {
+	own := due
+	for src := fromWaiters; src < queuedSources; src++ {
+		if f.row.sources[src].state == queuedAs(k) && (own == due || f.position(src).Before(own)) {
+			own = f.position(src)
+		}
+	}
+	due.Source = own.Source
+	return due
+}
+
+// nextDue returns the first position in the class with due entries that a poll has room for.
+func (d *legacyDispatch) nextDue(l *lane, k classKind) (first position, found bool) {
+	for _, q := range d.polls {
+		if !q.wants(l) {
+			continue
+		}
+		for _, tr := range l.tracks {
+			if at, ok := q.first(tr, k); ok && (!found || at.Before(first)) && !slices.Contains(d.passedOver, tr) {
+				first, found = at, true
+			}
+		}
+	}
+	return first, found
+}
+
+// parks parks the waiter at a position if an earlier grant has taken its key's tokens.
+func (d *legacyDispatch) parks(at position) bool {
+	w := at.Flow.headWaiter(at.Source)
+	if w == nil || !d.waiters.parkingOf(w, d.t).parked() {
+		return false
+	}
+	d.waiters.park(w, d.waiters.parkingOf(w, d.t))
+	d.fair.requeueTenant(at.Flow.tenant)
+	d.moved(at.Flow.tenant)
+	return true
+}
+
+func (d *legacyDispatch) decideAcquire(a *pendingAcquire) {
+	if d.retried(a) {
+		return
+	}
+	f := a.flow
+	reserved := d.reserved && !f.exempt(a.op.MaxWait == 0, d.reserver, d.t)
+	if !reserved && f.tenant.mayRegister(f.lane, d.t) && a.hasRoom(d.t) && d.legacyFits(f, a.op.need(), d.t) {
+		d.grantAcquire(a)
+		return
+	}
+	var c limitCheck
+	c.begin(d.State, f, a.op.need(), d.t)
+	if reserved {
+		c.legacy.reserver = new(d.reserver)
+	}
+	c.runAcquire(a)
+	if d.refuse(a, &c); a.result.Decision.Waiter != (WaiterKey{}) && !d.reserved && c.legacy.onlyPoolTokens {
+		d.reserved = true
+		d.reserver = position{Flow: a.flow, Source: d.waiters.get(a.result.Decision.Waiter).source()}
+	}
+}

@@ -1,0 +1,152 @@
+package admission
+
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/limit"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// This file has the reads that depend on the reservations of legacy_reservation.go.
+
+// legacyEntriesAt is queuedEntriesAt.
+func (s *State) legacyEntriesAt(q *poll, at Instant, w Wall) Instant {
+	var reserver *position
+	if first, reserved := s.fair.reservation(q.pool, at); reserved {
+		reserver = &first
+	}
+	var gate entryGate
+	soonest, stale := logtime.Never, q.pool.yieldStale(at, w)
+	for _, l := range q.pool.lanes {
+		for k := range classCount {
+			if q.wants(l) && (!l.yielding || stale) && l.slotFor(k) && !gate.closed {
+				soonest = min(soonest, s.entryTokensAt(q, l, k, &gate, reserver, at))
+			}
+		}
+	}
+	return soonest
+}
+
+// legacyReserved reports whether a waiter reserves the pool's tokens.
+func (s *State) legacyReserved(p *pool, at Instant) bool {
+	_, reserved := s.fair.reservation(p, at)
+	return reserved
+}
+
+// servable returns the poll's first position in the class, and whether the poll could be served from the
+// class. It cannot be if reserver, which reserves the pool's tokens, is ahead, or if the node is at its caps.
+func (s *State) servable(q *poll, tr *track, k classKind, reserver *position) (position, bool) {
+	first, ok := q.first(tr, k)
+	if !ok || reserver != nil && positionAfter(first, *reserver) {
+		return first, false
+	}
+	if q.tenant != nil {
+		return first, !s.permits.nodeFull(q.op.Node, q.tenant)
+	}
+	n := tr.classes[k].Len(fromEntries)
+	s.permits.fullOn(q.op.Node, q.pool, func(t *tenant) {
+		if f := t.flowOn(tr); f.row != nil && f.row.sources[fromEntries].state == queuedAs(k) {
+			n--
+		}
+	})
+	return first, n > 0
+}
+
+// entryTokensAt returns when the pool will have tokens for the first entry of the class that the poll could
+// claim. It mirrors dispatch, so an entry behind one that lacks tokens does not wake the poll.
+func (s *State) entryTokensAt(q *poll, l *lane, k classKind, gate *entryGate, reserver *position, now Instant) Instant {
+	var room [4]position
+	firsts := room[:0]
+	for _, tr := range l.tracks {
+		if first, ok := s.servable(q, tr, k, reserver); ok {
+			firsts = append(firsts, first)
+		}
+	}
+	slices.SortFunc(firsts, position.Compare)
+	soonest := logtime.Never
+	for _, first := range firsts {
+		first = first.Flow.waiterOr(first, k)
+		u := first.Flow.headUsage(first.Source)
+		if !gate.reserved(first, &u, now) {
+			soonest = min(soonest, l.tokensAt(first.Flow, &u, now))
+		}
+		short := l.shortage(first.Flow, &u, now)
+		soonest = min(soonest, l.firstTokensAt(first.Flow, &u, short&l.pool.buckets.Selective(), now)) // unblocks the entries behind it
+		if !gate.passesOver(first, &u, short, now) {
+			if short != 0 {
+				gate.lacksCommon(&u)
+				gate.closed = gate.closed || first.Source != fromEntries // a waiter reserves the pool
+			}
+			break
+		}
+	}
+	return soonest
+}
+
+// legacyShedView is the part of a shedView for reservations.
+type legacyShedView struct {
+	// reserver reserves the pool's tokens, if reserved.
+	reserver position
+	reserved bool
+	// heads is pool.heads, if the pool has buckets with categories.
+	heads []queueHead
+}
+
+func (v *shedView) legacyFindReservers() {
+	v.legacy.reserver, v.legacy.reserved = v.fair.reservation(v.pool, v.at)
+	if v.pool.buckets.Selective() != 0 {
+		v.legacy.heads = v.pool.heads(v.at)
+	}
+}
+
+// legacyTokenReason completes laneReason, which has found why so far.
+func (v *shedView) legacyTokenReason(tr *track, k classKind, rateOnly bool, why Reason) Reason {
+	l := tr.lane
+	u, first := limit.Usage{Cost: 1, Category: tr.category}, position{}
+	if !rateOnly && (l.pool.weighsEntries() || l.pool.protected != 0) { // the first entry blocks the others
+		if first, _ = tr.classes[k].First(fromEntries); first.Flow != nil {
+			u = first.Flow.headUsage(fromEntries)
+		}
+	}
+	for b := range l.pool.buckets.View(v.at).Buckets(limit.PoolScope, &u) {
+		n := b.Charge()
+		why = firstReason(why, refusal(&b, n, l.leave(&b), PoolRate))
+		if first.Flow != nil {
+			why = firstReason(why, refusal(&b, n, l.leaveFor(first.Flow, &b, n), FairShare))
+		}
+		if v.legacyBehind(l, k) {
+			why = firstReason(why, lacks(v.legacy.reserver, &b))
+		}
+		for _, h := range v.legacy.heads {
+			if h.lacks&b.Mask() != 0 && h.Flow.lane.turn(h.class) <= l.turn(k) {
+				why = firstReason(why, lacks(h.position, &b))
+			}
+		}
+	}
+	return why
+}
+
+// legacyBehind reports whether the class is behind the request that reserves the pool's tokens. All of that
+// request's own class counts as behind it.
+func (v *shedView) legacyBehind(l *lane, k classKind) bool {
+	if !v.legacy.reserved {
+		return false
+	}
+	by := v.legacy.reserver.Flow
+	return l.rank > by.lane.rank || l == by.lane && k >= by.kind()
+}
+
+// legacyExplainReserver records the waiter that reserves the pool's tokens in a check and its explanation.
+func (s *State) legacyExplainReserver(e *Explanation, c *limitCheck, src source) {
+	f, n := c.flow, c.need
+	if reserver, ok := s.fair.reservation(c.pool, e.At); ok {
+		before := f.wouldBeBehind(reserver) && (src == sourceCount || reserver.Flow != f) && !f.exempt(n.noWait, reserver, e.At)
+		if before {
+			c.legacy.reserver = &reserver
+		}
+		e.Reserved = &Reservation{
+			Tenant: reserver.Flow.tenant.id, Lane: reserver.Flow.lane.name, Cost: usageAt(reserver).Cost, Before: before,
+			TokensIn: untilMillis(e.At, tokensReadyAt(reserver, e.At)),
+		}
+	}
+}
