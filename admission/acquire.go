@@ -214,6 +214,8 @@ type need struct {
 	noWait bool
 	// rateOnly means that it takes tokens but no slot.
 	rateOnly bool
+	// turnless means that it uses no fair turn, so it is behind all queued work of its class.
+	turnless bool
 	// single means that it is not a due entry, and so never part of a batch.
 	single    bool
 	lock      string

@@ -57,7 +57,7 @@ func (l pollLease) after(found pollLease, hasRoom bool, now Instant) pollLease {
 	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= longestLease {
 		length = min(max(3*gap, shortestLease), longestLease)
 	}
-	found.renewed, found.until = now, min(l.until, now.Add(length))
+	found.renewed, found.until = max(now, 1), min(l.until, now.Add(length))
 	switch {
 	case found.blocked && hasRoom:
 		found.until = now.Add(length)

@@ -291,6 +291,9 @@ func (s *State) asidesBefore(at rank, polls []*poll, now Instant) (a setAsides) 
 // rankOf returns the place of a request or due entry of the flow. Work that is not in a fair queue ranks as
 // an arrival.
 func (f *flow) rankOf(n *need) rank {
+	if n.turnless {
+		return rank{f.lane.turn(f.kind()), position{Tag: math.MaxInt64, Flow: f}}
+	}
 	src := n.source()
 	if n.single && n.seq == notWaiting || f.row == nil || !f.row.sources[src].state.queued() {
 		return f.arrivalRank()

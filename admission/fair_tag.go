@@ -82,6 +82,7 @@ func (s *scheduler) charge(f *flow, k classKind, amount int64) {
 	s.advanceTag(f, k, tag, s.spendCredit(f, amount))
 	if tracks {
 		s.advanceSiblings(c)
+		s.keepOrder(f, k)
 	}
 }
 

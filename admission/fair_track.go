@@ -185,6 +185,38 @@ func (s *scheduler) advanceSiblings(served *class) {
 	}
 }
 
+// keepOrder keeps a tenant's work of one category first in, first out, although zero costs spread it over
+// several tracks. After a grant, the flows whose work is newer than the served flow's go behind that.
+func (s *scheduler) keepOrder(served *flow, k classKind) {
+	if len(served.tenant.flows) == 1 || !s.featureLevel.has(setAside) {
+		return
+	}
+	next, ok := served.oldestPlace()
+	for f := range served.tenant.flowsIn(served.lane) {
+		if !ok || f.track.category != served.track.category || !f.queuedIn(k) {
+			continue
+		}
+		if own, has := f.oldestPlace(); has && own.compare(next) > 0 {
+			s.dequeueAll(f)
+			c, row := f.class(k), s.writeFlow(f)
+			f.granting, row.tags[k] = false, max(row.tags[k], c.Local(served.class(k).Shared(served.row.tags[k])))
+			c.RaiseTop(row.tags[k])
+		}
+	}
+}
+
+// oldestPlace returns the earliest headPlace of the flow's sources, if any has work.
+func (f *flow) oldestPlace() (oldest place, ok bool) {
+	for src := range queuedSources {
+		if src == fromEntries && f.hasServableEntries() || f.headWaiter(src) != nil {
+			if at := f.headPlace(src); !ok || at.compare(oldest) < 0 {
+				oldest, ok = at, true
+			}
+		}
+	}
+	return oldest, ok
+}
+
 // flowsIn yields the tenant's registered flows in a lane, at most one for each track.
 func (t *tenant) flowsIn(l *lane) iter.Seq[*flow] {
 	return func(yield func(*flow) bool) {

@@ -85,6 +85,7 @@ func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
 	p := f.tenant.pool
 	var c limitCheck
 	if c.begin(s, f, one.need(), at); s.featureLevel.has(setAside) {
+		c.need.turnless = true
 		c.findAhead(nil)
 	} else {
 		c.legacyShareReserver()

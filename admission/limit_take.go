@@ -70,7 +70,8 @@ func (k *takeCheck) checkPart(part *TakePart) *Shed {
 	t := k.tenant(part.Tenant)
 	l, known := t.laneOf(part)
 	c := k.newLimitCheck(t.flowOn(l.categoryTrack(part.Category)), need{
-		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, rateOnly: true, single: true, seq: notWaiting,
+		Usage: limit.Usage{Cost: max(part.Tokens, 1), Category: part.Category}, noWait: true, rateOnly: true, single: true,
+		turnless: true, seq: notWaiting,
 	}, k.at)
 	c.take, c.part = k, part
 	c.findAhead(nil)

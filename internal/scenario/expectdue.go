@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -102,7 +103,7 @@ func checkHeld(wanted map[string]heldWant, o *outcome) (want, got string, ok boo
 }
 
 // heldRow returns what the tenant has held in its highest lane after the last
-// call, or nil.
+// call, or nil. Of several rows there, it is the first that has a retry time.
 func (o *outcome) heldRow(tenant string) *admission.HeldTenant {
 	if o.lastCall == nil {
 		return nil
@@ -110,10 +111,17 @@ func (o *outcome) heldRow(tenant string) *admission.HeldTenant {
 	q := admission.SheddingQuery{Pool: o.pool, Tenant: tenant, HeldRows: 1, Call: o.lastCall}
 	shedding := o.run.state.Shedding(o.run.now, o.run.wall(), q)
 	for _, lane := range shedding.Lanes {
+		var first *admission.HeldTenant
 		for i := range shedding.Held {
 			if row := &shedding.Held[i]; row.Tenant == tenant && row.Lane == lane.Lane {
-				return row
+				if row.RetryAfter != admission.Absent {
+					return row
+				}
+				first = cmp.Or(first, row)
 			}
+		}
+		if first != nil {
+			return first
 		}
 	}
 	return nil

@@ -105,3 +105,17 @@ tests:
   steps:
   - {acquire: {pool: api, tenant: a, cost: 20, report_limits: true}, expect: {limits: {b: {remaining: 30}}}}
   - {acquire: {pool: api, tenant: a}, times: 40, expect: {granted: 30}}
+
+- name: the reserve never holds a higher lane back for a lower one
+  policy:
+    pools:
+    - name: p
+      permit_ttl: 1h
+      fairness: {protect: true}
+      buckets: [{name: rate, scope: POOL, capacity: 40, refill: 4, period: 1s}]
+      lanes: [{name: high}, {name: low}]
+      categories: {high: high}
+  steps:
+  - {schedule: {pool: p, tenant: urgent, category: high, key: "k{n}"}, times: 500}
+  - {schedule: {pool: p, tenant: "bulk{n}", key: k}, times: 200}
+  - {next_due: {pool: p, max_items: 100}, times: 50, every: 1s, expect: {claims: {urgent: {between: [212, 216]}}}}

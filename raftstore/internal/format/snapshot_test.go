@@ -141,7 +141,9 @@ func everyRow() []admission.Row {
 	token := admission.Token{Epoch: 1, Index: 2, Position: 3, Nonce: 4}
 	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}}
 	bucket := admission.BucketRow{Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8}
-	pair := [2]int64{1, -2}
+	pair, fronts := [2]int64{1, -2}, []admission.FrontRow{{Mark: 1, Weight: 2, Later: 3}}
+	lease := admission.PollLeaseRow{Renewed: 1, Until: 2, Blocked: true, Lacked: 3, Slots: 4}
+	parking := admission.ParkingRow{Bucket: "b", Shared: true, Need: 1, Seq: 2, Reason: 3}
 	return []admission.Row{
 		admission.PolicyRow{Policy: fullPolicy(), Draining: fullPolicy(), AppliedBy: "bob"},
 		admission.RevisionRow{Revision: 1, AppliedAt: 2, Policy: fullPolicy(), AppliedBy: "alice"},
@@ -150,12 +152,13 @@ func everyRow() []admission.Row {
 			Buckets: []admission.BucketRow{bucket},
 			Lanes: []admission.LaneRow{{
 				Name: "l", Paused: true, Yielding: true, Floors: pair, Tops: pair, Shifts: pair,
-				Offsets: [2]int64{3, 4}, Steps: [2]int64{5, 6}, Clocks: [2]int64{7, 8},
+				Offsets: [2]int64{3, 4}, Steps: [2]int64{5, 6}, Clocks: [2]int64{7, 8}, Lease: lease, Fronts: fronts,
 			}},
 			Tracks: []admission.TrackRow{{
 				Lane: "l", Category: "c", Floors: pair, Tops: [2]int64{3, 4}, Shifts: [2]int64{5, 6}, Offsets: [2]int64{7, 8}, Steps: [2]int64{9, 10},
 			}},
-			Keyed: []admission.ChargeRow{{ID: 4, Flips: []uint32{5}}}, Fronts: []admission.FrontRow{{Mark: 1, Weight: 2}},
+			Keyed: []admission.ChargeRow{{ID: 4, Flips: []uint32{5}}}, Fronts: fronts,
+			Sweep:     admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
 			Calendars: []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2}},
 		},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
@@ -163,11 +166,11 @@ func everyRow() []admission.Row {
 		admission.KeyRow{Pool: "p", Bucket: "b", Tenant: "t", Value: "v", Used: 1, Rem: 2, At: 3, CheckAt: 4},
 		admission.FlowRow{
 			Tenant: 1, Lane: "l", Tags: pair, Rems: pair, Weight: 3, Backlog: 4, Reported: 5, Lingers: 6, UncappedAt: 7,
-			Track: "c", Credit: 8, Estimate: 9, Marks: "b=1,", Totals: [2]int64{10, 11},
+			Track: "c", Credit: 8, Estimate: 9, Marks: "b=1,", Totals: [2]int64{10, 11}, EntryArrival: 12, PassedOver: true, Lease: lease,
 			Seats: [4]admission.QueueStateRow{{Seat: 4, Key: 3, Seq: 5, WakeAt: 6}, {Seat: 7, Key: 1, Seq: 8, WakeAt: 9}, {Seat: 1, Key: 9, Seq: 2, WakeAt: 3}, {Seat: 4, Key: 2, Seq: 5, WakeAt: 6}},
 		},
 		admission.PausedGroupRow{Tenant: 1, Group: "g"},
-		admission.QueueRow{Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c"},
+		admission.QueueRow{Tenant: 1, Lane: "l", Route: "r", Group: "g", Turn: 2, RipeFirst: 3, RipeSeq: 4, Track: "c", SizeMeter: "m", SizeLeast: 5, Parking: parking},
 		admission.DueEntryRow{
 			Tenant: 1, Key: "k", Lane: "l", Route: "r", Category: "c", Group: "g", State: 2, Delayed: true,
 			Relative: true, Given: 3, GivenAttempts: 4, Due: 5, First: 6, Seq: 7, Attempts: 8, Unstarted: 9, Throttles: 3,
@@ -176,7 +179,7 @@ func everyRow() []admission.Row {
 			History: []admission.Attempt{{Number: 1, Outcome: admission.OutcomeExpired, EndedAt: 2, WorkerID: "w"}},
 			Letter:  13, Every: 14, Cadence: admission.CadencePolicy{Name: "c", Base: 1, Factor: 2, Max: 3},
 			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Entries[0], RerunDue: 20,
-			Track: "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23,
+			Track: "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23, SizeMeter: "m", SizeLeast: 24,
 		},
 		admission.PermitRow{
 			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,
@@ -189,6 +192,7 @@ func everyRow() []admission.Row {
 			Key: admission.WaiterKey{Index: 1, Position: 2}, Seq: 3, Tenant: 4, Lane: "l", Cost: 5, TTL: 6, LockKey: "k",
 			DedupeKey: "d", RequestID: "r", Digest: 1 << 63, RateOnly: true, Settle: true, Worker: "w", Nonce: 1 << 63,
 			AskedAt: 7, Until: 8, DetachedUntil: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", ParkedUntil: 10,
+			Parking: parking,
 		},
 		admission.ReceiptRow{Pool: "p", Tenant: "t", Key: "k", Digest: 1 << 63, Statuses: []byte{1}, At: 1, Seq: 2, Owner: "o", RetryFor: 3},
 		admission.StreamRow{Pool: "p", First: 1},

@@ -1,0 +1,132 @@
+# Queued work that lacks refilling tokens has its cost set aside. Later work takes only what is above it.
+policy:
+  pools:
+  - name: p
+    permit_ttl: 1h
+    buckets: [{name: rate, scope: POOL, capacity: 60, refill: 6, period: 1s}]
+    lanes: [{name: high}, {name: low}]
+    categories: {high: high, low: low}
+
+tests:
+- name: a poll that leaves an entry behind keeps its tokens from a lower lane
+  steps:
+  - {acquire: {pool: p, tenant: b, cost: 60, rate_only: true}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, category: high, key: job, cost: 12}}
+  - {next_due: {pool: p, lanes: [high]}, expect: {keys: []}}
+  - {at: 1s, acquire: {pool: p, tenant: b}, expect: {reason: POOL_RATE, blocking: [rate]}}
+  - {restore: {}}
+  - {next_due: {pool: p, lanes: [high]}, expect: {keys: []}}
+  - {at: 2500ms, acquire: {pool: p, tenant: b, rate_only: true}, times: 5, expect: {granted: 3}}
+  - {next_due: {pool: p, lanes: [high]}, expect: {keys: [job]}}
+
+- name: an entry that nobody polls sets nothing aside, even if it costs the whole capacity
+  steps:
+  - {schedule: {pool: p, tenant: a, category: high, key: job, cost: 60}}
+  - {acquire: {pool: p, tenant: b, cost: 6, rate_only: true}, times: 10, expect: {granted: 10}}
+
+- name: the set-aside ends two seconds after a single poll
+  steps:
+  - {acquire: {pool: p, tenant: b, cost: 60, rate_only: true}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, category: high, key: job, cost: 60}}
+  - {next_due: {pool: p, tenant: a}, expect: {keys: []}}
+  - {at: 1999ms, acquire: {pool: p, tenant: b}, expect: {reason: POOL_RATE}}
+  - {at: 2s, acquire: {pool: p, tenant: b, cost: 12}, expect: {granted: 1}}
+
+- name: a worker that polls every 20 seconds gets an entry that costs the whole capacity
+  steps:
+  - {acquire: {pool: p, tenant: b, cost: 60, rate_only: true}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, category: high, key: job, cost: 60}}
+  - repeat: 2
+    steps:
+    - {next_due: {pool: p}, expect: {keys: []}}
+    - {acquire: {pool: p, tenant: b, cost: 6, rate_only: true}, at: +1s, times: 20, every: 1s}
+  - {next_due: {pool: p}, expect: {keys: [job]}}
+
+- name: a freed slot is kept for a polled entry of a higher lane
+  policy: {pools: [{name: p, max_active: 1, lanes: [{name: high}, {name: low}], categories: {high: high}}]}
+  steps:
+  - {acquire: {pool: p, tenant: b, as: first}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: b, max_wait: 1m, as: second}, expect: {waiting: 1}}
+  - {schedule: {pool: p, tenant: a, category: high, key: job}}
+  - {next_due: {pool: p}, expect: {keys: []}}
+  - {at: 1s, release: {permit: first}, expect: {grants: []}}
+  - {next_due: {pool: p, as: c}, expect: {keys: [job]}}
+  - {release: {permit: c.job}, expect: {grants: [second]}}
+
+- name: a tenant's polled entry is not starved of the tenant's tokens by its own calls
+  policy: {pools: [{name: p, buckets: [{name: own, scope: TENANT, capacity: 30, refill: 10, period: 1s}]}]}
+  steps:
+  - {acquire: {pool: p, tenant: a, cost: 30, rate_only: true}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, key: job, cost: 30}}
+  - repeat: 3
+    steps:
+    - {next_due: {pool: p}, expect: {keys: []}}
+    - {at: +1s, acquire: {pool: p, tenant: a, cost: 10, rate_only: true}, expect: {reason: TENANT_RATE}}
+  - {next_due: {pool: p}, expect: {keys: [job]}}
+
+- name: nor of its turns by its own waiters
+  policy: {pools: [{name: p, max_active: 1}]}
+  steps:
+  - {acquire: {pool: p, tenant: a, as: w0}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, key: job}}
+  - {next_due: {pool: p}, expect: {keys: []}}
+  - {acquire: {pool: p, tenant: a, max_wait: 1m, as: w1}, expect: {waiting: 1}}
+  - {release: {permit: w0}, expect: {grants: [w1]}}
+  - {acquire: {pool: p, tenant: a, max_wait: 1m, as: w2}, expect: {waiting: 1}}
+  - {release: {permit: w1}, expect: {grants: []}}
+  - {next_due: {pool: p}, expect: {keys: [job]}}
+
+- name: a large request keeps its key's tokens from later ones, and from no other key
+  policy: {pools: [{name: p, buckets: [{name: user, scope: KEY, key: user, capacity: 20, refill: 2, period: 1s}]}]}
+  steps:
+  - {acquire: {pool: p, tenant: a, keys: {user: x}, cost: 20, rate_only: true}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: a, keys: {user: x}, cost: 20, max_wait: 1m, as: large}, expect: {waiting: 1}}
+  - {acquire: {pool: p, tenant: a, keys: {user: x}, max_wait: 1m, as: small}, expect: {waiting: 1}}
+  - {at: 5s, acquire: {pool: p, tenant: a, keys: {user: x}}, expect: {reason: KEY_RATE, grants: []}}
+  - {acquire: {pool: p, tenant: a, keys: {user: y}, cost: 20}, expect: {granted: 1}}
+  - {at: 10s, tick: {}, expect: {grants: [large]}}
+  - {at: 10500ms, tick: {}, expect: {grants: [small]}}
+
+- name: work that waits for a slow meter holds up nothing that takes none of it
+  policy:
+    pools:
+    - name: p
+      buckets:
+      - {name: text, scope: POOL, capacity: 10, refill: 10, period: 1s, meter: text}
+      - {name: images, scope: POOL, capacity: 1, refill: 1, period: 1h, meter: images}
+  steps:
+  - {schedule: {pool: p, tenant: a, key: "picture{n}", costs: {images: 1, text: 10}}, times: 2}
+  - {next_due: {pool: p, max_items: 5}, expect: {keys: [picture1]}}
+  - {at: 1s, schedule: {pool: p, tenant: a, key: letter, costs: {images: 0, text: 10}}}
+  - {next_due: {pool: p, max_items: 5}, expect: {keys: [letter]}}
+  - {at: 2s, acquire: {pool: p, tenant: b, costs: {images: 0, text: 10}}, expect: {granted: 1}}
+
+- name: two categories share their bucket by weight while a third runs
+  policy:
+    pools:
+    - name: p
+      permit_ttl: 1h
+      categories: {x: default, y: default, z: default}
+      buckets: [{name: slow, scope: POOL, capacity: 1, refill: 1, period: 1s, categories: [x, y]}]
+      tenants: {overrides: [{id: heavy, weight: 3}]}
+  steps:
+  - {schedule: {pool: p, tenant: light, category: x, key: "k{n}"}, times: 100}
+  - {schedule: {pool: p, tenant: heavy, category: y, key: "k{n}"}, times: 100}
+  - {schedule: {pool: p, tenant: other, category: z, key: "k{n}"}, times: 800}
+  - next_due: {pool: p, max_items: 10}
+    times: 80
+    every: 1s
+    expect: {claims: {light: {between: [19, 21]}, heavy: {between: [59, 61]}, other: 720}}
+
+- name: a bucket that is added during a backlog holds only its category
+  policy: {pools: [{name: p, categories: {x: default, y: default}}]}
+  steps:
+  - {schedule: {pool: p, tenant: a, category: x, key: "x{n}"}, times: 5000}
+  - {schedule: {pool: p, tenant: a, category: y, key: y}}
+  - policy:
+      pools:
+      - name: p
+        categories: {x: default, y: default}
+        buckets: [{name: slow, scope: POOL, capacity: 1, refill: 1, period: 1h, categories: [x]}]
+  - {restore: {}}
+  - {at: 1s, next_due: {pool: p, max_items: 10}, times: 3, expect: {claims: {a: 2}}}
