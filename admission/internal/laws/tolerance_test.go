@@ -90,19 +90,26 @@ func (w *world) exchange(s *stream) (least, most float64) {
 
 // share returns the least fraction of the supply that a queued stream is owed among its rivals, which
 // include it. protect divides tokens whatever the unit, so each rival counts by the rule that favours it.
+// It lets a call that does not wait catch up with the tenant that has taken most for its weight.
 func (w *world) share(s *stream, rivals []*stream) float64 {
 	own, _ := w.exchange(s)
-	total := float64(w.weight(s.tenant))
+	protected, heaviest := w.pool.Fairness.Protect && w.bucket() != nil, own
 	for _, rival := range rivals {
-		if rival == s {
-			continue
-		}
 		_, most := w.exchange(rival)
-		ratio := most / own
-		if w.pool.Fairness.Protect && w.bucket() != nil {
-			ratio = max(ratio, 1)
+		heaviest = max(heaviest, most)
+	}
+	total := 0.0
+	for _, rival := range rivals {
+		_, most := w.exchange(rival)
+		switch {
+		case rival == s:
+			most = own
+		case protected && rival.queued():
+			most = max(most, own)
+		case protected:
+			most = heaviest
 		}
-		total += float64(w.weight(rival.tenant)) * ratio
+		total += float64(w.weight(rival.tenant)) * most / own
 	}
 	return float64(w.weight(s.tenant)) / total
 }
