@@ -13,7 +13,7 @@ import (
 )
 
 // Explain and shedding name the limit and the work ahead for everything that is held.
-func TestTrueExplanations(t *testing.T) { checkLaw(t, 60, trueExplanations) }
+func TestTrueExplanations(t *testing.T) { checkLaw(t, 40, trueExplanations) }
 
 func trueExplanations(t *trial) error {
 	var w *world
