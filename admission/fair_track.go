@@ -92,8 +92,23 @@ func (l *lane) addTrack(name string) *track {
 	if tr.name != name {
 		tr = &track{}
 		tr.init(l, name)
+		if l.pool.featureLevel.has(queuesFollowPolicy) {
+			tr.catchUp()
+		}
 	}
 	return tr
+}
+
+// catchUp starts a new track at its lane's virtual time. Work that moves to it would otherwise go first until
+// it had had as many turns as the others.
+func (tr *track) catchUp() {
+	l := tr.lane
+	for k := range classCount {
+		if own := &l.classes[k]; len(l.tracks) == 2 { // a lane with one track does not keep its clocks
+			l.clocks[k] = max(l.clocks[k], own.Shared(own.Floor()))
+		}
+		tr.classes[k].Delay(l.clocks[k])
+	}
 }
 
 // configureTracks creates the tracks that the policy's buckets call for. One that is no longer in use stays
