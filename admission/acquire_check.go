@@ -65,8 +65,14 @@ func (c *limitCheck) findAhead(polls []*poll) {
 		c.legacyFindReserver()
 		return
 	}
-	c.rank = c.flow.rankOf(&c.need)
-	c.asides = c.state.asidesBefore(c.rank, polls, c.now)
+	c.rank.turn, c.rank.Flow = c.flow.lane.turn(c.flow.kind()), c.flow
+	for _, l := range c.pool.lanes[:c.flow.lane.rank+1] {
+		if l.hasHeads(polls, c.now) { // most pools have none, and the exact rank then does not matter
+			c.rank = c.flow.rankOf(&c.need)
+			c.asides = c.state.asidesBefore(c.rank, polls, c.now)
+			return
+		}
+	}
 }
 
 // passes reports whether the need can be granted now. It checks slots, reserves, buckets, caps, keys and pauses.
@@ -150,14 +156,15 @@ func (c *limitCheck) run() {
 	}
 	if !c.pool.featureLevel.has(setAside) {
 		c.legacyFindShort()
-		defer c.legacyFinish()
 	}
 	if c.part == nil {
 		c.buckets(limit.AllScopes)
 	} else {
 		c.buckets(limit.PoolScope | limit.TenantScope) // a Take lists its KEY buckets last
 	}
-	if c.carriesOver && c.reason == ReasonNone {
+	if !c.pool.featureLevel.has(setAside) {
+		c.legacyFinish()
+	} else if c.carriesOver && c.reason == ReasonNone {
 		c.behindWaiters()
 	}
 }

@@ -350,9 +350,11 @@ func (c *census) checkLanes(p *pool) {
 			counted.depth -= tr.depth
 			for k := range classCount {
 				own := &tr.classes[k]
+				counted.positions[k] += tr.queued[k]
 				c.equal(where+" positions", tr.queued[k], own.Len(fromEntries)+own.Len(fromWaiters)+own.Len(fromRateWaiters))
 			}
 		}
+		c.equal(where+" positions", l.positions, counted.positions)
 		c.equal(where+" depth that no track has", counted.depth, int64(0))
 	}
 	c.equal("pool "+p.name+" leases", p.leases.Len(), leases)

@@ -74,18 +74,26 @@ func (h *head) backlogBefore(at rank) int64 {
 	return max(due, 1)
 }
 
+// hasHeads reports whether appendHeads may find any in the lane.
+func (l *lane) hasHeads(polls []*poll, now Instant) bool {
+	return l.positions != [classCount]int{} && (l.waiters > 0 || len(polls) > 0 || l.awaited(now))
+}
+
 // appendHeads appends the heads of a lane's class in fair order. Due entries count only if one of the polls
 // has room for them, or a poll waits for them.
 func (s *State) appendHeads(heads []head, l *lane, k classKind, polls []*poll, now Instant) []head {
-	if l.yielding {
+	if l.yielding || l.positions[k] == 0 {
 		return heads
 	}
 	from := len(heads)
 	add := func(at position, polled bool) {
 		own := rank{l.turn(k), at}
-		if !slices.ContainsFunc(heads[from:], func(h head) bool { return h.rank == own }) {
-			heads = append(heads, head{rank: own, usage: at.Flow.headUsage(at.Source), polled: polled, lease: at.Flow.leaseFor(at.Source, now)})
+		for i := from; i < len(heads); i++ {
+			if heads[i].rank == own {
+				return
+			}
 		}
+		heads = append(heads, head{rank: own, usage: at.Flow.headUsage(at.Source), polled: polled, lease: at.Flow.leaseFor(at.Source, now)})
 	}
 	for _, tr := range l.tracks {
 		if tr.queued[k] == 0 {
@@ -107,6 +115,9 @@ func (s *State) appendHeads(heads []head, l *lane, k classKind, polls []*poll, n
 			if q.tenant == nil && q.wants(l) {
 				awaited = fairqueue.Pinned
 			}
+		}
+		if awaited == fairqueue.Pinned && l.pinned == 0 {
+			continue
 		}
 		if at, ok := tr.classes[k].Front(awaited); ok {
 			add(at, false)
@@ -257,7 +268,7 @@ func (s *State) walk(p *pool, polls []*poll, now Instant, visit func(head, setAs
 	var room [4]head
 	var last head // added only when it is needed, since most walks meet one head
 	for _, l := range p.lanes {
-		if l.waiters == 0 && len(polls) == 0 && !l.awaited(now) {
+		if !l.hasHeads(polls, now) {
 			continue
 		}
 		for k := range classCount {

@@ -90,12 +90,11 @@ func (s *scheduler) ownShortage(f *flow, src source, u *limit.Usage) (Reason, In
 		if n == 0 {
 			continue
 		}
-		r, ready := refusal(&b, n, 0, TenantRate), b.ReadyAt(n, 0)
+		r, ready := refusal(&b, n, 0, TenantRate), s.t
 		switch {
-		case src == fromReports:
 		case r != ReasonNone:
-			misfit = misfit || parksOn(&b, 0, src == fromEntries)
-		default:
+			ready, misfit = b.ReadyAt(n, 0), misfit || src != fromReports && parksOn(&b, 0, src == fromEntries)
+		case src != fromReports && f.tenant.competesWithItself():
 			own := need{Usage: *u, single: src != fromEntries, seq: f.arrival(src)}
 			aside := f.ownAside(&own, &b, s.t)
 			r, ready = onlyIf(!b.Gives(n, aside), TenantRate), min(b.ReadyAt(n, aside), s.t.Add(recheckAfter))

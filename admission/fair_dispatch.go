@@ -39,7 +39,6 @@ func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
 	for d.parkHeld(); d.pass(); d.parkHeld() {
 		d.shedExhausted(p)
 	}
-	clear(s.fair.passed[:cap(s.fair.passed)])
 	s.fair.passed = s.fair.passed[:0]
 	s.fair.requeueDirty() // the skipped flows
 	for _, q := range polls {
@@ -58,12 +57,13 @@ func (d *dispatch) pass() bool {
 			d.pool.pending[l.rank].init()
 			d.ordered++
 		}
-		if len(d.pool.pending[l.rank]) == 0 && l.waiters == 0 && len(d.polls) == 0 && !l.awaited(d.t) {
+		pending := len(d.pool.pending[l.rank]) > 0
+		if !pending && !l.hasHeads(d.polls, d.t) {
 			continue
 		}
 		d.fair.polled = l.lease.waitsForPool(d.t) || slices.ContainsFunc(d.polls, func(q *poll) bool { return q.tenant == nil && q.requests(l) })
 		for k := range classCount {
-			if d.serve(l, k) {
+			if (pending || l.positions[k] > 0) && d.serve(l, k) {
 				return true
 			}
 		}
@@ -75,8 +75,8 @@ func (d *dispatch) pass() bool {
 // changed something.
 func (d *dispatch) serve(l *lane, k classKind) bool {
 	queues := &d.pool.pending[l.rank]
-	var room [4]head
-	heads := d.appendHeads(room[:0], l, k, d.polls, d.t)
+	d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
+	heads := d.fair.heads
 	for {
 		switch pq := queues.first(k); {
 		case pq != nil && (len(heads) == 0 || pq.before(heads[0].position)):

@@ -24,8 +24,9 @@ type scheduler struct {
 	inRound []*class
 	// polled means that the due entries of the lane that is being served have a poll, or a lease for one.
 	polled bool
-	// passed are the heads ahead of the work that is being served, which have something set aside.
-	passed []head
+	// passed are the heads ahead of the work that is being served, which have something set aside. heads is
+	// room for those of one class.
+	passed, heads []head
 	// turn is the lane and class that a legacyDispatch serves. overtaken means that a flow has entered an
 	// earlier turn.
 	turn      int
@@ -211,6 +212,7 @@ func (s *scheduler) dequeue(f *flow, src source) {
 		s.raiseTag(f, from.class())
 		c.Remove(f.position(src))
 		f.track.queued[c.kind]--
+		f.lane.positions[c.kind]--
 		s.beginRound(c)
 	}
 	s.writeFlow(f).sources[src].state = notQueued
@@ -250,6 +252,7 @@ func (s *scheduler) insertPosition(f *flow, src source) {
 	k := f.row.sources[src].state.class()
 	f.class(k).Insert(f.position(src))
 	f.track.queued[k]++
+	f.lane.positions[k]++
 	s.overtaken = s.overtaken || f.lane.turn(k) < s.turn
 }
 

@@ -26,13 +26,21 @@ func (c *limitCheck) buckets(scopes limit.Scopes) {
 
 // leave returns the tokens that the need must leave in a bucket when it takes n.
 func (c *limitCheck) leave(b *limit.Bucket, n int64) int64 {
-	if b.Scope() == ScopePool {
+	switch {
+	case b.Scope() == ScopePool:
 		return c.asides.leave(c.rank, b, n, c.need.noWait)
-	}
-	if c.part != nil && b.Scope() == ScopeKey { // a Take's keys belong to no tenant
+	case !c.contested(b):
 		return 0
 	}
 	return c.flow.ownAside(&c.need, b, c.now)
+}
+
+// contested reports whether anything may be set aside in a bucket. A Take's keys belong to no tenant.
+func (c *limitCheck) contested(b *limit.Bucket) bool {
+	if b.Scope() == ScopePool {
+		return c.asides.buckets&b.Mask() != 0
+	}
+	return c.flow.tenant.entries+c.flow.tenant.waiting > 0 && (c.part == nil || b.Scope() != ScopeKey)
 }
 
 // bucket checks one bucket. The request must leave the lane's reserve, the tenant's fair-share reserve, and
@@ -51,13 +59,18 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 	if b.TooSmall(asked, leave) {
 		c.noteTooSmall(b.Capacity() - leave)
 	} else {
-		if why = refusal(b, asked, leave, rate); why == ReasonNone {
+		if why = refusal(b, asked, leave, rate); why == ReasonNone && own > leave {
 			why = refusal(b, asked, own, FairShare)
 		}
-		readyAt = b.ReadyAt(asked, own)
+		if why != ReasonNone {
+			readyAt = b.ReadyAt(asked, own)
+		}
 		if b.Windowed() && b.Shortage(asked, leave) == limit.Temporary {
 			c.windowAt = max(c.windowAt, readyAt) // whatever is set aside now will be gone by then
-		} else if all = c.leave(b, asked); all > own && b.Shortage(asked, all) != limit.None {
+		} else if c.contested(b) {
+			all = c.leave(b, asked)
+		}
+		if all > own && b.Shortage(asked, all) != limit.None {
 			why, readyAt = firstReason(why, rate), logtime.Never // it depends on when the work ahead is served
 			c.behind |= b.Mask()
 		}

@@ -26,6 +26,8 @@ type lane struct {
 	track
 	tracks []*track
 	clocks [classCount]int64
+	// positions counts the sources in the fair queues of all tracks, by class.
+	positions [classCount]int
 	// depth counts the queued work, and kept the slots that are reserved for reported demand.
 	depth, kept int64
 	// oldest indexes the queued flows by age. entitled has those of them that need a slot and are entitled

@@ -60,11 +60,14 @@ func (p Position[F]) Compare(o Position[F]) int {
 type Queue[F any] struct {
 	// sources hold positions whose Tag is a key; see Key.
 	sources [Pinned + 1]collection.Tree[Position[F]]
+	// lens are their sizes, which saves a call for each empty one.
+	lens [Pinned + 1]int
 	clock
 }
 
 // Clear removes all flows and keeps the virtual time.
 func (q *Queue[F]) Clear() {
+	clear(q.lens[:])
 	for src := range q.sources {
 		q.sources[src] = collection.NewTree(func(a, b Position[F]) bool {
 			return a.Tag < b.Tag || a.Tag == b.Tag && a.Seq < b.Seq
@@ -73,23 +76,31 @@ func (q *Queue[F]) Clear() {
 }
 
 // Insert adds a position whose Tag is a Key.
-func (q *Queue[F]) Insert(p Position[F]) { q.sources[p.Source].Set(p) }
+func (q *Queue[F]) Insert(p Position[F]) {
+	if _, replaced := q.sources[p.Source].Set(p); !replaced {
+		q.lens[p.Source]++
+	}
+}
 
 // Remove deletes what Insert added.
-func (q *Queue[F]) Remove(p Position[F]) { q.sources[p.Source].Delete(p) }
+func (q *Queue[F]) Remove(p Position[F]) {
+	if _, found := q.sources[p.Source].Delete(p); found {
+		q.lens[p.Source]--
+	}
+}
 
 // Len returns the number of positions of a source.
 func (q *Queue[F]) Len(src Source) int {
 	if src == Polled {
-		return q.sources[Polled].Len() + q.sources[Pinned].Len()
+		return q.lens[Polled] + q.lens[Pinned]
 	}
-	return q.sources[src].Len()
+	return q.lens[src]
 }
 
 // First returns the first position of a source.
 func (q *Queue[F]) First(src Source) (Position[F], bool) {
 	first, ok := q.stored(src, 0)
-	if src == Polled {
+	if src == Polled && q.lens[Pinned] > 0 {
 		if pinned, found := q.stored(Pinned, 0); found && (!ok || pinned.Before(first)) {
 			return pinned, true
 		}
@@ -99,6 +110,9 @@ func (q *Queue[F]) First(src Source) (Position[F], bool) {
 
 // stored returns the position with that rank among those that were inserted with a Source.
 func (q *Queue[F]) stored(src Source, rank int) (p Position[F], ok bool) {
+	if rank >= q.lens[src] {
+		return p, false
+	}
 	if rank == 0 {
 		p, ok = q.sources[src].Min()
 	} else {
