@@ -46,7 +46,7 @@ func (l *lane) admissibleDepth(mark int64, now Instant) int64 {
 }
 
 // poolRoom returns how many requests or entries like n fit the POOL buckets that a yield does not help with.
-// flowing is false if none does, or if a category's refill is what the track's backlog waits for.
+// flowing is false if none does, or if the refill of a bypassed bucket is what the track's backlog waits for.
 func (tr *track) poolRoom(n need, now Instant) (room int64, flowing bool) {
 	l, p := tr.lane, tr.lane.pool
 	if room, flowing = math.MaxInt64, true; !p.featureLevel.has(yieldToRunnable) {
@@ -54,7 +54,7 @@ func (tr *track) poolRoom(n need, now Instant) (room int64, flowing bool) {
 	}
 	for b := range p.buckets.View(now).Buckets(limit.PoolScope, &n.Usage) {
 		// A pause of a bucket that all work takes from stops the lower lanes anyway.
-		if b.Charge() == 0 || b.Refills() && b.Mask()&p.narrow == 0 || b.Accumulates() && b.Mask()&p.buckets.Selective() == 0 {
+		if b.Charge() == 0 || b.Refills() && b.Mask()&p.narrow == 0 || b.Accumulates() && !p.bypassed(&b) {
 			continue
 		}
 		leave := l.leave(&b)
@@ -68,6 +68,13 @@ func (tr *track) poolRoom(n need, now Instant) (room int64, flowing bool) {
 		flowing = flowing && (!b.Refills() || fit >= tr.depth || 2*(b.Available()-leave) > b.Capacity()-leave)
 	}
 	return room, flowing
+}
+
+// bypassed reports whether some of the pool's work does not take from a POOL bucket: it has categories, or
+// tenants send work that costs 0 of its meter.
+func (p *pool) bypassed(b *limit.Bucket) bool {
+	free := func(tr *track) bool { return tr.flows > 0 && tr.takes&b.Mask() == 0 }
+	return b.Mask()&p.buckets.Selective() != 0 || b.Meter() != "" && slices.ContainsFunc(p.tracks, free)
 }
 
 // firstNeed returns the need of a source's first work.
