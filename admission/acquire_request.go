@@ -7,7 +7,6 @@ import (
 
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/idempotency"
-	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 

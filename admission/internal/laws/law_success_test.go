@@ -48,8 +48,8 @@ func successMeansThatItWillRun(t *trial) error {
 	}
 
 	before, unknown := p.state.GetEntry(poolName, entry.Tenant, jobKey)
-	status := p.schedule(entry)
-	if !slices.Contains([]admission.ScheduleStatus{admission.Scheduled, admission.ScheduleUnchanged, admission.ScheduleReplaced, admission.ScheduleRerun}, status) {
+	accepted := []admission.ScheduleStatus{admission.Scheduled, admission.ScheduleUnchanged, admission.ScheduleReplaced, admission.ScheduleRerun}
+	if result := p.schedule(entry); result.Dead() || !slices.Contains(accepted, result.Status) {
 		return nil
 	}
 	// A queued entry that is UNCHANGED keeps its deadline, unless rerun restarts that.
@@ -130,13 +130,13 @@ func (p *producer) pastEvent(w *world, r *rand.Rand, entry admission.EntrySpec) 
 	}
 }
 
-func (p *producer) schedule(entry admission.EntrySpec) admission.ScheduleStatus {
+func (p *producer) schedule(entry admission.EntrySpec) admission.ScheduledEntry {
 	result := p.log(&admission.Schedule{Pool: poolName, Entries: []admission.EntrySpec{entry}}).(*admission.ScheduleResult)
 	p.must(result.Err)
 	status := result.Entries[0].Status
 	p.trial.note("at %v: schedule %s: %s", p.now, describe(entry),
 		[]string{"", "SCHEDULED", "UNCHANGED", "REPLACED", "SHED", "ERROR", "DUPLICATE", "RERUN"}[status])
-	return status
+	return result.Entries[0]
 }
 
 func (p *producer) claimed(claims []admission.Claim) {

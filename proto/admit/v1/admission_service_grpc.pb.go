@@ -79,7 +79,8 @@ type AdmissionServiceClient interface {
 	// NextDue claims up to max_items due entries in fair order: by lane, then by
 	// tenant weight, then round-robin over each tenant's routes. Each claim holds
 	// its own permit. With max_wait the call long-polls until an entry can be
-	// claimed; an idle poll writes nothing to the log.
+	// claimed. While it waits, tokens and slots are set aside for its entries. A
+	// poll that finds nothing due writes nothing to the log.
 	//
 	// Idempotent with a request_id: a retry returns the original claims that are
 	// still live, with `replayed` set.
@@ -226,7 +227,8 @@ type AdmissionServiceServer interface {
 	// NextDue claims up to max_items due entries in fair order: by lane, then by
 	// tenant weight, then round-robin over each tenant's routes. Each claim holds
 	// its own permit. With max_wait the call long-polls until an entry can be
-	// claimed; an idle poll writes nothing to the log.
+	// claimed. While it waits, tokens and slots are set aside for its entries. A
+	// poll that finds nothing due writes nothing to the log.
 	//
 	// Idempotent with a request_id: a retry returns the original claims that are
 	// still live, with `replayed` set.

@@ -76,7 +76,7 @@ type DueWorkServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListDead(ctx context.Context, in *ListDeadRequest, opts ...grpc.CallOption) (*ListDeadResponse, error)
-	// Redrive requeues dead entries, longest dead first. Each keeps its lane,
+	// Redrive requeues dead entries, longest dead first. Each keeps its
 	// retry settings and category, has its attempts reset, and queues as if
 	// scheduled now. An occurrence of a recurring entry runs once more in
 	// addition to the entry, with the same key and that occurrence's due_at.
@@ -221,7 +221,7 @@ type DueWorkServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListDead(context.Context, *ListDeadRequest) (*ListDeadResponse, error)
-	// Redrive requeues dead entries, longest dead first. Each keeps its lane,
+	// Redrive requeues dead entries, longest dead first. Each keeps its
 	// retry settings and category, has its attempts reset, and queues as if
 	// scheduled now. An occurrence of a recurring entry runs once more in
 	// addition to the entry, with the same key and that occurrence's due_at.

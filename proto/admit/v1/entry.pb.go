@@ -90,7 +90,7 @@ type EntrySpec struct {
 	// Identifies the entry within its pool and tenant. Required; same format as
 	// `tenant`.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// The type of work, mapped to a lane when the entry is scheduled. Up to 128
+	// The type of work, which the current policy maps to a lane. Up to 128
 	// bytes. Empty means the tenant's default lane. An unmapped
 	// category is UNKNOWN_CATEGORY.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
@@ -531,7 +531,7 @@ type Entry struct {
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// The category as scheduled.
 	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// The lane that the category mapped to when the entry was scheduled.
+	// The lane that it is queued in, or was last.
 	Lane string `protobuf:"bytes,4,opt,name=lane,proto3" json:"lane,omitempty"`
 	// The route.
 	Route string `protobuf:"bytes,5,opt,name=route,proto3" json:"route,omitempty"`

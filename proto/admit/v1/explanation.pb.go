@@ -206,7 +206,7 @@ type Explanation struct {
 	Share *TenantShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
 	// The queue position within the lane.
 	Line *LinePosition `protobuf:"bytes,10,opt,name=line,proto3" json:"line,omitempty"`
-	// The request reserving the pool's tokens, if any.
+	// The work that has the pool's tokens set aside, if any.
 	Reservation *TokenReservation `protobuf:"bytes,11,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// The entry that was asked about.
 	Entry *EntryStanding `protobuf:"bytes,12,opt,name=entry,proto3" json:"entry,omitempty"`
@@ -668,8 +668,8 @@ func (x *TenantAhead) GetWaiting() int64 {
 	return 0
 }
 
-// TokenReservation is a request blocked only by pool tokens. Requests behind it
-// cannot take those tokens.
+// TokenReservation is a waiting request or a due entry that has pool tokens, or
+// a slot, set aside. Work behind it can take only what is above that amount.
 type TokenReservation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The tenant.
@@ -681,7 +681,7 @@ type TokenReservation struct {
 	// Time until enough tokens are available, if no others are taken. Unset if
 	// waiting alone is not enough.
 	TokensIn *durationpb.Duration `protobuf:"bytes,4,opt,name=tokens_in,json=tokensIn,proto3" json:"tokens_in,omitempty"`
-	// Whether the reservation is ahead of the explained work.
+	// Whether the reservation is ahead of the explained work, and holds it back.
 	Before        bool `protobuf:"varint,5,opt,name=before,proto3" json:"before,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -63,7 +63,8 @@ const (
 	Reason_REASON_LANE_YIELD Reason = 14
 	// The provider returned 429, or an operator paused a bucket.
 	Reason_REASON_PROVIDER_PAUSED Reason = 15
-	// The pool has no free slots, apart from those reserved for higher lanes.
+	// The pool has no free slots, apart from those reserved for higher lanes or
+	// for due entries ahead in the queue.
 	Reason_REASON_POOL_CAP Reason = 16
 	// A pool bucket has too few tokens, apart from those reserved for higher
 	// lanes or for demand ahead in the queue.
