@@ -198,8 +198,8 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 		return a.result
 	}
 	c.runAcquire(a)
-	if c.reason == Cardinality && op.Keys != "" && t.pool.buckets.SweepDue(at) {
-		return a.result // a log entry would drop full KEY buckets first
+	if p := t.pool; c.reason == Cardinality && (op.Keys != "" && p.buckets.SweepDue(at) || op.DedupeKey != "" && p.forgetsDone(at)) {
+		return a.result // a log entry would drop full KEY buckets or old dedupe keys first
 	}
 	if op.MaxWait == 0 || c.final {
 		a.result.Decision.Shed = c.shed()

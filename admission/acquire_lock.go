@@ -241,10 +241,14 @@ func (p *pool) dropDedupeKey(name dedupeName) {
 
 // forgetDone drops up to forgetBatch done records that are past their retention.
 func (s *State) forgetDone(p *pool) {
-	past := s.t.Add(-p.doneRetention)
-	for n := 0; n < forgetBatch && p.dones.Len() > 0 && p.dones.Front().at <= past; n++ {
+	for n := 0; n < forgetBatch && p.forgetsDone(s.t); n++ {
 		s.dropDone(p.dones.Pop())
 	}
+}
+
+// forgetsDone reports whether a log entry at that instant would forget a dedupe key that is done.
+func (p *pool) forgetsDone(now Instant) bool {
+	return p.dones.Len() > 0 && p.dones.Front().at <= now.Add(-p.doneRetention)
 }
 
 func (s *State) dropDone(r *doneRow) {

@@ -241,3 +241,12 @@ func TestExpiredRequestIDCanBeReused(t *testing.T) {
 	s.wait(idempotency.Window - 1)
 	want(t, "replayed within its own window", s.acquire(req).Replayed, true)
 }
+
+// Refusals are not logged, so one that an old dedupe key causes would otherwise never end.
+func TestDecideLeavesRoomThatALogEntryWouldFree(t *testing.T) {
+	s := tell(t, PoolPolicy{DoneRetention: time.Minute, Limits: LimitsPolicy{DedupeKeys: 1}})
+	s.release(s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, DedupeKey: "old"}).Permit.Token, with(OutcomeDone))
+	next := &Acquire{Pool: "p", Tenant: "a", Cost: 1, DedupeKey: "new"}
+	want(t, "shed while the table is full", s.Decide(s.t, next).Decision.Shed != nil, true)
+	want(t, "shed after done_retention", s.Decide(s.t.Add(time.Minute), next).Decision.Shed != nil, false)
+}
