@@ -14,7 +14,7 @@ type call struct {
 	op     admission.Op
 	job    *job    // of an Acquire
 	worker *worker // of a NextDue
-	// woken says that the core was asked before and promised claims.
+	// woken says that the poll was logged because its PollDelay was 0.
 	woken bool
 	// then is told the result, of what is no worker's.
 	then func(admission.Result)
@@ -173,7 +173,7 @@ func (r *run) conclude(c *call, result admission.Result) {
 		}
 		r.answered(c.job, &res.Decision)
 	case *admission.NextDueResult:
-		c.worker.polled(c, len(res.Claims))
+		c.worker.polled(c, res)
 	}
 }
 

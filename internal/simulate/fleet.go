@@ -16,13 +16,8 @@ type fleet struct {
 	all     []*worker
 	started bool
 
-	// parked are the long polls that wait, the longest first.
-	parked []*worker
-	// window is how many polls are let go at once: one more after each that came
-	// back full, and one again after any other.
-	window int
-	// wakeAt is when parked polls are let go next; none are before notBefore.
-	wakeAt, notBefore admission.Instant
+	// polls is where its long polls wait.
+	polls *pollGroup
 
 	// pending are the jobs to be asked for, idle the workers who ask next.
 	pending []*job
@@ -40,6 +35,9 @@ type worker struct {
 	name   string
 	hands  []*hold
 	parked bool
+	// parkedAt is when its long poll began, and empty how often that was logged in vain.
+	parkedAt admission.Instant
+	empty    int
 	// gone says that it has vanished and nobody took its place yet.
 	gone bool
 }
@@ -47,7 +45,7 @@ type worker struct {
 const never = admission.Instant(1<<63 - 1)
 
 func newFleet(r *run, g *Workers) *fleet {
-	f := &fleet{run: r, workers: g, ledger: r.ledger(g.Pool), window: 1, wakeAt: never}
+	f := &fleet{run: r, workers: g, ledger: r.ledger(g.Pool), polls: r.pollGroup(g)}
 	if g.kind == workSidecar {
 		f.addSidecars()
 		return f
@@ -114,7 +112,7 @@ func (w *worker) vanish() {
 	w.gone = true
 	if w.parked {
 		w.parked = false
-		f.parked = slices.DeleteFunc(f.parked, func(other *worker) bool { return other == w })
+		f.polls.parked = slices.DeleteFunc(f.polls.parked, func(other *worker) bool { return other == w })
 	}
 	f.run.events.enter(f.run.now.Add(f.workers.Restart), func() {
 		w.gone = false

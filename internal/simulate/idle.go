@@ -28,7 +28,6 @@ func (i *idleTime) pass(d time.Duration) {
 // measure sees what is idle from now on: lane by lane it plans whom the free slots
 // would serve.
 func (l *ledger) measure() {
-	parked := l.run.parkedRoom(l)
 	l.idle.now, l.idle.unaskedNow = 0, 0
 	for _, ln := range l.lanes {
 		ln.planned = 0
@@ -38,7 +37,7 @@ func (l *ledger) measure() {
 		if free <= 0 {
 			continue
 		}
-		present, absent := ln.serviceable(parked)
+		present, absent := ln.serviceable()
 		served := min(free, present)
 		unasked := min(free-served, absent)
 		l.idle.now += served
@@ -48,9 +47,8 @@ func (l *ledger) measure() {
 }
 
 // serviceable is the lane's demand that nothing of its tenants' own holds: what
-// somebody is there to take, and what nobody is. parked is what polls have room
-// for, by lane.
-func (ln *lane) serviceable(parked []int64) (present, absent int64) {
+// somebody is there to take, and what nobody is.
+func (ln *lane) serviceable() (present, absent int64) {
 	due := int64(0)
 	for i := range ln.contests {
 		for _, w := range ln.contests[i].members {
@@ -60,7 +58,7 @@ func (ln *lane) serviceable(parked []int64) (present, absent int64) {
 			due += min(w.due, room-waiting)
 		}
 	}
-	claimed := min(due, parked[ln.rank])
+	claimed := min(due, ln.parkedRoom())
 	return present + claimed, due - claimed + ln.away
 }
 

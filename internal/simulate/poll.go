@@ -7,21 +7,76 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
+// This file handles polls as the leader does, in raftstore/poll.go and poll_attach.go.
+
+// pollGroup is the long polls for the same lanes of a pool. They are served first come, first served.
+type pollGroup struct {
+	ledger *ledger
+	lanes  []string
+	// parked are the polls that wait, the longest first.
+	parked []*worker
+	// window is how many polls are logged at once: one more after each that came back
+	// full and left more to be had, and one again after any other.
+	window int
+	// wakeAt is when the first poll is looked at next; none is logged before notBefore.
+	wakeAt, notBefore admission.Instant
+}
+
+const (
+	// maxWindow is how many polls of a group one log entry serves at most.
+	maxWindow = 64
+	// attachOnTick is how many polls are attached to a tick at most.
+	attachOnTick = 64
+	// emptyPolls is how often a poll is logged in vain before its empty response stands.
+	// The worker's next poll takes roundTrip to arrive.
+	emptyPolls = 3
+	roundTrip  = time.Millisecond
+)
+
+// pollGroup returns the group for the polls of these workers.
+func (r *run) pollGroup(of *Workers) *pollGroup {
+	for _, g := range r.groups {
+		if g.ledger.name == of.Pool && slices.Equal(g.lanes, of.Lanes) {
+			return g
+		}
+	}
+	g := &pollGroup{ledger: r.ledger(of.Pool), lanes: of.Lanes, window: 1, wakeAt: never}
+	r.groups = append(r.groups, g)
+	return g
+}
+
+func (g *pollGroup) takes(ln *lane) bool {
+	return g.ledger == ln.ledger && (len(g.lanes) == 0 || slices.Contains(g.lanes, ln.name))
+}
+
 // room is how many more jobs the worker takes into its hands.
 func (w *worker) room() int64 { return w.fleet.workers.MaxItems - int64(len(w.hands)) }
 
-// poll returns the worker's NextDue.
-func (w *worker) poll(woken bool) call {
+// request returns the worker's NextDue.
+func (w *worker) request() *admission.NextDue {
 	g := w.fleet.workers
-	return call{worker: w, woken: woken, op: &admission.NextDue{
-		Pool: g.Pool, MaxItems: int(w.room()), TTL: g.TTL, Lanes: g.Lanes, WorkerID: w.name, Nonce: w.fleet.run.nextNonce(),
-	}}
+	return &admission.NextDue{Pool: g.Pool, MaxItems: int(w.room()), TTL: g.TTL, Lanes: g.Lanes, WorkerID: w.name}
+}
+
+// poll returns the worker's NextDue for the log.
+func (w *worker) poll(woken bool) call {
+	op := w.request()
+	op.Nonce = w.fleet.run.nextNonce()
+	return call{worker: w, woken: woken, op: op}
+}
+
+// logAt returns when a poll is worth logging, or never.
+func (r *run) logAt(op *admission.NextDue) admission.Instant {
+	if delay, ok := r.state.PollDelay(r.now, r.wall(), op); ok {
+		return r.now.Add(delay)
+	}
+	return never
 }
 
 // pollEvery polls now and then every interval.
 func (w *worker) pollEvery() {
 	r := w.fleet.run
-	if w.room() > 0 && !w.gone {
+	if w.room() > 0 && !w.gone && r.logAt(w.request()) == r.now {
 		r.apply(w.poll(false))
 	}
 	r.events.enter(r.now.Add(w.fleet.workers.Interval), w.pollEvery)
@@ -33,121 +88,116 @@ func (w *worker) park() {
 	if f.workers.kind != workLongPoll || w.parked || w.gone || w.room() <= 0 {
 		return
 	}
-	w.parked = true
-	f.parked = append(f.parked, w)
+	w.parked, w.parkedAt, w.empty = true, f.run.now, 0
+	f.polls.parked = append(f.polls.parked, w)
 }
 
 // letGo takes the longest parked poll.
-func (f *fleet) letGo(woken bool) call {
-	w := f.parked[0]
-	f.parked = f.parked[1:]
+func (g *pollGroup) letGo(woken bool) call {
+	w := g.parked[0]
+	g.parked = g.parked[1:]
 	w.parked = false
 	return w.poll(woken)
 }
 
-// attached returns the parked polls that what is asked may serve: one of each
-// fleet for each release, each Schedule, and for a tick.
-func (r *run) attached(calls []call) []call {
-	var polls []call
-	for _, f := range r.fleets {
-		n := 0
-		for i := range calls {
-			switch op := calls[i].op.(type) {
-			case *admission.Release:
-				if j := calls[i].job; j != nil && j.source.lane.ledger == f.ledger { // polls see by themselves what a sidecar returns
-					n++
-				}
-			case *admission.Schedule:
-				if op.Pool == f.ledger.name {
-					n++
-				}
+// attached returns the parked polls that a log entry with these calls may serve: by the
+// permits that end, or by the work that is scheduled.
+func (r *run) attached(calls []call) (polls []call) {
+	room, scheduled := 0, ""
+	for i := range calls {
+		switch op := calls[i].op.(type) {
+		case *admission.Release:
+			room++
+		case *admission.Schedule:
+			scheduled = op.Pool
+		}
+	}
+	if len(calls) == 0 {
+		room = attachOnTick
+	}
+	if room == 0 && scheduled == "" {
+		return nil
+	}
+	for _, g := range r.groups {
+		for range min(g.window, len(g.parked)) {
+			op := g.parked[0].request()
+			if !(room > 0 && r.state.AwaitsRoom(op) || op.Pool == scheduled && r.state.HasRoom(r.now, op)) {
+				break
 			}
-		}
-		if len(calls) == 0 {
-			n = 1
-		}
-		for range min(n, len(f.parked)) {
-			polls = append(polls, f.letGo(false))
+			room--
+			polls = append(polls, g.letGo(false))
 		}
 	}
 	return polls
 }
 
-// polled is when the worker's poll was answered with n claims.
-func (w *worker) polled(c *call, n int) {
-	f := w.fleet
-	asked := c.op.(*admission.NextDue).MaxItems
-	if n == asked {
-		f.window = min(f.window+1, maxWindow)
+// polled is when the worker's poll has its result. A long poll without claims goes on waiting.
+func (w *worker) polled(c *call, res *admission.NextDueResult) {
+	r, g, op := w.fleet.run, w.fleet.polls, c.op.(*admission.NextDue)
+	if len(res.Claims) == op.MaxItems && r.logAt(op) == r.now {
+		g.window = min(g.window+1, maxWindow)
 	} else {
-		f.window = 1
+		g.window = 1
 	}
-	if n == 0 && c.woken { // the core was early
-		f.notBefore = f.run.now.Add(earlyWait)
+	if c.woken && !res.Leased() {
+		w.empty++
 	}
-	w.park()
+	switch {
+	case len(res.Claims) > 0 || w.fleet.workers.kind != workLongPoll:
+		w.park()
+	case w.empty < emptyPolls:
+		w.parked = true
+		g.parked = slices.Insert(g.parked, 0, w)
+	default:
+		g.notBefore = r.now.Add(roundTrip)
+		w.park()
+	}
 }
 
-const (
-	// maxWindow is how many polls of a fleet one entry serves at most.
-	maxWindow = 64
-	// earlyWait is how long a poll waits that was let go too early.
-	earlyWait = time.Millisecond
-)
-
-// wake plans when the parked polls of each fleet are let go.
+// wake plans when the parked polls of each group are looked at.
 func (r *run) wake() {
-	for _, f := range r.fleets {
-		if len(f.parked) == 0 {
-			continue
+	for _, g := range r.groups {
+		if len(g.parked) > 0 {
+			r.wakeBy(g, r.logAt(g.parked[0].request()))
 		}
-		op := admission.NextDue{Pool: f.workers.Pool, MaxItems: 1, Lanes: f.workers.Lanes}
-		delay, ok := r.state.PollDelay(r.now, r.wall(), &op)
-		if !ok {
-			f.wakeAt = never
-			continue
-		}
-		f.wakeBy(max(r.now.Add(delay), f.notBefore))
 	}
 }
 
-// wakeBy lets polls go at a moment, and not at the one that was planned.
-func (f *fleet) wakeBy(at admission.Instant) {
-	if at == f.wakeAt {
+// wakeBy looks at a group's polls at a moment, and not at the one that was planned.
+func (r *run) wakeBy(g *pollGroup, at admission.Instant) {
+	if at = max(at, g.notBefore); at == g.wakeAt {
 		return
 	}
-	f.wakeAt = at
-	f.run.events.enter(at, func() {
-		if f.wakeAt != at {
+	if g.wakeAt = at; at == never {
+		return
+	}
+	r.events.enter(at, func() {
+		if g.wakeAt != at {
 			return
 		}
-		f.wakeAt = never
+		if g.wakeAt = never; len(g.parked) == 0 {
+			return
+		}
+		if next := r.logAt(g.parked[0].request()); next > r.now { // a delay may be too short
+			r.wakeBy(g, next)
+			return
+		}
 		var calls []call
-		for range min(f.window, len(f.parked)) {
-			calls = append(calls, f.letGo(true))
+		for range min(g.window, len(g.parked)) {
+			calls = append(calls, g.letGo(true))
 		}
-		if len(calls) > 0 {
-			f.run.apply(calls...)
-		}
+		r.apply(calls...)
 	})
 }
 
-// parkedRoom returns by rank of lane how much due work parked polls would take.
-func (r *run) parkedRoom(l *ledger) []int64 {
-	rooms := make([]int64, len(l.lanes))
-	for _, f := range r.fleets {
-		if f.ledger != l || f.workers.kind != workLongPoll {
-			continue
-		}
-		room := int64(0)
-		for _, w := range f.parked {
-			room += w.room()
-		}
-		for i, ln := range l.lanes {
-			if len(f.workers.Lanes) == 0 || slices.Contains(f.workers.Lanes, ln.name) {
-				rooms[i] += room
+// parkedRoom returns how much due work of the lane parked polls would take.
+func (ln *lane) parkedRoom() (room int64) {
+	for _, g := range ln.ledger.run.groups {
+		if g.takes(ln) {
+			for _, w := range g.parked {
+				room += w.room()
 			}
 		}
 	}
-	return rooms
+	return room
 }

@@ -20,6 +20,7 @@ type run struct {
 	ledgers []*ledger
 	sources []*source
 	fleets  []*fleet
+	groups  []*pollGroup
 	// asks are the Acquires in line, by their place in the log.
 	asks map[admission.WaiterKey]*job
 
