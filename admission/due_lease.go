@@ -83,6 +83,28 @@ func (f *flow) leaseFor(src source, now Instant) (merged pollLease) {
 	return merged
 }
 
+// limitSavedTurns raises the virtual time towards a tag that was served, until leased entries lag behind it by
+// no more turns than can be set aside for them. Otherwise a slow worker would hold it back without bound, and
+// whoever took the rest meanwhile would be that far behind every arrival.
+func (c *class) limitSavedTurns(served int64, now Instant) {
+	lease := c.lane.lease
+	if !lease.waitsForPool(now) {
+		return
+	}
+	first, ok := c.First(fromEntries)
+	if !ok || first.Tag >= served {
+		return
+	}
+	f, turns := first.Flow, lease.slots
+	spec := grantSpec{Usage: f.headUsage(fromEntries)}
+	for b := range c.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &spec.Usage) {
+		if lease.lacked&b.Mask() != 0 && b.Charge() > 0 {
+			turns = max(turns, b.Capacity()/b.Charge())
+		}
+	}
+	c.Serve(served-mulDiv(turns, f.amountOf(&spec, c.kind), f.tenant.config.weight, maxLead), false)
+}
+
 // awaited reports whether any of the lane's due entries may have a lease.
 func (l *lane) awaited(now Instant) bool { return l.lease.live(now) || l.pinned > 0 }
 

@@ -196,7 +196,9 @@ func (s *scheduler) advanceSiblings(served *class) {
 			}
 		}
 		c.Delay(lag)
-		c.KeepUp(&served.Queue, l.clocks[k], s.polled)
+		// Leased entries can stay first for long. The waiters behind them must still get their turn.
+		passed := l.lease.waitsForPool(s.t) && tr.queued[k] > c.Len(fromEntries)
+		c.KeepUp(&served.Queue, l.clocks[k], s.polled && !passed)
 	}
 }
 

@@ -1,0 +1,71 @@
+package admission
+
+import (
+	"testing"
+	"time"
+)
+
+// queueFor queues n Acquires of a tenant.
+func (s *story) queueFor(tenant, category string, n int) {
+	s.Helper()
+	for range n {
+		s.acquire(&Acquire{Pool: "p", Tenant: tenant, Category: category, Cost: 1, MaxWait: time.Minute})
+	}
+}
+
+// passOn releases a permit n times, each time for the one that a waiter gets instead. It returns the last
+// permit and counts the grants by tenant.
+func (s *story) passOn(p Permit, n int) (Permit, map[string]int) {
+	s.Helper()
+	got := map[string]int{}
+	for range n {
+		s.release(p.Token)
+		if len(s.Ended()) != 1 {
+			s.Fatalf("a release ended %d waits, want 1", len(s.Ended()))
+		}
+		p = s.Ended()[0].Result.Decision.Permit
+		got[p.Tenant]++
+	}
+	return p, got
+}
+
+// leasedSlot fills a pool of two slots, leaves a lease for one, and frees that one. It returns the other permit.
+func (s *story) leasedSlot(category string) Permit {
+	s.Helper()
+	first, second := s.granted("holder"), s.granted("holder")
+	for _, key := range []string{"k1", "k2", "k3"} {
+		e := in(0, "polled", key)
+		e.Category = category
+		s.plan(e)
+	}
+	want(s, "claims", len(s.poll(1)), 0)
+	s.release(first.Token)
+	return second
+}
+
+// Due entries whose worker is slow save up no more turns than can be set aside for them. So a waiter that
+// takes the rest is not in debt to a tenant that comes later.
+func TestLeasedEntriesSaveUpFewTurns(t *testing.T) {
+	s := tell(t, PoolPolicy{MaxActive: 2})
+	p := s.leasedSlot("")
+	s.queueFor("early", "", 50)
+	p, _ = s.passOn(p, 30)
+	s.queueFor("late", "", 20)
+	if _, got := s.passOn(p, 20); got["early"] < 9 {
+		t.Errorf("grants %v, want about 10 each", got)
+	}
+}
+
+// Waiters keep their share although leased entries stay ahead of them in their track.
+func TestLeasedEntriesDoNotHoldTheirTrack(t *testing.T) {
+	s := tell(t, PoolPolicy{
+		MaxActive: 2, Categories: map[string]string{"x": "default", "y": "default"},
+		Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1000, Refill: 1000, Period: time.Second, Categories: NewNames([]string{"x"})}},
+	})
+	p := s.leasedSlot("x")
+	s.queueFor("a", "x", 40)
+	s.queueFor("b", "y", 40)
+	if _, got := s.passOn(p, 40); got["a"] < 18 || got["b"] < 18 {
+		t.Errorf("grants %v, want about 20 each", got)
+	}
+}
