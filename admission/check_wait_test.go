@@ -171,6 +171,9 @@ func (c *census) checkTrack(where string, tr *track) {
 		}
 		counted.flows++
 		counted.count(&f.row.totals, 1)
+		if f.row.sources[fromEntries].state.queued() {
+			counted.dueDepth += f.due
+		}
 		for src := range queuedSources {
 			if at := f.row.sources[src].state; at.queued() {
 				inOrder[at.class()][src]++
@@ -181,6 +184,7 @@ func (c *census) checkTrack(where string, tr *track) {
 		}
 	}
 	c.equal(where+" flows", tr.flows, counted.flows)
+	c.equal(where+" due depth", tr.dueDepth, counted.dueDepth)
 	c.equal(where+" held", tr.held, counted.held)
 	c.equal(where+" open", tr.open, counted.open)
 	for k := range tr.classes {

@@ -69,3 +69,17 @@ func TestLeasedEntriesDoNotHoldTheirTrack(t *testing.T) {
 		t.Errorf("grants %v, want about 20 each", got)
 	}
 }
+
+// A lease sets slots aside for the due entries that there are, however many waiters their track has.
+func TestLeaseKeepsSlotsOnlyForDueEntries(t *testing.T) {
+	one := int64(1)
+	s := tell(t, PoolPolicy{MaxActive: 3, Overrides: []TenantPolicy{{ID: "polled", PreferredActive: &one}}})
+	held := []Permit{s.granted("holder"), s.granted("holder"), s.granted("holder")}
+	s.plan(in(0, "polled", "k"))
+	s.queueFor("waits", "", 10)
+	want(t, "claims", len(s.poll(3)), 0)
+	for i, granted := range []int{0, 1, 1} {
+		s.release(held[i].Token)
+		want(t, "waits that a release ends", len(s.Ended()), granted)
+	}
+}

@@ -246,5 +246,7 @@ func (x *dueIndex) countDue(q *queue, n int64) {
 		row.totals.depth += n
 		f.lane.depth += n
 		f.track.depth += n
+		row.totals.dueDepth += n
+		f.track.dueDepth += n
 	}
 }

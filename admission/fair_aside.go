@@ -63,7 +63,7 @@ func (h *head) ready() bool { return h.stuck|h.lacks == 0 && !h.lacksSlot && !h.
 // before a rank.
 func (h *head) backlogBefore(at rank) int64 {
 	f := h.Flow
-	due := f.track.depth
+	due := f.track.dueDepth
 	if f.row.lease.pins() {
 		due = f.due
 	}

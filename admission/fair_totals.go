@@ -28,9 +28,9 @@ type flowTotals struct {
 	queued bool
 	class  classKind
 	// slot means that some queued work needs a slot. entries means that it has due entries, queued or held.
-	slot, entries bool
-	depth         int64
-	kept          int64
+	slot, entries   bool
+	depth, dueDepth int64
+	kept            int64
 	// due counts the due entries, oldest is when the first came due, and waiting counts the attached
 	// waiters. Entries of paused groups count only if held is Paused: the whole flow is paused, or it has
 	// no other due entries to serve.
@@ -52,6 +52,7 @@ func (s *scheduler) updateTotals(f *flow) {
 	l := f.lane
 	l.depth += now.depth - was.depth
 	f.track.depth += now.depth - was.depth
+	f.track.dueDepth += now.dueDepth - was.dueDepth
 	l.kept += now.kept - was.kept
 	f.track.count(&was, -1)
 	f.track.count(&now, 1)
@@ -130,7 +131,9 @@ func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
 		}
 		now.queued, now.class = true, at.class()
 		now.slot = now.slot || src != fromRateWaiters
-		now.depth += f.size(src)
+		if now.depth += f.size(src); src == fromEntries {
+			now.dueDepth = f.size(src)
+		}
 		if since, ok := s.oldest(f, src); ok && (now.listed.flow == nil || since < now.listed.since) {
 			now.listed = flowAge{since, f.tenant.num, f}
 		}

@@ -32,9 +32,10 @@ type track struct {
 	// index is its index in pool.tracks.
 	index   int
 	classes [classCount]class
-	// queued counts the positions in each class, and depth the work behind them.
-	queued [classCount]int
-	depth  int64
+	// queued counts the positions in each class, and depth the work behind them. dueDepth is the part of
+	// depth that is due entries.
+	queued          [classCount]int
+	depth, dueDepth int64
 	// held counts the held flows by reason, and open the other flows with demand by class.
 	held [reasonCount]heldCount
 	open [classCount]openCount
