@@ -16,6 +16,8 @@ type call struct {
 	worker *worker // of a NextDue
 	// woken says that the poll was logged because its PollDelay was 0.
 	woken bool
+	// claims counts what a NextDue claimed, in lanes with a cycle limit.
+	claims map[*want]int64
 	// then is told the result, of what is no worker's.
 	then func(admission.Result)
 }
@@ -25,16 +27,13 @@ type grant struct {
 	permit admission.Permit
 	job    *job
 	worker *worker
-	want   *want
 	// call is the poll that claimed it, or nil.
-	call     *call
-	borrowed bool
-}
-
-// takes says whether a poll takes work of the lane.
-func (c *call) takes(lane string) bool {
-	op, ok := c.op.(*admission.NextDue)
-	return ok && (len(op.Lanes) == 0 || slices.Contains(op.Lanes, lane))
+	call *call
+	// amount is what it counts as in the pool's fairness unit.
+	amount float64
+	// rateOnly means that it takes no slot. shadow means that a pool in shadow mode would have
+	// refused it, so it takes nothing at all.
+	rateOnly, shadow bool
 }
 
 // log makes the operations one log entry.
@@ -49,27 +48,26 @@ func (r *run) log(ops ...admission.Op) []admission.Result {
 // grants in the order in which they were made, then the refusals. A call without
 // an operation of its own is a tick.
 func (r *run) apply(calls ...call) {
+	for _, g := range r.groups {
+		g.noteWaiting(calls)
+	}
 	calls = append(calls, r.attached(calls)...)
 	ops := make([]admission.Op, len(calls))
 	for i := range calls {
 		ops[i] = calls[i].op
 	}
 	results := r.log(ops...)
+	r.look()
 	for i := range calls {
 		r.settle(&calls[i], results[i])
 	}
 	for _, l := range r.ledgers {
 		l.expire()
-		l.unpinch()
+		l.recheck()
 	}
 	ended := r.waitsEnded()
-	grants := r.grants(calls, results, ended)
-	for _, g := range grants {
+	for _, g := range r.grants(calls, results, ended) {
 		r.book(g)
-	}
-	r.look()
-	for _, l := range r.ledgers {
-		r.reclaimed(l, grants)
 	}
 	for i := range calls {
 		r.conclude(&calls[i], results[i])
@@ -89,6 +87,10 @@ func (r *run) settle(c *call, result admission.Result) {
 		return
 	}
 	switch op := c.op.(type) {
+	case *admission.Acquire:
+		if res := result.(*admission.AcquireResult); res.Err == nil && res.Decision.Shed == nil && !res.Decision.Granted() {
+			r.asks[res.Decision.Waiter] = c.job
+		}
 	case *admission.Release:
 		r.returned(c.job, op, result.(*admission.ReleaseResult))
 	case *admission.Schedule:
@@ -109,12 +111,13 @@ func (r *run) grants(calls []call, results []admission.Result, ended []waitEnd) 
 		switch res := results[i].(type) {
 		case *admission.AcquireResult:
 			if res.Err == nil && res.Decision.Granted() {
-				grants = append(grants, &grant{permit: res.Decision.Permit, job: c.job})
+				grants = append(grants, &grant{permit: res.Decision.Permit, job: c.job, shadow: res.Decision.WouldShed != nil})
 			}
 		case *admission.NextDueResult:
 			l := r.ledger(c.op.(*admission.NextDue).Pool)
 			for k := range res.Claims {
 				claim := &res.Claims[k]
+				l.claimedAt = r.now
 				if l.jobs[claim.Key] == nil {
 					r.err = fmt.Errorf("entry %s was claimed after it had ended", claim.Key)
 					continue
@@ -125,7 +128,7 @@ func (r *run) grants(calls []call, results []admission.Result, ended []waitEnd) 
 	}
 	for _, end := range ended {
 		if end.decision.Granted() {
-			grants = append(grants, &grant{permit: end.decision.Permit, job: end.job})
+			grants = append(grants, &grant{permit: end.decision.Permit, job: end.job, shadow: end.decision.WouldShed != nil})
 		}
 	}
 	slices.SortFunc(grants, func(a, b *grant) int { return cmp.Compare(a.permit.Fence, b.permit.Fence) })
@@ -134,29 +137,39 @@ func (r *run) grants(calls []call, results []admission.Result, ended []waitEnd) 
 
 // book books a grant and starts its work.
 func (r *run) book(g *grant) {
-	j := g.job
-	l := j.source.lane.ledger
-	w := j.source.want
-	g.want = w
-	g.borrowed = !w.entitled()
-	work := j.source.stream.Work.draw(j.source.work)
-	if w.in != nil {
-		w.in.book(w, l.amount(j.source.stream, work))
+	s := g.job.source
+	l, w := s.lane.ledger, s.want
+	work := s.stream.Work.draw(s.work)
+	g.amount = l.amount(s.stream, work)
+	if !g.shadow {
+		if w.in != nil {
+			w.in.book(w, g.amount)
+		}
+		r.checkOrder(g)
+		r.weigh(g)
 	}
-	r.spend(g)
-	switch {
-	case g.call != nil:
-		w.due--
-		j.due = false
-	case j.waiting:
-		w.waiting--
-		j.waiting = false
+	if g.call != nil {
+		g.call.countClaim(w)
 	}
-	j.source.take(1)
-	l.charge(j.source.stream)
+	g.job.dequeue()
+	s.take(1, g.shadow)
+	l.charge(s.stream, g.shadow)
 	w.tenant.settle()
-	r.owe(w)
 	r.start(g, work)
+}
+
+// countClaim counts a claim of a poll against the lane's tenant_cycle_limit.
+func (c *call) countClaim(w *want) {
+	limit := w.lane.policy.TenantCycleLimit
+	if limit == 0 {
+		return
+	}
+	if c.claims == nil {
+		c.claims = map[*want]int64{}
+	}
+	if c.claims[w]++; c.claims[w] >= limit {
+		w.cycledIn = w.lane.ledger.run.index
+	}
 }
 
 // conclude tells workers of refusals, and that their polls were answered.
@@ -180,17 +193,7 @@ func (r *run) conclude(c *call, result admission.Result) {
 // look sees the pools as they are after an entry.
 func (r *run) look() {
 	for i, h := range r.state.Health(r.now, r.wall(), "") {
-		l := r.ledgers[i]
-		l.health = h
-		for k, row := range h.Lanes {
-			if ln := l.lanes[k]; ln.yielding != row.Yielding {
-				ln.yielding = row.Yielding
-				ln.switches++
-			}
-		}
-		for _, held := range h.Held {
-			l.peaks[held.Reason] = max(l.peaks[held.Reason], held.Tenants)
-		}
+		r.ledgers[i].observe(&h)
 	}
 }
 
@@ -203,9 +206,9 @@ func (l *ledger) expire() {
 		}
 		h := l.lost[0]
 		l.lost = l.lost[1:]
-		h.job.source.take(-1)
+		h.lapse()
+		h.end()
 		h.job.expired()
-		h.job.source.want.tenant.settle()
 	}
 }
 

@@ -20,19 +20,20 @@ func (r *run) addSources(s *Stream) {
 	}
 	work := newRand(r.w.Seed, s.Name+"/work")
 	for _, id := range s.Tenants {
-		t := l.tenant(id)
-		ln := l.laneOf(id, s.Category)
-		for i := range l.policy.Buckets {
-			b := &l.policy.Buckets[i]
-			estimate, _ := s.charge(b)
-			ln.costliest[b.Name] = max(ln.costliest[b.Name], estimate)
-		}
-		w := t.want(ln)
-		w.largest = max(w.largest, l.amount(s, 0))
-		r.sources = append(r.sources, &source{
-			stream: s, lane: ln, want: w, fleet: f, work: work, sheds: map[admission.Reason]int64{}, remaining: map[string]int64{},
-		})
+		src := l.addSource(s, id)
+		src.fleet, src.work = f, work
+		r.sources = append(r.sources, src)
 	}
+}
+
+// addSource makes the source for a tenant's work in a stream.
+func (l *ledger) addSource(s *Stream, id string) *source {
+	t, ln := l.tenant(id), l.laneOf(id, s.Category)
+	src := &source{stream: s, lane: ln, want: t.want(ln), load: ln.load(s), sheds: map[admission.Reason]int64{}, remaining: map[string]int64{}}
+	src.queue = src.want.queue(src.load.track)
+	src.queue.sources, src.load.sources, t.sources = append(src.queue.sources, src), append(src.load.sources, src), append(t.sources, src)
+	src.noteStep(l.amount(s, 0))
+	return src
 }
 
 // sourcesOf returns the sources of a stream, in the order of its tenants.
@@ -164,7 +165,7 @@ func (r *run) scheduled(op *admission.Schedule, res *admission.ScheduleResult) {
 			j.giveUp()
 			continue
 		}
-		r.cameDue(j)
+		j.enqueue()
 		r.watchDeadline(j)
 	}
 }

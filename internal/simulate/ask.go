@@ -51,7 +51,7 @@ func (f *fleet) ask(j *job) {
 	s := j.source
 	if j.away {
 		j.away = false
-		s.lane.away--
+		s.load.away--
 	}
 	op := j.acquire()
 	op.TTL, op.MaxWait, op.WorkerID, op.Nonce = f.workers.TTL, f.workers.MaxWait, j.worker.name, f.run.nextNonce()
@@ -71,12 +71,8 @@ func (j *job) acquire() *admission.Acquire {
 func (r *run) answered(j *job, d *admission.Decision) {
 	s := j.source
 	if d.Shed == nil {
-		if !d.Granted() {
-			r.asks[d.Waiter] = j
-			if j.waiting = j.keys == ""; j.waiting { // one with keys may be waiting for its key alone
-				s.want.waiting++
-				s.want.tenant.settle()
-			}
+		if r.asks[d.Waiter] == j { // a wait can end in the log entry that began it
+			j.enqueue()
 		}
 		return
 	}
@@ -89,7 +85,7 @@ func (r *run) answered(j *job, d *admission.Decision) {
 	}
 	j.away = d.Shed.Reason >= admission.LaneYield && d.Shed.Reason < admission.KeyRate // held by the pool, not by the tenant's own limits
 	if j.away {
-		s.lane.away++
+		s.load.away++
 	}
 	r.events.enter(r.now.Add(max(wait, time.Millisecond)), func() { s.fleet.ask(j) })
 }
@@ -115,11 +111,9 @@ func (r *run) gaveUpWaiting(end waitEnd) {
 	if end.decision.Granted() {
 		return
 	}
-	if w := end.job.source.want; end.job.waiting {
-		w.waiting--
-		end.job.waiting = false
-		w.tenant.settle()
-	}
+	end.job.source.lane.ledger.idle.graceUntil = r.now.Add(tickInterval)
+	end.job.dequeue()
+	end.job.source.want.tenant.settle()
 	r.answered(end.job, end.decision)
 }
 

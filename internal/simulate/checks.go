@@ -1,8 +1,6 @@
 package simulate
 
 import (
-	"cmp"
-	"fmt"
 	"math"
 	"slices"
 
@@ -51,7 +49,7 @@ var checks = map[string]*check{
 	}},
 	"hindered_by": {unit: unitCount, fields: []string{"streams"}, measure: hindrance},
 
-	"fair_bound":     {prepare: watchPairs, law: fairBound},
+	"fair_bound":     {prepare: watchFairness, law: fairBound},
 	"entitled_first": {prepare: watchPromises, law: entitledFirst},
 	"reclaim_bound":  {prepare: watchPromises, law: reclaimBound},
 	"bucket_bound":   {law: bucketBound},
@@ -211,49 +209,4 @@ func orLeast(x float64) float64 {
 		return math.Inf(-1)
 	}
 	return x
-}
-
-func watchPairs(r *run) {
-	for _, l := range r.ledgers {
-		for _, ln := range l.lanes {
-			for i := range ln.contests {
-				ln.contests[i].pairs = &pairs{run: r}
-			}
-		}
-	}
-}
-
-func fairBound(r *run) verdict {
-	var v verdict
-	worst := 0.0
-	for _, l := range r.ledgers {
-		for _, ln := range l.lanes {
-			for i := range ln.contests {
-				p := ln.contests[i].pairs
-				v.cases += p.checked
-				worst = max(worst, p.worst)
-				v.breach = cmp.Or(v.breach, p.breach)
-			}
-		}
-	}
-	v.held = fmt.Sprintf("at most %.4f of the bound", worst)
-	return v
-}
-
-func watchPromises(r *run) { r.promises.checked = true }
-
-func entitledFirst(r *run) verdict {
-	p := &r.promises
-	return verdict{
-		breach: p.passed, cases: min(p.units, p.borrowed),
-		held: fmt.Sprintf("%d units given to the entitled, %d lent", p.units, p.borrowed),
-	}
-}
-
-func reclaimBound(r *run) verdict {
-	p := &r.promises
-	return verdict{
-		breach: p.late, cases: p.units,
-		held: fmt.Sprintf("at most %d grants before a unit, where %d could have gone", p.worst, p.worstBound),
-	}
 }

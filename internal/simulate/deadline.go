@@ -5,23 +5,28 @@ import "github.com/admitd/admit/admission"
 // watchDeadline gives up an entry that was just scheduled if it is still queued after its
 // deadline. One that is running then is given up when it is requeued.
 func (r *run) watchDeadline(j *job) {
+	var deadline admission.Instant
 	switch s := j.source.stream; {
 	case s.DeadlineIn != 0:
-		j.late = r.now.Add(s.DeadlineIn + 1)
+		deadline = r.now.Add(s.DeadlineIn)
 	case s.DeadlineAt != 0:
-		j.late = max(admission.Instant(s.DeadlineAt.Sub(r.w.Start)), r.now) + 1
+		deadline = max(admission.Instant(s.DeadlineAt.Sub(r.w.Start)), r.now)
 	default:
 		return
 	}
+	j.late = deadline + 1
+	withdraw := func() {
+		if j.queued != nil {
+			j.dequeue()
+			j.source.want.tenant.settle()
+			j.source.lane.ledger.measure()
+		}
+	}
+	r.events.enter(max(deadline-1, r.now), withdraw) // no log entry at the deadline itself can claim it
 	r.events.enter(j.late, func() {
-		if j.ended || j.hold != nil {
-			return
+		if !j.ended && j.hold == nil {
+			withdraw()
+			j.giveUp()
 		}
-		if w := j.source.want; j.due {
-			w.due--
-			w.tenant.settle()
-		}
-		j.giveUp()
-		j.source.lane.ledger.measure()
 	})
 }

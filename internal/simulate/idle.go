@@ -1,7 +1,7 @@
 package simulate
 
 import (
-	"time"
+	"slices"
 
 	"github.com/admitd/admit/admission"
 )
@@ -17,12 +17,14 @@ type idleTime struct {
 	unasked float64
 
 	now, unaskedNow int64
+	// graceUntil is the leader's next tick after a wait timed out. It grants what was set aside for that wait.
+	graceUntil admission.Instant
 }
 
 // pass books the time in which nothing changed.
-func (i *idleTime) pass(d time.Duration) {
-	i.slots += float64(i.now) * d.Seconds()
-	i.unasked += float64(i.unaskedNow) * d.Seconds()
+func (i *idleTime) pass(from, to admission.Instant) {
+	i.slots += float64(i.now) * max(to.Sub(max(from, i.graceUntil)), 0).Seconds()
+	i.unasked += float64(i.unaskedNow) * to.Sub(from).Seconds()
 }
 
 // measure sees what is idle from now on: lane by lane it plans whom the free slots
@@ -33,43 +35,85 @@ func (l *ledger) measure() {
 		ln.planned = 0
 	}
 	for _, ln := range l.lanes {
-		free := ln.free()
-		if free <= 0 {
-			continue
+		parked := ln.parkedRoom()
+		for _, tr := range ln.tracks { // due entries come first: slots are set aside for them between polls
+			if tr.planning = (planning{spare: min(ln.freeSlots(), tr.tokens())}); tr.spare > 0 {
+				tr.count()
+				claimed := tr.plan(min(tr.due, parked))
+				l.idle.now += claimed
+				l.idle.unaskedNow += tr.plan(tr.due - claimed)
+				parked -= claimed
+			}
 		}
-		present, absent := ln.serviceable()
-		served := min(free, present)
-		unasked := min(free-served, absent)
-		l.idle.now += served
-		l.idle.unaskedNow += unasked
-		ln.planned = served + unasked
+		for _, tr := range ln.tracks {
+			ln.planned += tr.mayKeep()
+		}
+		for _, tr := range ln.tracks {
+			l.idle.now += tr.plan(tr.waiting)
+			l.idle.unaskedNow += tr.plan(tr.away)
+		}
 	}
 }
 
-// serviceable is the lane's demand that nothing of its tenants' own holds: what
-// somebody is there to take, and what nobody is.
-func (ln *lane) serviceable() (present, absent int64) {
-	due := int64(0)
-	for i := range ln.contests {
-		for _, w := range ln.contests[i].members {
-			room := w.tenant.room()
-			waiting := min(w.waiting, room)
-			present += waiting
-			due += min(w.due, room-waiting)
-		}
-	}
-	claimed := min(due, ln.parkedRoom())
-	return present + claimed, due - claimed + ln.away
+// planning is a track's part in ledger.measure.
+type planning struct {
+	// spare is how many more of its jobs the pool could serve, and planned how many have a slot.
+	spare, planned int64
+	// due and waiting count its eligible work that its tenants' caps have room for, and away the jobs
+	// that the pool shed.
+	due, waiting, away int64
 }
 
-// free is how many more permits of the lane the pool could give, reserves and what
-// is planned aside.
-func (ln *lane) free() int64 {
-	l := ln.ledger
-	if ln.yielding {
+// plan gives free slots to at most n of the track's jobs, and returns to how many.
+func (tr *track) plan(n int64) int64 {
+	n = max(min(n, tr.spare, tr.lane.freeSlots()), 0)
+	tr.spare, tr.planned = tr.spare-n, tr.planned+n
+	tr.lane.planned += n
+	return n
+}
+
+// mayKeep returns how many more slots may be set aside for the track's due entries, which lack tokens or
+// may be held by their tenant's limits: in each class, as many as one poll takes.
+func (tr *track) mayKeep() int64 {
+	var due, room int64
+	for _, d := range tr.loads {
+		if d.stream.by == nil {
+			due += d.queued // those that are stuck count until they are first, and parked
+		}
+	}
+	if !slices.ContainsFunc(tr.loads, func(d *load) bool { return d.stream.by == nil && d.queued > 0 && !d.stuck }) {
 		return 0
 	}
-	free := ln.tokens()
+	for _, f := range tr.lane.ledger.run.fleets {
+		if f.workers.kind.due() && f.polls.takes(tr.lane) {
+			room = max(room, classes*f.workers.MaxItems)
+		}
+	}
+	return max(min(due, room)-tr.planned, 0)
+}
+
+// count counts the track's demand.
+func (tr *track) count() {
+	for i := range tr.lane.contests {
+		for _, q := range tr.lane.contests[i].queues {
+			if q.track == tr {
+				room := q.want.room()
+				tr.waiting += min(q.waiting, room)
+				tr.due += min(q.due, max(room-q.waiting, 0))
+			}
+		}
+	}
+	for _, d := range tr.loads {
+		if !d.stuck {
+			tr.away += d.away
+		}
+	}
+}
+
+// freeSlots is how many more permits of the lane the pool has slots for, reserves and what
+// is planned aside.
+func (ln *lane) freeSlots() int64 {
+	l, free := ln.ledger, int64(1<<53)
 	if l.policy.MaxActive == 0 {
 		return free
 	}
@@ -83,28 +127,45 @@ func (ln *lane) free() int64 {
 	return free
 }
 
-// tokens is how many permits of the lane the POOL buckets have tokens for.
-func (ln *lane) tokens() int64 {
-	n, i := int64(1<<53), 0
-	for _, b := range ln.ledger.policy.Buckets {
-		if b.Scope != admission.ScopePool {
+// tokens is how many of the track's jobs the POOL buckets have tokens for, above the reserves and what may
+// be set aside for other work.
+func (tr *track) tokens() int64 {
+	ln, n := tr.lane, int64(1<<53)
+	for i := range ln.ledger.buckets {
+		if tr.takes&(1<<i) == 0 {
 			continue
 		}
-		level := ln.ledger.health.Buckets[i]
-		i++
-		if level.Paused {
-			return 0
+		cost := int64(1)
+		for _, d := range tr.loads {
+			if d.queued+d.away > 0 && !d.stuck {
+				cost = max(cost, d.charges[i])
+			}
 		}
-		leave := ln.policy.LeaveTokens[b.Name]
-		if ln.ledger.policy.Fairness.Protect && b.Period > 0 {
-			leave += (b.Capacity - leave + 1) / 2 // reserved for tenants that lag
-		}
-		if cost := ln.costliest[b.Name]; cost > 0 {
-			n = min(n, max(level.Level-leave, 0)/cost)
-		}
-	}
-	for _, above := range ln.ledger.lanes[:ln.rank] {
-		n -= above.planned
+		n = min(n, (ln.available(i)-ln.reserve(i)-tr.setAside(i))/cost)
 	}
 	return n
+}
+
+// setAside returns the most tokens of a POOL bucket that other work keeps from the track's: the first
+// job of each class, and all due entries once their polls have lacked the bucket.
+func (tr *track) setAside(i int) (n int64) {
+	l := tr.lane.ledger
+	for _, d := range l.loads {
+		jobs := min(d.queued, classes)
+		switch {
+		case d.stuck || d.track.lane.rank > tr.lane.rank || d.track == tr && !tr.mixed():
+			continue
+		case d.stream.by == nil && l.scarce&(1<<i) != 0:
+			jobs = d.queued
+		}
+		n += jobs * d.charges[i]
+	}
+	return n
+}
+
+// mixed reports whether the track has both due entries and Acquires.
+func (tr *track) mixed() bool {
+	due := func(d *load) bool { return d.stream.by == nil && d.queued > 0 }
+	direct := func(d *load) bool { return d.stream.by != nil && d.queued+d.away > 0 }
+	return slices.ContainsFunc(tr.loads, due) && slices.ContainsFunc(tr.loads, direct)
 }

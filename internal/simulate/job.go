@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	linked "container/list"
 	"math/rand/v2"
 	"time"
 
@@ -12,8 +13,12 @@ type source struct {
 	stream *Stream
 	lane   *lane
 	want   *want
+	load   *load
+	queue  *queue
 	fleet  *fleet // who asks for its permits, or nil
 	work   *rand.Rand
+	// queued are its jobs that are due or wait, the longest first.
+	queued linked.List
 
 	jobs, grants, done, lost int64
 	// started are the jobs that were granted at least once.
@@ -37,15 +42,16 @@ type job struct {
 	keys   admission.Keys
 	// late is the first instant after its deadline, 0 without one.
 	late           admission.Instant
-	due            bool // counted in want.due
 	started, ended bool
 	// since is when it came due, or was first asked for.
-	since   admission.Instant
-	asked   bool
-	waiting bool // in line
-	away    bool // shed, and counted in lane.away
-	worker  *worker
-	hold    *hold
+	since  admission.Instant
+	asked  bool
+	away   bool // shed, and counted in load.away
+	worker *worker
+	hold   *hold
+	// queued is its place in source.queued or nil, and queuedAt since when.
+	queued   *linked.Element
+	queuedAt admission.Instant
 	// lostAt is when its last permit was lost, 0 if it was not.
 	lostAt admission.Instant
 }
@@ -57,6 +63,9 @@ type hold struct {
 	token   admission.Token
 	expires admission.Instant
 	ttl     time.Duration
+	granted admission.Instant
+	// shadow is as in grant.
+	shadow bool
 }
 
 // start puts the permit into the worker's hands.
@@ -72,6 +81,7 @@ func (r *run) start(g *grant, takes time.Duration) {
 		w = j.worker
 	}
 	h := &hold{job: j, worker: w, token: g.permit.Token, ttl: g.permit.ExpiresIn, expires: r.now.Add(g.permit.ExpiresIn)}
+	h.granted, h.shadow = r.now, g.shadow
 	j.hold = h
 	w.take(h)
 	r.events.enter(r.now.Add(takes), func() { r.finish(h) })
@@ -140,11 +150,8 @@ func (r *run) returned(j *job, op *admission.Release, res *admission.ReleaseResu
 		r.fail(j.source.stream, res.Err)
 		return
 	}
-	w := j.source.want
-	j.source.take(-1)
-	j.source.lane.ledger.correct(j.source.stream)
-	j.hold = nil
-	w.tenant.settle()
+	j.source.lane.ledger.correct(j.hold, op)
+	j.hold.end()
 	switch {
 	case j.source.fleet != nil:
 		j.source.fleet.freed(j)
@@ -159,6 +166,15 @@ func (r *run) returned(j *job, op *admission.Release, res *admission.ReleaseResu
 	default:
 		r.requeued(j)
 	}
+}
+
+// end books the end of a permit.
+func (h *hold) end() {
+	s := h.job.source
+	s.take(-1, h.shadow)
+	s.queue.settled = s.queue.settled || !h.shadow
+	h.job.hold = nil
+	s.want.tenant.settle()
 }
 
 // end ends a job for good.
@@ -182,7 +198,6 @@ func (j *job) over() {
 
 // expired is when the permit of a job whose worker vanished has run out.
 func (j *job) expired() {
-	j.hold = nil
 	if f := j.source.fleet; f != nil {
 		j.asked = false
 		f.queue(j)
@@ -202,19 +217,12 @@ func (r *run) requeued(j *job) {
 	at := max(admission.Instant(e.DueAt.Sub(r.w.Start)), r.now)
 	j.since = at
 	if at == r.now {
-		r.cameDue(j)
+		j.enqueue()
 		return
 	}
-	r.events.enter(at, func() { r.cameDue(j) })
-}
-
-// cameDue counts a job as due.
-func (r *run) cameDue(j *job) {
-	if j.ended {
-		return
-	}
-	w := j.source.want
-	j.due = true
-	w.due++
-	w.tenant.settle()
+	r.events.enter(at, func() {
+		if !j.ended && j.hold == nil && j.queued == nil && j.since == at { // a poll of this instant may have come first
+			j.enqueue()
+		}
+	})
 }

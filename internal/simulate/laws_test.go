@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"testing"
@@ -13,33 +14,51 @@ import (
 // nothing has been decided: tests book whatever grants they like.
 func stand(weights ...int64) (*run, []*want) {
 	p := admission.PoolPolicy{Name: "p", MaxActive: 10, Lanes: []admission.LanePolicy{{Name: "high"}, {Name: "low", LeaveSlots: 2}}}
+	p.Categories = map[string]string{"high": "high", "low": "low"}
 	for i, w := range weights {
 		p.Overrides = append(p.Overrides, admission.TenantPolicy{ID: fmt.Sprint("t", i), Weight: w})
 	}
 	r := newRun(&Workload{policy: admission.Policy{Pools: []admission.PoolPolicy{p}}})
 	var wants []*want
 	for i := range weights {
-		wants = append(wants, r.ledgers[0].tenant(fmt.Sprint("t", i)).want(r.ledgers[0].lanes[0]))
+		wants = append(wants, r.ledgers[0].addSource(waiters("high"), fmt.Sprint("t", i)).want)
 	}
 	return r, wants
 }
+
+// waiters returns a stream of Acquires that wait.
+func waiters(category string) *Stream {
+	return &Stream{Pool: "p", Category: category, Cost: 1, ActualCost: admission.Absent, by: &Workers{kind: workWait}}
+}
+
+// lowWant returns a tenant's want in the low lane.
+func lowWant(w *want) *want { return w.lane.ledger.addSource(waiters("low"), w.tenant.id).want }
 
 // prefer gives a tenant an entitlement.
 func prefer(w *want, n int64) { w.tenant.preferred = n }
 
 // wait puts n more Acquires of the want in line.
-func wait(w *want, n int64) {
-	w.waiting += n
-	w.tenant.settle()
+func wait(w *want, n int64) { enqueue(w.queues[0].sources[0], n) }
+
+func enqueue(s *source, n int64) {
+	for range n {
+		s.lane.ledger.run.newJob(s).enqueue()
+	}
 }
 
 // give books a grant of a waiting Acquire, as a core would make it that may be
 // wrong.
-func give(r *run, w *want) {
-	j := &job{source: &source{stream: &Stream{Cost: 1}, lane: w.lane, want: w}, waiting: true, worker: &worker{}}
-	g := &grant{job: j}
-	r.book(g)
-	r.reclaimed(w.lane.ledger, []*grant{g})
+func give(r *run, w *want) { giveTo(r, w.queues[0].sources[0]) }
+
+// giveTo books a grant of a source's first job, or of a new one if none is queued.
+func giveTo(r *run, s *source) *job {
+	j := r.newJob(s)
+	if first := s.queued.Front(); first != nil {
+		j = first.Value.(*job)
+	}
+	j.worker = &worker{}
+	r.book(&grant{job: j})
+	return j
 }
 
 // The bound between pairs is one unit of each, exactly.
@@ -61,7 +80,7 @@ func TestFairBound(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			r, wants := stand(test.weights...)
-			watchPairs(r)
+			watchFairness(r)
 			for _, w := range wants {
 				wait(w, 10)
 			}
@@ -82,7 +101,7 @@ func TestFairBound(t *testing.T) {
 // Who has no demand meanwhile is owed nothing for it.
 func TestFairBoundForgetsWhoLeft(t *testing.T) {
 	r, wants := stand(1, 1)
-	watchPairs(r)
+	watchFairness(r)
 	wait(wants[0], 10)
 	for range 5 {
 		give(r, wants[0])
@@ -125,7 +144,7 @@ func TestEntitledFirstAcrossLanes(t *testing.T) {
 	watchPromises(r)
 	prefer(wants[0], 1)
 	prefer(wants[1], 9)
-	low := wants[1].tenant.want(r.ledgers[0].lanes[1])
+	low := lowWant(wants[1])
 	wait(wants[0], 1)
 	wait(low, 1)
 	give(r, low)
@@ -172,12 +191,16 @@ func TestIdleSlots(t *testing.T) {
 		{"both lanes", func(_ *run, high, low *want) { wait(high, 1); wait(low, 50) }, 9},
 		{"at its cap", func(_ *run, high, _ *want) { high.tenant.maxActive = 3; wait(high, 50) }, 3},
 		{"all taken", func(r *run, high, _ *want) { wait(high, 50); high.take(10); high.tenant.settle() }, 0},
-		{"it yields", func(r *run, _, low *want) { low.lane.yielding = true; wait(low, 5) }, 0},
+		{"it yields", func(r *run, _, low *want) {
+			low.lane.yielding = true
+			low.queues[0].sources[0].load.stuck = true
+			wait(low, 5)
+		}, 0},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			r, wants := stand(1, 1)
-			test.arrange(r, wants[0], wants[1].tenant.want(r.ledgers[0].lanes[1]))
+			test.arrange(r, wants[0], lowWant(wants[1]))
 			r.ledgers[0].measure()
 			if got := r.ledgers[0].idle.now; got != test.idle {
 				t.Errorf("%d idle, want %d", got, test.idle)
@@ -191,9 +214,8 @@ func TestUnaskedSlots(t *testing.T) {
 	r, wants := stand(1)
 	f := newFleet(r, &Workers{Pool: "p", kind: workLongPoll, Count: 2, MaxItems: 2, Lanes: []string{"high"}})
 	r.fleets = append(r.fleets, f)
-	wants[0].due = 20
-	wants[0].tenant.settle()
 	l := r.ledgers[0]
+	enqueue(l.addSource(&Stream{Category: "high"}, wants[0].tenant.id), 20)
 	l.measure()
 	if l.idle.now != 0 || l.idle.unaskedNow != 10 {
 		t.Errorf("nobody polls: %d idle, %d unasked", l.idle.now, l.idle.unaskedNow)
@@ -248,12 +270,170 @@ func TestBucketBound(t *testing.T) {
 			{Name: "b", Scope: admission.ScopePool, Capacity: 10, Refill: 1, Period: time.Second},
 		}}}}})
 		r.now = admission.Instant(time.Hour)
-		r.ledgers[0].charge(&Stream{Cost: 10, ActualCost: admission.Absent})
+		r.ledgers[0].charge(&Stream{Cost: 10, ActualCost: admission.Absent}, false)
 		r.now = r.now.Add(after)
-		r.ledgers[0].charge(&Stream{Cost: 1, ActualCost: admission.Absent})
+		r.ledgers[0].charge(&Stream{Cost: 1, ActualCost: admission.Absent}, false)
 		v := bucketBound(r)
 		if got := v.breach != ""; got != breach || v.cases != 2 {
 			t.Errorf("a token %s later: breach %q, held %q, %d cases", after, v.breach, v.held, v.cases)
+		}
+	}
+}
+
+// bench is a run whose grants a test books by hand.
+type bench struct {
+	*run
+	l *ledger
+}
+
+// newBench reads a policy and a workload's streams and workers. Buckets are full, and no job has arrived.
+func newBench(t *testing.T, pool, workload string) bench {
+	t.Helper()
+	w, err := Parse("w.yaml", []byte("duration: 1s"+workload), loadPolicy(t, []byte("pools:\n- name: p"+pool)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newRun(w)
+	r.log(admission.ApplyPolicy{Policy: w.policy, ExpectedRevision: admission.AnyRevision})
+	r.look()
+	watchFairness(r)
+	watchPromises(r)
+	return bench{r, r.ledgers[0]}
+}
+
+func (b bench) source(stream string) *source { return b.picked(selector{stream: stream})[0] }
+
+// setLevel books the level of the first bucket.
+func (b bench) setLevel(level int64) {
+	h := b.state.Health(b.now, b.wall(), "")[0]
+	h.Buckets[0].Level = level
+	b.l.observe(&h)
+}
+
+// Tenant a has work queued, and b is given grants past it. Each invariant allows so many, and reports the next.
+func TestUnfairGrants(t *testing.T) {
+	const (
+		always   = 100
+		rate     = "\n  buckets: [{name: b, scope: POOL, capacity: 100, refill: 1, period: 1s}]"
+		two      = "\n  categories: {x: default, y: default}"
+		category = two + "\n  buckets: [{name: b, scope: POOL, capacity: 100, refill: 1, period: 1s, categories: [x]}]"
+		meter    = "\n  buckets: [{name: b, scope: POOL, capacity: 100, refill: 1, period: 1s, meter: m}]"
+		window   = "\n  buckets: [{name: b, scope: POOL, capacity: 100, window: DAY}]"
+		key      = "\n  buckets: [{name: b, scope: KEY, key: user, capacity: 100, refill: 1, period: 1s}]"
+		protect  = "\n  fairness: {protect: true}"
+		byCost   = "\n  fairness: {unit: COST}"
+		byTime   = "\n  max_active: 500\n  fairness: {unit: TIME}"
+	)
+	tests := map[string]struct {
+		pool, a, b string
+		// level is that of the first bucket unless 0, and kind that of b's workers.
+		level int64
+		kind  string
+		// fair and reclaim are the grants that are allowed if both are entitled, first those if only a is.
+		fair, reclaim, first int
+	}{
+		"one bucket":                      {pool: rate, level: 1, fair: 2, reclaim: 2},
+		"protect":                         {pool: rate + protect, level: 1, fair: 2, reclaim: 2},
+		"a call that does not wait":       {pool: rate, kind: "acquire", fair: 2, reclaim: 2},
+		"the same under protect":          {pool: rate + protect, kind: "acquire", fair: always, reclaim: always},
+		"the same category bucket":        {pool: category, a: "category: x", b: "category: x", level: 1, fair: 2, reclaim: 2},
+		"a category bucket that is full":  {pool: category, a: "category: x", b: "category: y", fair: 3, reclaim: 3},
+		"a category bucket that holds it": {pool: category, a: "category: x", b: "category: y", level: 1, fair: always, reclaim: always, first: always},
+		"one that holds only the other":   {pool: category, a: "category: y", b: "category: x", level: 1, fair: 3, reclaim: 3},
+		"a cost of 0 in what it lacks":    {pool: meter, b: "costs: {m: 0}", level: 1, fair: always, reclaim: always, first: always},
+		"a window with enough left":       {pool: window, a: "cost: 5", level: 5, fair: 2, reclaim: 2},
+		"a window with too little left":   {pool: window, a: "cost: 5", level: 4, fair: always, reclaim: always, first: always},
+		"a key that has tokens":           {pool: key, a: "keys: {user: u}", fair: 2, reclaim: 2},
+		"a key that lacks them":           {pool: key, a: "keys: {user: u}, cost: 101", fair: always, reclaim: always, first: always},
+		"by cost":                         {pool: byCost, a: "cost: 10", b: "cost: 2", fair: 6, reclaim: 6},
+		"by cost, with a wrong estimate":  {pool: byCost, a: "cost: 10", b: "cost: 1, actual_cost: 4", fair: 3, reclaim: 3},
+		"by time, with permits that end":  {pool: byTime, a: "work: 2s", b: "work: 2s", fair: 4, reclaim: 4},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			allowed := func(law func(*run) verdict, preferB int64) int {
+				b := newBench(t, test.pool, fmt.Sprintf(`
+streams:
+- {name: a, tenant: a, arrivals: {burst: {count: 1}}, %s}
+- {name: b, tenant: b, arrivals: {burst: {count: 1}}, %s}
+workers: [{name: a, kind: wait, max_wait: 1s, streams: [a]}, {name: b, kind: %s, streams: [b]}]`,
+					test.a, test.b, cmp.Or(test.kind, "wait, max_wait: 1s")))
+				prefer(b.source("a").want, 1)
+				prefer(b.source("b").want, preferB)
+				if test.level != 0 {
+					b.setLevel(test.level)
+				}
+				enqueue(b.source("a"), 1)
+				for n := range always {
+					if giveTo(b.run, b.source("b")).hold.end(); law(b.run).breach != "" {
+						return n
+					}
+				}
+				return always
+			}
+			got := [3]int{allowed(fairBound, 1), allowed(reclaimBound, 1), allowed(entitledFirst, 0)}
+			if want := [3]int{test.fair, test.reclaim, test.first}; got != want {
+				t.Errorf("fair_bound, reclaim_bound and entitled_first allow %v grants, want %v", got, want)
+			}
+		})
+	}
+}
+
+// Due entries are passed only if a poll was waiting for them, and they lack what the grant took.
+func TestPassedDueEntries(t *testing.T) {
+	for _, test := range []struct {
+		polled bool
+		level  int64
+		breach bool
+	}{{true, 4, true}, {true, 5, false}, {false, 4, false}} {
+		b := newBench(t, `
+  tenants: {overrides: [{id: a, preferred_active: 1}]}
+  buckets: [{name: b, scope: POOL, capacity: 100, refill: 1, period: 1s}]`, `
+streams:
+- {name: a, tenant: a, cost: 5, arrivals: {burst: {count: 1}}}
+- {name: b, tenant: b, arrivals: {burst: {count: 1}}}
+workers: [{name: a, kind: long_poll, count: 1}, {name: b, kind: acquire, streams: [b]}]`)
+		enqueue(b.source("a"), 1)
+		if test.polled {
+			b.fleets[0].all[0].park()
+		}
+		b.now = b.now.Add(time.Second)
+		b.groups[0].noteWaiting(nil)
+		b.setLevel(test.level)
+		giveTo(b.run, b.source("b"))
+		if v := entitledFirst(b.run); (v.breach != "") != test.breach {
+			t.Errorf("%+v: breach %q", test, v.breach)
+		}
+	}
+}
+
+// A tenant at its lane_max_active is owed nothing.
+func TestLaneCapEndsDemand(t *testing.T) {
+	r, wants := stand(1, 1)
+	watchFairness(r)
+	wants[0].tenant.laneMaxActive = map[string]int64{"high": 1}
+	low := lowWant(wants[0])
+	give(r, low)
+	wait(wants[0], 1)
+	for range 5 {
+		give(r, wants[1])
+	}
+	if v := fairBound(r); v.cases != 0 {
+		t.Errorf("%d cases, breach %q", v.cases, v.breach)
+	}
+}
+
+// A one_shot bucket gives its capacity once, not counting what throttled jobs returned.
+func TestBucketBoundOfOneShot(t *testing.T) {
+	b := newBench(t, "\n  buckets: [{name: b, scope: POOL, capacity: 2, one_shot: true}]", `
+streams: [{name: a, tenant: a, arrivals: {burst: {count: 1}}}]
+workers: [{name: a, kind: acquire, streams: [a]}]`)
+	b.l.correct(giveTo(b.run, b.source("a")).hold, &admission.Release{Outcome: admission.OutcomeThrottled, ActualCost: admission.Absent})
+	for _, breach := range []bool{false, false, true} {
+		b.now = b.now.Add(time.Hour)
+		giveTo(b.run, b.source("a"))
+		if v := bucketBound(b.run); (v.breach != "") != breach {
+			t.Errorf("after %d grants: breach %q", v.cases, v.breach)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package simulate
 
 import (
+	"slices"
+
 	"github.com/admitd/admit/admission"
 )
 
@@ -21,13 +23,21 @@ type ledger struct {
 	jobs map[string]*job
 	// lost are the permits whose holders vanished, by expiry.
 	lost []*hold
-	// pinched are the wants that lack tokens of their tenant's own.
-	pinched []*want
-	// fairUse says that tenants have buckets of their own.
-	fairUse bool
+	// held are the tenants with work that time may make eligible.
+	held []*tenant
+	// ownBuckets means that the pool has TENANT or KEY buckets.
+	ownBuckets bool
+	loads      []*load
+	// buckets has an element for each bucket of the policy, which is zero unless its scope is POOL.
+	buckets     []poolBucket
+	bucketIndex map[string]int
+	// scarce are the buckets that may be holding work, and everScarce those that have been.
+	scarce, everScarce bucketSet
+	// mostActive is the peak of active, and claimedAt when a poll last claimed anything.
+	mostActive int64
+	claimedAt  admission.Instant
 
-	health admission.PoolHealth
-	idle   idleTime
+	idle idleTime
 	// taken counts the tokens that each POOL bucket gave; peaks are the most
 	// demands that were held at once for each reason.
 	taken []int64
@@ -42,15 +52,14 @@ type lane struct {
 	rank   int
 	policy admission.LanePolicy
 	active int64
-	// away are the jobs that the pool shed and that come back later.
-	away int64
 	// planned are the free slots that ledger.measure has given to the lane.
 	planned int64
-	// costliest is the most that a job of the lane takes of each bucket, by name.
-	costliest map[string]int64
-	contests  [2]contest
-	switches  int64
-	yielding  bool
+	tracks  []*track
+	// largest is the most that one of its grants is charged, in the fairness unit.
+	largest  float64
+	contests [classes]contest
+	switches int64
+	yielding bool
 }
 
 // tenant is a tenant of a ledger.
@@ -63,24 +72,24 @@ type tenant struct {
 	maxActive int64 // 0: no cap
 	active    int64
 	wants     []*want // by rank of lane, nil where there never was one
+	// laneMaxActive caps its permits in a lane and all lower ones.
+	laneMaxActive map[string]int64
+	sources       []*source
+	// listed means that it is among ledger.held.
+	listed bool
 }
 
 // want is what a tenant wants in a lane.
 type want struct {
-	tenant *tenant
-	lane   *lane
-	active int64
-	// due are its due entries that nobody has claimed, waiting its Acquires in
-	// line.
-	due, waiting int64
-	// pinched says that the tenant's own buckets lack tokens; listed that it is
-	// among ledger.pinched.
-	pinched, listed bool
-	in              *contest // where it contends, or nil
-	service         service
-	// largest is the most that one of its grants counts as in the fair order.
-	largest float64
-	claim   *claim // the unit that it is owed, or nil
+	tenant  *tenant
+	lane    *lane
+	active  int64
+	queues  []*queue
+	in      *contest // where it contends, or nil
+	service service
+	steps   steps
+	// cycledIn is the last log entry in which it reached the lane's tenant_cycle_limit.
+	cycledIn uint64
 }
 
 func newLedger(r *run, p *admission.PoolPolicy) *ledger {
@@ -88,11 +97,14 @@ func newLedger(r *run, p *admission.PoolPolicy) *ledger {
 		run: r, policy: p, name: p.Name, byName: map[string]*lane{}, tenants: map[string]*tenant{},
 		jobs: map[string]*job{}, taken: make([]int64, len(p.Buckets)), spans: newSpans(len(p.Buckets)), peaks: map[admission.Reason]int64{},
 	}
-	for _, b := range p.Buckets {
-		l.fairUse = l.fairUse || b.Scope == admission.ScopeTenant
+	l.buckets, l.bucketIndex = make([]poolBucket, len(p.Buckets)), map[string]int{}
+	for i, b := range p.Buckets {
+		l.bucketIndex[b.Name] = i
+		l.ownBuckets = l.ownBuckets || b.Scope != admission.ScopePool
 	}
 	for rank, name := range lanesOf(p) {
-		ln := &lane{ledger: l, name: name, rank: rank, costliest: map[string]int64{}}
+		ln := &lane{ledger: l, name: name, rank: rank}
+		ln.contests[1].class = 1
 		if len(p.Lanes) > 0 {
 			ln.policy = p.Lanes[rank]
 		}
@@ -117,6 +129,9 @@ func (l *ledger) tenant(id string) *tenant {
 		}
 		if p.MaxActive != 0 {
 			t.maxActive = p.MaxActive
+		}
+		if len(p.LaneMaxActive) > 0 {
+			t.laneMaxActive = p.LaneMaxActive
 		}
 	}
 	l.tenants[id] = t
@@ -152,24 +167,28 @@ func (l *ledger) laneOf(tenant, category string) *lane {
 
 func (t *tenant) want(ln *lane) *want {
 	if t.wants[ln.rank] == nil {
-		t.wants[ln.rank] = &want{tenant: t, lane: ln, largest: 1}
+		t.wants[ln.rank] = &want{tenant: t, lane: ln}
 	}
 	return t.wants[ln.rank]
 }
 
-// demand is what could be taken now, were there room.
-func (w *want) demand() int64 { return w.due + w.waiting }
-
-// room is how many more permits the tenant may hold.
-func (t *tenant) room() int64 {
-	if t.maxActive == 0 {
-		return 1 << 53
+// room is how many more permits the tenant's caps let it hold in the lane.
+func (w *want) room() int64 {
+	t, room := w.tenant, int64(1<<53)
+	if t.maxActive > 0 {
+		room = t.maxActive - t.active
 	}
-	return max(t.maxActive-t.active, 0)
+	held := int64(0)
+	for _, ln := range slices.Backward(t.ledger.lanes) {
+		if below := t.wants[ln.rank]; below != nil {
+			held += below.active
+		}
+		if most := t.laneMaxActive[ln.name]; most > 0 && ln.rank <= w.lane.rank {
+			room = min(room, most-held)
+		}
+	}
+	return max(room, 0)
 }
-
-// eligible says whether nothing of the tenant's own holds the want.
-func (w *want) eligible() bool { return w.demand() > 0 && w.tenant.room() > 0 && !w.pinched }
 
 // entitled says whether the next permit is within what the tenant prefers.
 func (w *want) entitled() bool {
@@ -182,48 +201,12 @@ func (w *want) entitled() bool {
 	return held < w.tenant.preferred
 }
 
-// settle puts every want of the tenant where it contends now.
-func (t *tenant) settle() {
-	for _, w := range t.wants {
-		if w == nil {
-			continue
-		}
-		w.pinch()
-		var to *contest
-		if w.eligible() {
-			to = &w.lane.contests[1]
-			if w.entitled() {
-				to = &w.lane.contests[0]
-			}
-		}
-		w.contend(to)
+// contest returns the contest of the class that the want's next permit is in.
+func (w *want) contest() *contest {
+	if w.entitled() {
+		return &w.lane.contests[0]
 	}
-}
-
-// pinch notes whether the tenant's own buckets lack what a job may cost.
-func (w *want) pinch() {
-	l := w.tenant.ledger
-	w.pinched = false
-	if !l.fairUse || w.demand() == 0 {
-		return
-	}
-	for _, b := range l.run.state.Tenant(l.run.now, l.name, w.tenant.id).Levels {
-		w.pinched = w.pinched || b.Level < w.lane.costliest[b.Bucket]
-	}
-	if w.pinched && !w.listed {
-		w.listed = true
-		l.pinched = append(l.pinched, w)
-	}
-}
-
-// unpinch looks again at those who lacked tokens: time may have brought them.
-func (l *ledger) unpinch() {
-	looked := l.pinched
-	l.pinched = nil
-	for _, w := range looked {
-		w.listed = false
-		w.tenant.settle()
-	}
+	return &w.lane.contests[1]
 }
 
 // take books a permit to a want.
@@ -231,5 +214,7 @@ func (w *want) take(n int64) {
 	w.active += n
 	w.tenant.active += n
 	w.lane.active += n
-	w.tenant.ledger.active += n
+	l := w.tenant.ledger
+	l.active += n
+	l.mostActive = max(l.mostActive, l.active)
 }

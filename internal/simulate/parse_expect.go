@@ -35,9 +35,6 @@ func (r *parser) expectation(node *yaml.Node) {
 		if e.name == "fair_bound" {
 			r.pairable(p.Key)
 		}
-		if e.kind.prepare != nil {
-			r.checkLaw(p.Key)
-		}
 		r.w.expect = append(r.w.expect, e)
 	}
 }

@@ -94,29 +94,3 @@ func (r *parser) checkFields(s *Stream) {
 		refuse("sidecars release no permits", "actual_cost", "actual_costs", "observed")
 	}
 }
-
-// checkLaw refuses an invariant of the fair order where the policy departs from it by design.
-func (r *parser) checkLaw(node *yaml.Node) {
-	for _, s := range r.w.Streams {
-		pool := r.poolNamed(s.Pool)
-		if pool == nil {
-			continue
-		}
-		unit, uses := pool.Fairness.Unit, ""
-		switch {
-		case pool.Fairness.Protect:
-			uses = "fairness.protect"
-		case slices.ContainsFunc(pool.Buckets, func(b admission.BucketPolicy) bool { return b.Categories != "" || b.Key != "" }):
-			uses = "buckets by category or key"
-		case node.Value == "entitled_first":
-		case unit == admission.UnitTime, unit == admission.UnitCost && node.Value == "reclaim_bound":
-			uses = "this fairness.unit"
-		case unit == admission.UnitCost && s.ActualCost != admission.Absent:
-			uses = "actual_cost"
-		}
-		if uses != "" {
-			r.Fail(node, "%s cannot be checked with %s in pool %s: expect a share instead", node.Value, uses, pool.Name)
-			return
-		}
-	}
-}

@@ -20,6 +20,8 @@ type pollGroup struct {
 	window int
 	// wakeAt is when the first poll is looked at next; none is logged before notBefore.
 	wakeAt, notBefore admission.Instant
+	// since is when the longest of the polls began that waited for this log entry, or never.
+	since admission.Instant
 }
 
 const (
@@ -40,7 +42,7 @@ func (r *run) pollGroup(of *Workers) *pollGroup {
 			return g
 		}
 	}
-	g := &pollGroup{ledger: r.ledger(of.Pool), lanes: of.Lanes, window: 1, wakeAt: never}
+	g := &pollGroup{ledger: r.ledger(of.Pool), lanes: of.Lanes, window: 1, wakeAt: never, since: never}
 	r.groups = append(r.groups, g)
 	return g
 }
@@ -90,6 +92,18 @@ func (w *worker) park() {
 	}
 	w.parked, w.parkedAt, w.empty = true, f.run.now, 0
 	f.polls.parked = append(f.polls.parked, w)
+}
+
+// noteWaiting sets since for a log entry with these calls.
+func (g *pollGroup) noteWaiting(calls []call) {
+	if g.since = never; len(g.parked) > 0 {
+		g.since = g.parked[0].parkedAt
+	}
+	for _, c := range calls {
+		if c.woken && c.worker.fleet.polls == g {
+			g.since = min(g.since, c.worker.parkedAt)
+		}
+	}
 }
 
 // letGo takes the longest parked poll.

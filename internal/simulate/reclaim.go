@@ -1,16 +1,14 @@
 package simulate
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+	"slices"
 
-// claim is a unit that an entitled want waits for. It is owed within a number of
-// grants of its lane, whatever the clock: for every other entitled one at most
-// ceil(w_j/w) + 1 go before it.
-type claim struct {
-	bound int64
-	gone  int64
-	// rivals are those counted in the bound.
-	rivals map[*want]bool
-}
+	"github.com/admitd/admit/admission"
+)
+
+// This file checks entitled_first and reclaim_bound. admission/DESIGN.md derives them under "Reclaim".
 
 // promises checks what is promised to the entitled, where that is expected.
 type promises struct {
@@ -18,101 +16,151 @@ type promises struct {
 	// units were owed and given; worst is the most that went before one, and
 	// worstBound what could have.
 	units             int64
-	worst, worstBound int64
+	worst, worstBound float64
+	worstUnit         admission.FairnessUnit
 	late              string
 	// passed tells of a grant that the entitled should have had.
 	passed string
-	// borrowed counts grants beyond what was preferred.
-	borrowed int64
+	// later counts the grants that go after entitled work: those beyond what was preferred, which
+	// borrowed counts too, and those below the first lane.
+	later, borrowed int64
 }
 
-// owe keeps the claim of a want that came to be entitled or is so no longer.
-func (r *run) owe(w *want) {
-	if !r.promises.checked {
+// claim is the next grant that an entitled queue waits for. It is owed within an amount of
+// service to the other entitled tenants of its lane, whatever the clock.
+type claim struct {
+	open bool
+	// inTrack and acrossTracks are what went before it, in the fairness unit.
+	inTrack, acrossTracks float64
+	// rivals are those that it went to.
+	rivals map[*want]bool
+}
+
+func (c *claim) passedBy(rival *want, amount float64, sameTrack bool) {
+	if !c.open {
 		return
 	}
-	entitled := &w.lane.contests[0]
-	if w.in != entitled {
-		w.claim = nil
-		return
+	if c.rivals == nil {
+		c.rivals = map[*want]bool{}
 	}
-	w.claim = &claim{rivals: map[*want]bool{}}
-	for _, other := range entitled.members {
-		if other != w {
-			w.claim.add(w, other)
-			if other.claim != nil {
-				other.claim.add(other, w)
-			}
+	if c.rivals[rival] = true; sameTrack {
+		c.inTrack += amount
+	} else {
+		c.acrossTracks += amount
+	}
+}
+
+// beginClaim ends the queue's claim, and opens the next if it is entitled.
+func (q *queue) beginClaim() {
+	q.endClaim()
+	ln := q.track.lane
+	q.owed.claim.open = ln.ledger.run.promises.checked && q.in == &ln.contests[0]
+}
+
+// grantClaim books the grant that the queue waited for.
+func (q *queue) grantClaim() {
+	if q.owed.claim.open {
+		q.track.lane.ledger.run.promises.units++
+	}
+	q.beginClaim()
+}
+
+func (q *queue) endClaim() {
+	q.checkClaim()
+	q.owed.claim = claim{}
+}
+
+// checkClaim checks the queue's claim, whether or not it was granted: work that starves never is.
+func (q *queue) checkClaim() {
+	c, l := &q.owed.claim, q.track.lane.ledger
+	p, gone := &l.run.promises, c.inTrack+c.acrossTracks
+	if c.open && (gone > 0 || p.worst+p.worstBound == 0) {
+		bound := q.claimBound()
+		if gone > p.worst || p.worst == 0 {
+			p.worst, p.worstBound, p.worstUnit = gone, bound, l.policy.Fairness.Unit
+		}
+		if gone > bound && p.late == "" {
+			p.late = fmt.Sprintf("%s waited for %s at %s, at most %s were to go before", q.want.tenant.id,
+				inUnit(gone, l.policy.Fairness.Unit), short(l.run.now), number(bound))
 		}
 	}
 }
 
-func (c *claim) add(w, rival *want) {
-	if !c.rivals[rival] {
-		c.rivals[rival] = true
-		c.bound += (rival.tenant.weight+w.tenant.weight-1)/w.tenant.weight + 1
+// claimBound returns the sum of ceil(L_i*w_j/w_i) + L_j over the entitled tenants j that have demand or
+// went before the queue.
+func (q *queue) claimBound() (bound float64) {
+	c, ln := &q.owed.claim, q.track.lane
+	step, weight := q.step(), float64(q.want.tenant.weight)
+	if c.acrossTracks > 0 {
+		step += ln.trackStep() * weight
 	}
-}
-
-// present says whether somebody could take the want's demand when g was granted:
-// those in line always, due work only by a poll.
-func (w *want) present(g *grant) bool {
-	return w.waiting > 0 || w.due > 0 && g.call != nil && g.call.takes(w.lane.name)
-}
-
-// spend books a grant to the claims of its lane, before the ledger has it.
-func (r *run) spend(g *grant) {
-	if !r.promises.checked {
-		return
-	}
-	w := g.want
-	for _, other := range w.lane.contests[0].members {
-		if other != w && other.claim != nil && other.present(g) {
-			other.claim.gone++
+	for _, t := range ln.ledger.list {
+		if rival := t.wants[ln.rank]; rival != nil && rival != q.want && (c.rivals[rival] || rival.in == &ln.contests[0]) {
+			bound += math.Ceil(step*float64(t.weight)/weight) + rival.step()
 		}
 	}
-	if w.claim == nil {
-		return
-	}
-	p := &r.promises
-	p.units++
-	if w.claim.gone > p.worst || p.units == 1 {
-		p.worst, p.worstBound = w.claim.gone, w.claim.bound
-	}
-	if w.claim.gone > w.claim.bound && p.late == "" {
-		p.late = fmt.Sprintf("%s waited for %d grants at %s, at most %d were to go before", w.tenant.id, w.claim.gone, short(r.now), w.claim.bound)
-	}
-	w.claim = nil
+	return bound
 }
 
-// reclaimed checks an entry when all of its grants are booked: who is entitled
-// and still has demand was not to be passed by a borrowed grant of the lane, nor
-// by any of a lane below.
-func (r *run) reclaimed(l *ledger, grants []*grant) {
-	if !r.promises.checked {
+func number(x float64) string { return fmt.Sprintf("%.10g", math.Round(x*1000)/1000) }
+
+func inUnit(amount float64, u admission.FairnessUnit) string {
+	switch u {
+	case admission.UnitCost:
+		return number(amount) + " tokens"
+	case admission.UnitTime:
+		return number(amount) + " slot-seconds"
+	}
+	return number(amount) + " grants"
+}
+
+// checkOrder checks a grant before the ledger has it: entitled work is not to be passed by a borrowed
+// grant of its lane, nor by any of a lane below, with anything that it may lack.
+func (r *run) checkOrder(g *grant) {
+	s, p := g.job.source, &r.promises
+	l, borrowed := s.lane.ledger, !s.want.entitled()
+	if !p.checked || g.rateOnly && l.policy.MaxActive > 0 { // it takes no slot, which may be all that is lacking
 		return
 	}
-	for _, g := range grants {
-		if g.want.lane.ledger != l {
+	if borrowed {
+		p.borrowed++
+	}
+	if borrowed || s.lane.rank > 0 {
+		p.later++
+	}
+	for _, ln := range l.lanes[:s.lane.rank+1] {
+		if ln == s.lane && !borrowed || p.passed != "" {
 			continue
 		}
-		if g.borrowed {
-			r.promises.borrowed++
-		}
-		for _, ln := range l.lanes[:g.want.lane.rank+1] {
-			if ln.yielding || ln == g.want.lane && !g.borrowed {
-				continue
-			}
-			r.passes(g, ln)
+		passed := func(q *queue) bool { return q.track.competesWith(s.load.track) && q.present(g) }
+		if i := slices.IndexFunc(ln.contests[0].queues, passed); i >= 0 {
+			p.passed = fmt.Sprintf("%s got a permit at %s while %s, entitled, had demand in lane %s",
+				s.want.tenant.id, short(r.now), ln.contests[0].queues[i].want.tenant.id, ln.name)
 		}
 	}
 }
 
-func (r *run) passes(g *grant, ln *lane) {
-	for _, w := range ln.contests[0].members {
-		if w.present(g) && r.promises.passed == "" {
-			r.promises.passed = fmt.Sprintf("%s got a permit at %s while %s, entitled, had demand in lane %s",
-				g.want.tenant.id, short(r.now), w.tenant.id, ln.name)
+func watchPromises(r *run) { r.promises.checked = true }
+
+func entitledFirst(r *run) verdict {
+	p := &r.promises
+	return verdict{
+		breach: p.passed, cases: min(p.units, p.later),
+		held: fmt.Sprintf("%d units given to the entitled, %d lent", p.units, p.borrowed),
+	}
+}
+
+func reclaimBound(r *run) verdict {
+	for _, l := range r.ledgers {
+		for _, ln := range l.lanes {
+			for _, q := range ln.contests[0].queues {
+				q.checkClaim()
+			}
 		}
+	}
+	p := &r.promises
+	return verdict{
+		breach: p.late, cases: p.units,
+		held: fmt.Sprintf("at most %s before a unit, where %s could have gone", inUnit(p.worst, p.worstUnit), number(p.worstBound)),
 	}
 }

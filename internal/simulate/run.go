@@ -24,6 +24,7 @@ type run struct {
 	// asks are the Acquires in line, by their place in the log.
 	asks map[admission.WaiterKey]*job
 
+	fairness fairness
 	promises promises
 	counts   counts
 	// err is what the core could not decide, which ends the run.
@@ -141,7 +142,7 @@ func (r *run) proceed() {
 // pass moves the time on.
 func (r *run) pass(to admission.Instant) {
 	for _, l := range r.ledgers {
-		l.idle.pass(to.Sub(r.now))
+		l.idle.pass(r.now, to)
 	}
 	r.now = to
 }

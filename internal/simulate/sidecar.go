@@ -62,11 +62,14 @@ func (f *fleet) serve(j *job) {
 	}
 	w.left -= cost
 	w.usedAt = f.run.now
-	f.run.admitted(j)
+	f.run.admitted(j, false)
 	if w.left == 0 {
 		w.giveBack() // what is spent begins to refill
 	}
 }
+
+// rateOnlyTime is the slot time that a grant without a slot counts as.
+const rateOnlyTime = time.Millisecond
 
 // passOn asks the cluster.
 func (f *fleet) passOn(j *job) {
@@ -80,8 +83,13 @@ func (f *fleet) passOn(j *job) {
 		case d.Shed != nil:
 			s.sheds[d.Shed.Reason]++
 			j.giveUp()
+		case d.WouldShed != nil:
+			f.run.admitted(j, true)
 		default:
-			f.run.admitted(j)
+			g := &grant{job: j, rateOnly: true, amount: s.lane.ledger.amount(s.stream, rateOnlyTime)}
+			f.run.checkOrder(g)
+			f.run.weigh(g)
+			f.run.admitted(j, false)
 		}
 	}, op: op})
 }
@@ -156,8 +164,8 @@ func (s *sidecar) vanish() {
 }
 
 // admitted books a job that was let through at once.
-func (r *run) admitted(j *job) {
+func (r *run) admitted(j *job, shadow bool) {
 	r.granted(j)
-	j.source.lane.ledger.charge(j.source.stream)
+	j.source.lane.ledger.charge(j.source.stream, shadow)
 	j.end()
 }

@@ -21,7 +21,8 @@ type spans struct {
 type tank struct {
 	level float64
 	at    admission.Instant
-	// windowEnd is when the tank of a bucket with a window is emptied.
+	// opened is when the tank of a bucket with a window was emptied, and windowEnd when it is next.
+	opened    admission.Instant
 	windowEnd admission.Wall
 }
 
@@ -36,10 +37,9 @@ func (l *ledger) spend(i int, tokens int64) {
 	switch {
 	case b.Period > 0:
 		t.level = max(0, t.level-float64(b.Refill)*float64(now.Sub(t.at))/float64(b.Period))
-	case b.Calendar.Window == 0:
-		return
+	case b.Calendar.Window == 0: // one_shot: nothing comes back
 	case l.run.wall() >= t.windowEnd:
-		t.level, t.windowEnd = 0, windowEnd(b.Calendar, l.run.wall())
+		t.level, t.opened, t.windowEnd = 0, now, windowEnd(b.Calendar, l.run.wall())
 	}
 	t.level += float64(tokens)
 	t.at = now
@@ -47,6 +47,13 @@ func (l *ledger) spend(i int, tokens int64) {
 	l.spans.fullest = max(l.spans.fullest, t.level/float64(b.Capacity))
 	if t.level > float64(b.Capacity)+slack && l.spans.over == "" {
 		l.spans.over = fmt.Sprintf("bucket %s had %.2f tokens spent beyond what it could give by %s", b.Name, t.level-float64(b.Capacity), short(now))
+	}
+}
+
+// unspend takes back tokens of a window or one_shot bucket, unless their window has ended.
+func (l *ledger) unspend(i int, tokens int64, spentAt admission.Instant) {
+	if t := &l.spans.tanks[i]; spentAt >= t.opened {
+		t.level -= float64(tokens)
 	}
 }
 

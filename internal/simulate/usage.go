@@ -11,7 +11,7 @@ import (
 
 // charge returns what a job of the stream takes of a bucket at its grant, and in the end.
 func (s *Stream) charge(b *admission.BucketPolicy) (estimate, settled int64) {
-	if _, keyed := s.keys[b.Key]; b.Key != "" && !keyed || b.Categories != "" && !b.Categories.Has(s.Category) {
+	if _, keyed := s.keys[b.Key]; b.Key != "" && !keyed || !appliesTo(b, s) {
 		return 0, 0
 	}
 	if b.PerPermit {
@@ -25,6 +25,11 @@ func (s *Stream) charge(b *admission.BucketPolicy) (estimate, settled int64) {
 		settled = n
 	}
 	return estimate, settled
+}
+
+// appliesTo reports whether a bucket applies to the stream's category.
+func appliesTo(b *admission.BucketPolicy, s *Stream) bool {
+	return b.Categories == "" || b.Categories.Has(s.Category)
 }
 
 // settledCost is what a job of the stream really costs.
@@ -51,24 +56,40 @@ func (s *Stream) keysOf(n int64) admission.Keys {
 	return admission.NewKeys(values)
 }
 
-// charge counts the tokens that a grant to the stream takes.
-func (l *ledger) charge(s *Stream) {
+// charge counts the tokens that a grant to the stream takes. Those of a shadow grant count as used,
+// but no bucket gave them.
+func (l *ledger) charge(s *Stream, shadow bool) {
 	for i := range l.policy.Buckets {
 		if b := &l.policy.Buckets[i]; b.Scope == admission.ScopePool {
 			estimate, settled := s.charge(b)
-			l.taken[i] += estimate
-			l.spend(i, min(estimate, settled)) // a refund acts as of the grant
+			if l.taken[i] += estimate; estimate > 0 && !shadow {
+				l.spend(i, min(estimate, settled)) // a refund acts as of the grant
+			}
 		}
 	}
 }
 
-// correct replaces a grant's estimates by what its release reported.
-func (l *ledger) correct(s *Stream) {
+// correct replaces a grant's estimates by what its release reported. A throttled job that reports no cost
+// has spent nothing of a window or one_shot bucket.
+func (l *ledger) correct(h *hold, op *admission.Release) {
+	s := h.job.source.stream
+	unspent := op.Outcome == admission.OutcomeThrottled && op.ActualCost <= 0
+	for _, cost := range op.ActualCosts.All() {
+		unspent = unspent && cost == 0
+	}
 	for i := range l.policy.Buckets {
-		if b := &l.policy.Buckets[i]; b.Scope == admission.ScopePool {
-			estimate, settled := s.charge(b)
-			l.taken[i] += settled - estimate
+		b := &l.policy.Buckets[i]
+		if b.Scope != admission.ScopePool {
+			continue
 		}
+		estimate, settled := s.charge(b)
+		if unspent && b.Period == 0 {
+			if !h.shadow {
+				l.unspend(i, min(estimate, settled), h.granted)
+			}
+			settled = 0
+		}
+		l.taken[i] += settled - estimate
 	}
 }
 
@@ -83,11 +104,13 @@ func (l *ledger) amount(s *Stream, work time.Duration) float64 {
 	return 1
 }
 
-// take books permits to the source, or with a negative n their end.
-func (s *source) take(n int64) {
+// take books permits to the source, or with a negative n their end. Shadow permits count
+// against no cap.
+func (s *source) take(n int64, shadow bool) {
 	s.slotSeconds, s.countedAt = s.slotTime(), s.lane.ledger.run.now
-	s.active += n
-	s.want.take(n)
+	if s.active += n; !shadow {
+		s.want.take(n)
+	}
 }
 
 // slotTime is for how many seconds the source has held slots.

@@ -6,5 +6,3 @@ streams:
 - {name: c, pool: llm, tenant: x, arrivals: {constant: {rate: 1}}, keys: {user: []}, costs: 7}
 workers:
 - {name: w, pool: llm, kind: acquire, streams: [a, b, c], retry: never}
-expect:
-- fair_bound: true

@@ -1,0 +1,281 @@
+package simulate
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// This file checks fair_bound. While a tenant has eligible work, no other tenant of its lane and class gets
+// more than it does, by weight, beyond one step of each: S_j/w_j - S_i/w_i <= L_i/w_i + L_j/w_j, in every
+// interval. admission/DESIGN.md derives this under "Tags", "Fairness units" and "Tracks".
+
+// fairness is how it went with fair_bound.
+type fairness struct {
+	checked bool
+	// cases counts what was compared; worst is the greatest part of the bound that was used.
+	cases  int64
+	worst  float64
+	breach string
+}
+
+// owed is what others got while a queue was eligible.
+type owed struct {
+	// inTrack counts their grants in its track, and inLane all that compete with it.
+	inTrack, inLane leads
+	claim           claim
+	debts           [classes]debt
+}
+
+// debt is how far behind the others a queue may stand in a class, beyond its step: it has arrived, or its
+// tenant was served out of turn.
+type debt struct {
+	// outOfTurn is what was granted out of turn, and betweenPolls what was granted past due entries that
+	// nobody was there to take. Both are in the fairness unit.
+	outOfTurn, betweenPolls float64
+	// turns counts the grants in turn after which it has caught up.
+	turns int
+}
+
+// leads are, for each other tenant j, the highest S_j*w_i - S_i*w_j of any interval that ends now. They are
+// whole numbers unless the unit is TIME.
+type leads struct {
+	byTenant []lead
+	epoch    int64
+}
+
+// lead is valid in its epoch, and else 0.
+type lead struct {
+	by    float64
+	epoch int64
+}
+
+func (l *leads) restart() { l.epoch++ }
+
+// add adds to a tenant's lead and returns it.
+func (l *leads) add(tenant int, by float64) float64 {
+	if tenant >= len(l.byTenant) {
+		l.byTenant = append(l.byTenant, make([]lead, tenant+1-len(l.byTenant))...)
+	}
+	own := &l.byTenant[tenant]
+	if own.epoch != l.epoch {
+		*own = lead{epoch: l.epoch}
+	}
+	own.by = max(own.by+by, 0)
+	return own.by
+}
+
+// repay takes a grant to the queue's own tenant off every lead.
+func (l *leads) repay(tenants []*tenant, amount float64) {
+	for j := range l.byTenant {
+		l.add(j, -amount*float64(tenants[j].weight))
+	}
+}
+
+// steps are the extremes of a want's grants, in the fairness unit.
+type steps struct {
+	// estimate is the most that a grant was charged. under and over are the most by which that was
+	// below and above the truth, and permits the most that were live at once.
+	estimate, under, over float64
+	permits               int64
+}
+
+// firstEstimate is the slot time that a grant is charged before any is known.
+const firstEstimate = time.Second
+
+// noteStep takes a grant of that amount into its want's steps.
+func (s *source) noteStep(amount float64) {
+	ln, own := s.lane, &s.want.steps
+	estimate := 1.0
+	switch ln.ledger.policy.Fairness.Unit {
+	case admission.UnitCost:
+		estimate = float64(s.stream.Cost)
+		own.under, own.over = max(own.under, amount-estimate), max(own.over, estimate-amount)
+	case admission.UnitTime: // the estimate is an average of its own times, and at first of the lane's
+		if estimate = amount; !s.queue.settled {
+			estimate = max(amount, ln.largest, firstEstimate.Seconds())
+		}
+		own.under, own.over = max(own.under, amount), max(own.over, estimate)
+	}
+	own.estimate, own.permits = max(own.estimate, estimate), max(own.permits, s.want.active+1)
+	ln.largest = max(ln.largest, estimate)
+}
+
+// step returns L: the want's largest grant for each of its tracks, plus the error of its live permits.
+func (w *want) step() float64 {
+	s := &w.steps
+	return float64(len(w.queues))*s.estimate + float64(s.permits)*(s.under+s.over)
+}
+
+// step returns L for the queue as the one that is passed. An arrival starts one average grant of its lane
+// behind, which may be more than its own.
+func (q *queue) step() float64 {
+	own, ln, d := q.want.step(), q.track.lane, &q.owed.debts[q.in.class]
+	if d.turns == 0 {
+		return own
+	}
+	own += max(ln.largest-q.want.steps.estimate, 0) + d.outOfTurn
+	if d.betweenPolls > 0 {
+		own += min(d.betweenPolls, float64(ln.pollCredit()*q.want.tenant.weight)*ln.largest)
+	}
+	return own
+}
+
+// pollCredit returns how many turns due entries can save up between polls: as many as slots or tokens
+// can be set aside for.
+func (ln *lane) pollCredit() (turns int64) {
+	l := ln.ledger
+	turns = l.policy.MaxActive
+	for _, d := range l.loads {
+		for i, n := range d.charges {
+			if d.track.lane == ln && d.stream.by == nil && d.track.takes&l.everScarce&(1<<i) != 0 {
+				turns = max(turns, l.policy.Buckets[i].Capacity/n)
+			}
+		}
+	}
+	return turns
+}
+
+// trackStep returns how far another track may lead, at a weight of 1: an idle track starts at the back.
+func (ln *lane) trackStep() float64 {
+	if len(ln.tracks) == 1 {
+		return 0
+	}
+	return ln.largest
+}
+
+// enter begins the intervals of a queue that has become eligible.
+func (q *queue) enter() {
+	d := &q.owed.debts[q.in.class]
+	d.turns = max(d.turns, 1)
+	q.restart()
+}
+
+// restart ends the queue's intervals, and begins new ones.
+func (q *queue) restart() {
+	q.owed.inTrack.restart()
+	q.owed.inLane.restart()
+	q.beginClaim()
+}
+
+// outOfTurn reports whether the grant may pass queued work of its class: under protect a call that does
+// not wait may, and a rate-only call passes work that lacks a slot.
+func (g *grant) outOfTurn() bool {
+	s := g.job.source
+	return g.rateOnly || s.lane.ledger.policy.Fairness.Protect && s.stream.by != nil && s.stream.by.kind == workAcquire
+}
+
+// weigh books a grant against the eligible work of its lane and class, before the ledger has it.
+func (r *run) weigh(g *grant) {
+	s := g.job.source
+	s.noteStep(g.amount)
+	if !r.fairness.checked && !r.promises.checked {
+		return
+	}
+	c, betweenPolls := s.want.contest(), false
+	for _, q := range c.queues {
+		present := q.present(g)
+		betweenPolls = betweenPolls || !present || q.due > 0 && q.waiting > 0 && g.call == nil
+		switch {
+		case q.want == s.want:
+			q.repay(g)
+		case !present, g.outOfTurn() && q.waiting == 0: // work that nobody asks for earns no credit
+			q.restart()
+		case g.outOfTurn() || !q.track.competesWith(s.load.track): // nor does a blocked track
+			q.owed.inLane.restart()
+			q.owed.claim.acrossTracks = 0
+		default:
+			q.passedBy(g)
+		}
+	}
+	s.queue.served(g, c.class, betweenPolls && g.call == nil)
+}
+
+// repay books a grant to the queue's own tenant.
+func (q *queue) repay(g *grant) {
+	tenants := q.track.lane.ledger.list
+	q.owed.inTrack.repay(tenants, g.amount)
+	q.owed.inLane.repay(tenants, g.amount)
+	if q != g.job.source.queue { // a tenant has one share of all its tracks
+		q.beginClaim()
+	}
+}
+
+// served books a grant of the queue's own work. One in turn shows that its tenant was not behind.
+func (q *queue) served(g *grant, class int, betweenPolls bool) {
+	if g.outOfTurn() {
+		q.beginClaim()
+	} else {
+		q.grantClaim()
+	}
+	if g.outOfTurn() || betweenPolls {
+		for _, own := range q.want.queues {
+			d := &own.owed.debts[class]
+			if d.turns = min(len(q.want.queues), 2); g.outOfTurn() { // a track's first turn pays for the others
+				d.outOfTurn += g.amount
+			} else {
+				d.betweenPolls += g.amount
+			}
+		}
+		return
+	}
+	if d := &q.owed.debts[class]; d.turns > 1 {
+		d.turns--
+	} else if q.in == nil {
+		*d = debt{}
+	} else {
+		allowed := q.step()
+		if *d = (debt{}); q.step() < allowed {
+			q.restart()
+		}
+	}
+}
+
+// passedBy books a grant to another tenant that competes with the queue's work.
+func (q *queue) passedBy(g *grant) {
+	s, ln := g.job.source, q.track.lane
+	q.owed.claim.passedBy(s.want, g.amount, q.track == s.load.track)
+	f := &ln.ledger.run.fairness
+	if !f.checked {
+		return
+	}
+	own, other := q.want.tenant, s.want.tenant
+	wi, wj := float64(own.weight), float64(other.weight)
+	bound, part := s.want.step()*wi+q.step()*wj, 0.0
+	if q.track == s.load.track {
+		part = q.owed.inTrack.add(other.num, g.amount*wi) / bound
+	}
+	if len(ln.tracks) > 1 {
+		part = max(part, q.owed.inLane.add(other.num, g.amount*wi)/(bound+ln.trackStep()*wi*wj))
+	}
+	f.cases++
+	f.worst = max(f.worst, part)
+	if part > 1 && f.breach == "" {
+		f.breach = fmt.Sprintf("%s and %s were %.2f of the bound apart at %s", other.id, own.id, part, short(ln.ledger.run.now))
+	}
+}
+
+// lapse books a permit that expired. It was weighed as a job that ends, so the intervals that have it
+// end here, and the steps take in what it really was.
+func (h *hold) lapse() {
+	s := h.job.source
+	l := s.lane.ledger
+	if l.policy.Fairness.Unit == admission.UnitTime {
+		s.noteStep(l.run.now.Sub(h.granted).Seconds())
+	}
+	if l.policy.Fairness.Unit != admission.UnitGrant {
+		for _, q := range s.want.queues {
+			q.restart()
+		}
+	}
+}
+
+func watchFairness(r *run) { r.fairness.checked = true }
+
+func fairBound(r *run) verdict {
+	f := &r.fairness
+	return verdict{breach: f.breach, cases: f.cases, held: fmt.Sprintf("at most %.4f of the bound", f.worst)}
+}
+
+func short(at admission.Instant) string { return time.Duration(at).String() }

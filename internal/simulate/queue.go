@@ -1,0 +1,240 @@
+package simulate
+
+import (
+	"slices"
+
+	"github.com/admitd/admit/admission"
+)
+
+// This file finds the work that is eligible: it is due or waits, and lacks at most slots and refilling
+// POOL tokens. Requests and responses do not show which of a tenant's jobs is first, so work that a
+// limit of its tenant may be holding does not count.
+
+// queue is a tenant's work in one track.
+type queue struct {
+	want    *want
+	track   *track
+	sources []*source
+	// due and waiting count its eligible due entries and queued Acquires, and dueSince is since when
+	// it has had such entries.
+	due, waiting int64
+	dueSince     admission.Instant
+	// in is the contest that it is eligible in, or nil, and place its index in contest.queues.
+	in    *contest
+	place int
+	// settled means that one of its permits has ended, so its tenant's slot time is known.
+	settled bool
+	owed    owed
+}
+
+// queue returns the want's work in a track.
+func (w *want) queue(tr *track) *queue {
+	if i := slices.IndexFunc(w.queues, func(q *queue) bool { return q.track == tr }); i >= 0 {
+		return w.queues[i]
+	}
+	q := &queue{want: w, track: tr}
+	w.queues = append(w.queues, q)
+	return q
+}
+
+// enqueue books a job that has come due or waits.
+func (j *job) enqueue() {
+	s := j.source
+	j.queued, j.queuedAt = s.queued.PushBack(j), s.lane.ledger.run.now
+	s.load.queued++
+	s.want.tenant.settle()
+}
+
+// dequeue books that a job is no longer due or waiting, if it was. The caller settles its tenant.
+func (j *job) dequeue() {
+	if j.queued != nil {
+		j.source.queued.Remove(j.queued)
+		j.source.load.queued--
+		j.queued = nil
+	}
+}
+
+// settle puts the tenant's work where it contends now.
+func (t *tenant) settle() {
+	timed := false
+	for _, w := range t.wants {
+		if w == nil {
+			continue
+		}
+		class, eligible := w.contest(), (*contest)(nil)
+		for _, q := range w.queues {
+			timed = q.count() || timed
+			if q.due+q.waiting == 0 {
+				q.contend(nil)
+				continue
+			}
+			q.contend(class)
+			eligible = class
+		}
+		w.contend(eligible)
+	}
+	if timed && !t.listed {
+		t.listed = true
+		t.ledger.held = append(t.ledger.held, t)
+	}
+}
+
+// recheck settles the tenants whose work was held: time may have freed it.
+func (l *ledger) recheck() {
+	held := l.held
+	l.held = nil
+	for _, t := range held {
+		t.listed = false
+		t.settle()
+	}
+}
+
+// count counts the queue's eligible work, and reports whether time may make more of it eligible.
+func (q *queue) count() (timed bool) {
+	var due, waiting int64
+	blocked := false
+	for _, s := range q.sources {
+		if s.queued.Len() == 0 || s.load.stuck || q.want.room() == 0 {
+			continue
+		}
+		switch n, holdsOthers := s.eligible(); {
+		case n == 0:
+			timed, blocked = true, blocked || holdsOthers
+		case s.stream.by == nil:
+			due += n
+		default:
+			waiting += n
+		}
+	}
+	if blocked {
+		due, waiting = 0, 0
+	}
+	if q.due == 0 {
+		q.dueSince = q.track.lane.ledger.run.now
+	}
+	q.due, q.waiting = due, waiting
+	return timed
+}
+
+// keysLook bounds the jobs of a source whose KEY buckets are looked at.
+const keysLook = 8
+
+// eligible counts the source's queued jobs that neither its tenant's buckets nor a batch's linger hold.
+// Of jobs with keys it finds at most one. holdsOthers means that the jobs may also hold those behind them.
+func (s *source) eligible() (n int64, holdsOthers bool) {
+	l, first := s.lane.ledger, s.queued.Front()
+	n = int64(s.queued.Len())
+	if b := s.lane.policy.Batch; s.stream.by == nil && (b.Only || n < b.Size && l.run.now < first.Value.(*job).queuedAt.Add(b.Linger)) {
+		return 0, false
+	}
+	if !l.ownBuckets {
+		return n, false
+	}
+	if len(s.stream.keys) == 0 {
+		if short, holdsOthers := first.Value.(*job).shortage(); short {
+			return 0, holdsOthers
+		}
+		return n, false
+	}
+	for e, looked := first, 0; e != nil && looked < keysLook; e, looked = e.Next(), looked+1 {
+		if short, holdsOthers := e.Value.(*job).shortage(); holdsOthers {
+			return 0, true
+		} else if !short {
+			return 1, false
+		}
+	}
+	return 0, false
+}
+
+// shortage reports whether a TENANT or KEY bucket may be holding the job, and whether it may then be
+// holding the tenant's jobs behind it. A job that waits for a key or a window is parked, and does not.
+func (j *job) shortage() (short, holdsOthers bool) {
+	s := j.source
+	l := s.lane.ledger
+	for _, b := range l.run.state.GrantLevels(l.run.now, j.acquire()) {
+		i := l.bucketIndex[b.Bucket]
+		n := s.load.charges[i]
+		switch {
+		case b.Scope == admission.ScopePool || n == 0:
+		case b.Refill == 0 && b.Left < n:
+			return true, false
+		case b.Scope == admission.ScopeKey:
+			// With several keys, an earlier job that waits for another key has its cost set aside.
+			short = short || b.Left < s.ownDemand(i)+n*int64(min(len(s.stream.keys)-1, 1))
+		case b.Left < s.ownDemand(i):
+			short, holdsOthers = true, true
+		}
+	}
+	return short, holdsOthers
+}
+
+// ownDemand returns the most that the first jobs of the tenant's sources, in the source's lane and above,
+// take of a bucket.
+func (s *source) ownDemand(bucket int) (n int64) {
+	for _, other := range s.want.tenant.sources {
+		if other.queued.Len() > 0 && other.lane.rank <= s.lane.rank {
+			n += other.load.charges[bucket]
+		}
+	}
+	return n
+}
+
+// contend moves the queue to a contest, or out of all.
+func (q *queue) contend(to *contest) {
+	if q.in == to {
+		return
+	}
+	if c := q.in; c != nil {
+		q.endClaim()
+		last := c.queues[len(c.queues)-1]
+		c.queues[q.place], last.place = last, q.place
+		c.queues = c.queues[:len(c.queues)-1]
+	}
+	if q.in = to; to != nil {
+		q.place, to.queues = len(to.queues), append(to.queues, q)
+		q.enter()
+	}
+}
+
+// present reports whether somebody was there to take the queue's work when g was granted. That is true
+// of queued Acquires. Due entries need the poll that claimed g, or one that waits for what g took.
+func (q *queue) present(g *grant) bool {
+	ln := q.track.lane
+	switch {
+	case q.waiting > 0:
+		return true
+	case q.want.cycledIn == ln.ledger.run.index:
+		return false
+	case g.call != nil && g.worker.fleet.polls.takes(ln):
+		return true
+	}
+	// The leader logs a poll, to serve it or to set tokens aside for it, just after whatever changed.
+	now := ln.ledger.run.now
+	return q.dueSince < now && ln.ledger.claimedAt < now && ln.awaitedSince() < now && q.track.lacksAfter(g)
+}
+
+// awaitedSince returns when the longest parked poll for the lane began, or never.
+func (ln *lane) awaitedSince() admission.Instant {
+	since := never
+	for _, g := range ln.ledger.run.groups {
+		if g.takes(ln) {
+			since = min(since, g.since)
+		}
+	}
+	return since
+}
+
+// lacksAfter reports whether g took something of which too little is left for any of the track's work.
+func (tr *track) lacksAfter(g *grant) bool {
+	ln, l := tr.lane, tr.lane.ledger
+	if !g.rateOnly && l.policy.MaxActive > 0 && l.active+1 >= l.policy.MaxActive {
+		return true
+	}
+	for i := range l.buckets {
+		fits := func(d *load) bool { return d.queued > 0 && d.charges[i] <= ln.available(i) }
+		if tr.takes&g.job.source.load.track.takes&(1<<i) != 0 && !slices.ContainsFunc(tr.loads, fits) {
+			return true
+		}
+	}
+	return false
+}

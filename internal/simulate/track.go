@@ -1,0 +1,178 @@
+package simulate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// This file follows the limits that tenants share: which work takes from which POOL buckets, and
+// which of those may be holding it.
+
+// track is the work of a lane that takes from the same buckets: that of one category if a bucket
+// names it, with a cost of 0 in the same meters.
+type track struct {
+	lane     *lane
+	category string
+	free     bucketSet
+	// takes are the POOL buckets that its work takes from.
+	takes bucketSet
+	loads []*load
+	planning
+}
+
+// bucketSet has bit i for a pool's i-th bucket.
+type bucketSet uint64
+
+// load is the work of one stream in one lane, from all of its tenants.
+type load struct {
+	stream  *Stream
+	track   *track
+	sources []*source
+	// charges are what a job takes of each of the pool's buckets.
+	charges []int64
+	// queued counts its jobs that are due or wait.
+	queued int64
+	// away counts those that the pool shed and that come back later.
+	away int64
+	// stuck means that a POOL bucket refuses its jobs, and holding others back would not help: the
+	// bucket is paused or blocked, or is a window or one_shot bucket that has too little left.
+	stuck bool
+}
+
+// poolBucket is what is known of a POOL bucket.
+type poolBucket struct {
+	admission.BucketHealth
+	// overspend is the most by which a job exceeds its estimate.
+	overspend int64
+	// scarceUntil is until when tokens may be set aside in it, after it was last low.
+	scarceUntil admission.Instant
+}
+
+// longestLease is how long tokens can stay set aside for a poll that lacked them.
+const longestLease = time.Minute
+
+// load returns the stream's work in the lane.
+func (ln *lane) load(s *Stream) *load {
+	l := ln.ledger
+	if i := slices.IndexFunc(l.loads, func(d *load) bool { return d.stream == s && d.track.lane == ln }); i >= 0 {
+		return l.loads[i]
+	}
+	d, own := &load{stream: s}, &track{lane: ln}
+	for i := range l.policy.Buckets {
+		b := &l.policy.Buckets[i]
+		estimate, settled := s.charge(b)
+		d.charges = append(d.charges, estimate)
+		l.buckets[i].overspend = max(l.buckets[i].overspend, settled-estimate)
+		if b.Categories.Has(s.Category) {
+			own.category = s.Category
+		}
+		if n, given := s.Costs.Get(b.Meter); given && n == 0 && !b.PerPermit && appliesTo(b, s) {
+			own.free |= 1 << i
+		}
+		if estimate > 0 && b.Scope == admission.ScopePool {
+			own.takes |= 1 << i
+		}
+	}
+	if i := slices.IndexFunc(ln.tracks, func(tr *track) bool { return tr.category == own.category && tr.free == own.free }); i >= 0 {
+		own = ln.tracks[i]
+	} else {
+		ln.tracks = append(ln.tracks, own)
+	}
+	d.track, own.loads, l.loads = own, append(own.loads, d), append(l.loads, d)
+	return d
+}
+
+// observe takes in the pool's status after a log entry.
+func (l *ledger) observe(h *admission.PoolHealth) {
+	levels := h.Buckets
+	for i := range l.policy.Buckets {
+		if l.policy.Buckets[i].Scope == admission.ScopePool {
+			l.buckets[i].BucketHealth, levels = levels[0], levels[1:]
+		}
+	}
+	for k, row := range h.Lanes {
+		if ln := l.lanes[k]; ln.yielding != row.Yielding {
+			ln.yielding = row.Yielding
+			ln.switches++
+		}
+	}
+	for _, held := range h.Held {
+		l.peaks[held.Reason] = max(l.peaks[held.Reason], held.Tenants)
+	}
+	for _, d := range l.loads {
+		if stuck := d.refused(); stuck != d.stuck {
+			d.stuck = stuck
+			for _, s := range d.sources {
+				s.want.tenant.settle()
+			}
+		}
+	}
+	l.findScarce()
+}
+
+// refused reports whether the load is stuck. A lane that yields counts as stuck too.
+func (d *load) refused() bool {
+	ln := d.track.lane
+	for i, n := range d.charges {
+		b, level := &ln.ledger.policy.Buckets[i], &ln.ledger.buckets[i]
+		if d.track.takes&(1<<i) != 0 && (b.Blocked || level.Paused || b.Period == 0 && ln.available(i) < n) {
+			return true
+		}
+	}
+	return ln.yielding
+}
+
+// available returns the tokens of a POOL bucket that leave_tokens lets the lane take.
+func (ln *lane) available(i int) int64 {
+	return ln.ledger.buckets[i].Level - ln.leave(i)
+}
+
+// leave returns the tokens of a POOL bucket that the lane leaves, which is at least what any above it does.
+func (ln *lane) leave(i int) (n int64) {
+	for _, above := range ln.ledger.lanes[:ln.rank+1] {
+		n = max(n, above.policy.LeaveTokens[ln.ledger.policy.Buckets[i].Name])
+	}
+	return n
+}
+
+// reserve returns the most tokens of a POOL bucket that fairness.protect makes a tenant of the lane
+// leave: half of the bucket, and what the tenant has overspent.
+func (ln *lane) reserve(i int) int64 {
+	l := ln.ledger
+	b := &l.policy.Buckets[i]
+	if !l.policy.Fairness.Protect || b.Period == 0 {
+		return 0
+	}
+	return (b.Capacity-ln.leave(i)+1)/2 + min(l.buckets[i].overspend, b.Capacity)*l.mostActive
+}
+
+// findScarce finds the POOL buckets that may be holding work. The others have enough for the first job
+// of every load, entitled and borrowing, above every reserve.
+func (l *ledger) findScarce() {
+	l.scarce = 0
+	for i := range l.buckets {
+		b := &l.buckets[i]
+		spare, firsts, due := b.Level, int64(0), false
+		for _, d := range l.loads {
+			if ln := d.track.lane; d.track.takes&(1<<i) != 0 {
+				spare, firsts = min(spare, ln.available(i)-ln.reserve(i)), firsts+classes*d.charges[i]
+				due = due || d.stream.by == nil
+			}
+		}
+		if spare < firsts && due {
+			b.scarceUntil = l.run.now.Add(longestLease)
+		}
+		if spare < firsts || l.run.now < b.scarceUntil {
+			l.scarce |= 1 << i
+		}
+	}
+	l.everScarce |= l.scarce
+}
+
+// competesWith reports whether a grant in the other track takes all that this track's work may lack.
+// If not, it may be using what this work cannot use yet.
+func (tr *track) competesWith(other *track) bool {
+	return tr.takes&tr.lane.ledger.scarce&^other.takes == 0
+}
