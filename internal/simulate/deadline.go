@@ -19,6 +19,7 @@ func (r *run) watchDeadline(j *job) {
 		if j.queued != nil {
 			j.dequeue()
 			j.source.want.tenant.settle()
+			j.source.lane.ledger.idle.graceUntil = j.late.Add(tickInterval)
 			j.source.lane.ledger.measure()
 		}
 	}

@@ -137,12 +137,13 @@ func (ln *lane) pollCredit() (turns int64) {
 	return turns
 }
 
-// trackStep returns how far another track may lead, at a weight of 1: an idle track starts at the back.
+// trackStep returns how far another track may lead, at a weight of 1: an idle track starts at the back,
+// behind a tenant that may lead by one grant for each of its tracks.
 func (ln *lane) trackStep() float64 {
 	if len(ln.tracks) == 1 {
 		return 0
 	}
-	return ln.largest
+	return float64(ln.mostTracks) * ln.largest
 }
 
 // enter begins the intervals of a queue that has become eligible.

@@ -17,7 +17,8 @@ type idleTime struct {
 	unasked float64
 
 	now, unaskedNow int64
-	// graceUntil is the leader's next tick after a wait timed out. It grants what was set aside for that wait.
+	// graceUntil is the leader's next tick after a wait or a deadline has ended. It grants what was set aside
+	// for that work.
 	graceUntil admission.Instant
 }
 

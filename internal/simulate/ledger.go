@@ -55,6 +55,8 @@ type lane struct {
 	// planned are the free slots that ledger.measure has given to the lane.
 	planned int64
 	tracks  []*track
+	// mostTracks is the most tracks in which one tenant has work.
+	mostTracks int
 	// largest is the most that one of its grants is charged, in the fairness unit.
 	largest  float64
 	contests [classes]contest

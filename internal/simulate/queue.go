@@ -34,6 +34,7 @@ func (w *want) queue(tr *track) *queue {
 	}
 	q := &queue{want: w, track: tr}
 	w.queues = append(w.queues, q)
+	w.lane.mostTracks = max(w.lane.mostTracks, len(w.queues))
 	return q
 }
 

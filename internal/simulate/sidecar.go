@@ -90,6 +90,7 @@ func (f *fleet) passOn(j *job) {
 			f.run.checkOrder(g)
 			f.run.weigh(g)
 			f.run.admitted(j, false)
+			s.want.tenant.settle() // it took from its tenant's buckets
 		}
 	}, op: op})
 }
