@@ -13,8 +13,9 @@
 // job ends (job.go), a worker vanishes. It becomes one log entry, with the parked
 // polls that it may serve (apply.go), as a leader makes them.
 //
-// What is measured is counted here from the results alone: who has demand and
-// could be served (ledger.go), who got what in fair order (contest.go), who was
+// What is measured is counted here from the results alone: who holds what
+// (ledger.go), which buckets may be holding work (track.go), which work could be
+// served (queue.go), who got what by weight (contest.go, fair_bound.go), who was
 // owed a slot (reclaim.go), which slots stood idle (idle.go). The core is asked
 // for levels of buckets and for lanes that yield; it is not asked whether it was
 // fair.
