@@ -83,26 +83,35 @@ func (f *flow) leaseFor(src source, now Instant) (merged pollLease) {
 	return merged
 }
 
-// limitSavedTurns raises the virtual time towards a tag that was served, until leased entries lag behind it by
-// no more turns than can be set aside for them. Otherwise a slow worker would hold it back without bound, and
-// whoever took the rest meanwhile would be that far behind every arrival.
-func (c *class) limitSavedTurns(served int64, now Instant) {
-	lease := c.lane.lease
-	if !lease.waitsForPool(now) {
+// limitSavedTurns keeps leased entries from lagging behind a tag that was served by more turns than can be set
+// aside for them. Otherwise a slow worker would hold the virtual time back without bound, and whoever took the
+// rest meanwhile would be that far behind every arrival. A grant moves only the first pinned flow.
+func (s *scheduler) limitSavedTurns(c *class, served int64) {
+	if first, ok := c.First(fairqueue.Pinned); ok && first.Tag < served {
+		f := first.Flow
+		if least := served - f.savedTurns(c.kind, f.row.lease, s.t); first.Tag < least {
+			c.Remove(f.position(fromEntries))
+			s.writeFlow(f).sources[fromEntries].key = least
+			c.Insert(f.position(fromEntries))
+		}
+	}
+	if !c.lane.lease.waitsForPool(s.t) {
 		return
 	}
-	first, ok := c.First(fromEntries)
-	if !ok || first.Tag >= served {
-		return
+	if first, ok := c.First(fromEntries); ok && first.Tag < served {
+		c.Serve(served-first.Flow.savedTurns(c.kind, c.lane.lease, s.t), false)
 	}
-	f, turns := first.Flow, lease.slots
-	spec := grantSpec{Usage: f.headUsage(fromEntries)}
-	for b := range c.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &spec.Usage) {
+}
+
+// savedTurns returns how far the flow's tag would advance with all the entries that a lease can set aside.
+func (f *flow) savedTurns(k classKind, lease pollLease, now Instant) int64 {
+	turns, spec := lease.slots, grantSpec{Usage: f.headUsage(fromEntries)}
+	for b := range f.lane.pool.buckets.View(now).Buckets(limit.PoolScope, &spec.Usage) {
 		if lease.lacked&b.Mask() != 0 && b.Charge() > 0 {
 			turns = max(turns, b.Capacity()/b.Charge())
 		}
 	}
-	c.Serve(served-mulDiv(turns, f.amountOf(&spec, c.kind), f.tenant.config.weight, maxLead), false)
+	return mulDiv(turns, f.amountOf(&spec, k), f.tenant.config.weight, maxLead)
 }
 
 // awaited reports whether any of the lane's due entries may have a lease.

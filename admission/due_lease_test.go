@@ -30,7 +30,7 @@ func (s *story) passOn(p Permit, n int) (Permit, map[string]int) {
 }
 
 // leasedSlot fills a pool of two slots, leaves a lease for one, and frees that one. It returns the other permit.
-func (s *story) leasedSlot(category string) Permit {
+func (s *story) leasedSlot(category, pollTenant string) Permit {
 	s.Helper()
 	first, second := s.granted("holder"), s.granted("holder")
 	for _, key := range []string{"k1", "k2", "k3"} {
@@ -38,7 +38,7 @@ func (s *story) leasedSlot(category string) Permit {
 		e.Category = category
 		s.plan(e)
 	}
-	want(s, "claims", len(s.poll(1)), 0)
+	want(s, "claims", len(s.do(&NextDue{Pool: "p", MaxItems: 1, Tenant: pollTenant})[0].(*NextDueResult).Claims), 0)
 	s.release(first.Token)
 	return second
 }
@@ -46,13 +46,15 @@ func (s *story) leasedSlot(category string) Permit {
 // Due entries whose worker is slow save up no more turns than can be set aside for them. So a waiter that
 // takes the rest is not in debt to a tenant that comes later.
 func TestLeasedEntriesSaveUpFewTurns(t *testing.T) {
-	s := tell(t, PoolPolicy{MaxActive: 2})
-	p := s.leasedSlot("")
-	s.queueFor("early", "", 50)
-	p, _ = s.passOn(p, 30)
-	s.queueFor("late", "", 20)
-	if _, got := s.passOn(p, 20); got["early"] < 9 {
-		t.Errorf("grants %v, want about 10 each", got)
+	for _, pollTenant := range []string{"", "polled"} {
+		s := tell(t, PoolPolicy{MaxActive: 2})
+		p := s.leasedSlot("", pollTenant)
+		s.queueFor("early", "", 50)
+		p, _ = s.passOn(p, 30)
+		s.queueFor("late", "", 20)
+		if _, got := s.passOn(p, 20); got["early"] < 9 {
+			t.Errorf("with a poll for tenant %q: grants %v, want about 10 each", pollTenant, got)
+		}
 	}
 }
 
@@ -62,7 +64,7 @@ func TestLeasedEntriesDoNotHoldTheirTrack(t *testing.T) {
 		MaxActive: 2, Categories: map[string]string{"x": "default", "y": "default"},
 		Buckets: []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 1000, Refill: 1000, Period: time.Second, Categories: NewNames([]string{"x"})}},
 	})
-	p := s.leasedSlot("x")
+	p := s.leasedSlot("x", "")
 	s.queueFor("a", "x", 40)
 	s.queueFor("b", "y", 40)
 	if _, got := s.passOn(p, 40); got["a"] < 18 || got["b"] < 18 {

@@ -74,7 +74,7 @@ func (s *scheduler) charge(f *flow, k classKind, amount int64) {
 	f.granting = false
 	s.beginRound(c)
 	c.Serve(tag, s.polled)
-	c.limitSavedTurns(tag, s.t)
+	s.limitSavedTurns(c, tag)
 	c.sample(amount)
 	tracks := len(f.lane.tracks) > 1
 	if tracks {

@@ -488,8 +488,8 @@ type Limit struct {
 	Used int64 `protobuf:"varint,4,opt,name=used,proto3" json:"used,omitempty"`
 	// The amount requested: 1 slot, or bucket tokens.
 	Asked int64 `protobuf:"varint,5,opt,name=asked,proto3" json:"asked,omitempty"`
-	// Capacity reserved for higher lanes, for work ahead in the queue or, for
-	// `preferred_active`, for entitled tenants with reported demand.
+	// Capacity reserved for higher lanes or, for `preferred_active`, for entitled
+	// tenants with reported demand.
 	Reserve int64 `protobuf:"varint,6,opt,name=reserve,proto3" json:"reserve,omitempty"`
 	// Time until this limit allows the request. Unset if a release or operator
 	// action is needed.
