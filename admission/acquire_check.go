@@ -88,7 +88,7 @@ func (c *limitCheck) passes() bool {
 		return false
 	}
 	for b := range t.buckets(c.now).Buckets(limit.AllScopes, &n.Usage) {
-		if b.Charge() > 0 && (!b.Gives(b.Charge(), c.leave(&b, b.Charge())) || c.pool.keysFull(&b)) {
+		if (b.Charge() > 0 || n.seesPause(&b)) && (!b.Gives(b.Charge(), c.leave(&b, b.Charge())) || c.pool.keysFull(&b)) {
 			return false
 		}
 	}

@@ -50,12 +50,12 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 		c.legacyBucket(b, asked)
 		return
 	}
-	if asked == 0 && c.part == nil {
+	if asked == 0 && c.part == nil && !c.need.seesPause(b) {
 		return
 	}
 	leave, rate := c.flow.lane.leave(b), rateReasonOf(b)
 	own := leave + c.flow.reserve(b, asked)
-	all, why, readyAt := own, NeverGrantable, logtime.Never
+	why, readyAt := NeverGrantable, logtime.Never
 	if b.TooSmall(asked, leave) {
 		c.noteTooSmall(b.Capacity() - leave)
 	} else {
@@ -67,16 +67,25 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 		}
 		if b.Windowed() && b.Shortage(asked, leave) == limit.Temporary {
 			c.windowAt = max(c.windowAt, readyAt) // whatever is set aside now will be gone by then
-		} else if c.contested(b) {
-			all = c.leave(b, asked)
-		}
-		if all > own && b.Shortage(asked, all) != limit.None {
+		} else if c.contested(b) && c.behindAside(b, asked, own) {
 			why, readyAt = firstReason(why, rate), logtime.Never // it depends on when the work ahead is served
 			c.behind |= b.Mask()
 		}
 		c.noteLoan(b, why, asked, leave)
 	}
-	c.consult(why, bucketLimit(b, asked, min(all, max(own, b.Capacity()))), readyAt)
+	c.consult(why, bucketLimit(b, asked, own), readyAt) // the set-aside would show another tenant's cost
+}
+
+// behindAside reports whether more than own is set aside in a bucket, and it has too little above that.
+func (c *limitCheck) behindAside(b *limit.Bucket, asked, own int64) bool {
+	all := c.leave(b, asked)
+	return all > own && b.Shortage(asked, all) != limit.None
+}
+
+// seesPause reports whether a paused or blocked bucket refuses the need although it takes nothing of it. A
+// rate-only request for nothing at all is how sidecars ask whether they must return their token shares.
+func (n *need) seesPause(b *limit.Bucket) bool {
+	return n.rateOnly && n.noWait && n.Cost == 0 && n.Costs == "" && (b.Paused() || b.Shortage(0, 0) == limit.Blocked)
 }
 
 // noteTooSmall records a bucket that can never give more than most.
