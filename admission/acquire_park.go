@@ -13,7 +13,7 @@ import (
 // bucket, so that one user of a tenant does not block the tenant's other users, and those that wait for a
 // window. It sheds those that would time out first.
 
-func (row *waiterRow) parked() bool { return row.parking.parked() }
+func (r *waiterRow) parked() bool { return r.parking.parked() }
 
 // parkingOf returns why the waiter must be parked, or zero.
 func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {

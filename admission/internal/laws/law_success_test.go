@@ -63,6 +63,10 @@ func successMeansThatItWillRun(t *trial) error {
 	p.runUntil(p.now + delay)
 	p.runs = 0
 	t.note("at %v: a worker starts", p.now)
+	p.onClaims = func(claims []admission.Claim) { // an entry ahead that expired would be retried ahead again
+		p.claimed(claims)
+		p.after(time.Second, func() { p.releaseAll(admission.OutcomeDone) })
+	}
 	p.park(w.polls[0])
 	p.runUntil(p.now + time.Minute) // enough to refill the bucket for this entry and those ahead
 	if p.runs == 0 {

@@ -139,7 +139,7 @@ func TestSnapshotsRestoreTheState(t *testing.T) {
 // everyRow is one row of each type, with every field set.
 func everyRow() []admission.Row {
 	token := admission.Token{Epoch: 1, Index: 2, Position: 3, Nonce: 4}
-	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}}
+	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}, Edits: []admission.EditRow{{Before: 4, Meter: "m", Categories: "c,"}}, LastReset: 5}
 	bucket := admission.BucketRow{Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8}
 	pair, fronts := [2]int64{1, -2}, []admission.FrontRow{{Mark: 1, Weight: 2, Later: 3}}
 	lease := admission.PollLeaseRow{Renewed: 1, Until: 2, Blocked: true, Lacked: 3, Slots: 4}
@@ -157,9 +157,9 @@ func everyRow() []admission.Row {
 			Tracks: []admission.TrackRow{{
 				Lane: "l", Category: "c", Floors: pair, Tops: [2]int64{3, 4}, Shifts: [2]int64{5, 6}, Offsets: [2]int64{7, 8}, Steps: [2]int64{9, 10},
 			}},
-			Keyed: []admission.ChargeRow{{ID: 4, Flips: []uint32{5}}}, Fronts: fronts,
+			Keyed: []admission.ChargeRow{charge}, Fronts: fronts,
 			Sweep:     admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
-			Calendars: []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2}},
+			Calendars: []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2, FormerEnd: 3}},
 		},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
 		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},

@@ -1,0 +1,209 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// This file is the part of check that verifies the indexes of due queues, routes and groups.
+
+// checkQueues checks that each due queue is either ready, with a row, or in its lane's dormant
+// index.
+func (c *census) checkQueues() {
+	c.offered, c.paused, c.parked = map[*route][]*queue{}, map[*flow][]*queue{}, map[*flow][]*queue{}
+	dormant, counting := map[*lane]int{}, map[*lane]int{}
+	ready, queues := 0, map[*route]int{}
+	for q := range c.everyQueue {
+		f := q.route.flow
+		where := fmt.Sprintf("queue %s/%s/%q/%q", f.tenant.id, f.lane.name, q.route.name, q.group)
+		c.equal(where+" is of a known route", c.due.routes.Get(routeKey{f, q.route.name}) == q.route, true)
+		c.equal(where+" queued", q.queued, c.queued[q])
+		c.equal(where+" retries", q.retries, c.retries[q])
+		c.equal(where+" is needed", q.queued > 0, true)
+		_, paused := c.due.pausedGroups.Get(pausedGroup{f.tenant, q.group})
+		c.equal(where+" is paused", q.paused, paused)
+		queues[q.route]++
+		queued, anyQueued := q.firstIn(c.due.queued)
+		if q.row == nil {
+			dormant[f.lane]++
+			c.equal(where+" timer", q.timer, c.soonest(q, queued, anyQueued))
+			_, ok := f.lane.dormant.Get(q.timer)
+			c.equal(where+" is dormant", ok, true)
+			c.equal(where+" has no due entry counted", q.counted, int64(0))
+			continue
+		}
+		ready++
+		found, ok := c.due.dueQueues.Get(q.row.item())
+		c.equal(where+" has its row", ok && found.row == q.row, true)
+		c.checkReady(where, q, queued, anyQueued)
+		if q.timer.queue != nil {
+			counting[f.lane]++
+		}
+		c.equal(where+" knows its first entry", q.first.usage() == queued.entry.usage() && q.first.seq == queued.entry.seq, true)
+		switch {
+		case q.paused:
+			c.equal(where+" is parked while it is paused", q.parked(), false)
+			c.paused[f] = append(c.paused[f], q)
+		case q.parked():
+			c.checkParked(where, f, q.row.parking)
+			c.parked[f] = append(c.parked[f], q)
+		default:
+			c.offered[q.route] = append(c.offered[q.route], q)
+		}
+	}
+	c.equal("ready queues", c.due.dueQueues.Len(), ready)
+	c.checkRoutes(queues)
+	for _, p := range c.pools.list {
+		for _, l := range p.lanes {
+			c.equal("lane "+p.name+"/"+l.name+" dormant", l.dormant.Len(), dormant[l])
+			c.equal("lane "+p.name+"/"+l.name+" queues being counted", l.counting.Len(), counting[l])
+		}
+	}
+}
+
+// everyQueue yields the ungrouped queues, then the grouped ones, and checks the key of each.
+func (c *census) everyQueue(yield func(*queue) bool) {
+	for key, r := range c.due.routes.Unordered() {
+		if r.plain == nil {
+			continue
+		}
+		c.equal(fmt.Sprintf("route %q knows its own", key.name), r.plain.route == r && r.plain.group == "", true)
+		if !yield(r.plain) {
+			return
+		}
+	}
+	for key, q := range c.due.otherQueues.Unordered() {
+		c.equal(fmt.Sprintf("queue %q/%q is keyed by its names", key.route, key.group), key, q.name())
+		if !yield(q) {
+			return
+		}
+	}
+}
+
+// checkRoutes checks that a route's head is that of its earliest servable queue, and that exactly
+// one of those queues stores the route's turn.
+func (c *census) checkRoutes(queues map[*route]int) {
+	c.turning = map[*flow]int{}
+	for key, r := range c.due.routes.Unordered() {
+		where := fmt.Sprintf("route %s/%s/%q", r.flow.tenant.id, r.flow.lane.name, r.name)
+		c.equal(where+" is keyed by its names", key, routeKey{r.flow, r.name})
+		c.equal(where+" queues", r.queues, queues[r])
+		c.equal(where+" is needed", r.queues > 0, true)
+		offered := c.offered[r]
+		c.equal(where+" ready queues", len(r.ready), len(offered))
+		c.equal(where+" is in a ring", r.next != nil, len(offered) > 0)
+		if len(offered) == 0 {
+			c.equal(where+" has no head and no turn", r.head == place{} && r.turns == nil, true)
+			continue
+		}
+		c.turning[r.flow]++
+		first := slices.MinFunc(offered, func(a, b *queue) int { return a.head.compare(b.head) })
+		c.equal(where+" serves the first", r.ready[0] == first, true)
+		c.equal(where+" is headed by", r.head, first.head)
+		c.equal(where+" is in heads", r.flow.heads[r.top] == r, true)
+		c.equal(where+" is no older than the first of heads", r.head.compare(r.flow.heads[0].head) >= 0, true)
+		for _, q := range offered {
+			c.equal(where+" has its ready queues in place", r.ready[q.at] == q, true)
+			c.equal(where+" has one turn", q.row.turn != 0, q == r.turns)
+		}
+	}
+}
+
+// checkOutOfService checks a flow's heap of paused or parked queues, and their count of due entries.
+func (c *census) checkOutOfService(where string, heap, queues []*queue, due int64) {
+	c.equal(where+" queues", len(heap), len(queues))
+	for _, q := range queues {
+		c.equal(where+" queue has no turn", q.row.turn, uint64(0))
+		c.equal(where+" queue is in its place", heap[q.at] == q, true)
+		c.equal(where+" queue is no older than the first", q.head.compare(heap[0].head) >= 0, true)
+		due -= q.counted
+	}
+	c.equal(where+" due entries that no queue has", due, int64(0))
+}
+
+// checkParked checks that work which is parked on a bucket is indexed, and that the bucket is still too low.
+func (c *census) checkParked(where string, f *flow, at parking) {
+	if at.Bucket == "" {
+		return
+	}
+	t, key := f.tenant, parkedKey{tenant: f.tenant.num, bucket: at.Bucket, need: at.Need, seq: at.Seq}
+	if at.Shared {
+		key.tenant = 0
+	}
+	_, ok := t.pool.parkedByNeed.Get(key)
+	c.equal(where+" is indexed by its need", ok, true)
+	for b := range t.buckets(c.t).All(limit.PoolScope | limit.TenantScope) {
+		if b.Name() == at.Bucket && !b.Windowed() { // a window can end before the log says so
+			c.equal(where+" does not fit", b.Available() < at.Need, true)
+		}
+	}
+}
+
+// soonest returns the timer that q should have: the earliest of first (if ok) and its delayed
+// entries.
+func (c *census) soonest(q *queue, first queueKey, ok bool) queueDue {
+	at := queueDue{}
+	if ok {
+		at = queueDue{first.at, q}
+	}
+	collection.Scan(c.due.delayed, func(d queueKey) bool {
+		if d.queue == q.num && (at.queue == nil || d.at.compare(at.at) < 0) {
+			at = queueDue{d.at, q}
+		}
+		return true
+	})
+	return at
+}
+
+func (c *census) checkReady(where string, q *queue, queued queueKey, anyQueued bool) {
+	counted := int64(0)
+	next, anyNext := queueKey{}, false
+	collection.Scan(c.due.queued, func(s queueKey) bool {
+		if s.queue == q.num {
+			if s.at.compare(q.row.countedTo) <= 0 {
+				counted++
+			} else if !anyNext {
+				next, anyNext = s, true
+			}
+		}
+		return true
+	})
+	c.equal(where+" due", q.counted, counted)
+	c.equal(where+" next timer", q.timer, c.soonest(q, next, anyNext))
+	if q.timer.queue != nil {
+		_, ok := q.route.flow.lane.counting.Get(q.timer)
+		c.equal(where+" is being counted", ok, true)
+	}
+	c.equal(where+" has a head", anyQueued, true)
+	c.equal(where+" is headed by", q.head, queued.at)
+}
+
+// checkGroups checks the index of each group's queues, and the counts of paused groups.
+func (c *census) checkGroups() {
+	grouped := 0
+	for key, queues := range c.due.grouped.Unordered() {
+		c.equal("group "+key.name+" has queues", len(queues) > 0, true)
+		for i, q := range queues {
+			grouped++
+			c.equal("group "+key.name+" knows its queues", q.sibling == i && q.group == key.name && q.route.flow.tenant == key.tenant, true)
+			c.equal("group "+key.name+" has living queues", c.due.otherQueues.Get(q.name()) == q, true)
+		}
+	}
+	c.equal("queues of groups", grouped, c.due.otherQueues.Len())
+	tenants, pools := map[*tenant]int{}, map[*pool]int64{}
+	collection.Scan(c.due.pausedGroups, func(g pausedGroup) bool {
+		tenants[g.tenant]++
+		pools[g.tenant.pool]++
+		c.equal("paused group "+g.name+" is of a known tenant", g.tenant.pool.tenants.Get(g.tenant.id) == g.tenant, true)
+		return true
+	})
+	for _, p := range c.pools.list {
+		c.equal("pool "+p.name+" paused groups", p.pausedGroups, pools[p])
+		for _, t := range p.tenants.Unordered() {
+			c.equal("tenant "+t.id+" paused groups", t.pausedGroups, tenants[t])
+		}
+	}
+}
