@@ -224,6 +224,9 @@ func (x *dueIndex) unlink(e *dueEntry) {
 func (x *dueIndex) countDue(q *queue, n int64) {
 	q.counted += n
 	f := q.route.flow
+	if f.tenant.competesWithItself() { // any change to its work rechecks its set-asides
+		x.fair.markDirty(f)
+	}
 	if q.paused {
 		f.pausedDue += n
 		if f.row.totals.held == Paused {

@@ -177,6 +177,7 @@ func (t *tenant) competesWithItself() bool {
 // noteArrival records that a new due entry has become the flow's first.
 func (s *scheduler) noteArrival(f *flow) {
 	if s.featureLevel.has(setAside) {
+		s.seq++
 		row := s.writeFlow(f)
 		row.entryArrival, row.passedOver = s.seq, false
 	}

@@ -209,6 +209,7 @@ func (s *scheduler) keepOrder(served *flow, k classKind) {
 	if len(served.tenant.flows) == 1 || !s.featureLevel.has(setAside) {
 		return
 	}
+	s.updateLinger(served)
 	next, ok := served.oldestPlace()
 	for f := range served.tenant.flowsIn(served.lane) {
 		if !ok || f.track.category != served.track.category || !f.queuedIn(k) {
