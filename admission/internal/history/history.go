@@ -42,10 +42,6 @@ const (
 	LargePools      // pools of more than five slots
 	LingerRewind    // the wall clock steps back while a lane may wait for a full batch
 	EarlierLevels   // a history that begins below the latest feature level, and is upgraded
-	// BacklogAfterWait is a log entry in which a tenant's Acquire may wait and a later one of the same
-	// tenant reports a backlog, where lanes yield. If the tenant is new to the lane, the engine counts
-	// the first Acquire even beyond the tenant's limits, so a lane may yield too early.
-	BacklogAfterWait
 
 	// All is every feature.
 	All Features = 1<<iota - 1
@@ -129,9 +125,6 @@ func (g *Generator) Next(t *rapid.T, s *admission.State, most int) admission.Ent
 		}
 		if g.oneIn(40, "upgrade") {
 			e.Ops = append(e.Ops, admission.Upgrade{Level: min(s.FeatureLevel()+1, admission.LatestLevel())})
-		}
-		if !g.Uses(BacklogAfterWait) {
-			g.dropBacklogsAfterWaits(e.Ops)
 		}
 		return printable{e}
 	}).Draw(t, "entry").Entry
@@ -240,26 +233,6 @@ func (g *Generator) mayLinger() bool {
 	return anyLane(lingers, p) || anyLane(lingers, g.policies...) && len(g.poolsWhere(func(h admission.PoolHealth) bool {
 		return h.Draining || slices.ContainsFunc(h.Lanes, func(l admission.LaneHealth) bool { return l.Draining })
 	})) > 0
-}
-
-// dropBacklogsAfterWaits keeps BacklogAfterWait out of a log entry.
-func (g *Generator) dropBacklogsAfterWaits(ops []admission.Op) {
-	policies, waits := slices.Clip(g.policies), map[[2]string]bool{}
-	for _, op := range ops {
-		if apply, ok := op.(admission.ApplyPolicy); ok {
-			policies = append(policies, apply.Policy)
-		}
-	}
-	yields := anyLane(func(l admission.LanePolicy) bool { return l.Yield != nil }, policies...)
-	for _, op := range ops {
-		if a, ok := op.(*admission.Acquire); ok && yields {
-			if who := [2]string{a.Pool, a.Tenant}; waits[who] {
-				a.Backlog = 0
-			} else {
-				waits[who] = a.MaxWait > 0 && a.Backlog <= 0
-			}
-		}
-	}
 }
 
 func anyLane(match func(admission.LanePolicy) bool, policies ...admission.Policy) bool {

@@ -73,6 +73,9 @@ func diffStruct(path string, want, got reflect.Value) string {
 func diffSlice(path string, want, got reflect.Value) string {
 	for i := range min(want.Len(), got.Len()) {
 		if d := diff(fmt.Sprintf("%s[%d]", path, i), want.Index(i), got.Index(i)); d != "" {
+			if want.Type() == reflect.TypeFor[[]admission.Limit]() {
+				d += fmt.Sprintf("\nwant %s\ngot  %s", show(want), show(got))
+			}
 			return d
 		}
 	}

@@ -54,9 +54,10 @@ func (n *naive) facts() facts {
 			p.lockKey, p.dedupeKey, !p.uncounted, p.asked)
 	}
 	for _, w := range n.waiters {
+		w.holdFacts(&f)
 		f.add("waiter %v of %s/%s in %s cost %d lock %q job %q request %q rate %v until %d detached %d asked %d parked %d",
 			w.key, w.pool.policy.Name, w.op.Tenant, w.d.lane, w.op.Cost, w.op.LockKey, w.op.DedupeKey, w.op.RequestID,
-			w.op.RateOnly, w.until, w.detached, w.askedAt, w.parked)
+			w.op.RateOnly, w.until, w.detached, w.askedAt, w.parked.until)
 	}
 	for _, d := range n.done {
 		f.add("done %s/%s %s at %d", d.pool.policy.Name, d.tenant, d.key, d.at)
@@ -69,6 +70,7 @@ func (n *naive) facts() facts {
 	}
 	for _, p := range n.pools {
 		p.facts(&f, n.w)
+		p.holdFacts(&f)
 	}
 	return f
 }
@@ -78,7 +80,7 @@ func (p *naivePool) facts(f *facts, w admission.Wall) {
 		f.add("lane %s/%s paused %v yielding %v", p.policy.Name, l.name, l.paused, l.yielding)
 		for _, track := range l.tracks {
 			for class, order := range track.orders {
-				f.order(p.policy.Name, l.name+"/"+track.category, class, order.floor, order.offset, order.mean)
+				f.order(p.policy.Name, l.name+"/"+track.name, class, order.floor, order.offset, order.mean)
 			}
 		}
 	}
@@ -155,6 +157,7 @@ func coreFacts(core *admission.State) facts {
 	tracks := make(map[string]admission.TrackRow)
 	var seats []seated
 	for row := range core.Snapshot().Rows() {
+		holdFacts(&f, row, tenants)
 		switch r := row.(type) {
 		case admission.PoolRow:
 			all := slices.Clone(r.Tracks)
@@ -232,7 +235,7 @@ func seatsOf(t admission.TenantRow, r admission.FlowRow, lane admission.TrackRow
 	for source, seat := range r.Seats[:sources] {
 		if class := int(seat.Seat) - 1; class == entitled || class == borrowing {
 			tag := seat.Key
-			if source == dueSource {
+			if source == dueSource && r.Lease.Until == 0 {
 				tag += lane.Shifts[class]
 			}
 			seats = append(seats, seated{t.Pool, r.Lane + "/" + r.Track, t.ID, class, source, tag, seat.Seq})

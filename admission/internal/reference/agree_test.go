@@ -17,7 +17,7 @@ import (
 
 // modelled are the features that the reference model covers; doc.go lists its gaps.
 const modelled = history.All &^ (history.Events | history.InvalidPolicies | history.LargePools | history.LingerRewind |
-	history.EarlierLevels | history.BacklogAfterWait) // here the engine is wrong
+	history.EarlierLevels)
 
 // TestAgree applies random log entries under random policies to State and to naive:
 // every result and every view must be the same.
@@ -124,7 +124,9 @@ func knownThen(e admission.Entry, end admission.WaitEnd) admission.WaitEnd {
 	case shed.Reason <= admission.BatchOnly:
 		known := *shed
 		known.EarliestExpiry = admission.Absent
-		known.Blocking = deleteIf(shed.Blocking, func(l admission.Limit) bool { return l.Name == "preferred_active" })
+		known.Blocking = deleteIf(shed.Blocking, func(l admission.Limit) bool {
+			return l.Name == "preferred_active" || l.Name == "max_active" && l.Reserve > 0
+		})
 		end.Result = &admission.AcquireResult{Decision: admission.Decision{Shed: &known}}
 	}
 	return end
@@ -151,7 +153,10 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 		}
 		now := *op
 		now.MaxWait = 0 // what waits is foretold only that it is not granted
-		told := a.core.Decide(e.T, &now)
+		told, exact := a.core.Decide(e.T, &now), a.core.Decide(e.T, op)
+		if exact.Decision.Shed != nil { // a window may outlast the wait
+			told = exact
+		}
 		return func(got []admission.Result) { a.foretold(&told, got[0].(*admission.AcquireResult)) }
 	case *admission.Take:
 		p := a.n.pool(op.Pool)

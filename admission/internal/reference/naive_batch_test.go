@@ -45,15 +45,11 @@ func (n *naive) roomIn(call *naiveCall, d *naiveDemand) int64 {
 		return 1
 	}
 	room := min(terms.Size, int64(call.op.MaxItems-len(call.res.Claims)))
-	for i, policy := range p.policy.Buckets {
-		if policy.PerPermit || !want.needs(policy) {
-			continue
+	spot := naiveSpot{n.newTurn(p, d, 0, dueSource), n.passed, d.arrived}
+	for _, b := range p.draws(d, want, n.t, allScopes...) {
+		if !b.policy.PerPermit {
+			room = min(room, b.level()-n.aside(p, spot, want, b))
 		}
-		b, terms, leave := p.buckets[i], p.bucketTerms(i, d.tenant.id), p.leave(d.lane, policy.Name)+p.fairReserve(i, d.tenant.id, d.lane, 1)
-		if policy.Scope == admission.ScopeTenant {
-			b, leave = d.tenant.buckets[i], 0
-		}
-		room = min(room, terms.capacity-b.used(terms, n.t)-leave)
 	}
 	return room
 }
@@ -72,6 +68,7 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 		e.measure(p, n.w)
 		e.claim = &naivePermit{} // it is in no queue any more
 		turn.d.rotate(e.spec.Route)
+		n.arrive(turn.d)
 		n.refresh(p, e)
 		entries = append(entries, e)
 	}

@@ -24,8 +24,6 @@ type naiveBucket struct {
 	pausedUntil admission.Instant
 	byHand      bool
 	throttles   uint
-
-	front naiveFront // of a protected bucket
 }
 
 func newNaiveBucket() *naiveBucket {

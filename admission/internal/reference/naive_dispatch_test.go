@@ -3,6 +3,7 @@ package reference
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/admitd/admit/admission"
@@ -56,13 +57,6 @@ type naiveContest struct {
 	calls []*naiveCall
 	// echoes have the request id of a call before them.
 	echoes []*naiveCall
-	// by is the first waiter that lacks nothing but tokens of the pool: it reserves
-	// them.
-	by   *naiveTurn
-	gate naiveGate
-	// missed were blocked when their class had its turn. If a later grant frees them, the
-	// next entry serves them.
-	missed []naiveBlocked
 }
 
 // dispatch answers all that an entry asks for, pool by pool in the order of the
@@ -98,25 +92,24 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 			}
 		}
 	}
-	for _, p := range n.pools { // those in which somebody may wait come last
-		in(p)
+	for _, p := range n.pools {
+		if n.use(p, "").Waiting > 0 || p.yields() { // these come last
+			in(p)
+		}
 		n.seat(p)
 	}
 	for _, c := range contests {
 		n.yield(c.pool, c.asks)
 		n.polls = c.calls
 		n.line(c)
-		for n.next(c) {
-			n.seat(c.pool)
-			if n.endExhausted(c.pool) {
-				n.seat(c.pool)
-			}
+		for n.parkHeld(c.pool); n.next(c); n.parkHeld(c.pool) {
+			n.reseat(c.pool, n.endExhausted(c.pool)...)
 		}
-		c.pool.by = c.by
-		c.pool.endAside()
+		c.pool.endSkips()
 		n.seat(c.pool)
 		for _, call := range c.calls {
 			n.closeCall(call)
+			n.renewLeases(call)
 		}
 		for _, call := range c.echoes {
 			if r, ok := n.request(c.pool, "", call.op.RequestID); ok {
@@ -166,7 +159,7 @@ func (n *naive) open(op *admission.Acquire) *naiveAsk {
 		ask.res.Err = err
 		return ask
 	}
-	ask.d = p.demandFor(op.Tenant, lane, op.Category)
+	ask.d = p.demandFor(op.Tenant, lane, wantOf(op))
 	ask.over = n.replay(p, op, ask.res) || n.attach(p, op, ask.res)
 	return ask
 }
@@ -245,15 +238,15 @@ func (p *naivePool) seated() []naiveTurn {
 	return turns
 }
 
-// turns are all candidates, in order.
-func (n *naive) turns(c *naiveContest) []naiveTurn {
-	turns := c.pool.seated()
+// turns are the first works and the Acquires that are not decided, in order.
+func (n *naive) turns(c *naiveContest) []naiveFirst {
+	turns := n.firsts(c.pool, c.calls, (*naiveCall).hasRoom)
 	for _, ask := range c.asks {
 		if !ask.over {
-			turns = append(turns, n.turnOf(c.pool, ask))
+			turns = append(turns, naiveFirst{naiveTurn: n.turnOf(c.pool, ask)})
 		}
 	}
-	slices.SortStableFunc(turns, byTurn)
+	slices.SortStableFunc(turns, func(a, b naiveFirst) int { return byTurn(a.naiveTurn, b.naiveTurn) })
 	return turns
 }
 
@@ -274,92 +267,43 @@ func (n *naive) turnOf(p *naivePool, ask *naiveAsk) naiveTurn {
 	return turn
 }
 
-// next decides whoever comes first among those that can be decided, and says
-// whether there was one. Nothing passes whoever reserves tokens.
+// next goes through the fair order until something can be decided, and says whether anything could.
+// What it passes has its cost set aside.
 func (n *naive) next(c *naiveContest) bool {
-	blocked := append(n.blocked(c.pool, n.t), c.missed...)
-	for _, turn := range n.turns(c) {
-		served := false
-		switch {
-		case turn.ask != nil:
-			n.decide(c, turn)
-			served = true
-		case c.by != nil:
-		case turn.source == dueSource:
-			served = n.serveDue(c, turn)
-		case !inBlockedLine(blocked, turn):
-			served = n.serveOrReserve(c, turn, false)
-		}
-		if served {
-			c.missed = deleteIf(blocked, func(b naiveBlocked) bool { return cmp.Or(b.rank-turn.rank, b.class-turn.class) >= 0 })
+	n.passed = nil
+	for _, f := range n.turns(c) {
+		if f.ask != nil {
+			n.decide(c.pool, f.naiveTurn)
 			return true
 		}
-	}
-	return false
-}
-
-// serveDue gives the turn of a demand's entries to its waiter, which goes before them, or
-// to its first entry. One that lacks tokens holds back the entries behind it.
-func (n *naive) serveDue(c *naiveContest, turn naiveTurn) (served bool) {
-	p, d := c.pool, turn.d
-	if !c.room(d) || c.gate.stops(p, turn) {
-		return false
-	}
-	want := p.nextItem(d)
-	limits := n.limits(p, d.tenant.id, d.lane, want, n.t)
-	if !onlyTokens(limits) {
-		return false
-	}
-	if source := d.waiterIn(turn.class); source != dueSource {
-		turn.source = source // at the position of the entries
-		return n.serveOrReserve(c, turn, true)
-	}
-	if n.passOver(c, turn) {
-		return false
-	}
-	if len(limits) > 0 {
-		c.gate.short, c.gate.closed = append(c.gate.short, [2]int{turn.rank, turn.class}), want.costly()
-		return false
-	}
-	call := n.taker(c, d)
-	switch {
-	case call == nil: // it has had its cycle in every call
-		d.aside = true
-	case n.head(p, d) != nil && p.nextItem(d) == want: // or the wall clock has stepped back
-		n.claim(p, turn, call)
-	}
-	return true
-}
-
-// serveOrReserve serves the first waiter of a source, or lets it reserve the tokens
-// that it lacks. due says that it has the turn of its demand's entries.
-func (n *naive) serveOrReserve(c *naiveContest, turn naiveTurn, due bool) (served bool) {
-	w := n.queue(turn.d, turn.source)[0]
-	limits := n.limits(c.pool, turn.d.tenant.id, turn.d.lane, wantOf(w.op), n.t)
-	switch {
-	case !onlyTokens(limits):
-	case n.park(w):
-		return true
-	case due && n.passOver(c, turn):
-	case len(limits) > 0:
-		c.by = &turn
-	default:
-		n.serve(c.pool, turn)
-		return true
-	}
-	return false
-}
-
-// waiterIn is the source of the waiter that goes first of those that a demand has in
-// a class, or dueSource if it has none.
-func (d *naiveDemand) waiterIn(class int) int {
-	found := dueSource
-	for _, source := range []int{slotSource, rateSource} {
-		if place := d.places[source]; place.class == class && (found == dueSource || place.seq < d.places[found].seq) {
-			found = source
+		if n.serveFirst(c, &f) {
+			return true
 		}
+		n.passed = append(n.passed, f)
 	}
-	return found
+	return false
+}
+
+// serveFirst grants a first work or takes it out of the way, and says whether it did.
+func (n *naive) serveFirst(c *naiveContest, f *naiveFirst) bool {
+	p, d := c.pool, f.d
+	switch n.examine(p, f, n.passed); {
+	case f.polled && n.taker(c, d) == nil: // it has had its part of every call
+		d.skipped, d.tenant.changed = true, true
+		n.reseat(p)
+		return true
+	case n.isBehind(p, d, f.source):
+	case f.misfit:
+		n.park(p, d, f.source)
+	case !f.ready() || f.source == dueSource && !f.polled:
+		return false
+	case f.source != dueSource:
+		n.serve(p, f.naiveTurn)
+	case n.head(p, d) != nil && p.nextItem(d) == f.want: // or the wall clock has stepped back
+		n.claim(p, f.naiveTurn, n.taker(c, d))
+	}
+	n.reseat(p, d.tenant)
+	return true
 }
 
 // tagOf is the tag with which a source stands in its order.
@@ -375,11 +319,6 @@ func (c *naiveCall) hasRoom(d *naiveDemand) bool {
 	return !c.full() && c.asks(d) && c.admits(d.lane) && !c.narrowed(d.lane)
 }
 
-// room says whether one of the calls can.
-func (c *naiveContest) room(d *naiveDemand) bool {
-	return slices.ContainsFunc(c.calls, func(call *naiveCall) bool { return call.hasRoom(d) })
-}
-
 // taker is the first call that can take an entry of a demand, or nil.
 func (n *naive) taker(c *naiveContest, d *naiveDemand) *naiveCall {
 	for _, call := range c.calls {
@@ -391,44 +330,41 @@ func (n *naive) taker(c *naiveContest, d *naiveDemand) *naiveCall {
 }
 
 // decide grants an Acquire, lets it wait or sheds it.
-func (n *naive) decide(c *naiveContest, turn naiveTurn) {
-	p := c.pool
-	op, res := turn.ask.op, turn.ask.res
+func (n *naive) decide(p *naivePool, turn naiveTurn) {
+	op, res, d := turn.ask.op, turn.ask.res, turn.d
 	turn.ask.over = true
 	if n.replay(p, op, res) || n.attach(p, op, res) { // of one of this entry
 		return
 	}
-	limits := n.askLimits(p, op, turn.d, c.by)
-	if len(limits) > 0 && op.MaxWait > 0 && !answered(limits) && !p.policy.Shadow {
-		full := n.queueLimits(p, op.Tenant, turn.d.lane)
-		if len(full) == 0 {
-			n.wait(p, turn.ask)
-			if c.by == nil && onlyTokens(limits) && len(p.ofCategories(limits)) == 0 {
-				c.by = &turn
-			}
-			return
-		}
-		limits = append(limits, full...)
+	limits, granted := n.askLimits(p, op, naiveSpot{turn, n.passed, math.MaxUint64}), n.granted
+	waits := op.MaxWait > 0 && !answered(limits) && !outlasts(limits, op.MaxWait)
+	if waits && len(limits) > 0 && !p.policy.Shadow {
+		full := n.queueLimits(p, op.Tenant, d.lane)
+		limits, waits = append(limits, full...), len(full) == 0
 	}
-	if len(limits) == 0 {
+	switch {
+	case len(limits) == 0:
 		res.Decision = n.permit(p, turn, op)
-		return
+	case waits && !p.policy.Shadow:
+		n.wait(p, turn.ask)
+	default:
+		res.Decision.Shed = n.shed(d.lane, limits, n.t)
+		res.Decision.Shed.RetryAfter = millis(n.back(p, d.tenant, d.lane, retryAfter(limits)))
+		if op.MaxWait > 0 {
+			tellWindow(res.Decision.Shed, limits, op.MaxWait)
+		}
+		if p.policy.Shadow {
+			res.Decision = n.pass(p, turn, op, res.Decision.Shed)
+		}
 	}
-	res.Decision.Shed = n.shed(turn.d.lane, limits, n.t)
-	res.Decision.Shed.RetryAfter = millis(n.back(p, turn.d.tenant, turn.d.lane, retryAfter(limits)))
-	if p.policy.Shadow {
-		res.Decision = n.pass(p, turn, op, res.Decision.Shed)
+	if n.granted > granted {
+		n.reseat(p, d.tenant)
 	}
 }
 
 // askLimits are all that holds an Acquire that is not in line.
-func (n *naive) askLimits(p *naivePool, op *admission.Acquire, d *naiveDemand, by *naiveTurn) []naiveLimit {
-	limits := n.limits(p, op.Tenant, d.lane, wantOf(op), n.t)
-	limits = append(limits, n.lockLimits(p, op, n.seq+1)...)
-	limits = append(limits, n.duplicates(p, op, n.t)...)
-	limits = append(limits, n.memoryLimits(p, op, d.lane)...)
-	limits = append(limits, n.keyLimits(p, d, wantOf(op), n.t)...)
-	before := append(n.heldBy(p, by, d, wantOf(op)), n.shortBefore(d, n.seq+1, n.t)...)
-	before = append(before, n.categoryHolds(p, d, wantOf(op), n.seq+1, n.t)...)
-	return p.behind(limits, before, d, wantOf(op))
+func (n *naive) askLimits(p *naivePool, op *admission.Acquire, s naiveSpot) []naiveLimit {
+	return slices.Concat(
+		n.limitsAt(p, s, wantOf(op)), n.lockLimits(p, op, n.seq+1), n.duplicates(p, op, n.t), n.memoryLimits(p, op, s.d.lane),
+	)
 }

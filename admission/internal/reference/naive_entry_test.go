@@ -13,6 +13,7 @@ type naiveEntry struct {
 	spec   admission.EntrySpec // as last given
 	lane   string
 	track  string
+	size   naiveSize
 	retry  admission.RetryPolicy
 
 	due, first admission.Wall
@@ -158,7 +159,7 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 		n.drop(p, old)
 		status = admission.ScheduleReplaced
 	}
-	e.join(p.demandFor(spec.Tenant, lane, spec.Category))
+	e.join(p.demandFor(spec.Tenant, lane, wantOfEntry(spec)))
 	p.entries = append(p.entries, e)
 	n.refresh(p, e)
 	n.meet(p, p.tenant(spec.Tenant))

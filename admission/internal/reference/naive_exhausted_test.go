@@ -1,8 +1,8 @@
 package reference
 
-// endExhausted ends the waits for more than a one_shot bucket has left, and reports
-// whether there were any.
-func (n *naive) endExhausted(p *naivePool) bool {
+// endExhausted ends the waits for more than a one_shot bucket has left, and returns
+// their tenants.
+func (n *naive) endExhausted(p *naivePool) (tenants []*naiveTenant) {
 	lost := n.waitersOf(p, func(w *naiveWaiter) bool {
 		for i, b := range p.policy.Buckets {
 			terms := p.bucketTerms(i, w.op.Tenant)
@@ -13,5 +13,8 @@ func (n *naive) endExhausted(p *naivePool) bool {
 		return false
 	})
 	n.endTogether(lost)
-	return len(lost) > 0
+	for _, w := range lost {
+		tenants = append(tenants, w.d.tenant)
+	}
+	return tenants
 }

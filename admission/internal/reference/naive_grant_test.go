@@ -9,8 +9,13 @@ import (
 // serve grants the first waiter of a source.
 func (n *naive) serve(p *naivePool, turn naiveTurn) {
 	w := n.queue(turn.d, turn.source)[0]
-	n.waiters = deleteIf(n.waiters, func(other *naiveWaiter) bool { return other == w })
-	n.end(w, &admission.AcquireResult{Decision: n.permit(p, turn, w.op)})
+	if n.headOf(p, turn.d, dueSource) != nil && !turn.d.passedOver {
+		n.arrive(turn.d)
+		turn.d.passedOver = true
+	}
+	res := &admission.AcquireResult{}
+	n.end(w, res)
+	res.Decision = n.permit(p, turn, w.op)
 }
 
 // permit grants an Acquire.
@@ -70,7 +75,7 @@ func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit
 			b.lows[permit.fence] = b.missing
 		}
 		permit.charged = append(permit.charged, naiveCharge{b, policy.Name, amount, !policy.PerPermit, policy.Meter, b.window})
-		n.markUse(p, i, turn.d, amount, true)
+		n.markUseIn(p, i, turn.d, turn.class, amount, true)
 	}
 	n.countKeys(p)
 	n.charge(p, turn, service)

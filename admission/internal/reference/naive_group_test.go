@@ -32,6 +32,11 @@ func (n *naive) pauseGroup(p *naivePool, op admission.Pause) *admission.Error {
 		p.pausedGroups = append(p.pausedGroups, group)
 	}
 	for _, d := range t.demands {
+		for i, q := range d.ready {
+			if q.group == op.Name {
+				d.ready[i].parked, t.changed = naiveParking{}, true
+			}
+		}
 		d.prune(p)
 		d.resume(p, op.Name)
 	}
@@ -44,7 +49,7 @@ func (n *naive) pauseGroup(p *naivePool, op admission.Pause) *admission.Error {
 func (d *naiveDemand) resume(p *naivePool, group string) {
 	for _, e := range p.ripeOf(d) {
 		if e.spec.Group == group {
-			d.offer(p, e)
+			d.offer(p, queueOf(e))
 		}
 	}
 }

@@ -101,11 +101,6 @@ func (n *naive) changeKeys(old, now *naivePool) {
 	}
 }
 
-// keyLimits are the KEY buckets that block a request.
-func (n *naive) keyLimits(p *naivePool, d *naiveDemand, want naiveWant, at admission.Instant) []naiveLimit {
-	return n.bucketLimits(p, d.tenant.id, d.lane, admission.ScopeKey, want, at)
-}
-
 // keyRoom are the KEY buckets that have no room for a new value of an Acquire.
 func (p *naivePool) keyRoom(op *admission.Acquire) (all []naiveLimit) {
 	want, most := wantOf(op), p.policy.Limits.Keys
@@ -135,39 +130,4 @@ func (p *naivePool) keyUse() []admission.LimitUse {
 		return nil
 	}
 	return []admission.LimitUse{{Limit: "keys", Used: slices.Max(used), Capacity: p.policy.Limits.Keys}}
-}
-
-// park lets a waiter that lacks key tokens step aside until they are foretold to come, and
-// reports whether it did.
-func (n *naive) park(w *naiveWaiter) bool {
-	limits := n.keyLimits(w.pool, w.d, wantOf(w.op), n.t)
-	if w.parked = 0; len(limits) > 0 {
-		w.parked = n.t.Add(retryAfter(limits))
-	}
-	return len(limits) > 0
-}
-
-// repark looks again at the waiters that stand aside for a key of a permit that was settled.
-func (n *naive) repark(p *naivePermit) {
-	for _, w := range n.waitersOf(p.pool, func(w *naiveWaiter) bool { return w.op.Tenant == p.tenant && w.detached == 0 && w.parked != 0 }) {
-		for name, value := range keyValues(p.want.keys) {
-			if keyValues(w.op.Keys)[name] == value {
-				n.park(w)
-			}
-		}
-	}
-}
-
-// unpark returns the waiters to their queues whose time has come.
-func (n *naive) unpark(p *naivePool) {
-	for _, w := range n.waitersOf(p, func(w *naiveWaiter) bool { return w.detached == 0 && w.parked <= n.t }) {
-		w.parked = 0
-	}
-}
-
-// unparkAll returns all of them, when what was foretold may no longer hold.
-func (n *naive) unparkAll(p *naivePool) {
-	for _, w := range n.waitersOf(p, func(w *naiveWaiter) bool { return w.detached == 0 }) {
-		w.parked = 0
-	}
 }

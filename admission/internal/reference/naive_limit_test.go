@@ -13,6 +13,7 @@ type naiveLimit struct {
 	admission.Limit
 	reason admission.Reason
 	bucket bool // of tokens
+	window bool // a window with too little left
 	// own limits are the tenant's, or pauses: who meets one stands in nobody's way.
 	own bool
 	// most is what could be granted at all, with NeverGrantable.
@@ -67,7 +68,7 @@ func (n *naive) poolLimits(p *naivePool, d *naiveDemand, want naiveWant, at admi
 			reason: admission.LaneYield,
 		})
 	}
-	all = append(all, n.bucketLimits(p, d.tenant.id, d.lane, admission.ScopePool, want, at)...)
+	all = append(all, n.bucketLimits(p, d, admission.ScopePool, want, at)...)
 	if want.rateOnly {
 		return all
 	}
@@ -87,7 +88,7 @@ func (n *naive) ownLimits(p *naivePool, tenant, lane string, want naiveWant, at 
 	if p.lane(lane).paused {
 		all = append(all, pausedLimit(admission.ScopeLane))
 	}
-	all = append(all, n.bucketLimits(p, tenant, lane, admission.ScopeTenant, want, at)...)
+	all = append(all, n.bucketLimits(p, p.tenant(tenant).demand(lane), admission.ScopeTenant, want, at)...)
 	if want.rateOnly {
 		return all
 	}
@@ -102,70 +103,6 @@ func pausedLimit(scope admission.Scope) naiveLimit {
 	return naiveLimit{
 		Limit:  admission.Limit{Name: "paused", Scope: scope, Asked: 1, RetryAfter: admission.Absent},
 		reason: admission.Paused, own: true,
-	}
-}
-
-func (n *naive) bucketLimits(
-	p *naivePool, tenant, lane string, scope admission.Scope, want naiveWant, at admission.Instant,
-) []naiveLimit {
-	var all []naiveLimit
-	for i, policy := range p.policy.Buckets {
-		if policy.Scope == scope && want.needs(policy) {
-			all = append(all, p.bucketLimit(i, tenant, lane, want.keys, want.tokens(policy), at)...)
-		}
-	}
-	return all
-}
-
-// bucketLimit is the i-th bucket, if it cannot give so many tokens.
-func (p *naivePool) bucketLimit(i int, tenant, lane string, keys admission.Keys, asked int64, at admission.Instant) []naiveLimit {
-	policy, b, terms := p.policy.Buckets[i], p.bucketFor(i, tenant, keys), p.bucketTerms(i, tenant)
-	l := naiveLimit{bucket: true, own: policy.Scope != admission.ScopePool, Limit: admission.Limit{
-		Name: policy.Name, Scope: policy.Scope, Capacity: terms.capacity, Used: b.used(terms, at), Asked: asked,
-		RetryAfter: admission.Absent,
-	}}
-	if !l.own {
-		l.Reserve = p.leave(lane, policy.Name)
-	}
-	l.judge(b, terms, at)
-	if reserve := p.fairReserve(i, tenant, lane, asked); reserve > 0 {
-		l.Reserve += reserve
-		l.RetryAfter = b.wait(terms, at, asked, l.Reserve)
-		if l.Used+asked+l.Reserve > l.Capacity {
-			l.reason = orElse(l.reason, admission.FairShare)
-		}
-	}
-	if l.reason == admission.ReasonNone {
-		return nil
-	}
-	return []naiveLimit{l}
-}
-
-// judge finds why a bucket blocks, if it does.
-func (l *naiveLimit) judge(b *naiveBucket, terms naiveTerms, at admission.Instant) {
-	short := l.Used+l.Asked+l.Reserve > l.Capacity
-	switch {
-	case terms.blocked:
-		l.reason = admission.Blocked
-		return
-	case l.Asked > l.Capacity-l.Reserve:
-		l.reason, l.most = admission.NeverGrantable, l.Capacity-l.Reserve
-		return
-	case terms.oneShot && short:
-		l.reason = admission.Exhausted
-		return
-	case short && l.Scope == admission.ScopeKey:
-		l.reason = admission.KeyRate
-	case short && l.own:
-		l.reason = admission.TenantRate
-	case b.paused(at):
-		l.reason = admission.ProviderPaused
-	case short:
-		l.reason = admission.PoolRate
-	}
-	l.RetryAfter = b.wait(terms, at, l.Asked, l.Reserve)
-	if b.lent+l.Asked+l.Reserve > l.Capacity {
-		l.frees = func(permit *naivePermit) bool { return permit.lentOf(b) > 0 }
 	}
 }
 

@@ -16,7 +16,7 @@ func (n *naive) atLock(w *naiveWaiter) bool {
 // atKey are the waiters of one tenant and key that somebody listens for.
 func (n *naive) atKey(p *naivePool, op *admission.Acquire) []*naiveWaiter {
 	return n.waitersOf(p, func(w *naiveWaiter) bool {
-		return w.op.Tenant == op.Tenant && w.op.LockKey == op.LockKey && w.detached == 0 && w.parked == 0
+		return w.op.Tenant == op.Tenant && w.op.LockKey == op.LockKey && w.detached == 0 && w.parked.until == 0
 	})
 }
 

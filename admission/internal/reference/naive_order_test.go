@@ -36,8 +36,7 @@ type naivePlace struct {
 
 // naiveHead is what a source wants next.
 type naiveHead struct {
-	at   admission.Wall
-	seq  uint64
+	naivePoint
 	want naiveWant
 }
 
@@ -45,13 +44,13 @@ type naiveHead struct {
 func (n *naive) headOf(p *naivePool, d *naiveDemand, source int) *naiveHead {
 	if source == dueSource {
 		if e := p.front(d); e != nil && !p.lingers(d, n.w) {
-			return &naiveHead{e.first, e.seq, wantOfEntry(e.spec)}
+			return &naiveHead{pointOf(e), wantOfEntry(e.spec)}
 		}
 		return nil
 	}
 	if queue := n.queue(d, source); len(queue) > 0 {
 		w := queue[0]
-		return &naiveHead{w.askedAt, w.seq, wantOf(w.op)}
+		return &naiveHead{naivePoint{w.askedAt, w.seq}, wantOf(w.op)}
 	}
 	return nil
 }
@@ -59,14 +58,7 @@ func (n *naive) headOf(p *naivePool, d *naiveDemand, source int) *naiveHead {
 // classOf is the order in which a source waits. One that the tenant's own limits
 // hold is in none, so that it stands in nobody's way.
 func (n *naive) classOf(p *naivePool, d *naiveDemand, source int) int {
-	head := n.headOf(p, d, source)
-	if head == nil || source == dueSource && d.aside {
-		return noClass
-	}
-	if source != dueSource && len(n.waiterHolds(p, d, source, n.t)) > 0 {
-		return noClass
-	}
-	if source == dueSource && len(n.entryHolds(p, d, n.t)) > 0 {
+	if n.headOf(p, d, source) == nil || source == dueSource && d.skipped || len(n.sourceHolds(p, d, source, n.t)) > 0 {
 		return noClass
 	}
 	return n.share(p, d)
@@ -86,42 +78,73 @@ func (n *naive) entitlement(p *naivePool, d *naiveDemand) int64 {
 	return *p.terms(d.tenant.id).PreferredActive - held
 }
 
-// seat moves every source to the order of its class. Those that enter together
-// do so by the age of their heads.
+// seat looks at the tenants to which something has happened, and reseats.
 func (n *naive) seat(p *naivePool) {
+	for _, d := range p.demands() {
+		d.tenant.changed = d.tenant.changed || d.lingered && !p.lingers(d, n.w)
+		d.lingered = p.lingers(d, n.w)
+	}
+	n.reseat(p, deleteIf(p.tenants, func(t *naiveTenant) bool { return !t.changed })...)
+	for _, t := range p.tenants {
+		t.changed = false
+	}
+}
+
+// reseat looks at some tenants, and moves every source to the order of its class. Those that enter
+// together do so by the age of their heads. Entries enter again behind a waiter that they give way to.
+func (n *naive) reseat(p *naivePool, changed ...*naiveTenant) {
+	for _, t := range changed {
+		n.look(p, t)
+	}
 	type entrant struct {
 		d      *naiveDemand
 		source int
-		class  int
-		head   *naiveHead
+		at     naivePoint
 	}
 	var entering []entrant
-	for _, t := range p.tenants {
-		for _, d := range t.demands {
-			for source := range d.places {
-				class, place := n.classOf(p, d, source), &d.places[source]
-				n.noteCapped(p, d, source, class)
-				if class == place.class {
-					continue
-				}
-				if place.class != noClass {
-					p.order(d, place.class).touched = true
-					d.tags[place.class] = p.tag(d, place.class)
-				}
-				if place.class = noClass; class != noClass {
-					entering = append(entering, entrant{d, source, class, n.headOf(p, d, source)})
-				}
+	for _, d := range p.demands() {
+		for source := range d.places {
+			class := n.classOf(p, d, source)
+			if n.noteCapped(p, d, source, class); class == d.places[source].class {
+				continue
+			}
+			if p.unseat(d, source); class == noClass {
+				continue
+			}
+			entering = append(entering, entrant{d, source, n.entersAt(p, d, source)})
+			if source != dueSource && d.givesWay(n.queue(d, source)[0]) && d.places[dueSource].class != noClass {
+				p.unseat(d, dueSource)
+				entering = append(entering, entrant{d, dueSource, n.entersAt(p, d, dueSource)})
 			}
 		}
 	}
-	slices.SortFunc(entering, func(a, b entrant) int {
-		return cmp.Or(cmp.Compare(a.head.at, b.head.at), cmp.Compare(a.head.seq, b.head.seq))
-	})
+	slices.SortFunc(entering, func(a, b entrant) int { return cmp.Or(a.at.compare(b.at), b.source-a.source) })
 	for _, e := range entering {
 		n.seq++
-		e.d.tags[e.class] = p.tag(e.d, e.class)
-		e.d.places[e.source] = naivePlace{e.class, n.seq, e.d.tags[e.class]}
+		class := n.share(p, e.d)
+		e.d.tags[class] = p.tag(e.d, class)
+		e.d.places[e.source] = naivePlace{class, n.seq, e.d.tags[class]}
 	}
+}
+
+// unseat takes a source out of its order, if it is in one.
+func (p *naivePool) unseat(d *naiveDemand, source int) {
+	if class := d.places[source].class; class != noClass {
+		p.order(d, class).touched = true
+		d.tags[class], d.places[source].class = p.tag(d, class), noClass
+	}
+}
+
+// entersAt is the age by which a source enters an order.
+func (n *naive) entersAt(p *naivePool, d *naiveDemand, source int) naivePoint {
+	at := n.headOf(p, d, source).naivePoint
+	for _, waiters := range []int{slotSource, rateSource} {
+		head := n.headOf(p, d, waiters)
+		if source == dueSource && head != nil && d.givesWay(n.queue(d, waiters)[0]) && head.compare(at) > 0 {
+			at = head.naivePoint
+		}
+	}
+	return at
 }
 
 // tag is with what tag a demand stands in an order, or would. What its entries were
@@ -145,24 +168,15 @@ func (p *naivePool) arrives(d *naiveDemand, class int) bool {
 	return !d.waitsIn(class) && d.tags[class] < max(p.order(d, class).lastFloor, 1)
 }
 
-// polledFor reports whether the due entries of a lane hold its floor back.
-func (n *naive) polledFor(lane string) bool {
-	return slices.ContainsFunc(n.polls, func(c *naiveCall) bool {
-		return len(c.op.Lanes) == 0 || slices.Contains(c.op.Lanes, lane)
-	})
-}
-
 // waitsIn says whether a source of a demand stands in the order of a class.
 func (d *naiveDemand) waitsIn(class int) bool {
 	return slices.ContainsFunc(d.places[:], func(place naivePlace) bool { return place.class == class })
 }
 
-// endAside lets those set aside wait again.
-func (p *naivePool) endAside() {
-	for _, t := range p.tenants {
-		for _, d := range t.demands {
-			d.aside = false
-		}
+// endSkips lets the entries that were skipped wait again.
+func (p *naivePool) endSkips() {
+	for _, d := range p.demands() {
+		d.skipped = false
 	}
 }
 
@@ -183,10 +197,8 @@ func (n *naive) charge(p *naivePool, turn naiveTurn, service int64) {
 				place := &other.places[source]
 				switch {
 				case other == d || other.lane != d.lane || other.track != d.track || place.class != class:
-				case source != dueSource:
-					lowest = min(lowest, other.tags[class])
-				case n.polledFor(d.lane):
-					lowest = min(lowest, place.tag)
+				case n.holdsFloor(p, other, source):
+					lowest = min(lowest, other.tagOf(source))
 				default:
 					unpolled = append(unpolled, place)
 				}
@@ -196,16 +208,17 @@ func (n *naive) charge(p *naivePool, turn naiveTurn, service int64) {
 	order.floor = max(order.floor, lowest)
 	order.moveOn(unpolled)
 	if p.policy.Fairness.Unit != admission.UnitGrant {
-		order.mean = mean(order.mean, service)
+		order.mean = p.typical(order.mean, service)
 	}
 	if l := p.lane(d.lane); len(l.tracks) > 1 {
 		l.clocks[class] = max(l.clocks[class], order.floor+order.offset)
 	}
 	p.advance(d, class, service)
-	n.keepUp(p, d, class)
+	n.keepUp(p, turn)
 	for source := range d.places { // all of it enters anew
 		d.places[source].class = noClass
 	}
+	n.keepOrder(p, d, class)
 }
 
 // moveOn moves entries that nobody polls for on with the floor, all together.

@@ -117,9 +117,6 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 	}
 	for i, b := range policy.Buckets {
 		p.buckets = append(p.buckets, n.changeBucket(old.buckets, &old, p, b, i, ""))
-		if !p.protects(b) {
-			p.buckets[i].front = naiveFront{}
-		}
 	}
 	p.dropMarks()
 	p.newcomers.change(old.newcomerTerms(), p.newcomerTerms(), n.t)
@@ -137,12 +134,13 @@ func (n *naive) change(p *naivePool, policy admission.PoolPolicy) {
 		p.levelTags()
 	}
 	p.adoptTracks()
+	p.forgetLacked()
 }
 
 // changeTenant gives a tenant the share that it has now.
 func (n *naive) changeTenant(old, now *naivePool, t *naiveTenant) {
 	buckets := t.buckets
-	t.buckets = nil
+	t.buckets, t.changed = nil, true
 	for i, b := range now.policy.Buckets {
 		t.buckets = append(t.buckets, n.changeBucket(buckets, old, now, b, i, t.id))
 	}
@@ -203,6 +201,9 @@ func (n *naive) pause(op admission.Pause) *admission.PauseResult {
 		return &admission.PauseResult{Err: n.pauseGroup(p, op)}
 	case admission.TargetLane:
 		if l := p.lane(op.Name); l != nil {
+			if l.paused == op.Resume {
+				p.changeAll()
+			}
 			l.paused = !op.Resume
 			return &admission.PauseResult{}
 		}
@@ -236,7 +237,7 @@ func (n *naive) pauseTenant(p *naivePool, t *naiveTenant, resume bool) {
 	if t.spare && resume {
 		return
 	}
-	t.paused = !resume
+	t.paused, t.changed = !resume, true
 	for i, b := range t.buckets {
 		if resume && b.paused(n.t) {
 			b.hold(p.bucketTerms(i, t.id), n.t, resume)

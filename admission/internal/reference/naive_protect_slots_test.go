@@ -107,5 +107,6 @@ func (n *naive) dropPermits(permits ...*naivePermit) {
 			marks[averageMark] = average + (held*naiveSlot-average)/(8*held)
 		}
 		n.permits = deleteIf(n.permits, func(other *naivePermit) bool { return other == permit })
+		permit.pool.tenant(permit.tenant).changed = true
 	}
 }

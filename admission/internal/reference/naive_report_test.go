@@ -37,7 +37,7 @@ func (n *naive) reportDemand(op *admission.ReportDemand) *admission.ReportResult
 	if err != nil {
 		return &admission.ReportResult{Err: err}
 	}
-	n.note(p, p.demandFor(op.Tenant, lane, op.Category), op.Backlog, op.TTL)
+	n.note(p, p.demandFor(op.Tenant, lane, itemOf(op.Category)), op.Backlog, op.TTL)
 	return &admission.ReportResult{}
 }
 
@@ -58,7 +58,7 @@ func (n *naive) note(p *naivePool, d *naiveDemand, backlog int64, ttl time.Durat
 	if n.full(p, t.id, d.lane) || backlog == 0 && d.report.backlog == 0 {
 		return
 	}
-	d.report = naiveReport{backlog, n.t.Add(orElse(ttl, 5*time.Second))}
+	d.report, t.changed = naiveReport{backlog, n.t.Add(orElse(ttl, 5*time.Second))}, true
 	if backlog > 0 {
 		d.used = true
 		n.introduce(p, t)
@@ -71,7 +71,7 @@ func (n *naive) endReports(p *naivePool) {
 	for _, t := range p.tenants {
 		for _, d := range t.demands {
 			if d.report.backlog > 0 && d.report.at(n.t) == 0 {
-				d.report = naiveReport{}
+				d.report, t.changed = naiveReport{}, true
 				n.touch(p, t)
 			}
 		}

@@ -23,17 +23,27 @@ func pointOf(e *naiveEntry) naivePoint { return naivePoint{e.first, e.seq} }
 // byAge orders entries as they are served within a route.
 func byAge(a, b *naiveEntry) int { return pointOf(a).compare(pointOf(b)) }
 
-// naiveQueue is the entries of one group in a route.
-type naiveQueue struct{ route, group string }
+// naiveQueue is the entries of one group and size in a route.
+type naiveQueue struct {
+	route, group string
+	size         naiveSize
+}
 
-func queueOf(e *naiveEntry) naiveQueue { return naiveQueue{e.spec.Route, e.spec.Group} }
+// naiveSize says that an entry takes at least so much of a meter, or of its cost. Parking finds that out.
+type naiveSize struct {
+	meter string
+	least int64
+}
+
+func queueOf(e *naiveEntry) naiveQueue { return naiveQueue{e.spec.Route, e.spec.Group, e.size} }
 
 // naiveReady is a queue whose head was due when something last happened to it. Its
 // entries are known as due up to a place in line. A wall clock that steps back
 // changes neither.
 type naiveReady struct {
 	naiveQueue
-	known naivePoint
+	known  naivePoint
+	parked naiveParking
 }
 
 // readyAt finds a queue among those that are ready, or returns -1.
@@ -47,12 +57,26 @@ func (d *naiveDemand) knows(e *naiveEntry) bool {
 	return i >= 0 && pointOf(e).compare(d.ready[i].known) <= 0
 }
 
-// ripeOf are the entries of a demand that are known as due, oldest first.
+// ripeOf are the entries of a demand that are known as due and may be served, oldest first.
 func (p *naivePool) ripeOf(d *naiveDemand) []*naiveEntry {
-	return deleteIf(p.allRipe(d), func(e *naiveEntry) bool { return p.groupPaused(e.tenant, e.spec.Group) })
+	return deleteIf(p.allRipe(d), func(e *naiveEntry) bool { return !d.serves(p, queueOf(e)) })
 }
 
-// allRipe are the same, those of paused groups among them.
+// parkedOf are those that are parked.
+func (p *naivePool) parkedOf(d *naiveDemand) []*naiveEntry {
+	return deleteIf(p.allRipe(d), func(e *naiveEntry) bool { return d.parkingOf(queueOf(e)).bucket == "" })
+}
+
+func (d *naiveDemand) parkingOf(ready naiveQueue) naiveParking {
+	return d.ready[d.readyAt(ready)].parked
+}
+
+// serves says whether a ready queue is neither paused nor parked.
+func (d *naiveDemand) serves(p *naivePool, ready naiveQueue) bool {
+	return !p.groupPaused(d.tenant.id, ready.group) && d.parkingOf(ready).bucket == ""
+}
+
+// allRipe are the same, those that are paused or parked among them.
 func (p *naivePool) allRipe(d *naiveDemand) []*naiveEntry {
 	return deleteIf(p.inLine(d), func(e *naiveEntry) bool { return !d.knows(e) })
 }
@@ -93,41 +117,49 @@ func (n *naive) head(p *naivePool, d *naiveDemand) *naiveEntry {
 // promote lets routes take turns that have something due: the longest due first.
 func (n *naive) promote() {
 	for _, p := range n.pools {
-		for _, t := range p.tenants {
-			for _, d := range t.demands {
-				for _, e := range p.dueOf(d, n.w) {
-					if d.readyAt(queueOf(e)) < 0 {
-						d.ready = append(d.ready, naiveReady{queueOf(e), naivePoint{first: math.MinInt64}})
-						d.offer(p, e)
-					}
-					e.waits = false
-				}
-				d.learn(p, n.w)
-			}
+		for _, e := range p.dueAt(n.w) {
+			d := p.tenant(e.tenant).demandOn(e.lane, e.track)
+			n.makeReady(p, d, queueOf(e))
+			d.tenant.changed, e.waits = d.tenant.changed || e.waits, false
+		}
+		for _, d := range p.demands() {
+			d.learn(p, n.w)
 		}
 	}
+}
+
+// makeReady puts a queue into service, unless it is.
+func (n *naive) makeReady(p *naivePool, d *naiveDemand, q naiveQueue) {
+	if d.readyAt(q) >= 0 {
+		return
+	}
+	if len(d.ring) == 0 {
+		n.arrive(d)
+	}
+	d.ready = append(d.ready, naiveReady{naiveQueue: q, known: naivePoint{first: math.MinInt64}})
+	d.offer(p, q)
 }
 
 // learn gets to know what is due in the queues that are ready.
 func (d *naiveDemand) learn(p *naivePool, w admission.Wall) {
 	for _, e := range p.inLine(d) {
 		if i := d.readyAt(queueOf(e)); i >= 0 && e.first <= w && !d.knows(e) {
-			d.ready[i].known = pointOf(e)
+			d.ready[i].known, d.tenant.changed = pointOf(e), true
 		}
 	}
 }
 
-// offer gives the route of an entry a turn, behind the others.
-func (d *naiveDemand) offer(p *naivePool, e *naiveEntry) {
-	if !p.groupPaused(e.tenant, e.spec.Group) && !slices.Contains(d.ring, e.spec.Route) {
-		d.ring = append(d.ring, e.spec.Route)
+// offer gives the route of a ready queue a turn, behind the others.
+func (d *naiveDemand) offer(p *naivePool, q naiveQueue) {
+	if d.serves(p, q) && !slices.Contains(d.ring, q.route) {
+		d.ring = append(d.ring, q.route)
 	}
 }
 
-// dueOf are the queued entries of a demand that are due, by when they came due.
-func (p *naivePool) dueOf(d *naiveDemand, w admission.Wall) []*naiveEntry {
+// dueAt are the queued entries that are due, by when they came due.
+func (p *naivePool) dueAt(w admission.Wall) []*naiveEntry {
 	due := deleteIf(p.entries, func(e *naiveEntry) bool {
-		return !e.of(d) || !e.queued() || e.comes() > w
+		return !e.queued() || e.comes() > w
 	})
 	slices.SortFunc(due, func(a, b *naiveEntry) int {
 		return naivePoint{a.comes(), a.seq}.compare(naivePoint{b.comes(), b.seq})
@@ -147,6 +179,7 @@ func (e *naiveEntry) comes() admission.Wall {
 // refresh looks again at the queue of an entry that came into it or left it.
 func (n *naive) refresh(p *naivePool, e *naiveEntry) {
 	d := p.tenant(e.tenant).demandOn(e.lane, e.track)
+	d.tenant.changed = d.tenant.changed || !e.waits && d.knows(e)
 	if !slices.ContainsFunc(p.inLine(d), func(other *naiveEntry) bool {
 		return queueOf(other) == queueOf(e) && other.first <= n.w
 	}) {
@@ -154,15 +187,17 @@ func (n *naive) refresh(p *naivePool, e *naiveEntry) {
 	}
 }
 
-// requeued does so for an entry whose claim ended, if it is queued again.
+// requeued does so for an entry that was claimed or dead, if it is queued again.
 func (n *naive) requeued(p *naivePool, e *naiveEntry) {
 	if e.queued() {
+		e.join(p.home(e))
 		n.refresh(p, e)
 	}
 }
 
 // unready takes a queue out of service.
 func (d *naiveDemand) unready(p *naivePool, q naiveQueue) {
+	d.tenant.changed = d.tenant.changed || d.readyAt(q) >= 0
 	d.ready = deleteIf(d.ready, func(r naiveReady) bool { return r.naiveQueue == q })
 	d.prune(p)
 }
@@ -171,7 +206,7 @@ func (d *naiveDemand) unready(p *naivePool, q naiveQueue) {
 func (d *naiveDemand) prune(p *naivePool) {
 	d.ring = deleteIf(d.ring, func(route string) bool {
 		return !slices.ContainsFunc(d.ready, func(r naiveReady) bool {
-			return r.route == route && !p.groupPaused(d.tenant.id, r.group)
+			return r.route == route && d.serves(p, r.naiveQueue)
 		})
 	})
 }

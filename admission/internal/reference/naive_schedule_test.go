@@ -76,7 +76,7 @@ func (n *naive) startRerun(p *naivePool, e *naiveEntry) bool {
 	}
 	next.lane, next.track, next.retry = e.lane, e.track, p.policy.Retry
 	if lane, err := p.laneOf(e.tenant, next.spec.Category); err == nil {
-		next.join(p.demandFor(e.tenant, lane, next.spec.Category))
+		next.join(p.demandFor(e.tenant, lane, wantOfEntry(next.spec)))
 	}
 	next.retry.MaxAttempts = orElse(next.spec.MaxAttempts, next.retry.MaxAttempts)
 	if e.due > max(n.w, next.due) {

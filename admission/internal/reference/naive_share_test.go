@@ -1,7 +1,6 @@
 package reference
 
 import (
-	"math"
 	"math/big"
 	"slices"
 	"time"
@@ -50,7 +49,8 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 		return res
 	}
 	ttl := p.shareTerms(op, res)
-	if res.Shed = n.shareHeld(p, op, lane); res.Shed != nil {
+	spot := n.lastSpot(p, p.demandFor(op.Tenant, lane, itemOf(op.Category)))
+	if res.Shed = n.shareHeld(p, op, spot); res.Shed != nil {
 		return res
 	}
 	res.Tokens = op.Tokens
@@ -59,13 +59,10 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 		if !lends(op, b) {
 			continue
 		}
-		bucket, terms := p.bucketOf(i, op.Tenant), p.bucketTerms(i, op.Tenant)
-		leave, rate := int64(0), admission.TenantRate
-		if b.Scope == admission.ScopePool {
-			leave, rate = p.leave(lane, b.Name), admission.PoolRate
-		}
+		draw := p.draw(i, spot.d, "", 1, n.t)
+		bucket, rate := draw.naiveBucket, draw.rate()
 		room := n.shareRoom(p, op, bucket, b.Share.Max)
-		res.Tokens = min(res.Tokens, terms.capacity-leave-bucket.used(terms, n.t), room)
+		res.Tokens = min(res.Tokens, draw.level()-n.aside(p, spot, naiveWant{noWait: true}, draw), room)
 		if room < 1 {
 			if res.Shed == nil {
 				res.Shed = &admission.Shed{Reason: rate, Lane: lane, RetryAfter: admission.Absent, MaxGrantable: admission.Absent}
@@ -84,7 +81,7 @@ func (n *naive) leaseShare(op *admission.LeaseShare) *admission.LeaseShareResult
 
 // lendOut makes the share.
 func (n *naive) lendOut(p *naivePool, op *admission.LeaseShare, lane string, tokens int64, ttl time.Duration) admission.Permit {
-	d := p.demandFor(op.Tenant, lane, op.Category)
+	d := p.demandFor(op.Tenant, lane, itemOf(op.Category))
 	permit := n.issue(p, naiveTurn{d: d}, tokens)
 	permit.uncounted, permit.worker, permit.asked = true, op.Node.ID, op.Tokens
 	permit.token.Nonce, permit.ttl, permit.expires = op.Nonce, ttl, n.leaseNow().Add(ttl)
@@ -97,7 +94,7 @@ func (n *naive) lendOut(p *naivePool, op *admission.LeaseShare, lane string, tok
 		bucket.lent += tokens
 		permit.charged = append(permit.charged, naiveCharge{bucket, b.Name, tokens, true, b.Meter, bucket.window})
 	}
-	n.seat(p)
+	n.reseat(p, d.tenant)
 	return n.holder(permit)
 }
 
@@ -158,15 +155,10 @@ func (p *naivePool) shareTerms(op *admission.LeaseShare, res *admission.LeaseSha
 }
 
 // shareHeld is why an Acquire of a single token would be refused now, or nothing.
-func (n *naive) shareHeld(p *naivePool, op *admission.LeaseShare, lane string) *admission.Shed {
-	d := p.demandFor(op.Tenant, lane, op.Category)
-	by := n.reserver(p, n.t)
-	turn := n.newTurn(p, d, math.MaxUint64, rateSource)
-	if by != nil && byTurn(turn, *by) < 0 {
-		by = nil
-	}
+func (n *naive) shareHeld(p *naivePool, op *admission.LeaseShare, spot naiveSpot) *admission.Shed {
+	d, lane := spot.d, spot.d.lane
 	one := &admission.Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true}
-	limits := n.askLimits(p, one, d, by)
+	limits := n.askLimits(p, one, spot)
 	shares := n.sharesOf(p)
 	if most := p.policy.Limits.Shares; p.crowdedFor(lane, ownersOf(shares, func(s *naivePermit) string { return s.tenant }), op.Tenant, most) {
 		limits = append(limits, naiveLimit{reason: admission.Cardinality, Limit: admission.Limit{

@@ -1,7 +1,6 @@
 package reference
 
 import (
-	"math"
 	"slices"
 
 	"github.com/admitd/admit/admission"
@@ -23,6 +22,7 @@ func (n *naive) giveBack(op *admission.Take) {
 			}
 		}
 		if t := p.tenant(part.Tenant); t.known && p.takesOwn(part) {
+			t.changed = true
 			n.touch(p, t)
 		}
 	}
@@ -62,7 +62,6 @@ func (p *naivePool) takesOwn(part admission.TakePart) bool {
 // naiveTaking is what the parts of a Take have asked for so far.
 type naiveTaking struct {
 	pool *naivePool
-	by   *naiveTurn
 	// taken is by tenant, empty for those of the pool, and bucket.
 	taken map[[2]string]int64
 	// come are the tenants that need a place.
@@ -76,7 +75,7 @@ func (n *naive) take(op *admission.Take) *admission.TakeResult {
 		return &admission.TakeResult{Err: noPool(op.Pool)}
 	}
 	res := &admission.TakeResult{Held: make([]*admission.Shed, len(op.Parts))}
-	k := &naiveTaking{pool: p, by: n.reserver(p, n.t), taken: map[[2]string]int64{}}
+	k := &naiveTaking{pool: p, taken: map[[2]string]int64{}}
 	for i, part := range op.Parts {
 		if part.Tokens >= 0 && !part.Shadow && !p.policy.Shadow {
 			res.Held[i] = n.judge(k, part)
@@ -118,7 +117,7 @@ func (n *naive) spend(p *naivePool, part admission.TakePart) {
 	}
 	if p.takesOwn(part) {
 		n.touch(p, p.tenant(part.Tenant))
-		n.seat(p)
+		n.reseat(p, p.tenant(part.Tenant))
 	}
 }
 
@@ -146,7 +145,7 @@ func (k *naiveTaking) keyOf(b admission.BucketPolicy, part admission.TakePart) [
 func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 	p := k.pool
 	lane, known := p.takeLane(part)
-	d := p.demandFor(part.Tenant, lane, part.Category)
+	d := p.demandFor(part.Tenant, lane, wantOfPart(part))
 	var limits []naiveLimit
 	if !known {
 		limits = append(limits, naiveLimit{reason: admission.Blocked, Limit: admission.Limit{
@@ -159,21 +158,11 @@ func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 			limits = append(limits, l)
 		}
 	}
-	asked := func(name string) int64 {
-		b := p.policy.Buckets[slices.IndexFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Name == name })]
-		return k.taken[k.keyOf(b, part)] + costIn(b, max(part.Tokens, 1))
-	}
-	for i, b := range p.policy.Buckets {
-		if takes(part, b) {
-			limits = append(limits, p.bucketLimit(i, part.Tenant, lane, "", asked(b.Name), n.t)...)
-		}
-	}
-	limits = p.behind(limits, n.beforePart(k, part, d), d, wantOfPart(part))
-	for i := range limits {
-		if l := &limits[i]; l.bucket {
-			if l.Asked = asked(l.Name); l.Scope == admission.ScopePool {
-				l.Reserve = p.leave(lane, l.Name) + p.fairReserve(p.bucketNamed(l.Name), part.Tenant, lane, l.Asked)
-			}
+	spot := n.lastSpot(p, d)
+	for i, policy := range p.policy.Buckets {
+		if takes(part, policy) {
+			b := p.draw(i, d, "", k.taken[k.keyOf(policy, part)]+costIn(policy, max(part.Tokens, 1)), n.t)
+			limits = append(limits, n.bucketLimit(p, d, b, n.aside(p, spot, wantOfPart(part), b))...)
 		}
 	}
 	if part.Tokens > 0 && p.takesOwn(part) {
@@ -189,19 +178,6 @@ func (n *naive) judge(k *naiveTaking, part admission.TakePart) *admission.Shed {
 		shed.RetryAfter = millis(n.back(p, d.tenant, lane, retryAfter(limits)))
 	}
 	return shed
-}
-
-// beforePart are the tokens, of buckets that a part names, which somebody lacks who
-// goes before it.
-func (n *naive) beforePart(k *naiveTaking, part admission.TakePart, d *naiveDemand) []naiveLimit {
-	before := n.shortBefore(d, math.MaxUint64, n.t)
-	before = append(before, n.categoryHolds(k.pool, d, wantOfPart(part), math.MaxUint64, n.t)...)
-	if k.by != nil && byTurn(n.newTurn(k.pool, d, math.MaxUint64, rateSource), *k.by) > 0 {
-		before = append(before, n.heldBy(k.pool, k.by, d, wantOfPart(part))...)
-	}
-	return deleteIf(before, func(l naiveLimit) bool {
-		return !slices.Contains(part.Buckets, l.Name) || l.Scope == admission.ScopeTenant && part.Tenant == ""
-	})
 }
 
 // takeLane is the lane of a part, and whether the pool takes its tenant.
@@ -225,7 +201,7 @@ func (n *naive) levels(at admission.Instant, op *admission.Take) [][]admission.T
 		for _, name := range part.Buckets {
 			j := slices.IndexFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Name == name })
 			if j >= 0 && takes(part, p.policy.Buckets[j]) {
-				rows[i] = append(rows[i], p.levelOf(j, part.Tenant, lane, "", at))
+				rows[i] = append(rows[i], n.levelOf(p, j, part.Tenant, lane, "", at))
 			}
 		}
 	}
@@ -233,14 +209,14 @@ func (n *naive) levels(at admission.Instant, op *admission.Take) [][]admission.T
 }
 
 // levelOf is how the i-th bucket stands for a request.
-func (p *naivePool) levelOf(i int, tenant, lane string, keys admission.Keys, at admission.Instant) admission.TakeLevel {
+func (n *naive) levelOf(p *naivePool, i int, tenant, lane string, keys admission.Keys, at admission.Instant) admission.TakeLevel {
 	policy, b, terms := p.policy.Buckets[i], p.bucketFor(i, tenant, keys), p.bucketTerms(i, tenant)
 	level := admission.TakeLevel{
 		Bucket: policy.Name, Scope: policy.Scope, Capacity: terms.capacity, Refill: terms.refill, Period: terms.period,
 	}
 	leave := int64(0)
 	if level.Scope == admission.ScopePool {
-		leave = p.leave(lane, policy.Name) + p.fairReserve(i, tenant, lane, 1)
+		leave = p.leave(lane, policy.Name) + n.fairReserve(p, i, p.tenant(tenant).demand(lane), 1)
 	}
 	if !terms.blocked && !b.paused(at) {
 		level.Left = max(0, terms.capacity-leave-b.used(terms, at))

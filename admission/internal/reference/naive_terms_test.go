@@ -16,12 +16,15 @@ func wantOfEntry(spec admission.EntrySpec) naiveWant {
 func (w naiveWant) costly() bool { return w.cost > 1 || w.costs != "" }
 
 // oneItem is what a demand's reported backlog takes for each item.
-func (d *naiveDemand) oneItem() naiveWant { return naiveWant{cost: 1, category: d.track} }
+func (d *naiveDemand) oneItem() naiveWant { return itemIn(d.track) }
 
 // nextItem is what the next entry of a demand takes.
 func (p *naivePool) nextItem(d *naiveDemand) naiveWant {
 	if e := p.front(d); e != nil {
 		return wantOfEntry(e.spec)
+	}
+	if parked := p.parkedOf(d); len(parked) > 0 {
+		return wantOfEntry(parked[0].spec)
 	}
 	return d.oneItem()
 }

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -18,6 +19,7 @@ type naive struct {
 	w      admission.Wall
 	offset time.Duration // of the gaps in which nobody led
 	polls  []*naiveCall  // of the present contest
+	passed []naiveFirst  // what stands before the work that is being granted
 
 	policy    admission.Policy
 	revision  int64
@@ -60,8 +62,6 @@ type naivePool struct {
 	// newcomers is the bucket of limits.new_tenants_per_second.
 	newcomers *naiveBucket
 	draining  bool
-	// by reserved tokens when the dispatch of this entry was over.
-	by *naiveTurn
 
 	pausedGroups []naiveGroup
 	schedules    []naiveSchedule // oldest first
@@ -79,6 +79,10 @@ type naiveLane struct {
 	// tracks has the lane's own first. clocks are how far any of them was served, by class.
 	tracks []*naiveTrack
 	clocks [2]int64
+	// lease is that of the calls for all tenants.
+	lease naivePollLease
+	// fronts are those of the protected buckets, by the name of their marks.
+	fronts map[string]naiveFront
 }
 
 // naiveOrder is what stays of one class of a lane: the floor of its tags, the
@@ -88,7 +92,7 @@ type naiveOrder struct {
 	touched    bool
 	// lastFloor and lastTop are as the previous log entry left them.
 	lastFloor, lastTop int64
-	// mean is the service of its grants, unless the unit is GRANT.
+	// mean is the typical service of its grants, unless the unit is GRANT.
 	mean, lastMean int64
 	// offset is added to its tags to compare them with those of other tracks.
 	offset int64
@@ -101,6 +105,7 @@ type naiveTenant struct {
 	idleAt  admission.Instant // from when on nothing is its own, or when to look again, unless 0
 	spare   bool              // nothing tells it from a new one
 	number  uint64            // of the tenants that became known
+	changed bool              // something has happened to it since it was looked at
 	buckets []*naiveBucket
 	demands []*naiveDemand
 }
@@ -108,22 +113,33 @@ type naiveTenant struct {
 // naiveDemand is what a tenant wants in a lane: its tags, the places of its
 // sources in an order and its routes in turn.
 type naiveDemand struct {
-	tenant *naiveTenant
-	lane   string
-	tags   [2]int64
-	rems   [2]int64
-	weight int64
-	places [sources]naivePlace
-	aside  bool // with its entries, for the rest of a dispatch
-	ring   []string
-	ready  []naiveReady
-	report naiveReport
+	tenant  *naiveTenant
+	lane    string
+	tags    [2]int64
+	rems    [2]int64
+	weight  int64
+	places  [sources]naivePlace
+	skipped bool // with its entries, for the rest of a dispatch
+	ring    []string
+	ready   []naiveReady
+	report  naiveReport
 	// capped marks the sources that a limit of the tenant holds; uncappedAt is when that
 	// last ended.
 	capped     [sources]bool
 	uncappedAt admission.Wall
 
-	track string // the category of its track
+	// behind marks the sources that wait for earlier work of the tenant. recheck is when each, and then the
+	// report, is looked at again, or 0. lingered is as it was last seen.
+	behind   [sources]bool
+	recheck  [sources + 1]admission.Instant
+	lingered bool
+	// arrived orders its first entry among the tenant's work. passedOver says that a waiter went before it.
+	arrived    uint64
+	passedOver bool
+	// lease is that of the calls for its tenant.
+	lease naivePollLease
+
+	track string // the name of its track
 	used  bool   // more than looked at
 	// credit is service that it was charged too much, slotTime the mean of its permits.
 	credit, slotTime int64
@@ -184,11 +200,13 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 	for _, p := range n.pools {
 		n.endReports(p)
 		n.sweepOld(p)
+		n.recheck(p)
 		n.forgetOld(p)
 		n.forgetSchedules(p)
 		n.forgetIdle(p)
 		n.checkKeys(p)
-		n.unpark(p)
+		n.unparkDue(p)
+		n.endLeases(p)
 	}
 	for i, op := range e.Ops {
 		switch op := op.(type) {
@@ -206,7 +224,9 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 	}
 	for _, p := range n.pools {
 		n.buryOverdue(p)
+		n.followPolicy(p)
 		n.buryOversized(p)
+		n.unparkFitting(p)
 	}
 	n.promote()
 	n.dispatch(e.Ops, results)
@@ -215,7 +235,7 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		switch op := op.(type) {
 		case *admission.Take:
 			results[i] = n.take(op)
-			if p := n.pool(op.Pool); p != nil && n.endExhausted(p) {
+			if p := n.pool(op.Pool); p != nil && len(n.endExhausted(p)) > 0 {
 				n.seat(p)
 			}
 		case *admission.LeaseShare:
@@ -223,6 +243,8 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		}
 	}
 	for _, p := range n.pools {
+		n.parkHeld(p)
+		n.seat(p)
 		n.endBusyPeriods(p)
 		p.makeRoom()
 	}
@@ -279,6 +301,17 @@ func (p *naivePool) tenant(id string) *naiveTenant {
 	}
 	p.tenants = append(p.tenants, t)
 	return t
+}
+
+// demands are those of all tenants, by the age of the tenant and then by name.
+func (p *naivePool) demands() (all []*naiveDemand) {
+	for _, t := range p.tenants {
+		all = append(all, t.demands...)
+	}
+	slices.SortStableFunc(all, func(a, b *naiveDemand) int {
+		return cmp.Or(cmp.Compare(a.tenant.number, b.tenant.number), cmp.Compare(a.lane, b.lane), cmp.Compare(a.track, b.track))
+	})
+	return all
 }
 
 // demand is that in the lane's own track.

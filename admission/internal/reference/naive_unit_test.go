@@ -30,6 +30,16 @@ func mean(of, sample int64) int64 {
 	return max(sample, 1)
 }
 
+// typical moves the typical service of a grant towards a sample, by at most a factor of two. It starts
+// from one token or one second.
+func (p *naivePool) typical(was, sample int64) int64 {
+	if p.policy.Fairness.Unit == admission.UnitCost {
+		was = orElse(was, naiveToken)
+	}
+	was = orElse(was, time.Second.Microseconds())
+	return max(min(sample, 2*was), was/2, 1)
+}
+
 // advance moves a tag on by some service over the weight. Credit pays first.
 func (p *naivePool) advance(d *naiveDemand, class int, service int64) {
 	paid := min(d.credit, service)
@@ -89,6 +99,7 @@ func (n *naive) correct(permit *naivePermit, service int64) {
 		return
 	}
 	order := p.order(d, class)
+	d.tenant.changed = true
 	for source := range d.places {
 		if d.places[source].class == class {
 			d.tags[class] = p.tag(d, class)

@@ -14,17 +14,17 @@ func (n *naive) heldRows(
 	p *naivePool, at admission.Instant, w admission.Wall, call *naiveCall,
 ) []admission.HeldTenant {
 	var rows []admission.HeldTenant
-	by := n.reserver(p, at)
+	firsts := n.survey(p, &naiveCall{op: &admission.NextDue{Batch: true}, pool: p}, true)
 	for _, t := range p.tenants {
 		for _, d := range t.demands {
-			ripe, lined := p.ripeOf(d), n.lined(d)
+			ripe, lined := append(p.ripeOf(d), p.parkedOf(d)...), n.lined(d)
 			row := admission.HeldTenant{Tenant: t.id, Lane: d.lane, Waiting: int64(len(lined)), RetryAfter: admission.Absent}
-			reason := n.holds(p, d, by, at, w)
+			reason := n.holds(p, d, firsts, at, w)
 			if row.Reason = n.callReason(p, call, d, reason, w); row.Reason == admission.ReasonNone {
 				continue
 			}
 			if row.Reason == reason && reason != admission.Paused {
-				row.RetryAfter = n.heldFor(p, d, by, at, w)
+				row.RetryAfter = n.heldFor(p, d, w)
 			}
 			if reason == admission.Paused {
 				ripe = p.allRipe(d)
@@ -41,8 +41,7 @@ func (n *naive) heldRows(
 func (n *naive) callReason(
 	p *naivePool, call *naiveCall, d *naiveDemand, reason admission.Reason, w admission.Wall,
 ) admission.Reason {
-	serves, parked := p.offers(d, w)
-	if call == nil || !call.asks(d) || !serves && !parked {
+	if call == nil || !call.asks(d) || !p.hasEntries(d, w) {
 		return reason
 	}
 	for _, own := range n.leftBehind(call, d) {
@@ -53,11 +52,10 @@ func (n *naive) callReason(
 	return reason
 }
 
-// offers says whether entries of a demand may be served, and whether some may not
-// because their group is paused.
-func (p *naivePool) offers(d *naiveDemand, w admission.Wall) (serves, parked bool) {
+// hasEntries says whether a demand has entries that may be served, or that are paused or parked.
+func (p *naivePool) hasEntries(d *naiveDemand, w admission.Wall) bool {
 	ripe := p.ripeOf(d)
-	return len(ripe) > 0 && !p.lingers(d, w), len(ripe) < len(p.allRipe(d))
+	return len(ripe) > 0 && !p.lingers(d, w) || len(ripe) < len(p.allRipe(d))
 }
 
 // lined are the waiters of a demand that somebody listens for.
@@ -65,43 +63,44 @@ func (n *naive) lined(d *naiveDemand) []*naiveWaiter {
 	return deleteIf(n.waiters, func(w *naiveWaiter) bool { return w.d != d || w.detached != 0 })
 }
 
-// holds is why a demand is held back: for a reason of its own that holds a part of
-// it, or for one of the pool's, which is the same for all of its class. All of the
-// class in which somebody reserves the pool's tokens lacks what he lacks.
-func (n *naive) holds(
-	p *naivePool, d *naiveDemand, by *naiveTurn, at admission.Instant, w admission.Wall,
-) admission.Reason {
-	own, open, slot := n.stands(p, d, at, w)
+// holds is why a demand is held back: for a reason of its own that holds a part of it, or for one of the
+// pool's. That is the same for all of its order: what blocks the first there, or earlier work whose tokens
+// it needs.
+func (n *naive) holds(p *naivePool, d *naiveDemand, firsts []naiveFirst, at admission.Instant, w admission.Wall) admission.Reason {
+	limits, open, slot := n.stands(p, d, at, w)
 	class := n.share(p, d)
-	if len(own) > 0 {
+	if len(limits) > 0 {
 		class, slot = entitled, false
 	} else if !open {
 		return admission.ReasonNone
 	}
-	limits := append(own, deleteIf(n.poolLimits(p, d, naiveWant{cost: 1, rateOnly: !slot}, at), func(l naiveLimit) bool { return l.bucket })...)
-	want, lacks := n.classLacks(p, d, class, slot, at)
-	limits = append(limits, lacks...)
-	if by != nil && p.classBehind(d.lane, class, by) {
-		limits = append(limits, p.neededBy(want, n.reserved(p, by, at))...)
+	limits = append(limits, deleteIf(n.poolLimits(p, d, naiveWant{cost: 1, rateOnly: !slot}, at), func(l naiveLimit) bool { return l.bucket })...)
+	for _, b := range p.draws(d, d.oneItem(), at, admission.ScopePool) {
+		if why := b.refusal(); why != admission.ReasonNone {
+			limits = append(limits, naiveLimit{reason: why})
+		}
 	}
-	for _, b := range n.blocked(p, at) {
-		if p.classBehind(d.lane, class, &b.naiveTurn) {
-			limits = append(limits, p.neededBy(want, b.lacks)...)
+	for _, f := range firsts {
+		same := p.order(f.d, f.class) == p.order(d, class) && (f.source != rateSource) == slot
+		awaited := f.source != dueSource || f.lease.until != 0
+		if same || awaited && cmp.Or(f.rank-p.rank(d.lane), f.class-class) <= 0 && f.starves(p, d.oneItem()) {
+			limits = append(limits, n.blocks(p, f)...)
 		}
 	}
 	return first(limits)
 }
 
-// classLacks is what a class of a demand's track wants first, and the pool's tokens that it
-// lacks for that: the first entry holds up all that needs a slot.
-func (n *naive) classLacks(p *naivePool, d *naiveDemand, class int, slot bool, at admission.Instant) (naiveWant, []naiveLimit) {
-	for _, turn := range p.seated() {
-		if slot && turn.source == dueSource && p.order(turn.d, turn.class) == p.order(d, class) {
-			want := p.nextItem(turn.d)
-			return want, n.bucketLimits(p, turn.d.tenant.id, d.lane, admission.ScopePool, want, at)
+// blocks are the reasons for which the pool's tokens, or slots that are set aside, hold a first work.
+func (n *naive) blocks(p *naivePool, f naiveFirst) (all []naiveLimit) {
+	if f.noSlot && n.slotFor(p, f.naiveTurn, nil) {
+		all = append(all, naiveLimit{reason: admission.PoolCap})
+	}
+	for _, b := range p.draws(f.d, f.want, n.t, admission.ScopePool) {
+		if slices.Contains(slices.Concat(f.stuck, f.lacks), b.policy.Name) {
+			all = append(all, naiveLimit{reason: orElse(first(n.bucketLimit(p, f.d, b, 0)), admission.PoolRate)})
 		}
 	}
-	return d.oneItem(), n.bucketLimits(p, "", d.lane, admission.ScopePool, d.oneItem(), at)
+	return all
 }
 
 // stands returns what of its own holds a demand or a part of it, whether nothing of
@@ -114,27 +113,27 @@ func (n *naive) stands(
 		open = open || there && len(limits) == 0
 		slot = slot || there && len(limits) == 0 && needsSlot
 	}
-	serves, parked := p.offers(d, w)
-	if serves {
-		see(true, true, n.entryHolds(p, d, at))
+	for source := range sources {
+		if n.headOf(p, d, source) != nil {
+			see(true, source != rateSource, n.sourceHolds(p, d, source, at))
+		}
 	}
 	if d.report.at(at) > 0 {
 		see(true, true, n.ownLimits(p, d.tenant.id, d.lane, d.oneItem(), at))
 	}
-	if parked && !serves {
-		see(true, true, []naiveLimit{pausedLimit(admission.ScopeTenant)})
+	parked := p.parkedOf(d)
+	if len(parked) > 0 {
+		own = append(own, naiveLimit{reason: d.parkingOf(queueOf(parked[0])).reason})
 	}
-	for _, source := range []int{slotSource, rateSource} {
-		if len(n.queue(d, source)) > 0 {
-			see(true, source == slotSource, n.waiterHolds(p, d, source, at))
-		}
+	if p.hasEntries(d, w) && n.headOf(p, d, dueSource) == nil && (len(parked) == 0 || d.tenant.paused || p.lane(d.lane).paused) {
+		own = append(own, pausedLimit(admission.ScopeTenant))
 	}
 	for _, waiter := range n.lined(d) {
-		if waiter.parked != 0 {
-			see(false, true, []naiveLimit{{reason: admission.KeyRate, own: true}})
-			continue
+		if waiter.parked.until != 0 {
+			own = append(own, naiveLimit{reason: waiter.parked.reason})
+		} else {
+			own = append(own, n.lockLimits(p, waiter.op, waiter.seq)...)
 		}
-		see(false, true, n.lockLimits(p, waiter.op, waiter.seq))
 	}
 	return own, open, slot
 }
@@ -168,30 +167,23 @@ func (n *naive) borrowed(p *naivePool, lane string) (count int64) {
 	return count
 }
 
-// classBehind says whether a class is that in which somebody reserves or one behind.
-func (p *naivePool) classBehind(lane string, class int, by *naiveTurn) bool {
-	return cmp.Or(p.rank(lane)-by.rank, class-by.class) >= 0
-}
-
-// heldFor is when time alone lets one more of a demand be served: of its entries
-// if it has any.
-func (n *naive) heldFor(
-	p *naivePool, d *naiveDemand, by *naiveTurn, at admission.Instant, w admission.Wall,
-) time.Duration {
-	want, seq := p.nextItem(d), uint64(0)
-	var before []naiveLimit
-	if serves, _ := p.offers(d, w); !serves {
-		queue := append(n.queue(d, rateSource), n.queue(d, slotSource)...)
-		if len(queue) == 0 {
+// heldFor is when time alone lets one more of a demand be served: of its entries if it has any, whichever
+// tenant of their order gets the next claim.
+func (n *naive) heldFor(p *naivePool, d *naiveDemand, w admission.Wall) time.Duration {
+	source := dueSource
+	if !p.hasEntries(d, w) {
+		if source = rateSource; len(n.queue(d, source)) == 0 {
+			source = slotSource
+		}
+		if len(n.queue(d, source)) == 0 {
 			return admission.Absent
 		}
-		want, seq, before = wantOf(queue[0].op), queue[0].seq, n.shortBefore(d, queue[0].seq, at)
 	}
-	if by != nil && by.d != d && p.classBehind(d.lane, n.share(p, d), by) {
-		before = append(before, n.reserved(p, by, at)...)
-	}
-	before = append(before, n.categoryHolds(p, d, want, seq, at)...)
-	limits := p.behind(append(n.limits(p, d.tenant.id, d.lane, want, at), n.keyLimits(p, d, want, at)...), before, d, want)
+	spot := n.spotOf(p, d, source, n.arrival(d, source))
+	spot.ahead = deleteIf(spot.ahead, func(f naiveFirst) bool {
+		return f.source == dueSource && p.order(f.d, f.class) == p.order(d, spot.class)
+	})
+	limits := n.limitsAt(p, spot, n.firstWant(p, d, source))
 	if len(limits) == 0 {
 		return admission.Absent
 	}
@@ -339,7 +331,7 @@ func (n *naive) tenantHealth(at admission.Instant, p *naivePool, tenant string) 
 	return h
 }
 
-// deadline is when a permit expires, a wait or a report ends or, at the latest, a
+// deadline is when a permit expires, a wait, a report or a tenant's lease ends or, at the latest, a
 // waiter can be served.
 func (n *naive) deadline() (at admission.Instant, ok bool) {
 	see := func(t admission.Instant) {
@@ -354,8 +346,8 @@ func (n *naive) deadline() (at admission.Instant, ok bool) {
 		see(w.until.Add(n.offset))
 		if w.detached != 0 {
 			see(w.detached.Add(n.offset))
-		} else if w.parked != 0 {
-			see(w.parked)
+		} else if w.parked.until != 0 {
+			see(w.parked.until)
 		}
 	}
 	for _, p := range n.pools {
@@ -363,6 +355,9 @@ func (n *naive) deadline() (at admission.Instant, ok bool) {
 			for _, d := range t.demands {
 				if d.report.at(n.t) > 0 {
 					see(d.report.until)
+				}
+				if d.lease.until != 0 {
+					see(d.lease.until)
 				}
 				for _, source := range []int{slotSource, rateSource} {
 					if wait := n.servedIn(d, source); wait != admission.Absent {
@@ -381,13 +376,14 @@ func (n *naive) servedIn(d *naiveDemand, source int) time.Duration {
 	if len(queue) == 0 || queue[0].pool.hastened() {
 		return admission.Absent
 	}
-	limits := n.waiterLimits(queue[0], n.t)
-	if len(limits) == 0 && slices.ContainsFunc(n.blocked(queue[0].pool, n.t), func(b naiveBlocked) bool {
-		return b.d.lane == d.lane && b.d.track == d.track && b.source == source
-	}) { // a change of policy left it behind a waiter that needs another bucket
-		return admission.Absent
+	leads := slices.ContainsFunc(n.firsts(queue[0].pool, nil, nil), func(f naiveFirst) bool { return f.d == d && f.source == source })
+	switch at := d.recheck[source]; {
+	case at != 0 && at != never:
+		return at.Sub(n.t)
+	case leads:
+		return retryAfter(n.waiterLimits(queue[0]))
 	}
-	return retryAfter(limits)
+	return admission.Absent
 }
 
 // nextDueIn is the time until the pool's next entry comes due, or Absent.

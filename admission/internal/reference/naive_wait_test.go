@@ -2,7 +2,6 @@ package reference
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -24,8 +23,14 @@ type naiveWaiter struct {
 	// detached is when it ends unless somebody asks again, 0 while somebody
 	// listens.
 	detached admission.Instant
-	// parked is until when it stands aside for a KEY bucket, on the cluster's clock, or 0.
-	parked admission.Instant
+	parked   naiveParking
+}
+
+func (w *naiveWaiter) source() int {
+	if w.op.RateOnly {
+		return rateSource
+	}
+	return slotSource
 }
 
 // waitersOf are the waiters of a pool that f selects, in the order in which they
@@ -41,7 +46,7 @@ func (n *naive) waitersOf(p *naivePool, f func(*naiveWaiter) bool) []*naiveWaite
 func (n *naive) queue(d *naiveDemand, source int) []*naiveWaiter {
 	var queue []*naiveWaiter
 	for _, w := range n.waiters {
-		if w.d == d && w.op.RateOnly == (source == rateSource) && w.detached == 0 && w.parked == 0 && !n.atLock(w) {
+		if w.d == d && w.source() == source && w.detached == 0 && w.parked.until == 0 && !n.atLock(w) {
 			queue = append(queue, w)
 		}
 	}
@@ -57,8 +62,8 @@ func (n *naive) wait(p *naivePool, ask *naiveAsk) {
 		key: admission.WaiterKey{Index: n.index, Position: n.granted}, op: ask.op, pool: p, d: ask.d,
 		seq: n.seq, askedAt: n.w, until: n.leaseNow().Add(ask.op.MaxWait),
 	}
+	w.park(n.parkingOf(w))
 	n.waiters, ask.d.used = append(n.waiters, w), true
-	n.park(w)
 	n.meet(p, ask.d.tenant)
 	ask.res.Decision = admission.Decision{Waiter: w.key}
 }
@@ -77,7 +82,7 @@ func (n *naive) attach(p *naivePool, op *admission.Acquire, res *admission.Acqui
 			n.glances = append(n.glances, naiveGlance{w, w.detached})
 		}
 		if w.detached != 0 {
-			n.park(w)
+			w.park(n.parkingOf(w))
 		}
 		w.detached, w.until = 0, max(w.until, n.leaseNow().Add(op.MaxWait))
 		res.Decision.Waiter = w.key
@@ -113,7 +118,7 @@ func (n *naive) endGlances(ops []admission.Op, results []admission.Result) {
 		}
 	}
 	for _, g := range n.glances {
-		g.w.detached = g.detached
+		g.w.detached, g.w.d.tenant.changed = g.detached, true
 	}
 	n.glances = nil
 	for _, p := range n.pools {
@@ -135,7 +140,7 @@ func (n *naive) detach(key admission.WaiterKey) {
 		case w.op.RequestID == "":
 			n.endShed(w)
 		default:
-			w.detached = n.leaseNow().Add(naiveAbsence)
+			w.detached, w.d.tenant.changed = n.leaseNow().Add(naiveAbsence), true
 		}
 	}
 }
@@ -153,19 +158,16 @@ func (n *naive) endWaits() {
 	slices.SortStableFunc(over, func(a, b *naiveWaiter) int { return cmp.Compare(ends(a), ends(b)) })
 	n.endTogether(over)
 	for _, p := range n.pools {
-		p.by = nil
 		n.seat(p)
 	}
 }
 
-// waiterHolds are what of its tenant's own holds the waiters of a source.
-func (n *naive) waiterHolds(p *naivePool, d *naiveDemand, source int, at admission.Instant) []naiveLimit {
-	w := n.queue(d, source)[0]
-	limits := n.ownLimits(p, d.tenant.id, d.lane, wantOf(w.op), at)
-	if len(limits) == 0 {
-		limits = n.shortBefore(d, w.seq, at)
+// sourceHolds are what of its tenant's own holds a source that has work.
+func (n *naive) sourceHolds(p *naivePool, d *naiveDemand, source int, at admission.Instant) []naiveLimit {
+	if source == dueSource {
+		return append(n.entryHolds(p, d, at), d.behindLimit(source)...)
 	}
-	return limits
+	return append(n.ownLimits(p, d.tenant.id, d.lane, n.firstWant(p, d, source), at), d.behindLimit(source)...)
 }
 
 // review ends the waits of those whose policy has changed and that are refused by it
@@ -177,7 +179,7 @@ func (n *naive) review(p *naivePool, whose func(*naiveWaiter) bool) {
 			return false
 		}
 		own := n.limits(p, w.op.Tenant, w.d.lane, wantOf(w.op), n.t)
-		own = append(own, n.keyLimits(p, w.d, wantOf(w.op), n.t)...)
+		own = append(own, n.bucketLimits(p, w.d, admission.ScopeKey, wantOf(w.op), n.t)...)
 		return answered(append(own, n.duplicates(p, w.op, n.t)...))
 	})
 	n.endTogether(lost)
@@ -202,74 +204,52 @@ func answered(limits []naiveLimit) bool {
 	})
 }
 
+// windowEnd is the time until the last window ends that has too little left, or Absent.
+func windowEnd(limits []naiveLimit) time.Duration {
+	return retryAfter(deleteIf(limits, func(l naiveLimit) bool { return !l.window }))
+}
+
+// outlasts says whether such a window ends only after a wait.
+func outlasts(limits []naiveLimit, wait time.Duration) bool {
+	end := windowEnd(limits)
+	return end == admission.Absent || end > max(wait, 0)
+}
+
+// tellWindow gives a refusal the end of such a window: today's slots and set-asides do not last that long.
+func tellWindow(shed *admission.Shed, limits []naiveLimit, wait time.Duration) {
+	if shed.RetryAfter == admission.Absent && !answered(limits) && outlasts(limits, wait) {
+		shed.RetryAfter = millis(windowEnd(limits))
+	}
+}
+
 // waiterLimits are all that holds a waiter.
-func (n *naive) waiterLimits(w *naiveWaiter, at admission.Instant) []naiveLimit {
+func (n *naive) waiterLimits(w *naiveWaiter) []naiveLimit {
 	p := w.pool
-	limits := n.limits(p, w.op.Tenant, w.d.lane, wantOf(w.op), at)
-	limits = append(limits, n.duplicates(p, w.op, at)...)
-	limits = append(limits, n.lockLimits(p, w.op, w.seq)...)
-	limits = append(limits, n.keyLimits(p, w.d, wantOf(w.op), at)...)
-	before := append(n.shortBefore(w.d, w.seq, at), n.categoryHolds(p, w.d, wantOf(w.op), w.seq, at)...)
-	if by := n.reserver(p, at); by != nil && n.isBehind(w, by) {
-		before = append(before, n.reserved(p, by, at)...)
-	}
-	return p.behind(limits, before, w.d, wantOf(w.op))
-}
-
-// isBehind says whether a waiter comes after the one that reserves.
-func (n *naive) isBehind(w *naiveWaiter, by *naiveTurn) bool {
-	return n.comesAfter(w.pool, w.d, w.seq, by)
-}
-
-// comesAfter says the same of a place in a demand's line.
-func (n *naive) comesAfter(p *naivePool, d *naiveDemand, seq uint64, by *naiveTurn) bool {
-	if d == by.d {
-		queue := n.queue(d, by.source)
-		return len(queue) > 0 && (seq > queue[0].seq || n.enteredAfter(seq, by))
-	}
-	other := *by
-	other.class = n.share(p, by.d) // a policy of this entry may have changed it
-	return byTurn(n.newTurn(p, d, math.MaxUint64, slotSource), other) > 0
-}
-
-// enteredAfter reports whether the source of the waiter with that seq got its place after another
-// source of its demand.
-func (n *naive) enteredAfter(seq uint64, by *naiveTurn) bool {
-	return slices.ContainsFunc(n.waiters, func(w *naiveWaiter) bool {
-		own := w.d.places[slotSource]
-		if w.op.RateOnly {
-			own = w.d.places[rateSource]
-		}
-		return w.seq == seq && own.class != noClass && own.seq > by.d.places[by.source].seq
-	})
+	return slices.Concat(
+		n.limitsAt(p, n.spotOf(p, w.d, w.source(), w.seq), wantOf(w.op)), n.duplicates(p, w.op, n.t), n.lockLimits(p, w.op, w.seq),
+	)
 }
 
 func (n *naive) endShed(w *naiveWaiter) { n.end(w, n.refusal(w)) }
 
 // refusal says what holds a waiter.
 func (n *naive) refusal(w *naiveWaiter) *admission.AcquireResult {
-	limits := n.waiterLimits(w, n.t)
-	if by := w.pool.by; len(limits) == 0 && by != nil && n.isBehind(w, by) {
-		limits = w.pool.behind(nil, n.reserved(w.pool, by, n.t), w.d, wantOf(w.op))
-	}
-	if len(limits) == 0 && (w.parked != 0 || w.pool.hasTracks()) { // it has only just become free to go
-		limits = []naiveLimit{{reason: admission.PoolRate, Limit: admission.Limit{
+	limits := n.waiterLimits(w)
+	if len(limits) == 0 { // its turn has not come, or nobody listened
+		limits = []naiveLimit{{reason: orElse(w.parked.reason, admission.PoolRate), Limit: admission.Limit{
 			Name: "waiting", Scope: admission.ScopePool, Asked: 1, RetryAfter: admission.Absent,
 		}}}
-		if w.parked != 0 {
-			limits[0].reason = admission.KeyRate
-		}
 	}
 	shed := n.shed(w.d.lane, limits, n.t)
-	if shed.RetryAfter == 0 { // nothing does but that nobody listened
-		shed.RetryAfter = time.Millisecond
-	}
+	tellWindow(shed, limits, w.until.Sub(n.leaseNow()))
 	return &admission.AcquireResult{Decision: admission.Decision{Shed: shed}}
 }
 
 // end tells a waiter its result.
 func (n *naive) end(w *naiveWaiter, res *admission.AcquireResult) {
 	n.waiters = deleteIf(n.waiters, func(other *naiveWaiter) bool { return other == w })
+	w.d.tenant.changed = w.d.tenant.changed || w.detached == 0
+	n.reparkNext(w)
 	n.ends = append(n.ends, admission.WaitEnd{
 		Waiter: w.key, Pool: w.pool.policy.Name, Tenant: w.op.Tenant, Result: res,
 	})

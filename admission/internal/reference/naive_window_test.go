@@ -62,7 +62,9 @@ func (n *naive) turnWindows(p *naivePool) {
 			if p.calendar(b) != c {
 				continue
 			}
-			p.buckets[i].reopen()
+			if p.buckets[i].reopen(); b.Scope == admission.ScopeTenant {
+				p.changeAll()
+			}
 			for _, t := range p.tenants {
 				t.buckets[i].reopen()
 			}

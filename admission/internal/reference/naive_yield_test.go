@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -31,14 +32,14 @@ func (n *naive) depth(
 
 // servable is depth of one demand.
 func (n *naive) servable(p *naivePool, d *naiveDemand, at admission.Instant, w admission.Wall) (depth int64, oldest time.Duration) {
-	if !p.lingers(d, w) && len(n.entryHolds(p, d, at)) == 0 {
+	if !p.lingers(d, w) && len(n.sourceHolds(p, d, dueSource, at)) == 0 {
 		ripe := p.ripeOf(d)
 		depth += int64(len(ripe))
 		oldest = max(oldest, age(ripe, w))
 	}
 	for _, source := range []int{slotSource, rateSource} {
 		queue := n.queue(d, source)
-		if len(queue) > 0 && len(n.waiterHolds(p, d, source, at)) == 0 {
+		if len(queue) > 0 && len(n.sourceHolds(p, d, source, at)) == 0 {
 			depth += int64(len(queue))
 			oldest = max(oldest, w.Sub(queue[0].askedAt))
 		}
@@ -52,7 +53,7 @@ func (n *naive) willWait(p *naivePool, ask *naiveAsk) bool {
 	op := ask.op
 	limits := append(n.ownLimits(p, op.Tenant, ask.d.lane, wantOf(op), n.t), n.lockLimits(p, op, n.seq+1)...)
 	limits = append(limits, n.duplicates(p, op, n.t)...)
-	limits = append(limits, n.keyLimits(p, ask.d, wantOf(op), n.t)...)
+	limits = append(limits, n.bucketLimits(p, ask.d, admission.ScopeKey, wantOf(op), n.t)...)
 	return !ask.over && op.MaxWait > 0 && !ownLimit(limits) && !answered(limits)
 }
 
@@ -105,32 +106,78 @@ func (n *naive) yields(p *naivePool, asks []*naiveAsk, at admission.Instant, w a
 	return all
 }
 
-// pressure is depth without the backlog and the time that tenants' own limits account for.
+// pressure is depth without the backlog and the time that a yield does not help with.
 func (n *naive) pressure(
 	p *naivePool, lane string, asks []*naiveAsk, at admission.Instant, w admission.Wall,
 ) (depth int64, oldest time.Duration) {
-	for _, t := range p.tenants {
-		for _, d := range t.demands {
-			if d.lane != lane {
-				continue
+	queued, flows := map[string]int64{}, false // by track
+	for _, d := range deleteIf(p.demands(), func(d *naiveDemand) bool { return d.lane != lane }) {
+		own := n.admissible(p, d, at, w)
+		room, flowing := n.poolRoom(p, d, d.oneItem(), max(p.batch(lane).Size, 1), at)
+		depth += min(own, room-queued[d.track])
+		queued[d.track] = min(queued[d.track]+own, room)
+		flows = flows || flowing && n.trackDepth(p, lane, d.track) > 0
+		for _, ask := range asks {
+			if ask.d == d && n.willWait(p, ask) && own < n.headroom(p, d, wantOf(ask.op), 1, at) {
+				own, depth = own+1, depth+1
 			}
-			own := n.admissible(p, d, at, w)
-			for _, ask := range asks {
-				if ask.d == d && n.willWait(p, ask) && own < n.headroom(p, d, wantOf(ask.op), 1, at) {
-					own++
-				}
-			}
-			_, age := n.servable(p, d, at, w)
-			if d.uncappedAt != 0 {
-				age = min(age, w.Sub(d.uncappedAt))
-			}
-			depth, oldest = depth+own, max(oldest, age)
 		}
+		_, age := n.servable(p, d, at, w)
+		if d.uncappedAt != 0 {
+			age = min(age, w.Sub(d.uncappedAt))
+		}
+		if n.flowing(p, d, at) {
+			oldest = max(oldest, age)
+		}
+	}
+	if !flows {
+		return depth, 0
 	}
 	return depth, oldest
 }
 
-// admissible is how much of a demand fits its tenant's own limits.
+// poolRoom is how many items fit the POOL buckets that a yield does not help with: those that some work
+// bypasses, and those that do not refill. flowing is false if none fits, or the track's backlog waits for such a refill.
+func (n *naive) poolRoom(p *naivePool, d *naiveDemand, want naiveWant, batch int64, at admission.Instant) (room int64, flowing bool) {
+	room, flowing = math.MaxInt64, true
+	for _, b := range p.draws(d, want, at, admission.ScopePool) {
+		if b.terms.refills() && !narrow(b.policy) || b.accumulates() && !p.bypassed(b.policy) {
+			continue
+		}
+		if !b.gives(b.leave) {
+			return 0, false
+		}
+		fit := (b.level() - b.leave) / b.asked
+		if b.policy.PerPermit {
+			fit *= batch
+		}
+		room = min(room, fit)
+		halfFull := 2*(b.level()-b.leave) > b.terms.capacity-b.leave
+		flowing = flowing && (!b.terms.refills() || halfFull || fit >= n.trackDepth(p, d.lane, d.track))
+	}
+	return room, flowing
+}
+
+// bypassed reports whether a bucket has categories, or a known tenant has used a track that takes nothing of it.
+func (p *naivePool) bypassed(b admission.BucketPolicy) bool {
+	return b.Categories != "" || slices.ContainsFunc(p.demands(), func(d *naiveDemand) bool { return d.used && !d.oneItem().takes(b) })
+}
+
+// flowing reports whether poolRoom lets the first work of any source through that stands in an order.
+func (n *naive) flowing(p *naivePool, d *naiveDemand, at admission.Instant) bool {
+	for source, place := range d.places {
+		batch := int64(1)
+		if source == dueSource {
+			batch = max(p.batch(d.lane).Size, 1)
+		}
+		if _, ok := n.poolRoom(p, d, n.firstWant(p, d, source), batch, at); ok && place.class != noClass {
+			return true
+		}
+	}
+	return false
+}
+
+// admissible is how much of a demand fits its tenant's own limits and poolRoom.
 func (n *naive) admissible(p *naivePool, d *naiveDemand, at admission.Instant, w admission.Wall) int64 {
 	var sum, most int64
 	add := func(size int64, want naiveWant, batch int64) {
@@ -139,22 +186,22 @@ func (n *naive) admissible(p *naivePool, d *naiveDemand, at admission.Instant, w
 			sum, most = sum+min(size, room), max(most, room)
 		}
 	}
-	one := d.oneItem()
-	if !p.lingers(d, w) && len(n.entryHolds(p, d, at)) == 0 {
-		add(int64(len(p.ripeOf(d))), one, max(p.batch(d.lane).Size, 1))
+	if !p.lingers(d, w) && len(n.sourceHolds(p, d, dueSource, at)) == 0 {
+		add(int64(len(p.ripeOf(d))), p.nextItem(d), max(p.batch(d.lane).Size, 1))
 	}
 	for _, source := range []int{slotSource, rateSource} {
-		if queue := n.queue(d, source); len(queue) > 0 && len(n.waiterHolds(p, d, source, at)) == 0 {
+		if queue := n.queue(d, source); len(queue) > 0 && len(n.sourceHolds(p, d, source, at)) == 0 {
 			add(int64(len(queue)), wantOf(queue[0].op), 1)
 		}
 	}
-	add(n.reported(p, d, at), one, 1)
+	add(n.reported(p, d, at), d.oneItem(), 1)
 	return min(sum, most)
 }
 
-// headroom is how many items fit a tenant's own limits, with batch items to a permit.
+// headroom is how many items fit a tenant's own limits and poolRoom, with batch items to a permit.
 func (n *naive) headroom(p *naivePool, d *naiveDemand, want naiveWant, batch int64, at admission.Instant) int64 {
-	room, id := int64(admission.MaxSlots), d.tenant.id
+	room, _ := n.poolRoom(p, d, want, batch, at)
+	room, id := min(room, admission.MaxSlots), d.tenant.id
 	limit := func(most int64, top int) {
 		if most > 0 && !want.rateOnly {
 			held := n.active(p, func(tenant string, rank int) bool { return tenant == id && rank >= top })
@@ -184,6 +231,6 @@ func (n *naive) noteCapped(p *naivePool, d *naiveDemand, source, class int) {
 	if d.capped[source] && class != noClass && p.yields() {
 		d.uncappedAt = n.w
 	}
-	excused := d.tenant.paused || p.lane(d.lane).paused || source == dueSource && d.aside
-	d.capped[source] = class == noClass && !excused && n.headOf(p, d, source) != nil
+	excused := d.tenant.paused || p.lane(d.lane).paused || source == dueSource && d.skipped
+	d.capped[source] = class == noClass && !excused && (n.headOf(p, d, source) != nil || source == dueSource && len(p.parkedOf(d)) > 0)
 }

@@ -1,0 +1,145 @@
+package reference
+
+import (
+	"slices"
+	"time"
+
+	"github.com/admitd/admit/admission"
+)
+
+// The bounds of a poll lease.
+const (
+	naiveShortLease = 2 * time.Second
+	naiveLongLease  = time.Minute
+)
+
+// naivePollLease is what the calls for a lane, or for one tenant, leave when they cannot take all entries.
+// While it lasts, those entries have their cost set aside.
+type naivePollLease struct {
+	renewed, until admission.Instant
+	// blocked says that a limit held the entries. lacked are the POOL buckets among the limits, and slots is
+	// the call's room if it lacked a slot.
+	blocked bool
+	lacked  []string
+	slots   int64
+}
+
+// leaseOf merges the leases that cover the entries of a demand.
+func (p *naivePool) leaseOf(d *naiveDemand, at admission.Instant) naivePollLease {
+	lane := p.lane(d.lane).lease
+	if lane.until <= at {
+		lane = naivePollLease{}
+	}
+	return naivePollLease{
+		until: max(lane.until, d.lease.until), lacked: slices.Concat(lane.lacked, d.lease.lacked), slots: max(lane.slots, d.lease.slots),
+	}
+}
+
+// requests says whether a call is for a lane, whether or not it has room left.
+func (c *naiveCall) requests(lane string) bool {
+	limit, limited := c.op.LaneLimits[lane]
+	return (len(c.op.Lanes) == 0 || slices.Contains(c.op.Lanes, lane)) && c.admits(lane) && (!limited || limit > 0)
+}
+
+// polledFor reports whether all due entries of a lane hold its floor back: a call for all tenants requests
+// it, or has left a lease for lack of the pool's tokens or slots.
+func (n *naive) polledFor(l *naiveLane) bool {
+	return l.lease.until > n.t && (len(l.lease.lacked) > 0 || l.lease.slots > 0) ||
+		slices.ContainsFunc(n.polls, func(c *naiveCall) bool { return c.op.Tenant == "" && c.requests(l.name) })
+}
+
+// holdsFloor reports whether a source that stands in an order holds its floor back.
+func (n *naive) holdsFloor(p *naivePool, d *naiveDemand, source int) bool {
+	return source != dueSource || d.lease.until != 0 || n.polledFor(p.lane(d.lane))
+}
+
+// renewLeases leaves the leases of a call that was served, unless the pool has nothing to set aside.
+func (n *naive) renewLeases(c *naiveCall) {
+	p := c.pool
+	if p.policy.MaxActive == 0 && !slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Scope != admission.ScopeKey }) {
+		return
+	}
+	firsts := n.survey(p, c, false)
+	for _, l := range p.lanes {
+		if !c.requests(l.name) {
+			continue
+		}
+		room := int64(c.op.MaxItems - len(c.res.Claims))
+		if limit, ok := c.op.LaneLimits[l.name]; ok {
+			room = min(room, limit-c.inLane[l.name])
+		}
+		found := n.blockage(c, l, firsts, room)
+		if c.op.Tenant == "" {
+			l.lease = l.lease.next(found, room > 0, n.t)
+		}
+		for _, d := range p.demands() {
+			if d.tenant.id == c.op.Tenant && d.lane == l.name && p.hasEntries(d, n.w) {
+				d.lease = d.lease.next(found, room > 0, n.t)
+			}
+		}
+	}
+}
+
+// blockage is what holds the entries of a lane that a call is for.
+func (n *naive) blockage(c *naiveCall, l *naiveLane, firsts []naiveFirst, room int64) (found naivePollLease) {
+	p := c.pool
+	for _, f := range firsts {
+		if f.polled && f.d.lane == l.name {
+			found.blocked, found.lacked = found.blocked || !f.ready(), slices.Concat(found.lacked, f.stuck, f.lacks)
+			if f.noSlot {
+				found.slots = max(room, 1)
+			}
+		}
+	}
+	for _, d := range p.demands() {
+		if d.lane != l.name || l.yielding || !c.asks(d) || !p.hasEntries(d, n.w) {
+			continue
+		}
+		own, _, _ := n.stands(p, d, n.t, n.w)
+		found.blocked = found.blocked || first(own) == admission.PoolRate || first(own) == admission.TenantRate
+		for i, b := range p.policy.Buckets {
+			if first(own) == admission.PoolRate && b.Scope == admission.ScopePool && p.bucketTerms(i, "").fixed() { // it is parked
+				found.lacked = append(found.lacked, b.Name)
+			}
+		}
+	}
+	return found
+}
+
+// next is the lease after a call that found a blockage. It lasts three times the interval between calls, but
+// only the least if the call had no room left or was no longer blocked.
+func (l naivePollLease) next(found naivePollLease, room bool, now admission.Instant) naivePollLease {
+	length, live := naiveShortLease, l.until > now
+	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= naiveLongLease {
+		length = min(max(3*gap, naiveShortLease), naiveLongLease)
+	}
+	found.renewed, found.until = max(now, 1), min(l.until, now.Add(length))
+	switch {
+	case found.blocked && room:
+		found.until = now.Add(length)
+	case found.blocked || live && l.blocked:
+		found.until = max(found.until, now.Add(naiveShortLease))
+	case !live:
+		return naivePollLease{}
+	}
+	return found
+}
+
+// endLeases ends the tenants' leases whose time is over.
+func (n *naive) endLeases(p *naivePool) {
+	for _, d := range p.demands() {
+		if d.lease.until != 0 && d.lease.until <= n.t {
+			d.lease, d.tenant.changed = naivePollLease{renewed: d.lease.renewed}, true
+		}
+	}
+}
+
+// forgetLacked is for a new policy, which may have other buckets.
+func (p *naivePool) forgetLacked() {
+	for _, l := range p.lanes {
+		l.lease.lacked = nil
+	}
+	for _, d := range p.demands() {
+		d.lease.lacked = nil
+	}
+}
