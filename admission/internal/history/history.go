@@ -32,6 +32,7 @@ const (
 	Terms                                 // costs and deadlines of due entries
 	Units                                 // fairness by cost or time
 	Protect                               // fairness for callers that do not wait
+	Allowances                            // more TENANT and one_shot buckets, on which work is held or parked
 	Contention                            // one pool with few limits, where tenants compete for buckets
 
 	Events          // event streams, Publish and consumers
@@ -47,7 +48,7 @@ const (
 	All Features = 1<<iota - 1
 	// Quotas are used only by histories that begin at level 2 or later. Each history draws a subset, so that
 	// one feature's refusals do not hide the others.
-	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Contention
+	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Allowances | Contention
 )
 
 // The names in a history. They are few, so that operations collide.

@@ -17,7 +17,7 @@ var kinds = weighted(map[string]int{
 })
 
 // contendedKinds are most of the operations of a history with Contention.
-var contendedKinds = weighted(map[string]int{"contend": 4, "Release": 2, "poll": 1, "Schedule": 1, "Renew": 1})
+var contendedKinds = weighted(map[string]int{"contend": 12, "Release": 7, "poll": 5, "Schedule": 2, "backlog": 2, "Renew": 3, "remap": 1})
 
 func weighted(weights map[string]int) (kinds []string) {
 	for _, kind := range slices.Sorted(maps.Keys(weights)) {
@@ -76,7 +76,11 @@ func (g *Generator) opOf(kind string) admission.Op {
 	case "NextDue":
 		return g.nextDue()
 	case "poll":
-		return &admission.NextDue{Pool: g.pool(), MaxItems: pick(g, "max_items", 1, 3), TTL: g.ttl(), Nonce: g.nonce(), Batch: true}
+		return g.poll()
+	case "backlog":
+		return g.backlog()
+	case "remap":
+		return g.remap()
 	case "Unschedule":
 		return admission.Unschedule{Pool: g.pool(), Tenant: g.tenant(), Key: pick(g, "key", entryKeys...)}
 	case "Redrive":

@@ -90,6 +90,34 @@ func (g *Generator) nextDue() *admission.NextDue {
 	return op
 }
 
+// poll draws a NextDue that little else than its tenant or lane restricts, so that it often leaves a lease.
+func (g *Generator) poll() *admission.NextDue {
+	op := &admission.NextDue{Pool: g.pool(), MaxItems: pick(g, "max_items", 1, 3), TTL: g.ttl(), Nonce: g.nonce(), Batch: true}
+	switch pick(g, "filter", "", "", "tenant", "lane") {
+	case "tenant":
+		op.Tenant = g.tenant()
+	case "lane":
+		op.Lanes = []string{g.lane(op.Pool)}
+	}
+	return op
+}
+
+// backlog draws entries of one tenant that are due at once. Their costs differ, so that some are parked.
+func (g *Generator) backlog() *admission.Schedule {
+	pool, tenant := g.pool(), g.tenant()
+	return &admission.Schedule{Pool: pool, Entries: list(g, "entries", 2, 5, func() admission.EntrySpec {
+		spec := admission.EntrySpec{
+			Tenant: tenant, Key: pick(g, "key", entryKeys...), Category: g.category(pool), Route: rarely(g, 3, "route", "r", "s"), Relative: true,
+		}
+		if g.Uses(Terms) {
+			if spec.Cost = pick[int64](g, "cost", 1, 2, 3, 4); g.sometimes(Meters, 2, "has costs") {
+				spec.Costs = g.costs(pool)
+			}
+		}
+		return spec
+	})}
+}
+
 // purge draws a selection of dead letters, mostly in a pool that has some.
 func (g *Generator) purge() *admission.PurgeDead {
 	op := &admission.PurgeDead{Pool: g.pool(), Limit: pick(g, "limit", 1, 1, 2, admission.MaxRedrive), Filter: admission.DeadFilter{

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -41,7 +42,7 @@ func (g *Generator) applyPolicy() admission.ApplyPolicy {
 		p = g.validPolicy()
 	case !g.oneIn(8, "same policy"):
 		changed := admission.Policy{Pools: slices.Clone(p.Pools)}
-		change := pick(g, "change", g.setBuckets, g.setLanes, g.reorderLanes, g.setTenants, g.setLimits, g.setSlots, g.setCadences)
+		change := pick(g, "change", g.setBuckets, g.setLanes, g.reorderLanes, g.setTenants, g.setLimits, g.setSlots, g.setCadences, g.moveCategory)
 		change(&changed.Pools[g.number("pool", 0, int64(len(p.Pools)-1))])
 		if p = changed; !g.Uses(InvalidPolicies) && len(p.Validate()) > 0 {
 			p = g.validPolicy()
@@ -51,6 +52,30 @@ func (g *Generator) applyPolicy() admission.ApplyPolicy {
 		Policy: p, Drain: g.oneIn(2, "drain"),
 		ExpectedRevision: pick(g, "expected_revision", admission.AnyRevision, admission.AnyRevision, admission.AnyRevision, revision, revision, revision-1),
 	}
+}
+
+// remap draws a policy that changes only where queued work belongs.
+func (g *Generator) remap() admission.ApplyPolicy {
+	p, _, _ := g.s.Policy()
+	changed := admission.Policy{Pools: slices.Clone(p.Pools)}
+	if len(p.Pools) > 0 {
+		g.moveCategory(&changed.Pools[0])
+	}
+	if len(changed.Validate()) > 0 {
+		changed = p
+	}
+	return admission.ApplyPolicy{Policy: changed, ExpectedRevision: admission.AnyRevision}
+}
+
+// moveCategory gives a category another lane, or a bucket other categories.
+func (g *Generator) moveCategory(p *admission.PoolPolicy) {
+	category := pick(g, "category", categories...)
+	if len(p.Buckets) > 0 && g.sometimes(BucketCategories, 2, "of a bucket") {
+		p.Buckets = slices.Clone(p.Buckets)
+		p.Buckets[g.number("bucket", 0, int64(len(p.Buckets)-1))].Categories = admission.NewNames(pick(g, "categories", []string{category}, nil))
+		return
+	}
+	p.Categories = with(maps.Clone(p.Categories), category, pick(g, "lane", laneNames(p)...))
 }
 
 func (g *Generator) poolPolicy(name string) admission.PoolPolicy {
@@ -107,7 +132,7 @@ func (g *Generator) setBuckets(p *admission.PoolPolicy) {
 		switch {
 		case i == 0 && g.Uses(Protect|BucketCategories):
 			p.Buckets = append(p.Buckets, g.bucket(p, name, admission.ScopePool, shared))
-		case g.oneIn(2+i/2*2, "bucket"):
+		case g.oneIn(2+i/2*2, "bucket") || i == 1 && g.sometimes(Allowances, 2, "tenant bucket"):
 			p.Buckets = append(p.Buckets, g.bucket(p, name, scopes[(i+rarely(g, 4, "other scope", 1))%2], shared))
 		}
 	}
@@ -132,7 +157,7 @@ func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission
 		b.Key, b.Capacity, b.Refill = pick(g, "key", "user", "user", "user", "ip"), g.number("capacity", 1, 5), 1
 	case g.oneIn(15, "blocked"):
 		b.Capacity, b.Refill, b.Period, b.Blocked = 0, 0, 0, true
-	case g.oneIn(10, "one_shot"):
+	case g.oneIn(10, "one_shot") || g.sometimes(Allowances, 6, "one_shot"):
 		b.Refill, b.Period, b.OneShot = 0, 0, true
 		return b
 	}

@@ -18,6 +18,7 @@ func (f *facts) add(format string, args ...any) { *f = append(*f, fmt.Sprintf(fo
 // state compares what both hold.
 func (a *agreement) state() {
 	a.t.Helper()
+	a.seen.Holds(a.n)
 	want, got := a.n.facts(), coreFacts(a.core)
 	slices.Sort(want)
 	slices.Sort(got)

@@ -78,6 +78,7 @@ func (a *agreement) step(e admission.Entry, ahead time.Duration) []admission.Res
 	foretold(got)
 	a.views(e, got, ahead)
 	a.state()
+	a.comesToRest(e)
 	return got
 }
 
@@ -225,6 +226,10 @@ func byMemory(shed *admission.Shed) bool {
 // restore goes on with a core that is restored from a snapshot.
 func (a *agreement) restore() {
 	a.t.Logf("restore")
+	a.core = a.restored()
+}
+
+func (a *agreement) restored() *admission.State {
 	image := a.core.Snapshot()
 	restored, err := admission.Restore(image.Header(), func(yield func(admission.Row, error) bool) {
 		for row := range image.Rows() {
@@ -236,7 +241,7 @@ func (a *agreement) restore() {
 	if err != nil {
 		a.t.Fatalf("restore: %v", err)
 	}
-	a.core = restored
+	return restored
 }
 
 func (a *agreement) same(what string, want, got any) {
@@ -323,7 +328,7 @@ func (a *agreement) ahead(at admission.Instant, w admission.Wall) {
 	a.t.Helper()
 	for _, p := range a.n.pools {
 		name := p.policy.Name
-		a.same("buckets of "+name, a.n.health(at, w, p).Buckets, a.core.Health(at, w, name)[0].Buckets)
+		a.same("buckets of "+name, p.bucketHealth(at), a.core.Health(at, w, name)[0].Buckets)
 		for _, tenant := range history.Tenants {
 			a.same("tenant "+tenant, a.n.tenantHealth(at, p, tenant), a.core.Tenant(at, name, tenant))
 			want, wantErr := a.n.tenantStatus(at, p, tenant)

@@ -69,7 +69,7 @@ func (b *naiveBucket) missingAt(terms naiveTerms, at admission.Instant) *big.Rat
 		return new(big.Rat)
 	}
 	elapsed := at.Sub(max(b.at, b.pausedUntil))
-	if b.byHand || elapsed <= 0 || !terms.refills() {
+	if b.byHand || elapsed <= 0 || b.missing.Sign() == 0 || !terms.refills() {
 		return b.missing
 	}
 	back := rat(int64(elapsed))
@@ -86,6 +86,9 @@ func positive(r *big.Rat) *big.Rat {
 
 // ceil is the least integer that is not below r.
 func ceil(r *big.Rat) int64 {
+	if r.IsInt() {
+		return r.Num().Int64()
+	}
 	q, m := new(big.Int).DivMod(r.Num(), r.Denom(), new(big.Int))
 	if m.Sign() > 0 {
 		q.Add(q, big.NewInt(1))

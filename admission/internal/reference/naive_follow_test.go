@@ -22,6 +22,7 @@ func (n *naive) followPolicy(p *naivePool) {
 	})
 	for _, e := range queued {
 		if home := p.home(e); !e.of(home) {
+			n.moves = append(n.moves, "entries moved by a policy")
 			n.move(p, e, home, e.size)
 		}
 	}
@@ -39,7 +40,9 @@ func (n *naive) move(p *naivePool, e *naiveEntry, to *naiveDemand, size naiveSiz
 // retrack moves the waiters to the tracks that the policy gives them. They keep their lane.
 func (n *naive) retrack(p *naivePool) {
 	for _, w := range n.waitersOf(p, func(*naiveWaiter) bool { return true }) {
-		w.d = p.demandFor(w.op.Tenant, w.d.lane, wantOf(w.op))
-		w.d.used = true
+		if home := p.demandFor(w.op.Tenant, w.d.lane, wantOf(w.op)); home != w.d {
+			n.moves = append(n.moves, "waiters moved by a policy")
+			w.d, home.used = home, true
+		}
 	}
 }

@@ -176,7 +176,11 @@ func (n *naive) unparkAll(p *naivePool) {
 func (n *naive) unparkFitting(p *naivePool) {
 	fits := func(d *naiveDemand, on naiveParking) bool {
 		i := p.bucketNamed(on.bucket)
-		return i >= 0 && p.policy.Buckets[i].Scope != admission.ScopeKey && p.draw(i, d, "", 0, n.t).level() >= on.need
+		if i < 0 || p.policy.Buckets[i].Scope == admission.ScopeKey || p.draw(i, d, "", 0, n.t).level() < on.need {
+			return false
+		}
+		n.moves = append(n.moves, "parked work woken by a refund")
+		return true
 	}
 	n.unpark(p, fits, func(a, b string) int { return p.bucketNamed(a) - p.bucketNamed(b) })
 }

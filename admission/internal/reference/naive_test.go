@@ -42,7 +42,8 @@ type naive struct {
 	calls   []*naiveCall
 	ends    []admission.WaitEnd
 	glances []naiveGlance
-	doomed  bool // the entry that was last scheduled will not run
+	moves   []string // of queued work, for the tally
+	doomed  bool     // the entry that was last scheduled will not run
 
 	boundaries []admission.Boundary
 }
@@ -152,7 +153,7 @@ type naiveDemand struct {
 // apply decides an entry, in the order of the rules.
 func (n *naive) apply(e admission.Entry) []admission.Result {
 	n.index, n.t, n.w = e.Index, max(n.t, e.T), e.W
-	n.granted, n.calls, n.ends = 0, nil, nil
+	n.granted, n.calls, n.ends, n.moves = 0, nil, nil, nil
 	results := make([]admission.Result, len(e.Ops))
 	for _, op := range e.Ops {
 		if start, ok := op.(admission.TermStart); ok {

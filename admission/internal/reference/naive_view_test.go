@@ -277,11 +277,7 @@ func (n *naive) health(at admission.Instant, w admission.Wall, p *naivePool) adm
 			Active: n.active(p, func(_ string, r int) bool { return r == rank }),
 		})
 	}
-	for i, b := range p.buckets {
-		if policy := p.policy.Buckets[i]; policy.Scope == admission.ScopePool {
-			h.Buckets = append(h.Buckets, b.health(policy.Name, p.bucketTerms(i, ""), at))
-		}
-	}
+	h.Buckets = p.bucketHealth(at)
 	if h.MaxActive > 0 {
 		h.Debt = max(0, h.Active-h.MaxActive)
 	}
@@ -300,6 +296,15 @@ func (n *naive) health(at admission.Instant, w admission.Wall, p *naivePool) adm
 		}
 	}
 	return h
+}
+
+func (p *naivePool) bucketHealth(at admission.Instant) (all []admission.BucketHealth) {
+	for i, b := range p.buckets {
+		if policy := p.policy.Buckets[i]; policy.Scope == admission.ScopePool {
+			all = append(all, b.health(policy.Name, p.bucketTerms(i, ""), at))
+		}
+	}
+	return all
 }
 
 func (b *naiveBucket) health(name string, terms naiveTerms, at admission.Instant) admission.BucketHealth {

@@ -33,6 +33,43 @@ func (n tally) Held(rows []admission.HeldTenant) {
 	}
 }
 
+// Holds counts the ways in which work is held after a log entry, and how the entry moved any.
+func (n tally) Holds(model *naive) {
+	see := func(is bool, what string) {
+		if is {
+			n[what]++
+		}
+	}
+	for _, p := range model.pools {
+		parked := func(who string, on naiveParking) {
+			if i := p.bucketNamed(on.bucket); i >= 0 {
+				b := p.policy.Buckets[i]
+				scope := map[admission.Scope]string{admission.ScopePool: "POOL", admission.ScopeTenant: "TENANT", admission.ScopeKey: "KEY"}[b.Scope]
+				see(b.OneShot, who+" parked on a "+scope+" one_shot bucket")
+				see(!b.OneShot, who+" parked on a "+scope+" window")
+			}
+		}
+		for _, w := range model.parkedWaiters(p) {
+			parked("waiters", w.parked)
+			for key, value := range keyValues(w.op.Keys) {
+				see(w.parked.bucket == "" && model.firstOnKey(w.d, w.source(), key, value) != w, "waiters behind another on a key")
+			}
+		}
+		for _, d := range p.demands() {
+			for _, q := range d.ready {
+				parked("entries", q.parked)
+			}
+			see(d.lease.until != 0, "poll leases of a tenant")
+			see(p.lane(d.lane).lease.until > model.t && len(d.ring) > 0, "entries under the poll lease of a lane")
+			see(d.behind != [sources]bool{}, "work behind its tenant's set-aside")
+			see(d.oneItem().costs != "" && (d.waitsIn(entitled) || d.waitsIn(borrowing)), "queued work with a zero cost")
+		}
+	}
+	for _, what := range model.moves {
+		n[what]++
+	}
+}
+
 func (n tally) shed(s *admission.Shed) {
 	if s != nil {
 		n.reason(s.Reason)
