@@ -93,9 +93,16 @@ func (l *lane) addTrack(name string) *track {
 	if tr.name != name {
 		tr = &track{}
 		tr.init(l, name)
-		if l.pool.featureLevel.has(queuesFollowPolicy) {
-			tr.catchUp()
-		}
+	}
+	return tr
+}
+
+// openTrack is addTrack for a change of policy, as opposed to a restore.
+func (l *lane) openTrack(name string) *track {
+	isNew := l.trackNamed(name).name != name
+	tr := l.addTrack(name)
+	if isNew && l.pool.featureLevel.has(queuesFollowPolicy) {
+		tr.catchUp()
 	}
 	return tr
 }
@@ -123,7 +130,7 @@ func (p *pool) configureTracks(cfg *PoolPolicy) {
 		l.track.use(cfg.Buckets)
 	}
 	for category := range p.bucketCategories.All() {
-		p.categories[category].addTrack(category).use(cfg.Buckets)
+		p.categories[category].openTrack(category).use(cfg.Buckets)
 	}
 	for _, l := range p.lanes {
 		l.tracks = slices.DeleteFunc(l.tracks, func(tr *track) bool { return !tr.inUse && tr.flows == 0 })
@@ -153,7 +160,7 @@ func (tr *track) use(buckets []BucketPolicy) {
 				free[meter] = 0
 			}
 		}
-		variant := tr.lane.addTrack(tr.category + " " + string(NewAmounts(free)))
+		variant := tr.lane.openTrack(tr.category + " " + string(NewAmounts(free)))
 		variant.inUse, tr.variants = true, append(tr.variants, variant)
 	}
 }

@@ -31,6 +31,20 @@ func TestRestoreKeepsQueueOrder(t *testing.T) {
 	sameRows(t, s.State, again)
 }
 
+// A track that the policy no longer calls for is added back by Restore, which must not move its lane's clocks.
+func TestRestoreKeepsTheClocksOfALaneWithAnUnusedTrack(t *testing.T) {
+	p := PoolPolicy{
+		Categories: map[string]string{"x": "default"},
+		Buckets:    []BucketPolicy{{Name: "b", Scope: ScopePool, Capacity: 9, Refill: 1, Period: time.Second, Categories: NewNames([]string{"x"})}},
+	}
+	s := tell(t, p)
+	s.acquire(&Acquire{Pool: "p", Tenant: "a", Category: "x", Cost: 1})
+	p.Buckets = nil
+	s.put(p)
+	s.granted("a")
+	restored(t, s.State)
+}
+
 func TestForkKeepsTheLastAttempt(t *testing.T) {
 	s := tell(t, PoolPolicy{MaxActive: 1})
 	s.plan(EntrySpec{Tenant: "a", Key: "k", Relative: true, MaxAttempts: 1})
