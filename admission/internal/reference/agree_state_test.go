@@ -78,10 +78,10 @@ func (n *naive) facts() facts {
 
 func (p *naivePool) facts(f *facts, w admission.Wall) {
 	for _, l := range p.lanes {
-		f.add("lane %s/%s paused %v yielding %v", p.policy.Name, l.name, l.paused, l.yielding)
+		f.add("lane %s/%s paused %v yielding %v clocks %v", p.policy.Name, l.name, l.paused, l.yielding, l.clocks)
 		for _, track := range l.tracks {
 			for class, order := range track.orders {
-				f.order(p.policy.Name, l.name+"/"+track.name, class, order.floor, order.offset, order.mean)
+				f.order(p.policy.Name, l.name+"/"+track.name, class, order.floor, order.top, order.offset, order.mean)
 			}
 		}
 	}
@@ -122,8 +122,8 @@ func (p *naivePool) facts(f *facts, w admission.Wall) {
 }
 
 // order is one class of a track.
-func (f *facts) order(pool, track string, class int, floor, offset, mean int64) {
-	f.add("track %s/%s class %d floor %d offset %d mean %d", pool, track, class, floor, offset, mean)
+func (f *facts) order(pool, track string, class int, floor, top, offset, mean int64) {
+	f.add("track %s/%s class %d floor %d top %d offset %d mean %d", pool, track, class, floor, top, offset, mean)
 }
 
 // account is what a demand keeps for the fairness units and for protection, if anything.
@@ -163,13 +163,13 @@ func coreFacts(core *admission.State) facts {
 		case admission.PoolRow:
 			all := slices.Clone(r.Tracks)
 			for _, l := range r.Lanes {
-				all = append(all, admission.TrackRow{Lane: l.Name, Floors: l.Floors, Shifts: l.Shifts, Offsets: l.Offsets, Steps: l.Steps})
-				f.add("lane %s/%s paused %v yielding %v", r.Name, l.Name, l.Paused, l.Yielding)
+				all = append(all, admission.TrackRow{Lane: l.Name, Floors: l.Floors, Tops: l.Tops, Shifts: l.Shifts, Offsets: l.Offsets, Steps: l.Steps})
+				f.add("lane %s/%s paused %v yielding %v clocks %v", r.Name, l.Name, l.Paused, l.Yielding, l.Clocks)
 			}
 			for _, track := range all {
 				tracks[r.Name+"/"+track.Lane+"/"+track.Category] = track
 				for class := range track.Floors {
-					f.order(r.Name, track.Lane+"/"+track.Category, class, track.Floors[class], track.Offsets[class], track.Steps[class])
+					f.order(r.Name, track.Lane+"/"+track.Category, class, track.Floors[class], track.Tops[class], track.Offsets[class], track.Steps[class])
 				}
 			}
 		case admission.KeyRow:

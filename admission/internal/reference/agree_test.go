@@ -241,6 +241,7 @@ func (a *agreement) restored() *admission.State {
 	if err != nil {
 		a.t.Fatalf("restore: %v", err)
 	}
+	a.same("digest of the restored state", image.Digest(), restored.Snapshot().Digest())
 	return restored
 }
 
