@@ -139,7 +139,12 @@ func knownThen(e admission.Entry, end admission.WaitEnd) admission.WaitEnd {
 func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 	deadline, ok := a.core.Deadline()
 	stepped := e.W.Sub(a.n.w) != max(e.T, a.n.t).Sub(a.n.t) && a.windows // it knows no wall to come
+	due, comes := a.core.Due()
+	grows := comes && due <= e.W && a.n.leased(e.T) // more may be set aside for what comes due
 	if len(e.Ops) != 1 || ok && deadline <= e.T || stepped {
+		return func([]admission.Result) {}
+	}
+	if _, poll := e.Ops[0].(*admission.NextDue); grows && !poll {
 		return func([]admission.Result) {}
 	}
 	switch op := e.Ops[0].(type) {

@@ -8,5 +8,10 @@
 // above 2^32 and the rebasing of tags, more overdue entries than one log entry dead-letters,
 // pools of more than five slots, and a wall clock that steps back while entries wait for a
 // full batch. Nor does it say when a waiter is woken after the wall clock has jumped forward
-// within a window.
+// within a window. It has none of the budgets that spread parking, waking and moving work over
+// several log entries, and no limit on the meters whose zero costs get tracks.
+//
+// Two things are remembered rather than worked out, because the engine's results depend on their
+// history: when a tenant's set-asides in its own buckets were last looked at (naive_own_test.go), and
+// the sizes by which entries are parked together (naive_park_test.go).
 package reference

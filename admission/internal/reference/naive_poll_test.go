@@ -35,6 +35,13 @@ func (p *naivePool) leaseOf(d *naiveDemand, at admission.Instant) naivePollLease
 	}
 }
 
+// leased reports whether any lease lasts beyond an instant.
+func (n *naive) leased(at admission.Instant) bool {
+	return slices.ContainsFunc(n.pools, func(p *naivePool) bool {
+		return slices.ContainsFunc(p.demands(), func(d *naiveDemand) bool { return p.leaseOf(d, at).until > at })
+	})
+}
+
 // requests says whether a call is for a lane, whether or not it has room left.
 func (c *naiveCall) requests(lane string) bool {
 	limit, limited := c.op.LaneLimits[lane]
