@@ -95,7 +95,7 @@ func (n *naive) buryOverdue(p *naivePool) {
 
 // oversized reports whether a bucket could not grant an entry even when full.
 func (n *naive) oversized(p *naivePool, e *naiveEntry) bool {
-	return len(n.tooCostly(p, e.tenant, e.lane, wantOfEntry(e.spec))) > 0
+	return len(n.tooCostly(p, e.tenant, p.home(e).lane, wantOfEntry(e.spec))) > 0
 }
 
 // nextOversized is the queued oversized entry that is given up first, and when: at once, unless it recurs.
