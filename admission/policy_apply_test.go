@@ -283,3 +283,13 @@ func TestChangedPools(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+// The entries of a tenant that the pool refuses stay where they are, until an override admits it again.
+func TestEntriesFollowThePolicyOnceTheirTenantIsKnown(t *testing.T) {
+	lanes := []LanePolicy{{Name: "high"}, {Name: "low"}}
+	s := tell(t, PoolPolicy{Lanes: lanes, Categories: map[string]string{"x": "low"}})
+	s.plan(EntrySpec{Tenant: "a", Key: "k", Category: "x", Relative: true})
+	s.put(PoolPolicy{Lanes: lanes, Categories: map[string]string{"x": "high"}, RefuseUnknown: true})
+	s.do(&PutTenants{Pool: "p", Rows: []TenantPut{{Tenant: TenantPolicy{ID: "a", Weight: 2}}}})
+	want(t, "claims in the new lane", len(s.poll(1, "high")), 1)
+}

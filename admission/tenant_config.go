@@ -98,6 +98,7 @@ func (s *State) reconfigureTenants(p *pool) {
 // reconfigureTenant gives a registered tenant its current settings, and carries its buckets over.
 func (s *State) reconfigureTenant(t *tenant) {
 	was, debt := t.config, t.debt()
+	refused := t.pool.refuseUnknown && t.unconfigured() // so its entries have not followed the policy
 	s.setIdle(t, 0, false)
 	t.pool.countUnconfigured(t, -1)
 	t.countAsHolder(-1)
@@ -108,7 +109,7 @@ func (s *State) reconfigureTenant(t *tenant) {
 	s.writeTenant(t).account.Migrate(was.plan, t.config.plan, s.t, s.featureLevel.has(keepFixedUsage))
 	t.markCharged()
 	s.due.reviewSizes(t)
-	if t.config.lane != was.lane && t.entries > 0 {
+	if (t.config.lane != was.lane || refused) && t.entries > 0 {
 		t.pool.startSweep()
 	}
 	s.fair.markTenantDirty(t)
