@@ -88,9 +88,12 @@ func sameClass(a, b naiveTurn) bool { return a.rank == b.rank && a.class == b.cl
 
 // backlogBefore estimates how many entries, from a first one on, are served before a turn.
 func (n *naive) backlogBefore(p *naivePool, f naiveFirst, turn naiveTurn) int64 {
-	backlog := n.trackDepth(p, f.d.lane, f.d.track)
-	if f.d.lease.until != 0 {
-		backlog = int64(len(p.ripeOf(f.d)))
+	backlog := int64(0)
+	for _, d := range p.demands() {
+		sameTrack := d.lane == f.d.lane && d.track == f.d.track && d.places[dueSource].class != noClass
+		if d == f.d || sameTrack && f.d.lease.until == 0 {
+			backlog += int64(len(p.ripeOf(d)))
+		}
 	}
 	if sameClass(f.naiveTurn, turn) {
 		backlog = min(backlog, 1+scale(max(turn.tag-f.tag, 0), p.terms(f.d.tenant.id).Weight, p.service(f.naiveTurn, f.want)))

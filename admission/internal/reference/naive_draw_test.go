@@ -127,10 +127,8 @@ func (n *naive) bucketLimit(p *naivePool, d *naiveDemand, b naiveDraw, aside int
 	}
 	// What is set aside in a window is gone when the next one opens.
 	l.window = b.terms.calendar != nil && !b.terms.blocked && b.short(b.leave)
-	if aside > stay && !l.window {
-		if l.Reserve = min(aside, max(stay, l.Capacity)); b.short(aside) {
-			l.reason, l.RetryAfter = min(orElse(l.reason, b.rate()), b.rate()), admission.Absent
-		}
+	if aside > stay && !l.window && b.short(aside) {
+		l.reason, l.RetryAfter = min(orElse(l.reason, b.rate()), b.rate()), admission.Absent
 	}
 	if l.reason == admission.ReasonNone {
 		return nil

@@ -207,6 +207,7 @@ func (n *naive) charge(p *naivePool, turn naiveTurn, service int64) {
 	}
 	order.floor = max(order.floor, lowest)
 	order.moveOn(unpolled)
+	n.limitSavedTurns(p, d, class)
 	if p.policy.Fairness.Unit != admission.UnitGrant {
 		order.mean = p.typical(order.mean, service)
 	}

@@ -51,8 +51,48 @@ func (c *naiveCall) requests(lane string) bool {
 // polledFor reports whether all due entries of a lane hold its floor back: a call for all tenants requests
 // it, or has left a lease for lack of the pool's tokens or slots.
 func (n *naive) polledFor(l *naiveLane) bool {
-	return l.lease.until > n.t && (len(l.lease.lacked) > 0 || l.lease.slots > 0) ||
+	return l.lease.waitsForPool(n.t) ||
 		slices.ContainsFunc(n.polls, func(c *naiveCall) bool { return c.op.Tenant == "" && c.requests(l.name) })
+}
+
+func (l naivePollLease) waitsForPool(at admission.Instant) bool {
+	return l.until > at && (len(l.lacked) > 0 || l.slots > 0)
+}
+
+// limitSavedTurns moves leased entries on, and the floor with them, if they lag behind a demand that is
+// served by more turns than their lease can set aside. Of those with their own lease, only the first moves.
+func (n *naive) limitSavedTurns(p *naivePool, served *naiveDemand, class int) {
+	order := p.order(served, class)
+	others := func(keep func(naiveTurn) bool) []naiveTurn {
+		return deleteIf(p.seated(), func(t naiveTurn) bool { return t.d == served || p.order(t.d, t.class) != order || !keep(t) })
+	}
+	least := func(t naiveTurn, lease naivePollLease) int64 {
+		want, turns := n.headOf(p, t.d, dueSource).want, lease.slots
+		for _, b := range p.draws(t.d, want, n.t, admission.ScopePool) {
+			if slices.Contains(lease.lacked, b.policy.Name) {
+				turns = max(turns, b.terms.capacity/b.asked)
+			}
+		}
+		return served.tags[class] - scale(turns, p.service(t, want), p.terms(t.d.tenant.id).Weight)
+	}
+	if own := others(func(t naiveTurn) bool { return t.source == dueSource && t.d.lease.until != 0 }); len(own) > 0 {
+		place := &own[0].d.places[dueSource]
+		place.tag = max(place.tag, least(own[0], own[0].d.lease))
+	}
+	lease, entries := p.lane(served.lane).lease, others(func(t naiveTurn) bool { return t.source == dueSource })
+	if !lease.waitsForPool(n.t) || len(entries) == 0 {
+		return
+	}
+	floor, movable := least(entries[0], lease), []*naivePlace(nil)
+	for _, t := range others(func(naiveTurn) bool { return true }) {
+		if t.source == dueSource && t.d.lease.until == 0 {
+			movable = append(movable, &t.d.places[dueSource])
+		} else {
+			floor = min(floor, t.d.tagOf(t.source))
+		}
+	}
+	order.floor = max(order.floor, floor)
+	order.moveOn(movable)
 }
 
 // holdsFloor reports whether a source that stands in an order holds its floor back.
