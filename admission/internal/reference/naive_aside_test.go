@@ -88,11 +88,11 @@ func sameClass(a, b naiveTurn) bool { return a.rank == b.rank && a.class == b.cl
 
 // backlogBefore estimates how many entries, from a first one on, are served before a turn.
 func (n *naive) backlogBefore(p *naivePool, f naiveFirst, turn naiveTurn) int64 {
-	backlog := int64(0)
+	var backlog int64
 	for _, d := range p.demands() {
-		sameTrack := d.lane == f.d.lane && d.track == f.d.track && d.places[dueSource].class != noClass
-		if d == f.d || sameTrack && f.d.lease.until == 0 {
-			backlog += int64(len(p.ripeOf(d)))
+		inTrack := d.lane == f.d.lane && d.track == f.d.track && d.places[dueSource].class != noClass
+		if d == f.d || inTrack && f.d.lease.until == 0 { // a tenant's lease covers only its own
+			backlog += n.size(p, d, dueSource)
 		}
 	}
 	if sameClass(f.naiveTurn, turn) {

@@ -189,25 +189,8 @@ func (n *naive) charge(p *naivePool, turn naiveTurn, service int64) {
 	}
 	order := p.order(d, class)
 	d.tags[class] = p.tag(d, class)
-	lowest := d.tags[class]
-	var unpolled []*naivePlace
-	for _, t := range p.tenants {
-		for _, other := range t.demands {
-			for source := range other.places {
-				place := &other.places[source]
-				switch {
-				case other == d || other.lane != d.lane || other.track != d.track || place.class != class:
-				case n.holdsFloor(p, other, source):
-					lowest = min(lowest, other.tagOf(source))
-				default:
-					unpolled = append(unpolled, place)
-				}
-			}
-		}
-	}
-	order.floor = max(order.floor, lowest)
-	order.moveOn(unpolled)
-	n.limitSavedTurns(p, d, class)
+	p.raiseFloor(turn, d.tags[class], n.polledFor(p.lane(d.lane)))
+	n.limitSavedTurns(p, turn)
 	if p.policy.Fairness.Unit != admission.UnitGrant {
 		order.mean = p.typical(order.mean, service)
 	}
@@ -220,6 +203,26 @@ func (n *naive) charge(p *naivePool, turn naiveTurn, service int64) {
 		d.places[source].class = noClass
 	}
 	n.keepOrder(p, d, class)
+}
+
+// beside are the other demands' sources in the order of a turn, first to last.
+func (p *naivePool) beside(turn naiveTurn) []naiveTurn {
+	return deleteIf(p.seated(), func(o naiveTurn) bool { return o.d == turn.d || p.order(o.d, o.class) != p.order(turn.d, turn.class) })
+}
+
+// raiseFloor lifts the floor of a served turn's order to a tag, but past no source that holds it back.
+func (p *naivePool) raiseFloor(turn naiveTurn, tag int64, polled bool) {
+	var unpolled []*naivePlace
+	for _, other := range p.beside(turn) {
+		if other.holdsFloor(polled) {
+			tag = min(tag, other.d.tagOf(other.source))
+		} else {
+			unpolled = append(unpolled, &other.d.places[dueSource])
+		}
+	}
+	order := p.order(turn.d, turn.class)
+	order.floor = max(order.floor, tag)
+	order.moveOn(unpolled)
 }
 
 // moveOn moves entries that nobody polls for on with the floor, all together.

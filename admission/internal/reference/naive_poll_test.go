@@ -59,45 +59,37 @@ func (l naivePollLease) waitsForPool(at admission.Instant) bool {
 	return l.until > at && (len(l.lacked) > 0 || l.slots > 0)
 }
 
-// limitSavedTurns moves leased entries on, and the floor with them, if they lag behind a demand that is
-// served by more turns than their lease can set aside. Of those with their own lease, only the first moves.
-func (n *naive) limitSavedTurns(p *naivePool, served *naiveDemand, class int) {
-	order := p.order(served, class)
-	others := func(keep func(naiveTurn) bool) []naiveTurn {
-		return deleteIf(p.seated(), func(t naiveTurn) bool { return t.d == served || p.order(t.d, t.class) != order || !keep(t) })
-	}
-	least := func(t naiveTurn, lease naivePollLease) int64 {
-		want, turns := n.headOf(p, t.d, dueSource).want, lease.slots
-		for _, b := range p.draws(t.d, want, n.t, admission.ScopePool) {
-			if slices.Contains(lease.lacked, b.policy.Name) {
-				turns = max(turns, b.terms.capacity/b.asked)
-			}
-		}
-		return served.tags[class] - scale(turns, p.service(t, want), p.terms(t.d.tenant.id).Weight)
-	}
-	if own := others(func(t naiveTurn) bool { return t.source == dueSource && t.d.lease.until != 0 }); len(own) > 0 {
-		place := &own[0].d.places[dueSource]
-		place.tag = max(place.tag, least(own[0], own[0].d.lease))
-	}
-	lease, entries := p.lane(served.lane).lease, others(func(t naiveTurn) bool { return t.source == dueSource })
-	if !lease.waitsForPool(n.t) || len(entries) == 0 {
-		return
-	}
-	floor, movable := least(entries[0], lease), []*naivePlace(nil)
-	for _, t := range others(func(naiveTurn) bool { return true }) {
-		if t.source == dueSource && t.d.lease.until == 0 {
-			movable = append(movable, &t.d.places[dueSource])
-		} else {
-			floor = min(floor, t.d.tagOf(t.source))
-		}
-	}
-	order.floor = max(order.floor, floor)
-	order.moveOn(movable)
+// holdsFloor reports whether a source holds the floor of its order back. polled is as from polledFor.
+func (turn naiveTurn) holdsFloor(polled bool) bool {
+	return turn.source != dueSource || turn.d.lease.until != 0 || polled
 }
 
-// holdsFloor reports whether a source that stands in an order holds its floor back.
-func (n *naive) holdsFloor(p *naivePool, d *naiveDemand, source int) bool {
-	return source != dueSource || d.lease.until != 0 || n.polledFor(p.lane(d.lane))
+// limitSavedTurns lets leased entries lag behind a served turn by no more turns than can be set aside for them:
+// the first that have their tenant's lease, and then all under the lane's.
+func (n *naive) limitSavedTurns(p *naivePool, served naiveTurn) {
+	tag := served.d.tags[served.class]
+	entries := func() []naiveTurn {
+		return deleteIf(p.beside(served), func(turn naiveTurn) bool { return turn.source != dueSource })
+	}
+	if own := deleteIf(entries(), func(turn naiveTurn) bool { return turn.d.lease.until == 0 }); len(own) > 0 {
+		place := &own[0].d.places[dueSource]
+		place.tag = max(place.tag, tag-n.savedTurns(p, own[0], own[0].d.lease))
+	}
+	lease := p.lane(served.d.lane).lease
+	if all := entries(); lease.waitsForPool(n.t) && len(all) > 0 && all[0].d.tagOf(dueSource) < tag {
+		p.raiseFloor(served, tag-n.savedTurns(p, all[0], lease), false)
+	}
+}
+
+// savedTurns is how far a tag would advance with all the entries that a lease can set aside.
+func (n *naive) savedTurns(p *naivePool, turn naiveTurn, lease naivePollLease) int64 {
+	turns, want := lease.slots, p.nextItem(turn.d)
+	for _, b := range p.draws(turn.d, want, n.t, admission.ScopePool) {
+		if slices.Contains(lease.lacked, b.policy.Name) {
+			turns = max(turns, b.terms.capacity/b.asked)
+		}
+	}
+	return scale(turns, p.service(turn, want), p.terms(turn.d.tenant.id).Weight)
 }
 
 // renewLeases leaves the leases of a call that was served, unless the pool has nothing to set aside.

@@ -164,11 +164,9 @@ func (n *naive) keepUp(p *naivePool, turn naiveTurn) {
 		}
 		order.offset += lag
 		// Leased entries can stay first for long, so a track with waiters keeps up by those.
-		passed := l.lease.waitsForPool(n.t) && slices.ContainsFunc(inOrder(), func(other naiveTurn) bool { return other.source != dueSource })
-		ignored := func(other naiveTurn) bool {
-			return !n.holdsFloor(p, other.d, other.source) || passed && other.source == dueSource && other.d.lease.until == 0
-		}
-		if waiting := deleteIf(inOrder(), ignored); len(waiting) > 0 {
+		waiters := slices.ContainsFunc(inOrder(), func(other naiveTurn) bool { return other.source != dueSource })
+		polled := n.polledFor(l) && !(waiters && l.lease.waitsForPool(n.t))
+		if waiting := deleteIf(inOrder(), func(other naiveTurn) bool { return !other.holdsFloor(polled) }); len(waiting) > 0 {
 			order.offset += max(0, clock-waiting[0].tag)
 			continue
 		}
