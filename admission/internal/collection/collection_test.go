@@ -98,3 +98,16 @@ func want[T comparable](t *testing.T, what string, got, wanted T) {
 		t.Errorf("%s: %v, want %v", what, got, wanted)
 	}
 }
+
+func TestHeapReleasesMemoryAsItDrains(t *testing.T) {
+	var h Heap[*item]
+	for key := range 100_000 {
+		h.Push(&item{key: key})
+	}
+	for len(h) > 1 {
+		h.Remove(0)
+	}
+	if cap(h) > smallHeap || h[0].key != 99_999 {
+		t.Errorf("capacity %d for the item %+v, want at most %d for the last", cap(h), h[0], smallHeap)
+	}
+}

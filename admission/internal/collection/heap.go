@@ -1,9 +1,12 @@
 package collection
 
-import "container/heap"
+import (
+	"container/heap"
+	"slices"
+)
 
 // Heap is a min-heap whose items know their index, so any of them can be removed or moved.
-// The smallest is at index 0.
+// The smallest is at index 0. It releases memory as it drains.
 type Heap[T HeapItem[T]] []T
 
 // HeapItem is an item of a Heap.
@@ -20,6 +23,9 @@ func (h *Heap[T]) Remove(index int) { heap.Remove((*adapter[T])(h), index) }
 
 // Fix restores the order after the item at an index has changed.
 func (h *Heap[T]) Fix(index int) { heap.Fix((*adapter[T])(h), index) }
+
+// smallHeap is the most capacity that a heap keeps however few items it has.
+const smallHeap = 1024
 
 // adapter implements heap.Interface.
 type adapter[T HeapItem[T]] Heap[T]
@@ -43,6 +49,8 @@ func (h *adapter[T]) Pop() any {
 	old, last := *h, len(*h)-1
 	item := old[last]
 	clear(old[last:])
-	*h = old[:last]
+	if *h = old[:last]; cap(old) > smallHeap && cap(old) > 8*last {
+		*h = slices.Clone(*h)
+	}
 	return item
 }
