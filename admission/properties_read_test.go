@@ -66,7 +66,7 @@ func (h *history) checkAhead(t tester, e *Explanation) {
 			}
 			tag := f.row.sources[src].key
 			if src == fromEntries {
-				tag = f.lane.classes[at.class()].Tag(fromEntries, tag)
+				tag = f.lane.classes[at.class()].Tag(f.storedAs(src), tag)
 			}
 			if at.class() == own.kind() && tag > e.Line.Tag {
 				continue

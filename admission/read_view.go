@@ -77,7 +77,7 @@ func (v *shedView) behind(l *lane, k classKind) bool {
 	if !v.featureLevel.has(setAside) {
 		return v.legacyBehind(l, k)
 	}
-	awaited := func(up *lane) bool { return up.depth > 0 && up.awaited(v.at) }
+	awaited := func(up *lane) bool { return up.awaited(v.at) }
 	return v.pool.waiting > 0 || slices.ContainsFunc(v.pool.lanes[:l.rank], awaited) || k == borrowing && l.queued[entitled] > 0 && awaited(l)
 }
 
