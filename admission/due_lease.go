@@ -30,6 +30,8 @@ type pollLease struct {
 const (
 	shortestLease = 2 * time.Second
 	longestLease  = time.Minute
+	// promptLease is the longest that keeps more than one slot. Unlike tokens, idle slots are lost.
+	promptLease = 3 * time.Second
 )
 
 func (l pollLease) live(now Instant) bool { return now < l.until }
@@ -51,20 +53,26 @@ func (l pollLease) renewAt(found pollLease) Instant {
 }
 
 // after returns the lease after a poll that found this blockage. A poll without room left may come from a
-// worker that is now busy, so it extends the lease by the least.
-func (l pollLease) after(found pollLease, hasRoom bool, now Instant) pollLease {
+// worker that is now busy, so it extends the lease by the least. One that claimed nothing never shortens it:
+// two workers on slow timers can poll close together.
+func (l pollLease) after(found pollLease, hasRoom, claimed bool, now Instant) pollLease {
 	length := shortestLease
 	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= longestLease {
 		length = min(max(3*gap, shortestLease), longestLease)
 	}
-	found.renewed, found.until = max(now, 1), min(l.until, now.Add(length))
+	if found.renewed, found.until = max(now, 1), l.until; claimed {
+		found.until = min(l.until, now.Add(length))
+	}
 	switch {
 	case found.blocked && hasRoom:
-		found.until = now.Add(length)
+		found.until = max(found.until, now.Add(length))
 	case found.blocked || l.blocked && l.live(now): // the set-aside itself may be why this one was not blocked
 		found.until = max(found.until, now.Add(shortestLease))
 	case !l.live(now):
 		return pollLease{}
+	}
+	if found.until.Sub(now) > promptLease {
+		found.slots = min(found.slots, 1)
 	}
 	return found
 }
@@ -88,8 +96,13 @@ func (f *flow) leaseFor(src source, now Instant) (merged pollLease) {
 // rest meanwhile would be that far behind every arrival. A grant moves only the first pinned flow.
 func (s *scheduler) limitSavedTurns(c *class, served int64) {
 	if first, ok := c.First(fairqueue.Pinned); ok && first.Tag < served {
-		f := first.Flow
-		if least := served - f.savedTurns(c.kind, f.row.lease, s.t); first.Tag < least {
+		f, least := first.Flow, served
+		for src := fromWaiters; src <= fromRateWaiters; src++ { // under protect, a call can be served far past them
+			if waiter, ok := c.First(src); ok {
+				least = min(least, waiter.Tag)
+			}
+		}
+		if least -= f.savedTurns(c.kind, f.row.lease, s.t); first.Tag < least {
 			c.Remove(f.position(fromEntries))
 			s.writeFlow(f).sources[fromEntries].key = least
 			c.Insert(f.position(fromEntries))
@@ -162,13 +175,13 @@ func (s *State) renewLeases(q *poll) {
 		found.slots *= max(room, 1)
 		if q.tenant == nil {
 			q.result.leased = q.result.leased || found.blocked && l.lease.renewAt(found) <= s.t
-			l.lease = l.lease.after(found, room > 0, s.t)
+			l.lease = l.lease.after(found, room > 0, len(q.result.Claims) > 0, s.t)
 			continue
 		}
 		for f := range q.tenant.flowsIn(l) {
 			if f.has(fromEntries) {
 				q.result.leased = q.result.leased || found.blocked && f.row.lease.renewAt(found) <= s.t
-				s.fair.setLease(f, f.row.lease.after(found, room > 0, s.t))
+				s.fair.setLease(f, f.row.lease.after(found, room > 0, len(q.result.Claims) > 0, s.t))
 			}
 		}
 	}

@@ -72,8 +72,13 @@ func (n *naive) limitSavedTurns(p *naivePool, served naiveTurn) {
 		return deleteIf(p.beside(served), func(turn naiveTurn) bool { return turn.source != dueSource })
 	}
 	if own := deleteIf(entries(), func(turn naiveTurn) bool { return turn.d.lease.until == 0 }); len(own) > 0 {
-		place := &own[0].d.places[dueSource]
-		place.tag = max(place.tag, tag-n.savedTurns(p, own[0], own[0].d.lease))
+		place, least := &own[0].d.places[dueSource], tag
+		for _, other := range p.beside(served) {
+			if other.source != dueSource { // they never move past a waiter
+				least = min(least, other.d.tagOf(other.source))
+			}
+		}
+		place.tag = max(place.tag, least-n.savedTurns(p, own[0], own[0].d.lease))
 	}
 	lease := p.lane(served.d.lane).lease
 	if all := entries(); lease.waitsForPool(n.t) && len(all) > 0 && all[0].d.tagOf(dueSource) < tag {
@@ -109,11 +114,11 @@ func (n *naive) renewLeases(c *naiveCall) {
 		}
 		found := n.blockage(c, l, firsts, room)
 		if c.op.Tenant == "" {
-			l.lease = l.lease.next(found, room > 0, n.t)
+			l.lease = l.lease.next(found, room > 0, len(c.res.Claims) > 0, n.t)
 		}
 		for _, d := range p.demands() {
 			if d.tenant.id == c.op.Tenant && d.lane == l.name && p.hasEntries(d, n.w) {
-				d.lease = d.lease.next(found, room > 0, n.t)
+				d.lease = d.lease.next(found, room > 0, len(c.res.Claims) > 0, n.t)
 			}
 		}
 	}
@@ -146,20 +151,26 @@ func (n *naive) blockage(c *naiveCall, l *naiveLane, firsts []naiveFirst, room i
 }
 
 // next is the lease after a call that found a blockage. It lasts three times the interval between calls, but
-// only the least if the call had no room left or was no longer blocked.
-func (l naivePollLease) next(found naivePollLease, room bool, now admission.Instant) naivePollLease {
+// only the least if the call had no room left or was no longer blocked. Only a claim shortens it. A long one
+// keeps one slot.
+func (l naivePollLease) next(found naivePollLease, room, claimed bool, now admission.Instant) naivePollLease {
 	length, live := naiveShortLease, l.until > now
 	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= naiveLongLease {
 		length = min(max(3*gap, naiveShortLease), naiveLongLease)
 	}
-	found.renewed, found.until = max(now, 1), min(l.until, now.Add(length))
+	if found.renewed, found.until = max(now, 1), l.until; claimed {
+		found.until = min(l.until, now.Add(length))
+	}
 	switch {
 	case found.blocked && room:
-		found.until = now.Add(length)
+		found.until = max(found.until, now.Add(length))
 	case found.blocked || live && l.blocked:
 		found.until = max(found.until, now.Add(naiveShortLease))
 	case !live:
 		return naivePollLease{}
+	}
+	if found.until > now.Add(3*time.Second) {
+		found.slots = min(found.slots, 1)
 	}
 	return found
 }

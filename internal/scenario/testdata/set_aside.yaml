@@ -130,3 +130,21 @@ tests:
         buckets: [{name: slow, scope: POOL, capacity: 1, refill: 1, period: 1h, categories: [x]}]
   - {restore: {}}
   - {at: 1s, next_due: {pool: p, max_items: 10}, times: 3, expect: {claims: {a: 2}}}
+
+- name: two workers on slow timers keep their lease although they poll close together
+  steps:
+  - {acquire: {pool: p, tenant: b, cost: 60, rate_only: true}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, category: high, key: job, cost: 60}}
+  - repeat: 2
+    steps:
+    - {next_due: {pool: p}, times: 2, every: 100ms, expect: {keys: []}}
+    - {acquire: {pool: p, tenant: b, cost: 6, rate_only: true}, at: +1s, times: 20, every: 1s}
+  - {next_due: {pool: p}, expect: {keys: [job]}}
+
+- name: a worker on a slow timer keeps one slot, whatever its room
+  policy: {pools: [{name: p, max_active: 3, permit_ttl: 25s, lanes: [{name: high}, {name: low}], categories: {high: high}}]}
+  steps:
+  - {acquire: {pool: p, tenant: b}, times: 3, expect: {granted: 3}}
+  - {schedule: {pool: p, tenant: a, category: high, key: "k{n}"}, times: 10}
+  - {next_due: {pool: p, tenant: a, max_items: 10}, times: 2, every: 20s, expect: {keys: []}}
+  - {at: 30s, acquire: {pool: p, tenant: b}, times: 3, expect: {granted: 2}}
