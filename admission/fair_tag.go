@@ -78,7 +78,7 @@ func (s *scheduler) charge(f *flow, k classKind, amount int64) {
 	c.sample(amount)
 	tracks := len(f.lane.tracks) > 1
 	if tracks {
-		f.lane.clocks[k] = max(f.lane.clocks[k], c.Shared(c.Floor()))
+		f.lane.clocks[k] = max(f.lane.clocks[k], s.sharedTime(c))
 	}
 	s.advanceTag(f, k, tag, s.spendCredit(f, amount))
 	if tracks {

@@ -188,6 +188,19 @@ func (tr *track) oneItem() *limit.Usage {
 	return &limit.Usage{Cost: 1, Category: tr.category, Costs: tr.free}
 }
 
+// sharedTime returns the lane's virtual time after a class was served. Leased entries that were passed only
+// because their poll is yet to come hold it back, as they do within a track, and so keep their turns.
+func (s *scheduler) sharedTime(served *class) int64 {
+	now := served.Shared(served.Floor())
+	held := now
+	for i := range s.passed {
+		if h := &s.passed[i]; h.turn == served.lane.turn(served.kind) && h.ready() && h.lease.waitsForPool(s.t) {
+			held = min(held, max(h.Tag, now-h.Flow.savedTurns(served.kind, h.lease, s.t)))
+		}
+	}
+	return held
+}
+
 // advanceSiblings advances the offsets of the lane's other tracks after a class was served. Tracks that wait
 // for the same bucket advance together, so that their tenants keep their order and share it by weight.
 func (s *scheduler) advanceSiblings(served *class) {

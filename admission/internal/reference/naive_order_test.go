@@ -195,7 +195,13 @@ func (n *naive) charge(p *naivePool, turn naiveTurn, service int64) {
 		order.mean = p.typical(order.mean, service)
 	}
 	if l := p.lane(d.lane); len(l.tracks) > 1 {
-		l.clocks[class] = max(l.clocks[class], order.floor+order.offset)
+		clock := order.floor + order.offset
+		for _, f := range n.passed { // leased entries that only await their call keep their turns
+			if sameClass(f.naiveTurn, turn) && f.ready() && f.lease.waitsForPool(n.t) {
+				clock = min(clock, max(f.tag, order.floor+order.offset-n.savedTurns(p, f.naiveTurn, f.lease)))
+			}
+		}
+		l.clocks[class] = max(l.clocks[class], clock)
 	}
 	p.advance(d, class, service)
 	n.keepUp(p, turn)

@@ -148,3 +148,22 @@ tests:
   - {schedule: {pool: p, tenant: a, category: high, key: "k{n}"}, times: 10}
   - {next_due: {pool: p, tenant: a, max_items: 10}, times: 2, every: 20s, expect: {keys: []}}
   - {at: 30s, acquire: {pool: p, tenant: b}, times: 3, expect: {granted: 2}}
+
+- name: polled entries keep their turns against waiters in another track
+  policy:
+    pools:
+    - name: p
+      permit_ttl: 1h
+      categories: {x: default}
+      buckets:
+      - {name: rate, scope: POOL, capacity: 20, refill: 10, period: 1s}
+      - {name: idle, scope: POOL, capacity: 1000, refill: 1000, period: 1s, categories: [x]}
+  steps:
+  - {acquire: {pool: p, tenant: c, cost: 20, rate_only: true}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, category: x, key: "k{n}"}, times: 200}
+  - {acquire: {pool: p, tenant: b, max_wait: 1m}, times: 200, expect: {waiting: 200}}
+  - {next_due: {pool: p, max_items: 20}, expect: {keys: []}}
+  - repeat: 10
+    steps:
+    - {at: +100ms, tick: {}, times: 9, every: 100ms}
+    - {at: +100ms, next_due: {pool: p, max_items: 20}, expect: {claims: {a: {between: [4, 6]}}}}
