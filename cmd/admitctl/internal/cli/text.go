@@ -54,7 +54,11 @@ func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 	case KeysFull(s):
 		b.WriteString("; " + KeysFullText(fullBuckets))
 	case s.GetPollAfter() != nil:
-		fmt.Fprintf(&b, "; needs a release, retry in %s", Rough(s.GetPollAfter()))
+		b.WriteString("; ")
+		if s.GetEarliestExpiry() != nil { // permits hold a limit
+			b.WriteString("needs a release, ")
+		}
+		b.WriteString("retry in " + Rough(s.GetPollAfter()))
 	}
 	return b.String()
 }

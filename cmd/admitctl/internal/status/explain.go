@@ -128,8 +128,14 @@ func freedBy(s *admitv1.Shed, limits []*admitv1.ConsultedLimit) string {
 		text = "an operator"
 	case cli.KeysFull(s):
 		return "time or another policy: " + cli.KeysFullText(cli.FullBuckets(limits))
-	case s.GetPollAfter() != nil:
+	case s.GetEarliestExpiry() != nil:
 		text = "a release"
+	case s.GetReason() == admitv1.Reason_REASON_PROVIDER_PAUSED && s.GetPollAfter() != nil:
+		text = "the end of the pause"
+	case s.GetReason() == admitv1.Reason_REASON_EXHAUSTED:
+		text = "a refund or another policy"
+	case s.GetPollAfter() != nil:
+		text = "serving the work ahead"
 	}
 	if s.GetEarliestExpiry() != nil {
 		text += ", the earliest expiry is in " + cli.Rough(s.GetEarliestExpiry())

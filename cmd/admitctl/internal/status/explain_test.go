@@ -3,6 +3,9 @@ package status
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -33,5 +36,19 @@ func TestTopEscapesNames(t *testing.T) {
 	}
 	if got := v.frame(); !strings.Contains(got, `a\x1b[2J\n `) {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestFreedByNamesAReleaseOnlyIfPermitsHoldTheLimit(t *testing.T) {
+	second := durationpb.New(time.Second)
+	for want, shed := range map[string]*admitv1.Shed{
+		"a release, the earliest expiry is in 1s, retry in 1s": {Reason: admitv1.Reason_REASON_POOL_CAP, PollAfter: second, EarliestExpiry: second},
+		"serving the work ahead, retry in 1s":                  {Reason: admitv1.Reason_REASON_POOL_RATE, PollAfter: second},
+		"the end of the pause, retry in 1s":                    {Reason: admitv1.Reason_REASON_PROVIDER_PAUSED, PollAfter: second},
+		"a refund or another policy":                           {Reason: admitv1.Reason_REASON_EXHAUSTED},
+	} {
+		if got := freedBy(shed, nil); got != want {
+			t.Errorf("freed by %q, want %q", got, want)
+		}
 	}
 }
