@@ -24,7 +24,7 @@ func (p *pool) row() PoolRow {
 			Lease: l.lease.row(),
 		})
 		if p.featureLevel.has(protectWithinClass) {
-			r.Lanes[l.rank].Fronts = p.exportFronts(slices.Concat(l.fronts[:]...))
+			r.ClassFronts = append(r.ClassFronts, p.exportFronts(slices.Concat(l.fronts[:]...))...)
 		}
 		for _, tr := range l.tracks[1:] {
 			r.Tracks = append(r.Tracks, tr.row())

@@ -136,7 +136,9 @@ func (r *restorer) buildPools() error {
 
 // restore fills a pool that was just configured from its row.
 func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
-	if len(row.Lanes) != len(p.lanes) || len(row.Fronts) > len(p.legacy.fronts) {
+	perClass := p.buckets.Len(ScopePool)
+	perLane := perClass * int(classCount)
+	if len(row.Lanes) != len(p.lanes) || len(row.Fronts) > len(p.legacy.fronts) || len(row.ClassFronts) > len(p.lanes)*perLane {
 		return fmt.Errorf("lanes or buckets are not those of the policy")
 	}
 	buckets := limit.SetRow{Generation: row.BucketIDs, Pool: row.Buckets, Tenant: row.Fair, Keyed: row.Keyed, Calendars: row.Calendars}
@@ -147,13 +149,6 @@ func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
 	for i, lr := range row.Lanes {
 		l := p.lanes[i]
 		l.paused, l.yielding, l.clocks, l.lease = lr.Paused, lr.Yielding, lr.Clocks, restoreLease(lr.Lease)
-		n := p.buckets.Len(ScopePool)
-		if len(lr.Fronts) > int(classCount)*n {
-			return fmt.Errorf("lane %q has more fronts than buckets", lr.Name)
-		}
-		for i, front := range lr.Fronts {
-			l.fronts[i/n][i%n].FrontRow = front
-		}
 		l.track.restore(TrackRow{Floors: lr.Floors, Tops: lr.Tops, Shifts: lr.Shifts, Offsets: lr.Offsets, Steps: lr.Steps})
 	}
 	for _, tr := range row.Tracks {
@@ -165,6 +160,9 @@ func (p *pool) restore(cfg *PoolPolicy, row PoolRow, at limit.Moment) error {
 	p.indexTracks()
 	for i, front := range row.Fronts {
 		p.legacy.fronts[i].FrontRow = front
+	}
+	for i, front := range row.ClassFronts {
+		p.lanes[i/perLane].fronts[i%perLane/perClass][i%perClass].FrontRow = front
 	}
 	p.newTenants.Restore(row.NewTenants)
 	p.resolveConfigs(cfg) // the plans must follow the restored buckets

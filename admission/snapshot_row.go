@@ -40,7 +40,9 @@ type PoolRow struct {
 	Tracks []TrackRow
 	// Fronts parallels Buckets in a pool with fairness.protect below level 3, and is otherwise empty.
 	Fronts []FrontRow
-	Sweep  SweepRow
+	// ClassFronts replaces it from level 3. It has such a list for each class of each lane.
+	ClassFronts []FrontRow
+	Sweep       SweepRow
 }
 
 // SweepRow is the next due entry to check against a changed policy, if Running.
@@ -96,9 +98,6 @@ type LaneRow struct {
 	// tracks of the lane keep up with.
 	Offsets, Steps, Clocks [2]int64
 	Lease                  PollLeaseRow
-	// Fronts has an item for each POOL bucket in the entitled class, then in the borrowing class. It is empty
-	// without fairness.protect, and below level 3.
-	Fronts []FrontRow
 }
 
 // The stored state of buckets.

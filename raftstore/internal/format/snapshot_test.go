@@ -152,12 +152,12 @@ func everyRow() []admission.Row {
 			Buckets: []admission.BucketRow{bucket},
 			Lanes: []admission.LaneRow{{
 				Name: "l", Paused: true, Yielding: true, Floors: pair, Tops: pair, Shifts: pair,
-				Offsets: [2]int64{3, 4}, Steps: [2]int64{5, 6}, Clocks: [2]int64{7, 8}, Lease: lease, Fronts: fronts,
+				Offsets: [2]int64{3, 4}, Steps: [2]int64{5, 6}, Clocks: [2]int64{7, 8}, Lease: lease,
 			}},
 			Tracks: []admission.TrackRow{{
 				Lane: "l", Category: "c", Floors: pair, Tops: [2]int64{3, 4}, Shifts: [2]int64{5, 6}, Offsets: [2]int64{7, 8}, Steps: [2]int64{9, 10},
 			}},
-			Keyed: []admission.ChargeRow{charge}, Fronts: fronts,
+			Keyed: []admission.ChargeRow{charge}, Fronts: fronts, ClassFronts: fronts,
 			Sweep:     admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
 			Calendars: []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2, FormerEnd: 3}},
 		},

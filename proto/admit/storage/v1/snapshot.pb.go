@@ -1014,7 +1014,10 @@ type PoolRow struct {
 	Fronts []*FrontRow `protobuf:"bytes,24,rep,name=fronts,proto3" json:"fronts,omitempty"`
 	// How far the due entries have been checked against a changed policy; none if
 	// no check is running. Level 3.
-	Sweep         *SweepRow `protobuf:"bytes,30,opt,name=sweep,proto3" json:"sweep,omitempty"`
+	Sweep *SweepRow `protobuf:"bytes,30,opt,name=sweep,proto3" json:"sweep,omitempty"`
+	// If the pool protects, one for each POOL bucket in each class of each lane.
+	// Level 3.
+	ClassFronts   []*FrontRow `protobuf:"bytes,31,rep,name=class_fronts,json=classFronts,proto3" json:"class_fronts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1150,6 +1153,13 @@ func (x *PoolRow) GetFronts() []*FrontRow {
 func (x *PoolRow) GetSweep() *SweepRow {
 	if x != nil {
 		return x.Sweep
+	}
+	return nil
+}
+
+func (x *PoolRow) GetClassFronts() []*FrontRow {
+	if x != nil {
+		return x.ClassFronts
 	}
 	return nil
 }
@@ -1331,10 +1341,7 @@ type LaneRow struct {
 	// The virtual times of the lane's tracks, by class; none if all are 0. Level 2.
 	Clocks []int64 `protobuf:"varint,9,rep,packed,name=clocks,proto3" json:"clocks,omitempty"`
 	// The lease of the polls for any tenant, if there is one. Level 3.
-	Lease *PollLeaseRow `protobuf:"bytes,10,opt,name=lease,proto3" json:"lease,omitempty"`
-	// If the pool protects, one for each POOL bucket in the entitled class, then
-	// in the borrowing class. Level 3.
-	Fronts        []*FrontRow `protobuf:"bytes,11,rep,name=fronts,proto3" json:"fronts,omitempty"`
+	Lease         *PollLeaseRow `protobuf:"bytes,10,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1435,13 +1442,6 @@ func (x *LaneRow) GetClocks() []int64 {
 func (x *LaneRow) GetLease() *PollLeaseRow {
 	if x != nil {
 		return x.Lease
-	}
-	return nil
-}
-
-func (x *LaneRow) GetFronts() []*FrontRow {
-	if x != nil {
-		return x.Fronts
 	}
 	return nil
 }
@@ -2663,7 +2663,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05meter\x18\x02 \x01(\tR\x05meter\x12\x1e\n" +
 	"\n" +
 	"categories\x18\x03 \x01(\tR\n" +
-	"categories\"\xf9\x04\n" +
+	"categories\"\xb8\x05\n" +
 	"\aPoolRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03num\x18\x02 \x01(\rR\x03num\x12\x1d\n" +
@@ -2681,7 +2681,8 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\tcalendars\x18\x16 \x03(\v2\x1d.admit.storage.v1.CalendarRowR\tcalendars\x122\n" +
 	"\x06tracks\x18\x17 \x03(\v2\x1a.admit.storage.v1.TrackRowR\x06tracks\x122\n" +
 	"\x06fronts\x18\x18 \x03(\v2\x1a.admit.storage.v1.FrontRowR\x06fronts\x120\n" +
-	"\x05sweep\x18\x1e \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\"n\n" +
+	"\x05sweep\x18\x1e \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12=\n" +
+	"\fclass_fronts\x18\x1f \x03(\v2\x1a.admit.storage.v1.FrontRowR\vclassFronts\"n\n" +
 	"\bSweepRow\x12\x18\n" +
 	"\arunning\x18\x01 \x01(\bR\arunning\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x10\n" +
@@ -2694,7 +2695,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05until\x18\x02 \x01(\x03R\x05until\x12\x18\n" +
 	"\ablocked\x18\x03 \x01(\bR\ablocked\x12\x16\n" +
 	"\x06lacked\x18\x04 \x01(\rR\x06lacked\x12\x14\n" +
-	"\x05slots\x18\x05 \x01(\x03R\x05slots\"\xc7\x02\n" +
+	"\x05slots\x18\x05 \x01(\x03R\x05slots\"\x93\x02\n" +
 	"\aLaneRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x16\n" +
@@ -2706,8 +2707,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
-	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\x122\n" +
-	"\x06fronts\x18\v \x03(\v2\x1a.admit.storage.v1.FrontRowR\x06fronts\"\x94\x02\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\x94\x02\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -2902,8 +2902,8 @@ var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
 	20, // 33: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
 	21, // 34: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
 	9,  // 35: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	10, // 36: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	21, // 37: admit.storage.v1.LaneRow.fronts:type_name -> admit.storage.v1.FrontRow
+	21, // 36: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	10, // 37: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
 	6,  // 38: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
 	12, // 39: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
 	16, // 40: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow

@@ -173,8 +173,6 @@ type Mappers interface {
 	AttemptToStorage(admission.Attempt) *storagev1.Attempt
 	// goverter:map Worker WorkerID
 	AttemptFromStorage(*storagev1.Attempt) admission.Attempt
-	FrontsToStorage([]admission.FrontRow) []*storagev1.FrontRow
-	FrontsFromStorage([]*storagev1.FrontRow) []admission.FrontRow
 	LeaseFromStorage(*storagev1.PollLeaseRow) admission.PollLeaseRow
 	SeatRowToStorage(admission.QueueStateRow) *storagev1.SeatRow
 	SeatRowFromStorage(*storagev1.SeatRow) admission.QueueStateRow

@@ -494,26 +494,6 @@ func FillRetryPolicy(target *v1.RetryPolicy, source admission.RetryPolicy) {
 	target.Base = timeDurationToInt64(source.Base)
 	target.Max = timeDurationToInt64(source.Max)
 }
-func FrontsFromStorage(source []*v1.FrontRow) []admission.FrontRow {
-	var admissionFrontRowList []admission.FrontRow
-	if source != nil {
-		admissionFrontRowList = make([]admission.FrontRow, len(source))
-		for i := 0; i < len(source); i++ {
-			admissionFrontRowList[i] = pStoragev1FrontRowToAdmissionFrontRow(source[i])
-		}
-	}
-	return admissionFrontRowList
-}
-func FrontsToStorage(source []admission.FrontRow) []*v1.FrontRow {
-	var pStoragev1FrontRowList []*v1.FrontRow
-	if source != nil {
-		pStoragev1FrontRowList = make([]*v1.FrontRow, len(source))
-		for i := 0; i < len(source); i++ {
-			pStoragev1FrontRowList[i] = admissionFrontRowToPStoragev1FrontRow(source[i])
-		}
-	}
-	return pStoragev1FrontRowList
-}
 func HeaderFromStorage(source *v1.SnapshotHeader) admission.Header {
 	var admissionHeader admission.Header
 	if source != nil {
@@ -956,7 +936,18 @@ func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
 				admissionPoolRow.Calendars[l] = pStoragev1CalendarRowToLimitCalendarRow((*source).Calendars[l])
 			}
 		}
-		admissionPoolRow.Fronts = FrontsFromStorage((*source).Fronts)
+		if (*source).Fronts != nil {
+			admissionPoolRow.Fronts = make([]admission.FrontRow, len((*source).Fronts))
+			for m := 0; m < len((*source).Fronts); m++ {
+				admissionPoolRow.Fronts[m] = pStoragev1FrontRowToAdmissionFrontRow((*source).Fronts[m])
+			}
+		}
+		if (*source).ClassFronts != nil {
+			admissionPoolRow.ClassFronts = make([]admission.FrontRow, len((*source).ClassFronts))
+			for n := 0; n < len((*source).ClassFronts); n++ {
+				admissionPoolRow.ClassFronts[n] = pStoragev1FrontRowToAdmissionFrontRow((*source).ClassFronts[n])
+			}
+		}
 		admissionPoolRow.Sweep = pStoragev1SweepRowToAdmissionSweepRow((*source).Sweep)
 	}
 	return admissionPoolRow
@@ -994,8 +985,19 @@ func PoolRowToStorage(source admission.PoolRow) *v1.PoolRow {
 			storagev1PoolRow.Calendars[l] = limitCalendarRowToPStoragev1CalendarRow(source.Calendars[l])
 		}
 	}
-	storagev1PoolRow.Fronts = FrontsToStorage(source.Fronts)
+	if source.Fronts != nil {
+		storagev1PoolRow.Fronts = make([]*v1.FrontRow, len(source.Fronts))
+		for m := 0; m < len(source.Fronts); m++ {
+			storagev1PoolRow.Fronts[m] = admissionFrontRowToPStoragev1FrontRow(source.Fronts[m])
+		}
+	}
 	storagev1PoolRow.Sweep = sweepOrNil(source.Sweep)
+	if source.ClassFronts != nil {
+		storagev1PoolRow.ClassFronts = make([]*v1.FrontRow, len(source.ClassFronts))
+		for n := 0; n < len(source.ClassFronts); n++ {
+			storagev1PoolRow.ClassFronts[n] = admissionFrontRowToPStoragev1FrontRow(source.ClassFronts[n])
+		}
+	}
 	return &storagev1PoolRow
 }
 func PublishFromStorage(source *v1.Publish) *admission.Publish {
