@@ -36,7 +36,10 @@ func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
 	s.updateYields(p, acquires)
 	d := dispatch{State: s, pool: p, polls: polls}
 	p.groupPending(acquires, s.seq)
-	for d.parkHeld(); d.pass(); d.parkHeld() {
+	for d.parkHeld(); d.parkMisfit(); {
+		d.parkHeld()
+	}
+	for ; d.pass(); d.parkHeld() {
 		d.shedExhausted(p)
 	}
 	s.fair.passed = s.fair.passed[:0]

@@ -146,6 +146,27 @@ func (d *dispatch) park(f *flow, src source) {
 	d.moved(f.tenant)
 }
 
+// parkMisfit parks the first head of due entries that does not fit a POOL bucket, and reports whether there was
+// one. Doing that before any grant keeps a new one from holding a place for its track meanwhile.
+func (d *dispatch) parkMisfit() bool {
+	if d.parked >= parkLimit || d.pool.buckets.Fixed() == 0 {
+		return false
+	}
+	for _, l := range d.pool.lanes {
+		for k := range classCount {
+			d.fair.heads = d.appendHeads(d.fair.heads[:0], l, k, d.polls, d.t)
+			for i := range d.fair.heads {
+				h := &d.fair.heads[i]
+				if d.examine(h, &setAsides{}, d.t); h.entries() && h.misfit {
+					d.park(h.Flow, fromEntries)
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
 // parkNow is the wakeup of a source whose first work must be parked. It is always due.
 const parkNow = Instant(-1)
 

@@ -102,7 +102,10 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 		n.yield(c.pool, c.asks)
 		n.polls = c.calls
 		n.line(c)
-		for n.parkHeld(c.pool); n.next(c); n.parkHeld(c.pool) {
+		for n.parkHeld(c.pool); n.parkMisfit(c); {
+			n.parkHeld(c.pool)
+		}
+		for ; n.next(c); n.parkHeld(c.pool) {
 			n.reseat(c.pool, n.endExhausted(c.pool)...)
 		}
 		c.pool.endSkips()
@@ -280,6 +283,21 @@ func (n *naive) next(c *naiveContest) bool {
 			return true
 		}
 		n.passed = append(n.passed, f)
+	}
+	return false
+}
+
+// parkMisfit parks the first entries that are first in their order and do not fit, if there are any.
+func (n *naive) parkMisfit(c *naiveContest) bool {
+	for _, f := range n.turns(c) {
+		if f.ask != nil || f.source != dueSource {
+			continue
+		}
+		if n.examine(c.pool, &f, nil); f.misfit {
+			n.park(c.pool, f.d, f.source)
+			n.reseat(c.pool, f.d.tenant)
+			return true
+		}
 	}
 	return false
 }
