@@ -289,14 +289,10 @@ func (h *history) hopeless(op *Acquire, shed *Shed) bool {
 		if l.Name == "dedupe_key" && l.Holders == 0 || l.Name == "batch.only" {
 			return true
 		}
-		leave := int64(0) // l.Reserve also has what is set aside, which does not last
-		for _, lane := range policy.Lanes(cfg)[:rankOf(cfg, shed.Lane)+1] {
-			leave = max(leave, lane.LeaveTokens[l.Name])
-		}
 		for _, b := range cfg.Buckets {
 			own := bucketOf(cfg, b, op.Tenant)
-			short := l.Used+l.Asked+leave > l.Capacity
-			if b.Name == l.Name && (own.Blocked || own.OneShot && short || l.Asked > l.Capacity-leave) {
+			short := l.Used+l.Asked+l.Reserve > l.Capacity
+			if b.Name == l.Name && (own.Blocked || own.OneShot && short || l.Asked > l.Capacity-l.Reserve) {
 				return true
 			}
 		}
