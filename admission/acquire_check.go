@@ -87,6 +87,9 @@ func (c *limitCheck) passes() bool {
 	if !n.rateOnly && (f.capReason() != ReasonNone || !c.asides.slotFor(c.rank) || n.noWait && f.slotsReserved()) {
 		return false
 	}
+	if !n.rateOnly && t.entries+t.waiting > 0 && f.capAsideReason(n, c.now) != ReasonNone {
+		return false
+	}
 	for b := range t.buckets(c.now).Buckets(limit.AllScopes, &n.Usage) {
 		if (b.Charge() > 0 || n.seesPause(&b)) && (!b.Gives(b.Charge(), c.leave(&b, b.Charge())) || c.pool.keysFull(&b)) {
 			return false
@@ -240,9 +243,13 @@ func (c *limitCheck) slots() {
 		return
 	}
 	if most := t.config.maxActive; most > 0 {
-		c.consultHeld(onlyIf(t.atCap(), TenantCap), slotLimit("max_active", ScopeTenant, most, t.active), t.firstExpiry(0))
+		c.tenantCap(TenantCap, slotLimit("max_active", ScopeTenant, most, t.active), 0)
 	}
-	c.laneCaps()
+	for rank, most := range t.config.laneMax {
+		if most > 0 && rank <= l.rank {
+			c.tenantCap(LaneCap, slotLimit("lane_max_active", ScopeTenant, most, t.activeFrom(rank)), rank)
+		}
+	}
 	if p.maxActive == 0 {
 		return
 	}
@@ -271,14 +278,10 @@ func (c *limitCheck) slots() {
 	}
 }
 
-func (c *limitCheck) laneCaps() {
-	t := c.flow.tenant
-	for rank, limit := range t.config.laneMax {
-		if limit > 0 && rank <= c.flow.lane.rank {
-			own := slotLimit("lane_max_active", ScopeTenant, limit, t.activeFrom(rank))
-			c.consultHeld(onlyIf(t.laneCapped(rank), LaneCap), own, t.firstExpiry(rank))
-		}
-	}
+// tenantCap checks a cap on the tenant's slots in the lanes from a rank down.
+func (c *limitCheck) tenantCap(why Reason, l Limit, rank int) {
+	l.Reserve = c.flow.capAside(&c.need, rank, c.now)
+	c.consultHeld(onlyIf(l.Used+l.Reserve >= l.Capacity, why), l, c.flow.tenant.firstExpiry(rank))
 }
 
 // slotLimit describes a cap on permits, for a request of one more.

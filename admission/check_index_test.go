@@ -52,10 +52,13 @@ func (c *census) checkQueueState(where string, f *flow) {
 		if wakeAt == logtime.Never {
 			wakeAt = 0
 		}
-		// A set-aside in a tenant's bucket can begin or end without requeueing the tenant. The work behind it
+		// A set-aside in a tenant's own limit can begin or end without requeueing the tenant. The work behind it
 		// is then checked at its turn, or by its wakeup.
-		rechecked := own.state == heldFor(TenantRate) && own.wakeAt != 0 && own.wakeAt <= max(wakeAt, c.t.Add(recheckAfter))
-		if !f.tenant.competesWithItself() || !rechecked && (!own.state.queued() || to != heldFor(TenantRate)) {
+		behind := func(state queueState, wakeAt Instant) bool {
+			return wakeAt != 0 && slices.Contains([]Reason{TenantRate, TenantCap, LaneCap}, state.reason())
+		}
+		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= max(wakeAt, c.t.Add(recheckAfter))
+		if !f.tenant.competesWithItself() || !rechecked && (!own.state.queued() || !behind(to, wakeAt)) {
 			c.equal(where+" queue state", own.state, to)
 			c.equal(where+" wakes", own.wakeAt == wakeAt || hasWindows(f.tenant.pool), true) // a window's end moves with the wall clock
 		}

@@ -88,6 +88,7 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 func (d *dispatch) begin(f *flow, e *dueEntry) *dueEntry {
 	d.due.rotate(f.ring.front)
 	d.fair.noteArrival(f)
+	d.fair.setTokensDue(f, fromEntries, 0)
 	d.due.dequeue(e)
 	e = d.due.writeEntry(e)
 	e.state = entryClaimed

@@ -16,7 +16,7 @@ import (
 
 // pollLease is the lease of the polls for one lane, or of the polls for one tenant on one of its flows.
 type pollLease struct {
-	// renewed is when the last poll was logged that left entries behind, and until when the lease ends.
+	// renewed is when a poll last changed the lease, and until is when it ends.
 	renewed, until Instant
 	// blocked means that a limit held those entries. lacked are the POOL buckets among the limits, and slots
 	// is the poll's remaining room if slots were.
@@ -155,7 +155,7 @@ func (s *State) blockages(q *poll, now Instant, visit func(head, setAsides)) (fo
 			if q.held(tr, PoolRate) { // parked until a window ends
 				own.blocked, own.lacked = true, own.lacked|p.buckets.Fixed()
 			}
-			own.blocked = own.blocked || q.held(tr, TenantRate)
+			own.blocked = own.blocked || q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap)
 		}
 	}
 	return found
@@ -163,9 +163,6 @@ func (s *State) blockages(q *poll, now Instant, visit func(head, setAsides)) (fo
 
 // renewLeases updates the leases of a poll that has been served.
 func (s *State) renewLeases(q *poll) {
-	if !q.pool.sharesCapacity() && q.pool.buckets.Len(ScopeTenant) == 0 {
-		return // nothing can be set aside
-	}
 	all := s.blockages(q, s.t, nil)
 	for _, l := range q.pool.lanes {
 		if !q.requests(l) {

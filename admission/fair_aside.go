@@ -19,7 +19,7 @@ import (
 // refuses which does not accumulate sets nothing aside.
 //
 // Set-asides are derived from the queues, not stored. Dispatch and every read find them by the same walk.
-// fair_aside_own.go has the same rule for a tenant's own buckets.
+// fair_aside_own.go has the same rule for a tenant's own buckets, and fair_aside_cap.go for its slots.
 
 // rank is a place in a pool's fair order: the turn of a lane and class, then a position in it.
 type rank struct {

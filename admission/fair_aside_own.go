@@ -25,6 +25,17 @@ func (f *flow) arrival(src source) uint64 {
 	return f.row.entryArrival
 }
 
+// precedes reports whether work of a source that arrived at seq is earlier than a need of a flow in the same lane
+// or a lower one.
+func (f *flow) precedes(src source, seq uint64, later *flow, n *need) bool {
+	return f.lane != later.lane || seq < n.seq || seq == n.seq && !n.single && src != fromEntries
+}
+
+// headNeed returns what a source's first work requires of its tenant's limits.
+func (f *flow) headNeed(src source) need {
+	return need{Usage: f.headUsage(src), single: src != fromEntries, seq: f.arrival(src)}
+}
+
 // ownAside returns the tokens that the tenant's earlier work keeps from a need in a TENANT or KEY bucket.
 func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) (aside int64) {
 	t := f.tenant
@@ -37,7 +48,7 @@ func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) (aside int64) {
 				break
 			}
 			u, seq, ok := other.firstIn(src, other == f, n, b, now)
-			if !ok || other.lane == f.lane && (seq > n.seq || seq == n.seq && (n.single || src == fromEntries)) {
+			if !ok || !other.precedes(src, seq, f, n) {
 				continue
 			}
 			if cost, applies := b.ChargeFor(&u); applies && cost > 0 && other.accumulates(src, &u, now) {
@@ -95,8 +106,7 @@ func (s *scheduler) ownShortage(f *flow, src source, u *limit.Usage) (Reason, In
 		case r != ReasonNone:
 			ready, misfit = b.ReadyAt(n, 0), misfit || src != fromReports && parksOn(&b, 0, src == fromEntries)
 		case src != fromReports && f.tenant.competesWithItself():
-			own := need{Usage: *u, single: src != fromEntries, seq: f.arrival(src)}
-			aside := f.ownAside(&own, &b, s.t)
+			aside := f.ownAside(new(f.headNeed(src)), &b, s.t)
 			r, ready = onlyIf(!b.Gives(n, aside), TenantRate), min(b.ReadyAt(n, aside), s.t.Add(recheckAfter))
 		}
 		if r != ReasonNone && firstReason(why, r) == r {
@@ -169,9 +179,9 @@ func (wl *waitList) wakeNextOnKeys(left *waiter) {
 	}
 }
 
-// competesWithItself reports whether one source of the tenant can hold another in a TENANT bucket.
+// competesWithItself reports whether one source of the tenant can hold another, in a TENANT bucket or under a cap.
 func (t *tenant) competesWithItself() bool {
-	return (len(t.flows) > 1 || t.waiting > 0) && t.pool.buckets.Len(ScopeTenant) > 0 && t.pool.featureLevel.has(setAside)
+	return (len(t.flows) > 1 || t.waiting > 0) && (t.hasCaps() || t.pool.buckets.Len(ScopeTenant) > 0) && t.pool.featureLevel.has(setAside)
 }
 
 // noteArrival records that a new due entry has become the flow's first.

@@ -125,7 +125,7 @@ func (d *dispatch) serveHead(h *head) bool {
 }
 
 // reclassified requeues the head's tenant and reports true if the head should not be queued any more: a lease
-// has begun that sets its tenant's tokens aside, or another grant took its lock or dedupe key.
+// has begun that sets its tenant's tokens or slots aside, or another grant took its lock or dedupe key.
 func (d *dispatch) reclassified(h *head) bool {
 	f := h.Flow
 	if f.has(h.Source) && (!f.tenant.competesWithItself() || d.fair.queueable(f, h.Source)) {
@@ -148,6 +148,7 @@ func (d *dispatch) serveWaiter(at position) {
 	}
 	d.served++
 	d.fair.notePassedOver(f)
+	d.fair.setTokensDue(f, at.Source, 0)
 	result := d.endWait(w, Decision{})
 	d.recordGrant(d.grant(f, spec), w.requestID, w.digest, &result.Decision)
 	d.moved(f.tenant)

@@ -144,6 +144,9 @@ type sourceState struct {
 	seq uint64
 	// wakeAt is its key in pool.wakeups while it waits for tokens, or 0.
 	wakeAt Instant
+	// tokensDue is when its first work would have had the pool's tokens, as of the first slot that its tenant
+	// took meanwhile. It is 0 until then, and for a tenant without caps.
+	tokensDue Instant
 }
 
 // source is where a flow's demand comes from. Each is queued separately, because a limit can hold one and
@@ -282,6 +285,14 @@ func (s queueState) reason() Reason {
 
 // hasServableEntries reports whether the flow has due entries to serve that are not waiting for a full batch.
 func (f *flow) hasServableEntries() bool { return !f.ring.empty() && !f.lingers() }
+
+// hasHead reports whether a source other than the reports has work that could be served next.
+func (f *flow) hasHead(src source) bool {
+	if src == fromEntries {
+		return f.hasServableEntries()
+	}
+	return f.has(src)
+}
 
 // has reports whether the source has any demand.
 func (f *flow) has(src source) bool {

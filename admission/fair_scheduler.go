@@ -62,8 +62,8 @@ func (s *scheduler) markPoolDirty(p *pool) {
 	})
 }
 
-// classify returns the queue state that a source should have. If the source waits for tokens, it also
-// returns when to check it again; otherwise Never.
+// classify returns the queue state that a source should have. If the source waits for tokens or behind a
+// set-aside, it also returns when to check it again; otherwise Never.
 func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 	if !f.has(src) {
 		return notQueued, logtime.Never
@@ -84,6 +84,10 @@ func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 		return heldFor(f.capReason()), logtime.Never
 	case why != ReasonNone:
 		return heldFor(why), at
+	case src <= fromWaiters && t.competesWithItself():
+		if why = f.capAsideReason(new(f.headNeed(src)), s.t); why != ReasonNone {
+			return heldFor(why), s.t.Add(recheckAfter)
+		}
 	}
 	return queuedAs(f.kind()), logtime.Never
 }
@@ -160,6 +164,9 @@ func (s *scheduler) requeue(f *flow) {
 func (s *scheduler) reclassify(f *flow) {
 	s.updateLinger(f)
 	for src := range sourceCount {
+		if f.row.sources[src].tokensDue != 0 && !f.hasHead(src) {
+			s.setTokensDue(f, src, 0)
+		}
 		if src == fromEntries && f.skipped {
 			continue
 		}

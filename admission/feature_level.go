@@ -53,7 +53,7 @@ const (
 	// eventStreams: event streams can be read.
 	eventStreams
 
-	// Level 3: scheduling.
+	// The rules from here on are those of level 3.
 
 	// setAside: blocked work is parked or has its cost set aside, and a charge of 0 consults no bucket.
 	setAside
@@ -65,8 +65,6 @@ const (
 	yieldToRunnable
 	// arriveByMedian: one large grant does not send arriving tenants far back.
 	arriveByMedian
-
-	// Level 3: accounting.
 
 	// unhashedMessages: the digest of results leaves out Error.Message.
 	unhashedMessages
@@ -82,15 +80,11 @@ const (
 	// correctFarBoundaries: a window that ends implausibly far ahead gets the end that the clock implies now.
 	correctFarBoundaries
 
-	// Level 3: due entries.
-
 	// scheduleMeansRun: Schedule replaces an equal entry that never got to run, a rerun restarts deadline_in,
 	// and a result says so if its entry will not run.
 	scheduleMeansRun
 	// deadLetterOversized: a queued entry that no longer fits a bucket becomes a dead letter.
 	deadLetterOversized
-
-	// Level 3: memory limits.
 
 	// tableOverflow: a full table accepts a tenth more from tenants that hold less than an equal share.
 	tableOverflow
@@ -98,8 +92,6 @@ const (
 	evictRequestIDs
 	// throttlePublish: a tenant that would push out the recent events of others is told to wait.
 	throttlePublish
-
-	// Level 3: protected slots.
 
 	// protectSlotsByLane: protect divides slots by weight, within one lane and class.
 	protectSlotsByLane
@@ -125,32 +117,23 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	yieldToAdmissible:      Level2,
 	eventStreams:           Level2,
 
-	// Scheduling.
-	setAside:           Level3,
-	queuesFollowPolicy: Level3,
-	protectWithinClass: Level3,
-	yieldToRunnable:    Level3,
-	arriveByMedian:     Level3,
-
-	// Accounting.
+	setAside:             Level3,
+	queuesFollowPolicy:   Level3,
+	protectWithinClass:   Level3,
+	yieldToRunnable:      Level3,
+	arriveByMedian:       Level3,
 	unhashedMessages:     Level3,
 	feedbackFollowsGrant: Level3,
 	observedAtGrant:      Level3,
 	backOffWithoutPeriod: Level3,
 	correctFarBoundaries: Level3,
 	refundUnspent:        Level3,
-
-	// Due entries.
-	scheduleMeansRun:    Level3,
-	deadLetterOversized: Level3,
-
-	// Memory limits.
-	tableOverflow:   Level3,
-	evictRequestIDs: Level3,
-	throttlePublish: Level3,
-
-	// Protected slots.
-	protectSlotsByLane: Level3,
+	scheduleMeansRun:     Level3,
+	deadLetterOversized:  Level3,
+	tableOverflow:        Level3,
+	evictRequestIDs:      Level3,
+	throttlePublish:      Level3,
+	protectSlotsByLane:   Level3,
 }
 
 // has reports whether a rule applies at this level.

@@ -46,6 +46,9 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 		return p
 	}
 	s.insertPermit(p)
+	if !p.slotless {
+		s.fair.noteTokensDue(f)
+	}
 	if s.featureLevel.has(boundedRefunds) {
 		s.writeBuckets(f.tenant).OpenRefund(&p.Usage, p.fence)
 	}

@@ -59,6 +59,7 @@ func (i flowItem) export() FlowRow {
 		Backlog: row.backlog, Reported: row.reportedUntil, UncappedAt: row.uncappedAt,
 		Track: row.track.name, Totals: row.laneTags, Credit: row.credit, Estimate: row.estimate, Marks: exportMarks(row.marks),
 		EntryArrival: row.entryArrival, PassedOver: row.passedOver, Lease: row.lease.row(),
+		EntryTokensDue: row.sources[fromEntries].tokensDue, WaiterTokensDue: row.sources[fromWaiters].tokensDue,
 	}
 	for src, at := range row.sources {
 		r.Seats[src] = QueueStateRow{uint8(at.state), at.key, at.seq, at.wakeAt}

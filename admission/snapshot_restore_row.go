@@ -70,11 +70,12 @@ func (r *restorer) addFlow(row FlowRow) error {
 		entryArrival: row.EntryArrival, passedOver: row.PassedOver, lease: restoreLease(row.Lease),
 	}
 	for src, at := range row.Seats {
-		own.sources[src] = sourceState{queueState(at.Seat), at.Key, at.Seq, at.WakeAt}
+		own.sources[src] = sourceState{state: queueState(at.Seat), key: at.Key, seq: at.Seq, wakeAt: at.WakeAt}
 		if queueState(at.Seat).reason() >= reasonCount {
 			return fmt.Errorf("unknown queue state %d", at.Seat)
 		}
 	}
+	own.sources[fromEntries].tokensDue, own.sources[fromWaiters].tokensDue = row.EntryTokensDue, row.WaiterTokensDue
 	r.fair.addFlow(f, own)
 	if own.reportedUntil != 0 {
 		f.tenant.pool.reports.Set(flowTimer{own.reportedUntil, f})

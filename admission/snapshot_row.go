@@ -180,6 +180,9 @@ type FlowRow struct {
 	EntryArrival uint64
 	PassedOver   bool
 	Lease        PollLeaseRow
+	// EntryTokensDue and WaiterTokensDue are when its first due entry and its first waiter would have had the
+	// pool's tokens, as of the first slot that their tenant took meanwhile, or 0.
+	EntryTokensDue, WaiterTokensDue Instant
 }
 
 // QueueStateRow is the queue state of one source of a flow.

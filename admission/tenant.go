@@ -145,6 +145,9 @@ func (t *tenant) activeUpTo(rank int) int64 {
 	return n
 }
 
+// hasCaps reports whether the tenant has a max_active or a lane_max_active.
+func (t *tenant) hasCaps() bool { return t.config.maxActive > 0 || t.config.laneMax != nil }
+
 // atCap reports whether the tenant has reached its max_active.
 func (t *tenant) atCap() bool {
 	return t.config.maxActive > 0 && t.active >= t.config.maxActive

@@ -29,6 +29,9 @@ func (w *world) noteWorld() {
 		op.WorkerID = ""
 		w.note("poll    %s", describe(op))
 	}
+	for _, p := range w.timerPolls {
+		w.note("poll    %s every %v", describe(p.op), p.every)
+	}
 	for _, s := range w.steps {
 		w.note("at %v: %s", s.at, s.what)
 	}

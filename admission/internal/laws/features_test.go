@@ -25,7 +25,9 @@ var features = []feature{
 	{"batch", 2, addBatch},
 	{"cycle limit", 5, func(w *world, r *rand.Rand) { w.lane(pick(r, high, low)).TenantCycleLimit = pick[int64](r, 1, 2) }},
 	{"lane cap", 8, func(w *world, _ *rand.Rand) {
-		w.override(w.streams[0].tenant).LaneMaxActive = map[string]int64{low: manySlots}
+		if tenant := w.streams[0].tenant; !w.capped(tenant) {
+			w.override(tenant).LaneMaxActive = map[string]int64{low: manySlots}
+		}
 	}},
 	{"locks", 5, addLocks},
 	{"rate only", 4, addRateOnly},
@@ -93,7 +95,7 @@ func addEntitlement(w *world, r *rand.Rand) {
 		return
 	}
 	for _, s := range w.streams {
-		if o := w.override(s.tenant); s.lane == low && o.MaxActive == 0 {
+		if o := w.override(s.tenant); s.lane == low && !w.capped(s.tenant) {
 			o.PreferredActive = new(int64(manySlots))
 		}
 	}
@@ -132,6 +134,9 @@ func addBatch(w *world, r *rand.Rand) {
 	for i := range w.polls {
 		w.polls[i].Batch, w.polls[i].MaxItems = true, 4
 	}
+	for i := range w.timerPolls {
+		w.timerPolls[i].op.Batch = true
+	}
 }
 
 // addLocks makes every Acquire hold a lock that has room for all, unless the law uses a lock itself.
@@ -154,7 +159,7 @@ func addRateOnly(w *world, r *rand.Rand) {
 		return
 	}
 	for _, s := range w.streams {
-		s.rateOnly = (s.mode == wait || s.mode == try) && s.lock == "" && w.override(s.tenant).MaxActive == 0 && r.IntN(2) == 0
+		s.rateOnly = (s.mode == wait || s.mode == try) && s.lock == "" && !w.capped(s.tenant) && r.IntN(2) == 0
 	}
 }
 

@@ -3,17 +3,23 @@ package laws
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/admitd/admit/admission"
 )
 
 // Queued work that fits the capacity of its limits gets its weighted share, whatever its size and however
 // others ask.
-func TestNoStarvation(t *testing.T) { checkLaw(t, 30, noStarvation) }
+func TestNoStarvation(t *testing.T) { checkLaw(t, 40, noStarvation) }
 
 func noStarvation(t *trial) error {
-	if t.IntN(4) == 0 {
+	switch t.IntN(8) {
+	case 0, 1:
 		return noStarvationWithinTenant(t)
+	case 2:
+		return noStarvationUnderCap(t)
+	case 3:
+		return noStarvationBetweenPolls(t)
 	}
 	w, lane := drawWorld(t), pick(t, high, low)
 	first := w.addStream("first", lane, queuedModes, allSizes)
@@ -60,6 +66,56 @@ func noStarvationWithinTenant(t *trial) error {
 		if owed := share*w.supply(lane) - w.slack(s, share); s.queued() && served[s.name] < owed {
 			return fmt.Errorf("%s got %.0f, and is owed at least %.0f", s.name, served[s.name], owed)
 		}
+	}
+	return nil
+}
+
+// noStarvationUnderCap has a tenant whose work in a lower lane needs none of the scarce tokens, and would take
+// every slot under the tenant's cap.
+func noStarvationUnderCap(t *trial) error {
+	w := drawTokenWorld(t, admission.ScopePool)
+	w.bucket().Categories = admission.NewNames(categories[high][:2])
+	first := w.addStream("first", high, queuedModes, allSizes)
+	first.work = 10 * time.Millisecond
+	rivals := append(w.addCrowd(high, w.allModes(), smallSizes), first)
+	w.addFiller(first, low, []mode{wait, due, try})
+	w.addPolls(w.streams, anyFilter...)
+	w.addFeatures()
+	w.noteWorld()
+	t.kind = fmt.Sprintf("%s under a cap, %s", w.resource(), first.mode)
+
+	served := w.play()
+	t.note("served  %v", served)
+	share := w.share(first, rivals)
+	if owed := share*w.supply(high) - w.slack(first, share); served[first.name] < owed {
+		return fmt.Errorf("first got %.0f, and is owed at least %.0f for its share of %.2f", served[first.name], owed, share)
+	}
+	return nil
+}
+
+// noStarvationBetweenPolls has a worker that polls on a timer, for a tenant whose Acquires would take every slot
+// under its cap. In the same lane, an entry is served once in each pass over their backlog.
+func noStarvationBetweenPolls(t *trial) error {
+	w, interval := emptyWorld(t), pick(t, time.Second, 5*time.Second)
+	w.pool.MaxActive = slots
+	first := w.addStream("first", high, []mode{due}, smallSizes)
+	first.work = 10 * time.Millisecond
+	filler := w.addFiller(first, pick(t, high, low), []mode{wait, try})
+	w.timerPolls = []timerPoll{{admission.NextDue{MaxItems: 1, Tenant: pick(t, "", first.tenant)}, interval}}
+	w.addFeatures()
+	w.noteWorld()
+	t.kind = fmt.Sprintf("a poll on a timer under a cap, against %s", filler.mode)
+
+	served := w.play()
+	t.note("served  %v", served)
+	// A poll that fills up may come from a worker that is now busy, so it does not extend the lease of three
+	// intervals. The next poll after that finds no slot, and starts a new one.
+	round := interval * 3 / 2
+	if filler.lane == first.lane {
+		round += (backlog + 1) * filler.work
+	}
+	if claims, owed := served[first.name]/w.use(first), float64(measured/round)-turns; claims < owed {
+		return fmt.Errorf("first got %.0f claims, and is owed at least %.0f", claims, owed)
 	}
 	return nil
 }

@@ -2,7 +2,9 @@ package laws
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
+	"time"
 )
 
 // Work is held only by a limit that it takes from, and only for earlier work that the wait helps. Work
@@ -46,6 +48,10 @@ func drawStuckWorld(t *trial) (w *world, stuck *stream, others []*stream) {
 		stuck.tenant, whose = others[0].tenant, "the same tenant"
 	}
 	o.add(w, stuck, others)
+	if stuck.tenant == others[0].tenant && w.bucket() != nil && stuck.lock == "" {
+		// The tenant's other work is so short that one slot is enough for its share.
+		t.option("tenant cap", 2, func(*rand.Rand) { w.override(stuck.tenant).MaxActive, others[0].work = 1, 10*time.Millisecond })
+	}
 	w.addPolls(w.streams, anyFilter...)
 	w.addFeatures()
 	t.kind = fmt.Sprintf("%s, %s of %s", o.name, stuck.mode, whose)

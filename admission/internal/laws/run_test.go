@@ -48,6 +48,9 @@ func (w *world) start() *run {
 	for _, op := range w.polls {
 		r.park(op)
 	}
+	for _, p := range w.timerPolls {
+		r.keepPolling(p)
+	}
 	for _, s := range w.steps {
 		r.after(s.at, func() { s.do(r.leader) })
 	}
@@ -146,6 +149,16 @@ func (r *run) count(s *stream, amount float64) {
 	if r.now >= warmUp {
 		r.served[s.name] += amount
 	}
+}
+
+func (r *run) keepPolling(p timerPoll) {
+	r.after(p.every, func() {
+		p.op.Pool = poolName
+		result := r.log(new(p.op)).(*admission.NextDueResult)
+		r.must(result.Err)
+		r.claimed(result.Claims)
+		r.keepPolling(p)
+	})
 }
 
 // keepAsking sends calls that do not wait, at random times, for half as much again as the pool has.

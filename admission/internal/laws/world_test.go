@@ -62,10 +62,17 @@ type step struct {
 
 type world struct {
 	*trial
-	pool    admission.PoolPolicy
-	streams []*stream
-	polls   []admission.NextDue
-	steps   []step
+	pool       admission.PoolPolicy
+	streams    []*stream
+	polls      []admission.NextDue
+	timerPolls []timerPoll
+	steps      []step
+}
+
+// timerPoll is a NextDue that does not wait, and is sent at a fixed interval.
+type timerPoll struct {
+	op    admission.NextDue
+	every time.Duration
 }
 
 // drawWorld returns a pool whose tokens or slots are scarce.
@@ -181,6 +188,29 @@ func (w *world) addCrowd(lane string, modes []mode, sizes []int64) (crowd []*str
 		crowd = append(crowd, w.addStream(name, lane, modes, sizes))
 	}
 	return crowd
+}
+
+// addFiller caps the slots of a stream's tenant, and adds a stream of that tenant in a lane's third category.
+func (w *world) addFiller(of *stream, lane string, modes []mode) *stream {
+	w.addCap(of.tenant)
+	s := w.addStream("filler", lane, modes, smallSizes)
+	s.tenant, s.category, s.work = of.tenant, categories[lane][2], time.Second
+	return s
+}
+
+// addCap gives a tenant one or two slots in all lanes together.
+func (w *world) addCap(tenant string) {
+	if most := pick[int64](w, 1, 2); w.IntN(3) > 0 {
+		w.override(tenant).MaxActive = most
+	} else {
+		w.override(tenant).LaneMaxActive = map[string]int64{high: most}
+	}
+}
+
+// capped reports whether a law has capped a tenant's slots.
+func (w *world) capped(tenant string) bool {
+	o := w.override(tenant)
+	return o.MaxActive > 0 || o.LaneMaxActive[high] > 0
 }
 
 // addPolls draws polls that, between them, ask for the due entries of these streams.

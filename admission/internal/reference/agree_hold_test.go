@@ -26,6 +26,7 @@ func (p *naivePool) holdFacts(f *facts) {
 		of := nameOf(p.policy.Name, d.tenant.id, d.lane, d.track)
 		lease(of, d.lease)
 		f.passedOver(of, d.passedOver)
+		f.tokensDue(of, d.tokensDue[dueSource], d.tokensDue[slotSource])
 		for _, q := range d.ready {
 			f.queue(of, q.route, q.group, q.size.meter, q.size.least, q.parked.bucket, q.parked.need)
 		}
@@ -52,6 +53,7 @@ func holdFacts(f *facts, row admission.Row, tenants map[uint64]admission.TenantR
 	case admission.FlowRow:
 		f.lease(of(r.Tenant, r.Lane, r.Track), r.Lease)
 		f.passedOver(of(r.Tenant, r.Lane, r.Track), r.PassedOver)
+		f.tokensDue(of(r.Tenant, r.Lane, r.Track), r.EntryTokensDue, r.WaiterTokensDue)
 	case admission.QueueRow:
 		f.queue(of(r.Tenant, r.Lane, r.Track), r.Route, r.Group, r.SizeMeter, r.SizeLeast, r.Parking.Bucket, r.Parking.Need)
 	case admission.DueEntryRow:
@@ -74,6 +76,12 @@ func (f *facts) lease(of string, l admission.PollLeaseRow) {
 func (f *facts) passedOver(of string, is bool) {
 	if is {
 		f.add("entries of %s were passed over", of)
+	}
+}
+
+func (f *facts) tokensDue(of string, entries, waiters admission.Instant) {
+	if entries != 0 || waiters != 0 {
+		f.add("tokens of %s were due at %d for entries and %d for waiters", of, entries, waiters)
 	}
 }
 

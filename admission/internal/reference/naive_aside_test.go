@@ -42,7 +42,12 @@ func (n *naive) spotAt(p *naivePool, turn naiveTurn, arrived uint64) naiveSpot {
 
 // limitsAt are all that blocks work at a spot, with what is set aside for the work ahead.
 func (n *naive) limitsAt(p *naivePool, s naiveSpot, want naiveWant) []naiveLimit {
-	all := deleteIf(n.limits(p, s.d.tenant.id, s.d.lane, want, n.t), func(l naiveLimit) bool { return l.bucket })
+	all := deleteIf(n.limits(p, s.d.tenant.id, s.d.lane, want, n.t), func(l naiveLimit) bool {
+		return l.bucket || l.reason == admission.TenantCap || l.reason == admission.LaneCap
+	})
+	if !want.rateOnly {
+		all = append(all, n.ownSlots(p, s.d, s.arrived)...)
+	}
 	for _, b := range p.draws(s.d, want, n.t, allScopes...) {
 		all = append(all, n.bucketLimit(p, s.d, b, n.aside(p, s, want, b))...)
 	}

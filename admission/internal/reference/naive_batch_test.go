@@ -69,6 +69,7 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 		e.claim = &naivePermit{} // it is in no queue any more
 		turn.d.rotate(e.spec.Route)
 		n.arrive(turn.d)
+		turn.d.tokensDue[dueSource] = 0
 		n.refresh(p, e)
 		entries = append(entries, e)
 	}

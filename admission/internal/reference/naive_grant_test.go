@@ -13,6 +13,7 @@ func (n *naive) serve(p *naivePool, turn naiveTurn) {
 		n.arrive(turn.d)
 		turn.d.passedOver = true
 	}
+	turn.d.tokensDue[turn.source] = 0
 	res := &admission.AcquireResult{}
 	n.end(w, res)
 	res.Decision = n.permit(p, turn, w.op)
@@ -79,6 +80,9 @@ func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit
 	}
 	n.countKeys(p)
 	n.charge(p, turn, service)
+	if !want.rateOnly {
+		n.noteTokensDue(p, turn.d)
+	}
 	return permit
 }
 

@@ -129,6 +129,11 @@ func (n *naive) slotLimit(p *naivePool, l naiveLimit, holds func(*naivePermit) b
 }
 
 func (n *naive) tenantSlots(p *naivePool, tenant, lane string) []naiveLimit {
+	return n.tenantSlotsWith(p, tenant, lane, func(int) int64 { return 0 })
+}
+
+// tenantSlotsWith counts some slots as taken: those that kept gives for the lanes from a rank down.
+func (n *naive) tenantSlotsWith(p *naivePool, tenant, lane string, kept func(top int) int64) []naiveLimit {
 	terms := p.terms(tenant)
 	var all []naiveLimit
 	add := func(name string, most int64, reason admission.Reason, top int) {
@@ -138,7 +143,7 @@ func (n *naive) tenantSlots(p *naivePool, tenant, lane string) []naiveLimit {
 		his := func(permit *naivePermit) bool {
 			return permit.pool == p && !permit.uncounted && permit.tenant == tenant && p.rank(permit.lane) >= top
 		}
-		l := admission.Limit{Name: name, Scope: admission.ScopeTenant, Capacity: most}
+		l := admission.Limit{Name: name, Scope: admission.ScopeTenant, Capacity: most, Reserve: kept(top)}
 		all = append(all, n.slotLimit(p, naiveLimit{Limit: l, reason: reason, own: true, frees: his}, his)...)
 	}
 	add("max_active", terms.MaxActive, admission.TenantCap, 0)

@@ -78,21 +78,43 @@ func (n *naive) gains(p *naivePool, d *naiveDemand, want naiveWant) bool {
 	})
 }
 
-// isBehind reports whether a TENANT bucket has a source's tokens, but not above what is set aside.
+// whyBehind is the limit of the tenant that has room for a source's first work, but not above what is set aside.
+func (n *naive) whyBehind(p *naivePool, d *naiveDemand, source int) admission.Reason {
+	if n.headOf(p, d, source) == nil {
+		return admission.ReasonNone
+	}
+	want, arrived := n.firstWant(p, d, source), n.arrival(d, source)
+	if slices.ContainsFunc(p.draws(d, want, n.t, admission.ScopeTenant), func(b naiveDraw) bool {
+		return b.gives(0) && b.short(n.ownAside(p, d, arrived, "", b.policy))
+	}) {
+		return admission.TenantRate
+	}
+	if source == rateSource || len(n.holdsAlone(p, d, source, n.t)) > 0 {
+		return admission.ReasonNone
+	}
+	return first(n.ownSlots(p, d, arrived))
+}
+
 func (n *naive) isBehind(p *naivePool, d *naiveDemand, source int) bool {
-	return n.headOf(p, d, source) != nil &&
-		slices.ContainsFunc(p.draws(d, n.firstWant(p, d, source), n.t, admission.ScopeTenant), func(b naiveDraw) bool {
-			return b.gives(0) && b.short(n.ownAside(p, d, n.arrival(d, source), "", b.policy))
-		})
+	return n.whyBehind(p, d, source) != admission.ReasonNone
 }
 
 // look finds which of a tenant's sources are behind, and when each is looked at again.
 func (n *naive) look(p *naivePool, t *naiveTenant) {
 	for _, d := range t.demands {
+		for source := range sources {
+			if n.headOf(p, d, source) == nil {
+				d.tokensDue[source] = 0
+			}
+		}
+	}
+	for _, d := range t.demands {
 		d.recheck = [sources + 1]admission.Instant{}
 		for source := range sources {
-			d.behind[source] = n.isBehind(p, d, source)
-			if head := n.headOf(p, d, source); head != nil && (source != dueSource || len(n.tooCostly(p, t.id, d.lane, head.want)) == 0) {
+			d.behind[source] = n.whyBehind(p, d, source)
+			if why := d.behind[source]; why == admission.TenantCap || why == admission.LaneCap {
+				d.recheck[source] = n.t.Add(naiveRecheck)
+			} else if head := n.headOf(p, d, source); head != nil && (source != dueSource || len(n.tooCostly(p, t.id, d.lane, head.want)) == 0) {
 				d.recheck[source] = n.tokensAt(p, d, head.want, n.arrival(d, source))
 			}
 		}
@@ -139,8 +161,8 @@ func (p *naivePool) changeAll() {
 
 // behindLimit holds a source that was found to be behind its tenant's earlier work.
 func (d *naiveDemand) behindLimit(source int) []naiveLimit {
-	if !d.behind[source] {
+	if d.behind[source] == admission.ReasonNone {
 		return nil
 	}
-	return []naiveLimit{{reason: admission.TenantRate, own: true}}
+	return []naiveLimit{{reason: d.behind[source], own: true}}
 }

@@ -97,12 +97,9 @@ func (n *naive) savedTurns(p *naivePool, turn naiveTurn, lease naivePollLease) i
 	return scale(turns, p.service(turn, want), p.terms(turn.d.tenant.id).Weight)
 }
 
-// renewLeases leaves the leases of a call that was served, unless the pool has nothing to set aside.
+// renewLeases leaves the leases of a call that was served.
 func (n *naive) renewLeases(c *naiveCall) {
 	p := c.pool
-	if p.policy.MaxActive == 0 && !slices.ContainsFunc(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Scope != admission.ScopeKey }) {
-		return
-	}
 	firsts := n.survey(p, c, false)
 	for _, l := range p.lanes {
 		if !c.requests(l.name) {
@@ -140,7 +137,7 @@ func (n *naive) blockage(c *naiveCall, l *naiveLane, firsts []naiveFirst, room i
 			continue
 		}
 		own, _, _ := n.stands(p, d, n.t, n.w)
-		found.blocked = found.blocked || first(own) == admission.PoolRate || first(own) == admission.TenantRate
+		found.blocked = found.blocked || slices.Contains([]admission.Reason{admission.PoolRate, admission.TenantRate, admission.TenantCap, admission.LaneCap}, first(own))
 		for i, b := range p.policy.Buckets {
 			if first(own) == admission.PoolRate && b.Scope == admission.ScopePool && p.bucketTerms(i, "").fixed() { // it is parked
 				found.lacked = append(found.lacked, b.Name)

@@ -129,14 +129,16 @@ type naiveDemand struct {
 	capped     [sources]bool
 	uncappedAt admission.Wall
 
-	// behind marks the sources that wait for earlier work of the tenant. recheck is when each, and then the
+	// behind is why a source waits for earlier work of the tenant. recheck is when each, and then the
 	// report, is looked at again, or 0. lingered is as it was last seen.
-	behind   [sources]bool
+	behind   [sources]admission.Reason
 	recheck  [sources + 1]admission.Instant
 	lingered bool
 	// arrived orders its first entry among the tenant's work. passedOver says that a waiter went before it.
 	arrived    uint64
 	passedOver bool
+	// tokensDue is when a source's first work would have had its tokens, as of its tenant's first grant meanwhile.
+	tokensDue [sources]admission.Instant
 	// lease is that of the calls for its tenant.
 	lease naivePollLease
 

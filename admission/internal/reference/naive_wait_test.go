@@ -164,10 +164,15 @@ func (n *naive) endWaits() {
 
 // sourceHolds are what of its tenant's own holds a source that has work.
 func (n *naive) sourceHolds(p *naivePool, d *naiveDemand, source int, at admission.Instant) []naiveLimit {
+	return append(n.holdsAlone(p, d, source, at), d.behindLimit(source)...)
+}
+
+// holdsAlone is sourceHolds without the tenant's other work.
+func (n *naive) holdsAlone(p *naivePool, d *naiveDemand, source int, at admission.Instant) []naiveLimit {
 	if source == dueSource {
-		return append(n.entryHolds(p, d, at), d.behindLimit(source)...)
+		return n.entryHolds(p, d, at)
 	}
-	return append(n.ownLimits(p, d.tenant.id, d.lane, n.firstWant(p, d, source), at), d.behindLimit(source)...)
+	return n.ownLimits(p, d.tenant.id, d.lane, n.firstWant(p, d, source), at)
 }
 
 // review ends the waits of those whose policy has changed and that are refused by it

@@ -61,7 +61,9 @@ func (n tally) Holds(model *naive) {
 			}
 			see(d.lease.until != 0, "poll leases of a tenant")
 			see(p.lane(d.lane).lease.until > model.t && len(d.ring) > 0, "entries under the poll lease of a lane")
-			see(d.behind != [sources]bool{}, "work behind its tenant's set-aside")
+			see(slices.Contains(d.behind[:], admission.TenantRate), "work behind its tenant's set-aside")
+			see(slices.Contains(d.behind[:], admission.TenantCap) || slices.Contains(d.behind[:], admission.LaneCap), "work behind its tenant's kept slot")
+			see(d.tokensDue != [sources]admission.Instant{}, "work under a cap whose tokens are due")
 			see(d.oneItem().costs != "" && (d.waitsIn(entitled) || d.waitsIn(borrowing)), "queued work with a zero cost")
 		}
 	}

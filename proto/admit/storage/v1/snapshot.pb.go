@@ -1815,9 +1815,14 @@ type DemandRow struct {
 	// The lease of the polls for its tenant, if there is one. Level 3.
 	Lease *PollLeaseRow `protobuf:"bytes,21,opt,name=lease,proto3" json:"lease,omitempty"`
 	// Whether one of its waiters has been served ahead of that entry. Level 3.
-	PassedOver    bool `protobuf:"varint,22,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	PassedOver bool `protobuf:"varint,22,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"`
+	// When its first due entry would have had the pool's tokens, as of the first
+	// slot that its tenant took meanwhile, in cluster time; or 0. Level 3.
+	EntryTokensDue int64 `protobuf:"varint,23,opt,name=entry_tokens_due,json=entryTokensDue,proto3" json:"entry_tokens_due,omitempty"`
+	// The same for its first waiter. Level 3.
+	WaiterTokensDue int64 `protobuf:"varint,24,opt,name=waiter_tokens_due,json=waiterTokensDue,proto3" json:"waiter_tokens_due,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *DemandRow) Reset() {
@@ -1974,6 +1979,20 @@ func (x *DemandRow) GetPassedOver() bool {
 		return x.PassedOver
 	}
 	return false
+}
+
+func (x *DemandRow) GetEntryTokensDue() int64 {
+	if x != nil {
+		return x.EntryTokensDue
+	}
+	return 0
+}
+
+func (x *DemandRow) GetWaiterTokensDue() int64 {
+	if x != nil {
+		return x.WaiterTokensDue
+	}
+	return 0
 }
 
 // SeatRow is where one source of a demand stands.
@@ -2736,7 +2755,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\bR\x06paused\x125\n" +
 	"\abuckets\x18\x05 \x03(\v2\x1b.admit.storage.v1.BucketRowR\abuckets\x12\x17\n" +
 	"\aidle_at\x18\x06 \x01(\x03R\x06idleAt\x12\x14\n" +
-	"\x05spare\x18\a \x01(\bR\x05spare\"\x8d\x04\n" +
+	"\x05spare\x18\a \x01(\bR\x05spare\"\xe3\x04\n" +
 	"\tDemandRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
@@ -2758,7 +2777,9 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\rentry_arrival\x18\x14 \x01(\x04R\fentryArrival\x124\n" +
 	"\x05lease\x18\x15 \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\x12\x1f\n" +
 	"\vpassed_over\x18\x16 \x01(\bR\n" +
-	"passedOver\"Z\n" +
+	"passedOver\x12(\n" +
+	"\x10entry_tokens_due\x18\x17 \x01(\x03R\x0eentryTokensDue\x12*\n" +
+	"\x11waiter_tokens_due\x18\x18 \x01(\x03R\x0fwaiterTokensDue\"Z\n" +
 	"\aSeatRow\x12\x12\n" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +

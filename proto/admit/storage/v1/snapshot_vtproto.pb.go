@@ -1831,6 +1831,20 @@ func (m *DemandRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.WaiterTokensDue != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WaiterTokensDue))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc0
+	}
+	if m.EntryTokensDue != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EntryTokensDue))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.PassedOver {
 		i--
 		if m.PassedOver {
@@ -3427,6 +3441,12 @@ func (m *DemandRow) SizeVT() (n int) {
 	}
 	if m.PassedOver {
 		n += 3
+	}
+	if m.EntryTokensDue != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.EntryTokensDue))
+	}
+	if m.WaiterTokensDue != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.WaiterTokensDue))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -8490,6 +8510,44 @@ func (m *DemandRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.PassedOver = bool(v != 0)
+		case 23:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EntryTokensDue", wireType)
+			}
+			m.EntryTokensDue = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.EntryTokensDue |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 24:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WaiterTokensDue", wireType)
+			}
+			m.WaiterTokensDue = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.WaiterTokensDue |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

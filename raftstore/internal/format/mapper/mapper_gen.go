@@ -267,6 +267,8 @@ func DemandRowFromStorage(source *v1.DemandRow) admission.FlowRow {
 		admissionFlowRow.EntryArrival = (*source).EntryArrival
 		admissionFlowRow.PassedOver = (*source).PassedOver
 		admissionFlowRow.Lease = LeaseFromStorage((*source).Lease)
+		admissionFlowRow.EntryTokensDue = admission.Instant((*source).EntryTokensDue)
+		admissionFlowRow.WaiterTokensDue = admission.Instant((*source).WaiterTokensDue)
 	}
 	return admissionFlowRow
 }
@@ -286,6 +288,8 @@ func DemandRowToStorage(source admission.FlowRow) *v1.DemandRow {
 	storagev1DemandRow.EntryArrival = source.EntryArrival
 	storagev1DemandRow.Lease = LeaseOrNil(source.Lease)
 	storagev1DemandRow.PassedOver = source.PassedOver
+	storagev1DemandRow.EntryTokensDue = logtimeInstantToInt64(source.EntryTokensDue)
+	storagev1DemandRow.WaiterTokensDue = logtimeInstantToInt64(source.WaiterTokensDue)
 	return &storagev1DemandRow
 }
 func DetachFromStorage(source *v1.Detach) admission.Detach {
@@ -316,7 +320,7 @@ func DoneRowToStorage(source admission.DoneRow) *v1.DoneRow {
 	storagev1DoneRow.Pool = source.Pool
 	storagev1DoneRow.Tenant = source.Tenant
 	storagev1DoneRow.Key = source.Key
-	storagev1DoneRow.At = int64(source.At)
+	storagev1DoneRow.At = logtimeInstantToInt64(source.At)
 	storagev1DoneRow.Seq = source.Seq
 	return &storagev1DoneRow
 }
@@ -337,7 +341,7 @@ func EndedRowToStorage(source admission.EndedRow) *v1.EndedRow {
 	storagev1EndedRow.Token = admissionTokenToPStoragev1Token(source.Token)
 	storagev1EndedRow.Pool = source.Pool
 	storagev1EndedRow.Tenant = source.Tenant
-	storagev1EndedRow.At = int64(source.At)
+	storagev1EndedRow.At = logtimeInstantToInt64(source.At)
 	storagev1EndedRow.Seq = source.Seq
 	storagev1EndedRow.Expired = source.Expired
 	return &storagev1EndedRow
@@ -428,7 +432,7 @@ func EventRowToStorage(source admission.EventRow) *v1.EventRow {
 	storagev1EventRow.Pool = source.Pool
 	storagev1EventRow.Offset = source.Event.Offset
 	storagev1EventRow.Time = logtimeWallToInt64(source.Event.Time)
-	storagev1EventRow.At = int64(source.Event.At)
+	storagev1EventRow.At = logtimeInstantToInt64(source.Event.At)
 	storagev1EventRow.Spec = eventlogEventSpecToPStoragev1EventSpec(source.Event.EventSpec)
 	return &storagev1EventRow
 }
@@ -464,7 +468,7 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.Behind = source.Behind
 		target.Resume = logtimeWallToInt64(source.Resume)
 		target.Misses = source.Misses
-		target.BuriedAt = int64(source.BuriedAt)
+		target.BuriedAt = logtimeInstantToInt64(source.BuriedAt)
 		target.Redriven = source.Redriven
 		target.CameDue = logtimeWallToInt64(source.CameDue)
 		target.Dedupe = source.Dedupe

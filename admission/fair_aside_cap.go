@@ -1,0 +1,120 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// This file is the reservation rule for a tenant's own slots: max_active and lane_max_active.
+//
+// Work at its tenant's cap leaves the fair queue, and loses what it had set aside in the pool. If the tenant's
+// later work took each slot that is freed, it would never be served. So the first work of a source keeps one of
+// the tenant's slots, but only if that helps: an idle slot is lost, and tokens that nobody else takes accumulate
+// without one.
+
+// shortWait is the longest wait for tokens during which a slot is kept although nobody else takes them. A job that
+// took the slot meanwhile could hold it far longer.
+const shortWait = 5 * time.Second
+
+// capAside returns how many slots the tenant's earlier work, in the lanes from a rank down, keeps from a need.
+func (f *flow) capAside(n *need, rank int, now Instant) (aside int64) {
+	t := f.tenant
+	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(setAside) {
+		return 0
+	}
+	for _, other := range t.flows {
+		for src := fromEntries; src <= fromWaiters && rank <= other.lane.rank && other.lane.rank <= f.lane.rank; src++ {
+			if other.hasHead(src) && other.precedes(src, other.arrival(src), f, n) && other.keepsSlot(src, now) {
+				aside++
+			}
+		}
+	}
+	return aside
+}
+
+// capAsideReason returns the cap whose free slots are all set aside for the tenant's earlier work, or ReasonNone.
+func (f *flow) capAsideReason(n *need, now Instant) Reason {
+	t := f.tenant
+	taken := func(rank int, free int64) bool { // each flow keeps at most two
+		return free <= 2*int64(len(t.flows)) && free <= f.capAside(n, rank, now)
+	}
+	if most := t.config.maxActive; most > 0 && taken(0, most-t.active) {
+		return TenantCap
+	}
+	for rank, most := range t.config.laneMax {
+		if most > 0 && rank <= f.lane.rank && taken(rank, most-t.activeFrom(rank)) {
+			return LaneCap
+		}
+	}
+	return ReasonNone
+}
+
+// keepsSlot reports whether a source's first work has one of its tenant's slots set aside. Once the tenant
+// has taken a slot, it does if its tokens are near or later than they were due. Entries that have their tokens
+// always keep one for the poll that awaits them.
+func (f *flow) keepsSlot(src source, now Instant) bool {
+	due := f.row.sources[src].tokensDue
+	if src == fromEntries && !f.leaseFor(src, now).live(now) || src != fromEntries && due == 0 {
+		return false
+	}
+	n := f.headNeed(src)
+	if !f.accumulates(src, &n.Usage, now) {
+		return false
+	}
+	for b := range f.tenant.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
+		if b.Charge() > 0 && !b.Gives(b.Charge(), f.ownAside(&n, &b, now)) {
+			return false
+		}
+	}
+	at, _ := f.narrowTokensAt(&n.Usage, now)
+	return due != 0 && (at > due || at <= now.Add(shortWait)) || src == fromEntries && at == now
+}
+
+// narrowTokensAt returns when the refilling POOL buckets with a category or a meter will have a usage's tokens,
+// and which of them it takes from. Later work cannot pass it in the others.
+func (f *flow) narrowTokensAt(u *limit.Usage, now Instant) (at Instant, takes limit.Mask) {
+	p := f.lane.pool
+	at = now
+	for b := range p.buckets.View(now).Buckets(limit.PoolScope, u) {
+		if b.Mask()&p.narrow != 0 && b.Charge() > 0 && b.Accumulates() {
+			at, takes = max(at, b.ReadyAt(b.Charge(), f.lane.leave(&b))), takes|b.Mask()
+		}
+	}
+	return at, takes
+}
+
+// noteTokensDue follows a grant of a slot to a flow. It records when the tokens are due for the tenant's work in
+// that lane and above. Work whose tokens go to a higher lane is left out, since a slot would not help it.
+func (s *scheduler) noteTokensDue(granted *flow) {
+	t := granted.tenant
+	if t.pool.narrow == 0 || t.entries+t.waiting == 0 || !t.hasCaps() || !s.featureLevel.has(setAside) {
+		return
+	}
+	for _, f := range t.flows {
+		for src := fromEntries; src <= fromWaiters && f.lane.rank <= granted.lane.rank; src++ {
+			if f.row.sources[src].tokensDue != 0 || !f.hasHead(src) {
+				continue
+			}
+			if at, takes := f.narrowTokensAt(new(f.headUsage(src)), s.t); takes != 0 && takes&s.keptAbove(f.lane) == 0 {
+				s.setTokensDue(f, src, max(at, 1))
+			}
+		}
+	}
+}
+
+// keptAbove returns the POOL buckets in which the current dispatch has set tokens aside for a higher lane.
+func (s *scheduler) keptAbove(l *lane) (kept limit.Mask) {
+	for i := range s.passed {
+		if h := &s.passed[i]; h.Flow.lane.rank < l.rank {
+			kept |= h.keeps
+		}
+	}
+	return kept
+}
+
+func (s *scheduler) setTokensDue(f *flow, src source, at Instant) {
+	if f.row.sources[src].tokensDue != at {
+		s.writeFlow(f).sources[src].tokensDue = at
+	}
+}
