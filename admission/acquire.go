@@ -179,7 +179,7 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 
 // Decide evaluates an Acquire at an instant without changing the state. A shed can be returned to the
 // client without a log entry. A request that would be granted or queued is not shed; the caller must log
-// it.
+// it. Backlog is ignored, so the caller must also log a request whose backlog is not reported yet.
 func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 	at = max(at, s.t)
 	a := &pendingAcquire{op: op}

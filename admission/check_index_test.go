@@ -43,6 +43,9 @@ func (c *census) checkFlows() {
 	})
 }
 
+// ownAsideReasons are those of a source that waits for its tenant's earlier work.
+var ownAsideReasons = []Reason{TenantRate, TenantCap, LaneCap}
+
 // checkQueueState checks that each source of a flow has the queue state that classify returns, and is in
 // the matching index [I7].
 func (c *census) checkQueueState(where string, f *flow) {
@@ -55,7 +58,7 @@ func (c *census) checkQueueState(where string, f *flow) {
 		// A set-aside in a tenant's own limit can begin or end without requeueing the tenant. The work behind it
 		// is then checked at its turn, or by its wakeup.
 		behind := func(state queueState, wakeAt Instant) bool {
-			return wakeAt != 0 && slices.Contains([]Reason{TenantRate, TenantCap, LaneCap}, state.reason())
+			return wakeAt != 0 && slices.Contains(ownAsideReasons, state.reason())
 		}
 		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= max(wakeAt, c.t.Add(recheckAfter))
 		if !f.tenant.competesWithItself() || !rechecked && (!own.state.queued() || !behind(to, wakeAt)) {

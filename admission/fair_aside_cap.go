@@ -19,18 +19,23 @@ const shortWait = 5 * time.Second
 
 // capAside returns how many slots the tenant's earlier work, in the lanes from a rank down, keeps from a need.
 func (f *flow) capAside(n *need, rank int, now Instant) (aside int64) {
+	f.scanOwnSlots(n, rank, now, func(h ownHead) { aside += h.amount })
+	return aside
+}
+
+// scanOwnSlots calls visit for the work that capAside counts.
+func (f *flow) scanOwnSlots(n *need, rank int, now Instant, visit func(ownHead)) {
 	t := f.tenant
 	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(setAside) {
-		return 0
+		return
 	}
 	for _, other := range t.flows {
 		for src := fromEntries; src <= fromWaiters && rank <= other.lane.rank && other.lane.rank <= f.lane.rank; src++ {
 			if other.hasHead(src) && other.precedes(src, other.arrival(src), f, n) && other.keepsSlot(src, now) {
-				aside++
+				visit(ownHead{other, other.headUsage(src), 1})
 			}
 		}
 	}
-	return aside
 }
 
 // capAsideReason returns the cap whose free slots are all set aside for the tenant's earlier work, or ReasonNone.

@@ -36,27 +36,36 @@ func (f *flow) headNeed(src source) need {
 	return need{Usage: f.headUsage(src), single: src != fromEntries, seq: f.arrival(src)}
 }
 
+// ownHead is a tenant's earlier work that keeps an amount of one of the tenant's limits.
+type ownHead struct {
+	flow   *flow
+	usage  limit.Usage
+	amount int64
+}
+
 // ownAside returns the tokens that the tenant's earlier work keeps from a need in a TENANT or KEY bucket.
 func (f *flow) ownAside(n *need, b *limit.Bucket, now Instant) (aside int64) {
+	f.scanOwnTokens(n, b, now, func(h ownHead) { aside = min(aside+h.amount, maxAsked) })
+	return aside
+}
+
+// scanOwnTokens calls visit for the work that ownAside adds up.
+func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(ownHead)) {
 	t := f.tenant
 	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(setAside) {
-		return 0
+		return
 	}
 	for _, other := range t.flows {
-		for src := range queuedSources {
-			if other.lane.rank > f.lane.rank {
-				break
-			}
+		for src := fromEntries; src < queuedSources && other.lane.rank <= f.lane.rank; src++ {
 			u, seq, ok := other.firstIn(src, other == f, n, b, now)
 			if !ok || !other.precedes(src, seq, f, n) {
 				continue
 			}
 			if cost, applies := b.ChargeFor(&u); applies && cost > 0 && other.accumulates(src, &u, now) {
-				aside = min(aside+cost, maxAsked)
+				visit(ownHead{other, u, cost})
 			}
 		}
 	}
-	return aside
 }
 
 // firstIn returns the usage and arrival of a source's first work that competes with a need for a bucket.

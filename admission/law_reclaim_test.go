@@ -68,8 +68,9 @@ func (r *recount) wants(tenant, lane string, cost int64, rateOnly bool) bool {
 	if !isEntitled(r.policy, r.active, tenant, lane) || r.pool.lane(lane).yielding {
 		return false
 	}
-	if t := r.pool.tenant(tenant); t.competesWithItself() && t.flow(r.pool.lane(lane)).row.totals.held == TenantRate {
-		return false // its tokens may be set aside for its earlier work
+	t := r.pool.tenant(tenant)
+	if t.competesWithItself() && slices.Contains(ownAsideReasons, t.flow(r.pool.lane(lane)).row.totals.held) {
+		return false // its tokens or slots may be set aside for its earlier work, which TestAgree checks
 	}
 	why := r.reasonFor(tenant, lane, cost)
 	return why == ReasonNone || why == PoolCap || why == PoolRate

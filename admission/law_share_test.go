@@ -160,7 +160,7 @@ func TestDecideLeaseAgreesWithApply(t *testing.T) {
 		if !reflect.DeepEqual(decided, &applied) {
 			t.Fatalf("%+v\ndecided: %+v\napplied: %+v", op, decided, applied)
 		}
-		if shed == nil || shed.RetryAfter == Absent || !p.quiet() {
+		if shed == nil || shed.RetryAfter == Absent || !p.quiet(h.t) {
 			return
 		}
 		next := *h

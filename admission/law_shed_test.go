@@ -249,7 +249,7 @@ func (h *history) recount(pool string) *recount {
 
 // plain reports whether due entries are the only demand, and no lane yields.
 func (r *recount) plain() bool {
-	return r.pool.waiting == 0 && !r.pool.yields && r.pool.reports.Len() == 0 && !r.pool.leased()
+	return r.pool.waiting == 0 && !r.pool.yields && r.pool.reports.Len() == 0 && !r.pool.leased(r.h.t)
 }
 
 // due counts the queued entries that are due, by tenant and lane, except those that wait for a full

@@ -98,7 +98,7 @@ func TestDecideTakeAgreesWithApply(t *testing.T) {
 				after = max(after, held.RetryAfter)
 			}
 		}
-		if !applied.Refused || !p.quiet() || p.shadow || op.someWatch() {
+		if !applied.Refused || !p.quiet(h.t) || p.shadow || op.someWatch() {
 			return
 		}
 		next := *h

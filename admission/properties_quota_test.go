@@ -314,7 +314,7 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	if r.heldInVain(&pendingWork{"", t.flowOn(l.trackFor(new(op.usage()))), op.usage(), op.RateOnly, excused, false}, r.pending(false)) {
 		r.Fatalf("a call that fits is refused: %+v", shed)
 	}
-	if shed.RetryAfter == Absent || !p.quiet() {
+	if shed.RetryAfter == Absent || !p.quiet(r.t) {
 		return
 	}
 	// A tenant that is evicted meanwhile comes back as new, and may take the protected tokens.

@@ -164,7 +164,7 @@ func TestHeldRetryAfterComesTrue(t *testing.T) {
 			if h.w < h.highest { // entries counted as due may not be, after the wall clock steps back
 				return
 			}
-			if !p.quiet() {
+			if !p.quiet(h.t) {
 				continue
 			}
 			for _, row := range h.Shedding(h.t, h.w, SheddingQuery{Pool: p.name, HeldRows: 1000}).Held {

@@ -182,6 +182,10 @@ func TestDecideAgreesWithApply(t *testing.T) {
 			t.Fatalf("decided a grant, applied %s", shed.Reason)
 		}
 		h.apply(h.later(ahead)) // time passes first, so that nothing is left for the log entry to free
+		if op.Backlog > 0 {     // the leader logs a new backlog, and leaves out one that is known
+			h.apply(h.later(0, &ReportDemand{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Backlog: op.Backlog}))
+			op.Backlog = 0
+		}
 		if p := h.pools.byName(op.Pool); p != nil && p.yieldStale(h.t, h.w) {
 			return // only a log entry updates yields
 		}
@@ -198,13 +202,13 @@ func TestDecideAgreesWithApply(t *testing.T) {
 // lone reports whether the Acquire does not wait and nothing else takes capacity that becomes free.
 func (h *history) lone(op *Acquire) bool {
 	p := h.pools.byName(op.Pool)
-	return op.MaxWait == 0 && (p == nil || p.quiet())
+	return op.MaxWait == 0 && (p == nil || p.quiet(h.t))
 }
 
 // quiet reports whether time alone gives away none of the pool's tokens and slots: there are no
 // waiters or awaited entries, no lane may begin to yield, and no reported demand is waiting for tokens.
-func (p *pool) quiet() bool {
-	quiet := p.waiting == 0 && !p.yields && !p.leased()
+func (p *pool) quiet(now Instant) bool {
+	quiet := p.waiting == 0 && !p.yields && !p.leased(now)
 	collection.Scan(p.wakeups, func(next wakeup) bool {
 		quiet = quiet && next.source != fromReports
 		return quiet
@@ -307,7 +311,10 @@ func TestNothingIsStranded(t *testing.T) {
 	})
 }
 
-// leased reports whether a poll has left a lease in the pool, even one that has ended.
-func (p *pool) leased() bool {
-	return slices.ContainsFunc(p.lanes, func(l *lane) bool { return l.lease.until != 0 || l.pinned > 0 })
+// leased reports whether a poll's lease may hold work in the pool. Work that one held is checked again within
+// recheckAfter of its end.
+func (p *pool) leased(now Instant) bool {
+	return slices.ContainsFunc(p.lanes, func(l *lane) bool {
+		return l.pinned > 0 || l.lease.until != 0 && now < l.lease.until.Add(recheckAfter)
+	})
 }

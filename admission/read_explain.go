@@ -24,7 +24,7 @@ type Explanation struct {
 	Limits []Consulted
 	Share  TenantState
 	Line   LineState
-	// Reserved is the queued work whose cost is set aside in the pool, or nil.
+	// Reserved is the queued work whose cost is set aside, or nil.
 	Reserved *Reservation
 	// Entry is set if the query names a due entry. Permit is set if it names a permit or a claimed entry.
 	Entry  *EntryState
@@ -69,16 +69,6 @@ type Ahead struct {
 	Entitled bool
 	// Due counts its due entries, and Waiting its waiters.
 	Due, Waiting int64
-}
-
-// Reservation is a waiter or a due entry that has the pool's tokens, or a slot, set aside.
-type Reservation struct {
-	Tenant, Lane string
-	Cost         int64
-	// TokensIn is the time until it has them, if nothing else takes any, or Absent.
-	TokensIn time.Duration
-	// Before reports whether it is ahead of the subject of the query, and holds it back.
-	Before bool
 }
 
 // ExplainQuery names what to explain: Permit if it is set, else Key, else Request.
@@ -171,31 +161,6 @@ func (e *Explanation) conclude(c *limitCheck) {
 	if c.pool.featureLevel.has(setAside) {
 		e.Reserved = c.reservation()
 	}
-}
-
-// reservation returns the work ahead whose set-aside blocks the need or, if there is none, the first work in
-// the pool that accumulates tokens.
-func (c *limitCheck) reservation() (r *Reservation) {
-	describe := func(h *head, ahead *setAsides) {
-		r = &Reservation{
-			Tenant: h.Flow.tenant.id, Lane: h.Flow.lane.name, Cost: h.usage.Cost, Before: true,
-			TokensIn: untilMillis(c.now, ahead.readyAt(h, c.now)),
-		}
-	}
-	for i, h := range c.asides.ahead {
-		if h.keeps&c.behind != 0 || h.slots > 0 && !c.need.rateOnly && !c.asides.slotFor(c.rank) {
-			describe(&h, &setAsides{ahead: c.asides.ahead[:i], buckets: c.asides.buckets})
-			return r
-		}
-	}
-	c.state.walk(c.pool, nil, c.now, func(h head, ahead setAsides) bool {
-		if h.lacks&h.keeps != 0 {
-			describe(&h, &ahead)
-			r.Before = false
-		}
-		return r == nil
-	})
-	return r
 }
 
 func (e *Explanation) describe(f *flow) {

@@ -97,12 +97,47 @@ func TestExplainNamesReservingWaiter(t *testing.T) {
 	s.granted("z")
 	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 5, MaxWait: time.Minute, RequestID: "big"})
 	e := s.explain(ExplainQuery{Request: Acquire{Tenant: "b"}})
-	want(t, "reservation", *e.Reserved, Reservation{Tenant: "a", Lane: "default", Cost: 5, TokensIn: time.Second, Before: true})
+	want(t, "reservation", *e.Reserved, Reservation{Tenant: "a", Lane: "default", Cost: 5, TokensIn: time.Second, Before: true, Limit: "rate", Scope: ScopePool, Amount: 5})
 	want(t, "reason", e.Shed.Reason, PoolRate)
 	want(t, "retry after", e.Shed.RetryAfter, Absent)
 	e = s.explain(ExplainQuery{Request: Acquire{Tenant: "a", RequestID: "big"}})
 	want(t, "goes before itself", e.Reserved.Before, false)
 	want(t, "its retry after", e.Shed.RetryAfter, time.Second)
+}
+
+// Explain names the tenant's own earlier work, and what it keeps of which limit.
+func TestExplainNamesOwnSetAsides(t *testing.T) {
+	tokens := func(n int64) Amounts { return NewAmounts(map[string]int64{"input": n}) }
+	for _, scope := range []Scope{ScopePool, ScopeTenant, ScopeKey} {
+		b := BucketPolicy{Name: "rate", Scope: scope, Capacity: 10, Refill: 1, Period: time.Second, Meter: "input"}
+		op := Acquire{Pool: "p", Tenant: "a", Cost: 1, Costs: tokens(5)}
+		if scope == ScopeKey {
+			b.Key, op.Keys = "user", NewKeys(map[string]string{"user": "u"})
+		}
+		s := tell(t, PoolPolicy{Buckets: []BucketPolicy{b}})
+		s.acquire(new(op))
+		large := op
+		large.Costs, large.MaxWait = tokens(8), time.Minute
+		s.acquire(&large)
+		op.Costs = tokens(1)
+		want(t, "reservation", *s.explain(ExplainQuery{Request: op}).Reserved, Reservation{
+			Tenant: "a", Lane: "default", Cost: 1, TokensIn: 3 * time.Second, Before: true, Limit: "rate", Scope: scope, Amount: 8,
+		})
+		op.Costs = tokens(0)
+		want(t, "reservation of a bucket that it does not take from", s.explain(ExplainQuery{Request: op}).Reserved, nil)
+	}
+}
+
+// Explain names the due entry that keeps its tenant's last slot for a poll.
+func TestExplainNamesKeptSlot(t *testing.T) {
+	s := tell(t, PoolPolicy{Defaults: TenantPolicy{MaxActive: 1}})
+	held := s.granted("a")
+	s.plan(in(0, "a", "1"))
+	want(t, "claims at the cap", len(s.poll(1)), 0)
+	s.release(held.Token, with(OutcomeDone))
+	e := s.explain(ExplainQuery{Request: Acquire{Tenant: "a"}})
+	want(t, "limits", limitsOf(e), "max_active 0+1/1 leaving 1 TENANT_CAP; ")
+	want(t, "reservation", *e.Reserved, Reservation{Tenant: "a", Lane: "default", Cost: 1, Before: true, Limit: "max_active", Scope: ScopeTenant, Amount: 1})
 }
 
 // Explain shows a claimed entry's permit, and that a dead letter is dead.

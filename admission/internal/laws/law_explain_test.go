@@ -17,9 +17,12 @@ func TestTrueExplanations(t *testing.T) { checkLaw(t, 40, trueExplanations) }
 
 func trueExplanations(t *trial) error {
 	var w *world
-	if t.IntN(2) == 0 {
+	switch t.IntN(5) {
+	case 0, 1:
 		w, _, _ = drawStuckWorld(t)
-	} else {
+	case 2:
+		w, _ = drawSharedOwnWorld(t)
+	default:
 		w = drawWorld(t)
 		w.addStream("first", pick(t, high, low), queuedModes, allSizes)
 		w.addCrowd(pick(t, high, low), w.allModes(), allSizes)

@@ -44,18 +44,8 @@ func noStarvation(t *trial) error {
 // noStarvationWithinTenant has two streams of one tenant share a TENANT or KEY bucket. No weights apply.
 // Whether they take turns or go in order of arrival, a stream is served once in each pass over the backlog.
 func noStarvationWithinTenant(t *trial) error {
-	w, lane := drawTokenWorld(t, pick(t, admission.ScopeTenant, admission.ScopeKey)), pick(t, high, low)
-	modes, otherModes := queuedModes, w.allModes()
-	if w.bucket().Scope == admission.ScopeKey { // which charges neither due entries nor a Take's tenant
-		modes, otherModes = []mode{wait}, []mode{wait, try}
-	}
-	large := w.addStream("large", lane, modes, []int64{8, capacity / 2, capacity})
-	small := w.addStream("small", lane, otherModes, smallSizes)
-	small.tenant, small.user = large.tenant, large.user
-	w.addPolls(w.streams, anyFilter...)
-	w.addFeatures()
+	w, lane := drawSharedOwnWorld(t)
 	w.noteWorld()
-	t.kind = fmt.Sprintf("%s, %s against %s", w.resource(), large.mode, small.mode)
 
 	served := w.play()
 	t.note("served  %v", served)
@@ -68,6 +58,22 @@ func noStarvationWithinTenant(t *trial) error {
 		}
 	}
 	return nil
+}
+
+// drawSharedOwnWorld returns a world in which large and small work of one tenant share a TENANT or KEY bucket.
+func drawSharedOwnWorld(t *trial) (*world, string) {
+	w, lane := drawTokenWorld(t, pick(t, admission.ScopeTenant, admission.ScopeKey)), pick(t, high, low)
+	modes, otherModes := queuedModes, w.allModes()
+	if w.bucket().Scope == admission.ScopeKey { // which charges neither due entries nor a Take's tenant
+		modes, otherModes = []mode{wait}, []mode{wait, try}
+	}
+	large := w.addStream("large", lane, modes, []int64{8, capacity / 2, capacity})
+	small := w.addStream("small", lane, otherModes, smallSizes)
+	small.tenant, small.user = large.tenant, large.user
+	w.addPolls(w.streams, anyFilter...)
+	w.addFeatures()
+	t.kind = fmt.Sprintf("%s, %s against %s", w.resource(), large.mode, small.mode)
+	return w, lane
 }
 
 // noStarvationUnderCap has a tenant whose work in a lower lane needs none of the scarce tokens, and would take

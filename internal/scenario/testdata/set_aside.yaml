@@ -167,3 +167,44 @@ tests:
     steps:
     - {at: +100ms, tick: {}, times: 9, every: 100ms}
     - {at: +100ms, next_due: {pool: p, max_items: 20}, expect: {claims: {a: {between: [4, 6]}}}}
+
+- name: an urgent entry keeps its tenant's slot for a worker that polls on a timer
+  policy: {pools: [{name: p, lanes: [{name: high}, {name: low}], categories: {high: high}, tenants: {defaults: {max_active: 1}}}]}
+  steps:
+  - {acquire: {pool: p, tenant: a, ttl: 1s}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, category: high, key: code}}
+  - {acquire: {pool: p, tenant: a, max_wait: 1m, ttl: 1s}, times: 3, expect: {waiting: 3}}
+  - {at: 500ms, next_due: {pool: p}, expect: {keys: []}}
+  - {at: 1s, tick: {}}
+  - {restore: {}}
+  - {at: 1500ms, next_due: {pool: p}, expect: {keys: [code]}}
+
+- name: an urgent waiter whose tokens go to others keeps its tenant's slot
+  policy: &capped
+    pools:
+    - name: p
+      lanes: [{name: high}, {name: low}]
+      categories: {sms: high}
+      tenants: {defaults: {max_active: 1}}
+      buckets: [{name: sms, scope: POOL, capacity: 20, refill: 1, period: 1s, categories: [sms]}]
+  steps:
+  - {acquire: {pool: p, tenant: b, category: sms, cost: 20, rate_only: true}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: a, category: sms, cost: 20, max_wait: 1m, ttl: 1h}, expect: {waiting: 1}}
+  - {acquire: {pool: p, tenant: a, ttl: 2s}, expect: {granted: 1}}
+  - {at: 1s, acquire: {pool: p, tenant: b, category: sms, rate_only: true}, expect: {granted: 1}}
+  - {restore: {}}
+  - {at: 2s, tick: {}}
+  - {acquire: {pool: p, tenant: a, ttl: 2s}, expect: {granted: 0, reason: TENANT_CAP}}
+  - {at: 21s, tick: {}}
+  - {state: {pool: p}, expect: {waiting: 0, active: 1}}
+
+- name: a waiter whose tokens nobody else takes keeps a slot only when they are near
+  policy: *capped
+  steps:
+  - {acquire: {pool: p, tenant: b, category: sms, cost: 20, rate_only: true}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: a, category: sms, cost: 20, max_wait: 1m, ttl: 1h}, expect: {waiting: 1}}
+  - repeat: 7
+    steps:
+    - {acquire: {pool: p, tenant: a, ttl: 1s}, expect: {granted: 1}}
+    - {at: +2s, tick: {}}
+  - {at: 15s, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}

@@ -206,7 +206,7 @@ type Explanation struct {
 	Share *TenantShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
 	// The queue position within the lane.
 	Line *LinePosition `protobuf:"bytes,10,opt,name=line,proto3" json:"line,omitempty"`
-	// The work that has the pool's tokens set aside, if any.
+	// The work that has tokens or a slot set aside in a limit of this work, if any.
 	Reservation *TokenReservation `protobuf:"bytes,11,opt,name=reservation,proto3" json:"reservation,omitempty"`
 	// The entry that was asked about.
 	Entry *EntryStanding `protobuf:"bytes,12,opt,name=entry,proto3" json:"entry,omitempty"`
@@ -668,8 +668,8 @@ func (x *TenantAhead) GetWaiting() int64 {
 	return 0
 }
 
-// TokenReservation is a waiting request or a due entry that has pool tokens, or
-// a slot, set aside. Work behind it can take only what is above that amount.
+// TokenReservation is a waiting request or a due entry that has tokens, or a
+// slot, set aside. Work behind it can take only what is above that amount.
 type TokenReservation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The tenant.
@@ -682,7 +682,14 @@ type TokenReservation struct {
 	// waiting alone is not enough.
 	TokensIn *durationpb.Duration `protobuf:"bytes,4,opt,name=tokens_in,json=tokensIn,proto3" json:"tokens_in,omitempty"`
 	// Whether the reservation is ahead of the explained work, and holds it back.
-	Before        bool `protobuf:"varint,5,opt,name=before,proto3" json:"before,omitempty"`
+	Before bool `protobuf:"varint,5,opt,name=before,proto3" json:"before,omitempty"`
+	// The bucket, or "max_active" or "lane_max_active" for slots. Empty below
+	// feature level 3, like the next two fields.
+	Limit string `protobuf:"bytes,6,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Whose limit that is.
+	Scope Limit_Scope `protobuf:"varint,7,opt,name=scope,proto3,enum=admit.v1.Limit_Scope" json:"scope,omitempty"`
+	// The tokens or slots that are set aside.
+	Amount        int64 `protobuf:"varint,8,opt,name=amount,proto3" json:"amount,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -750,6 +757,27 @@ func (x *TokenReservation) GetBefore() bool {
 		return x.Before
 	}
 	return false
+}
+
+func (x *TokenReservation) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *TokenReservation) GetScope() Limit_Scope {
+	if x != nil {
+		return x.Scope
+	}
+	return Limit_SCOPE_UNSPECIFIED
+}
+
+func (x *TokenReservation) GetAmount() int64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
 }
 
 // EntryStanding is the current status of an entry.
@@ -988,13 +1016,16 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bentitled\x18\x02 \x01(\bR\bentitled\x12\x10\n" +
 	"\x03due\x18\x03 \x01(\x03R\x03due\x12\x18\n" +
-	"\awaiting\x18\x04 \x01(\x03R\awaiting\"\xa2\x01\n" +
+	"\awaiting\x18\x04 \x01(\x03R\awaiting\"\xfd\x01\n" +
 	"\x10TokenReservation\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x12\n" +
 	"\x04cost\x18\x03 \x01(\x03R\x04cost\x126\n" +
 	"\ttokens_in\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\btokensIn\x12\x16\n" +
-	"\x06before\x18\x05 \x01(\bR\x06before\"\xa1\x01\n" +
+	"\x06before\x18\x05 \x01(\bR\x06before\x12\x14\n" +
+	"\x05limit\x18\x06 \x01(\tR\x05limit\x12+\n" +
+	"\x05scope\x18\a \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x16\n" +
+	"\x06amount\x18\b \x01(\x03R\x06amount\"\xa1\x01\n" +
 	"\rEntryStanding\x12%\n" +
 	"\x05entry\x18\x01 \x01(\v2\x0f.admit.v1.EntryR\x05entry\x120\n" +
 	"\x06due_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05dueIn\x12\x14\n" +
@@ -1038,8 +1069,9 @@ var file_admit_v1_explanation_proto_goTypes = []any{
 	(*TenantTraffic)(nil),       // 13: admit.v1.TenantTraffic
 	(*Limit)(nil),               // 14: admit.v1.Limit
 	(Reason)(0),                 // 15: admit.v1.Reason
-	(*Entry)(nil),               // 16: admit.v1.Entry
-	(*Permit)(nil),              // 17: admit.v1.Permit
+	(Limit_Scope)(0),            // 16: admit.v1.Limit.Scope
+	(*Entry)(nil),               // 17: admit.v1.Entry
+	(*Permit)(nil),              // 18: admit.v1.Permit
 }
 var file_admit_v1_explanation_proto_depIdxs = []int32{
 	9,  // 0: admit.v1.ExplainRequest.costs:type_name -> admit.v1.ExplainRequest.CostsEntry
@@ -1057,14 +1089,15 @@ var file_admit_v1_explanation_proto_depIdxs = []int32{
 	15, // 12: admit.v1.ConsultedLimit.reason:type_name -> admit.v1.Reason
 	5,  // 13: admit.v1.LinePosition.first:type_name -> admit.v1.TenantAhead
 	11, // 14: admit.v1.TokenReservation.tokens_in:type_name -> google.protobuf.Duration
-	16, // 15: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
-	11, // 16: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
-	17, // 17: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
-	18, // [18:18] is the sub-list for method output_type
-	18, // [18:18] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	16, // 15: admit.v1.TokenReservation.scope:type_name -> admit.v1.Limit.Scope
+	17, // 16: admit.v1.EntryStanding.entry:type_name -> admit.v1.Entry
+	11, // 17: admit.v1.EntryStanding.due_in:type_name -> google.protobuf.Duration
+	18, // 18: admit.v1.PermitStanding.permit:type_name -> admit.v1.Permit
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_explanation_proto_init() }

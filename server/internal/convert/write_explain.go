@@ -33,6 +33,7 @@ func WriteExplanation(e *admission.Explanation) *admitv1.Explanation {
 	if r := e.Reserved; r != nil {
 		out.Reservation = &admitv1.TokenReservation{
 			Tenant: r.Tenant, Lane: r.Lane, Cost: r.Cost, TokensIn: Given(r.TokensIn), Before: r.Before,
+			Limit: r.Limit, Scope: scopes[r.Scope], Amount: r.Amount,
 		}
 	}
 	if e.Entry != nil {

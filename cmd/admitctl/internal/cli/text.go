@@ -36,7 +36,10 @@ func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 		if i == 0 {
 			sep = " by "
 		}
-		fmt.Fprintf(&b, "%s%s (%d of %d used", sep, l.GetName(), l.GetUsed(), l.GetCapacity())
+		if b.WriteString(sep + l.GetName()); l.GetCapacity() == 0 && l.GetUsed() == 0 {
+			continue // a pause or a yield has no amounts
+		}
+		fmt.Fprintf(&b, " (%d of %d used", l.GetUsed(), l.GetCapacity())
 		switch {
 		case l.GetReserve() <= 0:
 		case s.GetReason() == admitv1.Reason_REASON_FAIR_SHARE:

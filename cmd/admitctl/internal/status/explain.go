@@ -204,15 +204,22 @@ func shareText(w io.Writer, s *admitv1.TenantShare) {
 
 // reservationText leaves out what the server hides from a tenant-scoped caller.
 func reservationText(w io.Writer, r *admitv1.TokenReservation) {
-	fmt.Fprint(w, "tokens reserved by: ", cmp.Or(r.GetTenant(), "another tenant"))
+	what := "tokens"
+	if r.GetLimit() != "" {
+		what = fmt.Sprintf("%d of %s (%s)", r.GetAmount(), r.GetLimit(), cli.APIName(r.GetScope(), "SCOPE_"))
+	}
+	fmt.Fprint(w, what, " reserved by: ", cmp.Or(r.GetTenant(), "another tenant"))
 	if r.GetLane() != "" {
 		fmt.Fprint(w, " in lane ", r.GetLane())
 	}
-	if r.GetCost() > 0 {
+	if r.GetCost() > 0 && r.GetLimit() == "" {
 		fmt.Fprint(w, ", cost ", r.GetCost())
 	}
-	if r.GetTokensIn() != nil {
+	if r.GetTokensIn().AsDuration() > 0 {
 		fmt.Fprint(w, ", available in ", cli.Rough(r.GetTokensIn()))
+	}
+	if !r.GetBefore() {
+		fmt.Fprint(w, "; it does not hold this work back")
 	}
 	fmt.Fprintln(w)
 }

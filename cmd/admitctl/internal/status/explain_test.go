@@ -14,11 +14,16 @@ func TestExplainOtherTenants(t *testing.T) {
 	for want, e := range map[string]*admitv1.Explanation{
 		"ahead in the lane: 1 of its own requests\ntokens reserved by: another tenant\n": {
 			Line:        &admitv1.LinePosition{Own: 1, First: []*admitv1.TenantAhead{{}}},
-			Reservation: &admitv1.TokenReservation{},
+			Reservation: &admitv1.TokenReservation{Before: true},
 		},
 		"0 of its own requests, 2 tenants waiting, 0 with due entries; first a, b\ntokens reserved by: a in lane bulk, cost 5\n": {
 			Line:        &admitv1.LinePosition{Waiting: 2, First: []*admitv1.TenantAhead{{Tenant: "a"}, {Tenant: "b"}}},
-			Reservation: &admitv1.TokenReservation{Tenant: "a", Lane: "bulk", Cost: 5},
+			Reservation: &admitv1.TokenReservation{Tenant: "a", Lane: "bulk", Cost: 5, Before: true},
+		},
+		"800 of tpm (POOL) reserved by: a in lane bulk, available in 3s; it does not hold this work back\n": {
+			Reservation: &admitv1.TokenReservation{
+				Tenant: "a", Lane: "bulk", Cost: 1, TokensIn: durationpb.New(3 * time.Second), Limit: "tpm", Scope: admitv1.Limit_SCOPE_POOL, Amount: 800,
+			},
 		},
 	} {
 		var out strings.Builder

@@ -1,0 +1,118 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/limit"
+)
+
+// This file finds the work that an Explanation names as having tokens or a slot set aside.
+
+// Reservation is a waiter or a due entry that has tokens, or a slot, set aside.
+type Reservation struct {
+	Tenant, Lane string
+	Cost         int64
+	// TokensIn is the time until it has its tokens, if nothing else takes any, or Absent.
+	TokensIn time.Duration
+	// Before reports whether it is ahead of the subject of the query, and holds it back.
+	Before bool
+	// Limit and Scope name the bucket or the cap, and Amount is how much of it is set aside. They are zero below
+	// Level3.
+	Limit  string
+	Scope  Scope
+	Amount int64
+}
+
+// reservation returns the work whose set-aside blocks the need, in the narrowest such limit. If there is none, it
+// returns the first work that accumulates tokens in a POOL bucket that the need takes from.
+func (c *limitCheck) reservation() *Reservation {
+	for _, find := range []func() *Reservation{c.ownTokensAhead, c.ownSlotAhead, c.poolAhead} {
+		if r := find(); r != nil {
+			r.Before = true
+			return r
+		}
+	}
+	return c.firstAccumulating()
+}
+
+func (c *limitCheck) ownTokensAhead() (r *Reservation) {
+	for b := range c.flow.tenant.buckets(c.now).Buckets(limit.AllScopes&^limit.PoolScope, &c.need.Usage) {
+		if b.Charge() == 0 || !c.behindAside(&b, b.Charge(), 0) {
+			continue
+		}
+		c.flow.scanOwnTokens(&c.need, &b, c.now, func(h ownHead) {
+			if r == nil || h.flow.lane.rank < c.pool.lane(r.Lane).rank {
+				r = c.describeAside(h.flow, &h.usage, bucketLimit(&b, h.amount, 0), b.ReadyAt(h.amount, 0))
+			}
+		})
+		return r
+	}
+	return nil
+}
+
+func (c *limitCheck) ownSlotAhead() (r *Reservation) {
+	t := c.flow.tenant
+	find := func(name string, most int64, rank int) {
+		if r != nil || most == 0 || c.need.rateOnly || t.activeFrom(rank)+c.flow.capAside(&c.need, rank, c.now) < most {
+			return
+		}
+		c.flow.scanOwnSlots(&c.need, rank, c.now, func(h ownHead) {
+			if r == nil || h.flow.lane.rank < c.pool.lane(r.Lane).rank {
+				at, _ := h.flow.narrowTokensAt(&h.usage, c.now)
+				r = c.describeAside(h.flow, &h.usage, Limit{Name: name, Scope: ScopeTenant, Asked: h.amount}, at)
+			}
+		})
+	}
+	find("max_active", t.config.maxActive, 0)
+	for rank, most := range t.config.laneMax[:min(c.flow.lane.rank+1, len(t.config.laneMax))] {
+		find("lane_max_active", most, rank)
+	}
+	return r
+}
+
+func (c *limitCheck) poolAhead() *Reservation {
+	for i, h := range c.asides.ahead {
+		ahead := setAsides{ahead: c.asides.ahead[:i], buckets: c.asides.buckets}
+		if h.keeps&c.behind != 0 {
+			return c.describeHead(&h, &ahead, h.keeps&c.behind)
+		}
+		if h.slots > 0 && !c.need.rateOnly && !c.asides.slotFor(c.rank) {
+			slots := Limit{Name: "max_active", Scope: ScopePool, Asked: min(h.slots, h.backlogBefore(c.rank))}
+			return c.describeAside(h.Flow, &h.usage, slots, ahead.readyAt(&h, c.now))
+		}
+	}
+	return nil
+}
+
+func (c *limitCheck) firstAccumulating() (r *Reservation) {
+	var takes limit.Mask
+	for b := range c.pool.buckets.View(c.now).Buckets(limit.PoolScope, &c.need.Usage) {
+		if b.Charge() > 0 {
+			takes |= b.Mask()
+		}
+	}
+	c.state.walk(c.pool, nil, c.now, func(h head, ahead setAsides) bool {
+		r = c.describeHead(&h, &ahead, h.lacks&h.keeps&takes)
+		return r == nil
+	})
+	return r
+}
+
+// describeHead describes a head's set-aside in the first of these POOL buckets, or returns nil if there is none.
+func (c *limitCheck) describeHead(h *head, ahead *setAsides, in limit.Mask) *Reservation {
+	for b := range c.pool.buckets.View(c.now).Buckets(limit.PoolScope, &h.usage) {
+		if in&b.Mask() != 0 {
+			return c.describeAside(h.Flow, &h.usage, bucketLimit(&b, b.Charge(), 0), ahead.readyAt(h, c.now))
+		}
+	}
+	return nil
+}
+
+// describeAside describes work that keeps what it asks of a limit.
+func (c *limitCheck) describeAside(f *flow, u *limit.Usage, l Limit, tokensAt Instant) *Reservation {
+	r := &Reservation{Tenant: f.tenant.id, Lane: f.lane.name, Cost: u.Cost, Limit: l.Name, Scope: l.Scope, Amount: l.Asked}
+	if tokensAt > c.now {
+		r.TokensIn = untilMillis(c.now, tokensAt)
+	}
+	return r
+}
