@@ -105,12 +105,24 @@ func (s *scheduler) requeueTenant(t *tenant) {
 		s.legacyRequeueTenant(t)
 		return
 	}
+	s.updateLingers(t)
 	for _, f := range t.flows {
 		if f.live() {
 			s.reclassify(f)
 		}
 	}
 	s.enqueueEntrants()
+}
+
+// updateLingers comes before any of the tenant's flows is reclassified, because entries that wait for a full
+// batch keep nothing from its other work.
+func (s *scheduler) updateLingers(t *tenant) {
+	if len(t.flows) == 1 || !t.competesWithItself() {
+		return
+	}
+	for _, f := range t.flows {
+		s.updateLinger(f)
+	}
 }
 
 // live reports whether the flow has demand, or a queue state or totals that may need clearing.
@@ -139,6 +151,7 @@ func (s *scheduler) requeueDirty() {
 	for _, f := range s.dirty {
 		if f.dirty && f.tenant.competesWithItself() {
 			s.markTenantDirty(f.tenant)
+			s.updateLingers(f.tenant)
 		}
 	}
 	for _, f := range s.dirty {

@@ -24,6 +24,10 @@ type naiveBucket struct {
 	pausedUntil admission.Instant
 	byHand      bool
 	throttles   uint
+
+	// lastMissing is the result of missingAt for lastRefill. It is asked for the same one most of the time.
+	lastRefill  naiveRefill
+	lastMissing *big.Rat
 }
 
 func newNaiveBucket() *naiveBucket {
@@ -72,9 +76,19 @@ func (b *naiveBucket) missingAt(terms naiveTerms, at admission.Instant) *big.Rat
 	if b.byHand || elapsed <= 0 || b.missing.Sign() == 0 || !terms.refills() {
 		return b.missing
 	}
-	back := rat(int64(elapsed))
-	back.Mul(back, rat(terms.refill)).Quo(back, rat(int64(terms.period)))
-	return positive(back.Sub(b.missing, back))
+	if of := (naiveRefill{b.missing, elapsed, terms.period, terms.refill}); of != b.lastRefill {
+		back := rat(int64(elapsed))
+		back.Mul(back, rat(terms.refill)).Quo(back, rat(int64(terms.period)))
+		b.lastRefill, b.lastMissing = of, positive(back.Sub(b.missing, back))
+	}
+	return b.lastMissing
+}
+
+// naiveRefill is all that missingAt depends on. Fractions are never changed in place.
+type naiveRefill struct {
+	missing         *big.Rat
+	elapsed, period time.Duration
+	refill          int64
 }
 
 func positive(r *big.Rat) *big.Rat {

@@ -90,7 +90,7 @@ func (r *runner) run(j job) {
 	binary := filepath.Join(r.binDir, filepath.Base(j.pkg())+".test")
 	cmd := exec.Command(binary, append(j.flags(j.histories), "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$")...)
 	cmd.Dir = j.pkg()
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400") // the heaps are small
 	out, err := cmd.CombinedOutput()
 	r.mu.Lock()
 	defer r.mu.Unlock()
