@@ -23,6 +23,8 @@ type pollLease struct {
 	blocked bool
 	lacked  limit.Mask
 	slots   int64
+	// spare means that the last poll had room left, so its worker is not what the entries wait for.
+	spare bool
 }
 
 // A lease lasts three times the interval between its polls, within these bounds. So it suits a worker that
@@ -71,7 +73,7 @@ func (l pollLease) after(found pollLease, hasRoom, claimed bool, now Instant) po
 	case !l.live(now):
 		return pollLease{}
 	}
-	if found.until.Sub(now) > promptLease {
+	if found.spare = hasRoom; found.until.Sub(now) > promptLease {
 		found.slots = min(found.slots, 1)
 	}
 	return found
@@ -87,6 +89,7 @@ func (f *flow) leaseFor(src source, now Instant) (merged pollLease) {
 	}
 	if own := f.row.lease; own.pins() {
 		merged.until, merged.lacked, merged.slots = max(merged.until, own.until), merged.lacked|own.lacked, max(merged.slots, own.slots)
+		merged.spare = merged.spare || own.spare
 	}
 	return merged
 }

@@ -31,7 +31,7 @@ func (f *flow) scanOwnSlots(n *need, rank int, now Instant, visit func(ownHead))
 	}
 	for _, other := range t.flows {
 		for src := fromEntries; src <= fromWaiters && rank <= other.lane.rank && other.lane.rank <= f.lane.rank; src++ {
-			if other.hasHead(src) && other.precedes(src, other.arrival(src), f, n) && other.keepsSlot(src, now) {
+			if other.hasHead(src) && other.precedes(src, other.arrival(src), f, n) && other.keepsSlot(src, f.lane, now) {
 				visit(ownHead{other, other.headUsage(src), 1})
 			}
 		}
@@ -55,12 +55,13 @@ func (f *flow) capAsideReason(n *need, now Instant) Reason {
 	return ReasonNone
 }
 
-// keepsSlot reports whether a source's first work has one of its tenant's slots set aside. Once the tenant
-// has taken a slot, it does if its tokens are near or later than they were due. Entries that have their tokens
-// always keep one for the poll that awaits them.
-func (f *flow) keepsSlot(src source, now Instant) bool {
-	due := f.row.sources[src].tokensDue
-	if src == fromEntries && !f.leaseFor(src, now).live(now) || src != fromEntries && due == 0 {
+// keepsSlot reports whether a source's first work keeps one of its tenant's slots from later work in a lane. Once
+// the tenant has taken a slot, it does if its tokens are near or later than they were due. Entries that have their
+// tokens keep one for the poll that awaits them; from their own lane only if the worker has room, since a busy one
+// may not come for long.
+func (f *flow) keepsSlot(src source, from *lane, now Instant) bool {
+	due, lease := f.row.sources[src].tokensDue, f.leaseFor(src, now)
+	if src == fromEntries && !lease.live(now) || src != fromEntries && due == 0 {
 		return false
 	}
 	n := f.headNeed(src)
@@ -73,7 +74,10 @@ func (f *flow) keepsSlot(src source, now Instant) bool {
 		}
 	}
 	at, _ := f.narrowTokensAt(&n.Usage, now)
-	return due != 0 && (at > due || at <= now.Add(shortWait)) || src == fromEntries && at == now
+	if src == fromEntries && at == now {
+		return from != f.lane || lease.spare
+	}
+	return due != 0 && (at > due || at <= now.Add(shortWait))
 }
 
 // narrowTokensAt returns when the refilling POOL buckets with a category or a meter will have a usage's tokens,

@@ -59,6 +59,7 @@ type PollLeaseRow struct {
 	Blocked        bool
 	Lacked         uint32
 	Slots          int64
+	Spare          bool
 }
 
 // ParkingRow is the window or one_shot bucket that a waiter or a queue is parked on, if it has a name.

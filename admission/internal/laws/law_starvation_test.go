@@ -118,7 +118,7 @@ func noStarvationBetweenPolls(t *trial) error {
 	// intervals. The next poll after that finds no slot, and starts a new one.
 	round := interval * 3 / 2
 	if filler.lane == first.lane {
-		round += (backlog + 1) * filler.work
+		round = 2*interval + (backlog+1)*filler.work // every other poll finds the cap, and has room left
 	}
 	if claims, owed := served[first.name]/w.use(first), float64(measured/round)-turns; claims < owed {
 		return fmt.Errorf("first got %.0f claims, and is owed at least %.0f", claims, owed)

@@ -50,7 +50,7 @@ func drawStuckWorld(t *trial) (w *world, stuck *stream, others []*stream) {
 	o.add(w, stuck, others)
 	if stuck.tenant == others[0].tenant && w.bucket() != nil && stuck.lock == "" {
 		// The tenant's other work is so short that one slot is enough for its share.
-		t.option("tenant cap", 2, func(*rand.Rand) { w.override(stuck.tenant).MaxActive, others[0].work = 1, 10*time.Millisecond })
+		t.option("tenant cap", 2, func(*rand.Rand) { w.override(stuck.tenant).MaxActive, others[0].work = 1, 100*time.Millisecond })
 	}
 	w.addPolls(w.streams, anyFilter...)
 	w.addFeatures()

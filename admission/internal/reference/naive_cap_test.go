@@ -16,7 +16,7 @@ func (n *naive) ownSlots(p *naivePool, d *naiveDemand, arrived uint64) []naiveLi
 		for _, other := range d.tenant.demands {
 			for _, source := range []int{dueSource, slotSource} {
 				earlier := p.rank(other.lane) < p.rank(d.lane) || other.lane == d.lane && n.arrival(other, source) < arrived
-				if earlier && p.rank(other.lane) >= top && n.keepsSlot(p, other, source) {
+				if earlier && p.rank(other.lane) >= top && n.keepsSlot(p, other, source, d.lane) {
 					kept++
 				}
 			}
@@ -25,7 +25,7 @@ func (n *naive) ownSlots(p *naivePool, d *naiveDemand, arrived uint64) []naiveLi
 	})
 }
 
-func (n *naive) keepsSlot(p *naivePool, d *naiveDemand, source int) bool {
+func (n *naive) keepsSlot(p *naivePool, d *naiveDemand, source int, from string) bool {
 	head := n.headOf(p, d, source)
 	if head == nil || source == dueSource && p.leaseOf(d, n.t).until <= n.t || !n.gains(p, d, head.want) {
 		return false
@@ -36,8 +36,10 @@ func (n *naive) keepsSlot(p *naivePool, d *naiveDemand, source int) bool {
 		}
 	}
 	at := latest(n.t, n.narrowDraws(p, d, head.want))
-	urgent := at > d.tokensDue[source] || at <= n.t.Add(5*time.Second)
-	return d.tokensDue[source] != 0 && urgent || source == dueSource && at == n.t
+	if source == dueSource && at == n.t { // a busy worker is worth waiting for only in a higher lane
+		return from != d.lane || p.leaseOf(d, n.t).spare
+	}
+	return d.tokensDue[source] != 0 && (at > d.tokensDue[source] || at <= n.t.Add(5*time.Second))
 }
 
 // narrowDraws are the refilling POOL buckets that some work takes from, and other work does not.

@@ -22,6 +22,8 @@ type naivePollLease struct {
 	blocked bool
 	lacked  []string
 	slots   int64
+	// spare says that the last call had room left.
+	spare bool
 }
 
 // leaseOf merges the leases that cover the entries of a demand.
@@ -32,6 +34,7 @@ func (p *naivePool) leaseOf(d *naiveDemand, at admission.Instant) naivePollLease
 	}
 	return naivePollLease{
 		until: max(lane.until, d.lease.until), lacked: slices.Concat(lane.lacked, d.lease.lacked), slots: max(lane.slots, d.lease.slots),
+		spare: lane.spare || d.lease.spare,
 	}
 }
 
@@ -166,7 +169,7 @@ func (l naivePollLease) next(found naivePollLease, room, claimed bool, now admis
 	case !live:
 		return naivePollLease{}
 	}
-	if found.until > now.Add(3*time.Second) {
+	if found.spare = room; found.until > now.Add(3*time.Second) {
 		found.slots = min(found.slots, 1)
 	}
 	return found

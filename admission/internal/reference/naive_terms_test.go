@@ -89,6 +89,7 @@ func (n *naive) buryOverdue(p *naivePool) {
 			e.note(admission.Attempt{Number: e.attempts + 1, Outcome: admission.OutcomeDeadlineExceeded, EndedAt: e.deadline()})
 			n.bury(p, e, n.w)
 			n.refresh(p, e)
+			p.tenant(e.tenant).changed = true
 		}
 	}
 }
@@ -120,5 +121,6 @@ func (n *naive) buryOversized(p *naivePool) {
 		e.note(admission.Attempt{Number: e.attempts + 1, Outcome: admission.OutcomeNeverGrantable, EndedAt: n.w})
 		n.bury(p, e, n.w)
 		n.requeued(p, e)
+		p.tenant(e.tenant).changed = true
 	}
 }

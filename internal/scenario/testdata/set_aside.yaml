@@ -208,3 +208,11 @@ tests:
     - {acquire: {pool: p, tenant: a, ttl: 1s}, expect: {granted: 1}}
     - {at: +2s, tick: {}}
   - {at: 15s, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
+
+- name: entries that wait for a busy worker keep no slot from their own lane
+  policy: {pools: [{name: p, tenants: {defaults: {max_active: 1}}}]}
+  steps:
+  - {schedule: {pool: p, tenant: b, key: "b{n}"}, times: 2}
+  - {schedule: {pool: p, tenant: a, key: job}}
+  - {next_due: {pool: p}, expect: {claims: {b: 1}}}
+  - {acquire: {pool: p, tenant: a}, expect: {granted: 1}}

@@ -1249,7 +1249,9 @@ type PollLeaseRow struct {
 	// The POOL buckets that they lacked, a bit for each.
 	Lacked uint32 `protobuf:"varint,4,opt,name=lacked,proto3" json:"lacked,omitempty"`
 	// The poll's remaining room if they lacked slots, else 0.
-	Slots         int64 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
+	Slots int64 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
+	// Whether the poll had room left.
+	Spare         bool `protobuf:"varint,6,opt,name=spare,proto3" json:"spare,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1317,6 +1319,13 @@ func (x *PollLeaseRow) GetSlots() int64 {
 		return x.Slots
 	}
 	return 0
+}
+
+func (x *PollLeaseRow) GetSpare() bool {
+	if x != nil {
+		return x.Spare
+	}
+	return false
 }
 
 // LaneRow is what a lane has beside its policy.
@@ -2708,13 +2717,14 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"occurrence\x18\x04 \x01(\x04R\n" +
-	"occurrence\"\x86\x01\n" +
+	"occurrence\"\x9c\x01\n" +
 	"\fPollLeaseRow\x12\x18\n" +
 	"\arenewed\x18\x01 \x01(\x03R\arenewed\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\x03R\x05until\x12\x18\n" +
 	"\ablocked\x18\x03 \x01(\bR\ablocked\x12\x16\n" +
 	"\x06lacked\x18\x04 \x01(\rR\x06lacked\x12\x14\n" +
-	"\x05slots\x18\x05 \x01(\x03R\x05slots\"\x93\x02\n" +
+	"\x05slots\x18\x05 \x01(\x03R\x05slots\x12\x14\n" +
+	"\x05spare\x18\x06 \x01(\bR\x05spare\"\x93\x02\n" +
 	"\aLaneRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x16\n" +

@@ -578,6 +578,7 @@ func LeaseFromStorage(source *v1.PollLeaseRow) admission.PollLeaseRow {
 		admissionPollLeaseRow.Blocked = (*source).Blocked
 		admissionPollLeaseRow.Lacked = (*source).Lacked
 		admissionPollLeaseRow.Slots = (*source).Slots
+		admissionPollLeaseRow.Spare = (*source).Spare
 	}
 	return admissionPollLeaseRow
 }
