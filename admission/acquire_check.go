@@ -280,7 +280,7 @@ func (c *limitCheck) slots() {
 
 // tenantCap checks a cap on the tenant's slots in the lanes from a rank down.
 func (c *limitCheck) tenantCap(why Reason, l Limit, rank int) {
-	l.Reserve = c.flow.capAside(&c.need, rank, c.now)
+	l.Reserve = min(c.flow.capAside(&c.need, rank, c.now), max(l.Capacity-l.Used, 0))
 	c.consultHeld(onlyIf(l.Used+l.Reserve >= l.Capacity, why), l, c.flow.tenant.firstExpiry(rank))
 }
 

@@ -157,6 +157,9 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 		if p != nil && (p.policy.Fairness.Protect && op.MaxWait > 0 || op.Keys != "" && later && p.policy.Limits.Keys < 10) {
 			break // a call that waits has other reserves, and an entry may make room for a key
 		}
+		if op.Backlog > 0 && (len(a.n.waiters) > 0 || a.n.leased(e.T)) {
+			break // the leader logs a new backlog, which may change what is set aside
+		}
 		now := *op
 		now.MaxWait = 0 // what waits is foretold only that it is not granted
 		told, exact := a.core.Decide(e.T, &now), a.core.Decide(e.T, op)

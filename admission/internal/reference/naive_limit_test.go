@@ -143,7 +143,8 @@ func (n *naive) tenantSlotsWith(p *naivePool, tenant, lane string, kept func(top
 		his := func(permit *naivePermit) bool {
 			return permit.pool == p && !permit.uncounted && permit.tenant == tenant && p.rank(permit.lane) >= top
 		}
-		l := admission.Limit{Name: name, Scope: admission.ScopeTenant, Capacity: most, Reserve: kept(top)}
+		l := admission.Limit{Name: name, Scope: admission.ScopeTenant, Capacity: most}
+		l.Reserve = min(kept(top), max(most-n.active(p, func(id string, rank int) bool { return id == tenant && rank >= top }), 0))
 		all = append(all, n.slotLimit(p, naiveLimit{Limit: l, reason: reason, own: true, frees: his}, his)...)
 	}
 	add("max_active", terms.MaxActive, admission.TenantCap, 0)
