@@ -219,7 +219,7 @@ func (t *tenant) level(l *lane, b *limit.Bucket, at Instant) TakeLevel {
 // first the POOL buckets, then the TENANT buckets, then the KEY buckets.
 func (s *State) GrantLevels(at Instant, op *Acquire) (levels []TakeLevel) {
 	p := s.pools.byName(op.Pool)
-	if p == nil {
+	if p == nil || p.draining {
 		return nil
 	}
 	at = max(at, s.t)

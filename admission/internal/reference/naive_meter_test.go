@@ -152,7 +152,7 @@ func (n *naive) observe(p *naivePermit, observed admission.Amounts, tenantOnly b
 // grantLevels are how the buckets of an Acquire stand, by scope.
 func (n *naive) grantLevels(at admission.Instant, op *admission.Acquire) (levels []admission.TakeLevel) {
 	p := n.pool(op.Pool)
-	if p == nil {
+	if p == nil || p.draining {
 		return nil
 	}
 	lane, _ := p.takeLane(admission.TakePart{Tenant: op.Tenant, Category: op.Category})
