@@ -24,7 +24,7 @@ const (
 const (
 	baseHeap     = 180 << 20
 	baseTarget   = 280 << 20
-	minGrowth    = 40
+	minGrowth    = 25
 	tuneInterval = 250 * time.Millisecond
 )
 
