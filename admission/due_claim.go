@@ -136,8 +136,8 @@ func (x *dueIndex) joinsBatch(e, first *dueEntry) bool {
 
 // claimBatch grants the poll one permit for all the entries.
 func (d *dispatch) claimBatch(q *poll, f *flow, entries []*dueEntry) {
-	p := d.grant(f, grantSpec{Usage: limit.Usage{Cost: int64(len(entries)), Category: entries[0].category}, ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID})
-	p.batch, p.Cost = true, 1 // the cost of each part
+	p := d.grant(f, grantSpec{Usage: limit.Usage{Cost: int64(len(entries)), Category: entries[0].category}, ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID, batch: true})
+	p.Cost = 1 // the cost of each part
 	q.count(f)
 	q.lastBatch++
 	for _, e := range entries {

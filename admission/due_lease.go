@@ -25,6 +25,8 @@ type pollLease struct {
 	slots   int64
 	// spare means that the last poll had room left, so its worker is not what the entries wait for.
 	spare bool
+	// polled is when the last poll was logged, even if it left no lease.
+	polled Instant
 }
 
 // A lease lasts three times the interval between its polls, within these bounds. So it suits a worker that
@@ -62,7 +64,7 @@ func (l pollLease) after(found pollLease, hasRoom, claimed bool, now Instant) po
 	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= longestLease {
 		length = min(max(3*gap, shortestLease), longestLease)
 	}
-	if found.renewed, found.until = max(now, 1), l.until; claimed {
+	if found.polled, found.renewed, found.until = max(now, 1), max(now, 1), l.until; claimed {
 		found.until = min(l.until, now.Add(length))
 	}
 	switch {
@@ -71,7 +73,7 @@ func (l pollLease) after(found pollLease, hasRoom, claimed bool, now Instant) po
 	case found.blocked || l.blocked && l.live(now): // the set-aside itself may be why this one was not blocked
 		found.until = max(found.until, now.Add(shortestLease))
 	case !l.live(now):
-		return pollLease{}
+		return pollLease{polled: found.polled}
 	}
 	if found.spare = hasRoom; found.until.Sub(now) > promptLease {
 		found.slots = min(found.slots, 1)
@@ -92,6 +94,15 @@ func (f *flow) leaseFor(src source, now Instant) (merged pollLease) {
 		merged.spare = merged.spare || own.spare
 	}
 	return merged
+}
+
+// hasWorker reports whether a worker will come for the flow's due entries, even if it is too busy to keep a lease:
+// one has polled for them within the longest lease, or is still running a job.
+func (f *flow) hasWorker(now Instant) bool {
+	comes := func(l pollLease, running int64) bool {
+		return l.polled != 0 && (now < l.polled.Add(longestLease) || running > 0)
+	}
+	return comes(f.lane.lease, f.lane.claims) || comes(f.row.lease, f.active)
 }
 
 // limitSavedTurns keeps leased entries from lagging behind a tag that was served by more turns than can be set
@@ -259,7 +270,7 @@ func (s *scheduler) endLeases(p *pool) {
 		if !ok || next.at > s.t {
 			return
 		}
-		s.setLease(next.flow, pollLease{renewed: next.flow.row.lease.renewed})
+		s.setLease(next.flow, pollLease{renewed: next.flow.row.lease.renewed, polled: next.flow.row.lease.polled})
 		s.markDirty(next.flow)
 	}
 }

@@ -3,6 +3,7 @@ package admission
 import (
 	"time"
 
+	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
@@ -13,9 +14,12 @@ import (
 // the tenant's slots, but only if that helps: an idle slot is lost, and tokens that nobody else takes accumulate
 // without one.
 
-// shortWait is the longest wait for tokens during which a slot is kept although nobody else takes them. A job that
-// took the slot meanwhile could hold it far longer.
-const shortWait = 5 * time.Second
+// How far away tokens may be for a slot to be kept. A job that took the slot meanwhile could hold it far longer.
+const (
+	shortWait = 5 * time.Second
+	// contestedWait applies once others have taken some of the tokens.
+	contestedWait = time.Minute
+)
 
 // capAside returns how many slots the tenant's earlier work, in the lanes from a rank down, keeps from a need.
 func (f *flow) capAside(n *need, rank int, now Instant) (aside int64) {
@@ -56,12 +60,12 @@ func (f *flow) capAsideReason(n *need, now Instant) Reason {
 }
 
 // keepsSlot reports whether a source's first work keeps one of its tenant's slots from later work in a lane. Once
-// the tenant has taken a slot, it does if its tokens are near or later than they were due. Entries that have their
-// tokens keep one for the poll that awaits them; from their own lane only if the worker has room, since a busy one
-// may not come for long.
+// the tenant has taken a slot, it does if its tokens are near or overdue. Entries that have their tokens keep one
+// for the next poll. A busy worker may not come for long, so only lower lanes wait for one.
 func (f *flow) keepsSlot(src source, from *lane, now Instant) bool {
 	due, lease := f.row.sources[src].tokensDue, f.leaseFor(src, now)
-	if src == fromEntries && !lease.live(now) || src != fromEntries && due == 0 {
+	awaited := lease.live(now) || from != f.lane && f.hasWorker(now)
+	if src == fromEntries && !awaited || src != fromEntries && due == 0 {
 		return false
 	}
 	n := f.headNeed(src)
@@ -77,7 +81,7 @@ func (f *flow) keepsSlot(src source, from *lane, now Instant) bool {
 	if src == fromEntries && at == now {
 		return from != f.lane || lease.spare
 	}
-	return due != 0 && (at > due || at <= now.Add(shortWait))
+	return due != 0 && (at <= now.Add(shortWait) || at > due && at <= now.Add(contestedWait) || now >= due)
 }
 
 // narrowTokensAt returns when the refilling POOL buckets with a category or a meter will have a usage's tokens,
@@ -126,4 +130,15 @@ func (s *scheduler) setTokensDue(f *flow, src source, at Instant) {
 	if f.row.sources[src].tokensDue != at {
 		s.writeFlow(f).sources[src].tokensDue = at
 	}
+}
+
+// forgetTokensDue is for a new policy, under which tokens can be late although nobody took them.
+func (s *scheduler) forgetTokensDue(p *pool) {
+	collection.Scan(p.wanting, func(key wantKey) bool {
+		for _, f := range key.tenant.flows {
+			s.setTokensDue(f, fromEntries, 0)
+			s.setTokensDue(f, fromWaiters, 0)
+		}
+		return true
+	})
 }

@@ -69,11 +69,13 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 			c.windowAt = max(c.windowAt, readyAt) // whatever is set aside now will be gone by then
 		} else if c.contested(b) && c.behindAside(b, asked, own) {
 			why, readyAt = firstReason(why, rate), logtime.Never // it depends on when the work ahead is served
-			c.behind |= b.Mask()
+			if c.behind |= b.Mask(); b.Scope() != ScopePool {    // in the pool it would show another tenant's cost
+				own = c.leave(b, asked)
+			}
 		}
 		c.noteLoan(b, why, asked, leave)
 	}
-	c.consult(why, bucketLimit(b, asked, own), readyAt) // the set-aside would show another tenant's cost
+	c.consult(why, bucketLimit(b, asked, own), readyAt)
 }
 
 // behindAside reports whether more than own is set aside in a bucket, and it has too little above that.

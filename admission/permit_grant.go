@@ -19,6 +19,7 @@ type grantSpec struct {
 	occurrence      uint64
 	node            string
 	lock, dedupeKey string
+	batch           bool
 	// rateOnly means that it takes tokens but no slot. Its permit is then stored only if settle is set, so
 	// that the cost can be settled later.
 	rateOnly, settle bool
@@ -66,6 +67,7 @@ func (pt *permitTable) newPermit(f *flow, spec grantSpec) *permitRow {
 		token:   Token{Epoch: pt.epoch, Index: pt.index, Position: pt.positions, Nonce: spec.nonce},
 		fence:   int64(pt.epoch)<<fenceBits | pt.grants,
 		flow:    f,
+		batch:   spec.batch,
 		granted: pt.t,
 		expires: pt.lease().Add(ttl),
 		ttl:     ttl, Usage: spec.Usage, entry: spec.entry, occurrence: spec.occurrence, worker: spec.worker, node: spec.node, lock: spec.lock, dedupeKey: spec.dedupeKey,
@@ -123,6 +125,9 @@ func (p *permitRow) count(n int64) {
 	}
 	if p.borrowed {
 		f.lane.borrowed += n
+	}
+	if p.entry != "" || p.batch {
+		f.lane.claims += n
 	}
 	debt := f.tenant.debt()
 	f.tenant.countAsHolder(-1)

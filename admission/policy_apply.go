@@ -173,6 +173,7 @@ func (s *State) configureBuckets(p *pool, cfg *PoolPolicy) {
 	p.buckets.Configure(buckets, s.moment(), s.featureLevel.has(keepFixedUsage))
 	p.narrow = p.buckets.Narrow()
 	s.fair.forgetLacked(p)
+	s.fair.forgetTokensDue(p)
 	p.configureProtection(s.t)
 }
 

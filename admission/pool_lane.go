@@ -16,6 +16,7 @@ type lane struct {
 	draining    bool // see poolConfig.draining
 	active      int64
 	borrowed    int64 // the part of active that is borrowed
+	claims      int64 // the part of active that polls were granted
 	permits     int64 // including those that hold no slot
 	entries     int64 // including dead letters
 	waiters     int64

@@ -311,10 +311,16 @@ func TestNothingIsStranded(t *testing.T) {
 	})
 }
 
-// leased reports whether a poll's lease may hold work in the pool. Work that one held is checked again within
-// recheckAfter of its end.
+// leased reports whether a poll may have due entries keep tokens or slots in the pool. Work that they held is
+// checked again within recheckAfter.
 func (p *pool) leased(now Instant) bool {
+	keepsSlot := func(f *flow) bool {
+		rechecked := func(own sourceState) bool {
+			return own.wakeAt != 0 && (own.state == heldFor(TenantCap) || own.state == heldFor(LaneCap))
+		}
+		return slices.ContainsFunc(f.row.sources[:], rechecked) || f.tenant.entries > 0 && f.lane.rank < len(p.lanes)-1 && f.hasWorker(now)
+	}
 	return slices.ContainsFunc(p.lanes, func(l *lane) bool {
 		return l.pinned > 0 || l.lease.until != 0 && now < l.lease.until.Add(recheckAfter)
-	})
+	}) || slices.ContainsFunc(p.named.Items(), func(t *tenant) bool { return t.hasCaps() && slices.ContainsFunc(t.flows, keepsSlot) })
 }

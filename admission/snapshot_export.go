@@ -44,7 +44,7 @@ func (p *pool) exportFronts(fronts []front) (rows []FrontRow) {
 }
 
 func (l pollLease) row() PollLeaseRow {
-	return PollLeaseRow{l.renewed, l.until, l.blocked, uint32(l.lacked), l.slots, l.spare}
+	return PollLeaseRow{l.renewed, l.until, l.blocked, uint32(l.lacked), l.slots, l.spare, l.polled}
 }
 
 func (i tenantItem) export() TenantRow {

@@ -262,7 +262,7 @@ func (r *restorer) addRequest(row RequestRow) error {
 }
 
 func restoreLease(r PollLeaseRow) pollLease {
-	return pollLease{r.Renewed, r.Until, r.Blocked, limit.Mask(r.Lacked), r.Slots, r.Spare}
+	return pollLease{r.Renewed, r.Until, r.Blocked, limit.Mask(r.Lacked), r.Slots, r.Spare, r.Polled}
 }
 
 func restoreMarks(amounts Amounts) (marks []mark) {

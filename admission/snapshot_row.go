@@ -60,6 +60,7 @@ type PollLeaseRow struct {
 	Lacked         uint32
 	Slots          int64
 	Spare          bool
+	Polled         Instant
 }
 
 // ParkingRow is the window or one_shot bucket that a waiter or a queue is parked on, if it has a name.

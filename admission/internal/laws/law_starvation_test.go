@@ -19,7 +19,7 @@ func noStarvation(t *trial) error {
 	case 2:
 		return noStarvationUnderCap(t)
 	case 3:
-		return noStarvationBetweenPolls(t)
+		return pick(t, noStarvationBetweenPolls, noStarvationBetweenPolls, noStarvationWithBusyWorker)(t)
 	}
 	w, lane := drawWorld(t), pick(t, high, low)
 	first := w.addStream("first", lane, queuedModes, allSizes)
@@ -114,14 +114,35 @@ func noStarvationBetweenPolls(t *trial) error {
 
 	served := w.play()
 	t.note("served  %v", served)
-	// A poll that fills up may come from a worker that is now busy, so it does not extend the lease of three
-	// intervals. The next poll after that finds no slot, and starts a new one.
-	round := interval * 3 / 2
+	round := interval
 	if filler.lane == first.lane {
 		round = 2*interval + (backlog+1)*filler.work // every other poll finds the cap, and has room left
 	}
 	if claims, owed := served[first.name]/w.use(first), float64(measured/round)-turns; claims < owed {
 		return fmt.Errorf("first got %.0f claims, and is owed at least %.0f", claims, owed)
+	}
+	return nil
+}
+
+// noStarvationWithBusyWorker has one worker that takes a job of the high lane whenever it has finished one, and a
+// tenant whose low lane would take every slot under its cap.
+func noStarvationWithBusyWorker(t *trial) error {
+	w, work := emptyWorld(t), pick(t, 3*time.Second, 10*time.Second)
+	w.pool.MaxActive = slots
+	first := w.addStream("first", high, []mode{due}, smallSizes)
+	rivals := append(w.addCrowd(high, []mode{due}, smallSizes), first)
+	for _, s := range rivals {
+		s.work = work
+	}
+	filler := w.addFiller(first, low, []mode{wait, try})
+	w.timerPolls = []timerPoll{{admission.NextDue{MaxItems: 1}, work + time.Millisecond}}
+	w.noteWorld()
+	t.kind = fmt.Sprintf("a busy worker under a cap, against %s", filler.mode)
+
+	served := w.play()
+	t.note("served  %v", served)
+	if claims, owed := served[first.name]/w.use(first), float64(measured/work)/float64(len(rivals))-2; claims < owed {
+		return fmt.Errorf("first got %.0f claims, and is owed at least %.1f", claims, owed)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 func (p *naivePool) holdFacts(f *facts) {
 	lease := func(of string, l naivePollLease) {
-		row := admission.PollLeaseRow{Renewed: l.renewed, Until: l.until, Blocked: l.blocked, Slots: l.slots, Spare: l.spare}
+		row := admission.PollLeaseRow{Renewed: l.renewed, Until: l.until, Blocked: l.blocked, Slots: l.slots, Spare: l.spare, Polled: l.polled}
 		for i, b := range deleteIf(p.policy.Buckets, func(b admission.BucketPolicy) bool { return b.Scope != admission.ScopePool }) {
 			if slices.Contains(l.lacked, b.Name) {
 				row.Lacked |= 1 << i

@@ -8,7 +8,7 @@ import (
 )
 
 // A tenant's slots go by lane and then by arrival too. The first work of a source keeps one if its
-// tokens are near or go to others, or if only its call is missing.
+// tokens are near or overdue, or if only its call is missing.
 
 // ownSlots are the tenant's caps that block work of a demand, with the slots that its earlier work keeps.
 func (n *naive) ownSlots(p *naivePool, d *naiveDemand, arrived uint64) []naiveLimit {
@@ -27,7 +27,8 @@ func (n *naive) ownSlots(p *naivePool, d *naiveDemand, arrived uint64) []naiveLi
 
 func (n *naive) keepsSlot(p *naivePool, d *naiveDemand, source int, from string) bool {
 	head := n.headOf(p, d, source)
-	if head == nil || source == dueSource && p.leaseOf(d, n.t).until <= n.t || !n.gains(p, d, head.want) {
+	awaited := source != dueSource || p.leaseOf(d, n.t).until > n.t || from != d.lane && n.hasWorker(p, d, n.t)
+	if head == nil || !awaited || !n.gains(p, d, head.want) {
 		return false
 	}
 	for _, b := range p.draws(d, head.want, n.t, admission.ScopeTenant) {
@@ -39,7 +40,11 @@ func (n *naive) keepsSlot(p *naivePool, d *naiveDemand, source int, from string)
 	if source == dueSource && at == n.t { // a busy worker is worth waiting for only in a higher lane
 		return from != d.lane || p.leaseOf(d, n.t).spare
 	}
-	return d.tokensDue[source] != 0 && (at > d.tokensDue[source] || at <= n.t.Add(5*time.Second))
+	due, near := d.tokensDue[source], 5*time.Second
+	if at > due {
+		near = time.Minute
+	}
+	return due != 0 && (at <= n.t.Add(near) || due <= n.t)
 }
 
 // narrowDraws are the refilling POOL buckets that some work takes from, and other work does not.
@@ -58,7 +63,7 @@ func latest(at admission.Instant, draws []naiveDraw) admission.Instant {
 // noteTokensDue follows a grant that took a slot. If the tenant has caps, it notes when the tokens are due for
 // its work in that lane or above, unless a higher lane waits for them.
 func (n *naive) noteTokensDue(p *naivePool, granted *naiveDemand) {
-	if terms := p.terms(granted.tenant.id); terms.MaxActive == 0 && len(terms.LaneMaxActive) == 0 {
+	if !p.hasCaps(granted.tenant.id) {
 		return
 	}
 	for _, d := range granted.tenant.demands {
@@ -76,4 +81,9 @@ func (n *naive) noteTokensDue(p *naivePool, granted *naiveDemand) {
 			}
 		}
 	}
+}
+
+func (p *naivePool) hasCaps(tenant string) bool {
+	terms := p.terms(tenant)
+	return terms.MaxActive > 0 || len(terms.LaneMaxActive) > 0
 }

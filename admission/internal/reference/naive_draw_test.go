@@ -129,6 +129,9 @@ func (n *naive) bucketLimit(p *naivePool, d *naiveDemand, b naiveDraw, aside int
 	l.window = b.terms.calendar != nil && !b.terms.blocked && b.short(b.leave)
 	if aside > stay && !l.window && b.short(aside) {
 		l.reason, l.RetryAfter = min(orElse(l.reason, b.rate()), b.rate()), admission.Absent
+		if !b.shared() {
+			l.Reserve = aside
+		}
 	}
 	if l.reason == admission.ReasonNone {
 		return nil

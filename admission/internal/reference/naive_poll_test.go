@@ -24,6 +24,8 @@ type naivePollLease struct {
 	slots   int64
 	// spare says that the last call had room left.
 	spare bool
+	// polled is when the last call came, even if it left no lease.
+	polled admission.Instant
 }
 
 // leaseOf merges the leases that cover the entries of a demand.
@@ -38,11 +40,24 @@ func (p *naivePool) leaseOf(d *naiveDemand, at admission.Instant) naivePollLease
 	}
 }
 
-// leased reports whether any lease lasts beyond an instant.
+// leased reports whether any entries may keep tokens or slots beyond an instant.
 func (n *naive) leased(at admission.Instant) bool {
 	return slices.ContainsFunc(n.pools, func(p *naivePool) bool {
-		return slices.ContainsFunc(p.demands(), func(d *naiveDemand) bool { return p.leaseOf(d, at).until > at })
+		return slices.ContainsFunc(p.demands(), func(d *naiveDemand) bool {
+			return p.leaseOf(d, at).until > at || p.hasCaps(d.tenant.id) && n.hasWorker(p, d, at)
+		})
 	})
+}
+
+// hasWorker reports whether a call for a demand's entries came in the last minute, or its worker may still be busy.
+func (n *naive) hasWorker(p *naivePool, d *naiveDemand, at admission.Instant) bool {
+	comes := func(l naivePollLease, runs func(*naivePermit) bool) bool {
+		return l.polled != 0 && (at < l.polled.Add(naiveLongLease) || slices.ContainsFunc(n.permits, func(permit *naivePermit) bool {
+			return permit.pool == p && permit.lane == d.lane && !permit.uncounted && runs(permit)
+		}))
+	}
+	return comes(p.lane(d.lane).lease, func(permit *naivePermit) bool { return permit.entry != nil || permit.batch }) ||
+		comes(d.lease, func(permit *naivePermit) bool { return permit.tenant == d.tenant.id && permit.track == d.track })
 }
 
 // requests says whether a call is for a lane, whether or not it has room left.
@@ -158,7 +173,7 @@ func (l naivePollLease) next(found naivePollLease, room, claimed bool, now admis
 	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= naiveLongLease {
 		length = min(max(3*gap, naiveShortLease), naiveLongLease)
 	}
-	if found.renewed, found.until = max(now, 1), l.until; claimed {
+	if found.polled, found.renewed, found.until = max(now, 1), max(now, 1), l.until; claimed {
 		found.until = min(l.until, now.Add(length))
 	}
 	switch {
@@ -167,7 +182,7 @@ func (l naivePollLease) next(found naivePollLease, room, claimed bool, now admis
 	case found.blocked || live && l.blocked:
 		found.until = max(found.until, now.Add(naiveShortLease))
 	case !live:
-		return naivePollLease{}
+		return naivePollLease{polled: found.polled}
 	}
 	if found.spare = room; found.until > now.Add(3*time.Second) {
 		found.slots = min(found.slots, 1)
@@ -179,7 +194,7 @@ func (l naivePollLease) next(found naivePollLease, room, claimed bool, now admis
 func (n *naive) endLeases(p *naivePool) {
 	for _, d := range p.demands() {
 		if d.lease.until != 0 && d.lease.until <= n.t {
-			d.lease, d.tenant.changed = naivePollLease{renewed: d.lease.renewed}, true
+			d.lease, d.tenant.changed = naivePollLease{renewed: d.lease.renewed, polled: d.lease.polled}, true
 		}
 	}
 }
@@ -190,6 +205,6 @@ func (p *naivePool) forgetLacked() {
 		l.lease.lacked = nil
 	}
 	for _, d := range p.demands() {
-		d.lease.lacked = nil
+		d.lease.lacked, d.tokensDue = nil, [sources]admission.Instant{}
 	}
 }

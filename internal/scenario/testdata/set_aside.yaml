@@ -216,3 +216,42 @@ tests:
   - {schedule: {pool: p, tenant: a, key: job}}
   - {next_due: {pool: p}, expect: {claims: {b: 1}}}
   - {acquire: {pool: p, tenant: a}, expect: {granted: 1}}
+
+- name: an urgent entry keeps its tenant's slot while its worker runs a long job
+  policy: {pools: [{name: p, lanes: [{name: high}, {name: low}], categories: {high: high}, tenants: {defaults: {max_active: 1}}}]}
+  steps:
+  - {schedule: {pool: p, tenant: b, category: high, key: long}}
+  - {next_due: {pool: p, ttl: 5m}, expect: {keys: [long]}}
+  - {schedule: {pool: p, tenant: a, category: high, key: code}}
+  - {restore: {}}
+  - {at: 4m, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
+  - {at: 6m, tick: {}}
+  - {acquire: {pool: p, tenant: a}, expect: {granted: 1}}
+
+- name: an entry whose tokens are far away keeps no slot although another tenant took one
+  policy: &slow
+    pools:
+    - name: p
+      lanes: [{name: high}, {name: low}]
+      categories: {sms: high}
+      tenants: {defaults: {max_active: 1}}
+      buckets: [{name: sms, scope: POOL, capacity: 20, refill: 1, period: 1m, categories: [sms]}]
+  steps:
+  - {acquire: {pool: p, tenant: b, category: sms, cost: 19, rate_only: true}, expect: {granted: 1}}
+  - {schedule: {pool: p, tenant: a, category: sms, key: large, cost: 20}}
+  - {acquire: {pool: p, tenant: a, ttl: 2s}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: b, category: sms, rate_only: true}, expect: {granted: 1}}
+  - {at: 1110s, next_due: {pool: p}, expect: {keys: []}}
+  - {acquire: {pool: p, tenant: a, ttl: 2s}, expect: {granted: 1}}
+  - {at: 19m, tick: {}}
+  - {acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
+
+- name: a slower refill ends a kept slot
+  policy: *capped
+  steps:
+  - {acquire: {pool: p, tenant: b, category: sms, cost: 20, rate_only: true}, expect: {granted: 1}}
+  - {acquire: {pool: p, tenant: a, category: sms, cost: 4, max_wait: 1m}, expect: {waiting: 1}}
+  - {acquire: {pool: p, tenant: a, ttl: 1s}, expect: {granted: 1}}
+  - {at: 1s, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
+  - {policy: *slow}
+  - {at: 10s, acquire: {pool: p, tenant: a}, expect: {granted: 1}}

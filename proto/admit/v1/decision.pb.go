@@ -489,7 +489,8 @@ type Limit struct {
 	// The amount requested: 1 slot, or bucket tokens.
 	Asked int64 `protobuf:"varint,5,opt,name=asked,proto3" json:"asked,omitempty"`
 	// Capacity reserved for higher lanes or, for `preferred_active`, for entitled
-	// tenants with reported demand.
+	// tenants with reported demand. In a tenant's own limit, it is what is set
+	// aside for the tenant's earlier work.
 	Reserve int64 `protobuf:"varint,6,opt,name=reserve,proto3" json:"reserve,omitempty"`
 	// Time until this limit allows the request. Unset if a release or operator
 	// action is needed.

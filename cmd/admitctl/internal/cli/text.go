@@ -42,6 +42,8 @@ func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 		fmt.Fprintf(&b, " (%d of %d used", l.GetUsed(), l.GetCapacity())
 		switch {
 		case l.GetReserve() <= 0:
+		case l.GetScope() == admitv1.Limit_SCOPE_TENANT || l.GetScope() == admitv1.Limit_SCOPE_KEY:
+			fmt.Fprintf(&b, ", %d set aside for the tenant's earlier work", l.GetReserve())
 		case s.GetReason() == admitv1.Reason_REASON_FAIR_SHARE:
 			fmt.Fprintf(&b, ", %d kept for others", l.GetReserve())
 		default:

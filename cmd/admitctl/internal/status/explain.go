@@ -23,7 +23,12 @@ func (a *app) explainCommand() *cobra.Command {
 		Long: `Explain why a request would be shed or an entry is not claimed, or show a
 permit's status. Lists every limit checked, what is queued ahead and what would
 unblock the work. With only --tenant, also shows the tenant's limits, usage and
-held work by lane. Changes nothing.`,
+held work by lane. Changes nothing.
+
+"reserved by" names the queued work that has tokens or a slot set aside, and when
+it will have its tokens. RESERVE is what this work must leave of a limit; in a
+POOL bucket it leaves out set-asides. A tenant borrows once it holds its
+preferred_active permits, and then goes behind the tenants that do not.`,
 		Example: "  admitctl explain email --tenant acme --category newsletter",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -57,7 +62,7 @@ held work by lane. Changes nothing.`,
 			return err
 		}
 		w := cli.TextWriter(a.Stdout)
-		if req.GetCategory() != "" {
+		if req.GetCategory() != "" || req.GetRequestId() != "" {
 			if found.GetTenant().GetUnknown() {
 				fmt.Fprintln(w, tenant.UnknownTenant(req.GetTenant()))
 			}
@@ -219,7 +224,7 @@ func reservationText(w io.Writer, r *admitv1.TokenReservation) {
 		fmt.Fprint(w, ", available in ", cli.Rough(r.GetTokensIn()))
 	}
 	if !r.GetBefore() {
-		fmt.Fprint(w, "; it does not hold this work back")
+		fmt.Fprint(w, "; not ahead of this work")
 	}
 	fmt.Fprintln(w)
 }

@@ -1240,7 +1240,7 @@ func (x *SweepRow) GetOccurrence() uint64 {
 // PollLeaseRow says that a poll waits for the due entries of a lane or tenant.
 type PollLeaseRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// When the poll was last logged, in cluster time.
+	// When a poll last changed the lease, in cluster time.
 	Renewed int64 `protobuf:"varint,1,opt,name=renewed,proto3" json:"renewed,omitempty"`
 	// When the lease ends, in cluster time, or 0.
 	Until int64 `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`
@@ -1251,7 +1251,9 @@ type PollLeaseRow struct {
 	// The poll's remaining room if they lacked slots, else 0.
 	Slots int64 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
 	// Whether the poll had room left.
-	Spare         bool `protobuf:"varint,6,opt,name=spare,proto3" json:"spare,omitempty"`
+	Spare bool `protobuf:"varint,6,opt,name=spare,proto3" json:"spare,omitempty"`
+	// When any poll was last logged, even one that left no lease.
+	Polled        int64 `protobuf:"varint,7,opt,name=polled,proto3" json:"polled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1326,6 +1328,13 @@ func (x *PollLeaseRow) GetSpare() bool {
 		return x.Spare
 	}
 	return false
+}
+
+func (x *PollLeaseRow) GetPolled() int64 {
+	if x != nil {
+		return x.Polled
+	}
+	return 0
 }
 
 // LaneRow is what a lane has beside its policy.
@@ -2717,14 +2726,15 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"occurrence\x18\x04 \x01(\x04R\n" +
-	"occurrence\"\x9c\x01\n" +
+	"occurrence\"\xb4\x01\n" +
 	"\fPollLeaseRow\x12\x18\n" +
 	"\arenewed\x18\x01 \x01(\x03R\arenewed\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\x03R\x05until\x12\x18\n" +
 	"\ablocked\x18\x03 \x01(\bR\ablocked\x12\x16\n" +
 	"\x06lacked\x18\x04 \x01(\rR\x06lacked\x12\x14\n" +
 	"\x05slots\x18\x05 \x01(\x03R\x05slots\x12\x14\n" +
-	"\x05spare\x18\x06 \x01(\bR\x05spare\"\x93\x02\n" +
+	"\x05spare\x18\x06 \x01(\bR\x05spare\x12\x16\n" +
+	"\x06polled\x18\a \x01(\x03R\x06polled\"\x93\x02\n" +
 	"\aLaneRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x16\n" +

@@ -1314,6 +1314,11 @@ func (m *PollLeaseRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Polled != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Polled))
+		i--
+		dAtA[i] = 0x38
+	}
 	if m.Spare {
 		i--
 		if m.Spare {
@@ -3193,6 +3198,9 @@ func (m *PollLeaseRow) SizeVT() (n int) {
 	}
 	if m.Spare {
 		n += 2
+	}
+	if m.Polled != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Polled))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -6570,6 +6578,25 @@ func (m *PollLeaseRow) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Spare = bool(v != 0)
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Polled", wireType)
+			}
+			m.Polled = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Polled |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

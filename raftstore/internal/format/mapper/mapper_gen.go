@@ -579,6 +579,7 @@ func LeaseFromStorage(source *v1.PollLeaseRow) admission.PollLeaseRow {
 		admissionPollLeaseRow.Lacked = (*source).Lacked
 		admissionPollLeaseRow.Slots = (*source).Slots
 		admissionPollLeaseRow.Spare = (*source).Spare
+		admissionPollLeaseRow.Polled = admission.Instant((*source).Polled)
 	}
 	return admissionPollLeaseRow
 }
