@@ -98,9 +98,8 @@ func (tr *track) count() {
 	for i := range tr.lane.contests {
 		for _, q := range tr.lane.contests[i].queues {
 			if q.track == tr {
-				room := q.want.room()
-				tr.waiting += min(q.waiting, room)
-				tr.due += min(q.due, max(room-q.waiting, 0))
+				tr.waiting += min(q.waiting, q.room(false))
+				tr.due += min(q.due, max(q.room(true)-q.waiting, 0))
 			}
 		}
 	}

@@ -95,7 +95,7 @@ func (q *queue) count() (timed bool) {
 	var due, waiting int64
 	blocked := false
 	for _, s := range q.sources {
-		if s.queued.Len() == 0 || s.load.stuck || q.want.room() == 0 {
+		if s.queued.Len() == 0 || s.load.stuck || q.room(s.stream.by == nil) == 0 {
 			continue
 		}
 		switch n, holdsOthers := s.eligible(); {
@@ -115,6 +115,20 @@ func (q *queue) count() (timed bool) {
 	}
 	q.due, q.waiting = due, waiting
 	return timed
+}
+
+// room returns how many more of the queue's due entries, or else of its Acquires, its tenant's caps surely allow.
+// The tenant's other work in this lane and above may keep a slot while it waits for a poll or for tokens.
+func (q *queue) room(due bool) int64 {
+	room := q.want.room()
+	for _, other := range q.want.tenant.sources {
+		isDue := other.stream.by == nil
+		mayKeep := isDue || other.load.track.takesNarrow()
+		if other.queued.Len() > 0 && other.lane.rank <= q.track.lane.rank && mayKeep && (other.queue != q || isDue != due) {
+			room--
+		}
+	}
+	return max(room, 0)
 }
 
 // keysLook bounds the jobs of a source whose KEY buckets are looked at.

@@ -176,3 +176,13 @@ func (l *ledger) findScarce() {
 func (tr *track) competesWith(other *track) bool {
 	return tr.takes&tr.lane.ledger.scarce&^other.takes == 0
 }
+
+// takesNarrow reports whether the track takes from a POOL bucket that other work may not need.
+func (tr *track) takesNarrow() bool {
+	for i, b := range tr.lane.ledger.policy.Buckets {
+		if tr.takes&(1<<i) != 0 && (b.Categories != "" || b.Meter != "") {
+			return true
+		}
+	}
+	return false
+}

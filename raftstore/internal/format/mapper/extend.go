@@ -73,7 +73,9 @@ func LeaseOrNil(l admission.PollLeaseRow) *storagev1.PollLeaseRow {
 	if l == (admission.PollLeaseRow{}) {
 		return nil
 	}
-	return &storagev1.PollLeaseRow{Renewed: int64(l.Renewed), Until: int64(l.Until), Blocked: l.Blocked, Lacked: l.Lacked, Slots: l.Slots}
+	return &storagev1.PollLeaseRow{
+		Renewed: int64(l.Renewed), Until: int64(l.Until), Blocked: l.Blocked, Lacked: l.Lacked, Slots: l.Slots, Spare: l.Spare, Polled: int64(l.Polled),
+	}
 }
 
 func parkingOrNil(p admission.ParkingRow) *storagev1.ParkingRow {
