@@ -134,7 +134,7 @@ type setAsides struct {
 	// ahead are the heads that keep something, in fair order. buckets is the union of their keeps.
 	ahead   []head
 	buckets limit.Mask
-	// stale means that a log entry would grant or park a waiter ahead.
+	// stale means that a log entry would grant or park a waiter ahead, or find a head behind its tenant's other work.
 	stale bool
 }
 
@@ -293,6 +293,7 @@ func (s *State) asidesBefore(at rank, polls []*poll, now Instant) (a setAsides) 
 	s.walk(at.Flow.lane.pool, polls, now, func(h head, _ setAsides) bool {
 		if h.before(at) {
 			a.add(&h)
+			a.stale = a.stale || (h.keeps != 0 || h.slots > 0) && h.Flow.behindOwnWork(h.Source, now)
 		}
 		return h.before(at)
 	})

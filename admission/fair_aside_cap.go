@@ -69,13 +69,8 @@ func (f *flow) keepsSlot(src source, from *lane, now Instant) bool {
 		return false
 	}
 	n := f.headNeed(src)
-	if !f.accumulates(src, &n.Usage, now) {
+	if !f.accumulates(src, &n.Usage, now) || !f.hasOwnTokens(&n, now) {
 		return false
-	}
-	for b := range f.tenant.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
-		if b.Charge() > 0 && !b.Gives(b.Charge(), f.ownAside(&n, &b, now)) {
-			return false
-		}
 	}
 	at, _ := f.narrowTokensAt(&n.Usage, now)
 	if src == fromEntries && at == now {

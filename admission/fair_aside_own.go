@@ -98,6 +98,25 @@ func (f *flow) accumulates(src source, u *limit.Usage, now Instant) bool {
 	return true
 }
 
+// hasOwnTokens reports whether the tenant's buckets have a need's tokens, above what its earlier work keeps.
+func (f *flow) hasOwnTokens(n *need, now Instant) bool {
+	for b := range f.tenant.buckets(now).Buckets(limit.TenantScope, &n.Usage) {
+		if b.Charge() > 0 && !b.Gives(b.Charge(), f.ownAside(n, &b, now)) {
+			return false
+		}
+	}
+	return true
+}
+
+// behindOwnWork reports whether a queued source would be held for its tenant's earlier work at its next turn.
+func (f *flow) behindOwnWork(src source, now Instant) bool {
+	if !f.tenant.competesWithItself() {
+		return false
+	}
+	n := f.headNeed(src)
+	return !f.hasOwnTokens(&n, now) || src != fromRateWaiters && f.capAsideReason(&n, now) != ReasonNone
+}
+
 // ownShortage returns why the tenant's buckets refuse a source's first work, and when to check again. That
 // is parkNow if the work must be parked.
 func (s *scheduler) ownShortage(f *flow, src source, u *limit.Usage) (Reason, Instant) {

@@ -293,8 +293,8 @@ func (r *quotaRun) tryAlone(op *Acquire) {
 	op.MaxWait = 0
 	r.catchUp()
 	p := r.pools.list[0]
-	if p.yieldStale(r.t, r.w) {
-		return // only a log entry updates yields
+	if r.awaitsDispatch(p) {
+		return
 	}
 	decided := r.Decide(r.t, op).Decision.Shed
 	explained, err := r.Explain(r.t, r.w, &ExplainQuery{Request: *op})

@@ -32,7 +32,10 @@ func TestExplanationsAgreeWithDecisions(t *testing.T) {
 		if err != nil {
 			return
 		}
-		if !h.pools.byName(op.Pool).shadow && !reflect.DeepEqual(e.Shed, decided.Decision.Shed) {
+		a := &pendingAcquire{op: op}
+		h.prepareAcquire(a, h.t)
+		leftToLog := h.checkLimits(a.flow, op.need(), h.t).asides.stale // Explain reports what holds it until then
+		if !h.pools.byName(op.Pool).shadow && !leftToLog && !reflect.DeepEqual(e.Shed, decided.Decision.Shed) {
 			t.Fatalf("explained %+v, decided %+v", e.Shed, decided.Decision.Shed)
 		}
 		blocking := []Limit(nil)
@@ -194,7 +197,10 @@ func TestEarliestExpiryAndPollAfter(t *testing.T) {
 			return
 		}
 		shed, at := d.Decision.Shed, time.Duration(Absent)
-		for _, l := range shed.Blocking {
+		for i, l := range shed.Blocking {
+			if l.Scope == ScopeTenant || l.Scope == ScopeKey {
+				shed.Blocking[i].Reserve, l.Reserve = 0, 0 // a set-aside, which passes
+			}
 			if l.Holders == 0 && !h.lentAway(op, l) {
 				continue
 			}

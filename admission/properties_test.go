@@ -186,8 +186,8 @@ func TestDecideAgreesWithApply(t *testing.T) {
 			h.apply(h.later(0, &ReportDemand{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Backlog: op.Backlog}))
 			op.Backlog = 0
 		}
-		if p := h.pools.byName(op.Pool); p != nil && p.yieldStale(h.t, h.w) {
-			return // only a log entry updates yields
+		if p := h.pools.byName(op.Pool); p != nil && h.awaitsDispatch(p) {
+			return
 		}
 		decided = h.Decide(h.t, op)
 		_, results = h.whatIf(t, 0, op)
@@ -197,6 +197,16 @@ func TestDecideAgreesWithApply(t *testing.T) {
 			t.Fatalf("%+v\ndecided: %+v %+v\napplied: %+v %+v", op, decided.Err, decided.Decision.Shed, applied.Err, applied.Decision.Shed)
 		}
 	})
+}
+
+// awaitsDispatch reports whether Decide leaves the pool's requests to the log. Only a log entry updates yields, or
+// holds a head behind its tenant's earlier work.
+func (s *State) awaitsDispatch(p *pool) (stale bool) {
+	s.walk(p, nil, s.t, func(h head, _ setAsides) bool {
+		stale = h.Flow.behindOwnWork(h.Source, s.t)
+		return !stale
+	})
+	return stale || p.yieldStale(s.t, s.w)
 }
 
 // lone reports whether the Acquire does not wait and nothing else takes capacity that becomes free.

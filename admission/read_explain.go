@@ -118,7 +118,7 @@ func (s *State) explainRequest(e *Explanation, op *Acquire) *Error {
 	c := s.fullLimitCheck(e, a.flow, op.need(), sourceCount)
 	c.runAcquire(a)
 	e.conclude(c)
-	if d := s.Decide(e.At, op); d.Decision.Shed == nil && !p.shadow {
+	if d := s.Decide(e.At, op); d.Decision.Shed == nil && !p.shadow && !c.asides.stale {
 		e.Shed = nil // a log entry would free room first
 	}
 	return nil

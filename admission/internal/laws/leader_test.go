@@ -99,8 +99,12 @@ func (l *leader) acquire(op *admission.Acquire, done func(*admission.AcquireResu
 	}
 	l.must(result.Err)
 	if key := result.Decision.Waiter; key != (admission.WaiterKey{}) {
-		l.waiters[key] = done
-		return
+		i := slices.IndexFunc(l.state.Ended(), func(end admission.WaitEnd) bool { return end.Waiter == key })
+		if i < 0 {
+			l.waiters[key] = done
+			return
+		}
+		result = l.state.Ended()[i].Result // in the log entry that queued it
 	}
 	done(result)
 }
@@ -141,8 +145,10 @@ func (l *leader) apply(ops []admission.Op, polls []*parkedPoll) []admission.Resu
 	}
 	results := l.state.Apply(e)
 	for _, end := range l.state.Ended() {
-		l.waiters[end.Waiter](end.Result)
-		delete(l.waiters, end.Waiter)
+		if done := l.waiters[end.Waiter]; done != nil {
+			done(end.Result)
+			delete(l.waiters, end.Waiter)
+		}
 	}
 	for _, result := range results[len(ops):] {
 		l.must(result.(*admission.NextDueResult).Err)

@@ -166,6 +166,9 @@ func (a *agreement) foretell(e admission.Entry) func([]admission.Result) {
 		if exact.Decision.Shed != nil { // a window may outlast the wait
 			told = exact
 		}
+		if told.Decision.Shed == nil && p != nil && a.n.firstIsBehind(p, e.T) {
+			break // only a log entry finds the next one
+		}
 		return func(got []admission.Result) { a.foretold(&told, got[0].(*admission.AcquireResult)) }
 	case *admission.Take:
 		p := a.n.pool(op.Pool)

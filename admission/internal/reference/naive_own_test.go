@@ -99,6 +99,13 @@ func (n *naive) isBehind(p *naivePool, d *naiveDemand, source int) bool {
 	return n.whyBehind(p, d, source) != admission.ReasonNone
 }
 
+// firstIsBehind reports whether the first work of an order will be found to be behind, at its turn at an instant.
+func (n *naive) firstIsBehind(p *naivePool, at admission.Instant) bool {
+	defer func(now admission.Instant) { n.t = now }(n.t)
+	n.t = max(n.t, at)
+	return slices.ContainsFunc(n.firsts(p, nil, nil), func(f naiveFirst) bool { return n.isBehind(p, f.d, f.source) })
+}
+
 // look finds which of a tenant's sources are behind, and when each is looked at again.
 func (n *naive) look(p *naivePool, t *naiveTenant) {
 	for _, d := range t.demands {
