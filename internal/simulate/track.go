@@ -161,7 +161,7 @@ func (l *ledger) findScarce() {
 				due = due || d.stream.by == nil
 			}
 		}
-		if spare < firsts && due {
+		if (spare < firsts || b.Paused) && due {
 			b.scarceUntil = l.run.now.Add(longestLease)
 		}
 		if spare < firsts || l.run.now < b.scarceUntil {

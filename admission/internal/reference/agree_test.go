@@ -67,14 +67,14 @@ func (a *agreement) step(e admission.Entry, ahead time.Duration) []admission.Res
 	for _, op := range e.Ops {
 		a.t.Logf("  %s", text(op))
 	}
-	foretold := a.foretell(e)
+	foretold, parked := a.foretell(e), deleteIf(a.n.waiters, func(w *naiveWaiter) bool { return w.parked.until == 0 })
 	want, got := a.n.apply(a.translated(e)), a.core.Apply(a.asLogged(e))
 	for i := range e.Ops {
 		a.seen.Count(e.Ops[i], got[i])
 		a.same(fmt.Sprintf("result of op %d", i), want[i], got[i])
 		a.goOn(want[i], got[i])
 	}
-	a.ended(e)
+	a.ended(e, parked)
 	foretold(got)
 	a.views(e, got, ahead)
 	a.state()
@@ -89,8 +89,8 @@ func (a *agreement) asLogged(e admission.Entry) admission.Entry {
 	return e
 }
 
-// ended compares the waits that the entry ended.
-func (a *agreement) ended(e admission.Entry) {
+// ended compares the waits that the entry ended. parked were parked before it.
+func (a *agreement) ended(e admission.Entry, parked []*naiveWaiter) {
 	a.t.Helper()
 	byKey := func(x, y admission.WaitEnd) int {
 		return cmp.Or(cmp.Compare(x.Waiter.Index, y.Waiter.Index), cmp.Compare(x.Waiter.Position, y.Waiter.Position))
@@ -102,7 +102,8 @@ func (a *agreement) ended(e admission.Entry) {
 		a.seen.Ended(end)
 	}
 	for i := range min(len(want), len(got)) {
-		a.same("a wait that ends", knownThen(e, want[i]), knownThen(e, got[i]))
+		wasParked := slices.ContainsFunc(parked, func(w *naiveWaiter) bool { return w.key == want[i].Waiter })
+		a.same("a wait that ends", knownThen(e, want[i], wasParked), knownThen(e, got[i], wasParked))
 	}
 	a.same("number of waits that end", len(want), len(got))
 }
@@ -110,7 +111,7 @@ func (a *agreement) ended(e admission.Entry) {
 // knownThen is the end of a wait without what the rules leave open where it ends
 // before an entry is dispatched: how many slots are kept, and, where nobody
 // listened, what held it at all.
-func knownThen(e admission.Entry, end admission.WaitEnd) admission.WaitEnd {
+func knownThen(e admission.Entry, end admission.WaitEnd, wasParked bool) admission.WaitEnd {
 	shed := end.Result.Decision.Shed
 	if shed == nil {
 		return end
@@ -122,7 +123,7 @@ func knownThen(e admission.Entry, end admission.WaitEnd) admission.WaitEnd {
 	switch {
 	case left:
 		end.Result = &admission.AcquireResult{Decision: admission.Decision{Shed: &admission.Shed{}}}
-	case shed.Reason <= admission.BatchOnly:
+	case shed.Reason <= admission.BatchOnly || wasParked && shed.RetryAfter != admission.Absent:
 		known := *shed
 		known.EarliestExpiry = admission.Absent
 		known.Blocking = deleteIf(shed.Blocking, func(l admission.Limit) bool {
