@@ -188,7 +188,7 @@ func (c *census) checkQueued(where string, e *dueEntry) {
 // checkPermits recounts the slots in use, and checks what each permit holds [I4, I5].
 func (c *census) checkPermits() {
 	lanes, tenants, pools := map[*lane]int64{}, map[*tenant]int64{}, map[*pool]int64{}
-	borrowed := map[*lane]int64{}
+	borrowed, claims := map[*lane]int64{}, map[*lane]int64{}
 	expiries, shares, tenantShares := map[*pool]int{}, map[*pool]int{}, map[*tenant]int{}
 	claimed := 0
 	nodes := map[nodeHolding]int64{}
@@ -203,6 +203,9 @@ func (c *census) checkPermits() {
 			lanes[f.lane]++
 			if p.borrowed {
 				borrowed[f.lane]++
+			}
+			if p.entry != "" || p.batch {
+				claims[f.lane]++
 			}
 			tenants[f.tenant]++
 			pools[f.tenant.pool]++
@@ -263,6 +266,7 @@ func (c *census) checkPermits() {
 		for _, l := range p.lanes {
 			c.equal("lane "+l.name+" active", l.active, lanes[l])
 			c.equal("lane "+l.name+" borrowed", l.borrowed, borrowed[l])
+			c.equal("lane "+l.name+" claims", l.claims, claims[l])
 			c.equal("lane "+l.name+" slots", int64(l.slots.Len()), lanes[l])
 		}
 		for _, t := range p.tenants.Unordered() {

@@ -64,7 +64,8 @@ func (l pollLease) after(found pollLease, hasRoom, claimed bool, now Instant) po
 	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= longestLease {
 		length = min(max(3*gap, shortestLease), longestLease)
 	}
-	if found.polled, found.renewed, found.until = max(now, 1), max(now, 1), l.until; claimed {
+	found.polled, found.spare = max(now, 1), hasRoom
+	if found.renewed, found.until = found.polled, l.until; claimed {
 		found.until = min(l.until, now.Add(length))
 	}
 	switch {
@@ -75,7 +76,7 @@ func (l pollLease) after(found pollLease, hasRoom, claimed bool, now Instant) po
 	case !l.live(now):
 		return pollLease{polled: found.polled}
 	}
-	if found.spare = hasRoom; found.until.Sub(now) > promptLease {
+	if found.until.Sub(now) > promptLease {
 		found.slots = min(found.slots, 1)
 	}
 	return found

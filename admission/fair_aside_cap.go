@@ -76,7 +76,11 @@ func (f *flow) keepsSlot(src source, from *lane, now Instant) bool {
 	if src == fromEntries && at == now {
 		return from != f.lane || lease.spare
 	}
-	return due != 0 && (at <= now.Add(shortWait) || at > due && at <= now.Add(contestedWait) || now >= due)
+	near := shortWait
+	if at > due {
+		near = contestedWait
+	}
+	return due != 0 && (at <= now.Add(near) || due <= now)
 }
 
 // narrowTokensAt returns when the refilling POOL buckets with a category or a meter will have a usage's tokens,

@@ -62,8 +62,8 @@ func (s *scheduler) markPoolDirty(p *pool) {
 	})
 }
 
-// classify returns the queue state that a source should have. If the source waits for tokens or behind a
-// set-aside, it also returns when to check it again; otherwise Never.
+// classify returns the queue state that a source should have. If the source waits for tokens or behind
+// a set-aside, it also returns when to check it again; otherwise Never.
 func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 	if !f.has(src) {
 		return notQueued, logtime.Never

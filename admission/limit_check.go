@@ -69,7 +69,8 @@ func (c *limitCheck) bucket(b *limit.Bucket, asked int64) {
 			c.windowAt = max(c.windowAt, readyAt) // whatever is set aside now will be gone by then
 		} else if c.contested(b) && c.behindAside(b, asked, own) {
 			why, readyAt = firstReason(why, rate), logtime.Never // it depends on when the work ahead is served
-			if c.behind |= b.Mask(); b.Scope() != ScopePool {    // in the pool it would show another tenant's cost
+			c.behind |= b.Mask()
+			if b.Scope() != ScopePool { // in the pool it would show another tenant's cost
 				own = c.leave(b, asked)
 			}
 		}

@@ -127,7 +127,7 @@ func knownThen(e admission.Entry, end admission.WaitEnd, wasParked bool) admissi
 		known := *shed
 		known.EarliestExpiry = admission.Absent
 		known.Blocking = deleteIf(shed.Blocking, func(l admission.Limit) bool {
-			return l.Name == "preferred_active" || l.Name == "max_active" && l.Reserve > 0
+			return l.Name == "preferred_active" || strings.HasSuffix(l.Name, "max_active") && l.Reserve > 0
 		})
 		end.Result = &admission.AcquireResult{Decision: admission.Decision{Shed: &known}}
 	}

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -259,7 +260,9 @@ const naiveSweep = 1000
 func (n *naive) expire() {
 	now := n.leaseNow()
 	due := deleteIf(n.permits, func(p *naivePermit) bool { return p.expires > now })
-	slices.SortStableFunc(due, func(a, b *naivePermit) int { return int(a.expires.Sub(b.expires)) })
+	slices.SortStableFunc(due, func(a, b *naivePermit) int {
+		return cmp.Or(slices.Index(n.pools, a.pool)-slices.Index(n.pools, b.pool), cmp.Compare(a.expires, b.expires))
+	})
 	due = due[:min(len(due), naiveSweep)]
 	n.dropPermits(due...)
 	for _, p := range due {

@@ -173,7 +173,8 @@ func (l naivePollLease) next(found naivePollLease, room, claimed bool, now admis
 	if gap := now.Sub(l.renewed); l.renewed != 0 && gap <= naiveLongLease {
 		length = min(max(3*gap, naiveShortLease), naiveLongLease)
 	}
-	if found.polled, found.renewed, found.until = max(now, 1), max(now, 1), l.until; claimed {
+	found.polled, found.spare = max(now, 1), room
+	if found.renewed, found.until = found.polled, l.until; claimed {
 		found.until = min(l.until, now.Add(length))
 	}
 	switch {
@@ -184,7 +185,7 @@ func (l naivePollLease) next(found naivePollLease, room, claimed bool, now admis
 	case !live:
 		return naivePollLease{polled: found.polled}
 	}
-	if found.spare = room; found.until > now.Add(3*time.Second) {
+	if found.until > now.Add(3*time.Second) {
 		found.slots = min(found.slots, 1)
 	}
 	return found

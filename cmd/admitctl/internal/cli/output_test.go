@@ -64,6 +64,13 @@ func TestShedText(t *testing.T) {
 			},
 			"POOL_RATE by max_active (4 of 4 used), resend (9 of 10 used, 2 reserved for others); retry in 1.5s",
 		},
+		"its own work, and a yield": {
+			&admitv1.Shed{
+				Reason:   admitv1.Reason_REASON_TENANT_CAP,
+				Blocking: []*admitv1.Limit{{Name: "max_active", Scope: admitv1.Limit_SCOPE_TENANT, Capacity: 1, Reserve: 1}, {Name: "yield"}},
+			},
+			"TENANT_CAP by max_active (0 of 1 used, 1 set aside for the tenant's earlier work), yield",
+		},
 		"never": {
 			&admitv1.Shed{Reason: admitv1.Reason_REASON_NEVER_GRANTABLE, MaxGrantable: proto.Int64(8)},
 			"NEVER_GRANTABLE; the most that can be granted is 8",

@@ -36,7 +36,8 @@ func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 		if i == 0 {
 			sep = " by "
 		}
-		if b.WriteString(sep + l.GetName()); l.GetCapacity() == 0 && l.GetUsed() == 0 {
+		b.WriteString(sep + l.GetName())
+		if l.GetCapacity() == 0 && l.GetUsed() == 0 {
 			continue // a pause or a yield has no amounts
 		}
 		fmt.Fprintf(&b, " (%d of %d used", l.GetUsed(), l.GetCapacity())
