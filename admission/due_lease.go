@@ -108,20 +108,10 @@ func (f *flow) hasWorker(now Instant) bool {
 
 // limitSavedTurns keeps leased entries from lagging behind a tag that was served by more turns than can be set
 // aside for them. Otherwise a slow worker would hold the virtual time back without bound, and whoever took the
-// rest meanwhile would be that far behind every arrival. A grant moves only the first pinned flow.
+// rest meanwhile would be that far behind every arrival.
 func (s *scheduler) limitSavedTurns(c *class, served int64) {
-	if first, ok := c.First(fairqueue.Pinned); ok && first.Tag < served {
-		f, least := first.Flow, served
-		for src := fromWaiters; src <= fromRateWaiters; src++ { // under protect, a call can be served far past them
-			if waiter, ok := c.First(src); ok {
-				least = min(least, waiter.Tag)
-			}
-		}
-		if least -= f.savedTurns(c.kind, f.row.lease, s.t); first.Tag < least {
-			c.Remove(f.position(fromEntries))
-			s.writeFlow(f).sources[fromEntries].key = least
-			c.Insert(f.position(fromEntries))
-		}
+	for moved := 0; moved < movedPerGrant && s.limitFirstPinned(c, served); {
+		moved++
 	}
 	if !c.lane.lease.waitsForPool(s.t) {
 		return
@@ -129,6 +119,31 @@ func (s *scheduler) limitSavedTurns(c *class, served int64) {
 	if first, ok := c.First(fromEntries); ok && first.Tag < served {
 		c.Serve(served-first.Flow.savedTurns(c.kind, c.lane.lease, s.t), false)
 	}
+}
+
+// movedPerGrant bounds the pinned flows that one grant moves. If it moved only one, that one would go behind a
+// flow that lags more, each time that its turn has come.
+const movedPerGrant = 8
+
+// limitFirstPinned moves the first pinned flow up to the turns that it may save, and reports whether it had more.
+func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
+	first, ok := c.First(fairqueue.Pinned)
+	if !ok || first.Tag >= served {
+		return false
+	}
+	f, least := first.Flow, served
+	for src := fromWaiters; src <= fromRateWaiters; src++ { // under protect, a call can be served far past them
+		if waiter, ok := c.First(src); ok {
+			least = min(least, waiter.Tag)
+		}
+	}
+	if least -= f.savedTurns(c.kind, f.row.lease, s.t); first.Tag >= least {
+		return false
+	}
+	c.Remove(f.position(fromEntries))
+	s.writeFlow(f).sources[fromEntries].key = least
+	c.Insert(f.position(fromEntries))
+	return true
 }
 
 // savedTurns returns how far the flow's tag would advance with all the entries that a lease can set aside.

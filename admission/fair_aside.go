@@ -79,6 +79,10 @@ func (l *lane) hasHeads(polls []*poll, now Instant) bool {
 	return l.positions != [classCount]int{} && (l.waiters > 0 || len(polls) > 0 || l.awaited(now))
 }
 
+// pinnedHeads is how many of a queue's flows with a lease of their own are heads. While the first awaits its poll,
+// later work would pass the next ones.
+const pinnedHeads = 4
+
 // appendHeads appends the heads of a lane's class in fair order. Due entries count only if one of the polls
 // has room for them, or a poll waits for them.
 func (s *State) appendHeads(heads []head, l *lane, k classKind, polls []*poll, now Instant) []head {
@@ -104,23 +108,20 @@ func (s *State) appendHeads(heads []head, l *lane, k classKind, polls []*poll, n
 				add(at, false)
 			}
 		}
-		awaited := fairqueue.Pinned
-		if l.lease.live(now) {
-			awaited = fromEntries
-		}
+		leased := l.lease.live(now)
 		for _, q := range polls {
 			if at, ok := s.offered(q, tr, k); ok {
 				add(at, true)
 			}
-			if q.tenant == nil && q.wants(l) {
-				awaited = fairqueue.Pinned
+			leased = leased && (q.tenant != nil || !q.wants(l))
+		}
+		if leased {
+			if at, ok := tr.classes[k].Front(fromEntries); ok {
+				add(at, false)
 			}
 		}
-		if awaited == fairqueue.Pinned && l.pinned == 0 {
-			continue
-		}
-		if at, ok := tr.classes[k].Front(awaited); ok {
-			add(at, false)
+		for i := range min(tr.classes[k].Len(fairqueue.Pinned), pinnedHeads) {
+			add(tr.classes[k].PinnedAt(i), false)
 		}
 	}
 	if len(heads)-from > 1 {
@@ -328,6 +329,8 @@ func (s *State) waitersChangeAt(p *pool) Instant {
 	}
 	s.walk(p, nil, s.t, func(h head, ahead setAsides) bool {
 		switch {
+		case h.Flow.behindOwnWork(h.Source, s.t):
+			at = s.t
 		case h.entries():
 			at = min(at, h.lease.until)
 		case h.misfit:

@@ -39,7 +39,7 @@ func (x *life) cameDue() Wall {
 // age, a redrive, a purge, or like any other entry.
 type dead struct {
 	graves map[string][]*life
-	swept  map[string]int64
+	swept  map[*pool]int64
 	deaths int
 	// retention is each pool's dead_retention. A draining pool keeps its last value.
 	retention map[string]time.Duration
@@ -54,7 +54,7 @@ type walk struct {
 }
 
 func (d *dead) begin() {
-	d.graves, d.swept, d.cursors = map[string][]*life{}, map[string]int64{}, map[DeadCursor]walk{}
+	d.graves, d.swept, d.cursors = map[string][]*life{}, map[*pool]int64{}, map[DeadCursor]walk{}
 	d.retention = map[string]time.Duration{}
 }
 
@@ -86,7 +86,7 @@ func (l *lives) trim(h *history, occurrence *life) {
 	for _, x := range l.graves[occurrence.pool] {
 		if x.letter != 0 && x.tenant == occurrence.tenant && x.key == occurrence.key {
 			l.forget(x.lifeKey)
-			l.swept[occurrence.pool]++
+			l.swept[p]++
 			return
 		}
 	}
@@ -101,7 +101,7 @@ func (l *lives) sweeps(h *history) {
 		for _, x := range slices.Clone(deadLetters) {
 			if h.t.Sub(x.died) >= l.retention[pool] {
 				l.forget(x.lifeKey)
-				l.swept[pool]++
+				l.swept[h.pools.byName(pool)]++
 			}
 		}
 	}

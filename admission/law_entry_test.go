@@ -255,7 +255,7 @@ func (l *lives) newClaims(h *history, e Entry, results []Result) {
 func (l *lives) compare(h *history) {
 	for _, p := range h.pools.list {
 		want(h, "skipped by "+p.name, p.skipped, l.skipped[p])
-		want(h, "swept by "+p.name, p.swept, l.swept[p.name])
+		want(h, "swept by "+p.name, p.swept, l.swept[p])
 	}
 	collection.Scan(h.due.entries, func(i entryItem) bool {
 		e := i.row

@@ -60,13 +60,15 @@ func (s *State) queuedEntriesAt(q *poll, now Instant, w Wall) Instant {
 	}
 	p, soonest := q.pool, logtime.Never
 	found := s.blockages(q, now, func(h head, ahead setAsides) {
-		if h.misfit {
+		if h.misfit || h.Flow.behindOwnWork(h.Source, now) {
 			soonest = now
 		} else if !h.lacksSlot {
 			soonest = min(soonest, ahead.readyAt(&h, now))
 		}
 		for _, other := range ahead.ahead {
-			if other.entries() && !other.polled {
+			if other.Flow.behindOwnWork(other.Source, now) { // only a dispatch takes it out of the way
+				soonest = now
+			} else if other.entries() && !other.polled {
 				soonest = min(soonest, other.lease.until)
 			}
 		}

@@ -131,6 +131,13 @@ func (q *Queue[F]) Front(src Source) (Position[F], bool) {
 	return first, ok
 }
 
+// PinnedAt returns the Pinned position with that rank, which must exist, with a tag as from Front.
+func (q *Queue[F]) PinnedAt(rank int) Position[F] {
+	p, _ := q.stored(Pinned, rank)
+	p.Tag = q.Shared(p.Tag)
+	return p
+}
+
 // Scan visits the positions of a source in order, until visit returns false.
 func (q *Queue[F]) Scan(src Source, visit func(Position[F]) bool) {
 	var own, pinned int

@@ -1,6 +1,7 @@
 package laws
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -95,8 +96,8 @@ func addEntitlement(w *world, r *rand.Rand) {
 		return
 	}
 	for _, s := range w.streams {
-		if o := w.override(s.tenant); s.lane == low && !w.capped(s.tenant) {
-			o.PreferredActive = new(int64(manySlots))
+		if o := w.override(s.tenant); s.lane == low {
+			o.PreferredActive = new(cmp.Or(o.MaxActive, manySlots))
 		}
 	}
 }

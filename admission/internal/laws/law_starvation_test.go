@@ -12,6 +12,23 @@ import (
 // others ask.
 func TestNoStarvation(t *testing.T) { checkLaw(t, 40, noStarvation) }
 
+// A tenant with small jobs keeps its turn beside one with large jobs, when each has its own poll and waiters take
+// the tokens that protect leaves over.
+func TestSmallPolledJobsKeepTheirTurn(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.pool.Fairness.Protect = true
+	small := w.addStream("small", low, []mode{due}, []int64{1})
+	w.addStream("large", low, []mode{due}, []int64{8})
+	w.addStream("ann", low, []mode{wait}, []int64{1})
+	w.addStream("bob", low, []mode{wait}, []int64{1})
+	w.polls = []admission.NextDue{{MaxItems: 1, Tenant: "small"}, {MaxItems: 1, Tenant: "large"}}
+	share := w.share(small, w.streams)
+	if got, owed := w.play()[small.name], share*w.supply(low)-w.slack(small, share); got < owed {
+		t.Errorf("small got %.0f, and is owed at least %.0f", got, owed)
+	}
+}
+
 func noStarvation(t *trial) error {
 	switch t.IntN(8) {
 	case 0, 1:

@@ -33,7 +33,7 @@ func (f *naiveFirst) starves(p *naivePool, other naiveWant) bool {
 }
 
 // firsts are, in fair order, the first waiters of each track and class, the first entries that each call
-// would take, and the first entries that a lease covers. takes says whether a call would take a demand's.
+// would take, the first under the lane's lease, and the first four under their tenants'. takes says whether a call would take a demand's.
 func (n *naive) firsts(p *naivePool, calls []*naiveCall, takes func(*naiveCall, *naiveDemand) bool) (all []naiveFirst) {
 	type line struct {
 		order  *naiveOrder
@@ -41,6 +41,7 @@ func (n *naive) firsts(p *naivePool, calls []*naiveCall, takes func(*naiveCall, 
 		call   *naiveCall
 	}
 	var seen []line
+	pinned := map[*naiveOrder]int{}
 	leads := func(turn naiveTurn, call *naiveCall) bool {
 		own := line{p.order(turn.d, turn.class), turn.source, call}
 		led := slices.Contains(seen, own)
@@ -50,7 +51,7 @@ func (n *naive) firsts(p *naivePool, calls []*naiveCall, takes func(*naiveCall, 
 	for _, turn := range p.seated() {
 		d, l := turn.d, p.lane(turn.d.lane)
 		f := naiveFirst{naiveTurn: turn, want: n.firstWant(p, d, turn.source)}
-		counts := turn.source != dueSource
+		counts, ownLease := turn.source != dueSource, false
 		if !counts {
 			f.lease = p.leaseOf(d, n.t)
 			present := false // a call for all tenants stands for the lane's lease
@@ -58,9 +59,13 @@ func (n *naive) firsts(p *naivePool, calls []*naiveCall, takes func(*naiveCall, 
 				f.polled = takes(call, d) && leads(turn, call) || f.polled
 				present = present || call.op.Tenant == "" && takes(call, &naiveDemand{tenant: &naiveTenant{}, lane: d.lane})
 			}
-			counts = d.lease.until != 0 || l.lease.until > n.t && !present
+			counts = l.lease.until > n.t && !present
+			if order := p.order(d, turn.class); d.lease.until != 0 {
+				pinned[order]++
+				ownLease = pinned[order] <= 4
+			}
 		}
-		if (counts && leads(turn, nil) || f.polled) && !l.yielding {
+		if (counts && leads(turn, nil) || f.polled || ownLease) && !l.yielding {
 			all = append(all, f)
 		}
 	}

@@ -83,13 +83,17 @@ func (turn naiveTurn) holdsFloor(polled bool) bool {
 }
 
 // limitSavedTurns lets leased entries lag behind a served turn by no more turns than can be set aside for them:
-// the first that have their tenant's lease, and then all under the lane's.
+// up to eight that have their tenant's lease, and then all under the lane's.
 func (n *naive) limitSavedTurns(p *naivePool, served naiveTurn) {
 	tag := served.d.tags[served.class]
 	entries := func() []naiveTurn {
 		return deleteIf(p.beside(served), func(turn naiveTurn) bool { return turn.source != dueSource })
 	}
-	if own := deleteIf(entries(), func(turn naiveTurn) bool { return turn.d.lease.until == 0 }); len(own) > 0 {
+	for range 8 {
+		own := deleteIf(entries(), func(turn naiveTurn) bool { return turn.d.lease.until == 0 })
+		if len(own) == 0 {
+			break
+		}
 		place, least := &own[0].d.places[dueSource], tag
 		for _, other := range p.beside(served) {
 			if other.source != dueSource { // they never move past a waiter
