@@ -1,5 +1,5 @@
-// Command nightly proves the core at length: it runs the heavy forms of all tests, and
-// then the properties of the core in many random histories, over all processors.
+// Command nightly proves the core at length: it runs the properties of the core in many
+// random histories, over all processors, and then the heavy forms of all tests.
 // It fails if a test does, or if an operation or a reason occurred so seldom that
 // the histories show little of it.
 //
@@ -18,7 +18,7 @@ import (
 func main() {
 	histories := flag.Int("histories", 100_000, "how many random histories to run, over all properties")
 	least := flag.Int("least", 1000, "how often each operation and each reason must occur")
-	heavy := flag.Bool("heavy", true, "run the heavy tests first")
+	heavy := flag.Bool("heavy", true, "also run the heavy tests")
 	flag.Parse()
 	if err := run(*histories, *least, *heavy); err != nil {
 		fmt.Fprintln(os.Stderr, "nightly:", err)
@@ -27,13 +27,19 @@ func main() {
 }
 
 func run(histories, least int, heavy bool) error {
-	began := time.Now()
-	if heavy {
-		if err := runHeavy(); err != nil {
-			return err
-		}
-		fmt.Printf("heavy tests passed in %s\n", time.Since(began).Round(time.Second))
+	if err := runProperties(histories, least); err != nil || !heavy {
+		return err
 	}
+	began := time.Now()
+	if err := runHeavy(); err != nil {
+		return err
+	}
+	fmt.Printf("heavy tests passed in %s\n", time.Since(began).Round(time.Second))
+	return nil
+}
+
+// runProperties comes first, because new histories are what is most likely to fail.
+func runProperties(histories, least int) error {
 	dir, err := os.MkdirTemp("", "nightly")
 	if err != nil {
 		return err
