@@ -101,16 +101,17 @@ func noStarvationUnderCap(t *trial) error {
 	first := w.addStream("first", high, queuedModes, allSizes)
 	first.work = 10 * time.Millisecond
 	rivals := append(w.addCrowd(high, w.allModes(), smallSizes), first)
-	w.addFiller(first, low, []mode{wait, due, try})
+	filler := w.addFiller(first, low, []mode{wait, due, try})
 	w.addPolls(w.streams, anyFilter...)
 	w.addFeatures()
 	w.noteWorld()
 	t.kind = fmt.Sprintf("%s under a cap, %s", w.resource(), first.mode)
 
-	served := w.play()
-	t.note("served  %v", served)
+	// The cap itself can cost it turns, when the others are served in bursts.
+	alone, served := w.without(filler).play(), w.play()
+	t.note("served  %v without the filler, %v with it", alone, served)
 	share := w.share(first, rivals)
-	if owed := share*w.supply(high) - w.slack(first, share); served[first.name] < owed {
+	if owed := min(share*w.supply(high), alone[first.name]) - w.slack(first, share); served[first.name] < owed {
 		return fmt.Errorf("first got %.0f, and is owed at least %.0f for its share of %.2f", served[first.name], owed, share)
 	}
 	return nil
