@@ -127,7 +127,7 @@ func addYield(w *world, r *rand.Rand) {
 func addBatch(w *world, r *rand.Rand) {
 	for _, lane := range []string{high, low} {
 		hasCosts := func(s *stream) bool { return s.lane == lane && s.mode == due && (s.cost != 1 || s.costs != nil) }
-		single := func(s *stream) bool { return s.lane == lane && s.mode != due }
+		single := func(s *stream) bool { return s.lane == lane && (s.mode != due || s.calledOnce) }
 		if !w.anyStream(hasCosts) {
 			w.lane(lane).Batch = admission.BatchPolicy{Size: 3, Only: !w.anyStream(single) && r.IntN(2) == 0, Linger: pick(r, 0, time.Second)}
 		}

@@ -145,6 +145,7 @@ func busyLock(w *world, stuck *stream, _ []*stream) {
 // callOnce acquires a permit like the stream's before any stream starts, also in a run without the stream.
 // It releases the permit with this feedback, or keeps it if that is nil.
 func (w *world) callOnce(s *stream, what string, feedback func(*admission.Release)) {
+	s.calledOnce = true
 	w.steps = append(w.steps, step{0, "one call like " + s.name + "'s " + what, func(l *leader) {
 		op := s.request("")
 		op.TTL, op.RateOnly = time.Hour, false

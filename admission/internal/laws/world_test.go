@@ -46,6 +46,8 @@ type stream struct {
 	// user is its value of the key "user".
 	user, lock, route string
 	rateOnly          bool
+	// calledOnce means that an Acquire like its work comes before the run, whatever its mode.
+	calledOnce bool
 	// It starts at from. Each permit is held for work, and then released with outcome.
 	from, work time.Duration
 	outcome    admission.Outcome
