@@ -95,6 +95,9 @@ func TestRefusalsLeaveNoTrace(t *testing.T) {
 			}
 		}
 		without.Apply(kept)
+		if slices.ContainsFunc(without.pools.list, without.hasHeadBehind) {
+			return // any request brings that dispatch about
+		}
 		sameRows(t, h.State, without)
 	})
 }
@@ -199,14 +202,16 @@ func TestDecideAgreesWithApply(t *testing.T) {
 	})
 }
 
-// awaitsDispatch reports whether Decide leaves the pool's requests to the log. Only a log entry updates yields, or
-// holds a head behind its tenant's earlier work.
-func (s *State) awaitsDispatch(p *pool) (stale bool) {
+// awaitsDispatch reports whether Decide leaves the pool's requests to the log, which alone updates yields.
+func (s *State) awaitsDispatch(p *pool) bool { return s.hasHeadBehind(p) || p.yieldStale(s.t, s.w) }
+
+// hasHeadBehind reports whether the next dispatch will hold a head behind its tenant's earlier work.
+func (s *State) hasHeadBehind(p *pool) (behind bool) {
 	s.walk(p, nil, s.t, func(h head, _ setAsides) bool {
-		stale = h.Flow.behindOwnWork(h.Source, s.t)
-		return !stale
+		behind = h.Flow.behindOwnWork(h.Source, s.t)
+		return !behind
 	})
-	return stale || p.yieldStale(s.t, s.w)
+	return behind
 }
 
 // lone reports whether the Acquire does not wait and nothing else takes capacity that becomes free.
