@@ -13,6 +13,8 @@ type dispatch struct {
 	polls []*poll
 	// asides are those of the work that the current pass has gone by.
 	asides setAsides
+	// skipped has the first leased head of each fair queue that has reached a poll's cycle limit.
+	skipped []head
 	// ordered counts the lanes whose pending Acquires have been put in order.
 	ordered int
 	// served counts the waiters that were granted, and parked the waiters and due entries that were parked.
@@ -61,13 +63,18 @@ func (d *dispatch) pass() bool {
 			d.ordered++
 		}
 		pending := len(d.pool.pending[l.rank]) > 0
-		if !pending && !l.hasHeads(d.polls, d.t) {
+		if !pending && d.skipped == nil && !l.hasHeads(d.polls, d.t) {
 			continue
 		}
 		d.fair.polled = l.lease.waitsForPool(d.t) || slices.ContainsFunc(d.polls, func(q *poll) bool { return q.tenant == nil && q.requests(l) })
 		for k := range classCount {
 			if (pending || l.positions[k] > 0) && d.serve(l, k) {
 				return true
+			}
+			for i := range d.skipped {
+				if d.skipped[i].turn == l.turn(k) {
+					d.passBy(&d.skipped[i])
+				}
 			}
 		}
 	}
@@ -102,7 +109,11 @@ func (d *dispatch) serve(l *lane, k classKind) bool {
 // serveHead grants or parks a head and reports true, or else sets its cost aside.
 func (d *dispatch) serveHead(h *head) bool {
 	f := h.Flow
-	if h.polled && d.skips(f) || d.reclassified(h) {
+	if h.polled && d.skips(f) {
+		d.noteSkipped(h)
+		return true
+	}
+	if d.reclassified(h) {
 		return true
 	}
 	switch d.examine(h, &d.asides, d.t); {
@@ -119,9 +130,24 @@ func (d *dispatch) serveHead(h *head) bool {
 	default:
 		d.carriesOver = true
 	}
+	d.passBy(h)
+	return false
+}
+
+func (d *dispatch) passBy(h *head) {
 	d.asides.add(h)
 	d.fair.passed = d.asides.ahead
-	return false
+}
+
+// noteSkipped keeps a leased head's set-aside for the next poll. A cycle limit lets the rest of the head's
+// class pass, but not later classes and lanes.
+func (d *dispatch) noteSkipped(h *head) {
+	sameQueue := func(o head) bool { return o.turn == h.turn && o.Flow.track == h.Flow.track }
+	cycled := slices.ContainsFunc(d.polls, func(q *poll) bool { return q.capped(h.Flow) })
+	if cycled && h.lease.until != 0 && !slices.ContainsFunc(d.skipped, sameQueue) {
+		d.examine(h, &d.asides, d.t)
+		d.skipped = append(d.skipped, *h)
+	}
 }
 
 // reclassified requeues the head's tenant and reports true if the head should not be queued any more: a lease

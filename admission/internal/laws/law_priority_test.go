@@ -3,11 +3,27 @@ package laws
 import (
 	"fmt"
 	"testing"
+	"time"
+
+	"github.com/admitd/admit/admission"
 )
 
 // While a higher lane has queued work that lacks only shared tokens or slots, lower lanes get none of
 // them. The same holds for entitled tenants against borrowers.
 func TestPriority(t *testing.T) { checkLaw(t, 25, priority) }
+
+// The tokens that protect leaves over do not go to a lower lane when a poll reaches its cycle limit.
+func TestPriorityAtTheCycleLimit(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.pool.Fairness.Protect, w.lane(high).TenantCycleLimit = true, 1
+	w.addStream("urgent", high, []mode{due}, []int64{30})
+	w.addStream("bulk", low, []mode{wait}, []int64{3}).from = warmUp
+	w.polls = []admission.NextDue{{MaxItems: 4}}
+	if served := w.play(); served["bulk"] > 0 || served["urgent"] == 0 {
+		t.Errorf("served %v, want only urgent work", served)
+	}
+}
 
 func priority(t *trial) error {
 	w := drawWorld(t)

@@ -57,6 +57,8 @@ type naiveContest struct {
 	calls []*naiveCall
 	// echoes have the request id of a call before them.
 	echoes []*naiveCall
+	// skipped has the first leased entries of each order that have had their part of a call, by lane and class.
+	skipped []naiveFirst
 }
 
 // dispatch answers all that an entry asks for, pool by pool in the order of the
@@ -223,6 +225,8 @@ func byTurn(a, b naiveTurn) int {
 	return cmp.Or(a.rank-b.rank, a.class-b.class, cmp.Compare(a.tag, b.tag), cmp.Compare(a.seq, b.seq))
 }
 
+func byClass(a, b naiveFirst) int { return cmp.Or(a.rank-b.rank, a.class-b.class) }
+
 // seated are the sources that stand in an order, first to last.
 func (p *naivePool) seated() []naiveTurn {
 	var turns []naiveTurn
@@ -274,7 +278,11 @@ func (n *naive) turnOf(p *naivePool, ask *naiveAsk) naiveTurn {
 // What it passes has its cost set aside.
 func (n *naive) next(c *naiveContest) bool {
 	n.passed = nil
+	skipped := c.skipped
 	for _, f := range n.turns(c) {
+		for ; len(skipped) > 0 && byClass(skipped[0], f) < 0; skipped = skipped[1:] {
+			n.passed = append(n.passed, skipped[0])
+		}
 		if f.ask != nil {
 			n.decide(c.pool, f.naiveTurn)
 			return true
@@ -308,6 +316,12 @@ func (n *naive) serveFirst(c *naiveContest, f *naiveFirst) bool {
 	switch n.examine(p, f, n.passed); {
 	case f.polled && n.taker(c, d) == nil: // it has had its part of every call
 		d.skipped, d.tenant.changed = true, true
+		sameOrder := func(o naiveFirst) bool { return p.order(o.d, o.class) == p.order(d, f.class) }
+		cycled := slices.ContainsFunc(c.calls, func(call *naiveCall) bool { return call.capped(d) })
+		if cycled && f.lease.until != 0 && !slices.ContainsFunc(c.skipped, sameOrder) { // it keeps its set-aside from later classes
+			c.skipped = append(c.skipped, *f)
+			slices.SortStableFunc(c.skipped, byClass)
+		}
 		n.reseat(p)
 		return true
 	case n.isBehind(p, d, f.source):
