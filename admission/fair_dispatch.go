@@ -41,15 +41,24 @@ func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
 	for d.parkHeld(); d.parkMisfit(); {
 		d.parkHeld()
 	}
-	for ; d.pass(); d.parkHeld() {
-		d.shedExhausted(p)
-	}
-	s.fair.passed = s.fair.passed[:0]
-	s.fair.requeueDirty() // the skipped flows
+	d.run()
 	for _, q := range polls {
 		s.finishPoll(q)
 		s.renewLeases(q)
 	}
+	if d.skipped != nil { // the waiters behind them get what is not set aside for the next poll
+		d.polls, d.skipped = nil, nil
+		d.run()
+	}
+}
+
+// run makes passes until one changes nothing.
+func (d *dispatch) run() {
+	for ; d.pass(); d.parkHeld() {
+		d.shedExhausted(d.pool)
+	}
+	d.fair.passed = d.fair.passed[:0]
+	d.fair.requeueDirty() // the skipped flows
 }
 
 // pass goes through the fair order until it has changed something, and reports whether it has. Any change
@@ -120,7 +129,7 @@ func (d *dispatch) serveHead(h *head) bool {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
-	case !h.ready() || h.entries() && !h.polled || d.carriesOver:
+	case !h.ready() || h.entries() && !h.polled || d.carriesOver || d.awaitsSkipped(h):
 	case h.entries():
 		d.serveDue(f, &h.usage)
 		return true
@@ -139,8 +148,13 @@ func (d *dispatch) passBy(h *head) {
 	d.fair.passed = d.asides.ahead
 }
 
-// noteSkipped keeps a leased head's set-aside for the next poll. A cycle limit lets the rest of the head's
-// class pass, but not later classes and lanes.
+// awaitsSkipped reports whether a head is a waiter behind skipped entries of its class.
+func (d *dispatch) awaitsSkipped(h *head) bool {
+	return !h.entries() && slices.ContainsFunc(d.skipped, func(o head) bool { return o.turn == h.turn && o.before(h.rank) })
+}
+
+// noteSkipped keeps a leased head's set-aside for the next poll. A cycle limit lets the other entries of the
+// head's class pass, but not its waiters, nor later classes and lanes.
 func (d *dispatch) noteSkipped(h *head) {
 	sameQueue := func(o head) bool { return o.turn == h.turn && o.Flow.track == h.Flow.track }
 	cycled := slices.ContainsFunc(d.polls, func(q *poll) bool { return q.capped(h.Flow) })

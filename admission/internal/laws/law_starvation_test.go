@@ -29,6 +29,25 @@ func TestSmallPolledJobsKeepTheirTurn(t *testing.T) {
 	}
 }
 
+// Waiters do not take the turns of entries that have reached a poll's cycle limit.
+func TestCycleLimitKeepsShares(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.pool.Fairness.Protect, w.lane(high).TenantCycleLimit = true, 1
+	w.addStream("light", high, []mode{due}, []int64{1})
+	for _, name := range []string{"ann", "bob", "cat"} {
+		w.override(name).Weight = 3
+	}
+	ann := w.addStream("ann", high, []mode{due}, []int64{1})
+	w.addStream("bob", high, []mode{due}, []int64{1})
+	w.addStream("cat", high, []mode{wait}, []int64{1})
+	w.polls = []admission.NextDue{{MaxItems: 4}}
+	share := w.share(ann, w.streams)
+	if got, owed := w.play()[ann.name], share*w.supply(high)-w.slack(ann, share); got < owed {
+		t.Errorf("ann got %.0f, and is owed at least %.0f", got, owed)
+	}
+}
+
 func noStarvation(t *trial) error {
 	switch t.IntN(8) {
 	case 0, 1:

@@ -107,14 +107,14 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 		for n.parkHeld(c.pool); n.parkMisfit(c); {
 			n.parkHeld(c.pool)
 		}
-		for ; n.next(c); n.parkHeld(c.pool) {
-			n.reseat(c.pool, n.endExhausted(c.pool)...)
-		}
-		c.pool.endSkips()
-		n.seat(c.pool)
+		n.settle(c)
 		for _, call := range c.calls {
 			n.closeCall(call)
 			n.renewLeases(call)
+		}
+		if c.skipped != nil { // the waiters behind them
+			n.polls = nil
+			n.settle(&naiveContest{pool: c.pool})
 		}
 		for _, call := range c.echoes {
 			if r, ok := n.request(c.pool, "", call.op.RequestID); ok {
@@ -123,6 +123,15 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 		}
 	}
 	n.endGlances(ops, results)
+}
+
+// settle decides all that can be decided.
+func (n *naive) settle(c *naiveContest) {
+	for ; n.next(c); n.parkHeld(c.pool) {
+		n.reseat(c.pool, n.endExhausted(c.pool)...)
+	}
+	c.pool.endSkips()
+	n.seat(c.pool)
 }
 
 // line gives the Acquires of an entry their places behind all that waits.
@@ -328,6 +337,10 @@ func (n *naive) serveFirst(c *naiveContest, f *naiveFirst) bool {
 	case f.misfit:
 		n.park(p, d, f.source)
 	case !f.ready() || f.source == dueSource && !f.polled:
+		return false
+	case f.source != dueSource && slices.ContainsFunc(c.skipped, func(o naiveFirst) bool {
+		return sameClass(o.naiveTurn, f.naiveTurn) && byTurn(o.naiveTurn, f.naiveTurn) < 0
+	}):
 		return false
 	case f.source != dueSource:
 		n.serve(p, f.naiveTurn)
