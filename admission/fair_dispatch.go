@@ -15,6 +15,8 @@ type dispatch struct {
 	asides setAsides
 	// skipped has the first leased head of each fair queue that has reached a poll's cycle limit.
 	skipped []head
+	// pollsDone means that a waiter is next, and must wait until the skipped entries are back in their queue.
+	pollsDone bool
 	// ordered counts the lanes whose pending Acquires have been put in order.
 	ordered int
 	// served counts the waiters that were granted, and parked the waiters and due entries that were parked.
@@ -46,15 +48,15 @@ func (s *State) dispatch(p *pool, acquires []*pendingAcquire, polls []*poll) {
 		s.finishPoll(q)
 		s.renewLeases(q)
 	}
-	if d.skipped != nil { // the waiters behind them get what is not set aside for the next poll
-		d.polls, d.skipped = nil, nil
+	if d.skipped != nil { // the work behind them gets what is not set aside for the next poll
+		d.polls, d.skipped, d.pollsDone = nil, nil, false
 		d.run()
 	}
 }
 
 // run makes passes until one changes nothing.
 func (d *dispatch) run() {
-	for ; d.pass(); d.parkHeld() {
+	for ; !d.pollsDone && d.pass(); d.parkHeld() {
 		d.shedExhausted(d.pool)
 	}
 	d.fair.passed = d.fair.passed[:0]
@@ -129,7 +131,10 @@ func (d *dispatch) serveHead(h *head) bool {
 	case h.misfit && d.parked < parkLimit:
 		d.park(f, h.Source)
 		return true
-	case !h.ready() || h.entries() && !h.polled || d.carriesOver || d.awaitsSkipped(h):
+	case !h.ready() || h.entries() && !h.polled || d.carriesOver:
+	case d.awaitsSkipped(h):
+		d.pollsDone = true
+		return true
 	case h.entries():
 		d.serveDue(f, &h.usage)
 		return true

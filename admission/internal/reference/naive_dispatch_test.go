@@ -59,6 +59,8 @@ type naiveContest struct {
 	echoes []*naiveCall
 	// skipped has the first leased entries of each order that have had their part of a call, by lane and class.
 	skipped []naiveFirst
+	// callsDone says that a waiter is next, which is served only when those entries are back.
+	callsDone bool
 }
 
 // dispatch answers all that an entry asks for, pool by pool in the order of the
@@ -112,9 +114,9 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 			n.closeCall(call)
 			n.renewLeases(call)
 		}
-		if c.skipped != nil { // the waiters behind them
+		if c.skipped != nil { // the work behind them
 			n.polls = nil
-			n.settle(&naiveContest{pool: c.pool})
+			n.settle(&naiveContest{pool: c.pool, asks: c.asks})
 		}
 		for _, call := range c.echoes {
 			if r, ok := n.request(c.pool, "", call.op.RequestID); ok {
@@ -127,7 +129,7 @@ func (n *naive) dispatch(ops []admission.Op, results []admission.Result) {
 
 // settle decides all that can be decided.
 func (n *naive) settle(c *naiveContest) {
-	for ; n.next(c); n.parkHeld(c.pool) {
+	for ; !c.callsDone && n.next(c); n.parkHeld(c.pool) {
 		n.reseat(c.pool, n.endExhausted(c.pool)...)
 	}
 	c.pool.endSkips()
@@ -341,7 +343,8 @@ func (n *naive) serveFirst(c *naiveContest, f *naiveFirst) bool {
 	case f.source != dueSource && slices.ContainsFunc(c.skipped, func(o naiveFirst) bool {
 		return sameClass(o.naiveTurn, f.naiveTurn) && byTurn(o.naiveTurn, f.naiveTurn) < 0
 	}):
-		return false
+		c.callsDone = true
+		return true
 	case f.source != dueSource:
 		n.serve(p, f.naiveTurn)
 	case n.head(p, d) != nil && p.nextItem(d) == f.want: // or the wall clock has stepped back

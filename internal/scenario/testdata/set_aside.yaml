@@ -255,3 +255,19 @@ tests:
   - {at: 1s, acquire: {pool: p, tenant: a}, expect: {granted: 0, reason: TENANT_CAP}}
   - {policy: *slow}
   - {at: 10s, acquire: {pool: p, tenant: a}, expect: {granted: 1}}
+
+- name: a lower lane gets no slot while a waiter is behind entries at the cycle limit
+  policy:
+    pools:
+    - name: p
+      max_active: 4
+      lanes: [{name: high, tenant_cycle_limit: 1}, {name: low}]
+      categories: {high: high}
+      tenants: {overrides: [{id: a, weight: 10}]}
+  steps:
+  - {acquire: {pool: p, tenant: b, category: high, ttl: 1s}, times: 4, expect: {granted: 4}}
+  - {schedule: {pool: p, tenant: a, category: high, key: "a{n}"}, times: 3}
+  - {schedule: {pool: p, tenant: c, key: "c{n}"}, times: 3}
+  - {next_due: {pool: p}, expect: {keys: []}}
+  - {acquire: {pool: p, tenant: b, category: high, max_wait: 1m}, times: 3, expect: {waiting: 3}}
+  - {at: 1s, next_due: {pool: p, max_items: 4}, expect: {claims: {a: 1}}}
