@@ -260,9 +260,10 @@ const naiveSweep = 1000
 func (n *naive) expire() {
 	now := n.leaseNow()
 	due := deleteIf(n.permits, func(p *naivePermit) bool { return p.expires > now })
-	slices.SortStableFunc(due, func(a, b *naivePermit) int {
-		return cmp.Or(slices.Index(n.pools, a.pool)-slices.Index(n.pools, b.pool), cmp.Compare(a.expires, b.expires))
-	})
+	pool := func(p *naivePermit) int {
+		return slices.IndexFunc(n.pools, func(o *naivePool) bool { return o == p.pool })
+	}
+	slices.SortStableFunc(due, func(a, b *naivePermit) int { return cmp.Or(pool(a)-pool(b), cmp.Compare(a.expires, b.expires)) })
 	due = due[:min(len(due), naiveSweep)]
 	n.dropPermits(due...)
 	for _, p := range due {
