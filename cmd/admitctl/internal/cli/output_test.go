@@ -71,6 +71,13 @@ func TestShedText(t *testing.T) {
 			},
 			"TENANT_CAP by max_active (0 of 1 used, 1 set aside for the tenant's earlier work), yield",
 		},
+		"the highest lane's reserve in a tenant's queue": {
+			&admitv1.Shed{
+				Reason:   admitv1.Reason_REASON_QUEUE_FULL,
+				Blocking: []*admitv1.Limit{{Name: "limits.waiting_per_tenant", Scope: admitv1.Limit_SCOPE_TENANT, Capacity: 10, Used: 9, Reserve: 1}},
+			},
+			"QUEUE_FULL by limits.waiting_per_tenant (9 of 10 used, 1 reserved for others)",
+		},
 		"never": {
 			&admitv1.Shed{Reason: admitv1.Reason_REASON_NEVER_GRANTABLE, MaxGrantable: proto.Int64(8)},
 			"NEVER_GRANTABLE; the most that can be granted is 8",

@@ -41,9 +41,10 @@ func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 			continue // a pause or a yield has no amounts
 		}
 		fmt.Fprintf(&b, " (%d of %d used", l.GetUsed(), l.GetCapacity())
+		own := l.GetScope() == admitv1.Limit_SCOPE_TENANT || l.GetScope() == admitv1.Limit_SCOPE_KEY
 		switch {
 		case l.GetReserve() <= 0:
-		case l.GetScope() == admitv1.Limit_SCOPE_TENANT || l.GetScope() == admitv1.Limit_SCOPE_KEY:
+		case own && !strings.HasPrefix(l.GetName(), "limits."): // those reserve for the highest lane
 			fmt.Fprintf(&b, ", %d set aside for the tenant's earlier work", l.GetReserve())
 		case s.GetReason() == admitv1.Reason_REASON_FAIR_SHARE:
 			fmt.Fprintf(&b, ", %d kept for others", l.GetReserve())
