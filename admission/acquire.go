@@ -198,13 +198,19 @@ func (s *State) Decide(at Instant, op *Acquire) AcquireResult {
 		return a.result
 	}
 	c.runAcquire(a)
-	if p := t.pool; c.reason == Cardinality && (op.Keys != "" && p.buckets.SweepDue(at) || op.DedupeKey != "" && p.forgetsDone(at)) {
-		return a.result // a log entry would drop full KEY buckets or old dedupe keys first
+	if c.reason == Cardinality && t.pool.makesRoomFor(op, at) {
+		return a.result
 	}
 	if op.MaxWait == 0 || c.final {
 		a.result.Decision.Shed = c.shed()
 	}
 	return a.result
+}
+
+// makesRoomFor reports whether a log entry at that instant would drop full KEY buckets or old dedupe keys from a
+// table that the request needs.
+func (p *pool) makesRoomFor(op *Acquire, at Instant) bool {
+	return op.Keys != "" && p.buckets.SweepDue(at) || op.DedupeKey != "" && p.forgetsDone(at)
 }
 
 // need is what a request or due entry requires for a permit, beyond the tenant and lane of its flow.

@@ -181,6 +181,9 @@ func TestDecideAgreesWithApply(t *testing.T) {
 		_, results := h.whatIf(t, ahead, op)
 		applied := results[0].(*AcquireResult)
 		granted := !decided.Decision.Replayed && decided.Err == nil && decided.Decision.Shed == nil && h.lone(op)
+		if p := h.pools.byName(op.Pool); p != nil && p.makesRoomFor(op, h.t.Add(ahead)) {
+			granted = false // Decide may have left it to the log
+		}
 		if shed := applied.Decision.Shed; granted && shed != nil && shed.Reason != Cardinality {
 			t.Fatalf("decided a grant, applied %s", shed.Reason)
 		}

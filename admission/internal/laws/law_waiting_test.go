@@ -48,12 +48,18 @@ func drawStuckWorld(t *trial) (w *world, stuck *stream, others []*stream) {
 		stuck.tenant, whose = others[0].tenant, "the same tenant"
 	}
 	o.add(w, stuck, others)
+	capped := false
 	if stuck.tenant == others[0].tenant && w.bucket() != nil && stuck.lock == "" {
 		// The tenant's other work is so short that one slot is enough for its share.
-		t.option("tenant cap", 2, func(*rand.Rand) { w.override(stuck.tenant).MaxActive, others[0].work = 1, 100*time.Millisecond })
+		t.option("tenant cap", 2, func(*rand.Rand) {
+			w.override(stuck.tenant).MaxActive, others[0].work, capped = 1, 100*time.Millisecond, true
+		})
 	}
 	w.addPolls(w.streams, anyFilter...)
 	w.addFeatures()
+	if capped { // the others could take protect's reserve during each job, so one slot would not be enough
+		w.pool.Fairness.Protect = false
+	}
 	t.kind = fmt.Sprintf("%s, %s of %s", o.name, stuck.mode, whose)
 	return w, stuck, others
 }

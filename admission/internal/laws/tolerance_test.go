@@ -134,15 +134,16 @@ func (w *world) slack(s *stream, share float64) float64 {
 // mayLose of the supply. Either run may be off by the slack.
 //
 // Calls that do not wait have no share, and what they get depends on the instant at which they come. If
-// there are any, only the total is compared, and queued work is held to its share.
+// there are any, only the total is compared, and queued work is held to its share. The same goes for waiters
+// that may take protect's reserve between two polls.
 func (w *world) compare(streams []*stream, first, second service, mayLose float64) error {
-	allQueued := !w.anyStream(func(s *stream) bool { return !s.queued() })
+	exact := !w.anyStream(func(s *stream) bool { return !s.queued() }) && !w.waitersLag(streams)
 	allowed := mayLose * w.supply(streams[0].lane)
 	var before, after, largest float64
 	for _, s := range streams {
 		before, after, largest = before+first[s.name], after+second[s.name], max(largest, w.use(s))
 		owed := first[s.name]
-		if !allQueued {
+		if !exact {
 			owed = min(owed, w.share(s, streams)*w.supply(s.lane))
 		}
 		slack := 2*w.slack(s, owed/w.supply(s.lane)) + allowed
@@ -154,4 +155,21 @@ func (w *world) compare(streams []*stream, first, second service, mayLose float6
 		return fmt.Errorf("the streams got %.0f in all instead of %.0f, which is more than %.0f less", after, before, math.Ceil(slack))
 	}
 	return nil
+}
+
+// waitersLag reports whether protect is on, and the fair order gives some waiters fewer tokens for their weight than
+// some due entries. They are then owed their turns, and may also catch up in tokens.
+func (w *world) waitersLag(streams []*stream) bool {
+	if !w.pool.Fairness.Protect || w.bucket() == nil {
+		return false
+	}
+	for _, waiters := range streams {
+		for _, entries := range streams {
+			least, _ := w.exchange(waiters)
+			if _, most := w.exchange(entries); waiters.mode == wait && entries.mode == due && least < most {
+				return true
+			}
+		}
+	}
+	return false
 }
