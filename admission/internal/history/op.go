@@ -17,7 +17,9 @@ var kinds = weighted(map[string]int{
 })
 
 // contendedKinds are most of the operations of a history with Contention.
-var contendedKinds = weighted(map[string]int{"contend": 12, "Release": 7, "poll": 5, "Schedule": 2, "backlog": 2, "Renew": 3, "remap": 1})
+var contendedKinds = weighted(map[string]int{
+	"contend": 12, "Release": 7, "poll": 5, "Schedule": 2, "backlog": 2, "Renew": 3, "remap": 1, "ReportDemand": 2,
+})
 
 func weighted(weights map[string]int) (kinds []string) {
 	for _, kind := range slices.Sorted(maps.Keys(weights)) {

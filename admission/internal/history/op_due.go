@@ -90,10 +90,12 @@ func (g *Generator) nextDue() *admission.NextDue {
 	return op
 }
 
-// poll draws a NextDue that little else than its tenant or lane restricts, so that it often leaves a lease.
+// poll draws a NextDue that little else than its tenant, lane or node restricts, so that it often leaves a lease.
 func (g *Generator) poll() *admission.NextDue {
 	op := &admission.NextDue{Pool: g.pool(), MaxItems: pick(g, "max_items", 1, 3), TTL: g.ttl(), Nonce: g.nonce(), Batch: true}
-	switch pick(g, "filter", "", "", "tenant", "lane") {
+	switch pick(g, "filter", "", "", "tenant", "lane", "", "node", "tenant", "lane") {
+	case "node":
+		op.Node = g.node("n1")
 	case "tenant":
 		op.Tenant = g.tenant()
 	case "lane":

@@ -48,13 +48,19 @@ func (g *Generator) acquire() *admission.Acquire {
 	return op
 }
 
-// contend draws an Acquire that mostly waits, and that little else than a bucket or a cap refuses.
+// contend draws an Acquire that mostly waits, and that little else than a bucket, a cap or its keys refuses.
 func (g *Generator) contend() *admission.Acquire {
 	op := g.acquire()
 	op.RequestID, op.LockKey, op.DedupeKey, op.IssuedAt, op.Backlog = "", "", "", 0, 0
 	op.Category, op.Cost = pick(g, "category", "x", "", "y"), pick[int64](g, "cost", 1, 2, 1, 3)
 	if g.oneIn(2, "waits") {
 		op.MaxWait = g.maxWait()
+	}
+	switch rarely(g, 3, "collides on", "lock", "lock", "dedupe") {
+	case "lock":
+		op.Tenant, op.LockKey = "a", "l"
+	case "dedupe":
+		op.Tenant, op.DedupeKey = "a", "j"
 	}
 	return op
 }

@@ -25,6 +25,9 @@ type naiveLimit struct {
 
 // leave is what a lane and those below it leave in a bucket.
 func (p *naivePool) leave(lane, bucket string) (most int64) {
+	if i := p.bucketNamed(bucket); i < 0 || p.policy.Buckets[i].Scope != admission.ScopePool {
+		return 0 // a lane that drains keeps its settings, and the name may have another scope now
+	}
 	for _, l := range p.policy.Lanes[:p.rank(lane)+1] {
 		most = max(most, l.LeaveTokens[bucket])
 	}

@@ -150,14 +150,14 @@ func (r *runner) report(w io.Writer, least int) (seldom int) {
 		}
 		// The engine's tally lists every operation and reason, even at zero.
 		for what := range r.tallies[byLaws] {
-			if _, counted := tally[what]; wanted(what) && !counted {
+			if _, counted := tally[what]; wanted(generator, what) && !counted {
 				tally[what] = 0
 			}
 		}
 		fmt.Fprintf(w, "histories made for: %s\n", generator)
 		for _, what := range slices.Sorted(maps.Keys(tally)) {
 			mark := ""
-			if wanted(what) && tally[what] < least {
+			if wanted(generator, what) && tally[what] < least {
 				seldom++
 				mark = "   TOO SELDOM"
 			}
@@ -167,7 +167,13 @@ func (r *runner) report(w io.Writer, least int) (seldom int) {
 	return seldom
 }
 
-// wanted says whether something has to occur often.
-func wanted(what string) bool {
+// eventOps are the operations of event streams, which the reference model does not have.
+var eventOps = []string{"op Publish", "op CommitOffset", "op DeleteConsumer"}
+
+// wanted says whether something has to occur often in a generator's histories.
+func wanted(generator, what string) bool {
+	if generator == byNaive && slices.Contains(eventOps, what) {
+		return false
+	}
 	return strings.HasPrefix(what, "op ") || strings.HasPrefix(what, "reason ")
 }
