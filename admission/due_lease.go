@@ -259,6 +259,13 @@ func (s *scheduler) setLease(f *flow, to pollLease) {
 	}
 }
 
+// inheritLease lets a tenant's lease follow its entries to another flow of the same lane.
+func (s *scheduler) inheritLease(to, from *flow) {
+	if to.lane == from.lane && to.row.lease.until < from.row.lease.until {
+		s.setLease(to, from.row.lease)
+	}
+}
+
 // indexLease adds the flow's lease to pool.leases if n is 1, and removes it if n is -1.
 func (f *flow) indexLease(n int64) {
 	if !f.row.lease.pins() {

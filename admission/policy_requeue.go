@@ -58,6 +58,7 @@ func (x *dueIndex) sweepQueues(p *pool) {
 		for _, e := range misplaced {
 			to := e.queue.name()
 			to.flow = x.flowFor(e)
+			x.fair.inheritLease(to.flow, e.flow())
 			x.move(e, to)
 		}
 	}

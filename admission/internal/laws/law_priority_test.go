@@ -61,3 +61,23 @@ func (w *world) resource() string {
 	}
 	return describe(w.bucket().Scope) + " tokens"
 }
+
+// Nor do they when a policy edit moves the urgent entries to another queue.
+func TestPriorityWhileEntriesMove(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.pool.Fairness.Protect = true
+	urgent := w.addStream("urgent", high, []mode{due}, []int64{1})
+	w.addStream("bulk", low, []mode{wait}, []int64{3}).from = warmUp
+	w.polls = []admission.NextDue{{MaxItems: 1, Tenant: urgent.tenant}}
+	w.steps = []step{{2*warmUp + 100*time.Millisecond, "add a bucket for the urgent category", func(l *leader) {
+		l.edit(func(p *admission.PoolPolicy) {
+			p.Buckets = append(p.Buckets, admission.BucketPolicy{
+				Name: "idle", Scope: admission.ScopeTenant, Capacity: 1e9, Refill: 1e9, Period: time.Second, Categories: admission.NewNames([]string{urgent.category}),
+			})
+		})
+	}}}
+	if served := w.play(); served["bulk"] > 0 || served["urgent"] == 0 {
+		t.Errorf("served %v, want only urgent work", served)
+	}
+}

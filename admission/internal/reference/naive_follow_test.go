@@ -23,6 +23,9 @@ func (n *naive) followPolicy(p *naivePool) {
 	for _, e := range queued {
 		if home := p.home(e); !e.of(home) {
 			n.moves = append(n.moves, "entries moved by a policy")
+			if old := p.tenant(e.tenant).demandOn(e.lane, e.track); old.lane == home.lane && old.lease.until > home.lease.until {
+				home.lease = old.lease
+			}
 			n.move(p, e, home, e.size)
 		}
 	}
