@@ -66,6 +66,8 @@ func (h *head) backlogBefore(at rank) int64 {
 	due := f.track.dueDepth
 	if f.row.lease.pins() {
 		due = f.due
+	} else if f.skipped { // it is out of the queue only for this dispatch
+		due += f.due
 	}
 	if at.turn == h.turn {
 		spec := grantSpec{Usage: h.usage}

@@ -59,11 +59,21 @@ func (w *world) start() *run {
 			r.after(s.from, func() { r.keepAsking(s, w.source(s.name)) })
 			continue
 		}
-		for range backlog {
+		for range w.backlogOf(s) {
 			r.after(s.from, func() { r.enqueue(s) })
 		}
 	}
 	return r
+}
+
+// backlogOf returns how much work a stream keeps queued. With protect, one log entry can serve a burst. A heavy
+// tenant whose queue ran empty in it would not be queued work any more.
+func (w *world) backlogOf(s *stream) int64 {
+	sharesTenant := w.anyStream(func(o *stream) bool { return o != s && o.tenant == s.tenant })
+	if w.pool.Fairness.Protect && !sharesTenant {
+		return backlog * w.weight(s.tenant)
+	}
+	return backlog
 }
 
 func (s *stream) request(id string) *admission.Acquire {
