@@ -5,6 +5,7 @@ BUF  ?= $(TOOL) buf
 
 FUZZTIME  ?= 10s
 HISTORIES ?= 100000
+SEED      ?= 1
 KILLS     ?= 200
 TARGETS   ?= host
 SOAK      ?= .
@@ -177,7 +178,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 .PHONY: nightly
 nightly: ## run every target in this group, continuing after a failure
-	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-test properties fairness soak
+	$(MAKE) -j1 --keep-going blast faults upgrade-test java-test release-test bench bench-test properties fairness soak SEED=0
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 
@@ -228,8 +229,8 @@ bench-test: ## vet and test the bench/ module, and check that it and its peer mo
 	cd bench/ratelimit/server && go mod tidy -diff
 
 .PHONY: properties
-properties: ## run the large unit tests, and the property tests on HISTORIES=100000 random histories
-	go run ./internal/dev/nightly -histories $(HISTORIES)
+properties: ## run the large unit tests, and the property tests on HISTORIES=100000 histories from SEED=1 (0 draws a seed)
+	go run ./internal/dev/nightly -histories $(HISTORIES) -seed $(SEED)
 
 ##@ On demand
 

@@ -9,6 +9,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strings"
@@ -19,15 +20,20 @@ func main() {
 	histories := flag.Int("histories", 100_000, "how many random histories to run, over all properties")
 	least := flag.Int("least", 1000, "how often each operation and each reason must occur")
 	heavy := flag.Bool("heavy", true, "also run the heavy tests")
+	seed := flag.Uint64("seed", 1, "the seed from which all histories are drawn, or 0 for a random one")
 	flag.Parse()
-	if err := run(*histories, *least, *heavy); err != nil {
+	if *seed == 0 {
+		*seed = rand.Uint64()
+	}
+	fmt.Println("seed", *seed)
+	if err := run(split(*histories, *seed), *histories, *least, *heavy); err != nil {
 		fmt.Fprintln(os.Stderr, "nightly:", err)
 		os.Exit(1)
 	}
 }
 
-func run(histories, least int, heavy bool) error {
-	if err := runProperties(histories, least); err != nil || !heavy {
+func run(jobs []job, histories, least int, heavy bool) error {
+	if err := runProperties(jobs, histories, least); err != nil || !heavy {
 		return err
 	}
 	began := time.Now()
@@ -39,7 +45,7 @@ func run(histories, least int, heavy bool) error {
 }
 
 // runProperties comes first, because new histories are what is most likely to fail.
-func runProperties(histories, least int) error {
+func runProperties(jobs []job, histories, least int) error {
 	dir, err := os.MkdirTemp("", "nightly")
 	if err != nil {
 		return err
@@ -49,7 +55,7 @@ func runProperties(histories, least int) error {
 		return fmt.Errorf("building the tests: %w\n%s", err, out)
 	}
 	r := &runner{binDir: dir, total: histories, began: time.Now()}
-	r.runAll(split(histories))
+	r.runAll(jobs)
 	seldom := r.report(os.Stdout, least)
 	fmt.Printf("%d histories in %s\n", r.done, time.Since(r.began).Round(time.Second))
 	switch {

@@ -66,7 +66,7 @@ func isRandom(test *ast.FuncDecl) (random bool) {
 
 func TestSplitDealsOutAll(t *testing.T) {
 	got := map[string]int{}
-	for _, j := range split(100_000) {
+	for _, j := range split(100_000, 1) {
 		if j.histories > chunk {
 			t.Errorf("a job of %d", j.histories)
 		}
@@ -94,5 +94,12 @@ func TestSeldomIsSeen(t *testing.T) {
 	r.addTally(byLaws, "tally 1000  op Renew")
 	if got := r.report(io.Discard, 1000); got != 2 {
 		t.Errorf("%d are seldom, want 2: the reference model never saw Renew", got)
+	}
+}
+
+func TestASeedRepeatsItsJobs(t *testing.T) {
+	jobs := split(10_000, 1)
+	if !slices.Equal(jobs, split(10_000, 1)) || jobs[0].seed == split(10_000, 2)[0].seed || jobs[0].seed == jobs[1].seed {
+		t.Errorf("want the same jobs for the same seed only, each with its own seed: %v", jobs[:2])
 	}
 }

@@ -39,12 +39,13 @@ func (p property) pkg() string {
 	return enginePkg
 }
 
-// flags returns the flags that make the property's test check this many new histories.
-func (p property) flags(histories int) []string {
+// flags returns the flags that make the property's test check this many histories, from a seed on.
+func (p property) flags(histories int, seed uint64) []string {
+	count, first := strconv.Itoa(histories), strconv.FormatUint(seed, 10)
 	if p.generator == byWorlds {
-		return []string{"-cases=" + strconv.Itoa(histories)}
+		return []string{"-cases=" + count, "-seed=" + first}
 	}
-	return []string{"-rapid.nofailfile", "-rapid.checks=" + strconv.Itoa(histories)}
+	return []string{"-rapid.nofailfile", "-rapid.checks=" + count, "-rapid.seed=" + first}
 }
 
 // properties are the tests, with the invariants that each holds.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,12 +25,14 @@ const chunk = 250
 type job struct {
 	property
 	histories int
+	seed      uint64
 }
 
 // split deals the histories out to the properties, in turn, so that each is seen
 // early.
-func split(histories int) []job {
+func split(histories int, seed uint64) []job {
 	var jobs []job
+	seeds := rand.NewPCG(seed, 0)
 	left := make([]int, len(properties))
 	for i, p := range properties {
 		left[i] = max(1, (histories*p.share+999)/1000)
@@ -38,7 +41,7 @@ func split(histories int) []job {
 		again = false
 		for i, p := range properties {
 			if n := min(left[i], chunk); n > 0 {
-				jobs = append(jobs, job{p, n})
+				jobs = append(jobs, job{p, n, seeds.Uint64()>>1 | 1})
 				left[i] -= n
 				again = true
 			}
@@ -79,16 +82,19 @@ func (r *runner) runAll(jobs []job) {
 	workers.Wait()
 }
 
-// run runs one job, unless its property has failed already.
+// maxFailures is how many failed jobs end a run.
+const maxFailures = 20
+
+// run runs one job, unless too many have failed.
 func (r *runner) run(j job) {
 	r.mu.Lock()
-	hopeless := slices.Contains(r.failed, j.test)
+	hopeless := len(r.failed) >= maxFailures
 	r.mu.Unlock()
 	if hopeless {
 		return
 	}
 	binary := filepath.Join(r.binDir, filepath.Base(j.pkg())+".test")
-	cmd := exec.Command(binary, append(j.flags(j.histories), "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$")...)
+	cmd := exec.Command(binary, append(j.flags(j.histories, j.seed), "-test.v", "-test.timeout=30m", "-test.run=^"+j.test+"$")...)
 	cmd.Dir = j.pkg()
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400") // the heaps are small
 	out, err := cmd.CombinedOutput()
