@@ -16,6 +16,9 @@ const (
 	// yieldScanLimit bounds the tenants of a lane whose limits one yield decision
 	// examines. The backlog of any others counts in full.
 	yieldScanLimit = 1000
+	// longestYieldWait is how far away a metered bucket's tokens may be for its backlog to count. A Take can
+	// bypass the bucket without a flow that would show it.
+	longestYieldWait = time.Minute
 	// ageless sorts reported demand, which has no age, last in lane.pressing.
 	ageless = Wall(math.MaxInt64)
 )
@@ -54,10 +57,13 @@ func (tr *track) poolRoom(n need, now Instant) (room int64, flowing bool) {
 	}
 	for b := range p.buckets.View(now).Buckets(limit.PoolScope, &n.Usage) {
 		// A pause of a bucket that all work takes from stops the lower lanes anyway.
-		if b.Charge() == 0 || b.Refills() && b.Mask()&p.narrow == 0 || b.Accumulates() && !p.bypassed(&b) {
+		if b.Charge() == 0 || b.Refills() && b.Mask()&p.narrow == 0 {
 			continue
 		}
 		leave := l.leave(&b)
+		if b.Accumulates() && !p.bypassed(&b) && b.ReadyAt(b.Charge(), leave) <= now.Add(longestYieldWait) {
+			continue
+		}
 		fit := (b.Available() - leave) / b.Charge()
 		if !b.Gives(b.Charge(), leave) {
 			return 0, false

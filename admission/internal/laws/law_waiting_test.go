@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/admitd/admit/admission"
 )
 
 // Work is held only by a limit that it takes from, and only for earlier work that the wait helps. Work
@@ -78,4 +80,24 @@ func drawUnpolledWorld(t *trial) (w *world, unpolled *stream, others []*stream) 
 	w.lane(low).Yield = nil // these entries could run, so a lane rightly yields to them
 	t.kind = "unpolled entries, " + w.resource()
 	return w, unpolled, others
+}
+
+// Envoy's requests do not yield to entries that wait for a metered bucket's debt, which they never take from.
+func TestTakesDoNotYieldToDebt(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{
+		{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second},
+		{Name: obstacleName, Scope: admission.ScopePool, Capacity: 10, Refill: 1, Period: time.Hour, Meter: "images"},
+	}
+	w.lane(low).Yield = &admission.YieldPolicy{Above: 2, Resume: 1}
+	stuck := w.addStream("stuck", high, []mode{due}, []int64{1})
+	stuck.setImages(1)
+	w.callOnce(stuck, "overspends the obstacle", func(op *admission.Release) {
+		op.ActualCosts = admission.NewAmounts(map[string]int64{"images": 100})
+	})
+	envoy := w.addStream("envoy", low, []mode{take}, []int64{1})
+	w.polls = []admission.NextDue{{MaxItems: 4}}
+	if got, owed := w.play()[envoy.name], w.supply(low)-w.stock(); got < owed {
+		t.Errorf("envoy got %.0f, and is owed at least %.0f", got, owed)
+	}
 }

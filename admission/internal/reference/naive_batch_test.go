@@ -76,6 +76,7 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 	each := want.cost
 	want.cost *= int64(len(entries))
 	whole := n.grant(p, turn, want)
+	n.noteTokensDue(p, turn.d)
 	whole.ttl = orElse(call.op.TTL, p.policy.PermitTTL)
 	whole.expires = n.leaseNow().Add(whole.ttl)
 	whole.worker, whole.node, whole.cost = call.op.WorkerID, call.op.Node.ID, each

@@ -31,6 +31,9 @@ func (n *naive) permit(p *naivePool, turn naiveTurn, op *admission.Acquire) admi
 			n.endShed(w)
 		}
 	}
+	if !op.RateOnly { // its keys may have changed which waiter is first
+		n.noteTokensDue(p, turn.d)
+	}
 	return d
 }
 
@@ -80,9 +83,6 @@ func (n *naive) grant(p *naivePool, turn naiveTurn, want naiveWant) *naivePermit
 	}
 	n.countKeys(p)
 	n.charge(p, turn, service)
-	if !want.rateOnly {
-		n.noteTokensDue(p, turn.d)
-	}
 	return permit
 }
 

@@ -141,7 +141,8 @@ func (n *naive) pressure(
 func (n *naive) poolRoom(p *naivePool, d *naiveDemand, want naiveWant, batch int64, at admission.Instant) (room int64, flowing bool) {
 	room, flowing = math.MaxInt64, true
 	for _, b := range p.draws(d, want, at, admission.ScopePool) {
-		if b.terms.refills() && !narrow(b.policy) || b.accumulates() && !p.bypassed(b.policy) {
+		soon := b.readyAt(b.leave) <= at.Add(time.Minute)
+		if b.terms.refills() && !narrow(b.policy) || b.accumulates() && !p.bypassed(b.policy) && soon {
 			continue
 		}
 		if !b.gives(b.leave) {
