@@ -93,8 +93,14 @@ func (l *lives) trim(h *history, occurrence *life) {
 }
 
 // sweeps drops the dead letters that are past their retention by the cluster clock.
-func (l *lives) sweeps(h *history) {
-	for _, p := range h.policy.Pools {
+func (l *lives) sweeps(h *history, e Entry, results []Result) {
+	var pools []PoolPolicy
+	for i, op := range e.Ops { // a pool that drains keeps its last settings, which may be of this log entry
+		if op, ok := op.(ApplyPolicy); ok && results[i].(*PolicyResult).Changed {
+			pools = append(pools, op.Policy.Pools...)
+		}
+	}
+	for _, p := range append(pools, h.policy.Pools...) {
 		l.retention[p.Name] = cmp.Or(p.DeadRetention, 7*24*time.Hour)
 	}
 	for pool, deadLetters := range l.graves {

@@ -66,7 +66,7 @@ func (l *lives) see(h *history, e Entry, results []Result) {
 	l.releases(h, e, results)
 	l.leases.see(h, e, results)
 	l.expiries(h, before)
-	l.sweeps(h)
+	l.sweeps(h, e, results)
 	l.schedules(h, e, results)
 	l.newClaims(h, e, results)
 	l.compare(h)

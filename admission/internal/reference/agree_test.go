@@ -127,9 +127,7 @@ func knownThen(e admission.Entry, end admission.WaitEnd, wasParked bool) admissi
 		known := *shed
 		known.EarliestExpiry = admission.Absent
 		known.Blocking = deleteIf(shed.Blocking, func(l admission.Limit) bool {
-			// A duplicate ends within its twin's grant, before the tenant's other work gives up its set-asides.
-			behind := shed.Reason == admission.Duplicate && l.Used+l.Asked <= l.Capacity-l.Reserve
-			return behind || l.Name == "preferred_active" || strings.HasSuffix(l.Name, "max_active") && l.Reserve > 0
+			return l.Name == "preferred_active" || strings.HasSuffix(l.Name, "max_active") && l.Reserve > 0
 		})
 		end.Result = &admission.AcquireResult{Decision: admission.Decision{Shed: &known}}
 	}
