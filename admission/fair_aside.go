@@ -137,13 +137,13 @@ type setAsides struct {
 	// ahead are the heads that keep something, in fair order. buckets is the union of their keeps.
 	ahead   []head
 	buckets limit.Mask
-	// stale means that a log entry would grant or park a waiter ahead, or find a head behind its tenant's other work.
+	// stale means that a log entry would grant a waiter or park work ahead, or find a head behind its tenant's other work.
 	stale bool
 }
 
 // add records what an examined head keeps from the work behind it.
 func (a *setAsides) add(h *head) {
-	a.stale = a.stale || !h.entries() && (h.misfit || h.ready()) // the zero head is of entries
+	a.stale = a.stale || h.misfit || !h.entries() && h.ready() // the zero head is of entries
 	if h.keeps != 0 || h.slots > 0 {
 		a.ahead, a.buckets = append(a.ahead, *h), a.buckets|h.keeps
 	}

@@ -208,10 +208,10 @@ func TestDecideAgreesWithApply(t *testing.T) {
 // awaitsDispatch reports whether Decide leaves the pool's requests to the log, which alone updates yields.
 func (s *State) awaitsDispatch(p *pool) bool { return s.hasHeadBehind(p) || p.yieldStale(s.t, s.w) }
 
-// hasHeadBehind reports whether the next dispatch will hold a head behind its tenant's earlier work.
+// hasHeadBehind reports whether the next dispatch will hold a head behind its tenant's earlier work, or park entries.
 func (s *State) hasHeadBehind(p *pool) (behind bool) {
 	s.walk(p, nil, s.t, func(h head, _ setAsides) bool {
-		behind = h.Flow.behindOwnWork(h.Source, s.t)
+		behind = h.Flow.behindOwnWork(h.Source, s.t) || h.entries() && h.misfit
 		return !behind
 	})
 	return behind

@@ -99,11 +99,14 @@ func (n *naive) isBehind(p *naivePool, d *naiveDemand, source int) bool {
 	return n.whyBehind(p, d, source) != admission.ReasonNone
 }
 
-// firstIsBehind reports whether the first work of an order will be found to be behind, at its turn at an instant.
+// firstIsBehind reports whether the first work of an order will be held or parked, at its turn at an instant.
 func (n *naive) firstIsBehind(p *naivePool, at admission.Instant) bool {
 	defer func(now admission.Instant) { n.t = now }(n.t)
 	n.t = max(n.t, at)
-	return slices.ContainsFunc(n.firsts(p, nil, nil), func(f naiveFirst) bool { return n.isBehind(p, f.d, f.source) })
+	return slices.ContainsFunc(n.firsts(p, nil, nil), func(f naiveFirst) bool {
+		n.examine(p, &f, nil)
+		return n.isBehind(p, f.d, f.source) || f.source == dueSource && f.misfit
+	})
 }
 
 // look finds which of a tenant's sources are behind, and when each is looked at again.
