@@ -51,6 +51,19 @@ func (h *holder) setLeader(id string) {
 	}
 }
 
+// outageAge returns for how long this node has had no leader, or calls have not reached the one that it knows.
+func (h *holder) outageAge() time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.leader != "" {
+		if time.Since(h.lastFailure) > cutOffAfter {
+			return 0
+		}
+		return h.lastFailure.Sub(h.outage)
+	}
+	return time.Since(h.outage)
+}
+
 // wait holds a call that failed with err, and reports whether to try it again.
 func (h *holder) wait(ctx context.Context, req proto.Message, arrived time.Time, err error) bool {
 	if !foundNoLeader(err) || forwarded(ctx) {

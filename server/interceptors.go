@@ -56,6 +56,7 @@ func (m *middleware) options(gate checkpoint) []grpc.ServerOption {
 		m.drain.stream,
 		recovery.StreamServerInterceptor(recovery.WithRecoveryHandler(panicError)),
 		m.authorizer.stream(gate),
+		m.router.evictor.stream,
 	)}
 }
 

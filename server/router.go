@@ -34,6 +34,7 @@ type router struct {
 	traces  *tracing.Tracer
 	debug   *debuglog.Logger
 	holder  *holder
+	evictor evictor
 	traffic *trafficCounter
 	// forwarder is nil where the node is alone.
 	forwarder *forward.Forwarder
@@ -63,6 +64,7 @@ func (r *router) follow() {
 func (r *router) start() {
 	if r.forwarder != nil {
 		r.following.Go(r.follow)
+		r.following.Go(func() { r.evictor.run(r.drain.ctx) })
 	}
 }
 
@@ -107,6 +109,7 @@ func (r *router) route(ctx context.Context, req any, info *grpc.UnaryServerInfo,
 			resp, err = r.forwardUnary(ctx, leader, info.FullMethod, m, deductDelay())
 		}
 		if !r.holder.wait(ctx, m, arrived, err) {
+			r.evictor.noteFailure(ctx, info.FullMethod, err)
 			return resp, err
 		}
 		deductDelay()

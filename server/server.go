@@ -126,6 +126,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 		[]grpc.ServerOption{grpc.InTapHandle(overload.Enter)})...)
 	api := newDispatcher(g, overload, log, traces)
 	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, chains: chains, httpCalls: overHTTP, httpInFlight: newInFlight()}
+	router.evictor = evictor{connections: &s.connections, holder: router.holder, log: log}
 	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain})
 	admitv1alpha1.RegisterSessionServiceServer(api, &sessionService{
 		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug, authorizer: chains.authorizer,

@@ -1,5 +1,6 @@
-// Package hangup has a gRPC server stop in time: left to itself it waits for connections
-// that have yet to finish their greeting, for as long as it lets one take.
+// Package hangup closes a gRPC server's connections, which grpc-go has no API for. A server
+// that stops would wait for those that have yet to finish their greeting, and one that cannot
+// serve would keep its callers.
 package hangup
 
 import (
@@ -8,12 +9,14 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Connections are those of a server that are open. The zero value has none.
 type Connections struct {
 	mu      sync.Mutex
 	open    map[*conn]struct{}
+	byPeer  map[string]*conn
 	closing bool
 }
 
@@ -30,6 +33,27 @@ func (c *Connections) Silent() {
 
 // All closes all of them.
 func (c *Connections) All() { c.close(func(*conn) bool { return true }) }
+
+// Mark selects the connection from a peer for CloseMarked.
+func (c *Connections) Mark(peer net.Addr) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if one := c.byPeer[peer.String()]; one != nil {
+		one.marked.Store(true)
+	}
+}
+
+// CloseMarked closes the marked connections that were accepted before a time, and returns their number.
+func (c *Connections) CloseMarked(before time.Time) (closed int) {
+	c.close(func(one *conn) bool {
+		selected := one.marked.Load() && one.accepted.Before(before)
+		if selected {
+			closed++
+		}
+		return selected
+	})
+	return closed
+}
 
 func (c *Connections) close(which func(*conn) bool) {
 	c.mu.Lock()
@@ -50,9 +74,9 @@ func (c *Connections) add(one *conn) bool {
 		return false
 	}
 	if c.open == nil {
-		c.open = make(map[*conn]struct{})
+		c.open, c.byPeer = make(map[*conn]struct{}), make(map[string]*conn)
 	}
-	c.open[one] = struct{}{}
+	c.open[one], c.byPeer[one.peer] = struct{}{}, one
 	return true
 }
 
@@ -60,6 +84,9 @@ func (c *Connections) remove(one *conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.open, one)
+	if c.byPeer[one.peer] == one {
+		delete(c.byPeer, one.peer)
+	}
 }
 
 type listener struct {
@@ -72,7 +99,7 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{Conn: accepted, among: l.connections}
+	c := &conn{Conn: accepted, among: l.connections, peer: accepted.RemoteAddr().String(), accepted: time.Now()}
 	if !l.connections.add(c) {
 		_ = c.Close() // as if its other side had
 	}
@@ -82,8 +109,10 @@ func (l listener) Accept() (net.Conn, error) {
 // conn is a connection, until it is closed.
 type conn struct {
 	net.Conn
-	among *Connections
-	heard atomic.Bool
+	among         *Connections
+	peer          string
+	accepted      time.Time
+	heard, marked atomic.Bool
 }
 
 func (c *conn) Read(p []byte) (int, error) {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/test/bufconn"
 )
@@ -69,5 +70,21 @@ func TestSilentOnesAreHungUpOn(t *testing.T) {
 	connections.All()
 	if !closed(speaker) || len(connections.open) != 0 {
 		t.Error("one that spoke stays")
+	}
+}
+
+func TestOnlyMarkedOnesOfSomeAgeAreClosed(t *testing.T) {
+	var connections Connections
+	raw := bufconn.Listen(16)
+	l := connections.Of(raw)
+	accept(t, raw, l)
+	before := time.Now()
+	marked, ours := accept(t, raw, l)
+	connections.Mark(ours.RemoteAddr())
+	if n := connections.CloseMarked(before); n != 0 {
+		t.Errorf("closed %d that are too young", n)
+	}
+	if n := connections.CloseMarked(time.Now().Add(time.Second)); n != 1 || !closed(marked) {
+		t.Errorf("closed %d, want the marked one", n)
 	}
 }

@@ -1,0 +1,81 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
+
+	"github.com/admitd/admit/internal/rpc/hangup"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+)
+
+const (
+	// cutOffAfter is just over the longest time that a call is held, so that held calls get their error first.
+	cutOffAfter    = 2200 * time.Millisecond
+	cutOffInterval = 200 * time.Millisecond
+	// minConnectionAge bounds the handshakes that a caller causes while no node has a leader.
+	minConnectionAge = time.Second
+)
+
+// evictor closes the connections of callers that need a leader while this node cannot reach one. A load
+// balancer moves only new connections, so a caller that knows one address would otherwise stay here.
+// Health checks and operators' tools keep their connections.
+type evictor struct {
+	connections *hangup.Connections
+	holder      *holder
+	log         *slog.Logger
+}
+
+// run evicts callers until ctx ends.
+func (e *evictor) run(ctx context.Context) {
+	tick := time.NewTicker(cutOffInterval)
+	defer tick.Stop()
+	for logged := false; ; {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		if e.holder.outageAge() < cutOffAfter {
+			logged = false
+		} else if e.connections.CloseMarked(time.Now().Add(-minConnectionAge)) > 0 && !logged {
+			logged = true
+			e.log.Warn("this node cannot reach a leader; closing callers' connections so that they try another node")
+		}
+	}
+}
+
+// noteFailure marks the connection of a call that found no leader.
+func (e *evictor) noteFailure(ctx context.Context, method string, err error) {
+	if foundNoLeader(err) && !forwarded(ctx) && !isOperatorMethod(method) {
+		e.mark(ctx)
+	}
+}
+
+// stream marks the connections of sessions and watches, which can stay open without ever failing.
+func (e *evictor) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+	switch info.FullMethod {
+	case admitv1alpha1.SessionService_Session_FullMethodName, admitv1.EventService_WatchEvents_FullMethodName:
+		e.mark(stream.Context())
+	}
+	return handler(srv, stream)
+}
+
+func (e *evictor) mark(ctx context.Context) {
+	if from, ok := peer.FromContext(ctx); ok && from.Addr != nil {
+		e.connections.Mark(from.Addr)
+	}
+}
+
+func isOperatorMethod(method string) bool {
+	switch service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/"); service {
+	case admitv1.ClusterService_ServiceDesc.ServiceName, admitv1.StatusService_ServiceDesc.ServiceName, admitv1.PolicyService_ServiceDesc.ServiceName:
+		return true
+	}
+	return false
+}
