@@ -65,6 +65,10 @@ type Work struct {
 	// ReportLimits requests [Permit.Limits]. A sidecar sends work with Costs, Keys or
 	// ReportLimits to the cluster, and never grants it from a share or fallback.
 	ReportLimits bool
+	// Timeout bounds the time that a decision may take beyond MaxWait, with all retries. Do and
+	// TryDo also wait at most this long for the release, which then continues in the background.
+	// 0 leaves both to [WithRetryFor].
+	Timeout time.Duration
 }
 
 func (w Work) request(c *Client) *admitv1.AcquireRequest {
@@ -161,7 +165,12 @@ func (c *Client) acquire(ctx context.Context, w Work, req *admitv1.AcquireReques
 		asked time.Time
 	)
 	until := time.Now().Add(w.MaxWait)
-	err := c.retryFrom(ctx, until, func(ctx context.Context) (err error) {
+	if w.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, until.Add(w.Timeout))
+		defer cancel()
+	}
+	err := c.retryAs(ctx, retryPlan{waitsUntil: until, afterFailure: w.Timeout}, func(ctx context.Context) (err error) {
 		asked = time.Now()
 		if w.MaxWait > 0 {
 			req = proto.CloneOf(req) // a try that was given up may still be sent

@@ -1,13 +1,16 @@
 package client
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/admitd/admit/internal/rpc/codec"
@@ -30,6 +33,11 @@ type Client struct {
 	permits  PermitCalls
 	sessions *sessions
 	keeper   *keeper
+	health   *healthChecker   // nil if calls cannot move to another node
+	files    *credentialFiles // nil if there are none
+	// lifetime ends when the client is closed.
+	lifetime context.Context
+	end      context.CancelFunc
 
 	ignoredOnce sync.Once
 }
@@ -61,7 +69,16 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	for _, o := range opts {
 		o(&cfg)
 	}
-	dial := append([]grpc.DialOption{
+	target, nodes := addr, clusterOf(addr)
+	files, err := loadCredentialFiles(cfg.files, func() {
+		if nodes != nil {
+			nodes.reconnect()
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	dial := slices.Concat([]grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			// A restarted node is back within a second or so; gRPC's own two
@@ -75,11 +92,10 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		grpc.WithStaticStreamWindowSize(streamWindow),
 		grpc.WithStaticConnWindowSize(connectionWindow),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient()), grpc.MaxCallRecvMsgSize(maxResponseBytes)),
-	}, cfg.dial...)
+	}, files.dialOptions(), cfg.dial)
 	if cfg.traces != nil {
 		dial = append(dial, grpc.WithChainUnaryInterceptor(cfg.traces.unary))
 	}
-	target, nodes := addr, clusterOf(addr)
 	if nodes != nil {
 		target = scheme + ":///" + addr
 		dial = append(dial, nodes.options()...)
@@ -98,6 +114,11 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		cluster:   admitv1.NewClusterServiceClient(conn),
 		nodes:     nodes,
 		retryFor:  cfg.retryFor,
+		files:     files,
+	}
+	c.lifetime, c.end = context.WithCancel(context.Background())
+	if nodes != nil && cfg.retryFor > 0 {
+		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: c.lifetime, probes: map[string]*probe{}}
 	}
 	c.permits = c.admission
 	if cfg.session {
@@ -111,6 +132,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 // Close closes the connection. Permits that are still held are no longer renewed, so
 // wait for every Do and Worker.Run to return first.
 func (c *Client) Close() error {
+	c.end()
 	c.keeper.close()
 	if c.sessions != nil {
 		c.sessions.close()

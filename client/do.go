@@ -40,7 +40,7 @@ func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p 
 	if err != nil {
 		return err
 	}
-	return c.runWithPermit(ctx, p, fn)
+	return c.runWithPermit(ctx, p, w.Timeout, fn)
 }
 
 // TryDo is like [Client.Do], but returns a [ShedError] if the work is not admitted
@@ -50,10 +50,10 @@ func (c *Client) TryDo(ctx context.Context, w Work, fn func(ctx context.Context,
 	if err != nil {
 		return err
 	}
-	return c.runWithPermit(ctx, p, fn)
+	return c.runWithPermit(ctx, p, w.Timeout, fn)
 }
 
-func (c *Client) runWithPermit(ctx context.Context, p *Permit, fn func(context.Context, *Permit) error) (err error) {
+func (c *Client) runWithPermit(ctx context.Context, p *Permit, timeout time.Duration, fn func(context.Context, *Permit) error) (err error) {
 	if p.State == admitv1.PermitState_PERMIT_STATE_SPENT {
 		return fn(ctx, p)
 	}
@@ -61,7 +61,7 @@ func (c *Client) runWithPermit(ctx context.Context, p *Permit, fn func(context.C
 	err = errPanicked
 	defer func() {
 		letGo()
-		if released := c.finish(ctx, p, err); errors.Is(released, errBucketIgnored) {
+		if released := c.finishWithin(ctx, p, err, timeout); errors.Is(released, errBucketIgnored) {
 			c.warnIgnored()
 		} else {
 			err = errors.Join(err, released)
@@ -129,10 +129,26 @@ func comeBack(s *admitv1.Shed) (wait time.Duration, later bool) {
 	}
 }
 
+// finishWithin is finish, but returns nil if the release has not ended within a timeout other than 0.
+func (c *Client) finishWithin(ctx context.Context, p *Permit, err error, timeout time.Duration) error {
+	if timeout <= 0 {
+		return c.finish(ctx, p, err)
+	}
+	released := make(chan error, 1)
+	go func() { released <- c.finish(ctx, p, err) }()
+	select {
+	case err := <-released:
+		return err
+	case <-time.After(timeout):
+		return nil
+	}
+}
+
 // finish gives a permit back with the outcome that err means.
 func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWithin)
 	defer cancel()
+	defer context.AfterFunc(c.lifetime, cancel)()
 	r := releaseOf(err)
 	r.ActualCost, r.ActualCosts, r.Observed = p.actualCost.Load(), p.actualCosts.Load(), p.observed.Load()
 	resp, err := c.release(ctx, p.Token, r)

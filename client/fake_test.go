@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -49,6 +51,9 @@ type fake struct {
 	source admitv1.DecisionSource
 	// leader is what Acquire says of where the leader is, if anything.
 	leader string
+	// health is the status of health checks, by default SERVING. checks counts them.
+	health func() healthv1.HealthCheckResponse_ServingStatus
+	checks atomic.Int32
 
 	mu       sync.Mutex
 	acquires []call[admitv1.AcquireRequest]
@@ -166,6 +171,7 @@ func serve(f *fake) *fakeNode {
 	f.acquires, f.renews, f.releases, f.polls, f.reports = nil, nil, nil, nil, nil
 	n := newNode(grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 10 * time.Second})) // as on a real node
 	admitv1.RegisterAdmissionServiceServer(n.server, f)
+	healthv1.RegisterHealthServer(n.server, healthOf{f: f})
 	n.sessions = &fakeSessions{f: f}
 	admitv1alpha1.RegisterSessionServiceServer(n.server, n.sessions)
 	n.start()

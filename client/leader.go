@@ -1,6 +1,7 @@
 package client
 
 import (
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -50,7 +51,9 @@ type cluster struct {
 	leader string
 	// turn is where in the list of all to begin while none is preferred.
 	turn int
-	cc   resolver.ClientConn
+	// generation is part of each address, so that changing it opens new connections.
+	generation int
+	cc         resolver.ClientConn
 }
 
 // clusterOf returns the cluster that an address names, as `host:port` or several
@@ -98,7 +101,12 @@ func (c *cluster) ResolveNow(resolver.ResolveNowOptions) {}
 // Close implements resolver.Resolver.
 func (c *cluster) Close() {}
 
-type clusterKey struct{}
+type (
+	clusterKey    struct{}
+	generationKey struct{}
+	// pinnedKey is the context key of the only address that a call may go to.
+	pinnedKey struct{}
+)
 
 // updateLocked tells the connection which nodes there are.
 func (c *cluster) updateLocked() error {
@@ -106,7 +114,7 @@ func (c *cluster) updateLocked() error {
 	for _, a := range slices.Concat(c.addrs, c.hinted) {
 		host, _, _ := net.SplitHostPort(a) // checked when it came in
 		state.Addresses = append(state.Addresses, resolver.Address{
-			Addr: a, ServerName: host, Attributes: attributes.New(clusterKey{}, c),
+			Addr: a, ServerName: host, Attributes: attributes.New(clusterKey{}, c).WithValue(generationKey{}, c.generation),
 		})
 	}
 	return c.cc.UpdateState(state)
@@ -137,6 +145,34 @@ func (c *cluster) avoid(addr string) {
 	}
 	all := slices.Concat(c.addrs, c.hinted)
 	c.turn = (slices.Index(all, addr) + 1) % len(all)
+}
+
+// moveTo sends the calls that would go to a failed node to another.
+func (c *cluster) moveTo(failed, other string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.leader == failed {
+		c.leader = ""
+	}
+	c.turn = max(slices.Index(slices.Concat(c.addrs, c.hinted), other), 0)
+}
+
+// reconnect replaces all connections. Each old one closes when its calls have ended.
+func (c *cluster) reconnect() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.generation++; c.cc != nil {
+		_ = c.updateLocked() // the same addresses were accepted before
+	}
+}
+
+// connected returns the addresses that have a connection.
+func (c *cluster) connected() []string {
+	ready := c.ready.Load()
+	if ready == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(*ready))
 }
 
 // choose returns the address to call of those that are connected.
@@ -188,6 +224,12 @@ type picker struct {
 
 // Pick implements balancer.Picker.
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
+	if addr, ok := info.Ctx.Value(pinnedKey{}).(string); ok {
+		if p.ready[addr] == nil {
+			return balancer.PickResult{}, errNodeDown
+		}
+		return balancer.PickResult{SubConn: p.ready[addr]}, nil
+	}
 	addr := p.cluster.choose(p.ready)
 	if addr == "" {
 		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable

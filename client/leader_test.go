@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
@@ -234,4 +236,59 @@ func TestTheDocumentedServiceConfig(t *testing.T) {
 			}
 		}
 	})
+}
+
+// healthOf answers health checks with a status, or not at all if that is UNKNOWN.
+type healthOf struct {
+	healthv1.UnimplementedHealthServer
+	f *fake
+}
+
+func (h healthOf) Check(ctx context.Context, _ *healthv1.HealthCheckRequest) (*healthv1.HealthCheckResponse, error) {
+	h.f.checks.Add(1)
+	if h.f.health == nil {
+		return &healthv1.HealthCheckResponse{Status: healthv1.HealthCheckResponse_SERVING}, nil
+	}
+	st := h.f.health()
+	if st == healthv1.HealthCheckResponse_UNKNOWN {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return &healthv1.HealthCheckResponse{Status: st}, nil
+}
+
+// A queued call leaves a leader that freezes or is cut off within two election timeouts, and stays on a healthy one.
+func TestAQueuedCallLeavesAFailedLeader(t *testing.T) {
+	const failsAfter, electionTimeout = 10*time.Second + 501*time.Millisecond, time.Second
+	for _, failure := range []healthv1.HealthCheckResponse_ServingStatus{healthv1.HealthCheckResponse_UNKNOWN, healthv1.HealthCheckResponse_NOT_SERVING} {
+		a, b, c := &fake{}, &fake{}, &fake{}
+		a.onAcquire = func(int, *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+			hold(context.Background(), time.Minute)
+			return nil, nil
+		}
+		a.health = func() healthv1.HealthCheckResponse_ServingStatus {
+			if time.Since(a.began) < failsAfter {
+				return healthv1.HealthCheckResponse_SERVING
+			}
+			return failure
+		}
+		inCluster(t, a, b, c, func(t *testing.T, cl *client.Client, _ map[string]*fakeNode) {
+			a.checks.Store(0)
+			var calls sync.WaitGroup
+			for range 5 {
+				calls.Go(func() {
+					if _, err := cl.Acquire(t.Context(), client.Work{Pool: "email", Tenant: "acme", MaxWait: 50 * time.Second}); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			calls.Wait()
+			if took := time.Since(a.began) - failsAfter; took < 0 || took > 2*electionTimeout || asked(a, b, c) != [3]int{5, 5, 0} {
+				t.Errorf("%v: asked %v, and recovered after %v", failure, asked(a, b, c), took)
+			}
+			if n := a.checks.Load(); n > 12 {
+				t.Errorf("%d health checks in 12 s, want at most one a second", n)
+			}
+		})
+	}
 }

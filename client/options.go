@@ -14,6 +14,7 @@ type config struct {
 	retryFor time.Duration
 	session  bool
 	traces   *traces
+	files    credentialPaths
 }
 
 // Option configures a client in [Dial].

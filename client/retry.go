@@ -28,12 +28,33 @@ func (c *Client) retry(ctx context.Context, call func(ctx context.Context) error
 // retryFrom is retry for a call that may take until then without anything being
 // wrong.
 func (c *Client) retryFrom(ctx context.Context, then time.Time, call func(ctx context.Context) error) error {
-	giveUp := then.Add(c.retryFor)
+	return c.retryAs(ctx, retryPlan{waitsUntil: then}, call)
+}
+
+// retryPlan is how long a call and its retries may take.
+type retryPlan struct {
+	// waitsUntil is when the call's wait in the queue ends.
+	waitsUntil time.Time
+	// untimed means that an attempt has no timeout of its own.
+	untimed bool
+	// afterFailure, if set, also ends the retries so long after the first failure.
+	afterFailure time.Duration
+}
+
+func (c *Client) retryAs(ctx context.Context, plan retryPlan, call func(ctx context.Context) error) error {
+	giveUp, reloaded := plan.waitsUntil.Add(c.retryFor), false
 	for try := 0; ; try++ {
-		silent, err := c.try(ctx, then, call)
+		silent, err := c.try(ctx, plan, call)
+		if !reloaded && c.files.mayFix(err) {
+			reloaded = true
+			continue
+		}
 		atLeast, again := retriable(err)
 		if !again && !silent {
 			return err
+		}
+		if limit := time.Now().Add(plan.afterFailure); plan.afterFailure > 0 && limit.Before(giveUp) {
+			giveUp = limit
 		}
 		wait := atLeast + pause(try)
 		if time.Now().Add(wait).After(giveUp) || sleep(ctx, wait) != nil {
@@ -44,13 +65,24 @@ func (c *Client) retryFrom(ctx context.Context, then time.Time, call func(ctx co
 
 // try sends a call once. It is silent if there was no answer in time, though ctx
 // would allow for more.
-func (c *Client) try(ctx context.Context, then time.Time, call func(ctx context.Context) error) (silent bool, err error) {
-	trying, cancel := context.WithTimeout(ctx, max(time.Until(then), 0)+tryFor)
-	defer cancel()
-	err = call(trying)
+func (c *Client) try(ctx context.Context, plan retryPlan, call func(ctx context.Context) error) (silent bool, err error) {
+	trying := ctx
+	if !plan.untimed {
+		var cancel context.CancelFunc
+		trying, cancel = context.WithTimeout(ctx, max(time.Until(plan.waitsUntil), 0)+tryFor)
+		defer cancel()
+	}
+	if c.health != nil {
+		var stop func()
+		trying, stop = c.health.watch(trying)
+		defer stop()
+	}
+	if err = call(trying); status.Code(err) == codes.Canceled && abandoned(trying) {
+		return true, errNodeDown
+	}
 	// gRPC can report the deadline before the context's timer fires.
-	deadline, _ := trying.Deadline()
-	return err != nil && !time.Now().Before(deadline) && ctx.Err() == nil, err
+	deadline, timed := trying.Deadline()
+	return err != nil && timed && !time.Now().Before(deadline) && ctx.Err() == nil, err
 }
 
 // retriable says whether a call that failed with err may succeed when it is sent

@@ -24,10 +24,10 @@ func (c *Client) Schedule(ctx context.Context, req *admitv1.ScheduleRequest) (re
 		withID = &admitv1.ScheduleRequest{RequestId: c.NewRetryID(detection)}
 		proto.Merge(withID, req)
 	}
-	// No per-try timeout: a busy cluster serves large batches last. Keepalive detects
-	// a frozen node instead, which must not use up the retry period.
-	detected := time.Now().Add(detection)
-	err = c.retryFrom(ctx, detected, func(context.Context) (err error) {
+	// No per-try timeout: a busy cluster serves large batches last. A health check or keepalive
+	// detects a frozen node instead, which must not use up the retry period.
+	plan := retryPlan{waitsUntil: time.Now().Add(detection), untimed: true}
+	err = c.retryAs(ctx, plan, func(ctx context.Context) (err error) {
 		resp, err = c.dueWork.Schedule(ctx, withID)
 		return err
 	})

@@ -24,7 +24,8 @@ func WithToken(token string) Option {
 
 // LoadTLS returns a TLS configuration that trusts the PEM-encoded CA certificates in
 // caFile. certFile and keyFile add a client certificate for mutual TLS; leave both
-// empty to omit it. Each file can have up to 4 MiB.
+// empty to omit it. Each file can have up to 4 MiB. The files are read once; use
+// [WithTLSFiles] if they are rotated.
 func LoadTLS(caFile, certFile, keyFile string) (*tls.Config, error) {
 	authorities, err := readFile(caFile, maxPEMBytes)
 	if err != nil {

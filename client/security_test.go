@@ -26,7 +26,7 @@ type whoCalls struct {
 
 func (s *whoCalls) Acquire(ctx context.Context, _ *admitv1.AcquireRequest) (*admitv1.AcquireResponse, error) {
 	s.shown = metadata.ValueFromIncomingContext(ctx, "authorization")
-	return &admitv1.AcquireResponse{Decision: granted(permit("p", time.Second))}, nil
+	return &admitv1.AcquireResponse{Decision: granted(permit("p", time.Minute))}, nil
 }
 
 // secured is a server with a certificate, whose authority is in the file.
@@ -89,6 +89,30 @@ func TestLoadTLSSaysWhichFileIsWrong(t *testing.T) {
 	} {
 		if _, err := client.LoadTLS(c.ca, c.cert, c.key); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}
+
+// A token file that is half written must not replace a good token.
+func TestATokenFileIsReadAgain(t *testing.T) {
+	s, addr, caFile := secured(t)
+	file := filepath.Join(t.TempDir(), "token")
+	write := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("first\n")
+	c, err := client.Dial(addr, client.WithTLSFiles(caFile, "", ""), client.WithTokenFile(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for _, step := range [][2]string{{"", "Bearer first"}, {"second\n", "Bearer second"}} {
+		write(step[0])
+		time.Sleep(1100 * time.Millisecond) // the interval between reads
+		if _, err := c.Acquire(t.Context(), work); err != nil || s.shown[0] != step[1] {
+			t.Errorf("with %q in the file, the caller showed %q: %v", step[0], s.shown, err)
 		}
 	}
 }

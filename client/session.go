@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"google.golang.org/grpc"
@@ -156,10 +157,15 @@ func (ss *sessions) do(ctx context.Context, call *admitv1alpha1.SessionCall, siz
 	p := &sessionCall{frame: call, size: size, done: make(chan struct{})}
 	p.deadline, _ = ctx.Deadline()
 	s := ss.enter(p)
+	if picked, ok := ctx.Value(pickedKey{}).(*atomic.Pointer[string]); ok {
+		picked.Store(s.addr.Load())
+	}
 	select {
 	case <-p.done:
 	case <-ctx.Done():
-		s.leave(p, ctx.Err())
+		if s.leave(p, ctx.Err()); abandoned(ctx) {
+			s.follow()
+		}
 	}
 	return p.answer, p.err
 }

@@ -113,6 +113,7 @@ func (r *watcher) run(ctx context.Context) error {
 			return nil
 		}
 		atLeast, again := retriable(err)
+		again = again || r.failures <= 1 && r.client.files.mayFix(err)
 		wait := atLeast + pause(r.failures)
 		if !again || r.next == 0 && time.Now().Add(wait).After(giveUp) {
 			return err
@@ -192,7 +193,7 @@ func (r *watcher) advance(ctx context.Context, next uint64) (more bool, err erro
 		return false, nil
 	}
 	if r.uncommitted() && !time.Now().Before(r.commitAt) {
-		silent, err := r.client.try(ctx, time.Now(), r.commit)
+		silent, err := r.client.try(ctx, retryPlan{waitsUntil: time.Now()}, r.commit)
 		r.commitAt = time.Now().Add(commitEvery)
 		// A later commit makes up for one that fails during an outage.
 		if _, again := retriable(err); err != nil && !again && !silent {

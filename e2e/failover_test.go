@@ -98,9 +98,12 @@ func BenchmarkFailover(b *testing.B) {
 				all := took[caller]
 				median := judge.Percentile(all, 0.5)
 				harness.Figure(b, "%s, %d times, %s: p50 %v, p90 %v, max %v", f.name, len(all), caller, median, judge.Percentile(all, 0.9), slices.Max(all))
-				// A call that was sent to a frozen or isolated leader waits for a timeout there.
-				if median > f.maxMedian && (f.name == "crash" || caller == viaFollower) {
-					b.Errorf("%s: p50 is %v, want at most %v", caller, median, f.maxMedian)
+				most := f.maxMedian
+				if f.name != "crash" && caller != viaFollower { // it must first find out that its node has failed
+					most = 2 * time.Second
+				}
+				if median > most {
+					b.Errorf("%s: p50 is %v, want at most %v", caller, median, most)
 				}
 			}
 		})

@@ -2,6 +2,7 @@ package middleware
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"net/http"
 	"slices"
@@ -29,7 +30,7 @@ func writeGrantHeaders(h http.Header, limits []*admitv1.BucketLimit) {
 		return float64(l.GetRemaining()) / float64(max(l.GetCapacity(), 1))
 	}
 	l := slices.MinFunc(limits, func(a, b *admitv1.BucketLimit) int { return cmp.Compare(left(a), left(b)) })
-	writeHeaders(h, l.GetCapacity(), l.GetRemaining(), l.GetFullIn())
+	writeHeaders(h, l.GetBucket(), l.GetCapacity(), l.GetRemaining(), l.GetFullIn())
 }
 
 // writeDenialHeaders describes the bucket that blocks the request longest, if any does.
@@ -47,15 +48,24 @@ func writeDenialHeaders(h http.Header, blocking []*admitv1.Limit) {
 		return l.GetRetryAfter().AsDuration()
 	}
 	l := slices.MaxFunc(buckets, func(a, b *admitv1.Limit) int { return cmp.Compare(wait(a), wait(b)) })
-	writeHeaders(h, l.GetCapacity(), l.GetCapacity()-l.GetUsed()-l.GetReserve(), l.GetRetryAfter())
+	writeHeaders(h, l.GetName(), l.GetCapacity(), l.GetCapacity()-l.GetUsed()-l.GetReserve(), l.GetRetryAfter())
 }
 
-func writeHeaders(h http.Header, limit, remaining int64, reset *durationpb.Duration) {
+// maxFieldInteger is the largest integer in an HTTP structured field.
+const maxFieldInteger = 999_999_999_999_999
+
+// writeHeaders writes the current IETF fields, and the three of the earlier drafts. Bucket names are ASCII.
+func writeHeaders(h http.Header, bucket string, limit, remaining int64, reset *durationpb.Duration) {
+	remaining = max(remaining, 0)
 	h.Set("RateLimit-Limit", strconv.FormatInt(limit, 10))
-	h.Set("RateLimit-Remaining", strconv.FormatInt(max(remaining, 0), 10))
+	h.Set("RateLimit-Remaining", strconv.FormatInt(remaining, 10))
+	state := fmt.Sprintf("%q;r=%d", bucket, min(remaining, maxFieldInteger))
 	if reset != nil {
 		h.Set("RateLimit-Reset", wholeSeconds(reset.AsDuration()))
+		state += ";t=" + wholeSeconds(reset.AsDuration())
 	}
+	h.Set("RateLimit-Policy", fmt.Sprintf("%q;q=%d", bucket, min(limit, maxFieldInteger)))
+	h.Set("RateLimit", state)
 }
 
 // wholeSeconds rounds up, so that a caller who waits this long has waited enough.

@@ -20,9 +20,9 @@ var httpStatus = map[codes.Code]int{
 // can help, Retry-After. work describes each request; the zero Work exempts it.
 // The permit's outcome is DONE, whatever the response status, unless the handler panics.
 //
-// Responses get RateLimit-Limit, RateLimit-Remaining and RateLimit-Reset (in seconds) for
-// the bucket with the smallest fraction left or, on a 429, for the bucket that blocks the
-// request longest. See [WithoutRateLimitHeaders].
+// Responses get RateLimit and RateLimit-Policy, and the older RateLimit-Limit, RateLimit-Remaining
+// and RateLimit-Reset, for the bucket with the smallest fraction left or, on a 429, for the bucket
+// that blocks the request longest. See [WithoutRateLimitHeaders].
 func HTTP(c *client.Client, work func(*http.Request) client.Work, opts ...Option) func(http.Handler) http.Handler {
 	l := newLimiter(c, opts)
 	return func(next http.Handler) http.Handler {

@@ -3,9 +3,13 @@
 // Each request runs under a permit, which is renewed until the handler returns. If the
 // permit is lost, the request's context is cancelled with cause [client.ErrPermitLost].
 // For a plain rate limit, set RateOnly in the [client.Work].
+//
+// After three requests in a row without a decision, a circuit breaker opens. Requests then
+// fail at once, or pass with [WithFailOpen], until a background probe gets a response.
 package middleware
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,8 +27,20 @@ import (
 type Option func(*limiter)
 
 // WithFailOpen serves requests without a permit while admit is unavailable. Denied and
-// invalid requests are still rejected.
+// invalid requests are still rejected. A running request is not cancelled if its permit
+// expires in an outage.
 func WithFailOpen() Option { return func(l *limiter) { l.failOpen = true } }
+
+// failOpenTimeout is the default of WithTimeout under WithFailOpen.
+const failOpenTimeout = 250 * time.Millisecond
+
+// WithTimeout sets the Timeout of each [client.Work] that has none: how long a request waits
+// for a decision beyond its MaxWait. The default is 250 ms with [WithFailOpen], and otherwise the
+// client's retry period.
+func WithTimeout(d time.Duration) Option { return func(l *limiter) { l.timeout = d } }
+
+// WithStats counts the requests that got no decision in stats, which middleware can share.
+func WithStats(stats *Stats) Option { return func(l *limiter) { l.stats = stats } }
 
 // WithLogger sets the logger for failed calls to admit. The default is [slog.Default].
 func WithLogger(log *slog.Logger) Option { return func(l *limiter) { l.log = log } }
@@ -38,14 +54,22 @@ type limiter struct {
 	client    *client.Client
 	failOpen  bool
 	noHeaders bool
+	timeout   time.Duration
 	log       *slog.Logger
+	stats     *Stats
+	breaker   breaker
+	outageLog outageLog
 }
 
 func newLimiter(c *client.Client, opts []Option) *limiter {
-	l := &limiter{client: c, log: slog.Default()}
+	l := &limiter{client: c, log: slog.Default(), stats: new(Stats)}
 	for _, o := range opts {
 		o(l)
 	}
+	if l.failOpen && l.timeout <= 0 {
+		l.timeout = failOpenTimeout
+	}
+	l.breaker.log, l.breaker.stats = l.log, l.stats
 	return l
 }
 
@@ -64,23 +88,80 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 		_ = handler(ctx, nil) // there is no permit to take the outcome
 		return nil
 	}
+	if err := l.breaker.refusal(); err != nil {
+		return l.serveUndecided(ctx, w, err, handler)
+	}
+	w.Timeout = cmp.Or(w.Timeout, l.timeout)
 	served := false
-	err := l.client.TryDo(ctx, w, func(ctx context.Context, p *client.Permit) error {
+	err := l.client.TryDo(ctx, w, func(held context.Context, p *client.Permit) error {
 		served = true
-		return handler(ctx, p)
+		l.breaker.succeeded()
+		if l.failOpen && p.State == admitv1.PermitState_PERMIT_STATE_LIVE {
+			var stop func()
+			held, stop = l.surviveOutage(ctx, held, w)
+			defer stop()
+		}
+		return handler(held, p)
 	})
 	if served {
 		return nil // a failed release must not fail finished work; the permit expires
 	}
 	r := rejectionFor(err)
-	if ctx.Err() != nil || r.code == codes.ResourceExhausted {
-		return r
-	}
-	l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", fmt.Sprintf("%.1000v", err)) // it quotes the request
-	if l.failOpen && r.code == codes.Unavailable {
-		return l.serve(ctx, client.Work{}, handler)
+	switch {
+	case ended(ctx):
+	case r.code == codes.Unavailable:
+		l.breaker.failed(err, func() bool { return l.responds(w) })
+		return l.serveUndecided(ctx, w, err, handler)
+	case r.code == codes.ResourceExhausted:
+		l.breaker.succeeded()
+	default:
+		l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err))
 	}
 	return r
+}
+
+// ended reports whether the request is over. gRPC can report a deadline before the context's timer fires.
+func ended(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || ok && !time.Now().Before(deadline)
+}
+
+// shorten bounds an error's text, which quotes the request.
+func shorten(err error) string { return fmt.Sprintf("%.1000v", err) }
+
+// serveUndecided serves or rejects a request for which admit is unavailable.
+func (l *limiter) serveUndecided(ctx context.Context, w client.Work, err error, handler func(context.Context, *client.Permit) error) *rejection {
+	if n := l.outageLog.due(); n > 0 {
+		l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err), "fail_open", l.failOpen, "requests", n)
+	}
+	if !l.failOpen {
+		l.stats.failedClosed.Add(1)
+		return rejectionFor(err)
+	}
+	l.stats.failedOpen.Add(1)
+	return l.serve(ctx, client.Work{}, handler)
+}
+
+// responds reports whether admit would decide a request like w in time.
+func (l *limiter) responds(w client.Work) bool {
+	w.MaxWait, w.RequestID, w.Timeout = 0, "", cmp.Or(w.Timeout, probeTimeout)
+	_, err := l.client.DryRun(context.Background(), w)
+	return err == nil || rejectionFor(err).code != codes.Unavailable
+}
+
+// surviveOutage returns a context that ends with the request or its permit, unless the permit is lost while admit
+// is unavailable.
+func (l *limiter) surviveOutage(request, held context.Context, w client.Work) (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(request)
+	stopWatching := context.AfterFunc(held, func() {
+		if request.Err() == nil && l.responds(w) {
+			cancel(context.Cause(held))
+		}
+	})
+	return ctx, func() {
+		stopWatching()
+		cancel(nil)
+	}
 }
 
 func rejectionFor(err error) *rejection {

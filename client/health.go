@@ -1,0 +1,124 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+)
+
+// A frozen or cut-off leader is noticed within probeInterval + probeTimeout, which is less than two of the default
+// election timeouts.
+const (
+	// slowCall is how long a call is open before its node is checked.
+	slowCall      = 500 * time.Millisecond
+	probeInterval = time.Second
+	probeTimeout  = 700 * time.Millisecond
+)
+
+var errNodeDown = status.Error(codes.Unavailable, "the node does not respond or has no leader")
+
+// healthChecker tells a call that is queued from one whose node has failed. It checks a node only while a call to
+// it is slow, and all calls share one check.
+type healthChecker struct {
+	nodes *cluster
+	stub  healthv1.HealthClient
+	ctx   context.Context // ends when the client is closed
+
+	mu     sync.Mutex
+	probes map[string]*probe // the latest for each address
+}
+
+// probe is one health check. serving and down are set when done is closed. A node that answers with an error, for
+// example because it is overloaded, is neither.
+type probe struct {
+	expires       time.Time
+	done          chan struct{}
+	serving, down bool
+}
+
+// watch returns a context for one attempt of a call. It ends with errNodeDown if the call's node fails while another
+// one is serving. The caller must call stop.
+func (h *healthChecker) watch(ctx context.Context) (attempt context.Context, stop func()) {
+	node := new(atomic.Pointer[string])
+	attempt, cancel := context.WithCancelCause(context.WithValue(ctx, pickedKey{}, node))
+	timer := time.AfterFunc(slowCall, func() {
+		if h.awaitFailure(attempt, node) {
+			cancel(errNodeDown)
+		}
+	})
+	return attempt, func() {
+		timer.Stop()
+		cancel(nil)
+	}
+}
+
+func abandoned(attempt context.Context) bool { return errors.Is(context.Cause(attempt), errNodeDown) }
+
+// awaitFailure reports true once the node is down and calls go to another, or false when ctx ends.
+func (h *healthChecker) awaitFailure(ctx context.Context, node *atomic.Pointer[string]) bool {
+	for next := time.Now(); sleep(ctx, time.Until(next)) == nil; {
+		addr := h.nodes.next()
+		if picked := node.Load(); picked != nil {
+			addr = *picked
+		}
+		others := slices.DeleteFunc(h.nodes.connected(), func(a string) bool { return a == addr })
+		if next = time.Now().Add(probeInterval); len(others) == 0 {
+			continue
+		}
+		own := h.check(addr)
+		if next = own.expires; !own.wait(ctx).down {
+			continue
+		}
+		for _, other := range others {
+			if h.check(other).wait(ctx).serving {
+				h.nodes.moveTo(addr, other)
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// check returns the node's current probe, and starts one if there is none.
+func (h *healthChecker) check(addr string) *probe {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	now := time.Now()
+	for a, p := range h.probes {
+		if !now.Before(p.expires) {
+			delete(h.probes, a)
+		}
+	}
+	if p := h.probes[addr]; p != nil {
+		return p
+	}
+	p := &probe{expires: now.Add(probeInterval), done: make(chan struct{})}
+	h.probes[addr] = p
+	go func() {
+		defer close(p.done)
+		ctx, cancel := context.WithTimeout(context.WithValue(h.ctx, pinnedKey{}, addr), probeTimeout)
+		defer cancel()
+		resp, err := h.stub.Check(ctx, &healthv1.HealthCheckRequest{})
+		code := status.Code(err)
+		p.serving = resp.GetStatus() == healthv1.HealthCheckResponse_SERVING
+		p.down = err == nil && !p.serving || code == codes.DeadlineExceeded || code == codes.Unavailable
+	}()
+	return p
+}
+
+// wait returns the finished probe, or an empty one if ctx ends first.
+func (p *probe) wait(ctx context.Context) *probe {
+	select {
+	case <-p.done:
+		return p
+	case <-ctx.Done():
+		return &probe{}
+	}
+}
