@@ -105,6 +105,7 @@ test: build ## run the unit, SDK and quick end-to-end tests
 .PHONY: test-all
 test-all: build test ## run make test, then the conformance table and the slow end-to-end tests
 	go test -count=1 -timeout 20m -skip $(QUICK_E2E) ./e2e/...
+	$(call python-sdk,test-oldest)
 
 .PHONY: test-go test-quick-e2e test-python test-typescript
 test-go:

@@ -1,9 +1,10 @@
 PYTHON ?= python3
 BIN := .venv/bin
 PROTOS := admission_service decision due_work_service entry event_service log_position permit shedding
-protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto)
+protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
+	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 
-.PHONY: deps generate generate-check api-check lint test bench
+.PHONY: deps generate generate-check api-check lint test test-oldest bench
 
 deps: .venv/installed
 
@@ -34,6 +35,15 @@ lint: deps
 
 test: deps
 	$(BIN)/pytest -q
+
+# The client's own tests, with the oldest libraries that pyproject.toml allows.
+test-oldest: .venv/oldest/installed
+	export PYTHONPATH=$(CURDIR)/.venv/oldest && $(BIN)/python -c 'import grpc, google.protobuf as p; assert "oldest" in grpc.__file__ and "oldest" in p.__file__' && \
+	$(BIN)/pytest -q tests/test_client.py tests/test_async.py tests/test_quotas.py tests/test_events.py
+
+.venv/oldest/installed: .venv/installed requirements-oldest.txt
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --no-deps --upgrade --target .venv/oldest -r requirements-oldest.txt
+	touch $@
 
 bench: deps
 	$(BIN)/pytest -q -s tests/bench_overhead.py

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import re
 import sys
 import threading
 import time
@@ -10,6 +11,7 @@ from contextlib import aclosing, closing, contextmanager
 from datetime import datetime, timedelta, timezone
 
 import admit
+from admit.asgi import AdmitMiddleware
 
 MODE, POOL = sys.argv[1:]
 ZONE = timezone(timedelta(hours=9))  # not UTC, so that a dropped offset shows
@@ -71,15 +73,64 @@ def finished(name):
     return outcome == "done"
 
 
+async def async_job(name, _permit):
+    emit(name, "started")
+    while not finished(name):
+        try:
+            await asyncio.sleep(0.02)
+        except asyncio.CancelledError:
+            emit(name, "interrupted")
+
+
+class Web:
+    """An ASGI application behind the middleware, in an event loop of its own."""
+
+    def __init__(self, command):
+        self.client, self.loop = admit.AsyncClient(), asyncio.new_event_loop()
+        options = {"fail_open": command["fail_open"], "timeout": command["timeout"], "ttl": command.get("ttl")}
+        self.middleware = AdmitMiddleware(self.app, client=self.client, pool=POOL, tenant=lambda _: "acme", **options)
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+
+    def start(self, coroutine):
+        return asyncio.run_coroutine_threadsafe(coroutine, self.loop)
+
+    async def app(self, scope, _receive, send):
+        if scope["command"]["hold"]:
+            await async_job(scope["command"]["id"], None)
+        await send({"type": "http.response.start", "status": 200})
+
+    async def request(self, command):
+        sent = asyncio.Queue()
+        await self.middleware({"type": "http", "command": command}, None, sent.put)
+        start = sent.get_nowait()
+        headers = {name.decode(): value.decode() for name, value in start.get("headers", ())}
+        state = re.sub(r"\d+$", lambda seconds: f"{int(seconds[0]) / 3600:.0f}h", headers.get("ratelimit", ""))
+        emit(command["id"], f"{start['status']} {headers.get('ratelimit-policy', '')} {state}".strip())
+
+    async def stats(self, command):
+        s = self.middleware.stats
+        while command["wait"] and s.breaker_open:
+            await asyncio.sleep(0.02)
+        state = "open" if s.breaker_open else "closed"
+        emit(command["id"], f"failed_open={s.failed_open} failed_closed={s.failed_closed} breaker={state}")
+
+
 def read_commands(start):
+    web = None
     for command in map(json.loads, sys.stdin):
-        if command["op"] == "finish":
+        if command["op"] == "middleware":
+            web = Web(command)
+        elif command["op"] in ("request", "stats"):
+            web.start(getattr(web, command["op"])(command))
+        elif command["op"] == "finish":
             outcomes[command["id"]] = command["outcome"]
         elif command["op"] == "stop":
             stop.set()
             emit("stopping")
         else:
             start(command)
+    if web:
+        web.start(web.client.close()).result()
 
 
 def main_sync():
@@ -108,24 +159,16 @@ def main_sync():
 
 
 async def main_asyncio():
-    async def job(name, _permit):
-        emit(name, "started")
-        while not finished(name):
-            try:
-                await asyncio.sleep(0.02)
-            except asyncio.CancelledError:
-                emit(name, "interrupted")
-
     async def run(command):
         with report(command["id"]):
-            result = call(client, command, job)
+            result = call(client, command, async_job)
             if command["op"] == "permit":
                 async with result as permit:
-                    await job(command["id"], permit)
+                    await async_job(command["id"], permit)
             elif command["op"] == "watch":
                 async with aclosing(result):
                     async for event in result:
-                        await job(f"{event.key}@{event.offset}", None)
+                        await async_job(f"{event.key}@{event.offset}", None)
             else:
                 await result
 

@@ -128,7 +128,8 @@ def test_rate_limit_headers(client, rate_only):
             return sent.get_nowait()
 
         start = asyncio.run(main())
-        return start["status"], *(int(value) for name, value in start["headers"] if name.startswith(b"ratelimit-"))
+        numbers = (b"ratelimit-limit", b"ratelimit-remaining", b"ratelimit-reset")
+        return start["status"], *(int(value) for name, value in start["headers"] if name in numbers)
 
     assert get("ada") == (200, 2, 1, hours(1))
     assert get("ada") == (200, 2, 0, hours(2))

@@ -42,7 +42,7 @@ class AsyncClient(BaseClient):
         permit = await leases.acquire(fields)
         error = None
         try:
-            with _cancel_when_lost([permit]):
+            with cancel_when_lost([permit]):
                 yield permit
         except BaseException as failure:
             error = failure
@@ -148,7 +148,7 @@ class _TaskWorker(Worker):
         await asyncio.wait(self._running, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
 
     async def _invoke(self, argument: Claim | list[Claim], claims: list[Claim]) -> None:
-        with _cancel_when_lost(claims):
+        with cancel_when_lost(claims):
             result = self._handler(argument)
             if not inspect.isawaitable(result):
                 raise TypeError("the handler is not async; use async def, or Client")
@@ -156,8 +156,8 @@ class _TaskWorker(Worker):
 
 
 @contextmanager
-def _cancel_when_lost(permits: Sequence[Permit]) -> Iterator[None]:
-    """Cancel the block once all the permits are lost, and raise LeaseLost from it."""
+def cancel_when_lost(permits: Sequence[Permit], confirm: Callable[[], Awaitable[bool]] | None = None) -> Iterator[None]:
+    """Cancel the block once all the permits are lost, unless `confirm` returns false, and raise LeaseLost from it."""
     task = asyncio.current_task()
     assert task is not None
     earlier_cancels = task.cancelling()
@@ -168,9 +168,16 @@ def _cancel_when_lost(permits: Sequence[Permit]) -> Iterator[None]:
         if active and not cancelled and all(p._lost_reason for p in permits):
             cancelled = task.cancel()
 
+    async def cancel_if(confirmed: Callable[[], Awaitable[bool]]) -> None:
+        if await confirmed():
+            cancel()
+
     def notify() -> None:
         with suppress(RuntimeError):  # the loop is closed
-            task.get_loop().call_soon_threadsafe(cancel)
+            if confirm:
+                asyncio.run_coroutine_threadsafe(cancel_if(confirm), task.get_loop())
+            else:
+                task.get_loop().call_soon_threadsafe(cancel)
 
     for permit in permits:
         permit._on_lost = notify

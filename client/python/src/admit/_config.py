@@ -2,36 +2,17 @@
 
 import os
 from collections.abc import Sequence
-from pathlib import Path
 
+from ._credentials import Credentials
 from ._options import ClientOptions, check_type, parse
 
 
 class Config:
     def __init__(self, addresses: str | Sequence[str] | None, options: ClientOptions) -> None:
         fields = parse(ClientOptions, options)
-
-        def read(name: str) -> bytes | None:
-            path = fields.get(name, os.environ.get(f"ADMIT_{name.upper()}"))
-            if not path:
-                return None
-            content = Path(path).read_bytes()
-            if not content.strip():
-                raise ValueError(f"{name} {path} is empty")
-            return content
-
         self.addresses = _addresses(addresses)
         self.retry_for: float = fields.get("retry_for", 15)
-        self.ca_cert, self.cert, self.cert_key = read("ca_cert"), read("cert"), read("cert_key")
-        if bool(self.cert) != bool(self.cert_key):
-            raise ValueError("cert and cert_key must be set together")
-        self.tls: bool = fields.get("tls", bool(self.ca_cert or self.cert))
-        token = fields.get("token")
-        if token is None:
-            token = (read("token_file") or b"").decode() or os.environ.get("ADMIT_TOKEN")
-        if token and not self.tls:
-            raise ValueError("a bearer token requires TLS; set ca_cert or tls=True")
-        self.metadata = (("authorization", f"Bearer {token.strip()}"),) if token else None
+        self.credentials = Credentials(fields)
 
 
 def _addresses(given: str | Sequence[str] | None) -> list[str]:

@@ -7,9 +7,10 @@ from typing import Unpack
 from ._config import Config
 from ._events import Watch
 from ._leases import Leases
+from ._nodes import HealthChecker, Nodes
 from ._options import ClientOptions
 from ._renewer import Renewer
-from ._rpc import Nodes, Rpc
+from ._rpc import Rpc
 from ._transport import AsyncTransport, BlockingTransport, run_blocking
 
 
@@ -17,10 +18,13 @@ class Connection:
     def __init__(self, config: Config) -> None:
         nodes = Nodes(config.addresses)
         self._blocking_transport, self._async_transport = BlockingTransport(config), AsyncTransport(config)
-        rpc = Rpc(config, nodes, self._blocking_transport)
+        health = None
+        if len(config.addresses) > 1 and config.retry_for:
+            health = HealthChecker(nodes, self._blocking_transport, [self._blocking_transport, self._async_transport])
+        rpc = Rpc(config, nodes, self._blocking_transport, health)
         self._renewer = Renewer(rpc)
         self.blocking = Leases(rpc, self._renewer)
-        self.aio = Leases(Rpc(config, nodes, self._async_transport), self._renewer)
+        self.aio = Leases(Rpc(config, nodes, self._async_transport, health), self._renewer)
         # A loop that was left commits when its generator is finalized, which can be after the client closes.
         self.blocking_watches: set[Watch] = set()
         self.async_watches: set[Watch] = set()

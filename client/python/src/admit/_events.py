@@ -113,6 +113,7 @@ class Watch:
 
     async def _receive(self) -> None:
         backoff, give_up = 0.05, time.monotonic() + self._rpc.retry_for
+        reloaded = False
         while not self._stopped():
             try:
                 response = await self._read()
@@ -120,6 +121,9 @@ class Watch:
                 self._disconnect()
                 if self._stopped():
                     return
+                if not reloaded and self._rpc.credentials.may_fix(error):
+                    reloaded = True
+                    continue
                 delay = error.retry_after + random.uniform(0, backoff)
                 if not error.transient or (not self._received and time.monotonic() + delay > give_up):
                     raise

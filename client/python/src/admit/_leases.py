@@ -30,7 +30,8 @@ class Leases:
     def __init__(self, rpc: Rpc, renewer: Renewer) -> None:
         self.rpc, self._renewer = rpc, renewer
 
-    async def acquire(self, fields: dict[str, Any], *, rate_only: bool = False) -> Permit:
+    async def acquire(self, fields: dict[str, Any], *, rate_only: bool = False, within: float = math.inf) -> Permit:
+        """Return a permit that is being renewed. Each call may take `within` longer than its wait."""
         fields = for_proto(dict(fields))
         wait = fields.pop("wait", math.inf)
         deadline = time.monotonic() + wait
@@ -42,7 +43,7 @@ class Leases:
             if wait or not rate_only:  # a sidecar grants tokens locally only without an ID
                 request.request_id = self.rpc.retry_id(queue_for)
             try:
-                return await self._acquire_once(request, queue_for)
+                return await self._acquire_once(request, queue_for, within)
             except LeaseLost:
                 expired += 1
                 if expired > _MAX_EXPIRED:
@@ -58,14 +59,14 @@ class Leases:
                     await self.rpc.transport.sleep(shed.retry_after * random.uniform(1, 1.1))
             request.ClearField("max_wait")
 
-    async def _acquire_once(self, request: AcquireRequest, wait: float) -> Permit:
+    async def _acquire_once(self, request: AcquireRequest, wait: float, within: float) -> Permit:
         try:
-            response, sent = await self.rpc.call(request, wait=wait)
+            response, sent = await self.rpc.call(request, wait=wait, within=within)
             if not response.decision.HasField("permit"):
                 raise ShedError(response.decision.shed, response.shedding)
             permit = Permit(response.decision.permit, response.shedding, sent)
             permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
-            await self.hold([permit])
+            await self.hold([permit], within)
         except (asyncio.CancelledError, KeyboardInterrupt):
             if not request.rate_only:
                 await self._abandon(request)
@@ -75,6 +76,14 @@ class Leases:
             raise LeaseLost
         return permit
 
+    async def responds(self, pool: str, tenant: str, within: float) -> bool:
+        """Whether admit would decide a request in time."""
+        try:
+            await self.rpc.call(AcquireRequest(pool=pool, tenant=tenant, dry_run=True), within=within)
+        except AdmitError as error:
+            return not (isinstance(error, RpcError) and error.transient)
+        return True
+
     async def _abandon(self, request: AcquireRequest) -> None:
         """Release what an interrupted request may have been granted. Its ID finds the permit."""
         request.ClearField("max_wait")
@@ -83,11 +92,11 @@ class Leases:
             if token := response.decision.permit.token:
                 await self.rpc.call(ReleaseRequest(token=token, outcome=pb.OUTCOME_NOT_STARTED), timeout=1, retry=False)
 
-    async def hold(self, permits: Sequence[Permit]) -> None:
+    async def hold(self, permits: Sequence[Permit], within: float = math.inf) -> None:
         """Start renewing permits. Those that arrived late are renewed before this returns."""
         now = time.monotonic()
         if late := [p for p in permits if p._live and (p._renew_at <= now or p._ttl < _MIN_TTL)]:
-            response, sent = await self.rpc.call(RenewRequest(tokens=[p.token for p in late]))
+            response, sent = await self.rpc.call(RenewRequest(tokens=[p.token for p in late]), within=within)
             for permit, result in zip(late, response.results, strict=True):
                 permit._renewed(result, sent)
         self._renewer.add(permits)

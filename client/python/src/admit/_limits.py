@@ -8,6 +8,8 @@ from typing import Self
 from .v1 import decision_pb2
 from .v1.decision_pb2 import Limit
 
+_MAX_FIELD_INTEGER = 999_999_999_999_999  # in an HTTP structured field
+
 # A denial lists these limits, and those named limits.*, together with buckets.
 _NOT_BUCKETS = {
     "max_active",
@@ -46,7 +48,7 @@ def grant_headers(limits: Sequence[BucketLimit]) -> list[tuple[bytes, bytes]]:
     if not limits:
         return []
     lowest = min(limits, key=lambda limit: limit.remaining / max(limit.capacity, 1))
-    return _headers(lowest.capacity, lowest.remaining, lowest.full_in)
+    return _headers(lowest.bucket, lowest.capacity, lowest.remaining, lowest.full_in)
 
 
 def denial_headers(limits: Sequence[Limit]) -> list[tuple[bytes, bytes]]:
@@ -55,15 +57,20 @@ def denial_headers(limits: Sequence[Limit]) -> list[tuple[bytes, bytes]]:
     if not buckets:
         return []
     last = max(buckets, key=_blocked_for)
-    return _headers(last.capacity, last.capacity - last.used - last.reserve, _blocked_for(last))
+    return _headers(last.name, last.capacity, last.capacity - last.used - last.reserve, _blocked_for(last))
 
 
 def _blocked_for(limit: Limit) -> float:
     return limit.retry_after.ToNanoseconds() / 1e9 if limit.HasField("retry_after") else math.inf
 
 
-def _headers(capacity: int, remaining: int, reset: float | None) -> list[tuple[bytes, bytes]]:
-    headers = [(b"ratelimit-limit", b"%d" % capacity), (b"ratelimit-remaining", b"%d" % max(remaining, 0))]
+def _headers(bucket: str, capacity: int, remaining: int, reset: float | None) -> list[tuple[bytes, bytes]]:
+    """Return the current IETF fields, and the three of the earlier drafts. Bucket names need no escaping."""
+    remaining = max(remaining, 0)
+    headers = [(b"ratelimit-limit", b"%d" % capacity), (b"ratelimit-remaining", b"%d" % remaining)]
+    state = b'"%s";r=%d' % (bucket.encode(), min(remaining, _MAX_FIELD_INTEGER))
     if reset is not None and reset < math.inf:
         headers.append((b"ratelimit-reset", b"%d" % math.ceil(reset)))
-    return headers
+        state += b";t=%d" % math.ceil(reset)
+    policy = b'"%s";q=%d' % (bucket.encode(), min(capacity, _MAX_FIELD_INTEGER))
+    return [*headers, (b"ratelimit-policy", policy), (b"ratelimit", state)]

@@ -6,10 +6,14 @@ never suspend, so run_blocking runs them without an event loop.
 
 import asyncio
 import gc
+import ipaddress
+import sys
 import threading
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from functools import cache
 from typing import Any, TypeVar, cast
 
 import grpc
@@ -17,7 +21,7 @@ from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
 from ._config import Config
-from ._errors import AdmitError
+from ._errors import AdmitError, RpcError
 from ._fork import guard
 from .v1 import admission_service_pb2, due_work_service_pb2, event_service_pb2
 
@@ -25,6 +29,8 @@ T = TypeVar("T")
 
 _TRAILER_INTERVAL = 0.1  # trailers only name the leader, and are costly to read from a blocking call
 _GIVE_UP_INTERVAL = 0.1
+_RETIRE_AFTER = 70.0  # longer than a call can wait
+_SERVING = b"\x08\x01"  # an encoded HealthCheckResponse
 
 _CHANNEL_OPTIONS = (
     ("grpc.keepalive_time_ms", 12_000),  # nodes allow one ping per 10 s
@@ -54,17 +60,35 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("a blocking call was suspended")
 
 
+def _is_local(address: str) -> bool:
+    host = address.rpartition(":")[0].strip("[]").lower()
+    with suppress(ValueError):
+        return ipaddress.ip_address(host).is_loopback
+    return address.startswith("unix:") or host == "localhost" or host.endswith(".localhost")
+
+
+@cache
+def _cooperate_with_gevent() -> None:
+    """Make blocking calls yield. Otherwise one that waits would freeze every greenlet."""
+    from grpc.experimental.gevent import init_gevent
+
+    init_gevent()
+
+
 class Transport(ABC):
     """One channel per node, opened on first use."""
 
     _grpc: Any
 
     def __init__(self, config: Config) -> None:
-        self._config = config
+        self._credentials = config.credentials
+        self._certificates = config.credentials.certificates
         self._closed = False
         self.disconnects = 0
         self._channels: dict[str, Any] = {}
         self._stubs: dict[tuple[str, type], Any] = {}
+        # Channels with outdated certificates, and when their calls will have ended.
+        self._retired: dict[Any, float] = {}
 
     @abstractmethod
     async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
@@ -81,21 +105,43 @@ class Transport(ABC):
     @abstractmethod
     async def sleep(self, seconds: float) -> None: ...
 
+    @abstractmethod
+    def abandon(self, address: str) -> None:
+        """Fail the calls to a node with a transient error. Any thread may call this."""
+
+    @abstractmethod
+    def _close_channel(self, channel: Any) -> None: ...
+
+    def _follow_certificates(self) -> None:
+        """Replace the channels if the certificates have changed, since a channel keeps those it was opened with."""
+        self._credentials.refresh()
+        if self._certificates is not self._credentials.certificates:
+            self._certificates = self._credentials.certificates
+            outdated, self._channels, self._stubs = self._channels, {}, {}
+            self._retired.update(dict.fromkeys(list(outdated.values()), time.monotonic() + _RETIRE_AFTER))
+        for channel, ends in list(self._retired.items()):
+            if ends <= time.monotonic() and self._retired.pop(channel, 0):
+                self._close_channel(channel)
+
+    def _channel(self, address: str) -> Any:
+        return self._channels.get(address) or self._channels.setdefault(address, self._connect(address))
+
     def _stub(self, address: str, request: Message) -> Any:
+        self._follow_certificates()
         if self._closed:
             raise AdmitError("the client is closed")
         key = (address, type(request))
-        if key not in self._stubs:
-            channel = self._channels.get(address) or self._channels.setdefault(address, self._connect(address))
+        if (stub := self._stubs.get(key)) is None:
+            channel = self._channel(address)
             method = _METHOD_BY_REQUEST[request.DESCRIPTOR]
             make = channel.unary_stream if method.server_streaming else channel.unary_unary
-            self._stubs[key] = make(
+            stub = self._stubs[key] = make(
                 f"/{method.containing_service.full_name}/{method.name}",
                 type(request).SerializeToString,
                 GetMessageClass(method.output_type).FromString,
                 _registered_method=True,  # as in generated stubs
             )
-        return self._stubs[key]
+        return stub
 
     def _connect(self, address: str) -> Any:
         if not guard.child_is_safe:
@@ -103,12 +149,13 @@ class Transport(ABC):
                 "gRPC cannot be used in a process forked from a running AsyncClient or during a call; "
                 "fork earlier, or use the spawn or forkserver start method"
             )
+        if (monkey := sys.modules.get("gevent.monkey")) and monkey.is_module_patched("socket"):
+            _cooperate_with_gevent()
         guard.keep_runtime()
-        config = self._config
-        if not config.tls:
-            return self._grpc.insecure_channel(address, _CHANNEL_OPTIONS)
-        credentials = grpc.ssl_channel_credentials(config.ca_cert, config.cert_key, config.cert)
-        return self._grpc.secure_channel(address, credentials, _CHANNEL_OPTIONS)
+        options = (*_CHANNEL_OPTIONS, ("grpc.enable_http_proxy", int(not _is_local(address))))
+        if not self._credentials.tls:
+            return self._grpc.insecure_channel(address, options)
+        return self._grpc.secure_channel(address, grpc.ssl_channel_credentials(*self._certificates), options)
 
 
 class BlockingTransport(Transport):
@@ -122,9 +169,9 @@ class BlockingTransport(Transport):
             try:
                 stub, now = self._stub(address, request), time.monotonic()
                 if now < self._read_trailers_at:
-                    return stub(request, timeout, self._config.metadata), None
+                    return stub(request, timeout, self._credentials.metadata), None
                 self._read_trailers_at = now + _TRAILER_INTERVAL
-                response, call = stub.with_call(request, timeout, self._config.metadata)
+                response, call = stub.with_call(request, timeout, self._credentials.metadata)
                 return response, call.trailing_metadata()
             except ValueError:
                 if self.disconnects == disconnects:  # otherwise the channel closed before the call began
@@ -137,7 +184,7 @@ class BlockingTransport(Transport):
             disconnects, open_call = self.disconnects, False
             guard.begin_call(self)
             try:
-                call = self._stub(address, request)(request, metadata=self._config.metadata)
+                call = self._stub(address, request)(request, metadata=self._credentials.metadata)
                 # An open stream keeps a thread inside gRPC, also between reads.
                 open_call = call.add_callback(lambda: guard.end_call(self))
                 return call
@@ -169,14 +216,40 @@ class BlockingTransport(Transport):
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
+    def is_serving(self, address: str, timeout: float) -> bool | None:
+        """Run a health check. None means that the node responded with an error, for example from overload."""
+        guard.begin_call(self)
+        try:
+            self._follow_certificates()
+            if self._closed:
+                return None
+            check = self._channel(address).unary_unary("/grpc.health.v1.Health/Check")
+            return bool(check(b"", timeout, self._credentials.metadata) == _SERVING)
+        except grpc.RpcError as failure:
+            return False if failure.code().name in ("UNAVAILABLE", "DEADLINE_EXCEEDED") else None
+        except (AdmitError, ValueError):  # the channel is closed, or cannot be opened
+            return None
+        finally:
+            guard.end_call(self)
+
+    def abandon(self, address: str) -> None:
+        if channel := self._channels.pop(address, None):  # only closing it ends a blocking call
+            self._stubs = {}
+            self._close_channel(channel)
+
+    def _close_channel(self, channel: Any) -> None:
+        self.disconnects += 1
+        channel.close()
+
     def close(self) -> None:
         self._closed = True
         self.leave_grpc()
 
     def leave_grpc(self) -> bool:
-        channels, self._channels, self._stubs = self._channels, {}, {}
+        channels = [*self._channels.values(), *self._retired]
+        self._channels, self._stubs, self._retired = {}, {}, {}
         self.disconnects += 1
-        for channel in list(channels.values()):
+        for channel in channels:
             channel.close()
         return True
 
@@ -185,19 +258,48 @@ class AsyncTransport(Transport):
     _grpc = grpc.aio
     _loop: asyncio.AbstractEventLoop | None = None
 
+    def __init__(self, config: Config) -> None:
+        super().__init__(config)
+        self._calls: dict[Any, str] = {}  # the unary calls in flight, with their addresses
+        self._closing: set[asyncio.Future[None]] = set()
+
     def _stub(self, address: str, request: Message) -> Any:
         loop = asyncio.get_running_loop()
         if loop is not self._loop:  # a channel works only in the loop that opened it
             guard.add_poller(self)
-            self._loop, self._channels, self._stubs = loop, {}, {}
+            self._loop, self._channels, self._stubs, self._retired = loop, {}, {}, {}
         return super()._stub(address, request)
 
     async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
-        call = self._stub(address, request)(request, timeout=timeout, metadata=self._config.metadata)
-        return await call, await call.trailing_metadata()
+        call = self._stub(address, request)(request, timeout=timeout, metadata=self._credentials.metadata)
+        self._calls[call] = address
+        try:
+            return await call, await call.trailing_metadata()
+        except asyncio.CancelledError:
+            task = asyncio.current_task()
+            if call in self._calls or (task and task.cancelling()):
+                raise
+            raise RpcError("UNAVAILABLE", "", f"{address} does not respond or has no leader") from None
+        finally:
+            self._calls.pop(call, None)
+
+    def abandon(self, address: str) -> None:
+        def cancel() -> None:
+            for call in [call for call, to in self._calls.items() if to == address]:
+                del self._calls[call]
+                call.cancel()
+
+        if loop := self._loop:
+            with suppress(RuntimeError):  # the loop is closed
+                loop.call_soon_threadsafe(cancel)
+
+    def _close_channel(self, channel: Any) -> None:
+        closing = asyncio.ensure_future(channel.close())
+        self._closing.add(closing)
+        closing.add_done_callback(self._closing.discard)
 
     def open_stream(self, address: str, request: Message) -> Any:
-        return self._stub(address, request)(request, metadata=self._config.metadata)
+        return self._stub(address, request)(request, metadata=self._credentials.metadata)
 
     async def read(self, call: Any, give_up: Callable[[], bool]) -> Any:
         reading = asyncio.ensure_future(call.read())
@@ -216,7 +318,7 @@ class AsyncTransport(Transport):
 
     async def close(self) -> None:
         self._closed = True
-        for channel in self._channels.values():
+        for channel in [*self._channels.values(), *self._retired]:
             await channel.close()
 
     def leave_grpc(self) -> bool:
@@ -224,6 +326,6 @@ class AsyncTransport(Transport):
             return True
         if self._loop.is_running() and not self._closed:
             return False
-        self._loop, self._channels, self._stubs = None, {}, {}
+        self._loop, self._channels, self._stubs, self._retired = None, {}, {}, {}
         gc.collect()  # grpc.aio stops its polling thread when its last object is freed
         return True

@@ -1,20 +1,27 @@
 """ASGI middleware that admits HTTP requests, for FastAPI, Starlette, Django and others."""
 
+import asyncio
 import logging
 import math
 from collections.abc import Awaitable, Callable, MutableMapping
+from functools import partial
 from http import HTTPStatus
 from typing import Any, Unpack
 
-from ._async_client import AsyncClient
+from ._async_client import AsyncClient, cancel_when_lost
 from ._errors import AdmitError, RpcError, ShedError
 from ._limits import denial_headers, grant_headers
-from ._options import PermitOptions, TakeOptions, check_type, parse
+from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, seconds
+from ._outage import Breaker, OutageLog
+from ._outage import Stats as Stats
 from ._permit import Permit
+from ._rpc import ATTEMPT_TIMEOUT
 
 Scope = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[MutableMapping[str, Any]]]
 Send = Callable[[MutableMapping[str, Any]], Awaitable[None]]
+
+_FAIL_OPEN_TIMEOUT = 0.25
 
 log = logging.getLogger("admit")
 
@@ -23,8 +30,12 @@ class AdmitMiddleware:
     """Holds a permit during each request, or responds with 429 and Retry-After.
 
     `tenant` returns the request's tenant, or None to exempt it. `request_options` returns options that
-    depend on the request, such as `keys`. With `rate_only`, a request takes tokens but no slot. With
-    `fail_open`, requests are served while admit is unreachable. `rate_limit_headers` adds RateLimit-* to responses.
+    depend on the request, such as `keys`. With `rate_only`, a request takes tokens but no slot.
+    `rate_limit_headers` adds the RateLimit headers to responses.
+
+    With `fail_open`, requests are served while admit is unavailable. `timeout` bounds the time that a decision may
+    take beyond `wait`: 0.25 s with `fail_open`, otherwise the client's retries. After three requests in a row
+    without one, requests pass or fail at once until a background probe gets a response. `stats` counts them.
     """
 
     def __init__(
@@ -38,47 +49,93 @@ class AdmitMiddleware:
         rate_only: bool = False,
         fail_open: bool = False,
         rate_limit_headers: bool = True,
+        timeout: Duration | None = None,
+        stats: Stats | None = None,
         **options: Unpack[PermitOptions],
     ) -> None:
         check_type("client", client, AsyncClient)
         check_type("rate_only", rate_only, bool)
         check_type("fail_open", fail_open, bool)
         check_type("rate_limit_headers", rate_limit_headers, bool)
+        check_type("stats", stats, Stats, type(None))
+        default_timeout = _FAIL_OPEN_TIMEOUT if fail_open else math.inf
+        self._timeout = default_timeout if timeout is None else seconds("timeout", timeout)
+        if not self._timeout:
+            raise ValueError(f"timeout must be more than 0 seconds, got {timeout!r}")
         if not (request_options is None or callable(request_options)):
             raise TypeError(f"request_options must be a function of the ASGI scope, got {request_options!r}")
         if not callable(tenant):
             raise TypeError(f"tenant must be a function of the ASGI scope, got {tenant!r}")
-        self._fields = parse(TakeOptions if rate_only else PermitOptions, {"wait": 0, **options}, pool=pool)
-        self._app, self._client, self._tenant = app, client, tenant
+        self._schema = TakeOptions if rate_only else PermitOptions
+        self._options = parse(self._schema, {"wait": 0, **options})
+        check_type("pool", pool, str)
+        self._app, self._client, self._pool, self._tenant = app, client, pool, tenant
         self._request_options, self._headers = request_options, rate_limit_headers
         self._rate_only, self._fail_open = rate_only, fail_open
+        self.stats = stats or Stats()
+        self._breaker, self._outage_log = Breaker(self.stats), OutageLog()
+        self._releases: set[asyncio.Task[None]] = set()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         tenant = self._tenant(scope) if scope["type"] == "http" else None
         if tenant is None:
             await self._app(scope, receive, send)
             return
-        fields = {**self._fields, **(self._request_options(scope) if self._request_options else {})}
-        if self._headers:
-            fields["report_limits"] = True
-        permit = None
-        try:
-            if self._rate_only:
-                permit = await self._client.take(tenant=tenant, **fields)
-                await self._serve(permit, scope, receive, send)
-            else:
-                async with self._client.permit(tenant=tenant, **fields) as permit:
-                    await self._serve(permit, scope, receive, send)
-        except AdmitError as error:
-            if permit is not None:  # the application may already have responded
-                raise
-            status = _status(error)
-            if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-                log.error("admitting a request failed: %s", error)
-            if status == HTTPStatus.SERVICE_UNAVAILABLE and self._fail_open:
+        outcome = self._breaker.cause or await self._acquire(tenant, scope)
+        if isinstance(outcome, Permit):
+            await (self._serve if self._rate_only else self._serve_and_release)(outcome, scope, receive, send)
+            return
+        status = _status(outcome)
+        if status == HTTPStatus.SERVICE_UNAVAILABLE:
+            self._outage_log.add(outcome, self._fail_open)
+            if self._fail_open:
+                self.stats.failed_open += 1
                 await self._app(scope, receive, send)
-            else:
-                await _reject(send, status, self._denial_headers(error) if isinstance(error, ShedError) else [])
+                return
+            self.stats.failed_closed += 1
+        elif status == HTTPStatus.INTERNAL_SERVER_ERROR:
+            log.error("admitting a request failed: %s", outcome)
+        await _reject(send, status, self._denial_headers(outcome) if isinstance(outcome, ShedError) else [])
+
+    async def _acquire(self, tenant: str, scope: Scope) -> Permit | AdmitError:
+        options = {**self._options, **(self._request_options(scope) if self._request_options else {})}
+        if self._headers:
+            options["report_limits"] = True
+        fields = parse(self._schema, options, pool=self._pool, tenant=tenant)
+        try:
+            permit = await self._client._connection.aio.acquire(fields, rate_only=self._rate_only, within=self._timeout)
+        except AdmitError as error:
+            if isinstance(error, ShedError):
+                self._breaker.succeeded()
+            elif _status(error) == HTTPStatus.SERVICE_UNAVAILABLE:
+                self._breaker.failed(error, partial(self._responds, tenant))
+            return error
+        self._breaker.succeeded()
+        return permit
+
+    async def _responds(self, tenant: str) -> bool:
+        return await self._client._connection.aio.responds(self._pool, tenant, min(self._timeout, ATTEMPT_TIMEOUT))
+
+    async def _serve_and_release(self, permit: Permit, scope: Scope, receive: Receive, send: Send) -> None:
+        error = None
+        try:
+            # When failing open, a permit that expires in an outage does not end its request.
+            with cancel_when_lost([permit], partial(self._responds, permit.tenant) if self._fail_open else None):
+                await self._serve(permit, scope, receive, send)
+        except BaseException as failure:
+            error = failure
+            raise
+        finally:
+            release = asyncio.create_task(self._release(permit, error))
+            self._releases.add(release)
+            release.add_done_callback(self._releases.discard)
+            await asyncio.wait([release], timeout=self._timeout if self._timeout < math.inf else None)
+
+    async def _release(self, permit: Permit, error: BaseException | None) -> None:
+        try:
+            await self._client._connection.aio.release([permit], error)
+        except AdmitError as failure:  # it must not fail finished work; the permit expires
+            log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
 
     async def _serve(self, permit: Permit, scope: Scope, receive: Receive, send: Send) -> None:
         added = grant_headers(permit.limits) if self._headers else []
@@ -86,7 +143,7 @@ class AdmitMiddleware:
         async def send_with_headers(message: MutableMapping[str, Any]) -> None:
             if message["type"] == "http.response.start":
                 own = list(message.get("headers", ()))
-                keep = any(name.lower() == b"ratelimit-limit" for name, _ in own)
+                keep = any(name.lower() in (b"ratelimit-limit", b"ratelimit") for name, _ in own)
                 message = {**message, "headers": own if keep else own + added}
             await send(message)
 

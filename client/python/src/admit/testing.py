@@ -1,0 +1,111 @@
+"""Helpers for testing code that uses admit: a real throwaway node, and errors and claims from plain values."""
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import time
+from collections.abc import Mapping
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Self
+
+from ._client import Client
+from ._errors import AdmitError, ShedError
+from ._options import Duration, check_type, seconds
+from ._permit import Claim
+from .v1 import decision_pb2, entry_pb2, permit_pb2, shedding_pb2
+
+_START_TIMEOUT = 60.0
+
+
+class Node:
+    """A single node on a free loopback port, without TLS. `policy` is the text of a policy file.
+
+    It runs the program in the variable ADMITD, or else `admitd` from PATH. `client` is connected to `address`.
+    """
+
+    def __init__(self, policy: str) -> None:
+        check_type("policy", policy, str)
+        program = shutil.which(os.environ.get("ADMITD") or "admitd")
+        if not program:
+            raise AdmitError("admitd was not found; put it on PATH, or set ADMITD to its path")
+        self._program = os.path.abspath(program)
+        self._directory = tempfile.TemporaryDirectory(prefix="admit-")
+        self._process: subprocess.Popen[bytes] | None = None
+        Path(self._directory.name, "policy.yaml").write_text(policy)
+        self.address = "127.0.0.1:0"
+        try:
+            self.restart()
+        except BaseException:
+            self.stop()
+            self._directory.cleanup()
+            raise
+        self.client = Client(self.address, ca_cert=None, cert=None, cert_key=None, token="")
+
+    def stop(self) -> None:
+        """Kill the node, to test an outage."""
+        if self._process:
+            self._process.kill()
+            self._process.wait()
+
+    def restart(self) -> None:
+        """Start the node again, with its address and its state."""
+        self.stop()
+        flags = ["--data=data", "--policy-file=policy.yaml", f"--grpc-addr={self.address}", "--http-addr=127.0.0.1:0"]
+        env = {name: value for name, value in os.environ.items() if not name.startswith("ADMIT_")}
+        output = Path(self._directory.name, "admitd.log")
+        with output.open("wb") as log:
+            self._process = subprocess.Popen(
+                [self._program, *flags], cwd=self._directory.name, env=env, stdout=log, stderr=log
+            )
+        give_up = time.monotonic() + _START_TIMEOUT
+        while not (ready := re.search(r"gRPC on (127\.0\.0\.1:\d+)\D", output.read_text())):
+            if self._process.poll() is not None or time.monotonic() > give_up:
+                raise AdmitError(f"admitd did not start:\n{output.read_text()}")
+            time.sleep(0.02)
+        self.address = ready[1]
+
+    def close(self) -> None:
+        """Close the client, stop the node and delete its data."""
+        self.client.close()
+        self.stop()
+        self._directory.cleanup()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def shed_error(reason: str, retry_after: Duration | None = None) -> ShedError:
+    """Return the error of a denied request. `reason` is a name such as POOL_RATE."""
+    if f"REASON_{reason}" not in shedding_pb2.Reason.keys():  # noqa: SIM118  # an enum is not a dict
+        raise ValueError(f"unknown reason {reason!r}; use a shed reason such as POOL_RATE")
+    delay = None if retry_after is None else timedelta(seconds=seconds("retry_after", retry_after))
+    return ShedError(decision_pb2.Shed(reason=f"REASON_{reason}", retry_after=delay), shedding_pb2.Shedding())
+
+
+def make_claim(
+    key: str,
+    *,
+    tenant: str = "tenant",
+    pool: str = "pool",
+    lane: str = "default",
+    category: str = "",
+    route: str = "",
+    group: str = "",
+    attempt: int = 1,
+    due_at: datetime | None = None,
+    cost: int = 1,
+    costs: Mapping[str, int] | None = None,
+) -> Claim:
+    """Return a claim for calling a handler directly. It never expires."""
+    permit = permit_pb2.Permit(pool=pool, tenant=tenant, lane=lane, fence=1, state=permit_pb2.PERMIT_STATE_SPENT)
+    message = entry_pb2.Claim(
+        permit=permit, key=key, category=category, route=route, group=group, attempt=attempt, cost=cost, costs=costs
+    )
+    message.due_at.FromDatetime(due_at or datetime.now(UTC))
+    return Claim(message, shedding_pb2.Shedding(), time.monotonic())
