@@ -51,7 +51,8 @@ export const permitRules: Rules<PermitOptions> = {
 
 type Request = Partial<AcquireRequest>;
 
-export async function acquire(keeper: Keeper, options: Request & TakeOptions): Promise<Lease> {
+/** Each call may take `withinMs` longer than its wait. */
+export async function acquire(keeper: Keeper, options: Request & TakeOptions, withinMs?: number): Promise<Lease> {
   const { maxWaitMs = Infinity, signal, ...request } = options;
   const tokensOnly = request.rateOnly && !request.settle;
   const deadline = now() + maxWaitMs;
@@ -61,14 +62,14 @@ export async function acquire(keeper: Keeper, options: Request & TakeOptions): P
     const local = tokensOnly && first && keeper.cluster.viaSidecar;
     const waitMs = local ? 0 : Math.max(Math.min(deadline - now(), MAX_SERVER_WAIT_MS), 0);
     request.requestId = local ? undefined : keeper.cluster.retryId(waitMs);
-    const [{ decision, shedding, limits }, sent] = await keeper.cluster.call('Acquire', request, { waitMs, signal }).catch(async (error) => {
+    const [{ decision, shedding, limits }, sent] = await keeper.cluster.call('Acquire', request, { waitMs, withinMs, signal }).catch(async (error) => {
       if (signal?.aborted && !local) await abandon(keeper, request);
       throw error;
     });
     if (decision?.permit) {
       const lease = new Lease(decision.permit, sent, shedding, limits);
       if (tokensOnly || decision.permit.state === 'SPENT') return lease;
-      await keeper.confirm([lease]);
+      await keeper.confirm([lease], withinMs);
       if (decision.permit.state === 'LIVE' && lease.usable) return lease;
       if (++expired > MAX_EXPIRED_IN_TRANSIT) throw new LeaseLost();
       continue;

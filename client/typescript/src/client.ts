@@ -1,7 +1,7 @@
 import { acquire, type PermitOptions, permitRules, type TakeOptions, takeRules } from './acquire';
 import { check, checkOptions, either, is, required } from './check';
 import { Cluster } from './cluster';
-import { loadCredentials, type SecurityOptions } from './credentials';
+import { Credentials, type SecurityOptions } from './credentials';
 import { PublishError, rejected, RpcError, ScheduleError, ShedError } from './errors';
 import { type AdmitEvent, type EventsOptions, type EventSpec, publish, Watch } from './events';
 import type { PublishResult, ScheduleResult } from './generated';
@@ -35,16 +35,21 @@ export class Client {
     for (const node of nodes) {
       if (!/^(unix:.+|[^/\s]+:\d+)$/.test(node)) throw new TypeError(`invalid address "${node}"; use host:port or unix:PATH`);
     }
-    const cluster = new Cluster(nodes, loadCredentials(options), options.retryForMs ?? 15_000);
-    this.keeper = new Keeper(cluster, options.onError ?? console.warn);
+    const { onError = console.warn, retryForMs = 15_000 } = options;
+    this.keeper = new Keeper(new Cluster(nodes, new Credentials(options, onError), retryForMs), onError);
   }
 
   /** Waits for a permit, renews it while `work` runs, and releases it with the outcome. */
   async permit<T>(pool: string, options: PermitOptions, work: (permit: Permit) => T): Promise<Awaited<T>> {
+    return await this.permitWithin(pool, options, undefined, work);
+  }
+
+  /** @internal */
+  async permitWithin<T>(pool: string, options: PermitOptions, withinMs: number | undefined, work: (permit: Permit) => T): Promise<Awaited<T>> {
     check('pool', pool, is.string);
     checkOptions(options, permitRules);
     check('work', work, is.work);
-    const lease = await acquire(this.keeper, { pool, settle: options.rateOnly, ...options });
+    const lease = await acquire(this.keeper, { pool, settle: options.rateOnly, ...options }, withinMs);
     if (!lease.permit.token) return await work(lease.permit);
     return (await this.keeper.hold([lease], () => work(lease.permit))).value;
   }

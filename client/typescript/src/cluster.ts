@@ -3,6 +3,7 @@ import { ATTEMPT_MS, Connection } from './connection';
 import type { Credentials } from './credentials';
 import { AdmitError, RpcError } from './errors';
 import type { Methods } from './generated';
+import { HealthChecker } from './health';
 import { now, sleep, timeOrderedId } from './time';
 
 const MAX_DISCOVERED = 8;
@@ -19,6 +20,8 @@ interface CallOptions {
   waitMs?: number;
   attemptMs?: number;
   retryForMs?: number;
+  /** How much longer than waitMs the whole call may take. Retries also end this long after the first failure. */
+  withinMs?: number;
   signal?: AbortSignal;
 }
 
@@ -26,11 +29,16 @@ interface CallOptions {
 export class Cluster {
   private readonly nodes: Connection[];
   private current: Connection;
+  private readonly health: HealthChecker;
   closed = false;
 
   constructor(private readonly addresses: string[], private readonly credentials: Credentials, private readonly retryForMs: number) {
     this.nodes = addresses.map((address) => this.connect(address));
     this.current = this.nodes[0];
+    const move = (from: Connection, to: Connection) => {
+      if (this.current === from) this.current = to;
+    };
+    this.health = new HealthChecker(this.nodes, retryForMs > 0 ? move : undefined);
   }
 
   /** Returns a request ID that the cluster may forget when its permits or this client's retries have ended. */
@@ -43,25 +51,27 @@ export class Cluster {
   async call<M extends keyof Methods>(
     method: M,
     request: Input<Methods[M]['request']>,
-    { waitMs = 0, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, signal }: CallOptions = {},
+    { waitMs = 0, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, signal }: CallOptions = {},
   ): Promise<[response: Methods[M]['response'], sent: number]> {
     const waitUntil = now() + waitMs;
     let giveUp: number | undefined;
-    for (let attempt = 0; ; attempt++) {
+    for (let attempt = 0, reloaded = false; ; attempt++) {
       signal?.throwIfAborted();
       if (this.closed) throw new AdmitError('the client is closed');
       const node = this.current;
       const sent = now();
       const maxWaitMs = Math.max(Math.floor(waitUntil - sent), 0);
+      const timeoutMs = Math.min(maxWaitMs + attemptMs, waitUntil + withinMs - sent);
       try {
-        const response = await node.send(stubs[method], maxWaitMs ? { ...request, maxWaitMs } : request, maxWaitMs + attemptMs, signal);
+        const response = await node.send(stubs[method], maxWaitMs ? { ...request, maxWaitMs } : request, timeoutMs, signal);
         return [response as Methods[M]['response'], sent];
       } catch (error) {
         signal?.throwIfAborted();
+        if (!reloaded && (reloaded = this.credentials.mayFix(error))) continue;
         if (!(error instanceof RpcError && error.transient)) throw error;
         const delay = this.failed(node, error, attempt);
         // An attempt that was queued ends a run of failures.
-        if (giveUp === undefined || now() - sent > attemptMs) giveUp = Math.min(now(), waitUntil) + retryForMs;
+        if (giveUp === undefined || now() - sent > attemptMs) giveUp = Math.min(now(), waitUntil) + Math.min(retryForMs, withinMs);
         if (now() + delay > giveUp) throw error;
         await sleep(delay, signal);
       }
@@ -78,17 +88,18 @@ export class Cluster {
     signal: AbortSignal,
   ): AsyncGenerator<Methods[M]['response'], void, undefined> {
     let giveUp = now() + this.retryForMs;
-    for (let attempt = 0; !signal.aborted; attempt++) {
+    for (let attempt = 0, reloaded = false; !signal.aborted; attempt++) {
       if (this.closed) throw new AdmitError('the client is closed');
       const node = this.current;
       try {
         for await (const response of node.stream(stubs[method], request(), signal)) {
-          [attempt, giveUp] = [0, Infinity];
+          [attempt, giveUp, reloaded] = [0, Infinity, false];
           yield response as Methods[M]['response'];
         }
         throw new RpcError('UNAVAILABLE', 'the stream was closed');
       } catch (error) {
         if (signal.aborted) return;
+        if (!reloaded && (reloaded = this.credentials.mayFix(error))) continue;
         if (!(error instanceof RpcError && error.transient)) throw error;
         const delay = this.failed(node, error, attempt);
         if (now() + delay > giveUp) throw error;
@@ -103,6 +114,7 @@ export class Cluster {
 
   close(): void {
     this.closed = true;
+    this.health.close();
     this.nodes.forEach((node) => node.close());
   }
 

@@ -1,16 +1,23 @@
-import { Client, connectivityState, type ServiceError } from '@grpc/grpc-js';
+import { type ChannelCredentials, Client, connectivityState, type ServiceError } from '@grpc/grpc-js';
 import type { Stub } from './codec';
 import type { Credentials } from './credentials';
 import type { RpcError } from './errors';
 import { toRpcError } from './status';
+import { now } from './time';
 
 /** How long a node may take to respond, beyond any wait that the request allows. */
 export const ATTEMPT_MS = 3000;
-const PROBE_MS = 2000;
 /** How long a stream may be silent. Nodes respond at least every 10 s. */
 const SILENCE_MS = 15_000;
 
-const health: Stub = { path: '/grpc.health.v1.Health/Check', encode: () => Buffer.alloc(0), decode: () => ({}) };
+/** An encoded HealthCheckResponse. */
+const SERVING = Buffer.from([8, 1]);
+const health: Stub = { path: '/grpc.health.v1.Health/Check', encode: () => Buffer.alloc(0), decode: (bytes) => ({ serving: SERVING.equals(bytes) }) };
+
+/** 'unknown' is a response with an error, for example from overload. */
+export type Health = 'serving' | 'down' | 'silent' | 'unknown';
+
+const LOCAL = /^(unix:|(127(\.\d+){3}|\[::1\]|(.+\.)?localhost):\d+$)/i;
 
 const channelOptions = {
   'grpc.keepalive_time_ms': 12_000, // nodes allow one ping in 10 s
@@ -25,18 +32,32 @@ const channelOptions = {
   'grpc.client_idle_timeout_ms': 2 ** 31 - 1,
 };
 
+interface Call {
+  cancel(): void;
+}
+
 /** The connection to one node. */
 export class Connection {
-  private readonly client: Client;
-  private readonly longCalls = new Set<{ cancel(): void }>();
-  private readonly prober = setInterval(() => this.probe(), PROBE_MS).unref();
+  private channel?: { client: Client; credentials: ChannelCredentials };
+  /** The calls in flight, oldest first. A long one may be queued, or is a stream. */
+  private readonly calls = new Map<Call, { sent: number; long: boolean }>();
 
   constructor(
     readonly address: string,
     private readonly credentials: Credentials,
     private readonly onLeader: (address: string) => void,
-  ) {
-    this.client = new Client(address, credentials.channel, channelOptions);
+  ) {}
+
+  /** A channel keeps its certificates, so new ones need another. Closing the old one lets its calls finish. */
+  private get client(): Client {
+    this.credentials.refresh();
+    const credentials = this.credentials.channel;
+    if (this.channel?.credentials !== credentials) {
+      this.channel?.client.close();
+      const options = { ...channelOptions, 'grpc.enable_http_proxy': LOCAL.test(this.address) ? 0 : 1 };
+      this.channel = { client: new Client(this.address, credentials, options), credentials };
+    }
+    return this.channel.client;
   }
 
   /** Reports whether the node is connected, and starts connecting if not. */
@@ -49,7 +70,7 @@ export class Connection {
       const options = { deadline: Date.now() + Math.ceil(timeoutMs) };
       const cancel = () => call.cancel();
       const call = this.client.makeUnaryRequest(path, encode, decode, request, this.credentials.metadata, options, (error, response) => {
-        this.longCalls.delete(call);
+        this.calls.delete(call);
         signal?.removeEventListener('abort', cancel);
         if (error) reject(toRpcError(error));
         else resolve(response);
@@ -59,7 +80,7 @@ export class Connection {
         if (leader && code === 0) this.onLeader(String(leader));
       });
       signal?.addEventListener('abort', cancel);
-      if (timeoutMs > ATTEMPT_MS) this.longCalls.add(call);
+      this.calls.set(call, { sent: now(), long: timeoutMs > ATTEMPT_MS });
     });
   }
 
@@ -70,7 +91,7 @@ export class Connection {
     const cancel = () => call.cancel();
     let silence = setTimeout(cancel, ATTEMPT_MS);
     signal.addEventListener('abort', cancel);
-    this.longCalls.add(call);
+    this.calls.set(call, { sent: now(), long: true });
     try {
       for await (const response of call) {
         clearTimeout(silence); // the caller may take any time
@@ -82,23 +103,33 @@ export class Connection {
     } finally {
       clearTimeout(silence);
       signal.removeEventListener('abort', cancel);
-      this.longCalls.delete(call);
+      this.calls.delete(call);
       cancel();
     }
   }
 
-  // A frozen node looks like a long poll. Keepalive takes 15 s to notice, and does not cover the handshake.
-  private probe(): void {
-    if (this.longCalls.size === 0) return;
-    const calls = [...this.longCalls];
-    this.send(health, {}, PROBE_MS).catch((error: RpcError) => {
-      if (error.code === 'DEADLINE_EXCEEDED') calls.forEach((call) => call.cancel());
-    });
+  /** Whether a call has been in flight for this long. */
+  hasCallOlderThan(ms: number): boolean {
+    const [oldest] = this.calls.values();
+    return oldest !== undefined && now() - oldest.sent >= ms;
+  }
+
+  async checkHealth(timeoutMs: number): Promise<Health> {
+    try {
+      return ((await this.send(health, {}, timeoutMs)) as { serving: boolean }).serving ? 'serving' : 'down';
+    } catch (error) {
+      const { code } = error as RpcError;
+      return code === 'DEADLINE_EXCEEDED' ? 'silent' : code === 'UNAVAILABLE' ? 'down' : 'unknown';
+    }
+  }
+
+  /** Fails calls with CANCELLED. */
+  cancelCalls(which: 'all' | 'long'): void {
+    for (const [call, { long }] of this.calls) if (long || which === 'all') call.cancel();
   }
 
   close(): void {
-    clearInterval(this.prober);
-    this.longCalls.forEach((call) => call.cancel());
-    this.client.close();
+    this.cancelCalls('long');
+    this.channel?.client.close();
   }
 }

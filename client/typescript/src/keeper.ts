@@ -31,10 +31,10 @@ export class Keeper {
   }
 
   /** Renews new leases that arrived late. Only the cluster knows whether they are still live. */
-  async confirm(leases: Lease[]): Promise<void> {
+  async confirm(leases: Lease[], withinMs?: number): Promise<void> {
     const late = leases.filter((lease) => lease.renewInMs === 0 || lease.ttlMs < MIN_TTL_MS);
     if (late.length === 0) return;
-    const [{ results }, sent] = await this.cluster.call('Renew', tokensOf(late));
+    const [{ results }, sent] = await this.cluster.call('Renew', tokensOf(late), { withinMs });
     late.forEach((lease, i) => lease.update(results[i], sent));
   }
 

@@ -1,6 +1,9 @@
 // The driver for e2e/conformance. Usage: conformance-driver.mjs POOL
 import { EventEmitter, once } from 'node:events';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import express from 'express';
+import { admission } from '../dist/express.js';
 import { Client, EventsExpired, LeaseLost, ShedError, Throttled } from '../dist/index.js';
 
 const [pool, tenant] = [process.argv[2], 'acme'];
@@ -50,9 +53,36 @@ function describe(error) {
   return error === failed ? 'failed' : `error ${error}`;
 }
 
+let web;
+
+function useMiddleware({ fail_open: failOpen, timeout, ttl }) {
+  const limit = admission(client, pool, () => ({ tenant, ttlMs: ttl && ttl * 1000 }), { failOpen, timeoutMs: timeout * 1000 });
+  const server = express().use(limit).use(async ({ path }, response) => {
+    if (path !== '/') await job(path.slice(1), new AbortController()); // Express cannot interrupt a handler
+    response.end();
+  }).listen(0, '127.0.0.1');
+  web = { stats: limit.stats, server, listening: once(server, 'listening') };
+}
+
+async function request({ id, hold }) {
+  await web.listening;
+  const { status, headers } = await fetch(`http://127.0.0.1:${web.server.address().port}/${hold ? id : ''}`);
+  const state = headers.get('RateLimit')?.replace(/\d+$/, (seconds) => `${Math.round(seconds / 3600)}h`);
+  console.log(id, [status, headers.get('RateLimit-Policy'), state].join(' ').trim());
+}
+
+async function stats({ id, wait }) {
+  while (wait && web.stats.breakerOpen) await sleep(20);
+  const { failedOpen, failedClosed, breakerOpen } = web.stats;
+  console.log(id, `failed_open=${failedOpen} failed_closed=${failedClosed} breaker=${breakerOpen ? 'open' : 'closed'}`);
+}
+
 for await (const line of createInterface({ input: process.stdin })) {
   const command = JSON.parse(line);
-  if (command.op === 'finish') {
+  const webOp = { middleware: useMiddleware, request, stats }[command.op];
+  if (webOp) {
+    void webOp(command);
+  } else if (command.op === 'finish') {
     outcomes.set(command.id, command.outcome);
     finishes.emit(command.id);
   } else if (command.op === 'stop') {
@@ -62,4 +92,5 @@ for await (const line of createInterface({ input: process.stdin })) {
     call(command).then(() => 'ok', describe).then((result) => console.log(command.id, result));
   }
 }
+web?.server.close().closeAllConnections();
 await client.close();

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { Client } from '@admitd/client';
 import { admission } from '@admitd/client/express';
+import { TestNode } from '@admitd/client/testing';
 import express from 'express';
 import { startNode, until } from './servers.mjs';
 
@@ -44,4 +45,24 @@ test('Express middleware', async (t) => {
     await once(node.child, 'exit');
     assert.equal((await get('/')).status, 503);
   });
+});
+
+test('fail-open has a default timeout, and reports an outage once', async (t) => {
+  const errors = [];
+  const node = await TestNode.start({ pools: [{ name: 'api' }] }, { retryForMs: 600_000, onError: (error) => errors.push(error.message) });
+  const limit = admission(node.client, 'api', () => ({ tenant: 'acme' }), { failOpen: true });
+  const server = express().use(limit).use((_, res) => res.send(res.locals.permit?.tenant ?? 'none')).listen(0, '127.0.0.1');
+  t.after(() => {
+    server.close().closeAllConnections();
+    return node.close();
+  });
+  await once(server, 'listening');
+  const get = async () => (await fetch(`http://127.0.0.1:${server.address().port}`)).text();
+
+  await node.stop();
+  for (let i = 0; i < 5; i++) assert.equal(await get(), 'none');
+  assert.deepEqual({ ...limit.stats }, { failedOpen: 5, failedClosed: 0, breakerOpen: true });
+  assert.deepEqual(errors, ['admit is unavailable; served 1 without a decision']);
+  await node.restart();
+  await until(async () => (await get()) === 'acme');
 });

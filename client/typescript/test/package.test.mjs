@@ -11,7 +11,7 @@ const source = fileURLToPath(new URL('..', import.meta.url));
 const tarball = (await run('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', dir], { cwd: source })).trim();
 writeFileSync(join(dir, 'package.json'), '{}');
 await run('npm', ['install', '--prefer-offline', '--no-audit', '--ignore-scripts', `./${tarball}`]);
-for (const page of ['typescript', 'bullmq']) {
+for (const page of ['typescript', 'bullmq', 'testing']) {
   const text = readFileSync(join(source, `../../docs/guides/${page}.md`), 'utf8');
   for (const [, code, file] of text.matchAll(/```js\n(\/\/ (\w+\.mjs)\n.*?)```/gs)) writeFileSync(join(dir, file), code);
 }
@@ -34,6 +34,11 @@ test('quick start', async () => {
   assert.deepEqual(await node.entries('email'), []);
 });
 
+test('the testing guide', async () => {
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined }; // it would report to this runner instead
+  assert.match(await run(process.execPath, ['--test-reporter=tap', 'mail_test.mjs'], { env }), /# pass 2/);
+});
+
 test('require and import share their classes', async () => {
   const code = 'import("@admitd/client").then((esm) => console.log(new esm.Throttled() instanceof require("@admitd/client").Throttled))';
   assert.match(await run(process.execPath, ['-e', code]), /true/);
@@ -50,6 +55,12 @@ test('the types work from ESM and CommonJS', async () => {
   }
   const flags = ['--strict', '--noEmit', '--skipLibCheck', '--module', 'node16', '--lib', 'es2022'];
   assert.equal(await run(join(source, 'node_modules/.bin/tsc'), [...flags, ...files]), '');
+});
+
+test('the subpaths have types under module: commonjs', async () => {
+  writeFileSync(join(dir, 'classic.ts'), ['bullmq', 'express', 'testing'].map((name) => `export * as ${name} from '@admitd/client/${name}';`).join('\n'));
+  const flags = ['--strict', '--noEmit', '--skipLibCheck', '--module', 'commonjs', '--target', 'es2022'];
+  assert.equal(await run(join(source, 'node_modules/.bin/tsc'), [...flags, 'classic.ts']), '');
 });
 
 for (const bullmq of ['bullmq', 'bullmq6']) {

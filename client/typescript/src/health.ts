@@ -1,0 +1,49 @@
+import type { Connection } from './connection';
+import { now } from './time';
+
+// A frozen or cut-off leader is noticed within two of the default election timeouts.
+const SLOW_CALL_MS = 500;
+const PROBE_INTERVAL_MS = 1000;
+const PROBE_TIMEOUT_MS = 700;
+/** With no other node to go to, the check can be patient. */
+const LAST_PROBE_TIMEOUT_MS = 2000;
+const TICK_MS = 100;
+
+/**
+ * Tells a call that is queued from one whose node has failed. Keepalive takes 15 s for that, and does not cover
+ * the handshake. A node is checked only while a call to it is slow.
+ */
+export class HealthChecker {
+  private readonly checkAt = new Map<Connection, number>();
+  private readonly timer = setInterval(() => this.tick(), TICK_MS).unref();
+  private closed = false;
+
+  /** @param move Sends the next calls to another node. Without it, calls are never moved. */
+  constructor(private readonly nodes: Connection[], private readonly move?: (from: Connection, to: Connection) => void) {}
+
+  close(): void {
+    this.closed = true;
+    clearInterval(this.timer);
+  }
+
+  private tick(): void {
+    for (const node of this.nodes) {
+      const started = now();
+      if (!node.hasCallOlderThan(SLOW_CALL_MS) || started < (this.checkAt.get(node) ?? 0)) continue;
+      this.checkAt.set(node, Infinity);
+      void this.check(node).then(() => this.checkAt.set(node, started + PROBE_INTERVAL_MS));
+    }
+  }
+
+  private async check(node: Connection): Promise<void> {
+    const others = this.move ? this.nodes.filter((other) => other !== node) : [];
+    const health = await node.checkHealth(PROBE_TIMEOUT_MS);
+    if (health === 'serving' || health === 'unknown') return;
+    for (const other of others) {
+      if (this.closed || (await other.checkHealth(PROBE_TIMEOUT_MS)) !== 'serving') continue;
+      this.move?.(node, other);
+      return node.cancelCalls('all');
+    }
+    if (health === 'silent' && !this.closed && (await node.checkHealth(LAST_PROBE_TIMEOUT_MS)) === 'silent') node.cancelCalls('long');
+  }
+}

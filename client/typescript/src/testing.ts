@@ -1,0 +1,98 @@
+// Helpers for testing code that uses admit: a real throwaway node, and claims from plain values.
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { check, either, is } from './check';
+import { Client, type ClientOptions } from './client';
+import { AdmitError } from './errors';
+import { Lease } from './lease';
+import { now } from './time';
+import type { Claim } from './worker';
+
+const START_TIMEOUT_MS = 60_000;
+const MAX_OUTPUT = 64 << 10;
+
+/** A single node on a free loopback port, without TLS. */
+export class TestNode {
+  /** The gRPC address, as ADMIT_ADDR takes it. */
+  address = '127.0.0.1:0';
+  /** A client that is connected to the node. */
+  client!: Client;
+  private readonly directory = mkdtempSync(join(tmpdir(), 'admit-'));
+  private process?: ChildProcess;
+
+  private constructor() {}
+
+  /**
+   * Runs the program in the variable ADMITD, or else `admitd` from PATH.
+   * @param policy The text of a policy file, or the same as an object.
+   */
+  static async start(policy: string | object, options: ClientOptions = {}): Promise<TestNode> {
+    check('policy', policy, either(is.string, is.object));
+    const node = new TestNode();
+    process.on('exit', node.discard);
+    try {
+      writeFileSync(join(node.directory, 'policy.yaml'), typeof policy === 'string' ? policy : JSON.stringify(policy));
+      await node.restart();
+      node.client = new Client(node.address, { caCert: '', cert: '', certKey: '', token: '', ...options });
+    } catch (error) {
+      node.discard();
+      throw error;
+    }
+    return node;
+  }
+
+  /** Kills the node, to test an outage. */
+  async stop(): Promise<void> {
+    if (this.process?.kill('SIGKILL')) await once(this.process, 'exit');
+  }
+
+  /** Starts the node again, with its address and its state. */
+  async restart(): Promise<void> {
+    await this.stop();
+    const file = (name: string) => join(this.directory, name);
+    const flags = ['--data', file('data'), '--policy-file', file('policy.yaml'), '--grpc-addr', this.address, '--http-addr', '127.0.0.1:0'];
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ADMIT_')));
+    this.process = spawn(process.env.ADMITD || 'admitd', flags, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+    this.address = await awaitAddress(this.process);
+  }
+
+  /** Closes the client, stops the node and deletes its data. */
+  async close(): Promise<void> {
+    await this.client.close();
+    await this.stop();
+    this.discard();
+  }
+
+  private readonly discard = (): void => {
+    process.off('exit', this.discard);
+    this.process?.kill('SIGKILL');
+    rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
+  };
+}
+
+function awaitAddress(child: ChildProcess): Promise<string> {
+  return new Promise((resolve, reject) => {
+    let output = '';
+    const fail = () => reject(new AdmitError(`admitd did not start:\n${output}`));
+    setTimeout(fail, START_TIMEOUT_MS).unref();
+    child.on('close', fail);
+    child.on('error', (cause) => reject(new AdmitError('admitd was not found; put it on PATH, or set ADMITD to its path', { cause })));
+    for (const stream of [child.stdout!, child.stderr!]) {
+      stream.on('data', (chunk) => {
+        if (output.length < MAX_OUTPUT) output += chunk;
+        const address = /gRPC on (127\.0\.0\.1:\d+)\D/.exec(output)?.[1];
+        if (address) resolve(address);
+      });
+    }
+  });
+}
+
+/** Returns a claim for calling a handler directly. It never expires. */
+export function makeClaim(fields: Pick<Claim, 'key'> & Partial<Claim>): Claim {
+  check('key', fields?.key, is.string);
+  const { permit } = new Lease({ token: '', fence: 1, pool: 'pool', tenant: 'tenant', lane: 'default' }, now());
+  return { ...permit, category: '', route: '', group: '', dueAt: new Date(), attempt: 1, catchUp: false, cost: 1, costs: {}, ...fields };
+}
