@@ -31,6 +31,12 @@ const (
 var cases = []testCase{
 	{"frozen leader", leaderFault((*harness.Node).Freeze), longLeases + "events: {}", failover},
 	{"killed leader", leaderFault((*harness.Node).Kill), longLeases + "events: {}", failover},
+	{"cut-off node behind a load balancer", loadBalancer, longLeases + "events: {}", survivesFault},
+	{"rotated credentials", rotatingNode, longLeases + "events: {}", survivesFault},
+	{"middleware fails open", singleNode, twoTokens, middlewareOutage(true)},
+	{"middleware fails closed", singleNode, twoTokens, middlewareOutage(false)},
+	{"request outlasts its lease", singleNode, oneSlot, requestInOutage},
+	{"proxy variables", behindProxy, twoTokens, denial},
 	{"late claim", singleNode, oneSlot, lateClaim},
 	{"late permit", singleNode, oneSlot, latePermit},
 	{"long wait", singleNode, oneSlot, longWait},

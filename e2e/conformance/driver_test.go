@@ -22,6 +22,9 @@ type command struct {
 	Type        string `json:"type,omitempty"`
 	Consumer    string `json:"consumer,omitempty"`
 	From        uint64 `json:"from,omitempty"`
+	FailOpen    bool   `json:"fail_open"`
+	Timeout     int    `json:"timeout,omitempty"`
+	Hold        bool   `json:"hold"`
 }
 
 // driver is a process that calls one SDK on command and prints what happens.

@@ -14,13 +14,16 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 var errConnectionLost = status.Error(codes.Unavailable, "connection lost")
 
 // proxy forwards unary calls to a real node, and can delay or lose them. Its maps are
-// keyed by method name; a batch method counts as the single one.
+// keyed by method name; a batch method counts as the single one, and a dry run as DryRun.
 type proxy struct {
 	addr     string
 	upstream *grpc.ClientConn
@@ -68,6 +71,9 @@ func (p *proxy) handle(_ any, stream grpc.ServerStream) error {
 	var req, resp emptypb.Empty // unknown fields are preserved
 	if err := stream.RecvMsg(&req); err != nil {
 		return err
+	}
+	if acquire := new(admitv1.AcquireRequest); method == "Acquire" && proto.Unmarshal(req.ProtoReflect().GetUnknown(), acquire) == nil && acquire.GetDryRun() {
+		method = "DryRun"
 	}
 	p.seen.Store(method, true)
 	if _, blocked := p.blocked.Load(method); blocked {

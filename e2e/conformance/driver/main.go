@@ -24,6 +24,9 @@ type command struct {
 	Op, ID, Outcome, Type, Consumer string
 	TTL, Wait, At, Concurrency      int
 	From                            uint64
+	FailOpen                        bool `json:"fail_open"`
+	Timeout                         int
+	Hold                            bool
 }
 
 var (
@@ -35,6 +38,7 @@ type driver struct {
 	client  *client.Client
 	pool    string
 	inboxes sync.Map
+	web     web
 }
 
 func main() {
@@ -53,6 +57,12 @@ func main() {
 			return
 		case cmd.Op == "finish":
 			d.inbox(cmd.ID) <- outcomes[cmd.Outcome]
+		case cmd.Op == "middleware":
+			d.useMiddleware(cmd)
+		case cmd.Op == "request":
+			go func() { fmt.Println(cmd.ID, d.request(cmd)) }()
+		case cmd.Op == "stats":
+			go func() { fmt.Println(cmd.ID, d.stats(cmd)) }()
 		case cmd.Op == "stop":
 			stop()
 			fmt.Println("stopping")
