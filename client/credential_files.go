@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -125,6 +126,10 @@ func (f *credentialFiles) reloadTLS() error {
 	cfg, err := LoadTLS(f.paths.ca, f.paths.cert, f.paths.key)
 	if err != nil {
 		return err
+	}
+	// LoadTLS skips what it cannot parse, which may be the CA that is in use.
+	if pem, _ := readFile(f.paths.ca, maxPEMBytes); bytes.Count(pem, []byte("-----BEGIN")) != bytes.Count(pem, []byte("-----END")) {
+		return fmt.Errorf("%s has an incomplete certificate", f.paths.ca)
 	}
 	if len(cfg.Certificates) > 0 && !slices.Equal(cfg.Certificates[0].Certificate[0], f.tls.Certificates[0].Certificate[0]) {
 		f.rotated = true

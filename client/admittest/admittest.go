@@ -1,23 +1,30 @@
-// Package admittest runs a real, throwaway admit node inside a test.
+// Package admittest runs a real, throwaway admit node for a test. It needs admitd on PATH, or its path in the
+// variable ADMITD.
 //
 //	node := admittest.Start(t, `pools: [{name: email, max_active: 1}]`)
 //	err := sendMail(ctx, node.Client)
 package admittest
 
 import (
-	"log/slog"
+	"cmp"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
-	"github.com/admitd/admit/internal/config"
-	"github.com/admitd/admit/internal/node"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
+
+const startTimeout = time.Minute
+
+var listening = regexp.MustCompile(`gRPC on (127\.0\.0\.1:\d+)\D`)
 
 // Node is a single node on a free loopback port, without TLS. It stops when the test ends.
 type Node struct {
@@ -27,22 +34,19 @@ type Node struct {
 	Client *client.Client
 
 	t       testing.TB
-	cfg     config.Config
-	running *node.Node
+	dir     string
+	process *os.Process
+	exited  chan struct{}
 }
 
 // Start returns a node that is ready. policy is the text of a policy file; an invalid one fails the test.
 // opts configure Node.Client.
 func Start(t testing.TB, policy string, opts ...client.Option) *Node {
 	t.Helper()
-	n, dir := &Node{t: t, cfg: config.DefaultConfig()}, t.TempDir()
-	n.cfg.Data, n.cfg.PolicyFile = filepath.Join(dir, "data"), filepath.Join(dir, "policy.yaml")
-	n.cfg.GRPCAddr, n.cfg.HTTPAddr = "127.0.0.1:0", "127.0.0.1:0"
-	n.check(os.WriteFile(n.cfg.PolicyFile, []byte(policy), 0o600))
-	n.Restart()
+	n := &Node{Addr: "127.0.0.1:0", t: t, dir: t.TempDir()}
+	n.check(os.WriteFile(n.file("policy.yaml"), []byte(policy), 0o600))
 	t.Cleanup(n.Stop)
-	n.Addr = n.running.GRPCAddr()
-	n.cfg.GRPCAddr = n.Addr
+	n.Restart()
 
 	var err error
 	n.Client, err = client.Dial(n.Addr, opts...)
@@ -51,11 +55,11 @@ func Start(t testing.TB, policy string, opts ...client.Option) *Node {
 	return n
 }
 
-// Stop stops the node, to test an outage.
+// Stop kills the node, to test an outage.
 func (n *Node) Stop() {
-	if n.running != nil {
-		n.running.Stop()
-		n.running = nil
+	if n.process != nil {
+		_ = n.process.Kill() // it may have exited
+		<-n.exited
 	}
 }
 
@@ -63,11 +67,47 @@ func (n *Node) Stop() {
 func (n *Node) Restart() {
 	n.t.Helper()
 	n.Stop()
-	log := slog.New(slog.NewTextHandler(n.t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
-	var err error
-	n.running, err = node.Start(n.t.Context(), n.cfg, log)
+	log, err := os.Create(n.file("admitd.log"))
 	n.check(err)
+	defer func() { _ = log.Close() }() // the node has its own descriptor
+	cmd := exec.Command(cmp.Or(os.Getenv("ADMITD"), "admitd"),
+		"--data", n.file("data"), "--policy-file", n.file("policy.yaml"), "--grpc-addr", n.Addr, "--http-addr", "127.0.0.1:0")
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ADMIT_") })
+	cmd.Stdout, cmd.Stderr = log, log
+	if err := cmd.Start(); err != nil {
+		n.t.Fatalf("admittest: %v; put admitd on PATH, or set ADMITD to its path", err)
+	}
+	exited := make(chan struct{})
+	go func() {
+		defer close(exited)
+		_ = cmd.Wait() // its output says why
+	}()
+	n.process, n.exited = cmd.Process, exited
+	n.Addr = n.awaitAddr()
 }
+
+func (n *Node) awaitAddr() string {
+	n.t.Helper()
+	giveUp := time.After(startTimeout)
+	for failed := false; ; {
+		select {
+		case <-n.exited:
+			failed = true
+		case <-giveUp:
+			failed = true
+		case <-time.After(20 * time.Millisecond):
+		}
+		output, err := os.ReadFile(n.file("admitd.log"))
+		if n.check(err); failed {
+			n.t.Fatalf("admittest: admitd did not start:\n%s", output)
+		}
+		if found := listening.FindSubmatch(output); found != nil {
+			return string(found[1])
+		}
+	}
+}
+
+func (n *Node) file(name string) string { return filepath.Join(n.dir, name) }
 
 func (n *Node) check(err error) {
 	n.t.Helper()

@@ -58,7 +58,8 @@ type limiter struct {
 	log       *slog.Logger
 	stats     *Stats
 	breaker   breaker
-	outageLog outageLog
+	outageLog logLimiter
+	errorLog  logLimiter
 }
 
 func newLimiter(c *client.Client, opts []Option) *limiter {
@@ -88,6 +89,9 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 		_ = handler(ctx, nil) // there is no permit to take the outcome
 		return nil
 	}
+	if oversized(&w) {
+		return invalid
+	}
 	if err := l.breaker.refusal(); err != nil {
 		return l.serveUndecided(ctx, w, err, handler)
 	}
@@ -115,9 +119,25 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 	case r.code == codes.ResourceExhausted:
 		l.breaker.succeeded()
 	default:
-		l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err))
+		if n := l.errorLog.due(); n > 0 {
+			l.log.WarnContext(ctx, "admission check failed", "pool", w.Pool, "error", shorten(err), "requests", n)
+		}
 	}
 	return r
+}
+
+var invalid = &rejection{code: codes.InvalidArgument, message: "invalid tenant, key or cost"}
+
+// maxTextBytes is more than admit accepts in any field.
+const maxTextBytes = 1 << 10
+
+// oversized reports whether a request is invalid for its size. Sending it could time out, and so fail open.
+func oversized(w *client.Work) bool {
+	longest := max(len(w.Tenant), len(w.Category), len(w.LockKey), len(w.DedupeKey))
+	for _, value := range w.Keys.Map() {
+		longest = max(longest, len(value))
+	}
+	return longest > maxTextBytes
 }
 
 // ended reports whether the request is over. gRPC can report a deadline before the context's timer fires.
@@ -175,7 +195,7 @@ func rejectionFor(err error) *rejection {
 		code == codes.ResourceExhausted && len(st.Details()) > 0: // overload; an oversized message has no details
 		return &rejection{code: codes.Unavailable, message: "admission control is unavailable"}
 	case code == codes.InvalidArgument, code == codes.ResourceExhausted:
-		return &rejection{code: codes.InvalidArgument, message: "invalid tenant, key or cost"}
+		return invalid
 	default:
 		return &rejection{code: codes.Internal, message: "admission check failed"}
 	}

@@ -71,15 +71,15 @@ func (b *breaker) failed(err error, probe func() bool) {
 	}()
 }
 
-// outageLog limits the log to one line in logInterval.
-type outageLog struct {
+// logLimiter limits the log to one line in logInterval.
+type logLimiter struct {
 	mu       sync.Mutex
 	next     time.Time
 	requests int
 }
 
 // due counts a request. If a line is due, it returns the number of requests since the last one.
-func (o *outageLog) due() (requests int) {
+func (o *logLimiter) due() (requests int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.requests++; time.Now().Before(o.next) {

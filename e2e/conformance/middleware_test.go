@@ -48,6 +48,7 @@ func TestGoHTTPMiddleware(t *testing.T) {
 		{"unknown pool", d.admin, client.Work{Pool: "typo", Tenant: "acme"}, true, http.StatusInternalServerError, 0},
 		{"exempt", down, client.Work{}, false, http.StatusOK, 0},
 		{"outage", down, acme, false, http.StatusServiceUnavailable, 0},
+		{"huge key in an outage", down, client.Work{Pool: "api", Tenant: "acme", Keys: &client.Keys{"user": strings.Repeat("a", 2000)}}, true, http.StatusBadRequest, 0},
 		{"outage, fail open", down, acme, true, http.StatusOK, 0},
 	} {
 		opts := []middleware.Option{middleware.WithLogger(slog.New(slog.NewTextHandler(t.Output(), nil)))}

@@ -1,14 +1,22 @@
-"""The helpers for users' tests, and the libraries that an application runs beside."""
+"""The helpers for users' tests, and what an application meets: outages and gevent."""
 
+import asyncio
 import sys
 
 import pytest
 from programs import TESTS, run, save_examples
 
 import admit
+from admit.asgi import AdmitMiddleware
 from admit.testing import make_claim, shed_error
 
-ONE_TOKEN = "pools: [{name: email, buckets: [{name: provider, scope: POOL, capacity: 1, refill: 1, period: 1h}]}]"
+ONE_TOKEN = """
+pools:
+- name: email
+  buckets:
+  - {name: provider, scope: POOL, capacity: 1, refill: 1, period: 1h}
+  - {name: per-user, scope: KEY, key: user, capacity: 1, refill: 1, period: 1h}
+"""
 
 
 def test_node_keeps_its_state_over_an_outage(admit_node):
@@ -48,3 +56,39 @@ def test_a_waiting_greenlet_does_not_block_the_others(admit_node):
 def test_guide(tmp_path):
     save_examples("docs/guides/testing.md", tmp_path)
     assert "2 passed" in run(sys.executable, "-m", "pytest", "test_mail.py", cwd=tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("key", "fail_open", "status"),
+    [("u" * 2000, True, 400), ("\udcff", True, 400), ("u", True, 200), ("u", False, 503)],
+)
+def test_middleware_without_admit(admit_node, key, fail_open, status):
+    node = admit_node(ONE_TOKEN)
+    node.stop()
+    assert request(node, key, fail_open=fail_open, timeout=0.1) == status
+
+
+def test_middleware_responds_when_its_lease_is_lost(admit_node):
+    node = admit_node(ONE_TOKEN)
+
+    async def outage():
+        node.stop()
+        await asyncio.sleep(60)
+
+    assert request(node, "u", outage, ttl=2, timeout=2) == 503
+
+
+def request(node, key, work=None, **options):
+    async def app(scope, receive, send):
+        if work:
+            await work()
+        await send({"type": "http.response.start", "status": 200})
+
+    async def main():
+        sent = asyncio.Queue()
+        async with admit.AsyncClient(node.address) as client:
+            settings = {"client": client, "pool": "email", "tenant": lambda _: "acme", "keys": {"user": key}}
+            await AdmitMiddleware(app, **settings, **options)({"type": "http"}, None, sent.put)
+        return sent.get_nowait()["status"]
+
+    return asyncio.run(main())

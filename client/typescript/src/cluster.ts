@@ -15,6 +15,9 @@ const RETRY_MARGIN_MS = 15_000;
 /** The cluster remembers no request ID for longer. */
 const LONGEST_RETRY_MS = 600_000;
 
+/** A timeout that is noticed this late says nothing about the node. */
+const STALL_MS = 20;
+
 interface CallOptions {
   /** The request's max_wait. A retry sends what is left of it. */
   waitMs?: number;
@@ -54,6 +57,7 @@ export class Cluster {
     { waitMs = 0, attemptMs = ATTEMPT_MS, retryForMs = this.retryForMs, withinMs = Infinity, signal }: CallOptions = {},
   ): Promise<[response: Methods[M]['response'], sent: number]> {
     const waitUntil = now() + waitMs;
+    let deadline = waitUntil + withinMs;
     let giveUp: number | undefined;
     for (let attempt = 0, reloaded = false; ; attempt++) {
       signal?.throwIfAborted();
@@ -61,7 +65,7 @@ export class Cluster {
       const node = this.current;
       const sent = now();
       const maxWaitMs = Math.max(Math.floor(waitUntil - sent), 0);
-      const timeoutMs = Math.min(maxWaitMs + attemptMs, waitUntil + withinMs - sent);
+      const timeoutMs = Math.min(maxWaitMs + attemptMs, deadline - sent);
       try {
         const response = await node.send(stubs[method], maxWaitMs ? { ...request, maxWaitMs } : request, timeoutMs, signal);
         return [response as Methods[M]['response'], sent];
@@ -69,6 +73,10 @@ export class Cluster {
         signal?.throwIfAborted();
         if (!reloaded && (reloaded = this.credentials.mayFix(error))) continue;
         if (!(error instanceof RpcError && error.transient)) throw error;
+        if (attempt === 0 && now() > deadline + STALL_MS) { // the event loop was blocked, and the node may have answered
+          deadline = now() + withinMs;
+          continue;
+        }
         const delay = this.failed(node, error, attempt);
         // An attempt that was queued ends a run of failures.
         if (giveUp === undefined || now() - sent > attemptMs) giveUp = Math.min(now(), waitUntil) + Math.min(retryForMs, withinMs);

@@ -106,7 +106,9 @@ export class Credentials {
     if (this.certificateFiles.some(isPipe)) return;
     const found = this.readCertificates();
     if (found.every((content, i) => !content || content.equals(this.certificates[i]!))) return;
-    new X509Certificate(found[0]!); // createSsl checks the key pair, but accepts any CA
+    // createSsl checks the key pair, but skips CAs that it cannot parse.
+    const authorities = String(found[0]).split(/(?=-----BEGIN)/).filter((pem) => pem.startsWith('-----BEGIN'));
+    if (authorities.map((pem) => new X509Certificate(pem)).length === 0) throw new TypeError(`${this.certificateFiles[0]} has no certificate`);
     [this.channel, this.certificates, this.rotated] = [credentials.createSsl(...found), found, true];
   }
 

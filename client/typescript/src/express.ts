@@ -20,6 +20,13 @@ function refuse(response: ServerResponse, status: number, reason: string, retryA
 
 type Options = Omit<PermitOptions, 'signal'> | null;
 
+/** More than admit accepts in any field. */
+const MAX_TEXT = 1024;
+
+/** Sending a huge request could time out, and so fail open. */
+const oversized = (options: NonNullable<Options>) =>
+  [...Object.values(options), ...Object.values(options.keys ?? {})].some((value) => typeof value === 'string' && value.length > MAX_TEXT);
+
 export interface MiddlewareOptions {
   /** Adds RateLimit, RateLimit-Policy and the older RateLimit-* headers to responses. Default: true. */
   rateLimitHeaders?: boolean;
@@ -70,6 +77,7 @@ export function admission<Request extends IncomingMessage>(
     try {
       const options = await describe(request);
       if (options === null) return next();
+      if (oversized(options)) throw Object.assign(new RpcError('INVALID_ARGUMENT', 'the tenant or a key is too long'), { reason: 'INVALID_FIELD' });
       if (breaker.cause) return serveUndecided(breaker.cause, response, next);
       tenant = options.tenant;
       const reportLimits = rateLimitHeaders || options.reportLimits;

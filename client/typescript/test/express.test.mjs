@@ -50,8 +50,8 @@ test('Express middleware', async (t) => {
 test('fail-open has a default timeout, and reports an outage once', async (t) => {
   const errors = [];
   const node = await TestNode.start({ pools: [{ name: 'api' }] }, { retryForMs: 600_000, onError: (error) => errors.push(error.message) });
-  const limit = admission(node.client, 'api', () => ({ tenant: 'acme' }), { failOpen: true });
-  const server = express().use(limit).use((_, res) => res.send(res.locals.permit?.tenant ?? 'none')).listen(0, '127.0.0.1');
+  const limit = admission(node.client, 'api', (req) => ({ tenant: req.get('X-Tenant') ?? 'acme' }), { failOpen: true });
+  const server = express().set('env', 'test').use(limit).use((_, res) => res.send(res.locals.permit?.tenant ?? 'none')).listen(0, '127.0.0.1');
   t.after(() => {
     server.close().closeAllConnections();
     return node.close();
@@ -63,6 +63,17 @@ test('fail-open has a default timeout, and reports an outage once', async (t) =>
   for (let i = 0; i < 5; i++) assert.equal(await get(), 'none');
   assert.deepEqual({ ...limit.stats }, { failedOpen: 5, failedClosed: 0, breakerOpen: true });
   assert.deepEqual(errors, ['admit is unavailable; served 1 without a decision']);
+  const huge = await fetch(`http://127.0.0.1:${server.address().port}`, { headers: { 'X-Tenant': 'a'.repeat(2000) } });
+  assert.equal(huge.status, 400);
   await node.restart();
   await until(async () => (await get()) === 'acme');
+});
+
+test('a blocked event loop is not taken for an outage', async (t) => {
+  const node = await TestNode.start({ pools: [{ name: 'api' }] });
+  t.after(() => node.close());
+  await node.client.take('api', { tenant: 'acme' });
+  const granted = node.client.permitWithin('api', { tenant: 'acme', maxWaitMs: 0 }, 2000, () => true);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2200);
+  assert(await granted);
 });

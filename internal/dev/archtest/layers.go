@@ -91,8 +91,6 @@ var layers = []layer{
 			{pkg: "./proto/admit/v1", why: storageWhy, deep: true},
 			{pkg: "./server/...", why: "the server calls the store, never the other way round", deep: true},
 		}},
-	{pkg: "./client/admittest", why: "it runs a node for the tests of programs, which do not ship it",
-		may: []string{"./client", "./internal/config", "./internal/node", "./proto/admit/v1"}},
 	{pkg: "./client/...", why: clientWhy,
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/codec"},
 		never: []ban{

@@ -3,13 +3,14 @@
 import asyncio
 import logging
 import math
+import re
 from collections.abc import Awaitable, Callable, MutableMapping
 from functools import partial
 from http import HTTPStatus
 from typing import Any, Unpack
 
 from ._async_client import AsyncClient, cancel_when_lost
-from ._errors import AdmitError, RpcError, ShedError
+from ._errors import AdmitError, LeaseLost, RpcError, ShedError
 from ._limits import denial_headers, grant_headers
 from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, seconds
 from ._outage import Breaker, OutageLog
@@ -22,6 +23,8 @@ Receive = Callable[[], Awaitable[MutableMapping[str, Any]]]
 Send = Callable[[MutableMapping[str, Any]], Awaitable[None]]
 
 _FAIL_OPEN_TIMEOUT = 0.25
+_MAX_TEXT = 1024  # more than admit accepts in any field
+_SURROGATE = re.compile("[\ud800-\udfff]")
 
 log = logging.getLogger("admit")
 
@@ -81,7 +84,7 @@ class AdmitMiddleware:
         if tenant is None:
             await self._app(scope, receive, send)
             return
-        outcome = self._breaker.cause or await self._acquire(tenant, scope)
+        outcome = await self._acquire(tenant, scope)
         if isinstance(outcome, Permit):
             await (self._serve if self._rate_only else self._serve_and_release)(outcome, scope, receive, send)
             return
@@ -102,6 +105,12 @@ class AdmitMiddleware:
         if self._headers:
             options["report_limits"] = True
         fields = parse(self._schema, options, pool=self._pool, tenant=tenant)
+        if not _can_send(fields):
+            return RpcError(
+                "INVALID_ARGUMENT", "INVALID_FIELD", "the tenant or one of the keys is too long, or not text"
+            )
+        if self._breaker.cause:
+            return self._breaker.cause
         try:
             permit = await self._client._connection.aio.acquire(fields, rate_only=self._rate_only, within=self._timeout)
         except AdmitError as error:
@@ -117,14 +126,23 @@ class AdmitMiddleware:
         return await self._client._connection.aio.responds(self._pool, tenant, min(self._timeout, ATTEMPT_TIMEOUT))
 
     async def _serve_and_release(self, permit: Permit, scope: Scope, receive: Receive, send: Send) -> None:
-        error = None
+        error, responding = None, False
+
+        async def send_noted(message: MutableMapping[str, Any]) -> None:
+            nonlocal responding
+            responding = True
+            await send(message)
+
         try:
             # When failing open, a permit that expires in an outage does not end its request.
             with cancel_when_lost([permit], partial(self._responds, permit.tenant) if self._fail_open else None):
-                await self._serve(permit, scope, receive, send)
+                await self._serve(permit, scope, receive, send_noted)
         except BaseException as failure:
             error = failure
-            raise
+            if responding or not (isinstance(failure, LeaseLost) and permit.lost.is_set()):
+                raise
+            log.warning("a request of pool %s was cancelled: %s", permit.pool, failure)
+            await _reject(send, HTTPStatus.SERVICE_UNAVAILABLE, [])
         finally:
             release = asyncio.create_task(self._release(permit, error))
             self._releases.add(release)
@@ -154,6 +172,12 @@ class AdmitMiddleware:
         if shed.retry_after is not None:
             headers.append((b"retry-after", b"%d" % max(math.ceil(shed.retry_after), 1)))
         return headers
+
+
+def _can_send(fields: dict[str, Any]) -> bool:
+    """Whether a request is worth sending. A huge one could time out, and so fail open."""
+    texts = [value for value in (*fields.values(), *fields.get("keys", {}).values()) if isinstance(value, str)]
+    return all(len(text) <= _MAX_TEXT and not _SURROGATE.search(text) for text in texts)
 
 
 def _status(error: AdmitError) -> HTTPStatus:

@@ -1,4 +1,4 @@
-package admittest_test
+package conformance
 
 import (
 	"errors"
@@ -7,10 +7,12 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/client/admittest"
+	"github.com/admitd/admit/e2e/harness"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-func TestNodeKeepsItsStateOverAnOutage(t *testing.T) {
+func TestAdmittestNode(t *testing.T) {
+	t.Setenv("ADMITD", harness.Binary(t, "admitd"))
 	node := admittest.Start(t, `pools: [{name: email, buckets: [{name: provider, scope: POOL, capacity: 1, refill: 1, period: 1h}]}]`)
 	work := client.Work{Pool: "email", Tenant: "acme"}
 	if err := node.Client.Take(t.Context(), work); err != nil {
@@ -30,7 +32,7 @@ func TestNodeKeepsItsStateOverAnOutage(t *testing.T) {
 	}
 }
 
-func TestDenial(t *testing.T) {
+func TestAdmittestDenial(t *testing.T) {
 	denial := admittest.Denial(admitv1.Reason_REASON_POOL_RATE, time.Second)
 	if wait, ok := denial.RetryAfter(); wait != time.Second || !ok || denial.Error() != "not admitted: POOL_RATE" {
 		t.Errorf("got %q, retry after %v, %t", denial, wait, ok)
