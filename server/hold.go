@@ -51,6 +51,15 @@ func (h *holder) setLeader(id string) {
 	}
 }
 
+// backdate makes an outage without a leader begin no later than a time.
+func (h *holder) backdate(to time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.leader == "" && to.Before(h.outage) {
+		h.outage = to
+	}
+}
+
 // outageAge returns for how long this node has had no leader, or calls have not reached the one that it knows.
 func (h *holder) outageAge() time.Duration {
 	h.mu.Lock()

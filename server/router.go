@@ -36,6 +36,8 @@ type router struct {
 	holder  *holder
 	evictor evictor
 	traffic *trafficCounter
+	// electionTimeout is 0 if it is not known.
+	electionTimeout time.Duration
 	// forwarder is nil where the node is alone.
 	forwarder *forward.Forwarder
 	following sync.WaitGroup
@@ -48,6 +50,10 @@ func (r *router) follow() {
 		leader := r.store.Leader()
 		r.forwarder.Lead(leader.GRPCAddr)
 		r.holder.setLeader(leader.NodeID)
+		// A follower that is cut off takes a random time beyond the election timeout to notice.
+		if late := r.store.Age() - r.electionTimeout; leader.NodeID == "" && r.electionTimeout > 0 && late > 0 {
+			r.holder.backdate(time.Now().Add(-late))
+		}
 		r.traffic.setLeading(leader.NodeID == r.store.NodeID())
 		if leader.NodeID != r.store.NodeID() {
 			r.debug.EndAll("this node does not lead any more")

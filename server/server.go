@@ -93,6 +93,9 @@ type Options struct {
 	// LeaderWait is the longest that a call is held while the cluster elects a leader.
 	// With 0, such calls fail at once.
 	LeaderWait time.Duration
+	// ElectionTimeout is the cluster's. With it, LeaderWait counts from when the leader's
+	// silence could first have been noticed.
+	ElectionTimeout time.Duration
 	// Starting makes health checks fail until Server.Started is called.
 	Starting bool
 }
@@ -126,6 +129,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 		[]grpc.ServerOption{grpc.InTapHandle(overload.Enter)})...)
 	api := newDispatcher(g, overload, log, traces)
 	s := &Server{grpc: g, drain: drain, router: router, past: past, api: api, chains: chains, httpCalls: overHTTP, httpInFlight: newInFlight()}
+	router.electionTimeout = opts.ElectionTimeout
 	router.evictor = evictor{connections: &s.connections, holder: router.holder, log: log}
 	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain})
 	admitv1alpha1.RegisterSessionServiceServer(api, &sessionService{

@@ -158,7 +158,7 @@ func (n *Node) serveGRPC(context.Context) (err error) {
 	if n.cfg.Clustered() {
 		opts.Peers, opts.Addr = n.security.nodeCredentials(), n.grpcListener.Addr()
 		// The cap stays below the 3 s after which the Go client gives up on a node.
-		opts.LeaderWait = min(2*n.cfg.ElectionTimeout, 2*time.Second)
+		opts.LeaderWait, opts.ElectionTimeout = min(2*n.cfg.ElectionTimeout, 2*time.Second), n.cfg.ElectionTimeout
 	}
 	if n.server, err = server.New(n.store, opts, n.log, n.reg); err != nil {
 		return err
