@@ -35,11 +35,15 @@ type Client struct {
 	keeper   *keeper
 	health   *healthChecker   // nil if calls cannot move to another node
 	files    *credentialFiles // nil if there are none
-	// lifetime ends when the client is closed.
-	lifetime context.Context
-	end      context.CancelFunc
+	lifetime *lifetime
 
 	ignoredOnce sync.Once
+}
+
+// lifetime ends when its client is closed. A Client holds it by pointer so that it stays comparable.
+type lifetime struct {
+	context.Context
+	end context.CancelFunc
 }
 
 // The windows of HTTP/2 stand still: gRPC would else send a ping for nearly every answer,
@@ -116,9 +120,10 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		retryFor:  cfg.retryFor,
 		files:     files,
 	}
-	c.lifetime, c.end = context.WithCancel(context.Background())
+	ctx, end := context.WithCancel(context.Background())
+	c.lifetime = &lifetime{ctx, end}
 	if nodes != nil && cfg.retryFor > 0 {
-		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: c.lifetime, probes: map[string]*probe{}}
+		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: ctx, probes: map[string]*probe{}}
 	}
 	c.permits = c.admission
 	if cfg.session {
@@ -132,7 +137,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 // Close closes the connection. Permits that are still held are no longer renewed, so
 // wait for every Do and Worker.Run to return first.
 func (c *Client) Close() error {
-	c.end()
+	c.lifetime.end()
 	c.keeper.close()
 	if c.sessions != nil {
 		c.sessions.close()

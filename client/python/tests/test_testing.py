@@ -19,8 +19,11 @@ pools:
 """
 
 
-def test_node_keeps_its_state_over_an_outage(admit_node):
-    node = admit_node(ONE_TOKEN)
+def test_node_keeps_its_state_over_an_outage(admit_node, monkeypatch):
+    with monkeypatch.context() as production:
+        production.setenv("ADMIT_CA_CERT", "no-such-file")
+        production.setenv("ADMIT_TOKEN_FILE", "no-such-file")
+        node = admit_node(ONE_TOKEN)
     node.client.take("email", "acme")
     node.stop()
     with admit.Client(node.address, retry_for=0) as hurried, pytest.raises(admit.RpcError, match="UNAVAILABLE"):

@@ -42,7 +42,7 @@ class Node:
             self.stop()
             self._directory.cleanup()
             raise
-        self.client = Client(self.address, ca_cert=None, cert=None, cert_key=None, token="")
+        self.client = Client(self.address, ca_cert="", cert="", cert_key="", token="")  # not from ADMIT_*
 
     def stop(self) -> None:
         """Kill the node, to test an outage."""
