@@ -50,9 +50,8 @@ func (r *router) follow() {
 		leader := r.store.Leader()
 		r.forwarder.Lead(leader.GRPCAddr)
 		r.holder.setLeader(leader.NodeID)
-		// A follower that is cut off takes a random time beyond the election timeout to notice.
-		if late := r.store.Age() - r.electionTimeout; leader.NodeID == "" && r.electionTimeout > 0 && late > 0 {
-			r.holder.backdate(time.Now().Add(-late))
+		if leader.NodeID == "" && r.electionTimeout > 0 { // a follower takes a random time beyond that to notice
+			r.holder.backdate(time.Now().Add(r.electionTimeout - r.store.Age()))
 		}
 		r.traffic.setLeading(leader.NodeID == r.store.NodeID())
 		if leader.NodeID != r.store.NodeID() {
@@ -70,6 +69,8 @@ func (r *router) follow() {
 func (r *router) start() {
 	if r.forwarder != nil {
 		r.following.Go(r.follow)
+	}
+	if r.electionTimeout > 0 {
 		r.following.Go(func() { r.evictor.run(r.drain.ctx) })
 	}
 }

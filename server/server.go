@@ -94,7 +94,7 @@ type Options struct {
 	// With 0, such calls fail at once.
 	LeaderWait time.Duration
 	// ElectionTimeout is the cluster's. With it, LeaderWait counts from when the leader's
-	// silence could first have been noticed.
+	// silence could first have been noticed, and callers are disconnected in a longer outage.
 	ElectionTimeout time.Duration
 	// Starting makes health checks fail until Server.Started is called.
 	Starting bool
