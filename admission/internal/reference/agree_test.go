@@ -223,6 +223,10 @@ func (a *agreement) foretold(told, got *admission.AcquireResult) {
 		if told.Err == nil && told.Decision.Shed == nil && !told.Decision.Replayed {
 			plain.Decision.WouldShed = nil
 			plain.Decision.Permit, plain.Decision.Borrowed = admission.Permit{}, false // of a grant only that it will be one
+			// A retry that does not wait is given the grant of its own waiter, which is not a replay until then.
+			plain.Decision.Replayed = got.Decision.Replayed && !slices.ContainsFunc(a.core.Ended(), func(end admission.WaitEnd) bool {
+				return end.Result.Decision.Granted() && end.Result.Decision.Permit.Fence == got.Decision.Permit.Fence
+			})
 		}
 		a.same("what was foretold", told, &plain)
 	}
