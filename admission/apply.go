@@ -38,6 +38,7 @@ func (s *State) Apply(e Entry) []Result {
 	s.parkHeld()
 	s.fair.endRounds()
 	for _, p := range s.pools.list {
+		s.paceMissedBursts(p)
 		s.evictExcess(p)
 	}
 	return results

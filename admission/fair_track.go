@@ -230,7 +230,7 @@ func (s *scheduler) advanceSiblings(served *class) {
 			continue
 		}
 		if tr.queued[k] == 0 { // as KeepUp would, but most of a large policy's tracks are idle
-			c.MoveBack(back)
+			c.MoveBack(tr.resumesAt(l.clocks[k], back))
 			continue
 		}
 		lag := int64(0)
@@ -244,6 +244,15 @@ func (s *scheduler) advanceSiblings(served *class) {
 		passed := l.lease.waitsForPool(s.t) && tr.queued[k] > c.Len(fromEntries)
 		c.KeepUp(&served.Queue, l.clocks[k], s.polled && !passed)
 	}
+}
+
+// resumesAt returns the shared tag at which a track with an empty queue starts. That is the back, unless a tenant's
+// cap holds some of its work. It then keeps the turns of one round, or that tenant would lose one with each grant.
+func (tr *track) resumesAt(sharedTime, back int64) int64 {
+	if round := back - sharedTime; tr.held[TenantCap].all+tr.held[LaneCap].all > 0 && tr.lane.pool.featureLevel.has(cappedTracksKeepTurns) {
+		return sharedTime - round
+	}
+	return back
 }
 
 // keepOrder keeps a tenant's work of one category first in, first out, although zero costs spread it over

@@ -65,6 +65,8 @@ const (
 	yieldToRunnable
 	// arriveByMedian: one large grant does not send arriving tenants far back.
 	arriveByMedian
+	// cappedTracksKeepTurns: a track does not count as idle while a tenant's cap holds some of its work.
+	cappedTracksKeepTurns
 
 	// unhashedMessages: the digest of results leaves out Error.Message.
 	unhashedMessages
@@ -141,6 +143,8 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	throttlePublish:      Level3,
 	protectSlotsByLane:   Level3,
 	guardUsage:           Level3,
+
+	cappedTracksKeepTurns: Level3,
 }
 
 // has reports whether a rule applies at this level.

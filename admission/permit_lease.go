@@ -65,6 +65,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 	if op.Observed != "" {
 		res.BucketIgnored = s.observe(p, op) || res.BucketIgnored
 	}
+	s.noteMissedBurst(ref)
 	res.Result = LeaseReleased
 	if ref.cancelled() {
 		res.Result = LeaseCancelled

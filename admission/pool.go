@@ -25,6 +25,8 @@ type pool struct {
 	seen    *idempotency.Store
 	// narrow is buckets.Narrow.
 	narrow limit.Mask
+	// missedBursts is empty between log entries; see fair_pace.go.
+	missedBursts limit.Mask
 	protection
 	legacy legacyPool
 

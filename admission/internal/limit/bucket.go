@@ -24,7 +24,9 @@ type Bucket struct {
 }
 
 // Available returns the tokens that the bucket holds. It is negative while the bucket is in debt.
-func (b *Bucket) Available() int64 { return b.spec.capacity - b.state.used }
+func (b *Bucket) Available() int64 {
+	return b.spec.capacity - b.state.used - b.state.pace.withheld(b.spec, b.now)
+}
 
 // ReadyAt returns when the bucket will give n tokens and still hold leave, if nothing else takes
 // any. That is at most now if it does already, and Never if time alone does not help.
@@ -43,7 +45,7 @@ func (b *Bucket) Accumulates() bool { return b.Refills() && !b.spec.blocked && !
 // others emptied it now.
 func (b *Bucket) RefillsBefore(n, leave int64, at logtime.Instant) bool {
 	if b.spec.sliding {
-		freed := b.state.freedAt(b.spec.period, n+leave+max(-b.Available(), 0))
+		freed := b.state.freedAt(b.spec.period, n+leave+max(b.state.used-b.spec.capacity, 0))
 		return b.Accumulates() && !b.TooSmall(n, leave) && !b.AwaitsLoan(n, leave) && min(freed, b.now.Add(b.spec.period)) < at
 	}
 	empty := b.state

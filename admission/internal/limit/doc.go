@@ -19,6 +19,6 @@
 // Bucket is a struct and not a Go interface, so that a decision allocates nothing for it. The
 // only exported fields are those of plain data: [Usage], [Moment], [Boundary] and the snapshot rows.
 //
-// The kinds differ only in spec.go, state.go and sliding.go, and the scopes only in view.go and
+// The kinds differ only in spec.go, state.go and sliding*.go, and the scopes only in view.go and
 // Bucket.store. admission/DESIGN.md derives the guarantees and shows how to add a kind.
 package limit

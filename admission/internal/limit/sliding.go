@@ -39,15 +39,22 @@ func (b *state) records() []record {
 }
 
 // expire drops the records that are a period old.
-func (b *state) expire(period time.Duration, now logtime.Instant) {
+func (b *state) expire(s *spec, now logtime.Instant) {
 	for _, r := range b.records() {
-		if r.last.Add(period) > now {
-			return
+		back := r.last.Add(s.period)
+		if back > now {
+			break
 		}
 		b.used -= r.tokens
 		b.expired++
+		b.pace = b.pace.after(s, back, r.tokens, s.capacity-b.used)
 	}
-	b.setLog(nil)
+	if len(b.records()) == 0 {
+		b.setLog(nil)
+	}
+	if max(b.pace.until, b.pace.drainsAt) <= now {
+		b.pace = pace{}
+	}
 }
 
 // freedAt returns when n tokens will have left the log, or Never if it has fewer.
@@ -162,6 +169,9 @@ func (b *Bucket) settleSliding(actual, fence int64, granted logtime.Instant) {
 // creditSliding is Credit for a sliding bucket. It returns the oldest tokens, since any others may be in use
 // for longer. If it returns the last one, no grant has anything left to refund.
 func (b *Bucket) creditSliding(n int64) {
+	if logged := b.state.used - b.state.lent; n > logged {
+		b.releaseWithheld(n - logged)
+	}
 	if b.state.removeFrom(0, n); n > 0 && b.state.log == nil {
 		layers := b.stack()
 		layers.clear()

@@ -25,21 +25,20 @@ type BucketRow struct {
 	Window uint64
 	// Log is the packed log of a sliding bucket, or empty.
 	Log string
+	// PacedUntil and DrainsAt are set while a sliding bucket is paced.
+	PacedUntil, DrainsAt logtime.Instant
 }
 
 // String is as for ChargeRow.
 func (r BucketRow) String() string {
 	type fields BucketRow
-	return withoutEmptyLog(fields(r), r.Log)
+	return withoutEmptyLog(fields(r))
 }
 
-// withoutEmptyLog formats a row whose last field is Log.
-func withoutEmptyLog(row any, log string) string {
-	text := fmt.Sprintf("%+v", row)
-	if log != "" {
-		return text
-	}
-	return strings.TrimSuffix(text, " Log:}") + "}"
+// withoutEmptyLog formats a row that ends with the fields of a sliding bucket, and omits them if they are empty.
+func withoutEmptyLog(row any) string {
+	text := strings.TrimSuffix(fmt.Sprintf("%+v", row), "}")
+	return strings.TrimSuffix(strings.TrimSuffix(text, " PacedUntil:0 DrainsAt:0"), " Log:") + "}"
 }
 
 // ChargeRow is the first generation that a bucket charged, and those at which its charge changed.
@@ -99,7 +98,7 @@ type KeyRow struct {
 // String is as for ChargeRow.
 func (r KeyRow) String() string {
 	type fields KeyRow
-	return withoutEmptyLog(fields(r), r.Log)
+	return withoutEmptyLog(fields(r))
 }
 
 // LayerRow is one permit's layer of a bucket's deficit, which bounds refunds. Tenant is 0
@@ -127,13 +126,14 @@ func (b *state) row() BucketRow {
 	return BucketRow{
 		Used: b.used, Rem: b.rem, At: b.at, UsedLimit: b.usedLimit, Window: b.window,
 		PausedUntil: b.pausedUntil, PausedByHand: b.pausedByHand, Throttles: b.throttles, Log: b.packLog(),
+		PacedUntil: b.pace.until, DrainsAt: b.pace.drainsAt,
 	}
 }
 
 func (b *state) restore(r BucketRow) error {
 	*b = state{
 		used: r.Used, rem: r.Rem, at: r.At, usedLimit: r.UsedLimit, window: r.Window,
-		pausedUntil: r.PausedUntil, pausedByHand: r.PausedByHand, throttles: r.Throttles,
+		pausedUntil: r.PausedUntil, pausedByHand: r.PausedByHand, throttles: r.Throttles, pace: pace{r.PacedUntil, r.DrainsAt},
 	}
 	return b.unpackLog(r.Log)
 }

@@ -31,7 +31,8 @@ type state struct {
 	// throttles counts the provider's refusals since the last quiet period.
 	throttles uint32
 	// log is nil unless the bucket slides and counts some tokens.
-	log *[]record
+	log  *[]record
+	pace pace
 }
 
 // advance adds the tokens that time has brought. Many small steps equal one large one, to the
@@ -41,7 +42,7 @@ func (b *state) advance(s *spec, now logtime.Instant) {
 		b.window, b.used, b.rem, b.usedLimit = c.windowAt(now), b.lent, 0, 0
 	}
 	if s.sliding { // also during a pause, as the provider's span moves on
-		b.expire(s.period, now)
+		b.expire(s, now)
 	}
 	if b.pausedByHand || now <= b.at {
 		return // a pause moves at to its end
@@ -75,7 +76,7 @@ func (b *state) readyAt(s *spec, n, leave int64) logtime.Instant {
 		return logtime.Never
 	}
 	short := b.used + n + leave - s.capacity
-	if short <= 0 {
+	if short <= 0 && b.pace == (pace{}) {
 		return max(b.pausedUntil, 0)
 	}
 	switch c := s.calendar; {
@@ -86,7 +87,7 @@ func (b *state) readyAt(s *spec, n, leave int64) logtime.Instant {
 	case c != nil: // not advanced since its window ended
 		return max(b.pausedUntil, 0)
 	case s.sliding:
-		return max(b.freedAt(s.period, short), b.pausedUntil)
+		return max(b.slidingReadyAt(s, short), b.pausedUntil)
 	case s.refill == 0:
 		return logtime.Never
 	}
@@ -155,6 +156,7 @@ func (b *state) keepUsage(old, next *spec) {
 // is not full when it is unblocked.
 func (b *state) reshape(old, next *spec, now logtime.Instant) {
 	b.advance(old, now)
+	b.pace = pace{}
 	if b.window = 0; next.calendar != nil {
 		b.window = next.calendar.Window
 	}

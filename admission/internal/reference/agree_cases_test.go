@@ -236,3 +236,32 @@ func TestACadenceCountsFromTheEndOfTheClaim(t *testing.T) {
 	want(t, "due after an expiry that was seen late", c.DueAt, expired.Add(3*time.Minute))
 	want(t, "dead letters", s.core.Health(s.at, s.wall, "p")[0].Dead, 1)
 }
+
+// Random histories are too short to reach a paced bucket often.
+func TestAgreeOnPacing(t *testing.T) {
+	s := script(t, admission.PoolPolicy{
+		Buckets:   []admission.BucketPolicy{{Name: "b", Scope: admission.ScopePool, Capacity: 14, Period: 3 * time.Second, Sliding: true}},
+		Overrides: []admission.TenantPolicy{{ID: "capped", MaxActive: 1}},
+	})
+	withheld := 0
+	for i := range 150 {
+		var ops []admission.Op
+		for _, p := range s.n.permits {
+			ops = append(ops, &admission.Release{Token: p.token, Outcome: admission.OutcomeDone, ActualCost: int64(i % 3), RetryAfter: admission.Absent})
+		}
+		for range 16 - len(s.n.waiters) {
+			op := ask([]string{"capped", "bulk", "bulk"}[len(ops)%3], 1)
+			op.MaxWait, op.Nonce = time.Second, uint64(len(ops))
+			ops = append(ops, op)
+		}
+		if s.do(90*time.Millisecond, ops...); i%7 == 0 {
+			s.restore()
+		}
+		if p := s.n.pools[0]; p.buckets[0].queued(p.bucketTerms(0, ""), s.at) > 0 {
+			if withheld++; withheld%4 == 0 {
+				s.do(0, &admission.CreditBucket{Pool: "p", Bucket: "b", Tokens: int64(withheld)})
+			}
+		}
+	}
+	want(t, "some tokens were withheld", withheld > 0, true)
+}

@@ -21,6 +21,8 @@ type naiveBucket struct {
 	// spent is all that counts in a sliding bucket, oldest first, and gone what has stopped counting. Their
 	// missing is 0.
 	spent, gone []naiveSpending
+	// pacedUntil and pacedEnd are its queue of tokens that have come back, as of at.
+	pacedUntil, pacedEnd admission.Instant
 	// window counts the boundaries that it has passed.
 	window int
 
@@ -74,7 +76,7 @@ func rat(v int64) *big.Rat { return new(big.Rat).SetInt64(v) }
 // missingAt is what is missing at an instant: nothing comes back in a pause.
 func (b *naiveBucket) missingAt(terms naiveTerms, at admission.Instant) *big.Rat {
 	if terms.sliding {
-		return rat(b.inSpan(terms, at))
+		return rat(b.inSpan(terms, at) + b.queued(terms, at))
 	}
 	if terms.calendar != nil && at >= terms.calendar.endsAt {
 		return new(big.Rat)
@@ -137,6 +139,9 @@ func (b *naiveBucket) settle(terms naiveTerms, at admission.Instant) {
 func (b *naiveBucket) take(terms naiveTerms, at admission.Instant, amount int64) {
 	b.settle(terms, at)
 	if terms.sliding {
+		if beyond := -amount - int64(len(b.spent)); beyond > 0 {
+			b.unqueue(terms, at, beyond)
+		}
 		b.spend(at, amount)
 		return
 	}
@@ -167,6 +172,7 @@ func (b *naiveBucket) endLoan(terms naiveTerms, at admission.Instant, amount int
 // the new period can express.
 func (b *naiveBucket) change(old, now naiveTerms, at admission.Instant) {
 	b.settle(old, at)
+	b.pacedUntil, b.pacedEnd = 0, 0
 	switch {
 	case now.sliding:
 		b.startSliding(old, now, at)

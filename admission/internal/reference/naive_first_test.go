@@ -129,7 +129,7 @@ func (n *naive) neededNow(p *naivePool, d *naiveDemand, draws []naiveDraw) []nai
 		if b.terms.sliding {
 			empty.spent = slices.Clone(b.spent)
 			empty.missing = b.missing
-			empty.spend(n.t, max(b.level(), 0))
+			empty.spend(n.t, max(b.terms.capacity-b.lent-b.inSpan(b.terms, n.t), 0))
 		}
 		return b.accumulates() && empty.readyAt(n.stays(p, d, b)) < slowest
 	})

@@ -204,6 +204,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	}
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored
 	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
+	n.noteMissedBurst(p)
 	n.billEnd(p)
 	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {

@@ -103,6 +103,7 @@ func (n *naive) reseat(p *naivePool, changed ...*naiveTenant) {
 	}
 	var entering []entrant
 	for _, d := range p.demands() {
+		d.heldByCap = n.heldByCap(p, d)
 		for source := range d.places {
 			class := n.classOf(p, d, source)
 			if n.noteCapped(p, d, source, class); class == d.places[source].class {

@@ -3,7 +3,6 @@ package reference
 import (
 	"math/big"
 	"slices"
-	"time"
 
 	"github.com/admitd/admit/admission"
 )
@@ -23,6 +22,7 @@ func (b *naiveBucket) inSpan(terms naiveTerms, at admission.Instant) int64 {
 // slide forgets the tokens that have come back, so that a longer period does not count them again.
 func (b *naiveBucket) slide(terms naiveTerms, at admission.Instant) {
 	still := b.stillSpent(terms, at)
+	b.pacedEnd = b.queueEnd(terms, at)
 	for _, s := range b.spent[:len(b.spent)-len(still)] {
 		b.gone = append(b.gone, naiveSpending{max(s.at.Add(terms.period), b.at+1)})
 	}
@@ -50,11 +50,6 @@ func (b *naiveBucket) unspend(at admission.Instant, amount int64) {
 	}
 }
 
-// slidingWait is the time until some tokens have come back.
-func (b *naiveBucket) slidingWait(terms naiveTerms, at admission.Instant, tokens int64) time.Duration {
-	return b.stillSpent(terms, at)[tokens-1].at.Add(terms.period).Sub(at)
-}
-
 // observeSliding counts what the provider had seen at a grant and the bucket had not, as spent with the first
 // tokens from that grant on. What has come back since those is added to the provider's level.
 func (b *naiveBucket) observeSliding(terms naiveTerms, at, granted admission.Instant, left int64) {
@@ -70,7 +65,7 @@ func (b *naiveBucket) observeSliding(terms naiveTerms, at, granted admission.Ins
 	if at.Sub(granted) >= terms.period {
 		left = max(left, terms.capacity)
 	}
-	b.spend(when, max(terms.capacity-b.used(terms, at)-max(left-b.lent, 0), 0))
+	b.spend(when, max(terms.capacity-b.inSpan(terms, at)-b.lent-max(left-b.lent, 0), 0))
 }
 
 // startSliding goes on under sliding terms. What another kind had used counts as spent now, and its grants get

@@ -63,6 +63,8 @@ type naivePool struct {
 	// newcomers is the bucket of limits.new_tenants_per_second.
 	newcomers *naiveBucket
 	draining  bool
+	// missedBursts are the buckets that this log entry may pace.
+	missedBursts []string
 
 	pausedGroups []naiveGroup
 	schedules    []naiveSchedule // oldest first
@@ -130,6 +132,8 @@ type naiveDemand struct {
 	// last ended.
 	capped     [sources]bool
 	uncappedAt admission.Wall
+	// heldByCap is as of the last time that it was seated.
+	heldByCap bool
 
 	// behind is why a source waits for earlier work of the tenant. recheck is when each, and then the
 	// report, is looked at again, or 0. lingered is as it was last seen.
@@ -253,6 +257,7 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 		n.parkHeld(p)
 		n.seat(p)
 		n.endBusyPeriods(p)
+		n.paceMissedBursts(p)
 		p.makeRoom()
 	}
 	return results

@@ -170,9 +170,20 @@ func (n *naive) keepUp(p *naivePool, turn naiveTurn) {
 			order.offset += max(0, clock-waiting[0].tag)
 			continue
 		}
-		back := clock + min(served.top-served.floor, orElse(served.mean, naiveUnit))
-		order.offset = max(order.offset, back-order.floor)
+		round := min(served.top-served.floor, orElse(served.mean, naiveUnit))
+		capped := func(d *naiveDemand) bool { return p.order(d, turn.class) == order && d.heldByCap }
+		if len(inOrder()) == 0 && slices.ContainsFunc(p.demands(), capped) { // it is not idle, and keeps a round
+			round = -round
+		}
+		order.offset = max(order.offset, clock+round-order.floor)
 	}
+}
+
+// heldByCap reports whether one of its tenant's caps is the first reason for which any work of a demand is held.
+func (n *naive) heldByCap(p *naivePool, d *naiveDemand) bool {
+	own, _, _ := n.stands(p, d, n.t, n.w)
+	why := first(own)
+	return why == admission.TenantCap || why == admission.LaneCap
 }
 
 // keepOrder puts a tenant's newer work of a category behind the demand that was served, if zero costs

@@ -1514,7 +1514,11 @@ type BucketRow struct {
 	Window uint64 `protobuf:"varint,9,opt,name=window,proto3" json:"window,omitempty"`
 	// The charges of a sliding bucket, oldest first, as four unsigned varints each: the time from the
 	// previous record's end to its start, its length, its tokens, and the tokens freed since. Level 3.
-	Log           []byte `protobuf:"bytes,10,opt,name=log,proto3" json:"log,omitempty"`
+	Log []byte `protobuf:"bytes,10,opt,name=log,proto3" json:"log,omitempty"`
+	// While a sliding bucket is paced: the last instant at which returning tokens are withheld. Level 3.
+	PacedUntil int64 `protobuf:"varint,11,opt,name=paced_until,json=pacedUntil,proto3" json:"paced_until,omitempty"`
+	// When the withheld tokens have all been given out. Level 3.
+	DrainsAt      int64 `protobuf:"varint,12,opt,name=drains_at,json=drainsAt,proto3" json:"drains_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1617,6 +1621,20 @@ func (x *BucketRow) GetLog() []byte {
 		return x.Log
 	}
 	return nil
+}
+
+func (x *BucketRow) GetPacedUntil() int64 {
+	if x != nil {
+		return x.PacedUntil
+	}
+	return 0
+}
+
+func (x *BucketRow) GetDrainsAt() int64 {
+	if x != nil {
+		return x.DrainsAt
+	}
+	return 0
 }
 
 // LayerRow is one permit's layer of a bucket's deficit, which bounds refunds.
@@ -2795,7 +2813,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x05steps\x18\b \x03(\x03R\x05steps\x12\x16\n" +
 	"\x06clocks\x18\t \x03(\x03R\x06clocks\x124\n" +
 	"\x05lease\x18\n" +
-	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xa6\x02\n" +
+	" \x01(\v2\x1e.admit.storage.v1.PollLeaseRowR\x05lease\"\xe4\x02\n" +
 	"\tBucketRow\x123\n" +
 	"\x06charge\x18\x01 \x01(\v2\x1b.admit.storage.v1.ChargeRowR\x06charge\x12\x12\n" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
@@ -2808,7 +2826,10 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"used_limit\x18\b \x01(\x03R\tusedLimit\x12\x16\n" +
 	"\x06window\x18\t \x01(\x04R\x06window\x12\x10\n" +
 	"\x03log\x18\n" +
-	" \x01(\fR\x03log\"\xd4\x01\n" +
+	" \x01(\fR\x03log\x12\x1f\n" +
+	"\vpaced_until\x18\v \x01(\x03R\n" +
+	"pacedUntil\x12\x1b\n" +
+	"\tdrains_at\x18\f \x01(\x03R\bdrainsAt\"\xd4\x01\n" +
 	"\bLayerRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x16\n" +

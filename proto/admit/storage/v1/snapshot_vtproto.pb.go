@@ -1615,6 +1615,16 @@ func (m *BucketRow) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.DrainsAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DrainsAt))
+		i--
+		dAtA[i] = 0x60
+	}
+	if m.PacedUntil != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PacedUntil))
+		i--
+		dAtA[i] = 0x58
+	}
 	if len(m.Log) > 0 {
 		i -= len(m.Log)
 		copy(dAtA[i:], m.Log)
@@ -3361,6 +3371,12 @@ func (m *BucketRow) SizeVT() (n int) {
 	l = len(m.Log)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.PacedUntil != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.PacedUntil))
+	}
+	if m.DrainsAt != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.DrainsAt))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -7634,6 +7650,44 @@ func (m *BucketRow) UnmarshalVT(dAtA []byte) error {
 				m.Log = []byte{}
 			}
 			iNdEx = postIndex
+		case 11:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PacedUntil", wireType)
+			}
+			m.PacedUntil = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PacedUntil |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 12:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DrainsAt", wireType)
+			}
+			m.DrainsAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.DrainsAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1700,6 +1700,8 @@ func limitBucketRowToPStoragev1BucketRow(source admission.BucketRow) *v1.BucketR
 	storagev1BucketRow.UsedLimit = source.UsedLimit
 	storagev1BucketRow.Window = source.Window
 	storagev1BucketRow.Log = widenString(source.Log)
+	storagev1BucketRow.PacedUntil = logtimeInstantToInt64(source.PacedUntil)
+	storagev1BucketRow.DrainsAt = logtimeInstantToInt64(source.DrainsAt)
 	return &storagev1BucketRow
 }
 func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.CalendarRow {
@@ -1788,6 +1790,8 @@ func pStoragev1BucketRowToLimitBucketRow(source *v1.BucketRow) admission.BucketR
 		limitBucketRow.UsedLimit = (*source).UsedLimit
 		limitBucketRow.Window = (*source).Window
 		limitBucketRow.Log = narrowString((*source).Log)
+		limitBucketRow.PacedUntil = admission.Instant((*source).PacedUntil)
+		limitBucketRow.DrainsAt = admission.Instant((*source).DrainsAt)
 	}
 	return limitBucketRow
 }
