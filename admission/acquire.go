@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/admitd/admit/admission/internal/idempotency"
@@ -135,7 +136,7 @@ func (s *State) grantAcquire(a *pendingAcquire) {
 	f, op := a.flow, a.op
 	s.fair.dequeueAll(f)
 	p := s.grant(f, grantSpec{
-		Usage: op.usage(), ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID,
+		Usage: op.usage(), ttl: op.TTL, maxHold: op.MaxHold, nonce: op.Nonce, worker: op.WorkerID,
 		lock: op.LockKey, dedupeKey: op.DedupeKey, rateOnly: op.RateOnly, settle: op.Settle,
 	})
 	s.recordGrant(p, op.RequestID, op.digest(), &a.result.Decision)
@@ -169,6 +170,7 @@ func (s *State) grantShadowed(a *pendingAcquire, shed *Shed) {
 	s.registerFlow(f)
 	p := s.permits.newPermit(f, grantSpec{Usage: limit.Usage{Cost: op.Cost}, ttl: op.TTL, nonce: op.Nonce, worker: op.WorkerID})
 	p.slotless = true
+	s.permits.limitHold(p, op.MaxHold)
 	s.insertPermit(p)
 	id := op.RequestID
 	if a.requestIDsFull(s.t) {
@@ -228,6 +230,16 @@ type need struct {
 	dedupeKey string // the dedupe key
 	// seq is its order of arrival within its tenant, or notWaiting.
 	seq uint64
+	// keySeq is a due entry's order of arrival at its lock and its KEY buckets, or 0 if it has not arrived.
+	keySeq uint64
+}
+
+// keyOrder returns the need's order of arrival at its lock and its KEY buckets.
+func (n *need) keyOrder() uint64 {
+	if n.single {
+		return n.seq
+	}
+	return cmp.Or(n.keySeq, notWaiting)
 }
 
 // notWaiting is the seq of a request that is not queued, which puts it behind all queued work.

@@ -96,7 +96,7 @@ func (c *limitCheck) passes() bool {
 		}
 	}
 	live, done := t.duplicate(n.dedupeKey, c.now)
-	return !live && !done && !t.lockBusy(n.lock, n.seq)
+	return !live && !done && !f.lockBusy(n, c.now)
 }
 
 // checkLimits checks one permit against every limit.
@@ -199,7 +199,7 @@ func (c *limitCheck) lockBusy() {
 		return
 	}
 	holders := t.lockHolders(key)
-	c.consultHeld(onlyIf(t.lockBusy(key, c.need.seq), LockBusy), Limit{
+	c.consultHeld(onlyIf(c.flow.lockBusy(&c.need, c.now), LockBusy), Limit{
 		Name: "lock_key", Scope: ScopeTenant, Capacity: c.pool.lockMax, Used: holders, Asked: 1, Holders: holders,
 	}, t.lockEnds(key))
 }

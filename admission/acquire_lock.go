@@ -92,6 +92,7 @@ func (wl *waitList) freeLock(t *tenant, key string) {
 		l.active--
 		wl.balanceLock(l)
 		l.dropLock()
+		t.signal(keyID{value: key})
 	}
 }
 
@@ -99,6 +100,7 @@ func (w *waiter) leaveLock() {
 	if w.lock != nil {
 		w.lock.waiters--
 		w.lock.dropLock()
+		w.flow.tenant.signal(keyID{value: w.lock.name.key})
 	}
 }
 
@@ -109,26 +111,39 @@ func (l *lock) dropLock() {
 	}
 }
 
-// lockBusy reports whether the lock's holders and the waiters that arrived before seq leave no room.
-func (t *tenant) lockBusy(key string, seq uint64) bool {
-	if key == "" {
+// lockBusy reports whether the holders of a need's lock and the work ahead of it leave no room. Waiters go by
+// arrival. Due entries do too, but not behind the waiters of lower lanes.
+func (f *flow) lockBusy(n *need, now Instant) bool {
+	if n.lock == "" {
 		return false
 	}
-	l := t.pool.locks.Get(lockName{t, key})
+	t, room := f.tenant, f.tenant.pool.lockMax
+	if t.keyedEntries > 0 {
+		room -= f.entriesBeforeLock(n, now)
+	}
+	l := t.pool.locks.Get(lockName{t, n.lock})
 	if l == nil {
-		return false
+		return room <= 0
 	}
-	ahead := int64(0)
+	room -= l.active
 	for _, waiting := range []collection.Tree[*waiter]{l.admitted, l.blocked} {
 		collection.Scan(waiting, func(w *waiter) bool {
-			if w.seq >= seq {
+			if w.seq >= n.keyOrder() {
 				return false
 			}
-			ahead++
-			return l.active+ahead < t.pool.lockMax
+			if n.single || w.flow.lane.rank <= f.lane.rank {
+				room--
+			}
+			return room > 0
 		})
 	}
-	return l.active+ahead >= t.pool.lockMax
+	return room <= 0
+}
+
+// lockKeptForEntries reports whether a waiter's lock has room, but due entries ahead of it keep that.
+func (f *flow) lockKeptForEntries(n *need, now Instant) bool {
+	t := f.tenant
+	return n.lock != "" && t.keyedEntries > 0 && t.lockHolders(n.lock) < t.pool.lockMax && f.entriesBeforeLock(n, now) > 0 && f.lockBusy(n, now)
 }
 
 // lockHolders counts the live permits that hold the tenant's key.

@@ -39,6 +39,9 @@ func (wl *waitList) parkingOf(w *waiter, now Instant) (to parking) {
 	if !to.parked() {
 		to.until = keysAt
 	}
+	if !to.parked() && f.lockKeptForEntries(&need, now) {
+		to.until, to.Reason = now.Add(recheckAfter), uint8(LockBusy)
+	}
 	return to
 }
 
@@ -69,6 +72,8 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 		f.lane.pool.parkedByTenant.Delete(waiterCost{tenant: f.tenant.num, seq: w.seq})
 	}
 	switch at.index(f.tenant, nil, w, n > 0); {
+	case at.reason() == LockBusy:
+		f.parkedOnLock += n
 	case at.Bucket == "":
 		w.indexKeys(n > 0)
 	case at.Shared:
@@ -81,7 +86,9 @@ func (wl *waitList) countParked(w *waiter, n int64) {
 
 // parkedReason returns why the flow's waiters are parked, or ReasonNone.
 func (f *flow) parkedReason() Reason {
-	return cmp.Or(onlyIf(f.parkedOnTenant > 0, TenantRate), onlyIf(f.parkedOnPool > 0, PoolRate), onlyIf(f.parked > 0, KeyRate))
+	return cmp.Or(
+		onlyIf(f.parkedOnLock > 0, LockBusy), onlyIf(f.parkedOnTenant > 0, TenantRate), onlyIf(f.parkedOnPool > 0, PoolRate), onlyIf(f.parked > 0, KeyRate),
+	)
 }
 
 // unparkDue rechecks up to wakeLimit waiters whose parking has ended.
@@ -106,12 +113,19 @@ func (wl *waitList) unparkAll(p *pool) {
 	}
 }
 
-// unparkRefunded rechecks the parked waiters that share one of the keys, because a refund may
-// give them their tokens sooner.
+// unparkRefunded rechecks the parked work that shares one of the keys, because a refund may give it its tokens
+// sooner.
 func (wl *waitList) unparkRefunded(t *tenant, keys Keys) {
+	t.signalKeys(keys)
+	wl.unparkSharing(t, "", keys)
+}
+
+// unparkSharing rechecks the tenant's parked waiters that share the lock key or one of the keys.
+func (wl *waitList) unparkSharing(t *tenant, lock string, keys Keys) {
 	var sharing []*waiter
 	collection.Ascend(t.pool.parkedByTenant, waiterCost{tenant: t.num}, func(parked waiterCost) bool {
-		if parked.tenant == t.num && packed.Overlap(parked.waiter.Keys, keys) {
+		w := parked.waiter
+		if parked.tenant == t.num && (packed.Overlap(w.Keys, keys) || w.lock != nil && w.lock.name.key == lock) {
 			sharing = append(sharing, parked.waiter)
 		}
 		return parked.tenant == t.num

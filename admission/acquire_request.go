@@ -138,10 +138,17 @@ func (a *Acquire) digest() uint64 {
 		a.Pool, a.Category, strconv.FormatInt(a.Cost, 10), a.TTL.String(), a.WorkerID, a.LockKey, a.DedupeKey,
 		strconv.FormatBool(a.RateOnly), strconv.FormatBool(a.Settle),
 	)
-	if a.Costs == "" && a.Keys == "" { // stored digests of such requests must stay valid
+	if a.Costs != "" || a.Keys != "" { // stored digests of other requests must stay valid
+		sum = digestOf(strconv.FormatUint(sum, 16), string(a.Costs), string(a.Keys))
+	}
+	return withMaxHold(sum, a.MaxHold)
+}
+
+func withMaxHold(sum uint64, maxHold time.Duration) uint64 {
+	if maxHold == 0 {
 		return sum
 	}
-	return digestOf(strconv.FormatUint(sum, 16), string(a.Costs), string(a.Keys))
+	return digestOf(strconv.FormatUint(sum, 16), maxHold.String())
 }
 
 func (n *NextDue) digest() uint64 {
@@ -153,7 +160,7 @@ func (n *NextDue) digest() uint64 {
 	for _, lane := range collection.SortedKeys(n.LaneLimits) {
 		fields = append(fields, lane, strconv.FormatInt(n.LaneLimits[lane], 10))
 	}
-	return digestOf(append(fields, n.Lanes...)...)
+	return withMaxHold(digestOf(append(fields, n.Lanes...)...), n.MaxHold)
 }
 
 func digestOf(fields ...string) uint64 {

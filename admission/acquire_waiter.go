@@ -37,8 +37,8 @@ type waiter struct {
 	seq  uint64
 	flow *flow
 	limit.Usage
-	ttl    time.Duration
-	settle bool
+	ttl, maxHold time.Duration
+	settle       bool
 	// rateOnly means that it takes tokens but no slot.
 	rateOnly  bool
 	requestID string

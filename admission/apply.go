@@ -55,7 +55,7 @@ func (s *State) applyStage(ops []Op, results []Result, stage func(Op) Result) {
 
 // advance moves time forward to the log entry's timestamp, plus any gap without a leader.
 func (s *State) advance(e *Entry) {
-	s.index, s.positions, s.waitEnds = e.Index, 0, nil
+	s.index, s.positions, s.waitEnds, s.due.newKeyed = e.Index, 0, nil, 0
 	s.t, s.w = max(s.t, e.T), e.W
 	for _, op := range e.Ops {
 		if start, ok := op.(TermStart); ok { // first, so that the whole log entry sees one instant
@@ -85,6 +85,8 @@ func (s *State) applyAdminOp(op Op) Result {
 		return s.updateTenant(op)
 	case *CreditBucket:
 		return s.creditBucket(op)
+	case *Revoke:
+		return s.revoke(op)
 	case Pause:
 		return s.pause(op)
 	case Detach:

@@ -115,6 +115,8 @@ type Acquire struct {
 	WorkerID string
 	// Nonce is 64 random bits for the permit's token.
 	Nonce uint64
+	// MaxHold, if set, is when the permit expires although it is renewed, unless the pool's is shorter. It needs Level3.
+	MaxHold time.Duration
 }
 
 // WaiterKey identifies a waiter by the log position of its Acquire. The zero key means no waiter.
@@ -159,6 +161,8 @@ type NextDue struct {
 	RequestID string
 	// Nonce is 64 random bits, from which each claim's token derives its own.
 	Nonce uint64
+	// MaxHold is as in Acquire. The shorter of this and an entry's applies.
+	MaxHold time.Duration
 }
 
 // Node is a machine in a fleet that owns Owned of Total partitions. It may hold at most that fraction of
@@ -276,6 +280,8 @@ type Release struct {
 	// Unbilled settles the window and one_shot buckets at 0, except those whose meter is in ActualCosts. It
 	// needs Level3.
 	Unbilled bool
+	// FailureCode is kept in the claimed entry's history if the attempt is spent. It needs Level3; see DropHints.
+	FailureCode string
 }
 
 // EntrySpec is a due entry as its producer describes it.
@@ -305,6 +311,14 @@ type EntrySpec struct {
 	// due time instead. At most one is set, and neither with Every or Cadence.
 	DeadlineAt Wall
 	DeadlineIn time.Duration
+	// LockKey, Keys and MaxHold are as in Acquire. They and the fields below need Level3.
+	LockKey string
+	Keys    Keys
+	MaxHold time.Duration
+	// Ordered runs it after the tenant's earlier ordered entries with its LockKey. It does not recur.
+	Ordered bool
+	// CatchUpLatest, with Every, skips to the newest boundary that has passed.
+	CatchUpLatest bool
 }
 
 // Schedule upserts entries. Its result is a *ScheduleResult.
@@ -332,6 +346,8 @@ type DeadFilter struct {
 	KeyPrefix string
 	// Outcome is how the last attempt ended.
 	Outcome Outcome
+	// FailureCode is that of the last attempt. In an operation it needs Level3.
+	FailureCode string
 }
 
 // DeadCursor lets a Redrive or PurgeDead continue where the previous one stopped. The zero cursor is the

@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"time"
+
 	"github.com/admitd/admit/admission/internal/collection"
 	"github.com/admitd/admit/admission/internal/limit"
 )
@@ -62,7 +64,7 @@ func (d *dispatch) head(f *flow) (*dueEntry, bool) {
 
 // claim grants the poll a permit for e, or for a batch that starts with e.
 func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
-	u, room := e.usage(), d.roomIn(q, f, e)
+	u, room, from := e.usage(), d.roomIn(q, f, e), e.queue
 	entries := []*dueEntry{d.begin(f, e)}
 	for int64(len(entries)) < room {
 		e, ok := d.head(f)
@@ -77,11 +79,20 @@ func (d *dispatch) claim(q *poll, f *flow, e *dueEntry) {
 	}
 	e = entries[0]
 	p := d.grant(f, grantSpec{
-		Usage: u, ttl: q.op.TTL, nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID, entry: e.key, occurrence: e.occurrence,
+		Usage: u, ttl: q.op.TTL, maxHold: q.maxHold(e), nonce: claimNonce(q.op.Nonce, len(q.tokens)), worker: q.op.WorkerID, node: q.op.Node.ID,
+		entry: e.key, occurrence: e.occurrence, lock: from.keys.lock,
 	})
+	if from.keyed() {
+		d.due.afterClaim(from)
+		d.waiters.unparkSharing(f.tenant, from.keys.lock, from.keys.keys)
+	}
 	e.claim = p.token.key()
 	q.count(f)
 	q.addClaim(d.claimOf(permitRef{permit: p}, e))
+}
+
+func (q *poll) maxHold(e *dueEntry) time.Duration {
+	return shorterHold(q.op.MaxHold, e.terms().maxHold)
 }
 
 // begin removes the entry from its queue and starts an attempt. It returns the writable row.
@@ -92,12 +103,8 @@ func (d *dispatch) begin(f *flow, e *dueEntry) *dueEntry {
 	d.due.dequeue(e)
 	e = d.due.writeEntry(e)
 	e.state = entryClaimed
+	d.due.skipMissed(e)
 	e.attempts++
-	if e.recur != nil {
-		next, skipped := e.recur.measure(e.first, d.w)
-		e.recur = &next
-		f.tenant.pool.skipped += skipped
-	}
 	return e
 }
 
@@ -111,7 +118,7 @@ func (q *poll) batches(f *flow) bool { return q.op.Batch && f.lane.batch.Size > 
 // roomIn returns how many of the flow's entries fit in one permit, given the batch size, the poll's
 // remaining room and the available tokens.
 func (d *dispatch) roomIn(q *poll, f *flow, first *dueEntry) int64 {
-	if !q.batches(f) || first.terms().costly() {
+	if !q.batches(f) || first.terms().alone() {
 		return 1
 	}
 	u := first.usage()
@@ -128,15 +135,19 @@ func (d *dispatch) roomIn(q *poll, f *flow, first *dueEntry) int64 {
 	return n
 }
 
-// joinsBatch reports whether an entry takes the same tokens as the first of a batch.
+// joinsBatch reports whether an entry takes the same tokens as the first of a batch, and has its max_hold.
 func (x *dueIndex) joinsBatch(e, first *dueEntry) bool {
 	p := e.flow().lane.pool
-	return !e.terms().costly() && !x.overdue(e) && p.namedCategory(e.category) == p.namedCategory(first.category)
+	return !e.terms().alone() && !x.overdue(e) && e.terms().maxHold == first.terms().maxHold &&
+		p.namedCategory(e.category) == p.namedCategory(first.category)
 }
 
 // claimBatch grants the poll one permit for all the entries.
 func (d *dispatch) claimBatch(q *poll, f *flow, entries []*dueEntry) {
-	p := d.grant(f, grantSpec{Usage: limit.Usage{Cost: int64(len(entries)), Category: entries[0].category}, ttl: q.op.TTL, worker: q.op.WorkerID, node: q.op.Node.ID, batch: true})
+	p := d.grant(f, grantSpec{
+		Usage: limit.Usage{Cost: int64(len(entries)), Category: entries[0].category},
+		ttl:   q.op.TTL, maxHold: q.maxHold(entries[0]), worker: q.op.WorkerID, node: q.op.Node.ID, batch: true,
+	})
 	p.Cost = 1 // the cost of each part
 	q.count(f)
 	q.lastBatch++

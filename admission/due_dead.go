@@ -26,14 +26,15 @@ func (s *State) markDead(e *dueEntry) {
 	next := *e.extra
 	next.diedAt, next.deadSince = s.w, s.t
 	e.extra = &next
-	t := e.flow().tenant
-	s.emit(t.pool, EventEntryDead, t.id, e.key)
+	last := e.lastAttempt()
+	s.emitFailure(e.flow().tenant, EventEntryDead, e.key, last.WorkerID, last.FailureCode)
 }
 
 // deadLetter ends an entry that failed permanently. A recurring entry leaves a dead letter for this
 // occurrence and continues as if it had reported a miss at that time.
 func (s *State) deadLetter(e *dueEntry, at Wall) {
 	if e.recur == nil {
+		s.due.leaveOrder(e)
 		s.markDead(e)
 		e.flow().tenant.pool.deadLetters.Set(deadKey{e.seq, e})
 		return
@@ -132,7 +133,8 @@ func (x *dueIndex) revive(e *dueEntry, due Wall) {
 	e = x.writeEntry(e)
 	x.seq++
 	e.seq, e.first, e.extra = x.seq, due, &next
-	e.attempts, e.unstarted = 0, 0
+	e.state, e.attempts, e.unstarted = entryQueued, 0, 0
+	e.joinOrder()
 	x.queueAgain(e, due)
 }
 
@@ -188,16 +190,18 @@ func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) 
 func (e *dueEntry) matches(f *DeadFilter) bool {
 	fl := e.flow()
 	return (f.Tenant == "" || f.Tenant == fl.tenant.id) && (f.Lane == "" || f.Lane == fl.lane.name) &&
-		strings.HasPrefix(e.key, f.KeyPrefix) && (f.Outcome == 0 || f.Outcome == e.lastOutcome())
+		strings.HasPrefix(e.key, f.KeyPrefix) && (f.Outcome == 0 || f.Outcome == e.lastAttempt().Outcome) &&
+		(f.FailureCode == "" || f.FailureCode == e.lastAttempt().FailureCode)
 }
 
-// lastOutcome returns the outcome of a dead letter's last attempt.
-func (e *dueEntry) lastOutcome() Outcome {
+// lastAttempt returns a dead letter's last attempt.
+func (e *dueEntry) lastAttempt() *Attempt {
 	h := e.history()
-	return h[len(h)-1].Outcome
+	return &h[len(h)-1]
 }
 
 // diedQueued reports whether a dead letter was given up in the queue, and not after a failed attempt.
 func (e *dueEntry) diedQueued() bool {
-	return e.lastOutcome() == OutcomeDeadlineExceeded || e.lastOutcome() == OutcomeNeverGrantable
+	outcome := e.lastAttempt().Outcome
+	return outcome == OutcomeDeadlineExceeded || outcome == OutcomeNeverGrantable
 }

@@ -22,6 +22,8 @@ type dueIndex struct {
 	// grouped are the queues of each named group.
 	grouped      collection.Map[groupKey, []*queue]
 	pausedGroups collection.Tree[pausedGroup]
+	// newKeyed counts the keyed queues that this log entry has created.
+	newKeyed int
 }
 
 func newDueIndex(c *counters, fair *scheduler) dueIndex {
@@ -141,6 +143,8 @@ func (x *dueIndex) insertEntry(e *dueEntry) {
 	if e.terms().costly() {
 		p.costlyEntries++
 	}
+	e.countKeyed(1)
+	e.joinOrder()
 	p.categoryUse[e.category]++
 	if e.state == entryDead {
 		p.deadLetters.Set(deadKey{e.seq, e})
@@ -149,6 +153,8 @@ func (x *dueIndex) insertEntry(e *dueEntry) {
 
 // removeEntry deletes an entry, which must be in no queue.
 func (s *State) removeEntry(e *dueEntry) {
+	s.due.leaveOrder(e)
+	e.countKeyed(-1)
 	s.due.entries.Delete(e.item())
 	f := e.flow()
 	p := f.tenant.pool
@@ -169,6 +175,13 @@ func (s *State) removeEntry(e *dueEntry) {
 		p.deadLetters.Delete(deadKey{seq: e.seq})
 	}
 	s.noteIdle(f.tenant)
+}
+
+func (e *dueEntry) countKeyed(n int64) {
+	if t := e.flow().tenant; e.terms().keyed() {
+		t.keyedEntries += n
+		t.pool.keyedEntries += n
+	}
 }
 
 // occurrences returns the tenant's entry with that key and all its failed occurrences.
@@ -200,6 +213,8 @@ type Attempt struct {
 	EndedAt Wall
 	// WorkerID is the ID that the claim's holder supplied.
 	WorkerID string
+	// FailureCode is that of the Release or, with OutcomeExpired, FailureMaxHold, FailureRevoked or empty.
+	FailureCode string
 }
 
 // keptAttempts is the number of failed attempts kept per entry.

@@ -125,6 +125,7 @@ func (x *dueIndex) setPaused(q *queue, on bool) {
 	n := q.counted
 	x.countDue(q, -n)
 	x.retract(q)
+	q.signalKeys()
 	q.paused = on
 	x.offer(q)
 	x.countDue(q, n)

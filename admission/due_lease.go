@@ -189,7 +189,8 @@ func (s *State) blockages(q *poll, now Instant, visit func(head, setAsides)) (fo
 			if q.held(tr, PoolRate) { // parked until a window ends
 				own.blocked, own.lacked = true, own.lacked.Or(p.buckets.Fixed())
 			}
-			own.blocked = own.blocked || q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap)
+			own.blocked = own.blocked || q.held(tr, TenantRate) || q.held(tr, TenantCap) || q.held(tr, LaneCap) ||
+				p.keyedEntries > 0 && (q.held(tr, LockBusy) || q.held(tr, KeyRate))
 		}
 	}
 	return found

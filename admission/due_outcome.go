@@ -9,10 +9,10 @@ import (
 
 // This file decides what follows a claim: removal, a retry, a dead letter, the next occurrence or a rerun.
 
-// finishClaim applies the outcome of a claim that was released or has expired. at is when the attempt
-// ended.
-func (s *State) finishClaim(ref permitRef, outcome Outcome, hit bool, at Wall) {
-	e := s.due.claimed(ref)
+// finishClaim applies the outcome of a claim that was released or has expired. ended has the attempt's
+// outcome, time and failure code.
+func (s *State) finishClaim(ref permitRef, ended Attempt, hit bool) {
+	e, outcome, at := s.due.claimed(ref), ended.Outcome, ended.EndedAt
 	if outcome == OutcomeDone && e.dedupe {
 		t := e.flow().tenant
 		s.issueReceipt(t.pool, &idempotency.Receipt{Tenant: t.id, Key: e.key})
@@ -46,7 +46,7 @@ func (s *State) finishClaim(ref permitRef, outcome Outcome, hit bool, at Wall) {
 		e.attempts--
 		s.due.queueAgain(e, e.due)
 	default:
-		e.noteFailure(Attempt{Number: e.attempts, Outcome: outcome, EndedAt: at, WorkerID: ref.permit.worker})
+		e.noteFailure(Attempt{Number: e.attempts, Outcome: outcome, EndedAt: at, WorkerID: ref.permit.worker, FailureCode: ended.FailureCode})
 		s.retry(e, outcome, at)
 	}
 }
@@ -99,6 +99,8 @@ func (x *dueIndex) recur(e *dueEntry, hit bool, at Wall) {
 type recurrence struct {
 	every   time.Duration
 	cadence *CadencePolicy
+	// latest means that only the newest of the missed boundaries runs.
+	latest bool
 
 	// behind counts the boundaries left to catch up on, including the current one, and is 0 outside a
 	// catch-up. Afterwards the schedule continues at resume.
@@ -110,6 +112,24 @@ type recurrence struct {
 
 // catchUp is how many missed boundaries are delivered, oldest first. The rest are skipped and counted.
 const catchUp = 64
+
+// skipMissed updates a recurring entry that leaves its queue for an attempt. The row must be writable. An attempt that
+// follows a failed one is for the same boundary.
+func (x *dueIndex) skipMissed(e *dueEntry) {
+	p := e.flow().tenant.pool
+	switch r := e.recur; {
+	case r == nil:
+	case !r.latest:
+		next, skipped := r.measure(e.first, x.w)
+		e.recur = &next
+		p.skipped += skipped
+	case e.attempts == 0:
+		skipped := max(x.w.Sub(e.first), 0) / r.every
+		e.first = e.first.Add(skipped * r.every)
+		e.due = max(e.due, e.first)
+		p.skipped += int64(skipped)
+	}
+}
 
 // measure starts a catch-up if later boundaries have passed by the time this one is claimed, and returns
 // how many are skipped permanently. It does nothing during a catch-up.

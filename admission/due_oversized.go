@@ -41,7 +41,7 @@ func (x *dueIndex) indexSize(e *dueEntry, queued bool) {
 // reviewSizes updates pool.oversized after a tenant's buckets or lanes have changed. It scans the
 // tenant's entries only if the result may differ.
 func (x *dueIndex) reviewSizes(t *tenant) {
-	if t.highestCost == 0 || t.pool.oversized.Len() == 0 && t.fitsEverywhere(t.highestCost, x.t) {
+	if t.highestCost == 0 || t.pool.oversized.Len() == 0 && t.keyedEntries == 0 && t.fitsEverywhere(t.highestCost, x.t) {
 		return
 	}
 	collection.Ascend(x.entries, entryItem{tenant: t.num}, func(i entryItem) bool {

@@ -17,15 +17,27 @@ type entrySize struct {
 	least int64
 }
 
-// parkFirst parks the flow's first due entry, and all of its size, if a bucket has too little left for it.
+// leastIn returns the fewest tokens that an entry of this size takes of a bucket that it takes any of.
+func (s entrySize) leastIn(b *limit.Bucket) int64 {
+	if b.PerPermit() || s.meter != b.Meter() {
+		return 1
+	}
+	return max(s.least, 1)
+}
+
+// parkFirst parks the queue of the flow's first due entry if one of its keys refuses it. Otherwise it parks that
+// entry, and all of its size, if a bucket has too little left for it.
 func (x *dueIndex) parkFirst(f *flow) {
-	q := f.ring.front.ready[0]
+	q := f.firstQueue()
 	if q.head.first > x.w { // the wall clock stepped back
 		x.unready(q)
 		return
 	}
+	if x.parkOnKey(q) {
+		return
+	}
 	u := q.first.usage()
-	for b := range f.tenant.buckets(x.t).Buckets(limit.PoolScope|limit.TenantScope, &u) {
+	for b := range f.tenant.buckets(x.t).Buckets(limit.AllScopes, &u) {
 		leave := f.lane.leave(&b)
 		if b.Charge() == 0 || !parksOn(&b, leave, true) {
 			continue
@@ -40,7 +52,11 @@ func (x *dueIndex) parkFirst(f *flow) {
 		if q.row == nil {
 			x.ready(q)
 		}
-		if x.countMore(q, moveCost); !q.parked() {
+		switch x.countMore(q, moveCost); {
+		case q.parked():
+		case b.Scope() == ScopeKey:
+			x.parkOnKey(q)
+		default:
 			x.seq++
 			x.park(q, parkingOn(&b, q.size.least, leave, x.seq))
 		}
@@ -48,10 +64,14 @@ func (x *dueIndex) parkFirst(f *flow) {
 	}
 }
 
-func (q *queue) parked() bool { return q.row != nil && q.row.parking.parked() }
+func (q *queue) parked() bool { return q.row != nil && (q.row.parking.parked() || q.keys.follows) }
 
 // park parks a ready queue, or puts it back into service if to is zero.
 func (x *dueIndex) park(q *queue, to parking) {
+	was := q.row.parking
+	if stays := was.onKey() && to.onKey() && q.inLine(was) == q.inLine(to); to.parked() && !stays {
+		defer q.signalKeys() // the queues that wait behind it need not wait for the same
+	}
 	n := q.counted
 	x.countDue(q, -n)
 	x.retract(q)
@@ -83,6 +103,9 @@ func (x *dueIndex) setQueue(e *dueEntry, to queueName) {
 func (f *flow) parkedEntriesReason() Reason {
 	if len(f.parkedQueues) == 0 {
 		return ReasonNone
+	}
+	if f.parkedQueues[0].keys.follows {
+		return LockBusy
 	}
 	return f.parkedQueues[0].row.parking.reason()
 }

@@ -17,6 +17,7 @@ type queue struct {
 	route *route
 	group string
 	size  entrySize
+	keys  queueKeys
 	// paused means that its group is paused: it still becomes ready, but is not served.
 	paused bool
 	num    uint64    // index key, local to this process
@@ -44,6 +45,8 @@ type queueRow struct {
 	// countedTo is the position up to which entries are counted as due.
 	countedTo place
 	parking   parking
+	// arrival orders a keyed queue among the work for its keys. It is renewed at each claim.
+	arrival uint64
 }
 
 // queueItem keys a ready queue in dueIndex.dueQueues.
@@ -65,7 +68,10 @@ func queueLess(a, b queueItem) bool {
 	if in != other {
 		return in.name < other.name
 	}
-	return cmp.Or(cmp.Compare(a.row.group, b.row.group), cmp.Compare(a.row.size.meter, b.row.size.meter), cmp.Compare(a.row.size.least, b.row.size.least)) < 0
+	return cmp.Or(
+		cmp.Compare(a.row.group, b.row.group), cmp.Compare(a.row.size.meter, b.row.size.meter), cmp.Compare(a.row.size.least, b.row.size.least),
+		a.row.keys.compare(b.row.keys),
+	) < 0
 }
 
 // entryTree orders queued entries by queue and position.
@@ -91,12 +97,17 @@ type queueName struct {
 	route string
 	group string
 	size  entrySize
+	keys  queueKeys
 }
 
-func (q *queue) name() queueName { return queueName{q.route.flow, q.route.name, q.group, q.size} }
+func (q *queue) name() queueName {
+	return queueName{q.route.flow, q.route.name, q.group, q.size, q.keys}
+}
 
-// plain reports whether it names its route's queue for entries without a group or a size.
-func (n queueName) plain() bool { return n.group == "" && n.size == entrySize{} }
+// plain reports whether it names its route's queue for entries without a group, a size or keys.
+func (n queueName) plain() bool {
+	return n.group == "" && n.size == entrySize{} && n.keys == queueKeys{}
+}
 
 // queueOf returns the named queue, creating it on first use. A queue is dropped with its last entry.
 func (x *dueIndex) queueOf(key queueName) *queue {
@@ -109,8 +120,10 @@ func (x *dueIndex) queueOf(key queueName) *queue {
 		return q
 	}
 	x.locals++
-	q = &queue{route: r, group: key.group, size: key.size, num: x.locals}
-	r.queues++
+	q = &queue{route: r, group: key.group, size: key.size, keys: key.keys, num: x.locals}
+	if r.queues++; q.keyed() {
+		x.newKeyed++
+	}
 	if key.plain() {
 		r.plain = q
 	} else {
@@ -172,6 +185,7 @@ func (x *dueIndex) firstRetry(q *queue) (queueKey, bool) {
 func (x *dueIndex) enqueue(e *dueEntry) {
 	to := e.queue.name()
 	to.flow = x.flowFor(e)
+	to.keys = to.flow.tenant.queueKeys(e.terms(), e.seq)
 	x.setQueue(e, to)
 	e.delayed = e.due > e.first
 	x.link(e)

@@ -85,6 +85,7 @@ func (x *dueIndex) unready(q *queue) {
 	x.setTimer(q, queueDue{})
 	x.countDue(q, -q.counted)
 	x.retract(q)
+	q.signalKeys()
 	x.dueQueues.Delete(q.row.item())
 	q.row, q.first = nil, nil
 	x.fair.markDirty(q.route.flow)
@@ -112,7 +113,7 @@ const (
 // promoteAll promotes due work in all pools. The first pool rotates with the log index, so none starves
 // when the budget runs out.
 func (s *State) promoteAll() {
-	budget := promoteBudget
+	budget := promoteBudget + moveCost*s.due.newKeyed // or one Schedule of many keys would delay other tenants
 	n := len(s.pools.list)
 	for i := range n {
 		for _, l := range s.pools.list[(int(s.index%uint64(n))+i)%n].lanes {
@@ -151,7 +152,10 @@ func (x *dueIndex) ready(q *queue) {
 		first, _ = x.firstQueued(q)
 	}
 	q.row = &queueRow{version: x.version, queue: q, countedTo: place{first: beginning}}
-	q.head, q.first = first.at, first.entry
+	if q.head, q.first = first.at, first.entry; q.keyed() {
+		x.seq++
+		q.row.arrival = x.seq
+	}
 	if f := q.route.flow; f.ring.empty() {
 		x.fair.noteArrival(f)
 	}

@@ -13,7 +13,7 @@ import (
 type route struct {
 	flow *flow
 	name string
-	// queues counts its queues. plain is the one for entries without a group or a size.
+	// queues counts its queues. plain is the one for entries without a group, a size or keys.
 	queues int
 	plain  *queue
 	// ready holds the ready queues that are not paused, ordered by head.
@@ -64,6 +64,7 @@ func (x *dueIndex) routeOf(f *flow, name string) *route {
 // offer makes a ready queue available for dispatch. One that is paused or parked is only listed in its flow.
 func (x *dueIndex) offer(q *queue) {
 	r := q.route
+	q.indexKeys(true)
 	if q.paused {
 		r.flow.pausedQueues.Push(q)
 		return
@@ -88,6 +89,7 @@ func (x *dueIndex) offer(q *queue) {
 // retract reverses offer. A route leaves the ring with its last ready queue.
 func (x *dueIndex) retract(q *queue) {
 	r := q.route
+	q.indexKeys(false)
 	if q.paused {
 		r.flow.pausedQueues.Remove(q.at)
 		return
@@ -131,7 +133,9 @@ func (x *dueIndex) movedHead(q *queue, to queueKey) {
 	if q.first = to.entry; q.head == to.at {
 		return
 	}
-	q.head = to.at
+	if q.head = to.at; q.row.parking.onKey() { // its new first entry may need less
+		q.signalKeys()
+	}
 	if f := q.route.flow; f.lane.pool.weighsEntries() { // its queue state depends on its first entry
 		x.fair.markDirty(f)
 	}

@@ -105,7 +105,7 @@ func (x *dueIndex) newEntry(f *flow, spec *EntrySpec, due Wall) *dueEntry {
 		version: x.version, state: entryQueued,
 		relative: spec.Relative, given: spec.given(), givenAttempts: spec.MaxAttempts,
 		maxAttempts: attempts, retry: p.retry, dedupe: spec.Dedupe, extra: extraOf(spec.terms()),
-		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group}),
+		queue: x.queueOf(queueName{flow: f, route: spec.Route, group: spec.Group, keys: f.tenant.queueKeys(spec.terms(), x.seq)}),
 		key:   spec.Key, category: spec.Category,
 		due: due, first: due, seq: x.seq,
 	}
@@ -138,7 +138,7 @@ func (e *dueEntry) sameAs(spec *EntrySpec) bool {
 func (t *tenant) recurrenceFor(spec *EntrySpec) (*recurrence, *Error) {
 	switch {
 	case spec.Every > 0:
-		return &recurrence{every: spec.Every}, nil
+		return &recurrence{every: spec.Every, latest: spec.CatchUpLatest}, nil
 	case spec.Cadence == "":
 		return nil, nil
 	}
@@ -155,7 +155,7 @@ func (e *dueEntry) sameRecurrence(spec *EntrySpec) bool {
 	case e.recur.cadence != nil:
 		return e.recur.cadence.Name == spec.Cadence
 	}
-	return e.recur.every == spec.Every
+	return e.recur.every == spec.Every && e.recur.latest == spec.CatchUpLatest
 }
 
 // entryRefusal returns why the tenant cannot add an entry to the lane, or ReasonNone.
@@ -231,10 +231,16 @@ func (op *Schedule) digest() uint64 {
 			strconv.FormatBool(e.Relative), strconv.FormatInt(e.given(), 10), strconv.Itoa(int(e.MaxAttempts)),
 			e.Every.String(), e.Cadence, strconv.FormatBool(e.Dedupe), strconv.FormatBool(e.Rerun),
 		)
-		if e.terms() != (terms{}) {
+		if e.Cost != 0 || e.Costs != "" || e.DeadlineAt != 0 || e.DeadlineIn != 0 { // stored digests of other requests must stay valid
 			sum = digestOf(
 				strconv.FormatUint(sum, 16), strconv.FormatInt(e.Cost, 10), string(e.Costs),
 				strconv.FormatInt(int64(e.DeadlineAt), 10), e.DeadlineIn.String(),
+			)
+		}
+		if e.level3Field() != "" {
+			sum = digestOf(
+				strconv.FormatUint(sum, 16), e.LockKey, string(e.Keys), e.MaxHold.String(),
+				strconv.FormatBool(e.Ordered), strconv.FormatBool(e.CatchUpLatest),
 			)
 		}
 	}

@@ -7,17 +7,21 @@ import (
 	"github.com/admitd/admit/admission/internal/limit"
 )
 
-// terms are an entry's costs and deadline, as scheduled. Most entries have none. With deadlineIn,
-// deadlineAt is 0 until a rerun extends the deadline.
+// terms are an entry's costs, deadline, keys and max_hold, as scheduled. Most entries have none. With
+// deadlineIn, deadlineAt is 0 until a rerun extends the deadline.
 type terms struct {
 	cost       int64
 	costs      Amounts
 	deadlineAt Wall
 	deadlineIn time.Duration
+	maxHold    time.Duration
+	lock       string
+	keys       Keys
+	ordered    bool
 }
 
 func (spec *EntrySpec) terms() terms {
-	return terms{spec.Cost, spec.Costs, spec.DeadlineAt, spec.DeadlineIn}
+	return terms{spec.Cost, spec.Costs, spec.DeadlineAt, spec.DeadlineIn, spec.MaxHold, spec.LockKey, spec.Keys, spec.Ordered}
 }
 
 // asScheduled returns the terms without an extension of the deadline.
@@ -30,8 +34,13 @@ func (t terms) asScheduled() terms {
 
 func (t terms) costly() bool { return t.cost > 1 || t.costs != "" }
 
+func (t terms) keyed() bool { return t.lock != "" || t.keys != "" }
+
+// alone reports whether the entry needs a permit of its own, and so joins no batch.
+func (t terms) alone() bool { return t.costly() || t.keyed() }
+
 func (t terms) usage(category string) limit.Usage {
-	return limit.Usage{Cost: max(t.cost, 1), Category: category, Costs: t.costs}
+	return limit.Usage{Cost: max(t.cost, 1), Category: category, Costs: t.costs, Keys: t.keys}
 }
 
 func (e *dueEntry) terms() terms {
@@ -52,7 +61,9 @@ func extraOf(t terms) *entryExtra {
 func (e *dueEntry) usage() limit.Usage { return e.terms().usage(e.category) }
 
 // weighsEntries reports whether entries can differ in the tokens that they take.
-func (p *pool) weighsEntries() bool { return p.costlyEntries > 0 || p.bucketCategories != "" }
+func (p *pool) weighsEntries() bool {
+	return p.costlyEntries+p.keyedEntries > 0 || p.bucketCategories != ""
+}
 
 // checkTerms reports whether the spec's costs can be scheduled. If not, it also returns the entry's result.
 func (f *flow) checkTerms(spec *EntrySpec, now Instant) (_ ScheduledEntry, ok bool) {
@@ -164,11 +175,7 @@ func (s *State) giveUp(e *dueEntry, outcome Outcome, at Wall) {
 	s.due.dequeue(e)
 	s.fair.markDirty(e.flow())
 	e = s.due.writeEntry(e)
-	if e.recur != nil { // as at a claim, so that it too catches up on a bounded number
-		next, skipped := e.recur.measure(e.first, s.w)
-		e.recur = &next
-		e.flow().tenant.pool.skipped += skipped
-	}
+	s.due.skipMissed(e) // as at a claim, so that it too catches up on a bounded number
 	e.noteFailure(Attempt{Number: e.attempts + 1, Outcome: outcome, EndedAt: at})
 	s.deadLetter(e, s.w)
 }

@@ -35,6 +35,16 @@ func (s *State) emit(p *pool, eventType, tenant, key string) {
 	}
 }
 
+// emitFailure is emit for an event about a tenant's failed attempt.
+func (s *State) emitFailure(t *tenant, eventType, key, worker, code string) {
+	if !s.featureLevel.has(eventsNameWorkers) {
+		worker = ""
+	}
+	if t.pool.events.Enabled() {
+		t.pool.events.AppendFailure(EventSpec{Type: eventType, Tenant: t.id, Key: key}, worker, code, s.t, s.w)
+	}
+}
+
 // ageStreams reports expired pauses and drops old events. It runs before the log entry's operations, which
 // may pause a bucket again or publish a dropped ID.
 func (s *State) ageStreams() {
@@ -65,7 +75,7 @@ func (s *State) streamDeadline(p *pool) Instant {
 
 // emitExpired reports the expiry of a permit, or of one part of a batch. It skips token shares: they cannot
 // be renewed, so their expiry is normal.
-func (s *State) emitExpired(ref permitRef) {
+func (s *State) emitExpired(ref permitRef, code string) {
 	t := ref.permit.flow.tenant
 	if !t.pool.events.Enabled() || ref.permit.shareAsked > 0 {
 		return
@@ -74,7 +84,7 @@ func (s *State) emitExpired(ref permitRef) {
 	if key == "" {
 		key = strconv.FormatInt(ref.permit.fence, 10)
 	}
-	s.emit(t.pool, EventPermitExpired, t.id, key)
+	s.emitFailure(t, EventPermitExpired, key, ref.permit.worker, code)
 }
 
 // The start and end events of a pause or a yield alternate. One that is in effect when events are enabled

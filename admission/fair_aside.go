@@ -167,7 +167,7 @@ func (s *State) examine(h *head, a *setAsides, now Instant) {
 			h.misfit = h.misfit || parksOn(&b, own, h.entries())
 		}
 	}
-	if w := f.headWaiter(h.Source); w != nil && w.Keys != "" {
+	if w := f.headWaiter(h.Source); w != nil && (w.Keys != "" || w.lock != nil && f.tenant.keyedEntries > 0) {
 		h.misfit = s.waiters.parkingOf(w, now).until != 0
 	}
 	h.lacksSlot = h.Source != fromRateWaiters && !a.slotFor(h.rank)

@@ -55,6 +55,9 @@ func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(o
 	if t.entries+t.waiting == 0 || !t.pool.featureLevel.has(setAside) {
 		return
 	}
+	if b.Scope() == ScopeKey && !n.single {
+		n = &need{Usage: n.Usage, seq: n.keyOrder()}
+	}
 	for _, other := range t.flows {
 		for src := fromEntries; src < queuedSources && other.lane.rank <= f.lane.rank; src++ {
 			u, seq, ok := other.firstIn(src, other == f, n, b, now)
@@ -72,10 +75,14 @@ func (f *flow) scanOwnTokens(n *need, b *limit.Bucket, now Instant, visit func(o
 // own means that the need is of the same flow.
 func (f *flow) firstIn(src source, own bool, n *need, b *limit.Bucket, now Instant) (u limit.Usage, seq uint64, ok bool) {
 	w := f.headWaiter(src)
+	awaited := src == fromEntries && (own && !n.single || f.leaseFor(src, now).live(now))
 	if b.Scope() == ScopeKey {
 		value, _ := n.Keys.Get(b.Key())
+		if q := f.firstContender(keyID{b.Key(), value}); awaited && q != nil {
+			return q.first.usage(), q.row.arrival, true
+		}
 		w = f.firstOnKey(src, b.Key(), value)
-	} else if src == fromEntries && f.hasServableEntries() && (own && !n.single || f.leaseFor(src, now).live(now)) {
+	} else if awaited && f.hasServableEntries() {
 		return f.headUsage(src), f.arrival(src), true
 	}
 	if w == nil {
@@ -114,7 +121,8 @@ func (f *flow) behindOwnWork(src source, now Instant) bool {
 		return false
 	}
 	n := f.headNeed(src)
-	return !f.hasOwnTokens(&n, now) || src != fromRateWaiters && f.capAsideReason(&n, now) != ReasonNone
+	return !f.hasOwnTokens(&n, now) || src == fromEntries && f.keyReason(now) != ReasonNone ||
+		src != fromRateWaiters && f.capAsideReason(&n, now) != ReasonNone
 }
 
 // ownShortage returns why the tenant's buckets refuse a source's first work, and when to check again. That
@@ -196,6 +204,7 @@ func (f *flow) firstOnKey(src source, key, value string) (first *waiter) {
 
 // wakeNextOnKeys rechecks the parked waiters that are next for the keys of a waiter that has left.
 func (wl *waitList) wakeNextOnKeys(left *waiter) {
+	left.flow.tenant.signalKeys(left.Keys)
 	for key, value := range left.Keys.All() {
 		for _, f := range left.flow.tenant.flows {
 			for src := fromWaiters; src <= fromRateWaiters; src++ {
@@ -207,9 +216,11 @@ func (wl *waitList) wakeNextOnKeys(left *waiter) {
 	}
 }
 
-// competesWithItself reports whether one source of the tenant can hold another, in a TENANT bucket or under a cap.
+// competesWithItself reports whether one source of the tenant can hold another, in a TENANT bucket, under a cap or
+// at a key.
 func (t *tenant) competesWithItself() bool {
-	return (len(t.flows) > 1 || t.waiting > 0) && (t.hasCaps() || t.pool.buckets.Len(ScopeTenant) > 0) && t.pool.featureLevel.has(setAside)
+	return (len(t.flows) > 1 || t.waiting > 0) && (t.hasCaps() || t.pool.buckets.Len(ScopeTenant) > 0) && t.pool.featureLevel.has(setAside) ||
+		t.keyedEntries > 0
 }
 
 // noteArrival records that a new due entry has become the flow's first.

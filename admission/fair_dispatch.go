@@ -188,7 +188,7 @@ func (d *dispatch) serveWaiter(at position) {
 	d.fair.dequeueAll(f)
 	n := w.need()
 	spec := grantSpec{
-		Usage: w.Usage, ttl: w.ttl, nonce: w.nonce, worker: w.worker,
+		Usage: w.Usage, ttl: w.ttl, maxHold: w.maxHold, nonce: w.nonce, worker: w.worker,
 		lock: n.lock, dedupeKey: n.dedupeKey, rateOnly: w.rateOnly, settle: w.settle,
 	}
 	d.served++

@@ -34,9 +34,9 @@ type flow struct {
 	// waiters that wait on a lock.
 	queued [2]int64
 	locked int64
-	// parked counts the parked waiters, and the other two those of them that are parked on a POOL or a TENANT
-	// bucket.
-	parked, parkedOnPool, parkedOnTenant int64
+	// parked counts the parked waiters, and the others those of them that are parked on a POOL bucket, on a
+	// TENANT bucket, or behind due entries for a lock.
+	parked, parkedOnPool, parkedOnTenant, parkedOnLock int64
 	// firstQueued is the head of each of the two waiter queues, or nil.
 	firstQueued [2]*waiter
 	// dirty means that it is marked for requeueDirty.
@@ -102,7 +102,9 @@ func (f *flow) headUsage(src source) limit.Usage {
 }
 
 // firstEntry is dispatch.head without the check of the wall clock, for reading. The ring must not be empty.
-func (f *flow) firstEntry() *dueEntry { return f.ring.front.ready[0].first }
+func (f *flow) firstEntry() *dueEntry { return f.firstQueue().first }
+
+func (f *flow) firstQueue() *queue { return f.ring.front.ready[0] }
 
 // flowRow is the replicated part of a flow.
 type flowRow struct {

@@ -15,8 +15,9 @@ import (
 
 // parking is why a waiter or a queue of due entries is parked. The zero value means that it is not.
 type parking struct {
-	// until is when a waiter is checked again. A queue has none.
+	// until is when it is checked again. A queue has one only in the line for a key, which key names as in keyID.
 	until Instant
+	key   string
 	ParkingRow
 }
 
@@ -134,6 +135,7 @@ func (s *State) wakeAll(p *pool) {
 		s.wake(key)
 	}
 	s.waiters.unparkAll(p)
+	s.due.checkLines(p, keyedQueue{}, func(keyedQueue) bool { return true })
 }
 
 // park parks the first work of a source, or sheds it if it is a waiter that would time out first.
@@ -172,15 +174,17 @@ func (d *dispatch) parkMisfit() bool {
 // parkNow is the wakeup of a source whose first work must be parked. It is always due.
 const parkNow = Instant(-1)
 
-// parkHeld parks the work that its tenant's own buckets have too little left for. Such work is not in a fair
-// queue, so no pass meets it; classify gives it the wakeup parkNow.
+// parkHeld parks the work that its tenant's own buckets or keys refuse, and wakes the queues that their keys no
+// longer do. Such work is not in a fair queue, so no pass meets it; classify gives it the wakeup parkNow.
 func (d *dispatch) parkHeld() {
-	if d.pool.buckets.Len(ScopeTenant) == 0 {
+	if d.pool.buckets.Len(ScopeTenant) == 0 && d.pool.keyedEntries == 0 && len(d.pool.signals) == 0 {
 		return
 	}
-	for _, wakeups := range [...]collection.Tree[wakeup]{d.pool.waiterWakeups, d.pool.wakeups} {
-		for next, ok := wakeups.Min(); ok && next.at <= d.t && d.parked < parkLimit; next, ok = wakeups.Min() {
-			d.park(next.flow, next.source)
+	for again := true; again; again = d.recheckKeys() {
+		for _, wakeups := range [...]collection.Tree[wakeup]{d.pool.waiterWakeups, d.pool.wakeups} {
+			for next, ok := wakeups.Min(); ok && next.at <= d.t && d.parked < parkLimit; next, ok = wakeups.Min() {
+				d.park(next.flow, next.source)
+			}
 		}
 	}
 }

@@ -78,6 +78,8 @@ func (s *scheduler) classify(f *flow, src source) (queueState, Instant) {
 		return heldFor(cmp.Or(f.parkedEntriesReason(), Paused)), logtime.Never // or only paused groups have entries
 	case src == fromEntries && t.pool.costlyEntries > 0 && !f.grantable(&u, s.t): // it would block all behind it
 		return heldFor(NeverGrantable), logtime.Never
+	case src == fromEntries && f.keyReason(s.t) != ReasonNone:
+		return heldFor(f.keyReason(s.t)), parkNow
 	case why == Blocked || why == Exhausted:
 		return heldFor(why), at
 	case src != fromRateWaiters && f.capReason() != ReasonNone:

@@ -34,6 +34,14 @@ func (l FeatureLevel) Check(op Op) *Error {
 	return l.Require(RequiredLevel(op))
 }
 
+// DropHints clears the fields of op that l does not have, if they only inform: a failure code must not keep a
+// permit from being released.
+func (l FeatureLevel) DropHints(op Op) {
+	if release, ok := op.(*Release); ok && l < Level3 {
+		release.FailureCode = ""
+	}
+}
+
 // Require returns an UpgradeRequired error that names the feature if l is below required.
 func (l FeatureLevel) Require(required FeatureLevel, feature string) *Error {
 	if l >= required {
@@ -70,6 +78,8 @@ func (*UpdateTenant) requiredLevel() (FeatureLevel, string) { return Level2, "Up
 
 func (a *Acquire) requiredLevel() (FeatureLevel, string) {
 	switch {
+	case a.MaxHold != 0:
+		return Level3, "max_hold"
 	case a.Costs != "":
 		return Level2, "costs"
 	case a.Keys != "":
@@ -82,6 +92,8 @@ func (op *Release) requiredLevel() (FeatureLevel, string) {
 	switch {
 	case op.Unbilled:
 		return Level3, "unbilled"
+	case op.FailureCode != "":
+		return Level3, "failure_code"
 	case op.TenantOnly:
 		return Level2, "tenant_only"
 	case op.ActualCosts != "":
@@ -101,7 +113,44 @@ func (op *Take) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
+func (op *NextDue) requiredLevel() (FeatureLevel, string) {
+	if op.MaxHold != 0 {
+		return Level3, "max_hold"
+	}
+	return Level1, ""
+}
+
+func (op *Redrive) requiredLevel() (FeatureLevel, string)   { return op.Filter.requiredLevel() }
+func (op *PurgeDead) requiredLevel() (FeatureLevel, string) { return op.Filter.requiredLevel() }
+
+func (f *DeadFilter) requiredLevel() (FeatureLevel, string) {
+	if f.FailureCode != "" {
+		return Level3, "filter.failure_code"
+	}
+	return Level1, ""
+}
+
+// level3Field returns the first field in use that needs level 3, or "".
+func (spec *EntrySpec) level3Field() string {
+	switch {
+	case spec.LockKey != "" || spec.Ordered:
+		return "an entry's lock_key"
+	case spec.Keys != "":
+		return "an entry's keys"
+	case spec.MaxHold != 0:
+		return "max_hold"
+	case spec.CatchUpLatest:
+		return "catch_up"
+	}
+	return ""
+}
+
 func (op *Schedule) requiredLevel() (FeatureLevel, string) {
+	for i := range op.Entries {
+		if field := op.Entries[i].level3Field(); field != "" {
+			return Level3, field
+		}
+	}
 	for i := range op.Entries {
 		switch spec := &op.Entries[i]; {
 		case spec.Dedupe:

@@ -103,6 +103,9 @@ const (
 	// guardUsage: a policy that would erase window or one_shot usage needs Force.
 	guardUsage
 
+	// eventsNameWorkers: the events of dead letters and expired permits have the worker's ID.
+	eventsNameWorkers
+
 	ruleCount
 )
 
@@ -145,6 +148,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	guardUsage:           Level3,
 
 	cappedTracksKeepTurns: Level3,
+	eventsNameWorkers:     Level3,
 }
 
 // has reports whether a rule applies at this level.

@@ -22,7 +22,7 @@ type fate struct {
 }
 
 func (x *life) fail(outcome Outcome, at Wall) {
-	x.history = append(slices.Clone(x.history), Attempt{x.attempts, outcome, at, x.worker})
+	x.history = append(slices.Clone(x.history), Attempt{Number: x.attempts, Outcome: outcome, EndedAt: at, WorkerID: x.worker})
 	if len(x.history) > 8 {
 		x.history = x.history[1:]
 	}

@@ -78,7 +78,7 @@ func (l *leases) renew(h *history, now Instant, token Token, ttl time.Duration, 
 	case p.cancelled || p.share:
 		want(h, "renewing a cancelled permit, or a share", got, Renewal{Result: LeaseCancelled})
 	default:
-		if p.until = max(p.until, now.Add(cmp.Or(ttl, p.ttl))); got != (Renewal{LeaseRenewed, p.until.Sub(now)}) {
+		if p.until = max(p.until, now.Add(cmp.Or(ttl, p.ttl))); got != (Renewal{Result: LeaseRenewed, ExpiresIn: p.until.Sub(now)}) {
 			h.Errorf("renewing a live permit: %+v, want it renewed for %s", got, p.until.Sub(now))
 		}
 	}

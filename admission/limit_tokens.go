@@ -53,9 +53,9 @@ func (p *pool) keysFull(b *limit.Bucket) bool {
 	return isNew && b.Charge() > 0 && !p.roomForKeys(b, 1)
 }
 
-// grantable reports whether the usage fits into the POOL and TENANT buckets when they are full.
+// grantable reports whether the usage fits into its buckets when they are full.
 func (f *flow) grantable(u *limit.Usage, now Instant) bool {
-	for b := range f.tenant.buckets(now).Buckets(limit.PoolScope|limit.TenantScope, u) {
+	for b := range f.tenant.buckets(now).Buckets(limit.AllScopes, u) {
 		if b.TooSmall(b.Charge(), f.lane.leave(&b)) {
 			return false
 		}

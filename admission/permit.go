@@ -51,7 +51,9 @@ type permitRow struct {
 	granted    Instant
 	// expires is on the lease clock.
 	expires Instant
-	ttl     time.Duration
+	// holdUntil is the latest that it can expire, or 0.
+	holdUntil Instant
+	ttl       time.Duration
 	limit.Usage
 	// billed is the slot time in microseconds that its tag has been charged, if billedUnit is UnitTime.
 	billed     int64
@@ -174,6 +176,7 @@ func (pt *permitTable) view(p *permitRow, now Instant) Permit {
 	case p.cancelled:
 		v.State = PermitCancelled
 	}
+	v.AtMaxHold = v.State != PermitSpent && p.atMaxHold()
 	return v
 }
 

@@ -12,7 +12,7 @@ import (
 // grantSpec describes the permit to grant.
 type grantSpec struct {
 	limit.Usage
-	ttl             time.Duration
+	ttl, maxHold    time.Duration
 	nonce           uint64
 	worker          string
 	entry           string
@@ -34,6 +34,7 @@ func (s *State) grant(f *flow, spec grantSpec) *permitRow {
 	s.takeTokens(f, &spec.Usage)
 	s.fair.charge(f, kind, amount)
 	p := s.permits.newPermit(f, spec)
+	s.permits.limitHold(p, spec.maxHold)
 	switch unit := f.lane.pool.fairness.Unit; {
 	case unit == UnitCost:
 		p.billedUnit = unit

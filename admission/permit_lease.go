@@ -24,8 +24,10 @@ func (s *State) renewOne(ref permitRef, token Token, ttl time.Duration) Renewal 
 	switch {
 	case p == nil && s.permits.released(token) != nil:
 		return Renewal{Result: LeaseAlreadyReleased}
-	case p == nil || p.expires <= s.lease():
-		return Renewal{Result: LeaseLost}
+	case p == nil:
+		return Renewal{Result: LeaseLost, Loss: s.permits.lossOf(token)}
+	case p.expires <= s.lease():
+		return Renewal{Result: LeaseLost, Loss: p.lossAtExpiry()}
 	case ref.cancelled() || p.shareAsked > 0:
 		return Renewal{Result: LeaseCancelled}
 	}
@@ -33,13 +35,13 @@ func (s *State) renewOne(ref permitRef, token Token, ttl time.Duration) Renewal 
 		ttl = p.ttl
 	}
 	p = s.billRenewal(p)
-	if until := s.lease().Add(ttl); until > p.expires {
+	if until := p.within(s.lease().Add(ttl)); until > p.expires {
 		s.permits.removeExpiry(p)
 		p = s.permits.writePermit(p)
 		p.expires = until
 		s.permits.addExpiry(p)
 	}
-	return Renewal{Result: LeaseRenewed, ExpiresIn: p.expires.Sub(s.lease())}
+	return Renewal{Result: LeaseRenewed, ExpiresIn: p.expires.Sub(s.lease()), AtMaxHold: p.atMaxHold()}
 }
 
 // release ends a permit: it pauses the buckets of a provider that throttled, settles the cost, applies the
@@ -50,7 +52,7 @@ func (s *State) release(op *Release) *ReleaseResult {
 	res := &ReleaseResult{Result: LeaseLost}
 	res.Pool, res.Tenant = s.permits.ownerOf(p, op.Token)
 	if p == nil {
-		if s.permits.released(op.Token) != nil {
+		if res.Loss = s.permits.lossOf(op.Token); s.permits.released(op.Token) != nil {
 			res.Result = LeaseAlreadyReleased
 		}
 		return res
@@ -70,10 +72,10 @@ func (s *State) release(op *Release) *ReleaseResult {
 	if ref.cancelled() {
 		res.Result = LeaseCancelled
 	} else if ref.entry() != "" {
-		s.finishClaim(ref, op.Outcome, !op.Miss, s.w)
+		s.finishClaim(ref, Attempt{Outcome: op.Outcome, EndedAt: s.w, FailureCode: op.FailureCode}, !op.Miss)
 	}
 	s.endRef(ref, res.Result == LeaseReleased && op.Outcome == OutcomeDone)
-	s.permits.remember(ref, false)
+	s.permits.remember(ref, false, 0)
 	return res
 }
 
@@ -93,7 +95,8 @@ func (s *State) expire(p *pool, budget int) int {
 		if !ok || next.at > s.lease() {
 			break
 		}
-		budget -= s.expirePermit(s.permits.get(next.permit))
+		permit := s.permits.get(next.permit)
+		budget -= s.expirePermit(permit, permit.lossAtExpiry())
 	}
 	return budget
 }
@@ -114,8 +117,8 @@ func (s *State) endRef(ref permitRef, done bool) {
 
 // expirePermit expires a permit with all its parts. It returns the number of parts, or 1 if it is not a
 // batch.
-func (s *State) expirePermit(p *permitRow) int {
-	ended := s.w.Add(-s.lease().Sub(p.expires))
+func (s *State) expirePermit(p *permitRow, why LossReason) int {
+	ended := Attempt{Outcome: OutcomeExpired, EndedAt: s.w.Add(-max(s.lease().Sub(p.expires), 0)), FailureCode: why.failureCode()}
 	p.flow.tenant.pool.expired++
 	s.endLoan(p)
 	n := 0
@@ -123,13 +126,13 @@ func (s *State) expirePermit(p *permitRow) int {
 		if p.batch {
 			ref.part = s.permits.firstPart(p)
 		}
-		s.emitExpired(ref)
+		s.emitExpired(ref, ended.FailureCode)
 		if !ref.cancelled() && ref.entry() != "" {
-			s.finishClaim(ref, OutcomeExpired, false, ended)
+			s.finishClaim(ref, ended, false)
 		}
 		s.endRef(ref, false)
 		if s.featureLevel.has(rememberExpiredPermits) {
-			s.permits.remember(ref, true)
+			s.permits.remember(ref, true, why)
 		}
 		if s.permits.get(p.token.key()) == nil {
 			return n + 1
@@ -145,6 +148,7 @@ type endedRow struct {
 	at      Instant
 	seq     uint64
 	expired bool
+	loss    LossReason
 }
 
 // endedItem is an ended permit's item in permitTable.ended.
@@ -156,11 +160,11 @@ type endedItem struct {
 func endedLess(a, b endedItem) bool { return a.less(b.permitKey) }
 
 // remember records a permit that has just ended, and drops the oldest beyond limits.ended_permits.
-func (pt *permitTable) remember(ref permitRef, expired bool) {
+func (pt *permitTable) remember(ref permitRef, expired bool, why LossReason) {
 	pt.seq++
 	t := ref.permit.flow.tenant
 	pool := t.pool
-	pt.insertEnded(&endedRow{token: ref.token(), pool: pool, tenant: t.id, at: pt.t, seq: pt.seq, expired: expired})
+	pt.insertEnded(&endedRow{token: ref.token(), pool: pool, tenant: t.id, at: pt.t, seq: pt.seq, expired: expired, loss: why})
 	for int64(pool.ended.Len()) > pool.limits.EndedPermits {
 		pt.forgetEnded(pool)
 	}

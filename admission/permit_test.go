@@ -81,7 +81,7 @@ func TestAGapWithoutALeader(t *testing.T) {
 	want(t, "cluster time", s.t, Instant(time.Hour+4*time.Second))
 	s.release(s.granted("a").Token) // refilled
 	r := s.do(&Renew{Tokens: []Token{p.Token}, TTL: time.Second})[0].(*RenewResult)
-	want(t, "time left", r.Renewals[0], Renewal{LeaseRenewed, 6 * time.Second})
+	want(t, "time left", r.Renewals[0], Renewal{Result: LeaseRenewed, ExpiresIn: 6 * time.Second})
 	at, _ := s.State.Deadline()
 	want(t, "deadline", at, s.t.Add(6*time.Second))
 	s.wait(6*time.Second - 1)
@@ -97,10 +97,10 @@ func TestRenewalsOnlyAddTime(t *testing.T) {
 	renew := func(ttl time.Duration) Renewal {
 		return s.do(&Renew{Tokens: []Token{p.Token}, TTL: ttl})[0].(*RenewResult).Renewals[0]
 	}
-	want(t, "with a shorter ttl", renew(time.Second), Renewal{LeaseRenewed, 10 * time.Second})
-	want(t, "with a longer ttl", renew(time.Minute), Renewal{LeaseRenewed, time.Minute})
+	want(t, "with a shorter ttl", renew(time.Second), Renewal{Result: LeaseRenewed, ExpiresIn: 10 * time.Second})
+	want(t, "with a longer ttl", renew(time.Minute), Renewal{Result: LeaseRenewed, ExpiresIn: time.Minute})
 	s.wait(55 * time.Second)
-	want(t, "with the permit's own", renew(0), Renewal{LeaseRenewed, 10 * time.Second})
+	want(t, "with the permit's own", renew(0), Renewal{Result: LeaseRenewed, ExpiresIn: 10 * time.Second})
 }
 
 // Settlement adjusts only the buckets that charged the permit, in the way they charged it. It skips

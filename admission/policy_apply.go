@@ -114,7 +114,8 @@ func (s *State) configurePool(p *pool) {
 	own, cfg := policy.FindPool(&s.policy, p.name), policy.WithDefaults(s.effectivePolicy(p))
 	p.draining, p.refuseUnknown, p.shadow = own == nil, cfg.RefuseUnknown, cfg.Shadow
 	p.maxActive, p.lockMax, p.limits, p.retry = cfg.MaxActive, cfg.LockMaxActive, cfg.Limits, new(cfg.Retry)
-	p.permitTTL, p.maxPause, p.doneRetention, p.deadRetention = cfg.PermitTTL, cfg.MaxPause, cfg.DoneRetention, cfg.DeadRetention
+	p.permitTTL, p.maxHold, p.maxPause = cfg.PermitTTL, cfg.MaxHold, cfg.MaxPause
+	p.doneRetention, p.deadRetention = cfg.DoneRetention, cfg.DeadRetention
 	p.newTenants.SetRate("limits.new_tenants_per_second", cfg.Limits.NewTenantsPerSecond, s.t)
 	p.seen.SetDoneRetention(cfg.DoneRetention)
 	p.events.Configure(cfg.Events)

@@ -42,7 +42,7 @@ type poolConfig struct {
 	maxActive int64 // 0: no cap
 	// lockMax is how many permits may hold one lock key.
 	lockMax                      int64
-	permitTTL, maxPause          time.Duration
+	permitTTL, maxHold, maxPause time.Duration
 	doneRetention, deadRetention time.Duration
 	retry                        *RetryPolicy
 	cadences                     map[string]*CadencePolicy
@@ -126,18 +126,24 @@ type poolWaiters struct {
 type poolEntries struct {
 	entries     int64 // including dead letters
 	mostEntries peak  // the highest count of any tenant
-	// costlyEntries counts those with costs.
-	costlyEntries  int64
-	categoryUse    map[string]int64
-	entryDeadlines collection.Tree[entryDeadline] // of queued entries
-	oversized      collection.Tree[entryDeadline] // queued entries that no longer fit a bucket
-	deadLetters    collection.Tree[deadKey]       // oldest first
-	pausedGroups   int64
+	// costlyEntries counts those with costs, and keyedEntries those with a lock key or keys.
+	costlyEntries, keyedEntries int64
+	categoryUse                 map[string]int64
+	entryDeadlines              collection.Tree[entryDeadline] // of queued entries
+	oversized                   collection.Tree[entryDeadline] // queued entries that no longer fit a bucket
+	deadLetters                 collection.Tree[deadKey]       // oldest first
+	pausedGroups                int64
 	// swept counts the dead letters that were dropped for their age or number, and skipped the
 	// boundaries of recurring entries that never ran.
 	swept, skipped int64
 	// sweep is how far sweepQueues has come.
 	sweep SweepRow
+	// keyLines are the queues that wait for a key, keyTimers the first of each line, and keyContenders the queues
+	// that keep a key from later work. signals is empty between log entries. See due_key.go.
+	keyLines, keyContenders collection.Tree[keyedQueue]
+	keyTimers               collection.Tree[queueTimer]
+	signals                 []signal
+	ordered                 collection.Tree[orderedEntry]
 }
 
 func newPool(name string, num uint32, level FeatureLevel) *pool {
@@ -159,7 +165,8 @@ func newPool(name string, num uint32, level FeatureLevel) *pool {
 		},
 		poolEntries: poolEntries{
 			categoryUse: map[string]int64{}, entryDeadlines: collection.NewTree(entryDeadlineLess), deadLetters: collection.NewTree(deadKeyLess),
-			oversized: collection.NewTree(entryDeadlineLess),
+			oversized: collection.NewTree(entryDeadlineLess), ordered: collection.NewTree(orderedEntryLess),
+			keyLines: collection.NewTree(keyedQueueLess), keyContenders: collection.NewTree(keyedQueueLess), keyTimers: collection.NewTree(queueTimerLess),
 		},
 	}
 }

@@ -259,6 +259,8 @@ type EntryState struct {
 	// window, or its group is paused.
 	Ahead       int64
 	RoutesAhead int64
+	// WaitsFor is the key of the ordered entry that goes first, or empty. Ahead then counts those before this one.
+	WaitsFor string
 }
 
 // maxRoutesAhead bounds the routes that turnOf counts, and the queues whose entries it counts.
@@ -285,13 +287,17 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 		return entryNotFound(q.Request.Pool, q.Request.Tenant, q.Key)
 	}
 	f := row.flow()
-	e.Entry = &EntryState{ListedEntry: row.listed(), DueIn: row.due.Sub(w)}
+	e.Entry = &EntryState{ListedEntry: row.listed(s.permits.live, s.permits.parts), DueIn: row.due.Sub(w)}
 	switch row.state {
 	case entryQueued:
 		e.Entry.Ahead, e.Entry.RoutesAhead = s.due.turnOf(row)
 		c := s.fullLimitCheck(e, f, row.need(), fromEntries)
 		if row.queue.paused {
 			c.add(Paused, Limit{Name: "paused_group", Scope: ScopeTenant, Asked: 1}, logtime.Never)
+		}
+		if row.queue.keys.follows {
+			e.Entry.WaitsFor, e.Entry.Ahead = row.predecessors()
+			c.add(LockBusy, Limit{Name: "ordered", Scope: ScopeTenant, Capacity: 1, Used: e.Entry.Ahead, Asked: 1}, logtime.Never)
 		}
 		c.run()
 		e.conclude(c)
@@ -306,10 +312,14 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 // need returns what a queued entry requires. Unless it is its flow's first, it is behind that one.
 func (e *dueEntry) need() need {
 	f := e.flow()
+	n := need{Usage: e.usage(), lock: e.terms().lock, seq: f.row.entryArrival}
 	if f.lane.pool.featureLevel.has(setAside) && (f.ring.empty() || f.firstEntry().seq != e.seq) {
-		return need{Usage: e.usage(), seq: notWaiting}
+		n.seq = notWaiting
 	}
-	return need{Usage: e.usage(), seq: f.row.entryArrival}
+	if q := e.queue; q.row != nil && q.first.seq == e.seq {
+		n.keySeq = q.row.arrival
+	}
+	return n
 }
 
 // turnOf counts the entries and routes ahead of a queued entry within its flow.

@@ -3,6 +3,7 @@ package admission
 import (
 	"container/heap"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -18,6 +19,9 @@ type ListFilter struct {
 	Lane   string
 	// DueBefore 0 means no bound.
 	DueBefore Wall
+	KeyPrefix string
+	// OnlyQueued and OnlyClaimed select one state.
+	OnlyQueued, OnlyClaimed bool
 }
 
 // ListedEntry is the public view of a due entry.
@@ -53,6 +57,14 @@ type ListedEntry struct {
 	Cost     int64
 	Costs    Amounts
 	Deadline Wall
+	// These are as in EntrySpec.
+	LockKey                string
+	Keys                   Keys
+	MaxHold                time.Duration
+	Ordered, CatchUpLatest bool
+	// Fence and WorkerID are those of its claim, if it is claimed.
+	Fence    int64
+	WorkerID string
 }
 
 // DeadPlace is a cursor for ListDead. The zero value is the start.
@@ -74,7 +86,7 @@ func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
 	if e == nil {
 		return ListedEntry{}, entryNotFound(pool, tenant, key)
 	}
-	return e.listed(), nil
+	return e.listed(s.permits.live, s.permits.parts), nil
 }
 
 // ListEntries returns up to limit queued and claimed entries after the cursor, ordered by due time and then
@@ -89,7 +101,8 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	after := place{afterDue, afterSeq}
 	var page latestFirst
 	err := im.entriesOf(f.Pool, f.Tenant, DeadPlace{}, func(e *dueEntry) bool {
-		skip := e.state == entryDead ||
+		skip := e.state == entryDead || e.state == entryQueued && f.OnlyClaimed || e.state == entryClaimed && f.OnlyQueued ||
+			!strings.HasPrefix(e.key, f.KeyPrefix) ||
 			f.Lane != "" && e.flow().lane.name != f.Lane ||
 			f.DueBefore != 0 && e.due >= f.DueBefore ||
 			e.duePlace().compare(after) <= 0
@@ -108,7 +121,7 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	slices.SortFunc(page, func(a, b *dueEntry) int { return a.duePlace().compare(b.duePlace()) })
 	rows := make([]ListedEntry, len(page))
 	for i, e := range page {
-		rows[i] = e.listed()
+		rows[i] = e.listed(im.permits, im.parts)
 	}
 	return rows, nil
 }
@@ -133,7 +146,7 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 	after.Letter++
 	err := im.entriesOf(pool, f.Tenant, after, func(e *dueEntry) bool {
 		if e.state == entryDead && e.matches(&f) && len(rows) < limit {
-			rows = append(rows, e.listed())
+			rows = append(rows, e.listed(im.permits, im.parts))
 		}
 		return len(rows) < limit
 	})
@@ -181,7 +194,7 @@ func (im *Image) tenantNumber(pool, id string) (num uint64) {
 
 func (e *dueEntry) duePlace() place { return place{e.due, e.seq} }
 
-func (e *dueEntry) listed() ListedEntry {
+func (e *dueEntry) listed(permits collection.Tree[permitItem], parts collection.Tree[partItem]) ListedEntry {
 	row := ListedEntry{
 		Tenant: e.flow().tenant.id, Key: e.key, Category: e.category, Lane: e.flow().lane.name,
 		Route: e.queue.route.name, Group: e.queue.group, Claimed: e.state == entryClaimed,
@@ -190,12 +203,19 @@ func (e *dueEntry) listed() ListedEntry {
 		History: e.history(), Place: DeadPlace{e.flow().tenant.num, e.key, e.occurrence},
 		Dedupe: e.dedupe, RerunPending: e.pendingRerun() != nil,
 		Cost: e.terms().cost, Costs: e.terms().costs, Deadline: e.deadline(),
+		LockKey: e.terms().lock, Keys: e.terms().keys, MaxHold: e.terms().maxHold, Ordered: e.terms().ordered,
+	}
+	if row.Claimed {
+		ref := (&permitTable{live: permits, parts: parts}).claimOn(e)
+		if row.Fence, row.WorkerID = ref.permit.fence, ref.permit.worker; ref.part != nil {
+			row.Fence = ref.part.fence
+		}
 	}
 	if row.Dead {
 		row.DiedAt = e.extra.diedAt
 	}
 	if r := e.recur; r != nil {
-		row.Every = r.every
+		row.Every, row.CatchUpLatest = r.every, r.latest
 		if r.cadence != nil {
 			row.Cadence = r.cadence.Name
 		}

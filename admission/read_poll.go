@@ -42,6 +42,9 @@ func (s *State) PollDelay(at Instant, w Wall, op *NextDue) (wait time.Duration, 
 	if woken, found := q.nextTokens(); found {
 		soonest = min(soonest, woken)
 	}
+	if first, found := q.pool.keyTimers.Min(); found {
+		soonest = min(soonest, first.at)
+	}
 	for _, l := range q.pool.lanes {
 		if due, found := q.nextDue(l); found && q.wants(l) {
 			soonest = min(soonest, at.Add(max(due.Sub(w), 0)))

@@ -75,6 +75,8 @@ type Permit struct {
 	Tenant    string
 	Lane      string
 	State     PermitState
+	// AtMaxHold means that no renewal can extend it.
+	AtMaxHold bool
 }
 
 // Decision is a grant, a shed or a wait. It is a grant exactly if Shed is nil and Waiter is zero.
@@ -182,6 +184,9 @@ type Renewal struct {
 	Result LeaseResult
 	// ExpiresIn is set only with LeaseRenewed.
 	ExpiresIn time.Duration
+	// AtMaxHold is as in Permit. Loss is set only with LeaseLost.
+	AtMaxHold bool
+	Loss      LossReason
 }
 
 // ReleaseResult is the result of Release.
@@ -192,6 +197,8 @@ type ReleaseResult struct {
 	Err          *Error
 	// BucketIgnored reports that the release named a bucket or meter that it cannot affect.
 	BucketIgnored bool
+	// Loss is set only with LeaseLost.
+	Loss LossReason
 }
 
 // TakeResult is the result of Take.

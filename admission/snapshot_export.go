@@ -83,6 +83,7 @@ func (i queueItem) export() QueueRow {
 		Tenant: q.route.flow.tenant.num, Lane: q.route.flow.lane.name, Route: q.route.name, Group: q.group,
 		Turn: q.turn, RipeFirst: q.countedTo.first, RipeSeq: q.countedTo.seq, Track: q.route.flow.track.name,
 		SizeMeter: q.size.meter, SizeLeast: q.size.least, Parking: q.parking.ParkingRow,
+		LockKey: q.keys.lock, Keys: q.keys.keys, Follows: q.keys.follows, Arrival: q.arrival, RecheckAt: q.parking.until, ParkedOn: q.parking.key,
 	}
 }
 
@@ -99,6 +100,7 @@ func (i entryItem) export() DueEntryRow {
 		Due: e.due, First: e.first, Seq: e.seq, Attempts: e.attempts, Unstarted: e.unstarted, Throttles: e.throttles, Retry: retry,
 		ClaimIndex: e.claim.index, ClaimPosition: e.claim.position,
 		Letter: e.occurrence, Dedupe: e.dedupe, Track: e.flow().track.name, SizeMeter: e.queue.size.meter, SizeLeast: e.queue.size.least,
+		Follows: e.queue.keys.follows,
 	}
 	if r := e.pendingRerun(); r != nil {
 		row.Rerun, row.RerunDue = r.spec, r.due
@@ -107,9 +109,10 @@ func (i entryItem) export() DueEntryRow {
 		row.History, row.DiedAt, row.BuriedAt = h.attempts, h.diedAt, h.deadSince
 		row.Redriven, row.CameDue = h.redriven, h.firstDue
 		row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn = h.terms.cost, h.terms.costs, h.terms.deadlineAt, h.terms.deadlineIn
+		row.LockKey, row.Keys, row.MaxHold, row.Ordered = h.terms.lock, h.terms.keys, h.terms.maxHold, h.terms.ordered
 	}
 	if r := e.recur; r != nil {
-		row.Every, row.Behind, row.Resume, row.Misses = r.every, r.behind, r.resume, r.misses
+		row.Every, row.Behind, row.Resume, row.Misses, row.CatchUpLatest = r.every, r.behind, r.resume, r.misses, r.latest
 		if r.cadence != nil {
 			row.Cadence = *r.cadence
 		}
@@ -125,7 +128,7 @@ func (i permitItem) export() PermitRow {
 		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
 		LockKey: p.lock, DedupeKey: p.dedupeKey, Uncounted: p.slotless, Borrowed: p.borrowed, Batch: p.batch,
 		Wanted: p.shareAsked, Track: p.flow.track.name, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
-		Billed: p.billed, BilledIn: p.billedUnit,
+		Billed: p.billed, BilledIn: p.billedUnit, HoldUntil: p.holdUntil,
 	}
 }
 
@@ -141,6 +144,7 @@ func (r *waiterRow) export() WaiterRow {
 		LockKey: n.lock, DedupeKey: n.dedupeKey, RequestID: r.requestID, Digest: r.digest, RateOnly: r.rateOnly,
 		Settle: r.settle, Worker: r.worker, Nonce: r.nonce, AskedAt: r.askedAt, Until: r.until, DetachedUntil: r.detachedUntil,
 		Track: r.flow.track.name, Category: r.Category, Costs: r.Costs, Keys: r.Keys, ParkedUntil: r.parking.until, Parking: r.parking.ParkingRow,
+		MaxHold: r.maxHold,
 	}
 }
 
@@ -150,7 +154,7 @@ func (r *doneRow) export() DoneRow {
 
 func (i endedItem) export() EndedRow {
 	e := i.row
-	return EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired}
+	return EndedRow{Token: e.token, Pool: e.pool.name, Tenant: e.tenant, At: e.at, Seq: e.seq, Expired: e.expired, Loss: e.loss}
 }
 
 func (p *poolImage) exportKeys(yield func(Row) bool) bool {

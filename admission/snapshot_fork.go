@@ -31,7 +31,7 @@ func (s *State) Fork(minFence int64) ForkSummary {
 	var res ForkSummary
 	for _, item := range s.permits.live.Items() {
 		res.Permits++
-		res.Requeued += s.revoke(item.row)
+		res.Requeued += s.dropPermit(item.row)
 	}
 	s.fair.requeueDirty()
 	s.fair.endRounds()
@@ -43,8 +43,8 @@ func (s *State) Fork(minFence int64) ForkSummary {
 	return res
 }
 
-// revoke drops a permit with all its parts and returns how many entries it requeued.
-func (s *State) revoke(p *permitRow) (requeued int64) {
+// dropPermit drops a permit with all its parts and returns how many entries it requeued.
+func (s *State) dropPermit(p *permitRow) (requeued int64) {
 	s.endLoan(p)
 	for s.permits.get(p.token.key()) != nil {
 		ref := permitRef{permit: p}

@@ -107,8 +107,10 @@ func (r *restorer) addQueue(row QueueRow) error {
 	if Reason(row.Parking.Reason) >= reasonCount {
 		return fmt.Errorf("unknown reason %d", row.Parking.Reason)
 	}
-	q := r.due.queueOf(queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}})
-	q.row = &queueRow{queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}, parking: parking{ParkingRow: row.Parking}}
+	q := r.due.queueOf(queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}})
+	q.row = &queueRow{
+		queue: q, turn: row.Turn, countedTo: place{row.RipeFirst, row.RipeSeq}, parking: parking{row.RecheckAt, row.ParkedOn, row.Parking}, arrival: row.Arrival,
+	}
 	r.due.dueQueues.Set(q.row.item())
 	r.ready = append(r.ready, q.row)
 	return nil
@@ -128,7 +130,7 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 		claim: permitKey{row.ClaimIndex, row.ClaimPosition},
 	}
 	e.occurrence, e.recur = row.Letter, r.recurrence(row)
-	e.extra = extraOf(terms{row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn})
+	e.extra = extraOf(terms{row.Cost, row.Costs, row.DeadlineAt, row.DeadlineIn, row.MaxHold, row.LockKey, row.Keys, row.Ordered})
 	if len(row.History) > 0 {
 		e.extra = &entryExtra{row.History, row.DiedAt, row.BuriedAt, row.Redriven, row.CameDue, nil, e.terms()}
 	} else if e.state == entryDead {
@@ -138,7 +140,7 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 		e.setRerun(row.Rerun, row.RerunDue)
 	}
 	e.retry = r.retry(row.Retry)
-	key := queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}}
+	key := queueName{f, row.Route, row.Group, entrySize{row.SizeMeter, row.SizeLeast}, queueKeys{row.LockKey, row.Keys, row.Follows}}
 	if e.state != entryQueued {
 		e.queue = r.named(key)
 		r.due.insertEntry(e)
@@ -151,10 +153,10 @@ func (r *restorer) addEntry(row *DueEntryRow) error {
 }
 
 // named returns a shared placeholder queue, which is in no index. Claimed entries and dead letters use it
-// only for their flow, route and group.
+// only for its name.
 func (r *restorer) named(key queueName) *queue {
 	if r.names[key] == nil {
-		r.names[key] = &queue{route: &route{flow: key.flow, name: key.route}, group: key.group, size: key.size}
+		r.names[key] = &queue{route: &route{flow: key.flow, name: key.route}, group: key.group, size: key.size, keys: key.keys}
 	}
 	return r.names[key]
 }
@@ -164,7 +166,7 @@ func (r *restorer) recurrence(row *DueEntryRow) *recurrence {
 	if row.Every == 0 && row.Cadence.Name == "" {
 		return nil
 	}
-	rec := &recurrence{every: row.Every, behind: row.Behind, resume: row.Resume, misses: row.Misses}
+	rec := &recurrence{every: row.Every, latest: row.CatchUpLatest, behind: row.Behind, resume: row.Resume, misses: row.Misses}
 	if row.Cadence.Name != "" {
 		if r.cadences[row.Cadence] == nil {
 			r.cadences[row.Cadence] = new(row.Cadence)
@@ -193,6 +195,7 @@ func (r *restorer) addPermit(row PermitRow) error {
 		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, occurrence: row.Letter, worker: row.Worker, node: row.Node,
 		lock: row.LockKey, dedupeKey: row.DedupeKey, slotless: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
 		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
+		holdUntil: row.HoldUntil,
 	}
 	if p.entry != "" && !p.cancelled && r.due.claimed(permitRef{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)
@@ -224,11 +227,11 @@ func (r *restorer) addWaiter(row WaiterRow) error {
 	}
 	w := &waiter{
 		key: row.Key, seq: row.Seq, flow: f, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys},
-		ttl: row.TTL, settle: row.Settle, rateOnly: row.RateOnly,
+		ttl: row.TTL, maxHold: row.MaxHold, settle: row.Settle, rateOnly: row.RateOnly,
 		requestID: row.RequestID, digest: row.Digest, worker: row.Worker, nonce: row.Nonce, askedAt: row.AskedAt,
 		lock: f.tenant.lockFor(row.LockKey), dedupe: f.tenant.dedupeKeyFor(row.DedupeKey), dedupeKey: row.DedupeKey,
 	}
-	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{row.ParkedUntil, row.Parking}})
+	r.insertWaiter(w, &waiterRow{waiter: w, until: row.Until, detachedUntil: row.DetachedUntil, parking: parking{until: row.ParkedUntil, ParkingRow: row.Parking}})
 	return nil
 }
 
@@ -240,7 +243,7 @@ func (r *restorer) addDone(row DoneRow) error {
 
 func (r *restorer) addEnded(row EndedRow) error {
 	p, err := r.pool(row.Pool)
-	r.ended = append(r.ended, &endedRow{token: row.Token, pool: p, tenant: row.Tenant, at: row.At, seq: row.Seq, expired: row.Expired})
+	r.ended = append(r.ended, &endedRow{token: row.Token, pool: p, tenant: row.Tenant, at: row.At, seq: row.Seq, expired: row.Expired, loss: row.Loss})
 	return err
 }
 

@@ -214,6 +214,15 @@ type QueueRow struct {
 	SizeMeter string
 	SizeLeast int64
 	Parking   ParkingRow
+	// LockKey and Keys are those of all its entries. Follows means that they wait for earlier ordered entries.
+	LockKey string
+	Keys    Keys
+	Follows bool
+	// Arrival orders it among the work for its keys. RecheckAt is 0 unless it waits for the request key that
+	// ParkedOn names or, if that is empty, for its lock.
+	Arrival   uint64
+	RecheckAt Instant
+	ParkedOn  string
 }
 
 // PausedGroupRow is a paused group, which need not have entries.
@@ -270,6 +279,11 @@ type DueEntryRow struct {
 	// SizeMeter and SizeLeast are those of its QueueRow.
 	SizeMeter string
 	SizeLeast int64
+	// Follows is as in QueueRow. The others are as scheduled.
+	LockKey                         string
+	Keys                            Keys
+	MaxHold                         time.Duration
+	Ordered, CatchUpLatest, Follows bool
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.
@@ -305,6 +319,8 @@ type PermitRow struct {
 	// Billed is what the fair queue has charged for it, in tag units of BilledIn.
 	Billed   int64
 	BilledIn FairnessUnit
+	// HoldUntil is the end of its max_hold on the lease clock, or 0.
+	HoldUntil Instant
 }
 
 // PartRow is one entry's part of a batch's permit. Permit is the permit's position
@@ -345,6 +361,7 @@ type WaiterRow struct {
 	// ParkedUntil is when it is checked again if it is parked, or 0.
 	ParkedUntil Instant
 	Parking     ParkingRow
+	MaxHold     time.Duration
 }
 
 // DoneRow is a dedupe key whose job is done.
@@ -364,6 +381,7 @@ type EndedRow struct {
 	At      Instant
 	Seq     uint64
 	Expired bool
+	Loss    LossReason
 }
 
 // RequestRow is a request ID and what it was granted.

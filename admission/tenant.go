@@ -31,6 +31,8 @@ type tenant struct {
 	pausedGroups int
 	// shares are its live permits that are token shares, or nil if there are none.
 	shares collection.Tree[expiry]
+	// keyedEntries counts its due entries with a lock key or keys.
+	keyedEntries int64
 }
 
 // tenantRow is the replicated part of a tenant.

@@ -51,8 +51,10 @@ func (s *Store) requireLevel(notLeading error, reqs ...Request) error {
 		if required <= level || notLeading != nil && !s.leaderBelow(notLeading, required) {
 			continue
 		}
-		if level = s.featureLevel(); level < required {
-			return level.Check(r.Op)
+		level = s.featureLevel()
+		level.DropHints(r.Op)
+		if err := level.Check(r.Op); err != nil {
+			return err
 		}
 	}
 	return notLeading

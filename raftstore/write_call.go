@@ -239,7 +239,7 @@ func partEnd(entries []admission.EntrySpec, from int) int {
 	size := 0
 	for to := from; to < len(entries); to++ {
 		e := &entries[to]
-		size += fixed + len(e.Tenant) + len(e.Key) + len(e.Category) + len(e.Route) + len(e.Group) + len(e.Costs)
+		size += fixed + len(e.Tenant) + len(e.Key) + len(e.Category) + len(e.Route) + len(e.Group) + len(e.Costs) + len(e.LockKey) + len(e.Keys)
 		if to > from && (to-from >= partEntries || size > partBytes) {
 			return to
 		}

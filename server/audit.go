@@ -61,6 +61,9 @@ func (l *auditLog) changed(ctx context.Context, method string, req, resp any, er
 	if credit, ok := resp.(interface{ GetReturned() int64 }); ok && err == nil {
 		details = append(details, slog.Int64("returned", credit.GetReturned()))
 	}
+	if revoked, ok := resp.(*admitv1.RevokePermitsResponse); ok && err == nil {
+		details = append(details, slog.Int("revoked", int(revoked.GetRevoked())))
+	}
 	l.write(slog.LevelInfo, "change", identityOf(ctx), method, peerAddress(ctx), details...)
 }
 

@@ -44,7 +44,7 @@ var kinds = func() map[string]reflect.Type {
 		&admission.Acquire{}, &admission.Take{}, &admission.LeaseShare{}, admission.Detach{}, &admission.ReportDemand{}, &admission.NextDue{},
 		&admission.Renew{}, &admission.Release{}, &admission.Schedule{}, admission.Unschedule{},
 		&admission.Redrive{}, &admission.PurgeDead{}, &admission.UpdateTenant{}, admission.Upgrade{},
-		&admission.Publish{}, &admission.CommitOffset{}, &admission.DeleteConsumer{}, &admission.CreditBucket{},
+		&admission.Publish{}, &admission.CommitOffset{}, &admission.DeleteConsumer{}, &admission.CreditBucket{}, &admission.Revoke{},
 	} {
 		t := reflect.TypeOf(op)
 		m[nameOf(t)] = t

@@ -35,6 +35,7 @@ func (c *converter) pool(path string, p *admitv1.Pool) admission.PoolPolicy {
 	return admission.PoolPolicy{
 		Name:          p.GetName(),
 		MaxActive:     positive(p.MaxActive),
+		MaxHold:       duration(p.GetMaxHold()),
 		PermitTTL:     duration(p.GetPermitTtl()),
 		Buckets:       convert(p.GetBuckets(), path+".buckets", c.bucket),
 		Lanes:         convert(p.GetLanes(), path+".lanes", lane),

@@ -20,6 +20,7 @@ func poolMessage(p admission.PoolPolicy) *admitv1.Pool {
 	return &admitv1.Pool{
 		Name:          p.Name,
 		MaxActive:     optional(p.MaxActive),
+		MaxHold:       optionalDuration(p.MaxHold),
 		PermitTtl:     optionalDuration(p.PermitTTL),
 		Buckets:       messages(p.Buckets, bucketMessage),
 		Lanes:         messages(p.Lanes, laneMessage),

@@ -18,6 +18,8 @@ type Event struct {
 	Time logtime.Wall
 	At   logtime.Instant
 	EventSpec
+	// WorkerID and FailureCode describe the attempt that one of admit's own events is about, if any.
+	WorkerID, FailureCode string
 }
 
 // EventSpec is the content of an event. ID is empty for admit's own, and Tenant for an
@@ -78,10 +80,15 @@ func (l *Log) Range() (first, next uint64) { return l.next - uint64(l.events.Len
 
 // Append adds an event and returns its offset. A full log drops its oldest event.
 func (l *Log) Append(spec EventSpec, t logtime.Instant, w logtime.Wall) uint64 {
+	return l.AppendFailure(spec, "", "", t, w)
+}
+
+// AppendFailure is Append for an event about a failed attempt.
+func (l *Log) AppendFailure(spec EventSpec, worker, code string, t logtime.Instant, w logtime.Wall) uint64 {
 	if int64(l.events.Len()) >= l.policy.MaxCount {
 		l.dropOldest()
 	}
-	l.add(&Event{Offset: l.next, Time: w, At: t, EventSpec: spec})
+	l.add(&Event{Offset: l.next, Time: w, At: t, EventSpec: spec, WorkerID: worker, FailureCode: code})
 	return l.next - 1
 }
 

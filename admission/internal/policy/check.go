@@ -148,6 +148,7 @@ func FormatDuration(d time.Duration) string {
 func (c *checker) pool(at string, p *Pool) {
 	c.between(at+".max_active", p.MaxActive, 1, MaxSlots)
 	c.duration(at+".permit_ttl", p.PermitTTL, MinTTL, MaxTTL)
+	c.duration(at+".max_hold", p.MaxHold, MinTTL, MaxPeriod)
 	c.duration(at+".max_pause", p.MaxPause, time.Second, 24*time.Hour)
 	c.between(at+".lock_max_active", p.LockMaxActive, 1, MaxSlots)
 	c.duration(at+".done_retention", p.DoneRetention, time.Second, MaxPeriod)

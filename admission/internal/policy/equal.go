@@ -33,7 +33,7 @@ func (p Policy) ChangedPools(since Policy) []string {
 // PoolsEqual is Equal for pools.
 func PoolsEqual(p, q Pool) bool {
 	return p.Name == q.Name && p.MaxActive == q.MaxActive && p.PermitTTL == q.PermitTTL &&
-		p.MaxPause == q.MaxPause && p.Retry == q.Retry && p.Limits == q.Limits &&
+		p.MaxPause == q.MaxPause && p.MaxHold == q.MaxHold && p.Retry == q.Retry && p.Limits == q.Limits &&
 		p.LockMaxActive == q.LockMaxActive && p.DoneRetention == q.DoneRetention && p.DeadRetention == q.DeadRetention && p.Shadow == q.Shadow &&
 		p.RefuseUnknown == q.RefuseUnknown && p.Fairness == q.Fairness && p.Events == q.Events && p.EnvoyOptions == q.EnvoyOptions &&
 		slices.Equal(p.Buckets, q.Buckets) && slices.Equal(p.Cadences, q.Cadences) && slices.EqualFunc(p.Lanes, q.Lanes, Lane.equal) &&
@@ -77,7 +77,7 @@ func Describe(w io.Writer, p Policy) {
 		tenants := append([]Tenant{pool.Defaults}, pool.Overrides...)
 		lanes := pool.Lanes
 		pool.Defaults, pool.Overrides, pool.Lanes = Tenant{}, nil, nil
-		fmt.Fprintf(w, "%+v\n", pool)
+		fmt.Fprintln(w, strings.Replace(fmt.Sprintf("%+v", pool), " MaxHold:0s}", "}", 1)) // as before level 3
 		for _, l := range lanes {
 			yield := Yield{}
 			if l.Yield != nil {

@@ -5,6 +5,9 @@ import "cmp"
 // Level3Field returns the first field in use that needs feature level 3, or "".
 func Level3Field(p Policy) string {
 	for i := range p.Pools {
+		if p.Pools[i].MaxHold != 0 {
+			return "max_hold"
+		}
 		for _, b := range p.Pools[i].Buckets {
 			switch {
 			case b.Sliding:

@@ -42,6 +42,8 @@ type Pool struct {
 	EnvoyOptions EnvoyOptions
 	Fairness     Fairness
 	Events       Events
+	// MaxHold, if set, is when a permit expires although it is renewed.
+	MaxHold time.Duration
 }
 
 // Fairness is what tenant weights divide, and which callers they cover.

@@ -32,6 +32,8 @@ func Safe(req any) bool {
 	case *admitv1.ApplyPolicyRequest:
 		// Without a revision, a retry could undo a change that was applied in between.
 		return r.ExpectedRevision != nil || r.GetDryRun()
+	case *admitv1.RevokePermitsRequest:
+		return r.GetFence() != 0 // a worker may have new permits by then
 	case *admitv1.RenewRequest, *admitv1.ReleaseRequest, *admitv1.BatchReleaseRequest, *admitv1.UnscheduleRequest,
 		*admitv1.JoinRequest, *admitv1.PromoteRequest, *admitv1.RemoveRequest, *admitv1.TransferRequest:
 		return true // these name the permit, key or member that they change

@@ -147,7 +147,11 @@ type AcquireRequest struct {
 	// has is ignored. Requires feature level 2.
 	Keys map[string]string `protobuf:"bytes,17,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Return `limits` with a grant.
-	ReportLimits  bool `protobuf:"varint,18,opt,name=report_limits,json=reportLimits,proto3" json:"report_limits,omitempty"`
+	ReportLimits bool `protobuf:"varint,18,opt,name=report_limits,json=reportLimits,proto3" json:"report_limits,omitempty"`
+	// The longest that the permit can be held, 1 s to 366 d. It then expires although it
+	// is renewed. If the pool has a max_hold too, the shorter one applies. Requires feature
+	// level 3.
+	MaxHold       *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -306,6 +310,13 @@ func (x *AcquireRequest) GetReportLimits() bool {
 		return x.ReportLimits
 	}
 	return false
+}
+
+func (x *AcquireRequest) GetMaxHold() *durationpb.Duration {
+	if x != nil {
+		return x.MaxHold
+	}
+	return nil
 }
 
 // AcquireResponse is the result of one AcquireRequest.
@@ -699,7 +710,12 @@ type RenewResult struct {
 	// keeps its slot, but its entry is gone: the work may stop.
 	Result LeaseResult `protobuf:"varint,1,opt,name=result,proto3,enum=admit.v1.LeaseResult" json:"result,omitempty"`
 	// With RENEWED: the time until the permit expires. Unset otherwise.
-	ExpiresIn     *durationpb.Duration `protobuf:"bytes,2,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
+	ExpiresIn *durationpb.Duration `protobuf:"bytes,2,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
+	// With RENEWED: expires_in ends at the permit's max_hold, so Renew cannot extend it
+	// again. Go on renewing at the usual interval, to learn of a revocation.
+	AtMaxHold bool `protobuf:"varint,3,opt,name=at_max_hold,json=atMaxHold,proto3" json:"at_max_hold,omitempty"`
+	// With LEASE_LOST: why, while the permit is known (see ReleaseResponse.shedding).
+	LossReason    LossReason `protobuf:"varint,4,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -746,6 +762,20 @@ func (x *RenewResult) GetExpiresIn() *durationpb.Duration {
 		return x.ExpiresIn
 	}
 	return nil
+}
+
+func (x *RenewResult) GetAtMaxHold() bool {
+	if x != nil {
+		return x.AtMaxHold
+	}
+	return false
+}
+
+func (x *RenewResult) GetLossReason() LossReason {
+	if x != nil {
+		return x.LossReason
+	}
+	return LossReason_LOSS_REASON_UNSPECIFIED
 }
 
 // ReleaseRequest releases a permit.
@@ -799,7 +829,12 @@ type ReleaseRequest struct {
 	// 0, also one that charges PERMIT, unless actual_costs names its meter.
 	// Refilling buckets and fairness are settled as without it. It is ignored for
 	// a token share. Requires feature level 3.
-	Unbilled      bool `protobuf:"varint,10,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
+	Unbilled bool `protobuf:"varint,10,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
+	// Why the work failed, such as the type of an exception. Same format as
+	// AcquireRequest.tenant, and it must not begin with "admit.". It is kept in a claimed
+	// entry's history if the release spends an attempt. INVALID_ARGUMENT with DONE. A cluster
+	// below feature level 3 ignores it.
+	FailureCode   string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -904,6 +939,13 @@ func (x *ReleaseRequest) GetUnbilled() bool {
 	return false
 }
 
+func (x *ReleaseRequest) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
+}
+
 // ReleaseResponse is the result of a Release.
 type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -920,6 +962,8 @@ type ReleaseResponse struct {
 	// The claim did not charge the bucket that the request named, and was released
 	// as if it had named none. Correct the name.
 	BucketIgnored bool `protobuf:"varint,4,opt,name=bucket_ignored,json=bucketIgnored,proto3" json:"bucket_ignored,omitempty"`
+	// With LEASE_LOST: why, while the permit is known.
+	LossReason    LossReason `protobuf:"varint,5,opt,name=loss_reason,json=lossReason,proto3,enum=admit.v1.LossReason" json:"loss_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -980,6 +1024,13 @@ func (x *ReleaseResponse) GetBucketIgnored() bool {
 		return x.BucketIgnored
 	}
 	return false
+}
+
+func (x *ReleaseResponse) GetLossReason() LossReason {
+	if x != nil {
+		return x.LossReason
+	}
+	return LossReason_LOSS_REASON_UNSPECIFIED
 }
 
 // BatchReleaseRequest holds independent Release requests.
@@ -1198,7 +1249,10 @@ type NextDueRequest struct {
 	// Accept batches (several claims under one permit) from lanes that set
 	// Lane.batch; see Claim.batch. If false, batch-only lanes return nothing
 	// (BATCH_ONLY).
-	Batch         bool `protobuf:"varint,12,opt,name=batch,proto3" json:"batch,omitempty"`
+	Batch bool `protobuf:"varint,12,opt,name=batch,proto3" json:"batch,omitempty"`
+	// The longest that each claim can be held, as in AcquireRequest. The shortest of the
+	// pool's, the entry's and this one applies. Requires feature level 3.
+	MaxHold       *durationpb.Duration `protobuf:"bytes,13,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1315,6 +1369,13 @@ func (x *NextDueRequest) GetBatch() bool {
 		return x.Batch
 	}
 	return false
+}
+
+func (x *NextDueRequest) GetMaxHold() *durationpb.Duration {
+	if x != nil {
+		return x.MaxHold
+	}
+	return nil
 }
 
 // NodeShare is one machine's share of a partitioned fleet. Per tenant, at most
@@ -1609,7 +1670,7 @@ var File_admit_v1_admission_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\n" +
-	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xff\x05\n" +
+	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb5\x06\n" +
 	"\x0eAcquireRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -1631,7 +1692,8 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\adry_run\x18\x0f \x01(\bR\x06dryRun\x129\n" +
 	"\x05costs\x18\x10 \x03(\v2#.admit.v1.AcquireRequest.CostsEntryR\x05costs\x126\n" +
 	"\x04keys\x18\x11 \x03(\v2\".admit.v1.AcquireRequest.KeysEntryR\x04keys\x12#\n" +
-	"\rreport_limits\x18\x12 \x01(\bR\freportLimits\x1a8\n" +
+	"\rreport_limits\x18\x12 \x01(\bR\freportLimits\x124\n" +
+	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -1660,11 +1722,14 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\rRenewResponse\x12/\n" +
 	"\aresults\x18\x01 \x03(\v2\x15.admit.v1.RenewResultR\aresults\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"v\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xcd\x01\n" +
 	"\vRenewResult\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x128\n" +
 	"\n" +
-	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\"\xd4\x04\n" +
+	"expires_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\x12\x1e\n" +
+	"\vat_max_hold\x18\x03 \x01(\bR\tatMaxHold\x125\n" +
+	"\vloss_reason\x18\x04 \x01(\x0e2\x14.admit.v1.LossReasonR\n" +
+	"lossReason\"\xf7\x04\n" +
 	"\x0eReleaseRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12$\n" +
@@ -1679,19 +1744,22 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\factual_costs\x18\b \x03(\v2).admit.v1.ReleaseRequest.ActualCostsEntryR\vactualCosts\x12B\n" +
 	"\bobserved\x18\t \x03(\v2&.admit.v1.ReleaseRequest.ObservedEntryR\bobserved\x12\x1a\n" +
 	"\bunbilled\x18\n" +
-	" \x01(\bR\bunbilled\x1a>\n" +
+	" \x01(\bR\bunbilled\x12!\n" +
+	"\ffailure_code\x18\v \x01(\tR\vfailureCode\x1a>\n" +
 	"\x10ActualCostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a;\n" +
 	"\rObservedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\x0e\n" +
-	"\f_actual_cost\"\xc8\x01\n" +
+	"\f_actual_cost\"\xff\x01\n" +
 	"\x0fReleaseResponse\x12-\n" +
 	"\x06result\x18\x01 \x01(\x0e2\x15.admit.v1.LeaseResultR\x06result\x12.\n" +
 	"\bshedding\x18\x02 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x12/\n" +
 	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12%\n" +
-	"\x0ebucket_ignored\x18\x04 \x01(\bR\rbucketIgnored\"K\n" +
+	"\x0ebucket_ignored\x18\x04 \x01(\bR\rbucketIgnored\x125\n" +
+	"\vloss_reason\x18\x05 \x01(\x0e2\x14.admit.v1.LossReasonR\n" +
+	"lossReason\"K\n" +
 	"\x13BatchReleaseRequest\x124\n" +
 	"\brequests\x18\x01 \x03(\v2\x18.admit.v1.ReleaseRequestR\brequests\"N\n" +
 	"\x14BatchReleaseResponse\x126\n" +
@@ -1699,7 +1767,7 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\x12BatchReleaseResult\x127\n" +
 	"\bresponse\x18\x01 \x01(\v2\x19.admit.v1.ReleaseResponseH\x00R\bresponse\x12+\n" +
 	"\x05error\x18\x02 \x01(\v2\x13.admit.v1.ItemErrorH\x00R\x05errorB\b\n" +
-	"\x06result\"\xf4\x03\n" +
+	"\x06result\"\xaa\x04\n" +
 	"\x0eNextDueRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x1b\n" +
 	"\tmax_items\x18\x02 \x01(\x05R\bmaxItems\x124\n" +
@@ -1715,7 +1783,8 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	" \x03(\v2(.admit.v1.NextDueRequest.LaneLimitsEntryR\n" +
 	"laneLimits\x12'\n" +
 	"\x04node\x18\v \x01(\v2\x13.admit.v1.NodeShareR\x04node\x12\x14\n" +
-	"\x05batch\x18\f \x01(\bR\x05batch\x1a=\n" +
+	"\x05batch\x18\f \x01(\bR\x05batch\x124\n" +
+	"\bmax_hold\x18\r \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x1a=\n" +
 	"\x0fLaneLimitsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"G\n" +
@@ -1799,9 +1868,10 @@ var file_admit_v1_admission_service_proto_goTypes = []any{
 	(*BucketLimit)(nil),           // 29: admit.v1.BucketLimit
 	(*ItemError)(nil),             // 30: admit.v1.ItemError
 	(LeaseResult)(0),              // 31: admit.v1.LeaseResult
-	(Outcome)(0),                  // 32: admit.v1.Outcome
-	(Finding)(0),                  // 33: admit.v1.Finding
-	(*Claim)(nil),                 // 34: admit.v1.Claim
+	(LossReason)(0),               // 32: admit.v1.LossReason
+	(Outcome)(0),                  // 33: admit.v1.Outcome
+	(Finding)(0),                  // 34: admit.v1.Finding
+	(*Claim)(nil),                 // 35: admit.v1.Claim
 }
 var file_admit_v1_admission_service_proto_depIdxs = []int32{
 	24, // 0: admit.v1.AcquireRequest.ttl:type_name -> google.protobuf.Duration
@@ -1809,63 +1879,67 @@ var file_admit_v1_admission_service_proto_depIdxs = []int32{
 	25, // 2: admit.v1.AcquireRequest.issued_at:type_name -> google.protobuf.Timestamp
 	19, // 3: admit.v1.AcquireRequest.costs:type_name -> admit.v1.AcquireRequest.CostsEntry
 	20, // 4: admit.v1.AcquireRequest.keys:type_name -> admit.v1.AcquireRequest.KeysEntry
-	26, // 5: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
-	27, // 6: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 7: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
-	0,  // 8: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
-	29, // 9: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
-	1,  // 10: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
-	5,  // 11: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
-	2,  // 12: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
-	30, // 13: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
-	24, // 14: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
-	8,  // 15: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
-	27, // 16: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 17: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
-	31, // 18: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
-	24, // 19: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
-	32, // 20: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
-	24, // 21: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
-	33, // 22: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
-	21, // 23: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
-	22, // 24: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
-	31, // 25: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
-	27, // 26: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 27: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
-	9,  // 28: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
-	13, // 29: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
-	10, // 30: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
-	30, // 31: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
-	24, // 32: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
-	24, // 33: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
-	23, // 34: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
-	15, // 35: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
-	34, // 36: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
-	27, // 37: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
-	24, // 38: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
-	28, // 39: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
-	24, // 40: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
-	27, // 41: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 42: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
-	1,  // 43: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
-	3,  // 44: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
-	6,  // 45: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
-	9,  // 46: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
-	11, // 47: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
-	14, // 48: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
-	17, // 49: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
-	2,  // 50: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
-	4,  // 51: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
-	7,  // 52: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
-	10, // 53: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
-	12, // 54: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
-	16, // 55: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
-	18, // 56: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
-	50, // [50:57] is the sub-list for method output_type
-	43, // [43:50] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	24, // 5: admit.v1.AcquireRequest.max_hold:type_name -> google.protobuf.Duration
+	26, // 6: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
+	27, // 7: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 8: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
+	0,  // 9: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
+	29, // 10: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
+	1,  // 11: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
+	5,  // 12: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
+	2,  // 13: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
+	30, // 14: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
+	24, // 15: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
+	8,  // 16: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
+	27, // 17: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 18: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
+	31, // 19: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
+	24, // 20: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
+	32, // 21: admit.v1.RenewResult.loss_reason:type_name -> admit.v1.LossReason
+	33, // 22: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
+	24, // 23: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
+	34, // 24: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
+	21, // 25: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
+	22, // 26: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
+	31, // 27: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
+	27, // 28: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 29: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
+	32, // 30: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
+	9,  // 31: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
+	13, // 32: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
+	10, // 33: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
+	30, // 34: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
+	24, // 35: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
+	24, // 36: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
+	23, // 37: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
+	15, // 38: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
+	24, // 39: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
+	35, // 40: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
+	27, // 41: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
+	24, // 42: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
+	28, // 43: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
+	24, // 44: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
+	27, // 45: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 46: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
+	1,  // 47: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
+	3,  // 48: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
+	6,  // 49: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
+	9,  // 50: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
+	11, // 51: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
+	14, // 52: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
+	17, // 53: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
+	2,  // 54: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
+	4,  // 55: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
+	7,  // 56: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
+	10, // 57: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
+	12, // 58: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
+	16, // 59: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
+	18, // 60: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
+	54, // [54:61] is the sub-list for method output_type
+	47, // [47:54] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_admission_service_proto_init() }

@@ -452,7 +452,11 @@ type ListEntriesRequest struct {
 	PageToken string `protobuf:"bytes,6,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Read local state without contacting the leader. Works without a leader;
 	// `age` in the response reports the staleness.
-	Stale         bool `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Filter by state: QUEUED or CLAIMED. Unset means both.
+	State EntryState `protobuf:"varint,8,opt,name=state,proto3,enum=admit.v1.EntryState" json:"state,omitempty"`
+	// Filter by key prefix, in the same format as a key. Empty means all.
+	KeyPrefix     string `protobuf:"bytes,9,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -534,6 +538,20 @@ func (x *ListEntriesRequest) GetStale() bool {
 		return x.Stale
 	}
 	return false
+}
+
+func (x *ListEntriesRequest) GetState() EntryState {
+	if x != nil {
+		return x.State
+	}
+	return EntryState_ENTRY_STATE_UNSPECIFIED
+}
+
+func (x *ListEntriesRequest) GetKeyPrefix() string {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return ""
 }
 
 // ListEntriesResponse is one page of entries.
@@ -760,7 +778,10 @@ type DeadFilter struct {
 	KeyPrefix string `protobuf:"bytes,3,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	// Filter by the last attempt's outcome: FAILED, DEAD, EXPIRED,
 	// DEADLINE_EXCEEDED or NEVER_GRANTABLE. Unset means all.
-	Outcome       Outcome `protobuf:"varint,4,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
+	Outcome Outcome `protobuf:"varint,4,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
+	// Filter by the last attempt's failure_code. Empty means all. For Redrive and
+	// PurgeDead it requires feature level 3.
+	FailureCode   string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -821,6 +842,13 @@ func (x *DeadFilter) GetOutcome() Outcome {
 		return x.Outcome
 	}
 	return Outcome_OUTCOME_UNSPECIFIED
+}
+
+func (x *DeadFilter) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
 }
 
 // ListDeadRequest selects dead entries.
@@ -1304,7 +1332,7 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x12UnscheduleResponse\x12\x1f\n" +
 	"\vwas_claimed\x18\x01 \x01(\bR\n" +
 	"wasClaimed\x12/\n" +
-	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xe1\x01\n" +
+	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xac\x02\n" +
 	"\x12ListEntriesRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1314,7 +1342,10 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\tpage_size\x18\x05 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x06 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\a \x01(\bR\x05stale\"\xb2\x01\n" +
+	"\x05stale\x18\a \x01(\bR\x05stale\x12*\n" +
+	"\x05state\x18\b \x01(\x0e2\x14.admit.v1.EntryStateR\x05state\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\t \x01(\tR\tkeyPrefix\"\xb2\x01\n" +
 	"\x13ListEntriesResponse\x12)\n" +
 	"\aentries\x18\x01 \x03(\v2\x0f.admit.v1.EntryR\aentries\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
@@ -1328,14 +1359,15 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x10GetEntryResponse\x12%\n" +
 	"\x05entry\x18\x01 \x01(\v2\x0f.admit.v1.EntryR\x05entry\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x84\x01\n" +
+	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xa7\x01\n" +
 	"\n" +
 	"DeadFilter\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x1d\n" +
 	"\n" +
 	"key_prefix\x18\x03 \x01(\tR\tkeyPrefix\x12+\n" +
-	"\aoutcome\x18\x04 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\"\xa5\x01\n" +
+	"\aoutcome\x18\x04 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12!\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xa5\x01\n" +
 	"\x0fListDeadRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12,\n" +
 	"\x06filter\x18\x02 \x01(\v2\x14.admit.v1.DeadFilterR\x06filter\x12\x1b\n" +
@@ -1418,9 +1450,10 @@ var file_admit_v1_due_work_service_proto_goTypes = []any{
 	(Reason)(0),                   // 20: admit.v1.Reason
 	(*ItemError)(nil),             // 21: admit.v1.ItemError
 	(*timestamppb.Timestamp)(nil), // 22: google.protobuf.Timestamp
-	(*Entry)(nil),                 // 23: admit.v1.Entry
-	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
-	(Outcome)(0),                  // 25: admit.v1.Outcome
+	(EntryState)(0),               // 23: admit.v1.EntryState
+	(*Entry)(nil),                 // 24: admit.v1.Entry
+	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
+	(Outcome)(0),                  // 26: admit.v1.Outcome
 }
 var file_admit_v1_due_work_service_proto_depIdxs = []int32{
 	17, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
@@ -1432,37 +1465,38 @@ var file_admit_v1_due_work_service_proto_depIdxs = []int32{
 	21, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
 	19, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
 	22, // 8: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
-	23, // 9: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
-	24, // 10: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
-	23, // 11: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
-	24, // 12: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
-	25, // 13: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
-	10, // 14: admit.v1.ListDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	23, // 15: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
-	24, // 16: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
-	10, // 17: admit.v1.RedriveRequest.filter:type_name -> admit.v1.DeadFilter
-	19, // 18: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
-	10, // 19: admit.v1.PurgeDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	19, // 20: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
-	1,  // 21: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
-	4,  // 22: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
-	6,  // 23: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
-	8,  // 24: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
-	11, // 25: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
-	13, // 26: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
-	15, // 27: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
-	2,  // 28: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
-	5,  // 29: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
-	7,  // 30: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
-	9,  // 31: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
-	12, // 32: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
-	14, // 33: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
-	16, // 34: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
-	28, // [28:35] is the sub-list for method output_type
-	21, // [21:28] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	23, // 9: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
+	24, // 10: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
+	25, // 11: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
+	24, // 12: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
+	25, // 13: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
+	26, // 14: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
+	10, // 15: admit.v1.ListDeadRequest.filter:type_name -> admit.v1.DeadFilter
+	24, // 16: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
+	25, // 17: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
+	10, // 18: admit.v1.RedriveRequest.filter:type_name -> admit.v1.DeadFilter
+	19, // 19: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
+	10, // 20: admit.v1.PurgeDeadRequest.filter:type_name -> admit.v1.DeadFilter
+	19, // 21: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
+	1,  // 22: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
+	4,  // 23: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
+	6,  // 24: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
+	8,  // 25: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
+	11, // 26: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
+	13, // 27: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
+	15, // 28: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
+	2,  // 29: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
+	5,  // 30: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
+	7,  // 31: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
+	9,  // 32: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
+	12, // 33: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
+	14, // 34: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
+	16, // 35: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
+	29, // [29:36] is the sub-list for method output_type
+	22, // [22:29] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_due_work_service_proto_init() }

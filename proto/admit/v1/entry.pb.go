@@ -80,6 +80,60 @@ func (EntryState) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_entry_proto_rawDescGZIP(), []int{0}
 }
 
+// CatchUp is what a recurring entry does when a claim finds that later ticks have passed too.
+// Ticks that do not run are counted as skipped.
+type CatchUp int32
+
+const (
+	// Unset; treated as OLDEST.
+	CatchUp_CATCH_UP_UNSPECIFIED CatchUp = 0
+	// Run the oldest 64 ticks, one after the other.
+	CatchUp_CATCH_UP_OLDEST CatchUp = 1
+	// Run once, for the newest tick. Requires feature level 3.
+	CatchUp_CATCH_UP_LATEST CatchUp = 2
+)
+
+// Enum value maps for CatchUp.
+var (
+	CatchUp_name = map[int32]string{
+		0: "CATCH_UP_UNSPECIFIED",
+		1: "CATCH_UP_OLDEST",
+		2: "CATCH_UP_LATEST",
+	}
+	CatchUp_value = map[string]int32{
+		"CATCH_UP_UNSPECIFIED": 0,
+		"CATCH_UP_OLDEST":      1,
+		"CATCH_UP_LATEST":      2,
+	}
+)
+
+func (x CatchUp) Enum() *CatchUp {
+	p := new(CatchUp)
+	*p = x
+	return p
+}
+
+func (x CatchUp) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CatchUp) Descriptor() protoreflect.EnumDescriptor {
+	return file_admit_v1_entry_proto_enumTypes[1].Descriptor()
+}
+
+func (CatchUp) Type() protoreflect.EnumType {
+	return &file_admit_v1_entry_proto_enumTypes[1]
+}
+
+func (x CatchUp) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CatchUp.Descriptor instead.
+func (CatchUp) EnumDescriptor() ([]byte, []int) {
+	return file_admit_v1_entry_proto_rawDescGZIP(), []int{1}
+}
+
 // EntrySpec describes work to schedule. It holds scheduling metadata only: keep
 // payloads, credentials and settings in your own store, under the key.
 type EntrySpec struct {
@@ -144,7 +198,23 @@ type EntrySpec struct {
 	//
 	//	*EntrySpec_DeadlineAt
 	//	*EntrySpec_DeadlineIn
-	Deadline      isEntrySpec_Deadline `protobuf_oneof:"deadline"`
+	Deadline isEntrySpec_Deadline `protobuf_oneof:"deadline"`
+	// A lock that each claim holds, shared with AcquireRequest.lock_key: at most
+	// lock_max_active of the tenant's permits hold it at once. Entries that wait for
+	// it hold up no other key. Same format as `key`. Requires feature level 3.
+	LockKey string `protobuf:"bytes,17,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
+	// Values for the pool's KEY buckets, as in AcquireRequest. Requires feature level 3.
+	Keys map[string]string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Run only after the tenant's earlier `ordered` entries with this lock_key have
+	// finished or died. The order is that of scheduling, whatever the due times and
+	// lanes, and a retry keeps its place. An entry that is replaced, rerun or redriven
+	// goes last. Needs a lock_key, and cannot be combined with a recurrence.
+	Ordered bool `protobuf:"varint,19,opt,name=ordered,proto3" json:"ordered,omitempty"`
+	// The longest that each claim can be held, as in AcquireRequest. Requires feature
+	// level 3.
+	MaxHold *durationpb.Duration `protobuf:"bytes,20,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// Which ticks of `every` run after some were missed. INVALID_ARGUMENT without `every`.
+	CatchUp       CatchUp `protobuf:"varint,21,opt,name=catch_up,json=catchUp,proto3,enum=admit.v1.CatchUp" json:"catch_up,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -324,6 +394,41 @@ func (x *EntrySpec) GetDeadlineIn() *durationpb.Duration {
 	return nil
 }
 
+func (x *EntrySpec) GetLockKey() string {
+	if x != nil {
+		return x.LockKey
+	}
+	return ""
+}
+
+func (x *EntrySpec) GetKeys() map[string]string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *EntrySpec) GetOrdered() bool {
+	if x != nil {
+		return x.Ordered
+	}
+	return false
+}
+
+func (x *EntrySpec) GetMaxHold() *durationpb.Duration {
+	if x != nil {
+		return x.MaxHold
+	}
+	return nil
+}
+
+func (x *EntrySpec) GetCatchUp() CatchUp {
+	if x != nil {
+		return x.CatchUp
+	}
+	return CatchUp_CATCH_UP_UNSPECIFIED
+}
+
 type isEntrySpec_Due interface {
 	isEntrySpec_Due()
 }
@@ -348,10 +453,9 @@ type isEntrySpec_Recurrence interface {
 }
 
 type EntrySpec_Every struct {
-	// A fixed interval from the due time, 1 s to 366 d. Each tick creates one
-	// occurrence, delivered at least once. If a claim finds the schedule
-	// behind, the oldest 64 ticks are delivered and the rest are skipped and
-	// counted.
+	// A fixed interval from the due time, 1 s to 366 d. It is not cron: it knows no
+	// time zone or calendar. Each tick creates one occurrence, delivered at least
+	// once. See catch_up for missed ticks.
 	Every *durationpb.Duration `protobuf:"bytes,9,opt,name=every,proto3,oneof"`
 }
 
@@ -570,7 +674,21 @@ type Entry struct {
 	// The costs by meter.
 	Costs map[string]int64 `protobuf:"bytes,19,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// When it becomes a dead letter if still queued. Unset without a deadline.
-	DeadlineAt    *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=deadline_at,json=deadlineAt,proto3" json:"deadline_at,omitempty"`
+	DeadlineAt *timestamppb.Timestamp `protobuf:"bytes,20,opt,name=deadline_at,json=deadlineAt,proto3" json:"deadline_at,omitempty"`
+	// The lock key as scheduled.
+	LockKey string `protobuf:"bytes,21,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
+	// The values for KEY buckets.
+	Keys map[string]string `protobuf:"bytes,22,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The entry was scheduled with `ordered`.
+	Ordered bool `protobuf:"varint,23,opt,name=ordered,proto3" json:"ordered,omitempty"`
+	// The max_hold as scheduled. Unset without one.
+	MaxHold *durationpb.Duration `protobuf:"bytes,24,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// LATEST if it was scheduled so, and otherwise unset.
+	CatchUp CatchUp `protobuf:"varint,25,opt,name=catch_up,json=catchUp,proto3,enum=admit.v1.CatchUp" json:"catch_up,omitempty"`
+	// The fence of its claim, which RevokePermits takes. 0 unless it is claimed.
+	Fence int64 `protobuf:"varint,26,opt,name=fence,proto3" json:"fence,omitempty"`
+	// The claim holder's worker_id. Empty unless it is claimed.
+	WorkerId      string `protobuf:"bytes,27,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -756,6 +874,55 @@ func (x *Entry) GetDeadlineAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Entry) GetLockKey() string {
+	if x != nil {
+		return x.LockKey
+	}
+	return ""
+}
+
+func (x *Entry) GetKeys() map[string]string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *Entry) GetOrdered() bool {
+	if x != nil {
+		return x.Ordered
+	}
+	return false
+}
+
+func (x *Entry) GetMaxHold() *durationpb.Duration {
+	if x != nil {
+		return x.MaxHold
+	}
+	return nil
+}
+
+func (x *Entry) GetCatchUp() CatchUp {
+	if x != nil {
+		return x.CatchUp
+	}
+	return CatchUp_CATCH_UP_UNSPECIFIED
+}
+
+func (x *Entry) GetFence() int64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
+func (x *Entry) GetWorkerId() string {
+	if x != nil {
+		return x.WorkerId
+	}
+	return ""
+}
+
 type isEntry_Recurrence interface {
 	isEntry_Recurrence()
 }
@@ -784,7 +951,10 @@ type Attempt struct {
 	// When the attempt ended; with EXPIRED, the permit's expiry time.
 	EndedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
 	// The claim holder's worker_id.
-	WorkerId      string `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	WorkerId string `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// The failure_code of its release. With EXPIRED it is "admit.max_hold",
+	// "admit.revoked", or empty if the permit was not renewed.
+	FailureCode   string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -847,11 +1017,18 @@ func (x *Attempt) GetWorkerId() string {
 	return ""
 }
 
+func (x *Attempt) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
+}
+
 var File_admit_v1_entry_proto protoreflect.FileDescriptor
 
 const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
-	"\x14admit/v1/entry.proto\x12\badmit.v1\x1a\x15admit/v1/permit.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb6\x05\n" +
+	"\x14admit/v1/entry.proto\x12\badmit.v1\x1a\x15admit/v1/permit.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbb\a\n" +
 	"\tEntrySpec\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -871,11 +1048,19 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\vdeadline_at\x18\x0f \x01(\v2\x1a.google.protobuf.TimestampH\x02R\n" +
 	"deadlineAt\x12<\n" +
 	"\vdeadline_in\x18\x10 \x01(\v2\x19.google.protobuf.DurationH\x02R\n" +
-	"deadlineIn\x1a8\n" +
+	"deadlineIn\x12\x19\n" +
+	"\block_key\x18\x11 \x01(\tR\alockKey\x121\n" +
+	"\x04keys\x18\x12 \x03(\v2\x1d.admit.v1.EntrySpec.KeysEntryR\x04keys\x12\x18\n" +
+	"\aordered\x18\x13 \x01(\bR\aordered\x124\n" +
+	"\bmax_hold\x18\x14 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x12,\n" +
+	"\bcatch_up\x18\x15 \x01(\x0e2\x11.admit.v1.CatchUpR\acatchUp\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\x05\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a7\n" +
+	"\tKeysEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x05\n" +
 	"\x03dueB\f\n" +
 	"\n" +
 	"recurrenceB\n" +
@@ -898,7 +1083,7 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa2\x06\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xd6\b\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -922,24 +1107,39 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\x04cost\x18\x12 \x01(\x03R\x04cost\x120\n" +
 	"\x05costs\x18\x13 \x03(\v2\x1a.admit.v1.Entry.CostsEntryR\x05costs\x12;\n" +
 	"\vdeadline_at\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"deadlineAt\x1a8\n" +
+	"deadlineAt\x12\x19\n" +
+	"\block_key\x18\x15 \x01(\tR\alockKey\x12-\n" +
+	"\x04keys\x18\x16 \x03(\v2\x19.admit.v1.Entry.KeysEntryR\x04keys\x12\x18\n" +
+	"\aordered\x18\x17 \x01(\bR\aordered\x124\n" +
+	"\bmax_hold\x18\x18 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x12,\n" +
+	"\bcatch_up\x18\x19 \x01(\x0e2\x11.admit.v1.CatchUpR\acatchUp\x12\x14\n" +
+	"\x05fence\x18\x1a \x01(\x03R\x05fence\x12\x1b\n" +
+	"\tworker_id\x18\x1b \x01(\tR\bworkerId\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\f\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a7\n" +
+	"\tKeysEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\f\n" +
 	"\n" +
-	"recurrence\"\xa2\x01\n" +
+	"recurrence\"\xc5\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12+\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x125\n" +
 	"\bended_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12\x1b\n" +
-	"\tworker_id\x18\x04 \x01(\tR\bworkerId*p\n" +
+	"\tworker_id\x18\x04 \x01(\tR\bworkerId\x12!\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode*p\n" +
 	"\n" +
 	"EntryState\x12\x1b\n" +
 	"\x17ENTRY_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ENTRY_STATE_QUEUED\x10\x01\x12\x17\n" +
 	"\x13ENTRY_STATE_CLAIMED\x10\x02\x12\x14\n" +
-	"\x10ENTRY_STATE_DEAD\x10\x03B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x10ENTRY_STATE_DEAD\x10\x03*M\n" +
+	"\aCatchUp\x12\x18\n" +
+	"\x14CATCH_UP_UNSPECIFIED\x10\x00\x12\x13\n" +
+	"\x0fCATCH_UP_OLDEST\x10\x01\x12\x13\n" +
+	"\x0fCATCH_UP_LATEST\x10\x02B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_entry_proto_rawDescOnce sync.Once
@@ -953,47 +1153,56 @@ func file_admit_v1_entry_proto_rawDescGZIP() []byte {
 	return file_admit_v1_entry_proto_rawDescData
 }
 
-var file_admit_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_admit_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_admit_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_admit_v1_entry_proto_goTypes = []any{
 	(EntryState)(0),               // 0: admit.v1.EntryState
-	(*EntrySpec)(nil),             // 1: admit.v1.EntrySpec
-	(*Claim)(nil),                 // 2: admit.v1.Claim
-	(*Entry)(nil),                 // 3: admit.v1.Entry
-	(*Attempt)(nil),               // 4: admit.v1.Attempt
-	nil,                           // 5: admit.v1.EntrySpec.CostsEntry
-	nil,                           // 6: admit.v1.Claim.CostsEntry
-	nil,                           // 7: admit.v1.Entry.CostsEntry
-	(*timestamppb.Timestamp)(nil), // 8: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 9: google.protobuf.Duration
-	(*Permit)(nil),                // 10: admit.v1.Permit
-	(Outcome)(0),                  // 11: admit.v1.Outcome
+	(CatchUp)(0),                  // 1: admit.v1.CatchUp
+	(*EntrySpec)(nil),             // 2: admit.v1.EntrySpec
+	(*Claim)(nil),                 // 3: admit.v1.Claim
+	(*Entry)(nil),                 // 4: admit.v1.Entry
+	(*Attempt)(nil),               // 5: admit.v1.Attempt
+	nil,                           // 6: admit.v1.EntrySpec.CostsEntry
+	nil,                           // 7: admit.v1.EntrySpec.KeysEntry
+	nil,                           // 8: admit.v1.Claim.CostsEntry
+	nil,                           // 9: admit.v1.Entry.CostsEntry
+	nil,                           // 10: admit.v1.Entry.KeysEntry
+	(*timestamppb.Timestamp)(nil), // 11: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 12: google.protobuf.Duration
+	(*Permit)(nil),                // 13: admit.v1.Permit
+	(Outcome)(0),                  // 14: admit.v1.Outcome
 }
 var file_admit_v1_entry_proto_depIdxs = []int32{
-	8,  // 0: admit.v1.EntrySpec.due_at:type_name -> google.protobuf.Timestamp
-	9,  // 1: admit.v1.EntrySpec.due_in:type_name -> google.protobuf.Duration
-	9,  // 2: admit.v1.EntrySpec.every:type_name -> google.protobuf.Duration
-	5,  // 3: admit.v1.EntrySpec.costs:type_name -> admit.v1.EntrySpec.CostsEntry
-	8,  // 4: admit.v1.EntrySpec.deadline_at:type_name -> google.protobuf.Timestamp
-	9,  // 5: admit.v1.EntrySpec.deadline_in:type_name -> google.protobuf.Duration
-	10, // 6: admit.v1.Claim.permit:type_name -> admit.v1.Permit
-	8,  // 7: admit.v1.Claim.due_at:type_name -> google.protobuf.Timestamp
-	6,  // 8: admit.v1.Claim.costs:type_name -> admit.v1.Claim.CostsEntry
-	0,  // 9: admit.v1.Entry.state:type_name -> admit.v1.EntryState
-	8,  // 10: admit.v1.Entry.due_at:type_name -> google.protobuf.Timestamp
-	8,  // 11: admit.v1.Entry.first_due_at:type_name -> google.protobuf.Timestamp
-	9,  // 12: admit.v1.Entry.every:type_name -> google.protobuf.Duration
-	4,  // 13: admit.v1.Entry.history:type_name -> admit.v1.Attempt
-	8,  // 14: admit.v1.Entry.died_at:type_name -> google.protobuf.Timestamp
-	7,  // 15: admit.v1.Entry.costs:type_name -> admit.v1.Entry.CostsEntry
-	8,  // 16: admit.v1.Entry.deadline_at:type_name -> google.protobuf.Timestamp
-	11, // 17: admit.v1.Attempt.outcome:type_name -> admit.v1.Outcome
-	8,  // 18: admit.v1.Attempt.ended_at:type_name -> google.protobuf.Timestamp
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	11, // 0: admit.v1.EntrySpec.due_at:type_name -> google.protobuf.Timestamp
+	12, // 1: admit.v1.EntrySpec.due_in:type_name -> google.protobuf.Duration
+	12, // 2: admit.v1.EntrySpec.every:type_name -> google.protobuf.Duration
+	6,  // 3: admit.v1.EntrySpec.costs:type_name -> admit.v1.EntrySpec.CostsEntry
+	11, // 4: admit.v1.EntrySpec.deadline_at:type_name -> google.protobuf.Timestamp
+	12, // 5: admit.v1.EntrySpec.deadline_in:type_name -> google.protobuf.Duration
+	7,  // 6: admit.v1.EntrySpec.keys:type_name -> admit.v1.EntrySpec.KeysEntry
+	12, // 7: admit.v1.EntrySpec.max_hold:type_name -> google.protobuf.Duration
+	1,  // 8: admit.v1.EntrySpec.catch_up:type_name -> admit.v1.CatchUp
+	13, // 9: admit.v1.Claim.permit:type_name -> admit.v1.Permit
+	11, // 10: admit.v1.Claim.due_at:type_name -> google.protobuf.Timestamp
+	8,  // 11: admit.v1.Claim.costs:type_name -> admit.v1.Claim.CostsEntry
+	0,  // 12: admit.v1.Entry.state:type_name -> admit.v1.EntryState
+	11, // 13: admit.v1.Entry.due_at:type_name -> google.protobuf.Timestamp
+	11, // 14: admit.v1.Entry.first_due_at:type_name -> google.protobuf.Timestamp
+	12, // 15: admit.v1.Entry.every:type_name -> google.protobuf.Duration
+	5,  // 16: admit.v1.Entry.history:type_name -> admit.v1.Attempt
+	11, // 17: admit.v1.Entry.died_at:type_name -> google.protobuf.Timestamp
+	9,  // 18: admit.v1.Entry.costs:type_name -> admit.v1.Entry.CostsEntry
+	11, // 19: admit.v1.Entry.deadline_at:type_name -> google.protobuf.Timestamp
+	10, // 20: admit.v1.Entry.keys:type_name -> admit.v1.Entry.KeysEntry
+	12, // 21: admit.v1.Entry.max_hold:type_name -> google.protobuf.Duration
+	1,  // 22: admit.v1.Entry.catch_up:type_name -> admit.v1.CatchUp
+	14, // 23: admit.v1.Attempt.outcome:type_name -> admit.v1.Outcome
+	11, // 24: admit.v1.Attempt.ended_at:type_name -> google.protobuf.Timestamp
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_entry_proto_init() }
@@ -1019,8 +1228,8 @@ func file_admit_v1_entry_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_entry_proto_rawDesc), len(file_admit_v1_entry_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   7,
+			NumEnums:      2,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

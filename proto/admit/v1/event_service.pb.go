@@ -44,7 +44,12 @@ type Event struct {
 	// What the event is about.
 	Key string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
 	// The ID that it was published with. Empty for admit's own events.
-	Id            string `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`
+	Id string `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`
+	// With admit.entry.dead and admit.permit.expired: the worker_id of the last attempt or
+	// of the permit. Set from feature level 3.
+	WorkerId string `protobuf:"bytes,7,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// With the same types: as in Attempt.
+	FailureCode   string `protobuf:"bytes,8,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -117,6 +122,20 @@ func (x *Event) GetKey() string {
 func (x *Event) GetId() string {
 	if x != nil {
 		return x.Id
+	}
+	return ""
+}
+
+func (x *Event) GetWorkerId() string {
+	if x != nil {
+		return x.WorkerId
+	}
+	return ""
+}
+
+func (x *Event) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
 	}
 	return ""
 }
@@ -1161,14 +1180,16 @@ var File_admit_v1_event_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_event_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1cadmit/v1/event_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x17admit/v1/shedding.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x01\n" +
+	"\x1cadmit/v1/event_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x17admit/v1/shedding.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdd\x01\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06offset\x18\x01 \x01(\x04R\x06offset\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
 	"\x04type\x18\x03 \x01(\tR\x04type\x12\x16\n" +
 	"\x06tenant\x18\x04 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x05 \x01(\tR\x03key\x12\x0e\n" +
-	"\x02id\x18\x06 \x01(\tR\x02id\"Y\n" +
+	"\x02id\x18\x06 \x01(\tR\x02id\x12\x1b\n" +
+	"\tworker_id\x18\a \x01(\tR\bworkerId\x12!\n" +
+	"\ffailure_code\x18\b \x01(\tR\vfailureCode\"Y\n" +
 	"\tEventSpec\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x16\n" +

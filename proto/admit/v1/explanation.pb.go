@@ -792,7 +792,10 @@ type EntryStanding struct {
 	Ahead int64 `protobuf:"varint,3,opt,name=ahead,proto3" json:"ahead,omitempty"`
 	// Once due, the tenant's routes ahead in its lane, counted up to 1000. 0
 	// while its group is paused.
-	RoutesAhead   int64 `protobuf:"varint,4,opt,name=routes_ahead,json=routesAhead,proto3" json:"routes_ahead,omitempty"`
+	RoutesAhead int64 `protobuf:"varint,4,opt,name=routes_ahead,json=routesAhead,proto3" json:"routes_ahead,omitempty"`
+	// For an `ordered` entry that is not next: the key of the entry that is. `ahead` then
+	// counts the ordered entries before it.
+	WaitsFor      string `protobuf:"bytes,5,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -853,6 +856,13 @@ func (x *EntryStanding) GetRoutesAhead() int64 {
 		return x.RoutesAhead
 	}
 	return 0
+}
+
+func (x *EntryStanding) GetWaitsFor() string {
+	if x != nil {
+		return x.WaitsFor
+	}
+	return ""
 }
 
 // PermitStanding is the current status of a permit.
@@ -1025,12 +1035,13 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\x06before\x18\x05 \x01(\bR\x06before\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\tR\x05limit\x12+\n" +
 	"\x05scope\x18\a \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x16\n" +
-	"\x06amount\x18\b \x01(\x03R\x06amount\"\xa1\x01\n" +
+	"\x06amount\x18\b \x01(\x03R\x06amount\"\xbe\x01\n" +
 	"\rEntryStanding\x12%\n" +
 	"\x05entry\x18\x01 \x01(\v2\x0f.admit.v1.EntryR\x05entry\x120\n" +
 	"\x06due_in\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05dueIn\x12\x14\n" +
 	"\x05ahead\x18\x03 \x01(\x03R\x05ahead\x12!\n" +
-	"\froutes_ahead\x18\x04 \x01(\x03R\vroutesAhead\"\xbb\x01\n" +
+	"\froutes_ahead\x18\x04 \x01(\x03R\vroutesAhead\x12\x1b\n" +
+	"\twaits_for\x18\x05 \x01(\tR\bwaitsFor\"\xbb\x01\n" +
 	"\x0ePermitStanding\x12(\n" +
 	"\x06permit\x18\x01 \x01(\v2\x10.admit.v1.PermitR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x02 \x01(\tR\x05entry\x12\x1b\n" +

@@ -291,6 +291,59 @@ func (LeaseResult) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_permit_proto_rawDescGZIP(), []int{3}
 }
 
+// LossReason is why the cluster ended a permit that its holder may have kept renewing.
+type LossReason int32
+
+const (
+	// The permit was not renewed in time, is unknown, or was not lost.
+	LossReason_LOSS_REASON_UNSPECIFIED LossReason = 0
+	// It was held for its max_hold.
+	LossReason_LOSS_REASON_MAX_HOLD LossReason = 1
+	// An operator revoked it.
+	LossReason_LOSS_REASON_REVOKED LossReason = 2
+)
+
+// Enum value maps for LossReason.
+var (
+	LossReason_name = map[int32]string{
+		0: "LOSS_REASON_UNSPECIFIED",
+		1: "LOSS_REASON_MAX_HOLD",
+		2: "LOSS_REASON_REVOKED",
+	}
+	LossReason_value = map[string]int32{
+		"LOSS_REASON_UNSPECIFIED": 0,
+		"LOSS_REASON_MAX_HOLD":    1,
+		"LOSS_REASON_REVOKED":     2,
+	}
+)
+
+func (x LossReason) Enum() *LossReason {
+	p := new(LossReason)
+	*p = x
+	return p
+}
+
+func (x LossReason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (LossReason) Descriptor() protoreflect.EnumDescriptor {
+	return file_admit_v1_permit_proto_enumTypes[4].Descriptor()
+}
+
+func (LossReason) Type() protoreflect.EnumType {
+	return &file_admit_v1_permit_proto_enumTypes[4]
+}
+
+func (x LossReason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use LossReason.Descriptor instead.
+func (LossReason) EnumDescriptor() ([]byte, []int) {
+	return file_admit_v1_permit_proto_rawDescGZIP(), []int{4}
+}
+
 // Permit is a time-limited right to work. It holds one pool slot until it is
 // released or expires. Permits for rate_only requests and for requests that a
 // SHADOW pool would have shed hold no slot.
@@ -321,7 +374,9 @@ type Permit struct {
 	// Acquire, BatchAcquire and NextDue. Older servers omit it: treat it as 0. If a
 	// third of expires_in has passed when the response arrives, call Renew before
 	// starting work.
-	Waited        *durationpb.Duration `protobuf:"bytes,8,opt,name=waited,proto3" json:"waited,omitempty"`
+	Waited *durationpb.Duration `protobuf:"bytes,8,opt,name=waited,proto3" json:"waited,omitempty"`
+	// expires_in ends at the permit's max_hold, so Renew cannot extend it.
+	AtMaxHold     bool `protobuf:"varint,9,opt,name=at_max_hold,json=atMaxHold,proto3" json:"at_max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -412,11 +467,18 @@ func (x *Permit) GetWaited() *durationpb.Duration {
 	return nil
 }
 
+func (x *Permit) GetAtMaxHold() bool {
+	if x != nil {
+		return x.AtMaxHold
+	}
+	return false
+}
+
 var File_admit_v1_permit_proto protoreflect.FileDescriptor
 
 const file_admit_v1_permit_proto_rawDesc = "" +
 	"\n" +
-	"\x15admit/v1/permit.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\x8e\x02\n" +
+	"\x15admit/v1/permit.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xae\x02\n" +
 	"\x06Permit\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x128\n" +
@@ -426,7 +488,8 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x06tenant\x18\x05 \x01(\tR\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x06 \x01(\tR\x04lane\x12+\n" +
 	"\x05state\x18\a \x01(\x0e2\x15.admit.v1.PermitStateR\x05state\x121\n" +
-	"\x06waited\x18\b \x01(\v2\x19.google.protobuf.DurationR\x06waited*\xa8\x01\n" +
+	"\x06waited\x18\b \x01(\v2\x19.google.protobuf.DurationR\x06waited\x12\x1e\n" +
+	"\vat_max_hold\x18\t \x01(\bR\tatMaxHold*\xa8\x01\n" +
 	"\vPermitState\x12\x1c\n" +
 	"\x18PERMIT_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11PERMIT_STATE_LIVE\x10\x01\x12\x19\n" +
@@ -454,7 +517,12 @@ const file_admit_v1_permit_proto_rawDesc = "" +
 	"\x15LEASE_RESULT_RELEASED\x10\x02\x12!\n" +
 	"\x1dLEASE_RESULT_ALREADY_RELEASED\x10\x03\x12\x1b\n" +
 	"\x17LEASE_RESULT_LEASE_LOST\x10\x04\x12\x1a\n" +
-	"\x16LEASE_RESULT_CANCELLED\x10\x05B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x16LEASE_RESULT_CANCELLED\x10\x05*\\\n" +
+	"\n" +
+	"LossReason\x12\x1b\n" +
+	"\x17LOSS_REASON_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14LOSS_REASON_MAX_HOLD\x10\x01\x12\x17\n" +
+	"\x13LOSS_REASON_REVOKED\x10\x02B0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_permit_proto_rawDescOnce sync.Once
@@ -468,20 +536,21 @@ func file_admit_v1_permit_proto_rawDescGZIP() []byte {
 	return file_admit_v1_permit_proto_rawDescData
 }
 
-var file_admit_v1_permit_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_admit_v1_permit_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
 var file_admit_v1_permit_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
 var file_admit_v1_permit_proto_goTypes = []any{
 	(PermitState)(0),            // 0: admit.v1.PermitState
 	(Outcome)(0),                // 1: admit.v1.Outcome
 	(Finding)(0),                // 2: admit.v1.Finding
 	(LeaseResult)(0),            // 3: admit.v1.LeaseResult
-	(*Permit)(nil),              // 4: admit.v1.Permit
-	(*durationpb.Duration)(nil), // 5: google.protobuf.Duration
+	(LossReason)(0),             // 4: admit.v1.LossReason
+	(*Permit)(nil),              // 5: admit.v1.Permit
+	(*durationpb.Duration)(nil), // 6: google.protobuf.Duration
 }
 var file_admit_v1_permit_proto_depIdxs = []int32{
-	5, // 0: admit.v1.Permit.expires_in:type_name -> google.protobuf.Duration
+	6, // 0: admit.v1.Permit.expires_in:type_name -> google.protobuf.Duration
 	0, // 1: admit.v1.Permit.state:type_name -> admit.v1.PermitState
-	5, // 2: admit.v1.Permit.waited:type_name -> google.protobuf.Duration
+	6, // 2: admit.v1.Permit.waited:type_name -> google.protobuf.Duration
 	3, // [3:3] is the sub-list for method output_type
 	3, // [3:3] is the sub-list for method input_type
 	3, // [3:3] is the sub-list for extension type_name
@@ -499,7 +568,7 @@ func file_admit_v1_permit_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_permit_proto_rawDesc), len(file_admit_v1_permit_proto_rawDesc)),
-			NumEnums:      4,
+			NumEnums:      5,
 			NumMessages:   1,
 			NumExtensions: 0,
 			NumServices:   0,

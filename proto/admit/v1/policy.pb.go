@@ -517,7 +517,11 @@ type Pool struct {
 	Fairness *Fairness `protobuf:"bytes,17,opt,name=fairness,proto3" json:"fairness,omitempty"`
 	// Keep a durable stream of the pool's events. Unset means none. Requires feature
 	// level 2.
-	Events        *Events `protobuf:"bytes,18,opt,name=events,proto3" json:"events,omitempty"`
+	Events *Events `protobuf:"bytes,18,opt,name=events,proto3" json:"events,omitempty"`
+	// The longest that a permit can be held, 1 s to 366 d. It then expires although it is
+	// renewed. A change applies to new permits. Unset means no limit. Requires feature
+	// level 3.
+	MaxHold       *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -674,6 +678,13 @@ func (x *Pool) GetFairness() *Fairness {
 func (x *Pool) GetEvents() *Events {
 	if x != nil {
 		return x.Events
+	}
+	return nil
+}
+
+func (x *Pool) GetMaxHold() *durationpb.Duration {
+	if x != nil {
+		return x.MaxHold
 	}
 	return nil
 }
@@ -2185,7 +2196,7 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x15admit/v1/policy.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\".\n" +
 	"\x06Policy\x12$\n" +
-	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\x86\b\n" +
+	"\x05pools\x18\x01 \x03(\v2\x0e.admit.v1.PoolR\x05pools\"\xbc\b\n" +
 	"\x04Pool\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -2209,7 +2220,8 @@ const file_admit_v1_policy_proto_rawDesc = "" +
 	"\x0edead_retention\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\rdeadRetention\x12%\n" +
 	"\x05envoy\x18\x10 \x01(\v2\x0f.admit.v1.EnvoyR\x05envoy\x12.\n" +
 	"\bfairness\x18\x11 \x01(\v2\x12.admit.v1.FairnessR\bfairness\x12(\n" +
-	"\x06events\x18\x12 \x01(\v2\x10.admit.v1.EventsR\x06events\x1a=\n" +
+	"\x06events\x18\x12 \x01(\v2\x10.admit.v1.EventsR\x06events\x124\n" +
+	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"C\n" +
@@ -2486,41 +2498,42 @@ var file_admit_v1_policy_proto_depIdxs = []int32{
 	9,  // 13: admit.v1.Pool.envoy:type_name -> admit.v1.Envoy
 	23, // 14: admit.v1.Pool.fairness:type_name -> admit.v1.Fairness
 	24, // 15: admit.v1.Pool.events:type_name -> admit.v1.Events
-	10, // 16: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
-	26, // 17: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
-	11, // 18: admit.v1.EnvoyRule.entries:type_name -> admit.v1.EnvoyEntry
-	1,  // 19: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
-	30, // 20: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
-	3,  // 21: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
-	13, // 22: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
-	2,  // 23: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
-	30, // 24: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
-	30, // 25: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
-	4,  // 26: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
-	27, // 27: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
-	16, // 28: admit.v1.Lane.yield:type_name -> admit.v1.Yield
-	15, // 29: admit.v1.Lane.batch:type_name -> admit.v1.Batch
-	30, // 30: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
-	30, // 31: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
-	30, // 32: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
-	18, // 33: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
-	18, // 34: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
-	5,  // 35: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
-	28, // 36: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
-	29, // 37: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
-	30, // 38: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
-	30, // 39: admit.v1.Retry.base:type_name -> google.protobuf.Duration
-	30, // 40: admit.v1.Retry.max:type_name -> google.protobuf.Duration
-	30, // 41: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
-	30, // 42: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
-	6,  // 43: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
-	30, // 44: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
-	19, // 45: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
-	46, // [46:46] is the sub-list for method output_type
-	46, // [46:46] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	30, // 16: admit.v1.Pool.max_hold:type_name -> google.protobuf.Duration
+	10, // 17: admit.v1.Envoy.rules:type_name -> admit.v1.EnvoyRule
+	26, // 18: admit.v1.EnvoyRule.match:type_name -> admit.v1.EnvoyRule.MatchEntry
+	11, // 19: admit.v1.EnvoyRule.entries:type_name -> admit.v1.EnvoyEntry
+	1,  // 20: admit.v1.Bucket.scope:type_name -> admit.v1.Bucket.Scope
+	30, // 21: admit.v1.Bucket.period:type_name -> google.protobuf.Duration
+	3,  // 22: admit.v1.Bucket.charge:type_name -> admit.v1.Bucket.Charge
+	13, // 23: admit.v1.Bucket.share:type_name -> admit.v1.TokenShare
+	2,  // 24: admit.v1.Bucket.window:type_name -> admit.v1.Bucket.Window
+	30, // 25: admit.v1.TokenShare.ttl:type_name -> google.protobuf.Duration
+	30, // 26: admit.v1.TokenShare.idle_return:type_name -> google.protobuf.Duration
+	4,  // 27: admit.v1.TokenShare.on_loss:type_name -> admit.v1.TokenShare.OnLoss
+	27, // 28: admit.v1.Lane.leave_tokens:type_name -> admit.v1.Lane.LeaveTokensEntry
+	16, // 29: admit.v1.Lane.yield:type_name -> admit.v1.Yield
+	15, // 30: admit.v1.Lane.batch:type_name -> admit.v1.Batch
+	30, // 31: admit.v1.Batch.linger:type_name -> google.protobuf.Duration
+	30, // 32: admit.v1.Yield.above_age:type_name -> google.protobuf.Duration
+	30, // 33: admit.v1.Yield.resume_age:type_name -> google.protobuf.Duration
+	18, // 34: admit.v1.Tenants.defaults:type_name -> admit.v1.Tenant
+	18, // 35: admit.v1.Tenants.overrides:type_name -> admit.v1.Tenant
+	5,  // 36: admit.v1.Tenants.unknown:type_name -> admit.v1.Tenants.Unknown
+	28, // 37: admit.v1.Tenant.buckets:type_name -> admit.v1.Tenant.BucketsEntry
+	29, // 38: admit.v1.Tenant.lane_max_active:type_name -> admit.v1.Tenant.LaneMaxActiveEntry
+	30, // 39: admit.v1.BucketOverride.period:type_name -> google.protobuf.Duration
+	30, // 40: admit.v1.Retry.base:type_name -> google.protobuf.Duration
+	30, // 41: admit.v1.Retry.max:type_name -> google.protobuf.Duration
+	30, // 42: admit.v1.Cadence.base:type_name -> google.protobuf.Duration
+	30, // 43: admit.v1.Cadence.max:type_name -> google.protobuf.Duration
+	6,  // 44: admit.v1.Fairness.unit:type_name -> admit.v1.Fairness.Unit
+	30, // 45: admit.v1.Events.max_age:type_name -> google.protobuf.Duration
+	19, // 46: admit.v1.Tenant.BucketsEntry.value:type_name -> admit.v1.BucketOverride
+	47, // [47:47] is the sub-list for method output_type
+	47, // [47:47] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_proto_init() }

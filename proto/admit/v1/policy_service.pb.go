@@ -1830,6 +1830,166 @@ func (x *ResumeResponse) GetDecided() *LogPosition {
 	return nil
 }
 
+// RevokePermitsRequest selects live permits.
+type RevokePermitsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The permits. Exactly one is required.
+	//
+	// Types that are valid to be assigned to Target:
+	//
+	//	*RevokePermitsRequest_Fence
+	//	*RevokePermitsRequest_WorkerId
+	Target        isRevokePermitsRequest_Target `protobuf_oneof:"target"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokePermitsRequest) Reset() {
+	*x = RevokePermitsRequest{}
+	mi := &file_admit_v1_policy_service_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokePermitsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokePermitsRequest) ProtoMessage() {}
+
+func (x *RevokePermitsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_service_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokePermitsRequest.ProtoReflect.Descriptor instead.
+func (*RevokePermitsRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *RevokePermitsRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *RevokePermitsRequest) GetTarget() isRevokePermitsRequest_Target {
+	if x != nil {
+		return x.Target
+	}
+	return nil
+}
+
+func (x *RevokePermitsRequest) GetFence() int64 {
+	if x != nil {
+		if x, ok := x.Target.(*RevokePermitsRequest_Fence); ok {
+			return x.Fence
+		}
+	}
+	return 0
+}
+
+func (x *RevokePermitsRequest) GetWorkerId() string {
+	if x != nil {
+		if x, ok := x.Target.(*RevokePermitsRequest_WorkerId); ok {
+			return x.WorkerId
+		}
+	}
+	return ""
+}
+
+type isRevokePermitsRequest_Target interface {
+	isRevokePermitsRequest_Target()
+}
+
+type RevokePermitsRequest_Fence struct {
+	// One permit, by its fence. The fence of a claim in a batch revokes the whole batch.
+	Fence int64 `protobuf:"varint,2,opt,name=fence,proto3,oneof"`
+}
+
+type RevokePermitsRequest_WorkerId struct {
+	// The permits with this worker_id.
+	WorkerId string `protobuf:"bytes,3,opt,name=worker_id,json=workerId,proto3,oneof"`
+}
+
+func (*RevokePermitsRequest_Fence) isRevokePermitsRequest_Target() {}
+
+func (*RevokePermitsRequest_WorkerId) isRevokePermitsRequest_Target() {}
+
+// RevokePermitsResponse reports the effect of a revocation.
+type RevokePermitsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many permits were revoked, about 1000 at most. 0 if none was live.
+	Revoked int32 `protobuf:"varint,1,opt,name=revoked,proto3" json:"revoked,omitempty"`
+	// The worker has more permits: call again.
+	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	// The log position of the decision.
+	Decided       *LogPosition `protobuf:"bytes,3,opt,name=decided,proto3" json:"decided,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokePermitsResponse) Reset() {
+	*x = RevokePermitsResponse{}
+	mi := &file_admit_v1_policy_service_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokePermitsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokePermitsResponse) ProtoMessage() {}
+
+func (x *RevokePermitsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_policy_service_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokePermitsResponse.ProtoReflect.Descriptor instead.
+func (*RevokePermitsResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_policy_service_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *RevokePermitsResponse) GetRevoked() int32 {
+	if x != nil {
+		return x.Revoked
+	}
+	return 0
+}
+
+func (x *RevokePermitsResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *RevokePermitsResponse) GetDecided() *LogPosition {
+	if x != nil {
+		return x.Decided
+	}
+	return nil
+}
+
 var File_admit_v1_policy_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_policy_service_proto_rawDesc = "" +
@@ -1950,7 +2110,16 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\x05group\x18\x05 \x01(\v2\x15.admit.v1.GroupTargetH\x00R\x05groupB\b\n" +
 	"\x06target\"A\n" +
 	"\x0eResumeResponse\x12/\n" +
-	"\adecided\x18\x01 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\xdd\x05\n" +
+	"\adecided\x18\x01 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"k\n" +
+	"\x14RevokePermitsRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x05fence\x18\x02 \x01(\x03H\x00R\x05fence\x12\x1d\n" +
+	"\tworker_id\x18\x03 \x01(\tH\x00R\bworkerIdB\b\n" +
+	"\x06target\"v\n" +
+	"\x15RevokePermitsResponse\x12\x18\n" +
+	"\arevoked\x18\x01 \x01(\x05R\arevoked\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12/\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\xaf\x06\n" +
 	"\rPolicyService\x12J\n" +
 	"\vApplyPolicy\x12\x1c.admit.v1.ApplyPolicyRequest\x1a\x1d.admit.v1.ApplyPolicyResponse\x12D\n" +
 	"\tGetPolicy\x12\x1a.admit.v1.GetPolicyRequest\x1a\x1b.admit.v1.GetPolicyResponse\x12>\n" +
@@ -1962,7 +2131,8 @@ const file_admit_v1_policy_service_proto_rawDesc = "" +
 	"\vResetBucket\x12\x1c.admit.v1.ResetBucketRequest\x1a\x1d.admit.v1.ResetBucketResponse\x12M\n" +
 	"\fCreditBucket\x12\x1d.admit.v1.CreditBucketRequest\x1a\x1e.admit.v1.CreditBucketResponse\x128\n" +
 	"\x05Pause\x12\x16.admit.v1.PauseRequest\x1a\x17.admit.v1.PauseResponse\x12;\n" +
-	"\x06Resume\x12\x17.admit.v1.ResumeRequest\x1a\x18.admit.v1.ResumeResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\x06Resume\x12\x17.admit.v1.ResumeRequest\x1a\x18.admit.v1.ResumeResponse\x12P\n" +
+	"\rRevokePermits\x12\x1e.admit.v1.RevokePermitsRequest\x1a\x1f.admit.v1.RevokePermitsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_policy_service_proto_rawDescOnce sync.Once
@@ -1976,7 +2146,7 @@ func file_admit_v1_policy_service_proto_rawDescGZIP() []byte {
 	return file_admit_v1_policy_service_proto_rawDescData
 }
 
-var file_admit_v1_policy_service_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_admit_v1_policy_service_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_admit_v1_policy_service_proto_goTypes = []any{
 	(*ApplyPolicyRequest)(nil),    // 0: admit.v1.ApplyPolicyRequest
 	(*ApplyPolicyResponse)(nil),   // 1: admit.v1.ApplyPolicyResponse
@@ -2003,65 +2173,70 @@ var file_admit_v1_policy_service_proto_goTypes = []any{
 	(*PauseResponse)(nil),         // 22: admit.v1.PauseResponse
 	(*ResumeRequest)(nil),         // 23: admit.v1.ResumeRequest
 	(*ResumeResponse)(nil),        // 24: admit.v1.ResumeResponse
-	(*Policy)(nil),                // 25: admit.v1.Policy
-	(*LogPosition)(nil),           // 26: admit.v1.LogPosition
-	(Bucket_Scope)(0),             // 27: admit.v1.Bucket.Scope
-	(*timestamppb.Timestamp)(nil), // 28: google.protobuf.Timestamp
-	(*Tenant)(nil),                // 29: admit.v1.Tenant
-	(*durationpb.Duration)(nil),   // 30: google.protobuf.Duration
-	(*Pool)(nil),                  // 31: admit.v1.Pool
+	(*RevokePermitsRequest)(nil),  // 25: admit.v1.RevokePermitsRequest
+	(*RevokePermitsResponse)(nil), // 26: admit.v1.RevokePermitsResponse
+	(*Policy)(nil),                // 27: admit.v1.Policy
+	(*LogPosition)(nil),           // 28: admit.v1.LogPosition
+	(Bucket_Scope)(0),             // 29: admit.v1.Bucket.Scope
+	(*timestamppb.Timestamp)(nil), // 30: google.protobuf.Timestamp
+	(*Tenant)(nil),                // 31: admit.v1.Tenant
+	(*durationpb.Duration)(nil),   // 32: google.protobuf.Duration
+	(*Pool)(nil),                  // 33: admit.v1.Pool
 }
 var file_admit_v1_policy_service_proto_depIdxs = []int32{
-	25, // 0: admit.v1.ApplyPolicyRequest.policy:type_name -> admit.v1.Policy
+	27, // 0: admit.v1.ApplyPolicyRequest.policy:type_name -> admit.v1.Policy
 	3,  // 1: admit.v1.ApplyPolicyResponse.draining:type_name -> admit.v1.Draining
-	26, // 2: admit.v1.ApplyPolicyResponse.decided:type_name -> admit.v1.LogPosition
+	28, // 2: admit.v1.ApplyPolicyResponse.decided:type_name -> admit.v1.LogPosition
 	2,  // 3: admit.v1.ApplyPolicyResponse.erased:type_name -> admit.v1.ErasedUsage
-	27, // 4: admit.v1.ErasedUsage.scope:type_name -> admit.v1.Bucket.Scope
-	28, // 5: admit.v1.ErasedUsage.until:type_name -> google.protobuf.Timestamp
+	29, // 4: admit.v1.ErasedUsage.scope:type_name -> admit.v1.Bucket.Scope
+	30, // 5: admit.v1.ErasedUsage.until:type_name -> google.protobuf.Timestamp
 	5,  // 6: admit.v1.PutTenantsRequest.rows:type_name -> admit.v1.TenantPut
-	29, // 7: admit.v1.TenantPut.tenant:type_name -> admit.v1.Tenant
-	26, // 8: admit.v1.PutTenantsResponse.decided:type_name -> admit.v1.LogPosition
-	29, // 9: admit.v1.UpdateTenantRequest.tenant:type_name -> admit.v1.Tenant
-	26, // 10: admit.v1.UpdateTenantResponse.decided:type_name -> admit.v1.LogPosition
-	25, // 11: admit.v1.GetPolicyResponse.policy:type_name -> admit.v1.Policy
-	28, // 12: admit.v1.GetPolicyResponse.applied_at:type_name -> google.protobuf.Timestamp
-	30, // 13: admit.v1.GetPolicyResponse.age:type_name -> google.protobuf.Duration
-	31, // 14: admit.v1.GetPoolResponse.pool:type_name -> admit.v1.Pool
-	30, // 15: admit.v1.GetPoolResponse.age:type_name -> google.protobuf.Duration
+	31, // 7: admit.v1.TenantPut.tenant:type_name -> admit.v1.Tenant
+	28, // 8: admit.v1.PutTenantsResponse.decided:type_name -> admit.v1.LogPosition
+	31, // 9: admit.v1.UpdateTenantRequest.tenant:type_name -> admit.v1.Tenant
+	28, // 10: admit.v1.UpdateTenantResponse.decided:type_name -> admit.v1.LogPosition
+	27, // 11: admit.v1.GetPolicyResponse.policy:type_name -> admit.v1.Policy
+	30, // 12: admit.v1.GetPolicyResponse.applied_at:type_name -> google.protobuf.Timestamp
+	32, // 13: admit.v1.GetPolicyResponse.age:type_name -> google.protobuf.Duration
+	33, // 14: admit.v1.GetPoolResponse.pool:type_name -> admit.v1.Pool
+	32, // 15: admit.v1.GetPoolResponse.age:type_name -> google.protobuf.Duration
 	15, // 16: admit.v1.ListRevisionsResponse.revisions:type_name -> admit.v1.PolicyRevision
-	30, // 17: admit.v1.ListRevisionsResponse.age:type_name -> google.protobuf.Duration
-	28, // 18: admit.v1.PolicyRevision.applied_at:type_name -> google.protobuf.Timestamp
-	26, // 19: admit.v1.ResetBucketResponse.decided:type_name -> admit.v1.LogPosition
-	26, // 20: admit.v1.CreditBucketResponse.decided:type_name -> admit.v1.LogPosition
+	32, // 17: admit.v1.ListRevisionsResponse.age:type_name -> google.protobuf.Duration
+	30, // 18: admit.v1.PolicyRevision.applied_at:type_name -> google.protobuf.Timestamp
+	28, // 19: admit.v1.ResetBucketResponse.decided:type_name -> admit.v1.LogPosition
+	28, // 20: admit.v1.CreditBucketResponse.decided:type_name -> admit.v1.LogPosition
 	21, // 21: admit.v1.PauseRequest.group:type_name -> admit.v1.GroupTarget
-	26, // 22: admit.v1.PauseResponse.decided:type_name -> admit.v1.LogPosition
+	28, // 22: admit.v1.PauseResponse.decided:type_name -> admit.v1.LogPosition
 	21, // 23: admit.v1.ResumeRequest.group:type_name -> admit.v1.GroupTarget
-	26, // 24: admit.v1.ResumeResponse.decided:type_name -> admit.v1.LogPosition
-	0,  // 25: admit.v1.PolicyService.ApplyPolicy:input_type -> admit.v1.ApplyPolicyRequest
-	9,  // 26: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
-	11, // 27: admit.v1.PolicyService.GetPool:input_type -> admit.v1.GetPoolRequest
-	13, // 28: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
-	4,  // 29: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
-	7,  // 30: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
-	16, // 31: admit.v1.PolicyService.ResetBucket:input_type -> admit.v1.ResetBucketRequest
-	18, // 32: admit.v1.PolicyService.CreditBucket:input_type -> admit.v1.CreditBucketRequest
-	20, // 33: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
-	23, // 34: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
-	1,  // 35: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
-	10, // 36: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
-	12, // 37: admit.v1.PolicyService.GetPool:output_type -> admit.v1.GetPoolResponse
-	14, // 38: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
-	6,  // 39: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
-	8,  // 40: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
-	17, // 41: admit.v1.PolicyService.ResetBucket:output_type -> admit.v1.ResetBucketResponse
-	19, // 42: admit.v1.PolicyService.CreditBucket:output_type -> admit.v1.CreditBucketResponse
-	22, // 43: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
-	24, // 44: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
-	35, // [35:45] is the sub-list for method output_type
-	25, // [25:35] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	28, // 24: admit.v1.ResumeResponse.decided:type_name -> admit.v1.LogPosition
+	28, // 25: admit.v1.RevokePermitsResponse.decided:type_name -> admit.v1.LogPosition
+	0,  // 26: admit.v1.PolicyService.ApplyPolicy:input_type -> admit.v1.ApplyPolicyRequest
+	9,  // 27: admit.v1.PolicyService.GetPolicy:input_type -> admit.v1.GetPolicyRequest
+	11, // 28: admit.v1.PolicyService.GetPool:input_type -> admit.v1.GetPoolRequest
+	13, // 29: admit.v1.PolicyService.ListRevisions:input_type -> admit.v1.ListRevisionsRequest
+	4,  // 30: admit.v1.PolicyService.PutTenants:input_type -> admit.v1.PutTenantsRequest
+	7,  // 31: admit.v1.PolicyService.UpdateTenant:input_type -> admit.v1.UpdateTenantRequest
+	16, // 32: admit.v1.PolicyService.ResetBucket:input_type -> admit.v1.ResetBucketRequest
+	18, // 33: admit.v1.PolicyService.CreditBucket:input_type -> admit.v1.CreditBucketRequest
+	20, // 34: admit.v1.PolicyService.Pause:input_type -> admit.v1.PauseRequest
+	23, // 35: admit.v1.PolicyService.Resume:input_type -> admit.v1.ResumeRequest
+	25, // 36: admit.v1.PolicyService.RevokePermits:input_type -> admit.v1.RevokePermitsRequest
+	1,  // 37: admit.v1.PolicyService.ApplyPolicy:output_type -> admit.v1.ApplyPolicyResponse
+	10, // 38: admit.v1.PolicyService.GetPolicy:output_type -> admit.v1.GetPolicyResponse
+	12, // 39: admit.v1.PolicyService.GetPool:output_type -> admit.v1.GetPoolResponse
+	14, // 40: admit.v1.PolicyService.ListRevisions:output_type -> admit.v1.ListRevisionsResponse
+	6,  // 41: admit.v1.PolicyService.PutTenants:output_type -> admit.v1.PutTenantsResponse
+	8,  // 42: admit.v1.PolicyService.UpdateTenant:output_type -> admit.v1.UpdateTenantResponse
+	17, // 43: admit.v1.PolicyService.ResetBucket:output_type -> admit.v1.ResetBucketResponse
+	19, // 44: admit.v1.PolicyService.CreditBucket:output_type -> admit.v1.CreditBucketResponse
+	22, // 45: admit.v1.PolicyService.Pause:output_type -> admit.v1.PauseResponse
+	24, // 46: admit.v1.PolicyService.Resume:output_type -> admit.v1.ResumeResponse
+	26, // 47: admit.v1.PolicyService.RevokePermits:output_type -> admit.v1.RevokePermitsResponse
+	37, // [37:48] is the sub-list for method output_type
+	26, // [26:37] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_policy_service_proto_init() }
@@ -2084,13 +2259,17 @@ func file_admit_v1_policy_service_proto_init() {
 		(*ResumeRequest_Bucket)(nil),
 		(*ResumeRequest_Group)(nil),
 	}
+	file_admit_v1_policy_service_proto_msgTypes[25].OneofWrappers = []any{
+		(*RevokePermitsRequest_Fence)(nil),
+		(*RevokePermitsRequest_WorkerId)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_policy_service_proto_rawDesc), len(file_admit_v1_policy_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

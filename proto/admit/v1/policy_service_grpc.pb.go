@@ -29,6 +29,7 @@ const (
 	PolicyService_CreditBucket_FullMethodName  = "/admit.v1.PolicyService/CreditBucket"
 	PolicyService_Pause_FullMethodName         = "/admit.v1.PolicyService/Pause"
 	PolicyService_Resume_FullMethodName        = "/admit.v1.PolicyService/Resume"
+	PolicyService_RevokePermits_FullMethodName = "/admit.v1.PolicyService/RevokePermits"
 )
 
 // PolicyServiceClient is the client API for PolicyService service.
@@ -124,6 +125,14 @@ type PolicyServiceClient interface {
 	//
 	// Errors: as for Pause.
 	Resume(ctx context.Context, in *ResumeRequest, opts ...grpc.CallOption) (*ResumeResponse, error)
+	// RevokePermits makes one permit or a worker's permits expire now. Their slots and locks
+	// are free at once, and a claim spends its attempt. A holder learns of it at its next
+	// Renew or Release, and may work until then. Token shares are not revoked. Requires
+	// feature level 3.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
+	// (UPGRADE_REQUIRED), UNAVAILABLE.
+	RevokePermits(ctx context.Context, in *RevokePermitsRequest, opts ...grpc.CallOption) (*RevokePermitsResponse, error)
 }
 
 type policyServiceClient struct {
@@ -234,6 +243,16 @@ func (c *policyServiceClient) Resume(ctx context.Context, in *ResumeRequest, opt
 	return out, nil
 }
 
+func (c *policyServiceClient) RevokePermits(ctx context.Context, in *RevokePermitsRequest, opts ...grpc.CallOption) (*RevokePermitsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevokePermitsResponse)
+	err := c.cc.Invoke(ctx, PolicyService_RevokePermits_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // PolicyServiceServer is the server API for PolicyService service.
 // All implementations must embed UnimplementedPolicyServiceServer
 // for forward compatibility.
@@ -327,6 +346,14 @@ type PolicyServiceServer interface {
 	//
 	// Errors: as for Pause.
 	Resume(context.Context, *ResumeRequest) (*ResumeResponse, error)
+	// RevokePermits makes one permit or a worker's permits expire now. Their slots and locks
+	// are free at once, and a claim spends its attempt. A holder learns of it at its next
+	// Renew or Release, and may work until then. Token shares are not revoked. Requires
+	// feature level 3.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), FAILED_PRECONDITION
+	// (UPGRADE_REQUIRED), UNAVAILABLE.
+	RevokePermits(context.Context, *RevokePermitsRequest) (*RevokePermitsResponse, error)
 	mustEmbedUnimplementedPolicyServiceServer()
 }
 
@@ -366,6 +393,9 @@ func (UnimplementedPolicyServiceServer) Pause(context.Context, *PauseRequest) (*
 }
 func (UnimplementedPolicyServiceServer) Resume(context.Context, *ResumeRequest) (*ResumeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Resume not implemented")
+}
+func (UnimplementedPolicyServiceServer) RevokePermits(context.Context, *RevokePermitsRequest) (*RevokePermitsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevokePermits not implemented")
 }
 func (UnimplementedPolicyServiceServer) mustEmbedUnimplementedPolicyServiceServer() {}
 func (UnimplementedPolicyServiceServer) testEmbeddedByValue()                       {}
@@ -568,6 +598,24 @@ func _PolicyService_Resume_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PolicyService_RevokePermits_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevokePermitsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PolicyServiceServer).RevokePermits(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PolicyService_RevokePermits_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PolicyServiceServer).RevokePermits(ctx, req.(*RevokePermitsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // PolicyService_ServiceDesc is the grpc.ServiceDesc for PolicyService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -614,6 +662,10 @@ var PolicyService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Resume",
 			Handler:    _PolicyService_Resume_Handler,
+		},
+		{
+			MethodName: "RevokePermits",
+			Handler:    _PolicyService_RevokePermits_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -44,7 +44,7 @@ func TestEveryRPCAgainstEveryRole(t *testing.T) {
 		poolRead   = " QueueHealth LaneHistory ListTenants GetPool"
 		policyRead = " GetPolicy ListRevisions"
 		members    = " ListMembers ServerReflectionInfo"
-		administer = " Redrive PurgeDead DebugPool ApplyPolicy PutTenants UpdateTenant ResetBucket CreditBucket Pause Resume Join Promote Remove Transfer Upgrade Backup"
+		administer = " Redrive PurgeDead DebugPool ApplyPolicy PutTenants UpdateTenant ResetBucket CreditBucket RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
 		everything = work + tenantRead + poolRead + policyRead + members + administer + " Session ShouldRateLimit"
 	)
 	g := startGuarded(t)

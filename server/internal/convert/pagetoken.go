@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"hash/fnv"
+	"strconv"
 	"strings"
 
 	"github.com/admitd/admit/admission"
@@ -134,12 +135,16 @@ func permitScope(f admission.PermitFilter) []byte { return []byte(f.Pool + "\x00
 
 func entryScope(f admission.ListFilter) []byte {
 	scope := []byte(f.Pool + "\x00" + f.Tenant + "\x00" + f.Lane + "\x00")
-	return binary.BigEndian.AppendUint64(scope, uint64(f.DueBefore))
+	scope = binary.BigEndian.AppendUint64(scope, uint64(f.DueBefore))
+	if f.OnlyQueued || f.OnlyClaimed { // other tokens stay valid across an upgrade
+		scope = strconv.AppendBool(append(scope, 0), f.OnlyClaimed)
+	}
+	return append(scope, f.KeyPrefix...)
 }
 
 func deadScope(pool string, f admission.DeadFilter) []byte {
 	scope := []byte(pool + "\x00" + f.Tenant + "\x00" + f.Lane + "\x00" + f.KeyPrefix + "\x00")
-	return append(scope, byte(f.Outcome))
+	return append(append(scope, byte(f.Outcome)), f.FailureCode...)
 }
 
 func sealPage(kind byte, scope, key []byte) string {

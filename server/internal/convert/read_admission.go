@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -29,6 +30,7 @@ func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {
 		Costs:     c.amounts("costs", in.GetCosts()),
 		Keys:      c.keys("keys", in.GetKeys()),
 		TTL:       c.ttl("ttl", in.GetTtl()),
+		MaxHold:   c.maxHold("max_hold", in.GetMaxHold()),
 		MaxWait:   c.duration("max_wait", in.GetMaxWait(), 0, maxWait, 0),
 		LockKey:   c.optional(c.identity, "lock_key", in.GetLockKey()),
 		DedupeKey: c.optional(c.identity, "dedupe_key", in.GetDedupeKey()),
@@ -127,6 +129,12 @@ func (c Checker) release(in *admitv1.ReleaseRequest) *admission.Release {
 	if in.ActualCost != nil {
 		op.ActualCost = c.Between("actual_cost", in.GetActualCost(), 0, MaxCost)
 	}
+	switch op.FailureCode = c.optional(c.identity, "failure_code", in.GetFailureCode()); {
+	case op.FailureCode != "" && op.Outcome == admission.OutcomeDone:
+		c.Fail("failure_code", "requires an outcome other than DONE; omit it or set the outcome to FAILED")
+	case strings.HasPrefix(op.FailureCode, admission.ReservedFailurePrefix):
+		c.Fail("failure_code", "%q begins with %q, which is reserved; use another code", op.FailureCode, admission.ReservedFailurePrefix)
+	}
 	op.Miss = c.finding("result", in.GetResult())
 	if in.GetResult() != admitv1.Finding_FINDING_UNSPECIFIED && op.Outcome != admission.OutcomeDone {
 		c.Fail("result", "requires outcome DONE, got %s; omit it or change the outcome", in.GetOutcome())
@@ -188,6 +196,7 @@ func ReadNextDue(in *admitv1.NextDueRequest) (raftstore.Request, time.Duration, 
 	}
 	op.LaneLimits = c.laneLimits("lane_limits", in.GetLaneLimits())
 	op.Batch = in.GetBatch()
+	op.MaxHold = c.maxHold("max_hold", in.GetMaxHold())
 	op.Node = c.node("node", in.GetNode())
 	wait := c.duration("max_wait", in.GetMaxWait(), 0, maxWait, 0)
 	held := c.orDefault("held_rows", in.GetHeldRows(), MaxItems, DefaultHeld)

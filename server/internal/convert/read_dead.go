@@ -58,6 +58,8 @@ func (c Checker) deadFilter(in *admitv1.DeadFilter) admission.DeadFilter {
 		Tenant:    c.optional(c.identity, "filter.tenant", in.GetTenant()),
 		Lane:      c.optional(c.name, "filter.lane", in.GetLane()),
 		KeyPrefix: c.optional(c.identity, "filter.key_prefix", in.GetKeyPrefix()),
+
+		FailureCode: c.optional(c.identity, "filter.failure_code", in.GetFailureCode()),
 	}
 	switch in.GetOutcome() {
 	case admitv1.Outcome_OUTCOME_UNSPECIFIED:

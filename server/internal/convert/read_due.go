@@ -31,7 +31,12 @@ func (c Checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 		Dedupe:   in.GetDedupe(),
 		Rerun:    in.GetRerun(),
 		Costs:    c.amounts("costs", in.GetCosts()),
+		LockKey:  c.optional(c.identity, "lock_key", in.GetLockKey()),
+		Keys:     c.keys("keys", in.GetKeys()),
+		MaxHold:  c.maxHold("max_hold", in.GetMaxHold()),
+		Ordered:  in.GetOrdered(),
 	}
+	e.CatchUpLatest = c.catchUpLatest(in)
 	if in.Cost != nil {
 		e.Cost = c.Between("cost", in.GetCost(), 1, MaxCost)
 	}
@@ -41,6 +46,10 @@ func (c Checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 		c.Fail("dedupe", "cannot be combined with rerun, every or cadence; set only one")
 	case e.Rerun && recurring:
 		c.Fail("rerun", "cannot be combined with every or cadence; set only one")
+	case e.Ordered && recurring:
+		c.Fail("ordered", "cannot be combined with every or cadence, since a recurring entry never finishes; keep only lock_key")
+	case e.Ordered && in.GetLockKey() == "":
+		c.Fail("ordered", "requires lock_key, which names the entries to order; set lock_key or omit ordered")
 	}
 	switch in.GetRecurrence().(type) {
 	case *admitv1.EntrySpec_Every:
@@ -57,6 +66,16 @@ func (c Checker) entry(in *admitv1.EntrySpec) admission.EntrySpec {
 	e.Relative = true
 	e.DueIn = c.duration("due_in", in.GetDueIn(), 0, MaxDelay, 0)
 	return e
+}
+
+func (c Checker) catchUpLatest(in *admitv1.EntrySpec) bool {
+	switch mode := in.GetCatchUp(); {
+	case mode < admitv1.CatchUp_CATCH_UP_UNSPECIFIED || mode > admitv1.CatchUp_CATCH_UP_LATEST:
+		c.Fail("catch_up", "is %d, must be a value of the CatchUp enum", int32(mode))
+	case mode != admitv1.CatchUp_CATCH_UP_UNSPECIFIED && in.GetEvery() == nil:
+		c.Fail("catch_up", "requires every, since only an interval has ticks to miss; set every or omit catch_up")
+	}
+	return in.GetCatchUp() == admitv1.CatchUp_CATCH_UP_LATEST
 }
 
 func ReadUnschedule(in *admitv1.UnscheduleRequest) (admission.Unschedule, error) {
@@ -83,8 +102,15 @@ func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
 			Pool:   c.name("pool", in.GetPool()),
 			Tenant: c.optional(c.identity, "tenant", in.GetTenant()),
 			Lane:   c.optional(c.name, "lane", in.GetLane()),
+
+			KeyPrefix:   c.optional(c.identity, "key_prefix", in.GetKeyPrefix()),
+			OnlyQueued:  in.GetState() == admitv1.EntryState_ENTRY_STATE_QUEUED,
+			OnlyClaimed: in.GetState() == admitv1.EntryState_ENTRY_STATE_CLAIMED,
 		},
 		Size: c.orDefault("page_size", in.GetPageSize(), MaxItems, defaultPage),
+	}
+	if in.GetState() != admitv1.EntryState_ENTRY_STATE_UNSPECIFIED && !l.Filter.OnlyQueued && !l.Filter.OnlyClaimed {
+		c.Fail("state", "is %s, must be QUEUED or CLAIMED; ListDead has the dead entries", in.GetState())
 	}
 	if at := in.GetDueBefore(); at != nil {
 		l.Filter.DueBefore = c.wall("due_before", at)

@@ -161,6 +161,11 @@ func (c Checker) ttl(field string, d *durationpb.Duration) time.Duration {
 	return c.duration(field, d, MinTTL, MaxTTL, 0)
 }
 
+// maxHold is the longest that a permit can be held; absent yields 0.
+func (c Checker) maxHold(field string, d *durationpb.Duration) time.Duration {
+	return c.duration(field, d, MinTTL, admission.MaxPeriod, 0)
+}
+
 // lastWall is the latest moment that the core tells apart: its nanoseconds, and
 // any wait added to them, fit an int64. Later ones count as this one.
 var lastWall = time.Date(2261, 1, 1, 0, 0, 0, 0, time.UTC)

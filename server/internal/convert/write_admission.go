@@ -77,6 +77,7 @@ func writePermit(p admission.Permit) *admitv1.Permit {
 		Tenant:    p.Tenant,
 		Lane:      p.Lane,
 		State:     permitStates[p.State],
+		AtMaxHold: p.AtMaxHold,
 	}
 	if p.State != admission.PermitSpent {
 		out.Token = p.Token.String()
@@ -132,7 +133,7 @@ var scopes = map[admission.Scope]admitv1.Limit_Scope{
 func WriteRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResponse {
 	out := &admitv1.RenewResponse{Shedding: ShowShedding(a.Shedding), Decided: WritePlace(a.Place)}
 	for _, n := range r.Renewals {
-		row := &admitv1.RenewResult{Result: LeaseResults[n.Result]}
+		row := &admitv1.RenewResult{Result: LeaseResults[n.Result], AtMaxHold: n.AtMaxHold, LossReason: lossReasons[n.Loss]}
 		if n.Result == admission.LeaseRenewed {
 			row.ExpiresIn = durationpb.New(n.ExpiresIn)
 		}
@@ -144,8 +145,13 @@ func WriteRenew(a raftstore.Answer, r *admission.RenewResult) *admitv1.RenewResp
 func WriteRelease(a raftstore.Answer, r *admission.ReleaseResult) *admitv1.ReleaseResponse {
 	return &admitv1.ReleaseResponse{
 		Result: LeaseResults[r.Result], Shedding: ShowShedding(a.Shedding), Decided: WritePlace(a.Place),
-		BucketIgnored: r.BucketIgnored,
+		BucketIgnored: r.BucketIgnored, LossReason: lossReasons[r.Loss],
 	}
+}
+
+var lossReasons = map[admission.LossReason]admitv1.LossReason{
+	admission.LossMaxHold: admitv1.LossReason_LOSS_REASON_MAX_HOLD,
+	admission.LossRevoked: admitv1.LossReason_LOSS_REASON_REVOKED,
 }
 
 var LeaseResults = map[admission.LeaseResult]admitv1.LeaseResult{

@@ -79,6 +79,17 @@ func WriteEntry(e admission.ListedEntry) *admitv1.Entry {
 		RerunPending: e.RerunPending,
 		Cost:         e.Cost,
 		Costs:        e.Costs.Map(),
+		LockKey:      e.LockKey,
+		Keys:         e.Keys.Map(),
+		Ordered:      e.Ordered,
+		Fence:        e.Fence,
+		WorkerId:     e.WorkerID,
+	}
+	if e.MaxHold > 0 {
+		out.MaxHold = durationpb.New(e.MaxHold)
+	}
+	if e.CatchUpLatest {
+		out.CatchUp = admitv1.CatchUp_CATCH_UP_LATEST
 	}
 	if e.Deadline != 0 {
 		out.DeadlineAt = writeWall(e.Deadline)
@@ -91,7 +102,7 @@ func WriteEntry(e admission.ListedEntry) *admitv1.Entry {
 	}
 	for _, a := range e.History {
 		out.History = append(out.History, &admitv1.Attempt{
-			Number: a.Number, Outcome: failures[a.Outcome], EndedAt: writeWall(a.EndedAt), WorkerId: a.WorkerID,
+			Number: a.Number, Outcome: failures[a.Outcome], EndedAt: writeWall(a.EndedAt), WorkerId: a.WorkerID, FailureCode: a.FailureCode,
 		})
 	}
 	switch {

@@ -205,6 +205,7 @@ type Op struct {
 	//	*Op_CommitOffset
 	//	*Op_DeleteConsumer
 	//	*Op_CreditBucket
+	//	*Op_Revoke
 	Kind          isOp_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -445,6 +446,15 @@ func (x *Op) GetCreditBucket() *CreditBucket {
 	return nil
 }
 
+func (x *Op) GetRevoke() *Revoke {
+	if x != nil {
+		if x, ok := x.Kind.(*Op_Revoke); ok {
+			return x.Revoke
+		}
+	}
+	return nil
+}
+
 type isOp_Kind interface {
 	isOp_Kind()
 }
@@ -559,6 +569,11 @@ type Op_CreditBucket struct {
 	CreditBucket *CreditBucket `protobuf:"bytes,29,opt,name=credit_bucket,json=creditBucket,proto3,oneof"`
 }
 
+type Op_Revoke struct {
+	// Level 3.
+	Revoke *Revoke `protobuf:"bytes,30,opt,name=revoke,proto3,oneof"`
+}
+
 func (*Op_TermStart) isOp_Kind() {}
 
 func (*Op_ApplyPolicy) isOp_Kind() {}
@@ -603,6 +618,72 @@ func (*Op_DeleteConsumer) isOp_Kind() {}
 
 func (*Op_CreditBucket) isOp_Kind() {}
 
+func (*Op_Revoke) isOp_Kind() {}
+
+// Revoke makes permits expire for an operator.
+type Revoke struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// One permit's fence, or 0.
+	Fence int64 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
+	// Without a fence: the worker whose permits expire.
+	WorkerId      string `protobuf:"bytes,3,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Revoke) Reset() {
+	*x = Revoke{}
+	mi := &file_admit_storage_v1_command_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Revoke) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Revoke) ProtoMessage() {}
+
+func (x *Revoke) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_command_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Revoke.ProtoReflect.Descriptor instead.
+func (*Revoke) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Revoke) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *Revoke) GetFence() int64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
+func (x *Revoke) GetWorkerId() string {
+	if x != nil {
+		return x.WorkerId
+	}
+	return ""
+}
+
 // CreditBucket returns tokens to a bucket for an operator.
 type CreditBucket struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -624,7 +705,7 @@ type CreditBucket struct {
 
 func (x *CreditBucket) Reset() {
 	*x = CreditBucket{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -636,7 +717,7 @@ func (x *CreditBucket) String() string {
 func (*CreditBucket) ProtoMessage() {}
 
 func (x *CreditBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -649,7 +730,7 @@ func (x *CreditBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreditBucket.ProtoReflect.Descriptor instead.
 func (*CreditBucket) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{3}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CreditBucket) GetPool() string {
@@ -705,7 +786,7 @@ type Upgrade struct {
 
 func (x *Upgrade) Reset() {
 	*x = Upgrade{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -717,7 +798,7 @@ func (x *Upgrade) String() string {
 func (*Upgrade) ProtoMessage() {}
 
 func (x *Upgrade) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -730,7 +811,7 @@ func (x *Upgrade) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upgrade.ProtoReflect.Descriptor instead.
 func (*Upgrade) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{4}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Upgrade) GetLevel() uint32 {
@@ -752,7 +833,7 @@ type TermStart struct {
 
 func (x *TermStart) Reset() {
 	*x = TermStart{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -764,7 +845,7 @@ func (x *TermStart) String() string {
 func (*TermStart) ProtoMessage() {}
 
 func (x *TermStart) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -777,7 +858,7 @@ func (x *TermStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermStart.ProtoReflect.Descriptor instead.
 func (*TermStart) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TermStart) GetGap() int64 {
@@ -806,7 +887,7 @@ type ApplyPolicy struct {
 
 func (x *ApplyPolicy) Reset() {
 	*x = ApplyPolicy{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -818,7 +899,7 @@ func (x *ApplyPolicy) String() string {
 func (*ApplyPolicy) ProtoMessage() {}
 
 func (x *ApplyPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -831,7 +912,7 @@ func (x *ApplyPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPolicy.ProtoReflect.Descriptor instead.
 func (*ApplyPolicy) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{6}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ApplyPolicy) GetPolicy() *Policy {
@@ -882,7 +963,7 @@ type PutTenants struct {
 
 func (x *PutTenants) Reset() {
 	*x = PutTenants{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -894,7 +975,7 @@ func (x *PutTenants) String() string {
 func (*PutTenants) ProtoMessage() {}
 
 func (x *PutTenants) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -907,7 +988,7 @@ func (x *PutTenants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTenants.ProtoReflect.Descriptor instead.
 func (*PutTenants) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PutTenants) GetPool() string {
@@ -939,7 +1020,7 @@ type UpdateTenant struct {
 
 func (x *UpdateTenant) Reset() {
 	*x = UpdateTenant{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -951,7 +1032,7 @@ func (x *UpdateTenant) String() string {
 func (*UpdateTenant) ProtoMessage() {}
 
 func (x *UpdateTenant) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -964,7 +1045,7 @@ func (x *UpdateTenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTenant.ProtoReflect.Descriptor instead.
 func (*UpdateTenant) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UpdateTenant) GetPool() string {
@@ -1001,7 +1082,7 @@ type TenantPut struct {
 
 func (x *TenantPut) Reset() {
 	*x = TenantPut{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1013,7 +1094,7 @@ func (x *TenantPut) String() string {
 func (*TenantPut) ProtoMessage() {}
 
 func (x *TenantPut) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1026,7 +1107,7 @@ func (x *TenantPut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPut.ProtoReflect.Descriptor instead.
 func (*TenantPut) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TenantPut) GetTenant() *TenantPolicy {
@@ -1062,7 +1143,7 @@ type Pause struct {
 
 func (x *Pause) Reset() {
 	*x = Pause{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1074,7 +1155,7 @@ func (x *Pause) String() string {
 func (*Pause) ProtoMessage() {}
 
 func (x *Pause) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1087,7 +1168,7 @@ func (x *Pause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pause.ProtoReflect.Descriptor instead.
 func (*Pause) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Pause) GetKind() uint32 {
@@ -1161,14 +1242,16 @@ type Acquire struct {
 	// The costs by meter, as packed admission.Amounts. Level 2.
 	Costs string `protobuf:"bytes,16,opt,name=costs,proto3" json:"costs,omitempty"`
 	// The values for KEY buckets, as packed admission.Keys. Level 2.
-	Keys          string `protobuf:"bytes,17,opt,name=keys,proto3" json:"keys,omitempty"`
+	Keys string `protobuf:"bytes,17,opt,name=keys,proto3" json:"keys,omitempty"`
+	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
+	MaxHold       int64 `protobuf:"varint,18,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1263,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1276,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Acquire) GetPool() string {
@@ -1315,6 +1398,13 @@ func (x *Acquire) GetKeys() string {
 	return ""
 }
 
+func (x *Acquire) GetMaxHold() int64 {
+	if x != nil {
+		return x.MaxHold
+	}
+	return 0
+}
+
 // WaiterKey is where a request began to wait.
 type WaiterKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1328,7 +1418,7 @@ type WaiterKey struct {
 
 func (x *WaiterKey) Reset() {
 	*x = WaiterKey{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1340,7 +1430,7 @@ func (x *WaiterKey) String() string {
 func (*WaiterKey) ProtoMessage() {}
 
 func (x *WaiterKey) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1353,7 +1443,7 @@ func (x *WaiterKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaiterKey.ProtoReflect.Descriptor instead.
 func (*WaiterKey) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WaiterKey) GetIndex() uint64 {
@@ -1381,7 +1471,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1393,7 +1483,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1406,7 +1496,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Detach) GetWaiter() *WaiterKey {
@@ -1435,7 +1525,7 @@ type ReportDemand struct {
 
 func (x *ReportDemand) Reset() {
 	*x = ReportDemand{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1537,7 @@ func (x *ReportDemand) String() string {
 func (*ReportDemand) ProtoMessage() {}
 
 func (x *ReportDemand) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1550,7 @@ func (x *ReportDemand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportDemand.ProtoReflect.Descriptor instead.
 func (*ReportDemand) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReportDemand) GetPool() string {
@@ -1522,14 +1612,16 @@ type NextDue struct {
 	// Who polls and how large a part of the work is its own, or absent.
 	Node *Node `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
 	// Whether lanes with batches give several entries under one permit.
-	Batch         bool `protobuf:"varint,11,opt,name=batch,proto3" json:"batch,omitempty"`
+	Batch bool `protobuf:"varint,11,opt,name=batch,proto3" json:"batch,omitempty"`
+	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
+	MaxHold       int64 `protobuf:"varint,12,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NextDue) Reset() {
 	*x = NextDue{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1541,7 +1633,7 @@ func (x *NextDue) String() string {
 func (*NextDue) ProtoMessage() {}
 
 func (x *NextDue) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1554,7 +1646,7 @@ func (x *NextDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextDue.ProtoReflect.Descriptor instead.
 func (*NextDue) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *NextDue) GetPool() string {
@@ -1634,6 +1726,13 @@ func (x *NextDue) GetBatch() bool {
 	return false
 }
 
+func (x *NextDue) GetMaxHold() int64 {
+	if x != nil {
+		return x.MaxHold
+	}
+	return 0
+}
+
 // Node is a machine of a fleet.
 type Node struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1649,7 +1748,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1661,7 +1760,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1674,7 +1773,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Node) GetId() string {
@@ -1711,7 +1810,7 @@ type Renew struct {
 
 func (x *Renew) Reset() {
 	*x = Renew{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1822,7 @@ func (x *Renew) String() string {
 func (*Renew) ProtoMessage() {}
 
 func (x *Renew) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1835,7 @@ func (x *Renew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Renew.ProtoReflect.Descriptor instead.
 func (*Renew) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Renew) GetTokens() []*Token {
@@ -1776,14 +1875,16 @@ type Release struct {
 	// The tokens left by bucket, as packed admission.Amounts. Level 2.
 	Observed string `protobuf:"bytes,9,opt,name=observed,proto3" json:"observed,omitempty"`
 	// Whether the provider does not bill the call. Level 3.
-	Unbilled      bool `protobuf:"varint,10,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
+	Unbilled bool `protobuf:"varint,10,opt,name=unbilled,proto3" json:"unbilled,omitempty"`
+	// Why the attempt failed. Level 3.
+	FailureCode   string `protobuf:"bytes,11,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +1896,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +1909,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Release) GetToken() *Token {
@@ -1881,6 +1982,13 @@ func (x *Release) GetUnbilled() bool {
 	return false
 }
 
+func (x *Release) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
+}
+
 // Token names a permit.
 type Token struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1898,7 +2006,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1910,7 +2018,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1923,7 +2031,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Token) GetEpoch() uint32 {
@@ -1973,7 +2081,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1985,7 +2093,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1998,7 +2106,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Schedule) GetPool() string {
@@ -2072,14 +2180,24 @@ type EntrySpec struct {
 	// The deadline in wall time, or 0. Level 2.
 	DeadlineAt int64 `protobuf:"varint,16,opt,name=deadline_at,json=deadlineAt,proto3" json:"deadline_at,omitempty"`
 	// The deadline in nanoseconds after the due time, or 0. Level 2.
-	DeadlineIn    int64 `protobuf:"varint,17,opt,name=deadline_in,json=deadlineIn,proto3" json:"deadline_in,omitempty"`
+	DeadlineIn int64 `protobuf:"varint,17,opt,name=deadline_in,json=deadlineIn,proto3" json:"deadline_in,omitempty"`
+	// The lock that each claim holds. Level 3.
+	LockKey string `protobuf:"bytes,18,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
+	// The values for KEY buckets, packed as in Acquire. Level 3.
+	Keys string `protobuf:"bytes,19,opt,name=keys,proto3" json:"keys,omitempty"`
+	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
+	MaxHold int64 `protobuf:"varint,20,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// It runs after the earlier ordered entries with its lock key. Level 3.
+	Ordered bool `protobuf:"varint,21,opt,name=ordered,proto3" json:"ordered,omitempty"`
+	// Only the newest missed boundary runs. Level 3.
+	CatchUpLatest bool `protobuf:"varint,22,opt,name=catch_up_latest,json=catchUpLatest,proto3" json:"catch_up_latest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EntrySpec) Reset() {
 	*x = EntrySpec{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2209,7 @@ func (x *EntrySpec) String() string {
 func (*EntrySpec) ProtoMessage() {}
 
 func (x *EntrySpec) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2222,7 @@ func (x *EntrySpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntrySpec.ProtoReflect.Descriptor instead.
 func (*EntrySpec) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *EntrySpec) GetTenant() string {
@@ -2226,6 +2344,41 @@ func (x *EntrySpec) GetDeadlineIn() int64 {
 	return 0
 }
 
+func (x *EntrySpec) GetLockKey() string {
+	if x != nil {
+		return x.LockKey
+	}
+	return ""
+}
+
+func (x *EntrySpec) GetKeys() string {
+	if x != nil {
+		return x.Keys
+	}
+	return ""
+}
+
+func (x *EntrySpec) GetMaxHold() int64 {
+	if x != nil {
+		return x.MaxHold
+	}
+	return 0
+}
+
+func (x *EntrySpec) GetOrdered() bool {
+	if x != nil {
+		return x.Ordered
+	}
+	return false
+}
+
+func (x *EntrySpec) GetCatchUpLatest() bool {
+	if x != nil {
+		return x.CatchUpLatest
+	}
+	return false
+}
+
 // Unschedule removes a due entry.
 type Unschedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2241,7 +2394,7 @@ type Unschedule struct {
 
 func (x *Unschedule) Reset() {
 	*x = Unschedule{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2253,7 +2406,7 @@ func (x *Unschedule) String() string {
 func (*Unschedule) ProtoMessage() {}
 
 func (x *Unschedule) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2266,7 +2419,7 @@ func (x *Unschedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unschedule.ProtoReflect.Descriptor instead.
 func (*Unschedule) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Unschedule) GetPool() string {
@@ -2300,14 +2453,16 @@ type DeadFilter struct {
 	// What the keys begin with.
 	KeyPrefix string `protobuf:"bytes,3,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	// How the last attempt ended, as in Release, or 0.
-	Outcome       uint32 `protobuf:"varint,4,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	Outcome uint32 `protobuf:"varint,4,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// That of the last attempt. Level 3.
+	FailureCode   string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeadFilter) Reset() {
 	*x = DeadFilter{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2319,7 +2474,7 @@ func (x *DeadFilter) String() string {
 func (*DeadFilter) ProtoMessage() {}
 
 func (x *DeadFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2332,7 +2487,7 @@ func (x *DeadFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadFilter.ProtoReflect.Descriptor instead.
 func (*DeadFilter) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeadFilter) GetTenant() string {
@@ -2363,6 +2518,13 @@ func (x *DeadFilter) GetOutcome() uint32 {
 	return 0
 }
 
+func (x *DeadFilter) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
+}
+
 // DeadCursor is where a walk among the dead goes on; all 0 is the beginning.
 type DeadCursor struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2378,7 +2540,7 @@ type DeadCursor struct {
 
 func (x *DeadCursor) Reset() {
 	*x = DeadCursor{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2390,7 +2552,7 @@ func (x *DeadCursor) String() string {
 func (*DeadCursor) ProtoMessage() {}
 
 func (x *DeadCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2403,7 +2565,7 @@ func (x *DeadCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadCursor.ProtoReflect.Descriptor instead.
 func (*DeadCursor) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeadCursor) GetAfter() uint64 {
@@ -2446,7 +2608,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2458,7 +2620,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2471,7 +2633,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Redrive) GetPool() string {
@@ -2526,7 +2688,7 @@ type PurgeDead struct {
 
 func (x *PurgeDead) Reset() {
 	*x = PurgeDead{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2538,7 +2700,7 @@ func (x *PurgeDead) String() string {
 func (*PurgeDead) ProtoMessage() {}
 
 func (x *PurgeDead) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2551,7 +2713,7 @@ func (x *PurgeDead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeDead.ProtoReflect.Descriptor instead.
 func (*PurgeDead) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{26}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PurgeDead) GetPool() string {
@@ -2595,7 +2757,7 @@ type Take struct {
 
 func (x *Take) Reset() {
 	*x = Take{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2607,7 +2769,7 @@ func (x *Take) String() string {
 func (*Take) ProtoMessage() {}
 
 func (x *Take) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2620,7 +2782,7 @@ func (x *Take) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Take.ProtoReflect.Descriptor instead.
 func (*Take) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{27}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Take) GetPool() string {
@@ -2662,7 +2824,7 @@ type TakePart struct {
 
 func (x *TakePart) Reset() {
 	*x = TakePart{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[28]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2674,7 +2836,7 @@ func (x *TakePart) String() string {
 func (*TakePart) ProtoMessage() {}
 
 func (x *TakePart) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[28]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2687,7 +2849,7 @@ func (x *TakePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakePart.ProtoReflect.Descriptor instead.
 func (*TakePart) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{28}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TakePart) GetTenant() string {
@@ -2767,7 +2929,7 @@ type LeaseShare struct {
 
 func (x *LeaseShare) Reset() {
 	*x = LeaseShare{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[29]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2779,7 +2941,7 @@ func (x *LeaseShare) String() string {
 func (*LeaseShare) ProtoMessage() {}
 
 func (x *LeaseShare) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[29]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2792,7 +2954,7 @@ func (x *LeaseShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseShare.ProtoReflect.Descriptor instead.
 func (*LeaseShare) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{29}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LeaseShare) GetPool() string {
@@ -2850,7 +3012,7 @@ type Boundary struct {
 
 func (x *Boundary) Reset() {
 	*x = Boundary{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[30]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +3024,7 @@ func (x *Boundary) String() string {
 func (*Boundary) ProtoMessage() {}
 
 func (x *Boundary) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[30]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +3037,7 @@ func (x *Boundary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boundary.ProtoReflect.Descriptor instead.
 func (*Boundary) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{30}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Boundary) GetCalendar() *Calendar {
@@ -2908,7 +3070,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"boundaries\"5\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xc0\n" +
+	"\x06digest\x18\x02 \x01(\x06R\x06digest\"\xf4\n" +
 	"\n" +
 	"\x02Op\x12<\n" +
 	"\n" +
@@ -2939,8 +3101,13 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\apublish\x18\x1a \x01(\v2\x19.admit.storage.v1.PublishH\x00R\apublish\x12E\n" +
 	"\rcommit_offset\x18\x1b \x01(\v2\x1e.admit.storage.v1.CommitOffsetH\x00R\fcommitOffset\x12K\n" +
 	"\x0fdelete_consumer\x18\x1c \x01(\v2 .admit.storage.v1.DeleteConsumerH\x00R\x0edeleteConsumer\x12E\n" +
-	"\rcredit_bucket\x18\x1d \x01(\v2\x1e.admit.storage.v1.CreditBucketH\x00R\fcreditBucketB\x06\n" +
-	"\x04kind\"\x90\x01\n" +
+	"\rcredit_bucket\x18\x1d \x01(\v2\x1e.admit.storage.v1.CreditBucketH\x00R\fcreditBucket\x122\n" +
+	"\x06revoke\x18\x1e \x01(\v2\x18.admit.storage.v1.RevokeH\x00R\x06revokeB\x06\n" +
+	"\x04kind\"O\n" +
+	"\x06Revoke\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
+	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x1b\n" +
+	"\tworker_id\x18\x03 \x01(\tR\bworkerId\"\x90\x01\n" +
 	"\fCreditBucket\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x12\x16\n" +
@@ -2975,7 +3142,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06resume\x18\x04 \x01(\bR\x06resume\x12\x16\n" +
-	"\x06tenant\x18\x05 \x01(\tR\x06tenant\"\xb4\x03\n" +
+	"\x06tenant\x18\x05 \x01(\tR\x06tenant\"\xcf\x03\n" +
 	"\aAcquire\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -2996,7 +3163,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x06settle\x18\x0e \x01(\bR\x06settle\x12\x18\n" +
 	"\abacklog\x18\x0f \x01(\x03R\abacklog\x12\x14\n" +
 	"\x05costs\x18\x10 \x01(\tR\x05costs\x12\x12\n" +
-	"\x04keys\x18\x11 \x01(\tR\x04keys\"=\n" +
+	"\x04keys\x18\x11 \x01(\tR\x04keys\x12\x19\n" +
+	"\bmax_hold\x18\x12 \x01(\x03R\amaxHold\"=\n" +
 	"\tWaiterKey\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\rR\bposition\"=\n" +
@@ -3007,7 +3175,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x18\n" +
 	"\abacklog\x18\x04 \x01(\x03R\abacklog\x12\x10\n" +
-	"\x03ttl\x18\x05 \x01(\x03R\x03ttl\"\x99\x03\n" +
+	"\x03ttl\x18\x05 \x01(\x03R\x03ttl\"\xb4\x03\n" +
 	"\aNextDue\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x1b\n" +
 	"\tmax_items\x18\x02 \x01(\x03R\bmaxItems\x12\x10\n" +
@@ -3022,7 +3190,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"laneLimits\x12*\n" +
 	"\x04node\x18\n" +
 	" \x01(\v2\x16.admit.storage.v1.NodeR\x04node\x12\x14\n" +
-	"\x05batch\x18\v \x01(\bR\x05batch\x1a=\n" +
+	"\x05batch\x18\v \x01(\bR\x05batch\x12\x19\n" +
+	"\bmax_hold\x18\f \x01(\x03R\amaxHold\x1a=\n" +
 	"\x0fLaneLimitsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"B\n" +
@@ -3032,7 +3201,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05total\x18\x03 \x01(\x03R\x05total\"J\n" +
 	"\x05Renew\x12/\n" +
 	"\x06tokens\x18\x01 \x03(\v2\x17.admit.storage.v1.TokenR\x06tokens\x12\x10\n" +
-	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xbc\x02\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\"\xdf\x02\n" +
 	"\aRelease\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x1f\n" +
@@ -3047,7 +3216,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\factual_costs\x18\b \x01(\tR\vactualCosts\x12\x1a\n" +
 	"\bobserved\x18\t \x01(\tR\bobserved\x12\x1a\n" +
 	"\bunbilled\x18\n" +
-	" \x01(\bR\bunbilled\"e\n" +
+	" \x01(\bR\bunbilled\x12!\n" +
+	"\ffailure_code\x18\v \x01(\tR\vfailureCode\"e\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +
@@ -3059,7 +3229,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x16\n" +
-	"\x06digest\x18\x05 \x01(\x06R\x06digest\"\xb4\x03\n" +
+	"\x06digest\x18\x05 \x01(\x06R\x06digest\"\xc0\x04\n" +
 	"\tEntrySpec\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -3080,19 +3250,25 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\vdeadline_at\x18\x10 \x01(\x03R\n" +
 	"deadlineAt\x12\x1f\n" +
 	"\vdeadline_in\x18\x11 \x01(\x03R\n" +
-	"deadlineIn\"J\n" +
+	"deadlineIn\x12\x19\n" +
+	"\block_key\x18\x12 \x01(\tR\alockKey\x12\x12\n" +
+	"\x04keys\x18\x13 \x01(\tR\x04keys\x12\x19\n" +
+	"\bmax_hold\x18\x14 \x01(\x03R\amaxHold\x12\x18\n" +
+	"\aordered\x18\x15 \x01(\bR\aordered\x12&\n" +
+	"\x0fcatch_up_latest\x18\x16 \x01(\bR\rcatchUpLatest\"J\n" +
 	"\n" +
 	"Unschedule\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\tR\x03key\"q\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\"\x94\x01\n" +
 	"\n" +
 	"DeadFilter\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x1d\n" +
 	"\n" +
 	"key_prefix\x18\x03 \x01(\tR\tkeyPrefix\x12\x18\n" +
-	"\aoutcome\x18\x04 \x01(\rR\aoutcome\"J\n" +
+	"\aoutcome\x18\x04 \x01(\rR\aoutcome\x12!\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"J\n" +
 	"\n" +
 	"DeadCursor\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
@@ -3146,95 +3322,97 @@ func file_admit_storage_v1_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Command)(nil),        // 0: admit.storage.v1.Command
 	(*Check)(nil),          // 1: admit.storage.v1.Check
 	(*Op)(nil),             // 2: admit.storage.v1.Op
-	(*CreditBucket)(nil),   // 3: admit.storage.v1.CreditBucket
-	(*Upgrade)(nil),        // 4: admit.storage.v1.Upgrade
-	(*TermStart)(nil),      // 5: admit.storage.v1.TermStart
-	(*ApplyPolicy)(nil),    // 6: admit.storage.v1.ApplyPolicy
-	(*PutTenants)(nil),     // 7: admit.storage.v1.PutTenants
-	(*UpdateTenant)(nil),   // 8: admit.storage.v1.UpdateTenant
-	(*TenantPut)(nil),      // 9: admit.storage.v1.TenantPut
-	(*Pause)(nil),          // 10: admit.storage.v1.Pause
-	(*Acquire)(nil),        // 11: admit.storage.v1.Acquire
-	(*WaiterKey)(nil),      // 12: admit.storage.v1.WaiterKey
-	(*Detach)(nil),         // 13: admit.storage.v1.Detach
-	(*ReportDemand)(nil),   // 14: admit.storage.v1.ReportDemand
-	(*NextDue)(nil),        // 15: admit.storage.v1.NextDue
-	(*Node)(nil),           // 16: admit.storage.v1.Node
-	(*Renew)(nil),          // 17: admit.storage.v1.Renew
-	(*Release)(nil),        // 18: admit.storage.v1.Release
-	(*Token)(nil),          // 19: admit.storage.v1.Token
-	(*Schedule)(nil),       // 20: admit.storage.v1.Schedule
-	(*EntrySpec)(nil),      // 21: admit.storage.v1.EntrySpec
-	(*Unschedule)(nil),     // 22: admit.storage.v1.Unschedule
-	(*DeadFilter)(nil),     // 23: admit.storage.v1.DeadFilter
-	(*DeadCursor)(nil),     // 24: admit.storage.v1.DeadCursor
-	(*Redrive)(nil),        // 25: admit.storage.v1.Redrive
-	(*PurgeDead)(nil),      // 26: admit.storage.v1.PurgeDead
-	(*Take)(nil),           // 27: admit.storage.v1.Take
-	(*TakePart)(nil),       // 28: admit.storage.v1.TakePart
-	(*LeaseShare)(nil),     // 29: admit.storage.v1.LeaseShare
-	(*Boundary)(nil),       // 30: admit.storage.v1.Boundary
-	nil,                    // 31: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Publish)(nil),        // 32: admit.storage.v1.Publish
-	(*CommitOffset)(nil),   // 33: admit.storage.v1.CommitOffset
-	(*DeleteConsumer)(nil), // 34: admit.storage.v1.DeleteConsumer
-	(*Policy)(nil),         // 35: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 36: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 37: admit.storage.v1.Calendar
+	(*Revoke)(nil),         // 3: admit.storage.v1.Revoke
+	(*CreditBucket)(nil),   // 4: admit.storage.v1.CreditBucket
+	(*Upgrade)(nil),        // 5: admit.storage.v1.Upgrade
+	(*TermStart)(nil),      // 6: admit.storage.v1.TermStart
+	(*ApplyPolicy)(nil),    // 7: admit.storage.v1.ApplyPolicy
+	(*PutTenants)(nil),     // 8: admit.storage.v1.PutTenants
+	(*UpdateTenant)(nil),   // 9: admit.storage.v1.UpdateTenant
+	(*TenantPut)(nil),      // 10: admit.storage.v1.TenantPut
+	(*Pause)(nil),          // 11: admit.storage.v1.Pause
+	(*Acquire)(nil),        // 12: admit.storage.v1.Acquire
+	(*WaiterKey)(nil),      // 13: admit.storage.v1.WaiterKey
+	(*Detach)(nil),         // 14: admit.storage.v1.Detach
+	(*ReportDemand)(nil),   // 15: admit.storage.v1.ReportDemand
+	(*NextDue)(nil),        // 16: admit.storage.v1.NextDue
+	(*Node)(nil),           // 17: admit.storage.v1.Node
+	(*Renew)(nil),          // 18: admit.storage.v1.Renew
+	(*Release)(nil),        // 19: admit.storage.v1.Release
+	(*Token)(nil),          // 20: admit.storage.v1.Token
+	(*Schedule)(nil),       // 21: admit.storage.v1.Schedule
+	(*EntrySpec)(nil),      // 22: admit.storage.v1.EntrySpec
+	(*Unschedule)(nil),     // 23: admit.storage.v1.Unschedule
+	(*DeadFilter)(nil),     // 24: admit.storage.v1.DeadFilter
+	(*DeadCursor)(nil),     // 25: admit.storage.v1.DeadCursor
+	(*Redrive)(nil),        // 26: admit.storage.v1.Redrive
+	(*PurgeDead)(nil),      // 27: admit.storage.v1.PurgeDead
+	(*Take)(nil),           // 28: admit.storage.v1.Take
+	(*TakePart)(nil),       // 29: admit.storage.v1.TakePart
+	(*LeaseShare)(nil),     // 30: admit.storage.v1.LeaseShare
+	(*Boundary)(nil),       // 31: admit.storage.v1.Boundary
+	nil,                    // 32: admit.storage.v1.NextDue.LaneLimitsEntry
+	(*Publish)(nil),        // 33: admit.storage.v1.Publish
+	(*CommitOffset)(nil),   // 34: admit.storage.v1.CommitOffset
+	(*DeleteConsumer)(nil), // 35: admit.storage.v1.DeleteConsumer
+	(*Policy)(nil),         // 36: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 37: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 38: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
 	1,  // 1: admit.storage.v1.Command.check:type_name -> admit.storage.v1.Check
-	30, // 2: admit.storage.v1.Command.boundaries:type_name -> admit.storage.v1.Boundary
-	5,  // 3: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
-	6,  // 4: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
-	10, // 5: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
-	11, // 6: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
-	15, // 7: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
-	17, // 8: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
-	18, // 9: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
-	20, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
-	22, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
-	13, // 12: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
-	14, // 13: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
-	25, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
-	26, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
-	27, // 16: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
-	29, // 17: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
-	7,  // 18: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
-	8,  // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
-	4,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
-	32, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
-	33, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
-	34, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
-	3,  // 24: admit.storage.v1.Op.credit_bucket:type_name -> admit.storage.v1.CreditBucket
-	35, // 25: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
-	9,  // 26: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	36, // 27: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	36, // 28: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
-	12, // 29: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	31, // 30: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
-	16, // 31: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
-	19, // 32: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
-	19, // 33: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	21, // 34: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
-	23, // 35: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
-	24, // 36: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
-	23, // 37: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
-	24, // 38: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
-	28, // 39: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	16, // 40: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	37, // 41: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
-	42, // [42:42] is the sub-list for method output_type
-	42, // [42:42] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	31, // 2: admit.storage.v1.Command.boundaries:type_name -> admit.storage.v1.Boundary
+	6,  // 3: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
+	7,  // 4: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
+	11, // 5: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
+	12, // 6: admit.storage.v1.Op.acquire:type_name -> admit.storage.v1.Acquire
+	16, // 7: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
+	18, // 8: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
+	19, // 9: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
+	21, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
+	23, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
+	14, // 12: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
+	15, // 13: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
+	26, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
+	27, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
+	28, // 16: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
+	30, // 17: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
+	8,  // 18: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
+	9,  // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
+	5,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
+	33, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
+	34, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
+	35, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
+	4,  // 24: admit.storage.v1.Op.credit_bucket:type_name -> admit.storage.v1.CreditBucket
+	3,  // 25: admit.storage.v1.Op.revoke:type_name -> admit.storage.v1.Revoke
+	36, // 26: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	10, // 27: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
+	37, // 28: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	37, // 29: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	13, // 30: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
+	32, // 31: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	17, // 32: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
+	20, // 33: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
+	20, // 34: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
+	22, // 35: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
+	24, // 36: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
+	25, // 37: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
+	24, // 38: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
+	25, // 39: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
+	29, // 40: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	17, // 41: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	38, // 42: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	43, // [43:43] is the sub-list for method output_type
+	43, // [43:43] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -3267,6 +3445,7 @@ func file_admit_storage_v1_command_proto_init() {
 		(*Op_CommitOffset)(nil),
 		(*Op_DeleteConsumer)(nil),
 		(*Op_CreditBucket)(nil),
+		(*Op_Revoke)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3274,7 +3453,7 @@ func file_admit_storage_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_command_proto_rawDesc), len(file_admit_storage_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   32,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -426,7 +426,11 @@ type EventRow struct {
 	// When it was decided, in cluster time.
 	At int64 `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
 	// The content.
-	Spec          *EventSpec `protobuf:"bytes,5,opt,name=spec,proto3" json:"spec,omitempty"`
+	Spec *EventSpec `protobuf:"bytes,5,opt,name=spec,proto3" json:"spec,omitempty"`
+	// The worker of the attempt that it is about. Level 3.
+	WorkerId string `protobuf:"bytes,6,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// Why the attempt failed. Level 3.
+	FailureCode   string `protobuf:"bytes,7,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -494,6 +498,20 @@ func (x *EventRow) GetSpec() *EventSpec {
 		return x.Spec
 	}
 	return nil
+}
+
+func (x *EventRow) GetWorkerId() string {
+	if x != nil {
+		return x.WorkerId
+	}
+	return ""
+}
+
+func (x *EventRow) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
 }
 
 // OpenPauseRow is a bucket's pause whose end is still to be reported as an event.
@@ -598,13 +616,15 @@ const file_admit_storage_v1_events_proto_rawDesc = "" +
 	"\x06offset\x18\x04 \x01(\x04R\x06offset\"5\n" +
 	"\tStreamRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x14\n" +
-	"\x05first\x18\x02 \x01(\x04R\x05first\"\x8b\x01\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\"\xcb\x01\n" +
 	"\bEventRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
 	"\x04time\x18\x03 \x01(\x03R\x04time\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12/\n" +
-	"\x04spec\x18\x05 \x01(\v2\x1b.admit.storage.v1.EventSpecR\x04spec\"h\n" +
+	"\x04spec\x18\x05 \x01(\v2\x1b.admit.storage.v1.EventSpecR\x04spec\x12\x1b\n" +
+	"\tworker_id\x18\x06 \x01(\tR\bworkerId\x12!\n" +
+	"\ffailure_code\x18\a \x01(\tR\vfailureCode\"h\n" +
 	"\fOpenPauseRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x16\n" +

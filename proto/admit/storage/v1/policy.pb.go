@@ -122,7 +122,9 @@ type PoolPolicy struct {
 	// The most events to retain. Level 2.
 	EventsMaxCount int64 `protobuf:"varint,28,opt,name=events_max_count,json=eventsMaxCount,proto3" json:"events_max_count,omitempty"`
 	// How long events are retained. Level 2.
-	EventsMaxAge  int64 `protobuf:"varint,29,opt,name=events_max_age,json=eventsMaxAge,proto3" json:"events_max_age,omitempty"`
+	EventsMaxAge int64 `protobuf:"varint,29,opt,name=events_max_age,json=eventsMaxAge,proto3" json:"events_max_age,omitempty"`
+	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
+	MaxHold       int64 `protobuf:"varint,30,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -335,6 +337,13 @@ func (x *PoolPolicy) GetEventsMaxCount() int64 {
 func (x *PoolPolicy) GetEventsMaxAge() int64 {
 	if x != nil {
 		return x.EventsMaxAge
+	}
+	return 0
+}
+
+func (x *PoolPolicy) GetMaxHold() int64 {
+	if x != nil {
+		return x.MaxHold
 	}
 	return 0
 }
@@ -1538,7 +1547,7 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\n" +
 	"\x1dadmit/storage/v1/policy.proto\x12\x10admit.storage.v1\"<\n" +
 	"\x06Policy\x122\n" +
-	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xc3\t\n" +
+	"\x05pools\x18\x01 \x03(\v2\x1c.admit.storage.v1.PoolPolicyR\x05pools\"\xde\t\n" +
 	"\n" +
 	"PoolPolicy\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
@@ -1571,7 +1580,8 @@ const file_admit_storage_v1_policy_proto_rawDesc = "" +
 	"\x12envoy_omit_headers\x18\x1a \x01(\bR\x10envoyOmitHeaders\x12\x16\n" +
 	"\x06events\x18\x1b \x01(\bR\x06events\x12(\n" +
 	"\x10events_max_count\x18\x1c \x01(\x03R\x0eeventsMaxCount\x12$\n" +
-	"\x0eevents_max_age\x18\x1d \x01(\x03R\feventsMaxAge\x1a=\n" +
+	"\x0eevents_max_age\x18\x1d \x01(\x03R\feventsMaxAge\x12\x19\n" +
+	"\bmax_hold\x18\x1e \x01(\x03R\amaxHold\x1a=\n" +
 	"\x0fCategoriesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x03\n" +

@@ -93,6 +93,13 @@ func (m *PoolPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.MaxHold != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.MaxHold))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf0
+	}
 	if m.EventsMaxAge != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EventsMaxAge))
 		i--
@@ -1474,6 +1481,9 @@ func (m *PoolPolicy) SizeVT() (n int) {
 	if m.EventsMaxAge != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.EventsMaxAge))
 	}
+	if m.MaxHold != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.MaxHold))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2767,6 +2777,25 @@ func (m *PoolPolicy) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.EventsMaxAge |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 30:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field MaxHold", wireType)
+			}
+			m.MaxHold = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.MaxHold |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

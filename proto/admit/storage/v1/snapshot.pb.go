@@ -2167,7 +2167,19 @@ type QueueRow struct {
 	// The least that each of its entries takes, or 0 if not known. Level 3.
 	SizeLeast int64 `protobuf:"varint,10,opt,name=size_least,json=sizeLeast,proto3" json:"size_least,omitempty"`
 	// What it is parked on, if it is. Level 3.
-	Parking       *ParkingRow `protobuf:"bytes,11,opt,name=parking,proto3" json:"parking,omitempty"`
+	Parking *ParkingRow `protobuf:"bytes,11,opt,name=parking,proto3" json:"parking,omitempty"`
+	// The lock that each claim holds. Level 3.
+	LockKey string `protobuf:"bytes,12,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
+	// The values for KEY buckets, packed as in Acquire. Level 3.
+	Keys string `protobuf:"bytes,13,opt,name=keys,proto3" json:"keys,omitempty"`
+	// It waits for an earlier ordered entry. Level 3.
+	Follows bool `protobuf:"varint,14,opt,name=follows,proto3" json:"follows,omitempty"`
+	// Its order among the work for its keys. Level 3.
+	Arrival uint64 `protobuf:"varint,15,opt,name=arrival,proto3" json:"arrival,omitempty"`
+	// When it is checked again if it waits for a key, in cluster time, or 0. Level 3.
+	RecheckAt int64 `protobuf:"varint,16,opt,name=recheck_at,json=recheckAt,proto3" json:"recheck_at,omitempty"`
+	// The request key that it waits for. Empty for its lock. Level 3.
+	ParkedOn      string `protobuf:"bytes,17,opt,name=parked_on,json=parkedOn,proto3" json:"parked_on,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2277,6 +2289,48 @@ func (x *QueueRow) GetParking() *ParkingRow {
 		return x.Parking
 	}
 	return nil
+}
+
+func (x *QueueRow) GetLockKey() string {
+	if x != nil {
+		return x.LockKey
+	}
+	return ""
+}
+
+func (x *QueueRow) GetKeys() string {
+	if x != nil {
+		return x.Keys
+	}
+	return ""
+}
+
+func (x *QueueRow) GetFollows() bool {
+	if x != nil {
+		return x.Follows
+	}
+	return false
+}
+
+func (x *QueueRow) GetArrival() uint64 {
+	if x != nil {
+		return x.Arrival
+	}
+	return 0
+}
+
+func (x *QueueRow) GetRecheckAt() int64 {
+	if x != nil {
+		return x.RecheckAt
+	}
+	return 0
+}
+
+func (x *QueueRow) GetParkedOn() string {
+	if x != nil {
+		return x.ParkedOn
+	}
+	return ""
 }
 
 // PausedGroupRow is a group that is paused.
@@ -2876,7 +2930,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x04seat\x18\x01 \x01(\rR\x04seat\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x17\n" +
 	"\awake_at\x18\x03 \x01(\x03R\x06wakeAt\x12\x10\n" +
-	"\x03key\x18\x04 \x01(\x03R\x03key\"\xbc\x02\n" +
+	"\x03key\x18\x04 \x01(\x03R\x03key\"\xdb\x03\n" +
 	"\bQueueRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x12\n" +
 	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x14\n" +
@@ -2892,7 +2946,14 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
 	"size_least\x18\n" +
 	" \x01(\x03R\tsizeLeast\x126\n" +
-	"\aparking\x18\v \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\">\n" +
+	"\aparking\x18\v \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\x12\x19\n" +
+	"\block_key\x18\f \x01(\tR\alockKey\x12\x12\n" +
+	"\x04keys\x18\r \x01(\tR\x04keys\x12\x18\n" +
+	"\afollows\x18\x0e \x01(\bR\afollows\x12\x18\n" +
+	"\aarrival\x18\x0f \x01(\x04R\aarrival\x12\x1d\n" +
+	"\n" +
+	"recheck_at\x18\x10 \x01(\x03R\trecheckAt\x12\x1b\n" +
+	"\tparked_on\x18\x11 \x01(\tR\bparkedOn\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"\x8e\x01\n" +

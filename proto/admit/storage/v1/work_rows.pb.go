@@ -105,7 +105,19 @@ type EntryRow struct {
 	// As in its QueueRow. Level 3.
 	SizeMeter string `protobuf:"bytes,50,opt,name=size_meter,json=sizeMeter,proto3" json:"size_meter,omitempty"`
 	// As in its QueueRow. Level 3.
-	SizeLeast     int64 `protobuf:"varint,51,opt,name=size_least,json=sizeLeast,proto3" json:"size_least,omitempty"`
+	SizeLeast int64 `protobuf:"varint,51,opt,name=size_least,json=sizeLeast,proto3" json:"size_least,omitempty"`
+	// The lock that each claim holds. Level 3.
+	LockKey string `protobuf:"bytes,52,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
+	// The values for KEY buckets, packed as in Acquire. Level 3.
+	Keys string `protobuf:"bytes,53,opt,name=keys,proto3" json:"keys,omitempty"`
+	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
+	MaxHold int64 `protobuf:"varint,54,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// It runs after the earlier ordered entries with its lock key. Level 3.
+	Ordered bool `protobuf:"varint,55,opt,name=ordered,proto3" json:"ordered,omitempty"`
+	// Only the newest missed boundary runs. Level 3.
+	CatchUpLatest bool `protobuf:"varint,56,opt,name=catch_up_latest,json=catchUpLatest,proto3" json:"catch_up_latest,omitempty"`
+	// It waits for an earlier ordered entry. Level 3.
+	Follows       bool `protobuf:"varint,57,opt,name=follows,proto3" json:"follows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -427,6 +439,48 @@ func (x *EntryRow) GetSizeLeast() int64 {
 	return 0
 }
 
+func (x *EntryRow) GetLockKey() string {
+	if x != nil {
+		return x.LockKey
+	}
+	return ""
+}
+
+func (x *EntryRow) GetKeys() string {
+	if x != nil {
+		return x.Keys
+	}
+	return ""
+}
+
+func (x *EntryRow) GetMaxHold() int64 {
+	if x != nil {
+		return x.MaxHold
+	}
+	return 0
+}
+
+func (x *EntryRow) GetOrdered() bool {
+	if x != nil {
+		return x.Ordered
+	}
+	return false
+}
+
+func (x *EntryRow) GetCatchUpLatest() bool {
+	if x != nil {
+		return x.CatchUpLatest
+	}
+	return false
+}
+
+func (x *EntryRow) GetFollows() bool {
+	if x != nil {
+		return x.Follows
+	}
+	return false
+}
+
 // Attempt is an attempt at an entry that failed.
 type Attempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -437,7 +491,9 @@ type Attempt struct {
 	// When it ended, in wall time.
 	EndedAt int64 `protobuf:"varint,3,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
 	// Who held the claim.
-	Worker        string `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`
+	Worker string `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Why the attempt failed. Level 3.
+	FailureCode   string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -500,6 +556,13 @@ func (x *Attempt) GetWorker() string {
 	return ""
 }
 
+func (x *Attempt) GetFailureCode() string {
+	if x != nil {
+		return x.FailureCode
+	}
+	return ""
+}
+
 // PermitRow is a live permit.
 type PermitRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -555,7 +618,9 @@ type PermitRow struct {
 	// What it has counted as in the fair order, in tag units. Level 2.
 	Billed int64 `protobuf:"varint,25,opt,name=billed,proto3" json:"billed,omitempty"`
 	// The unit of `billed`, as in PoolPolicy.fairness_unit. Level 2.
-	BilledIn      uint32 `protobuf:"varint,26,opt,name=billed_in,json=billedIn,proto3" json:"billed_in,omitempty"`
+	BilledIn uint32 `protobuf:"varint,26,opt,name=billed_in,json=billedIn,proto3" json:"billed_in,omitempty"`
+	// The end of its max_hold on the lease clock, or 0. Level 3.
+	HoldUntil     int64 `protobuf:"varint,27,opt,name=hold_until,json=holdUntil,proto3" json:"hold_until,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -772,6 +837,13 @@ func (x *PermitRow) GetBilledIn() uint32 {
 	return 0
 }
 
+func (x *PermitRow) GetHoldUntil() int64 {
+	if x != nil {
+		return x.HoldUntil
+	}
+	return 0
+}
+
 // PartRow is one entry's part of a batch's permit.
 type PartRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -912,7 +984,9 @@ type WaiterRow struct {
 	// When it is checked again if it is parked, in cluster time, or 0. Level 2.
 	ParkedUntil int64 `protobuf:"varint,22,opt,name=parked_until,json=parkedUntil,proto3" json:"parked_until,omitempty"`
 	// The window that it is parked on, if it is. Level 3.
-	Parking       *ParkingRow `protobuf:"bytes,30,opt,name=parking,proto3" json:"parking,omitempty"`
+	Parking *ParkingRow `protobuf:"bytes,30,opt,name=parking,proto3" json:"parking,omitempty"`
+	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
+	MaxHold       int64 `protobuf:"varint,31,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1106,6 +1180,13 @@ func (x *WaiterRow) GetParking() *ParkingRow {
 		return x.Parking
 	}
 	return nil
+}
+
+func (x *WaiterRow) GetMaxHold() int64 {
+	if x != nil {
+		return x.MaxHold
+	}
+	return 0
 }
 
 // DoneRow is a job that is done.
@@ -1322,7 +1403,9 @@ type EndedRow struct {
 	// Its place in line.
 	Seq uint64 `protobuf:"varint,5,opt,name=seq,proto3" json:"seq,omitempty"`
 	// Whether it expired. Feature level 2.
-	Expired       bool `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"`
+	Expired bool `protobuf:"varint,6,opt,name=expired,proto3" json:"expired,omitempty"`
+	// 1 if it reached its max_hold, 2 if it was revoked. Level 3.
+	Loss          uint32 `protobuf:"varint,7,opt,name=loss,proto3" json:"loss,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1397,6 +1480,13 @@ func (x *EndedRow) GetExpired() bool {
 		return x.Expired
 	}
 	return false
+}
+
+func (x *EndedRow) GetLoss() uint32 {
+	if x != nil {
+		return x.Loss
+	}
+	return 0
 }
 
 // RequestRow is a request id with what it was granted.
@@ -1612,7 +1702,8 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xa3\t\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xc9\n" +
+	"\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -1660,12 +1751,19 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
 	"size_meter\x182 \x01(\tR\tsizeMeter\x12\x1d\n" +
 	"\n" +
-	"size_least\x183 \x01(\x03R\tsizeLeast\"n\n" +
+	"size_least\x183 \x01(\x03R\tsizeLeast\x12\x19\n" +
+	"\block_key\x184 \x01(\tR\alockKey\x12\x12\n" +
+	"\x04keys\x185 \x01(\tR\x04keys\x12\x19\n" +
+	"\bmax_hold\x186 \x01(\x03R\amaxHold\x12\x18\n" +
+	"\aordered\x187 \x01(\bR\aordered\x12&\n" +
+	"\x0fcatch_up_latest\x188 \x01(\bR\rcatchUpLatest\x12\x18\n" +
+	"\afollows\x189 \x01(\bR\afollows\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
 	"\bended_at\x18\x03 \x01(\x03R\aendedAt\x12\x16\n" +
-	"\x06worker\x18\x04 \x01(\tR\x06worker\"\xa0\x05\n" +
+	"\x06worker\x18\x04 \x01(\tR\x06worker\x12!\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xbf\x05\n" +
 	"\tPermitRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
@@ -1695,14 +1793,16 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x05costs\x18\x17 \x01(\tR\x05costs\x12\x12\n" +
 	"\x04keys\x18\x18 \x01(\tR\x04keys\x12\x16\n" +
 	"\x06billed\x18\x19 \x01(\x03R\x06billed\x12\x1b\n" +
-	"\tbilled_in\x18\x1a \x01(\rR\bbilledIn\"\xb2\x01\n" +
+	"\tbilled_in\x18\x1a \x01(\rR\bbilledIn\x12\x1d\n" +
+	"\n" +
+	"hold_until\x18\x1b \x01(\x03R\tholdUntil\"\xb2\x01\n" +
 	"\aPartRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
 	"\x06permit\x18\x03 \x01(\rR\x06permit\x12\x14\n" +
 	"\x05entry\x18\x04 \x01(\tR\x05entry\x12\x1c\n" +
 	"\tcancelled\x18\x05 \x01(\bR\tcancelled\x12\x16\n" +
-	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\x81\x05\n" +
+	"\x06letter\x18\x06 \x01(\x04R\x06letter\"\x9c\x05\n" +
 	"\tWaiterRow\x12-\n" +
 	"\x03key\x18\x01 \x01(\v2\x1b.admit.storage.v1.WaiterKeyR\x03key\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -1729,7 +1829,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x05costs\x18\x14 \x01(\tR\x05costs\x12\x12\n" +
 	"\x04keys\x18\x15 \x01(\tR\x04keys\x12!\n" +
 	"\fparked_until\x18\x16 \x01(\x03R\vparkedUntil\x126\n" +
-	"\aparking\x18\x1e \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\"i\n" +
+	"\aparking\x18\x1e \x01(\v2\x1c.admit.storage.v1.ParkingRowR\aparking\x12\x19\n" +
+	"\bmax_hold\x18\x1f \x01(\x03R\amaxHold\"i\n" +
 	"\aDoneRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
@@ -1746,14 +1847,15 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x10\n" +
 	"\x03seq\x18\a \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05owner\x18\b \x01(\tR\x05owner\x12\x1b\n" +
-	"\tretry_for\x18\t \x01(\x03R\bretryFor\"\xa1\x01\n" +
+	"\tretry_for\x18\t \x01(\x03R\bretryFor\"\xb5\x01\n" +
 	"\bEndedRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x03R\x02at\x12\x10\n" +
 	"\x03seq\x18\x05 \x01(\x04R\x03seq\x12\x18\n" +
-	"\aexpired\x18\x06 \x01(\bR\aexpired\"\xfc\x01\n" +
+	"\aexpired\x18\x06 \x01(\bR\aexpired\x12\x12\n" +
+	"\x04loss\x18\a \x01(\rR\x04loss\"\xfc\x01\n" +
 	"\n" +
 	"RequestRow\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +

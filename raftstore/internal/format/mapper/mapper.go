@@ -62,6 +62,8 @@ type Mappers interface {
 	ApplyPolicyFromStorage(*storagev1.ApplyPolicy) admission.ApplyPolicy
 	CreditBucketToStorage(*admission.CreditBucket) *storagev1.CreditBucket
 	CreditBucketFromStorage(*storagev1.CreditBucket) *admission.CreditBucket
+	RevokeToStorage(*admission.Revoke) *storagev1.Revoke
+	RevokeFromStorage(*storagev1.Revoke) *admission.Revoke
 	PauseToStorage(admission.Pause) *storagev1.Pause
 	PauseFromStorage(*storagev1.Pause) admission.Pause
 	PutTenantsToStorage(*admission.PutTenants) *storagev1.PutTenants

@@ -45,6 +45,8 @@ func init() {
 			eventlogEvent.Time = admission.Wall((*source).Time)
 			eventlogEvent.At = admission.Instant((*source).At)
 			eventlogEvent.EventSpec = pStoragev1EventSpecToEventlogEventSpec((*source).Spec)
+			eventlogEvent.WorkerID = (*source).WorkerId
+			eventlogEvent.FailureCode = (*source).FailureCode
 		}
 		return eventlogEvent
 	}
@@ -97,6 +99,7 @@ func AcquireFromStorage(source *v1.Acquire) *admission.Acquire {
 		admissionAcquire.Backlog = (*source).Backlog
 		admissionAcquire.WorkerID = (*source).WorkerId
 		admissionAcquire.Nonce = (*source).Nonce
+		admissionAcquire.MaxHold = time.Duration((*source).MaxHold)
 		pAdmissionAcquire = &admissionAcquire
 	}
 	return pAdmissionAcquire
@@ -122,6 +125,7 @@ func AcquireToStorage(source *admission.Acquire) *v1.Acquire {
 		storagev1Acquire.Backlog = (*source).Backlog
 		storagev1Acquire.Costs = packedAmountsToString((*source).Costs)
 		storagev1Acquire.Keys = string((*source).Keys)
+		storagev1Acquire.MaxHold = timeDurationToInt64((*source).MaxHold)
 		pStoragev1Acquire = &storagev1Acquire
 	}
 	return pStoragev1Acquire
@@ -153,6 +157,7 @@ func AttemptFromStorage(source *v1.Attempt) admission.Attempt {
 		admissionAttempt.Outcome = admission.Outcome(narrowUint8((*source).Outcome))
 		admissionAttempt.EndedAt = admission.Wall((*source).EndedAt)
 		admissionAttempt.WorkerID = (*source).Worker
+		admissionAttempt.FailureCode = (*source).FailureCode
 	}
 	return admissionAttempt
 }
@@ -162,6 +167,7 @@ func AttemptToStorage(source admission.Attempt) *v1.Attempt {
 	storagev1Attempt.Outcome = widenUint8(uint8(source.Outcome))
 	storagev1Attempt.EndedAt = int64(source.EndedAt)
 	storagev1Attempt.Worker = source.WorkerID
+	storagev1Attempt.FailureCode = source.FailureCode
 	return &storagev1Attempt
 }
 func BoundariesFromStorage(source []*v1.Boundary) []admission.Boundary {
@@ -363,6 +369,7 @@ func EndedRowFromStorage(source *v1.EndedRow) admission.EndedRow {
 		admissionEndedRow.At = admission.Instant((*source).At)
 		admissionEndedRow.Seq = (*source).Seq
 		admissionEndedRow.Expired = (*source).Expired
+		admissionEndedRow.Loss = admission.LossReason(narrowUint8((*source).Loss))
 	}
 	return admissionEndedRow
 }
@@ -374,6 +381,7 @@ func EndedRowToStorage(source admission.EndedRow) *v1.EndedRow {
 	storagev1EndedRow.At = logtimeInstantToInt64(source.At)
 	storagev1EndedRow.Seq = source.Seq
 	storagev1EndedRow.Expired = source.Expired
+	storagev1EndedRow.Loss = widenUint8(uint8(source.Loss))
 	return &storagev1EndedRow
 }
 func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
@@ -425,6 +433,12 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.DeadlineIn = time.Duration((*source).DeadlineIn)
 		admissionDueEntryRow.SizeMeter = (*source).SizeMeter
 		admissionDueEntryRow.SizeLeast = (*source).SizeLeast
+		admissionDueEntryRow.LockKey = (*source).LockKey
+		admissionDueEntryRow.Keys = admission.Keys((*source).Keys)
+		admissionDueEntryRow.MaxHold = time.Duration((*source).MaxHold)
+		admissionDueEntryRow.Ordered = (*source).Ordered
+		admissionDueEntryRow.CatchUpLatest = (*source).CatchUpLatest
+		admissionDueEntryRow.Follows = (*source).Follows
 	}
 	return admissionDueEntryRow
 }
@@ -447,6 +461,11 @@ func EntrySpecToStorage(source admission.EntrySpec) *v1.EntrySpec {
 	storagev1EntrySpec.Costs = string(source.Costs)
 	storagev1EntrySpec.DeadlineAt = logtimeWallToInt64(source.DeadlineAt)
 	storagev1EntrySpec.DeadlineIn = timeDurationToInt64(source.DeadlineIn)
+	storagev1EntrySpec.LockKey = source.LockKey
+	storagev1EntrySpec.Keys = string(source.Keys)
+	storagev1EntrySpec.MaxHold = timeDurationToInt64(source.MaxHold)
+	storagev1EntrySpec.Ordered = source.Ordered
+	storagev1EntrySpec.CatchUpLatest = source.CatchUpLatest
 	return &storagev1EntrySpec
 }
 func EventRowFromStorage(source *v1.EventRow) admission.EventRow {
@@ -464,6 +483,8 @@ func EventRowToStorage(source admission.EventRow) *v1.EventRow {
 	storagev1EventRow.Time = logtimeWallToInt64(source.Event.Time)
 	storagev1EventRow.At = logtimeInstantToInt64(source.Event.At)
 	storagev1EventRow.Spec = eventlogEventSpecToPStoragev1EventSpec(source.Event.EventSpec)
+	storagev1EventRow.WorkerId = source.Event.WorkerID
+	storagev1EventRow.FailureCode = source.Event.FailureCode
 	return &storagev1EventRow
 }
 func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
@@ -511,6 +532,12 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.DeadlineIn = timeDurationToInt64(source.DeadlineIn)
 		target.SizeMeter = source.SizeMeter
 		target.SizeLeast = source.SizeLeast
+		target.LockKey = source.LockKey
+		target.Keys = string(source.Keys)
+		target.MaxHold = timeDurationToInt64(source.MaxHold)
+		target.Ordered = source.Ordered
+		target.CatchUpLatest = source.CatchUpLatest
+		target.Follows = source.Follows
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
@@ -659,6 +686,7 @@ func NextDueFromStorage(source *v1.NextDue) *admission.NextDue {
 		admissionNextDue.Batch = (*source).Batch
 		admissionNextDue.RequestID = (*source).RequestId
 		admissionNextDue.Nonce = (*source).Nonce
+		admissionNextDue.MaxHold = time.Duration((*source).MaxHold)
 		pAdmissionNextDue = &admissionNextDue
 	}
 	return pAdmissionNextDue
@@ -678,6 +706,7 @@ func NextDueToStorage(source *admission.NextDue) *v1.NextDue {
 		storagev1NextDue.LaneLimits = (*source).LaneLimits
 		storagev1NextDue.Node = nodeOrNil((*source).Node)
 		storagev1NextDue.Batch = (*source).Batch
+		storagev1NextDue.MaxHold = timeDurationToInt64((*source).MaxHold)
 		pStoragev1NextDue = &storagev1NextDue
 	}
 	return pStoragev1NextDue
@@ -785,6 +814,7 @@ func PermitRowFromStorage(source *v1.PermitRow) admission.PermitRow {
 		admissionPermitRow.Keys = admission.Keys((*source).Keys)
 		admissionPermitRow.Billed = (*source).Billed
 		admissionPermitRow.BilledIn = admission.FairnessUnit(narrowUint8((*source).BilledIn))
+		admissionPermitRow.HoldUntil = admission.Instant((*source).HoldUntil)
 	}
 	return admissionPermitRow
 }
@@ -816,6 +846,7 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Keys = string(source.Keys)
 	storagev1PermitRow.Billed = source.Billed
 	storagev1PermitRow.BilledIn = widenUint8(uint8(source.BilledIn))
+	storagev1PermitRow.HoldUntil = logtimeInstantToInt64(source.HoldUntil)
 	return &storagev1PermitRow
 }
 func PolicyRowFromStorage(source *v1.PolicyRow) admission.PolicyRow {
@@ -883,6 +914,7 @@ func PoolPolicyFromStorage(source *v1.PoolPolicy) admission.PoolPolicy {
 		policyPool.EnvoyOptions = envoyOptionsOfPool(source)
 		policyPool.Fairness = fairnessOfPool(source)
 		policyPool.Events = eventsOfPool(source)
+		policyPool.MaxHold = time.Duration((*source).MaxHold)
 	}
 	return policyPool
 }
@@ -939,6 +971,7 @@ func PoolPolicyToStorage(source admission.PoolPolicy) *v1.PoolPolicy {
 	storagev1PoolPolicy.Events = source.Events.Enabled
 	storagev1PoolPolicy.EventsMaxCount = source.Events.MaxCount
 	storagev1PoolPolicy.EventsMaxAge = timeDurationToInt64(source.Events.MaxAge)
+	storagev1PoolPolicy.MaxHold = timeDurationToInt64(source.MaxHold)
 	return &storagev1PoolPolicy
 }
 func PoolRowFromStorage(source *v1.PoolRow) admission.PoolRow {
@@ -1149,6 +1182,12 @@ func QueueRowFromStorage(source *v1.QueueRow) admission.QueueRow {
 		admissionQueueRow.SizeMeter = (*source).SizeMeter
 		admissionQueueRow.SizeLeast = (*source).SizeLeast
 		admissionQueueRow.Parking = pStoragev1ParkingRowToAdmissionParkingRow((*source).Parking)
+		admissionQueueRow.LockKey = (*source).LockKey
+		admissionQueueRow.Keys = admission.Keys((*source).Keys)
+		admissionQueueRow.Follows = (*source).Follows
+		admissionQueueRow.Arrival = (*source).Arrival
+		admissionQueueRow.RecheckAt = admission.Instant((*source).RecheckAt)
+		admissionQueueRow.ParkedOn = (*source).ParkedOn
 	}
 	return admissionQueueRow
 }
@@ -1165,6 +1204,12 @@ func QueueRowToStorage(source admission.QueueRow) *v1.QueueRow {
 	storagev1QueueRow.SizeMeter = source.SizeMeter
 	storagev1QueueRow.SizeLeast = source.SizeLeast
 	storagev1QueueRow.Parking = parkingOrNil(source.Parking)
+	storagev1QueueRow.LockKey = source.LockKey
+	storagev1QueueRow.Keys = string(source.Keys)
+	storagev1QueueRow.Follows = source.Follows
+	storagev1QueueRow.Arrival = source.Arrival
+	storagev1QueueRow.RecheckAt = logtimeInstantToInt64(source.RecheckAt)
+	storagev1QueueRow.ParkedOn = source.ParkedOn
 	return &storagev1QueueRow
 }
 func ReceiptRowFromStorage(source *v1.ReceiptRow) admission.ReceiptRow {
@@ -1235,6 +1280,7 @@ func ReleaseFromStorage(source *v1.Release) *admission.Release {
 		admissionRelease.Bucket = (*source).Bucket
 		admissionRelease.TenantOnly = (*source).TenantOnly
 		admissionRelease.Unbilled = (*source).Unbilled
+		admissionRelease.FailureCode = (*source).FailureCode
 		pAdmissionRelease = &admissionRelease
 	}
 	return pAdmissionRelease
@@ -1253,6 +1299,7 @@ func ReleaseToStorage(source *admission.Release) *v1.Release {
 		storagev1Release.ActualCosts = packedAmountsToString((*source).ActualCosts)
 		storagev1Release.Observed = packedAmountsToString((*source).Observed)
 		storagev1Release.Unbilled = (*source).Unbilled
+		storagev1Release.FailureCode = (*source).FailureCode
 		pStoragev1Release = &storagev1Release
 	}
 	return pStoragev1Release
@@ -1366,6 +1413,28 @@ func RevisionRowToStorage(source admission.RevisionRow) *v1.RevisionRow {
 	storagev1RevisionRow.Policy = policyPolicyToPStoragev1Policy(source.Policy)
 	storagev1RevisionRow.AppliedBy = source.AppliedBy
 	return &storagev1RevisionRow
+}
+func RevokeFromStorage(source *v1.Revoke) *admission.Revoke {
+	var pAdmissionRevoke *admission.Revoke
+	if source != nil {
+		var admissionRevoke admission.Revoke
+		admissionRevoke.Pool = (*source).Pool
+		admissionRevoke.Fence = (*source).Fence
+		admissionRevoke.WorkerID = (*source).WorkerId
+		pAdmissionRevoke = &admissionRevoke
+	}
+	return pAdmissionRevoke
+}
+func RevokeToStorage(source *admission.Revoke) *v1.Revoke {
+	var pStoragev1Revoke *v1.Revoke
+	if source != nil {
+		var storagev1Revoke v1.Revoke
+		storagev1Revoke.Pool = (*source).Pool
+		storagev1Revoke.Fence = (*source).Fence
+		storagev1Revoke.WorkerId = (*source).WorkerID
+		pStoragev1Revoke = &storagev1Revoke
+	}
+	return pStoragev1Revoke
 }
 func ScheduleFromStorage(source *v1.Schedule) *admission.Schedule {
 	var pAdmissionSchedule *admission.Schedule
@@ -1583,6 +1652,7 @@ func WaiterRowFromStorage(source *v1.WaiterRow) admission.WaiterRow {
 		admissionWaiterRow.Keys = admission.Keys((*source).Keys)
 		admissionWaiterRow.ParkedUntil = admission.Instant((*source).ParkedUntil)
 		admissionWaiterRow.Parking = pStoragev1ParkingRowToAdmissionParkingRow((*source).Parking)
+		admissionWaiterRow.MaxHold = time.Duration((*source).MaxHold)
 	}
 	return admissionWaiterRow
 }
@@ -1611,6 +1681,7 @@ func WaiterRowToStorage(source admission.WaiterRow) *v1.WaiterRow {
 	storagev1WaiterRow.Keys = string(source.Keys)
 	storagev1WaiterRow.ParkedUntil = logtimeInstantToInt64(source.ParkedUntil)
 	storagev1WaiterRow.Parking = parkingOrNil(source.Parking)
+	storagev1WaiterRow.MaxHold = timeDurationToInt64(source.MaxHold)
 	return &storagev1WaiterRow
 }
 func admissionDeadCursorToPStoragev1DeadCursor(source admission.DeadCursor) *v1.DeadCursor {
@@ -1626,6 +1697,7 @@ func admissionDeadFilterToPStoragev1DeadFilter(source admission.DeadFilter) *v1.
 	storagev1DeadFilter.Lane = source.Lane
 	storagev1DeadFilter.KeyPrefix = source.KeyPrefix
 	storagev1DeadFilter.Outcome = widenUint8(uint8(source.Outcome))
+	storagev1DeadFilter.FailureCode = source.FailureCode
 	return &storagev1DeadFilter
 }
 func admissionFrontRowToPStoragev1FrontRow(source admission.FrontRow) *v1.FrontRow {
@@ -1856,6 +1928,7 @@ func pStoragev1DeadFilterToAdmissionDeadFilter(source *v1.DeadFilter) admission.
 		admissionDeadFilter.Lane = (*source).Lane
 		admissionDeadFilter.KeyPrefix = (*source).KeyPrefix
 		admissionDeadFilter.Outcome = admission.Outcome(narrowUint8((*source).Outcome))
+		admissionDeadFilter.FailureCode = (*source).FailureCode
 	}
 	return admissionDeadFilter
 }
@@ -1888,6 +1961,11 @@ func pStoragev1EntrySpecToAdmissionEntrySpec(source *v1.EntrySpec) admission.Ent
 		admissionEntrySpec.Costs = admission.Amounts((*source).Costs)
 		admissionEntrySpec.DeadlineAt = admission.Wall((*source).DeadlineAt)
 		admissionEntrySpec.DeadlineIn = time.Duration((*source).DeadlineIn)
+		admissionEntrySpec.LockKey = (*source).LockKey
+		admissionEntrySpec.Keys = admission.Keys((*source).Keys)
+		admissionEntrySpec.MaxHold = time.Duration((*source).MaxHold)
+		admissionEntrySpec.Ordered = (*source).Ordered
+		admissionEntrySpec.CatchUpLatest = (*source).CatchUpLatest
 	}
 	return admissionEntrySpec
 }

@@ -28,7 +28,7 @@ DECISION_SOURCE_SHARE: DecisionSource
 DECISION_SOURCE_FALLBACK: DecisionSource
 
 class AcquireRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits")
+    __slots__ = ("pool", "tenant", "category", "cost", "ttl", "max_wait", "lock_key", "dedupe_key", "request_id", "issued_at", "rate_only", "settle", "backlog", "worker_id", "dry_run", "costs", "keys", "report_limits", "max_hold")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -61,6 +61,7 @@ class AcquireRequest(_message.Message):
     COSTS_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     REPORT_LIMITS_FIELD_NUMBER: _ClassVar[int]
+    MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     category: str
@@ -79,7 +80,8 @@ class AcquireRequest(_message.Message):
     costs: _containers.ScalarMap[str, int]
     keys: _containers.ScalarMap[str, str]
     report_limits: bool
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ...) -> None: ...
+    max_hold: _duration_pb2.Duration
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., category: _Optional[str] = ..., cost: _Optional[int] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., dedupe_key: _Optional[str] = ..., request_id: _Optional[str] = ..., issued_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_only: _Optional[bool] = ..., settle: _Optional[bool] = ..., backlog: _Optional[int] = ..., worker_id: _Optional[str] = ..., dry_run: _Optional[bool] = ..., costs: _Optional[_Mapping[str, int]] = ..., keys: _Optional[_Mapping[str, str]] = ..., report_limits: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class AcquireResponse(_message.Message):
     __slots__ = ("decision", "shedding", "decided", "source", "limits")
@@ -134,15 +136,19 @@ class RenewResponse(_message.Message):
     def __init__(self, results: _Optional[_Iterable[_Union[RenewResult, _Mapping]]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
 
 class RenewResult(_message.Message):
-    __slots__ = ("result", "expires_in")
+    __slots__ = ("result", "expires_in", "at_max_hold", "loss_reason")
     RESULT_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_IN_FIELD_NUMBER: _ClassVar[int]
+    AT_MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
+    LOSS_REASON_FIELD_NUMBER: _ClassVar[int]
     result: _permit_pb2.LeaseResult
     expires_in: _duration_pb2.Duration
-    def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    at_max_hold: bool
+    loss_reason: _permit_pb2.LossReason
+    def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled")
+    __slots__ = ("token", "outcome", "actual_cost", "retry_after", "bucket", "result", "tenant_only", "actual_costs", "observed", "unbilled", "failure_code")
     class ActualCostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -167,6 +173,7 @@ class ReleaseRequest(_message.Message):
     ACTUAL_COSTS_FIELD_NUMBER: _ClassVar[int]
     OBSERVED_FIELD_NUMBER: _ClassVar[int]
     UNBILLED_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     token: str
     outcome: _permit_pb2.Outcome
     actual_cost: int
@@ -177,19 +184,22 @@ class ReleaseRequest(_message.Message):
     actual_costs: _containers.ScalarMap[str, int]
     observed: _containers.ScalarMap[str, int]
     unbilled: bool
-    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ...) -> None: ...
+    failure_code: str
+    def __init__(self, token: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., actual_cost: _Optional[int] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., bucket: _Optional[str] = ..., result: _Optional[_Union[_permit_pb2.Finding, str]] = ..., tenant_only: _Optional[bool] = ..., actual_costs: _Optional[_Mapping[str, int]] = ..., observed: _Optional[_Mapping[str, int]] = ..., unbilled: _Optional[bool] = ..., failure_code: _Optional[str] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
-    __slots__ = ("result", "shedding", "decided", "bucket_ignored")
+    __slots__ = ("result", "shedding", "decided", "bucket_ignored", "loss_reason")
     RESULT_FIELD_NUMBER: _ClassVar[int]
     SHEDDING_FIELD_NUMBER: _ClassVar[int]
     DECIDED_FIELD_NUMBER: _ClassVar[int]
     BUCKET_IGNORED_FIELD_NUMBER: _ClassVar[int]
+    LOSS_REASON_FIELD_NUMBER: _ClassVar[int]
     result: _permit_pb2.LeaseResult
     shedding: _shedding_pb2.Shedding
     decided: _log_position_pb2.LogPosition
     bucket_ignored: bool
-    def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., bucket_ignored: _Optional[bool] = ...) -> None: ...
+    loss_reason: _permit_pb2.LossReason
+    def __init__(self, result: _Optional[_Union[_permit_pb2.LeaseResult, str]] = ..., shedding: _Optional[_Union[_shedding_pb2.Shedding, _Mapping]] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ..., bucket_ignored: _Optional[bool] = ..., loss_reason: _Optional[_Union[_permit_pb2.LossReason, str]] = ...) -> None: ...
 
 class BatchReleaseRequest(_message.Message):
     __slots__ = ("requests",)
@@ -212,7 +222,7 @@ class BatchReleaseResult(_message.Message):
     def __init__(self, response: _Optional[_Union[ReleaseResponse, _Mapping]] = ..., error: _Optional[_Union[_decision_pb2.ItemError, _Mapping]] = ...) -> None: ...
 
 class NextDueRequest(_message.Message):
-    __slots__ = ("pool", "max_items", "max_wait", "ttl", "worker_id", "lanes", "request_id", "held_rows", "tenant", "lane_limits", "node", "batch")
+    __slots__ = ("pool", "max_items", "max_wait", "ttl", "worker_id", "lanes", "request_id", "held_rows", "tenant", "lane_limits", "node", "batch", "max_hold")
     class LaneLimitsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -232,6 +242,7 @@ class NextDueRequest(_message.Message):
     LANE_LIMITS_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
     BATCH_FIELD_NUMBER: _ClassVar[int]
+    MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
     pool: str
     max_items: int
     max_wait: _duration_pb2.Duration
@@ -244,7 +255,8 @@ class NextDueRequest(_message.Message):
     lane_limits: _containers.ScalarMap[str, int]
     node: NodeShare
     batch: bool
-    def __init__(self, pool: _Optional[str] = ..., max_items: _Optional[int] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., lanes: _Optional[_Iterable[str]] = ..., request_id: _Optional[str] = ..., held_rows: _Optional[int] = ..., tenant: _Optional[str] = ..., lane_limits: _Optional[_Mapping[str, int]] = ..., node: _Optional[_Union[NodeShare, _Mapping]] = ..., batch: _Optional[bool] = ...) -> None: ...
+    max_hold: _duration_pb2.Duration
+    def __init__(self, pool: _Optional[str] = ..., max_items: _Optional[int] = ..., max_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., worker_id: _Optional[str] = ..., lanes: _Optional[_Iterable[str]] = ..., request_id: _Optional[str] = ..., held_rows: _Optional[int] = ..., tenant: _Optional[str] = ..., lane_limits: _Optional[_Mapping[str, int]] = ..., node: _Optional[_Union[NodeShare, _Mapping]] = ..., batch: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class NodeShare(_message.Message):
     __slots__ = ("id", "owned", "total")

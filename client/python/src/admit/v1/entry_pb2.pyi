@@ -18,13 +18,22 @@ class EntryState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     ENTRY_STATE_QUEUED: _ClassVar[EntryState]
     ENTRY_STATE_CLAIMED: _ClassVar[EntryState]
     ENTRY_STATE_DEAD: _ClassVar[EntryState]
+
+class CatchUp(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    CATCH_UP_UNSPECIFIED: _ClassVar[CatchUp]
+    CATCH_UP_OLDEST: _ClassVar[CatchUp]
+    CATCH_UP_LATEST: _ClassVar[CatchUp]
 ENTRY_STATE_UNSPECIFIED: EntryState
 ENTRY_STATE_QUEUED: EntryState
 ENTRY_STATE_CLAIMED: EntryState
 ENTRY_STATE_DEAD: EntryState
+CATCH_UP_UNSPECIFIED: CatchUp
+CATCH_UP_OLDEST: CatchUp
+CATCH_UP_LATEST: CatchUp
 
 class EntrySpec(_message.Message):
-    __slots__ = ("tenant", "key", "category", "route", "group", "due_at", "due_in", "max_attempts", "every", "cadence", "dedupe", "rerun", "cost", "costs", "deadline_at", "deadline_in")
+    __slots__ = ("tenant", "key", "category", "route", "group", "due_at", "due_in", "max_attempts", "every", "cadence", "dedupe", "rerun", "cost", "costs", "deadline_at", "deadline_in", "lock_key", "keys", "ordered", "max_hold", "catch_up")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -32,6 +41,13 @@ class EntrySpec(_message.Message):
         key: str
         value: int
         def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
+    class KeysEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     TENANT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     CATEGORY_FIELD_NUMBER: _ClassVar[int]
@@ -48,6 +64,11 @@ class EntrySpec(_message.Message):
     COSTS_FIELD_NUMBER: _ClassVar[int]
     DEADLINE_AT_FIELD_NUMBER: _ClassVar[int]
     DEADLINE_IN_FIELD_NUMBER: _ClassVar[int]
+    LOCK_KEY_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    ORDERED_FIELD_NUMBER: _ClassVar[int]
+    MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
+    CATCH_UP_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     key: str
     category: str
@@ -64,7 +85,12 @@ class EntrySpec(_message.Message):
     costs: _containers.ScalarMap[str, int]
     deadline_at: _timestamp_pb2.Timestamp
     deadline_in: _duration_pb2.Duration
-    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., dedupe: _Optional[bool] = ..., rerun: _Optional[bool] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., deadline_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., deadline_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    lock_key: str
+    keys: _containers.ScalarMap[str, str]
+    ordered: bool
+    max_hold: _duration_pb2.Duration
+    catch_up: CatchUp
+    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., dedupe: _Optional[bool] = ..., rerun: _Optional[bool] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., deadline_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., deadline_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lock_key: _Optional[str] = ..., keys: _Optional[_Mapping[str, str]] = ..., ordered: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., catch_up: _Optional[_Union[CatchUp, str]] = ...) -> None: ...
 
 class Claim(_message.Message):
     __slots__ = ("permit", "key", "category", "route", "group", "due_at", "attempt", "catch_up", "batch", "cost", "costs")
@@ -100,7 +126,7 @@ class Claim(_message.Message):
     def __init__(self, permit: _Optional[_Union[_permit_pb2.Permit, _Mapping]] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., catch_up: _Optional[bool] = ..., batch: _Optional[int] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class Entry(_message.Message):
-    __slots__ = ("tenant", "key", "category", "lane", "route", "group", "state", "due_at", "first_due_at", "attempts", "max_attempts", "every", "cadence", "history", "died_at", "dedupe", "rerun_pending", "cost", "costs", "deadline_at")
+    __slots__ = ("tenant", "key", "category", "lane", "route", "group", "state", "due_at", "first_due_at", "attempts", "max_attempts", "every", "cadence", "history", "died_at", "dedupe", "rerun_pending", "cost", "costs", "deadline_at", "lock_key", "keys", "ordered", "max_hold", "catch_up", "fence", "worker_id")
     class CostsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -108,6 +134,13 @@ class Entry(_message.Message):
         key: str
         value: int
         def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
+    class KeysEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     TENANT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     CATEGORY_FIELD_NUMBER: _ClassVar[int]
@@ -128,6 +161,13 @@ class Entry(_message.Message):
     COST_FIELD_NUMBER: _ClassVar[int]
     COSTS_FIELD_NUMBER: _ClassVar[int]
     DEADLINE_AT_FIELD_NUMBER: _ClassVar[int]
+    LOCK_KEY_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    ORDERED_FIELD_NUMBER: _ClassVar[int]
+    MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
+    CATCH_UP_FIELD_NUMBER: _ClassVar[int]
+    FENCE_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     key: str
     category: str
@@ -148,16 +188,25 @@ class Entry(_message.Message):
     cost: int
     costs: _containers.ScalarMap[str, int]
     deadline_at: _timestamp_pb2.Timestamp
-    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., lane: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., state: _Optional[_Union[EntryState, str]] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., first_due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts: _Optional[int] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., history: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., died_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., dedupe: _Optional[bool] = ..., rerun_pending: _Optional[bool] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., deadline_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    lock_key: str
+    keys: _containers.ScalarMap[str, str]
+    ordered: bool
+    max_hold: _duration_pb2.Duration
+    catch_up: CatchUp
+    fence: int
+    worker_id: str
+    def __init__(self, tenant: _Optional[str] = ..., key: _Optional[str] = ..., category: _Optional[str] = ..., lane: _Optional[str] = ..., route: _Optional[str] = ..., group: _Optional[str] = ..., state: _Optional[_Union[EntryState, str]] = ..., due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., first_due_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts: _Optional[int] = ..., max_attempts: _Optional[int] = ..., every: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cadence: _Optional[str] = ..., history: _Optional[_Iterable[_Union[Attempt, _Mapping]]] = ..., died_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., dedupe: _Optional[bool] = ..., rerun_pending: _Optional[bool] = ..., cost: _Optional[int] = ..., costs: _Optional[_Mapping[str, int]] = ..., deadline_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., lock_key: _Optional[str] = ..., keys: _Optional[_Mapping[str, str]] = ..., ordered: _Optional[bool] = ..., max_hold: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., catch_up: _Optional[_Union[CatchUp, str]] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ...) -> None: ...
 
 class Attempt(_message.Message):
-    __slots__ = ("number", "outcome", "ended_at", "worker_id")
+    __slots__ = ("number", "outcome", "ended_at", "worker_id", "failure_code")
     NUMBER_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     ENDED_AT_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     number: int
     outcome: _permit_pb2.Outcome
     ended_at: _timestamp_pb2.Timestamp
     worker_id: str
-    def __init__(self, number: _Optional[int] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., ended_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ...) -> None: ...
+    failure_code: str
+    def __init__(self, number: _Optional[int] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., ended_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ..., failure_code: _Optional[str] = ...) -> None: ...

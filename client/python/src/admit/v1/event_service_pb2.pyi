@@ -12,20 +12,24 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Event(_message.Message):
-    __slots__ = ("offset", "time", "type", "tenant", "key", "id")
+    __slots__ = ("offset", "time", "type", "tenant", "key", "id", "worker_id", "failure_code")
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     TIME_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
     offset: int
     time: _timestamp_pb2.Timestamp
     type: str
     tenant: str
     key: str
     id: str
-    def __init__(self, offset: _Optional[int] = ..., time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., type: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ..., id: _Optional[str] = ...) -> None: ...
+    worker_id: str
+    failure_code: str
+    def __init__(self, offset: _Optional[int] = ..., time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., type: _Optional[str] = ..., tenant: _Optional[str] = ..., key: _Optional[str] = ..., id: _Optional[str] = ..., worker_id: _Optional[str] = ..., failure_code: _Optional[str] = ...) -> None: ...
 
 class EventSpec(_message.Message):
     __slots__ = ("id", "type", "tenant", "key")

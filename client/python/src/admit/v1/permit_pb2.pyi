@@ -44,6 +44,12 @@ class LeaseResult(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     LEASE_RESULT_ALREADY_RELEASED: _ClassVar[LeaseResult]
     LEASE_RESULT_LEASE_LOST: _ClassVar[LeaseResult]
     LEASE_RESULT_CANCELLED: _ClassVar[LeaseResult]
+
+class LossReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    LOSS_REASON_UNSPECIFIED: _ClassVar[LossReason]
+    LOSS_REASON_MAX_HOLD: _ClassVar[LossReason]
+    LOSS_REASON_REVOKED: _ClassVar[LossReason]
 PERMIT_STATE_UNSPECIFIED: PermitState
 PERMIT_STATE_LIVE: PermitState
 PERMIT_STATE_RELEASED: PermitState
@@ -68,9 +74,12 @@ LEASE_RESULT_RELEASED: LeaseResult
 LEASE_RESULT_ALREADY_RELEASED: LeaseResult
 LEASE_RESULT_LEASE_LOST: LeaseResult
 LEASE_RESULT_CANCELLED: LeaseResult
+LOSS_REASON_UNSPECIFIED: LossReason
+LOSS_REASON_MAX_HOLD: LossReason
+LOSS_REASON_REVOKED: LossReason
 
 class Permit(_message.Message):
-    __slots__ = ("token", "fence", "expires_in", "pool", "tenant", "lane", "state", "waited")
+    __slots__ = ("token", "fence", "expires_in", "pool", "tenant", "lane", "state", "waited", "at_max_hold")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     FENCE_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_IN_FIELD_NUMBER: _ClassVar[int]
@@ -79,6 +88,7 @@ class Permit(_message.Message):
     LANE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     WAITED_FIELD_NUMBER: _ClassVar[int]
+    AT_MAX_HOLD_FIELD_NUMBER: _ClassVar[int]
     token: str
     fence: int
     expires_in: _duration_pb2.Duration
@@ -87,4 +97,5 @@ class Permit(_message.Message):
     lane: str
     state: PermitState
     waited: _duration_pb2.Duration
-    def __init__(self, token: _Optional[str] = ..., fence: _Optional[int] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., state: _Optional[_Union[PermitState, str]] = ..., waited: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    at_max_hold: bool
+    def __init__(self, token: _Optional[str] = ..., fence: _Optional[int] = ..., expires_in: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., state: _Optional[_Union[PermitState, str]] = ..., waited: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at_max_hold: _Optional[bool] = ...) -> None: ...

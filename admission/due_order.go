@@ -1,0 +1,73 @@
+package admission
+
+import (
+	"cmp"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// A tenant's ordered entries with one lock key run one at a time, in the order of their seq. Only the first is in
+// a queue that can be served, also while it waits for a retry. The others *follow*, in queues that are always
+// parked, where they are counted, paused and dead-lettered like any other.
+
+// orderedEntry is the key in pool.ordered of an ordered entry that is queued or claimed.
+type orderedEntry struct {
+	tenant uint64
+	lock   string
+	seq    uint64
+	key    string
+}
+
+func orderedEntryLess(a, b orderedEntry) bool {
+	return cmp.Or(cmp.Compare(a.tenant, b.tenant), cmp.Compare(a.lock, b.lock), cmp.Compare(a.seq, b.seq)) < 0
+}
+
+func (e *dueEntry) inOrder() orderedEntry {
+	return orderedEntry{e.flow().tenant.num, e.terms().lock, e.seq, e.key}
+}
+
+// firstOrdered returns the tenant's first ordered entry with a lock key.
+func (t *tenant) firstOrdered(lock string) (orderedEntry, bool) {
+	first, ok := collection.AtOrAfter(t.pool.ordered, orderedEntry{tenant: t.num, lock: lock})
+	return first, ok && first.tenant == t.num && first.lock == lock
+}
+
+// queueKeys returns the keys of the queue for an entry with these terms and that seq.
+func (t *tenant) queueKeys(of terms, seq uint64) queueKeys {
+	k := queueKeys{lock: of.lock, keys: of.keys}
+	if of.ordered {
+		first, ok := t.firstOrdered(of.lock)
+		k.follows = ok && first.seq < seq
+	}
+	return k
+}
+
+func (e *dueEntry) joinOrder() {
+	if e.terms().ordered && e.state != entryDead {
+		e.flow().tenant.pool.ordered.Set(e.inOrder())
+	}
+}
+
+// leaveOrder removes an entry that has finished or died from its order, and lets the next one go.
+func (x *dueIndex) leaveOrder(e *dueEntry) {
+	if !e.terms().ordered || e.state == entryDead {
+		return
+	}
+	t := e.flow().tenant
+	t.pool.ordered.Delete(e.inOrder())
+	first, ok := t.firstOrdered(e.terms().lock)
+	if !ok || first.seq < e.seq {
+		return
+	}
+	next := x.entry(t, first.key)
+	to := next.queue.name()
+	to.keys.follows = false
+	x.move(next, to)
+}
+
+// predecessors returns the key of the first ordered entry that a following entry waits for, and their number.
+func (e *dueEntry) predecessors() (first string, n int64) {
+	t := e.flow().tenant
+	front, _ := t.firstOrdered(e.terms().lock)
+	return front.key, collection.Rank(t.pool.ordered, e.inOrder(), orderedEntryLess) - collection.Rank(t.pool.ordered, front, orderedEntryLess)
+}
