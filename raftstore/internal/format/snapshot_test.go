@@ -141,7 +141,10 @@ func everyRow() []admission.Row {
 	token := admission.Token{Epoch: 1, Index: 2, Position: 3, Nonce: 4}
 	charge := admission.ChargeRow{ID: 1, Flips: []uint32{2, 3}, Edits: []admission.EditRow{{Before: 4, Meter: "m", Categories: "c,"}}, LastReset: 5}
 	charge.BlockedCalendar, charge.BlockedOneShot = admission.Calendar{Window: admission.WindowDay, TimeZone: "Asia/Tokyo"}, true
-	bucket := admission.BucketRow{Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8, Log: "\xff\x01"}
+	bucket := admission.BucketRow{
+		Charge: charge, Used: 2, Rem: 3, At: 4, PausedUntil: 5, PausedByHand: true, Throttles: 6, UsedLimit: 7, Window: 8, Log: "\xff\x01",
+		PacedUntil: 9, DrainsAt: 10,
+	}
 	pair, fronts := [2]int64{1, -2}, []admission.FrontRow{{Mark: 1, Weight: 2, Later: 3}}
 	lease := admission.PollLeaseRow{Renewed: 1, Until: 2, Blocked: true, Lacked: 3, Slots: 4, Spare: true, Polled: 5, LackedBeyond: "40,"}
 	parking := admission.ParkingRow{Bucket: "b", Shared: true, Need: 1, Seq: 2, Reason: 3}
