@@ -23,8 +23,15 @@ func everyOp() []admission.Op {
 			ops[i] = fullSchedule()
 		case *admission.Release:
 			op.TenantOnly, op.Unbilled, op.ActualCosts, op.Observed = true, true, "in=1,", "b=2,"
+			op.FailureCode = "Timeout"
+		case *admission.NextDue:
+			op.MaxHold = time.Hour
+		case *admission.Redrive:
+			op.Filter.FailureCode = "Timeout"
+		case *admission.PurgeDead:
+			op.Filter.FailureCode = "Timeout"
 		case *admission.Acquire:
-			op.Costs, op.Keys = "in=3,", "user=2:u7,"
+			op.Costs, op.Keys, op.MaxHold = "in=3,", "user=2:u7,", time.Hour
 		case *admission.Take:
 			part := &op.Parts[0]
 			part.Key, part.WhenFull, part.Overdraw = "k", admission.FullGrow, true
@@ -37,6 +44,7 @@ func everyOp() []admission.Op {
 		&admission.Publish{Pool: "mail", Events: []admission.EventSpec{{ID: "i", Type: "paid", Tenant: "acme", Key: "k"}}},
 		&admission.CommitOffset{Pool: "mail", Consumer: admission.Consumer{Tenant: "acme", Name: "audit", Offset: 1 << 63}},
 		&admission.DeleteConsumer{Pool: "mail", Tenant: "acme", Name: "audit"},
+		&admission.Revoke{Pool: "mail", Fence: 1 << 50, WorkerID: "w"},
 	)
 }
 
@@ -91,6 +99,7 @@ func fullPolicy() admission.Policy {
 	pool := &p.Pools[0]
 	pool.Fairness, pool.Limits.Keys = admission.FairnessPolicy{Unit: admission.UnitTime, Protect: true}, 13
 	pool.Events = admission.EventsPolicy{Enabled: true, MaxCount: 14, MaxAge: time.Hour}
+	pool.MaxHold = 3 * time.Hour
 	b := &pool.Buckets[0]
 	b.Meter, b.Categories, b.Key, b.Calendar = "in", "otp,", "user", tokyoDay
 	pool.EnvoyOptions = admission.EnvoyOptions{Domain: "a/b", DescriptorLimits: true, OmitHeaders: true}
@@ -286,5 +295,6 @@ func fullSchedule() *admission.Schedule {
 		Tenant: "acme", Key: "k", Category: "otp", Route: "r", Group: "g", DueAt: -5, DueIn: 6,
 		Relative: true, MaxAttempts: 3, Every: 7, Cadence: "c", Dedupe: true, Rerun: true,
 		Cost: 8, Costs: "in=9,", DeadlineAt: 10, DeadlineIn: 11,
+		LockKey: "l", Keys: "user=2:u7,", MaxHold: 12, Ordered: true, CatchUpLatest: true,
 	}}}
 }

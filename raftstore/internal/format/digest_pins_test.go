@@ -13,24 +13,25 @@ import (
 
 // pinnedDigests has the digest of each result type with every field set.
 var pinnedDigests = map[reflect.Type]uint64{
-	reflect.TypeFor[admission.AcquireResult]():    0x75573150501ef804,
+	reflect.TypeFor[admission.AcquireResult]():    0x89000a53877bc580,
 	reflect.TypeFor[admission.ConsumerResult]():   0x060c2d0e18a32647,
 	reflect.TypeFor[admission.CreditResult]():     0x8c7a94f49dc57895,
 	reflect.TypeFor[admission.DeadResult]():       0x624b5ba9fb4cc43a,
-	reflect.TypeFor[admission.LeaseShareResult](): 0xbe6259fe9cf77e82,
-	reflect.TypeFor[admission.NextDueResult]():    0x5732fa9a1d07b500,
+	reflect.TypeFor[admission.LeaseShareResult](): 0x9fd356357782a890,
+	reflect.TypeFor[admission.NextDueResult]():    0xdac2f467aa933e7d,
 	reflect.TypeFor[admission.PauseResult]():      0x588ba801b27afe36,
 	reflect.TypeFor[admission.PolicyResult]():     0x7629dfa15287be0b,
 	reflect.TypeFor[admission.PublishResult]():    0x0db9a521aea61a56,
 	reflect.TypeFor[admission.PutTenantsResult](): 0x469d70ab6fe89085,
-	reflect.TypeFor[admission.ReleaseResult]():    0xcf1ee1e8cb6d9506,
-	reflect.TypeFor[admission.RenewResult]():      0xbc44b904c809f5cf,
+	reflect.TypeFor[admission.ReleaseResult]():    0x8675d771c142aa83,
+	reflect.TypeFor[admission.RenewResult]():      0xbdec658af1d763aa,
 	reflect.TypeFor[admission.ReportResult]():     0x588ba801b27afe36,
+	reflect.TypeFor[admission.RevokeResult]():     0x9f4dce7ed48e15ce,
 	reflect.TypeFor[admission.ScheduleResult]():   0xf3f56c5539b8aeaf,
 	reflect.TypeFor[admission.TakeResult]():       0x0fe63a50d3292aab,
 	reflect.TypeFor[admission.UnscheduleResult](): 0x5f655e88e48399a3,
 	reflect.TypeFor[admission.UpgradeResult]():    0x32aceddf66c14fbf,
-	reflect.TypeFor[admission.WaitEnd]():          0xa5873b1db3b2735a,
+	reflect.TypeFor[admission.WaitEnd]():          0x589c4c714cbe8203,
 }
 
 // The digest hashes field names, so after a rename old and new nodes appear to diverge.
