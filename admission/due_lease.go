@@ -137,6 +137,11 @@ func (s *scheduler) limitFirstPinned(c *class, served int64) bool {
 			least = min(least, waiter.Tag)
 		}
 	}
+	for i := range s.passed { // also in another track
+		if h := &s.passed[i]; !h.entries() && h.turn == c.lane.turn(c.kind) && h.lacks.And(h.keeps).Overlaps(f.track.takes) {
+			least = min(least, c.Local(h.Tag))
+		}
+	}
 	if least -= f.savedTurns(c.kind, f.row.lease, s.t); first.Tag >= least {
 		return false
 	}

@@ -166,6 +166,7 @@ func (d *dispatch) noteSkipped(h *head) {
 	if cycled && h.lease.until != 0 && !slices.ContainsFunc(d.skipped, sameQueue) {
 		d.examine(h, &d.asides, d.t)
 		d.skipped = append(d.skipped, *h)
+		d.paceForSkipped(h)
 	}
 }
 

@@ -283,6 +283,9 @@ func (s queueState) reason() Reason {
 	return Reason(s - heldBase)
 }
 
+// capped reports whether a limit holds the source, other than an operator's pause.
+func (s queueState) capped() bool { return s.reason() != ReasonNone && s.reason() != Paused }
+
 // hasServableEntries reports whether the flow has due entries to serve that are not waiting for a full batch.
 func (f *flow) hasServableEntries() bool { return !f.ring.empty() && !f.lingers() }
 

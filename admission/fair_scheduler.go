@@ -140,6 +140,8 @@ type entrant struct {
 	at     place
 	source source
 	flow   *flow
+	// resumes means that a limit of its tenant has held it.
+	resumes bool
 }
 
 // requeueDirty requeues the dirty flows. Sources enter a fair queue in the order of their head's due or
@@ -186,11 +188,11 @@ func (s *scheduler) reclassify(f *flow) {
 		to, wakeAt := s.classify(f, src)
 		if to.queued() && f.row.sources[src].state != to && src < queuedSources {
 			s.noteUncapped(f, src)
+			s.entering = append(s.entering, entrant{f.headPlace(src), src, f, f.row.sources[src].state.capped()})
 			s.dequeue(f, src)
-			s.entering = append(s.entering, entrant{f.headPlace(src), src, f})
 			if w := f.headWaiter(src); w != nil && f.givesWay(w) && f.row.sources[fromEntries].state.queued() {
 				s.dequeue(f, fromEntries)
-				s.entering = append(s.entering, entrant{f.headPlace(fromEntries), fromEntries, f})
+				s.entering = append(s.entering, entrant{f.headPlace(fromEntries), fromEntries, f, false})
 			}
 			continue
 		}
@@ -204,11 +206,27 @@ func (s *scheduler) enqueueEntrants() {
 	slices.SortFunc(s.entering, func(a, b entrant) int { return cmp.Or(a.at.compare(b.at), cmp.Compare(b.source, a.source)) })
 	for _, e := range s.entering {
 		to, wakeAt := s.classify(e.flow, e.source)
+		if e.resumes && to.queued() {
+			s.resume(e.flow, e.source, to)
+		}
 		s.setState(e.flow, e.source, to, wakeAt)
 		s.updateTotals(e.flow)
 	}
 	clear(s.entering)
 	s.entering = s.entering[:0]
+}
+
+// resume queues a source whose turn has passed while a limit of its tenant held it. It has been waiting, so it goes
+// to the front and not to the back: it takes the virtual time as its tag, and keeps its old place among equal tags.
+func (s *scheduler) resume(f *flow, src source, to queueState) {
+	k := to.class()
+	if f.row.sources[src].seq == 0 || f.keepsTag(k) || !s.featureLevel.has(cappedWorkKeepsTurns) {
+		return
+	}
+	row := s.writeFlow(f)
+	row.tags[k] = f.class(k).Floor()
+	row.sources[src].state, row.sources[src].key = to, f.class(k).Key(f.storedAs(src), row.tags[k])
+	s.insertPosition(f, src)
 }
 
 // setState changes a source's queue state and wakeup. A source that enters a fair queue goes behind those

@@ -199,8 +199,7 @@ func (f *flow) pressingKey(listed flowAge) flowAge {
 // noteUncapped restarts the flow's age if a limit of its tenant held a source that is about to enter the
 // fair queue.
 func (s *scheduler) noteUncapped(f *flow, src source) {
-	why := f.row.sources[src].state.reason()
-	if p := f.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && why != ReasonNone && why != Paused {
+	if p := f.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && f.row.sources[src].state.capped() {
 		s.writeFlow(f).uncappedAt = s.w
 	}
 }

@@ -65,8 +65,8 @@ const (
 	yieldToRunnable
 	// arriveByMedian: one large grant does not send arriving tenants far back.
 	arriveByMedian
-	// cappedTracksKeepTurns: a track does not count as idle while a tenant's cap holds some of its work.
-	cappedTracksKeepTurns
+	// cappedWorkKeepsTurns: work that its tenant's limits have held does not return as an arrival, nor does its track.
+	cappedWorkKeepsTurns
 
 	// unhashedMessages: the digest of results leaves out Error.Message.
 	unhashedMessages
@@ -144,7 +144,7 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	protectSlotsByLane:   Level3,
 	guardUsage:           Level3,
 
-	cappedTracksKeepTurns: Level3,
+	cappedWorkKeepsTurns: Level3,
 }
 
 // has reports whether a rule applies at this level.

@@ -60,12 +60,12 @@ func (s *State) release(op *Release) *ReleaseResult {
 			return res
 		}
 	}
+	s.noteMissedBurst(ref)
 	s.endLoan(p)
 	res.BucketIgnored = s.settle(ref, op) || res.BucketIgnored
 	if op.Observed != "" {
 		res.BucketIgnored = s.observe(p, op) || res.BucketIgnored
 	}
-	s.noteMissedBurst(ref)
 	res.Result = LeaseReleased
 	if ref.cancelled() {
 		res.Result = LeaseCancelled

@@ -45,3 +45,21 @@ func slide(p *admission.PoolPolicy, size int64) {
 	b := &p.Buckets[0]
 	b.Capacity, b.Refill, b.Period, b.Sliding = size, 0, time.Duration(size/refill)*time.Second, true
 }
+
+// Cases that long runs have found, in which work lost turns that others took in one burst.
+func TestBurstsFoundInLongRuns(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		law  law
+		seed uint64
+	}{
+		{"another job of the tenant ends first", noStarvation, 1463393273794121266},
+		{"a cycle limit in a sliding bucket", noStarvation, 528231349736524487},
+		{"a cap under protect", noStarvation, 2344994251918119419},
+		{"calls that do not wait, and a waiter in another track", noUselessWaiting, 7478117786844977726},
+	} {
+		if err := newTrial(c.seed, nil).check(c.law); err != nil {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}

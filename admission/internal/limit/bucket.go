@@ -46,7 +46,7 @@ func (b *Bucket) Accumulates() bool { return b.Refills() && !b.spec.blocked && !
 func (b *Bucket) RefillsBefore(n, leave int64, at logtime.Instant) bool {
 	if b.spec.sliding {
 		freed := b.state.freedAt(b.spec.period, n+leave+max(b.state.used-b.spec.capacity, 0))
-		return b.Accumulates() && !b.TooSmall(n, leave) && !b.AwaitsLoan(n, leave) && min(freed, b.now.Add(b.spec.period)) < at
+		return b.Accumulates() && max(min(freed, b.now.Add(b.spec.period)), b.ReadyAt(n, leave)) < at
 	}
 	empty := b.state
 	empty.used, empty.rem, empty.at = max(empty.used, b.spec.capacity), 0, b.now

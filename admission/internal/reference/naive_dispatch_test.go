@@ -332,6 +332,7 @@ func (n *naive) serveFirst(c *naiveContest, f *naiveFirst) bool {
 		if cycled && f.lease.until != 0 && !slices.ContainsFunc(c.skipped, sameOrder) { // it keeps its set-aside from later classes
 			c.skipped = append(c.skipped, *f)
 			slices.SortStableFunc(c.skipped, byClass)
+			n.paceForSkipped(p, f)
 		}
 		n.reseat(p)
 		return true

@@ -131,7 +131,7 @@ func (n *naive) neededNow(p *naivePool, d *naiveDemand, draws []naiveDraw) []nai
 			empty.missing = b.missing
 			empty.spend(n.t, max(b.terms.capacity-b.lent-b.inSpan(b.terms, n.t), 0))
 		}
-		return b.accumulates() && empty.readyAt(n.stays(p, d, b)) < slowest
+		return b.accumulates() && max(empty.readyAt(n.stays(p, d, b)), b.readyAt(n.stays(p, d, b))) < slowest
 	})
 }
 

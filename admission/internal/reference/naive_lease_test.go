@@ -196,6 +196,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		terms := p.pool.bucketTerms(i, p.tenant)
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
+	n.noteMissedBurst(p)
 	n.endLoan(p)
 	if p.idle(op) && op.Outcome == admission.OutcomeNotStarted {
 		n.billCost(p, 0)
@@ -204,7 +205,6 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	}
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored
 	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
-	n.noteMissedBurst(p)
 	n.billEnd(p)
 	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {

@@ -97,32 +97,38 @@ func (n *naive) reseat(p *naivePool, changed ...*naiveTenant) {
 		n.look(p, t)
 	}
 	type entrant struct {
-		d      *naiveDemand
-		source int
-		at     naivePoint
+		d       *naiveDemand
+		source  int
+		at      naivePoint
+		resumes bool
 	}
 	var entering []entrant
 	for _, d := range p.demands() {
 		d.heldByCap = n.heldByCap(p, d)
 		for source := range d.places {
-			class := n.classOf(p, d, source)
+			class, resumes := n.classOf(p, d, source), d.capped[source]
 			if n.noteCapped(p, d, source, class); class == d.places[source].class {
 				continue
 			}
 			if p.unseat(d, source); class == noClass {
 				continue
 			}
-			entering = append(entering, entrant{d, source, n.entersAt(p, d, source)})
+			entering = append(entering, entrant{d, source, n.entersAt(p, d, source), resumes})
 			if source != dueSource && d.givesWay(n.queue(d, source)[0]) && d.places[dueSource].class != noClass {
 				p.unseat(d, dueSource)
-				entering = append(entering, entrant{d, dueSource, n.entersAt(p, d, dueSource)})
+				entering = append(entering, entrant{d, dueSource, n.entersAt(p, d, dueSource), false})
 			}
 		}
 	}
 	slices.SortFunc(entering, func(a, b entrant) int { return cmp.Or(a.at.compare(b.at), b.source-a.source) })
 	for _, e := range entering {
-		n.seq++
 		class := n.share(p, e.d)
+		if seq := e.d.places[e.source].seq; e.resumes && seq != 0 && p.arrives(e.d, class) { // it missed its turn for a limit of its own
+			e.d.tags[class] = p.order(e.d, class).floor
+			e.d.places[e.source] = naivePlace{class, seq, e.d.tags[class]}
+			continue
+		}
+		n.seq++
 		e.d.tags[class] = p.tag(e.d, class)
 		e.d.places[e.source] = naivePlace{class, n.seq, e.d.tags[class]}
 	}

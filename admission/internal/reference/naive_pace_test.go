@@ -72,27 +72,46 @@ func (b *naiveBucket) slidingWait(terms naiveTerms, at admission.Instant, tokens
 	return time.Duration(sort.Search(int(2*terms.period), func(wait int) bool { return missing(at.Add(time.Duration(wait))) <= most }))
 }
 
-// noteMissedBurst is for a permit that is being released, whose tenant is at its cap and has more such work. It
-// notes the sliding POOL buckets that have given more since the grant than their rate and the tenant's slots explain.
+// noteMissedBurst is for a permit that is being released. For the work that its tenant's caps hold, it notes the
+// sliding POOL buckets that have given more since the grant than their rate and that work's slots explain.
 func (n *naive) noteMissedBurst(permit *naivePermit) {
-	p, d, whole := permit.pool, permit.demand(), permit.orWhole()
-	more := n.headOf(p, d, dueSource) != nil || n.headOf(p, d, slotSource) != nil
-	last := !slices.ContainsFunc(n.permits, func(o *naivePermit) bool { return o != permit && o.whole == whole })
-	if whole.uncounted || !more || !last || len(n.tenantSlots(p, permit.tenant, permit.lane)) == 0 {
+	p, whole, held := permit.pool, permit.orWhole(), n.t.Sub(permit.granted)
+	if whole.uncounted || slices.ContainsFunc(n.permits, func(o *naivePermit) bool { return o != permit && o.whole == whole }) {
 		return
 	}
-	slots := int64(len(deleteIf(n.permits, func(o *naivePermit) bool { return o.uncounted || o.pool != p || o.demand() != d })))
-	for i, b := range p.policy.Buckets {
-		terms, held := p.bucketTerms(i, ""), n.t.Sub(permit.granted)
-		c, charged := permit.chargeIn(i)
-		if !charged || c.amount == 0 || b.Scope != admission.ScopePool || !b.Sliding || held >= b.Period {
-			continue
-		}
-		since := deleteIf(c.bucket.spent, func(s naiveSpending) bool { return s.at < permit.granted })
-		if int64(len(since)) > terms.tokensOf(held)+slots*c.amount {
-			p.missedBursts = append(p.missedBursts, b.Name)
+	for _, d := range p.tenant(permit.tenant).demands {
+		slots := int64(len(deleteIf(n.permits, func(o *naivePermit) bool { return o.uncounted || o.pool != p || o.demand() != d })))
+		for _, source := range []int{dueSource, slotSource} {
+			head := n.headOf(p, d, source)
+			if head == nil || len(n.tenantSlots(p, permit.tenant, d.lane)) == 0 {
+				continue
+			}
+			for _, b := range p.draws(d, head.want, n.t, admission.ScopePool) {
+				since := deleteIf(b.spent, func(s naiveSpending) bool { return s.at < permit.granted })
+				if b.terms.sliding && held < b.terms.period && int64(len(since)) > b.terms.tokensOf(held)+slots*b.asked {
+					p.missedBursts = append(p.missedBursts, b.policy.Name)
+				}
+			}
 		}
 	}
+}
+
+// paceForSkipped paces the sliding buckets that a skipped work's lease lacked, if another tenant wants anything.
+func (n *naive) paceForSkipped(p *naivePool, f *naiveFirst) {
+	other := func(d *naiveDemand) bool {
+		own, open, _ := n.stands(p, d, n.t, n.w)
+		return d.tenant != f.d.tenant && (open || len(own) > 0)
+	}
+	for _, b := range p.draws(f.d, f.want, n.t, admission.ScopePool) {
+		if b.terms.sliding && slices.Contains(f.lease.lacked, b.policy.Name) && slices.ContainsFunc(p.demands(), other) {
+			b.pace(b.terms, n.t)
+		}
+	}
+}
+
+func (b *naiveBucket) pace(terms naiveTerms, at admission.Instant) {
+	b.settle(terms, at)
+	b.pacedUntil = at.Add(terms.period)
 }
 
 // paceMissedBursts paces those buckets for a period, if some first work lacks their tokens.
@@ -100,9 +119,7 @@ func (n *naive) paceMissedBursts(p *naivePool) {
 	for _, name := range p.missedBursts {
 		if slices.ContainsFunc(n.survey(p, nil, false), func(f naiveFirst) bool { return slices.Contains(f.lacks, name) }) {
 			i := p.bucketNamed(name)
-			terms := p.bucketTerms(i, "")
-			p.buckets[i].settle(terms, n.t)
-			p.buckets[i].pacedUntil = n.t.Add(terms.period)
+			p.buckets[i].pace(p.bucketTerms(i, ""), n.t)
 		}
 	}
 	p.missedBursts = nil

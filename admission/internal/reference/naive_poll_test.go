@@ -100,6 +100,11 @@ func (n *naive) limitSavedTurns(p *naivePool, served naiveTurn) {
 				least = min(least, other.d.tagOf(other.source))
 			}
 		}
+		for _, f := range n.passed { // nor past one of another track that waits for their tokens
+			if f.source != dueSource && sameClass(f.naiveTurn, served) && f.starves(p, itemIn(served.d.track)) {
+				least = min(least, f.tag-p.order(served.d, served.class).offset)
+			}
+		}
 		place.tag = max(place.tag, least-n.savedTurns(p, own[0], own[0].d.lease))
 	}
 	lease := p.lane(served.d.lane).lease
