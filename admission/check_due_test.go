@@ -45,7 +45,7 @@ func (c *census) checkQueues() {
 		c.equal(where+" knows its first entry", q.first.usage() == queued.entry.usage() && q.first.seq == queued.entry.seq, true)
 		switch {
 		case q.paused:
-			c.equal(where+" is parked while it is paused", q.parked(), false)
+			c.equal(where+" is parked while it is paused", q.row.parking.parked(), false)
 			c.paused[f] = append(c.paused[f], q)
 		case q.parked():
 			c.checkParked(where, f, q.row.parking)

@@ -39,6 +39,7 @@ func check(t tester, s *State) {
 		c.checkTenants(p)
 		c.checkMemory(p)
 		c.checkQuotas(p)
+		c.checkEntryKeys(p)
 	}
 	c.checkAtRest()
 }

@@ -35,6 +35,8 @@ const (
 	Allowances                            // more TENANT and one_shot buckets, on which work is held or parked
 	Contention                            // one pool with few limits, where tenants compete for buckets
 	Sliding                               // sliding buckets, in a history that begins at level 3
+	Holds                                 // max_hold, Revoke, failure codes and catch_up, likewise
+	EntryKeys                             // locks, keys and order of due entries, likewise
 
 	Events          // event streams, Publish and consumers
 	ScheduleOptions // request IDs, dedupe and rerun in a Schedule
@@ -51,7 +53,7 @@ const (
 	All Features = 1<<iota - 1
 	// Quotas are used only by histories that begin at level 2 or later. Each history draws a subset, so that
 	// one feature's refusals do not hide the others.
-	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Allowances | Contention | Sliding
+	Quotas = Meters | Windows | Keys | BucketCategories | Terms | Units | Protect | Allowances | Contention | Sliding | Holds | EntryKeys
 )
 
 // The names in a history. They are few, so that operations collide.
@@ -104,6 +106,16 @@ func New(t *rapid.T, allowed Features) *Generator {
 			}
 		}
 	}
+	if g.level < admission.Level3 {
+		g.features &^= Holds | EntryKeys
+	}
+	return g
+}
+
+// NewWith is New for a history that uses some features in any case.
+func NewWith(t *rapid.T, allowed, required Features) *Generator {
+	g := New(t, allowed)
+	g.features |= required
 	return g
 }
 

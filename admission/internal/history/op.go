@@ -40,6 +40,9 @@ func (g *Generator) op() admission.Op {
 	if (kind == "Release" || kind == "Pause") && g.s.FeatureLevel() >= admission.Level3 && g.sometimes(Credits, 6, "credit") {
 		kind = "CreditBucket"
 	}
+	if kind == "Renew" && g.sometimes(Holds, 4, "revoke") {
+		kind = "Revoke"
+	}
 	op := g.opOf(kind)
 	g.sent = append(g.sent, op)
 	return op
@@ -101,6 +104,8 @@ func (g *Generator) opOf(kind string) admission.Op {
 		return g.updateTenant()
 	case "CreditBucket":
 		return g.credit()
+	case "Revoke":
+		return g.revoke()
 	case "Pause":
 		return g.pause()
 	case "TermStart":

@@ -70,6 +70,20 @@ func (g *Generator) entrySpec(pool string) admission.EntrySpec {
 			spec.Costs = g.costs(pool)
 		}
 	}
+	spec.MaxHold, spec.CatchUpLatest = g.maxHold(), spec.Every > 0 && g.sometimes(Holds, 2, "catch_up")
+	return g.withKeys(spec)
+}
+
+// withKeys gives most entries the locks and keys that Acquires use, mostly in the same tenant.
+func (g *Generator) withKeys(spec admission.EntrySpec) admission.EntrySpec {
+	if !g.Uses(EntryKeys) || g.oneIn(4, "no keys") {
+		return spec
+	}
+	if spec.LockKey = pick(g, "lock_key", "l", "l", "", "m"); g.sometimes(Keys, 2, "has keys") {
+		spec.Keys = g.keys()
+	}
+	spec.Ordered = spec.LockKey != "" && spec.Every == 0 && spec.Cadence == "" && g.oneIn(3, "ordered")
+	spec.Tenant = pick(g, "tenant", "a", "a", "a", spec.Tenant)
 	return spec
 }
 
@@ -84,7 +98,7 @@ func (g *Generator) nextDue() *admission.NextDue {
 	if g.oneIn(4, "lane limit") {
 		op.LaneLimits = map[string]int64{g.lane(op.Pool): g.number("lane limit", 0, 2)}
 	}
-	if g.oneIn(2, "of a node") {
+	if op.MaxHold = g.maxHold(); g.oneIn(2, "of a node") {
 		op.Node = g.node("n1", "n1", "n2")
 	}
 	return op
@@ -116,7 +130,7 @@ func (g *Generator) backlog() *admission.Schedule {
 				spec.Costs = g.costs(pool)
 			}
 		}
-		return spec
+		return g.withKeys(spec)
 	})}
 }
 
@@ -129,6 +143,9 @@ func (g *Generator) purge() *admission.PurgeDead {
 	}}
 	if pools := g.poolsWhere(func(h admission.PoolHealth) bool { return h.Dead > 0 }); len(pools) > 0 && !g.oneIn(6, "any pool") {
 		op.Pool = pick(g, "pool", pools...)
+	}
+	if g.sometimes(Holds, 5, "by failure code") {
+		op.Filter.FailureCode = pick(g, "failure_code", "Timeout", admission.FailureMaxHold, admission.FailureRevoked)
 	}
 	if g.oneIn(6, "one lane") {
 		op.Filter.Lane = g.lane(op.Pool)

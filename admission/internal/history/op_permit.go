@@ -36,14 +36,36 @@ func (g *Generator) acquire() *admission.Acquire {
 	if g.Uses(Meters) {
 		op.Costs = g.costs(op.Pool)
 	}
-	if g.Uses(Keys) { // few values of few tenants, so that they collide
-		keys := map[string]string{}
-		for _, name := range []string{"user", "ip"}[:pick(g, "keys", 1, 1, 2, 0)] {
-			keys[name] = pick(g, "value", "u", "u", "v=1:,")
-		}
-		if op.Keys = admission.NewKeys(keys); !g.oneIn(3, "any tenant") {
+	if g.Uses(Keys) { // of few tenants, so that they collide
+		if op.Keys = g.keys(); !g.oneIn(3, "any tenant") {
 			op.Tenant = "a"
 		}
+	}
+	op.MaxHold = g.maxHold()
+	return op
+}
+
+// keys draws few values, so that they collide.
+func (g *Generator) keys() admission.Keys {
+	keys := map[string]string{}
+	for _, name := range []string{"user", "ip"}[:pick(g, "keys", 1, 1, 2, 0)] {
+		keys[name] = pick(g, "value", "u", "u", "v=1:,")
+	}
+	return admission.NewKeys(keys)
+}
+
+func (g *Generator) maxHold() time.Duration {
+	if !g.sometimes(Holds, 4, "has max_hold") {
+		return 0
+	}
+	return pick(g, "max_hold", time.Second, 4*time.Second, time.Minute)
+}
+
+func (g *Generator) revoke() *admission.Revoke {
+	op := &admission.Revoke{Pool: g.pool(), WorkerID: "w"}
+	if len(g.claims) > 0 && !g.oneIn(3, "of a worker") {
+		c := recent(g, "claim", 4, g.claims)
+		op.Pool, op.Fence, op.WorkerID = c.Permit.Pool, c.Permit.Fence, ""
 	}
 	return op
 }
@@ -108,6 +130,9 @@ func (g *Generator) release() *admission.Release {
 		pool, _, _ := g.s.PermitOwner(op.Token)
 		op.RetryAfter = pick(g, "retry_after", admission.Absent, admission.Absent, 0, 400*time.Millisecond, 5*time.Second, time.Hour)
 		op.Bucket = pick(g, "bucket", "", g.bucketName(pool))
+	}
+	if op.Outcome != admission.OutcomeDone && g.sometimes(Holds, 2, "has a failure code") {
+		op.FailureCode = pick(g, "failure_code", "Timeout", "Refused")
 	}
 	op.Unbilled = g.s.FeatureLevel() >= admission.Level3 && g.sometimes(Windows|Allowances, 3, "unbilled")
 	if g.sometimes(Meters, 2, "actual_costs") {

@@ -100,6 +100,7 @@ func (g *Generator) poolPolicy(name string) admission.PoolPolicy {
 	if g.Uses(Units) {
 		p.Fairness.Unit = pick(g, "unit", admission.UnitCost, admission.UnitTime, admission.UnitCost, admission.UnitGrant)
 	}
+	p.MaxHold = g.maxHold()
 	p.Fairness.Protect = g.Uses(Protect) && !g.oneIn(6, "unprotected")
 	g.setSlots(&p)
 	g.setBuckets(&p)

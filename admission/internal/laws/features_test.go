@@ -23,6 +23,7 @@ var features = []feature{
 	{"entitlement", 5, addEntitlement},
 	{"reserve", 4, addReserve},
 	{"yield", 3, addYield},
+	{"entry keys", 4, addKeys},
 	{"batch", 2, addBatch},
 	{"cycle limit", 5, func(w *world, r *rand.Rand) { w.lane(pick(r, high, low)).TenantCycleLimit = pick[int64](r, 1, 2) }},
 	{"lane cap", 8, func(w *world, _ *rand.Rand) {
@@ -126,7 +127,9 @@ func addYield(w *world, r *rand.Rand) {
 // addBatch gives batches to a lane whose due entries have no costs.
 func addBatch(w *world, r *rand.Rand) {
 	for _, lane := range []string{high, low} {
-		hasCosts := func(s *stream) bool { return s.lane == lane && s.mode == due && (s.cost != 1 || s.costs != nil) }
+		hasCosts := func(s *stream) bool {
+			return s.lane == lane && s.mode == due && (s.cost != 1 || s.costs != nil || s.hasKeys())
+		}
 		single := func(s *stream) bool { return s.lane == lane && (s.mode != due || s.calledOnce) }
 		if !w.anyStream(hasCosts) {
 			w.lane(lane).Batch = admission.BatchPolicy{Size: 3, Only: !w.anyStream(single) && r.IntN(2) == 0, Linger: pick(r, 0, time.Second)}
@@ -140,14 +143,14 @@ func addBatch(w *world, r *rand.Rand) {
 	}
 }
 
-// addLocks makes every Acquire hold a lock that has room for all, unless the law uses a lock itself.
+// addLocks makes every Acquire, and every due entry outside a batch, hold a lock that has room for all, unless the law uses a lock itself.
 func addLocks(w *world, _ *rand.Rand) {
 	if w.anyStream(func(s *stream) bool { return s.lock != "" }) {
 		return
 	}
 	w.pool.LockMaxActive = manySlots
 	for _, s := range w.streams {
-		if s.mode == wait || s.mode == try {
+		if s.mode == wait || s.mode == try || s.mode == due && w.lane(s.lane).Batch.Size == 0 {
 			s.lock = "roomy"
 		}
 	}

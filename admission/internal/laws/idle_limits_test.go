@@ -55,6 +55,7 @@ var idleLimits = []idleLimit{
 			p.MaxActive = manySlots
 		}
 	}},
+	{"max-hold", func(_ *rand.Rand, p *admission.PoolPolicy) { p.MaxHold = 24 * time.Hour }},
 	{"tenant-caps", func(_ *rand.Rand, p *admission.PoolPolicy) {
 		p.Defaults.MaxActive, p.Defaults.LaneMaxActive = manySlots, map[string]int64{high: manySlots, low: manySlots}
 	}},

@@ -54,8 +54,8 @@ func slidingLimitHolds(t *trial) error {
 	b.Capacity = pick[int64](t, capacity, 5*capacity) // the larger one has too many grants for a record each
 	b.Refill, b.Period, b.Sliding = 0, time.Duration(b.Capacity/refill)*time.Second, true
 	modes := w.allModes()
-	if b.Scope == admission.ScopeKey { // which charges neither due entries nor a Take's tenant
-		modes = []mode{wait, try}
+	if b.Scope == admission.ScopeKey { // which does not charge a Take's tenant
+		modes = []mode{wait, due, try}
 	}
 	w.addCrowd(high, modes, smallSizes)
 	second := w.addStream("second", pick(t, high, low), modes, allSizes)

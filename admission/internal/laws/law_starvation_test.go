@@ -99,11 +99,11 @@ func noStarvationWithinTenant(t *trial) error {
 // drawSharedOwnWorld returns a world in which large and small work of one tenant share a TENANT or KEY bucket.
 func drawSharedOwnWorld(t *trial) (*world, string) {
 	w, lane := drawTokenWorld(t, pick(t, admission.ScopeTenant, admission.ScopeKey)), pick(t, high, low)
-	modes, otherModes := queuedModes, w.allModes()
-	if w.bucket().Scope == admission.ScopeKey { // which charges neither due entries nor a Take's tenant
-		modes, otherModes = []mode{wait}, []mode{wait, try}
+	otherModes := w.allModes()
+	if w.bucket().Scope == admission.ScopeKey { // which does not charge a Take's tenant
+		otherModes = []mode{wait, due, try}
 	}
-	large := w.addStream("large", lane, modes, []int64{8, capacity / 2, capacity})
+	large := w.addStream("large", lane, queuedModes, []int64{8, capacity / 2, capacity})
 	small := w.addStream("small", lane, otherModes, smallSizes)
 	small.tenant, small.user = large.tenant, large.user
 	w.addPolls(w.streams, anyFilter...)

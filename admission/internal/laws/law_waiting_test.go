@@ -40,11 +40,8 @@ func noUselessWaiting(t *trial) error {
 func drawStuckWorld(t *trial) (w *world, stuck *stream, others []*stream) {
 	w, o, lane := drawWorld(t), pick(t, obstacles...), pick(t, high, low)
 	others = w.addCrowd(lane, pick(t, queuedModes, w.allModes()), smallSizes)
-	modes, whose := queuedModes, "another tenant"
-	if o.waitersOnly {
-		modes = []mode{wait}
-	}
-	stuck = w.addStream("stuck", pick(t, high, lane), modes, allSizes)
+	whose := "another tenant"
+	stuck = w.addStream("stuck", pick(t, high, lane), queuedModes, allSizes)
 	stuck.from = 0
 	if o.sharesTenant && t.IntN(3) == 0 {
 		stuck.tenant, whose = others[0].tenant, "the same tenant"

@@ -12,28 +12,28 @@ import (
 // does not apply to them. The stream starts first, and uses up the limit itself.
 type obstacle struct {
 	name string
-	// sharesTenant allows other streams of the same tenant. waitersOnly excludes due entries.
-	sharesTenant, waitersOnly bool
-	add                       func(w *world, stuck *stream, others []*stream)
+	// sharesTenant allows other streams of the same tenant.
+	sharesTenant bool
+	add          func(w *world, stuck *stream, others []*stream)
 }
 
 var obstacles = []obstacle{
-	{"POOL window", true, false, budget(admission.ScopePool, window)},
-	{"TENANT window", true, false, budget(admission.ScopeTenant, window)},
-	{"KEY window", true, true, budget(admission.ScopeKey, window)},
-	{"slow TENANT bucket", true, false, budget(admission.ScopeTenant, slow)},
-	{"slow KEY bucket", true, true, budget(admission.ScopeKey, slow)},
-	{"sliding TENANT bucket", true, false, budget(admission.ScopeTenant, sliding)},
-	{"sliding KEY bucket", true, true, budget(admission.ScopeKey, sliding)},
-	{"sliding category bucket", true, false, categoryLimit(sliding)},
-	{"category window", true, false, categoryLimit(window)},
-	{"slow category bucket", true, false, categoryLimit(slow)},
-	{"paused bucket", true, false, pausedBucket},
-	{"debt, and a charge of 0", true, false, debt},
-	{"lowered capacity", true, false, loweredCapacity},
-	{"one_shot", false, false, oneShot},
-	{"tenant cap", false, false, tenantCap},
-	{"lock", true, true, busyLock},
+	{"POOL window", true, budget(admission.ScopePool, window)},
+	{"TENANT window", true, budget(admission.ScopeTenant, window)},
+	{"KEY window", true, budget(admission.ScopeKey, window)},
+	{"slow TENANT bucket", true, budget(admission.ScopeTenant, slow)},
+	{"slow KEY bucket", true, budget(admission.ScopeKey, slow)},
+	{"sliding TENANT bucket", true, budget(admission.ScopeTenant, sliding)},
+	{"sliding KEY bucket", true, budget(admission.ScopeKey, sliding)},
+	{"sliding category bucket", true, categoryLimit(sliding)},
+	{"category window", true, categoryLimit(window)},
+	{"slow category bucket", true, categoryLimit(slow)},
+	{"paused bucket", true, pausedBucket},
+	{"debt, and a charge of 0", true, debt},
+	{"lowered capacity", true, loweredCapacity},
+	{"one_shot", false, oneShot},
+	{"tenant cap", false, tenantCap},
+	{"lock", true, busyLock},
 }
 
 const (
@@ -51,7 +51,7 @@ func budget(scope admission.Scope, kind func(*world, *admission.BucketPolicy)) f
 	return func(w *world, stuck *stream, others []*stream) {
 		b := admission.BucketPolicy{Name: obstacleName, Scope: scope, Capacity: budgetSize, Meter: "images"}
 		if scope == admission.ScopeKey {
-			b.Key = "user"
+			b.Key, stuck.keyed = "user", true
 		}
 		kind(w, &b)
 		w.pool.Buckets = append(w.pool.Buckets, b)

@@ -86,7 +86,7 @@ func (w *world) backlogOf(s *stream) int64 {
 func (s *stream) request(id string) *admission.Acquire {
 	return &admission.Acquire{
 		Pool: poolName, Tenant: s.tenant, Category: s.category, Cost: s.cost, Costs: admission.NewAmounts(s.costs),
-		Keys: admission.NewKeys(map[string]string{"user": s.user}), LockKey: s.lock, RateOnly: s.rateOnly, RequestID: id,
+		Keys: s.keys(), LockKey: s.lock, RateOnly: s.rateOnly, RequestID: id,
 	}
 }
 
@@ -94,6 +94,9 @@ func (s *stream) entry(key string) admission.EntrySpec {
 	entry := admission.EntrySpec{Tenant: s.tenant, Key: key, Category: s.category, Route: s.route, Relative: true, Costs: admission.NewAmounts(s.costs)}
 	if s.cost > 1 { // a lane with batches allows no cost
 		entry.Cost = s.cost
+	}
+	if entry.LockKey, entry.Ordered = s.lock, s.ordered; s.keyed {
+		entry.Keys = s.keys()
 	}
 	return entry
 }

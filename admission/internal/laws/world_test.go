@@ -46,6 +46,8 @@ type stream struct {
 	// user is its value of the key "user".
 	user, lock, route string
 	rateOnly          bool
+	// keyed gives its due entries the key too. ordered applies to those with a lock.
+	keyed, ordered bool
 	// calledOnce means that an Acquire like its work comes before the run, whatever its mode.
 	calledOnce bool
 	// It starts at from. Each permit is held for work, and then released with outcome.
@@ -181,6 +183,7 @@ func (w *world) addStream(name, lane string, modes []mode, sizes []int64) *strea
 	case b.Meter != "":
 		s.costs, s.cost = map[string]int64{b.Meter: s.cost}, pick(w, smallSizes...)
 	}
+	s.keyed = w.bucket() != nil && w.bucket().Scope == admission.ScopeKey
 	w.streams = append(w.streams, s)
 	return s
 }

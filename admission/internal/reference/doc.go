@@ -2,7 +2,8 @@
 // files implement the same rules with plain lists and none of the engine's code. The
 // agree* files give both the same log entries and compare their results and state.
 //
-// The model does not cover these, and TestAgree's histories leave them out: events, policy
+// The model does not cover these, and TestAgree's histories leave them out: the locks, keys and order
+// of due entries (the laws and TestEntryKeysInAnyHistory have them), events, policy
 // validation, real calendars and time zones, a clock that steps back by
 // more than a window, feature levels below the latest, costs
 // of 0 (except by meter) or above 2^32 and the rebasing of tags, sliding buckets with charges at more than 65 instants

@@ -61,11 +61,12 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 	var entries []*naiveEntry
 	for int64(len(entries)) < room || len(entries) == 0 {
 		e := n.head(p, turn.d)
-		if e == nil || len(entries) > 0 && (wantOfEntry(e.spec).costly() || p.billedAs(e.spec.Category) != p.billedAs(want.category)) {
+		if e == nil || len(entries) > 0 && (wantOfEntry(e.spec).costly() || e.spec.MaxHold != entries[0].spec.MaxHold ||
+			p.billedAs(e.spec.Category) != p.billedAs(want.category)) {
 			break
 		}
-		e.attempts++
 		e.measure(p, n.w)
+		e.attempts++
 		e.claim = &naivePermit{} // it is in no queue any more
 		turn.d.rotate(e.spec.Route)
 		n.arrive(turn.d)
@@ -79,6 +80,7 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 	n.noteTokensDue(p, turn.d)
 	whole.ttl = orElse(call.op.TTL, p.policy.PermitTTL)
 	whole.expires = n.leaseNow().Add(whole.ttl)
+	n.limitHold(whole, call.op.MaxHold, entries[0].spec.MaxHold)
 	whole.worker, whole.node, whole.cost = call.op.WorkerID, call.op.Node.ID, each
 	call.taken[turn.d.tenant.demand(turn.d.lane)]++
 	call.inLane[turn.d.lane]++
@@ -91,7 +93,7 @@ func (n *naive) claim(p *naivePool, turn naiveTurn, call *naiveCall) {
 	for _, e := range entries {
 		part := n.issue(p, turn, 1)
 		part.whole, part.uncounted, part.want = whole, true, whole.want
-		part.ttl, part.expires, part.worker = whole.ttl, whole.expires, whole.worker
+		part.ttl, part.expires, part.lastInstant, part.worker = whole.ttl, whole.expires, whole.lastInstant, whole.worker
 		for _, c := range whole.charged {
 			c.amount = 1
 			part.charged = append(part.charged, c)

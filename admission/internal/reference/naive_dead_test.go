@@ -24,7 +24,7 @@ func (n *naive) fail(p *naivePool, e *naiveEntry, outcome admission.Outcome, fro
 	if n.startRerun(p, e) {
 		return
 	}
-	e.note(admission.Attempt{Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker})
+	e.note(admission.Attempt{Number: e.attempts, Outcome: outcome, EndedAt: from, WorkerID: e.claim.worker, FailureCode: e.claim.failure})
 	if outcome == admission.OutcomeDead || e.attempts >= e.retry.MaxAttempts {
 		n.bury(p, e, from)
 		return
@@ -132,7 +132,8 @@ func (n *naive) meant(
 func selects(f admission.DeadFilter, e *naiveEntry) bool {
 	return (f.Tenant == "" || f.Tenant == e.tenant) && (f.Lane == "" || f.Lane == e.lane) &&
 		strings.HasPrefix(e.spec.Key, f.KeyPrefix) &&
-		(f.Outcome == 0 || f.Outcome == e.history[len(e.history)-1].Outcome)
+		(f.Outcome == 0 || f.Outcome == e.history[len(e.history)-1].Outcome) &&
+		(f.FailureCode == "" || f.FailureCode == e.history[len(e.history)-1].FailureCode)
 }
 
 // redrive puts dead entries back into line, as if they had just been scheduled.

@@ -41,12 +41,14 @@ func (n *naive) permit(p *naivePool, turn naiveTurn, op *admission.Acquire) admi
 func (n *naive) hand(p *naivePool, op *admission.Acquire, permit *naivePermit, d admission.Decision) admission.Decision {
 	permit.token.Nonce, permit.ttl = op.Nonce, orElse(op.TTL, p.policy.PermitTTL)
 	permit.expires = n.leaseNow().Add(permit.ttl)
+	n.limitHold(permit, op.MaxHold)
 	permit.lockKey, permit.dedupeKey = op.LockKey, op.DedupeKey
 	d.Permit = n.holder(permit)
 	if op.RateOnly && !op.Settle {
 		n.permits = deleteIf(n.permits, func(other *naivePermit) bool { return other == permit })
 		n.touch(p, p.tenant(op.Tenant))
 		d.Permit.State, d.Permit.ExpiresIn, d.Permit.Token = admission.PermitSpent, 0, admission.Token{}
+		d.Permit.AtMaxHold = false
 	}
 	if op.RequestID != "" {
 		n.keep(naiveRequest{

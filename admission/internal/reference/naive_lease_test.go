@@ -27,6 +27,10 @@ type naivePermit struct {
 	entry     *naiveEntry // nil with Acquire
 	cancelled bool
 	worker    string
+	// lastInstant is the end of its max_hold, or 0. failure is the code with which it ends.
+	lastInstant admission.Instant
+	revoked     bool
+	failure     string
 
 	batch     bool         // for several entries; nobody has its token
 	whole     *naivePermit // the batch that it is a part of, or nil
@@ -65,6 +69,7 @@ type naiveEnded struct {
 	tenant string
 	at     admission.Instant
 	result admission.LeaseResult // of a late Renew or Release
+	loss   admission.LossReason
 }
 
 func (n *naive) leaseNow() admission.Instant { return n.t.Add(-n.offset) }
@@ -91,7 +96,11 @@ func (n *naive) forgetOld(p *naivePool) {
 // one too many.
 func (n *naive) remember(p *naivePermit, result admission.LeaseResult) {
 	n.dropPermits(p)
-	n.ended = append(n.ended, naiveEnded{p.token, p.pool, p.tenant, n.t, result})
+	ended := naiveEnded{p.token, p.pool, p.tenant, n.t, result, 0}
+	if result == admission.LeaseLost {
+		ended.loss, _ = p.loss()
+	}
+	n.ended = append(n.ended, ended)
 	surplus := -p.pool.policy.Limits.EndedPermits
 	for _, e := range n.ended {
 		if e.pool == p.pool {
@@ -126,7 +135,7 @@ func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
 			renewal = n.renewOne(p, op.TTL)
 		} else if e, ok := n.over(token); ok {
 			pool, tenant = e.pool.policy.Name, e.tenant
-			renewal.Result = e.result
+			renewal.Result, renewal.Loss = e.result, e.loss
 		}
 		if res.Pool == "" {
 			res.Pool, res.Tenant = pool, tenant
@@ -138,20 +147,20 @@ func (n *naive) renew(op *admission.Renew) *admission.RenewResult {
 
 func (n *naive) renewOne(p *naivePermit, ttl time.Duration) admission.Renewal {
 	now := n.leaseNow()
-	if now >= p.expires {
-		return admission.Renewal{Result: admission.LeaseLost}
+	if why, _ := p.loss(); now >= p.expires {
+		return admission.Renewal{Result: admission.LeaseLost, Loss: why}
 	}
 	if p.cancelled || p.asked > 0 {
 		return admission.Renewal{Result: admission.LeaseCancelled}
 	}
 	n.billRenewal(p.orWhole())
-	until := max(p.expires, now.Add(orElse(ttl, p.ttl)))
+	until := min(max(p.expires, now.Add(orElse(ttl, p.ttl))), orElse(p.lastInstant, never))
 	for _, other := range n.permits {
 		if other == p || p.whole != nil && (other == p.whole || other.whole == p.whole) {
 			other.expires = until
 		}
 	}
-	return admission.Renewal{Result: admission.LeaseRenewed, ExpiresIn: p.expires.Sub(now)}
+	return admission.Renewal{Result: admission.LeaseRenewed, ExpiresIn: p.expires.Sub(now), AtMaxHold: p.atMaxHold()}
 }
 
 func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
@@ -159,7 +168,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	if p == nil {
 		if e, ok := n.over(op.Token); ok {
 			return &admission.ReleaseResult{
-				Result: e.result, Pool: e.pool.policy.Name, Tenant: e.tenant,
+				Result: e.result, Pool: e.pool.policy.Name, Tenant: e.tenant, Loss: e.loss,
 			}
 		}
 		return &admission.ReleaseResult{Result: admission.LeaseLost}
@@ -196,6 +205,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		terms := p.pool.bucketTerms(i, p.tenant)
 		p.bucket(i).throttle(terms, n.t, op.RetryAfter, p.pool.policy.MaxPause)
 	}
+	n.noteMissedBurst(p)
 	n.endLoan(p)
 	if p.idle(op) && op.Outcome == admission.OutcomeNotStarted {
 		n.billCost(p, 0)
@@ -204,7 +214,6 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 	}
 	ignored = n.settlePermit(p, op, tenantOnly) || ignored
 	ignored = n.observe(p, op.Observed, tenantOnly) || ignored
-	n.noteMissedBurst(p)
 	n.billEnd(p)
 	n.remember(p, admission.LeaseAlreadyReleased)
 	if p.whole != nil {
@@ -223,6 +232,7 @@ func (n *naive) release(op *admission.Release) *admission.ReleaseResult {
 		} else if len(throttled) == 0 {
 			n.delay(p.entry, op.RetryAfter, p.pool.policy.MaxPause)
 		}
+		p.failure = op.FailureCode
 		n.report(p.pool, p.entry, op)
 		n.requeued(p.pool, p.entry)
 	}
@@ -265,7 +275,12 @@ func (n *naive) expire() {
 		return slices.IndexFunc(n.pools, func(o *naivePool) bool { return o == p.pool })
 	}
 	slices.SortStableFunc(due, func(a, b *naivePermit) int { return cmp.Or(pool(a)-pool(b), cmp.Compare(a.expires, b.expires)) })
-	due = due[:min(len(due), naiveSweep)]
+	n.lose(due[:min(len(due), naiveSweep)])
+}
+
+// lose ends permits that have run out.
+func (n *naive) lose(due []*naivePermit) {
+	now := n.leaseNow()
 	n.dropPermits(due...)
 	for _, p := range due {
 		n.endLoan(p)
@@ -278,6 +293,7 @@ func (n *naive) expire() {
 		}
 		if p.entry != nil && !p.cancelled {
 			p.entry.throttleDelay = 0
+			_, p.failure = p.loss()
 			n.fail(p.pool, p.entry, admission.OutcomeExpired, n.w.Add(-now.Sub(p.expires)))
 			n.requeued(p.pool, p.entry)
 		}

@@ -81,10 +81,13 @@ func listed(entries []*naiveEntry) (list []admission.ListedEntry) {
 			Route: e.spec.Route, Group: e.spec.Group, Claimed: e.claim != nil, Dead: e.dead,
 			DueAt: e.due, FirstDueAt: e.dueAt(), Attempts: e.attempts, MaxAttempts: e.retry.MaxAttempts,
 			History: e.history, DiedAt: e.diedAt, Dedupe: e.spec.Dedupe, RerunPending: e.rerun != nil,
-			Cost: e.spec.Cost, Costs: e.spec.Costs, Deadline: e.deadline(),
+			Cost: e.spec.Cost, Costs: e.spec.Costs, Deadline: e.deadline(), MaxHold: e.spec.MaxHold,
+		}
+		if e.claim != nil {
+			row.Fence, row.WorkerID = e.claim.fence, e.claim.worker
 		}
 		if e.recurs() {
-			row.Every, row.Cadence = e.spec.Every, e.spec.Cadence
+			row.Every, row.Cadence, row.CatchUpLatest = e.spec.Every, e.spec.Cadence, e.spec.CatchUpLatest
 		}
 		list = append(list, row)
 	}

@@ -34,6 +34,14 @@ func (e *naiveEntry) measure(p *naivePool, w admission.Wall) {
 	if e.letter || e.spec.Every == 0 || e.left > 0 {
 		return
 	}
+	if e.spec.CatchUpLatest {
+		for ; e.attempts == 0 && e.first.Add(e.spec.Every) <= w; p.skipped++ {
+			e.first = e.first.Add(e.spec.Every)
+			e.due = max(e.due, e.first)
+		}
+		e.resume = e.first.Add(e.spec.Every)
+		return
+	}
 	for e.resume = e.first; e.resume <= w; e.resume = e.resume.Add(e.spec.Every) {
 		if e.left == naiveCatchUp {
 			p.skipped++

@@ -165,7 +165,8 @@ func (n *naive) closeCall(call *naiveCall) {
 // holder is a live permit as its holder sees it.
 func (n *naive) holder(p *naivePermit) admission.Permit {
 	view := admission.Permit{
-		Token: p.token, Fence: p.fence, ExpiresIn: max(0, p.expires.Sub(n.leaseNow())),
+		AtMaxHold: p.atMaxHold(),
+		Token:     p.token, Fence: p.fence, ExpiresIn: max(0, p.expires.Sub(n.leaseNow())),
 		Pool: p.pool.policy.Name, Tenant: p.tenant, Lane: p.lane, State: admission.PermitLive,
 	}
 	if p.cancelled {

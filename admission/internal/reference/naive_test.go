@@ -188,6 +188,8 @@ func (n *naive) apply(e admission.Entry) []admission.Result {
 			results[i] = n.updateTenant(op)
 		case *admission.CreditBucket:
 			results[i] = n.credit(op)
+		case *admission.Revoke:
+			results[i] = n.revoke(op)
 		case admission.Pause:
 			results[i] = n.pause(op)
 		case admission.Detach:

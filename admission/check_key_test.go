@@ -1,0 +1,81 @@
+package admission
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// This file is the part of check that verifies the keys and the order of due entries.
+
+// Check is check for the tests of package admission_test.
+func Check(t tester, s *State) { check(t, s) }
+
+func (c *census) checkEntryKeys(p *pool) {
+	keyed, ordered, firsts := map[*tenant]int64{}, 0, map[lockName]*dueEntry{}
+	var all []*dueEntry
+	collection.Scan(c.due.entries, func(i entryItem) bool {
+		if e, t := i.row, i.row.flow().tenant; t.pool == p && e.terms().keyed() {
+			all, keyed[t] = append(all, e), keyed[t]+1
+		}
+		return true
+	})
+	for _, e := range all {
+		if name := (lockName{e.flow().tenant, e.terms().lock}); e.terms().ordered && e.state != entryDead {
+			if ordered++; firsts[name] == nil || e.seq < firsts[name].seq {
+				firsts[name] = e
+			}
+		}
+	}
+	for _, e := range all {
+		follows := e.terms().ordered && firsts[lockName{e.flow().tenant, e.terms().lock}] != e
+		if e.state != entryDead {
+			c.equal("the queue of entry "+e.key, e.queue.keys, queueKeys{e.terms().lock, e.terms().keys, follows})
+		}
+	}
+	c.equal("ordered entries", p.ordered.Len(), ordered)
+	c.equal("keyed entries", p.keyedEntries, int64(len(all)))
+	c.equal("undelivered signals", len(p.signals), 0)
+	for _, t := range p.tenants.Unordered() {
+		c.equal("keyed entries of "+t.id, t.keyedEntries, keyed[t])
+	}
+	c.checkKeyIndexes(p)
+	c.checkLines(p)
+}
+
+// checkKeyIndexes compares the indexes with those that the ready queues would build.
+func (c *census) checkKeyIndexes(p *pool) {
+	lines, contenders, timers := p.keyLines, p.keyContenders, p.keyTimers
+	defer func() { p.keyLines, p.keyContenders, p.keyTimers = lines, contenders, timers }()
+	p.keyLines, p.keyContenders, p.keyTimers = collection.NewTree(keyedQueueLess), collection.NewTree(keyedQueueLess), collection.NewTree(queueTimerLess)
+	for q := range c.everyQueue {
+		if q.row != nil && q.route.flow.lane.pool == p {
+			q.indexKeys(true)
+		}
+	}
+	c.equal("lines", slices.Equal(p.keyLines.Items(), lines.Items()), true)
+	c.equal("contenders", slices.Equal(p.keyContenders.Items(), contenders.Items()), true)
+	c.equal("timers of queues", slices.Equal(p.keyTimers.Items(), timers.Items()), true)
+}
+
+// checkLines checks that no line is forgotten. Its first queue has a timer, or waits for a release or a policy, or
+// another queue of its flow that needs the key is in service, and signals it when it is served.
+func (c *census) checkLines(p *pool) {
+	var last keyedQueue
+	for _, at := range p.keyLines.Items() {
+		first := last.queue == nil || last.compareLine(at) != 0
+		if last = at; !first || at.queue.row.parking.until != logtime.Never {
+			continue
+		}
+		to, covered := at.queue.keyParking(c.t), false
+		for q := range c.everyQueue {
+			value, has := q.keys.keys.Get(at.name)
+			shares := at.name == "" && q.keys.lock == at.value || has && (value == at.value || at.value == "")
+			covered = covered || shares && q.route.flow == at.queue.route.flow && q.row != nil && !q.paused && !q.parked()
+		}
+		stillWaits := to.until == logtime.Never && at.queue.inLine(to) == at
+		c.equal(fmt.Sprintf("the line for %v moves on", at.keyID), covered || stillWaits, true)
+	}
+}

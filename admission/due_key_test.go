@@ -1,0 +1,150 @@
+package admission
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func locked(key, lock string) EntrySpec {
+	spec := in(0, "a", key)
+	spec.LockKey = lock
+	return spec
+}
+
+func ordered(key string) EntrySpec {
+	spec := locked(key, "l")
+	spec.Ordered = true
+	return spec
+}
+
+// claims polls, and fails unless exactly these keys are claimed.
+func (s *story) claims(keys string) []Claim {
+	s.Helper()
+	claims := s.poll(100)
+	var got []string
+	for _, c := range claims {
+		got = append(got, c.Key)
+	}
+	want(s, "claims", strings.Join(got, " "), keys)
+	if s.Failed() {
+		s.FailNow()
+	}
+	return claims
+}
+
+func TestOrderedEntriesWaitForRetriesAndNotForDeadLetters(t *testing.T) {
+	s := tell(t, PoolPolicy{LockMaxActive: 5, Retry: RetryPolicy{MaxAttempts: 2, Base: time.Minute, Max: time.Minute}})
+	second := ordered("second")
+	second.Route, second.Relative, second.DueAt = "other", false, birth.Add(-time.Hour)
+	s.plan(ordered("first"), second, ordered("third"), locked("unordered", "l"))
+	s.release(s.claims("first unordered")[0].Permit.Token, with(OutcomeFailed))
+	s.claims("")
+	waits := s.explain(ExplainQuery{Request: Acquire{Pool: "p", Tenant: "a"}, Key: "third"})
+	want(t, "what the third waits for", fmt.Sprint(waits.Shed.Reason, waits.Entry.Ahead, " ", waits.Entry.WaitsFor), "LOCK_BUSY 2 first")
+	s.State = restored(t, s.State)
+	s.wait(time.Minute)
+	s.do(Unschedule{Pool: "p", Tenant: "a", Key: "unordered"})
+	s.release(s.claims("first")[0].Permit.Token, with(OutcomeFailed))
+	running := s.claims("second")
+	s.redrive(Redrive{Limit: 10})
+	s.release(running[0].Permit.Token)
+	s.release(s.claims("third")[0].Permit.Token)
+	s.claims("first")
+}
+
+func TestAPausedEntryKeepsNoLock(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	paused := locked("paused", "l")
+	paused.Group = "g"
+	s.plan(locked("running", "l"), paused, locked("next", "l"))
+	running := s.claims("running")
+	s.release(running[0].Permit.Token)
+	s.setGroup("g", false)
+	s.claims("next")
+}
+
+func TestSmallEntriesPassOneThatAKeysWindowCannotServe(t *testing.T) {
+	s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeKey, Key: "user", Capacity: 10, Calendar: Calendar{Window: WindowDay}}}})
+	for i, cost := range []int64{6, 6, 3, 3, 1} {
+		spec := in(0, "a", fmt.Sprint("k", i))
+		spec.Cost, spec.Keys = cost, NewKeys(map[string]string{"user": "u"})
+		s.plan(spec)
+	}
+	claims := s.claims("k0 k2 k4")
+	s.release(claims[0].Permit.Token, func(r *Release) { r.ActualCost = 0 })
+	s.claims("k1")
+}
+
+func TestEntriesWaitForRoomInTheKeyTable(t *testing.T) {
+	s := tell(t, PoolPolicy{
+		Buckets: []BucketPolicy{{Name: "b", Scope: ScopeKey, Key: "user", Capacity: 1, Refill: 1, Period: 5 * time.Second}}, Limits: LimitsPolicy{Keys: 2},
+	})
+	for _, user := range []string{"u1", "u2", "u3", "u4"} {
+		spec := in(0, "a", user)
+		spec.Keys = NewKeys(map[string]string{"user": user})
+		s.plan(spec)
+	}
+	s.claims("u1 u2")
+	s.wait(6 * time.Second)
+	s.claims("u3 u4")
+}
+
+// A dispatch parks at most parkLimit times, so these backlogs would hold up the other key if each entry cost a step.
+func TestABacklogBehindOneKeyCostsAPollNothing(t *testing.T) {
+	for name, shape := range map[string]func(int, *EntrySpec){
+		"lock":    func(_ int, e *EntrySpec) { e.LockKey = "l" },
+		"ordered": func(_ int, e *EntrySpec) { e.LockKey, e.Ordered = "l", true },
+		"bucket":  func(_ int, e *EntrySpec) { e.Keys = NewKeys(map[string]string{"user": "u"}) },
+	} {
+		s := tell(t, PoolPolicy{Buckets: []BucketPolicy{{Name: "b", Scope: ScopeKey, Key: "user", Capacity: 1, Refill: 1, Period: time.Hour}}})
+		s.quick = true
+		s.backlog(5*parkLimit, shape)
+		s.plan(locked(name, "other"))
+		s.claims("k0 " + name)
+	}
+}
+
+// Each release wakes one of the queues that wait for a lock, not all of them.
+func TestManyQueuesBehindOneLockAreWokenOneByOne(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	s.quick = true
+	s.backlog(3*parkLimit, func(i int, e *EntrySpec) { e.LockKey, e.Keys = "l", NewKeys(map[string]string{"user": fmt.Sprint(i)}) })
+	running := s.claims("k0")
+	for range 3 {
+		s.wait(time.Millisecond)
+	}
+	for i := 1; i < 5; i++ {
+		s.release(running[0].Permit.Token)
+		want(t, "entries in service", s.pool().lanes[0].depth, 1)
+		running = s.claims(fmt.Sprint("k", i))
+	}
+}
+
+func (s *story) backlog(n int, shape func(int, *EntrySpec)) {
+	specs := make([]EntrySpec, n)
+	for i := range specs {
+		specs[i] = in(0, "a", fmt.Sprint("k", i))
+		shape(i, &specs[i])
+	}
+	s.do(&Schedule{Pool: "p", Entries: specs})
+}
+
+// BenchmarkBusyKey claims and releases one entry, beside a backlog that waits for another lock.
+func BenchmarkBusyKey(b *testing.B) {
+	for _, n := range []int{1, 1_000_000} {
+		s := &story{T: &testing.T{}, State: NewAt(LatestLevel()), quick: true}
+		s.put(PoolPolicy{Limits: LimitsPolicy{Entries: 2_000_000, EntriesPerTenant: 2_000_000}})
+		s.backlog(n+1, func(_ int, e *EntrySpec) { e.LockKey = "busy" })
+		for range 50 { // count them as due
+			s.poll(1)
+		}
+		b.Run(fmt.Sprint("backlog=", n), func(b *testing.B) {
+			for b.Loop() {
+				s.plan(locked("k", "free"))
+				s.release(s.poll(1)[0].Permit.Token)
+			}
+		})
+	}
+}

@@ -1,0 +1,118 @@
+package admission_test
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/admission/internal/history"
+)
+
+// TestEntryKeysInAnyHistory checks locks, keys and order of due entries beside every other feature. The reference
+// model does not have them, so this looks at what callers can see, and at a replica that is restored now and then.
+func TestEntryKeysInAnyHistory(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		g := history.NewWith(t, history.All&^(history.EarlierLevels|history.ManyBuckets), history.EntryKeys|history.Keys)
+		s, replica := admission.New(), admission.New()
+		apply := func(e admission.Entry) {
+			results := s.Apply(e)
+			g.Observe(s, e, results)
+			admission.Check(t, s)
+			if got := replica.Apply(e); !reflect.DeepEqual(got, results) || replica.Snapshot().Digest() != s.Snapshot().Digest() {
+				t.Fatalf("the replica differs after entry %d", e.Index)
+			}
+			for i, result := range results {
+				if polled, ok := result.(*admission.NextDueResult); ok && !polled.Replayed {
+					checkClaims(t, s, e.Ops[i].(*admission.NextDue).Pool, polled.Claims)
+				}
+			}
+		}
+		apply(g.First(g.Policy(t)))
+		t.Repeat(map[string]func(*rapid.T){
+			"entry":        func(t *rapid.T) { apply(g.Next(t, s, 4)) },
+			"second entry": func(t *rapid.T) { apply(g.Next(t, s, 4)) },
+			"backlog": func(t *rapid.T) {
+				at, wall := s.Now()
+				apply(admission.Entry{Index: s.Index() + 1, T: at, W: wall, Ops: []admission.Op{g.Op(t, s, "backlog"), g.Op(t, s, "poll")}})
+			},
+			"look": func(t *rapid.T) {
+				replica = restore(t, s)
+				checkPollDelay(t, s, g.Op(t, s, "poll").(*admission.NextDue))
+			},
+		})
+	})
+}
+
+func restore(t *rapid.T, s *admission.State) *admission.State {
+	image := s.Snapshot()
+	restored, err := admission.Restore(image.Header(), func(yield func(admission.Row, error) bool) {
+		for row := range image.Rows() {
+			if !yield(row, nil) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return restored
+}
+
+// checkClaims checks that no claim exceeds its lock or passes an earlier ordered entry.
+func checkClaims(t *rapid.T, s *admission.State, pool string, claims []admission.Claim) {
+	image, most := s.Snapshot(), int64(1)
+	policy, _, _ := s.Policy()
+	draining := true
+	for _, p := range policy.Pools {
+		if p.Name == pool {
+			most, draining = max(p.LockMaxActive, 1), false
+		}
+	}
+	for _, c := range claims {
+		own, err := s.GetEntry(pool, c.Permit.Tenant, c.Key)
+		if err != nil || own.Fence != c.Permit.Fence || own.LockKey == "" { // a redriven occurrence has no row of its own
+			continue
+		}
+		holders := int64(0)
+		permits, _ := image.ListPermits(0, admission.PermitFilter{Pool: pool, Tenant: own.Tenant}, admission.PermitPlace{}, 1000)
+		for _, p := range permits {
+			if p.LockKey == own.LockKey {
+				holders++
+			}
+		}
+		if holders == 0 || holders > most && !draining {
+			t.Fatalf("the claim of %s leaves lock %s with %d holders, of %d", c.Key, own.LockKey, holders, most)
+		}
+		entries, _ := image.ListEntries(admission.ListFilter{Pool: pool, Tenant: own.Tenant}, -1<<63, 0, 1000)
+		for _, e := range entries {
+			if own.Ordered && e.Ordered && e.LockKey == own.LockKey && e.Seq < own.Seq {
+				t.Fatalf("%s was claimed before %s had ended", c.Key, e.Key)
+			}
+		}
+	}
+}
+
+// checkPollDelay checks that a poll claims nothing before the time at which it is to be sent again.
+func checkPollDelay(t *rapid.T, s *admission.State, poll *admission.NextDue) {
+	at, wall := s.Now()
+	wait, ok := s.PollDelay(at, wall, poll)
+	if !ok {
+		wait = time.Hour
+	}
+	if next, found := s.Deadline(); found {
+		wait = min(wait, next.Sub(at))
+	}
+	if next, found := s.Due(); found {
+		wait = min(wait, next.Sub(wall))
+	}
+	if wait <= 0 {
+		return
+	}
+	results := restore(t, s).Apply(admission.Entry{Index: s.Index() + 1, T: at.Add(wait - 1), W: wall.Add(wait - 1), Ops: []admission.Op{poll}})
+	if claims := results[0].(*admission.NextDueResult).Claims; len(claims) > 0 {
+		t.Fatalf("a poll was put off by %s, but claims %+v before that", wait, claims)
+	}
+}
