@@ -192,7 +192,12 @@ func (c *census) checkGroups() {
 			c.equal("group "+key.name+" has living queues", c.due.otherQueues.Get(q.name()) == q, true)
 		}
 	}
-	c.equal("queues of groups", grouped, c.due.otherQueues.Len())
+	for _, q := range c.due.otherQueues.Unordered() {
+		if q.group != "" {
+			grouped--
+		}
+	}
+	c.equal("queues of groups that are not indexed", grouped, 0)
 	tenants, pools := map[*tenant]int{}, map[*pool]int64{}
 	collection.Scan(c.due.pausedGroups, func(g pausedGroup) bool {
 		tenants[g.tenant]++

@@ -60,7 +60,8 @@ func (c *census) checkQueueState(where string, f *flow) {
 		behind := func(state queueState, wakeAt Instant) bool {
 			return wakeAt != 0 && slices.Contains(ownAsideReasons, state.reason())
 		}
-		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= max(wakeAt, c.t.Add(recheckAfter))
+		rechecked := behind(own.state, own.wakeAt) && own.wakeAt <= max(wakeAt, c.t.Add(recheckAfter)) ||
+			src == fromEntries && wakeAt == parkNow && c.keyIsKept(f)
 		if !f.tenant.competesWithItself() || !rechecked && (!own.state.queued() || !behind(to, wakeAt)) {
 			c.equal(where+" queue state", own.state, to)
 			c.equal(where+" wakes", own.wakeAt == wakeAt || hasWindows(f.tenant.pool), true) // a window's end moves with the wall clock

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/admitd/admit/admission/internal/collection"
+	"github.com/admitd/admit/admission/internal/limit"
 	"github.com/admitd/admit/admission/internal/logtime"
 )
 
@@ -78,4 +79,19 @@ func (c *census) checkLines(p *pool) {
 		stillWaits := to.until == logtime.Never && at.queue.inLine(to) == at
 		c.equal(fmt.Sprintf("the line for %v moves on", at.keyID), covered || stillWaits, true)
 	}
+}
+
+// keyIsKept reports whether the flow's first entry waits for a key only because other work keeps it, or because
+// other tenants have filled the table of keys.
+func (c *census) keyIsKept(f *flow) bool {
+	if f.keyReason(c.t) == ReasonNone {
+		return false
+	}
+	n := f.firstQueue().need()
+	for b := range f.tenant.buckets(c.t).Buckets(limit.KeyScope, &n.Usage) {
+		if b.Charge() > 0 && !b.Gives(b.Charge(), 0) {
+			return false
+		}
+	}
+	return f.tenant.lockHolders(n.lock) < f.lane.pool.lockMax
 }

@@ -30,7 +30,9 @@ func TestEntryKeysInAnyHistory(t *testing.T) {
 				}
 			}
 		}
-		apply(g.First(g.Policy(t)))
+		first := g.First(g.Policy(t))
+		t.Log(history.Describe(first))
+		apply(first)
 		t.Repeat(map[string]func(*rapid.T){
 			"entry":        func(t *rapid.T) { apply(g.Next(t, s, 4)) },
 			"second entry": func(t *rapid.T) { apply(g.Next(t, s, 4)) },

@@ -12,7 +12,7 @@ import (
 // drawLockWorld returns a world whose scarce resource is a lock that two streams of one tenant share.
 func drawLockWorld(t *trial, lanes [2]string, modes [2][]mode) *world {
 	w := emptyWorld(t)
-	w.pool.LockMaxActive = pick[int64](t, 1, 1, 2)
+	w.pool.LockMaxActive, w.pool.MaxActive = pick[int64](t, 1, 1, 2), manySlots
 	for i, name := range []string{"first", "second"} {
 		s := w.addStream(name, lanes[i], modes[i], smallSizes)
 		s.tenant, s.lock, s.keyed, s.work = "ann", "shared", true, time.Second

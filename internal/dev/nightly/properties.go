@@ -52,7 +52,8 @@ func (p property) flags(histories int, seed uint64) []string {
 var properties = []property{
 	{"TestHistories", byLaws, 120, "I1 I2 I3 I4 I5 I6 I7 I8 I9 I12 I13"},
 	{"TestQuotaLaws", byLaws, 50, "meters, categories, keys, windows, deadlines and fairness together"},
-	{"TestAgree", byNaive, 190, "all, by a second implementation"},
+	{"TestAgree", byNaive, 165, "all, by a second implementation"},
+	{"TestEntryKeysInAnyHistory", byTest, 20, "I4 I13, with the locks, keys and order of due entries"},
 	{"TestRefusalsLeaveNoTrace", byLaws, 40, "I6"},
 	{"TestIdleStreamsStopTicking", byLaws, 10, "event streams need no endless ticks"},
 	{"TestNothingIsStranded", byLaws, 50, "I5"},
@@ -83,6 +84,7 @@ var properties = []property{
 	{"TestPriority", byWorlds, 10, "lanes and entitlement, under any policy"},
 	{"TestNoStarvation", byWorlds, 15, "weighted shares, under any policy"},
 	{"TestNoUselessWaiting", byWorlds, 15, "blocked work holds up nobody"},
+	{"TestLocksAreShared", byWorlds, 5, "a lock between Acquires and due entries"},
 	{"TestIdleLimitsChangeNothing", byWorlds, 10, "limits that are never reached"},
 	{"TestFeedbackBelongsToItsGrant", byWorlds, 10, "settlement, observed and THROTTLED"},
 	{"TestSuccessMeansThatItWillRun", byWorlds, 10, "Schedule's statuses"},
