@@ -69,6 +69,9 @@ type Work struct {
 	// TryDo also wait at most this long for the release, which then continues in the background.
 	// 0 leaves both to [WithRetryFor].
 	Timeout time.Duration
+	// MaxHold is the longest that the permit can be held although it is renewed, 1 s to 366 d.
+	// The pool's max_hold applies if it is shorter, or if this is 0. Needs feature level 3.
+	MaxHold time.Duration
 }
 
 func (w Work) request(c *Client) *admitv1.AcquireRequest {
@@ -77,7 +80,7 @@ func (w Work) request(c *Client) *admitv1.AcquireRequest {
 		RequestId: w.RequestID, WorkerId: w.WorkerID,
 		Ttl: optionalDuration(w.TTL), MaxWait: optionalDuration(w.MaxWait),
 		LockKey: w.LockKey, DedupeKey: w.DedupeKey, RateOnly: w.RateOnly, Settle: w.Settle, Backlog: w.Backlog,
-		Costs: w.Costs.Map(), Keys: w.Keys.Map(), ReportLimits: w.ReportLimits,
+		Costs: w.Costs.Map(), Keys: w.Keys.Map(), ReportLimits: w.ReportLimits, MaxHold: optionalDuration(w.MaxHold),
 	}
 	if !w.IssuedAt.IsZero() {
 		r.IssuedAt = timestamppb.New(w.IssuedAt)
@@ -296,6 +299,10 @@ type Release struct {
 	// Unbilled reports that the provider does not bill the call; see [Permit.SetUnbilled].
 	// Needs feature level 3.
 	Unbilled bool
+	// FailureCode says why the work failed, for a claimed entry's history. It is not sent with
+	// DONE. Characters that an identifier cannot have become "_", the reserved prefix "admit."
+	// becomes "_admit.", and the code is cut to 128 bytes. Ignored below feature level 3.
+	FailureCode string
 }
 
 // Release releases the permit with the given token and returns the result. Errors are
@@ -323,10 +330,17 @@ func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1
 		RetryAfter: optionalDuration(r.RetryAfter), Bucket: r.Bucket, Result: r.Result,
 		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(), Unbilled: r.Unbilled,
 	}
+	if r.Outcome != admitv1.Outcome_OUTCOME_UNSPECIFIED && r.Outcome != admitv1.Outcome_OUTCOME_DONE {
+		req.FailureCode = validFailureCode(r.FailureCode)
+	}
 	err := c.retry(ctx, func(ctx context.Context) (err error) {
 		resp, err = c.permits.Release(ctx, req)
 		return err
 	})
+	if req.FailureCode != "" && rejectsField(err, "failure_code") { // its Unicode tables may be older
+		r.FailureCode = ""
+		return c.release(ctx, token, r)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("release a permit: %w", err)
 	}

@@ -20,9 +20,6 @@ const releaseWithin = 20 * time.Second
 // Each one costs tokens, and a TTL below the latency would never succeed.
 const maxExpiredRetries = 3
 
-// errPanicked stands for the error of a function that did not return.
-var errPanicked = errors.New("panicked")
-
 // Do acquires a permit, runs fn and releases the permit.
 //
 // Do retries until the work is admitted. Each attempt is queued for up to w.MaxWait,
@@ -31,7 +28,8 @@ var errPanicked = errors.New("panicked")
 // context's cause if ctx ends (plus a ShedError if the work was being shed).
 //
 // The permit is renewed while fn runs. If it is lost, fn's context is cancelled with
-// cause [ErrPermitLost] and fn must stop. The error from fn sets the outcome of the
+// cause [ErrPermitLost], or [ErrMaxHold] or [ErrRevoked], which match it, and fn must stop.
+// The error from fn sets the outcome and the failure code of the
 // release. Do returns that error, joined with ErrPermitLost if the permit was lost
 // before fn returned, or with the error of a failed release. RateOnly work without
 // Settle needs no renewal or release.
@@ -150,6 +148,12 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	defer cancel()
 	defer context.AfterFunc(c.lifetime, cancel)()
 	r := releaseOf(err)
+	if r.Outcome == admitv1.Outcome_OUTCOME_FAILED && p.holdEnded.Load() {
+		// The permit is about to expire. A release could come first, and would record
+		// the handler's cancellation as the cause instead of max_hold.
+		return ErrMaxHold
+	}
+	r.FailureCode = failureCodeOf(err)
 	r.ActualCost, r.ActualCosts, r.Observed = p.actualCost.Load(), p.actualCosts.Load(), p.observed.Load()
 	r.Unbilled = p.unbilled.Load()
 	resp, err := c.release(ctx, p.Token, r)
@@ -164,7 +168,7 @@ func (c *Client) finish(ctx context.Context, p *Permit, err error) error {
 	}
 	switch {
 	case resp.GetResult() == admitv1.LeaseResult_LEASE_RESULT_LEASE_LOST:
-		return ErrPermitLost
+		return lossError(resp.GetLossReason())
 	case resp.GetBucketIgnored():
 		return errBucketIgnored
 	}

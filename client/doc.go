@@ -19,10 +19,17 @@
 // its TTL gone is renewed before work starts. A handler that cannot stop promptly should
 // pass Permit.Fence to the protected resource as a fencing token.
 //
+// When the permit's max_hold ends, the cause is [ErrMaxHold]. If an operator revokes the
+// permit, it is [ErrRevoked], at the next renewal. Both match ErrPermitLost.
+//
 // # Handler errors
 //
 // The error returned by a Worker's handler, or by the function passed to Do, sets the
 // outcome of the release: nil is DONE, [ErrNothingFound] is DONE with a miss, [Throttled]
 // is THROTTLED, [NotStarted] is NOT_STARTED, [Dead] is DEAD, and any other error is
 // FAILED. These errors may be wrapped.
+//
+// The release also has a failure code: that of a [Failure], or else the error's type, such as
+// "net.OpError". Wrappers that add only text or an outcome are skipped. The code is "error" if
+// there is no other type, and "panic" after a panic.
 package client

@@ -13,12 +13,29 @@ var (
 	// ErrPermitLost is the cancellation cause when a permit has expired or may have
 	// expired.
 	ErrPermitLost = errors.New("permit lost")
+	// ErrMaxHold is the cancellation cause when a permit has been held for its max_hold. It
+	// matches ErrPermitLost.
+	ErrMaxHold = fmt.Errorf("%w: held for its max_hold", ErrPermitLost)
+	// ErrRevoked is the cancellation cause when an operator has revoked a permit. It matches
+	// ErrPermitLost.
+	ErrRevoked = fmt.Errorf("%w: revoked by an operator", ErrPermitLost)
 	// ErrCancelled is the cancellation cause when the claimed entry was unscheduled or
 	// replaced.
 	ErrCancelled = errors.New("entry unscheduled or replaced")
 	// ErrDrained is the cancellation cause when the worker's DrainTimeout has elapsed.
 	ErrDrained = errors.New("worker drained")
 )
+
+func lossError(reason admitv1.LossReason) error {
+	switch reason {
+	case admitv1.LossReason_LOSS_REASON_MAX_HOLD:
+		return ErrMaxHold
+	case admitv1.LossReason_LOSS_REASON_REVOKED:
+		return ErrRevoked
+	default:
+		return ErrPermitLost
+	}
+}
 
 // ShedError reports that work was not admitted. Do returns it if waiting cannot help,
 // or together with the context's error if the context ended first.

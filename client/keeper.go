@@ -36,7 +36,20 @@ type lease struct {
 	renewAt  time.Time
 	renewing bool        // a Renew is in flight
 	expiry   *time.Timer // cancels at the time by which the holder must stop
+	holdEnd  time.Time   // that time, once it is the end of max_hold
 	cancel   context.CancelCauseFunc
+}
+
+// stopAt sets the time by which the holder must stop.
+func (l *lease) stopAt(t time.Time, atMaxHold bool) {
+	cause := ErrPermitLost
+	if atMaxHold {
+		cause, l.holdEnd = ErrMaxHold, t
+	}
+	if l.expiry != nil {
+		l.expiry.Stop()
+	}
+	l.expiry = time.AfterFunc(time.Until(t), func() { l.cancel(cause) })
 }
 
 func newKeeper(p PermitCalls) *keeper {
@@ -58,17 +71,19 @@ func (k *keeper) close() {
 }
 
 // hold renews p until letGo is called. The context ends with the permit, with
-// ErrPermitLost or ErrCancelled as its cause.
+// ErrCancelled or a cause that matches ErrPermitLost.
 func (k *keeper) hold(ctx context.Context, p *Permit) (held context.Context, letGo func()) {
 	held, cancel := context.WithCancelCause(ctx)
 	l := &lease{token: p.Token, ttl: p.TTL, renewAt: p.Asked.Add(p.TTL / 3), cancel: cancel}
 	k.mu.Lock()
-	l.expiry = time.AfterFunc(time.Until(p.StopBy()), func() { cancel(ErrPermitLost) })
+	l.stopAt(p.StopBy(), p.AtMaxHold)
 	k.leases[l] = struct{}{}
 	k.mu.Unlock()
 	k.wake()
 	return held, func() {
 		k.mu.Lock()
+		_, live := k.leases[l]
+		p.holdEnded.Store(live && !l.holdEnd.IsZero() && !time.Now().Before(l.holdEnd))
 		k.forgetLocked(l)
 		k.mu.Unlock()
 		cancel(nil)
@@ -191,14 +206,18 @@ func (k *keeper) settleLocked(l *lease, r *admitv1.RenewResult, asked time.Time)
 	}
 	switch r.GetResult() {
 	case admitv1.LeaseResult_LEASE_RESULT_RENEWED:
-		l.ttl = r.GetExpiresIn().AsDuration()
+		// What is left of a max_hold shrinks to 0, and must not shorten the interval with it.
+		left := r.GetExpiresIn().AsDuration()
+		if !r.GetAtMaxHold() || left > l.ttl {
+			l.ttl = left
+		}
 		l.renewAt = asked.Add(l.ttl / 3)
-		l.expiry.Reset(time.Until(stopBy(asked, l.ttl)))
+		l.stopAt(stopBy(asked, left, r.GetAtMaxHold()), r.GetAtMaxHold())
 	case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
 		k.forgetLocked(l)
 		l.cancel(ErrCancelled)
 	default:
 		k.forgetLocked(l)
-		l.cancel(ErrPermitLost)
+		l.cancel(lossError(r.GetLossReason()))
 	}
 }

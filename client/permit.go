@@ -32,12 +32,16 @@ type Permit struct {
 	Replayed bool
 	// Shedding is the state of the pool that came with the grant. It is read-only.
 	Shedding *admitv1.Shedding
+	// AtMaxHold reports whether TTL ends at the permit's max_hold, so that no renewal extends it.
+	AtMaxHold bool
 
 	// limits is a pointer so that Permit stays comparable.
 	limits                *[]*admitv1.BucketLimit
 	actualCost            atomic.Pointer[int64]
 	actualCosts, observed atomic.Pointer[Amounts]
 	unbilled              atomic.Bool
+	// holdEnded means that the work was still running when its max_hold ended.
+	holdEnded atomic.Bool
 }
 
 // newPermit reads a permit that was asked for at the given moment.
@@ -47,11 +51,12 @@ func newPermit(p *admitv1.Permit, shedding *admitv1.Shedding, asked time.Time) *
 		Token: p.GetToken(), Fence: p.GetFence(),
 		Pool: p.GetPool(), Tenant: p.GetTenant(), Lane: p.GetLane(),
 		State: p.GetState(), TTL: p.GetExpiresIn().AsDuration(), Asked: asked, Shedding: shedding,
+		AtMaxHold: p.GetAtMaxHold(),
 	}
 }
 
 // StopBy returns the time by which work must stop unless the permit is renewed.
-func (p *Permit) StopBy() time.Time { return stopBy(p.Asked, p.TTL) }
+func (p *Permit) StopBy() time.Time { return stopBy(p.Asked, p.TTL, p.AtMaxHold) }
 
 func (p *Permit) live() bool { return p != nil && p.State == admitv1.PermitState_PERMIT_STATE_LIVE }
 
@@ -95,5 +100,11 @@ func (p *Permit) Limits() []*admitv1.BucketLimit {
 }
 
 // stopBy leaves the last 15 % of a lease unused, so that its holder has stopped
-// before the cluster, whose clock started later, gives the slot away.
-func stopBy(asked time.Time, ttl time.Duration) time.Time { return asked.Add(ttl / 100 * 85) }
+// before the cluster, whose clock started later, gives the slot away. At max_hold it
+// leaves 1 %, since the work was promised that time.
+func stopBy(asked time.Time, ttl time.Duration, atMaxHold bool) time.Time {
+	if atMaxHold {
+		return asked.Add(ttl / 100 * 99)
+	}
+	return asked.Add(ttl / 100 * 85)
+}

@@ -35,9 +35,9 @@ func (c *Client) refresh(ctx context.Context, replayed bool, permits ...*Permit)
 	for i, r := range resp.GetResults()[:min(len(resp.GetResults()), len(due))] {
 		switch p := due[i]; r.GetResult() {
 		case admitv1.LeaseResult_LEASE_RESULT_RENEWED:
-			p.Asked = sent
+			p.Asked, p.AtMaxHold = sent, r.GetAtMaxHold()
 			// A replay reported only what was left of the granted TTL.
-			if ttl := r.GetExpiresIn().AsDuration(); replayed || ttl < p.TTL {
+			if ttl := r.GetExpiresIn().AsDuration(); replayed || p.AtMaxHold || ttl < p.TTL {
 				p.TTL = ttl
 			}
 		case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:

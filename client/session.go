@@ -105,7 +105,7 @@ func (ss *sessions) Renew(ctx context.Context, in *admitv1.RenewRequest, opts ..
 
 // Release implements PermitCalls.
 func (ss *sessions) Release(ctx context.Context, in *admitv1.ReleaseRequest, opts ...grpc.CallOption) (*admitv1.ReleaseResponse, error) {
-	size, fits := weigh(appendNames(appendNames([]string{in.GetToken(), in.GetBucket()}, in.GetActualCosts()), in.GetObserved())...)
+	size, fits := weigh(appendNames(appendNames([]string{in.GetToken(), in.GetBucket(), in.GetFailureCode()}, in.GetActualCosts()), in.GetObserved())...)
 	if !fits {
 		return ss.alone.Release(ctx, in, opts...)
 	}

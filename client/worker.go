@@ -75,6 +75,10 @@ type Worker struct {
 	DrainTimeout time.Duration
 	// Log receives warnings and errors. nil disables logging.
 	Log *slog.Logger
+	// MaxHold is the longest that a claim can be held, 1 s to 366 d. The handler's context then
+	// ends with cause ErrMaxHold, and the attempt is spent. The shortest of this, the pool's and
+	// the entry's max_hold applies. 0 sets none. Needs feature level 3.
+	MaxHold time.Duration
 }
 
 // Run claims and handles due entries until ctx ends. It then drains: it stops claiming,
@@ -176,7 +180,7 @@ func (r *run) claim(ctx context.Context, n int) ([][]*Claim, error) {
 	req := &admitv1.NextDueRequest{
 		Pool: r.Pool, MaxItems: int32(n), Lanes: r.Lanes, Tenant: r.Tenant, WorkerId: r.ID,
 		Ttl: optionalDuration(r.TTL), RequestId: r.Client.NewRetryID(pollFor + releaseWithin),
-		MaxWait: optionalDuration(pollFor), Batch: r.BatchHandler != nil,
+		MaxWait: optionalDuration(pollFor), Batch: r.BatchHandler != nil, MaxHold: optionalDuration(r.MaxHold),
 	}
 	claims, err := r.ask(ctx, req)
 	if err == nil || ctx.Err() == nil {

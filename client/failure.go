@@ -1,0 +1,105 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	maxFailureCodeBytes   = 128
+	reservedFailurePrefix = "admit."
+)
+
+// Failure is an error with a failure code of your own, in place of the error's type. It does
+// not change the outcome, and can wrap or be wrapped by [Dead] and the other outcomes.
+type Failure struct {
+	// Code is a short name for the cause, such as "smtp.550". See Release.FailureCode.
+	Code string
+	// Err is the underlying error. Optional.
+	Err error
+}
+
+// Error implements the error interface.
+func (e Failure) Error() string {
+	if e.Err == nil {
+		return "failed: " + e.Code
+	}
+	return e.Err.Error()
+}
+
+// Unwrap returns e.Err.
+func (e Failure) Unwrap() error { return e.Err }
+
+// errPanicked stands for the error of a function that did not return.
+var errPanicked error = Failure{Code: "panic", Err: errors.New("panicked")}
+
+// failureCodeOf returns the code of a Failure in err, or else the name of err's type.
+func failureCodeOf(err error) string {
+	var own Failure
+	if asOutcome(err, &own) && own.Code != "" {
+		return own.Code
+	}
+	if name := informativeType(err); name != "" {
+		return name
+	}
+	return "error"
+}
+
+// informativeType returns the first type in err's tree that says more than "an error", or "".
+func informativeType(err error) string {
+	if err == nil {
+		return ""
+	}
+	name := strings.TrimLeft(fmt.Sprintf("%T", err), "*")
+	switch err.(type) {
+	case Failure, *Failure, Throttled, *Throttled, NotStarted, *NotStarted, Dead, *Dead:
+	default:
+		if !strings.HasPrefix(name, "fmt.wrapError") && name != "errors.joinError" && name != "errors.errorString" {
+			return name
+		}
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, part := range joined.Unwrap() {
+			if name := informativeType(part); name != "" {
+				return name
+			}
+		}
+	}
+	return informativeType(errors.Unwrap(err))
+}
+
+// validFailureCode makes code an identifier that the API accepts, so that it cannot get a release rejected.
+func validFailureCode(code string) string {
+	code = strings.Map(func(r rune) rune {
+		if isIDRune(r) {
+			return r
+		}
+		return '_'
+	}, code)
+	if strings.HasPrefix(code, reservedFailurePrefix) {
+		code = "_" + code
+	}
+	return strings.ToValidUTF8(code[:min(len(code), maxFailureCodeBytes)], "")
+}
+
+func rejectsField(err error, field string) bool {
+	for _, d := range status.Convert(err).Details() {
+		if bad, ok := d.(*errdetails.BadRequest); ok {
+			return slices.ContainsFunc(bad.GetFieldViolations(), func(v *errdetails.BadRequest_FieldViolation) bool { return v.GetField() == field })
+		}
+	}
+	return false
+}
+
+func isIDRune(r rune) bool {
+	return strings.ContainsRune("._:/-@+|=", r) ||
+		unicode.In(r, unicode.L, unicode.Nd, unicode.Mn, unicode.Mc, unicode.Nl) &&
+			!unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector) &&
+			!strings.ContainsRune("\U00013441\U00013442\U00016fe4", r) // invisible, but not default-ignorable
+}
