@@ -42,6 +42,8 @@ type fakeNode struct {
 	admitv1.UnimplementedStatusServiceServer
 	health *health.Server
 	ttl    time.Duration
+	// holdUntil, if set, is the end of every permit's max_hold, as renewals report it.
+	holdUntil time.Time
 
 	mu sync.Mutex
 	// before is called with each request before it is decided, and its number from 1.
@@ -187,7 +189,10 @@ func (f *fakeNode) Renew(ctx context.Context, r *admitv1.RenewRequest) (*admitv1
 			result.Result = admitv1.LeaseResult_LEASE_RESULT_ALREADY_RELEASED
 		case time.Now().Before(p.expires):
 			p.expires = time.Now().Add(f.ttl)
-			result.Result, result.ExpiresIn = admitv1.LeaseResult_LEASE_RESULT_RENEWED, durationpb.New(f.ttl)
+			if result.AtMaxHold = !f.holdUntil.IsZero() && p.expires.After(f.holdUntil); result.AtMaxHold {
+				p.expires = f.holdUntil
+			}
+			result.Result, result.ExpiresIn = admitv1.LeaseResult_LEASE_RESULT_RENEWED, durationpb.New(time.Until(p.expires))
 		}
 		resp.Results = append(resp.Results, result)
 	}

@@ -101,6 +101,19 @@ func TestRenewalsShareCalls(t *testing.T) {
 	})
 }
 
+func TestRenewalsEndAtMaxHold(t *testing.T) {
+	onAMachine(t, Options{Grace: time.Second}, func(t *testing.T, m *machine) {
+		m.node.holdUntil = time.Now().Add(12 * time.Second)
+		token := m.worker().acquire(t, work)
+		goes(11 * time.Second)
+		wantLive(t, m, token)
+		goes(2 * time.Second)
+		if n := len(seen[*admitv1.RenewRequest](m.node)); n != 1 || len(m.held()) > 0 {
+			t.Errorf("%d renewals, want 1; the sidecar keeps %v", n, m.held())
+		}
+	})
+}
+
 // What a worker released, or lost, is not the sidecar's affair any more.
 func TestWhatHasEndedIsForgotten(t *testing.T) {
 	onAMachine(t, Options{Grace: time.Second}, func(t *testing.T, m *machine) {

@@ -37,7 +37,7 @@ type rates struct {
 // asks for nothing else that the cluster would note, check or answer.
 func ofRate(r *admitv1.AcquireRequest) bool {
 	return r.GetRateOnly() && !r.GetSettle() && !r.GetDryRun() && r.GetRequestId() == "" && r.GetBacklog() == 0 &&
-		r.GetLockKey() == "" && r.GetDedupeKey() == "" && r.Ttl == nil && r.IssuedAt == nil &&
+		r.GetLockKey() == "" && r.GetDedupeKey() == "" && r.Ttl == nil && r.MaxHold == nil && r.IssuedAt == nil &&
 		len(r.GetCosts()) == 0 && len(r.GetKeys()) == 0 && !r.GetReportLimits() &&
 		len(r.GetWorkerId()) <= maxNameBytes && costOf(r) >= 1 && costOf(r) <= maxShareTokens &&
 		(r.MaxWait == nil || r.GetMaxWait().IsValid() && r.GetMaxWait().AsDuration() >= 0 && r.GetMaxWait().AsDuration() <= maxWait)

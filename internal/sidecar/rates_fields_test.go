@@ -27,6 +27,7 @@ func TestOfRateCoversEveryAcquireField(t *testing.T) {
 		"max_wait":      {&request{MaxWait: durationpb.New(time.Minute)}, &request{MaxWait: durationpb.New(time.Hour)}},
 		"worker_id":     {&request{WorkerId: "w"}, &request{WorkerId: strings.Repeat("w", 129)}},
 		"ttl":           {forwarded: &request{Ttl: durationpb.New(time.Second)}},
+		"max_hold":      {forwarded: &request{MaxHold: durationpb.New(time.Second)}},
 		"lock_key":      {forwarded: &request{LockKey: "l"}},
 		"dedupe_key":    {forwarded: &request{DedupeKey: "d"}},
 		"request_id":    {forwarded: &request{RequestId: "r"}},

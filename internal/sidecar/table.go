@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -124,7 +126,7 @@ func (p *places) take(ctx context.Context, permit *admitv1.Permit, costs map[str
 		h.undelivered, h.refund = true, zeroed(costs)
 		t.orphan(h, now)
 	}
-	t.extend(h, permit.GetExpiresIn().AsDuration(), leaseStart(permit, asked))
+	t.extend(h, permit, leaseStart(permit, asked))
 	t.save(h)
 }
 
@@ -157,7 +159,7 @@ func (t *table) renewed(ctx context.Context, tokens []string, results []*admitv1
 			case known == nil:
 				t.orphan(h, time.Now().Add(t.opts.Grace))
 			}
-			t.extend(h, r.GetExpiresIn().AsDuration(), asked)
+			t.extend(h, r, asked)
 			t.save(h)
 		case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
 			if known != nil {
@@ -199,11 +201,18 @@ func (t *table) bind(h *hold, w *worker) {
 	}
 }
 
+// term is a permit's time to live, as a grant or a renewal reports it.
+type term interface {
+	GetExpiresIn() *durationpb.Duration
+	GetAtMaxHold() bool
+}
+
 // extend gives a hold a time to live. It is renewed after half of it: a worker that renews
-// by itself, at a third as it should, goes before.
-func (t *table) extend(h *hold, ttl time.Duration, asked time.Time) {
+// by itself, at a third as it should, goes before. At max_hold a renewal would gain nothing.
+func (t *table) extend(h *hold, given term, asked time.Time) {
+	ttl := given.GetExpiresIn().AsDuration()
 	h.ttl, h.until = ttl, time.Now().Add(ttl)
-	if t.aged(h) {
+	if given.GetAtMaxHold() || t.aged(h) {
 		t.lapse(h)
 		return
 	}

@@ -45,7 +45,7 @@ func (t *table) settle(h *hold, r *admitv1.RenewResult, asked time.Time) string 
 	}
 	switch r.GetResult() {
 	case admitv1.LeaseResult_LEASE_RESULT_RENEWED:
-		t.extend(h, r.GetExpiresIn().AsDuration(), asked)
+		t.extend(h, r, asked)
 		return "renewed"
 	case admitv1.LeaseResult_LEASE_RESULT_CANCELLED:
 		t.lapse(h)
