@@ -75,6 +75,9 @@ func (l *linter) limits() {
 	if l.pool.MaxActive == 0 && l.pool.Defaults.MaxActive == 0 && len(l.pool.Buckets) == 0 && len(l.pool.Envoy) == 0 {
 		l.say(l.at, "the pool is unlimited: it has no bucket, and no max_active for itself or each tenant")
 	}
+	if hold := l.pool.MaxHold; hold > 0 && hold < l.pool.PermitTTL {
+		l.say(l.at+".permit_ttl", fmt.Sprintf("never reached: the pool's max_hold ends every permit after %s", Short(hold)))
+	}
 	if l.pool.Shadow {
 		l.say(l.at+".enforcement", "the pool is in shadow mode: requests over a limit are admitted")
 	}
