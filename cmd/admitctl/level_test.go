@@ -41,6 +41,15 @@ func TestQuotaFlagsAreNotSentToAnOldNode(t *testing.T) {
 		"explain llm --tenant a --keys user=u":        "--keys needs feature level 2",
 		"release token --actual-costs input=1":        "--actual-costs needs feature level 2",
 		"release token --observed input=1":            "--observed needs feature level 2",
+		"acquire llm --tenant a --max-hold 1m":        "--max-hold needs feature level 3",
+		"exec llm --tenant a --max-hold 1m -- true":   "--max-hold needs feature level 3",
+		"work llm --max-hold 1m -- true":              "--max-hold needs feature level 3",
+		"due list llm --state queued":                 "--state needs feature level 3",
+		"due list llm --key-prefix a":                 "--key-prefix needs feature level 3",
+		"dead list llm --failure-code x":              "--failure-code needs feature level 3",
+		"dead redrive llm --failure-code x":           "--failure-code needs feature level 3",
+		"dead purge llm --failure-code x":             "--failure-code needs feature level 3",
+		"permit revoke llm --fence 1":                 "permit revoke needs feature level 3",
 		"acquire llm --tenant a --cost 2":             "Unimplemented",
 	} {
 		var out bytes.Buffer

@@ -70,7 +70,8 @@ func TestScripts(t *testing.T) {
 			"stopnode": stopNode,
 			"await":    awaitFile,
 			"examples": writeExamples,
-			"fail":     failDue,
+			"fail":     func(ts *testscript.TestScript, neg bool, args []string) { claimDue(ts, neg, args, true) },
+			"claim":    func(ts *testscript.TestScript, neg bool, args []string) { claimDue(ts, neg, args, false) },
 		},
 	})
 }
@@ -182,10 +183,10 @@ func runForCode(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// failDue claims what is due in a pool as a worker would, and fails it: `fail POOL`.
-func failDue(ts *testscript.TestScript, neg bool, args []string) {
+// claimDue claims what is due in a pool as worker w1, and fails it or holds it: `fail POOL`, `claim POOL`.
+func claimDue(ts *testscript.TestScript, neg bool, args []string, fail bool) {
 	if neg || len(args) != 1 {
-		ts.Fatalf("usage: fail POOL")
+		ts.Fatalf("usage: fail|claim POOL")
 	}
 	c, err := client.Dial(ts.Getenv("ADMIT_ADDR"))
 	ts.Check(err)
@@ -197,6 +198,9 @@ func failDue(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Check(err)
 		if len(resp.GetClaims()) == 0 {
 			return
+		}
+		if !fail {
+			continue
 		}
 		for _, claim := range resp.GetClaims() {
 			_, err := c.Admission().Release(ctx, &admitv1.ReleaseRequest{

@@ -114,6 +114,9 @@ func (f *File[M]) value(field protoreflect.FieldDescriptor, text string) (protor
 			err = errors.New("expected a whole number that fits in 32 bits")
 		}
 		return protoreflect.ValueOfInt32(int32(n)), err
+	case kind == protoreflect.EnumKind:
+		n, err := Enum(field.Enum(), text)
+		return protoreflect.ValueOfEnum(n), err
 	case field.Message().Name() == "Timestamp":
 		t, err := f.Time.Parse(text)
 		return protoreflect.ValueOfMessage(timestamppb.New(t).ProtoReflect()), err
@@ -122,16 +125,36 @@ func (f *File[M]) value(field protoreflect.FieldDescriptor, text string) (protor
 	return protoreflect.ValueOfMessage(durationpb.New(d).ProtoReflect()), err
 }
 
+// Enum parses the name of a value other than the first, UNSPECIFIED, with or without the enum's prefix.
+func Enum(enum protoreflect.EnumDescriptor, text string) (protoreflect.EnumNumber, error) {
+	values := enum.Values()
+	prefix := strings.TrimSuffix(string(values.Get(0).Name()), "UNSPECIFIED")
+	var names []string
+	for i := 1; i < values.Len(); i++ {
+		names = append(names, strings.TrimPrefix(string(values.Get(i).Name()), prefix))
+	}
+	name, err := input.Enum(strings.TrimPrefix(strings.ToUpper(text), prefix), names...)
+	if err != nil {
+		return 0, err
+	}
+	return values.ByName(protoreflect.Name(prefix + name)).Number(), nil
+}
+
 // Amounts parses a cell such as a=1,b=2. expected describes that form for an error.
 func Amounts(text, expected string) (map[string]int64, error) {
-	amounts := map[string]int64{}
+	return Pairs(text, expected, input.Decimal)
+}
+
+// Pairs is Amounts for values of any type.
+func Pairs[V any](text, expected string, parse func(string) (V, error)) (map[string]V, error) {
+	amounts := map[string]V{}
 	for pair := range strings.SplitSeq(text, ",") {
 		name, amount, ok := strings.Cut(pair, "=")
 		name = strings.TrimSpace(name)
 		if _, twice := amounts[name]; twice || !ok {
 			return nil, errors.New("expected " + expected)
 		}
-		n, err := input.Decimal(strings.TrimSpace(amount))
+		n, err := parse(strings.TrimSpace(amount))
 		if err != nil {
 			return nil, err
 		}

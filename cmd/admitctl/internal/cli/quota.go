@@ -15,19 +15,11 @@ func AddQuotaFlags(cmd *cobra.Command, costs *map[string]int64, keys *map[string
 	cmd.Flags().StringToStringVar(keys, "keys", nil, "values for the pool's KEY buckets, as `KEY=VALUE,...`")
 }
 
-// FirstChanged returns the first of the flags that was given, as "--name", or "".
-func FirstChanged(cmd *cobra.Command, flags ...string) string {
-	if i := slices.IndexFunc(flags, cmd.Flags().Changed); i >= 0 {
-		return "--" + flags[i]
-	}
-	return ""
-}
-
-// AmountsText formats costs as --costs takes them, sorted by meter.
-func AmountsText(amounts map[string]int64) string {
+// AmountsText formats costs or keys as their flags take them, sorted by name.
+func AmountsText[V int64 | string](amounts map[string]V) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(amounts)) {
-		parts = append(parts, fmt.Sprintf("%s=%d", name, amounts[name]))
+		parts = append(parts, fmt.Sprintf("%s=%v", name, amounts[name]))
 	}
 	return strings.Join(parts, ",")
 }

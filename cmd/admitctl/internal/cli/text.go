@@ -78,6 +78,22 @@ func ShedText(s *admitv1.Shed, fullBuckets ...string) string {
 	return b.String()
 }
 
+// EntryNotes describes an entry's keys, its max_hold and its claim, as far as it has them.
+func EntryNotes(e *admitv1.Entry) (notes []string) {
+	add := func(has bool, note string) {
+		if has {
+			notes = append(notes, Escape(note))
+		}
+	}
+	add(e.GetLockKey() != "", "lock "+e.GetLockKey())
+	add(e.GetOrdered(), "ordered")
+	add(len(e.GetKeys()) > 0, "keys "+AmountsText(e.GetKeys()))
+	add(e.GetMaxHold() != nil, "max_hold "+Short(e.GetMaxHold()))
+	add(e.GetCatchUp() == admitv1.CatchUp_CATCH_UP_LATEST, "catch_up LATEST")
+	add(e.GetFence() != 0, fmt.Sprint("fence ", e.GetFence()))
+	return notes
+}
+
 // APIName is an enum's value as the API's texts call it.
 func APIName(v fmt.Stringer, prefix string) string { return strings.TrimPrefix(v.String(), prefix) }
 

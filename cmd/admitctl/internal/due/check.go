@@ -22,7 +22,8 @@ const (
 	maxNameBytes = 64
 	maxAttempts  = 1000
 	maxCost      = 1 << 53
-	maxMeters    = 32
+	maxNamed     = 32
+	maxKeyValue  = 256
 	maxDelay     = 366 * 24 * time.Hour
 )
 
@@ -44,12 +45,21 @@ func checkEntry(e *admitv1.EntrySpec) error {
 		return errors.New("rerun: cannot be combined with every or cadence; set only one")
 	case e.GetDeadline() != nil && recurring:
 		return errors.New("deadline: cannot be combined with every or cadence; set only one")
+	case e.GetOrdered() && recurring:
+		return errors.New("ordered: cannot be combined with every or cadence, since a recurring entry never finishes; keep only lock_key")
+	case e.GetOrdered() && e.GetLockKey() == "":
+		return errors.New("ordered: requires lock_key; add it or pass --lock")
+	case admitv1.CatchUp_name[int32(e.GetCatchUp())] == "":
+		return fmt.Errorf("catch_up: is %d, must be OLDEST or LATEST", e.GetCatchUp())
+	case e.GetCatchUp() != admitv1.CatchUp_CATCH_UP_UNSPECIFIED && e.GetEvery() == nil:
+		return errors.New("catch_up: requires every; set every or omit catch_up")
 	}
 	return cmp.Or(
 		checkID("tenant", e.GetTenant()),
 		checkID("key", e.GetKey()),
 		checkID("route", e.GetRoute()),
 		checkID("group", e.GetGroup()),
+		checkID("lock_key", e.GetLockKey()),
 		checkLength("category", e.GetCategory(), maxIDBytes),
 		checkName("cadence", e.GetCadence()),
 		checkRange("max_attempts", int64(e.GetMaxAttempts()), 0, maxAttempts),
@@ -58,26 +68,40 @@ func checkEntry(e *admitv1.EntrySpec) error {
 		checkDelay("due_in", e.GetDueIn(), 0),
 		checkDelay("every", e.GetEvery(), time.Second),
 		checkDelay("deadline_in", e.GetDeadlineIn(), time.Millisecond),
+		checkDelay("max_hold", e.GetMaxHold(), time.Second),
 		checkCosts(e),
+		checkNamed("keys", e.GetKeys(), checkKeyValue),
 	)
 }
 
 func checkCosts(e *admitv1.EntrySpec) error {
-	if n := len(e.GetCosts()); n > maxMeters {
-		return fmt.Errorf("costs: has %d items, at most %d are allowed", n, maxMeters)
+	err := checkNamed("costs", e.GetCosts(), func(field string, n int64) error { return checkRange(field, n, 0, maxCost) })
+	if err != nil || e.Cost == nil {
+		return err
 	}
-	for _, meter := range slices.Sorted(maps.Keys(e.GetCosts())) {
-		if meter == "" {
-			return errors.New("costs: has an item without a name")
+	return checkRange("cost", e.GetCost(), 1, maxCost)
+}
+
+func checkKeyValue(field, v string) error {
+	if v == "" {
+		return fmt.Errorf("%s: is empty; give a value or omit the key", field)
+	}
+	return checkLength(field, v, maxKeyValue)
+}
+
+func checkNamed[V any](field string, items map[string]V, checkValue func(field string, v V) error) error {
+	if n := len(items); n > maxNamed {
+		return fmt.Errorf("%s: has %d items, at most %d are allowed", field, n, maxNamed)
+	}
+	for _, name := range slices.Sorted(maps.Keys(items)) {
+		if name == "" {
+			return fmt.Errorf("%s: has an item without a name", field)
 		}
-		if err := cmp.Or(checkName("costs", meter), checkRange("costs["+meter+"]", e.GetCosts()[meter], 0, maxCost)); err != nil {
+		if err := cmp.Or(checkName(field, name), checkValue(field+"["+name+"]", items[name])); err != nil {
 			return err
 		}
 	}
-	if e.Cost == nil {
-		return nil
-	}
-	return checkRange("cost", e.GetCost(), 1, maxCost)
+	return nil
 }
 
 func checkID(field, v string) error {

@@ -30,6 +30,7 @@ func (a *app) deadCommand() *cobra.Command {
 type deadFlags struct {
 	filter admitv1.DeadFilter
 	reason string
+	need   cli.Need
 }
 
 // deadReasons are the outcomes that an entry can die of.
@@ -47,11 +48,16 @@ func (f *deadFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.filter.Lane, "lane", "", "filter by lane")
 	flags.StringVar(&f.filter.KeyPrefix, "key-prefix", "", "filter by key prefix")
 	flags.StringVar(&f.reason, "reason", "", "filter by final outcome: FAILED, DEAD, EXPIRED, DEADLINE_EXCEEDED or NEVER_GRANTABLE")
+	flags.StringVar(&f.filter.FailureCode, "failure-code", "", "filter by the last attempt's failure code, such as admit.max_hold")
 	reasons := slices.Sorted(maps.Keys(deadReasons))
 	_ = cmd.RegisterFlagCompletionFunc("reason", cobra.FixedCompletions(reasons, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
 
-func (f *deadFlags) check() error {
+func (f *deadFlags) check(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("failure-code") && f.filter.FailureCode == "" { // it would select everything
+		return &cli.UsageError{Problem: "--failure-code: is empty; give a code or omit the flag"}
+	}
+	f.need = cli.FlagNeed(cmd, 3, "failure-code")
 	if f.reason == "" {
 		return nil
 	}
@@ -78,11 +84,14 @@ json.`,
 	}
 	which.register(cmd)
 	cmd.Flags().IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
-	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		if err := f.Check(); err != nil {
 			return err
 		}
-		if err := which.check(); err != nil {
+		if err := which.check(cmd); err != nil {
+			return err
+		}
+		if err := which.need.Check(ctx, c); err != nil {
 			return err
 		}
 		all, err := listDead(ctx, c, &admitv1.ListDeadRequest{Pool: args[0], Filter: &which.filter}, &f)
@@ -107,14 +116,33 @@ func listDead(ctx context.Context, c *client.Client, req *admitv1.ListDeadReques
 	return all, err
 }
 
+// deadTable has columns for the worker and the failure code only if an entry has one.
 func deadTable(w io.Writer, entries []*admitv1.Entry) {
-	cli.Table(w, "DIED TENANT KEY LANE REASON ATTEMPTS", func(row func(...any)) {
+	head := "DIED TENANT KEY LANE REASON ATTEMPTS"
+	wide := slices.ContainsFunc(entries, func(e *admitv1.Entry) bool {
+		return lastAttempt(e).GetWorkerId() != "" || lastAttempt(e).GetFailureCode() != ""
+	})
+	if wide {
+		head += " WORKER FAILURE-CODE"
+	}
+	cli.Table(w, head, func(row func(...any)) {
 		for _, e := range entries {
-			reason := ""
-			if n := len(e.GetHistory()); n > 0 {
-				reason = cli.APIName(e.GetHistory()[n-1].GetOutcome(), "OUTCOME_")
+			last, reason := lastAttempt(e), ""
+			if last != nil {
+				reason = cli.APIName(last.GetOutcome(), "OUTCOME_")
 			}
-			row(cli.Moment(e.GetDiedAt()), e.GetTenant(), e.GetKey(), e.GetLane(), reason, attempts(e))
+			cells := []any{cli.Moment(e.GetDiedAt()), e.GetTenant(), e.GetKey(), e.GetLane(), reason, attempts(e)}
+			if wide {
+				cells = append(cells, last.GetWorkerId(), last.GetFailureCode())
+			}
+			row(cells...)
 		}
 	})
+}
+
+func lastAttempt(e *admitv1.Entry) *admitv1.Attempt {
+	if n := len(e.GetHistory()); n > 0 {
+		return e.GetHistory()[n-1]
+	}
+	return nil
 }

@@ -25,8 +25,14 @@ func (a *app) dueCommand() *cobra.Command {
 	return cli.Group(cmd)
 }
 
+var listedStates = map[string]admitv1.EntryState{
+	"QUEUED":  admitv1.EntryState_ENTRY_STATE_QUEUED,
+	"CLAIMED": admitv1.EntryState_ENTRY_STATE_CLAIMED,
+}
+
 func (a *app) dueListCommand() *cobra.Command {
 	var f cli.ListFlags
+	var state, keyPrefix string
 	cmd := &cobra.Command{
 		Use:     "list POOL",
 		Short:   "List queued and claimed entries",
@@ -38,18 +44,27 @@ func (a *app) dueListCommand() *cobra.Command {
 	flags.StringVar(&f.Tenant, "tenant", "", "filter by tenant")
 	flags.StringVar(&f.Lane, "lane", "", "filter by lane")
 	flags.StringVar(&f.Before, "before", "", "only entries due before this time, such as 2030-01-31T12:00:00Z")
+	flags.StringVar(&state, "state", "", "filter by state: QUEUED or CLAIMED")
+	flags.StringVar(&keyPrefix, "key-prefix", "", "filter by key prefix")
 	flags.IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
-	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+	cli.Complete(cmd, "state", "QUEUED", "CLAIMED")
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		if err := f.Check(); err != nil {
 			return err
 		}
-		req := &admitv1.ListEntriesRequest{Pool: args[0], Tenant: f.Tenant, Lane: f.Lane}
+		req := &admitv1.ListEntriesRequest{Pool: args[0], Tenant: f.Tenant, Lane: f.Lane, KeyPrefix: keyPrefix, State: listedStates[state]}
+		if state != "" && req.GetState() == admitv1.EntryState_ENTRY_STATE_UNSPECIFIED {
+			return &cli.UsageError{Problem: fmt.Sprintf(`--state: expected QUEUED or CLAIMED, got %q; "dead list" has the dead entries`, state)}
+		}
 		if f.Before != "" {
 			t, err := time.Parse(time.RFC3339Nano, f.Before)
 			if err != nil {
 				return &cli.UsageError{Problem: fmt.Sprintf("--before: expected a time such as 2030-01-31T12:00:00Z, got %q", f.Before)}
 			}
 			req.DueBefore = timestamppb.New(t)
+		}
+		if err := cli.FlagNeed(cmd, 3, "state", "key-prefix").Check(ctx, c); err != nil {
+			return err
 		}
 		all, err := listEntries(ctx, c, req, &f)
 		if err != nil {
@@ -73,7 +88,7 @@ func listEntries(ctx context.Context, c *client.Client, req *admitv1.ListEntries
 	return all, err
 }
 
-// entryTable has columns for costs and deadlines only if an entry has one.
+// entryTable has columns for costs, deadlines and locks only if an entry has one.
 func entryTable(w io.Writer, entries []*admitv1.Entry) {
 	head := "DUE TENANT KEY LANE ROUTE STATE ATTEMPTS RECURS"
 	wide := slices.ContainsFunc(entries, func(e *admitv1.Entry) bool {
@@ -82,12 +97,19 @@ func entryTable(w io.Writer, entries []*admitv1.Entry) {
 	if wide {
 		head += " COST COSTS DEADLINE"
 	}
+	locks := slices.ContainsFunc(entries, func(e *admitv1.Entry) bool { return e.GetLockKey() != "" })
+	if locks {
+		head += " LOCK"
+	}
 	cli.Table(w, head, func(row func(...any)) {
 		for _, e := range entries {
 			cells := []any{cli.Moment(e.GetDueAt()), e.GetTenant(), e.GetKey(), e.GetLane(), e.GetRoute(),
 				cli.APIName(e.GetState(), "ENTRY_STATE_"), attempts(e), recurs(e)}
 			if wide {
 				cells = append(cells, max(e.GetCost(), 1), cli.AmountsText(e.GetCosts()), cli.Moment(e.GetDeadlineAt()))
+			}
+			if locks {
+				cells = append(cells, e.GetLockKey())
 			}
 			row(cells...)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -42,6 +43,13 @@ func nameEntry(cmd *cobra.Command, tenant, key *string) {
 
 func entryText(w io.Writer, e *admitv1.Entry) {
 	entryTable(w, []*admitv1.Entry{e})
+	notes := cli.EntryNotes(e)
+	if e.GetWorkerId() != "" {
+		notes = append(notes, "worker "+cli.Escape(e.GetWorkerId()))
+	}
+	if len(notes) > 0 {
+		fmt.Fprintf(w, "\n%s\n", strings.Join(notes, ", "))
+	}
 	if e.GetDedupe() {
 		fmt.Fprintln(w, "\nscheduled with dedupe")
 	}
@@ -55,9 +63,9 @@ func entryText(w io.Writer, e *admitv1.Entry) {
 		return
 	}
 	fmt.Fprintln(w)
-	cli.Table(w, "ENDED ATTEMPT OUTCOME WORKER", func(row func(...any)) {
+	cli.Table(w, "ENDED ATTEMPT OUTCOME WORKER FAILURE-CODE", func(row func(...any)) {
 		for _, h := range e.GetHistory() {
-			row(cli.Moment(h.GetEndedAt()), h.GetNumber(), cli.APIName(h.GetOutcome(), "OUTCOME_"), h.GetWorkerId())
+			row(cli.Moment(h.GetEndedAt()), h.GetNumber(), cli.APIName(h.GetOutcome(), "OUTCOME_"), h.GetWorkerId(), h.GetFailureCode())
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/admitd/admit/cmd/admitctl/internal/bulk"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -24,8 +25,8 @@ var entrySchema = bulk.Schema[*admitv1.EntrySpec]{
 	Key:         "key",
 	JSONExample: `{"tenant": "acme", "key": "k1"}`,
 	CSVExample:  "tenant,key",
-	SetMap:      setCosts,
-	SetJSONMap:  setJSONCosts,
+	SetMap:      setMap,
+	SetJSONMap:  setJSONMap,
 	Limits: bulk.Limits{
 		JSONRows:  10_000_000, // what a pool holds by default
 		JSONBytes: 4 << 30,
@@ -34,18 +35,25 @@ var entrySchema = bulk.Schema[*admitv1.EntrySpec]{
 	},
 }
 
-func setCosts(spec *admitv1.EntrySpec, _ protoreflect.Name, text string) (err error) {
-	spec.Costs, err = bulk.Amounts(text, "each meter once, such as input=3000,output=100")
+func setMap(spec *admitv1.EntrySpec, field protoreflect.Name, text string) (err error) {
+	if field == "keys" {
+		spec.Keys, err = bulk.Pairs(text, "each key once, such as user=u7,host=example.com", func(v string) (string, error) { return v, nil })
+	} else {
+		spec.Costs, err = bulk.Amounts(text, "each meter once, such as input=3000,output=100")
+	}
 	return err
 }
 
-func setJSONCosts(spec *admitv1.EntrySpec, _ protoreflect.Name, value json.RawMessage) error {
+func setJSONMap(spec *admitv1.EntrySpec, field protoreflect.Name, value json.RawMessage) error {
 	var part admitv1.EntrySpec
-	if protojson.Unmarshal([]byte(`{"costs":`+string(value)+`}`), &part) != nil {
-		return fmt.Errorf(`expected whole numbers by meter, such as {"input": 300}, got %.64s`, value)
+	switch {
+	case protojson.Unmarshal(fmt.Appendf(nil, "{%q:%s}", field, value), &part) == nil:
+		proto.Merge(spec, &part)
+		return nil
+	case field == "keys":
+		return fmt.Errorf(`expected strings by key, such as {"user": "u7"}, got %.64s`, value)
 	}
-	spec.Costs = part.GetCosts()
-	return nil
+	return fmt.Errorf(`expected whole numbers by meter, such as {"input": 300}, got %.64s`, value)
 }
 
 // namedEntry is an entry with the place it comes from, as `file:line: `, or "".
@@ -57,8 +65,8 @@ type namedEntry struct {
 // entryFile is a JSON Lines or CSV file of entries.
 type entryFile struct {
 	bulk.File[*admitv1.EntrySpec]
-	// level2 names an option in the file that needs feature level 2.
-	level2 string
+	// need is the option in the file that needs the highest feature level.
+	need cli.Need
 }
 
 func newEntryFile(name string, defaults *admitv1.EntrySpec, format bulk.Format) *entryFile {
@@ -71,9 +79,7 @@ func newEntryFile(name string, defaults *admitv1.EntrySpec, format bulk.Format) 
 }
 
 func (f *entryFile) check(row bulk.Row[*admitv1.EntrySpec]) error {
-	if f.level2 == "" {
-		f.level2 = level2Option(&admitv1.ScheduleRequest{Entries: []*admitv1.EntrySpec{row.Value}})
-	}
+	f.need = f.need.Or(entryNeed(row.Value))
 	return checkEntry(row.Value)
 }
 
@@ -97,6 +103,12 @@ func withDefaults(spec, defaults *admitv1.EntrySpec) *admitv1.EntrySpec {
 	merged := proto.CloneOf(defaults)
 	if spec.GetDeadline() != nil {
 		merged.Deadline = nil // Merge would mix the seconds of one with the nanoseconds of the other
+	}
+	if spec.GetMaxHold() != nil {
+		merged.MaxHold = nil
+	}
+	if spec.GetEvery() == nil {
+		merged.CatchUp = admitv1.CatchUp_CATCH_UP_UNSPECIFIED
 	}
 	proto.Merge(merged, spec)
 	return merged

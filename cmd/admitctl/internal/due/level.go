@@ -4,27 +4,41 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// level2Option names an option of req that needs feature level 2, or returns "".
-func level2Option(req *admitv1.ScheduleRequest) string {
+// requestNeed returns the option of req that needs the highest feature level.
+func requestNeed(req *admitv1.ScheduleRequest) (need cli.Need) {
 	for _, e := range req.GetEntries() {
-		switch {
-		case e.GetDedupe():
-			return "dedupe"
-		case e.GetRerun():
-			return "rerun"
-		case e.Cost != nil, len(e.GetCosts()) > 0:
-			return "an entry's cost"
-		case e.GetDeadline() != nil:
-			return "a deadline"
-		}
+		need = need.Or(entryNeed(e))
 	}
 	if req.GetRequestId() != "" {
-		return "--request-id"
+		return need.Or(cli.Need{Level: 2, Option: "--request-id"})
 	}
-	return ""
+	return need
+}
+
+func entryNeed(e *admitv1.EntrySpec) cli.Need {
+	switch {
+	case e.GetLockKey() != "", e.GetOrdered():
+		return cli.Need{Level: 3, Option: "an entry's lock_key"}
+	case len(e.GetKeys()) > 0:
+		return cli.Need{Level: 3, Option: "an entry's keys"}
+	case e.GetMaxHold() != nil:
+		return cli.Need{Level: 3, Option: "max_hold"}
+	case e.GetCatchUp() == admitv1.CatchUp_CATCH_UP_LATEST:
+		return cli.Need{Level: 3, Option: "catch_up"}
+	case e.GetDedupe():
+		return cli.Need{Level: 2, Option: "dedupe"}
+	case e.GetRerun():
+		return cli.Need{Level: 2, Option: "rerun"}
+	case e.Cost != nil, len(e.GetCosts()) > 0:
+		return cli.Need{Level: 2, Option: "an entry's cost"}
+	case e.GetDeadline() != nil:
+		return cli.Need{Level: 2, Option: "a deadline"}
+	}
+	return cli.Need{}
 }
 
 func upgradeRequired(err error) bool {

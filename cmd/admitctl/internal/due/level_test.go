@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
@@ -48,6 +49,10 @@ func TestScheduleChecksTheFeatureLevel(t *testing.T) {
 		"costs, old node":      {&lenientNode{}, &admitv1.EntrySpec{Costs: map[string]int64{"input": 1}}, "", false},
 		"deadline, old node":   {&lenientNode{}, &admitv1.EntrySpec{Deadline: &admitv1.EntrySpec_DeadlineIn{}}, "", false},
 		"request ID, old node": {&lenientNode{}, &admitv1.EntrySpec{}, "id", false},
+		"lock, level 2":        {&lenientNode{level: 2}, &admitv1.EntrySpec{Dedupe: true, LockKey: "l"}, "", false},
+		"keys, level 2":        {&lenientNode{level: 2}, &admitv1.EntrySpec{Keys: map[string]string{"user": "u"}}, "", false},
+		"max_hold, level 2":    {&lenientNode{level: 2}, &admitv1.EntrySpec{MaxHold: durationpb.New(time.Second)}, "", false},
+		"catch_up, level 2":    {&lenientNode{level: 2}, &admitv1.EntrySpec{CatchUp: admitv1.CatchUp_CATCH_UP_LATEST}, "", false},
 		"no option, old node":  {&lenientNode{}, &admitv1.EntrySpec{}, "", true},
 		"level 2":              {&lenientNode{level: 2}, &admitv1.EntrySpec{Dedupe: true}, "", true},
 		"sidecar":              {&lenientNode{members: codes.Unimplemented}, &admitv1.EntrySpec{Dedupe: true}, "", true},

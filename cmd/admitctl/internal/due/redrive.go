@@ -28,12 +28,12 @@ just recovered. Entries dead-lettered while the command runs are skipped.`,
 	which.register(cmd)
 	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to redrive; 0 for all")
 	cmd.Flags().Int32Var(&perSecond, "per-second", 0, "entries to make due per second; 0 for all at once")
-	cmd.RunE = a.Does(func(ctx context.Context, _ *cobra.Command, args []string) error {
-		if err := which.check(); err != nil {
+	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
+		if err := which.check(cmd); err != nil {
 			return err
 		}
 		all := &admitv1.RedriveResponse{}
-		err := a.eachDead(ctx, &f, "redriven", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
+		err := a.eachDead(ctx, which.need, &f, "redriven", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
 			resp, err := c.DueWork().Redrive(ctx, &admitv1.RedriveRequest{
 				Pool: args[0], Filter: &which.filter, Limit: limit, PerSecond: perSecond, PageToken: all.NextPageToken,
 			})
@@ -53,7 +53,7 @@ func (a *app) deadPurgeCommand() *cobra.Command {
 	var f cli.ListFlags
 	var everything bool
 	cmd := &cobra.Command{
-		Use:   "purge POOL {--tenant T | --lane L | --key-prefix P | --reason R | --all}",
+		Use:   "purge POOL {--tenant T | --lane L | --key-prefix P | --reason R | --failure-code C | --all}",
 		Short: "Permanently delete dead-lettered entries",
 		Long: `Permanently delete dead-lettered entries, oldest first. Entries dead-lettered
 while the command runs are kept.`,
@@ -63,13 +63,13 @@ while the command runs are kept.`,
 	which.register(cmd)
 	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to delete; 0 for all")
 	cmd.Flags().BoolVar(&everything, "all", false, "delete all dead-lettered entries in the pool")
-	cmd.MarkFlagsOneRequired("tenant", "lane", "key-prefix", "reason", "all")
-	cmd.RunE = a.Does(func(ctx context.Context, _ *cobra.Command, args []string) error {
-		if err := which.check(); err != nil {
+	cmd.MarkFlagsOneRequired("tenant", "lane", "key-prefix", "reason", "failure-code", "all")
+	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
+		if err := which.check(cmd); err != nil {
 			return err
 		}
 		all := &admitv1.PurgeDeadResponse{}
-		err := a.eachDead(ctx, &f, "purged", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
+		err := a.eachDead(ctx, which.need, &f, "purged", func(ctx context.Context, c *client.Client, limit int32) (int32, string, error) {
 			resp, err := c.DueWork().PurgeDead(ctx, &admitv1.PurgeDeadRequest{
 				Pool: args[0], Filter: &which.filter, Limit: limit, PageToken: all.NextPageToken,
 			})
@@ -88,7 +88,8 @@ while the command runs are kept.`,
 // call returns how many were done so far, and where to go on. Each has the timeout
 // for itself.
 func (a *app) eachDead(
-	ctx context.Context, f *cli.ListFlags, done string, call func(ctx context.Context, c *client.Client, limit int32) (int32, string, error),
+	ctx context.Context, need cli.Need, f *cli.ListFlags, done string,
+	call func(ctx context.Context, c *client.Client, limit int32) (int32, string, error),
 ) error {
 	if err := f.Check(); err != nil {
 		return err
@@ -98,6 +99,11 @@ func (a *app) eachDead(
 		return err
 	}
 	defer c.Close()
+	timed, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
+	if err := need.Check(timed, c); err != nil {
+		return err
+	}
 	bar := a.NewProgress()
 	defer bar.End()
 	var total int32

@@ -38,6 +38,8 @@ type scheduleFlags struct {
 	dateOrder  string
 	format     bulk.Format
 	restart    bool
+	maxHold    time.Duration
+	catchUp    string
 }
 
 func (a *app) dueScheduleCommand() *cobra.Command {
@@ -54,11 +56,12 @@ JSON Lines, or CSV with a header row. Both use the fields of the API's EntrySpec
   acme,welcome-2,2030-01-31 12:00Z
 
 With a file, --tenant, --category, --route, --group, --max-attempts, --cost,
---costs (per meter) and the deadline flags set defaults; --dedupe and --rerun
-apply to every line. The whole file is checked first, and then sent in order, in
-batches of 1000. JSON Lines in UTF-8 can have up to 4 GiB and 10,000,000 entries;
-large files need temporary space in $TMPDIR. CSV can have up to 64 MiB and
-1,000,000 entries, and a file in UTF-16 up to 64 MiB.
+--costs (per meter), --lock, --keys (per key), --max-hold, --catch-up and the
+deadline flags set defaults; --dedupe, --rerun and --ordered apply to every line.
+The whole file is checked first, and then sent in order, in batches of 1000. JSON
+Lines in UTF-8 can have up to 4 GiB and 10,000,000 entries; large files need
+temporary space in $TMPDIR. CSV can have up to 64 MiB and 1,000,000 entries, and
+a file in UTF-16 up to 64 MiB.
 
 If a file is only partly accepted, run the command again on the same machine
 within 20 hours: it skips the accepted entries, unless you pass --restart.
@@ -68,9 +71,13 @@ schedules finished ones again. To prevent that, pass --dedupe or the same
 --request-id both times.
 
 An entry that is still queued at its deadline is dead-lettered without spending
-a token.`,
+a token.
+
+--every is an interval and not cron: it knows no time zone or calendar. After
+missed runs, the oldest 64 run, or only the newest with --catch-up LATEST.`,
 		Example: `  admitctl due schedule email --tenant acme --key welcome-1 --category newsletter --in 10m
-  admitctl due schedule email --tenant acme --key nightly-digest --every 24h
+  admitctl due schedule email --tenant acme --key nightly-digest --every 24h --catch-up LATEST
+  admitctl due schedule email --tenant acme --key receipt-7 --lock order-7 --ordered --max-hold 5m
   admitctl due schedule email -f campaign.jsonl`,
 		Args: cobra.ExactArgs(1),
 	}
@@ -85,6 +92,11 @@ a token.`,
 	flags.StringVar(&f.dueAt, "at", "", "due time, such as 2030-01-31T12:00:00Z")
 	flags.DurationVar(&f.every, "every", 0, "repeat at this fixed interval from the due time, 1s to 8784h")
 	flags.StringVar(&f.cadence, "cadence", "", "repeat using the pool's cadence with this name")
+	flags.StringVar(&f.catchUp, "catch-up", "", "with --every: which missed runs to make up, OLDEST (up to 64; the default) or LATEST (one)")
+	flags.StringVar(&f.spec.LockKey, "lock", "", "lock key; at most lock_max_active of the tenant's claims and permits can hold it")
+	flags.BoolVar(&f.spec.Ordered, "ordered", false, "with a lock key: run after its earlier ordered entries have finished or died")
+	flags.StringToStringVar(&f.spec.Keys, "keys", nil, "values for the pool's KEY buckets, as `KEY=VALUE,...`")
+	flags.DurationVar(&f.maxHold, "max-hold", 0, "longest time for one attempt, 1s to 366d (default: the pool's max_hold)")
 	flags.StringVarP(&f.file, "file", "f", "", "JSON Lines or CSV file of entries, or - for stdin")
 	flags.StringVar(&f.timeZone, "time-zone", "", "time zone of times that have none, such as UTC, Europe/Berlin or Local")
 	flags.StringVar(&f.dateOrder, "date-order", "", "how to read dates such as 01/02/2030: dmy or mdy")
@@ -97,6 +109,7 @@ a token.`,
 	flags.BoolVar(&f.spec.Dedupe, "dedupe", false, "skip a key that is running, or finished with --dedupe within the pool's done_retention")
 	flags.BoolVar(&f.spec.Rerun, "rerun", false, "if the key is running, let it finish and then run it once more")
 	flags.StringVar(&f.requestID, "request-id", "", "idempotency key: repeating the command within 10 minutes creates no duplicates")
+	cli.Complete(cmd, "catch-up", "OLDEST", "LATEST")
 	cmd.MarkFlagsMutuallyExclusive("dedupe", "rerun", "every", "cadence")
 	cmd.MarkFlagsMutuallyExclusive("in", "at", "file")
 	cmd.MarkFlagsMutuallyExclusive("every", "cadence", "file")
@@ -131,6 +144,16 @@ func (f *scheduleFlags) resolve(cmd *cobra.Command) (err error) {
 	}
 	if cmd.Flags().Changed("cost") {
 		f.spec.Cost = &f.cost
+	}
+	if cmd.Flags().Changed("max-hold") {
+		f.spec.MaxHold = durationpb.New(f.maxHold)
+	}
+	if cmd.Flags().Changed("catch-up") {
+		n, err := bulk.Enum(f.spec.CatchUp.Descriptor(), f.catchUp)
+		if err != nil {
+			return &cli.UsageError{Problem: fmt.Sprintf("--catch-up: %v", bulk.ValueError(err, f.catchUp))}
+		}
+		f.spec.CatchUp = admitv1.CatchUp(n)
 	}
 	switch {
 	case cmd.Flags().Changed("deadline-at"):
@@ -188,7 +211,7 @@ func (a *app) sendBatch(
 	for i, e := range batch {
 		req.Entries[i] = e.spec
 	}
-	if err := cli.RequireLevel2(ctx, c, level2Option(req)); err != nil {
+	if err := requestNeed(req).Check(ctx, c); err != nil {
 		return nil, nil, err
 	}
 	req.RequestId = cmp.Or(id.given, id.generated)

@@ -28,7 +28,7 @@ func (a *app) scheduleFile(ctx context.Context, pool string, f *scheduleFlags) e
 	defer c.Close()
 	// An option in the last batch must not fail after the first was sent.
 	timed, cancel := context.WithTimeout(ctx, a.Timeout)
-	err = cli.RequireLevel2(timed, c, file.level2)
+	err = file.need.Check(timed, c)
 	cancel()
 	if err != nil {
 		return err

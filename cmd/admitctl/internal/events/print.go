@@ -16,7 +16,8 @@ import (
 const timeLayout = "2006-01-02T15:04:05.000Z"
 
 // printEvent writes one line, or one YAML document.
-func (a *app) printEvent(e *admitv1.Event) error {
+// Scripts read the key as the last field of a line, so only wide adds fields.
+func (a *app) printEvent(e *admitv1.Event, wide bool) error {
 	switch a.Output {
 	case cli.OutputJSON:
 		data, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(e)
@@ -34,7 +35,11 @@ func (a *app) printEvent(e *admitv1.Event) error {
 		_, err = fmt.Fprintf(a.Stdout, "---\n%s", data)
 		return err
 	}
-	_, err := fmt.Fprintln(a.Stdout, e.GetOffset(), e.GetTime().AsTime().Format(timeLayout), field(e.GetType()), field(e.GetTenant()), field(e.GetKey()))
+	fields := []any{e.GetOffset(), e.GetTime().AsTime().Format(timeLayout), field(e.GetType()), field(e.GetTenant()), field(e.GetKey())}
+	if wide {
+		fields = append(fields, field(e.GetWorkerId()), field(e.GetFailureCode()))
+	}
+	_, err := fmt.Fprintln(a.Stdout, fields...)
 	return err
 }
 

@@ -19,6 +19,7 @@ type watchFlags struct {
 	client.Watch
 	from     string
 	noFollow bool
+	wide     bool
 	limit    uint
 }
 
@@ -30,8 +31,9 @@ func (a *app) watchCommand() *cobra.Command {
 		Long: `Print a pool's events as they happen, until interrupted. The pool's policy must
 have "events".
 
-Each line has the offset, time, type, tenant and key. With -o json, each line is
-one JSON object. With --consumer, an event counts as processed once it is printed.
+Each line has the offset, time, type, tenant and key. --wide adds the worker ID
+and the failure code. With -o json, each line is one JSON object with all of
+these. With --consumer, an event counts as processed once it is printed.
 
 For a pool that is named like a subcommand, put the flags first and then "--":
 admitctl events --no-follow -- publish`,
@@ -53,6 +55,7 @@ admitctl events --no-follow -- publish`,
 	flags.StringVar(&f.from, "from", "", "start at this `offset`, or at the oldest retained event with \"start\"")
 	flags.StringVar(&f.Consumer, "consumer", "", "continue after the offset of the consumer with this `name`, and commit progress")
 	flags.BoolVar(&f.noFollow, "no-follow", false, "print the retained events and exit")
+	flags.BoolVar(&f.wide, "wide", false, "add the worker ID and the failure code to each line")
 	flags.UintVar(&f.limit, "limit", 0, "exit after this many events; 0 means no limit")
 	return cmd
 }
@@ -97,7 +100,7 @@ func (a *app) watch(ctx context.Context, f watchFlags) error {
 		if err != nil {
 			return err
 		}
-		if err := a.printEvent(e); err != nil {
+		if err := a.printEvent(e, f.wide); err != nil {
 			return err
 		}
 		if printed++; printed == f.limit {

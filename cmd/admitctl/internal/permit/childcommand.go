@@ -47,16 +47,24 @@ func (c *child) run(ctx context.Context, env ...string) (code int, err error) {
 			code = exitNotFound
 		}
 		c.Say("admitctl: %v", err)
-		return code, client.NotStarted{Err: err}
+		return code, client.NotStarted{Err: exitFailure(code, err)}
 	}
 	c.process.Store(cmd.Process)
 	err = cmd.Wait()
 	c.process.Store(nil)
 	code, err = c.outcome(cmd.ProcessState, err)
-	if errors.Is(context.Cause(ctx), client.ErrPermitLost) {
-		err = errors.Join(err, client.ErrPermitLost)
+	if err != nil {
+		err = exitFailure(code, err)
+	}
+	if cause := context.Cause(ctx); errors.Is(cause, client.ErrPermitLost) {
+		err = errors.Join(err, cause)
 	}
 	return code, err
+}
+
+// exitFailure makes the exit code the failure code.
+func exitFailure(code int, err error) error {
+	return client.Failure{Code: fmt.Sprint("exit.", code), Err: err}
 }
 
 // outcome is what the command's end means for the permit.

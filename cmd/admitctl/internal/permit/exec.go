@@ -49,10 +49,11 @@ and exit with the command's exit code. The exit code sets the outcome:
   126, 127  NOT_STARTED: the command is not executable or was not found
   others    FAILED
 
-SIGINT and SIGTERM are forwarded to the command. If the permit is lost, the
-command is killed, because another worker may have taken over. Use --keep for
-work that is safe to run twice. ADMIT_FENCE is set to the permit's fencing
-token. If no node responds, admitctl gives up after --timeout.`,
+SIGINT and SIGTERM are forwarded to the command. If the permit is lost, revoked
+or reaches its max_hold, the command is killed, because another worker may have
+taken over. Use --keep for work that is safe to run twice. ADMIT_FENCE is set to
+the permit's fencing token. If no node responds, admitctl gives up after
+--timeout.`,
 		Example: "  admitctl exec email --tenant acme --category newsletter --wait 5m -- ./send-newsletter june",
 		Args:    cobra.MinimumNArgs(2),
 	}
@@ -69,7 +70,7 @@ token. If no node responds, admitctl gives up after --timeout.`,
 			return &cli.UsageError{Problem: "expected POOL -- COMMAND"}
 		}
 		e := &execution{child: child{app: a, argv: args[1:], bucket: bucket, keep: keep}}
-		e.level2Option = cli.FirstChanged(cmd, "costs", "keys")
+		e.need = workNeed(cmd)
 		if cmd.Flags().Changed("wait") {
 			e.wait = &wait
 		}
@@ -82,8 +83,7 @@ token. If no node responds, admitctl gives up after --timeout.`,
 type execution struct {
 	child
 	wait *time.Duration // nil: as long as it takes
-	// level2Option is a given flag that needs feature level 2, or "".
-	level2Option string
+	need cli.Need
 
 	code int
 	ran  bool
@@ -104,7 +104,7 @@ func (e *execution) admit(ctx context.Context, work client.Work) error {
 	if started.Err() != nil {
 		return e.ended(ctx, errInterrupted) // it came before there was anything to end
 	}
-	if err := cli.RequireLevel2(ctx, c, e.level2Option); err != nil {
+	if err := e.need.Check(ctx, c); err != nil {
 		return e.ended(ctx, err)
 	}
 	admitted := func() {}
@@ -187,6 +187,10 @@ func (e *execution) ended(ctx context.Context, err error) error {
 		return &cli.CodeError{Code: cli.ExitShed, Err: errWaited} // it ended in the middle of a question
 	case !e.ran:
 		return err
+	case errors.Is(err, client.ErrMaxHold):
+		e.Say("admitctl: the permit was lost before the command finished: it reached its max_hold")
+	case errors.Is(err, client.ErrRevoked):
+		e.Say("admitctl: the permit was lost before the command finished: it was revoked")
 	case errors.Is(err, client.ErrPermitLost):
 		e.Say("admitctl: the permit was lost before the command finished")
 		if code := status.Code(err); code == codes.Unauthenticated || code == codes.PermissionDenied {

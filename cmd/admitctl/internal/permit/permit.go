@@ -30,6 +30,7 @@ func (f *workFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.work.Category, "category", "", "work category, which the policy maps to a lane")
 	flags.Int64Var(&f.work.Cost, "cost", 1, "tokens to take from each bucket that charges COST, 1 to 2^53")
 	flags.DurationVar(&f.work.TTL, "ttl", 0, "permit lifetime unless renewed, 1s to 24h (default: the pool's permit_ttl)")
+	flags.DurationVar(&f.work.MaxHold, "max-hold", 0, "longest time to hold the permit although it is renewed, 1s to 366d (default: the pool's max_hold)")
 	flags.StringVar(&f.work.LockKey, "lock", "", "lock key; at most lock_max_active of the tenant's permits can hold it")
 	flags.StringVar(&f.work.DedupeKey, "dedupe", "", "deduplication key; the request is shed if this job is running or done")
 	flags.StringVar(&f.work.WorkerID, "worker-id", "", "worker ID to show in permit listings")
@@ -47,7 +48,19 @@ func (f *workFlags) read(cmd *cobra.Command, pool string) (client.Work, error) {
 	if cmd.Flags().Changed("ttl") && f.work.TTL == 0 {
 		return f.work, &cli.UsageError{Problem: "--ttl: expected 1s to 24h, got 0s"}
 	}
-	return f.work, nil
+	return f.work, checkMaxHold(cmd, f.work.MaxHold)
+}
+
+func checkMaxHold(cmd *cobra.Command, d time.Duration) error {
+	if cmd.Flags().Changed("max-hold") && d == 0 {
+		return &cli.UsageError{Problem: "--max-hold: expected 1s to 366d, got 0s"}
+	}
+	return nil
+}
+
+// workNeed returns the feature level that the given workFlags need.
+func workNeed(cmd *cobra.Command) cli.Need {
+	return cli.FlagNeed(cmd, 2, "costs", "keys").Or(cli.FlagNeed(cmd, 3, "max-hold"))
 }
 
 func (a *app) acquireCommand() *cobra.Command {
@@ -80,7 +93,7 @@ unless --settle is set. Exits with 3 if the request is shed, or would be with
 		if err != nil {
 			return err
 		}
-		if err := cli.RequireLevel2(ctx, c, cli.FirstChanged(cmd, "costs", "keys")); err != nil {
+		if err := workNeed(cmd).Check(ctx, c); err != nil {
 			return err
 		}
 		ask := c.Acquire
@@ -109,7 +122,7 @@ func (a *app) printDecision(d client.Decision) error {
 	case p != nil:
 		out.Decision.Outcome = &admitv1.Decision_Permit{Permit: &admitv1.Permit{
 			Token: p.Token, Fence: p.Fence, ExpiresIn: durationpb.New(p.TTL),
-			Pool: p.Pool, Tenant: p.Tenant, Lane: p.Lane, State: p.State,
+			Pool: p.Pool, Tenant: p.Tenant, Lane: p.Lane, State: p.State, AtMaxHold: p.AtMaxHold,
 		}}
 		out.Limits = p.Limits()
 		return a.Print(out, func(w io.Writer) { a.grantText(w, d) })
@@ -132,6 +145,9 @@ func (a *app) grantText(w io.Writer, d client.Decision) {
 	} else {
 		fmt.Fprintln(w, p.Token)
 		text += ", expires in " + cli.Short(durationpb.New(p.TTL))
+		if p.AtMaxHold {
+			text += " at its max_hold"
+		}
 	}
 	switch d.Source {
 	case admitv1.DecisionSource_DECISION_SOURCE_SHARE:
@@ -178,6 +194,16 @@ func (a *app) renewCommand() *cobra.Command {
 				fmt.Fprintln(w, strings.TrimSpace(cli.APIName(r.GetResult(), "LEASE_RESULT_")+" "+cli.Short(r.GetExpiresIn())))
 			}
 		})
+		for i, r := range results {
+			which := "the permit"
+			if len(results) > 1 {
+				which = fmt.Sprint("permit ", i+1)
+			}
+			if r.GetAtMaxHold() {
+				a.Say("%s then reaches its max_hold, and cannot be extended again", which)
+			}
+			a.sayLoss(which, r.GetLossReason())
+		}
 		lost := slices.ContainsFunc(results, func(r *admitv1.RenewResult) bool {
 			return r.GetResult() != admitv1.LeaseResult_LEASE_RESULT_RENEWED
 		})
@@ -187,6 +213,18 @@ func (a *app) renewCommand() *cobra.Command {
 		return err
 	})
 	return cmd
+}
+
+var lossTexts = map[admitv1.LossReason]string{
+	admitv1.LossReason_LOSS_REASON_MAX_HOLD: "reached its max_hold",
+	admitv1.LossReason_LOSS_REASON_REVOKED:  "was revoked",
+}
+
+// sayLoss reports why a permit was lost, if the cluster gave a reason.
+func (a *app) sayLoss(which string, reason admitv1.LossReason) {
+	if text, ok := lossTexts[reason]; ok {
+		a.Say("admitctl: %s %s", which, text)
+	}
 }
 
 // outcomeNames are the outcomes by the names that people type.
@@ -226,6 +264,7 @@ ignored with a warning.`,
 	flags.BoolVar(&r.Unbilled, "unbilled", false, "the provider does not bill the call: refund window and one_shot buckets")
 	flags.DurationVar(&retryAfter, "retry-after", 0, "with --outcome THROTTLED: the provider's retry delay")
 	flags.StringVar(&r.Bucket, "bucket", "", "with --outcome THROTTLED: bucket to pause (default: every POOL bucket charged)")
+	flags.StringVar(&r.FailureCode, "failure-code", "", "with an outcome other than DONE: why the work failed, such as smtp.550")
 	flags.BoolVar(&miss, "miss", false, "with --outcome DONE: the job found nothing to do, so its cadence backs off")
 	cli.Complete(cmd, "outcome", names...)
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
@@ -243,7 +282,7 @@ ignored with a warning.`,
 			r.RetryAfter = durationpb.New(retryAfter)
 		}
 		r.Token = args[0]
-		if err := cli.RequireLevel2(ctx, c, cli.FirstChanged(cmd, "actual-costs", "observed")); err != nil {
+		if err := cli.FlagNeed(cmd, 2, "actual-costs", "observed").Check(ctx, c); err != nil {
 			return err
 		}
 		var resp *admitv1.ReleaseResponse
@@ -257,6 +296,7 @@ ignored with a warning.`,
 		if resp.GetBucketIgnored() {
 			a.Say("admitctl: ignored a bucket or meter that the permit did not charge or this credential cannot lower")
 		}
+		a.sayLoss("the permit", resp.GetLossReason())
 		result := resp.GetResult()
 		err = a.Print(resp, func(w io.Writer) {
 			fmt.Fprintln(w, cli.APIName(result, "LEASE_RESULT_"))

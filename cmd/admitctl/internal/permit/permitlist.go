@@ -16,10 +16,10 @@ import (
 func (a *app) permitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "permit",
-		Short:   "Inspect active permits",
+		Short:   "List or revoke active permits",
 		Example: "  admitctl permit list email",
 	}
-	cmd.AddCommand(a.permitListCommand())
+	cmd.AddCommand(a.permitListCommand(), a.permitRevokeCommand())
 	return cli.Group(cmd)
 }
 
@@ -30,8 +30,8 @@ func (a *app) permitListCommand() *cobra.Command {
 		Use:   "list POOL",
 		Short: "List active permits, oldest first",
 		Long: `List a pool's active permits, oldest first, with their holder, age and time
-until expiry. Permit tokens are not shown; JSON and YAML output identify each
-permit by its fence.`,
+until expiry. Permit tokens are not shown. The fence identifies a permit, for
+"permit revoke".`,
 		Example: "  admitctl permit list email --tenant acme",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -67,10 +67,10 @@ func listPermits(ctx context.Context, c *client.Client, req *admitv1.ListPermits
 }
 
 func permitTable(w io.Writer, list *admitv1.ListPermitsResponse) {
-	cli.Table(w, "TENANT LANE HELD EXPIRES COST WORKER FOR STATE", func(row func(...any)) {
+	cli.Table(w, "TENANT LANE HELD EXPIRES COST WORKER FOR STATE FENCE", func(row func(...any)) {
 		for _, p := range list.GetPermits() {
 			row(p.GetTenant(), p.GetLane(), p.GetHeldFor().AsDuration().Round(time.Millisecond),
-				p.GetExpiresIn().AsDuration().Round(time.Millisecond), p.GetCost(), p.GetWorkerId(), heldFor(p), permitStateText(p))
+				p.GetExpiresIn().AsDuration().Round(time.Millisecond), p.GetCost(), p.GetWorkerId(), heldFor(p), permitStateText(p), p.GetFence())
 		}
 	})
 	if list.GetNextPageToken() != "" {

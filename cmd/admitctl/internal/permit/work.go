@@ -20,8 +20,9 @@ func (a *app) workCommand() *cobra.Command {
 		Short: "Claim due work and run a command for each claim",
 		Long: `Claim due work and run a command for each claim until interrupted. Each claim is
 renewed while its command runs. The exit code sets the outcome, as for "admitctl
-exec", and failures are retried according to the policy. The command receives
-these environment variables:
+exec", and failures are retried according to the policy. Exit code N gives the
+failure code exit.N. If a claim is revoked or reaches its max_hold, its command
+is killed. The command receives these environment variables:
 
   ADMIT_POOL, ADMIT_TENANT, ADMIT_LANE   the entry's pool, tenant and lane
   ADMIT_KEY, ADMIT_CATEGORY              its key and category
@@ -44,6 +45,7 @@ other workers can claim its entries when their permits expire.`,
 	flags.StringSliceVar(&w.Lanes, "lane", nil, "claim only from this lane (repeatable)")
 	flags.StringVar(&w.Tenant, "tenant", "", "claim only this tenant's entries; required if the credential has several tenants")
 	flags.DurationVar(&w.TTL, "ttl", 0, "claim lifetime unless renewed, 1s to 24h (default: the pool's permit_ttl)")
+	flags.DurationVar(&w.MaxHold, "max-hold", 0, "longest time for one command, 1s to 366d; a shorter max_hold of the pool or entry applies")
 	flags.StringVar(&w.ID, "worker-id", "", "worker ID to show in permit listings")
 	flags.DurationVar(&w.DrainTimeout, "drain-timeout", 0, "maximum wait for running commands on shutdown (default: no limit)")
 	flags.StringVar(&c.bucket, "bucket", "", "bucket to pause on exit code 75 (default: every POOL bucket charged)")
@@ -54,11 +56,17 @@ other workers can claim its entries when their permits expire.`,
 		case w.Concurrency < 1:
 			return &cli.UsageError{Problem: fmt.Sprintf("--concurrency: expected 1 or more, got %d", w.Concurrency)}
 		}
+		if err := checkMaxHold(cmd, w.MaxHold); err != nil {
+			return err
+		}
 		conn, err := a.Dial(client.WithRetryFor(a.Timeout))
 		if err != nil {
 			return err
 		}
 		defer conn.Close()
+		if err := cli.FlagNeed(cmd, 3, "max-hold").Check(ctx, conn); err != nil {
+			return err
+		}
 		w.Client, w.Pool = conn, args[0]
 		w.Handler = func(ctx context.Context, claim *client.Claim) error {
 			one := &child{app: a, argv: args[1:], bucket: c.bucket}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -47,7 +48,7 @@ preferred_active permits, and then goes behind the tenants that do not.`,
 	cmd.MarkFlagsOneRequired("tenant", "permit")
 	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, cmd *cobra.Command, args []string) error {
 		req.Pool, req.Cost = args[0], &cost
-		if err := cli.RequireLevel2(ctx, c, cli.FirstChanged(cmd, "costs", "keys")); err != nil {
+		if err := cli.FlagNeed(cmd, 2, "costs", "keys").Check(ctx, c); err != nil {
 			return err
 		}
 		resp, err := c.Status().Explain(ctx, req)
@@ -97,6 +98,7 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 	}
 	if s := e.GetEntry(); s != nil {
 		standingText(w, s)
+		waitsForText(w, s, e.GetShed())
 	}
 	if s := e.GetShed(); s != nil {
 		fmt.Fprintf(w, "held: %s in lane %s\n", cli.APIName(s.GetReason(), "REASON_"), e.GetLane())
@@ -133,6 +135,8 @@ func freedBy(s *admitv1.Shed, limits []*admitv1.ConsultedLimit) string {
 		text = "an operator"
 	case cli.KeysFull(s):
 		return "time or another policy: " + cli.KeysFullText(cli.FullBuckets(limits))
+	case slices.ContainsFunc(s.GetBlocking(), func(l *admitv1.Limit) bool { return l.GetName() == "ordered" }):
+		return "the end of the ordered entries before it"
 	case s.GetEarliestExpiry() != nil:
 		text = "a release"
 	case s.GetReason() == admitv1.Reason_REASON_PROVIDER_PAUSED && s.GetPollAfter() != nil:
@@ -160,6 +164,7 @@ func permitText(w io.Writer, p *admitv1.PermitStanding) {
 		told bool
 		text string
 	}{
+		{p.GetPermit().GetAtMaxHold(), "at its max_hold"},
 		{p.GetEntry() != "", "entry " + p.GetEntry()},
 		{p.GetWorkerId() != "", "worker " + p.GetWorkerId()},
 		{p.GetBorrowed(), "borrowed"},
@@ -180,6 +185,8 @@ func standingText(w io.Writer, s *admitv1.EntryStanding) {
 		fmt.Fprint(w, ", died at ", cli.Moment(e.GetDiedAt()))
 	case s.GetDueIn() != nil:
 		fmt.Fprint(w, ", due in ", cli.Rough(s.GetDueIn()))
+	case s.GetWaitsFor() != "":
+		fmt.Fprint(w, ", due since ", cli.Moment(e.GetDueAt()))
 	case e.GetState() == admitv1.EntryState_ENTRY_STATE_QUEUED:
 		fmt.Fprintf(w, ", due since %s, behind %d of its route and %d routes", cli.Moment(e.GetDueAt()), s.GetAhead(), s.GetRoutesAhead())
 	}
@@ -192,7 +199,40 @@ func standingText(w io.Writer, s *admitv1.EntryStanding) {
 	if e.GetDeadlineAt() != nil {
 		fmt.Fprint(w, ", deadline ", cli.Moment(e.GetDeadlineAt()))
 	}
+	for _, note := range cli.EntryNotes(e) {
+		fmt.Fprint(w, ", ", note)
+	}
 	fmt.Fprintln(w)
+	if history := e.GetHistory(); len(history) > 0 {
+		attemptText(w, history[len(history)-1])
+	}
+}
+
+func attemptText(w io.Writer, last *admitv1.Attempt) {
+	fmt.Fprint(w, "last failure: ", cli.APIName(last.GetOutcome(), "OUTCOME_"))
+	if last.GetFailureCode() != "" {
+		fmt.Fprint(w, ", code ", last.GetFailureCode())
+	}
+	if last.GetWorkerId() != "" {
+		fmt.Fprint(w, ", worker ", cli.Escape(last.GetWorkerId()))
+	}
+	fmt.Fprintln(w)
+}
+
+// waitsForText names the ordered entry, the lock and the KEY buckets that hold an entry.
+func waitsForText(w io.Writer, s *admitv1.EntryStanding, shed *admitv1.Shed) {
+	e := s.GetEntry()
+	if s.GetWaitsFor() != "" {
+		fmt.Fprintf(w, "waits for: ordered entry %s, the first of %d before it\n", s.GetWaitsFor(), s.GetAhead())
+	}
+	for _, l := range shed.GetBlocking() {
+		switch {
+		case l.GetName() == "lock_key":
+			fmt.Fprintf(w, "waits for: lock %s\n", e.GetLockKey())
+		case l.GetScope() == admitv1.Limit_SCOPE_KEY:
+			fmt.Fprintf(w, "waits for: KEY bucket %s, with keys %s\n", l.GetName(), cli.Escape(cli.AmountsText(e.GetKeys())))
+		}
+	}
 }
 
 func shareText(w io.Writer, s *admitv1.TenantShare) {
