@@ -24,6 +24,8 @@ func (r *run) acquire(c *call, s scope, o *outcome) {
 		RateOnly:  c.flags["rate_only"],
 		Settle:    c.flags["settle"],
 		Backlog:   c.number("backlog", 0),
+		MaxHold:   c.durations["max_hold"],
+		WorkerID:  s.expand(c.texts["worker_id"]),
 		Nonce:     r.nextNonce(),
 	}
 	o.pool = op.Pool
@@ -40,7 +42,7 @@ func (r *run) acquire(c *call, s scope, o *outcome) {
 	case res.Decision.Waiter != admission.WaiterKey{}:
 		r.waits[res.Decision.Waiter] = name
 	case name != "" && res.Decision.Shed == nil:
-		r.permits[name] = res.Decision.Permit.Token
+		r.permits[name] = res.Decision.Permit
 	}
 }
 
@@ -65,6 +67,8 @@ func (r *run) nextDue(c *call, s scope, o *outcome) {
 		LaneLimits: c.limits,
 		Node:       c.node,
 		Batch:      c.batch,
+		MaxHold:    c.durations["max_hold"],
+		WorkerID:   s.expand(c.texts["worker_id"]),
 		RequestID:  s.expand(c.texts["request_id"]),
 		Nonce:      r.nextNonce(),
 	}
@@ -86,7 +90,7 @@ func (r *run) nextDue(c *call, s scope, o *outcome) {
 		claim := &res.Claims[i]
 		o.claimed(claim, res.Replayed)
 		if name := c.texts["as"]; name != "" {
-			r.permits[s.expand(name)+"."+claim.Key] = claim.Permit.Token
+			r.permits[s.expand(name)+"."+claim.Key] = claim.Permit
 		}
 	}
 }
@@ -109,6 +113,12 @@ func (r *run) schedule(c *call, s scope, o *outcome) {
 		Costs:       c.amounts["costs"],
 		DeadlineAt:  c.times["deadline_at"],
 		DeadlineIn:  c.durations["deadline_in"],
+		LockKey:     s.expand(c.texts["lock_key"]),
+		Keys:        s.keys(c.keys),
+		Ordered:     c.flags["ordered"],
+		MaxHold:     c.durations["max_hold"],
+
+		CatchUpLatest: c.texts["catch_up"] == "LATEST",
 	}
 	o.pool = s.expand(c.texts["pool"])
 	op := &admission.Schedule{Pool: o.pool, Entries: []admission.EntrySpec{spec}, RequestID: s.expand(c.texts["request_id"])}
@@ -129,25 +139,39 @@ func (r *run) unschedule(c *call, s scope, o *outcome) {
 
 func (r *run) redrive(c *call, s scope, o *outcome) {
 	o.pool = s.expand(c.texts["pool"])
-	o.refuse(r.apply(&admission.Redrive{Pool: o.pool, Limit: admission.MaxRedrive}).(*admission.DeadResult).Err)
+	filter := admission.DeadFilter{FailureCode: s.expand(c.texts["failure_code"])}
+	res := r.apply(&admission.Redrive{Pool: o.pool, Filter: filter, Limit: admission.MaxRedrive}).(*admission.DeadResult)
+	o.redriven += int64(res.Count)
+	o.refuse(res.Err)
+}
+
+// explain notes why an entry is not claimed.
+func (r *run) explain(c *call, s scope, o *outcome) {
+	r.look(c, s, o)
+	q := &admission.ExplainQuery{Key: s.expand(c.texts["key"])}
+	q.Request.Pool, q.Request.Tenant = o.pool, s.expand(c.texts["tenant"])
+	if e, err := r.state.Explain(r.now, r.wall(), q); !o.refuse(err) {
+		o.lastShed, o.waitsFor = e.Shed, e.Entry.WaitsFor
+	}
 }
 
 func (r *run) renew(c *call, s scope, o *outcome) {
-	token, ok := r.permit(c, s, o)
+	permit, ok := r.permit(c, s, o)
 	if !ok {
 		return
 	}
-	res := r.apply(&admission.Renew{Tokens: []admission.Token{token}, TTL: c.durations["ttl"]}).(*admission.RenewResult)
+	res := r.apply(&admission.Renew{Tokens: []admission.Token{permit.Token}, TTL: c.durations["ttl"]}).(*admission.RenewResult)
 	o.leases = append(o.leases, res.Renewals[0].Result)
+	o.atMaxHold, o.loss = res.Renewals[0].AtMaxHold, res.Renewals[0].Loss
 }
 
 func (r *run) release(c *call, s scope, o *outcome) {
-	token, ok := r.permit(c, s, o)
+	permit, ok := r.permit(c, s, o)
 	if !ok {
 		return
 	}
 	op := &admission.Release{
-		Token:       token,
+		Token:       permit.Token,
 		Outcome:     admission.OutcomeDone,
 		Miss:        c.texts["result"] == "miss",
 		ActualCost:  c.number("actual_cost", admission.Absent),
@@ -157,6 +181,7 @@ func (r *run) release(c *call, s scope, o *outcome) {
 		Unbilled:    c.flags["unbilled"],
 		ActualCosts: c.amounts["actual_costs"],
 		Observed:    c.amounts["observed"],
+		FailureCode: s.expand(c.texts["failure_code"]),
 	}
 	if name := c.texts["outcome"]; name != "" {
 		op.Outcome = outcomes[name]
@@ -167,18 +192,18 @@ func (r *run) release(c *call, s scope, o *outcome) {
 	res := r.apply(op).(*admission.ReleaseResult)
 	if !o.refuse(res.Err) {
 		o.leases = append(o.leases, res.Result)
-		o.bucketIgnored = res.BucketIgnored
+		o.bucketIgnored, o.loss = res.BucketIgnored, res.Loss
 	}
 }
 
-// permit returns the token of the permit that the call names.
-func (r *run) permit(c *call, s scope, o *outcome) (admission.Token, bool) {
+// permit returns the permit that the call names.
+func (r *run) permit(c *call, s scope, o *outcome) (admission.Permit, bool) {
 	name := s.expand(c.texts["permit"])
-	token, ok := r.permits[name]
+	permit, ok := r.permits[name]
 	if !ok {
 		o.fail(fmt.Sprintf("a permit called %q", name), "none")
 	}
-	return token, ok
+	return permit, ok
 }
 
 func (r *run) pause(c *call, s scope, o *outcome) { r.setPause(c, s, o, false) }

@@ -51,10 +51,17 @@ var expectReaders = map[string]func(r *reader, s *step, node *yaml.Node) check{
 	"held":     readHeld,
 	"cost":     readClaimCost,
 	"costs":    readClaimCosts,
+	"due_at":   readDueAt,
+
+	"waits_for": word(func(o *outcome) string { return orNone(o.waitsFor) }),
+	"redriven":  count(func(o *outcome) int64 { return o.redriven }),
+	"revoked":   count(func(o *outcome) int64 { return o.revoked }),
 
 	"ok":             readOK,
 	"result":         word(lastLease),
-	"bucket_ignored": readBucketIgnored,
+	"bucket_ignored": truth(func(o *outcome) bool { return o.bucketIgnored }),
+	"at_max_hold":    truth(func(o *outcome) bool { return o.atMaxHold }),
+	"loss_reason":    word(func(o *outcome) string { return orNone(lossNames[o.loss]) }),
 	"returned":       count(func(o *outcome) int64 { return o.returned }),
 
 	"active":         count(func(o *outcome) int64 { return o.run.health(o.pool).Active }),
@@ -65,7 +72,9 @@ var expectReaders = map[string]func(r *reader, s *step, node *yaml.Node) check{
 	"lanes":          readLanes,
 	"buckets":        readBuckets,
 	"tenant_buckets": readTenantBuckets,
-	"dead_letters":   readDeadLetters,
+	"dead_letters":   lastAttempts(func(a admission.Attempt) string { return outcomeName(a.Outcome) }),
+	"failure_codes":  lastAttempts(func(a admission.Attempt) string { return a.FailureCode }),
+	"workers":        lastAttempts(func(a admission.Attempt) string { return a.WorkerID }),
 }
 
 func (r *reader) expects(s *step, node *yaml.Node) {
@@ -109,6 +118,13 @@ func word(get func(o *outcome) string) func(*reader, *step, *yaml.Node) check {
 			got := get(o)
 			return want, got, strings.EqualFold(got, want)
 		}
+	}
+}
+
+func truth(get func(o *outcome) bool) func(*reader, *step, *yaml.Node) check {
+	return func(r *reader, _ *step, node *yaml.Node) check {
+		want := r.Flag(node)
+		return func(o *outcome) (string, string, bool) { return fmt.Sprint(want), fmt.Sprint(get(o)), want == get(o) }
 	}
 }
 

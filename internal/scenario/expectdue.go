@@ -47,6 +47,21 @@ func readAttempts(r *reader, _ *step, node *yaml.Node) check {
 	return func(o *outcome) (string, string, bool) { return want.check(o.attempts) }
 }
 
+// readDueAt reads when each claimed entry came due, as a time since the start.
+func readDueAt(r *reader, _ *step, node *yaml.Node) check {
+	want := map[string]string{}
+	for _, p := range r.Pairs(node, "due times by key") {
+		want[p.Key.Value] = waitText(r.Duration(p.Value, 0, maxSpan))
+	}
+	return sameTexts(want, func(o *outcome) map[string]string {
+		got := map[string]string{}
+		for key, at := range o.dueAt {
+			got[key] = waitText(at)
+		}
+		return got
+	})
+}
+
 // heldWant is what is wanted of one held tenant.
 type heldWant struct {
 	reason     string

@@ -52,23 +52,25 @@ func readLimits(r *reader, s *step, node *yaml.Node) check {
 	})
 }
 
-// readDeadLetters reads the last outcome of every dead letter, by key.
-func readDeadLetters(r *reader, _ *step, node *yaml.Node) check {
-	want := map[string]string{}
-	for _, p := range r.Pairs(node, "outcomes by key") {
-		want[p.Key.Value] = r.Text(p.Value)
-	}
-	return sameTexts(want, func(o *outcome) map[string]string {
-		got := map[string]string{}
-		rows, _ := o.run.state.Snapshot().ListDead(o.pool, admission.DeadFilter{}, admission.DeadPlace{}, math.MaxInt32)
-		for _, row := range rows {
-			got[row.Key] = "none"
-			if n := len(row.History); n > 0 {
-				got[row.Key] = outcomeName(row.History[n-1].Outcome)
-			}
+// lastAttempts reads one field of the last attempt of every dead letter, by key.
+func lastAttempts(get func(admission.Attempt) string) func(*reader, *step, *yaml.Node) check {
+	return func(r *reader, _ *step, node *yaml.Node) check {
+		want := map[string]string{}
+		for _, p := range r.Pairs(node, "values by key") {
+			want[p.Key.Value] = r.Text(p.Value)
 		}
-		return got
-	})
+		return sameTexts(want, func(o *outcome) map[string]string {
+			got := map[string]string{}
+			rows, _ := o.run.state.Snapshot().ListDead(o.pool, admission.DeadFilter{}, admission.DeadPlace{}, math.MaxInt32)
+			for _, row := range rows {
+				got[row.Key] = "none"
+				if n := len(row.History); n > 0 {
+					got[row.Key] = orNone(get(row.History[n-1]))
+				}
+			}
+			return got
+		})
+	}
 }
 
 func outcomeName(outcome admission.Outcome) string {
@@ -100,13 +102,6 @@ func readClaimCosts(r *reader, _ *step, node *yaml.Node) check {
 	}
 	return func(o *outcome) (string, string, bool) {
 		return checkPerName(wanted, func(key string) map[string]int64 { return o.costs[key].Map() })
-	}
-}
-
-func readBucketIgnored(r *reader, _ *step, node *yaml.Node) check {
-	want := r.Flag(node)
-	return func(o *outcome) (string, string, bool) {
-		return fmt.Sprint(want), fmt.Sprint(o.bucketIgnored), want == o.bucketIgnored
 	}
 }
 

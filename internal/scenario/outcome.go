@@ -26,11 +26,18 @@ type outcome struct {
 	attempts  map[string]int64
 	cost      map[string]int64
 	costs     map[string]admission.Amounts
+	dueAt     map[string]time.Duration // since the test's start
 	lastCall  *admission.NextDueResult
 	nextDueIn time.Duration
 
 	leases        []admission.LeaseResult
 	bucketIgnored bool
+	atMaxHold     bool
+	loss          admission.LossReason
+
+	revoked, redriven int64
+	// waitsFor is the ordered entry that an explained one waits for.
+	waitsFor string
 
 	// refusal is the last error's reason, message its words.
 	refusal, message string
@@ -89,14 +96,16 @@ func (o *outcome) ended(name string, end admission.WaitEnd) {
 	}
 	o.grants = append(o.grants, name)
 	o.run.grants[owner{end.Pool, end.Tenant}]++
-	o.run.permits[name] = d.Permit.Token
+	o.run.permits[name] = d.Permit
 }
 
 func (o *outcome) claimed(c *admission.Claim, replayed bool) {
 	if o.claims == nil {
 		o.claims, o.attempts = map[string]int64{}, map[string]int64{}
 		o.cost, o.costs = map[string]int64{}, map[string]admission.Amounts{}
+		o.dueAt = map[string]time.Duration{}
 	}
+	o.dueAt[c.Key] = c.DueAt.Sub(o.run.origin)
 	o.cost[c.Key], o.costs[c.Key] = max(c.Cost, 1), c.Costs
 	o.claims[c.Permit.Tenant]++
 	o.attempts[c.Key] = int64(c.Attempt)

@@ -62,7 +62,7 @@ type run struct {
 	// origin is the wall-clock time of instant 0; setting the clock moves it.
 	origin  admission.Wall
 	nonce   uint64
-	permits map[string]admission.Token
+	permits map[string]admission.Permit
 	// waits are the names of the acquires in line; ends are the waits that have
 	// ended since they were last told.
 	waits map[admission.WaiterKey]string
@@ -84,7 +84,7 @@ func (f *File) Run() []Result {
 
 func (f *File) run(t *Test) []Mismatch {
 	r := &run{
-		file: f, test: t, state: admission.NewAt(admission.LatestLevel()), permits: map[string]admission.Token{}, grants: map[owner]int64{},
+		file: f, test: t, state: admission.NewAt(admission.LatestLevel()), permits: map[string]admission.Permit{}, grants: map[owner]int64{},
 		waits: map[admission.WaiterKey]string{}, origin: t.start,
 	}
 	op := admission.ApplyPolicy{Policy: t.policy.core, ExpectedRevision: admission.AnyRevision}

@@ -58,6 +58,7 @@ var verbs = []verb{
 			may("max_wait", asDuration(0, maxWait)), may("lock_key", asID), may("dedupe_key", asID),
 			may("rate_only", asFlag), may("settle", asFlag), may("backlog", asNumber(0, maxTokens)),
 			may("costs", asAmounts), may("keys", asKeys), may("report_limits", asFlag),
+			may("max_hold", asMaxHold), may("worker_id", asText),
 		},
 		expects: []string{
 			"granted", "shed", "waiting", "borrowed", "replayed", "would_shed",
@@ -71,8 +72,9 @@ var verbs = []verb{
 			must("pool", asText), may("max_items", asNumber(1, maxItems)), may("ttl", asDuration(minTTL, maxTTL)),
 			may("lanes", asTexts), may("request_id", asText), may("as", asText),
 			may("tenant", asID), may("lane_limits", asLimits), may("node", asNode), may("batch", asBatch),
+			may("max_hold", asMaxHold), may("worker_id", asText),
 		},
-		expects: []string{"claims", "keys", "attempts", "held", "next_due_in", "replayed", "cost", "costs"},
+		expects: []string{"claims", "keys", "attempts", "held", "next_due_in", "replayed", "cost", "costs", "due_at"},
 		do:      (*run).nextDue,
 	},
 	{
@@ -84,6 +86,7 @@ var verbs = []verb{
 			may("request_id", asText), may("dedupe", asFlag), may("rerun", asFlag),
 			may("cost", asNumber(1, maxTokens)), may("costs", asAmounts),
 			may("deadline_at", asTime), may("deadline_in", asDuration(time.Millisecond, maxDue)),
+			may("lock_key", asID), may("keys", asKeys), may("ordered", asFlag), may("max_hold", asMaxHold), may("catch_up", asCatchUp),
 		},
 		expects: []string{"error"},
 		check:   checkSchedule,
@@ -95,7 +98,18 @@ var verbs = []verb{
 		expects: []string{"error"},
 		do:      (*run).unschedule,
 	},
-	{name: "redrive", fields: []field{must("pool", asText)}, do: (*run).redrive},
+	{
+		name:    "redrive",
+		fields:  []field{must("pool", asText), may("failure_code", asID)},
+		expects: []string{"redriven"},
+		do:      (*run).redrive,
+	},
+	{
+		name:    "explain",
+		fields:  []field{must("pool", asText), must("tenant", asID), must("key", asID)},
+		expects: []string{"reason", "blocking", "waits_for", "error"},
+		do:      (*run).explain,
+	},
 	{
 		name: "report_demand",
 		fields: []field{
@@ -108,7 +122,7 @@ var verbs = []verb{
 	{
 		name:    "renew",
 		fields:  []field{must("permit", asText), may("ttl", asDuration(minTTL, maxTTL))},
-		expects: []string{"ok", "result"},
+		expects: []string{"ok", "result", "at_max_hold", "loss_reason"},
 		do:      (*run).renew,
 	},
 	{
@@ -117,10 +131,18 @@ var verbs = []verb{
 			must("permit", asText), may("outcome", asOutcome), may("actual_cost", asNumber(0, maxTokens)),
 			may("retry_after", asDuration(0, maxDue)), may("bucket", asText), may("result", asFinding),
 			may("tenant_only", asFlag), may("actual_costs", asAmounts), may("observed", asAmounts), may("unbilled", asFlag),
+			may("failure_code", asID),
 		},
-		expects: []string{"ok", "result", "bucket_ignored"},
+		expects: []string{"ok", "result", "bucket_ignored", "loss_reason"},
 		check:   checkRelease,
 		do:      (*run).release,
+	},
+	{
+		name:    "revoke",
+		fields:  []field{must("pool", asText), may("permit", asText), may("worker_id", asText)},
+		expects: []string{"revoked", "error"},
+		check:   checkRevoke,
+		do:      (*run).revoke,
 	},
 	{name: "pause", fields: pauseFields, check: checkTarget, do: (*run).pause},
 	{name: "resume", fields: pauseFields, check: checkTarget, do: (*run).resume},
@@ -145,10 +167,13 @@ var verbs = []verb{
 	{name: "set_clock", fields: []field{must("to", asTime)}, do: (*run).setClock},
 	{name: "restore", do: (*run).restore},
 	{
-		name:    "state",
-		fields:  []field{must("pool", asText)},
-		expects: []string{"active", "waiting", "due", "dead", "skipped", "tenants", "lanes", "buckets", "tenant_buckets", "dead_letters"},
-		do:      (*run).look,
+		name:   "state",
+		fields: []field{must("pool", asText)},
+		expects: []string{
+			"active", "waiting", "due", "dead", "skipped", "tenants", "lanes", "buckets", "tenant_buckets",
+			"dead_letters", "failure_codes", "workers",
+		},
+		do: (*run).look,
 	},
 }
 
@@ -259,6 +284,15 @@ func asDuration(least, most time.Duration) func(*reader, *call, string, *yaml.No
 	}
 }
 
+var asMaxHold = asDuration(minTTL, admission.MaxPeriod)
+
+func asCatchUp(r *reader, c *call, name string, node *yaml.Node) {
+	c.texts[name] = r.Word(node, "OLDEST", "LATEST")
+	if v := c.texts[name]; v != "OLDEST" && v != "LATEST" {
+		r.Fail(node, "expected OLDEST or LATEST, got %s", policy.Found(node))
+	}
+}
+
 var outcomes = map[string]admission.Outcome{
 	"DONE": admission.OutcomeDone, "FAILED": admission.OutcomeFailed, "THROTTLED": admission.OutcomeThrottled,
 	"NOT_STARTED": admission.OutcomeNotStarted, "DEAD": admission.OutcomeDead,
@@ -293,9 +327,16 @@ func checkSchedule(r *reader, c *call, node *yaml.Node) {
 	if at && in || (at || in) && (every || cadence) {
 		r.Fail(node, "set only one of deadline_at, deadline_in, every and cadence")
 	}
+	if c.flags["ordered"] && (c.texts["lock_key"] == "" || every || cadence) {
+		r.Fail(node, "ordered requires lock_key, and cannot be combined with every or cadence")
+	}
+	if c.texts["catch_up"] != "" && !every {
+		r.Fail(node, "catch_up requires every")
+	}
 }
 
 func checkRelease(r *reader, c *call, node *yaml.Node) {
+	checkFailureCode(r, c, node)
 	outcome, given := c.texts["outcome"]
 	if _, found := c.texts["result"]; found && given && outcome != "DONE" {
 		r.Fail(node, "result requires outcome DONE")
