@@ -79,3 +79,19 @@ tests:
   - {next_due: {pool: jobs}, expect: {keys: []}}
   - {schedule: {pool: jobs, tenant: a, key: late, lock_key: x, ordered: true, due_in: 2m}}
   - {next_due: {pool: jobs}, expect: {keys: [now]}}
+
+- name: entries with a lock key are never batched
+  policy: {pools: [{name: jobs, max_active: 2, lanes: [{name: bulk, batch: {size: 10}}]}]}
+  steps:
+  - {schedule: {pool: jobs, tenant: a, key: "k{n}", lock_key: "x{n}"}, times: 3}
+  - {next_due: {pool: jobs, max_items: 10, batch: true}, expect: {keys: [k1, k2]}}
+
+- name: a new KEY value waits while limits.keys is full
+  policy:
+    pools:
+    - {name: mail, permit_ttl: 1h, limits: {keys: 1}, buckets: [{name: per-user, scope: KEY, key: user, capacity: 1, refill: 1, period: 1m}]}
+  steps:
+  - {schedule: {pool: mail, tenant: a, key: "k{n}", keys: {user: "u{n}"}}, times: 2}
+  - {next_due: {pool: mail, max_items: 10}, expect: {keys: [k1]}}
+  - {explain: {pool: mail, tenant: a, key: k2}, expect: {reason: CARDINALITY}}
+  - {at: 61s, next_due: {pool: mail, max_items: 10}, expect: {keys: [k2]}}
