@@ -148,3 +148,9 @@ func BenchmarkBusyKey(b *testing.B) {
 		})
 	}
 }
+
+func TestEntriesWithKeysDoNotLinger(t *testing.T) {
+	s := tell(t, PoolPolicy{Lanes: []LanePolicy{{Name: "l", Batch: BatchPolicy{Size: 10, Linger: time.Minute}}}})
+	s.plan(locked("alone", "l"), in(0, "a", "batched"))
+	s.claims("alone")
+}

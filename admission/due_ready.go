@@ -226,10 +226,10 @@ func lingerEndLess(a, b lingerEnd) bool {
 // lingers reports whether the flow's entries are waiting for a batch to fill.
 func (f *flow) lingers() bool { return f.row.lingersUntil != 0 }
 
-// updateLinger recomputes when the flow stops lingering.
+// updateLinger recomputes when the flow stops lingering. Entries with keys join no batch, so they do not wait for one.
 func (s *scheduler) updateLinger(f *flow) {
 	until := Wall(0)
-	if rules := f.lane.batch; rules.Linger > 0 && f.due < rules.Size && !f.ring.empty() {
+	if rules := f.lane.batch; rules.Linger > 0 && f.due < rules.Size && !f.ring.empty() && !f.firstQueue().keyed() {
 		oldest, _ := f.oldestDue()
 		if at := oldest.Add(rules.Linger); at > s.w {
 			until = at

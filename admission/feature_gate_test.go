@@ -82,3 +82,20 @@ func TestTextNamesWhatIsMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestJobControlNeedsLevel3(t *testing.T) {
+	schedule := func(spec EntrySpec) Op { return &Schedule{Entries: []EntrySpec{{Dedupe: true}, spec}} }
+	release := &Release{FailureCode: "Timeout"}
+	for _, op := range []Op{
+		&Acquire{MaxHold: 1}, &NextDue{MaxHold: 1}, release, &Revoke{}, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{MaxHold: 1}}}},
+		&Redrive{Filter: DeadFilter{FailureCode: "c"}}, &PurgeDead{Filter: DeadFilter{FailureCode: "c"}},
+		schedule(EntrySpec{LockKey: "l"}), schedule(EntrySpec{Keys: "k"}), schedule(EntrySpec{MaxHold: 1}), schedule(EntrySpec{CatchUpLatest: true}),
+	} {
+		if Level3.DropHints(op); Level2.Check(op) == nil || Level3.Check(op) != nil {
+			t.Errorf("%+v does not need exactly level 3", op)
+		}
+	}
+	if Level1.DropHints(release); Level1.Check(release) != nil {
+		t.Error("a failure code keeps a permit from being released at level 1")
+	}
+}

@@ -51,6 +51,8 @@ func read(req proto.Message) error {
 		_, err = ReadListEntries(r)
 	case *admitv1.ListDeadRequest:
 		_, err = ReadListDead(r)
+	case *admitv1.RevokePermitsRequest:
+		_, err = ReadRevoke(r)
 	case *admitv1.PauseRequest:
 		_, err = ReadPause(r)
 	case *admitv1.ResumeRequest:

@@ -2062,688 +2062,6 @@ func (x *Token) GetNonce() uint64 {
 	return 0
 }
 
-// Schedule upserts due entries.
-type Schedule struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The entries.
-	Entries []*EntrySpec `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
-	// The request ID, or empty. Level 2.
-	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// The index of this part's first entry in a split request with an ID.
-	Offset uint32 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
-	// The digest of all entries of a split request with an ID.
-	Digest        uint64 `protobuf:"fixed64,5,opt,name=digest,proto3" json:"digest,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Schedule) Reset() {
-	*x = Schedule{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Schedule) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Schedule) ProtoMessage() {}
-
-func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
-func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
-}
-
-func (x *Schedule) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *Schedule) GetEntries() []*EntrySpec {
-	if x != nil {
-		return x.Entries
-	}
-	return nil
-}
-
-func (x *Schedule) GetRequestId() string {
-	if x != nil {
-		return x.RequestId
-	}
-	return ""
-}
-
-func (x *Schedule) GetOffset() uint32 {
-	if x != nil {
-		return x.Offset
-	}
-	return 0
-}
-
-func (x *Schedule) GetDigest() uint64 {
-	if x != nil {
-		return x.Digest
-	}
-	return 0
-}
-
-// EntrySpec is a due entry as its producer describes it.
-type EntrySpec struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant.
-	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The key, unique in the pool and tenant.
-	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	// The category, or empty for the tenant's own lane.
-	Category string `protobuf:"bytes,3,opt,name=category,proto3" json:"category,omitempty"`
-	// The tenant's sub-queue, or empty.
-	Route string `protobuf:"bytes,4,opt,name=route,proto3" json:"route,omitempty"`
-	// The group, or empty.
-	Group string `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`
-	// The due time in nanoseconds since the Unix epoch, unless relative.
-	DueAt int64 `protobuf:"varint,6,opt,name=due_at,json=dueAt,proto3" json:"due_at,omitempty"`
-	// The due time in nanoseconds after the entry's W, if relative.
-	DueIn int64 `protobuf:"varint,7,opt,name=due_in,json=dueIn,proto3" json:"due_in,omitempty"`
-	// Whether due_in counts.
-	Relative bool `protobuf:"varint,8,opt,name=relative,proto3" json:"relative,omitempty"`
-	// The most attempts, or 0 for the pool's.
-	MaxAttempts int32 `protobuf:"varint,9,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// The grid's spacing in nanoseconds, or 0.
-	Every int64 `protobuf:"varint,10,opt,name=every,proto3" json:"every,omitempty"`
-	// The cadence's name, or empty.
-	Cadence string `protobuf:"bytes,11,opt,name=cadence,proto3" json:"cadence,omitempty"`
-	// Whether a running or recently finished key is skipped. Level 2.
-	Dedupe bool `protobuf:"varint,12,opt,name=dedupe,proto3" json:"dedupe,omitempty"`
-	// Whether a running key runs once more afterwards. Level 2.
-	Rerun bool `protobuf:"varint,13,opt,name=rerun,proto3" json:"rerun,omitempty"`
-	// The cost; 0 means 1. Level 2.
-	Cost int64 `protobuf:"varint,14,opt,name=cost,proto3" json:"cost,omitempty"`
-	// The costs by meter, as packed admission.Amounts. Level 2.
-	Costs string `protobuf:"bytes,15,opt,name=costs,proto3" json:"costs,omitempty"`
-	// The deadline in wall time, or 0. Level 2.
-	DeadlineAt int64 `protobuf:"varint,16,opt,name=deadline_at,json=deadlineAt,proto3" json:"deadline_at,omitempty"`
-	// The deadline in nanoseconds after the due time, or 0. Level 2.
-	DeadlineIn int64 `protobuf:"varint,17,opt,name=deadline_in,json=deadlineIn,proto3" json:"deadline_in,omitempty"`
-	// The lock that each claim holds. Level 3.
-	LockKey string `protobuf:"bytes,18,opt,name=lock_key,json=lockKey,proto3" json:"lock_key,omitempty"`
-	// The values for KEY buckets, packed as in Acquire. Level 3.
-	Keys string `protobuf:"bytes,19,opt,name=keys,proto3" json:"keys,omitempty"`
-	// The longest that a permit can be held, in nanoseconds, or 0. Level 3.
-	MaxHold int64 `protobuf:"varint,20,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
-	// It runs after the earlier ordered entries with its lock key. Level 3.
-	Ordered bool `protobuf:"varint,21,opt,name=ordered,proto3" json:"ordered,omitempty"`
-	// Only the newest missed boundary runs. Level 3.
-	CatchUpLatest bool `protobuf:"varint,22,opt,name=catch_up_latest,json=catchUpLatest,proto3" json:"catch_up_latest,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *EntrySpec) Reset() {
-	*x = EntrySpec{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *EntrySpec) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*EntrySpec) ProtoMessage() {}
-
-func (x *EntrySpec) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use EntrySpec.ProtoReflect.Descriptor instead.
-func (*EntrySpec) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
-}
-
-func (x *EntrySpec) GetTenant() string {
-	if x != nil {
-		return x.Tenant
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetKey() string {
-	if x != nil {
-		return x.Key
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetCategory() string {
-	if x != nil {
-		return x.Category
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetRoute() string {
-	if x != nil {
-		return x.Route
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetGroup() string {
-	if x != nil {
-		return x.Group
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetDueAt() int64 {
-	if x != nil {
-		return x.DueAt
-	}
-	return 0
-}
-
-func (x *EntrySpec) GetDueIn() int64 {
-	if x != nil {
-		return x.DueIn
-	}
-	return 0
-}
-
-func (x *EntrySpec) GetRelative() bool {
-	if x != nil {
-		return x.Relative
-	}
-	return false
-}
-
-func (x *EntrySpec) GetMaxAttempts() int32 {
-	if x != nil {
-		return x.MaxAttempts
-	}
-	return 0
-}
-
-func (x *EntrySpec) GetEvery() int64 {
-	if x != nil {
-		return x.Every
-	}
-	return 0
-}
-
-func (x *EntrySpec) GetCadence() string {
-	if x != nil {
-		return x.Cadence
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetDedupe() bool {
-	if x != nil {
-		return x.Dedupe
-	}
-	return false
-}
-
-func (x *EntrySpec) GetRerun() bool {
-	if x != nil {
-		return x.Rerun
-	}
-	return false
-}
-
-func (x *EntrySpec) GetCost() int64 {
-	if x != nil {
-		return x.Cost
-	}
-	return 0
-}
-
-func (x *EntrySpec) GetCosts() string {
-	if x != nil {
-		return x.Costs
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetDeadlineAt() int64 {
-	if x != nil {
-		return x.DeadlineAt
-	}
-	return 0
-}
-
-func (x *EntrySpec) GetDeadlineIn() int64 {
-	if x != nil {
-		return x.DeadlineIn
-	}
-	return 0
-}
-
-func (x *EntrySpec) GetLockKey() string {
-	if x != nil {
-		return x.LockKey
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetKeys() string {
-	if x != nil {
-		return x.Keys
-	}
-	return ""
-}
-
-func (x *EntrySpec) GetMaxHold() int64 {
-	if x != nil {
-		return x.MaxHold
-	}
-	return 0
-}
-
-func (x *EntrySpec) GetOrdered() bool {
-	if x != nil {
-		return x.Ordered
-	}
-	return false
-}
-
-func (x *EntrySpec) GetCatchUpLatest() bool {
-	if x != nil {
-		return x.CatchUpLatest
-	}
-	return false
-}
-
-// Unschedule removes a due entry.
-type Unschedule struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// The tenant.
-	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The key.
-	Key           string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Unschedule) Reset() {
-	*x = Unschedule{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Unschedule) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Unschedule) ProtoMessage() {}
-
-func (x *Unschedule) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Unschedule.ProtoReflect.Descriptor instead.
-func (*Unschedule) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
-}
-
-func (x *Unschedule) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *Unschedule) GetTenant() string {
-	if x != nil {
-		return x.Tenant
-	}
-	return ""
-}
-
-func (x *Unschedule) GetKey() string {
-	if x != nil {
-		return x.Key
-	}
-	return ""
-}
-
-// DeadFilter selects dead entries; what is empty selects all.
-type DeadFilter struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant.
-	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The lane.
-	Lane string `protobuf:"bytes,2,opt,name=lane,proto3" json:"lane,omitempty"`
-	// What the keys begin with.
-	KeyPrefix string `protobuf:"bytes,3,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
-	// How the last attempt ended, as in Release, or 0.
-	Outcome uint32 `protobuf:"varint,4,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	// That of the last attempt. Level 3.
-	FailureCode   string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *DeadFilter) Reset() {
-	*x = DeadFilter{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *DeadFilter) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*DeadFilter) ProtoMessage() {}
-
-func (x *DeadFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use DeadFilter.ProtoReflect.Descriptor instead.
-func (*DeadFilter) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
-}
-
-func (x *DeadFilter) GetTenant() string {
-	if x != nil {
-		return x.Tenant
-	}
-	return ""
-}
-
-func (x *DeadFilter) GetLane() string {
-	if x != nil {
-		return x.Lane
-	}
-	return ""
-}
-
-func (x *DeadFilter) GetKeyPrefix() string {
-	if x != nil {
-		return x.KeyPrefix
-	}
-	return ""
-}
-
-func (x *DeadFilter) GetOutcome() uint32 {
-	if x != nil {
-		return x.Outcome
-	}
-	return 0
-}
-
-func (x *DeadFilter) GetFailureCode() string {
-	if x != nil {
-		return x.FailureCode
-	}
-	return ""
-}
-
-// DeadCursor is where a walk among the dead goes on; all 0 is the beginning.
-type DeadCursor struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The place of the last one looked at.
-	After uint64 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
-	// The last place that the walk is for.
-	Until uint64 `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`
-	// When the next one that is redriven comes due, in wall time.
-	Due           int64 `protobuf:"varint,3,opt,name=due,proto3" json:"due,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *DeadCursor) Reset() {
-	*x = DeadCursor{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *DeadCursor) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*DeadCursor) ProtoMessage() {}
-
-func (x *DeadCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[25]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use DeadCursor.ProtoReflect.Descriptor instead.
-func (*DeadCursor) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{25}
-}
-
-func (x *DeadCursor) GetAfter() uint64 {
-	if x != nil {
-		return x.After
-	}
-	return 0
-}
-
-func (x *DeadCursor) GetUntil() uint64 {
-	if x != nil {
-		return x.Until
-	}
-	return 0
-}
-
-func (x *DeadCursor) GetDue() int64 {
-	if x != nil {
-		return x.Due
-	}
-	return 0
-}
-
-// Redrive puts dead entries back into line.
-type Redrive struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Which.
-	Filter *DeadFilter `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
-	// The most.
-	Limit int64 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// How many come due in each second, or 0 for all at once.
-	PerSecond int64 `protobuf:"varint,4,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"`
-	// Where to begin.
-	From          *DeadCursor `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Redrive) Reset() {
-	*x = Redrive{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Redrive) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Redrive) ProtoMessage() {}
-
-func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[26]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
-func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{26}
-}
-
-func (x *Redrive) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *Redrive) GetFilter() *DeadFilter {
-	if x != nil {
-		return x.Filter
-	}
-	return nil
-}
-
-func (x *Redrive) GetLimit() int64 {
-	if x != nil {
-		return x.Limit
-	}
-	return 0
-}
-
-func (x *Redrive) GetPerSecond() int64 {
-	if x != nil {
-		return x.PerSecond
-	}
-	return 0
-}
-
-func (x *Redrive) GetFrom() *DeadCursor {
-	if x != nil {
-		return x.From
-	}
-	return nil
-}
-
-// PurgeDead drops dead entries.
-type PurgeDead struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Which.
-	Filter *DeadFilter `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
-	// The most.
-	Limit int64 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Where to begin.
-	From          *DeadCursor `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *PurgeDead) Reset() {
-	*x = PurgeDead{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *PurgeDead) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*PurgeDead) ProtoMessage() {}
-
-func (x *PurgeDead) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[27]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use PurgeDead.ProtoReflect.Descriptor instead.
-func (*PurgeDead) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{27}
-}
-
-func (x *PurgeDead) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *PurgeDead) GetFilter() *DeadFilter {
-	if x != nil {
-		return x.Filter
-	}
-	return nil
-}
-
-func (x *PurgeDead) GetLimit() int64 {
-	if x != nil {
-		return x.Limit
-	}
-	return 0
-}
-
-func (x *PurgeDead) GetFrom() *DeadCursor {
-	if x != nil {
-		return x.From
-	}
-	return nil
-}
-
 // Take takes tokens of buckets by name, for all of its parts or for none.
 type Take struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2757,7 +2075,7 @@ type Take struct {
 
 func (x *Take) Reset() {
 	*x = Take{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[28]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2769,7 +2087,7 @@ func (x *Take) String() string {
 func (*Take) ProtoMessage() {}
 
 func (x *Take) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[28]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2782,7 +2100,7 @@ func (x *Take) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Take.ProtoReflect.Descriptor instead.
 func (*Take) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{28}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Take) GetPool() string {
@@ -2824,7 +2142,7 @@ type TakePart struct {
 
 func (x *TakePart) Reset() {
 	*x = TakePart{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[29]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2836,7 +2154,7 @@ func (x *TakePart) String() string {
 func (*TakePart) ProtoMessage() {}
 
 func (x *TakePart) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[29]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2849,7 +2167,7 @@ func (x *TakePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakePart.ProtoReflect.Descriptor instead.
 func (*TakePart) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{29}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TakePart) GetTenant() string {
@@ -2929,7 +2247,7 @@ type LeaseShare struct {
 
 func (x *LeaseShare) Reset() {
 	*x = LeaseShare{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[30]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2941,7 +2259,7 @@ func (x *LeaseShare) String() string {
 func (*LeaseShare) ProtoMessage() {}
 
 func (x *LeaseShare) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[30]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2954,7 +2272,7 @@ func (x *LeaseShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseShare.ProtoReflect.Descriptor instead.
 func (*LeaseShare) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{30}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LeaseShare) GetPool() string {
@@ -3012,7 +2330,7 @@ type Boundary struct {
 
 func (x *Boundary) Reset() {
 	*x = Boundary{}
-	mi := &file_admit_storage_v1_command_proto_msgTypes[31]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3024,7 +2342,7 @@ func (x *Boundary) String() string {
 func (*Boundary) ProtoMessage() {}
 
 func (x *Boundary) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_command_proto_msgTypes[31]
+	mi := &file_admit_storage_v1_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3037,7 +2355,7 @@ func (x *Boundary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boundary.ProtoReflect.Descriptor instead.
 func (*Boundary) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{31}
+	return file_admit_storage_v1_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Boundary) GetCalendar() *Calendar {
@@ -3058,7 +2376,7 @@ var File_admit_storage_v1_command_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xd4\x01\n" +
+	"\x1eadmit/storage/v1/command.proto\x12\x10admit.storage.v1\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xd4\x01\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposal\x18\x01 \x01(\x06R\bproposal\x12\f\n" +
 	"\x01t\x18\x02 \x01(\x03R\x01t\x12\f\n" +
@@ -3222,70 +2540,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x05epoch\x18\x01 \x01(\rR\x05epoch\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +
 	"\bposition\x18\x03 \x01(\rR\bposition\x12\x14\n" +
-	"\x05nonce\x18\x04 \x01(\x06R\x05nonce\"\xa4\x01\n" +
-	"\bSchedule\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x125\n" +
-	"\aentries\x18\x02 \x03(\v2\x1b.admit.storage.v1.EntrySpecR\aentries\x12\x1d\n" +
-	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\x12\x16\n" +
-	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x16\n" +
-	"\x06digest\x18\x05 \x01(\x06R\x06digest\"\xc0\x04\n" +
-	"\tEntrySpec\x12\x16\n" +
-	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
-	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x14\n" +
-	"\x05route\x18\x04 \x01(\tR\x05route\x12\x14\n" +
-	"\x05group\x18\x05 \x01(\tR\x05group\x12\x15\n" +
-	"\x06due_at\x18\x06 \x01(\x03R\x05dueAt\x12\x15\n" +
-	"\x06due_in\x18\a \x01(\x03R\x05dueIn\x12\x1a\n" +
-	"\brelative\x18\b \x01(\bR\brelative\x12!\n" +
-	"\fmax_attempts\x18\t \x01(\x05R\vmaxAttempts\x12\x14\n" +
-	"\x05every\x18\n" +
-	" \x01(\x03R\x05every\x12\x18\n" +
-	"\acadence\x18\v \x01(\tR\acadence\x12\x16\n" +
-	"\x06dedupe\x18\f \x01(\bR\x06dedupe\x12\x14\n" +
-	"\x05rerun\x18\r \x01(\bR\x05rerun\x12\x12\n" +
-	"\x04cost\x18\x0e \x01(\x03R\x04cost\x12\x14\n" +
-	"\x05costs\x18\x0f \x01(\tR\x05costs\x12\x1f\n" +
-	"\vdeadline_at\x18\x10 \x01(\x03R\n" +
-	"deadlineAt\x12\x1f\n" +
-	"\vdeadline_in\x18\x11 \x01(\x03R\n" +
-	"deadlineIn\x12\x19\n" +
-	"\block_key\x18\x12 \x01(\tR\alockKey\x12\x12\n" +
-	"\x04keys\x18\x13 \x01(\tR\x04keys\x12\x19\n" +
-	"\bmax_hold\x18\x14 \x01(\x03R\amaxHold\x12\x18\n" +
-	"\aordered\x18\x15 \x01(\bR\aordered\x12&\n" +
-	"\x0fcatch_up_latest\x18\x16 \x01(\bR\rcatchUpLatest\"J\n" +
-	"\n" +
-	"Unschedule\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
-	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\tR\x03key\"\x94\x01\n" +
-	"\n" +
-	"DeadFilter\x12\x16\n" +
-	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
-	"\x04lane\x18\x02 \x01(\tR\x04lane\x12\x1d\n" +
-	"\n" +
-	"key_prefix\x18\x03 \x01(\tR\tkeyPrefix\x12\x18\n" +
-	"\aoutcome\x18\x04 \x01(\rR\aoutcome\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"J\n" +
-	"\n" +
-	"DeadCursor\x12\x14\n" +
-	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05until\x18\x02 \x01(\x04R\x05until\x12\x10\n" +
-	"\x03due\x18\x03 \x01(\x03R\x03due\"\xba\x01\n" +
-	"\aRedrive\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x124\n" +
-	"\x06filter\x18\x02 \x01(\v2\x1c.admit.storage.v1.DeadFilterR\x06filter\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\x03R\x05limit\x12\x1d\n" +
-	"\n" +
-	"per_second\x18\x04 \x01(\x03R\tperSecond\x120\n" +
-	"\x04from\x18\x05 \x01(\v2\x1c.admit.storage.v1.DeadCursorR\x04from\"\x9d\x01\n" +
-	"\tPurgeDead\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x124\n" +
-	"\x06filter\x18\x02 \x01(\v2\x1c.admit.storage.v1.DeadFilterR\x06filter\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\x03R\x05limit\x120\n" +
-	"\x04from\x18\x04 \x01(\v2\x1c.admit.storage.v1.DeadCursorR\x04from\"L\n" +
+	"\x05nonce\x18\x04 \x01(\x06R\x05nonce\"L\n" +
 	"\x04Take\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x120\n" +
 	"\x05parts\x18\x02 \x03(\v2\x1a.admit.storage.v1.TakePartR\x05parts\"\xd3\x01\n" +
@@ -3322,7 +2577,7 @@ func file_admit_storage_v1_command_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_command_proto_rawDescData
 }
 
-var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_admit_storage_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Command)(nil),        // 0: admit.storage.v1.Command
 	(*Check)(nil),          // 1: admit.storage.v1.Check
@@ -3345,29 +2600,26 @@ var file_admit_storage_v1_command_proto_goTypes = []any{
 	(*Renew)(nil),          // 18: admit.storage.v1.Renew
 	(*Release)(nil),        // 19: admit.storage.v1.Release
 	(*Token)(nil),          // 20: admit.storage.v1.Token
-	(*Schedule)(nil),       // 21: admit.storage.v1.Schedule
-	(*EntrySpec)(nil),      // 22: admit.storage.v1.EntrySpec
-	(*Unschedule)(nil),     // 23: admit.storage.v1.Unschedule
-	(*DeadFilter)(nil),     // 24: admit.storage.v1.DeadFilter
-	(*DeadCursor)(nil),     // 25: admit.storage.v1.DeadCursor
-	(*Redrive)(nil),        // 26: admit.storage.v1.Redrive
-	(*PurgeDead)(nil),      // 27: admit.storage.v1.PurgeDead
-	(*Take)(nil),           // 28: admit.storage.v1.Take
-	(*TakePart)(nil),       // 29: admit.storage.v1.TakePart
-	(*LeaseShare)(nil),     // 30: admit.storage.v1.LeaseShare
-	(*Boundary)(nil),       // 31: admit.storage.v1.Boundary
-	nil,                    // 32: admit.storage.v1.NextDue.LaneLimitsEntry
-	(*Publish)(nil),        // 33: admit.storage.v1.Publish
-	(*CommitOffset)(nil),   // 34: admit.storage.v1.CommitOffset
-	(*DeleteConsumer)(nil), // 35: admit.storage.v1.DeleteConsumer
-	(*Policy)(nil),         // 36: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 37: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 38: admit.storage.v1.Calendar
+	(*Take)(nil),           // 21: admit.storage.v1.Take
+	(*TakePart)(nil),       // 22: admit.storage.v1.TakePart
+	(*LeaseShare)(nil),     // 23: admit.storage.v1.LeaseShare
+	(*Boundary)(nil),       // 24: admit.storage.v1.Boundary
+	nil,                    // 25: admit.storage.v1.NextDue.LaneLimitsEntry
+	(*Schedule)(nil),       // 26: admit.storage.v1.Schedule
+	(*Unschedule)(nil),     // 27: admit.storage.v1.Unschedule
+	(*Redrive)(nil),        // 28: admit.storage.v1.Redrive
+	(*PurgeDead)(nil),      // 29: admit.storage.v1.PurgeDead
+	(*Publish)(nil),        // 30: admit.storage.v1.Publish
+	(*CommitOffset)(nil),   // 31: admit.storage.v1.CommitOffset
+	(*DeleteConsumer)(nil), // 32: admit.storage.v1.DeleteConsumer
+	(*Policy)(nil),         // 33: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 34: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 35: admit.storage.v1.Calendar
 }
 var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	2,  // 0: admit.storage.v1.Command.ops:type_name -> admit.storage.v1.Op
 	1,  // 1: admit.storage.v1.Command.check:type_name -> admit.storage.v1.Check
-	31, // 2: admit.storage.v1.Command.boundaries:type_name -> admit.storage.v1.Boundary
+	24, // 2: admit.storage.v1.Command.boundaries:type_name -> admit.storage.v1.Boundary
 	6,  // 3: admit.storage.v1.Op.term_start:type_name -> admit.storage.v1.TermStart
 	7,  // 4: admit.storage.v1.Op.apply_policy:type_name -> admit.storage.v1.ApplyPolicy
 	11, // 5: admit.storage.v1.Op.pause:type_name -> admit.storage.v1.Pause
@@ -3375,44 +2627,39 @@ var file_admit_storage_v1_command_proto_depIdxs = []int32{
 	16, // 7: admit.storage.v1.Op.next_due:type_name -> admit.storage.v1.NextDue
 	18, // 8: admit.storage.v1.Op.renew:type_name -> admit.storage.v1.Renew
 	19, // 9: admit.storage.v1.Op.release:type_name -> admit.storage.v1.Release
-	21, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
-	23, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
+	26, // 10: admit.storage.v1.Op.schedule:type_name -> admit.storage.v1.Schedule
+	27, // 11: admit.storage.v1.Op.unschedule:type_name -> admit.storage.v1.Unschedule
 	14, // 12: admit.storage.v1.Op.detach:type_name -> admit.storage.v1.Detach
 	15, // 13: admit.storage.v1.Op.report_demand:type_name -> admit.storage.v1.ReportDemand
-	26, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
-	27, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
-	28, // 16: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
-	30, // 17: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
+	28, // 14: admit.storage.v1.Op.redrive:type_name -> admit.storage.v1.Redrive
+	29, // 15: admit.storage.v1.Op.purge_dead:type_name -> admit.storage.v1.PurgeDead
+	21, // 16: admit.storage.v1.Op.take:type_name -> admit.storage.v1.Take
+	23, // 17: admit.storage.v1.Op.lease_share:type_name -> admit.storage.v1.LeaseShare
 	8,  // 18: admit.storage.v1.Op.put_tenants:type_name -> admit.storage.v1.PutTenants
 	9,  // 19: admit.storage.v1.Op.update_tenant:type_name -> admit.storage.v1.UpdateTenant
 	5,  // 20: admit.storage.v1.Op.upgrade:type_name -> admit.storage.v1.Upgrade
-	33, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
-	34, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
-	35, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
+	30, // 21: admit.storage.v1.Op.publish:type_name -> admit.storage.v1.Publish
+	31, // 22: admit.storage.v1.Op.commit_offset:type_name -> admit.storage.v1.CommitOffset
+	32, // 23: admit.storage.v1.Op.delete_consumer:type_name -> admit.storage.v1.DeleteConsumer
 	4,  // 24: admit.storage.v1.Op.credit_bucket:type_name -> admit.storage.v1.CreditBucket
 	3,  // 25: admit.storage.v1.Op.revoke:type_name -> admit.storage.v1.Revoke
-	36, // 26: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
+	33, // 26: admit.storage.v1.ApplyPolicy.policy:type_name -> admit.storage.v1.Policy
 	10, // 27: admit.storage.v1.PutTenants.rows:type_name -> admit.storage.v1.TenantPut
-	37, // 28: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
-	37, // 29: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
+	34, // 28: admit.storage.v1.UpdateTenant.tenant:type_name -> admit.storage.v1.TenantPolicy
+	34, // 29: admit.storage.v1.TenantPut.tenant:type_name -> admit.storage.v1.TenantPolicy
 	13, // 30: admit.storage.v1.Detach.waiter:type_name -> admit.storage.v1.WaiterKey
-	32, // 31: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
+	25, // 31: admit.storage.v1.NextDue.lane_limits:type_name -> admit.storage.v1.NextDue.LaneLimitsEntry
 	17, // 32: admit.storage.v1.NextDue.node:type_name -> admit.storage.v1.Node
 	20, // 33: admit.storage.v1.Renew.tokens:type_name -> admit.storage.v1.Token
 	20, // 34: admit.storage.v1.Release.token:type_name -> admit.storage.v1.Token
-	22, // 35: admit.storage.v1.Schedule.entries:type_name -> admit.storage.v1.EntrySpec
-	24, // 36: admit.storage.v1.Redrive.filter:type_name -> admit.storage.v1.DeadFilter
-	25, // 37: admit.storage.v1.Redrive.from:type_name -> admit.storage.v1.DeadCursor
-	24, // 38: admit.storage.v1.PurgeDead.filter:type_name -> admit.storage.v1.DeadFilter
-	25, // 39: admit.storage.v1.PurgeDead.from:type_name -> admit.storage.v1.DeadCursor
-	29, // 40: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
-	17, // 41: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
-	38, // 42: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
-	43, // [43:43] is the sub-list for method output_type
-	43, // [43:43] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	22, // 35: admit.storage.v1.Take.parts:type_name -> admit.storage.v1.TakePart
+	17, // 36: admit.storage.v1.LeaseShare.node:type_name -> admit.storage.v1.Node
+	35, // 37: admit.storage.v1.Boundary.calendar:type_name -> admit.storage.v1.Calendar
+	38, // [38:38] is the sub-list for method output_type
+	38, // [38:38] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_command_proto_init() }
@@ -3420,6 +2667,7 @@ func file_admit_storage_v1_command_proto_init() {
 	if File_admit_storage_v1_command_proto != nil {
 		return
 	}
+	file_admit_storage_v1_due_command_proto_init()
 	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	file_admit_storage_v1_command_proto_msgTypes[2].OneofWrappers = []any{
@@ -3453,7 +2701,7 @@ func file_admit_storage_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_command_proto_rawDesc), len(file_admit_storage_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   33,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1702,7 +1702,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xc9\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xc9\n" +
 	"\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
@@ -1931,6 +1931,7 @@ func file_admit_storage_v1_work_rows_proto_init() {
 		return
 	}
 	file_admit_storage_v1_command_proto_init()
+	file_admit_storage_v1_due_command_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
