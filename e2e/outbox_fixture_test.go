@@ -34,9 +34,16 @@ pools:
 - name: small
   max_active: 4
   limits: {entries_per_tenant: 2}
+- name: lanes
+  max_active: 4
+  lanes: [{name: urgent}, {name: bulk}]
+  categories: {urgent: urgent}
+  limits: {entries_per_tenant: 20}
 - name: metered
   max_active: 4
-  buckets: [{name: input, scope: POOL, charge: COST, meter: input, capacity: 100, refill: 1, period: 24h}]
+  buckets:
+  - {name: input, scope: POOL, charge: COST, meter: input, capacity: 100, refill: 1, period: 24h}
+  - {name: user, scope: KEY, key: user, capacity: 100, refill: 1, period: 24h}
 `
 
 // outboxRig is an application's database with an outbox table, and an admit to relay to.
@@ -62,7 +69,7 @@ func newOutboxFor(t testing.TB, api *client.Client, env []string, postgresArgs .
 	o.exec(o.admitctl("outbox", "schema"))
 	file := filepath.Join(harness.Folder(t), "policy.yaml")
 	o.check(os.WriteFile(file, []byte(outboxPolicy), 0o600))
-	o.admitctl("policy", "apply", file, "--timeout", outboxLimit.String())
+	o.admitctl("policy", "apply", file, "--drain", "--timeout", outboxLimit.String()) // a restored node has other pools
 	return o
 }
 

@@ -106,6 +106,10 @@ func TestOutboxSetsInvalidRowsAside(t *testing.T) {
 		{"year", "jobs", "due_in", "'1 year'", "INVALID_FIELD: due_in: has months or years"},
 		{"less-a-month", "jobs", "deadline_in", "'-1 month 40 days'", "INVALID_FIELD: deadline_in: has months or years"},
 		{"costs", "jobs", "costs", `'{"input": "x"}'`, "INVALID_FIELD: costs"},
+		{"keys", "jobs", "keys", `'{"user": 7}'`, "INVALID_FIELD: keys"},
+		{"catch-up", "jobs", "every, catch_up", "'1 hour', 'newest'", `INVALID_FIELD: catch_up: is "newest"`},
+		{"no-lock", "jobs", "ordered", "true", "INVALID_FIELD: ordered"},
+		{"hold", "jobs", "max_hold", "'1 month'", "INVALID_FIELD: max_hold: has months or years"},
 		{"modes", "jobs", "dedupe, rerun", "true, true", "INVALID_FIELD: dedupe"},
 		{"mixed", "jobs", "event_type, due_in", "'order.paid', '1s'", "INVALID_FIELD: event_type"},
 		{"utf8", "jobs", "route", `E'\xff'`, "INVALID_FIELD: a text column"},
@@ -194,6 +198,17 @@ func TestOutboxScope(t *testing.T) {
 func TestDocsOutbox(t *testing.T) {
 	t.Parallel()
 	o := newNodeOperator(t, "outbox.md")
-	o.shell.export(t, "DATABASE_URL="+harness.StartPostgres(t))
-	followPage(t, "docs/guides/outbox.md", o.follow)
+	url := harness.StartPostgres(t)
+	o.shell.export(t, "DATABASE_URL="+url)
+	followPage(t, "docs/guides/outbox.md", func(t *testing.T, b block) {
+		if b.lang != "sql" {
+			o.follow(t, b)
+			return
+		}
+		// The migration is for a released table.
+		rig := &outboxRig{t: t, postgres: &harness.Postgres{URL: url}}
+		rig.db = rig.connect()
+		rig.exec("CREATE SCHEMA released; SET search_path = released; " + releasedOutboxSchema + strings.Join(b.lines, "\n") +
+			"SELECT lock_key, keys, ordered, max_hold, catch_up FROM admit_outbox")
+	})
 }

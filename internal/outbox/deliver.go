@@ -28,10 +28,28 @@ type poolRows struct {
 	events             []*admitv1.EventSpec
 }
 
-// group sorts rows into calls. It takes only the first entry for a key: if that were shed
+// sequence names entries that must be applied in row order: those with one key, or the
+// ordered ones with one lock key.
+type sequence struct{ pool, tenant, key, lockKey string }
+
+// sequences are those that have had an entry.
+type sequences map[sequence]bool
+
+// add notes an entry, and reports whether it is the first of all its sequences.
+func (seen sequences) add(pool string, e *admitv1.EntrySpec) (first bool) {
+	key := sequence{pool: pool, tenant: e.Tenant, key: e.Key}
+	first, seen[key] = !seen[key], true
+	if e.Ordered {
+		lock := sequence{pool: pool, tenant: e.Tenant, lockKey: e.LockKey}
+		first, seen[lock] = first && !seen[lock], true
+	}
+	return first
+}
+
+// group sorts rows into calls. It takes only the first entry of a sequence: if that were shed
 // and a second accepted, the retry would apply them in the wrong order.
 func group(rows []row) (pools []*poolRows, invalid outcome) {
-	byName, seen, size := make(map[string]*poolRows), make(map[[3]string]bool, len(rows)), 0
+	byName, seen, size := make(map[string]*poolRows), make(sequences, len(rows)), 0
 	for _, r := range rows {
 		if r.invalid != nil {
 			invalid.fail(r.id, "INVALID_FIELD: "+r.invalid.Error())
@@ -45,8 +63,7 @@ func group(rows []row) (pools []*poolRows, invalid outcome) {
 		if r.event != nil {
 			p.eventIDs, p.events = append(p.eventIDs, r.id), append(p.events, r.event)
 			size += len(r.event.Id) + len(r.event.Type) + len(r.event.Tenant) + len(r.event.Key)
-		} else if key := [3]string{r.pool, r.entry.Tenant, r.entry.Key}; !seen[key] {
-			seen[key] = true
+		} else if seen.add(r.pool, r.entry) {
 			p.entryIDs, p.entries = append(p.entryIDs, r.id), append(p.entries, r.entry)
 			size += r.entry.SizeVT()
 		}
@@ -130,7 +147,7 @@ func (r *relay) resend(ctx context.Context, s *session) error {
 		return r.settleSchedule(ctx, s, b, resp)
 	}
 	switch f := failureOf(err); {
-	case f.reason == "INVALID_FIELD": // every earlier try was just as invalid
+	case f.reason == "INVALID_FIELD" || f.newFeature: // every earlier try was just as invalid
 		return r.settle(ctx, s, blame(f, b.rows, b.request.Entries), b)
 	case f.rejected(): // the policy or the credential may have changed since
 		return r.doubt(ctx, s, b, "resending its batch failed with "+f.text())

@@ -30,18 +30,20 @@ func (s *session) retryRows(ctx context.Context, by *time.Time) ([]row, error) {
 	return s.rows(ctx, "retry_at <= coalesce($1, now())", "retry_at, id", by)
 }
 
-// rows leaves out an entry while an earlier one for its key waits for a retry. OFFSET 0
-// keeps that check an index lookup.
+// rows leaves out an entry while an earlier one for its key, or in its order, waits for a retry.
+// OFFSET 0 keeps those checks index lookups.
 func (s *session) rows(ctx context.Context, where, order string, args ...any) ([]row, error) {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
 	result, err := s.conn.Query(ctx, fmt.Sprintf(`
-		SELECT %[1]s FROM %[2]s o WHERE error IS NULL AND %[3]s AND (
+		SELECT %[1]s FROM %[6]s o WHERE error IS NULL AND %[3]s AND (
 			event_type IS NOT NULL
 			OR NOT EXISTS (SELECT FROM %[2]s WHERE error IS NULL AND retry_at IS NOT NULL)
 			OR NOT EXISTS (SELECT FROM %[2]s w WHERE w.error IS NULL AND w.retry_at IS NOT NULL
-				AND w.key = o.key AND w.tenant = o.tenant AND w.pool = o.pool AND w.id < o.id OFFSET 0))
-		ORDER BY %[4]s LIMIT %[5]d`, selectList, s.table, where, order, maxRows), args...)
+				AND w.key = o.key AND w.tenant = o.tenant AND w.pool = o.pool AND w.id < o.id OFFSET 0)
+			AND (o.ordered IS NOT TRUE OR NOT EXISTS (SELECT FROM %[6]s w WHERE w.error IS NULL AND w.retry_at IS NOT NULL AND w.ordered
+				AND w.lock_key = o.lock_key AND w.tenant = o.tenant AND w.pool = o.pool AND w.id < o.id OFFSET 0)))
+		ORDER BY %[4]s LIMIT %[5]d`, selectList, s.table, where, order, maxRows, s.source), args...)
 	if err != nil {
 		return nil, err
 	}

@@ -9,11 +9,15 @@ import (
 	"google.golang.org/grpc/status"
 )
 
+// relayLevel is the feature level that every call of the relay needs.
+const relayLevel = 2
+
 // failure is the error of a whole Schedule or Publish call.
 type failure struct {
 	*status.Status
 	reason     string
 	field      string // with PERMISSION_DENIED
+	newFeature bool   // a row needs a higher feature level than the relay itself
 	violations []*errdetails.BadRequest_FieldViolation
 }
 
@@ -23,6 +27,8 @@ func failureOf(err error) failure {
 		switch d := d.(type) {
 		case *errdetails.ErrorInfo:
 			f.reason, f.field = d.GetReason(), d.GetMetadata()["field"]
+			level, _ := strconv.Atoi(d.GetMetadata()["required_level"])
+			f.newFeature = f.reason == "UPGRADE_REQUIRED" && level > relayLevel
 		case *errdetails.BadRequest:
 			f.violations = d.GetFieldViolations()
 		}
@@ -45,8 +51,10 @@ func (f failure) rejected() bool {
 // undecided reports whether admit said that this call changed nothing.
 func (f failure) undecided() bool {
 	switch f.reason {
-	case "NOT_LEADER", "NO_QUORUM", "OVERLOADED", "SHUTTING_DOWN", "UNAUTHENTICATED", "UPGRADE_REQUIRED":
+	case "NOT_LEADER", "NO_QUORUM", "OVERLOADED", "SHUTTING_DOWN", "UNAUTHENTICATED":
 		return true
+	case "UPGRADE_REQUIRED":
+		return !f.newFeature // one such row must not hold up the others
 	case "PERMISSION_DENIED":
 		return f.field == "" // the credential's role is at fault, not a row
 	}
@@ -83,7 +91,7 @@ func blame[T interface{ GetTenant() string }](f failure, ids []int64, specs []T)
 			}
 		}
 	}
-	if len(o.failed) == 0 && (f.field != "entries" || len(ids) == 1) {
+	if unnamed := f.field == "entries" || f.newFeature; len(o.failed) == 0 && (!unnamed || len(ids) == 1) {
 		for _, id := range ids {
 			o.fail(id, f.text())
 		}

@@ -34,7 +34,9 @@ const selectList = `id, pool, tenant, key, category, route, group_name, cadence,
 	max_attempts, cost, dedupe, rerun, costs::text,
 	12 * date_part('year', due_in) + date_part('month', due_in),
 	12 * date_part('year', deadline_in) + date_part('month', deadline_in),
-	12 * date_part('year', every) + date_part('month', every)`
+	12 * date_part('year', every) + date_part('month', every),
+	lock_key, keys::text, ordered, catch_up,
+	date_part('epoch', max_hold), 12 * date_part('year', max_hold) + date_part('month', max_hold)`
 
 // interval is an interval column. Its seconds count 30 days to a month.
 type interval struct{ seconds, months pgtype.Float8 }
@@ -45,11 +47,12 @@ type columns struct {
 	pool                                         string
 	tenant, key, category, route, group, cadence pgtype.Text
 	eventType, eventID, costs                    pgtype.Text
+	lockKey, keys, catchUp                       pgtype.Text
 	dueAt, deadlineAt                            pgtype.Timestamptz
-	dueIn, deadlineIn, every                     interval
+	dueIn, deadlineIn, every, maxHold            interval
 	maxAttempts                                  pgtype.Int4
 	cost                                         pgtype.Int8
-	dedupe, rerun                                pgtype.Bool
+	dedupe, rerun, ordered                       pgtype.Bool
 }
 
 func readRows(result pgx.Rows) (rows []row, err error) {
@@ -58,6 +61,7 @@ func readRows(result pgx.Rows) (rows []row, err error) {
 		&c.id, &c.pool, &c.tenant, &c.key, &c.category, &c.route, &c.group, &c.cadence, &c.eventType, &c.eventID,
 		&c.dueAt, &c.deadlineAt, &c.dueIn.seconds, &c.deadlineIn.seconds, &c.every.seconds,
 		&c.maxAttempts, &c.cost, &c.dedupe, &c.rerun, &c.costs, &c.dueIn.months, &c.deadlineIn.months, &c.every.months,
+		&c.lockKey, &c.keys, &c.ordered, &c.catchUp, &c.maxHold.seconds, &c.maxHold.months,
 	}, func() error {
 		rows = append(rows, c.row())
 		return nil
@@ -88,20 +92,28 @@ func (c *columns) row() row {
 func (c *columns) validText() bool {
 	return !slices.ContainsFunc([]string{
 		c.pool, c.tenant.String, c.key.String, c.category.String, c.route.String, c.group.String,
-		c.cadence.String, c.eventType.String, c.eventID.String,
+		c.cadence.String, c.eventType.String, c.eventID.String, c.lockKey.String, c.keys.String, c.catchUp.String,
 	}, func(s string) bool { return !utf8.ValidString(s) })
 }
 
 func (c *columns) entry() (e *admitv1.EntrySpec, err error) {
 	e = &admitv1.EntrySpec{
 		Tenant: c.tenant.String, Key: c.key.String, Category: c.category.String, Route: c.route.String, Group: c.group.String,
-		MaxAttempts: c.maxAttempts.Int32, Dedupe: c.dedupe.Bool, Rerun: c.rerun.Bool,
+		MaxAttempts: c.maxAttempts.Int32, Dedupe: c.dedupe.Bool, Rerun: c.rerun.Bool, LockKey: c.lockKey.String, Ordered: c.ordered.Bool,
 	}
 	if c.cost.Valid {
 		e.Cost = proto.Int64(c.cost.Int64)
 	}
 	if c.costs.Valid && json.Unmarshal([]byte(c.costs.String), &e.Costs) != nil {
 		err = errors.New(`costs: must be an object of integers, such as {"input": 3000}`)
+	}
+	if c.keys.Valid && json.Unmarshal([]byte(c.keys.String), &e.Keys) != nil {
+		err = errors.New(`keys: must be an object of strings, such as {"user": "u7"}`)
+	}
+	if c.catchUp.Valid {
+		if e.CatchUp = admitv1.CatchUp(admitv1.CatchUp_value["CATCH_UP_"+c.catchUp.String]); e.CatchUp == admitv1.CatchUp_CATCH_UP_UNSPECIFIED {
+			err = fmt.Errorf("catch_up: is %q; use 'OLDEST', 'LATEST' or NULL", c.catchUp.String)
+		}
 	}
 	moment := func(column string, t pgtype.Timestamptz) *timestamppb.Timestamp {
 		if t.InfinityModifier != pgtype.Finite {
@@ -120,6 +132,9 @@ func (c *columns) entry() (e *admitv1.EntrySpec, err error) {
 			return nil
 		}
 		return durationpb.New(time.Duration(math.Round(seconds.Float64*1e6)) * time.Microsecond)
+	}
+	if c.maxHold.seconds.Valid {
+		e.MaxHold = duration("max_hold", c.maxHold)
 	}
 	switch {
 	case c.dueAt.Valid && c.dueIn.seconds.Valid:

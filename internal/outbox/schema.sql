@@ -33,6 +33,14 @@ CREATE TABLE IF NOT EXISTS {table} (
     batch_request bytea
 );
 
+-- More columns of an entry. The relay also reads a table that was created without them.
+ALTER TABLE {table}
+    ADD COLUMN IF NOT EXISTS lock_key varchar(256),
+    ADD COLUMN IF NOT EXISTS keys     jsonb CHECK (octet_length(keys::text) <= 4096),
+    ADD COLUMN IF NOT EXISTS ordered  boolean,
+    ADD COLUMN IF NOT EXISTS max_hold interval,
+    ADD COLUMN IF NOT EXISTS catch_up varchar(256);
+
 -- A batch lives for milliseconds, so compressing it is wasted work.
 ALTER TABLE {table} ALTER batch_rows SET STORAGE EXTERNAL, ALTER batch_request SET STORAGE EXTERNAL;
 
@@ -42,6 +50,8 @@ CREATE INDEX IF NOT EXISTS {retry} ON {table} (retry_at, id)
     WHERE error IS NULL AND retry_at IS NOT NULL;
 CREATE INDEX IF NOT EXISTS {retry_key} ON {table} (key, tenant, pool, id)
     WHERE error IS NULL AND retry_at IS NOT NULL;
+CREATE INDEX IF NOT EXISTS {retry_lock} ON {table} (lock_key, tenant, pool, id)
+    WHERE error IS NULL AND retry_at IS NOT NULL AND ordered;
 CREATE INDEX IF NOT EXISTS {batch} ON {table} (id)
     WHERE batch_rows IS NOT NULL;
 

@@ -23,6 +23,7 @@ const (
 type session struct {
 	conn     *pgx.Conn
 	table    Table
+	source   string // see Table.source
 	lockKey  int64
 	opened   time.Time // by the database's clock
 	notified bool
@@ -55,14 +56,16 @@ func openSession(ctx context.Context, db Database, table Table) (*session, error
 	ctx, cancel = context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	var namespace string
+	var columns []string
 	if _, err = s.conn.Exec(ctx, settings); err == nil {
-		err = s.conn.QueryRow(ctx, `SELECT relnamespace::regnamespace::text, now() FROM pg_class WHERE oid = $1::text::regclass`,
-			table.String()).Scan(&namespace, &s.opened)
+		err = s.conn.QueryRow(ctx, `SELECT relnamespace::regnamespace::text, now(), ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid)
+			FROM pg_class c WHERE oid = $1::text::regclass`, table.String()).Scan(&namespace, &s.opened, &columns)
 	}
 	if err != nil {
 		s.close()
 		return nil, fmt.Errorf("open table %s (`admitctl outbox schema` prints its SQL): %w", table, err)
 	}
+	s.source = table.source(columns)
 	// The key comes from the name, so it is the same after the table is created again.
 	hash := fnv.New64a()
 	fmt.Fprintf(hash, "%s %s.%s", channel, namespace, table.name())

@@ -44,13 +44,30 @@ func (t Table) String() string { return t.parts.Sanitize() }
 
 func (t Table) name() string { return t.parts[len(t.parts)-1] }
 
-// Schema returns SQL that creates the table, its indexes and its trigger. It can be run again.
+// optionalColumns are the names and types of the columns that older tables lack.
+var optionalColumns = [][2]string{{"lock_key", "text"}, {"keys", "jsonb"}, {"ordered", "boolean"}, {"max_hold", "interval"}, {"catch_up", "text"}}
+
+// source returns a FROM item for a table with these columns, in which missing optional ones are NULL.
+// If one is added later, its name becomes ambiguous. The read then fails instead of dropping
+// its values, and the relay's next session finds the column.
+func (t Table) source(columns []string) string {
+	list := "*"
+	for _, c := range optionalColumns {
+		if !slices.Contains(columns, c[0]) {
+			list += fmt.Sprintf(", NULL::%s AS %s", c[1], c[0])
+		}
+	}
+	return fmt.Sprintf("(SELECT %s FROM %s)", list, t)
+}
+
+// Schema returns SQL that creates the table, its indexes and its trigger. Running it again adds what is missing.
 func (t Table) Schema() string {
 	index := func(suffix string) string { return pgx.Identifier{t.name() + suffix}.Sanitize() }
 	function := slices.Clone(t.parts)
 	function[len(function)-1] += "_notify"
 	return strings.NewReplacer(
 		"{table}", t.String(), "{notify}", function.Sanitize(), "{channel}", channel,
-		"{new}", index("_new"), "{retry}", index("_retry"), "{retry_key}", index("_retry_key"), "{batch}", index("_batch"),
+		"{new}", index("_new"), "{retry}", index("_retry"), "{retry_key}", index("_retry_key"),
+		"{retry_lock}", index("_retry_lock"), "{batch}", index("_batch"),
 	).Replace(schema)
 }
