@@ -89,6 +89,13 @@ def auto(self, how):
     raise {"error": OSError(), "dead": admit.Dead(), "excluded": KeyError()}[how]
 
 
+@task(autoretry_for=(OSError,), default_retry_delay=0)
+def in_order(self, name, failures=0):
+    store.rpush("order", name)
+    if self.request.retries < failures:
+        raise OSError
+
+
 @task
 def replaces(self, by):
     ran(self)

@@ -14,5 +14,11 @@ pools:
   max_active: 100
   lanes: [{name: bulk, batch: {size: 3}}]
   tenants: {defaults: {max_active: 100}}
+- name: control
+  max_active: 100
+  retry: {max_attempts: 1, base: 0.1s, max: 0.1s}
+  buckets: [{name: per-user, scope: KEY, key: user, capacity: 1, refill: 1, period: 10h}]
+  tenants: {defaults: {max_active: 100}}
+  events: {}
 - name: stream
   events: {}

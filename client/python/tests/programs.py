@@ -30,6 +30,11 @@ def entries(kind, pool):
     return {e["key"]: e for e in json.loads(run("admitctl", kind, "list", pool, "-o", "json")).get("entries", [])}
 
 
+def failure_codes(pool):
+    """Return the code of each dead letter's last attempt, by key."""
+    return {key: entry["history"][-1].get("failure_code", "") for key, entry in entries("dead", pool).items()}
+
+
 def save_examples(page, directory):
     """Save the Python blocks of a page, each under the file name in its first line."""
     for block in re.findall(r"```python\n(.*?)```", (ROOT / page).read_text(), re.S):

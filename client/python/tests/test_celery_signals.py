@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import celery
 import pytest
 from celery.exceptions import NotRegistered, TaskRevokedError
-from programs import TESTS, entries, run, until
+from programs import TESTS, entries, failure_codes, run, until
 
 import admit
 from admit.celery import DuplicateTask
@@ -89,7 +89,9 @@ def test_only_the_last_attempt_is_a_failure(site):
     assert (site.app.AsyncResult(ignored).state, site.runs(ignored)) == ("PENDING", 1)
     assert (site.outcome(nothing), site.runs(nothing)) == (None, 1)
 
-    keys = list(final)
+    keys, codes = list(final), failure_codes("jobs")
+    raised = ["OSError", "Dead", "Reject", "OSError", "OSError", "Dead", "KeyError"]
+    assert [codes[key] for key in (keys[0], *keys[3:9])] == raised
     for key, runs in ((keys[1], 4), (keys[5], 6)):  # a redrive resets both attempts and retries
         run("admitctl", "dead", "redrive", "jobs", "--key-prefix", key)
         until(lambda key=key: site.store.llen(f"errback:{key}") == 2)
@@ -159,6 +161,34 @@ def test_dropped_messages_hold_up_no_other_tenant(site, monkeypatch):
     site.worker("-Qreports", "-nreports")
     assert [site.outcome(key) for key in unrouted] == [[1, "acme"]] * 50
     assert set(map(site.runs, unrouted)) == {1}
+
+
+def test_ordered_jobs_keep_their_place(site):
+    order = {"lock_key": "account", "ordered": True}
+    site.enqueue(site.in_order.s("retried", 2), **order)
+    dead = site.enqueue(site.in_order.s("dead", 9), max_attempts=2, **order)
+    site.enqueue(site.in_order.s("unserved").set(queue="reports"), **order)
+    last = site.enqueue(site.in_order.s("last"), **order)
+    site.start()
+    assert site.outcome(dead) == admit.Dead
+    postponed = site.enqueue(site.echo.s(1).set(queue="reports"))
+    due_at = entries("due", "jobs")[postponed]["due_at"]
+    until(lambda: entries("due", "jobs")[postponed]["due_at"] != due_at)
+    site.worker("-Qreports", "-nreports")
+    site.outcome(last)
+    assert site.store.lrange("order", 0, -1) == ["retried"] * 3 + ["dead"] * 2 + ["unserved", "last"]
+    assert failure_codes("jobs") == {dead: "OSError"}
+
+
+def test_max_hold_and_what_a_retry_keeps(site):
+    site.start()
+    later = site.enqueue(site.retries.s(600), lock_key="account", max_hold=60)
+    until(lambda: site.runs(later) and entries("due", "jobs")[later]["state"] == "ENTRY_STATE_QUEUED")
+    assert [entries("due", "jobs")[later].get(name) for name in ("lock_key", "max_hold")] == ["account", "60s"]
+    hung = site.enqueue(site.waits.s(), max_hold=3, max_attempts=1)
+    until(lambda: site.store.exists(f"errback:{hung}"))
+    assert "reached its max_hold" in str(site.app.AsyncResult(hung).result)
+    assert failure_codes("jobs") == {hung: "admit.max_hold"}
 
 
 def test_cancel_and_revoke_a_running_job(site):

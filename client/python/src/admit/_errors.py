@@ -57,7 +57,7 @@ class ShedError(AdmitError):
 
 
 class LeaseLost(AdmitError):
-    """The work must stop. `reason` is EXPIRED, CANCELLED, DRAINED or CLOSED."""
+    """The work must stop. `reason` is EXPIRED, MAX_HOLD, REVOKED, CANCELLED, DRAINED or CLOSED."""
 
     def __init__(self, reason: str = "EXPIRED") -> None:
         super().__init__(reason)

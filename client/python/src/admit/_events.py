@@ -23,7 +23,10 @@ _COMMIT_INTERVAL = 1.0
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An event of a pool. `tenant`, `key` and `id` can be empty."""
+    """An event of a pool. `tenant`, `key` and `id` can be empty.
+
+    admit.entry.dead and admit.permit.expired can have a `worker_id` and a `failure_code`.
+    """
 
     offset: int
     time: datetime
@@ -31,6 +34,8 @@ class Event:
     tenant: str
     key: str
     id: str
+    worker_id: str = ""
+    failure_code: str = ""
 
 
 async def publish(rpc: Rpc, pool: str, event: Mapping[str, Any]) -> int:
@@ -95,7 +100,9 @@ class Watch:
                 return None
             if self._pending:
                 e = self._pending.popleft()
-                return Event(e.offset, e.time.ToDatetime(UTC), e.type, e.tenant, e.key, e.id)
+                return Event(
+                    e.offset, e.time.ToDatetime(UTC), e.type, e.tenant, e.key, e.id, e.worker_id, e.failure_code
+                )
             await self._receive()
 
     async def close(self) -> None:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, ShedError, Throttled
+from ._failure import failure_code
 from ._limits import BucketLimit
 from ._options import for_proto
 from ._permit import Permit
@@ -114,7 +115,8 @@ class Leases:
 
     async def release(self, permits: Sequence[Permit], error: BaseException | None) -> None:
         self._renewer.remove(permits)
-        pending = [(p, _release_request(p, error)) for p in permits if p._owner == os.getpid()]
+        # A release at the end of a hold would race with the expiry, which is what records admit.max_hold.
+        pending = [(p, _release_request(p, error)) for p in permits if p._owner == os.getpid() and not p._hold_ended()]
         # Requests that name a bucket may need the correction in _release_one.
         if len(pending) > 1 and not any(request.bucket for _, request in pending):
             response, _ = await self.rpc.call(BatchReleaseRequest(requests=[request for _, request in pending]))
@@ -156,10 +158,8 @@ class Leases:
             return
         if response.bucket_ignored:
             _warn_ignored(permit, request)
-        if response.result == pb.LEASE_RESULT_LEASE_LOST:
-            permit._lose("EXPIRED")
-        elif response.result == pb.LEASE_RESULT_CANCELLED:
-            permit._lose("CANCELLED")
+        if response.result in (pb.LEASE_RESULT_LEASE_LOST, pb.LEASE_RESULT_CANCELLED):
+            permit._ended(response)
 
 
 def _warn_ignored(permit: Permit, request: ReleaseRequest) -> None:
@@ -176,7 +176,8 @@ def _release_request(permit: Permit, error: BaseException | None) -> ReleaseRequ
         observed=permit._observed,
         unbilled=permit._unbilled,
     )
-    match permit._failure or error:
+    error = permit._failure or error
+    match error:
         case None if not permit._lost_reason:  # work that was told to stop may have returned unfinished
             request.outcome = pb.OUTCOME_DONE
         case NothingFound():
@@ -189,4 +190,6 @@ def _release_request(permit: Permit, error: BaseException | None) -> ReleaseRequ
             request.outcome = pb.OUTCOME_NOT_STARTED
         case Dead():
             request.outcome = pb.OUTCOME_DEAD
+    if request.outcome != pb.OUTCOME_DONE:
+        request.failure_code = failure_code(permit._failure_code, error)
     return request

@@ -46,6 +46,7 @@ class PermitOptions(TakeOptions, total=False):
     lock_key: str | None
     dedupe_key: str | None
     worker_id: str | None
+    max_hold: Duration | None
 
 
 class JobOptions(TypedDict, total=False):
@@ -59,10 +60,15 @@ class JobOptions(TypedDict, total=False):
     costs: Mapping[str, int] | None
     deadline_at: datetime | None
     deadline_in: Duration | None
+    lock_key: str | None
+    keys: Mapping[str, str] | None
+    ordered: bool
+    max_hold: Duration | None
 
 
 class ScheduleOptions(JobOptions, total=False):
     every: Duration | None
+    catch_up: str | None
     cadence: str | None
     dedupe: bool
     rerun: bool
@@ -78,6 +84,7 @@ class Entry(ScheduleOptions):
 class WorkOptions(TypedDict, total=False):
     lanes: list[str] | tuple[str, ...] | None
     ttl: Duration | None
+    max_hold: Duration | None
     worker_id: str | None
     stop: Event | None
     drain_timeout: Duration | None
@@ -170,7 +177,7 @@ def parse(schema: type, options: Mapping[str, Any], **names: str) -> dict[str, A
 
 def for_proto(fields: dict[str, Any]) -> dict[str, Any]:
     """Convert parsed durations in place to the type that protobuf accepts."""
-    for name in ("ttl", "due_in", "every", "deadline_in"):
+    for name in ("ttl", "due_in", "every", "deadline_in", "max_hold"):
         if name in fields:
             try:
                 fields[name] = timedelta(seconds=fields[name])

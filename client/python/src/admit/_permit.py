@@ -1,5 +1,6 @@
 """Permits and claims, as the work sees them."""
 
+import math
 import os
 import threading
 import time
@@ -10,8 +11,10 @@ from ._errors import LeaseLost
 from ._limits import BucketLimit
 from ._options import check_tokens, check_type, named
 from .v1 import entry_pb2, permit_pb2
-from .v1.admission_service_pb2 import RenewResult
+from .v1.admission_service_pb2 import ReleaseResponse, RenewResult
 from .v1.shedding_pb2 import Shedding
+
+_LOSS_REASONS = {permit_pb2.LOSS_REASON_MAX_HOLD: "MAX_HOLD", permit_pb2.LOSS_REASON_REVOKED: "REVOKED"}
 
 
 class Permit:
@@ -26,18 +29,20 @@ class Permit:
         self.shedding = shedding
         self.limits: list[BucketLimit] = []
         self.lost = threading.Event()
-        self._lost_reason = ""
+        self._lost_reason, self._lost_at = "", math.inf
         self._on_lost: Callable[[], object] | None = None
         self._actual_cost: int | None = None
         self._actual_costs: dict[str, int] = {}
         self._observed: dict[str, int] = {}
         self._unbilled = False
         self._failure: BaseException | None = None
+        self._failure_code = ""
         self._live = permit.state == permit_pb2.PERMIT_STATE_LIVE
         # The process that renews and releases the permit, if any.
         self._owner = os.getpid() if self._live else None
         granted = min(sent + permit.waited.ToNanoseconds() / 1e9, time.monotonic())
-        self._extend(granted, permit.expires_in.ToNanoseconds() / 1e9)
+        self._ttl, self._stop_at = 0.0, -math.inf
+        self._extend(granted, permit)
         if not self._live and permit.state != permit_pb2.PERMIT_STATE_SPENT:
             self._lose("EXPIRED")
 
@@ -63,25 +68,41 @@ class Permit:
         """Report that the provider does not bill the call, so the release refunds window and one_shot buckets."""
         self._unbilled = True
 
-    def _extend(self, start: float, ttl: float) -> None:
-        self._ttl = ttl
-        self._renew_at = start + ttl / 3
-        self._stop_at = start + ttl * 0.85  # leaves time to stop before the slot is granted again
+    def set_failure_code(self, code: str) -> None:
+        """Report this code instead of the exception's type if the work fails. Invalid characters become `_`."""
+        check_type("code", code, str)
+        self._failure_code = code
+
+    def _extend(self, start: float, lease: permit_pb2.Permit | RenewResult) -> None:
+        left = lease.expires_in.ToNanoseconds() / 1e9
+        self._at_max_hold = lease.at_max_hold
+        if lease.at_max_hold:  # the work gets its whole hold, and renewals keep their pace to learn of a revocation
+            self._ttl, self._stop_at = max(self._ttl, left), max(self._stop_at, start + left)
+        else:  # leave time to stop before the slot is granted again
+            self._ttl, self._stop_at = left, start + left * 0.85
+        self._renew_at = start + self._ttl / 3
 
     def _usable(self) -> bool:
         if self._live and time.monotonic() > self._stop_at:
-            self._lose("EXPIRED")
+            self._lose("MAX_HOLD" if self._at_max_hold else "EXPIRED")
         return not self._lost_reason
+
+    def _hold_ended(self) -> bool:
+        return self._at_max_hold and not self._usable() and self._lost_reason == "MAX_HOLD"
 
     def _renewed(self, result: RenewResult, sent: float) -> None:
         if result.result == permit_pb2.LEASE_RESULT_RENEWED:
-            self._extend(sent, result.expires_in.ToNanoseconds() / 1e9)
+            self._extend(sent, result)
         else:
-            self._lose("CANCELLED" if result.result == permit_pb2.LEASE_RESULT_CANCELLED else "EXPIRED")
+            self._ended(result)
+
+    def _ended(self, result: RenewResult | ReleaseResponse) -> None:
+        cancelled = result.result == permit_pb2.LEASE_RESULT_CANCELLED
+        self._lose("CANCELLED" if cancelled else _LOSS_REASONS.get(result.loss_reason, "EXPIRED"))
 
     def _lose(self, reason: str) -> None:
         if not self._lost_reason:
-            self._lost_reason = reason
+            self._lost_reason, self._lost_at = reason, time.monotonic()
             self.lost.set()
             if notify := self._on_lost:
                 notify()

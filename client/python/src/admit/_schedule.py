@@ -67,6 +67,10 @@ def spec(entry: Mapping[str, Any]) -> EntrySpec:
     for first, second in (("due_at", "due_in"), ("every", "cadence"), ("deadline_at", "deadline_in")):
         if first in fields and second in fields:  # protobuf would silently keep the last
             raise ValueError(f"set either {first} or {second}, not both")
+    if (mode := fields.get("catch_up")) is not None:
+        if mode not in ("OLDEST", "LATEST"):
+            raise ValueError(f"catch_up must be 'OLDEST' or 'LATEST', got {mode!r}")
+        fields["catch_up"] = f"CATCH_UP_{mode}"
     return EntrySpec(**for_proto(fields))
 
 

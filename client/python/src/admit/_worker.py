@@ -20,6 +20,7 @@ from .v1.admission_service_pb2 import NextDueRequest
 # Polls are short so that a stopping worker can let one finish. Cancelling it could orphan claims.
 _POLL = 1.0
 _PAUSE = 0.1
+_HUNG_AFTER = 5.0  # seconds that a handler may take to stop before it is reported
 
 log = logging.getLogger("admit")
 
@@ -48,6 +49,7 @@ class Worker(ABC):
         self._drain_timeout = fields.pop("drain_timeout", math.inf)
         self._request = NextDueRequest(batch=size is not None, **for_proto(fields))
         self._running: dict[Any, list[Claim]] = {}
+        self._hung: set[Any] = set()
         self._ready: deque[list[Claim]] = deque()
         self._failing = False
         self._cancelled = False
@@ -71,6 +73,7 @@ class Worker(ABC):
                     for job in [job for job in self._running if job.done()]:
                         del self._running[job]
                         job.result()
+                    self._report_hung()
                     if len(self._running) >= self._concurrency:
                         await self._wait(_PAUSE)
                     elif self._ready:
@@ -82,6 +85,16 @@ class Worker(ABC):
                     await self._recover_claims()
             finally:
                 await self._drain()
+
+    def _report_hung(self) -> None:
+        """A hung handler keeps its place, or hung threads would grow without limit."""
+        lost_by = time.monotonic() - _HUNG_AFTER
+        hung = {job for job, claims in self._running.items() if all(claim._lost_at < lost_by for claim in claims)}
+        for job in hung - self._hung:
+            claim = self._running[job][0]
+            message = "job %r of tenant %r still runs after losing its lease (%s); %d of %d handlers are hung"
+            log.error(message, claim.key, claim.tenant, claim._lost_reason, len(hung), self._concurrency)
+        self._hung = hung
 
     async def _poll(self) -> None:
         request, rpc = self._request, self._leases.rpc

@@ -73,6 +73,9 @@ class Attempt:
 
     def _continue(self, successor: NewJob, error: Exception | None) -> Exception | None:
         try:
+            ordered = self.permit._usable() and self.jobs.is_ordered(self.permit.tenant, self._payload.key)
+            if ordered and self.jobs.store.swap(self._payload, successor.payload):
+                return self._fail(error or Retry())  # only admit's own retries keep their place
             queued = self.permit._usable() and self.jobs.run_again(self._payload, successor)
         except (AdmitError, RedisError) as failure:
             log.warning("job %r could not be queued again, so its attempt fails: %s", self._payload.key, failure)
@@ -103,7 +106,7 @@ class Attempt:
             self.out_of_retries or isinstance(error, not_retried) or (isinstance(error, Reject) and not error.requeue)
         )
         report = self._must_report(permanent)
-        self._release(Dead() if permanent else error)
+        self._release(Dead(_cause(error)) if permanent else _cause(error))
         if report:  # Celery would run no error callback for its own signals
             return Dead(repr(error)) if isinstance(error, TaskPredicate) else error
         log.warning("an attempt of job %r of tenant %r failed", self._payload.key, self.permit.tenant, exc_info=error)
@@ -133,3 +136,12 @@ class Attempt:
             log.warning("releasing the claim of job %r failed: %s", self._payload.key, failure)
             return False
         return True
+
+
+def _cause(error: Exception) -> Exception:
+    """Look through Celery's signals, for the failure code. A cause must not change the outcome."""
+    if not isinstance(error, Retry | Reject):
+        return error
+    causes = (error.exc if isinstance(error, Retry) else error.reason, error.__cause__, error.__context__)
+    outcomes = Dead | NothingFound | NotStarted | Throttled
+    return next((c for c in causes if isinstance(c, Exception) and not isinstance(c, outcomes)), error)

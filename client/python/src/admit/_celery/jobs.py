@@ -58,6 +58,11 @@ class Jobs:
     def entry(self, tenant: str, key: str) -> entry_pb2.Entry | None:
         return run_blocking(_schedule.get_entry(self.client._connection.blocking.rpc, self.pool, tenant, key))
 
+    def is_ordered(self, tenant: str, key: str) -> bool:
+        """Whether the job would lose its place in an order through `run_again`."""
+        entry = self.entry(tenant, key)
+        return entry is not None and entry.ordered
+
     def add(self, jobs: Sequence[NewJob]) -> list[str | AdmitError]:
         """Store and schedule up to 1,000 jobs. Returns the key or the error of each."""
         results: list[str | AdmitError] = [job.payload.key for job in jobs]
@@ -101,6 +106,9 @@ class Jobs:
             return False
         kept: dict[str, Any] = {name: getattr(entry, name) for name in ("category", "route", "group", "max_attempts")}
         kept |= {"cost": entry.cost or None, "costs": dict(entry.costs), "rerun": True}
+        kept |= {"lock_key": entry.lock_key, "keys": dict(entry.keys), "ordered": entry.ordered}
+        if entry.HasField("max_hold"):
+            kept["max_hold"] = entry.max_hold.ToTimedelta()
         if entry.HasField("deadline_at"):
             kept["deadline_at"] = entry.deadline_at.ToDatetime(UTC)
         if self.client.schedule(self.pool, **kept | job.entry) != "SCHEDULED":

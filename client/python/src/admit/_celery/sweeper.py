@@ -21,6 +21,7 @@ _UNSEEN = {
     permit_pb2.OUTCOME_DEADLINE_EXCEEDED: "its deadline passed",
     permit_pb2.OUTCOME_NEVER_GRANTABLE: "its cost no longer fits a bucket",
 }
+_LOST = {"admit.max_hold": "its last claim reached its max_hold", "admit.revoked": "its last claim was revoked"}
 
 log = logging.getLogger("admit")
 
@@ -68,6 +69,7 @@ class Sweeper:
             self._callers.revoked(payload, "expired")
         else:
             cause = _UNSEEN.get(outcome, "its last attempt could not start, or was stopped by the hard time limit")
+            cause = _LOST.get(entry.history[-1].failure_code, cause) if entry.history else cause
             self._callers.failed(payload, Dead(f"the job is dead-lettered: {cause}"))
 
     def remove_orphans(self, older_than: float) -> Iterator[int]:
