@@ -30,6 +30,8 @@ export interface TakeOptions {
 export interface PermitOptions extends TakeOptions {
   /** How long the permit outlives a crashed holder. Default: the pool's permit_ttl. */
   ttlMs?: number;
+  /** The longest that the permit can be held, although it is renewed. */
+  maxHoldMs?: number;
   /** A lock within the tenant. */
   lockKey?: string;
   /** Denies the request while a job with this key is running or recently done. */
@@ -46,7 +48,8 @@ export const takeRules: Rules<TakeOptions> = {
   reportLimits: is.boolean, maxWaitMs: is.wait, signal: is.signal,
 };
 export const permitRules: Rules<PermitOptions> = {
-  ...takeRules, ttlMs: is.ms, lockKey: is.string, dedupeKey: is.string, rateOnly: is.boolean, backlog: is.cost, workerId: is.string,
+  ...takeRules, ttlMs: is.ms, maxHoldMs: is.ms, lockKey: is.string, dedupeKey: is.string,
+  rateOnly: is.boolean, backlog: is.cost, workerId: is.string,
 };
 
 type Request = Partial<AcquireRequest>;

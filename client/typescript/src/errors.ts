@@ -1,6 +1,6 @@
 import type { status } from '@grpc/grpc-js';
 import { checkOptions, is } from './check';
-import type { Limit, PublishResult, Reason, ScheduleResult, Shed, Shedding } from './generated';
+import type { Limit, LossReason, PublishResult, Reason, ScheduleResult, Shed, Shedding } from './generated';
 
 /** The base class of the SDK's errors. */
 export class AdmitError extends Error {
@@ -79,10 +79,21 @@ export class PublishError extends AdmitError {
   }
 }
 
+const losses = {
+  EXPIRED: 'the lease was lost',
+  MAX_HOLD: 'the permit reached its max_hold',
+  REVOKED: 'the permit was revoked',
+  CANCELLED: 'the entry was unscheduled or replaced',
+};
+
 /** The permit may have expired or, if `cancelled`, its entry was unscheduled or replaced. */
 export class LeaseLost extends AdmitError {
-  constructor(readonly cancelled = false) {
-    super(cancelled ? 'the entry was unscheduled or replaced' : 'the lease was lost');
+  readonly reason: keyof typeof losses;
+
+  constructor(readonly cancelled = false, loss: LossReason = 'UNSPECIFIED') {
+    const reason = cancelled ? 'CANCELLED' : loss === 'UNSPECIFIED' ? 'EXPIRED' : loss;
+    super(losses[reason]);
+    this.reason = reason;
   }
 }
 

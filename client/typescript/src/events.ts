@@ -10,7 +10,7 @@ const COMMIT_MS = 1000;
 // A busy cluster serves large batches last.
 const MS_PER_EVENT = 10;
 
-/** An event of a pool. `tenant`, `key` and `id` can be empty. */
+/** An event of a pool. `tenant`, `key`, `id`, `workerId` and `failureCode` can be empty. */
 export type AdmitEvent = Required<Event>;
 
 /** An event to publish. Keep its payload in your own store, under the key. */

@@ -90,7 +90,7 @@ export function admission<Request extends IncomingMessage>(
         Object.assign(response.locals, { permit });
         next();
         await closed;
-        if (response.statusCode >= 500) throw new AdmitError('the request failed');
+        if (response.statusCode >= 500) throw Object.assign(new AdmitError('the request failed'), { name: `HTTP_${response.statusCode}` });
       });
     } catch (error) {
       if (started || response.destroyed || response.headersSent) return;

@@ -1,6 +1,7 @@
 import type { Cluster } from './cluster';
 import { ATTEMPT_MS } from './connection';
 import { AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled } from './errors';
+import { typeName, validCode } from './failure';
 import type { LeaseResult, ReleaseRequest } from './generated';
 import type { Lease } from './lease';
 
@@ -43,7 +44,7 @@ export class Keeper {
 
   /** Renews the leases while `work` runs, then releases them with its outcome. */
   async hold<T>(leases: Lease[], work: () => T): Promise<{ value: Awaited<T>; results: (LeaseResult | undefined)[] }> {
-    const release = (outcome: Outcome) => Promise.all(leases.map((lease) => this.release(lease, outcome)));
+    const release = (outcome: Outcome) => this.releaseAll(leases, outcome);
     leases.forEach((lease) => this.track(lease, lease.renewInMs));
     let value;
     try {
@@ -51,7 +52,7 @@ export class Keeper {
     } catch (error) {
       // Node's own APIs wrap the signal's reason in an AbortError.
       const stopped = leases.find((lease) => lease.stopped)?.stopped;
-      await release(outcomeOf(error));
+      await release({ ...outcomeOf(error), failureCode: typeName(error) });
       throw stopped && (error as Error | undefined)?.cause === stopped ? stopped : error;
     }
     if (value === HANDED_OVER) {
@@ -59,14 +60,23 @@ export class Keeper {
       return { value, results: [] };
     }
     const results = await release({ outcome: 'DONE' });
-    if (results.includes('LEASE_LOST')) throw new LeaseLost();
+    if (results.includes('LEASE_LOST')) throw leases.find(({ lost }) => lost && !lost.cancelled)?.lost ?? new LeaseLost();
     return { value, results };
+  }
+
+  /** Releases leases that share a permit. */
+  private async releaseAll(leases: Lease[], outcome: Outcome): Promise<(LeaseResult | undefined)[]> {
+    if (!leases.some(({ lost }) => lost?.reason === 'MAX_HOLD')) return Promise.all(leases.map((lease) => this.release(lease, outcome)));
+    // A release at the end of a hold would race with the expiry, which is what records admit.max_hold.
+    leases.forEach((lease) => this.expire(lease));
+    return leases.map(() => 'LEASE_LOST');
   }
 
   /** Reports a failure instead of throwing it, which would hide the result of the work. */
   async release(lease: Lease, outcome: Outcome): Promise<LeaseResult | undefined> {
     this.untrack(lease);
-    const request = { token: lease.permit.token, ...lease.usage, ...outcome };
+    const failureCode = outcome.outcome === 'DONE' ? undefined : validCode(lease.failureCode || (outcome.failureCode ?? ''));
+    const request = { token: lease.permit.token, ...lease.usage, ...outcome, failureCode };
     const names = Object.keys({ ...request.actualCosts, ...request.observed });
     const wrongBucket = () => {
       const suspects = JSON.stringify(outcome.bucket ? [outcome.bucket, ...names] : names);
@@ -75,6 +85,7 @@ export class Keeper {
     try {
       const [response] = await this.cluster.call('Release', request);
       if (response.bucketIgnored) wrongBucket();
+      if (response.result === 'LEASE_LOST') lease.lose(new LeaseLost(false, response.lossReason));
       return response.result;
     } catch (error) {
       if (request.unbilled && error instanceof RpcError && error.reason === 'UPGRADE_REQUIRED') {
@@ -93,18 +104,21 @@ export class Keeper {
         return this.release(lease, outcome.bucket ? { ...outcome, bucket: undefined } : { outcome: 'FAILED' });
       }
       this.report('releasing a permit failed; it will expire', error);
-      return lease.stopped instanceof LeaseLost ? 'LEASE_LOST' : undefined;
+      return lease.lost ? 'LEASE_LOST' : undefined;
     }
   }
 
   close(): void {
-    for (const lease of this.timers.keys()) this.lose(lease);
+    for (const lease of this.timers.keys()) {
+      this.untrack(lease);
+      lease.lose(new LeaseLost());
+    }
   }
 
   private track(lease: Lease, renewInMs: number): void {
     this.untrack(lease);
-    if (lease.stopped instanceof LeaseLost) return;
-    this.timers.set(lease, [setTimeout(() => this.enqueue(lease), renewInMs), setTimeout(() => this.lose(lease), lease.stopInMs)]);
+    if (lease.lost) return;
+    this.timers.set(lease, [setTimeout(() => this.enqueue(lease), renewInMs), setTimeout(() => this.expire(lease), lease.stopInMs)]);
   }
 
   private untrack(lease: Lease): void {
@@ -112,9 +126,9 @@ export class Keeper {
     this.timers.delete(lease);
   }
 
-  private lose(lease: Lease): void {
+  private expire(lease: Lease): void {
     this.untrack(lease);
-    lease.stop(new LeaseLost());
+    lease.expire();
   }
 
   // Leases that come due together share a call. Calls overlap, so a hung one delays no other.

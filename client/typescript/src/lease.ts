@@ -29,7 +29,11 @@ export interface Permit extends Grant {
   setObserved(remaining: Record<string, number>): void;
   /** Reports that the provider does not bill the call, so the release refunds window and one_shot buckets. */
   setUnbilled(): void;
+  /** Reports this code instead of the error's type if the work fails. Invalid characters become `_`. */
+  setFailureCode(code: string): void;
 }
+
+type Extension = Partial<Pick<api.Permit, 'expiresInMs' | 'atMaxHold'>>;
 
 /** The local state of a permit. docs/guides/grpc.md has the timing rules. */
 export class Lease {
@@ -38,15 +42,20 @@ export class Lease {
   readonly usage: Partial<Pick<api.ReleaseRequest, 'actualCost' | 'actualCosts' | 'observed' | 'unbilled'>> = {};
   /** Why the work must stop, once it must. */
   stopped?: Error;
-  ttlMs: number;
-  private start: number;
+  /** Why the lease is no longer renewed. */
+  lost?: LeaseLost;
+  onLost?: (lost: LeaseLost) => void;
+  failureCode = '';
+  ttlMs = 0;
+  private atMaxHold = false;
+  private start = 0;
+  private stopAt = -Infinity;
   private readonly controller = new AbortController();
 
-  constructor(granted: Omit<api.Permit, 'state'>, sent: number, shedding?: api.Shedding, limits: api.BucketLimit[] = []) {
-    const { token, fence, pool, tenant, lane, expiresInMs = 0, waitedMs = 0 } = granted;
+  constructor(granted: Omit<api.Permit, 'state' | 'atMaxHold'> & Extension, sent: number, shedding?: api.Shedding, limits: api.BucketLimit[] = []) {
+    const { token, fence, pool, tenant, lane, waitedMs = 0 } = granted;
     const { controller } = this;
-    this.ttlMs = expiresInMs;
-    this.start = Math.min(sent + waitedMs, now());
+    this.extend(Math.min(sent + waitedMs, now()), granted);
     this.permit = {
       token, fence, pool, tenant, lane, shedding, limits,
       get signal() { // Node creates it on first use, which is slow
@@ -67,6 +76,10 @@ export class Lease {
       setUnbilled: () => {
         this.usage.unbilled = true;
       },
+      setFailureCode: (code) => {
+        check('code', code, is.string);
+        this.failureCode = code;
+      },
     };
   }
 
@@ -75,17 +88,36 @@ export class Lease {
   }
 
   get stopInMs(): number {
-    return Math.max(Math.floor(this.start + this.ttlMs * 0.85 - now()), 0);
+    return Math.max(Math.floor(this.stopAt - now()), 0);
   }
 
   get usable(): boolean {
     return !this.stopped && this.stopInMs > 0;
   }
 
-  update({ result, expiresInMs = 0 }: api.RenewResult, sent: number): void {
-    if (result !== 'RENEWED') return this.stop(new LeaseLost(result === 'CANCELLED'));
-    this.start = sent;
-    this.ttlMs = expiresInMs;
+  update(renewal: api.RenewResult, sent: number): void {
+    if (renewal.result === 'RENEWED') this.extend(sent, renewal);
+    else this.lose(new LeaseLost(renewal.result === 'CANCELLED', renewal.lossReason));
+  }
+
+  private extend(start: number, { expiresInMs = 0, atMaxHold = false }: Extension): void {
+    this.start = start;
+    this.atMaxHold = atMaxHold;
+    // At its max_hold, the work gets the whole hold, and renewals keep their pace to learn of a revocation.
+    this.ttlMs = atMaxHold ? Math.max(this.ttlMs, expiresInMs) : expiresInMs;
+    this.stopAt = atMaxHold ? Math.max(this.stopAt, start + expiresInMs) : start + expiresInMs * 0.85;
+  }
+
+  /** Ends a lease whose time is up. */
+  expire(): void {
+    this.lose(new LeaseLost(false, this.atMaxHold ? 'MAX_HOLD' : undefined));
+  }
+
+  lose(reason: LeaseLost): void {
+    if (this.lost) return;
+    this.lost = reason;
+    this.onLost?.(reason);
+    this.stop(reason);
   }
 
   stop(reason: Error): void {

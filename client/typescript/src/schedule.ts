@@ -29,8 +29,18 @@ export interface Entry {
   deadlineAt?: Date;
   /** The deadline, counted from the due time. */
   deadlineInMs?: number;
-  /** Repeats at a fixed interval. */
+  /** A lock within the tenant that each claim holds. It is shared with `permit`. */
+  lockKey?: string;
+  /** Values for the pool's KEY buckets. */
+  keys?: Record<string, string>;
+  /** Runs only after the earlier ordered entries with this `lockKey` have finished or died. */
+  ordered?: boolean;
+  /** The longest that each claim can be held, although it is renewed. */
+  maxHoldMs?: number;
+  /** Repeats at a fixed interval. It is not cron. */
   everyMs?: number;
+  /** After missed ticks of `everyMs`, runs the oldest 64 (the default) or only the latest. */
+  catchUp?: 'OLDEST' | 'LATEST';
   /** Repeats by one of the pool's cadences. */
   cadence?: string;
   /** Skips a key that is running or recently done. */
@@ -43,9 +53,11 @@ export const jobRules = {
   tenant: required(is.string), category: is.string, route: is.string, group: is.string,
   dueAt: is.date, dueInMs: is.ms, maxAttempts: is.count,
   cost: is.cost, costs: is.costs, deadlineAt: is.date, deadlineInMs: is.ms,
+  lockKey: is.string, keys: is.keys, ordered: is.boolean, maxHoldMs: is.ms,
 };
 const entryRules: Rules<Entry> = {
   ...jobRules, key: required(is.string), everyMs: is.ms, cadence: is.string, dedupe: is.boolean, rerun: is.boolean,
+  catchUp: { expected: "'OLDEST' or 'LATEST'", test: (v) => v === 'OLDEST' || v === 'LATEST' },
 };
 
 export function checkEntry(entry: Entry): void {

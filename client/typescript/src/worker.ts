@@ -1,12 +1,14 @@
 import { is, type Rules } from './check';
 import { ATTEMPT_MS } from './connection';
-import { Drained, RpcError } from './errors';
+import { Drained, type LeaseLost, RpcError } from './errors';
 import { type Keeper, MAX_BATCH, outcomeOf } from './keeper';
 import { Lease, type Permit } from './lease';
 import { sleep } from './time';
 
 const POLL_MS = 30_000;
 const POLL_PAUSE_MS = 200;
+/** How long a handler may take to stop before it is reported. */
+const HUNG_AFTER_MS = 5000;
 
 /** A due entry and the permit to work on it. */
 export interface Claim extends Permit {
@@ -37,12 +39,14 @@ export interface WorkOptions {
   tenant?: string;
   /** How long a claim outlives a crashed worker. Default: the pool's permit_ttl. */
   ttlMs?: number;
+  /** The longest that each claim can be held, although it is renewed. */
+  maxHoldMs?: number;
   workerId?: string;
 }
 
 export const workRules: Rules<WorkOptions> = {
   concurrency: is.count, signal: is.signal, drainTimeoutMs: is.timeout,
-  lanes: is.strings, tenant: is.string, ttlMs: is.ms, workerId: is.string,
+  lanes: is.strings, tenant: is.string, ttlMs: is.ms, maxHoldMs: is.ms, workerId: is.string,
 };
 
 /** Claims that share a permit. */
@@ -114,7 +118,16 @@ export class Worker {
   private async handle(batch: Batch): Promise<void> {
     const { signal } = this.stopping;
     const leases = batch.map(({ lease }) => lease);
+    const { key, attempt } = batch[0].claim;
     leases.forEach((lease) => this.held.add(lease));
+    // A hung handler keeps its place, or hung handlers would grow without limit.
+    let hung: NodeJS.Timeout | undefined;
+    let live = leases.length;
+    const onLost = (lost: LeaseLost) => {
+      const report = () => this.keeper.report(`attempt ${attempt} of "${key}" still runs after losing its lease (${lost.reason})`, lost);
+      if (--live === 0) hung = setTimeout(report, HUNG_AFTER_MS);
+    };
+    leases.forEach((lease) => (lease.onLost = onLost));
     try {
       if (signal.aborted || !leases.every((lease) => lease.usable)) {
         await Promise.all(leases.map((lease) => this.keeper.release(lease, { outcome: 'NOT_STARTED' })));
@@ -123,9 +136,9 @@ export class Worker {
       }
     } catch (error) {
       const { outcome } = outcomeOf(error);
-      const { key, attempt } = batch[0].claim;
       if (outcome === 'FAILED' || outcome === 'DEAD') this.keeper.report(`attempt ${attempt} of "${key}" failed`, error);
     } finally {
+      clearTimeout(hung);
       leases.forEach((lease) => this.held.delete(lease));
       this.onRelease();
     }

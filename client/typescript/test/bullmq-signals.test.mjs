@@ -48,9 +48,47 @@ test('callers hear of a job once, when it is over', { skip }, async (t) => {
   const failed = Object.keys(cases).filter((id) => /^failed/.test(cases[id][2])).sort();
   assert.deepEqual([await dead(), await payloads()], [failed, failed]);
 
+  const codes = await node.failureCodes(name);
+  assert.deepEqual([codes.broken, codes.unrecoverable, codes.permanent], ['Error', 'UnrecoverableError', 'Dead']);
+
   await node.ctl('dead', 'redrive', name, '--key-prefix', 'failsBetweenSteps');
   await until(() => told.callers.failsBetweenSteps.length === 2);
   assert.equal(runs.failsBetweenSteps, 11); // three more failures, each after a step
+});
+
+test('an ordered job keeps its place, and a moved job its lock', { skip }, async (t) => {
+  const { node, fair, serve, told } = await setUp(t);
+  const runs = [];
+  serve(async (job) => {
+    runs.push(job.id);
+    if (job.id === 'second' || job.attemptsMade > 0) return;
+    await job.moveToDelayed(Date.now() + (job.id === 'later' ? 600_000 : 0));
+    throw new DelayedError();
+  });
+  await fair.addBulk(['first', 'second'].map((jobId) => ({ name, data: {}, opts: { tenant, jobId, lockKey: 'account', ordered: true } })));
+  void fair.dispatch(4);
+  await until(() => told.callers.first && told.callers.second);
+  assert.deepEqual(runs, ['first', 'first', 'second']);
+
+  await fair.add(name, {}, { tenant, jobId: 'later', lockKey: 'account', maxHoldMs: 60_000 });
+  await until(async () => runs.includes('later') && (await node.entries(name))[0].state === 'ENTRY_STATE_QUEUED');
+  const [later] = await node.entries(name);
+  assert.deepEqual([later.lock_key, later.max_hold], ['account', '60s']);
+});
+
+test('a hung processor does not block the next attempt', { skip }, async (t) => {
+  const { node, fair, serve, told } = await setUp(t);
+  const signals = [];
+  serve((job, claim) => {
+    signals.push(claim.signal);
+    return new Promise(() => {});
+  });
+  void fair.dispatch(4);
+  await fair.add(name, {}, { tenant, jobId: 'hung', maxHoldMs: 3000, attempts: 2 });
+  await until(() => told.callers.hung);
+  assert.deepEqual(told.callers.hung, ['failed: its last claim reached its max_hold']);
+  assert.deepEqual(signals.map(({ reason }) => reason.reason), ['MAX_HOLD', 'MAX_HOLD']);
+  assert.deepEqual(await node.failureCodes(name), { hung: 'admit.max_hold' });
 });
 
 test('two dispatchers report each job that died unseen once', { skip }, async (t) => {

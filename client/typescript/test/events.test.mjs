@@ -26,7 +26,7 @@ test('publishes in batches, and reads back in order', async (t) => {
   let i = 0;
   for await (const { time, ...event } of client.events('publish', { fromStart: true, types: ['order.*'] })) {
     assert(Math.abs(time - Date.now()) < 600_000);
-    assert.deepEqual(event, { ...specs[i], offset: results[i].offset });
+    assert.deepEqual(event, { ...specs[i], offset: results[i].offset, workerId: '', failureCode: '' });
     if (++i === specs.length) break;
   }
   assert.equal(i, specs.length);

@@ -68,7 +68,9 @@ export async function startNode(pools, { flags = [], ctlFlags = [] } = {}) {
   const ctl = async (...command) => JSON.parse(await admitctl('--addr', address, '-o', 'json', ...ctlFlags, ...command));
   await until(() => child.exitCode !== null || ctl('health', pools?.[0].name ?? 'email'));
   assert.equal(child.exitCode, null, 'admitd exited');
-  return { address, child, ctl, entries: async (pool) => (await ctl('due', 'list', pool)).entries ?? [] };
+  const failureCodes = async (pool) =>
+    Object.fromEntries(((await ctl('dead', 'list', pool)).entries ?? []).map(({ key, history }) => [key, history.at(-1).failure_code ?? '']));
+  return { address, child, ctl, failureCodes, entries: async (pool) => (await ctl('due', 'list', pool)).entries ?? [] };
 }
 
 export async function startSidecar(upstream) {

@@ -15,6 +15,8 @@ const isNamed = (error: unknown, ...names: string[]) => names.includes((error as
 /** If the worker stops while it withdraws a job, another withdraws it after this long. */
 const WITHDRAW_AGAIN_MS = 10_000;
 
+class OrderedJobMoved extends AdmitError {}
+
 /** Runs a job. Only its success and its last failure reach BullMQ; after anything else, it leaves without an event. */
 export async function runJob<T>(jobs: Jobs, job: Job, token: string | undefined, process: (claim: Claim) => T): Promise<Awaited<T> | undefined> {
   const { claim, ticket, dead, data }: Envelope = job.data;
@@ -97,17 +99,29 @@ class Attempt {
   private async work<T>(process: (claim: Claim) => T): Promise<Awaited<T> | undefined> {
     let value;
     try {
-      value = await process(this.claim);
+      value = await Promise.race([process(this.claim), this.abandoned()]);
     } catch (error) {
       const moved = this.againAt && isNamed(error, 'DelayedError', 'WaitingError');
       if (!moved && !(error instanceof NothingFound)) throw await this.outcomeOf(error);
     }
     if (this.againAt) {
       if (!this.lease.usable) throw new LeaseLost();
-      await this.jobs.runAgain(this.claim.tenant, this.claim.key, this.againAt);
+      const entry = await this.jobs.entry(this.claim.tenant, this.claim.key);
+      // Only admit's own retries keep their place.
+      if (entry?.ordered) throw await this.outcomeOf(new OrderedJobMoved('moving an ordered job spends an attempt'));
+      if (entry) await this.jobs.runAgain(entry, this.againAt);
       await this.update({ spent: this.spent });
     }
     return value;
+  }
+
+  /** Rejects when admit gives up on the job. BullMQ cannot take the next attempt while a hung one has its ID. */
+  private abandoned(): Promise<never> {
+    return new Promise((_, reject) => {
+      this.lease.onLost = (lost) => {
+        if (lost.reason === 'MAX_HOLD' || lost.reason === 'REVOKED') reject(lost);
+      };
+    });
   }
 
   private async outcomeOf(error: unknown): Promise<unknown> {
@@ -120,7 +134,8 @@ class Attempt {
     // When in doubt, a failure is not the last: a dispatcher reports dead letters too.
     if (await this.mustReport(permanent).catch(() => false)) this.lastFailure = { error };
     const uncounted = this.spent >= this.claim.attempt; // admit would allow more attempts
-    return permanent || (this.lastFailure && uncounted) ? new Dead('the job cannot succeed', { cause: error }) : error;
+    const cause = (isNamed(error, 'UnrecoverableError') && (error as Error).cause) || error;
+    return permanent || (this.lastFailure && uncounted) ? new Dead('the job cannot succeed', { cause }) : error;
   }
 
   private async mustReport(permanent: boolean): Promise<boolean> {

@@ -45,13 +45,11 @@ export class Jobs {
     return { results: jobs.map((job) => resultOf.get(job) ?? duplicate), shedding };
   }
 
-  /** Queues the job to follow the claim that the caller holds, unless it was cancelled. */
-  async runAgain(tenant: string, key: string, dueAt: Date): Promise<void> {
-    const entry = await this.entry(tenant, key);
-    if (!entry) return;
-    const { category, route, group, cost, costs, deadlineAt, maxAttempts } = entry;
+  /** Queues the job to follow the claim that the caller holds. An ordered job would lose its place. */
+  async runAgain(entry: api.Entry, dueAt: Date): Promise<void> {
+    const { tenant, key, category, route, group, cost, costs, deadlineAt, maxAttempts, lockKey, keys, maxHoldMs } = entry;
     const { status } = await this.client.schedule(this.pool, {
-      tenant, key, category, route, group, cost: cost || undefined, costs, deadlineAt, maxAttempts, dueAt, rerun: true,
+      tenant, key, category, route, group, cost: cost || undefined, costs, deadlineAt, maxAttempts, lockKey, keys, maxHoldMs, dueAt, rerun: true,
     });
     if (status === 'SCHEDULED') await this.client.unschedule(this.pool, { tenant, key }); // it was unscheduled a moment ago
   }

@@ -17,6 +17,7 @@ const causes: Record<string, string> = {
   NEVER_GRANTABLE: 'its cost no longer fits a bucket',
   DEADLINE_EXCEEDED: 'its deadline passed',
 };
+const losses = new Map([['admit.max_hold', 'its last claim reached its max_hold'], ['admit.revoked', 'its last claim was revoked']]);
 
 export class Sweeper {
   constructor(private readonly jobs: Jobs, private readonly queue: Queue) {}
@@ -76,9 +77,9 @@ export class Sweeper {
     // While a worker still has the last attempt, the report is left for a later sweep.
     if ((await this.queue.getJobState(key)) === 'active' || !(await store.markReported(key))) return;
     await until(async () => signal.aborted || (await clear(store, this.queue, key)));
-    const outcome = history.at(-1)?.outcome ?? 'DEAD';
+    const { outcome = 'DEAD', failureCode = '' } = history.at(-1) ?? {};
     if (payload.job.tenant === undefined && !causes[outcome]) return; // older workers reported failures without a mark
-    await send(this.queue, payload, { dead: causes[outcome] ?? `it was dead-lettered as ${outcome}` });
+    await send(this.queue, payload, { dead: losses.get(failureCode) ?? causes[outcome] ?? `it was dead-lettered as ${outcome}` });
     await until(async () => signal.aborted || !(await store.hasJob(key)));
   }
 

@@ -1,0 +1,137 @@
+// Locks, order, max_hold, revocation, catch_up and failure codes.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { Client, Dead, NothingFound } from '@admitd/client';
+import grpc from '@grpc/grpc-js';
+import { loadSync } from '@grpc/proto-loader';
+import { startNode, until } from './servers.mjs';
+
+const retry = { max_attempts: 1, base: '0.1s' };
+const node = await startNode([
+  ...['recurring', 'codes', 'permits', 'slow', 'hung'].map((name) => ({ name, retry, events: {} })),
+  { name: 'order', retry, buckets: [{ name: 'per-user', scope: 'KEY', key: 'user', capacity: 1, refill: 1, period: '10h' }] },
+  { name: 'batches', retry, lanes: [{ name: 'bulk', batch: { size: 3 } }] },
+]);
+const tenant = 'acme';
+const drained = (pool) => until(async () => (await node.entries(pool)).length === 0);
+const aborted = ({ signal }) => once(signal, 'abort').then(() => signal.throwIfAborted());
+
+function connect(t, onError = () => {}) {
+  const client = new Client(node.address, { onError });
+  t.after(() => client.close());
+  return client;
+}
+
+async function revoke(workerId) {
+  const includeDirs = [fileURLToPath(new URL('../../../proto', import.meta.url))];
+  const { PolicyService } = grpc.loadPackageDefinition(loadSync('admit/v1/policy_service.proto', { includeDirs })).admit.v1;
+  const stub = new PolicyService(node.address, grpc.credentials.createInsecure());
+  await promisify(stub.RevokePermits.bind(stub))({ pool: 'permits', workerId }).finally(() => stub.close());
+}
+
+test('order and keys', async (t) => {
+  const client = connect(t);
+  const [runs, keys] = [[], { user: 'u7' }];
+  await client.take('order', { tenant, keys });
+  await client.schedule('order', { tenant, key: 'limited', keys });
+  await client.schedule('order', ['first', 'second'].map((key) => ({ tenant, key, lockKey: 'account', ordered: true, maxAttempts: 2 })));
+  void client.work('order', ({ key }) => assert(runs.push(key) > 1), 4);
+  await until(async () => (await node.entries('order')).length <= 1);
+  assert.deepEqual(runs, ['first', 'first', 'second']);
+});
+
+test('catchUp: LATEST', async (t) => {
+  const client = connect(t);
+  const entry = { tenant, key: 'sync', everyMs: 3_600_000, dueAt: new Date(Date.now() - 36_060_000) };
+  await assert.rejects(client.schedule('recurring', { ...entry, catchUp: true }), /catchUp must be 'OLDEST' or 'LATEST', got true/);
+  await client.schedule('recurring', { ...entry, catchUp: 'LATEST' });
+  const { dueAt } = await new Promise((resolve) => void client.work('recurring', resolve));
+  assert.equal(dueAt - entry.dueAt, 36_000_000);
+});
+
+test('failure codes', async (t) => {
+  class Declined extends TypeError {}
+  class Base extends Error {
+    name = 'Base';
+  }
+  class Derived extends Base {}
+  const cycle = new Dead();
+  // The code that the handler sets, what it throws, and the code of the dead letter.
+  const cases = {
+    plain: ['', new RangeError('secret'), 'RangeError'],
+    subclass: ['', new Declined(), 'Declined'],
+    derived: ['', new Derived(), 'Derived'],
+    named: ['', new DOMException('late', 'TimeoutError'), 'TimeoutError'],
+    cause: ['', new Dead('no', { cause: new Declined() }), 'Declined'],
+    cycle: ['', Object.assign(cycle, { cause: cycle }), 'Dead'],
+    object: ['', { name: 'Ada' }, 'Object'],
+    nothing: ['', null, ''],
+    getter: ['', Object.defineProperty(new Error(), 'name', { get: assert.fail }), ''],
+    given: ['smtp/550', new Error(), 'smtp/550'],
+    reserved: ['admit.revoked', new Error(), 'admit_revoked'],
+    long: [`a b\n${'é'.repeat(200)}`, new Error(), `a_b${'_'.repeat(125)}`],
+    done: ['unused'],
+    miss: ['unused', new NothingFound()],
+  };
+  const client = connect(t);
+  await client.schedule('codes', Object.keys(cases).map((key) => ({ tenant, key })));
+  void client.work('codes', (claim) => {
+    const [code, error] = cases[claim.key];
+    claim.setFailureCode(code);
+    if (error !== undefined) throw error;
+  }, { workerId: 'w1' });
+  await drained('codes');
+  const expected = Object.fromEntries(Object.entries(cases).filter(([, row]) => row.length === 3).map(([key, row]) => [key, row[2]]));
+  assert.deepEqual(await node.failureCodes('codes'), expected);
+  const { value: event } = await client.events('codes', { types: ['admit.entry.dead'], fromStart: true }).next();
+  assert.deepEqual([event.workerId, event.failureCode], ['w1', expected[event.key]]);
+});
+
+for (const [ttlMs, mostRenewals] of [[3000, 4], [30_000, 3]]) {
+  test(`maxHoldMs ends a permit without extra renewals, with a TTL of ${ttlMs} ms`, async (t) => {
+    const client = connect(t);
+    const { mock } = t.mock.method(client.keeper, 'renew');
+    await assert.rejects(client.permit('permits', { tenant, ttlMs, maxHoldMs: 4000 }, aborted), { name: 'LeaseLost', reason: 'MAX_HOLD' });
+    assert(mock.callCount() >= 1 && mock.callCount() <= mostRenewals, `${mock.callCount()} renewals`);
+  });
+}
+
+test('work gets its whole hold', async (t) => {
+  const client = connect(t);
+  t.mock.method(client.keeper, 'renew', () => {}); // it must not depend on a late renewal
+  await client.schedule('slow', { tenant, key: 'slow', maxHoldMs: 10_000 });
+  void client.work('slow', ({ signal }) => sleep(8700, undefined, { signal }), { ttlMs: 30_000 });
+  await drained('slow');
+  assert.deepEqual(await node.failureCodes('slow'), {});
+});
+
+test('a hung handler loses its claim and is reported', async (t) => {
+  const errors = [];
+  const client = connect(t, (error) => errors.push(error.message));
+  await client.schedule('hung', ['hung', 'next'].map((key) => ({ tenant, key, lockKey: 'account', ordered: true })));
+  void client.work('hung', ({ key }) => key === 'hung' && until(() => errors.length > 0), { concurrency: 2, maxHoldMs: 2000 });
+  await drained('hung');
+  await until(() => errors.length > 0);
+  assert.equal(errors[0], 'attempt 1 of "hung" still runs after losing its lease (MAX_HOLD)');
+  assert.deepEqual(await node.failureCodes('hung'), { hung: 'admit.max_hold' });
+});
+
+test('a batch that stops at its max_hold expires', async (t) => {
+  const client = connect(t);
+  await client.schedule('batches', ['a', 'b', 'c'].map((key) => ({ tenant, key })));
+  void client.workBatches('batches', ([claim]) => aborted(claim), { concurrency: 3, maxHoldMs: 1000 });
+  await drained('batches');
+  assert.deepEqual(Object.values(await node.failureCodes('batches')), Array(3).fill('admit.max_hold'));
+});
+
+test('a renewal or a release learns of a revocation', async (t) => {
+  const client = connect(t);
+  for (const [options, work] of [[{ ttlMs: 3000 }, aborted], [{ ttlMs: 30_000, maxHoldMs: 9000 }, aborted], [{ ttlMs: 60_000 }, () => {}]]) {
+    const revoked = client.permit('permits', { tenant, workerId: 'w1', ...options }, (permit) => Promise.all([work(permit), revoke('w1')]));
+    await assert.rejects(revoked, { name: 'LeaseLost', reason: 'REVOKED' });
+  }
+});
