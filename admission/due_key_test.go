@@ -154,3 +154,14 @@ func TestEntriesWithKeysDoNotLinger(t *testing.T) {
 	s.plan(locked("alone", "l"), in(0, "a", "batched"))
 	s.claims("alone")
 }
+
+func TestAShedOrderedEntryIsNotOvertakenInItsCall(t *testing.T) {
+	s := tell(t, PoolPolicy{
+		Lanes: []LanePolicy{{Name: "high"}, {Name: "low"}}, Categories: map[string]string{"x": "high"}, Limits: LimitsPolicy{EntriesPerTenant: 20},
+	})
+	s.backlog(20, func(int, *EntrySpec) {}) // the low lane's part
+	urgent, other := ordered("second"), locked("other", "l")
+	urgent.Category, other.Category = "x", "x"
+	got := s.do(&Schedule{Pool: "p", Entries: []EntrySpec{ordered("first"), urgent, other}})[0].(*ScheduleResult).Entries
+	want(t, "statuses", [3]ScheduleStatus{got[0].Status, got[1].Status, got[2].Status}, [3]ScheduleStatus{ScheduleShed, ScheduleShed, Scheduled})
+}

@@ -42,6 +42,25 @@ func (t *tenant) queueKeys(of terms, seq uint64) queueKeys {
 	return k
 }
 
+// shedOrders has, by tenant and lock key, why a Schedule has shed an ordered entry for lack of room.
+type shedOrders map[[2]string]Reason
+
+// scheduleInOrder sheds the ordered entries that follow such an entry too, or its retry would come after them.
+func (s *State) scheduleInOrder(p *pool, spec *EntrySpec, shed shedOrders) ScheduledEntry {
+	if !spec.Ordered {
+		return s.scheduleOne(p, spec)
+	}
+	order := [2]string{spec.Tenant, spec.LockKey}
+	if why := shed[order]; why != ReasonNone && s.due.entry(p.tenant(spec.Tenant), spec.Key) == nil {
+		return ScheduledEntry{Status: ScheduleShed, Reason: why}
+	}
+	res := s.scheduleOne(p, spec)
+	if res.Status == ScheduleShed && res.Reason != NeverGrantable {
+		shed[order] = res.Reason
+	}
+	return res
+}
+
 func (e *dueEntry) joinOrder() {
 	if e.terms().ordered && e.state != entryDead {
 		e.flow().tenant.pool.ordered.Set(e.inOrder())

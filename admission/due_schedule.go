@@ -14,8 +14,9 @@ func (s *State) schedule(op *Schedule) *ScheduleResult {
 		return s.scheduleOnce(p, op)
 	}
 	res := &ScheduleResult{Entries: make([]ScheduledEntry, len(op.Entries))}
+	shed := shedOrders{}
 	for i := range op.Entries {
-		res.Entries[i] = s.scheduleOne(p, &op.Entries[i])
+		res.Entries[i] = s.scheduleInOrder(p, &op.Entries[i], shed)
 	}
 	return res
 }
@@ -259,14 +260,14 @@ func (s *State) scheduleOnce(p *pool, op *Schedule) *ScheduleResult {
 	}
 	statuses := make([]byte, max(len(before), int(op.Offset)+len(op.Entries)))
 	copy(statuses, before)
-	part, accepted := statuses[op.Offset:], false
+	part, accepted, shed := statuses[op.Offset:], false, shedOrders{}
 	res := &ScheduleResult{Entries: make([]ScheduledEntry, len(op.Entries))}
 	for i := range op.Entries {
 		if part[i] != 0 {
 			res.Entries[i] = ScheduledEntry{Status: ScheduleStatus(part[i]), Replayed: true}
 			continue
 		}
-		res.Entries[i] = s.scheduleOne(p, &op.Entries[i])
+		res.Entries[i] = s.scheduleInOrder(p, &op.Entries[i], shed)
 		if r := res.Entries[i]; r.Status != ScheduleShed && r.Status != ScheduleError && !r.dead { // a receipt cannot hold dead
 			part[i], accepted = byte(r.Status), true
 		}
