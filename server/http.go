@@ -46,6 +46,9 @@ var uiMethods = map[string]bool{
 	admitv1.StatusService_ListPermits_FullMethodName:  true,
 	admitv1.StatusService_TopShed_FullMethodName:      true,
 	admitv1.StatusService_Explain_FullMethodName:      true,
+	admitv1.DueWorkService_ListEntries_FullMethodName: true,
+	admitv1.DueWorkService_GetEntry_FullMethodName:    true,
+	admitv1.DueWorkService_ListDead_FullMethodName:    true,
 	admitv1.EventService_ListEvents_FullMethodName:    true,
 	admitv1.PolicyService_GetPolicy_FullMethodName:    true,
 	admitv1.ClusterService_ListMembers_FullMethodName: true,
@@ -54,6 +57,7 @@ var uiMethods = map[string]bool{
 // httpAPI serves POST /SERVICE/METHOD with the handlers and interceptors of gRPC.
 type httpAPI struct {
 	server      *Server
+	gate        checkpoint
 	interceptor grpc.UnaryServerInterceptor
 	routes      map[string]*connect.Handler
 	readOnly    bool
@@ -84,8 +88,9 @@ func (s *Server) HTTPAPI(guard Guard, maxWaiting int) http.Handler {
 }
 
 func newHTTPAPI(s *Server, guard Guard, maxWaiting int) *httpAPI {
+	gate := checkpoint{guard, s.chains.authorizer.audit}
 	h := &httpAPI{
-		server: s, interceptor: s.chains.unary(checkpoint{guard, s.chains.authorizer.audit}), routes: map[string]*connect.Handler{},
+		server: s, gate: gate, interceptor: s.chains.unary(gate), routes: map[string]*connect.Handler{},
 		overload: s.api.limiter.NewGroup(), waiting: make(chan struct{}, maxWaiting),
 	}
 	for method := range s.api.methods {
@@ -110,9 +115,9 @@ func (h *httpAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	switch {
-	case h.routes[method] == nil:
+	case h.routes[method] == nil && method != permissionsPath:
 		http.NotFound(w, r)
-	case h.readOnly && !uiMethods[method]:
+	case !h.serves(method):
 		http.Error(w, path.Base(method)+" is not served: HTTP is read-only with http_read_only, and through a proxy "+
 			"unless the node requires authentication", http.StatusNotFound)
 	case r.Method != http.MethodPost || mediaType != "application/json":
@@ -129,8 +134,15 @@ func (h *httpAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+func (h *httpAPI) serves(method string) bool {
+	return !h.readOnly || uiMethods[method] || method == permissionsPath
+}
+
 // serve writes a successful response, or returns an error and writes nothing.
 func (h *httpAPI) serve(w http.ResponseWriter, r *http.Request, method string) error {
+	if method == permissionsPath {
+		return h.servePermissions(w, r)
+	}
 	timeout := httpTimeout
 	if uiMethods[method] {
 		timeout = uiTimeout

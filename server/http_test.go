@@ -4,9 +4,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/server/internal/apitest"
@@ -24,6 +26,12 @@ func TestReadsOverHTTP(t *testing.T) {
 	if _, err := h.Acquire(apitest.Soon(t), &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", Category: "otp"}); err != nil {
 		t.Fatal(err)
 	}
+	job := &admitv1.ScheduleRequest{Pool: "email", Entries: []*admitv1.EntrySpec{
+		{Tenant: "acme", Key: "job", Due: &admitv1.EntrySpec_DueIn{DueIn: durationpb.New(time.Hour)}},
+	}}
+	if _, err := h.Due.Schedule(apitest.Soon(t), job); err != nil {
+		t.Fatal(err)
+	}
 	want, err := h.Status.QueueHealth(apitest.Soon(t), &admitv1.QueueHealthRequest{Pool: "email"})
 	if err != nil {
 		t.Fatal(err)
@@ -35,11 +43,15 @@ func TestReadsOverHTTP(t *testing.T) {
 	}
 	for method := range uiMethods { //unordered: each by itself
 		body := `{}`
-		if strings.Contains(method, "StatusService") && !strings.HasSuffix(method, "QueueHealth") || strings.Contains(method, "EventService") {
+		if strings.Contains(method, "StatusService") && !strings.HasSuffix(method, "QueueHealth") || strings.Contains(method, "EventService") ||
+			strings.Contains(method, "DueWorkService") {
 			body = `{"pool": "email"}`
 		}
 		if strings.HasSuffix(method, "GetTenant") || strings.HasSuffix(method, "Explain") {
 			body = `{"pool": "email", "tenant": "acme"}`
+		}
+		if strings.HasSuffix(method, "GetEntry") {
+			body = `{"pool": "email", "tenant": "acme", "key": "job"}`
 		}
 		if w := apitest.Post(handler, method, body); w.Code != http.StatusOK {
 			t.Errorf("%s: got %d %s", method, w.Code, w.Body)

@@ -69,6 +69,11 @@ func TestHTTPChecksHostAndOrigin(t *testing.T) {
 		}
 		check(healthRoute, "{}", want.read)
 		check(acquireRoute, acquireBody, want.write)
+		check("/api/admit.v1.PolicyService/Resume", `{"pool": "email", "tenant": "acme"}`, want.write)
+		_, permissions := sendHTTP(t, http.DefaultClient, base+"/api/permissions", "{}", strings.Split(headers, "|")...)
+		if strings.Contains(permissions, "/Resume") != (want.write == 200) || strings.Contains(permissions, "/ListDead") != (want.read == 200) {
+			t.Errorf("permissions with %s: got %s, but reads get %d and writes %d", headers, permissions, want.read, want.write)
+		}
 		check("/json", `{"domain": "email", "descriptors": [{"entries": [{"key": "k"}]}]}`, want.write)
 		for _, route := range []string{"/", "/healthz", "/readyz", "/metrics"} {
 			check(route, "", http.StatusOK)
