@@ -3,9 +3,12 @@ package e2e
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,6 +68,50 @@ func runBrowser(t *testing.T, python, script string, args []string, steps map[st
 	if err := look.Wait(); err != nil {
 		t.Errorf("looking at the page: %v", err)
 	}
+}
+
+type securedNode struct {
+	*harness.Node
+	withTLS client.Option
+	tokens  map[string]string
+}
+
+// startSecured starts a node with TLS. credentials has each token's flags for `admitctl token new`.
+func startSecured(t *testing.T, dir, policy string, credentials map[string][]string, flags ...string) securedNode {
+	t.Helper()
+	admitctl := func(args ...string) string {
+		out, err := exec.Command(harness.Binary(t, "admitctl"), args...).Output()
+		if err != nil {
+			t.Fatalf("admitctl %v: %v", args, err)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	tokens, certs := filepath.Join(dir, "tokens"), filepath.Join(dir, "certs")
+	node := securedNode{Node: harness.NewNode(t, dir), tokens: map[string]string{}}
+	for name, role := range credentials {
+		node.tokens[name] = admitctl(append([]string{"token", "new", name, "--file", tokens}, role...)...)
+	}
+	admitctl("certs", "init", "--dir", certs, "node")
+	ca, err := os.ReadFile(filepath.Join(certs, "ca.crt"))
+	roots := x509.NewCertPool()
+	if err != nil || !roots.AppendCertsFromPEM(ca) {
+		t.Fatalf("read the CA: %v", err)
+	}
+	node.withTLS = client.WithTLS(&tls.Config{RootCAs: roots, ServerName: "localhost"})
+	harness.With(append(flags, "--policy-file", savePagePolicy(t, dir, policy), "--tokens-file", tokens,
+		"--tls-cert", filepath.Join(certs, "node.crt"), "--tls-key", filepath.Join(certs, "node.key"))...)(node.Node)
+	node.Launch()
+	node.AwaitReadyWith(time.Minute, node.withTLS)
+	return node
+}
+
+func savePagePolicy(t *testing.T, dir, policy string) string {
+	t.Helper()
+	file := filepath.Join(dir, "policy.yaml")
+	if err := os.WriteFile(file, []byte(policy), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
 }
 
 // holdSomeBack makes a pool of which there is something to see.

@@ -2,13 +2,7 @@ package e2e
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -41,35 +35,11 @@ func TestPageTraffic(t *testing.T) {
 	t.Parallel()
 	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
 	dir := harness.Folder(t)
-	policy, tokens := filepath.Join(dir, "policy.yaml"), filepath.Join(dir, "tokens")
-	if err := os.WriteFile(policy, []byte(pageTrafficPolicy), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	admitctl := func(args ...string) string {
-		out, err := exec.Command(harness.Binary(t, "admitctl"), args...).Output()
-		if err != nil {
-			t.Fatalf("admitctl %v: %v", args, err)
-		}
-		return strings.TrimSpace(string(out))
-	}
-	admin := admitctl("token", "new", "admin", "--file", tokens, "--role", "admin")
-	reader := admitctl("token", "new", "reader", "--file", tokens, "--role", "reader")
-	scoped := admitctl("token", "new", "scoped", "--file", tokens, "--role", "reader", "--tenant", "quiet")
-	certs := filepath.Join(dir, "certs")
-	admitctl("certs", "init", "--dir", certs, "node")
-	ca, err := os.ReadFile(filepath.Join(certs, "ca.crt"))
-	roots := x509.NewCertPool()
-	if err != nil || !roots.AppendCertsFromPEM(ca) {
-		t.Fatalf("read the CA: %v", err)
-	}
-	withTLS := client.WithTLS(&tls.Config{RootCAs: roots, ServerName: "localhost"})
-
-	node := harness.NewNode(t, dir)
-	harness.With("--policy-file", policy, "--tokens-file", tokens, "--http-read-only",
-		"--tls-cert", filepath.Join(certs, "node.crt"), "--tls-key", filepath.Join(certs, "node.key"))(node)
-	node.Launch()
-	node.AwaitReadyWith(time.Minute, withTLS)
-	c := node.Dial(withTLS, client.WithToken(admin))
+	secured := startSecured(t, dir, pageTrafficPolicy, map[string][]string{
+		"admin": {"--role", "admin"}, "reader": {"--role", "reader"}, "scoped": {"--role", "reader", "--tenant", "quiet"},
+	}, "--http-read-only")
+	node, reader, scoped := secured.Node, secured.tokens["reader"], secured.tokens["scoped"]
+	c := node.Dial(secured.withTLS, client.WithToken(secured.tokens["admin"]))
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	call := func(pool, tenant string, cost int64, times int, granted bool) {

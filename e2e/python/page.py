@@ -61,7 +61,7 @@ def fits(page, width):
 def with_the_keyboard(page):
     """Tab comes to a held tenant, Enter tells why it is held, Escape goes back."""
     page.locator(".skip").focus()
-    for _ in range(40):
+    for _ in range(60):
         page.keyboard.press("Tab")
         if page.evaluate("document.activeElement.dataset.tenant") == "trial":
             break
@@ -104,7 +104,7 @@ def wait_for_a_past():
 
 def shows_the_past(page):
     """A page that was opened a moment ago shows what was before."""
-    back = int(page.locator("[data-lane=transactional] .chart").get_attribute("data-goes-back"))
+    back = int(page.locator("[data-lane=transactional] .chart").first.get_attribute("data-goes-back"))
     open_for = page.evaluate("performance.now()") / 1000
     assert back > open_for + 1, f"the chart goes {back} s back, and the page is open for {open_for} s"
 

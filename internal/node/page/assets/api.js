@@ -1,12 +1,16 @@
-// What the page asks of its node: reads of the API as JSON.
+// What the page asks of its node: calls of the API as JSON.
 
 const key = "admit-token";
 let token = sessionStorage.getItem(key) ?? "";
 // stale says that reads show what the node has, as long as no node leads.
 let stale = false;
+let permissions = {};
+
+export const hasToken = () => token !== "";
 
 export function setToken(text) {
   token = text.trim();
+  permissions = {};
   sessionStorage.setItem(key, token);
 }
 
@@ -20,12 +24,14 @@ export class Failure extends Error {
   }
 }
 
-async function post(method, request) {
+const post = (method, request) => send("admit.v1." + method, request);
+
+async function send(path, request) {
   const headers = { "Content-Type": "application/json" };
   if (token) headers.Authorization = "Bearer " + token;
   let response;
   try {
-    response = await fetch("api/admit.v1." + method, {
+    response = await fetch("api/" + path, {
       method: "POST", headers, body: JSON.stringify(request), signal: AbortSignal.timeout(8000), cache: "no-store",
     });
   } catch {
@@ -54,6 +60,23 @@ export async function readFirst(method, request = {}) {
     return post(method, { ...request, stale: true });
   }
 }
+
+// write changes the cluster. It is never retried.
+export const write = post;
+
+// readPermissions asks what this caller may do here. A node of an older version does not say.
+export async function readPermissions() {
+  try {
+    permissions = await send("permissions", {});
+  } catch (failure) {
+    if (failure.status !== 404) throw failure;
+    permissions = {};
+  }
+}
+
+// may says whether the caller may call a method, for an entry of `category` if one is given.
+export const may = (method, category) => Boolean(permissions.methods?.includes("/admit.v1." + method)) &&
+  (category === undefined || (permissions.categories?.includes(category) ?? true));
 
 export const isStale = () => stale;
 

@@ -8,7 +8,7 @@ const dark = matchMedia("(prefers-color-scheme: dark)");
 
 // chart returns a chart element. `times` are Unix seconds, and each of `series` has a name,
 // values, format (for a value) and color (a CSS variable). A series can be dashed, or use
-// the right axis. With `whole`, the axes count whole numbers.
+// the right axis. With `whole`, the axes count whole numbers, and with `durations` seconds.
 export function chart(label, model) {
   const { times } = model;
   const node = h("time-chart", {
@@ -71,14 +71,23 @@ class TimeChart extends HTMLElement {
 }
 customElements.define("time-chart", TimeChart);
 
+const units = [[86400, "d"], [3600, "h"], [60, "min"], [0, "s"]];
+const durationSteps = [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 21600, 43200, ...[1, 2, 5, 20, 100, 1000, 10000].map((days) => days * 86400)];
+
+function inUnitOf(step, seconds) {
+  const [size, unit] = units.find(([size]) => step >= size);
+  return `${compact(seconds / (size || 1))} ${unit}`;
+}
+
 const columns = (model) => [model.times, ...model.series.map((s) => s.values)];
 
 function options(node, onCursor) {
   const style = getComputedStyle(node), color = (name) => style.getPropertyValue("--" + name).trim();
-  const { series, whole } = node.model, right = series.find((s) => s.right);
+  const { series, whole, durations } = node.model, right = series.find((s) => s.right);
   const axis = { stroke: color("soft"), font: "11px " + style.fontFamily, ticks: { show: false }, grid: { stroke: color("line"), width: 1 } };
   const valueAxis = { ...axis, size: 44, space: whole ? 20 : 36, values: (_, ticks) => ticks.map(compact) };
   if (whole) valueAxis.incrs = Array.from({ length: 16 }, (_, power) => [1, 2, 5].map((n) => n * 10 ** power)).flat();
+  if (durations) Object.assign(valueAxis, { size: 54, space: 20, incrs: durationSteps, values: (_, ticks, __, ___, step) => ticks.map((t) => inUnitOf(step, t)) });
   const fromZero = { range: (_, low, high) => [0, high > 0 ? uPlot.rangeNum(0, high, 0.1, true)[1] : 1] };
   return {
     width: node.clientWidth, height: node.clientHeight, padding: [8, right ? 0 : 24, 0, 0],

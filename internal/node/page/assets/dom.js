@@ -46,6 +46,8 @@ function same(at, like) {
     if (at.data !== like.data) at.data = like.data;
     return;
   }
+  if (at.nodeName === "DETAILS") like.open = at.open; // the reader's choice
+  const newValue = at.getAttribute("value") !== like.getAttribute("value"); // otherwise what was typed stays
   for (const { name } of [...at.attributes]) if (!like.hasAttribute(name)) at.removeAttribute(name);
   for (const { name, value } of like.attributes) if (at.getAttribute(name) !== value) at.setAttribute(name, value);
   at.onclick = like.onclick;
@@ -53,6 +55,7 @@ function same(at, like) {
   at.onsubmit = like.onsubmit;
   if (like.model) at.model = like.model; // a chart draws its own content
   else if (at.nodeName !== "INPUT") become(at, like);
+  if (newValue) at.value = at.getAttribute("value") ?? "";
 }
 
 // table makes one whose cells carry their column's name, for narrow windows.
@@ -71,6 +74,8 @@ export function part(name, title, note, ...children) {
   return h("section", { class: "part " + name, "data-key": name, "aria-labelledby": id },
     h("h3", { id }, title, note && h("small", {}, note)), children);
 }
+
+export const fact = (name, value, field) => h("div", {}, h("dt", {}, name), h("dd", { "data-field": field }, value));
 
 // bar shows a part of a whole; mark, if there is one, where it might be.
 export function bar(value, whole, label, mark, tone) {

@@ -6,7 +6,7 @@ const step = 5; // seconds between two looks that are kept
 const most = 100; // pools that are remembered
 const pools = new Map();
 
-const numbers = (lanes) => Object.fromEntries((lanes ?? []).map((l) => [l.lane, { depth: Number(l.depth ?? 0), active: Number(l.active ?? 0) }]));
+const numbers = (lanes) => Object.fromEntries((lanes ?? []).map((l) => [l.lane, { depth: Number(l.depth ?? 0), active: Number(l.active ?? 0), wait: parseFloat(l.oldest_age ?? 0) }]));
 
 // remember keeps one picture of all pools. Of the looks within one step the last is kept.
 export function remember(health, at) {
@@ -27,7 +27,8 @@ export function recall(pool, samples, now) {
   pools.set(pool, [...before.filter((s) => seen.length === 0 || s.at < seen[0].at), ...seen]);
 }
 
-// past returns one lane's samples, oldest first, with times in Unix seconds.
-export function past(pool, lane) {
-  return (pools.get(pool) ?? []).filter((s) => s.lanes[lane]).map((s) => ({ time: s.at / 1000, ...s.lanes[lane] }));
+// past returns one lane's samples of its last `seconds`, oldest first, with times in Unix seconds.
+export function past(pool, lane, seconds) {
+  const samples = pools.get(pool) ?? [];
+  return samples.filter((s) => s.lanes[lane] && s.at >= samples.at(-1).at - seconds * 1000).map((s) => ({ time: s.at / 1000, ...s.lanes[lane] }));
 }

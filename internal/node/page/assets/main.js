@@ -1,4 +1,4 @@
-import { readFirst, read, laneHistory, members, setToken, isStale } from "./api.js";
+import { readFirst, read, readPermissions, laneHistory, members, setToken, hasToken, isStale } from "./api.js";
 import { h, become } from "./dom.js";
 import { span, count, number } from "./words.js";
 import { remember, recall } from "./history.js";
@@ -6,18 +6,22 @@ import { view } from "./view.js";
 import { periods } from "./traffic.js";
 import { mostTenants } from "./shares.js";
 import { readEvents } from "./events.js";
-import { openTenant, refreshTenant } from "./tenant.js";
+import { showTenant, refreshTenant } from "./tenant.js";
+import { current, here, href } from "./route.js";
+import { lists, readList } from "./lists.js";
+import { readJob } from "./job.js";
+import { dismiss } from "./actions.js";
 
 const beat = 1000; // how often the page asks, in ms
 const slow = 3; // what changes slowly or costs more is asked for each so many beats
 const cardsPerLook = 8; // other pools whose traffic one slow beat asks for
 
-const seen = { pool: "", recalled: "", ...unseen(), members: null, traffic: new Map(), period: periods.minute, policies: null };
-let nextCard = 0, policyRevision;
+const seen = { route: {}, found: null, pool: "", recalled: "", ...unseen(), members: null, traffic: new Map(), period: periods.minute, policies: null };
+let nextCard = 0, policyRevision, loaded = "", loads = 0, loading = false;
 let beats = 0, failing = 0, heard = 0, locked = false, timer = 0, busy = false;
 
 function unseen() {
-  return { held: [], waiting: new Set(), tenants: null, permits: null, events: null, reason: "", find: "" };
+  return { held: [], backlog: [], tenants: null, permits: null, events: null, find: "" };
 }
 
 // look asks for all that is shown, one after the other, and shows it.
@@ -28,9 +32,15 @@ async function look() {
   try {
     seen.health = await readFirst("StatusService/QueueHealth");
     remember(seen.health, Date.now());
-    const pools = seen.health.pools ?? [];
-    if (!pools.some((p) => p.pool === seen.pool)) select(pools[0]?.pool ?? "");
-    await lookCloser(beats++ % slow === 0 || isStale());
+    if (!seen.pool && seen.health.pools) {
+      history.replaceState(null, "", here({ pool: seen.health.pools[0].pool }));
+      follow();
+    }
+    const closely = beats++ % slow === 0 || isStale();
+    if (closely) await readPermissions();
+    if (!loaded) load();
+    else if (seen.route.view === "job" && !loading) await load(seen.found);
+    await lookCloser(closely);
     failing = 0;
     heard = Date.now();
   } catch (failure) {
@@ -41,9 +51,27 @@ async function look() {
   timer = setTimeout(look, beat);
 }
 
+// contentOf is the part of a URL that decides which jobs are shown.
+const contentOf = (route) => href({ ...route, show: "", show_lane: "" });
+
+// load reads the current list or job. Only the newest call shows its result.
+async function load(before) {
+  const { route } = seen, turn = ++loads, reader = route.view === "job" ? readJob : lists.has(route.view) && readList;
+  loaded = contentOf(route);
+  loading = Boolean(reader);
+  if (!reader) return;
+  const found = await reader(route, before).catch((failure) => ({ failure: failure.message, deadRuns: before?.deadRuns }));
+  if (turn !== loads) return;
+  loading = false;
+  seen.found = found;
+  show();
+}
+
+const openPool = () => seen.health?.pools?.find((p) => p.pool === seen.pool);
+
 async function lookCloser(closely) {
-  const pool = seen.pool;
-  if (!pool) return;
+  const { pool, route: { reason } } = seen;
+  if (!openPool()) return;
   if (seen.recalled !== pool) {
     recall(pool, (await laneHistory(pool)).samples ?? [], Date.now());
     seen.recalled = pool;
@@ -51,9 +79,9 @@ async function lookCloser(closely) {
   const request = { pool, n: mostTenants };
   const top = await read("StatusService/TopShed", { ...request, samples: true, long_window: seen.period === periods.long });
   // The reason filters the held tenants only, not the traffic.
-  const held = seen.reason ? await read("StatusService/TopShed", { ...request, reason: seen.reason }) : top;
+  const held = reason ? await read("StatusService/TopShed", { ...request, reason }) : top;
   seen.traffic.set(pool, top.traffic ?? null);
-  if (pool === seen.pool) Object.assign(seen, { held: held.tenants ?? [], waiting: new Set(top.tenants?.map((t) => t.tenant)) });
+  if (pool === seen.pool) Object.assign(seen, { held: held.tenants ?? [], backlog: top.tenants ?? [] });
   if (closely || !seen.tenants) {
     await readPolicy();
     const tenants = await read("StatusService/ListTenants", { pool, page_size: 1000 });
@@ -105,19 +133,21 @@ function trouble(failure) {
   seen.trouble = failure.status === undefined ? String(failure) : failure.message;
 }
 
-// select turns to a pool, and forgets what was of another.
-function select(pool) {
-  if (pool === seen.pool) return;
-  Object.assign(seen, { pool, ...unseen() });
-  if (pool && location.hash !== "#" + encodeURIComponent(pool)) history.replaceState(null, "", "#" + encodeURIComponent(pool));
+// follow turns to the view that the URL names, and forgets what was of another.
+function follow() {
+  const route = current();
+  if (route.pool !== seen.pool) Object.assign(seen, { pool: route.pool, ...unseen() });
+  Object.assign(seen, { route, period: route.period === "long" ? periods.long : periods.minute });
+  document.title = [route.show ?? route.key, route.view, route.pool, "admit"].filter(Boolean).join(" · ");
+  if (loaded && loaded !== contentOf(route)) {
+    seen.found = null;
+    load();
+  }
 }
 
 const actions = {
-  select(pool) { select(pool); show(); look(); },
-  tenant: (name, lanes) => openTenant(seen.pool, name, lanes, seen.health, seen.policies?.get(seen.pool)),
-  period(period) { seen.period = period; show(); look(); },
-  onlyReason(name) { seen.reason = seen.reason === name ? "" : name; show(); look(); },
   find(text) { seen.find = text; show(); },
+  reload: () => load(),
 };
 
 function show() {
@@ -128,7 +158,9 @@ function show() {
   alert.hidden = !told;
   if (alert.textContent !== told) alert.textContent = told;
   document.getElementById("now").replaceChildren(...now());
+  document.getElementById("sign-out").hidden = !hasToken();
   if (seen.health) become(document.getElementById("main"), h("main", {}, view(seen, actions)));
+  if (!locked) showTenant(seen.route, openPool(), seen.policies?.get(seen.pool));
 }
 
 // now is the line beside the name: which node answers, and how far the cluster is.
@@ -149,11 +181,19 @@ document.querySelector("#login form").onsubmit = () => {
   setToken(field.value);
   field.value = "";
   locked = false;
+  loaded = "";
+  beats = 0;
   document.getElementById("login-error").textContent = "The previous token was rejected.";
   look();
 };
 document.getElementById("login").oncancel = (event) => event.preventDefault();
 document.onvisibilitychange = look;
-onhashchange = () => actions.select(decodeURIComponent(location.hash.slice(1)));
-seen.pool = decodeURIComponent(location.hash.slice(1));
+document.getElementById("sign-out").onclick = () => { setToken(""); location.reload(); };
+document.querySelector(".skip").onclick = (event) => { // the fragment is the route
+  event.preventDefault();
+  document.getElementById("main").focus();
+};
+document.addEventListener("acted", () => { beats = 0; load(); look(); });
+onhashchange = () => { dismiss(); follow(); show(); look(); };
+follow();
 look();

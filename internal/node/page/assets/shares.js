@@ -3,6 +3,7 @@
 import { h, part, table, bar } from "./dom.js";
 import { because, count, number, percent, reason, span, tenantName } from "./words.js";
 import { counts, during, periods } from "./traffic.js";
+import { here } from "./route.js";
 
 export const mostTenants = 100; // that TopShed returns by usage
 const mostRows = 12;
@@ -22,11 +23,12 @@ export function compare(seen) {
   const traffic = seen.traffic.get(seen.pool), total = counts(traffic, seen.period);
   const listed = new Map((seen.tenants?.tenants ?? []).map((t) => [t.share.id, t]));
   const counted = new Map((traffic?.tenants ?? []).map((t) => [t.tenant ?? "", t]));
+  const waiting = new Set(seen.backlog.map((t) => t.tenant));
   const tenants = [...new Set([...counted.keys(), ...listed.keys()])].map((id) => {
     const c = counts(counted.get(id), seen.period), status = listed.get(id);
     return {
       ...c, id, status, counted: counted.has(id), weight: number(counted.get(id)?.weight ?? status?.share.weight),
-      share: total.usage > 0 ? Math.min(1, c.usage / total.usage) : 0, competes: c.calls > 0 || c.usage > 0 || seen.waiting.has(id),
+      share: total.usage > 0 ? Math.min(1, c.usage / total.usage) : 0, competes: c.calls > 0 || c.usage > 0 || waiting.has(id),
     };
   }).sort((a, b) => b.usage - a.usage || b.refused - a.refused || number(b.status?.active) - number(a.status?.active) || (a.id < b.id ? -1 : 1));
 
@@ -44,9 +46,9 @@ export function compare(seen) {
 
 const sum = (rows, field) => rows.reduce((n, row) => n + row[field], 0);
 
-// summary answers in words who uses the pool and who is refused.
-export function summary({ traffic, total, tenants, partial, crowdedOut, period, unit }) {
-  const say = (tone, ...words) => h("p", { class: "summary " + tone, "data-key": "summary" }, words);
+// summary answers in words who waits, who uses the pool and who is refused.
+export function summary({ traffic, total, tenants, partial, crowdedOut, period, unit }, waits) {
+  const say = (tone, ...words) => h("p", { class: "summary " + tone, "data-key": "summary" }, waits, words);
   if (!traffic) return say("", traffic === null ? "Traffic is counted by the leader, and this node cannot get it now." : "Loading…");
   const earlier = counts(traffic, periods.long), name = (t) => h("b", {}, tenantName(t.id));
   const before = !total.refused && earlier.refused > 0 && ` Refused ${during(earlier, periods.long)}: ${count(earlier.refused)}.`;
@@ -71,8 +73,9 @@ function pick(tenants) {
   return tenants.filter((t) => picked.has(t));
 }
 
-export const tenantButton = (id, act, lanes = []) => id === "" ? tenantName(id) :
-  h("button", { type: "button", class: "link", "data-tenant": id, title: "Show all limits for " + id, onclick: () => act.tenant(id, lanes) }, id);
+// tenantLink opens a tenant over the current view, with `lane` first.
+export const tenantLink = (id, lane) => id === "" ? tenantName(id) :
+  h("a", { class: "link", "data-tenant": id, title: "Show all limits for " + id, href: here({ show: id, show_lane: lane }) }, h("bdi", {}, id));
 
 // mainReason shows the most frequent reason for refusals, and all of them on hover.
 export function mainReason(c) {
@@ -96,7 +99,7 @@ export function shares({ traffic, total, tenants, partial, period, unit }, seen,
       mainReason(t),
     ], t.status ? permits(t.status) : allListed && t.weight ? "0" : "–"],
   });
-  const rows = shown.map((t) => row(t, [tenantButton(t.id, act), t.status?.paused && h("span", { class: "tag bad" }, "paused")]));
+  const rows = shown.map((t) => row(t, [tenantLink(t.id), t.status?.paused && h("span", { class: "tag bad" }, "paused")]));
   const rest = (field) => Math.max(0, total[field] - sum(shown, field));
   if (!find && rest("calls") > 0) {
     rows.push(row({ id: "(others)", counted: true, usage: rest("usage"), refused: rest("refused"), share: rest("usage") / (total.usage || 1), refusals: [] }, h("i", {}, "others")));
@@ -106,7 +109,7 @@ export function shares({ traffic, total, tenants, partial, period, unit }, seen,
   return part("shares", "Fair shares", traffic && during(total, period),
     h("div", { class: "find" }, h("input", {
       type: "search", "aria-label": "Find a tenant", placeholder: "Find a tenant", autocomplete: "off", spellcheck: "false", oninput: (e) => act.find(e.target.value),
-    }), seen.find && h("button", { type: "button", class: "chip", onclick: () => act.tenant(seen.find, []) }, "Show “" + seen.find + "”")),
+    }), seen.find && h("a", { class: "chip", href: here({ show: seen.find }) }, "Look up “" + seen.find + "”")),
     table("Shares", [{ name: "tenant" }, ...columns, n("permits")], rows, find ? "No matching tenants." : "No tenants yet."),
     traffic && rows.length > 0 && note(shown, partial));
 }

@@ -42,9 +42,10 @@ export function refusedTag(traffic) {
 }
 
 export function trafficPart(traffic, period) {
-  const title = ["traffic", "Traffic", "calls per second, for up to 15 minutes"];
+  const title = ["traffic", "Traffic", "calls per second in the last " + period.name];
   if (!traffic) return part(...title, h("p", { class: "none" }, traffic === null ? "Not available." : "Loading…"));
-  const samples = traffic.samples ?? [], c = counts(traffic, period);
+  const from = Date.parse(traffic.samples?.at(-1).time) - period.seconds * 1000;
+  const samples = (traffic.samples ?? []).filter((s) => Date.parse(s.time) >= from), c = counts(traffic, period);
   const series = (name, color) => ({ name, color, format: (v) => rate(v) + "/s", values: samples.map((s) => number(s[name]) / seconds(s.interval)) });
   const total = (name, color) => h("span", { class: "key " + color }, h("b", { "data-field": name }, count(c[name])), " ", name);
   return part(...title,

@@ -5,6 +5,7 @@ export const number = (v) => Number(v ?? 0);
 
 const grouped = new Intl.NumberFormat("en");
 export const count = (v) => grouped.format(number(v));
+export const plural = (v, noun) => `${count(v)} ${noun}${number(v) === 1 ? "" : "s"}`;
 
 const threeDigits = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 export const compact = (v) => threeDigits.format(v);
@@ -51,7 +52,7 @@ export const reason = (name) => short(name, "REASON_");
 const why = {
   NEVER_GRANTABLE: "The cost exceeds the most this lane can ever be granted.",
   DUPLICATE: "The same job is already running or done.",
-  PAUSED: "Paused by an operator, until resumed.",
+  PAUSED: "Paused by an operator.",
   BLOCKED: "A bucket is blocked by the policy.",
   EXHAUSTED: "A one-shot bucket is used up.",
   QUEUE_FULL: "The queue is full.",
@@ -78,7 +79,7 @@ export const because = (name) => why[reason(name)] ?? "";
 export function freedBy(held) {
   if (held.retry_after !== undefined) return span(held.retry_after);
   switch (reason(held.reason)) {
-    case "PAUSED": return "when resumed";
+    case "PAUSED": case "PROVIDER_PAUSED": return "when resumed";
     case "LANE_YIELD": return "after higher lanes";
     case "BLOCKED": case "EXHAUSTED": case "BATCH_ONLY": return "on a policy change";
     case "TENANT_RATE": case "POOL_RATE": case "KEY_RATE": case "FAIR_SHARE": return "in fair order";
@@ -86,12 +87,22 @@ export function freedBy(held) {
   return "on a release";
 }
 
+// clears says when a shed request could go.
+export function clears(shed) {
+  if (shed.retry_after !== undefined) return `Available in ${span(shed.retry_after)}, unless another request comes first.`;
+  if (reason(shed.reason) === "PAUSED") return "Clears when it is resumed.";
+  if (reason(shed.reason) === "PROVIDER_PAUSED") return "Clears when the pause ends or the bucket is resumed.";
+  if (shed.earliest_expiry !== undefined) return `Clears on a release, or when the first permit expires in ${span(shed.earliest_expiry)}.`;
+  return shed.poll_after === undefined ? "Waiting will not clear it." : "Clears on a release or an operator action.";
+}
+
 // frees says what lets a limit's demand through, and when.
-export function frees(limit, blocks) {
-  if (!blocks) return "not blocking";
+export function frees(limit) {
+  if (!limit.blocks) return "not blocking";
   if (limit.retry_after !== undefined) return "waiting " + span(limit.retry_after);
+  if (["PAUSED", "PROVIDER_PAUSED"].includes(reason(limit.reason))) return "an operator resuming it";
   switch (limit.name) {
-    case "paused": case "paused_group": return "an operator resuming it";
+    case "ordered": return "the earlier jobs finishing";
     case "yield": return "higher lanes catching up";
     case "dedupe_key": return number(limit.holders) > 0 ? "the job finishing" : "nothing: the job is done";
   }

@@ -1,0 +1,59 @@
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+const pageJobsPolicy = `
+pools:
+- name: jobs
+  permit_ttl: 1h
+  buckets:
+  - {name: provider, scope: POOL, capacity: 1000, refill: 1000, period: 1s}
+  lanes: [{name: urgent}, {name: bulk}]
+  categories: {otp: urgent, report: bulk}
+- name: tight
+  max_active: 1
+  permit_ttl: 1h
+  limits: {entries: 10, entries_per_tenant: 10}
+`
+
+// The web UI finds, lists and changes jobs, and every view has a URL.
+func TestPageJobs(t *testing.T) {
+	t.Parallel()
+	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	dir := harness.Folder(t)
+	node := startForJobs(t, dir)
+	runBrowser(t, python, "page_jobs.py", []string{chromium, "http://" + node.HTTPAddr() + "/", dir}, nil)
+}
+
+// Only a caller that may act gets buttons, and another site cannot act for it.
+func TestPageAccess(t *testing.T) {
+	t.Parallel()
+	chromium, python := harness.FindChromium(t), harness.FindPlaywright(t)
+	open := startForJobs(t, t.TempDir())
+	secured := startSecured(t, harness.Folder(t), pageJobsPolicy, map[string][]string{
+		"admin": {"--role", "admin"}, "reader": {"--role", "reader"}, "otp": {"--role", "dispatcher", "--category", "otp"},
+	})
+	runBrowser(t, python, "page_access.py", []string{
+		chromium, "http://" + open.HTTPAddr() + "/", "https://" + secured.HTTPAddr() + "/", secured.tokens["admin"], secured.tokens["reader"], secured.tokens["otp"],
+	}, map[string]func(){
+		"read-only": func() {
+			harness.With("--http-read-only", "--http-addr", open.HTTPAddr())(open)
+			open.Stop()
+			open.Restart()
+		},
+	})
+}
+
+func startForJobs(t *testing.T, dir string) *harness.Node {
+	t.Helper()
+	node := harness.NewNode(t, dir)
+	harness.With("--policy-file", savePagePolicy(t, dir, pageJobsPolicy))(node)
+	node.Launch()
+	node.AwaitReady(time.Minute)
+	return node
+}

@@ -1,0 +1,260 @@
+"""Finds, lists and changes jobs in the web UI, in a real Chromium.
+
+page_jobs.py CHROMIUM URL FOLDER. Screenshots of each view, wide and narrow, are left in FOLDER.
+"""
+
+import contextlib
+import re
+import sys
+import threading
+
+from page_api import Api
+from playwright.sync_api import Locator, Page, expect, sync_playwright
+
+chromium, url, folder = sys.argv[1:]
+api = Api(url)
+MARKUP = "<img src=icon.svg>"
+
+
+def shoot(page: Page, name: str) -> None:
+    for width in (390, 1280):
+        page.set_viewport_size({"width": width, "height": 800})
+        expect(page.locator("html")).to_have_js_property("scrollWidth", width)
+        page.screenshot(path=f"{folder}/{name}-{width}.png", full_page=not page.locator("dialog[open]").count())
+
+
+def rows(page: Page) -> Locator:
+    return page.locator(".list tbody th")
+
+
+def ask(page: Page, button: str) -> Locator:
+    page.get_by_role("button", name=button, exact=True).click()
+    return page.locator("#confirm")
+
+
+def confirm(page: Page, result: str) -> None:
+    page.get_by_role("button", name="Confirm").click()
+    expect(page.locator("#notice")).to_have_text(result)
+
+
+def act(page: Page, button: str, result: str) -> None:
+    ask(page, button)
+    confirm(page, result)
+
+
+def redrives(page: Page) -> None:
+    for key in ("job-10", "job-1", "job-2", "job-3"):
+        api.kill("acme", key, "TimeoutError", worker=MARKUP)
+    api.kill("acme", "job-20", "KeyError")
+    api.kill("globex", "job-2", "TimeoutError")
+    page.goto(url)
+    page.get_by_role("link", name="6 dead").click()
+    expect(rows(page)).to_have_text(["job-1", "job-10", "job-2", "job-20", "job-3", "job-2"])
+    expect(page.locator(".list tbody tr").first).to_contain_text(MARKUP)
+    expect(page.locator("main img")).to_have_count(0)
+    shoot(page, "dead")
+
+    page.get_by_label("Tenant", exact=True).fill("acme")
+    page.keyboard.press("Enter")
+    expect(rows(page)).to_have_count(5)
+    expect(ask(page, "Redrive job job-1")).to_contain_text(re.compile("cannot be redriven alone.*2 dead jobs.*job-1, job-10"))
+    shoot(page, "confirm")
+    page.keyboard.press("Enter")  # Back has the focus
+    act(page, "Redrive job job-2", "Redrove 1 job.")
+    expect(rows(page)).to_have_text(["job-1", "job-10", "job-20", "job-3"])
+    assert api.keys("acme", "QUEUED") == ["job-2"] and api.keys("globex", "DEAD") == ["job-2"]
+
+    page.get_by_role("link", name="TimeoutError").first.click()
+    expect(rows(page)).to_have_text(["job-1", "job-10", "job-3", "job-2"])
+    expect(ask(page, "Redrive all matching jobs")).to_contain_text("4 dead jobs")
+    api.kill("initech", "late", "TimeoutError")  # was not confirmed
+    confirm(page, "Redrove 4 jobs.")
+    expect(rows(page)).to_have_text(["late"])
+    assert api.keys("acme", "DEAD") == ["job-20"]
+
+    expect(ask(page, "Redrive job late")).to_contain_text("1 dead job")
+    api.call("DueWorkService/Unschedule", tenant="initech", key="late")
+    api.kill("initech", "late-2", "TimeoutError")
+    page.get_by_role("button", name="Confirm").click()
+    expect(page.locator("#confirm")).to_contain_text("nothing was redriven")
+    assert api.keys("initech", "DEAD") == ["late-2"]
+    page.keyboard.press("Escape")
+
+
+def redrives_a_run_of_a_recurring_job(page: Page) -> None:
+    api.kill("cron", "sync", "KeyError", every="3600s")
+    page.goto(url + "#jobs/job?tenant=cron&key=sync")
+    expect(page.locator(".status")).to_contain_text("Due in")
+    expect(page.locator(".dead-runs tbody tr")).to_contain_text(["KeyError"])
+    act(page, "Redrive job sync", "Redrove 1 job.")
+    expect(page.locator(".dead-runs")).to_have_count(0)
+
+
+def pages_and_goes_back(page: Page) -> None:
+    keys = [f"mail-{i}" for i in range(1, 111)]
+    api.schedule("bulk", *keys, "mail-", category="report")
+    page.goto(url + "#jobs/queued?tenant=bulk")
+    expect(rows(page)).to_have_text(keys[:50])
+    page.get_by_role("link", name="Next").click()
+    expect(rows(page)).to_have_text(keys[50:100])
+    page.get_by_role("link", name="Next").click()
+    expect(rows(page)).to_have_text([*keys[100:], "mail-"])
+    shoot(page, "queued")
+    page.get_by_role("link", name="Previous").click()
+    expect(rows(page)).to_have_text(keys[50:100])
+    page.reload()
+    expect(rows(page)).to_have_text(keys[50:100])
+    page.go_back()
+    expect(rows(page)).to_have_count(11)
+    page.go_forward()
+    expect(rows(page)).to_have_text(keys[50:100])
+
+    asked: list[str] = []
+    page.on("request", lambda request: asked.append(request.url.rsplit("/")[-1]))
+    while asked.count("QueueHealth") < 3:
+        page.wait_for_event("request")
+    assert "ListEntries" not in asked, "a list is read again by itself"
+
+    page.get_by_label("Find a job by key").fill("mail-")  # the last of its 111 matches
+    page.keyboard.press("Enter")
+    expect(rows(page).first).to_have_text("mail-")
+    page.get_by_label("Find a job by key").fill("job-2")
+    page.keyboard.press("Enter")
+    expect(rows(page)).to_have_text(["job-2", "job-2", "job-20"])
+    shoot(page, "search")
+    page.go_back()
+    expect(page.get_by_label("Key starts with")).to_have_value("mail-")
+    page.get_by_label("Find a job by key").fill(MARKUP)
+    page.keyboard.press("Enter")
+    expect(page.locator(".list [role=alert]")).to_contain_text("key_prefix")
+    page.goto(url + "#gone%/dead")
+    expect(page.locator("main")).to_contain_text("There is no pool “gone%”")
+
+
+def explains_revokes_and_cancels(page: Page) -> None:
+    order = {"lock_key": "order:7", "ordered": True, "group": "checkout"}
+    token = api.start("shop", "charge+1", "worker-7", **order)
+    api.schedule("shop", "ship/1", **order)
+    page.goto(url + "#jobs/job?tenant=shop&key=ship/1")
+    expect(page.locator(".status")).to_contain_text("ordered behind 1 job with the same lock key")
+    shoot(page, "job-waiting")
+    act(page, "Pause group checkout", "Paused group checkout.")
+    act(page, "Resume group checkout", "Resumed group checkout.")
+    page.locator(".status").get_by_role("link", name="charge+1").click()
+    expect(page.locator(".status")).to_contain_text("Running on worker-7. Its permit expires in")
+    shoot(page, "job-running")
+    page.get_by_role("link", name="Running", exact=True).click()
+    expect(rows(page)).to_have_text(["charge+1"])
+    shoot(page, "running")
+    ask(page, "Revoke the permit of charge+1")
+    page.get_by_role("button", name="Confirm").click()
+    expect(page.locator(".list")).to_contain_text("No running jobs")
+    assert "LOST" in str(api.send("AdmissionService/Renew", {"tokens": [token]})["results"])
+    page.go_back()
+    expect(page.locator(".attempts tbody tr")).to_have_text([re.compile("#1.*EXPIRED.*admit.revoked.*worker-7")])
+    shoot(page, "job-retry")
+    act(page, "Cancel job charge+1", "Cancelled job charge+1.")
+    expect(page.locator(".status")).to_contain_text("has no job with this key")
+    assert api.keys("shop", "QUEUED") == ["ship/1"]
+
+    for worker in ("worker-8", "worker-9"):
+        api.call("AdmissionService/Acquire", tenant="shop", worker_id=worker)
+    page.get_by_role("link", name="Permits", exact=True).click()
+    expect(rows(page)).to_have_count(2)
+    shoot(page, "permits")
+    act(page, "Revoke all permits of worker worker-8", "Revoked 1 permit.")
+    assert [p["worker_id"] for p in api.call("StatusService/ListPermits")["permits"]] == ["worker-9"]
+
+
+def pauses_and_resumes(page: Page) -> None:
+    page.goto(url + "#jobs")
+    act(page, "Pause lane urgent", "Paused lane urgent.")
+    assert api.health()["lanes"][0].get("paused")
+    act(page, "Resume lane urgent", "Resumed lane urgent.")
+    assert not api.health()["lanes"][0].get("paused")
+
+    held = page.locator(".held [data-key='bulk bulk']")
+    act(page, "Pause bucket provider", "Paused bucket provider.")
+    expect(held).to_contain_text(re.compile("PROVIDER_PAUSED.*when resumed"))
+    shoot(page, "overview")
+    held.get_by_role("link").click()
+    tenant = page.locator("#tenant")
+    expect(tenant.locator(".blocks").first).to_contain_text("an operator resuming it")
+    expect(tenant).not_to_contain_text("a release")
+    act(page, "Pause tenant bulk", "Paused tenant bulk.")
+    page.reload()
+    expect(tenant.locator("[data-why=bulk]")).to_contain_text("Clears when it is resumed")
+    shoot(page, "tenant")
+    act(page, "Resume tenant bulk", "Resumed tenant bulk.")
+    page.go_back()
+    expect(tenant).to_be_hidden()
+    act(page, "Resume bucket provider", "Resumed bucket provider.")
+    expect(held).to_have_count(0)
+
+
+def knows_no_imaginary_tenant(page: Page) -> None:
+    page.get_by_label("Find a tenant").fill("job-20")
+    page.get_by_role("link", name="Look up “job-20”").click()
+    expect(page.locator("#tenant")).to_contain_text("no tenant with this ID")
+    expect(page.locator("#tenant .standing")).to_have_count(0)
+    page.get_by_role("link", name="Search for a job with this key").click()
+    rows(page).get_by_role("link", name="job-20").click()
+    expect(page.locator(".status")).to_contain_text("DEAD with KeyError")
+    shoot(page, "job-dead")
+
+
+def shows_waits(page: Page) -> None:
+    def wait() -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                api.call("AdmissionService/Acquire", "tight", tenant="acme", max_wait="60s")
+
+    page.goto(url + "#tight")
+    expect(page.locator(".limits summary")).to_be_visible()
+    expect(page.locator(".limits li").first).to_be_hidden()
+    api.call("AdmissionService/Acquire", "tight", tenant="acme")
+    for _ in range(3):
+        threading.Thread(target=wait, daemon=True).start()
+    expect(page.locator(".summary")).to_contain_text(re.compile(r"^3 callers are waiting. The longest wait is [\d.]+ m?s"))
+    api.schedule("acme", *"abcdefghi", pool="tight", due_at="2020-01-01T00:00:00Z")
+    expect(page.locator(".lanes dt")).to_have_text(["ready", "longest wait", "permits", "callers waiting"])
+    expect(page.locator(".lanes dd")).to_have_text(["12", re.compile(r"^\d{4,} d"), "1", "3"])
+    expect(page.locator(".limits [data-key=entries]")).to_be_visible()  # 9 of 10
+    shoot(page, "waiting")
+
+
+def charts_follow_the_period(page: Page) -> None:
+    """The node is younger than a minute, so its samples are replaced with ten minutes of them."""
+    samples = [{"ago": f"{ago}s", "lanes": [{"lane": "urgent"}]} for ago in range(600, 0, -5)]
+    traffic = [{"time": f"2020-01-01T00:{s // 60:02}:{s % 60:02}Z", "interval": "5s"} for s in range(0, 601, 5)]
+    page.route("**/LaneHistory", lambda route: route.fulfill(json={"samples": samples}))
+    page.route("**/TopShed", lambda route: route.fulfill(json={"traffic": {"samples": traffic}}))
+    page.goto(url + "#jobs")
+    page.reload()
+    for period, seconds in (("15 minutes", r"^6\d\d$"), ("1 minute", r"^(5\d|60)$")):
+        page.get_by_role("button", name=period, exact=True).click()
+        for chart in (".traffic .chart", "[data-lane=urgent] .chart"):
+            expect(page.locator(chart).first).to_have_attribute("data-goes-back", re.compile(seconds))
+
+
+def look(page: Page) -> None:
+    wrong: list[str] = []
+    page.on("pageerror", lambda error: wrong.append(str(error)))
+    page.on("console", lambda line: wrong.append(line.text) if "Content Security Policy" in line.text else None)
+    redrives(page)
+    redrives_a_run_of_a_recurring_job(page)
+    pages_and_goes_back(page)
+    explains_revokes_and_cancels(page)
+    pauses_and_resumes(page)
+    knows_no_imaginary_tenant(page)
+    shows_waits(page)
+    charts_follow_the_period(page)
+    expect(page.locator("#trouble")).to_be_hidden()
+    assert not wrong, wrong
+
+
+with sync_playwright() as playwright:
+    chrome = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox", "--disable-gpu"])
+    expect.set_options(timeout=30000)
+    look(chrome.new_page(viewport={"width": 1280, "height": 800}))
+    chrome.close()

@@ -1,0 +1,158 @@
+// Buttons that change the cluster. Each asks for confirmation, and then calls the API.
+
+import { may, read, write } from "./api.js";
+import { h } from "./dom.js";
+import { count, number, plural } from "./words.js";
+
+const dialog = document.getElementById("confirm"), notice = document.getElementById("notice");
+const mostRedriven = 1000; // one page of ListDead, so that the count is known
+const name = (text) => h("b", {}, h("bdi", {}, text));
+
+let asking = null;
+
+// dismiss drops a question that was not answered, and the last result.
+export function dismiss() {
+  dialog.close();
+  notice.replaceChildren();
+}
+
+// button is absent unless the caller may call the method. `prepare` returns the question,
+// as paragraphs, and `run`, which acts and returns the result in words.
+function button(method, label, subject, prepare, category) {
+  return may(method, category) && h("button", {
+    type: "button", class: "chip action", "aria-label": `${label} ${subject}`, onclick: () => confirm(`${label} ${subject}`, prepare),
+  }, label);
+}
+
+async function confirm(title, prepare) {
+  const body = h("div", {}, h("p", {}, "Loading…")), error = h("p", { class: "bad", role: "alert" });
+  const yes = h("button", { type: "button", class: "primary", disabled: true }, "Confirm");
+  asking = yes;
+  notice.replaceChildren();
+  dialog.replaceChildren(h("h2", { id: "confirm-title" }, title, "?"), body, error,
+    h("div", { class: "buttons" }, h("button", { type: "button", class: "chip", autofocus: true, onclick: () => dialog.close() }, "Back"), yes));
+  dialog.showModal();
+  try {
+    const { question, run } = await prepare();
+    body.replaceChildren(...question.filter(Boolean).map((words) => h("p", {}, words)));
+    yes.disabled = false;
+    yes.onclick = async () => {
+      yes.disabled = true; // also after a failure: the call may have been applied
+      try {
+        notice.textContent = await run();
+        if (asking === yes) dialog.close();
+      } catch (failure) {
+        const unknown = failure.status === 0 || failure.status === 409 || failure.status >= 500;
+        const text = failure.message + (unknown ? ". The change may have been made: check before you try again." : "");
+        if (asking === yes && dialog.open) error.textContent = text;
+        else notice.textContent = `${title} failed: ${text}`;
+      }
+      document.dispatchEvent(new Event("acted"));
+    };
+  } catch (failure) {
+    body.replaceChildren();
+    error.textContent = failure.message;
+  }
+}
+
+// pauseButton pauses or resumes a target: {tenant}, {lane}, {bucket} or {group: {tenant, group}}.
+export function pauseButton(pool, target, paused) {
+  const [kind, id] = Object.entries(target)[0], subject = `${kind} ${id.group ?? id}`;
+  const method = paused ? "PolicyService/Resume" : "PolicyService/Pause";
+  const what = [kind, " ", name(id.group ?? id), id.tenant && [" of tenant ", name(id.tenant)], " in pool ", name(pool)];
+  return button(method, paused ? "Resume" : "Pause", subject, () => ({
+    question: paused ? [["Grants start again for ", what, "."], (target.bucket || target.tenant) && "This also ends a pause after a provider’s 429."]
+      : [["Nothing is granted for ", what, " until it is resumed."], "Running work continues, and queued jobs keep their places."],
+    async run() {
+      await write(method, { pool, ...target });
+      return `${paused ? "Resumed" : "Paused"} ${subject}.`;
+    },
+  }));
+}
+
+export function cancelButton(pool, { tenant, key, category, every, cadence }) {
+  const method = "DueWorkService/Unschedule";
+  return button(method, "Cancel", "job " + key, () => ({
+    question: [["Job ", name(key), " of tenant ", name(tenant), " is removed from pool ", name(pool), ". This cannot be undone."],
+      (every || cadence) && "It is a recurring job, and will not run again.",
+      "If it is running, its worker learns of this at its next renewal and keeps the slot until it stops."],
+    async run() {
+      await write(method, { pool, tenant, key });
+      return `Cancelled job ${key}.`;
+    },
+  }), category ?? "");
+}
+
+const revoking = "PolicyService/RevokePermits";
+const afterRevoking = "Slots and locks are free at once, and a job spends an attempt. The worker may keep working until its next renewal.";
+
+// revokeButton takes a claimed entry or a listed permit.
+export function revokeButton(pool, { fence, tenant, key, entry, worker_id }) {
+  const job = key ?? entry;
+  return button(revoking, "Revoke", job ? "the permit of " + job : "permit " + fence, () => ({
+    question: [["Permit ", name(fence), " of tenant ", name(tenant), worker_id && [", held by ", name(worker_id), ","], " expires now."],
+      afterRevoking, "Jobs that were claimed in one batch share a permit, and all lose it."],
+    async run() {
+      return number((await write(revoking, { pool, fence })).revoked) ? `Revoked permit ${fence}.` : `Permit ${fence} had already ended.`;
+    },
+  }));
+}
+
+export function revokeWorkerButton(pool, worker_id) {
+  return Boolean(worker_id) && button(revoking, "Revoke all", "permits of worker " + worker_id, () => ({
+    question: [["Every permit that ", name(worker_id), " holds in pool ", name(pool), " expires now."], afterRevoking],
+    async run() {
+      const { revoked, more } = await write(revoking, { pool, worker_id });
+      return `Revoked ${plural(revoked, "permit")}.` + (more ? " The worker has more: revoke again." : "");
+    },
+  }));
+}
+
+// redriveButton redrives one dead entry. The API has no filter for an exact key, so this one
+// is as narrow as it can be, and the question names any other entry that it matches.
+export function redriveButton(pool, entry) {
+  const { outcome, failure_code } = entry.history.at(-1);
+  const filter = { tenant: entry.tenant, lane: entry.lane, key_prefix: entry.key, outcome, failure_code };
+  return button("DueWorkService/Redrive", "Redrive", "job " + entry.key, async () => {
+    const found = await matching(pool, filter);
+    if (!found.entries.some((e) => e.key === entry.key)) throw new Error("This job is no longer dead.");
+    if (found.more) throw new Error(`Over ${count(mostRedriven)} dead jobs start with this key, and it cannot be redriven apart from them. Schedule it again with rerun.`);
+    return redrive(pool, filter, found, found.entries.length > 1 && h("b", { class: "warn" }, "This job cannot be redriven alone: other dead jobs start with its key and failed in the same way."));
+  });
+}
+
+export function redriveAllButton(pool, filter) {
+  return button("DueWorkService/Redrive", "Redrive all", "matching jobs", async () => {
+    const found = await matching(pool, filter);
+    if (found.entries.length === 0) throw new Error("No dead jobs match.");
+    return redrive(pool, filter, found, found.more && `Over ${count(mostRedriven)} jobs match, and those dead the longest go first. For all of them, use admitctl dead redrive.`);
+  });
+}
+
+async function matching(pool, filter) {
+  const { entries = [], next_page_token } = await read("DueWorkService/ListDead", { pool, filter, page_size: mostRedriven });
+  return { entries, more: Boolean(next_page_token) };
+}
+
+const identity = (e) => `${e.tenant} ${e.key} ${e.died_at}`;
+
+// redrive never exceeds the confirmed count. Entries go longest dead first, so one that dies
+// after the question is left alone.
+function redrive(pool, filter, { entries, more }, warning) {
+  const keys = entries.slice(0, 10).map((e, i) => [i > 0 && ", ", name(e.key)]);
+  return {
+    question: [warning, [plural(entries.length, "dead job"), filter.tenant && [" of tenant ", name(filter.tenant)], " in pool ", name(pool), " will run again, with attempts reset",
+      !more && [": ", keys, entries.length > keys.length && ` and ${count(entries.length - keys.length)} more`], "."]],
+    async run() {
+      const still = new Set((await matching(pool, filter)).entries.map(identity));
+      if (!more && !entries.every((e) => still.has(identity(e)))) throw new Error("The matching dead jobs have changed, so nothing was redriven. Go back and try again.");
+      let done = 0, page_token = "";
+      do {
+        const response = await write("DueWorkService/Redrive", { pool, filter, limit: entries.length - done, page_token });
+        done += number(response.redriven);
+        page_token = response.next_page_token;
+      } while (page_token && done < entries.length);
+      return `Redrove ${plural(done, "job")}.`;
+    },
+  };
+}

@@ -1,0 +1,78 @@
+// One job: its state, why it waits, and its failed attempts.
+
+import { read } from "./api.js";
+import { fact, h, part, table } from "./dom.js";
+import { because, clears, count, number, plural, reason, short, span } from "./words.js";
+import { inPool } from "./route.js";
+import { tenantLink } from "./shares.js";
+import { ahead, limitTable } from "./limits.js";
+import { cancelButton, pauseButton, revokeWorkerButton } from "./actions.js";
+import { failureCode, jobButtons, jobLink, jobTable, outcome, stateOf, stateTag, text, time } from "./rows.js";
+
+// readJob keeps the dead runs of `before`, because listing them scans the tenant's entries.
+export async function readJob({ pool, tenant, key }, before) {
+  if (!key) throw new Error("The URL names no job: add key=KEY.");
+  let why;
+  try {
+    why = (await read("StatusService/Explain", { pool, tenant, key })).explanation;
+  } catch (failure) {
+    if (failure.reason !== "ENTRY_NOT_FOUND") throw failure;
+  }
+  // The dead runs of a recurring job are separate entries, and outlive it.
+  const entry = why?.entry.entry;
+  if (entry && !entry.every && !entry.cadence) return { why, deadRuns: [] };
+  const deadRuns = before?.deadRuns ?? (await read("DueWorkService/ListDead", { pool, filter: { tenant, key_prefix: key } })).entries?.filter((e) => e.key === key);
+  return { why, deadRuns: deadRuns ?? [] };
+}
+
+export function jobView({ pool }, { route, found }) {
+  const title = h("bdi", {}, route.key), why = found?.why, entry = why?.entry.entry;
+  if (!found) return part("job", title, "", h("p", { class: "none" }, "Loading…"));
+  if (found.failure) return part("job", title, "", h("p", { class: "trouble", role: "alert" }, found.failure));
+  return [
+    entry ? part("job", [title, stateTag(entry)], "", h("p", { class: "status" }, status(why, entry)), facts(entry), buttons(pool, why, entry))
+      : part("job", title, "", h("p", { class: "status" }, "Tenant ", text(route.tenant), " has no job with this key. A job is removed when it finishes or is cancelled. ",
+        h("a", { class: "link", href: inPool("search", { key: route.key }) }, "Search all tenants"))),
+    entry && part("attempts", "Failed attempts", "the last 8 at most, oldest first", attempts(entry)),
+    why?.limits && part("job-limits", "Limits", "", limitTable("Limits", why)),
+    found.deadRuns.length > 0 && part("dead-runs", "Dead runs", "", jobTable(pool, "Dead runs", ["due", "died", "attempts", "outcome", "failure code", "worker"], found.deadRuns)),
+  ];
+}
+
+function status(why, entry) {
+  const { due_in, waits_for } = why.entry, last = entry.history?.at(-1);
+  if (stateOf(entry) === "DEAD") return ["Dead since ", time(entry.died_at), `: ${outcome(last)}`, last.failure_code && [" with ", text(last.failure_code)], ". It does not run again unless it is redriven."];
+  if (stateOf(entry) === "CLAIMED") {
+    const permit = why.permit?.permit ?? {};
+    return ["Running", entry.worker_id && [" on ", text(entry.worker_id)], ". ",
+      permit.expires_in && `Its permit expires in ${span(permit.expires_in)}${permit.at_max_hold ? ", at its max_hold" : " unless it is renewed"}.`];
+  }
+  const due = due_in !== undefined && `${number(entry.attempts) ? "The next attempt is due" : "Due"} in ${span(due_in)}. `;
+  if (waits_for) return [due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
+  if (due) return due;
+  return [why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} ${clears(why.shed)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",
+    number(why.entry.ahead) > 0 && `${plural(why.entry.ahead, "job")} of this tenant ahead of it. `, ahead(why)];
+}
+
+function facts(e) {
+  const optional = (name, value) => value && fact(name, h("bdi", {}, value));
+  return h("dl", {},
+    fact("tenant", tenantLink(e.tenant, e.lane)), fact("lane", e.lane), fact("due", time(e.due_at)), fact("attempts", `${count(e.attempts)} of ${count(e.max_attempts)}`),
+    optional("category", e.category), optional("route", e.route), optional("group", e.group), optional(e.ordered ? "lock key, ordered" : "lock key", e.lock_key),
+    Object.entries(e.keys ?? {}).map(([name, value]) => optional("key " + name, value)), optional("cost", e.cost && count(e.cost)),
+    optional("every", span(e.every)), optional("catch up", short(e.catch_up, "CATCH_UP_")), optional("cadence", e.cadence),
+    optional("max hold", span(e.max_hold)), optional("deadline", e.deadline_at && time(e.deadline_at)), optional("worker", e.worker_id), optional("permit", e.fence));
+}
+
+function buttons(pool, why, entry) {
+  const { tenant, group } = entry, paused = why.limits?.some((l) => l.limit.name === "paused_group");
+  return h("div", { class: "buttons" }, jobButtons(pool, entry), stateOf(entry) === "DEAD" && cancelButton(pool, entry),
+    captioned("Worker", revokeWorkerButton(pool, entry.worker_id)),
+    // Only a queued job's explanation says whether its group is paused.
+    captioned("Group", group && stateOf(entry) === "QUEUED" && pauseButton(pool, { group: { tenant, group } }, paused)));
+}
+
+const captioned = (caption, button) => button && h("span", { class: "buttons", "data-key": caption }, h("small", {}, caption, ":"), button);
+
+const attempts = (entry) => table("Failed attempts", ["attempt", "ended", "outcome", "failure code", "worker"].map((name) => ({ name })),
+  (entry.history ?? []).map((a) => ({ cells: ["#" + count(a.number), time(a.ended_at), outcome(a), failureCode(a), text(a.worker_id)] })), "None.");

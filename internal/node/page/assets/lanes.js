@@ -1,0 +1,59 @@
+// Each lane's backlog, and how long it has waited.
+
+import { fact, h, part } from "./dom.js";
+import { count, number, plural, reason, seconds, span } from "./words.js";
+import { past } from "./history.js";
+import { chart } from "./chart.js";
+import { pauseButton } from "./actions.js";
+
+// Work that is held for these reasons counts as ready, so the lane's oldest_age covers it.
+const poolReasons = new Set(["POOL_RATE", "POOL_CAP", "PROVIDER_PAUSED", "RECLAIM_WAIT", "FAIR_SHARE", "LANE_YIELD"]);
+
+// longestWait also covers the due jobs that a tenant's own limit holds. The API has no age
+// for callers that are held so, which makes the figure a lower bound.
+function longestWait(lane, seen) {
+  const held = seen.backlog.flatMap((t) => t.held).filter((row) => row.lane === lane.lane);
+  const age = Math.max(0, ...[lane, ...held].map((row) => seconds(row.oldest_age)));
+  const partial = held.some((row) => number(row.waiting) > 0 && !poolReasons.has(reason(row.reason))) || number(lane.waiting) > number(lane.depth);
+  return { lane: lane.lane, age, text: age ? (partial ? "≥ " : "") + span(age) : partial ? "unknown" : "–" };
+}
+
+// waits says in words who is waiting now. It is empty if nobody is.
+export function waits(pool, seen) {
+  const longest = (pool.lanes ?? []).map((l) => longestWait(l, seen)).sort((a, b) => b.age - a.age)[0], callers = number(pool.waiting);
+  return [
+    callers > 0 && [h("b", {}, plural(callers, "caller")), callers === 1 ? " is" : " are", " waiting. "],
+    longest?.age > 0 && ["The longest wait is ", h("b", {}, longest.text), ` in lane ${longest.lane}. `],
+  ].filter(Boolean);
+}
+
+export function lanes(pool, seen) {
+  return part("lanes", "Lanes", `highest priority first; history of the last ${seen.period.name} from this node`,
+    h("ul", { class: "lanes" }, (pool.lanes ?? []).map((l) => h("li", { "data-key": l.lane, "data-lane": l.lane },
+      h("div", { class: "lane-name" }, h("strong", {}, l.lane),
+        l.paused && h("span", { class: "tag bad" }, "paused"),
+        l.yielding && h("span", { class: "tag warn" }, "yielding"),
+        l.draining && h("span", { class: "tag warn" }, "draining"),
+        pauseButton(pool.pool, { lane: l.lane }, l.paused)),
+      charts(l.lane, past(pool.pool, l.lane, seen.period.seconds)),
+      h("dl", {},
+        fact("ready", count(l.depth), "depth"), fact("longest wait", longestWait(l, seen).text, "wait"),
+        fact("permits", count(l.active), "active"), fact("callers waiting", count(l.waiting), "waiting"))))),
+    h("p", { class: "legend" }, h("span", { class: "key accent" }, "ready: due jobs and callers that no tenant limit holds back"),
+      h("span", { class: "key second" }, "permits (right axis)"), h("span", { class: "key refused" }, "longest wait of the ready work")));
+}
+
+function charts(lane, samples) {
+  const times = samples.map((s) => s.time), values = (field) => samples.map((s) => s[field]);
+  return [
+    chart("Ready work and permits in lane " + lane, {
+      whole: true, times, series: [
+        { name: "ready", color: "accent", format: count, values: values("depth") },
+        { name: "permits", color: "second", format: count, values: values("active"), dashed: true, right: true },
+      ],
+    }),
+    chart("Longest wait of the ready work in lane " + lane, {
+      durations: true, times, series: [{ name: "longest wait", color: "refused", format: span, values: values("wait") }],
+    }),
+  ];
+}

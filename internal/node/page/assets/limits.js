@@ -1,0 +1,21 @@
+// The limits and the queue position in an explanation.
+
+import { h, table } from "./dom.js";
+import { count, frees, number, reason, short } from "./words.js";
+
+export function limitTable(caption, explanation) {
+  const limits = (explanation.limits ?? []).map((l) => ({ ...l.limit, reason: l.reason, blocks: !["", "UNSPECIFIED"].includes(reason(l.reason)) }));
+  return table(caption, [{ name: "limit" }, { name: "used", class: "n" }, { name: "capacity", class: "n" }, { name: "reserved", class: "n" }, { name: "cleared by" }],
+    limits.map((l) => ({
+      key: l.name + l.scope, class: l.blocks ? "blocks" : "",
+      cells: [h("span", {}, l.blocks && h("span", { class: "dot", "aria-label": "blocks: " }), l.name, h("small", {}, " " + short(l.scope, "SCOPE_").toLowerCase())),
+        count(l.used), count(l.capacity), number(l.reserve) ? count(l.reserve) : "–", frees(l)],
+    })), "No limits apply.");
+}
+
+export function ahead({ line }) {
+  const tenants = number(line?.waiting) + number(line?.due);
+  if (!tenants) return "";
+  const first = (line.first ?? []).map((t) => t.tenant).join(", ");
+  return `${count(tenants)} ahead in the fair queue${first ? ": " + first : ""}.`;
+}

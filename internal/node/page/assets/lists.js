@@ -1,0 +1,98 @@
+// Pages of jobs and permits. A page can cost the server a scan of the pool, so it is read on demand.
+
+import { read } from "./api.js";
+import { h, part } from "./dom.js";
+import { clock } from "./words.js";
+import { go, here, inPool } from "./route.js";
+import { redriveAllButton } from "./actions.js";
+import { jobTable, permitTable } from "./rows.js";
+
+const page_size = 50;
+const mostLookups = 10; // tenants that a search asks for the exact key
+const previous = new Map(); // page tokens lead forward only
+
+const deadFilter = ({ tenant, lane, key, code }) => ({ tenant, lane, key_prefix: key, failure_code: code });
+const readDead = (r) => read("DueWorkService/ListDead", { pool: r.pool, filter: deadFilter(r), page_size, page_token: r.page });
+const readEntries = (r, state) => read("DueWorkService/ListEntries", { pool: r.pool, tenant: r.tenant, lane: r.lane, key_prefix: r.key, state, page_size, page_token: r.page });
+
+const jobs = (...columns) => (pool, title, found, none) => jobTable(pool, title, columns, found.entries ?? [], none);
+
+export const lists = new Map(Object.entries({
+  queued: {
+    title: "Queued jobs", order: "by due time", filters: ["key", "tenant", "lane"], read: (r) => readEntries(r, "ENTRY_STATE_QUEUED"),
+    table: jobs("key", "tenant", "lane", "due", "attempts", "lock key", "failure code"),
+  },
+  running: {
+    title: "Running jobs", order: "by due time", filters: ["key", "tenant", "lane"], read: (r) => readEntries(r, "ENTRY_STATE_CLAIMED"),
+    table: jobs("key", "tenant", "lane", "due", "attempts", "lock key", "worker"),
+  },
+  dead: {
+    title: "Dead jobs", order: "by tenant and key", filters: ["key", "tenant", "lane", "code"], read: readDead,
+    table: jobs("key", "tenant", "lane", "died", "outcome", "failure code", "worker"),
+  },
+  permits: {
+    title: "Permits", order: "oldest first", filters: ["tenant"],
+    read: (r) => read("StatusService/ListPermits", { pool: r.pool, tenant: r.tenant, page_size, page_token: r.page }),
+    table: (pool, title, found, none) => permitTable(pool, title, found.permits ?? [], none),
+  },
+  search: {
+    title: "Jobs", order: "exact matches first", filters: ["key", "tenant"], read: search,
+    table: jobs("key", "state", "tenant", "lane", "due", "attempts", "failure code"),
+  },
+}));
+
+// search finds jobs in any state. The lists match by prefix, and "job-1" can be pages behind
+// "job-100", so the tenants that they name are also asked for the key itself.
+async function search({ pool, tenant, key }) {
+  const pages = [await readEntries({ pool, tenant, key }), await readDead({ pool, tenant, key })];
+  const entries = pages.flatMap((p) => p.entries ?? []), more = pages.some((p) => p.next_page_token);
+  const tenants = more && key ? [...new Set(entries.map((e) => e.tenant))].slice(0, mostLookups) : [];
+  for (const owner of tenants.filter((t) => !entries.some((e) => e.tenant === t && e.key === key))) {
+    try {
+      entries.push((await read("DueWorkService/GetEntry", { pool, tenant: owner, key })).entry);
+    } catch (failure) {
+      if (failure.reason !== "ENTRY_NOT_FOUND") throw failure;
+    }
+  }
+  return { entries: entries.sort((a, b) => (b.key === key) - (a.key === key)), more };
+}
+
+export async function readList(route) {
+  const found = await lists.get(route.view).read(route);
+  if (found.next_page_token) previous.set(found.next_page_token, route.page ?? "");
+  return { ...found, at: Date.now() / 1000 };
+}
+
+export function listView(pool, { route, found }, act) {
+  const list = lists.get(route.view), filtered = list.filters.some((name) => route[name]);
+  const none = route.page ? "This page is empty now." : `No ${list.title.toLowerCase()}${filtered ? " match" : ""}.`;
+  return part("list", list.title, found?.at && `${list.order}, as of ${clock(found.at)}`,
+    h("div", { class: "toolbar" }, filters(pool, route, list.filters, act),
+      h("span", { class: "buttons" }, route.view === "dead" && found?.entries && redriveAllButton(pool.pool, deadFilter(route)),
+        h("button", { type: "button", class: "chip", "data-key": "refresh", onclick: act.reload }, "Refresh"))),
+    !found ? h("p", { class: "none" }, "Loading…") : found.failure ? h("p", { class: "trouble", role: "alert" }, found.failure) : list.table(pool.pool, list.title, found, none),
+    found?.more && h("p", { class: "note" }, "More jobs start with this text. Add the tenant to find an exact key, or page through the ",
+      ["queued", "running", "dead"].map((view, i) => [["", ", ", " or "][i], h("a", { class: "link", href: inPool(view, { key: route.key, tenant: route.tenant }) }, view)]), " jobs."),
+    pager(route.page, found?.next_page_token));
+}
+
+const labels = { key: "Key starts with", tenant: "Tenant", lane: "Lane", code: "Failure code" };
+
+function filters(pool, route, names, act) {
+  const field = (name, value = route[name] ?? "") => name !== "lane" ? h("input", { name, value, autocomplete: "off", spellcheck: "false" })
+    : h("select", { name, value }, ["", ...(pool.lanes ?? []).map((l) => l.lane)].map((lane) => h("option", { value: lane, selected: lane === value }, lane || "all")));
+  const onsubmit = (event) => {
+    event.preventDefault();
+    const url = inPool(route.view, Object.fromEntries([...new FormData(event.target)].map(([name, value]) => [name, value.trim()])));
+    if (url === here()) act.reload();
+    else go(url);
+  };
+  return h("form", { class: "filters", "data-key": `${pool.pool} ${route.view}`, onsubmit },
+    names.map((name) => h("label", {}, labels[name], field(name))), h("button", { type: "submit", class: "chip" }, "Filter"));
+}
+
+function pager(page, next) {
+  const link = (label, token) => h("a", { class: "chip", "data-key": label, href: here({ page: token }) }, label);
+  return h("nav", { class: "buttons pager", "data-key": "pager", "aria-label": "Pages" },
+    page && link("First page", ""), previous.has(page) && link("Previous", previous.get(page)), next && link("Next", next));
+}

@@ -1,0 +1,58 @@
+// Tables of jobs and permits, with the buttons for each row.
+
+import { h, table } from "./dom.js";
+import { count, moment, short, span } from "./words.js";
+import { inPool } from "./route.js";
+import { tenantLink } from "./shares.js";
+import { cancelButton, redriveButton, revokeButton, revokeWorkerButton } from "./actions.js";
+
+const states = { QUEUED: ["queued", ""], CLAIMED: ["running", "good"], DEAD: ["dead", "bad"] };
+export const stateOf = (entry) => short(entry.state, "ENTRY_STATE_");
+export const stateTag = (entry) => h("span", { class: "tag " + states[stateOf(entry)][1] }, states[stateOf(entry)][0]);
+
+export const jobLink = (tenant, key) => h("a", { class: "link", href: inPool("job", { tenant, key }) }, h("bdi", {}, key));
+export const time = (timestamp) => h("time", { datetime: timestamp, title: timestamp }, moment(timestamp));
+export const text = (value) => value ? h("bdi", {}, value) : "–";
+export const outcome = (attempt) => short(attempt.outcome, "OUTCOME_");
+export const failureCode = ({ failure_code: code }) =>
+  code ? h("a", { class: "link quiet", href: inPool("dead", { code }), title: "List the dead jobs with this code" }, h("bdi", {}, code)) : "–";
+
+// A dead row has no Cancel: for an occurrence of a recurring job, that would remove the job instead.
+export const jobButtons = (pool, e) => stateOf(e) === "DEAD" ? [redriveButton(pool, e)] : [e.fence && revokeButton(pool, e), cancelButton(pool, e)];
+
+const last = (e) => e.history?.at(-1) ?? {};
+const jobColumns = {
+  key: (e) => jobLink(e.tenant, e.key),
+  state: stateTag,
+  tenant: (e) => tenantLink(e.tenant),
+  lane: (e) => e.lane,
+  due: (e) => time(e.due_at),
+  died: (e) => time(e.died_at),
+  attempts: (e) => `${count(e.attempts)} of ${count(e.max_attempts)}`,
+  "lock key": (e) => text(e.lock_key),
+  outcome: (e) => outcome(last(e)),
+  "failure code": (e) => failureCode(last(e)),
+  worker: (e) => text(stateOf(e) === "DEAD" ? last(e).worker_id : e.worker_id),
+};
+
+export function jobTable(pool, caption, names, entries, none) {
+  // Occurrences of a recurring job share a key.
+  const rows = entries.map((e) => ({ key: `${e.tenant} ${e.key} ${e.first_due_at}`, cells: names.map((name) => jobColumns[name](e)), buttons: jobButtons(pool, e) }));
+  return withButtons(caption, names.map((name) => ({ name })), rows, none);
+}
+
+export function permitTable(pool, caption, permits, none) {
+  const columns = [{ name: "tenant" }, { name: "lane" }, { name: "job or lock" }, { name: "worker" }, { name: "held for", class: "n" }, { name: "expires in", class: "n" }];
+  return withButtons(caption, columns, permits.map((p) => ({
+    key: p.fence,
+    cells: [tenantLink(p.tenant), p.lane, p.entry ? jobLink(p.tenant, p.entry) : text(p.lock_key), text(p.worker_id), span(p.held_for), span(p.expires_in)],
+    buttons: p.share ? [] : [revokeButton(pool, p), revokeWorkerButton(pool, p.worker_id)], // token shares cannot be revoked
+  })), none);
+}
+
+// withButtons adds a column for the buttons, if any row has one.
+function withButtons(caption, columns, rows, none) {
+  if (!rows.some((row) => row.buttons.some(Boolean))) return table(caption, columns, rows, none);
+  return table(caption, [...columns, { name: "actions", class: "n" }],
+    rows.map((row) => ({ key: row.key, cells: [...row.cells, h("span", { class: "buttons" }, row.buttons)] })), none);
+}
