@@ -23,7 +23,7 @@ VIEWS = {
         "Settings come from",
         [
             *("Pause bucket provider", "Pause lane urgent", "Pause lane bulk"),
-            *("Revoke the permit of running-1", "Revoke all permits of worker w", "Pause tenant acme"),
+            *("Revoke the permit of running-1", "Revoke worker w", "Pause tenant acme"),
         ],
     ),
 }

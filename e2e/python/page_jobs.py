@@ -162,7 +162,7 @@ def explains_revokes_and_cancels(page: Page) -> None:
     page.get_by_role("link", name="Permits", exact=True).click()
     expect(rows(page)).to_have_count(2)
     shoot(page, "permits")
-    act(page, "Revoke all permits of worker worker-8", "Revoked 1 permit.")
+    act(page, "Revoke worker worker-8", "Revoked 1 permit.")
     assert [p["worker_id"] for p in api.call("StatusService/ListPermits")["permits"]] == ["worker-9"]
 
 

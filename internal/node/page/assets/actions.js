@@ -8,11 +8,12 @@ const dialog = document.getElementById("confirm"), notice = document.getElementB
 const mostRedriven = 1000; // one page of ListDead, so that the count is known
 const name = (text) => h("b", {}, h("bdi", {}, text));
 
-let asking = null;
+let asking = null, fading = 0;
 
 // dismiss drops a question that was not answered, and the last result.
 export function dismiss() {
   dialog.close();
+  clearTimeout(fading);
   notice.replaceChildren();
 }
 
@@ -27,8 +28,8 @@ function button(method, label, subject, prepare, category) {
 async function confirm(title, prepare) {
   const body = h("div", {}, h("p", {}, "Loading…")), error = h("p", { class: "bad", role: "alert" });
   const yes = h("button", { type: "button", class: "primary", disabled: true }, "Confirm");
+  dismiss();
   asking = yes;
-  notice.replaceChildren();
   dialog.replaceChildren(h("h2", { id: "confirm-title" }, title, "?"), body, error,
     h("div", { class: "buttons" }, h("button", { type: "button", class: "chip", autofocus: true, onclick: () => dialog.close() }, "Back"), yes));
   dialog.showModal();
@@ -40,6 +41,7 @@ async function confirm(title, prepare) {
       yes.disabled = true; // also after a failure: the call may have been applied
       try {
         notice.textContent = await run();
+        fading = setTimeout(() => notice.replaceChildren(), 15000);
         if (asking === yes) dialog.close();
       } catch (failure) {
         const unknown = failure.status === 0 || failure.status === 409 || failure.status >= 500;
@@ -60,7 +62,7 @@ export function pauseButton(pool, target, paused) {
   const [kind, id] = Object.entries(target)[0], subject = `${kind} ${id.group ?? id}`;
   const method = paused ? "PolicyService/Resume" : "PolicyService/Pause";
   const what = [kind, " ", name(id.group ?? id), id.tenant && [" of tenant ", name(id.tenant)], " in pool ", name(pool)];
-  return button(method, paused ? "Resume" : "Pause", subject, () => ({
+  return button(method, (paused ? "Resume" : "Pause") + (target.group ? " group" : ""), target.group?.group ?? subject, () => ({
     question: paused ? [["Grants start again for ", what, "."], (target.bucket || target.tenant) && "This also ends a pause after a provider’s 429."]
       : [["Nothing is granted for ", what, " until it is resumed."], "Running work continues, and queued jobs keep their places."],
     async run() {
@@ -99,7 +101,7 @@ export function revokeButton(pool, { fence, tenant, key, entry, worker_id }) {
 }
 
 export function revokeWorkerButton(pool, worker_id) {
-  return Boolean(worker_id) && button(revoking, "Revoke all", "permits of worker " + worker_id, () => ({
+  return Boolean(worker_id) && button(revoking, "Revoke worker", worker_id, () => ({
     question: [["Every permit that ", name(worker_id), " holds in pool ", name(pool), " expires now."], afterRevoking],
     async run() {
       const { revoked, more } = await write(revoking, { pool, worker_id });
@@ -115,8 +117,8 @@ export function redriveButton(pool, entry) {
   const filter = { tenant: entry.tenant, lane: entry.lane, key_prefix: entry.key, outcome, failure_code };
   return button("DueWorkService/Redrive", "Redrive", "job " + entry.key, async () => {
     const found = await matching(pool, filter);
-    if (!found.entries.some((e) => e.key === entry.key)) throw new Error("This job is no longer dead.");
     if (found.more) throw new Error(`Over ${count(mostRedriven)} dead jobs start with this key, and it cannot be redriven apart from them. Schedule it again with rerun.`);
+    if (!found.entries.some((e) => e.key === entry.key)) throw new Error("This job is no longer dead.");
     return redrive(pool, filter, found, found.entries.length > 1 && h("b", { class: "warn" }, "This job cannot be redriven alone: other dead jobs start with its key and failed in the same way."));
   });
 }

@@ -48,8 +48,9 @@ function status(why, entry) {
       permit.expires_in && `Its permit expires in ${span(permit.expires_in)}${permit.at_max_hold ? ", at its max_hold" : " unless it is renewed"}.`];
   }
   const due = due_in !== undefined && `${number(entry.attempts) ? "The next attempt is due" : "Due"} in ${span(due_in)}. `;
-  if (waits_for) return [due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
-  if (due) return due;
+  const paused = reason(why.shed?.reason) === "PAUSED" && because(why.shed.reason) + " ";
+  if (waits_for) return [paused, due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
+  if (due) return [paused, due];
   return [why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} ${clears(why.shed)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",
     number(why.entry.ahead) > 0 && `${plural(why.entry.ahead, "job")} of this tenant ahead of it. `, ahead(why)];
 }
@@ -67,12 +68,10 @@ function facts(e) {
 function buttons(pool, why, entry) {
   const { tenant, group } = entry, paused = why.limits?.some((l) => l.limit.name === "paused_group");
   return h("div", { class: "buttons" }, jobButtons(pool, entry), stateOf(entry) === "DEAD" && cancelButton(pool, entry),
-    captioned("Worker", revokeWorkerButton(pool, entry.worker_id)),
+    revokeWorkerButton(pool, entry.worker_id),
     // Only a queued job's explanation says whether its group is paused.
-    captioned("Group", group && stateOf(entry) === "QUEUED" && pauseButton(pool, { group: { tenant, group } }, paused)));
+    group && stateOf(entry) === "QUEUED" && pauseButton(pool, { group: { tenant, group } }, paused));
 }
-
-const captioned = (caption, button) => button && h("span", { class: "buttons", "data-key": caption }, h("small", {}, caption, ":"), button);
 
 const attempts = (entry) => table("Failed attempts", ["attempt", "ended", "outcome", "failure code", "worker"].map((name) => ({ name })),
   (entry.history ?? []).map((a) => ({ cells: ["#" + count(a.number), time(a.ended_at), outcome(a), failureCode(a), text(a.worker_id)] })), "None.");

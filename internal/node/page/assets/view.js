@@ -1,5 +1,5 @@
 import { h, part, table, bar } from "./dom.js";
-import { count, number, span, reason, because, seconds, freedBy } from "./words.js";
+import { count, noun, number, plural, span, reason, because, seconds, freedBy } from "./words.js";
 import { counts, during, periods, rates, refusedTag, trafficPart } from "./traffic.js";
 import { compare, shares, summary, tenantLink } from "./shares.js";
 import { quota } from "./quota.js";
@@ -64,10 +64,10 @@ function card(p, traffic, chosen, route) {
     h("span", { class: "card-head" }, h("a", { href: href({ pool: p.pool, period: route.period }), "aria-current": chosen && "true" }, p.pool), refusedTag(traffic)),
     rates(traffic),
     h("span", { class: "facts" },
-      link("permits", { "data-field": "active" }, h("b", {}, count(p.active)), p.max_active === undefined ? " permits" : ` of ${count(p.max_active)} permits`),
-      link("queued", { title: "Queued and running jobs" }, h("b", {}, count(p.entries)), " jobs"),
+      link("permits", { "data-field": "active" }, h("b", {}, count(p.active)), p.max_active === undefined ? noun(p.active, " permit") : ` of ${plural(p.max_active, "permit")}`),
+      link("queued", { title: "Queued and running jobs" }, h("b", {}, count(p.entries)), noun(p.entries, " job")),
       link("dead", { class: number(p.dead) ? "bad" : "" }, h("b", {}, count(p.dead)), " dead"),
-      number(p.waiting) > 0 && h("span", { class: "warn" }, h("b", {}, count(p.waiting)), " callers waiting"),
+      number(p.waiting) > 0 && h("span", { class: "warn" }, h("b", {}, count(p.waiting)), noun(p.waiting, " caller"), " waiting"),
       held > 0 && h("span", { class: "warn" }, h("b", {}, count(held)), " held")));
 }
 

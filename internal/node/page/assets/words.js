@@ -5,7 +5,8 @@ export const number = (v) => Number(v ?? 0);
 
 const grouped = new Intl.NumberFormat("en");
 export const count = (v) => grouped.format(number(v));
-export const plural = (v, noun) => `${count(v)} ${noun}${number(v) === 1 ? "" : "s"}`;
+export const noun = (v, word) => number(v) === 1 ? word : word + "s";
+export const plural = (v, word) => `${count(v)} ${noun(v, word)}`;
 
 const threeDigits = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 export const compact = (v) => threeDigits.format(v);
