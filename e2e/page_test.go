@@ -44,7 +44,7 @@ func runBrowser(t *testing.T, python, script string, args []string, steps map[st
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	look := exec.CommandContext(ctx, python, append([]string{filepath.Join(harness.Root(t), "e2e", "python", script)}, args...)...)
+	look := exec.CommandContext(ctx, python, append([]string{"-B", filepath.Join(harness.Root(t), "e2e", "python", script)}, args...)...)
 	look.Stderr = os.Stderr
 	in, err := look.StdinPipe()
 	if err != nil {

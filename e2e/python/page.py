@@ -104,9 +104,13 @@ def wait_for_a_past():
 
 def shows_the_past(page):
     """A page that was opened a moment ago shows what was before."""
-    back = int(page.locator("[data-lane=transactional] .chart").first.get_attribute("data-goes-back"))
-    open_for = page.evaluate("performance.now()") / 1000
-    assert back > open_for + 1, f"the chart goes {back} s back, and the page is open for {open_for} s"
+    chart, until = page.locator("[data-lane=transactional] .chart").first, time.monotonic() + 30
+    while True:  # on a busy machine the chart's newest sample can be seconds old
+        back, open_for = chart.evaluate("chart => [Number(chart.dataset.goesBack), performance.now() / 1000]")
+        if back > open_for + 1:
+            return
+        assert time.monotonic() < until, f"the chart goes {back} s back, and the page is open for {open_for} s"
+        page.wait_for_timeout(100)
 
 
 def shows_the_leaders_traffic(page):

@@ -57,7 +57,8 @@ def redrives(page: Page) -> None:
     page.get_by_label("Tenant", exact=True).fill("acme")
     page.keyboard.press("Enter")
     expect(rows(page)).to_have_count(5)
-    expect(ask(page, "Redrive job job-1")).to_contain_text(re.compile("cannot be redriven alone.*2 dead jobs.*job-1, job-10"))
+    question = ask(page, "Redrive job job-1")
+    expect(question).to_contain_text(re.compile("cannot be redriven alone.*2 dead jobs.*job-1, job-10"))
     shoot(page, "confirm")
     page.keyboard.press("Enter")  # Back has the focus
     act(page, "Redrive job job-2", "Redrove 1 job.")
@@ -204,23 +205,30 @@ def knows_no_imaginary_tenant(page: Page) -> None:
 
 
 def shows_waits(page: Page) -> None:
-    def wait() -> None:
+    def wait(pool: str, tenant: str, category: str = "") -> None:
         with contextlib.suppress(OSError):
             while True:
-                api.call("AdmissionService/Acquire", "tight", tenant="acme", max_wait="60s")
+                api.call("AdmissionService/Acquire", pool, tenant=tenant, category=category, max_wait="60s")
 
     page.goto(url + "#tight")
     expect(page.locator(".limits summary")).to_be_visible()
     expect(page.locator(".limits li").first).to_be_hidden()
     api.call("AdmissionService/Acquire", "tight", tenant="acme")
     for _ in range(3):
-        threading.Thread(target=wait, daemon=True).start()
-    expect(page.locator(".summary")).to_contain_text(re.compile(r"^3 callers are waiting. The longest wait is [\d.]+ m?s"))
+        threading.Thread(target=wait, args=("tight", "acme"), daemon=True).start()
+    summary = page.locator(".summary")
+    expect(summary).to_contain_text(re.compile(r"^3 callers are waiting. The longest wait is [\d.]+ m?s"))
     api.schedule("acme", *"abcdefghi", pool="tight", due_at="2020-01-01T00:00:00Z")
     expect(page.locator(".lanes dt")).to_have_text(["ready", "longest wait", "permits", "callers waiting"])
     expect(page.locator(".lanes dd")).to_have_text(["12", re.compile(r"^\d{4,} d"), "1", "3"])
     expect(page.locator(".limits [data-key=entries]")).to_be_visible()  # 9 of 10
     shoot(page, "waiting")
+
+    # The API has no age for a caller that its tenant's own limit holds.
+    api.call("PolicyService/UpdateTenant", tenant={"id": "shop", "max_active": 1})
+    threading.Thread(target=wait, args=("jobs", "shop", "otp"), daemon=True).start()
+    page.goto(url + "#jobs")
+    expect(page.locator("[data-lane=urgent] dd")).to_have_text(["0", "unknown", "0", "1"])
 
 
 def charts_follow_the_period(page: Page) -> None:
