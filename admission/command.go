@@ -346,8 +346,9 @@ type DeadFilter struct {
 	KeyPrefix string
 	// Outcome is how the last attempt ended.
 	Outcome Outcome
-	// FailureCode is that of the last attempt. In an operation it needs Level3.
+	// FailureCode is that of the last attempt. ExactKey makes KeyPrefix the whole key. In an operation both need Level3.
 	FailureCode string
+	ExactKey    bool
 }
 
 // DeadCursor lets a Redrive or PurgeDead continue where the previous one stopped. The zero cursor is the

@@ -190,8 +190,12 @@ func (s *State) scanDead(pool string, f DeadFilter, limit int, from DeadCursor) 
 func (e *dueEntry) matches(f *DeadFilter) bool {
 	fl := e.flow()
 	return (f.Tenant == "" || f.Tenant == fl.tenant.id) && (f.Lane == "" || f.Lane == fl.lane.name) &&
-		strings.HasPrefix(e.key, f.KeyPrefix) && (f.Outcome == 0 || f.Outcome == e.lastAttempt().Outcome) &&
+		e.keyMatches(f.KeyPrefix, f.ExactKey) && (f.Outcome == 0 || f.Outcome == e.lastAttempt().Outcome) &&
 		(f.FailureCode == "" || f.FailureCode == e.lastAttempt().FailureCode)
+}
+
+func (e *dueEntry) keyMatches(prefix string, exact bool) bool {
+	return e.key == prefix || !exact && strings.HasPrefix(e.key, prefix)
 }
 
 // lastAttempt returns a dead letter's last attempt.

@@ -281,17 +281,14 @@ func (d *dispatch) recheckKeys() bool {
 
 // entriesBeforeLock counts the tenant's flows whose entries keep a place in a lock from a need: those of higher
 // lanes, and those of its lane that came earlier. Entries that no poll awaits, or that cannot run, keep none.
-// Within one flow, the routes decide.
 func (f *flow) entriesBeforeLock(n *need, now Instant) (ahead int64) {
 	for _, other := range f.tenant.flows {
-		if other.lane.rank > f.lane.rank || other == f && !n.single {
-			continue
-		}
 		q := other.firstContender(keyID{value: n.lock})
-		if q == nil || other.lane == f.lane && q.row.arrival > n.keyOrder() {
+		if q == nil || other.lane.rank > f.lane.rank || other.lane == f.lane && q.row.arrival >= n.keyOrder() {
 			continue
 		}
-		if other.leaseFor(fromEntries, now).live(now) && other.accumulates(fromEntries, new(q.first.usage()), now) {
+		awaited := other == f && !n.single || other.leaseFor(fromEntries, now).live(now)
+		if awaited && other.accumulates(fromEntries, new(q.first.usage()), now) {
 			ahead++
 		}
 	}

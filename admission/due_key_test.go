@@ -165,3 +165,12 @@ func TestAShedOrderedEntryIsNotOvertakenInItsCall(t *testing.T) {
 	got := s.do(&Schedule{Pool: "p", Entries: []EntrySpec{ordered("first"), urgent, other}})[0].(*ScheduleResult).Entries
 	want(t, "statuses", [3]ScheduleStatus{got[0].Status, got[1].Status, got[2].Status}, [3]ScheduleStatus{ScheduleShed, ScheduleShed, Scheduled})
 }
+
+func TestOrderedEntriesDoNotStarveOthersOfTheirLock(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	other := locked("other", "l")
+	other.Route = "r"
+	s.plan(ordered("first"), ordered("second"), other)
+	s.release(s.claims("first")[0].Permit.Token)
+	s.claims("other")
+}

@@ -124,8 +124,11 @@ func (op *Redrive) requiredLevel() (FeatureLevel, string)   { return op.Filter.r
 func (op *PurgeDead) requiredLevel() (FeatureLevel, string) { return op.Filter.requiredLevel() }
 
 func (f *DeadFilter) requiredLevel() (FeatureLevel, string) {
-	if f.FailureCode != "" {
+	switch {
+	case f.FailureCode != "":
 		return Level3, "filter.failure_code"
+	case f.ExactKey:
+		return Level3, "filter.exact_key"
 	}
 	return Level1, ""
 }

@@ -88,7 +88,7 @@ func TestJobControlNeedsLevel3(t *testing.T) {
 	release := &Release{FailureCode: "Timeout"}
 	for _, op := range []Op{
 		&Acquire{MaxHold: 1}, &NextDue{MaxHold: 1}, release, &Revoke{}, ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{MaxHold: 1}}}},
-		&Redrive{Filter: DeadFilter{FailureCode: "c"}}, &PurgeDead{Filter: DeadFilter{FailureCode: "c"}},
+		&Redrive{Filter: DeadFilter{FailureCode: "c"}}, &PurgeDead{Filter: DeadFilter{ExactKey: true}},
 		schedule(EntrySpec{LockKey: "l"}), schedule(EntrySpec{Keys: "k"}), schedule(EntrySpec{MaxHold: 1}), schedule(EntrySpec{CatchUpLatest: true}),
 	} {
 		if Level3.DropHints(op); Level2.Check(op) == nil || Level3.Check(op) != nil {

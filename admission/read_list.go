@@ -3,7 +3,6 @@ package admission
 import (
 	"container/heap"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/admitd/admit/admission/internal/collection"
@@ -19,7 +18,9 @@ type ListFilter struct {
 	Lane   string
 	// DueBefore 0 means no bound.
 	DueBefore Wall
+	// ExactKey makes KeyPrefix the whole key.
 	KeyPrefix string
+	ExactKey  bool
 	// OnlyQueued and OnlyClaimed select one state.
 	OnlyQueued, OnlyClaimed bool
 }
@@ -102,7 +103,7 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	var page latestFirst
 	err := im.entriesOf(f.Pool, f.Tenant, DeadPlace{}, func(e *dueEntry) bool {
 		skip := e.state == entryDead || e.state == entryQueued && f.OnlyClaimed || e.state == entryClaimed && f.OnlyQueued ||
-			!strings.HasPrefix(e.key, f.KeyPrefix) ||
+			!e.keyMatches(f.KeyPrefix, f.ExactKey) ||
 			f.Lane != "" && e.flow().lane.name != f.Lane ||
 			f.DueBefore != 0 && e.due >= f.DueBefore ||
 			e.duePlace().compare(after) <= 0

@@ -58,7 +58,7 @@ def redrives(page: Page) -> None:
     page.keyboard.press("Enter")
     expect(rows(page)).to_have_count(5)
     question = ask(page, "Redrive job job-1")
-    expect(question).to_contain_text(re.compile("cannot be redriven alone.*2 dead jobs.*job-1, job-10"))
+    expect(question).to_contain_text(re.compile(r"1 dead job of .*: job-1\."))
     shoot(page, "confirm")
     page.keyboard.press("Enter")  # Back has the focus
     act(page, "Redrive job job-2", "Redrove 1 job.")

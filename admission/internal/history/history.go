@@ -45,7 +45,7 @@ const (
 	Credits         // CreditBucket
 	InvalidPolicies // policy changes that fail validation
 	LargePools      // pools of more than five slots
-	LingerRewind    // the wall clock steps back while a lane may wait for a full batch
+	LingerRewind    // the wall clock steps back while a lane may wait for a full batch, or by a whole window
 	ManyBuckets     // more POOL buckets than one word of a mask has bits
 	EarlierLevels   // a history that begins below the latest feature level, and is upgraded
 
@@ -215,6 +215,9 @@ func (g *Generator) tick() admission.Entry {
 		step := pick(g, "wall step", 3*time.Second, 4*time.Second, 20*time.Second, g.span(), g.span())
 		if g.oneIn(2, "back") && (g.Uses(LingerRewind) || !g.mayLinger()) {
 			step = -step
+		}
+		if g.Uses(Windows) && !g.Uses(LingerRewind) { // the reference model covers less than a window of a minute
+			step = max(step, -50*time.Second)
 		}
 		e.W = e.W.Add(step)
 	}

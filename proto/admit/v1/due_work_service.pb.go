@@ -456,7 +456,9 @@ type ListEntriesRequest struct {
 	// Filter by state: QUEUED or CLAIMED. Unset means both.
 	State EntryState `protobuf:"varint,8,opt,name=state,proto3,enum=admit.v1.EntryState" json:"state,omitempty"`
 	// Filter by key prefix, in the same format as a key. Empty means all.
-	KeyPrefix     string `protobuf:"bytes,9,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	KeyPrefix string `protobuf:"bytes,9,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	// key_prefix is the whole key.
+	ExactKey      bool `protobuf:"varint,10,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -552,6 +554,13 @@ func (x *ListEntriesRequest) GetKeyPrefix() string {
 		return x.KeyPrefix
 	}
 	return ""
+}
+
+func (x *ListEntriesRequest) GetExactKey() bool {
+	if x != nil {
+		return x.ExactKey
+	}
+	return false
 }
 
 // ListEntriesResponse is one page of entries.
@@ -781,7 +790,9 @@ type DeadFilter struct {
 	Outcome Outcome `protobuf:"varint,4,opt,name=outcome,proto3,enum=admit.v1.Outcome" json:"outcome,omitempty"`
 	// Filter by the last attempt's failure_code. Empty means all. For Redrive and
 	// PurgeDead it requires feature level 3.
-	FailureCode   string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	FailureCode string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	// key_prefix is the whole key. For Redrive and PurgeDead it requires feature level 3.
+	ExactKey      bool `protobuf:"varint,6,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -849,6 +860,13 @@ func (x *DeadFilter) GetFailureCode() string {
 		return x.FailureCode
 	}
 	return ""
+}
+
+func (x *DeadFilter) GetExactKey() bool {
+	if x != nil {
+		return x.ExactKey
+	}
+	return false
 }
 
 // ListDeadRequest selects dead entries.
@@ -1332,7 +1350,7 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x12UnscheduleResponse\x12\x1f\n" +
 	"\vwas_claimed\x18\x01 \x01(\bR\n" +
 	"wasClaimed\x12/\n" +
-	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xac\x02\n" +
+	"\adecided\x18\x02 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xc9\x02\n" +
 	"\x12ListEntriesRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1345,7 +1363,9 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x05stale\x18\a \x01(\bR\x05stale\x12*\n" +
 	"\x05state\x18\b \x01(\x0e2\x14.admit.v1.EntryStateR\x05state\x12\x1d\n" +
 	"\n" +
-	"key_prefix\x18\t \x01(\tR\tkeyPrefix\"\xb2\x01\n" +
+	"key_prefix\x18\t \x01(\tR\tkeyPrefix\x12\x1b\n" +
+	"\texact_key\x18\n" +
+	" \x01(\bR\bexactKey\"\xb2\x01\n" +
 	"\x13ListEntriesResponse\x12)\n" +
 	"\aentries\x18\x01 \x03(\v2\x0f.admit.v1.EntryR\aentries\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
@@ -1359,7 +1379,7 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x10GetEntryResponse\x12%\n" +
 	"\x05entry\x18\x01 \x01(\v2\x0f.admit.v1.EntryR\x05entry\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xa7\x01\n" +
+	"\x03age\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\xc4\x01\n" +
 	"\n" +
 	"DeadFilter\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1367,7 +1387,8 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\n" +
 	"key_prefix\x18\x03 \x01(\tR\tkeyPrefix\x12+\n" +
 	"\aoutcome\x18\x04 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xa5\x01\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\x12\x1b\n" +
+	"\texact_key\x18\x06 \x01(\bR\bexactKey\"\xa5\x01\n" +
 	"\x0fListDeadRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12,\n" +
 	"\x06filter\x18\x02 \x01(\v2\x14.admit.v1.DeadFilterR\x06filter\x12\x1b\n" +

@@ -27,9 +27,9 @@ func everyOp() []admission.Op {
 		case *admission.NextDue:
 			op.MaxHold = time.Hour
 		case *admission.Redrive:
-			op.Filter.FailureCode = "Timeout"
+			op.Filter.FailureCode, op.Filter.ExactKey = "Timeout", true
 		case *admission.PurgeDead:
-			op.Filter.FailureCode = "Timeout"
+			op.Filter.FailureCode, op.Filter.ExactKey = "Timeout", true
 		case *admission.Acquire:
 			op.Costs, op.Keys, op.MaxHold = "in=3,", "user=2:u7,", time.Hour
 		case *admission.Take:

@@ -139,12 +139,19 @@ func entryScope(f admission.ListFilter) []byte {
 	if f.OnlyQueued || f.OnlyClaimed { // other tokens stay valid across an upgrade
 		scope = strconv.AppendBool(append(scope, 0), f.OnlyClaimed)
 	}
-	return append(scope, f.KeyPrefix...)
+	return appendExact(append(scope, f.KeyPrefix...), f.ExactKey)
 }
 
 func deadScope(pool string, f admission.DeadFilter) []byte {
 	scope := []byte(pool + "\x00" + f.Tenant + "\x00" + f.Lane + "\x00" + f.KeyPrefix + "\x00")
-	return append(append(scope, byte(f.Outcome)), f.FailureCode...)
+	return appendExact(append(append(scope, byte(f.Outcome)), f.FailureCode...), f.ExactKey)
+}
+
+func appendExact(scope []byte, exact bool) []byte {
+	if exact {
+		return append(scope, 0)
+	}
+	return scope
 }
 
 func sealPage(kind byte, scope, key []byte) string {

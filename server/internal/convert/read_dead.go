@@ -60,6 +60,7 @@ func (c Checker) deadFilter(in *admitv1.DeadFilter) admission.DeadFilter {
 		KeyPrefix: c.optional(c.identity, "filter.key_prefix", in.GetKeyPrefix()),
 
 		FailureCode: c.optional(c.identity, "filter.failure_code", in.GetFailureCode()),
+		ExactKey:    c.exactKey("filter.exact_key", in),
 	}
 	switch in.GetOutcome() {
 	case admitv1.Outcome_OUTCOME_UNSPECIFIED:

@@ -104,6 +104,7 @@ func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
 			Lane:   c.optional(c.name, "lane", in.GetLane()),
 
 			KeyPrefix:   c.optional(c.identity, "key_prefix", in.GetKeyPrefix()),
+			ExactKey:    c.exactKey("exact_key", in),
 			OnlyQueued:  in.GetState() == admitv1.EntryState_ENTRY_STATE_QUEUED,
 			OnlyClaimed: in.GetState() == admitv1.EntryState_ENTRY_STATE_CLAIMED,
 		},
@@ -120,4 +121,17 @@ func ReadListEntries(in *admitv1.ListEntriesRequest) (Listing, error) {
 	}
 	l.After = c.entryPage("page_token", in.GetPageToken(), l.Filter)
 	return l, c.Err()
+}
+
+// keyFilter is what the filters for entries and for dead letters have in common.
+type keyFilter interface {
+	GetKeyPrefix() string
+	GetExactKey() bool
+}
+
+func (c Checker) exactKey(field string, in keyFilter) bool {
+	if in.GetExactKey() && in.GetKeyPrefix() == "" {
+		c.Fail(field, "requires key_prefix; set that to the key, or omit exact_key")
+	}
+	return in.GetExactKey()
 }

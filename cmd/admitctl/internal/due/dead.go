@@ -31,6 +31,7 @@ type deadFlags struct {
 	filter admitv1.DeadFilter
 	reason string
 	need   cli.Need
+	key    string
 }
 
 // deadReasons are the outcomes that an entry can die of.
@@ -47,6 +48,8 @@ func (f *deadFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.filter.Tenant, "tenant", "", "filter by tenant")
 	flags.StringVar(&f.filter.Lane, "lane", "", "filter by lane")
 	flags.StringVar(&f.filter.KeyPrefix, "key-prefix", "", "filter by key prefix")
+	flags.StringVar(&f.key, "key", "", "filter by key")
+	cmd.MarkFlagsMutuallyExclusive("key", "key-prefix")
 	flags.StringVar(&f.reason, "reason", "", "filter by final outcome: FAILED, DEAD, EXPIRED, DEADLINE_EXCEEDED or NEVER_GRANTABLE")
 	flags.StringVar(&f.filter.FailureCode, "failure-code", "", "filter by the last attempt's failure code, such as admit.max_hold")
 	reasons := slices.Sorted(maps.Keys(deadReasons))
@@ -57,7 +60,12 @@ func (f *deadFlags) check(cmd *cobra.Command) error {
 	if cmd.Flags().Changed("failure-code") && f.filter.FailureCode == "" { // it would select everything
 		return &cli.UsageError{Problem: "--failure-code: is empty; give a code or omit the flag"}
 	}
-	f.need = cli.FlagNeed(cmd, 3, "failure-code")
+	if f.filter.ExactKey = cmd.Flags().Changed("key"); f.filter.ExactKey {
+		if f.filter.KeyPrefix = f.key; f.key == "" {
+			return &cli.UsageError{Problem: "--key: is empty; give a key or omit the flag"}
+		}
+	}
+	f.need = cli.FlagNeed(cmd, 3, "failure-code", "key")
 	if f.reason == "" {
 		return nil
 	}

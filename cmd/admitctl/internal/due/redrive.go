@@ -63,7 +63,7 @@ while the command runs are kept.`,
 	which.register(cmd)
 	cmd.Flags().IntVar(&f.Limit, "limit", 0, "maximum number of entries to delete; 0 for all")
 	cmd.Flags().BoolVar(&everything, "all", false, "delete all dead-lettered entries in the pool")
-	cmd.MarkFlagsOneRequired("tenant", "lane", "key-prefix", "reason", "failure-code", "all")
+	cmd.MarkFlagsOneRequired("tenant", "lane", "key", "key-prefix", "reason", "failure-code", "all")
 	cmd.RunE = a.Does(func(ctx context.Context, cmd *cobra.Command, args []string) error {
 		if err := which.check(cmd); err != nil {
 			return err

@@ -110,16 +110,16 @@ export function revokeWorkerButton(pool, worker_id) {
   }));
 }
 
-// redriveButton redrives one dead entry. The API has no filter for an exact key, so this one
-// is as narrow as it can be, and the question names any other entry that it matches.
+// redriveButton redrives one dead entry, or the dead runs of a recurring one that failed alike. exact_key needs
+// feature level 3, so it is sent only if other keys start with this one.
 export function redriveButton(pool, entry) {
   const { outcome, failure_code } = entry.history.at(-1);
-  const filter = { tenant: entry.tenant, lane: entry.lane, key_prefix: entry.key, outcome, failure_code };
   return button("DueWorkService/Redrive", "Redrive", "job " + entry.key, async () => {
-    const found = await matching(pool, filter);
-    if (found.more) throw new Error(`Over ${count(mostRedriven)} dead jobs start with this key, and it cannot be redriven apart from them. Schedule it again with rerun.`);
-    if (!found.entries.some((e) => e.key === entry.key)) throw new Error("This job is no longer dead.");
-    return redrive(pool, filter, found, found.entries.length > 1 && h("b", { class: "warn" }, "This job cannot be redriven alone: other dead jobs start with its key and failed in the same way."));
+    const filter = { tenant: entry.tenant, lane: entry.lane, key_prefix: entry.key, outcome, failure_code };
+    let found = await matching(pool, filter);
+    if (found.more || found.entries.some((e) => e.key !== entry.key)) found = await matching(pool, Object.assign(filter, { exact_key: true }));
+    if (found.entries.length === 0) throw new Error("This job is no longer dead.");
+    return redrive(pool, filter, found);
   });
 }
 

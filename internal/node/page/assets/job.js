@@ -21,7 +21,7 @@ export async function readJob({ pool, tenant, key }, before) {
   // The dead runs of a recurring job are separate entries, and outlive it.
   const entry = why?.entry.entry;
   if (entry && !entry.every && !entry.cadence) return { why, deadRuns: [] };
-  const deadRuns = before?.deadRuns ?? (await read("DueWorkService/ListDead", { pool, filter: { tenant, key_prefix: key } })).entries?.filter((e) => e.key === key);
+  const deadRuns = before?.deadRuns ?? (await read("DueWorkService/ListDead", { pool, filter: { tenant, key_prefix: key, exact_key: true } })).entries;
   return { why, deadRuns: deadRuns ?? [] };
 }
 

@@ -8,12 +8,13 @@ import { redriveAllButton } from "./actions.js";
 import { jobTable, permitTable } from "./rows.js";
 
 const page_size = 50;
-const mostLookups = 10; // tenants that a search asks for the exact key
 const previous = new Map(); // page tokens lead forward only
 
-const deadFilter = ({ tenant, lane, key, code }) => ({ tenant, lane, key_prefix: key, failure_code: code });
+const deadFilter = ({ tenant, lane, key, exact_key, code }) => ({ tenant, lane, key_prefix: key, exact_key, failure_code: code });
 const readDead = (r) => read("DueWorkService/ListDead", { pool: r.pool, filter: deadFilter(r), page_size, page_token: r.page });
-const readEntries = (r, state) => read("DueWorkService/ListEntries", { pool: r.pool, tenant: r.tenant, lane: r.lane, key_prefix: r.key, state, page_size, page_token: r.page });
+const readEntries = (r, state) => read("DueWorkService/ListEntries", {
+  pool: r.pool, tenant: r.tenant, lane: r.lane, key_prefix: r.key, exact_key: r.exact_key, state, page_size, page_token: r.page,
+});
 
 const jobs = (...columns) => (pool, title, found, none) => jobTable(pool, title, columns, found.entries ?? [], none);
 
@@ -41,20 +42,13 @@ export const lists = new Map(Object.entries({
   },
 }));
 
-// search finds jobs in any state. The lists match by prefix, and "job-1" can be pages behind
-// "job-100", so the tenants that they name are also asked for the key itself.
+// search finds jobs in any state. "job-1" can be pages behind "job-100", so a long result is also searched for the key itself.
 async function search({ pool, tenant, key }) {
-  const pages = [await readEntries({ pool, tenant, key }), await readDead({ pool, tenant, key })];
-  const entries = pages.flatMap((p) => p.entries ?? []), more = pages.some((p) => p.next_page_token);
-  const tenants = more && key ? [...new Set(entries.map((e) => e.tenant))].slice(0, mostLookups) : [];
-  for (const owner of tenants.filter((t) => !entries.some((e) => e.tenant === t && e.key === key))) {
-    try {
-      entries.push((await read("DueWorkService/GetEntry", { pool, tenant: owner, key })).entry);
-    } catch (failure) {
-      if (failure.reason !== "ENTRY_NOT_FOUND") throw failure;
-    }
-  }
-  return { entries: entries.sort((a, b) => (b.key === key) - (a.key === key)), more };
+  const find = async (exact_key) => [await readEntries({ pool, tenant, key, exact_key }), await readDead({ pool, tenant, key, exact_key })];
+  const entriesOf = (pages) => pages.flatMap((p) => p.entries ?? []);
+  const pages = await find(), more = pages.some((p) => p.next_page_token);
+  const exact = entriesOf(more && key ? await find(true) : pages).filter((e) => e.key === key);
+  return { entries: [...exact, ...entriesOf(pages).filter((e) => e.key !== key)], more };
 }
 
 export async function readList(route) {
@@ -71,7 +65,7 @@ export function listView(pool, { route, found }, act) {
       h("span", { class: "buttons" }, route.view === "dead" && found?.entries && redriveAllButton(pool.pool, deadFilter(route)),
         h("button", { type: "button", class: "chip", "data-key": "refresh", onclick: act.reload }, "Refresh"))),
     !found ? h("p", { class: "none" }, "Loading…") : found.failure ? h("p", { class: "trouble", role: "alert" }, found.failure) : list.table(pool.pool, list.title, found, none),
-    found?.more && h("p", { class: "note" }, "More jobs start with this text. Add the tenant to find an exact key, or page through the ",
+    found?.more && h("p", { class: "note" }, "More jobs start with this text. Page through the ",
       ["queued", "running", "dead"].map((view, i) => [["", ", ", " or "][i], h("a", { class: "link", href: inPool(view, { key: route.key, tenant: route.tenant }) }, view)]), " jobs."),
     pager(route.page, found?.next_page_token));
 }

@@ -414,7 +414,9 @@ type DeadFilter struct {
 	// How the last attempt ended, as in Release, or 0.
 	Outcome uint32 `protobuf:"varint,4,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// That of the last attempt. Level 3.
-	FailureCode   string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	FailureCode string `protobuf:"bytes,5,opt,name=failure_code,json=failureCode,proto3" json:"failure_code,omitempty"`
+	// key_prefix is the whole key. Level 3.
+	ExactKey      bool `protobuf:"varint,6,opt,name=exact_key,json=exactKey,proto3" json:"exact_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -482,6 +484,13 @@ func (x *DeadFilter) GetFailureCode() string {
 		return x.FailureCode
 	}
 	return ""
+}
+
+func (x *DeadFilter) GetExactKey() bool {
+	if x != nil {
+		return x.ExactKey
+	}
+	return false
 }
 
 // DeadCursor is where a walk among the dead goes on; all 0 is the beginning.
@@ -745,7 +754,7 @@ const file_admit_storage_v1_due_command_proto_rawDesc = "" +
 	"Unschedule\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\tR\x03key\"\x94\x01\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\"\xb1\x01\n" +
 	"\n" +
 	"DeadFilter\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x12\n" +
@@ -753,7 +762,8 @@ const file_admit_storage_v1_due_command_proto_rawDesc = "" +
 	"\n" +
 	"key_prefix\x18\x03 \x01(\tR\tkeyPrefix\x12\x18\n" +
 	"\aoutcome\x18\x04 \x01(\rR\aoutcome\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"J\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\x12\x1b\n" +
+	"\texact_key\x18\x06 \x01(\bR\bexactKey\"J\n" +
 	"\n" +
 	"DeadCursor\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +

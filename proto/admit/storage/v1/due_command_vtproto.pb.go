@@ -373,6 +373,16 @@ func (m *DeadFilter) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ExactKey {
+		i--
+		if m.ExactKey {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
+	}
 	if len(m.FailureCode) > 0 {
 		i -= len(m.FailureCode)
 		copy(dAtA[i:], m.FailureCode)
@@ -753,6 +763,9 @@ func (m *DeadFilter) SizeVT() (n int) {
 	l = len(m.FailureCode)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.ExactKey {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1922,6 +1935,26 @@ func (m *DeadFilter) UnmarshalVT(dAtA []byte) error {
 			}
 			m.FailureCode = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ExactKey", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ExactKey = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1698,6 +1698,7 @@ func admissionDeadFilterToPStoragev1DeadFilter(source admission.DeadFilter) *v1.
 	storagev1DeadFilter.KeyPrefix = source.KeyPrefix
 	storagev1DeadFilter.Outcome = widenUint8(uint8(source.Outcome))
 	storagev1DeadFilter.FailureCode = source.FailureCode
+	storagev1DeadFilter.ExactKey = source.ExactKey
 	return &storagev1DeadFilter
 }
 func admissionFrontRowToPStoragev1FrontRow(source admission.FrontRow) *v1.FrontRow {
@@ -1929,6 +1930,7 @@ func pStoragev1DeadFilterToAdmissionDeadFilter(source *v1.DeadFilter) admission.
 		admissionDeadFilter.KeyPrefix = (*source).KeyPrefix
 		admissionDeadFilter.Outcome = admission.Outcome(narrowUint8((*source).Outcome))
 		admissionDeadFilter.FailureCode = (*source).FailureCode
+		admissionDeadFilter.ExactKey = (*source).ExactKey
 	}
 	return admissionDeadFilter
 }

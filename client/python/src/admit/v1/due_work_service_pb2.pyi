@@ -87,7 +87,7 @@ class UnscheduleResponse(_message.Message):
     def __init__(self, was_claimed: _Optional[bool] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
 
 class ListEntriesRequest(_message.Message):
-    __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale", "state", "key_prefix")
+    __slots__ = ("pool", "tenant", "lane", "due_before", "page_size", "page_token", "stale", "state", "key_prefix", "exact_key")
     POOL_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
@@ -97,6 +97,7 @@ class ListEntriesRequest(_message.Message):
     STALE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
+    EXACT_KEY_FIELD_NUMBER: _ClassVar[int]
     pool: str
     tenant: str
     lane: str
@@ -106,7 +107,8 @@ class ListEntriesRequest(_message.Message):
     stale: bool
     state: _entry_pb2.EntryState
     key_prefix: str
-    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., state: _Optional[_Union[_entry_pb2.EntryState, str]] = ..., key_prefix: _Optional[str] = ...) -> None: ...
+    exact_key: bool
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., lane: _Optional[str] = ..., due_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ..., state: _Optional[_Union[_entry_pb2.EntryState, str]] = ..., key_prefix: _Optional[str] = ..., exact_key: _Optional[bool] = ...) -> None: ...
 
 class ListEntriesResponse(_message.Message):
     __slots__ = ("entries", "next_page_token", "log_index", "age")
@@ -143,18 +145,20 @@ class GetEntryResponse(_message.Message):
     def __init__(self, entry: _Optional[_Union[_entry_pb2.Entry, _Mapping]] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class DeadFilter(_message.Message):
-    __slots__ = ("tenant", "lane", "key_prefix", "outcome", "failure_code")
+    __slots__ = ("tenant", "lane", "key_prefix", "outcome", "failure_code", "exact_key")
     TENANT_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
     KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_FIELD_NUMBER: _ClassVar[int]
     FAILURE_CODE_FIELD_NUMBER: _ClassVar[int]
+    EXACT_KEY_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     lane: str
     key_prefix: str
     outcome: _permit_pb2.Outcome
     failure_code: str
-    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., key_prefix: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., failure_code: _Optional[str] = ...) -> None: ...
+    exact_key: bool
+    def __init__(self, tenant: _Optional[str] = ..., lane: _Optional[str] = ..., key_prefix: _Optional[str] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., failure_code: _Optional[str] = ..., exact_key: _Optional[bool] = ...) -> None: ...
 
 class ListDeadRequest(_message.Message):
     __slots__ = ("pool", "filter", "page_size", "page_token", "stale")
