@@ -174,3 +174,13 @@ func TestOrderedEntriesDoNotStarveOthersOfTheirLock(t *testing.T) {
 	s.release(s.claims("first")[0].Permit.Token)
 	s.claims("other")
 }
+
+// A restored backup has no permits, so what waited for their locks must go on.
+func TestAForkWakesTheEntriesBehindALock(t *testing.T) {
+	s := tell(t, PoolPolicy{})
+	s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 1, LockKey: "l"})
+	s.plan(locked("waiting", "l"))
+	s.Fork(0)
+	s.State = restored(t, s.State)
+	s.claims("waiting")
+}

@@ -113,8 +113,8 @@ func (op *Take) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
-func (op *NextDue) requiredLevel() (FeatureLevel, string) {
-	if op.MaxHold != 0 {
+func (n *NextDue) requiredLevel() (FeatureLevel, string) {
+	if n.MaxHold != 0 {
 		return Level3, "max_hold"
 	}
 	return Level1, ""

@@ -36,6 +36,7 @@ func (s *State) Fork(minFence int64) ForkSummary {
 	s.fair.requeueDirty()
 	s.fair.endRounds()
 	for _, p := range s.pools.list {
+		s.due.deliverSignals(p)
 		dead := int64(p.deadLetters.Len())
 		res.DeadLetters += dead
 		res.Entries += p.entries - dead
