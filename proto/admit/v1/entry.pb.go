@@ -207,8 +207,9 @@ type EntrySpec struct {
 	Keys map[string]string `protobuf:"bytes,18,rep,name=keys,proto3" json:"keys,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Run only after the tenant's earlier `ordered` entries with this lock_key have
 	// finished or died. The order is that of scheduling, whatever the due times and
-	// lanes, and a retry keeps its place. An entry that is replaced, rerun or redriven
-	// goes last. Needs a lock_key, and cannot be combined with a recurrence.
+	// lanes, and a retry keeps its place. An entry goes last when it is redriven or
+	// changed, and a rerun when the claim ends. Needs a lock_key, and cannot be
+	// combined with a recurrence.
 	Ordered bool `protobuf:"varint,19,opt,name=ordered,proto3" json:"ordered,omitempty"`
 	// The longest that each claim can be held, as in AcquireRequest. Requires feature
 	// level 3.

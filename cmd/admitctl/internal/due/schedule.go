@@ -145,6 +145,9 @@ func (f *scheduleFlags) resolve(cmd *cobra.Command) (err error) {
 	if cmd.Flags().Changed("cost") {
 		f.spec.Cost = &f.cost
 	}
+	if cmd.Flags().Changed("lock") && f.spec.LockKey == "" { // an unset shell variable must not remove the lock
+		return &cli.UsageError{Problem: "--lock: is empty; give a lock key or omit the flag"}
+	}
 	if cmd.Flags().Changed("max-hold") {
 		f.spec.MaxHold = durationpb.New(f.maxHold)
 	}

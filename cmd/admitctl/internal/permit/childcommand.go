@@ -39,6 +39,7 @@ func (c *child) run(ctx context.Context, env ...string) (code int, err error) {
 	cmd := exec.CommandContext(life, c.argv[0], c.argv[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Stdin, c.Stdout, c.Stderr
 	cmd.Env = append(os.Environ(), env...)
+	cmd.Cancel = func() error { return killTree(cmd.Process) }
 	// What the command started may hold its output open for longer than it lives.
 	cmd.WaitDelay = time.Second
 	if err := cmd.Start(); err != nil {
