@@ -119,7 +119,7 @@ func (n *naive) replay(p *naivePool, op *admission.Acquire, res *admission.Acqui
 	if r.permit.State == admission.PermitSpent {
 		return true
 	}
-	res.Decision.Permit.ExpiresIn, res.Decision.Permit.State = 0, admission.PermitLost
+	res.Decision.Permit.ExpiresIn, res.Decision.Permit.State, res.Decision.Permit.AtMaxHold = 0, admission.PermitLost, false
 	if e, ok := n.over(r.permit.Token); ok && e.result == admission.LeaseAlreadyReleased {
 		res.Decision.Permit.State = admission.PermitReleased
 	}
