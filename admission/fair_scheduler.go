@@ -218,11 +218,11 @@ func (s *scheduler) enqueueEntrants() {
 	s.entering = s.entering[:0]
 }
 
-// resume queues a source whose turn has passed while a limit of its tenant held it. It has been waiting, so it goes
-// to the front and not to the back: it takes the virtual time as its tag, and keeps its old place among equal tags.
+// resume queues a source whose turn has passed while a limit of its tenant held it. protect serves the others in runs,
+// of which it would miss every one, so there it takes the virtual time as its tag and keeps its place among equal tags.
 func (s *scheduler) resume(f *flow, src source, to queueState) {
 	k := to.class()
-	if f.row.sources[src].seq == 0 || f.keepsTag(k) || !s.featureLevel.has(cappedWorkKeepsTurns) {
+	if !f.lane.pool.protected.Any() || f.row.sources[src].seq == 0 || f.keepsTag(k) || !s.featureLevel.has(cappedWorkKeepsTurns) {
 		return
 	}
 	row := s.writeFlow(f)

@@ -65,7 +65,7 @@ const (
 	yieldToRunnable
 	// arriveByMedian: one large grant does not send arriving tenants far back.
 	arriveByMedian
-	// cappedWorkKeepsTurns: work that its tenant's limits have held does not return as an arrival, nor does its track.
+	// cappedWorkKeepsTurns: a track whose work a cap holds does not return as an arrival, nor under protect does that work.
 	cappedWorkKeepsTurns
 
 	// unhashedMessages: the digest of results leaves out Error.Message.

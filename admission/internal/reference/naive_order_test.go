@@ -123,7 +123,7 @@ func (n *naive) reseat(p *naivePool, changed ...*naiveTenant) {
 	slices.SortFunc(entering, func(a, b entrant) int { return cmp.Or(a.at.compare(b.at), b.source-a.source) })
 	for _, e := range entering {
 		class := n.share(p, e.d)
-		if seq := e.d.places[e.source].seq; e.resumes && seq != 0 && p.arrives(e.d, class) { // it missed its turn for a limit of its own
+		if seq := e.d.places[e.source].seq; e.resumes && seq != 0 && p.arrives(e.d, class) && slices.ContainsFunc(p.policy.Buckets, p.protects) {
 			e.d.tags[class] = p.order(e.d, class).floor
 			e.d.places[e.source] = naivePlace{class, seq, e.d.tags[class]}
 			continue
