@@ -298,6 +298,9 @@ func (h *history) holdsLimit(p *permitRow, op *Acquire, lane string, l Limit) bo
 
 // hopeless reports whether only a policy change could let the request succeed.
 func (h *history) hopeless(op *Acquire, shed *Shed) bool {
+	if shed.Reason == Exhausted && !h.featureLevel.has(shedExhaustedWaiters) {
+		return true // level 1 keeps an exhausted waiter, and gives its reason to the requests behind it
+	}
 	cfg := h.poolPolicy(op.Pool)
 	for _, l := range shed.Blocking {
 		if l.Name == "dedupe_key" && l.Holders == 0 || l.Name == "batch.only" {
