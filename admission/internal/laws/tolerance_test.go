@@ -151,10 +151,9 @@ func (w *world) slack(s *stream, share float64) float64 {
 //
 // Calls that do not wait have no share, and what they get depends on the instant at which they come. If
 // there are any, only the total is compared, and queued work is held to its share. The same goes for waiters
-// that may take protect's reserve between two polls, and for batches, which count as one turn however full a poll
-// or the bucket lets them be.
+// that may take protect's reserve between two polls.
 func (w *world) compare(streams []*stream, first, second service, mayLose float64) error {
-	exact := !w.anyStream(func(s *stream) bool { return !s.queued() || w.chargesCost() && w.batchSize(s) > 1 }) && !w.waitersLag(streams)
+	exact := !w.anyStream(func(s *stream) bool { return !s.queued() }) && !w.waitersLag(streams)
 	allowed := mayLose * w.supply(streams[0].lane)
 	var before, after, largest float64
 	for _, s := range streams {
