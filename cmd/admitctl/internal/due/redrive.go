@@ -53,7 +53,7 @@ func (a *app) deadPurgeCommand() *cobra.Command {
 	var f cli.ListFlags
 	var everything bool
 	cmd := &cobra.Command{
-		Use:   "purge POOL {--tenant T | --lane L | --key-prefix P | --reason R | --failure-code C | --all}",
+		Use:   "purge POOL {--tenant T | --lane L | --key K | --key-prefix P | --reason R | --failure-code C | --all}",
 		Short: "Permanently delete dead-lettered entries",
 		Long: `Permanently delete dead-lettered entries, oldest first. Entries dead-lettered
 while the command runs are kept.`,
