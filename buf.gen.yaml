@@ -11,4 +11,4 @@ plugins:
   - local: [go, tool, -modfile=tools/go.mod, protoc-gen-go-vtproto]
     out: proto
     opt: [paths=source_relative, features=marshal+size+unmarshal]
-    types: [admit.v1.AdmissionService, admit.v1.DueWorkService, admit.v1alpha1, admit.storage.v1]
+    types: [admit.v1.AdmissionService, admit.v1.DueWorkService, admit.v1.SessionService, admit.v1alpha1, admit.storage.v1]

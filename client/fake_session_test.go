@@ -12,13 +12,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // fakeSessions answers the calls of sessions as a fake answers those that come by
 // themselves.
 type fakeSessions struct {
-	admitv1alpha1.UnimplementedSessionServiceServer
+	admitv1.UnimplementedSessionServiceServer
 	f *fake
 
 	mu sync.Mutex
@@ -31,7 +30,7 @@ type fakeSessions struct {
 	streams int
 }
 
-func (fs *fakeSessions) Session(stream admitv1alpha1.SessionService_SessionServer) error {
+func (fs *fakeSessions) Session(stream admitv1.SessionService_SessionServer) error {
 	fs.mu.Lock()
 	fs.streams++
 	fs.mu.Unlock()
@@ -50,7 +49,7 @@ func (fs *fakeSessions) Session(stream admitv1alpha1.SessionService_SessionServe
 	}
 }
 
-func (fs *fakeSessions) note(req *admitv1alpha1.SessionRequest) {
+func (fs *fakeSessions) note(req *admitv1.SessionRequest) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	if n := len(req.GetCalls()); n > 0 {
@@ -65,14 +64,14 @@ func (fs *fakeSessions) note(req *admitv1alpha1.SessionRequest) {
 // fakeSession is one session.
 type fakeSession struct {
 	f       *fake
-	stream  admitv1alpha1.SessionService_SessionServer
+	stream  admitv1.SessionService_SessionServer
 	running sync.WaitGroup
 
 	mu   sync.Mutex
 	open map[uint64]context.CancelFunc
 }
 
-func (s *fakeSession) begin(req *admitv1alpha1.SessionRequest) {
+func (s *fakeSession) begin(req *admitv1.SessionRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range req.GetAbandoned() {
@@ -90,15 +89,15 @@ func (s *fakeSession) begin(req *admitv1alpha1.SessionRequest) {
 	}
 }
 
-func (s *fakeSession) answer(ctx context.Context, cancel context.CancelFunc, c *admitv1alpha1.SessionCall) {
+func (s *fakeSession) answer(ctx context.Context, cancel context.CancelFunc, c *admitv1.SessionCall) {
 	defer cancel()
-	resp := &admitv1alpha1.SessionResponse{Answers: []*admitv1alpha1.SessionAnswer{{Id: c.GetId()}}}
+	resp := &admitv1.SessionResponse{Answers: []*admitv1.SessionAnswer{{Id: c.GetId()}}}
 	trailer := &trailers{}
 	ctx = grpc.NewContextWithServerTransportStream(ctx, trailer)
 	err := s.call(ctx, c, resp.Answers[0])
 	if err != nil {
 		p := status.Convert(err).Proto()
-		resp.Answers[0].Outcome = &admitv1alpha1.SessionAnswer_Failure{Failure: &admitv1alpha1.CallStatus{
+		resp.Answers[0].Outcome = &admitv1.SessionAnswer_Failure{Failure: &admitv1.CallStatus{
 			Code: p.GetCode(), Message: p.GetMessage(), Details: p.GetDetails(),
 		}}
 	}
@@ -109,19 +108,19 @@ func (s *fakeSession) answer(ctx context.Context, cancel context.CancelFunc, c *
 	_ = s.stream.Send(resp) // fails where the client has gone
 }
 
-func (s *fakeSession) call(ctx context.Context, c *admitv1alpha1.SessionCall, out *admitv1alpha1.SessionAnswer) error {
+func (s *fakeSession) call(ctx context.Context, c *admitv1.SessionCall, out *admitv1.SessionAnswer) error {
 	switch in := c.GetRequest().(type) {
-	case *admitv1alpha1.SessionCall_Acquire:
+	case *admitv1.SessionCall_Acquire:
 		a, err := s.f.Acquire(ctx, in.Acquire)
-		out.Outcome = &admitv1alpha1.SessionAnswer_Acquire{Acquire: a}
+		out.Outcome = &admitv1.SessionAnswer_Acquire{Acquire: a}
 		return err
-	case *admitv1alpha1.SessionCall_Renew:
+	case *admitv1.SessionCall_Renew:
 		a, err := s.f.Renew(ctx, in.Renew)
-		out.Outcome = &admitv1alpha1.SessionAnswer_Renew{Renew: a}
+		out.Outcome = &admitv1.SessionAnswer_Renew{Renew: a}
 		return err
 	default:
 		a, err := s.f.Release(ctx, c.GetRelease())
-		out.Outcome = &admitv1alpha1.SessionAnswer_Release{Release: a}
+		out.Outcome = &admitv1.SessionAnswer_Release{Release: a}
 		return err
 	}
 }

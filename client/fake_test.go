@@ -24,7 +24,6 @@ import (
 
 	"github.com/admitd/admit/client"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -173,7 +172,7 @@ func serve(f *fake) *fakeNode {
 	admitv1.RegisterAdmissionServiceServer(n.server, f)
 	healthv1.RegisterHealthServer(n.server, healthOf{f: f})
 	n.sessions = &fakeSessions{f: f}
-	admitv1alpha1.RegisterSessionServiceServer(n.server, n.sessions)
+	admitv1.RegisterSessionServiceServer(n.server, n.sessions)
 	n.start()
 	return n
 }

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 const (
@@ -42,7 +41,7 @@ func WithSession() Option {
 // sessions carry a client's calls: one that is current takes those that come, and those
 // that it took the place of go on until theirs are answered.
 type sessions struct {
-	stub admitv1alpha1.SessionServiceClient
+	stub admitv1.SessionServiceClient
 	// alone is for calls that would spoil a message.
 	alone PermitCalls
 	// nodes is nil where gRPC alone knows them.
@@ -64,7 +63,7 @@ type sessions struct {
 func newSessions(conn grpc.ClientConnInterface, alone PermitCalls, nodes *cluster, traces *traces) *sessions {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &sessions{
-		stub: admitv1alpha1.NewSessionServiceClient(conn), alone: alone, nodes: nodes, traces: traces,
+		stub: admitv1.NewSessionServiceClient(conn), alone: alone, nodes: nodes, traces: traces,
 		open: make(chan struct{}, maxOpen), inLine: make(chan struct{}, maxInLine), ctx: ctx, cancel: cancel,
 	}
 }
@@ -87,7 +86,7 @@ func (ss *sessions) Acquire(ctx context.Context, in *admitv1.AcquireRequest, opt
 	if !fits {
 		return ss.alone.Acquire(ctx, in, opts...)
 	}
-	call := &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Acquire{Acquire: in}}
+	call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Acquire{Acquire: in}}
 	a, err := ss.do(ctx, call, size, in.GetMaxWait() != nil)
 	return a.GetAcquire(), err
 }
@@ -98,7 +97,7 @@ func (ss *sessions) Renew(ctx context.Context, in *admitv1.RenewRequest, opts ..
 	if !fits {
 		return ss.alone.Renew(ctx, in, opts...)
 	}
-	call := &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Renew{Renew: in}}
+	call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Renew{Renew: in}}
 	a, err := ss.do(ctx, call, size, false)
 	return a.GetRenew(), err
 }
@@ -109,7 +108,7 @@ func (ss *sessions) Release(ctx context.Context, in *admitv1.ReleaseRequest, opt
 	if !fits {
 		return ss.alone.Release(ctx, in, opts...)
 	}
-	call := &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Release{Release: in}}
+	call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Release{Release: in}}
 	a, err := ss.do(ctx, call, size, false)
 	return a.GetRelease(), err
 }
@@ -140,7 +139,7 @@ func weigh(texts ...string) (size int, fits bool) {
 }
 
 // do has one call answered. Errors are those of a call by itself.
-func (ss *sessions) do(ctx context.Context, call *admitv1alpha1.SessionCall, size int, waits bool) (a *admitv1alpha1.SessionAnswer, err error) {
+func (ss *sessions) do(ctx context.Context, call *admitv1.SessionCall, size int, waits bool) (a *admitv1.SessionAnswer, err error) {
 	if span := ss.traces.carry(ctx, call); span != nil {
 		defer func() { endSpan(span, err) }()
 	}

@@ -16,7 +16,7 @@ import (
 
 	spb "google.golang.org/genproto/googleapis/rpc/status"
 
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // session is one stream and the calls on it. sessions.mu guards it.
@@ -40,7 +40,7 @@ type session struct {
 
 // sessionCall is a call without an answer.
 type sessionCall struct {
-	frame  *admitv1alpha1.SessionCall
+	frame  *admitv1.SessionCall
 	size   int
 	sentAt time.Time
 	// deadline is zero where there is none.
@@ -48,11 +48,11 @@ type sessionCall struct {
 
 	// done is closed when there is an outcome.
 	done   chan struct{}
-	answer *admitv1alpha1.SessionAnswer
+	answer *admitv1.SessionAnswer
 	err    error
 }
 
-func (p *sessionCall) finish(answer *admitv1alpha1.SessionAnswer, err error) {
+func (p *sessionCall) finish(answer *admitv1.SessionAnswer, err error) {
 	p.answer, p.err = answer, err
 	close(p.done)
 }
@@ -168,7 +168,7 @@ func (s *session) end(why error) {
 
 // transmit sends what is queued until the stream breaks. While one message is sent the
 // next fills, and with what those ask for who are about to run: there is no other wait.
-func (s *session) transmit(stream admitv1alpha1.SessionService_SessionClient, broken <-chan struct{}) {
+func (s *session) transmit(stream admitv1.SessionService_SessionClient, broken <-chan struct{}) {
 	for {
 		runtime.Gosched()
 		req, over := s.take(time.Now())
@@ -192,14 +192,14 @@ func (s *session) transmit(stream admitv1alpha1.SessionService_SessionClient, br
 
 // take returns the next message, or nil if there is nothing to send; over says that
 // there won't be.
-func (s *session) take(now time.Time) (req *admitv1alpha1.SessionRequest, over bool) {
+func (s *session) take(now time.Time) (req *admitv1.SessionRequest, over bool) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
 	n, gone := s.fitting(), min(len(s.abandoned), maxOpen)
 	if n+gone == 0 {
 		return nil, s.retired && len(s.sent) == 0
 	}
-	req = &admitv1alpha1.SessionRequest{Abandoned: s.abandoned[:gone:gone], Calls: make([]*admitv1alpha1.SessionCall, n)}
+	req = &admitv1.SessionRequest{Abandoned: s.abandoned[:gone:gone], Calls: make([]*admitv1.SessionCall, n)}
 	for i, p := range s.queue[:n] {
 		if !p.deadline.IsZero() {
 			p.frame.Timeout = durationpb.New(max(p.deadline.Sub(now), 0))
@@ -224,7 +224,7 @@ func (s *session) fitting() (n int) {
 }
 
 // receive takes answers until the stream breaks, and returns why.
-func (s *session) receive(stream admitv1alpha1.SessionService_SessionClient) error {
+func (s *session) receive(stream admitv1.SessionService_SessionClient) error {
 	for {
 		resp, err := stream.Recv()
 		if err != nil {
@@ -242,7 +242,7 @@ func (s *session) receive(stream admitv1alpha1.SessionService_SessionClient) err
 
 // settle tells calls their answers. It returns a failure that means that the node could
 // not answer, if there is one.
-func (s *session) settle(answers []*admitv1alpha1.SessionAnswer) (trouble error) {
+func (s *session) settle(answers []*admitv1.SessionAnswer) (trouble error) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
 	s.heard = time.Now()
@@ -265,7 +265,7 @@ func (s *session) settle(answers []*admitv1alpha1.SessionAnswer) (trouble error)
 }
 
 // failureOf returns the status of a call that failed, or nil.
-func failureOf(a *admitv1alpha1.SessionAnswer) error {
+func failureOf(a *admitv1.SessionAnswer) error {
 	f := a.GetFailure()
 	switch {
 	case a.GetOutcome() == nil:

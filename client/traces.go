@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // WithTracing records an OpenTelemetry span for each attempt of each call, including
@@ -49,7 +48,7 @@ func (t *traces) unary(
 // carry begins the span of a call on a session, and has the call tell where that is if
 // it is sampled, be it here or by who calls: a provider that makes no spans passes the
 // caller's place on.
-func (t *traces) carry(ctx context.Context, call *admitv1alpha1.SessionCall) trace.Span {
+func (t *traces) carry(ctx context.Context, call *admitv1.SessionCall) trace.Span {
 	if t == nil {
 		return nil
 	}
@@ -83,11 +82,11 @@ func endSpan(span trace.Span, err error) {
 }
 
 // methodOf is what a call on a session is elsewhere.
-func methodOf(call *admitv1alpha1.SessionCall) string {
+func methodOf(call *admitv1.SessionCall) string {
 	switch call.GetRequest().(type) {
-	case *admitv1alpha1.SessionCall_Renew:
+	case *admitv1.SessionCall_Renew:
 		return admitv1.AdmissionService_Renew_FullMethodName
-	case *admitv1alpha1.SessionCall_Release:
+	case *admitv1.SessionCall_Release:
 		return admitv1.AdmissionService_Release_FullMethodName
 	default:
 		return admitv1.AdmissionService_Acquire_FullMethodName

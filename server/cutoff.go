@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/admitd/admit/internal/rpc/hangup"
+	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 const (
@@ -59,8 +59,7 @@ func (e *evictor) noteFailure(ctx context.Context, method string, err error) {
 
 // stream marks the connections of sessions and watches, which can stay open without ever failing.
 func (e *evictor) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-	switch info.FullMethod {
-	case admitv1alpha1.SessionService_Session_FullMethodName, admitv1.EventService_WatchEvents_FullMethodName:
+	if sessionrpc.IsMethod(info.FullMethod) || info.FullMethod == admitv1.EventService_WatchEvents_FullMethodName {
 		e.mark(stream.Context())
 	}
 	return handler(srv, stream)

@@ -7,8 +7,8 @@ import (
 	grpcmiddleware "github.com/grpc-ecosystem/go-grpc-middleware/v2"
 	"google.golang.org/grpc"
 
+	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/limiter"
 )
@@ -49,8 +49,7 @@ func (d *drain) explain(ctx context.Context, err error) error {
 // stream runs a handler, and ends it with the drain. Streams that carry calls end by
 // themselves when these have.
 func (d *drain) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-	switch info.FullMethod {
-	case forwardv1.ForwardService_Forward_FullMethodName, admitv1alpha1.SessionService_Session_FullMethodName:
+	if sessionrpc.IsMethod(info.FullMethod) || info.FullMethod == forwardv1.ForwardService_Forward_FullMethodName {
 		return handler(srv, stream)
 	}
 	ctx, end := d.wait(stream.Context(), true)

@@ -19,7 +19,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/server/internal/apitest"
 )
 
@@ -140,7 +139,7 @@ func startPair(t *testing.T, opts Options) *pair {
 }
 
 // failed is a call's own failure as an error, nil if it has none.
-func failed(a *admitv1alpha1.SessionAnswer) error {
+func failed(a *admitv1.SessionAnswer) error {
 	f := a.GetFailure()
 	return status.FromProto(&spb.Status{Code: f.GetCode(), Message: f.GetMessage(), Details: f.GetDetails()}).Err()
 }

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
 	"github.com/admitd/admit/server/internal/apitest"
@@ -75,7 +74,7 @@ func TestHeldCallsEndWhenAbandonedOrOnShutdown(t *testing.T) {
 	session := p.Session(t, ctx)
 	id := session.Send(apitest.OTP("a"), apitest.OTP("b"))
 	p.awaitHeld(t, 3)
-	if err := session.Stream.Send(&admitv1alpha1.SessionRequest{Abandoned: []uint64{id}}); err != nil {
+	if err := session.Stream.Send(&admitv1.SessionRequest{Abandoned: []uint64{id}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := failed(session.Answer(id)); status.Code(err) != codes.Canceled {

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/admitd/admit/internal/rpc/hangup"
+	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	"github.com/admitd/admit/internal/rpc/sockopt"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -132,7 +133,7 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	router.electionTimeout = opts.ElectionTimeout
 	router.evictor = evictor{connections: &s.connections, holder: router.holder, log: log}
 	admitv1.RegisterAdmissionServiceServer(api, &admissionService{store: store, metrics: decisions, drain: drain})
-	admitv1alpha1.RegisterSessionServiceServer(api, &sessionService{
+	sessionrpc.Register(api, &sessionService{
 		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug, authorizer: chains.authorizer,
 	})
 	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares, traffic: traffic})

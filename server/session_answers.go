@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
 )
@@ -15,6 +15,11 @@ func (s *session) write() error {
 	draining := s.drain.ctx.Done()
 	for {
 		calls, over := s.take()
+		if s.pinged.Swap(false) {
+			if err := s.stream.Send(&admitv1.SessionResponse{}); err != nil {
+				return err
+			}
+		}
 		if len(calls) > 0 {
 			if err := s.send(calls); err != nil {
 				return err
@@ -57,7 +62,7 @@ func (s *session) outcome() error {
 // send answers calls, those aside that the leader is to answer.
 func (s *session) send(calls []*sessionCall) error {
 	defer clear(calls) // so that what was answered can be freed
-	resp, size := &admitv1alpha1.SessionResponse{}, 0
+	resp, size := &admitv1.SessionResponse{}, 0
 	for _, c := range calls {
 		if c.unauthorized == nil && (c.passOn() || c.hold()) {
 			continue
@@ -74,7 +79,7 @@ func (s *session) send(calls []*sessionCall) error {
 		if err := s.stream.Send(resp); err != nil {
 			return err
 		}
-		resp, size = &admitv1alpha1.SessionResponse{}, 0
+		resp, size = &admitv1.SessionResponse{}, 0
 	}
 	if len(resp.Answers) == 0 {
 		return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/rpc/repeat"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
 	"github.com/admitd/admit/server/internal/tracing"
@@ -23,7 +22,7 @@ import (
 type sessionCall struct {
 	raftstore.Submission
 	session *session
-	in      *admitv1alpha1.SessionCall
+	in      *admitv1.SessionCall
 	timer   timer
 	// delay is what has been deducted from max_wait.
 	delay time.Duration
@@ -54,11 +53,11 @@ func (c *sessionCall) prepare() (err error) {
 		c.Deadline = c.timer.began.Add(t.AsDuration())
 	}
 	switch in := c.in.GetRequest().(type) {
-	case *admitv1alpha1.SessionCall_Acquire:
+	case *admitv1.SessionCall_Acquire:
 		c.Request, err = convert.ReadAcquire(in.Acquire)
-	case *admitv1alpha1.SessionCall_Renew:
+	case *admitv1.SessionCall_Renew:
 		c.Op, err = convert.ReadRenew(in.Renew)
-	case *admitv1alpha1.SessionCall_Release:
+	case *admitv1.SessionCall_Release:
 		c.Op, err = convert.ReadRelease(in.Release)
 	default:
 		check := convert.NewChecker()
@@ -132,19 +131,19 @@ func (c *sessionCall) traced() context.Context {
 // request is the call as one that comes by itself.
 func (c *sessionCall) request() (method string, req proto.Message) {
 	switch in := c.in.GetRequest().(type) {
-	case *admitv1alpha1.SessionCall_Acquire:
+	case *admitv1.SessionCall_Acquire:
 		return admitv1.AdmissionService_Acquire_FullMethodName, in.Acquire
-	case *admitv1alpha1.SessionCall_Renew:
+	case *admitv1.SessionCall_Renew:
 		return admitv1.AdmissionService_Renew_FullMethodName, in.Renew
-	case *admitv1alpha1.SessionCall_Release:
+	case *admitv1.SessionCall_Release:
 		return admitv1.AdmissionService_Release_FullMethodName, in.Release
 	}
 	return "", nil
 }
 
 // answer is what the caller is told.
-func (c *sessionCall) answer() *admitv1alpha1.SessionAnswer {
-	out := &admitv1alpha1.SessionAnswer{Id: c.in.GetId()}
+func (c *sessionCall) answer() *admitv1.SessionAnswer {
+	out := &admitv1.SessionAnswer{Id: c.in.GetId()}
 	err := c.err
 	if c.leader == nil && c.session.debug.Active() {
 		c.session.debug.Decided(c.session.ctx, []raftstore.Request{c.Request}, []raftstore.Answer{c.decided}, err)
@@ -160,7 +159,7 @@ func (c *sessionCall) answer() *admitv1alpha1.SessionAnswer {
 	method, req := c.request()
 	if err != nil {
 		err = statusError(err, repeat.Safe(req))
-		out.Outcome = &admitv1alpha1.SessionAnswer_Failure{Failure: writeStatus(err)}
+		out.Outcome = &admitv1.SessionAnswer_Failure{Failure: writeStatus(err)}
 	}
 	c.session.router.traces.EndCall(c.span, payload(out), err)
 	c.session.counts.ended(method, callLogger{c.session.log}.sessionCall(c.traced(), method, c.timer.began, err))
@@ -168,32 +167,32 @@ func (c *sessionCall) answer() *admitv1alpha1.SessionAnswer {
 }
 
 // payload is what a call was answered, or nil.
-func payload(out *admitv1alpha1.SessionAnswer) any {
+func payload(out *admitv1.SessionAnswer) any {
 	switch o := out.GetOutcome().(type) {
-	case *admitv1alpha1.SessionAnswer_Acquire:
+	case *admitv1.SessionAnswer_Acquire:
 		return o.Acquire
-	case *admitv1alpha1.SessionAnswer_Renew:
+	case *admitv1.SessionAnswer_Renew:
 		return o.Renew
-	case *admitv1alpha1.SessionAnswer_Release:
+	case *admitv1.SessionAnswer_Release:
 		return o.Release
 	}
 	return nil
 }
 
 // result writes what the store decided.
-func (c *sessionCall) result(out *admitv1alpha1.SessionAnswer) (err error) {
+func (c *sessionCall) result(out *admitv1.SessionAnswer) (err error) {
 	defer recovered(&err)
 	switch op := c.Op.(type) {
 	case *admission.Acquire:
-		a := &admitv1alpha1.SessionAnswer_Acquire{}
+		a := &admitv1.SessionAnswer_Acquire{}
 		out.Outcome = a
 		a.Acquire, err = answerAcquire(c.timer, op, c.decided)
 	case *admission.Renew:
-		a := &admitv1alpha1.SessionAnswer_Renew{}
+		a := &admitv1.SessionAnswer_Renew{}
 		out.Outcome = a
 		a.Renew, err = answerRenew(c.timer.m.traffic, op, c.decided)
 	case *admission.Release:
-		a := &admitv1alpha1.SessionAnswer_Release{}
+		a := &admitv1.SessionAnswer_Release{}
 		out.Outcome = a
 		a.Release, err = answerRelease(c.timer.m.traffic, op, c.decided)
 	}
@@ -201,18 +200,18 @@ func (c *sessionCall) result(out *admitv1alpha1.SessionAnswer) (err error) {
 }
 
 // forwarded writes what the leader answered.
-func (c *sessionCall) forwarded(out *admitv1alpha1.SessionAnswer) error {
+func (c *sessionCall) forwarded(out *admitv1.SessionAnswer) error {
 	var response proto.Message
 	switch c.in.GetRequest().(type) {
-	case *admitv1alpha1.SessionCall_Acquire:
+	case *admitv1.SessionCall_Acquire:
 		a := &admitv1.AcquireResponse{}
-		response, out.Outcome = a, &admitv1alpha1.SessionAnswer_Acquire{Acquire: a}
-	case *admitv1alpha1.SessionCall_Renew:
+		response, out.Outcome = a, &admitv1.SessionAnswer_Acquire{Acquire: a}
+	case *admitv1.SessionCall_Renew:
 		a := &admitv1.RenewResponse{}
-		response, out.Outcome = a, &admitv1alpha1.SessionAnswer_Renew{Renew: a}
-	case *admitv1alpha1.SessionCall_Release:
+		response, out.Outcome = a, &admitv1.SessionAnswer_Renew{Renew: a}
+	case *admitv1.SessionCall_Release:
 		a := &admitv1.ReleaseResponse{}
-		response, out.Outcome = a, &admitv1alpha1.SessionAnswer_Release{Release: a}
+		response, out.Outcome = a, &admitv1.SessionAnswer_Release{Release: a}
 	}
 	if err := proto.Unmarshal(c.response, response); err != nil {
 		return fmt.Errorf("decode the leader's response: %w", err)

@@ -7,8 +7,10 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+	"github.com/admitd/admit/internal/rpc/sessionrpc"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/convert"
 	"github.com/admitd/admit/server/internal/debuglog"
@@ -22,7 +24,7 @@ const (
 )
 
 type sessionService struct {
-	admitv1alpha1.UnsafeSessionServiceServer
+	admitv1.UnsafeSessionServiceServer
 	store   Decider
 	router  *router
 	metrics *metrics
@@ -36,7 +38,7 @@ type sessionService struct {
 
 // Session runs one goroutine that reads and, here, one that writes; only a held
 // call has one of its own.
-func (srv *sessionService) Session(stream admitv1alpha1.SessionService_SessionServer) error {
+func (srv *sessionService) Session(stream admitv1.SessionService_SessionServer) error {
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
 	s := &session{
@@ -61,11 +63,13 @@ func (srv *sessionService) Session(stream admitv1alpha1.SessionService_SessionSe
 // session is one stream, with the calls on it that have no answer yet.
 type session struct {
 	*sessionService
-	stream admitv1alpha1.SessionService_SessionServer
+	stream admitv1.SessionService_SessionServer
 	ctx    context.Context
 	// wake tells the writer that there is something to do, room the reader that there
 	// is room again.
 	wake, room chan struct{}
+	// pinged is set while a ping has no response.
+	pinged atomic.Bool
 
 	// beginning is held while the calls of a message are begun, and while it is said
 	// that none are any more.
@@ -92,6 +96,11 @@ func (s *session) read() {
 		if err != nil {
 			s.close(err)
 			return
+		}
+		if sessionrpc.IsPing(req) {
+			s.pinged.Store(true)
+			notify(s.wake)
+			continue
 		}
 		calls, err := s.admit(req)
 		if err != nil {
@@ -132,11 +141,11 @@ func (s *session) close(why error) {
 }
 
 // admit opens the calls of a message, or refuses one that breaks a limit.
-func (s *session) admit(req *admitv1alpha1.SessionRequest) ([]*sessionCall, error) {
+func (s *session) admit(req *admitv1.SessionRequest) ([]*sessionCall, error) {
 	check := convert.NewChecker()
 	in, abandoned := req.GetCalls(), req.GetAbandoned()
 	switch {
-	case len(in) > convert.MaxItems, len(in)+len(abandoned) == 0:
+	case len(in) > convert.MaxItems:
 		check.Count("calls", len(in), convert.MaxItems)
 	case len(abandoned) > maxSessionCalls:
 		check.Count("abandoned", len(abandoned), maxSessionCalls)

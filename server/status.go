@@ -19,7 +19,6 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
 	"github.com/admitd/admit/server/internal/authz"
@@ -60,9 +59,9 @@ func statusError(err error, retrySafe bool) error {
 }
 
 // writeStatus is a status as an answer of a session holds it.
-func writeStatus(err error) *admitv1alpha1.CallStatus {
+func writeStatus(err error) *admitv1.CallStatus {
 	p := status.Convert(err).Proto()
-	return &admitv1alpha1.CallStatus{Code: p.GetCode(), Message: p.GetMessage(), Details: p.GetDetails()}
+	return &admitv1.CallStatus{Code: p.GetCode(), Message: p.GetMessage(), Details: p.GetDetails()}
 }
 
 func newStatus(err error, retrySafe bool) *status.Status {

@@ -17,7 +17,6 @@ import (
 	"github.com/admitd/admit/internal/clock"
 	"github.com/admitd/admit/internal/rpc/codec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/internal/apitest"
 	"github.com/admitd/admit/server/internal/traffic"
@@ -101,9 +100,9 @@ func refuseUnary(b *testing.B, conn *grpc.ClientConn, calls int, next func() *ad
 }
 
 func refuseInSession(b *testing.B, conn *grpc.ClientConn, calls int, next func() *admitv1.AcquireRequest, check func(*admitv1.AcquireResponse)) {
-	stream, err := admitv1alpha1.NewSessionServiceClient(conn).Session(b.Context())
+	stream, err := admitv1.NewSessionServiceClient(conn).Session(b.Context())
 	for sent := 0; sent < calls && err == nil; {
-		req := &admitv1alpha1.SessionRequest{}
+		req := &admitv1.SessionRequest{}
 		for range benchCallers {
 			sent++
 			c := apitest.Call(next())
@@ -112,7 +111,7 @@ func refuseInSession(b *testing.B, conn *grpc.ClientConn, calls int, next func()
 		}
 		err = stream.Send(req)
 		for open := benchCallers; open > 0 && err == nil; {
-			var resp *admitv1alpha1.SessionResponse
+			var resp *admitv1.SessionResponse
 			resp, err = stream.Recv()
 			for _, a := range resp.GetAnswers() {
 				check(a.GetAcquire())

@@ -12,7 +12,6 @@ import (
 	"github.com/admitd/admit/bench/system"
 	"github.com/admitd/admit/internal/rpc/codec"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // SessionPermits opens callers that take a permit and give it back, all on one session:
@@ -29,40 +28,40 @@ func LentSessionTokens(at Target) system.Open {
 }
 
 // permitCall asks for a permit, or gives back the one that is held.
-func permitCall(caller int, held string) *admitv1alpha1.SessionCall {
+func permitCall(caller int, held string) *admitv1.SessionCall {
 	if held != "" {
-		return &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Release{Release: &admitv1.ReleaseRequest{Token: held}}}
+		return &admitv1.SessionCall{Request: &admitv1.SessionCall_Release{Release: &admitv1.ReleaseRequest{Token: held}}}
 	}
 	return acquireCall(&admitv1.AcquireRequest{Pool: Wide, Tenant: tenant(caller)})
 }
 
-func tokenCall(pool string) func(int, string) *admitv1alpha1.SessionCall {
-	return func(caller int, _ string) *admitv1alpha1.SessionCall { return acquireCall(tokenRequest(pool, caller)) }
+func tokenCall(pool string) func(int, string) *admitv1.SessionCall {
+	return func(caller int, _ string) *admitv1.SessionCall { return acquireCall(tokenRequest(pool, caller)) }
 }
 
-func acquireCall(req *admitv1.AcquireRequest) *admitv1alpha1.SessionCall {
-	return &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Acquire{Acquire: req}}
+func acquireCall(req *admitv1.AcquireRequest) *admitv1.SessionCall {
+	return &admitv1.SessionCall{Request: &admitv1.SessionCall_Acquire{Acquire: req}}
 }
 
-func onSession(at Target, next func(caller int, held string) *admitv1alpha1.SessionCall, opts ...grpc.DialOption) system.Open {
+func onSession(at Target, next func(caller int, held string) *admitv1.SessionCall, opts ...grpc.DialOption) system.Open {
 	return func(ctx context.Context, callers int) (system.Operation, error) {
 		conn, err := system.Dial(at(), opts...)
 		if err != nil {
 			return nil, err
 		}
 		ctx, end := context.WithCancelCause(context.WithoutCancel(ctx))
-		stream, err := admitv1alpha1.NewSessionServiceClient(conn).Session(ctx)
+		stream, err := admitv1.NewSessionServiceClient(conn).Session(ctx)
 		if err != nil {
 			end(nil)
 			return nil, errors.Join(fmt.Errorf("open a session: %w", err), conn.Close())
 		}
 		o := &session{
 			conn: conn, stream: stream, ctx: ctx, end: end, next: next,
-			calls: make(chan *admitv1alpha1.SessionCall, callers), closed: make(chan struct{}),
+			calls: make(chan *admitv1.SessionCall, callers), closed: make(chan struct{}),
 			held: make([]string, callers),
 		}
 		for range callers {
-			o.answers = append(o.answers, make(chan *admitv1alpha1.SessionAnswer, 1))
+			o.answers = append(o.answers, make(chan *admitv1.SessionAnswer, 1))
 		}
 		o.loops.Go(o.send)
 		o.loops.Go(o.receive)
@@ -72,17 +71,17 @@ func onSession(at Target, next func(caller int, held string) *admitv1alpha1.Sess
 
 type session struct {
 	conn   *grpc.ClientConn
-	stream grpc.BidiStreamingClient[admitv1alpha1.SessionRequest, admitv1alpha1.SessionResponse]
+	stream grpc.BidiStreamingClient[admitv1.SessionRequest, admitv1.SessionResponse]
 	// ctx is the stream's; its cause says why it has ended.
 	ctx context.Context
 	end context.CancelCauseFunc
 	// next is what a caller asks who holds that token, or none.
-	next   func(caller int, held string) *admitv1alpha1.SessionCall
+	next   func(caller int, held string) *admitv1.SessionCall
 	loops  sync.WaitGroup
-	calls  chan *admitv1alpha1.SessionCall
+	calls  chan *admitv1.SessionCall
 	closed chan struct{}
 	// answers and held are each caller's; a call's id is its caller's number and one.
-	answers []chan *admitv1alpha1.SessionAnswer
+	answers []chan *admitv1.SessionAnswer
 	held    []string
 }
 
@@ -91,7 +90,7 @@ func (o *session) Do(ctx context.Context, caller int) (int, error) {
 	call.Id = uint64(caller) + 1
 	o.held[caller] = ""
 	o.calls <- call
-	var answer *admitv1alpha1.SessionAnswer
+	var answer *admitv1.SessionAnswer
 	select {
 	case answer = <-o.answers[caller]:
 	case <-o.ctx.Done():
@@ -114,7 +113,7 @@ const messageSize = 1000
 // send sends what is asked, as much of it at a time as there is.
 func (o *session) send() {
 	for {
-		req := &admitv1alpha1.SessionRequest{}
+		req := &admitv1.SessionRequest{}
 		select {
 		case call := <-o.calls:
 			req.Calls = append(req.Calls, call)

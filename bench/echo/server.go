@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // Serve runs the echo: args are the address and the two answers.
@@ -33,7 +32,7 @@ func Serve(args []string) error {
 	}
 	g := grpc.NewServer()
 	admitv1.RegisterAdmissionServiceServer(g, s)
-	admitv1alpha1.RegisterSessionServiceServer(g, &sessions{server: s})
+	admitv1.RegisterSessionServiceServer(g, &sessions{server: s})
 	return g.Serve(l)
 }
 
@@ -73,11 +72,11 @@ func (s *server) BatchRelease(_ context.Context, req *admitv1.BatchReleaseReques
 
 // sessions answers the calls of each message with one.
 type sessions struct {
-	admitv1alpha1.UnimplementedSessionServiceServer
+	admitv1.UnimplementedSessionServiceServer
 	*server
 }
 
-func (s *sessions) Session(stream grpc.BidiStreamingServer[admitv1alpha1.SessionRequest, admitv1alpha1.SessionResponse]) error {
+func (s *sessions) Session(stream grpc.BidiStreamingServer[admitv1.SessionRequest, admitv1.SessionResponse]) error {
 	for {
 		req, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -86,7 +85,7 @@ func (s *sessions) Session(stream grpc.BidiStreamingServer[admitv1alpha1.Session
 		if err != nil {
 			return err
 		}
-		resp := &admitv1alpha1.SessionResponse{}
+		resp := &admitv1.SessionResponse{}
 		for _, c := range req.GetCalls() {
 			resp.Answers = append(resp.Answers, s.answer(c))
 		}
@@ -96,12 +95,12 @@ func (s *sessions) Session(stream grpc.BidiStreamingServer[admitv1alpha1.Session
 	}
 }
 
-func (s *sessions) answer(c *admitv1alpha1.SessionCall) *admitv1alpha1.SessionAnswer {
-	a := &admitv1alpha1.SessionAnswer{Id: c.GetId()}
+func (s *sessions) answer(c *admitv1.SessionCall) *admitv1.SessionAnswer {
+	a := &admitv1.SessionAnswer{Id: c.GetId()}
 	if c.GetRelease() != nil {
-		a.Outcome = &admitv1alpha1.SessionAnswer_Release{Release: s.release}
+		a.Outcome = &admitv1.SessionAnswer_Release{Release: s.release}
 	} else {
-		a.Outcome = &admitv1alpha1.SessionAnswer_Acquire{Acquire: s.acquire}
+		a.Outcome = &admitv1.SessionAnswer_Acquire{Acquire: s.acquire}
 	}
 	return a
 }

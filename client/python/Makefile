@@ -1,6 +1,6 @@
 PYTHON ?= python3
 BIN := .venv/bin
-PROTOS := admission_service decision due_work_service entry event_service log_position permit shedding
+PROTOS := admission_service decision due_work_service entry event_service log_position permit session_service shedding
 protoc = $(BIN)/python -m grpc_tools.protoc -I../../proto --python_out=$(1) --pyi_out=$(1) $(PROTOS:%=admit/v1/%.proto) && \
 	$(BIN)/python scripts/drop_version_check.py $(1)/admit/v1
 

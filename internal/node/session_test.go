@@ -17,7 +17,6 @@ import (
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/config"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // ways are how a client's calls travel.
@@ -94,12 +93,12 @@ func TestEachNodeTakesSessions(t *testing.T) {
 	leader := nodes[leaderOf(nodes)]
 	for i, n := range nodes {
 		conn := dialWith(t, n, credentials.NewTLS(c.caller(t, "")))
-		stream, err := admitv1alpha1.NewSessionServiceClient(conn).Session(bearing(soon(t), c.token))
+		stream, err := admitv1.NewSessionServiceClient(conn).Session(bearing(soon(t), c.token))
 		if err != nil {
 			t.Fatal(err)
 		}
-		acquire := &admitv1alpha1.SessionCall_Acquire{Acquire: &admitv1.AcquireRequest{Pool: "email", Tenant: "acme"}}
-		if err := stream.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{{Id: 7, Request: acquire}}}); err != nil {
+		acquire := &admitv1.SessionCall_Acquire{Acquire: &admitv1.AcquireRequest{Pool: "email", Tenant: "acme"}}
+		if err := stream.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{{Id: 7, Request: acquire}}}); err != nil {
 			t.Fatal(err)
 		}
 		resp, err := stream.Recv()

@@ -293,11 +293,11 @@ func (fs fakeShares) LeaseShare(ctx context.Context, r *admitv1alpha1.LeaseShare
 
 // fakeSessions answers the calls of sessions as the node answers them by themselves.
 type fakeSessions struct {
-	admitv1alpha1.UnimplementedSessionServiceServer
+	admitv1.UnimplementedSessionServiceServer
 	f *fakeNode
 }
 
-func (fs fakeSessions) Session(stream admitv1alpha1.SessionService_SessionServer) error {
+func (fs fakeSessions) Session(stream admitv1.SessionService_SessionServer) error {
 	var sending sync.Mutex
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -327,32 +327,32 @@ func (fs fakeSessions) Session(stream admitv1alpha1.SessionService_SessionServer
 				a := fs.answer(ctx, c)
 				sending.Lock()
 				defer sending.Unlock()
-				_ = stream.Send(&admitv1alpha1.SessionResponse{Answers: []*admitv1alpha1.SessionAnswer{a}}) // fails where the sidecar has gone
+				_ = stream.Send(&admitv1.SessionResponse{Answers: []*admitv1.SessionAnswer{a}}) // fails where the sidecar has gone
 			})
 		}
 	}
 }
 
-func (fs fakeSessions) answer(ctx context.Context, c *admitv1alpha1.SessionCall) *admitv1alpha1.SessionAnswer {
-	out := &admitv1alpha1.SessionAnswer{Id: c.GetId()}
+func (fs fakeSessions) answer(ctx context.Context, c *admitv1.SessionCall) *admitv1.SessionAnswer {
+	out := &admitv1.SessionAnswer{Id: c.GetId()}
 	var err error
 	switch in := c.GetRequest().(type) {
-	case *admitv1alpha1.SessionCall_Acquire:
-		a := &admitv1alpha1.SessionAnswer_Acquire{}
+	case *admitv1.SessionCall_Acquire:
+		a := &admitv1.SessionAnswer_Acquire{}
 		out.Outcome = a
 		a.Acquire, err = fs.f.Acquire(ctx, in.Acquire)
-	case *admitv1alpha1.SessionCall_Renew:
-		a := &admitv1alpha1.SessionAnswer_Renew{}
+	case *admitv1.SessionCall_Renew:
+		a := &admitv1.SessionAnswer_Renew{}
 		out.Outcome = a
 		a.Renew, err = fs.f.Renew(ctx, in.Renew)
-	case *admitv1alpha1.SessionCall_Release:
-		a := &admitv1alpha1.SessionAnswer_Release{}
+	case *admitv1.SessionCall_Release:
+		a := &admitv1.SessionAnswer_Release{}
 		out.Outcome = a
 		a.Release, err = fs.f.Release(ctx, in.Release)
 	}
 	if err != nil {
 		p := status.Convert(err).Proto()
-		out.Outcome = &admitv1alpha1.SessionAnswer_Failure{Failure: &admitv1alpha1.CallStatus{Code: p.GetCode(), Message: p.GetMessage(), Details: p.GetDetails()}}
+		out.Outcome = &admitv1.SessionAnswer_Failure{Failure: &admitv1.CallStatus{Code: p.GetCode(), Message: p.GetMessage(), Details: p.GetDetails()}}
 	}
 	return out
 }
@@ -390,7 +390,7 @@ func onALonelyMachine(t *testing.T, opts Options, test func(t *testing.T, m *mac
 		admitv1.RegisterDueWorkServiceServer(node, m.node)
 		admitv1.RegisterStatusServiceServer(node, m.node)
 		admitv1.RegisterEventServiceServer(node, fakeEvents{})
-		admitv1alpha1.RegisterSessionServiceServer(node, fakeSessions{f: m.node})
+		admitv1.RegisterSessionServiceServer(node, fakeSessions{f: m.node})
 		admitv1alpha1.RegisterShareServiceServer(node, fakeShares{f: m.node})
 		ratelimitv3.RegisterRateLimitServiceServer(node, fakeEnvoy{f: m.node})
 		grpc_health_v1.RegisterHealthServer(node, m.node.health)

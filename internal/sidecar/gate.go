@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/admitd/admit/internal/rpc/repeat"
+	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 const (
@@ -65,7 +65,7 @@ func (g *gate) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServer
 	leave, err := g.enter(info.FullMethod)
 	switch {
 	case err != nil:
-	case info.FullMethod == admitv1alpha1.SessionService_Session_FullMethodName:
+	case sessionrpc.IsMethod(info.FullMethod):
 		err = handler(srv, stream) // it ends when its calls have
 		leave()
 	default:

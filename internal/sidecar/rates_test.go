@@ -144,12 +144,12 @@ func TestBatchesAndSessionsAreGrantedFromAShare(t *testing.T) {
 		}
 		m.node.lends(lent(2, admitv1.TokenShare_CLOSED))
 		goes(time.Second)
-		stream, err := admitv1alpha1.NewSessionServiceClient(w).Session(t.Context())
+		stream, err := admitv1.NewSessionServiceClient(w).Session(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		call := &admitv1alpha1.SessionCall{Id: 1, Request: &admitv1alpha1.SessionCall_Acquire{Acquire: someTokens}}
-		if err := stream.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{call}}); err != nil {
+		call := &admitv1.SessionCall{Id: 1, Request: &admitv1.SessionCall_Acquire{Acquire: someTokens}}
+		if err := stream.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{call}}); err != nil {
 			t.Fatal(err)
 		}
 		got, err := stream.Recv()

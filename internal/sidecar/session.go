@@ -6,6 +6,7 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -13,8 +14,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // The limits of a session that its proto states, and how much one message of answers
@@ -26,7 +27,7 @@ const (
 
 // sessions answers SessionService: each call as if it had come by itself.
 type sessions struct {
-	admitv1alpha1.UnsafeSessionServiceServer
+	admitv1.UnsafeSessionServiceServer
 	gate      *gate
 	admission *admission
 }
@@ -34,13 +35,15 @@ type sessions struct {
 // session is one stream of a worker, with the calls on it that have no answer yet.
 type session struct {
 	*sessions
-	stream admitv1alpha1.SessionService_SessionServer
+	stream admitv1.SessionService_SessionServer
 	ctx    context.Context
 	crew   *crew
 	calls  sync.WaitGroup
 	// wake tells that there is something to send, or that nothing follows; room that there
 	// is for another call.
 	wake, room chan struct{}
+	// pinged is set while a ping has no response.
+	pinged atomic.Bool
 	// seen are the ids of the message that is read.
 	seen map[uint64]struct{}
 	// sending is held by who sends. The one who reads may no more once unheard is set:
@@ -53,14 +56,14 @@ type session struct {
 	// open are the calls that are being answered, by id; answers are those to be sent, and
 	// unanswered is how many calls there are of both.
 	open       map[uint64]context.CancelFunc
-	answers    []*admitv1alpha1.SessionAnswer
+	answers    []*admitv1.SessionAnswer
 	unanswered int
 	// over says that no further call is begun, and ended that all are answered.
 	over, ended bool
 }
 
 // Session implements SessionServiceServer.
-func (srv *sessions) Session(stream admitv1alpha1.SessionService_SessionServer) error {
+func (srv *sessions) Session(stream admitv1.SessionService_SessionServer) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	s := &session{
@@ -107,6 +110,10 @@ func (s *session) read() error {
 			return nil
 		case err != nil:
 			return err
+		case sessionrpc.IsPing(req):
+			s.pinged.Store(true)
+			notify(s.wake)
+			continue
 		}
 		if err := s.check(req); err != nil {
 			return err
@@ -118,7 +125,7 @@ func (s *session) read() error {
 }
 
 // check refuses a message that breaks a limit, and gives calls up as it says.
-func (s *session) check(req *admitv1alpha1.SessionRequest) error {
+func (s *session) check(req *admitv1.SessionRequest) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range req.GetAbandoned() {
@@ -127,8 +134,8 @@ func (s *session) check(req *admitv1alpha1.SessionRequest) error {
 		}
 	}
 	in := req.GetCalls()
-	if n := len(in) + len(req.GetAbandoned()); n == 0 || len(in) > maxItems || len(req.GetAbandoned()) > maxSessionCalls {
-		return status.Errorf(codes.InvalidArgument, "a message has %d calls and %d cancellations; it must not be empty, and the limits are %d and %d",
+	if len(in) > maxItems || len(req.GetAbandoned()) > maxSessionCalls {
+		return status.Errorf(codes.InvalidArgument, "a message has %d calls and %d cancellations; the limits are %d and %d",
 			len(in), len(req.GetAbandoned()), maxItems, maxSessionCalls)
 	}
 	clear(s.seen)
@@ -143,9 +150,9 @@ func (s *session) check(req *admitv1alpha1.SessionRequest) error {
 
 // begin begins calls. Those that a share has the tokens for are answered at once and
 // together, the others each once there is room for it.
-func (s *session) begin(calls []*admitv1alpha1.SessionCall) error {
+func (s *session) begin(calls []*admitv1.SessionCall) error {
 	began := time.Now()
-	var granted []*admitv1alpha1.SessionAnswer
+	var granted []*admitv1.SessionAnswer
 	var others []func()
 	for _, c := range calls {
 		answer, acquire := s.grant(c)
@@ -195,7 +202,7 @@ func (s *session) enter(n int) error {
 }
 
 // grant answers a call from a share, if it can; else it returns what is to answer an Acquire.
-func (s *session) grant(c *admitv1alpha1.SessionCall) (*admitv1alpha1.SessionAnswer, acquiring) {
+func (s *session) grant(c *admitv1.SessionCall) (*admitv1.SessionAnswer, acquiring) {
 	in := c.GetAcquire()
 	if in == nil || !ofRate(in) || s.gate.closing.Err() != nil {
 		return nil, s.admission.Acquire
@@ -206,14 +213,14 @@ func (s *session) grant(c *admitv1alpha1.SessionCall) (*admitv1alpha1.SessionAns
 			return s.admission.rates.ask(ctx, in, got)
 		}
 	}
-	return &admitv1alpha1.SessionAnswer{Id: c.GetId(), Outcome: &admitv1alpha1.SessionAnswer_Acquire{Acquire: got.grant}}, nil
+	return &admitv1.SessionAnswer{Id: c.GetId(), Outcome: &admitv1.SessionAnswer_Acquire{Acquire: got.grant}}, nil
 }
 
 // acquiring answers an Acquire.
 type acquiring func(context.Context, *admitv1.AcquireRequest) (*admitv1.AcquireResponse, error)
 
 // start has a call answered, unless the session is over.
-func (s *session) start(c *admitv1alpha1.SessionCall, acquire acquiring) {
+func (s *session) start(c *admitv1.SessionCall, acquire acquiring) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.over {
@@ -235,7 +242,7 @@ func (s *session) start(c *admitv1alpha1.SessionCall, acquire acquiring) {
 }
 
 // context is that of a call: it ends with its timeout, and is at its own place in a trace.
-func (s *session) context(c *admitv1alpha1.SessionCall) (ctx context.Context, giveUp context.CancelFunc) {
+func (s *session) context(c *admitv1.SessionCall) (ctx context.Context, giveUp context.CancelFunc) {
 	ctx = s.ctx
 	if c.GetTraceparent() != "" {
 		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(traceHeader, c.GetTraceparent()))
@@ -247,20 +254,20 @@ func (s *session) context(c *admitv1alpha1.SessionCall) (ctx context.Context, gi
 }
 
 // answer has a call answered.
-func (s *session) answer(ctx context.Context, c *admitv1alpha1.SessionCall, acquire acquiring) *admitv1alpha1.SessionAnswer {
-	out := &admitv1alpha1.SessionAnswer{Id: c.GetId()}
+func (s *session) answer(ctx context.Context, c *admitv1.SessionCall, acquire acquiring) *admitv1.SessionAnswer {
+	out := &admitv1.SessionAnswer{Id: c.GetId()}
 	var err error
 	switch in := c.GetRequest().(type) {
-	case *admitv1alpha1.SessionCall_Acquire:
-		a := &admitv1alpha1.SessionAnswer_Acquire{}
+	case *admitv1.SessionCall_Acquire:
+		a := &admitv1.SessionAnswer_Acquire{}
 		a.Acquire, err = through(ctx, s.gate, admitv1.AdmissionService_Acquire_FullMethodName, in.Acquire, acquire)
 		out.Outcome = a
-	case *admitv1alpha1.SessionCall_Renew:
-		a := &admitv1alpha1.SessionAnswer_Renew{}
+	case *admitv1.SessionCall_Renew:
+		a := &admitv1.SessionAnswer_Renew{}
 		a.Renew, err = through(ctx, s.gate, admitv1.AdmissionService_Renew_FullMethodName, in.Renew, s.admission.Renew)
 		out.Outcome = a
-	case *admitv1alpha1.SessionCall_Release:
-		a := &admitv1alpha1.SessionAnswer_Release{}
+	case *admitv1.SessionCall_Release:
+		a := &admitv1.SessionAnswer_Release{}
 		a.Release, err = through(ctx, s.gate, admitv1.AdmissionService_Release_FullMethodName, in.Release, s.admission.Release)
 		out.Outcome = a
 	default:
@@ -268,7 +275,7 @@ func (s *session) answer(ctx context.Context, c *admitv1alpha1.SessionCall, acqu
 	}
 	if err != nil {
 		p := status.Convert(err).Proto()
-		out.Outcome = &admitv1alpha1.SessionAnswer_Failure{Failure: &admitv1alpha1.CallStatus{
+		out.Outcome = &admitv1.SessionAnswer_Failure{Failure: &admitv1.CallStatus{
 			Code: p.GetCode(), Message: p.GetMessage(), Details: p.GetDetails(),
 		}}
 	}
@@ -287,7 +294,7 @@ func through[Req, Resp any](
 }
 
 // settled adds answers to those to be sent.
-func (s *session) settled(answers ...*admitv1alpha1.SessionAnswer) {
+func (s *session) settled(answers ...*admitv1.SessionAnswer) {
 	s.mu.Lock()
 	s.answers = append(s.answers, answers...)
 	s.mu.Unlock()
@@ -326,9 +333,12 @@ func (s *session) send() (over bool, err error) {
 
 // take returns the next message, nil if there is nothing to send; over says that there
 // won't be.
-func (s *session) take() (resp *admitv1alpha1.SessionResponse, over bool) {
+func (s *session) take() (resp *admitv1.SessionResponse, over bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.pinged.Swap(false) {
+		return &admitv1.SessionResponse{}, false
+	}
 	n := 0
 	for size := 0; n < min(len(s.answers), maxItems) && size < maxAnswerBytes; n++ {
 		size += s.answers[n].SizeVT()
@@ -336,7 +346,7 @@ func (s *session) take() (resp *admitv1alpha1.SessionResponse, over bool) {
 	if n == 0 {
 		return nil, s.ended
 	}
-	resp = &admitv1alpha1.SessionResponse{Answers: s.answers[:n:n]}
+	resp = &admitv1.SessionResponse{Answers: s.answers[:n:n]}
 	if s.answers = s.answers[n:]; len(s.answers) == 0 {
 		s.answers = nil // so that what was sent can be freed
 	}

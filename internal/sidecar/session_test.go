@@ -10,17 +10,16 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
-func asks(id uint64) *admitv1alpha1.SessionCall {
-	return &admitv1alpha1.SessionCall{Id: id, Request: &admitv1alpha1.SessionCall_Acquire{Acquire: work}}
+func asks(id uint64) *admitv1.SessionCall {
+	return &admitv1.SessionCall{Id: id, Request: &admitv1.SessionCall_Acquire{Acquire: work}}
 }
 
 // opens begins a session that sends one message.
-func opens(t *testing.T, w *conn, req *admitv1alpha1.SessionRequest) admitv1alpha1.SessionService_SessionClient {
+func opens(t *testing.T, w *conn, req *admitv1.SessionRequest) admitv1.SessionService_SessionClient {
 	t.Helper()
-	s, err := admitv1alpha1.NewSessionServiceClient(w).Session(t.Context())
+	s, err := admitv1.NewSessionServiceClient(w).Session(t.Context())
 	if err == nil {
 		err = s.Send(req)
 	}
@@ -31,9 +30,9 @@ func opens(t *testing.T, w *conn, req *admitv1alpha1.SessionRequest) admitv1alph
 }
 
 // receives returns the next answers, which must be so many.
-func receives(t *testing.T, s admitv1alpha1.SessionService_SessionClient, n int) map[uint64]*admitv1alpha1.SessionAnswer {
+func receives(t *testing.T, s admitv1.SessionService_SessionClient, n int) map[uint64]*admitv1.SessionAnswer {
 	t.Helper()
-	got := map[uint64]*admitv1alpha1.SessionAnswer{}
+	got := map[uint64]*admitv1.SessionAnswer{}
 	for len(got) < n {
 		resp, err := s.Recv()
 		if err != nil {
@@ -51,7 +50,7 @@ func receives(t *testing.T, s admitv1alpha1.SessionService_SessionClient, n int)
 func TestASession(t *testing.T) {
 	onAMachine(t, Options{Grace: time.Second}, func(t *testing.T, m *machine) {
 		w := m.worker()
-		s := opens(t, w, &admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{asks(7), {Id: 8}}})
+		s := opens(t, w, &admitv1.SessionRequest{Calls: []*admitv1.SessionCall{asks(7), {Id: 8}}})
 		got := receives(t, s, 2)
 		token := got[7].GetAcquire().GetDecision().GetPermit().GetToken()
 		if token == "" || codes.Code(got[8].GetFailure().GetCode()) != codes.InvalidArgument {
@@ -59,8 +58,8 @@ func TestASession(t *testing.T) {
 		}
 		goes(time.Minute)
 		wantLive(t, m, token)
-		renew := &admitv1alpha1.SessionCall_Renew{Renew: &admitv1.RenewRequest{Tokens: []string{token}}}
-		if err := s.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{{Id: 7, Request: renew}}}); err != nil {
+		renew := &admitv1.SessionCall_Renew{Renew: &admitv1.RenewRequest{Tokens: []string{token}}}
+		if err := s.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{{Id: 7, Request: renew}}}); err != nil {
 			t.Fatal(err)
 		}
 		if got := receives(t, s, 1); len(got[7].GetRenew().GetResults()) != 1 {
@@ -88,15 +87,15 @@ func TestACallOfASessionThatEnds(t *testing.T) {
 			}
 			return nil
 		})
-		waits := func(id uint64, timeout time.Duration) *admitv1alpha1.SessionCall {
+		waits := func(id uint64, timeout time.Duration) *admitv1.SessionCall {
 			in := &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", MaxWait: durationpb.New(time.Minute)}
-			return &admitv1alpha1.SessionCall{Id: id, Timeout: durationpb.New(timeout), Request: &admitv1alpha1.SessionCall_Acquire{Acquire: in}}
+			return &admitv1.SessionCall{Id: id, Timeout: durationpb.New(timeout), Request: &admitv1.SessionCall_Acquire{Acquire: in}}
 		}
-		s := opens(t, m.worker(), &admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{waits(1, time.Minute), waits(2, 3*time.Second), asks(3)}})
+		s := opens(t, m.worker(), &admitv1.SessionRequest{Calls: []*admitv1.SessionCall{waits(1, time.Minute), waits(2, 3*time.Second), asks(3)}})
 		if got := receives(t, s, 1); got[3].GetAcquire() == nil {
 			t.Errorf("the answers are %v", got)
 		}
-		if err := s.Send(&admitv1alpha1.SessionRequest{Abandoned: []uint64{1}}); err != nil {
+		if err := s.Send(&admitv1.SessionRequest{Abandoned: []uint64{1}}); err != nil {
 			t.Fatal(err)
 		}
 		if got := receives(t, s, 1); codes.Code(got[1].GetFailure().GetCode()) != codes.Canceled {
@@ -110,19 +109,18 @@ func TestACallOfASessionThatEnds(t *testing.T) {
 
 // A message that breaks a limit ends the session, once what was open is answered.
 func TestASessionThatBreaksALimit(t *testing.T) {
-	many := &admitv1alpha1.SessionRequest{}
+	many := &admitv1.SessionRequest{}
 	for id := range uint64(1001) {
 		many.Calls = append(many.Calls, asks(id+1))
 	}
-	for name, req := range map[string]*admitv1alpha1.SessionRequest{
-		"nothing":     {},
-		"an id of 0":  {Calls: []*admitv1alpha1.SessionCall{asks(0)}},
-		"an id twice": {Calls: []*admitv1alpha1.SessionCall{asks(5), asks(5)}},
+	for name, req := range map[string]*admitv1.SessionRequest{
+		"an id of 0":  {Calls: []*admitv1.SessionCall{asks(0)}},
+		"an id twice": {Calls: []*admitv1.SessionCall{asks(5), asks(5)}},
 		"too many":    many,
 	} {
 		t.Run(name, func(t *testing.T) {
 			onAMachine(t, Options{}, func(t *testing.T, m *machine) {
-				s := opens(t, m.worker(), &admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{asks(1)}})
+				s := opens(t, m.worker(), &admitv1.SessionRequest{Calls: []*admitv1.SessionCall{asks(1)}})
 				if err := s.Send(req); err != nil {
 					t.Fatal(err)
 				}
@@ -147,7 +145,7 @@ func TestASessionOfASidecarThatStops(t *testing.T) {
 			<-answer
 			return nil
 		})
-		s := opens(t, m.worker(), &admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{asks(1)}})
+		s := opens(t, m.worker(), &admitv1.SessionRequest{Calls: []*admitv1.SessionCall{asks(1)}})
 		<-reached
 		m.node.hook(nil)
 		stopped := make(chan struct{})

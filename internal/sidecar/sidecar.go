@@ -22,8 +22,8 @@ import (
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/rpc/codec"
 	"github.com/admitd/admit/internal/rpc/hangup"
+	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // Limits of the transport, as a node has them.
@@ -114,7 +114,7 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	s.lender = newLender(up, opts.node(), book, m, log)
 	answers := &admission{up: calls, table: s.table, rates: &rates{up: calls, book: book, gate: s.gate, health: s.health, metrics: m}}
 	admitv1.RegisterAdmissionServiceServer(s.grpc, answers)
-	admitv1alpha1.RegisterSessionServiceServer(s.grpc, &sessions{gate: s.gate, admission: answers})
+	sessionrpc.Register(s.grpc, &sessions{gate: s.gate, admission: answers})
 	for _, desc := range []*grpc.ServiceDesc{
 		&admitv1.DueWorkService_ServiceDesc, &admitv1.StatusService_ServiceDesc, &admitv1.EventService_ServiceDesc,
 		&ratelimitv3.RateLimitService_ServiceDesc,

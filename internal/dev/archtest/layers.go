@@ -66,6 +66,8 @@ var layers = []layer{
 		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/rpc/repeat", why: "it knows the API's requests, and not who answers them",
 		may: []string{"./proto/admit/forward/v1", "./proto/admit/v1", "./proto/admit/v1alpha1"}},
+	{pkg: "./internal/rpc/sessionrpc", why: "nodes and sidecars share it, so it depends only on the API",
+		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1"}},
 	{pkg: "./internal/rpc/trim", why: "nodes and sidecars share it, so it depends only on the API",
 		may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/logline", why: "it writes the core's entries as text, and no more",
@@ -114,13 +116,13 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},
+		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
 		never: []ban{
 			{pkg: "./server/internal/apitest", why: "the fake store must not ship", tests: true},
 		}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it decides nothing",
-		may: []string{"./client", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/trim"},
+		may: []string{"./client", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/auth/...", // to run beside a real node
 		},

@@ -10,12 +10,11 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 var requests = []proto.Message{
 	&admitv1.AcquireRequest{}, &admitv1.ReleaseRequest{}, &admitv1.BatchAcquireRequest{}, &admitv1.BatchReleaseRequest{},
-	&admitv1alpha1.SessionRequest{},
+	&admitv1.SessionRequest{},
 }
 
 // withText returns, by its path, a message for each field of text however deep, that has it there.

@@ -26,34 +26,11 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// SessionService multiplexes many calls over one stream, for high-throughput
-// callers such as gateways and sidecars. Decisions are the same as for unary
-// calls, with less overhead. This API is alpha and may change between versions.
+// SessionService is the former name of admit.v1.SessionService. Servers handle
+// both alike, so the messages here must stay identical on the wire to those of
+// admit.v1.
 type SessionServiceClient interface {
-	// Session carries independent Acquire, Renew and Release calls. Each gets
-	// exactly one response or error status, in any order; a failed call does not
-	// affect others. Any node accepts a session. The caller is authenticated
-	// once, when the stream opens.
-	//
-	// Limits: 1000 calls and 4 MiB per message, and 4096 in-flight calls per
-	// session. At that limit the server applies backpressure by not reading
-	// further messages. Queued Acquires count, so leave room for Releases.
-	//
-	// To end a session, close the send side: in-flight calls complete and the
-	// stream ends with OK. If the stream breaks, queued requests keep their
-	// position for 5 s if they have a request_id and are removed otherwise. The
-	// outcome of other in-flight calls is unknown.
-	//
-	// A node that is shutting down completes the calls it has started, then
-	// rejects new calls and ends the stream with UNAVAILABLE (SHUTTING_DOWN). In
-	// that case, calls without a response had no effect. On a leader change,
-	// calls fail individually (NOT_LEADER, NO_QUORUM, OUTCOME_UNKNOWN) or are
-	// forwarded. Reconnect to leader_addr to avoid the extra hop.
-	//
-	// Errors: INVALID_ARGUMENT if a message exceeds a limit, is empty, or uses an
-	// ID that is 0 or in use (the message has no effect, and earlier calls
-	// complete first); RESOURCE_EXHAUSTED if a message is too large;
-	// UNAUTHENTICATED; UNAVAILABLE (SHUTTING_DOWN).
+	// Session is admit.v1.SessionService.Session.
 	Session(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[SessionRequest, SessionResponse], error)
 }
 
@@ -82,34 +59,11 @@ type SessionService_SessionClient = grpc.BidiStreamingClient[SessionRequest, Ses
 // All implementations must embed UnimplementedSessionServiceServer
 // for forward compatibility.
 //
-// SessionService multiplexes many calls over one stream, for high-throughput
-// callers such as gateways and sidecars. Decisions are the same as for unary
-// calls, with less overhead. This API is alpha and may change between versions.
+// SessionService is the former name of admit.v1.SessionService. Servers handle
+// both alike, so the messages here must stay identical on the wire to those of
+// admit.v1.
 type SessionServiceServer interface {
-	// Session carries independent Acquire, Renew and Release calls. Each gets
-	// exactly one response or error status, in any order; a failed call does not
-	// affect others. Any node accepts a session. The caller is authenticated
-	// once, when the stream opens.
-	//
-	// Limits: 1000 calls and 4 MiB per message, and 4096 in-flight calls per
-	// session. At that limit the server applies backpressure by not reading
-	// further messages. Queued Acquires count, so leave room for Releases.
-	//
-	// To end a session, close the send side: in-flight calls complete and the
-	// stream ends with OK. If the stream breaks, queued requests keep their
-	// position for 5 s if they have a request_id and are removed otherwise. The
-	// outcome of other in-flight calls is unknown.
-	//
-	// A node that is shutting down completes the calls it has started, then
-	// rejects new calls and ends the stream with UNAVAILABLE (SHUTTING_DOWN). In
-	// that case, calls without a response had no effect. On a leader change,
-	// calls fail individually (NOT_LEADER, NO_QUORUM, OUTCOME_UNKNOWN) or are
-	// forwarded. Reconnect to leader_addr to avoid the extra hop.
-	//
-	// Errors: INVALID_ARGUMENT if a message exceeds a limit, is empty, or uses an
-	// ID that is 0 or in use (the message has no effect, and earlier calls
-	// complete first); RESOURCE_EXHAUSTED if a message is too large;
-	// UNAUTHENTICATED; UNAVAILABLE (SHUTTING_DOWN).
+	// Session is admit.v1.SessionService.Session.
 	Session(grpc.BidiStreamingServer[SessionRequest, SessionResponse]) error
 	mustEmbedUnimplementedSessionServiceServer()
 }

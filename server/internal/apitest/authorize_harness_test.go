@@ -24,7 +24,6 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server"
 )
@@ -229,24 +228,24 @@ func (g *guarded) overHTTP(h *harness) callPath {
 
 func (g *guarded) overSession(h *harness) callPath {
 	return func(caller string, _ protoreflect.MethodDescriptor, req proto.Message) (codes.Code, string) {
-		call := &admitv1alpha1.SessionCall{Id: 1}
+		call := &admitv1.SessionCall{Id: 1}
 		switch r := req.(type) {
 		case *admitv1.AcquireRequest:
-			call.Request = &admitv1alpha1.SessionCall_Acquire{Acquire: r}
+			call.Request = &admitv1.SessionCall_Acquire{Acquire: r}
 		case *admitv1.RenewRequest:
-			call.Request = &admitv1alpha1.SessionCall_Renew{Renew: r}
+			call.Request = &admitv1.SessionCall_Renew{Renew: r}
 		case *admitv1.ReleaseRequest:
-			call.Request = &admitv1alpha1.SessionCall_Release{Release: r}
+			call.Request = &admitv1.SessionCall_Release{Release: r}
 		default:
 			return notOnPath, ""
 		}
 		ctx, cancel := context.WithCancel(g.as(caller))
 		defer cancel()
-		stream, err := admitv1alpha1.NewSessionServiceClient(h.Conn).Session(ctx)
+		stream, err := admitv1.NewSessionServiceClient(h.Conn).Session(ctx)
 		if err != nil {
 			g.t.Fatal(err)
 		}
-		_ = stream.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{call}}) // Recv returns the status
+		_ = stream.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{call}}) // Recv returns the status
 		resp, err := stream.Recv()
 		if err != nil {
 			return status.Code(err), err.Error()

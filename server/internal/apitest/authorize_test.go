@@ -14,7 +14,6 @@ import (
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/auth/access"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/server"
 	"github.com/admitd/admit/server/internal/authz"
 )
@@ -235,8 +234,8 @@ func TestRevocationEndsOpenCalls(t *testing.T) {
 			t.Parallel()
 			g := startGuarded(t)
 			ctx := g.as("dispatcher")
-			session, _ := admitv1alpha1.NewSessionServiceClient(g.leader.Conn).Session(ctx)
-			_ = session.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{{Id: 1}}})
+			session, _ := admitv1.NewSessionServiceClient(g.leader.Conn).Session(ctx)
+			_ = session.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{{Id: 1}}})
 			_, err := session.Recv()
 			wantCode(t, "open a session", err, codes.OK)
 			watch, _ := g.leader.Status.WatchShedding(ctx, &admitv1.WatchSheddingRequest{Pool: "email", Stale: true})

@@ -7,46 +7,45 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // Session is the other end of a session.
 type Session struct {
 	t      *testing.T
-	Stream admitv1alpha1.SessionService_SessionClient
+	Stream admitv1.SessionService_SessionClient
 	// answers are those that came and nobody asked for yet.
-	answers map[uint64]*admitv1alpha1.SessionAnswer
+	answers map[uint64]*admitv1.SessionAnswer
 	leader  string
 	last    uint64
 }
 
 func (h *Client) Session(t *testing.T, ctx context.Context) *Session {
 	t.Helper()
-	stream, err := admitv1alpha1.NewSessionServiceClient(h.Conn).Session(ctx)
+	stream, err := admitv1.NewSessionServiceClient(h.Conn).Session(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Session{t: t, Stream: stream, answers: make(map[uint64]*admitv1alpha1.SessionAnswer)}
+	return &Session{t: t, Stream: stream, answers: make(map[uint64]*admitv1.SessionAnswer)}
 }
 
 // Call makes a call of a request.
-func Call(req proto.Message) *admitv1alpha1.SessionCall {
+func Call(req proto.Message) *admitv1.SessionCall {
 	switch r := req.(type) {
 	case *admitv1.AcquireRequest:
-		return &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Acquire{Acquire: r}}
+		return &admitv1.SessionCall{Request: &admitv1.SessionCall_Acquire{Acquire: r}}
 	case *admitv1.RenewRequest:
-		return &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Renew{Renew: r}}
+		return &admitv1.SessionCall{Request: &admitv1.SessionCall_Renew{Renew: r}}
 	case *admitv1.ReleaseRequest:
-		return &admitv1alpha1.SessionCall{Request: &admitv1alpha1.SessionCall_Release{Release: r}}
+		return &admitv1.SessionCall{Request: &admitv1.SessionCall_Release{Release: r}}
 	}
-	return &admitv1alpha1.SessionCall{}
+	return &admitv1.SessionCall{}
 }
 
 // Send sends requests in one message, and returns the id of the first.
 func (c *Session) Send(reqs ...proto.Message) (first uint64) {
 	c.t.Helper()
 	first = c.last + 1
-	msg := &admitv1alpha1.SessionRequest{}
+	msg := &admitv1.SessionRequest{}
 	for _, r := range reqs {
 		c.last++
 		m := Call(r)
@@ -60,7 +59,7 @@ func (c *Session) Send(reqs ...proto.Message) (first uint64) {
 }
 
 // Answer waits for the answer to a call. An id is answered once.
-func (c *Session) Answer(id uint64) *admitv1alpha1.SessionAnswer {
+func (c *Session) Answer(id uint64) *admitv1.SessionAnswer {
 	c.t.Helper()
 	for c.answers[id] == nil {
 		resp, err := c.Stream.Recv()
@@ -81,7 +80,7 @@ func (c *Session) Answer(id uint64) *admitv1alpha1.SessionAnswer {
 }
 
 // ask is send and answer for one.
-func (c *Session) ask(req proto.Message) *admitv1alpha1.SessionAnswer {
+func (c *Session) ask(req proto.Message) *admitv1.SessionAnswer {
 	c.t.Helper()
 	return c.Answer(c.Send(req))
 }

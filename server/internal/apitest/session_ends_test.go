@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/admission"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // What is abandoned by the message that would begin it does not begin.
@@ -17,7 +17,7 @@ func TestACallAbandonedAsItBegins(t *testing.T) {
 	c := start(t, store).Session(t, Soon(t))
 	m := Call(waiting("acme"))
 	m.Id = 1
-	if err := c.Stream.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{m}, Abandoned: []uint64{1}}); err != nil {
+	if err := c.Stream.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{m}, Abandoned: []uint64{1}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := failed(c.Answer(1)); status.Code(err) != codes.Canceled {

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 )
 
@@ -90,7 +89,7 @@ func TestForwardedWaitsOfASessionEnd(t *testing.T) {
 		reason string
 	}{
 		"given up": {func(p *pair, c *Session) {
-			if err := c.Stream.Send(&admitv1alpha1.SessionRequest{Abandoned: []uint64{1}}); err != nil {
+			if err := c.Stream.Send(&admitv1.SessionRequest{Abandoned: []uint64{1}}); err != nil {
 				t.Error(err)
 			}
 		}, codes.Canceled, ""},
@@ -132,7 +131,7 @@ func TestForwardedCallsOfASessionKeepTheirTimeout(t *testing.T) {
 	c := p.Session(t, Soon(t))
 	m := Call(waiting("acme"))
 	m.Id, m.Timeout = 1, durationpb.New(50*time.Millisecond)
-	if err := c.Stream.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{m}}); err != nil {
+	if err := c.Stream.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{m}}); err != nil {
 		t.Fatal(err)
 	}
 	if got := tell(t, failed(c.Answer(1))); got.code != codes.DeadlineExceeded {

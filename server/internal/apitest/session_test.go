@@ -19,13 +19,12 @@ import (
 
 	"github.com/admitd/admit/admission"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server"
 )
 
 // failed is a call's own failure as an error, nil if it has none.
-func failed(a *admitv1alpha1.SessionAnswer) error {
+func failed(a *admitv1.SessionAnswer) error {
 	f := a.GetFailure()
 	return status.FromProto(&spb.Status{Code: f.GetCode(), Message: f.GetMessage(), Details: f.GetDetails()}).Err()
 }
@@ -161,8 +160,8 @@ func TestAPanicIsOneCallsFailure(t *testing.T) {
 }
 
 func TestMessagesThatBreakALimit(t *testing.T) {
-	many := func(n int) []*admitv1alpha1.SessionCall {
-		calls := make([]*admitv1alpha1.SessionCall, n)
+	many := func(n int) []*admitv1.SessionCall {
+		calls := make([]*admitv1.SessionCall, n)
 		for i := range calls {
 			calls[i] = Call(OTP("acme"))
 			calls[i].Id = uint64(i + 10)
@@ -176,15 +175,14 @@ func TestMessagesThatBreakALimit(t *testing.T) {
 	taken := many(2)
 	taken[1].Id = 1
 	for name, c := range map[string]struct {
-		msg  *admitv1alpha1.SessionRequest
+		msg  *admitv1.SessionRequest
 		want string
 	}{
-		"empty":                      {&admitv1alpha1.SessionRequest{}, "calls"},
-		"1001 calls":                 {&admitv1alpha1.SessionRequest{Calls: many(1001)}, "calls"},
-		"too many are given up":      {&admitv1alpha1.SessionRequest{Abandoned: make([]uint64, 4097)}, "abandoned"},
-		"no id":                      {&admitv1alpha1.SessionRequest{Calls: nameless}, "calls[1].id"},
-		"an id twice":                {&admitv1alpha1.SessionRequest{Calls: twice}, "calls[2].id"},
-		"the id of a call under way": {&admitv1alpha1.SessionRequest{Calls: taken}, "calls[1].id"},
+		"1001 calls":                 {&admitv1.SessionRequest{Calls: many(1001)}, "calls"},
+		"too many are given up":      {&admitv1.SessionRequest{Abandoned: make([]uint64, 4097)}, "abandoned"},
+		"no id":                      {&admitv1.SessionRequest{Calls: nameless}, "calls[1].id"},
+		"an id twice":                {&admitv1.SessionRequest{Calls: twice}, "calls[2].id"},
+		"the id of a call under way": {&admitv1.SessionRequest{Calls: taken}, "calls[1].id"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -284,7 +282,7 @@ func TestAnAbandonedCallLeavesTheLine(t *testing.T) {
 	c := h.Session(t, Soon(t))
 	first := c.Send(waiting("acme"), waiting("acme"))
 	Until(t, "both are in line", func() bool { return store.inLine() == 2 })
-	if err := c.Stream.Send(&admitv1alpha1.SessionRequest{Abandoned: []uint64{first, 99}}); err != nil {
+	if err := c.Stream.Send(&admitv1.SessionRequest{Abandoned: []uint64{first, 99}}); err != nil {
 		t.Fatal(err)
 	}
 	if got := tell(t, failed(c.Answer(first))); got.code != codes.Canceled {
@@ -316,7 +314,7 @@ func TestTimeoutsOfASessionsCalls(t *testing.T) {
 	untimed := Call(waiting("acme"))
 	untimed.Id = 2
 	began := time.Now()
-	if err := c.Stream.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{timed, untimed}}); err != nil {
+	if err := c.Stream.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{timed, untimed}}); err != nil {
 		t.Fatal(err)
 	}
 	Until(t, "both are in line", func() bool { return store.inLine() == 2 })

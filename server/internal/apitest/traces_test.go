@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
-	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server"
 )
@@ -143,7 +142,7 @@ func TestACallOfASessionIsTracedToTheLeader(t *testing.T) {
 	beside.Id = 2
 	garbage := Call(OTP("acme"))
 	garbage.Id, garbage.Traceparent = 3, sampled+strings.Repeat("-00", 40)
-	if err := s.Stream.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{traced, beside, garbage}}); err != nil {
+	if err := s.Stream.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{traced, beside, garbage}}); err != nil {
 		t.Fatal(err)
 	}
 	for id := range uint64(3) {
@@ -255,7 +254,7 @@ func TestCallsOfALostSessionEnd(t *testing.T) {
 	s := h.Session(t, ctx)
 	lost := Call(waiting("acme"))
 	lost.Id, lost.Traceparent = 1, sampled
-	if err := s.Stream.Send(&admitv1alpha1.SessionRequest{Calls: []*admitv1alpha1.SessionCall{lost}}); err != nil {
+	if err := s.Stream.Send(&admitv1.SessionRequest{Calls: []*admitv1.SessionCall{lost}}); err != nil {
 		t.Fatal(err)
 	}
 	Until(t, "it is in line", func() bool { return store.inLine() == 1 })

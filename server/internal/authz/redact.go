@@ -67,7 +67,7 @@ func (v tenantView) response(resp any) {
 		if r != nil {
 			v.shedding(&r.Shedding)
 		}
-	case *admitv1alpha1.SessionResponse:
+	case *admitv1.SessionResponse:
 		for _, a := range r.GetAnswers() {
 			v.response(a.GetAcquire())
 			v.response(a.GetRenew())

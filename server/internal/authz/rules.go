@@ -49,6 +49,7 @@ var rules = map[string]Rule{
 	admitv1.AdmissionService_ReportDemand_FullMethodName: work,
 	admitv1.DueWorkService_Schedule_FullMethodName:       work,
 	admitv1.DueWorkService_Unschedule_FullMethodName:     unschedule,
+	admitv1.SessionService_Session_FullMethodName:        work,
 	admitv1alpha1.SessionService_Session_FullMethodName:  work,
 	admitv1alpha1.ShareService_LeaseShare_FullMethodName: work,
 

@@ -132,7 +132,7 @@ func (c *check) request(req any) {
 		}
 
 	case *admitv1.GetPolicyRequest, *admitv1.ListRevisionsRequest: // Redact drops the other pools
-	case *admitv1alpha1.SessionRequest: // the session checks each call, so that one denial does not end it
+	case *admitv1.SessionRequest: // the session checks each call, so that one denial does not end it
 	case *admitv1.ListMembersRequest, *grpc_reflection_v1.ServerReflectionRequest:
 	//lint:ignore SA1019 the server still serves this version
 	case *grpc_reflection_v1alpha.ServerReflectionRequest:
