@@ -6,12 +6,13 @@ const services = {
   AdmissionService: ['Acquire', 'Renew', 'Release', 'NextDue'],
   DueWorkService: ['Schedule', 'Unschedule', 'GetEntry', 'ListDead'],
   EventService: ['Publish', 'WatchEvents', 'CommitOffset'],
+  SessionService: ['Session'],
 };
 const native = { Duration: 'number', Timestamp: 'Date' };
 
 const root = new protobuf.Root();
 root.resolvePath = (_, file) => fileURLToPath(new URL(`../../../proto/${file}`, import.meta.url));
-root.loadSync(['admit/v1/admission_service.proto', 'admit/v1/due_work_service.proto', 'admit/v1/event_service.proto']).resolveAll();
+root.loadSync(['admission', 'due_work', 'event', 'session'].map((name) => `admit/v1/${name}_service.proto`)).resolveAll();
 
 const types = new Set();
 function nameOf(type) {
@@ -20,7 +21,7 @@ function nameOf(type) {
 }
 
 function property(field) {
-  let type = field.resolvedType ? nameOf(field.resolvedType) : ({ string: 'string', bool: 'boolean' }[field.type] ?? 'number');
+  let type = field.resolvedType ? nameOf(field.resolvedType) : ({ string: 'string', bool: 'boolean', bytes: 'Uint8Array' }[field.type] ?? 'number');
   if (field.repeated) type += '[]';
   if (field.map) type = `Record<string, ${type}>`;
   const optional = !field.repeated && (field.partOf || field.resolvedType instanceof protobuf.Type);

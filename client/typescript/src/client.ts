@@ -13,6 +13,8 @@ import { type Claim, Worker, type WorkOptions, workRules } from './worker';
 export interface ClientOptions extends SecurityOptions {
   /** How long to retry transient failures, from the first in a row. Default: 15 s. */
   retryForMs?: number;
+  /** Whether concurrent `take` and `permit` calls, renewals and releases share a stream. Default: true. */
+  session?: boolean;
   /** Receives errors that have no caller, such as those of handlers. Default: console.warn. */
   onError?: (error: Error) => void;
 }
@@ -29,14 +31,14 @@ export class Client {
     check('addresses', addresses, either(is.string, is.strings));
     checkOptions(options, {
       caCert: is.string, cert: is.string, certKey: is.string, token: is.string, tokenFile: is.string,
-      retryForMs: is.wait, onError: is.function,
+      retryForMs: is.wait, session: is.boolean, onError: is.function,
     });
     const nodes = String(addresses).split(',').map((address) => address.trim());
     for (const node of nodes) {
       if (!/^(unix:.+|[^/\s]+:\d+)$/.test(node)) throw new TypeError(`invalid address "${node}"; use host:port or unix:PATH`);
     }
-    const { onError = console.warn, retryForMs = 15_000 } = options;
-    this.keeper = new Keeper(new Cluster(nodes, new Credentials(options, onError), retryForMs), onError);
+    const { onError = console.warn, retryForMs = 15_000, session = true } = options;
+    this.keeper = new Keeper(new Cluster(nodes, new Credentials(options, onError), retryForMs, session), onError);
   }
 
   /** Waits for a permit, renews it while `work` runs, and releases it with the outcome. */

@@ -1,9 +1,10 @@
-import { stubs } from './codec';
+import { type Stub, stubs } from './codec';
 import { ATTEMPT_MS, Connection } from './connection';
 import type { Credentials } from './credentials';
 import { AdmitError, RpcError } from './errors';
 import type { Methods } from './generated';
 import { HealthChecker } from './health';
+import { isSessionMethod } from './session/message';
 import { now, sleep, timeOrderedId } from './time';
 
 const MAX_DISCOVERED = 8;
@@ -33,9 +34,16 @@ export class Cluster {
   private readonly nodes: Connection[];
   private current: Connection;
   private readonly health: HealthChecker;
+  /** The Acquire, Renew and Release calls in flight. */
+  private inFlight = 0;
   closed = false;
 
-  constructor(private readonly addresses: string[], private readonly credentials: Credentials, private readonly retryForMs: number) {
+  constructor(
+    private readonly addresses: string[],
+    private readonly credentials: Credentials,
+    private readonly retryForMs: number,
+    private readonly useSessions: boolean,
+  ) {
     this.nodes = addresses.map((address) => this.connect(address));
     this.current = this.nodes[0];
     const move = (from: Connection, to: Connection) => {
@@ -67,7 +75,7 @@ export class Cluster {
       const maxWaitMs = Math.max(Math.floor(waitUntil - sent), 0);
       const timeoutMs = Math.min(maxWaitMs + attemptMs, deadline - sent);
       try {
-        const response = await node.send(stubs[method], maxWaitMs ? { ...request, maxWaitMs } : request, timeoutMs, signal);
+        const response = await this.send(node, stubs[method], maxWaitMs ? { ...request, maxWaitMs } : request, timeoutMs, signal);
         return [response as Methods[M]['response'], sent];
       } catch (error) {
         signal?.throwIfAborted();
@@ -124,6 +132,16 @@ export class Cluster {
     this.closed = true;
     this.health.close();
     this.nodes.forEach((node) => node.close());
+  }
+
+  /** A lone call is unary, because it has nothing to share a message with. */
+  private async send(node: Connection, stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
+    if (!this.useSessions || !isSessionMethod(stub)) return await node.send(stub, request, timeoutMs, signal);
+    try {
+      return await (this.inFlight++ > 0 ? node.sendShared(stub, request, timeoutMs, signal) : node.send(stub, request, timeoutMs, signal));
+    } finally {
+      this.inFlight--;
+    }
   }
 
   private connect(address: string): Connection {

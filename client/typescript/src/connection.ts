@@ -2,6 +2,8 @@ import { type ChannelCredentials, Client, connectivityState, type ServiceError }
 import type { Stub } from './codec';
 import type { Credentials } from './credentials';
 import type { RpcError } from './errors';
+import { cancelled, NOT_SENT } from './session/call';
+import { Sessions } from './session/sessions';
 import { toRpcError } from './status';
 import { now } from './time';
 
@@ -41,6 +43,8 @@ export class Connection {
   private channel?: { client: Client; credentials: ChannelCredentials };
   /** The calls in flight, oldest first. A long one may be queued, or is a stream. */
   private readonly calls = new Map<Call, { sent: number; long: boolean }>();
+  private readonly sessions = new Sessions({ onLeader: (address) => this.onLeader(address), hasCalls: () => this.calls.size > 0 });
+  private closed = false;
 
   constructor(
     readonly address: string,
@@ -82,6 +86,22 @@ export class Connection {
       signal?.addEventListener('abort', cancel);
       this.calls.set(call, { sent: now(), long: timeoutMs > ATTEMPT_MS });
     });
+  }
+
+  /** Like `send`, but on a session if one can take the call. */
+  async sendShared(stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
+    const call = this.sessions.start(this.client, this.credentials.metadata, stub, request, timeoutMs, signal);
+    if (!call) return await this.send(stub, request, timeoutMs, signal);
+    this.calls.set(call, { sent: call.started, long: timeoutMs > ATTEMPT_MS });
+    try {
+      return await call.response;
+    } catch (error) {
+      if (error !== NOT_SENT) throw error;
+    } finally {
+      this.calls.delete(call);
+    }
+    if (this.closed || signal?.aborted) throw cancelled();
+    return await this.send(stub, request, call.deadline - now(), signal);
   }
 
   /** Yields the responses of a server stream. It fails with CANCELLED if the node goes silent. */
@@ -129,7 +149,9 @@ export class Connection {
   }
 
   close(): void {
+    this.closed = true;
     this.cancelCalls('long');
+    this.sessions.close();
     this.channel?.client.close();
   }
 }

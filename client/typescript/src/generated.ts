@@ -12,8 +12,9 @@ export interface Methods {
   Publish: { request: PublishRequest; response: PublishResponse };
   WatchEvents: { request: WatchEventsRequest; response: WatchEventsResponse };
   CommitOffset: { request: CommitOffsetRequest; response: CommitOffsetResponse };
+  Session: { request: SessionRequest; response: SessionResponse };
 }
-export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","GetEntry":"/admit.v1.DueWorkService/GetEntry","ListDead":"/admit.v1.DueWorkService/ListDead","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset"};
+export const paths = {"Acquire":"/admit.v1.AdmissionService/Acquire","Renew":"/admit.v1.AdmissionService/Renew","Release":"/admit.v1.AdmissionService/Release","NextDue":"/admit.v1.AdmissionService/NextDue","Schedule":"/admit.v1.DueWorkService/Schedule","Unschedule":"/admit.v1.DueWorkService/Unschedule","GetEntry":"/admit.v1.DueWorkService/GetEntry","ListDead":"/admit.v1.DueWorkService/ListDead","Publish":"/admit.v1.EventService/Publish","WatchEvents":"/admit.v1.EventService/WatchEvents","CommitOffset":"/admit.v1.EventService/CommitOffset","Session":"/admit.v1.SessionService/Session"};
 export interface AcquireRequest { pool: string; tenant: string; category: string; cost?: number; ttlMs?: number; maxWaitMs?: number; lockKey: string; dedupeKey: string; requestId: string; issuedAt?: Date; rateOnly: boolean; settle: boolean; backlog: number; workerId: string; dryRun: boolean; costs: Record<string, number>; keys: Record<string, string>; reportLimits: boolean; maxHoldMs?: number }
 export interface AcquireResponse { decision?: Decision; shedding?: Shedding; decided?: LogPosition; source: DecisionSource; limits: BucketLimit[] }
 export interface RenewRequest { tokens: string[]; ttlMs?: number }
@@ -36,6 +37,8 @@ export interface WatchEventsRequest { pool: string; types: string[]; tenant: str
 export interface WatchEventsResponse { events: Event[]; nextOffset: number; streamId: string }
 export interface CommitOffsetRequest { pool: string; consumer: string; tenant: string; offset: number; streamId: string }
 export interface CommitOffsetResponse { offset: number }
+export interface SessionRequest { calls: SessionCall[]; abandoned: number[] }
+export interface SessionResponse { answers: SessionAnswer[]; leaderAddr: string }
 export interface Decision { permit?: Permit; shed?: Shed; wouldGrant?: WouldGrant; replayed: boolean; borrowed: boolean; wouldShed?: Shed }
 export interface Shedding { clusterTimeMs?: number; logIndex: number; policyRevision: number; lanes: LaneState[]; held: HeldTenant[]; totals: HeldTotal[]; more: boolean; ageMs?: number; truncated: boolean; traffic?: TenantTraffic }
 export interface LogPosition { index: number; position?: number; waitEnd: boolean }
@@ -55,6 +58,8 @@ export interface DeadFilter { tenant: string; lane: string; keyPrefix: string; o
 export interface EventSpec { id: string; type: string; tenant: string; key: string }
 export interface PublishResult { offset: number; duplicate: boolean; error?: ItemError }
 export interface Event { offset: number; time?: Date; type: string; tenant: string; key: string; id: string; workerId: string; failureCode: string }
+export interface SessionCall { id: number; timeoutMs?: number; acquire?: AcquireRequest; renew?: RenewRequest; release?: ReleaseRequest; traceparent: string }
+export interface SessionAnswer { id: number; acquire?: AcquireResponse; renew?: RenewResponse; release?: ReleaseResponse; failure?: CallStatus }
 export interface Permit { token: string; fence: number; expiresInMs?: number; pool: string; tenant: string; lane: string; state: PermitState; waitedMs?: number; atMaxHold: boolean }
 export interface Shed { reason: Reason; blocking: Limit[]; retryAfterMs?: number; pollAfterMs?: number; earliestExpiryMs?: number; maxGrantable?: number; lane: string; truncated: boolean }
 export interface WouldGrant { lane: string }
@@ -69,9 +74,11 @@ export type Reason = 'UNSPECIFIED' | 'NEVER_GRANTABLE' | 'DUPLICATE' | 'PAUSED' 
 export interface ItemError { reason: string; message: string; field: string }
 export type EntryState = 'UNSPECIFIED' | 'QUEUED' | 'CLAIMED' | 'DEAD';
 export interface Attempt { number: number; outcome: Outcome; endedAt?: Date; workerId: string; failureCode: string }
+export interface CallStatus { code: number; message: string; details: Any[] }
 export type PermitState = 'UNSPECIFIED' | 'LIVE' | 'RELEASED' | 'LOST' | 'CANCELLED' | 'SPENT';
 export interface Limit { name: string; scope: LimitScope; capacity: number; used: number; asked: number; reserve: number; retryAfterMs?: number; holders: number }
 export interface TrafficCounts { granted: number; cost: number; refused: number; refusals: RefusalCount[]; usage: number; maxError: number; windowMs?: number }
+export interface Any { type_url: string; value: Uint8Array }
 export interface RefusalCount { reason: Reason; count: number }
 export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"AcquireRequest":{"oneofs":{"_cost":{"oneof":["cost"]}},"fields":{"pool":{"type":"string","id":1},"tenant":{"type":"string","id":2},"category":{"type":"string","id":3},"cost":{"type":"int64","id":4,"options":{"proto3_optional":true}},"ttl":{"type":"google.protobuf.Duration","id":5},"maxWait":{"type":"google.protobuf.Duration","id":6},"lockKey":{"type":"string","id":7},"dedupeKey":{"type":"string","id":8},"requestId":{"type":"string","id":9},"issuedAt":{"type":"google.protobuf.Timestamp","id":10},"rateOnly":{"type":"bool","id":11},"settle":{"type":"bool","id":12},"backlog":{"type":"int64","id":13},"workerId":{"type":"string","id":14},"dryRun":{"type":"bool","id":15},"costs":{"keyType":"string","type":"int64","id":16},"keys":{"keyType":"string","type":"string","id":17},"reportLimits":{"type":"bool","id":18},"maxHold":{"type":"google.protobuf.Duration","id":19}}}}],
@@ -96,6 +103,8 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"WatchEventsResponse":{"fields":{"events":{"rule":"repeated","type":"Event","id":1},"nextOffset":{"type":"uint64","id":2},"streamId":{"type":"string","id":3}}}}],
   ["admit.v1",{"CommitOffsetRequest":{"fields":{"pool":{"type":"string","id":1},"consumer":{"type":"string","id":2},"tenant":{"type":"string","id":3},"offset":{"type":"uint64","id":4},"streamId":{"type":"string","id":5}}}}],
   ["admit.v1",{"CommitOffsetResponse":{"fields":{"offset":{"type":"uint64","id":1}}}}],
+  ["admit.v1",{"SessionRequest":{"fields":{"calls":{"rule":"repeated","type":"SessionCall","id":1},"abandoned":{"rule":"repeated","type":"uint64","id":2}}}}],
+  ["admit.v1",{"SessionResponse":{"fields":{"answers":{"rule":"repeated","type":"SessionAnswer","id":1},"leaderAddr":{"type":"string","id":2}}}}],
   ["google.protobuf",{"Duration":{"fields":{"seconds":{"type":"int64","id":1},"nanos":{"type":"int32","id":2}}}}],
   ["google.protobuf",{"Timestamp":{"fields":{"seconds":{"type":"int64","id":1},"nanos":{"type":"int32","id":2}}}}],
   ["admit.v1",{"Decision":{"oneofs":{"outcome":{"oneof":["permit","shed","wouldGrant"]}},"fields":{"permit":{"type":"Permit","id":1},"shed":{"type":"Shed","id":2},"wouldGrant":{"type":"WouldGrant","id":3},"replayed":{"type":"bool","id":4},"borrowed":{"type":"bool","id":5},"wouldShed":{"type":"Shed","id":6}}}}],
@@ -117,6 +126,8 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"EventSpec":{"fields":{"id":{"type":"string","id":1},"type":{"type":"string","id":2},"tenant":{"type":"string","id":3},"key":{"type":"string","id":4}}}}],
   ["admit.v1",{"PublishResult":{"fields":{"offset":{"type":"uint64","id":1},"duplicate":{"type":"bool","id":2},"error":{"type":"ItemError","id":3}}}}],
   ["admit.v1",{"Event":{"fields":{"offset":{"type":"uint64","id":1},"time":{"type":"google.protobuf.Timestamp","id":2},"type":{"type":"string","id":3},"tenant":{"type":"string","id":4},"key":{"type":"string","id":5},"id":{"type":"string","id":6},"workerId":{"type":"string","id":7},"failureCode":{"type":"string","id":8}}}}],
+  ["admit.v1",{"SessionCall":{"oneofs":{"request":{"oneof":["acquire","renew","release"]}},"fields":{"id":{"type":"uint64","id":1},"timeout":{"type":"google.protobuf.Duration","id":2},"acquire":{"type":"AcquireRequest","id":3},"renew":{"type":"RenewRequest","id":4},"release":{"type":"ReleaseRequest","id":5},"traceparent":{"type":"string","id":6}}}}],
+  ["admit.v1",{"SessionAnswer":{"oneofs":{"outcome":{"oneof":["acquire","renew","release","failure"]}},"fields":{"id":{"type":"uint64","id":1},"acquire":{"type":"AcquireResponse","id":2},"renew":{"type":"RenewResponse","id":3},"release":{"type":"ReleaseResponse","id":4},"failure":{"type":"CallStatus","id":5}}}}],
   ["admit.v1",{"Permit":{"fields":{"token":{"type":"string","id":1},"fence":{"type":"int64","id":2},"expiresIn":{"type":"google.protobuf.Duration","id":3},"pool":{"type":"string","id":4},"tenant":{"type":"string","id":5},"lane":{"type":"string","id":6},"state":{"type":"PermitState","id":7},"waited":{"type":"google.protobuf.Duration","id":8},"atMaxHold":{"type":"bool","id":9}}}}],
   ["admit.v1",{"Shed":{"oneofs":{"_maxGrantable":{"oneof":["maxGrantable"]}},"fields":{"reason":{"type":"Reason","id":1},"blocking":{"rule":"repeated","type":"Limit","id":2},"retryAfter":{"type":"google.protobuf.Duration","id":3},"pollAfter":{"type":"google.protobuf.Duration","id":4},"earliestExpiry":{"type":"google.protobuf.Duration","id":5},"maxGrantable":{"type":"int64","id":6,"options":{"proto3_optional":true}},"lane":{"type":"string","id":7},"truncated":{"type":"bool","id":8}}}}],
   ["admit.v1",{"WouldGrant":{"fields":{"lane":{"type":"string","id":1}}}}],
@@ -129,8 +140,10 @@ export const schema: [namespace: string, types: object][] = [
   ["admit.v1",{"ItemError":{"fields":{"reason":{"type":"string","id":1},"message":{"type":"string","id":2},"field":{"type":"string","id":3}}}}],
   ["admit.v1",{"EntryState":{"values":{"ENTRY_STATE_UNSPECIFIED":0,"ENTRY_STATE_QUEUED":1,"ENTRY_STATE_CLAIMED":2,"ENTRY_STATE_DEAD":3}}}],
   ["admit.v1",{"Attempt":{"fields":{"number":{"type":"int32","id":1},"outcome":{"type":"Outcome","id":2},"endedAt":{"type":"google.protobuf.Timestamp","id":3},"workerId":{"type":"string","id":4},"failureCode":{"type":"string","id":5}}}}],
+  ["admit.v1",{"CallStatus":{"fields":{"code":{"type":"int32","id":1},"message":{"type":"string","id":2},"details":{"rule":"repeated","type":"google.protobuf.Any","id":3}}}}],
   ["admit.v1",{"PermitState":{"values":{"PERMIT_STATE_UNSPECIFIED":0,"PERMIT_STATE_LIVE":1,"PERMIT_STATE_RELEASED":2,"PERMIT_STATE_LOST":3,"PERMIT_STATE_CANCELLED":4,"PERMIT_STATE_SPENT":5}}}],
   ["admit.v1",{"Limit":{"fields":{"name":{"type":"string","id":1},"scope":{"type":"Scope","id":2},"capacity":{"type":"int64","id":3},"used":{"type":"int64","id":4},"asked":{"type":"int64","id":5},"reserve":{"type":"int64","id":6},"retryAfter":{"type":"google.protobuf.Duration","id":7},"holders":{"type":"int64","id":8}},"nested":{"Scope":{"values":{"SCOPE_UNSPECIFIED":0,"SCOPE_POOL":1,"SCOPE_TENANT":2,"SCOPE_LANE":3,"SCOPE_KEY":4}}}}}],
   ["admit.v1",{"TrafficCounts":{"fields":{"granted":{"type":"int64","id":1},"cost":{"type":"int64","id":2},"refused":{"type":"int64","id":3},"refusals":{"rule":"repeated","type":"RefusalCount","id":4},"usage":{"type":"int64","id":5},"maxError":{"type":"int64","id":6},"window":{"type":"google.protobuf.Duration","id":7}}}}],
+  ["google.protobuf",{"Any":{"fields":{"type_url":{"type":"string","id":1},"value":{"type":"bytes","id":2}}}}],
   ["admit.v1",{"RefusalCount":{"fields":{"reason":{"type":"Reason","id":1},"count":{"type":"int64","id":2}}}}],
 ];

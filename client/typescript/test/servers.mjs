@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -58,8 +58,8 @@ async function freePort() {
 /** Starts a node with these pools, or with the sample policy. */
 export async function startNode(pools, { flags = [], ctlFlags = [] } = {}) {
   const home = mkdtempSync(join(dir, 'node-'));
-  const address = `127.0.0.1:${await freePort()}`;
-  const args = ['--data', join(home, 'data'), '--grpc-addr', address, '--http-addr', '127.0.0.1:0', '--log-level', 'error', ...flags];
+  const [address, http] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const args = ['--data', join(home, 'data'), '--grpc-addr', address, '--http-addr', http, '--log-level', 'error', ...flags];
   if (pools) {
     writeFileSync(join(home, 'policy.yaml'), JSON.stringify({ pools }));
     args.push('--policy-file', join(home, 'policy.yaml'));
@@ -70,7 +70,56 @@ export async function startNode(pools, { flags = [], ctlFlags = [] } = {}) {
   assert.equal(child.exitCode, null, 'admitd exited');
   const failureCodes = async (pool) =>
     Object.fromEntries(((await ctl('dead', 'list', pool)).entries ?? []).map(({ key, history }) => [key, history.at(-1).failure_code ?? '']));
-  return { address, child, ctl, failureCodes, entries: async (pool) => (await ctl('due', 'list', pool)).entries ?? [] };
+  const entries = async (pool) => (await ctl('due', 'list', pool)).entries ?? [];
+  return { address, child, ctl, failureCodes, entries, metric: (name, ...labels) => metric(http, name, labels) };
+}
+
+/** Returns the sum of the series that have these labels, such as `call="Acquire"`. */
+async function metric(http, name, labels) {
+  const lines = (await (await fetch(`http://${http}/metrics`)).text()).split('\n');
+  const series = lines.filter((line) => line.split(/[{ ]/)[0] === name && labels.every((label) => line.includes(label)));
+  return series.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
+
+/** Starts three nodes. The leader is first. */
+export async function startCluster(pools) {
+  const names = ['a', 'b', 'c'];
+  const certs = join(mkdtempSync(join(dir, 'cluster-')), 'certs');
+  await admitctl('certs', 'init', '--dir', certs, ...names.map((name) => `${name}=127.0.0.1`));
+  const peers = await Promise.all(names.map(async () => `127.0.0.1:${await freePort()}`));
+  const nodes = await Promise.all(names.map((name, i) => startNode(pools, {
+    flags: [
+      '--peer-addr', peers[i], '--join', String(peers), '--bootstrap-expect', '3',
+      '--peer-ca', `${certs}/ca.crt`, '--peer-cert', `${certs}/${name}.crt`, '--peer-key', `${certs}/${name}.key`,
+    ],
+  })));
+  const leader = (await Promise.all(nodes.map((node) => node.metric('admit_raft_leader')))).indexOf(1);
+  return [...nodes.splice(leader, 1), ...nodes];
+}
+
+export const noNginx = await run('nginx', ['-v']).then(() => false, () => process.env.CI !== 'true' && 'needs nginx');
+
+/** Starts nginx with default limits in front of a node. `session` replaces the directives for the Session method. */
+export async function startNginx(upstream, session = `grpc_pass ${upstream};`) {
+  const home = mkdtempSync(join(dir, 'nginx-'));
+  const address = `127.0.0.1:${await freePort()}`;
+  writeFileSync(join(home, 'nginx.conf'), `
+    daemon off; master_process off; pid pid; events {}
+    http {
+      ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path temp;`).join(' ')}
+      log_format status '$status';
+      access_log off;
+      server {
+        listen ${address} http2;
+        location / { grpc_pass ${upstream}; }
+        location /admit.v1.SessionService/ { access_log sessions.log status; ${session} }
+      }
+    }`);
+  start('nginx', ['-p', home, '-c', 'nginx.conf', '-e', 'error.log']);
+  await until(() => existsSync(join(home, 'pid')));
+  /** The HTTP status of each Session stream that has ended. */
+  const sessions = () => readFileSync(join(home, 'sessions.log'), 'utf8').split('\n').slice(0, -1);
+  return { address, sessions };
 }
 
 export async function startSidecar(upstream) {

@@ -1,0 +1,89 @@
+import type { Client, Metadata } from '@grpc/grpc-js';
+import type { Stub } from '../codec';
+import { now } from '../time';
+import type { SessionCall } from './call';
+import { encodeRequest } from './message';
+import { SessionStream, type StreamListener } from './stream';
+
+const PING_TIMEOUT_MS = 3000;
+const PING_CHECK_MS = 100;
+const RETRY_UNSUPPORTED_MS = 30_000;
+const RETRY_BROKEN_MS = 1000;
+/** How long after its last call a closed stream is replaced without a ping. */
+const CONFIRMED_FOR_MS = 10_000;
+
+/** The connection, as its sessions see it. */
+export interface SessionHost {
+  onLeader(address: string): void;
+  hasCalls(): boolean;
+}
+
+/** OpenTelemetry wraps this method to trace each call and to send its trace context as metadata. */
+const isInstrumented = (client: Client) => (client.makeUnaryRequest as { __wrapped?: boolean }).__wrapped === true;
+
+/** Finds out whether a node supports sessions, and keeps the stream that takes new calls. */
+export class Sessions implements StreamListener {
+  private current?: SessionStream;
+  /** A ping got a response, and no stream has failed since. */
+  private confirmed = false;
+  private pingAt = 0;
+  private pingTimer?: NodeJS.Timeout;
+  private usedAt = 0;
+
+  constructor(private readonly host: SessionHost) {}
+
+  /** Returns undefined if the call must be unary. */
+  start(client: Client, metadata: Metadata, stub: Stub, request: object, timeoutMs: number, signal?: AbortSignal): SessionCall | undefined {
+    const at = now();
+    if (at < this.pingAt || timeoutMs <= 0 || isInstrumented(client)) return undefined;
+    if (this.current?.retired && at - this.usedAt > CONFIRMED_FOR_MS) this.confirmed = false;
+    const body = this.confirmed ? encodeRequest(stub, request) : undefined;
+    if (this.confirmed && !body) return undefined;
+    this.usedAt = at;
+    const stream = this.current?.isCurrent(client, metadata, at) ? this.current : this.open(client, metadata);
+    return body && stream.start({ stub, body, waits: 'maxWaitMs' in request, timeoutMs, signal });
+  }
+
+  onResponse(stream: SessionStream, leader: string): void {
+    if (leader) this.host.onLeader(leader);
+    if (stream !== this.current || this.confirmed) return;
+    this.confirmed = true;
+    clearInterval(this.pingTimer);
+  }
+
+  onFailure(stream: SessionStream, refused: boolean): void {
+    if (stream === this.current) this.pause(refused || !this.confirmed ? RETRY_UNSUPPORTED_MS : RETRY_BROKEN_MS);
+  }
+
+  /** Calls in flight finish, as unary calls do. */
+  close(): void {
+    this.pause(Infinity);
+  }
+
+  private open(client: Client, metadata: Metadata): SessionStream {
+    this.current?.retire();
+    this.current = new SessionStream(client, metadata, this);
+    if (!this.confirmed) this.ping(this.current);
+    return this.current;
+  }
+
+  /** Gives up early if the connection stays idle, because the ping alone must not keep the process alive. */
+  private ping(stream: SessionStream): void {
+    const deadline = now() + PING_TIMEOUT_MS;
+    let idleChecks = 0;
+    stream.ping();
+    clearInterval(this.pingTimer);
+    this.pingTimer = setInterval(() => {
+      idleChecks = this.host.hasCalls() ? 0 : idleChecks + 1;
+      if (idleChecks > 2 || now() >= deadline) this.pause(RETRY_UNSUPPORTED_MS);
+    }, PING_CHECK_MS).unref();
+  }
+
+  private pause(ms: number): void {
+    clearInterval(this.pingTimer);
+    this.current?.retire();
+    this.current = undefined;
+    this.confirmed = false;
+    this.pingAt = now() + ms;
+  }
+}

@@ -1,0 +1,144 @@
+import { type Client, type ClientDuplexStream, type Metadata, status, type StatusObject } from '@grpc/grpc-js';
+import { stubs } from '../codec';
+import { RpcError } from '../errors';
+import type { SessionAnswer, SessionResponse } from '../generated';
+import { fromCallStatus, toRpcError } from '../status';
+import { now } from '../time';
+import { type CallOwner, type CallRequest, NOT_SENT, SessionCall } from './call';
+import { CALL_OVERHEAD_BYTES } from './message';
+import { Outbox } from './outbox';
+
+const MAX_CALLS = 4096;
+/** Leaves room for the Releases that queued calls wait for. */
+const MAX_WAITING = 3072;
+/** nginx applies client_max_body_size, 1 MB by default, to a whole stream. */
+const MAX_BYTES = 512 << 10;
+/** Credentials are checked only when a stream opens. */
+const MAX_AGE_MS = 30_000;
+/** Short, because an open stream keeps the process alive and grpc-js cannot unref it. */
+const IDLE_MS = 100;
+/** How long the server may take to end a drained stream. */
+const CLOSE_MS = 500;
+
+export interface StreamListener {
+  onResponse(stream: SessionStream, leader: string): void;
+  /** The stream broke, or its node cannot serve calls. It is `refused` if sessions are not allowed there. */
+  onFailure(stream: SessionStream, refused: boolean): void;
+}
+
+/** One Session stream and the calls on it. */
+export class SessionStream implements CallOwner {
+  /** It takes no more calls, and closes when it is drained. */
+  retired = false;
+  private readonly stream: ClientDuplexStream<Buffer, unknown>;
+  private readonly outbox: Outbox;
+  private readonly calls = new Map<number, SessionCall>();
+  private readonly opened = now();
+  private lastId = 0;
+  private waiting = 0;
+  private bytes = 0;
+  private heardAt?: number;
+  private closing = false;
+  private timer?: NodeJS.Timeout;
+
+  constructor(private readonly client: Client, private readonly metadata: Metadata, private readonly listener: StreamListener) {
+    this.stream = client.makeBidiStreamRequest(stubs.Session.path, (bytes: Buffer) => bytes, stubs.Session.decode, metadata);
+    this.outbox = new Outbox(this.stream);
+    this.stream.on('data', (response: SessionResponse) => this.receive(response));
+    this.stream.on('error', () => {}); // the status has the same information
+    // The status can overtake buffered responses, but 'end' follows both.
+    this.stream.on('status', (result: StatusObject) => this.stream.on('end', () => this.ended(result)));
+  }
+
+  /** Whether new calls with these credentials belong on this stream. */
+  isCurrent(client: Client, metadata: Metadata, at: number): boolean {
+    return !this.retired && this.bytes < MAX_BYTES && at - this.opened < MAX_AGE_MS && client === this.client && metadata === this.metadata;
+  }
+
+  ping(): void {
+    this.outbox.ping();
+  }
+
+  /** Returns undefined if the stream is full. */
+  start(request: CallRequest): SessionCall | undefined {
+    if (this.calls.size >= MAX_CALLS || (request.waits && this.waiting >= MAX_WAITING)) return undefined;
+    const call = new SessionCall(this, ++this.lastId, request);
+    this.calls.set(call.id, call);
+    if (call.waits) this.waiting++;
+    this.bytes += call.body.length + CALL_OVERHEAD_BYTES;
+    this.outbox.add(call);
+    return call;
+  }
+
+  abandon(call: SessionCall): void {
+    if (call.state !== 'sent') return;
+    call.state = 'abandoned';
+    this.outbox.abandon(call.id);
+  }
+
+  drop(call: SessionCall): void {
+    // Behind a proxy, only a new stream can reach another node.
+    const silent = call.state !== 'unsent' && (this.heardAt ?? 0) < call.started;
+    this.abandon(call);
+    this.remove(call);
+    if (silent) this.listener.onFailure(this, false);
+    this.closeIfDrained();
+  }
+
+  retire(): void {
+    this.retired = true;
+    this.closeIfDrained();
+  }
+
+  private remove(call: SessionCall): void {
+    this.calls.delete(call.id);
+    if (call.waits) this.waiting--;
+  }
+
+  private receive({ answers, leaderAddr }: SessionResponse): void {
+    this.heardAt = now();
+    this.listener.onResponse(this, leaderAddr);
+    for (const answer of answers) this.settle(answer);
+    this.closeIfDrained();
+  }
+
+  private settle({ id, acquire, renew, release, failure }: SessionAnswer): void {
+    const call = this.calls.get(id);
+    if (!call) return; // it timed out or was cancelled
+    this.remove(call);
+    const response = acquire ?? renew ?? release;
+    if (response) return call.resolve(response);
+    call.reject(failure ? fromCallStatus(failure) : new RpcError('INTERNAL', 'unknown response type'));
+    if (failure?.code === status.UNAVAILABLE) this.listener.onFailure(this, false);
+  }
+
+  private closeIfDrained(): void {
+    if (this.calls.size > 0 || this.closing) return;
+    if (!this.retired) {
+      this.timer = this.timer?.refresh() ?? setTimeout(() => this.calls.size === 0 && this.retire(), IDLE_MS).unref();
+      return;
+    }
+    this.closing = true;
+    clearTimeout(this.timer);
+    if (this.lastId === 0 && this.heardAt === undefined) return this.stream.cancel(); // an unanswered ping
+    this.outbox.end();
+    this.timer = setTimeout(() => this.stream.cancel(), CLOSE_MS).unref();
+  }
+
+  private ended(result: StatusObject): void {
+    const expected = this.closing;
+    this.retired = this.closing = true;
+    clearTimeout(this.timer);
+    // A proxy may deny only this method. If the caller is denied, the unary call reports that.
+    const refused = this.heardAt === undefined && (result.code === status.UNIMPLEMENTED || result.code === status.PERMISSION_DENIED);
+    if (!expected) this.listener.onFailure(this, refused);
+    for (const call of this.calls.values()) call.reject(refused || call.state === 'unsent' ? NOT_SENT : brokenStream(result));
+    this.calls.clear();
+  }
+}
+
+/** Other codes describe the stream, and would stop a call from being retried. */
+function brokenStream(result: StatusObject): RpcError {
+  if ([status.UNAVAILABLE, status.UNAUTHENTICATED, status.PERMISSION_DENIED].includes(result.code)) return toRpcError(result);
+  return new RpcError('UNAVAILABLE', `the session ended with ${status[result.code]}: ${result.details}`);
+}

@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { startCluster, startNode, until } from './servers.mjs';
+import { concurrently, connect, sessionCalls, tenant, times, useSession } from './session-site.mjs';
+
+describe('sessions and failed nodes', { concurrency: true }, () => {
+  test('a call to a frozen node ends at its deadline, and sessions resume', async (t) => {
+    const node = await startNode([{ name: 'open' }]);
+    const client = await useSession(connect(t, node.address, { retryForMs: 0 }), node);
+    node.child.kill('SIGSTOP');
+    try {
+      await assert.rejects(concurrently(client, () => client.take('open', { tenant, maxWaitMs: 0 })), { code: 'DEADLINE_EXCEEDED' });
+    } finally {
+      node.child.kill('SIGCONT');
+    }
+    await useSession(client, node);
+  });
+
+  for (const signal of ['SIGKILL', 'SIGSTOP']) {
+    test(`no permit is lost or doubled when the leader gets ${signal}`, async (t) => {
+      const total = 1_000_000;
+      const buckets = [{ name: 'calls', scope: 'POOL', capacity: total, refill: 1, period: '86400s' }];
+      const [leader, ...followers] = await startCluster([{ name: 'open' }, { name: 'counted', buckets }]);
+      t.after(() => [leader, ...followers].forEach(({ child }) => child.kill('SIGKILL')));
+      const errors = [];
+      const client = connect(t, [...followers, leader].map(({ address }) => address), { onError: (error) => errors.push(error) });
+      const fences = [];
+      let running = true;
+      const load = times(16, async () => {
+        while (running) await client.permit('counted', { tenant }, ({ fence }) => fences.push(fence));
+      });
+      try {
+        await until(async () => (await sessionCalls(leader)) > 200);
+        const served = async () => (await sessionCalls(followers[0], 'grpc_code="OK"')) + (await sessionCalls(followers[1], 'grpc_code="OK"'));
+        leader.child.kill(signal);
+        const before = await served();
+        await until(async () => (await served()) > before + 200);
+      } finally {
+        running = false;
+        await load;
+      }
+      assert.deepEqual(errors, []);
+      assert.equal(new Set(fences).size, fences.length);
+      const { limits } = await client.take('counted', { tenant, reportLimits: true });
+      assert.equal(total - limits[0].remaining, fences.length + 1);
+      await until(async () => (await Promise.all(followers.map((follower) => follower.metric('admit_permits_active')))).every((n) => n === 0));
+    });
+  }
+});

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import grpc from '@grpc/grpc-js';
+import { stubs } from '../dist/codec.js';
+import { encodeMessage } from '../dist/session/message.js';
+import { admitctl, dir, startNode, until } from './servers.mjs';
+import { burst, concurrently, connect, sessionCalls, streams, tenant, times, useSession } from './session-site.mjs';
+
+const node = await startNode([{ name: 'open' }, { name: 'locks' }, { name: 'many', limits: { waiting: 5000, waiting_per_tenant: 5000 } }]);
+const connected = (t, options) => useSession(connect(t, node.address, options), node);
+const waiting = (count) => until(async () => (await node.metric('admit_acquires_open')) === count);
+
+test('lone calls are unary, even after a session', async (t) => {
+  const client = await connected(t);
+  const before = [await sessionCalls(node), await streams(node)];
+  for (let i = 0; i < 10; i++) await burst(client, 1);
+  assert.deepEqual([await sessionCalls(node), await streams(node)], before);
+});
+
+test('concurrent calls share messages, and each gets its own response', async (t) => {
+  const client = await connected(t);
+  const messages = () => node.metric('grpc_server_msg_received_total', 'grpc_method="Session"');
+  const before = [await sessionCalls(node), await messages()];
+  await times(1501, async (i) => assert.equal((await client.take('open', { tenant: `t${i % 50}` })).tenant, `t${i % 50}`));
+  assert.equal((await sessionCalls(node)) - before[0], 1500);
+  assert.equal((await messages()) - before[1], 2);
+  await until(async () => (await node.metric('admit_sessions_open')) === 0);
+});
+
+test('a message has the time that is left of each deadline', () => {
+  const renew = { tokens: ['a'] };
+  const call = { id: 7, stub: stubs.Renew, body: stubs.Renew.encode(renew), deadline: 3500 };
+  assert.deepEqual(encodeMessage([call], [5, 6], 1000), stubs.Session.encode({ calls: [{ id: 7, timeoutMs: 2500, renew }], abandoned: [5, 6] }));
+});
+
+test('renewals and releases use the session', async (t) => {
+  const client = await connected(t);
+  const lock = { tenant, lockKey: 'renewed' };
+  const count = (call) => sessionCalls(node, `call="${call}"`);
+  const before = await count('Release');
+  const { waiter } = await client.permit('locks', { ...lock, ttlMs: 2000 }, async () => {
+    const waiter = client.permit('locks', lock, () => {});
+    await until(() => count('Renew'));
+    return { waiter };
+  });
+  await waiter;
+  assert((await count('Release')) > before);
+});
+
+test('session: false keeps calls unary', async (t) => {
+  const client = connect(t, node.address, { session: false });
+  const before = await streams(node);
+  for (let i = 0; i < 3; i++) await burst(client);
+  assert.equal(await streams(node), before);
+});
+
+test('calls stay unary while grpc-js is instrumented', async (t) => {
+  const client = await connected(t);
+  const traced = t.mock.method(grpc.Client.prototype, 'makeUnaryRequest');
+  traced.__wrapped = true; // as OpenTelemetry marks its wrappers
+  t.after(() => delete traced.__wrapped); // the mock sets it on the original
+  await times(20, () => client.take('open', { tenant }));
+  assert.equal(traced.mock.calls.filter(({ arguments: [path] }) => path.endsWith('/Acquire')).length, 20);
+});
+
+test('a failed call throws what the unary call throws, and affects no other', async (t) => {
+  const [client, unary] = [await connected(t), connect(t, node.address, { session: false })];
+  const requests = [
+    ['absent', { tenant }], ['open', { tenant: '' }], // these two use the session
+    ['open', { tenant: 'a\ud800' }], ['open', { tenant, keys: { user: '\udc00' } }], ['open', { tenant: 'x'.repeat(200_000) }],
+  ];
+  const outcomes = (client) => Promise.all(requests.map((request) => client.take(...request).catch((error) => [error.message, { ...error }])));
+  const before = await sessionCalls(node);
+  const [errors] = await concurrently(client, () => Promise.all([outcomes(client), client.take('open', { tenant })]));
+  assert.equal((await sessionCalls(node)) - before, 3);
+  assert.equal(errors[0][1].reason, 'POOL_NOT_FOUND');
+  assert.deepEqual(errors, await outcomes(unary));
+});
+
+test('a wait ends at maxWaitMs', async (t) => {
+  const client = await connected(t);
+  const lock = { tenant, lockKey: 'waited' };
+  await client.permit('locks', lock, async () => {
+    const before = await sessionCalls(node);
+    await assert.rejects(concurrently(client, () => client.permit('locks', { ...lock, maxWaitMs: 300 }, assert.fail)), { reason: 'LOCK_BUSY' });
+    assert((await sessionCalls(node)) > before);
+  });
+});
+
+test('an aborted waiter leaves the queue', async (t) => {
+  const client = await connected(t);
+  const lock = { tenant, lockKey: 'aborted' };
+  await client.permit('locks', lock, async () => {
+    const abort = new AbortController();
+    const waiter = concurrently(client, () => client.permit('locks', { ...lock, signal: abort.signal }, assert.fail));
+    await waiting(1);
+    abort.abort();
+    await assert.rejects(waiter, { name: 'AbortError' });
+    assert.equal(await sessionCalls(node, 'grpc_code="Canceled"'), 1);
+    await waiting(0);
+  });
+  assert.equal(await client.permit('locks', { ...lock, maxWaitMs: 0 }, () => 'free'), 'free');
+});
+
+test('a grant that races with an abort is released', async (t) => {
+  const client = await connected(t);
+  for (const schedule of [queueMicrotask, setImmediate]) { // before and after the message is written
+    const lock = (i) => ({ tenant, lockKey: `raced-${i}`, maxWaitMs: 0 });
+    await concurrently(client, () => times(20, (i) => {
+      const abort = new AbortController();
+      const call = client.permit('locks', { ...lock(i), signal: abort.signal }, assert.fail);
+      schedule(() => abort.abort());
+      return assert.rejects(call, { name: 'AbortError' });
+    }));
+    await times(20, (i) => client.permit('locks', lock(i), () => {}));
+  }
+});
+
+test('waiters beyond 3,072 are unary, and close() ends them all', async (t) => {
+  const [holder, client] = [connect(t, node.address), await connected(t)];
+  const lock = { tenant, lockKey: 'full' };
+  await holder.permit('many', lock, async () => {
+    const waiters = times(3100, () => client.permit('many', lock, assert.fail).catch((error) => error.message));
+    await waiting(3100);
+    assert.equal(await node.metric('admit_session_calls_open'), 3072);
+    await client.close();
+    assert.deepEqual(new Set(await waiters), new Set(['the client is closed']));
+    await until(async () => (await node.metric('admit_sessions_open')) === 0);
+  });
+});
+
+test('close() lets calls without a wait finish', async (t) => {
+  const client = await connected(t);
+  const [, ...calls] = Array.from({ length: 10 }, () => client.take('open', { tenant, maxWaitMs: 0 }).catch((error) => error));
+  await new Promise(setImmediate);
+  await client.close();
+  for (const grant of await Promise.all(calls)) assert.equal(grant.tenant, tenant);
+});
+
+test('a new token replaces a stream that is in use', async (t) => {
+  const file = (name) => join(dir, 'tls', name);
+  await admitctl('certs', 'init', '--dir', 'tls', 'node=127.0.0.1');
+  const [caCert, tokenFile] = [file('ca.crt'), file('token')];
+  const token = await admitctl('token', 'new', 'app', '--file', file('tokens'));
+  writeFileSync(tokenFile, token);
+  const secure = await startNode([{ name: 'open' }], {
+    flags: ['--tls-cert', file('node.crt'), '--tls-key', file('node.key'), '--tokens-file', file('tokens')],
+    ctlFlags: ['--ca-cert', caCert, '--token-file', tokenFile],
+  });
+  const client = connect(t, secure.address, { caCert, tokenFile });
+  for (let i = 0; i < 3; i++) await burst(client);
+  writeFileSync(tokenFile, 'wrong');
+  const take = () => client.take('open', { tenant });
+  let results;
+  do results = await Promise.allSettled([take(), take(), take()]);
+  while (results[0].status === 'fulfilled');
+  assert.deepEqual(results.map(({ reason }) => reason?.code), Array(3).fill('UNAUTHENTICATED'));
+  writeFileSync(tokenFile, token);
+  await burst(client);
+});
