@@ -256,6 +256,8 @@ type LeaseShare struct {
 	Node Node
 	// Nonce is 64 random bits for the permit's token.
 	Nonce uint64
+	// Buckets, unless empty, limits the share to these, as a Take does. It needs Level3.
+	Buckets Names
 }
 
 // Release ends a permit. Its result is a *ReleaseResult.

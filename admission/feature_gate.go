@@ -113,6 +113,13 @@ func (op *Take) requiredLevel() (FeatureLevel, string) {
 	return Level1, ""
 }
 
+func (op *LeaseShare) requiredLevel() (FeatureLevel, string) {
+	if op.Buckets != "" {
+		return Level3, "a share of named buckets"
+	}
+	return Level1, ""
+}
+
 func (n *NextDue) requiredLevel() (FeatureLevel, string) {
 	if n.MaxHold != 0 {
 		return Level3, "max_hold"

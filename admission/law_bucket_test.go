@@ -119,6 +119,9 @@ func (r *rates) see(h *history, e Entry, results []Result) {
 func (r *rates) charged(h *history, g given) map[string]*bucketHistory {
 	found := map[string]*bucketHistory{}
 	for _, b := range h.poolPolicy(g.Pool).Buckets {
+		if share, ok := g.op.(*LeaseShare); ok && share.Buckets != "" && !share.Buckets.Has(b.Name) {
+			continue
+		}
 		key := bucketKey(g.Pool, b, g.Tenant)
 		found[key] = r.bucket(h, g.Pool, b, g.Tenant)
 	}

@@ -31,29 +31,13 @@ type shareTerms struct {
 // checkShare decides a LeaseShare without changing the state. It also returns the flow and the terms.
 func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *LeaseShareResult) {
 	res := &LeaseShareResult{Revision: s.revision}
-	p := s.pools.byName(op.Pool)
-	if p == nil {
-		res.Err = poolNotFound(op.Pool)
-		return nil, shareTerms{}, res
-	}
-	t := p.tenant(op.Tenant)
-	l, err := t.laneFor(op.Category)
-	if err != nil {
-		res.Err = err
-		return nil, shareTerms{}, res
-	}
-	f := t.flowOn(l.categoryTrack(op.Category))
-	var room [4]limit.Bucket
-	buckets := room[:0]
-	for b := range t.buckets(at).Buckets(limit.PoolScope|limit.TenantScope, &limit.Usage{Category: op.Category}) {
-		buckets = append(buckets, b)
-	}
-	if res.Err = t.checkShareable(buckets); res.Err != nil {
+	f, buckets, err := s.shareBuckets(op, at)
+	if res.Err = err; err != nil {
 		return f, shareTerms{}, res
 	}
 	terms := termsOf(buckets)
 	res.IdleReturn, res.OnLoss, res.Safe, res.SafePeriod = terms.idleReturn, terms.onLoss, terms.safe, terms.safePeriod
-	c := s.checkOneToken(op, f, at)
+	c := s.checkTokens(op, f, 1, at)
 	if c.reason == ReasonNone {
 		res.Tokens = s.shareSize(c, op, buckets)
 	}
@@ -61,6 +45,47 @@ func (s *State) checkShare(op *LeaseShare, at Instant) (*flow, shareTerms, *Leas
 		res.Tokens, res.Shed = 0, c.shed()
 	}
 	return f, terms, res
+}
+
+// shareBuckets returns the flow and the buckets of a token share, or why there can be none.
+func (s *State) shareBuckets(op *LeaseShare, at Instant) (f *flow, buckets []limit.Bucket, err *Error) {
+	p := s.pools.byName(op.Pool)
+	if p == nil {
+		return nil, nil, poolNotFound(op.Pool)
+	}
+	t := p.tenant(op.Tenant)
+	l, err := t.laneFor(op.Category)
+	if err != nil {
+		return nil, nil, err
+	}
+	buckets = slices.Collect(t.buckets(at).Buckets(limit.PoolScope|limit.TenantScope, op.usage(0)))
+	return t.flowOn(l.categoryTrack(op.Category)), buckets, t.checkShareable(buckets)
+}
+
+func (op *LeaseShare) usage(tokens int64) *limit.Usage {
+	return &limit.Usage{Cost: tokens, Category: op.Category, Only: op.Buckets}
+}
+
+// ShareRevoked reports whether a holder must stop granting from the shares that op leased, as during a pause.
+func (s *State) ShareRevoked(at Instant, op *LeaseShare) bool {
+	at = max(at, s.t)
+	f, _, err := s.shareBuckets(op, at)
+	if err != nil {
+		return true
+	}
+	// Only the first reason is reported, so any that sorts earlier can hide a pause.
+	reason := s.checkTokens(op, f, 0, at).reason
+	return reason != ReasonNone && reason <= ProviderPaused
+}
+
+// ShareLevels returns the levels at an instant of the buckets that a LeaseShare takes from.
+func (s *State) ShareLevels(at Instant, op *LeaseShare) (levels []TakeLevel) {
+	at = max(at, s.t)
+	f, buckets, _ := s.shareBuckets(op, at)
+	for i := range buckets {
+		levels = append(levels, f.tenant.level(f.lane, &buckets[i], at))
+	}
+	return levels
 }
 
 // checkShareable returns why sidecars cannot lease these buckets' tokens for the tenant, or nil.
@@ -79,12 +104,13 @@ func (t *tenant) checkShareable(buckets []limit.Bucket) *Error {
 	return nil
 }
 
-// checkOneToken runs the limit check for a rate-only Acquire of one token, and checks limits.shares.
-func (s *State) checkOneToken(op *LeaseShare, f *flow, at Instant) *limitCheck {
-	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true, Settle: true}
-	p := f.tenant.pool
+// checkTokens runs the limit check for a rate-only Acquire of the share's buckets, and checks limits.shares.
+func (s *State) checkTokens(op *LeaseShare, f *flow, tokens int64, at Instant) *limitCheck {
+	one := &Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: tokens, RateOnly: true, Settle: true}
+	p, n := f.tenant.pool, one.need()
+	n.Only = op.Buckets
 	var c limitCheck
-	if c.begin(s, f, one.need(), at); s.featureLevel.has(setAside) {
+	if c.begin(s, f, n, at); s.featureLevel.has(setAside) {
 		c.need.turnless = true
 		c.findAhead(nil)
 	} else {
@@ -152,7 +178,7 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 		return res
 	}
 	s.registerFlow(f)
-	u := limit.Usage{Cost: res.Tokens, Category: op.Category}
+	u := *op.usage(res.Tokens)
 	s.takeTokens(f, &u)
 	p := s.permits.newPermit(f, grantSpec{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
 	p.generation, p.slotless, p.shareAsked = f.tenant.pool.buckets.Generation(), true, op.asked()

@@ -127,7 +127,7 @@ func (i permitItem) export() PermitRow {
 		Granted: p.granted, Expires: p.expires, TTL: p.ttl, Cost: p.Cost, BucketIDs: p.generation,
 		Cancelled: p.cancelled, Entry: p.entry, Letter: p.occurrence, Worker: p.worker, Node: p.node,
 		LockKey: p.lock, DedupeKey: p.dedupeKey, Uncounted: p.slotless, Borrowed: p.borrowed, Batch: p.batch,
-		Wanted: p.shareAsked, Track: p.flow.track.name, Category: p.Category, Costs: p.Costs, Keys: p.Keys,
+		Wanted: p.shareAsked, Track: p.flow.track.name, Category: p.Category, Costs: p.Costs, Keys: p.Keys, Only: p.Only,
 		Billed: p.billed, BilledIn: p.billedUnit, HoldUntil: p.holdUntil,
 	}
 }

@@ -194,8 +194,8 @@ func (r *restorer) addPermit(row PermitRow) error {
 		cancelled: row.Cancelled, generation: row.BucketIDs, token: row.Token, fence: row.Fence, flow: f,
 		granted: row.Granted, expires: row.Expires, ttl: row.TTL, entry: row.Entry, occurrence: row.Letter, worker: row.Worker, node: row.Node,
 		lock: row.LockKey, dedupeKey: row.DedupeKey, slotless: row.Uncounted, borrowed: row.Borrowed, batch: row.Batch,
-		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys}, billed: row.Billed, billedUnit: row.BilledIn,
-		holdUntil: row.HoldUntil,
+		shareAsked: row.Wanted, Usage: limit.Usage{Cost: row.Cost, Category: row.Category, Costs: row.Costs, Keys: row.Keys, Only: row.Only},
+		billed: row.Billed, billedUnit: row.BilledIn, holdUntil: row.HoldUntil,
 	}
 	if p.entry != "" && !p.cancelled && r.due.claimed(permitRef{permit: p}) == nil {
 		return fmt.Errorf("claims unknown entry %q", p.entry)

@@ -321,6 +321,8 @@ type PermitRow struct {
 	BilledIn FairnessUnit
 	// HoldUntil is the end of its max_hold on the lease clock, or 0.
 	HoldUntil Instant
+	// Only names the buckets of a token share that does not take from all.
+	Only Names
 }
 
 // PartRow is one entry's part of a batch's permit. Permit is the permit's position

@@ -27,8 +27,11 @@ func (t *term) answer(st *admission.State, p *proposal, e admission.Entry, resul
 		if n, ok := e.Ops[i].(*admission.NextDue); ok {
 			a.NextDueIn = st.NextDueIn(n.Pool, e.W)
 		}
-		if k, ok := e.Ops[i].(*admission.Take); ok {
-			a.Levels = st.TakeLevels(at, k)
+		switch op := e.Ops[i].(type) {
+		case *admission.Take:
+			a.Levels = st.TakeLevels(at, op)
+		case *admission.LeaseShare:
+			a.Limits = st.ShareLevels(at, op)
 		}
 		a.setLimits(st, at, it.limitsOf)
 		a.Shedding = buildShedding(st, at, e.W, sheddingQuery(e.Ops[i], result, it), t.sheds)

@@ -64,7 +64,7 @@ type Answer struct {
 	// Levels are how the buckets of each part of a Take stand.
 	Levels [][]admission.TakeLevel
 	// Limits are how the buckets of a granted Acquire stand after its log entry, if the
-	// request asked. A dry run charges nothing, so it shows them as they are.
+	// request asked. A dry run charges nothing, so it shows them as they are. A LeaseShare always has them.
 	Limits []admission.TakeLevel
 }
 

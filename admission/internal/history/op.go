@@ -75,10 +75,14 @@ func (g *Generator) opOf(kind string) admission.Op {
 		return g.take()
 	case "LeaseShare":
 		pool := g.pool()
-		return &admission.LeaseShare{
+		op := &admission.LeaseShare{
 			Pool: pool, Tenant: g.tenant(), Category: g.category(pool), Tokens: pick[int64](g, "tokens", 1, 2, 3, 5, 40),
 			Node: g.node("n1", "n2", "n3"), Nonce: g.nonce(),
 		}
+		if g.level >= admission.Level3 && g.oneIn(3, "named") {
+			op.Buckets = admission.NewNames(list(g, "buckets", 1, 2, func() string { return g.bucketName(pool) }))
+		}
+		return op
 	case "Schedule":
 		return g.schedule()
 	case "NextDue":

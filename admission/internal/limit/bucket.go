@@ -136,7 +136,7 @@ func (b *Bucket) PerPermit() bool { return b.perPermit }
 
 // ChargeFor returns what another usage takes of the bucket, if the bucket applies to it.
 func (b *Bucket) ChargeFor(u *Usage) (n int64, applies bool) {
-	return b.spec.charge(u), b.spec.applies(u)
+	return b.spec.charge(u), b.spec.applies(u) && !u.excludes(b.spec)
 }
 
 // Name returns the bucket's name in the policy.

@@ -16,7 +16,11 @@ type Usage struct {
 	// Costs replace Cost in the buckets with these meters. Keys select the KEY buckets.
 	Costs packed.Amounts
 	Keys  packed.Keys
+	// Only, unless empty, names the buckets that may apply.
+	Only packed.Names
 }
+
+func (u *Usage) excludes(s *spec) bool { return u.Only != "" && !u.Only.Has(s.name) }
 
 // spec is a bucket's configuration.
 type spec struct {

@@ -166,6 +166,8 @@ func (b *Bucket) selects(s *spec, u *Usage, f *filter) bool {
 	switch {
 	case u == nil:
 		return true
+	case u.excludes(s):
+		return false
 	case f != nil && !f.named:
 		terms := s.termsIn(f.generation)
 		b.perPermit, b.charge = terms.perPermit, terms.charge(u)

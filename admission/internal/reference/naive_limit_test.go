@@ -44,10 +44,11 @@ type naiveWant struct {
 	category string
 	costs    admission.Amounts
 	keys     admission.Keys
+	only     admission.Names
 }
 
 func wantOf(op *admission.Acquire) naiveWant {
-	return naiveWant{op.Cost, op.RateOnly, true, op.MaxWait == 0, op.Category, op.Costs, op.Keys}
+	return naiveWant{op.Cost, op.RateOnly, true, op.MaxWait == 0, op.Category, op.Costs, op.Keys, ""}
 }
 
 // limits are all that blocks a request of a tenant in a lane at an instant,

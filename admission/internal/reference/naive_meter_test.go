@@ -30,6 +30,9 @@ func (w naiveWant) tokens(b admission.BucketPolicy) int64 {
 
 // needs reports whether a grant is charged to a bucket.
 func (w naiveWant) needs(b admission.BucketPolicy) bool {
+	if w.only != "" && !strings.Contains(","+string(w.only), ","+b.Name+",") {
+		return false
+	}
 	if b.Scope == admission.ScopeKey && keyValues(w.keys)[b.Key] == "" {
 		return false
 	}

@@ -113,7 +113,7 @@ func (n *naive) firstEnd(of []*naiveBucket) time.Duration {
 
 // lends reports whether a share is of a bucket.
 func lends(op *admission.LeaseShare, b admission.BucketPolicy) bool {
-	return naiveWant{category: op.Category}.needs(b)
+	return naiveWant{category: op.Category, only: op.Buckets}.needs(b)
 }
 
 // lets says whether sidecars may hold tokens for a tenant.
@@ -158,7 +158,9 @@ func (p *naivePool) shareTerms(op *admission.LeaseShare, res *admission.LeaseSha
 func (n *naive) shareHeld(p *naivePool, op *admission.LeaseShare, spot naiveSpot) *admission.Shed {
 	d, lane := spot.d, spot.d.lane
 	one := &admission.Acquire{Pool: op.Pool, Tenant: op.Tenant, Category: op.Category, Cost: 1, RateOnly: true}
-	limits := n.askLimits(p, one, spot)
+	want := wantOf(one)
+	want.only = op.Buckets
+	limits := slices.Concat(n.limitsAt(p, spot, want), n.memoryLimits(p, one, lane))
 	shares := n.sharesOf(p)
 	if most := p.policy.Limits.Shares; p.crowdedFor(lane, ownersOf(shares, func(s *naivePermit) string { return s.tenant }), op.Tenant, most) {
 		limits = append(limits, naiveLimit{reason: admission.Cardinality, Limit: admission.Limit{

@@ -24,6 +24,8 @@ func everyOp() []admission.Op {
 		case *admission.Release:
 			op.TenantOnly, op.Unbilled, op.ActualCosts, op.Observed = true, true, "in=1,", "b=2,"
 			op.FailureCode = "Timeout"
+		case *admission.LeaseShare:
+			op.Buckets = "a,b,"
 		case *admission.NextDue:
 			op.MaxHold = time.Hour
 		case *admission.Redrive:

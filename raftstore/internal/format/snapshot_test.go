@@ -193,7 +193,7 @@ func everyRow() []admission.Row {
 		admission.PermitRow{
 			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,
 			Entry: "k", Letter: 7, Worker: "w", Node: "n", Batch: true, LockKey: "l", DedupeKey: "d", Uncounted: true, Borrowed: true,
-			Wanted: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", Billed: 10, BilledIn: admission.UnitTime, HoldUntil: 11,
+			Wanted: 9, Track: "t", Category: "c", Costs: "in=1,", Keys: "user=2:u7,", Billed: 10, BilledIn: admission.UnitTime, HoldUntil: 11, Only: "a,b,",
 		},
 		admission.PartRow{Token: token, Fence: 1, Permit: 2, Entry: "k", Letter: 8, Cancelled: true},
 		admission.LayerRow{Pool: "p", Tenant: 1, Bucket: "b", Fence: 2, Tokens: 3, Fraction: 4, KeyTenant: "t", KeyValue: "v"},

@@ -2240,7 +2240,9 @@ type LeaseShare struct {
 	// The sidecar.
 	Node *Node `protobuf:"bytes,5,opt,name=node,proto3" json:"node,omitempty"`
 	// The random part of the token.
-	Nonce         uint64 `protobuf:"fixed64,6,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	Nonce uint64 `protobuf:"fixed64,6,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	// The buckets to take from, as "a,b,". Empty means all. Level 3.
+	Buckets       string `protobuf:"bytes,7,opt,name=buckets,proto3" json:"buckets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2315,6 +2317,13 @@ func (x *LeaseShare) GetNonce() uint64 {
 		return x.Nonce
 	}
 	return 0
+}
+
+func (x *LeaseShare) GetBuckets() string {
+	if x != nil {
+		return x.Buckets
+	}
+	return ""
 }
 
 // Boundary is the end of a calendar window, as the leader computed it.
@@ -2552,7 +2561,7 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\x06shadow\x18\x05 \x01(\bR\x06shadow\x12\x10\n" +
 	"\x03key\x18\x06 \x01(\tR\x03key\x12\x1b\n" +
 	"\twhen_full\x18\a \x01(\rR\bwhenFull\x12\x1a\n" +
-	"\boverdraw\x18\b \x01(\bR\boverdraw\"\xae\x01\n" +
+	"\boverdraw\x18\b \x01(\bR\boverdraw\"\xc8\x01\n" +
 	"\n" +
 	"LeaseShare\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
@@ -2560,7 +2569,8 @@ const file_admit_storage_v1_command_proto_rawDesc = "" +
 	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x16\n" +
 	"\x06tokens\x18\x04 \x01(\x03R\x06tokens\x12*\n" +
 	"\x04node\x18\x05 \x01(\v2\x16.admit.storage.v1.NodeR\x04node\x12\x14\n" +
-	"\x05nonce\x18\x06 \x01(\x06R\x05nonce\"T\n" +
+	"\x05nonce\x18\x06 \x01(\x06R\x05nonce\x12\x18\n" +
+	"\abuckets\x18\a \x01(\tR\abuckets\"T\n" +
 	"\bBoundary\x126\n" +
 	"\bcalendar\x18\x01 \x01(\v2\x1a.admit.storage.v1.CalendarR\bcalendar\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\x03R\x03endB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"

@@ -620,7 +620,9 @@ type PermitRow struct {
 	// The unit of `billed`, as in PoolPolicy.fairness_unit. Level 2.
 	BilledIn uint32 `protobuf:"varint,26,opt,name=billed_in,json=billedIn,proto3" json:"billed_in,omitempty"`
 	// The end of its max_hold on the lease clock, or 0. Level 3.
-	HoldUntil     int64 `protobuf:"varint,27,opt,name=hold_until,json=holdUntil,proto3" json:"hold_until,omitempty"`
+	HoldUntil int64 `protobuf:"varint,27,opt,name=hold_until,json=holdUntil,proto3" json:"hold_until,omitempty"`
+	// The buckets of a token share that does not take from all, as "a,b,". Level 3.
+	Only          string `protobuf:"bytes,28,opt,name=only,proto3" json:"only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -842,6 +844,13 @@ func (x *PermitRow) GetHoldUntil() int64 {
 		return x.HoldUntil
 	}
 	return 0
+}
+
+func (x *PermitRow) GetOnly() string {
+	if x != nil {
+		return x.Only
+	}
+	return ""
 }
 
 // PartRow is one entry's part of a batch's permit.
@@ -1763,7 +1772,7 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +
 	"\bended_at\x18\x03 \x01(\x03R\aendedAt\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xbf\x05\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"\xd3\x05\n" +
 	"\tPermitRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +
@@ -1795,7 +1804,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06billed\x18\x19 \x01(\x03R\x06billed\x12\x1b\n" +
 	"\tbilled_in\x18\x1a \x01(\rR\bbilledIn\x12\x1d\n" +
 	"\n" +
-	"hold_until\x18\x1b \x01(\x03R\tholdUntil\"\xb2\x01\n" +
+	"hold_until\x18\x1b \x01(\x03R\tholdUntil\x12\x12\n" +
+	"\x04only\x18\x1c \x01(\tR\x04only\"\xb2\x01\n" +
 	"\aPartRow\x12-\n" +
 	"\x05token\x18\x01 \x01(\v2\x17.admit.storage.v1.TokenR\x05token\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x03R\x05fence\x12\x16\n" +

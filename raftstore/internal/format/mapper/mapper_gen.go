@@ -653,6 +653,7 @@ func LeaseShareFromStorage(source *v1.LeaseShare) *admission.LeaseShare {
 		admissionLeaseShare.Tokens = (*source).Tokens
 		admissionLeaseShare.Node = pStoragev1NodeToAdmissionNode((*source).Node)
 		admissionLeaseShare.Nonce = (*source).Nonce
+		admissionLeaseShare.Buckets = admission.Names((*source).Buckets)
 		pAdmissionLeaseShare = &admissionLeaseShare
 	}
 	return pAdmissionLeaseShare
@@ -667,6 +668,7 @@ func LeaseShareToStorage(source *admission.LeaseShare) *v1.LeaseShare {
 		storagev1LeaseShare.Tokens = (*source).Tokens
 		storagev1LeaseShare.Node = admissionNodeToPStoragev1Node((*source).Node)
 		storagev1LeaseShare.Nonce = (*source).Nonce
+		storagev1LeaseShare.Buckets = string((*source).Buckets)
 		pStoragev1LeaseShare = &storagev1LeaseShare
 	}
 	return pStoragev1LeaseShare
@@ -815,6 +817,7 @@ func PermitRowFromStorage(source *v1.PermitRow) admission.PermitRow {
 		admissionPermitRow.Billed = (*source).Billed
 		admissionPermitRow.BilledIn = admission.FairnessUnit(narrowUint8((*source).BilledIn))
 		admissionPermitRow.HoldUntil = admission.Instant((*source).HoldUntil)
+		admissionPermitRow.Only = admission.Names((*source).Only)
 	}
 	return admissionPermitRow
 }
@@ -847,6 +850,7 @@ func PermitRowToStorage(source admission.PermitRow) *v1.PermitRow {
 	storagev1PermitRow.Billed = source.Billed
 	storagev1PermitRow.BilledIn = widenUint8(uint8(source.BilledIn))
 	storagev1PermitRow.HoldUntil = logtimeInstantToInt64(source.HoldUntil)
+	storagev1PermitRow.Only = string(source.Only)
 	return &storagev1PermitRow
 }
 func PolicyRowFromStorage(source *v1.PolicyRow) admission.PolicyRow {
