@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/admitd/admit/internal/envoy/descriptor"
-	"github.com/admitd/admit/server/internal/envoy"
+	"github.com/admitd/admit/internal/envoy/ratelimit"
 )
 
 // envoyMetrics count the descriptors of Envoy's requests. Labels come from the policy
@@ -13,6 +13,7 @@ type envoyMetrics struct {
 	descriptors *prometheus.CounterVec
 	unmatched   *prometheus.CounterVec
 	overrides   prometheus.Counter
+	local       prometheus.Counter
 	tableFull   *prometheus.CounterVec
 }
 
@@ -33,6 +34,10 @@ func newEnvoyMetrics() *envoyMetrics {
 			Name: "admit_envoy_overrides_ignored_total",
 			Help: "Envoy descriptors whose limit override was ignored.",
 		}),
+		local: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "admit_envoy_share_grants_total",
+			Help: "Envoy requests that this node granted from leased tokens.",
+		}),
 		tableFull: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_envoy_table_full_total",
 			Help: "Envoy descriptors with a new value that a KEY bucket had no room for.",
@@ -44,11 +49,11 @@ func newEnvoyMetrics() *envoyMetrics {
 }
 
 func (m *envoyMetrics) collectors() []prometheus.Collector {
-	return []prometheus.Collector{m.descriptors, m.unmatched, m.overrides, m.tableFull}
+	return []prometheus.Collector{m.descriptors, m.unmatched, m.overrides, m.local, m.tableFull}
 }
 
 // decided counts the descriptors of a request that was answered.
-func (m *envoyMetrics) decided(q *envoy.RateLimitQuery, rows []envoy.JudgedDescriptor) {
+func (m *envoyMetrics) decided(q *ratelimit.RateLimitQuery, rows []ratelimit.JudgedDescriptor) {
 	for i := range rows {
 		d := &rows[i]
 		if asked := &q.Descriptors[i]; asked.Multiplied || asked.Overridden && d.Rule != descriptor.LimitRule {

@@ -9,12 +9,14 @@ import (
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/envoy/ratelimit"
+	"github.com/admitd/admit/internal/share"
 	"github.com/admitd/admit/raftstore"
-	"github.com/admitd/admit/server/internal/envoy"
+	"github.com/admitd/admit/server/internal/convert"
 )
 
 // envoyService answers Envoy's rate limit filter: the descriptors of a request become
-// one Take, decided by the leader as a whole. It never answers UNKNOWN, which lets
+// one Take, decided by the leader as a whole, unless this node has leased the tokens. It never answers UNKNOWN, which lets
 // traffic pass whatever Envoy is told to do on failure: what can't be decided is an
 // error of gRPC's.
 type envoyService struct {
@@ -23,6 +25,7 @@ type envoyService struct {
 	metrics *envoyMetrics
 	traffic *trafficCounter
 	rules   envoyRules
+	shares  *share.Cache
 	log     *slog.Logger
 	// warned is when an unknown domain was last logged.
 	warned atomic.Pointer[time.Time]
@@ -32,12 +35,17 @@ type envoyService struct {
 const envoyHealthName = "ratelimit"
 
 func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.RateLimitRequest) (*ratelimitv3.RateLimitResponse, error) {
-	asked, err := envoy.ReadRateLimit(in)
-	if err != nil {
-		return nil, err
+	asked, problems := ratelimit.ReadRateLimit(in)
+	if problems != nil {
+		return nil, invalidRateLimit(problems)
 	}
 	rules := s.rules.current(s.store)
 	q := asked.By(rules.pools[in.GetDomain()])
+	if rows := q.FromShares(ctx, s.shares, rules.revision); rows != nil {
+		s.metrics.decided(q, rows)
+		s.metrics.local.Inc()
+		return ratelimit.WriteRateLimit(rows, q.OmitHeaders), nil
+	}
 	answer, res, err := do[*admission.TakeResult](ctx, s.store, q.Op)
 	if err != nil {
 		return nil, err
@@ -54,7 +62,19 @@ func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.Rate
 	if !q.Known {
 		s.warnUnknown(q.Domain)
 	}
-	return envoy.WriteRateLimit(rows, q.OmitHeaders), nil
+	return ratelimit.WriteRateLimit(rows, q.OmitHeaders), nil
+}
+
+func invalidRateLimit(problems []ratelimit.Problem) error {
+	c := convert.NewChecker()
+	for _, p := range problems {
+		if p.Most > 0 {
+			c.Count(p.Field, p.Length, p.Most)
+		} else {
+			c.Fail(p.Field, "is required")
+		}
+	}
+	return c.Err()
 }
 
 // warnUnknown logs at most one domain a minute, because callers choose them.
@@ -73,7 +93,7 @@ type envoyRules struct{ last atomic.Pointer[compiledRules] }
 type compiledRules struct {
 	revision int64
 	applied  admission.Wall
-	pools    map[string]*envoy.Domain // by domain
+	pools    map[string]*ratelimit.Domain // by domain
 }
 
 // current returns the rules of the policy in force.
@@ -85,10 +105,10 @@ func (r *envoyRules) current(store Replica) *compiledRules {
 	})
 	last := r.last.Load()
 	if last == nil || last.revision != now.revision || last.applied != now.applied {
-		now.pools = make(map[string]*envoy.Domain, len(policy.Pools))
+		now.pools = make(map[string]*ratelimit.Domain, len(policy.Pools))
 		for i := range policy.Pools {
 			p := &policy.Pools[i]
-			now.pools[p.EnvoyDomain()] = envoy.NewDomain(p)
+			now.pools[p.EnvoyDomain()] = ratelimit.NewDomain(p)
 		}
 		last = &now
 		r.last.Store(last)

@@ -60,6 +60,11 @@ func (m *middleware) options(gate checkpoint) []grpc.ServerOption {
 	)}
 }
 
+// own is the chain for the calls that the node makes to itself.
+func (m *middleware) own() grpc.UnaryServerInterceptor {
+	return chain(toStatus, recovery.UnaryServerInterceptor(recovery.WithRecoveryHandler(panicError)), m.router.route)
+}
+
 // forwardedChain is the chain for calls that a follower has already authenticated, authorized and counted.
 func forwardedChain(log *slog.Logger, traces *tracing.Tracer) grpc.UnaryServerInterceptor {
 	return chain(

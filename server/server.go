@@ -24,6 +24,7 @@ import (
 	"github.com/admitd/admit/internal/rpc/hangup"
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
 	"github.com/admitd/admit/internal/rpc/sockopt"
+	"github.com/admitd/admit/internal/share"
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
@@ -69,6 +70,7 @@ type Server struct {
 	router      *router
 	past        *lanehistory.History
 	events      *eventhub.Hub
+	shares      *share.Cache
 	connections hangup.Connections
 
 	// For calls over HTTP.
@@ -136,14 +138,17 @@ func New(store Store, opts Options, log *slog.Logger, reg prometheus.Registerer)
 	sessionrpc.Register(api, &sessionService{
 		store: store, router: router, metrics: decisions, counts: sessions, drain: drain, log: log, debug: debug, authorizer: chains.authorizer,
 	})
-	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, metrics: shares, traffic: traffic})
+	admitv1alpha1.RegisterShareServiceServer(api, &shareService{store: store, reads: reads, metrics: shares, traffic: traffic})
 	admitv1.RegisterDueWorkServiceServer(api, newDueWorkService(store, reads))
 	s.events = eventhub.New(store)
 	admitv1.RegisterEventServiceServer(api, &eventService{store: store, reads: reads, hub: s.events, clusterID: clusterID})
 	admitv1.RegisterPolicyServiceServer(api, &policyService{store: store, reads: reads, log: log})
 	admitv1.RegisterStatusServiceServer(api, newStatusService(reads, past, debug, store.NodeID()))
 	admitv1.RegisterClusterServiceServer(api, &clusterService{members: store, reads: reads, log: log})
-	ratelimitv3.RegisterRateLimitServiceServer(api, &envoyService{store: store, metrics: envoy, traffic: traffic, log: log})
+	s.shares = share.New(loopback{api, chains.own()}, share.Options{
+		MaxKeys: share.DefaultMaxKeys, Node: &admitv1.NodeShare{Id: share.NewNodeID(), Owned: 1, Total: 1}, Log: log,
+	})
+	ratelimitv3.RegisterRateLimitServiceServer(api, &envoyService{store: store, shares: s.shares, metrics: envoy, traffic: traffic, log: log})
 	if opts.Peers != nil {
 		router.forwarder = forward.New(opts.Peers, opts.Addr, log, forwards)
 		forwardv1.RegisterForwardServiceServer(api, newForwardService(store, traffic, api, gate, drain, forwards))
@@ -223,6 +228,7 @@ func (s *Server) Stop(ctx context.Context) {
 	s.grpc.GracefulStop()
 	cut()
 	s.httpInFlight.stop(ctx)
+	s.shares.Close(ctx)
 	s.router.close()
 	s.router.debug.Close()
 	s.router.traffic.close()

@@ -13,6 +13,7 @@ import (
 type shareService struct {
 	admitv1alpha1.UnsafeShareServiceServer
 	store   Store
+	reads   reads
 	metrics *shareMetrics
 	traffic *trafficCounter
 }
@@ -22,6 +23,51 @@ func (s *shareService) LeaseShare(ctx context.Context, in *admitv1alpha1.LeaseSh
 	if err != nil {
 		return nil, err
 	}
+	return s.lease(ctx, op)
+}
+
+func (s *shareService) LeaseRuleShare(ctx context.Context, in *admitv1alpha1.LeaseRuleShareRequest) (*admitv1alpha1.LeaseRuleShareResponse, error) {
+	op, err := convert.ReadLeaseRuleShare(in)
+	if err != nil {
+		return nil, err
+	}
+	out, err := s.lease(ctx, op)
+	if err != nil {
+		return nil, err
+	}
+	return &admitv1alpha1.LeaseRuleShareResponse{Lease: out}, nil
+}
+
+func (s *shareService) CheckRuleShares(ctx context.Context, in *admitv1alpha1.CheckRuleSharesRequest) (*admitv1alpha1.CheckRuleSharesResponse, error) {
+	ops, err := convert.ReadCheckRuleShares(in)
+	if err != nil {
+		return nil, err
+	}
+	out := &admitv1alpha1.CheckRuleSharesResponse{}
+	_, err = s.reads.view(ctx, false, func(st *admission.State, at admission.Instant, _ admission.Wall) {
+		_, out.PolicyRevision, _ = st.Policy()
+		for _, op := range ops {
+			out.Revoked = append(out.Revoked, st.ShareRevoked(at, op))
+		}
+	})
+	return out, err
+}
+
+func (s *shareService) GetRules(ctx context.Context, in *admitv1alpha1.GetRulesRequest) (*admitv1alpha1.GetRulesResponse, error) {
+	domain, err := convert.ReadGetRules(in)
+	if err != nil {
+		return nil, err
+	}
+	var current admission.Policy
+	out := &admitv1alpha1.GetRulesResponse{}
+	_, err = s.reads.view(ctx, false, func(st *admission.State, _ admission.Instant, _ admission.Wall) {
+		current, out.PolicyRevision, _ = st.Policy()
+	})
+	out.Pool = convert.WriteRules(current, domain)
+	return out, err
+}
+
+func (s *shareService) lease(ctx context.Context, op *admission.LeaseShare) (*admitv1alpha1.LeaseShareResponse, error) {
 	answer, res, err := do[*admission.LeaseShareResult](ctx, s.store, op)
 	if err != nil {
 		return nil, err
@@ -29,10 +75,10 @@ func (s *shareService) LeaseShare(ctx context.Context, in *admitv1alpha1.LeaseSh
 	if res.Err != nil {
 		return nil, res.Err
 	}
-	s.metrics.leased(in.GetPool(), res)
+	s.metrics.leased(op.Pool, res)
 	s.traffic.leased(op, &answer, res)
 	out := convert.WriteLeaseShare(answer, res)
-	s.traffic.show(&out.Shedding, in.GetPool(), in.GetTenant())
+	s.traffic.show(&out.Shedding, op.Pool, op.Tenant)
 	return out, nil
 }
 

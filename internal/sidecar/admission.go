@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/internal/rpc/trim"
+	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -16,15 +17,15 @@ const maxItems = 1000
 // tells the table.
 type admission struct {
 	admitv1.UnsafeAdmissionServiceServer
-	up    *upstream
-	table *table
-	rates *rates
+	up     *upstream
+	table  *table
+	shares *share.Cache
 }
 
 // Acquire implements AdmissionServiceServer.
 func (a *admission) Acquire(ctx context.Context, in *admitv1.AcquireRequest) (*admitv1.AcquireResponse, error) {
-	if ofRate(in) {
-		return a.rates.acquire(ctx, in)
+	if share.EligibleExactly(in) {
+		return a.spend(ctx, in, a.shares.Try(in))
 	}
 	places, err := a.table.reserve(1)
 	if err != nil {
@@ -34,21 +35,37 @@ func (a *admission) Acquire(ctx context.Context, in *admitv1.AcquireRequest) (*a
 	asked := time.Now()
 	resp, err := a.up.acquire(ctx, in)
 	if err == nil {
-		a.rates.book.observeAcquire(in, resp, asked)
+		a.shares.Observe(in, resp, asked)
 		places.take(ctx, resp.GetDecision().GetPermit(), in.GetCosts(), asked, in.GetRequestId() != "")
 	}
 	return resp, err
 }
 
+// spend answers a request that has been tried on the leased tokens.
+func (a *admission) spend(ctx context.Context, in *admitv1.AcquireRequest, got share.Attempt) (*admitv1.AcquireResponse, error) {
+	if got.Grant != nil {
+		return got.Grant, nil
+	}
+	return a.shares.Forward(ctx, in, got, func(ctx context.Context) (*admitv1.AcquireResponse, error) { return a.up.acquireOnce(ctx, in) })
+}
+
 // BatchAcquire implements AdmissionServiceServer.
 func (a *admission) BatchAcquire(ctx context.Context, in *admitv1.BatchAcquireRequest) (resp *admitv1.BatchAcquireResponse, err error) {
-	if len(in.GetRequests()) <= maxItems && slices.ContainsFunc(in.GetRequests(), ofRate) {
-		resp, err = a.rates.batch(ctx, in, a.acquireAll)
+	if len(in.GetRequests()) <= maxItems && slices.ContainsFunc(in.GetRequests(), share.EligibleExactly) {
+		resp, err = a.shares.Batch(ctx, in, a.acquireRest)
 	} else {
 		resp, err = a.acquireAll(ctx, in)
 	}
 	trim.Response(resp)
 	return resp, err
+}
+
+// acquireRest is a share.BatchSender.
+func (a *admission) acquireRest(ctx context.Context, in *admitv1.BatchAcquireRequest, once bool) (*admitv1.BatchAcquireResponse, error) {
+	if once {
+		return a.up.batchAcquireOnce(ctx, in)
+	}
+	return a.acquireAll(ctx, in)
 }
 
 // acquireAll has the cluster decide a batch.
@@ -66,7 +83,7 @@ func (a *admission) acquireAll(ctx context.Context, in *admitv1.BatchAcquireRequ
 	for i, r := range resp.GetResults() {
 		if i < len(in.GetRequests()) {
 			req := in.GetRequests()[i]
-			a.rates.book.observeAcquire(req, r.GetResponse(), asked)
+			a.shares.Observe(req, r.GetResponse(), asked)
 			places.take(ctx, r.GetResponse().GetDecision().GetPermit(), req.GetCosts(), asked, req.GetRequestId() != "")
 		}
 	}

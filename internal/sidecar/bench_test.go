@@ -101,17 +101,3 @@ func BenchmarkTokens(b *testing.B) {
 		})
 	}
 }
-
-// BenchmarkTake measures a grant from a share by itself.
-func BenchmarkTake(b *testing.B) {
-	book := newShareBook(10, time.Now, jittered, newMetrics())
-	key := shareKey{"lent", "acme", ""}
-	book.take(key, 1, false)
-	book.leased(<-book.toLease, time.Now(), lease("s", maxShareTokens, time.Hour, 1), nil)
-	b.ReportAllocs()
-	for b.Loop() {
-		if book.take(key, 1, false).grant == nil {
-			b.Fatal("nothing is left")
-		}
-	}
-}

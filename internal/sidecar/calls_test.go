@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -50,7 +51,7 @@ func TestIDsAreGiven(t *testing.T) {
 	for name, req := range map[string]*admitv1.AcquireRequest{"a slot": work, "tokens to settle": settling} {
 		t.Run(name, func(t *testing.T) {
 			onAMachine(t, Options{}, func(t *testing.T, m *machine) {
-				first(m, refusal(codes.Unavailable, reasonOutcomeUnknown, nil))
+				first(m, refusal(codes.Unavailable, errinfo.OutcomeUnknown, nil))
 				var header metadata.MD
 				w := m.worker()
 				w.acquire(t, req, grpc.Header(&header))
@@ -63,7 +64,7 @@ func TestIDsAreGiven(t *testing.T) {
 		})
 	}
 	onAMachine(t, Options{}, func(t *testing.T, m *machine) {
-		first(m, refusal(codes.Unavailable, reasonOutcomeUnknown, nil))
+		first(m, refusal(codes.Unavailable, errinfo.OutcomeUnknown, nil))
 		w := m.worker()
 		if _, err := w.NextDue(t.Context(), due); err != nil {
 			t.Fatal(err)
@@ -86,7 +87,7 @@ func TestIDsAreGiven(t *testing.T) {
 // is told.
 func TestIDsAreNotGiven(t *testing.T) {
 	onAMachine(t, Options{}, func(t *testing.T, m *machine) {
-		first(m, refusal(codes.Unavailable, reasonOutcomeUnknown, nil))
+		first(m, refusal(codes.Unavailable, errinfo.OutcomeUnknown, nil))
 		w := m.worker()
 		if _, err := w.Acquire(t.Context(), &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", RateOnly: true}); status.Code(err) != codes.Aborted {
 			t.Errorf("the worker was told %v", err)
@@ -107,7 +108,7 @@ func TestIDsAreNotGiven(t *testing.T) {
 // have had effect that it may send it again only if that is harmless for a worker.
 func TestWhatWorkersAreTold(t *testing.T) {
 	mine := &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", RequestId: "mine"}
-	elsewhere := refusal(codes.Unavailable, reasonNotLeader, map[string]string{"leader_addr": "10.0.0.9:7420"})
+	elsewhere := refusal(codes.Unavailable, errinfo.NotLeader, map[string]string{"leader_addr": "10.0.0.9:7420"})
 	for _, c := range []struct {
 		name   string
 		req    *admitv1.AcquireRequest
@@ -117,12 +118,12 @@ func TestWhatWorkersAreTold(t *testing.T) {
 	}{
 		{"at fault", work, refusal(codes.InvalidArgument, "INVALID_FIELD", nil), codes.InvalidArgument, "INVALID_FIELD"},
 		{"no quorum", work, refusal(codes.Unavailable, "NO_QUORUM", nil), codes.Unavailable, "NO_QUORUM"},
-		{"no leader", work, elsewhere, codes.Unavailable, reasonNotLeader},
-		{"unknown, without an id", work, refusal(codes.Unavailable, reasonOutcomeUnknown, nil), codes.Aborted, reasonOutcomeUnknown},
-		{"unknown, with an id", mine, refusal(codes.Unavailable, reasonOutcomeUnknown, nil), codes.Unavailable, reasonOutcomeUnknown},
-		{"broken, without an id", work, status.Error(codes.Unavailable, "error reading from server: EOF"), codes.Aborted, reasonOutcomeUnknown},
-		{"silent, without an id", work, nil, codes.Aborted, reasonOutcomeUnknown},
-		{"silent, with an id", mine, nil, codes.Unavailable, reasonOutcomeUnknown},
+		{"no leader", work, elsewhere, codes.Unavailable, errinfo.NotLeader},
+		{"unknown, without an id", work, refusal(codes.Unavailable, errinfo.OutcomeUnknown, nil), codes.Aborted, errinfo.OutcomeUnknown},
+		{"unknown, with an id", mine, refusal(codes.Unavailable, errinfo.OutcomeUnknown, nil), codes.Unavailable, errinfo.OutcomeUnknown},
+		{"broken, without an id", work, status.Error(codes.Unavailable, "error reading from server: EOF"), codes.Aborted, errinfo.OutcomeUnknown},
+		{"silent, without an id", work, nil, codes.Aborted, errinfo.OutcomeUnknown},
+		{"silent, with an id", mine, nil, codes.Unavailable, errinfo.OutcomeUnknown},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			onAMachine(t, Options{}, func(t *testing.T, m *machine) {
@@ -134,7 +135,7 @@ func TestWhatWorkersAreTold(t *testing.T) {
 					return c.err
 				})
 				_, err := m.worker().Acquire(t.Context(), c.req)
-				if status.Code(err) != c.code || reasonOf(err) != c.reason {
+				if status.Code(err) != c.code || errinfo.Reason(err) != c.reason {
 					t.Errorf("the worker was told %v", err)
 				}
 				if strings.Contains(fmt.Sprint(status.Convert(err).Details()), "10.0.0.9") {
@@ -151,7 +152,7 @@ func TestAnUnknownOutcomeStays(t *testing.T) {
 		var tries atomic.Int32
 		m.node.hook(func(context.Context, int, any) error {
 			if tries.Add(1) == 1 {
-				return refusal(codes.Unavailable, reasonOutcomeUnknown, nil)
+				return refusal(codes.Unavailable, errinfo.OutcomeUnknown, nil)
 			}
 			return refusal(codes.Unavailable, "NO_QUORUM", nil)
 		})
@@ -238,7 +239,7 @@ func TestOtherServices(t *testing.T) {
 		dueWork := admitv1.NewDueWorkServiceClient(w)
 		m.node.hook(func(_ context.Context, n int, _ any) error {
 			if n <= 2 {
-				return refusal(codes.Unavailable, reasonOutcomeUnknown, nil)
+				return refusal(codes.Unavailable, errinfo.OutcomeUnknown, nil)
 			}
 			return nil
 		})
@@ -304,7 +305,7 @@ func TestEnvoysRequests(t *testing.T) {
 func TestLimits(t *testing.T) {
 	overloaded := func(t *testing.T, err error) {
 		t.Helper()
-		if status.Code(err) != codes.ResourceExhausted || reasonOf(err) != reasonOverloaded {
+		if status.Code(err) != codes.ResourceExhausted || errinfo.Reason(err) != errinfo.Overloaded {
 			t.Errorf("the worker was told %v", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/admitd/admit/internal/auth/certs"
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -93,9 +94,9 @@ func TestChangedPermissionsAreNotAnOutage(t *testing.T) {
 		w.acquire(t, req)
 		goes(time.Minute)
 		m.node.hook(func(context.Context, int, any) error {
-			return refusal(codes.Unavailable, reasonPermissionsChanged, nil)
+			return refusal(codes.Unavailable, errinfo.PermissionsChanged, nil)
 		})
-		if resp, err := w.Acquire(t.Context(), req); reasonOf(err) != reasonPermissionsChanged {
+		if resp, err := w.Acquire(t.Context(), req); errinfo.Reason(err) != errinfo.PermissionsChanged {
 			t.Errorf("got %v, %v", resp, err)
 		}
 	})

@@ -29,8 +29,6 @@
 // sidecar.go puts the parts together; gate.go and status.go are round each call;
 // admission.go answers AdmissionService by way of upstream.go, session.go the same calls
 // on a worker's session, passed.go the other services. table.go knows who holds what,
-// keeper.go renews and gives back. rates.go answers for tokens alone, rates_batch.go for
-// many requests; share.go, share_book.go and share_due.go know what is held of them,
-// lender.go leases it and gives it back. run.go is the process: its listener, its HTTP side
-// and their order.
+// keeper.go renews and gives back. Package share holds the leased tokens, which envoy.go also
+// uses. run.go is the process: its listener, its HTTP side and their order.
 package sidecar

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -40,7 +41,7 @@ func TestEventCallsPassThrough(t *testing.T) {
 		if resp, err := stream.Recv(); resp.GetNextOffset() != 7 {
 			t.Errorf("watch: got %v, %v", resp, err)
 		}
-		if _, err := stream.Recv(); status.Code(err) != codes.OutOfRange || reasonOf(err) != "EVENTS_EXPIRED" {
+		if _, err := stream.Recv(); status.Code(err) != codes.OutOfRange || errinfo.Reason(err) != "EVENTS_EXPIRED" {
 			t.Errorf("the watch ended with %v", err)
 		}
 	})

@@ -28,6 +28,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -280,7 +281,7 @@ func (fs fakeShares) LeaseShare(ctx context.Context, r *admitv1alpha1.LeaseShare
 	fs.f.mu.Lock()
 	defer fs.f.mu.Unlock()
 	if fs.f.lend == nil {
-		return nil, refusal(codes.FailedPrecondition, reasonNotShared, nil)
+		return nil, refusal(codes.FailedPrecondition, errinfo.NotShared, nil)
 	}
 	resp, err := fs.f.lend(r)
 	if s := resp.GetShare(); s != nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/agenda"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -56,7 +58,7 @@ func (k *keeper) close(ctx context.Context) {
 }
 
 // follow does what an agenda says until the keeper is closed.
-func (k *keeper) follow(a *agenda[*hold], ahead bool, act func(batch []*hold)) {
+func (k *keeper) follow(a *agenda.Agenda[*hold], ahead bool, act func(batch []*hold)) {
 	for k.ctx.Err() == nil {
 		k.table.mu.Lock()
 		batch, wait := holdsDue(a, time.Now(), maxItems, ahead)
@@ -68,7 +70,7 @@ func (k *keeper) follow(a *agenda[*hold], ahead bool, act func(batch []*hold)) {
 		timer := time.NewTimer(wait)
 		select {
 		case <-timer.C:
-		case <-a.wake:
+		case <-a.Woken():
 		case <-k.ctx.Done():
 		}
 		timer.Stop()
@@ -91,11 +93,11 @@ func (k *keeper) renew(batch []*hold) {
 	defer cancel()
 	resp, err := k.client.Permits().Renew(ctx, &admitv1.RenewRequest{Tokens: tokens})
 	switch {
-	case outOfScope(err) && len(batch) > 1:
+	case errinfo.OutOfScope(err) && len(batch) > 1:
 		k.startRenew(batch[:len(batch)/2])
 		k.startRenew(batch[len(batch)/2:])
 		return
-	case outOfScope(err):
+	case errinfo.OutOfScope(err):
 		k.table.denyRenewal(batch[0])
 		k.metrics.renewals.WithLabelValues("denied").Inc()
 		return
@@ -126,18 +128,18 @@ func (k *keeper) giveBack(ctx context.Context, left []*hold) bool {
 	ctx, cancel := context.WithTimeout(ctx, giveBackWithin)
 	defer cancel()
 	resp, err := k.client.Admission().BatchRelease(ctx, req)
-	if outOfScope(err) && len(left) > 1 {
+	if errinfo.OutOfScope(err) && len(left) > 1 {
 		first := k.giveBack(ctx, left[:len(left)/2])
 		return k.giveBack(ctx, left[len(left)/2:]) && first
 	}
-	answered := err == nil || outOfScope(err)
+	answered := err == nil || errinfo.OutOfScope(err)
 	if !answered && k.ctx.Err() == nil {
 		k.log.Debug("releasing the permits of disconnected workers failed, trying again", "permits", len(left), "error", err)
 	}
 	for i, h := range left {
-		result := failureResult(err)
+		result := errinfo.FailureLabel(err)
 		if err == nil && i < len(resp.GetResults()) {
-			result = resultOf(resp.GetResults()[i])
+			result = errinfo.ReleaseLabel(resp.GetResults()[i])
 		}
 		outcome := outcomeName(req.GetRequests()[i].GetOutcome())
 		k.metrics.returns.WithLabelValues(outcome, result).Inc()

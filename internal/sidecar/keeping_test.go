@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -326,7 +327,7 @@ func TestDraining(t *testing.T) {
 		}()
 		<-reached
 		m.stop()
-		if err := <-told; status.Code(err) != codes.Unavailable || reasonOf(err) != reasonShuttingDown {
+		if err := <-told; status.Code(err) != codes.Unavailable || errinfo.Reason(err) != errinfo.ShuttingDown {
 			t.Errorf("the poll was told %v", err)
 		}
 		wantLive(t, m, kept)

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
 
+	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -24,9 +25,9 @@ type metrics struct {
 	serving  prometheus.Gauge
 
 	// grants are of requests for tokens alone, the others are of grants.
-	grants                               *prometheus.CounterVec
-	fromShare, fromCluster, fromFallback prometheus.Counter
-	fallbacks                            *prometheus.CounterVec
+	grants     *prometheus.CounterVec
+	grantsFrom map[admitv1.DecisionSource]prometheus.Counter
+	fallbacks  *prometheus.CounterVec
 	// acquired and acquireTook are of calls and of seconds.
 	acquired             prometheus.Counter
 	acquireTook          prometheus.Observer
@@ -83,9 +84,12 @@ func newMetrics() *metrics {
 			Help: "Token shares returned. cause is spent, idle, ending, policy, crowded or stopping; result is the cluster's response, failed (will be retried), or expired (no return needed).",
 		}, []string{"cause", "result"}),
 	}
-	m.fromShare, m.fromCluster = m.grants.WithLabelValues("SHARE"), m.grants.WithLabelValues("CLUSTER")
+	m.grantsFrom = map[admitv1.DecisionSource]prometheus.Counter{
+		admitv1.DecisionSource_DECISION_SOURCE_SHARE:    m.grants.WithLabelValues("SHARE"),
+		admitv1.DecisionSource_DECISION_SOURCE_CLUSTER:  m.grants.WithLabelValues("CLUSTER"),
+		admitv1.DecisionSource_DECISION_SOURCE_FALLBACK: m.grants.WithLabelValues("FALLBACK"),
+	}
 	m.acquired, m.acquireTook = m.calls.WithLabelValues("Acquire", codes.OK.String()), m.seconds.WithLabelValues("Acquire")
-	m.fromFallback = m.grants.WithLabelValues("FALLBACK")
 	for _, limit := range []string{"calls", "permits", "shares"} {
 		m.refused.WithLabelValues(limit)
 	}
@@ -115,6 +119,19 @@ func (m *metrics) granted(n int, began time.Time) {
 	}
 }
 
+// shareObserver implements share.Observer.
+type shareObserver struct{ *metrics }
+
+func (m shareObserver) Granted(source admitv1.DecisionSource) { m.grantsFrom[source].Inc() }
+func (m shareObserver) Leased(result string)                  { m.leases.WithLabelValues(result).Inc() }
+func (m shareObserver) Returned(cause, result string) {
+	m.shareReturns.WithLabelValues(cause, result).Inc()
+}
+func (m shareObserver) Full() { m.refused.WithLabelValues("shares").Inc() }
+func (m shareObserver) Unavailable(onLoss admitv1.TokenShare_OnLoss) {
+	m.fallbacks.WithLabelValues(onLoss.String()).Inc()
+}
+
 var (
 	usedDesc = prometheus.NewDesc("admit_sidecar_limit_used",
 		"Usage of each sidecar limit: in-flight calls, connections, permits (tracked or reserved for in-flight calls), and keys with current or past token shares.", []string{"limit"}, nil)
@@ -128,7 +145,7 @@ type limits struct {
 	gate        *gate
 	table       *table
 	connections *connections
-	book        *shareBook
+	shares      *share.Cache
 }
 
 // Describe implements prometheus.Collector.
@@ -142,9 +159,9 @@ func (l *limits) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (l *limits) Collect(ch chan<- prometheus.Metric) {
 	held, reserved := l.table.size()
-	keys, shares, tokens := l.book.size()
-	ch <- prometheus.MustNewConstMetric(sharesDesc, prometheus.GaugeValue, float64(shares))
-	ch <- prometheus.MustNewConstMetric(tokensDesc, prometheus.GaugeValue, float64(tokens))
+	leased := l.shares.Usage()
+	ch <- prometheus.MustNewConstMetric(sharesDesc, prometheus.GaugeValue, float64(leased.Shares))
+	ch <- prometheus.MustNewConstMetric(tokensDesc, prometheus.GaugeValue, float64(leased.Tokens))
 	for _, limit := range []struct {
 		name       string
 		used, most float64
@@ -152,19 +169,11 @@ func (l *limits) Collect(ch chan<- prometheus.Metric) {
 		{"calls", float64(l.gate.open.Load()), float64(l.gate.most)},
 		{"connections", float64(l.connections.open.Load()), maxConnections},
 		{"permits", float64(held + reserved), float64(l.table.opts.MaxPermits)},
-		{"shares", float64(keys), float64(l.book.most)},
+		{"shares", float64(leased.Keys), float64(leased.MaxKeys)},
 	} {
 		ch <- prometheus.MustNewConstMetric(usedDesc, prometheus.GaugeValue, limit.used, limit.name)
 		ch <- prometheus.MustNewConstMetric(capacityDesc, prometheus.GaugeValue, limit.most, limit.name)
 	}
-}
-
-// resultOf is what became of a permit that was given back.
-func resultOf(r *admitv1.BatchReleaseResult) string {
-	if e := r.GetError(); e != nil {
-		return e.GetReason()
-	}
-	return strings.TrimPrefix(r.GetResponse().GetResult().String(), "LEASE_RESULT_")
 }
 
 func outcomeName(o admitv1.Outcome) string { return strings.TrimPrefix(o.String(), "OUTCOME_") }

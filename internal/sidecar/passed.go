@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	"github.com/admitd/admit/internal/rpc/repeat"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -76,7 +77,7 @@ func (m *passedMethod) scheduleWithID(ctx context.Context, in *admitv1.ScheduleR
 	withID := proto.CloneOf(in)
 	withID.RequestId = m.up.client.NewRetryID(0)
 	out, err := m.invoke(ctx, withID)
-	if reasonOf(err) == reasonUpgradeRequired {
+	if errinfo.Reason(err) == errinfo.UpgradeRequired {
 		return m.invoke(ctx, in)
 	}
 	tell(ctx, withID.RequestId)

@@ -25,6 +25,7 @@ import (
 	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/node"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -213,7 +214,7 @@ func TestWithoutACluster(t *testing.T) {
 	}
 	envoy := ratelimitv3.NewRateLimitServiceClient(calls(t, p.Addr()))
 	_, err := envoy.ShouldRateLimit(soon(t), &ratelimitv3.RateLimitRequest{Domain: "mail"})
-	if status.Code(err) != codes.Unavailable || reasonOf(err) != reasonNotLeader {
+	if status.Code(err) != codes.Unavailable || errinfo.Reason(err) != errinfo.NotLeader {
 		t.Errorf("of a cluster that is not there a caller was told %v", err)
 	}
 }

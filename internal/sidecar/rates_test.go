@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -30,6 +31,12 @@ func (f *fakeNode) lends(lend func(*admitv1alpha1.LeaseShareRequest) (*admitv1al
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.lend = lend
+}
+
+func lease(token string, tokens int64, in time.Duration, revision int64) *admitv1alpha1.LeaseShareResponse {
+	return &admitv1alpha1.LeaseShareResponse{PolicyRevision: revision, Outcome: &admitv1alpha1.LeaseShareResponse_Share{Share: &admitv1alpha1.Share{
+		Token: token, Tokens: tokens, ExpiresIn: durationpb.New(in), IdleReturn: durationpb.New(time.Second),
+	}}}
 }
 
 // lent is shares of so many tokens for 10 s.
@@ -128,7 +135,7 @@ func TestBatchesAndSessionsAreGrantedFromAShare(t *testing.T) {
 		w.take(t)
 		synctest.Wait()
 		m.node.lends(func(*admitv1alpha1.LeaseShareRequest) (*admitv1alpha1.LeaseShareResponse, error) {
-			return nil, refusal(codes.Unavailable, reasonNotLeader, nil)
+			return nil, refusal(codes.Unavailable, errinfo.NotLeader, nil)
 		})
 		resp, err := w.BatchAcquire(t.Context(), &admitv1.BatchAcquireRequest{Requests: []*admitv1.AcquireRequest{work, someTokens, someTokens, someTokens}})
 		if err != nil {
@@ -197,7 +204,7 @@ func TestAUsedShareIsNoFloodForTheCluster(t *testing.T) {
 
 // What the cluster was too busy to look at is sent again, and nothing else that takes tokens.
 func TestTokensAreAskedForAgainOnlyWhereNothingWasDecided(t *testing.T) {
-	for reason, tries := range map[string]int{reasonOverloaded: 3, reasonOutcomeUnknown: 1} {
+	for reason, tries := range map[string]int{errinfo.Overloaded: 3, errinfo.OutcomeUnknown: 1} {
 		t.Run(reason, func(t *testing.T) {
 			withShares(t, func(t *testing.T, m *machine, w *conn) {
 				for name, call := range map[string]func() error{
@@ -308,7 +315,7 @@ func TestWithoutAClusterThePolicySays(t *testing.T) {
 					m.node.lends(lent(3, onLoss))
 					w.take(t)
 					synctest.Wait()
-					m.node.hook(func(context.Context, int, any) error { return refusal(codes.Unavailable, reasonNotLeader, nil) })
+					m.node.hook(func(context.Context, int, any) error { return refusal(codes.Unavailable, errinfo.NotLeader, nil) })
 					if health {
 						m.node.health.SetServingStatus("", grpc_health_v1.HealthCheckResponse_NOT_SERVING)
 						synctest.Wait()
@@ -324,7 +331,7 @@ func TestWithoutAClusterThePolicySays(t *testing.T) {
 						switch {
 						case err == nil && resp.GetSource() == fromFallback && resp.GetDecision().GetPermit().GetLane() == "bulk":
 							let++
-						case status.Code(err) != codes.Unavailable || reasonOf(err) != reasonNotLeader:
+						case status.Code(err) != codes.Unavailable || errinfo.Reason(err) != errinfo.NotLeader:
 							t.Errorf("got %v, %v", resp, err)
 						}
 					}

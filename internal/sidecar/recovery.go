@@ -61,7 +61,7 @@ func (t *table) restore(j *journal) int {
 			h.recovered = now
 			t.save(h)
 		}
-		t.renewals.set(h, now)
+		t.renewals.Set(h, now)
 	}
 	return len(j.live)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/config"
 	"github.com/admitd/admit/internal/node"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -97,7 +98,7 @@ func (s *secured) lease(pool, tenant string) {
 }
 
 func (s *secured) awaitNoLocalGrants() {
-	eventually(s.t, "shares and fallbacks to be dropped", func() bool { return len(s.sidecar.server.lender.book.grantingKeys()) == 0 })
+	eventually(s.t, "shares and fallbacks to be dropped", func() bool { u := s.sidecar.server.shares.Usage(); return u.Shares+u.Fallbacks == 0 })
 }
 
 func TestRevocationStopsSharesUntilTheTokenIsReplaced(t *testing.T) {
@@ -139,7 +140,7 @@ func TestARejectedCredentialFailsReadiness(t *testing.T) {
 func TestAnIdleSidecarLosesItsFallbackWhenRevoked(t *testing.T) {
 	s := newSecured(t)
 	s.lease("idle", "acme")
-	eventually(t, "the share to be returned", func() bool { return len(s.sidecar.server.lender.book.heldKeys()) == 0 })
+	eventually(t, "the share to be returned", func() bool { return s.sidecar.server.shares.Usage().Shares == 0 })
 	s.allow()
 	s.awaitNoLocalGrants()
 	s.node.Stop()
@@ -182,10 +183,10 @@ func TestForeignPermitsDoNotStopRenewals(t *testing.T) {
 	foreign := acquire(admin.Admission(), "initech", time.Hour)
 	own := acquire(s.worker, "acme", 4*time.Second)
 	acquire(s.worker, "globex", 4*time.Second)
-	if _, err := s.worker.Renew(soon(t), &admitv1.RenewRequest{Tokens: []string{own, foreign}}); !outOfScope(err) {
+	if _, err := s.worker.Renew(soon(t), &admitv1.RenewRequest{Tokens: []string{own, foreign}}); !errinfo.OutOfScope(err) {
 		t.Errorf("renewing a foreign permit: %v", err)
 	}
-	if _, err := s.worker.Release(soon(t), &admitv1.ReleaseRequest{Token: foreign}); !outOfScope(err) {
+	if _, err := s.worker.Release(soon(t), &admitv1.ReleaseRequest{Token: foreign}); !errinfo.OutOfScope(err) {
 		t.Errorf("releasing a foreign permit: %v", err)
 	}
 	s.allow("acme")

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -15,7 +16,7 @@ func TestScheduleIsRetriedUnderOneID(t *testing.T) {
 	onAMachine(t, Options{}, func(t *testing.T, m *machine) {
 		m.node.hook(func(_ context.Context, n int, _ any) error {
 			if n == 1 {
-				return refusal(codes.Unavailable, reasonOutcomeUnknown, nil)
+				return refusal(codes.Unavailable, errinfo.OutcomeUnknown, nil)
 			}
 			return nil
 		})
@@ -31,7 +32,7 @@ func TestScheduleAtLevel1DropsOnlyGeneratedIDs(t *testing.T) {
 	onAMachine(t, Options{}, func(t *testing.T, m *machine) {
 		m.node.hook(func(_ context.Context, _ int, req any) error {
 			if r, _ := req.(*admitv1.ScheduleRequest); r.GetRequestId() != "" {
-				return refusal(codes.FailedPrecondition, reasonUpgradeRequired, nil)
+				return refusal(codes.FailedPrecondition, errinfo.UpgradeRequired, nil)
 			}
 			return nil
 		})

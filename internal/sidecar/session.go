@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
+	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -204,16 +205,16 @@ func (s *session) enter(n int) error {
 // grant answers a call from a share, if it can; else it returns what is to answer an Acquire.
 func (s *session) grant(c *admitv1.SessionCall) (*admitv1.SessionAnswer, acquiring) {
 	in := c.GetAcquire()
-	if in == nil || !ofRate(in) || s.gate.closing.Err() != nil {
+	if in == nil || !share.EligibleExactly(in) || s.gate.closing.Err() != nil {
 		return nil, s.admission.Acquire
 	}
-	got := s.admission.rates.take(in, false)
-	if got.grant == nil {
+	got := s.admission.shares.Try(in)
+	if got.Grant == nil {
 		return nil, func(ctx context.Context, in *admitv1.AcquireRequest) (*admitv1.AcquireResponse, error) {
-			return s.admission.rates.ask(ctx, in, got)
+			return s.admission.spend(ctx, in, got)
 		}
 	}
-	return &admitv1.SessionAnswer{Id: c.GetId(), Outcome: &admitv1.SessionAnswer_Acquire{Acquire: got.grant}}, nil
+	return &admitv1.SessionAnswer{Id: c.GetId(), Outcome: &admitv1.SessionAnswer_Acquire{Acquire: got.Grant}}, nil
 }
 
 // acquiring answers an Acquire.

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -158,7 +159,7 @@ func TestASessionOfASidecarThatStops(t *testing.T) {
 		if got := receives(t, s, 1); got[1].GetAcquire() == nil {
 			t.Errorf("the answers are %v", got)
 		}
-		if _, err := s.Recv(); status.Code(err) != codes.Unavailable || reasonOf(err) != reasonShuttingDown {
+		if _, err := s.Recv(); status.Code(err) != codes.Unavailable || errinfo.Reason(err) != errinfo.ShuttingDown {
 			t.Errorf("the session ended with %v", err)
 		}
 		<-stopped

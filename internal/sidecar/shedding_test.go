@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -37,7 +38,7 @@ func TestLocalGrantsCarryTheLatestShedding(t *testing.T) {
 			expect(fromShare, index, 100*time.Millisecond)
 			goes(time.Minute)
 		}
-		m.node.hook(func(context.Context, int, any) error { return refusal(codes.Unavailable, reasonNotLeader, nil) })
+		m.node.hook(func(context.Context, int, any) error { return refusal(codes.Unavailable, errinfo.NotLeader, nil) })
 		expect(fromFallback, 8, time.Minute+100*time.Millisecond)
 	})
 }

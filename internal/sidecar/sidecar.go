@@ -1,14 +1,12 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
-	mathrand "math/rand/v2"
 	"net"
-	"os"
 	"time"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
@@ -23,6 +21,7 @@ import (
 	"github.com/admitd/admit/internal/rpc/codec"
 	"github.com/admitd/admit/internal/rpc/hangup"
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
+	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -64,16 +63,8 @@ type Options struct {
 
 // node is who leases.
 func (o Options) node() *admitv1.NodeShare {
-	n := &admitv1.NodeShare{Id: o.Node, Owned: max(o.NodeOwned, 1), Total: max(o.NodeTotal, 1)}
-	if n.Id == "" {
-		host, _ := os.Hostname() // the rest alone tells it from others
-		n.Id = host[:min(len(host), 64)] + "-" + rand.Text()
-	}
-	return n
+	return &admitv1.NodeShare{Id: cmp.Or(o.Node, share.NewNodeID()), Owned: max(o.NodeOwned, 1), Total: max(o.NodeTotal, 1)}
 }
-
-// jittered adds up to a tenth to a pause.
-func jittered(d time.Duration) time.Duration { return d + mathrand.N(d/10+1) }
 
 // Server is a sidecar. It is made by New and used once: Serve, then Stop.
 type Server struct {
@@ -81,7 +72,8 @@ type Server struct {
 	gate   *gate
 	table  *table
 	keeper *keeper
-	lender *lender
+	shares *share.Cache
+	envoy  *envoyService
 	health *healthReporter
 	open   hangup.Connections
 }
@@ -110,14 +102,16 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	)
 	calls := &upstream{client: up, gate: s.gate, retries: m.retries}
 	s.health = newHealthReporter(up, m)
-	book := newShareBook(opts.MaxShares, time.Now, jittered, m)
-	s.lender = newLender(up, opts.node(), book, m, log)
-	answers := &admission{up: calls, table: s.table, rates: &rates{up: calls, book: book, gate: s.gate, health: s.health, metrics: m}}
+	s.shares = share.New(up.Conn(), share.Options{
+		MaxKeys: opts.MaxShares, Node: opts.node(), Serving: s.health.deciding, Stopping: s.gate.closing, Observer: shareObserver{m}, Log: log,
+	})
+	answers := &admission{up: calls, table: s.table, shares: s.shares}
+	s.envoy = newEnvoyService(up.Conn(), s.shares, opts.MaxShares > 0, log)
+	ratelimitv3.RegisterRateLimitServiceServer(s.grpc, s.envoy)
 	admitv1.RegisterAdmissionServiceServer(s.grpc, answers)
 	sessionrpc.Register(s.grpc, &sessions{gate: s.gate, admission: answers})
 	for _, desc := range []*grpc.ServiceDesc{
 		&admitv1.DueWorkService_ServiceDesc, &admitv1.StatusService_ServiceDesc, &admitv1.EventService_ServiceDesc,
-		&ratelimitv3.RateLimitService_ServiceDesc,
 	} {
 		passed, err := calls.pass(desc)
 		if err != nil {
@@ -128,11 +122,11 @@ func New(up *client.Client, opts Options, log *slog.Logger, reg prometheus.Regis
 	s.health.speakFor(s.grpc.GetServiceInfo())
 	grpc_health_v1.RegisterHealthServer(s.grpc, s.health.server)
 	reflection.Register(s.grpc)
-	if err := m.register(reg, &limits{gate: s.gate, table: s.table, connections: workers, book: book}); err != nil {
+	if err := m.register(reg, &limits{gate: s.gate, table: s.table, connections: workers, shares: s.shares}); err != nil {
+		s.shares.Close(context.Background())
 		return nil, err
 	}
 	s.keeper.start()
-	s.lender.start()
 	s.health.start()
 	return s, nil
 }
@@ -165,6 +159,7 @@ func (s *Server) Stop(ctx context.Context) {
 	s.grpc.GracefulStop()
 	inTime()
 	s.keeper.close(ctx)
-	s.lender.close(ctx)
+	s.envoy.close()
+	s.shares.Close(ctx)
 	s.health.close()
 }

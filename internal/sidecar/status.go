@@ -6,70 +6,40 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/protoadapt"
-	"google.golang.org/protobuf/types/known/durationpb"
-)
 
-// The reasons of admit.v1.ErrorReason that mean something here.
-const (
-	reasonNotLeader       = "NOT_LEADER"
-	reasonOutcomeUnknown  = "OUTCOME_UNKNOWN"
-	reasonOverloaded      = "OVERLOADED"
-	reasonShuttingDown    = "SHUTTING_DOWN"
-	reasonNotShared       = "NOT_SHARED"
-	reasonUpgradeRequired = "UPGRADE_REQUIRED"
-
-	reasonUnauthenticated    = "UNAUTHENTICATED"
-	reasonPermissionsChanged = "PERMISSIONS_CHANGED"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 )
 
 // comeBack is when to try again what the sidecar itself refused.
 const comeBack = 100 * time.Millisecond
 
 var (
-	errManyCalls = build(codes.ResourceExhausted, reasonOverloaded,
+	errManyCalls = errinfo.New(codes.ResourceExhausted, errinfo.Overloaded,
 		"the sidecar has too many calls in flight; the request was not sent", comeBack)
-	errManyPermits = build(codes.ResourceExhausted, reasonOverloaded,
+	errManyPermits = errinfo.New(codes.ResourceExhausted, errinfo.Overloaded,
 		"the sidecar has reached max_permits; the request was not sent", comeBack)
-	// errNoLeader and errNoAnswer are of calls that were not made, or given up, because no
-	// node decides.
-	errNoLeader = build(codes.Unavailable, reasonNotLeader, "no healthy upstream node is reachable", comeBack)
-	errNoAnswer = build(codes.Unavailable, reasonOutcomeUnknown, "the connection to the cluster was lost before it responded", comeBack)
-	errStopping = build(codes.Unavailable, reasonShuttingDown, "the sidecar is stopping", comeBack)
+	errStopping = errinfo.New(codes.Unavailable, errinfo.ShuttingDown, "the sidecar is stopping", comeBack)
 )
-
-func build(code codes.Code, reason, message string, retryIn time.Duration) error {
-	details := []protoadapt.MessageV1{&errdetails.ErrorInfo{Reason: reason, Domain: "admit"}}
-	if retryIn > 0 {
-		details = append(details, &errdetails.RetryInfo{RetryDelay: durationpb.New(retryIn)})
-	}
-	st, err := status.New(code, message).WithDetails(details...)
-	if err != nil { // only a message that can't be marshalled comes here
-		return status.Error(code, message)
-	}
-	return st.Err()
-}
 
 // told is what a worker is told of a failure: what the cluster says, with two exceptions.
 // Where the leader is, is left out: who went there would leave the sidecar. And where it is
 // not known whether a call had effect, it is ABORTED for a worker that can't send it again:
 // the cluster knew it by an id that the worker does not have.
 func told(ctx context.Context, err error, repeatable bool) error {
-	st, reason := status.Convert(err), reasonOf(err)
+	st, reason := status.Convert(err), errinfo.Reason(err)
 	switch {
-	case certificateRejected(err):
-		return build(codes.Unauthenticated, reasonUnauthenticated, "the cluster rejected the sidecar's client certificate", 0)
-	case reason == reasonNotLeader, unreached(err):
-		return build(codes.Unavailable, reasonNotLeader, "no leader was found", comeBack)
+	case errinfo.CertificateRejected(err):
+		return errinfo.New(codes.Unauthenticated, errinfo.Unauthenticated, "the cluster rejected the sidecar's client certificate", 0)
+	case reason == errinfo.NotLeader, unreached(err):
+		return errinfo.New(codes.Unavailable, errinfo.NotLeader, "no leader was found", comeBack)
 	case mayHaveEffect(err) && (st.Code() != codes.DeadlineExceeded || hasTime(ctx)):
 		if repeatable {
-			return build(codes.Unavailable, reasonOutcomeUnknown,
+			return errinfo.New(codes.Unavailable, errinfo.OutcomeUnknown,
 				"the call may or may not have taken effect; retry the same call", comeBack)
 		}
-		return build(codes.Aborted, reasonOutcomeUnknown, "the call may or may not have taken effect", 0)
+		return errinfo.New(codes.Aborted, errinfo.OutcomeUnknown, "the call may or may not have taken effect", 0)
 	}
 	return err
 }
@@ -84,8 +54,8 @@ func unreached(err error) bool {
 // mayHaveEffect says whether a call that failed may have had effect: a node says that it
 // may, or none gave a reason, since the connection broke or it was silent.
 func mayHaveEffect(err error) bool {
-	switch code := status.Code(err); reasonOf(err) {
-	case reasonOutcomeUnknown:
+	switch code := status.Code(err); errinfo.Reason(err) {
+	case errinfo.OutcomeUnknown:
 		return true
 	case "":
 		return code == codes.DeadlineExceeded || code == codes.Unavailable && !unreached(err)
@@ -98,16 +68,6 @@ func mayHaveEffect(err error) bool {
 func hasTime(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
 	return ctx.Err() == nil && (!ok || time.Until(deadline) > time.Second)
-}
-
-// reasonOf is the reason that a status gives, or nothing.
-func reasonOf(err error) string {
-	for _, d := range status.Convert(err).Details() {
-		if info, ok := d.(*errdetails.ErrorInfo); ok {
-			return info.GetReason()
-		}
-	}
-	return ""
 }
 
 func isCancelled(err error) bool { return status.Code(err) == codes.Canceled }

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/agenda"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -22,8 +23,8 @@ type table struct {
 	// mu guards what follows, all holds and all workers.
 	mu       sync.Mutex
 	holds    map[string]*hold // by token
-	renewals agenda[*hold]
-	ends     agenda[*hold]
+	renewals agenda.Agenda[*hold]
+	ends     agenda.Agenda[*hold]
 	// reserved are places for what calls under way may be granted.
 	reserved int
 	// frozen says that connections end because the sidecar does.
@@ -68,8 +69,8 @@ type hold struct {
 func newTable(opts Options, m *metrics) *table {
 	return &table{
 		opts: opts, metrics: m, holds: make(map[string]*hold),
-		renewals: newAgenda(func(h *hold) *time.Time { return &h.renewAt }, compareHolds),
-		ends:     newAgenda(func(h *hold) *time.Time { return &h.endAt }, compareHolds),
+		renewals: agenda.New(func(h *hold) *time.Time { return &h.renewAt }, compareHolds),
+		ends:     agenda.New(func(h *hold) *time.Time { return &h.endAt }, compareHolds),
 	}
 }
 
@@ -197,7 +198,7 @@ func (t *table) bind(h *hold, w *worker) {
 	if h.orphaned {
 		h.orphaned = false
 		t.metrics.orphans.Dec()
-		t.ends.set(h, time.Time{})
+		t.ends.Set(h, time.Time{})
 	}
 }
 
@@ -217,9 +218,9 @@ func (t *table) extend(h *hold, given term, asked time.Time) {
 		return
 	}
 	if !h.orphaned {
-		t.ends.set(h, time.Time{})
+		t.ends.Set(h, time.Time{})
 	}
-	t.renewals.set(h, asked.Add(ttl/2-rand.N(ttl/10+1)))
+	t.renewals.Set(h, asked.Add(ttl/2-rand.N(ttl/10+1)))
 }
 
 // aged says whether a hold has been renewed for as long as it may be.
@@ -236,9 +237,9 @@ func (t *table) aged(h *hold) bool {
 
 // lapse ends the renewing of a hold.
 func (t *table) lapse(h *hold) {
-	t.renewals.set(h, time.Time{})
+	t.renewals.Set(h, time.Time{})
 	if !h.orphaned {
-		t.ends.set(h, h.until)
+		t.ends.Set(h, h.until)
 	}
 }
 
@@ -248,7 +249,7 @@ func (t *table) orphan(h *hold, at time.Time) {
 		h.orphaned = true
 		t.metrics.orphans.Inc()
 	}
-	t.ends.set(h, at)
+	t.ends.Set(h, at)
 	t.journal.delete(h.token)
 }
 
@@ -260,8 +261,8 @@ func (t *table) drop(h *hold) {
 	if h.orphaned {
 		t.metrics.orphans.Dec()
 	}
-	t.renewals.set(h, time.Time{})
-	t.ends.set(h, time.Time{})
+	t.renewals.Set(h, time.Time{})
+	t.ends.Set(h, time.Time{})
 	delete(h.worker.holds, h)
 	delete(t.holds, h.token)
 	t.journal.delete(h.token)

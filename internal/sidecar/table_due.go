@@ -39,7 +39,7 @@ func (t *table) settle(h *hold, r *admitv1.RenewResult, asked time.Time) string 
 	case r == nil:
 		if h.renewAt.IsZero() { // its worker has not done it meanwhile
 			pause := h.ttl / 20
-			t.renewals.set(h, time.Now().Add(pause/2+rand.N(pause/2+1)))
+			t.renewals.Set(h, time.Now().Add(pause/2+rand.N(pause/2+1)))
 		}
 		return "failed"
 	}
@@ -63,7 +63,7 @@ func (t *table) toGiveBack(batch []*hold) (left []*hold) {
 		switch {
 		case t.holds[h.token] != h:
 		case h.orphaned:
-			t.renewals.set(h, time.Time{})
+			t.renewals.Set(h, time.Time{})
 			left = append(left, h)
 		default:
 			t.drop(h)
@@ -77,14 +77,14 @@ func (t *table) toGiveBack(batch []*hold) (left []*hold) {
 func (t *table) orphans(most int) (left []*hold) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.ends.tree.Scan(func(h *hold) bool {
+	t.ends.All(func(h *hold) bool {
 		if h.orphaned && !(h.undelivered && h.endAt.After(time.Now())) {
 			left = append(left, h)
 		}
 		return len(left) < most
 	})
 	for _, h := range left {
-		t.ends.set(h, time.Time{})
+		t.ends.Set(h, time.Time{})
 	}
 	return left
 }
@@ -114,6 +114,6 @@ func (t *table) returned(h *hold, done bool) {
 	case done:
 		t.drop(h)
 	case h.orphaned: // its worker has not come back meanwhile
-		t.ends.set(h, time.Now().Add(giveBackAgain))
+		t.ends.Set(h, time.Now().Add(giveBackAgain))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	"github.com/admitd/admit/internal/rpc/repeat"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -188,7 +189,7 @@ func (u *upstream) send(ctx context.Context, wait time.Duration, again bool, cal
 func (u *upstream) once(ctx context.Context, call func(context.Context) error) (err error) {
 	// A try of the client's has little time, which is for what can be tried again.
 	_ = u.retry(ctx, 0, func(context.Context) error {
-		if err = reauthenticate(ctx, call); reasonOf(err) == reasonOverloaded {
+		if err = reauthenticate(ctx, call); errinfo.Reason(err) == errinfo.Overloaded {
 			return err
 		}
 		return nil

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -38,7 +39,7 @@ func TestWaitedCoversRetriesAndAnUnknownWaitRenewsEarly(t *testing.T) {
 				<-time.After(8 * time.Second)
 			}
 			if n == 1 {
-				return refusal(codes.Unavailable, reasonNotLeader, nil)
+				return refusal(codes.Unavailable, errinfo.NotLeader, nil)
 			}
 			return nil
 		})

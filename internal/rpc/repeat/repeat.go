@@ -8,6 +8,7 @@ import (
 
 	forwardv1 "github.com/admitd/admit/proto/admit/forward/v1"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 // Safe reports whether sending a request twice has the same effect as sending it once.
@@ -44,7 +45,7 @@ func Safe(req any) bool {
 		*admitv1.GetPolicyRequest, *admitv1.ListRevisionsRequest, *admitv1.QueueHealthRequest, *admitv1.LaneHistoryRequest,
 		*admitv1.GetTenantRequest, *admitv1.ListTenantsRequest, *admitv1.ListPermitsRequest, *admitv1.GetSheddingRequest,
 		*admitv1.WatchSheddingRequest, *admitv1.TopShedRequest, *admitv1.ExplainRequest, *forwardv1.ReadPointRequest,
-		*forwardv1.TrafficRequest, *admitv1.GetPoolRequest,
+		*forwardv1.TrafficRequest, *admitv1.GetPoolRequest, *admitv1alpha1.GetRulesRequest, *admitv1alpha1.CheckRuleSharesRequest,
 		*grpc_health_v1.HealthCheckRequest, *grpc_health_v1.HealthListRequest:
 		return true // reads
 	case *admitv1.PublishRequest, *admitv1.CommitOffsetRequest, *admitv1.DeleteConsumerRequest,

@@ -122,7 +122,9 @@ type LeaseShareResponse struct {
 	PolicyRevision int64 `protobuf:"varint,4,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
 	// The state of the lanes and the tenant's held demand. A sidecar returns it with
 	// the grants that it makes locally.
-	Shedding      *v1.Shedding `protobuf:"bytes,5,opt,name=shedding,proto3" json:"shedding,omitempty"`
+	Shedding *v1.Shedding `protobuf:"bytes,5,opt,name=shedding,proto3" json:"shedding,omitempty"`
+	// With a share: its buckets, after the leased tokens were deducted.
+	Buckets       []*ShareBucket `protobuf:"bytes,6,rep,name=buckets,proto3" json:"buckets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -203,6 +205,13 @@ func (x *LeaseShareResponse) GetShedding() *v1.Shedding {
 	return nil
 }
 
+func (x *LeaseShareResponse) GetBuckets() []*ShareBucket {
+	if x != nil {
+		return x.Buckets
+	}
+	return nil
+}
+
 type isLeaseShareResponse_Outcome interface {
 	isLeaseShareResponse_Outcome()
 }
@@ -223,6 +232,400 @@ type LeaseShareResponse_Shed struct {
 func (*LeaseShareResponse_Share) isLeaseShareResponse_Outcome() {}
 
 func (*LeaseShareResponse_Shed) isLeaseShareResponse_Outcome() {}
+
+// ShareBucket is the state of a bucket that lent tokens.
+type ShareBucket struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bucket name.
+	Bucket string `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// The bucket's scope.
+	Scope v1.Limit_Scope `protobuf:"varint,2,opt,name=scope,proto3,enum=admit.v1.Limit_Scope" json:"scope,omitempty"`
+	// The capacity in tokens.
+	Capacity int64 `protobuf:"varint,3,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	// The tokens that the request's lane may still take.
+	Remaining int64 `protobuf:"varint,4,opt,name=remaining,proto3" json:"remaining,omitempty"`
+	// The tokens added per period.
+	Refill int64 `protobuf:"varint,5,opt,name=refill,proto3" json:"refill,omitempty"`
+	// The period for `refill`.
+	Period        *durationpb.Duration `protobuf:"bytes,6,opt,name=period,proto3" json:"period,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShareBucket) Reset() {
+	*x = ShareBucket{}
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShareBucket) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShareBucket) ProtoMessage() {}
+
+func (x *ShareBucket) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShareBucket.ProtoReflect.Descriptor instead.
+func (*ShareBucket) Descriptor() ([]byte, []int) {
+	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ShareBucket) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *ShareBucket) GetScope() v1.Limit_Scope {
+	if x != nil {
+		return x.Scope
+	}
+	return v1.Limit_Scope(0)
+}
+
+func (x *ShareBucket) GetCapacity() int64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+func (x *ShareBucket) GetRemaining() int64 {
+	if x != nil {
+		return x.Remaining
+	}
+	return 0
+}
+
+func (x *ShareBucket) GetRefill() int64 {
+	if x != nil {
+		return x.Refill
+	}
+	return 0
+}
+
+func (x *ShareBucket) GetPeriod() *durationpb.Duration {
+	if x != nil {
+		return x.Period
+	}
+	return nil
+}
+
+// GetRulesRequest names an Envoy domain.
+type GetRulesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The domain. Required.
+	Domain        string `protobuf:"bytes,1,opt,name=domain,proto3" json:"domain,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRulesRequest) Reset() {
+	*x = GetRulesRequest{}
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRulesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRulesRequest) ProtoMessage() {}
+
+func (x *GetRulesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRulesRequest.ProtoReflect.Descriptor instead.
+func (*GetRulesRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *GetRulesRequest) GetDomain() string {
+	if x != nil {
+		return x.Domain
+	}
+	return ""
+}
+
+// GetRulesResponse has the rules of a domain.
+type GetRulesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool that serves the domain, without `tenants`. Unset if there is none.
+	Pool *v1.Pool `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// The revision of the whole policy.
+	PolicyRevision int64 `protobuf:"varint,2,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *GetRulesResponse) Reset() {
+	*x = GetRulesResponse{}
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetRulesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetRulesResponse) ProtoMessage() {}
+
+func (x *GetRulesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetRulesResponse.ProtoReflect.Descriptor instead.
+func (*GetRulesResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *GetRulesResponse) GetPool() *v1.Pool {
+	if x != nil {
+		return x.Pool
+	}
+	return nil
+}
+
+func (x *GetRulesResponse) GetPolicyRevision() int64 {
+	if x != nil {
+		return x.PolicyRevision
+	}
+	return 0
+}
+
+// LeaseRuleShareRequest asks for tokens of some buckets.
+type LeaseRuleShareRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The lease. Required.
+	Lease *LeaseShareRequest `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
+	// The names of the buckets, at least one.
+	Buckets       []string `protobuf:"bytes,2,rep,name=buckets,proto3" json:"buckets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaseRuleShareRequest) Reset() {
+	*x = LeaseRuleShareRequest{}
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaseRuleShareRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaseRuleShareRequest) ProtoMessage() {}
+
+func (x *LeaseRuleShareRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaseRuleShareRequest.ProtoReflect.Descriptor instead.
+func (*LeaseRuleShareRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *LeaseRuleShareRequest) GetLease() *LeaseShareRequest {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *LeaseRuleShareRequest) GetBuckets() []string {
+	if x != nil {
+		return x.Buckets
+	}
+	return nil
+}
+
+// LeaseRuleShareResponse is a lease or a denial.
+type LeaseRuleShareResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The result.
+	Lease         *LeaseShareResponse `protobuf:"bytes,1,opt,name=lease,proto3" json:"lease,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaseRuleShareResponse) Reset() {
+	*x = LeaseRuleShareResponse{}
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaseRuleShareResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaseRuleShareResponse) ProtoMessage() {}
+
+func (x *LeaseRuleShareResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaseRuleShareResponse.ProtoReflect.Descriptor instead.
+func (*LeaseRuleShareResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *LeaseRuleShareResponse) GetLease() *LeaseShareResponse {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+// CheckRuleSharesRequest names leases.
+type CheckRuleSharesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The requests that got them, 1 to 1000.
+	Requests      []*LeaseRuleShareRequest `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckRuleSharesRequest) Reset() {
+	*x = CheckRuleSharesRequest{}
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckRuleSharesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckRuleSharesRequest) ProtoMessage() {}
+
+func (x *CheckRuleSharesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckRuleSharesRequest.ProtoReflect.Descriptor instead.
+func (*CheckRuleSharesRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *CheckRuleSharesRequest) GetRequests() []*LeaseRuleShareRequest {
+	if x != nil {
+		return x.Requests
+	}
+	return nil
+}
+
+// CheckRuleSharesResponse has one result per request.
+type CheckRuleSharesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether to release the lease now, in the order of the requests.
+	Revoked []bool `protobuf:"varint,1,rep,packed,name=revoked,proto3" json:"revoked,omitempty"`
+	// The current policy revision.
+	PolicyRevision int64 `protobuf:"varint,2,opt,name=policy_revision,json=policyRevision,proto3" json:"policy_revision,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *CheckRuleSharesResponse) Reset() {
+	*x = CheckRuleSharesResponse{}
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckRuleSharesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckRuleSharesResponse) ProtoMessage() {}
+
+func (x *CheckRuleSharesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckRuleSharesResponse.ProtoReflect.Descriptor instead.
+func (*CheckRuleSharesResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CheckRuleSharesResponse) GetRevoked() []bool {
+	if x != nil {
+		return x.Revoked
+	}
+	return nil
+}
+
+func (x *CheckRuleSharesResponse) GetPolicyRevision() int64 {
+	if x != nil {
+		return x.PolicyRevision
+	}
+	return 0
+}
 
 // Share is a lease of bucket tokens.
 type Share struct {
@@ -249,7 +652,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[2]
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -261,7 +664,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[2]
+	mi := &file_admit_v1alpha1_share_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -274,7 +677,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{2}
+	return file_admit_v1alpha1_share_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Share) GetToken() string {
@@ -343,14 +746,37 @@ const file_admit_v1alpha1_share_service_proto_rawDesc = "" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
 	"\bcategory\x18\x03 \x01(\tR\bcategory\x12\x16\n" +
 	"\x06tokens\x18\x04 \x01(\x03R\x06tokens\x12'\n" +
-	"\x04node\x18\x05 \x01(\v2\x13.admit.v1.NodeShareR\x04node\"\xfe\x01\n" +
+	"\x04node\x18\x05 \x01(\v2\x13.admit.v1.NodeShareR\x04node\"\xb5\x02\n" +
 	"\x12LeaseShareResponse\x12-\n" +
 	"\x05share\x18\x01 \x01(\v2\x15.admit.v1alpha1.ShareH\x00R\x05share\x12$\n" +
 	"\x04shed\x18\x02 \x01(\v2\x0e.admit.v1.ShedH\x00R\x04shed\x12/\n" +
 	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\x12'\n" +
 	"\x0fpolicy_revision\x18\x04 \x01(\x03R\x0epolicyRevision\x12.\n" +
-	"\bshedding\x18\x05 \x01(\v2\x12.admit.v1.SheddingR\bsheddingB\t\n" +
-	"\aoutcome\"\xc5\x02\n" +
+	"\bshedding\x18\x05 \x01(\v2\x12.admit.v1.SheddingR\bshedding\x125\n" +
+	"\abuckets\x18\x06 \x03(\v2\x1b.admit.v1alpha1.ShareBucketR\abucketsB\t\n" +
+	"\aoutcome\"\xd7\x01\n" +
+	"\vShareBucket\x12\x16\n" +
+	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12+\n" +
+	"\x05scope\x18\x02 \x01(\x0e2\x15.admit.v1.Limit.ScopeR\x05scope\x12\x1a\n" +
+	"\bcapacity\x18\x03 \x01(\x03R\bcapacity\x12\x1c\n" +
+	"\tremaining\x18\x04 \x01(\x03R\tremaining\x12\x16\n" +
+	"\x06refill\x18\x05 \x01(\x03R\x06refill\x121\n" +
+	"\x06period\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06period\")\n" +
+	"\x0fGetRulesRequest\x12\x16\n" +
+	"\x06domain\x18\x01 \x01(\tR\x06domain\"_\n" +
+	"\x10GetRulesResponse\x12\"\n" +
+	"\x04pool\x18\x01 \x01(\v2\x0e.admit.v1.PoolR\x04pool\x12'\n" +
+	"\x0fpolicy_revision\x18\x02 \x01(\x03R\x0epolicyRevision\"j\n" +
+	"\x15LeaseRuleShareRequest\x127\n" +
+	"\x05lease\x18\x01 \x01(\v2!.admit.v1alpha1.LeaseShareRequestR\x05lease\x12\x18\n" +
+	"\abuckets\x18\x02 \x03(\tR\abuckets\"R\n" +
+	"\x16LeaseRuleShareResponse\x128\n" +
+	"\x05lease\x18\x01 \x01(\v2\".admit.v1alpha1.LeaseShareResponseR\x05lease\"[\n" +
+	"\x16CheckRuleSharesRequest\x12A\n" +
+	"\brequests\x18\x01 \x03(\v2%.admit.v1alpha1.LeaseRuleShareRequestR\brequests\"\\\n" +
+	"\x17CheckRuleSharesResponse\x12\x18\n" +
+	"\arevoked\x18\x01 \x03(\bR\arevoked\x12'\n" +
+	"\x0fpolicy_revision\x18\x02 \x01(\x03R\x0epolicyRevision\"\xc5\x02\n" +
 	"\x05Share\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
 	"\x06tokens\x18\x02 \x01(\x03R\x06tokens\x128\n" +
@@ -362,10 +788,13 @@ const file_admit_v1alpha1_share_service_proto_rawDesc = "" +
 	"\x04safe\x18\x06 \x01(\x03R\x04safe\x12:\n" +
 	"\vsafe_period\x18\a \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"safePeriod\x12\x12\n" +
-	"\x04lane\x18\b \x01(\tR\x04lane2c\n" +
+	"\x04lane\x18\b \x01(\tR\x04lane2\xf7\x02\n" +
 	"\fShareService\x12S\n" +
 	"\n" +
-	"LeaseShare\x12!.admit.v1alpha1.LeaseShareRequest\x1a\".admit.v1alpha1.LeaseShareResponseB<Z:github.com/admitd/admit/proto/admit/v1alpha1;admitv1alpha1b\x06proto3"
+	"LeaseShare\x12!.admit.v1alpha1.LeaseShareRequest\x1a\".admit.v1alpha1.LeaseShareResponse\x12M\n" +
+	"\bGetRules\x12\x1f.admit.v1alpha1.GetRulesRequest\x1a .admit.v1alpha1.GetRulesResponse\x12_\n" +
+	"\x0eLeaseRuleShare\x12%.admit.v1alpha1.LeaseRuleShareRequest\x1a&.admit.v1alpha1.LeaseRuleShareResponse\x12b\n" +
+	"\x0fCheckRuleShares\x12&.admit.v1alpha1.CheckRuleSharesRequest\x1a'.admit.v1alpha1.CheckRuleSharesResponseB<Z:github.com/admitd/admit/proto/admit/v1alpha1;admitv1alpha1b\x06proto3"
 
 var (
 	file_admit_v1alpha1_share_service_proto_rawDescOnce sync.Once
@@ -379,35 +808,57 @@ func file_admit_v1alpha1_share_service_proto_rawDescGZIP() []byte {
 	return file_admit_v1alpha1_share_service_proto_rawDescData
 }
 
-var file_admit_v1alpha1_share_service_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_admit_v1alpha1_share_service_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_admit_v1alpha1_share_service_proto_goTypes = []any{
-	(*LeaseShareRequest)(nil),   // 0: admit.v1alpha1.LeaseShareRequest
-	(*LeaseShareResponse)(nil),  // 1: admit.v1alpha1.LeaseShareResponse
-	(*Share)(nil),               // 2: admit.v1alpha1.Share
-	(*v1.NodeShare)(nil),        // 3: admit.v1.NodeShare
-	(*v1.Shed)(nil),             // 4: admit.v1.Shed
-	(*v1.LogPosition)(nil),      // 5: admit.v1.LogPosition
-	(*v1.Shedding)(nil),         // 6: admit.v1.Shedding
-	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
-	(v1.TokenShare_OnLoss)(0),   // 8: admit.v1.TokenShare.OnLoss
+	(*LeaseShareRequest)(nil),       // 0: admit.v1alpha1.LeaseShareRequest
+	(*LeaseShareResponse)(nil),      // 1: admit.v1alpha1.LeaseShareResponse
+	(*ShareBucket)(nil),             // 2: admit.v1alpha1.ShareBucket
+	(*GetRulesRequest)(nil),         // 3: admit.v1alpha1.GetRulesRequest
+	(*GetRulesResponse)(nil),        // 4: admit.v1alpha1.GetRulesResponse
+	(*LeaseRuleShareRequest)(nil),   // 5: admit.v1alpha1.LeaseRuleShareRequest
+	(*LeaseRuleShareResponse)(nil),  // 6: admit.v1alpha1.LeaseRuleShareResponse
+	(*CheckRuleSharesRequest)(nil),  // 7: admit.v1alpha1.CheckRuleSharesRequest
+	(*CheckRuleSharesResponse)(nil), // 8: admit.v1alpha1.CheckRuleSharesResponse
+	(*Share)(nil),                   // 9: admit.v1alpha1.Share
+	(*v1.NodeShare)(nil),            // 10: admit.v1.NodeShare
+	(*v1.Shed)(nil),                 // 11: admit.v1.Shed
+	(*v1.LogPosition)(nil),          // 12: admit.v1.LogPosition
+	(*v1.Shedding)(nil),             // 13: admit.v1.Shedding
+	(v1.Limit_Scope)(0),             // 14: admit.v1.Limit.Scope
+	(*durationpb.Duration)(nil),     // 15: google.protobuf.Duration
+	(*v1.Pool)(nil),                 // 16: admit.v1.Pool
+	(v1.TokenShare_OnLoss)(0),       // 17: admit.v1.TokenShare.OnLoss
 }
 var file_admit_v1alpha1_share_service_proto_depIdxs = []int32{
-	3,  // 0: admit.v1alpha1.LeaseShareRequest.node:type_name -> admit.v1.NodeShare
-	2,  // 1: admit.v1alpha1.LeaseShareResponse.share:type_name -> admit.v1alpha1.Share
-	4,  // 2: admit.v1alpha1.LeaseShareResponse.shed:type_name -> admit.v1.Shed
-	5,  // 3: admit.v1alpha1.LeaseShareResponse.decided:type_name -> admit.v1.LogPosition
-	6,  // 4: admit.v1alpha1.LeaseShareResponse.shedding:type_name -> admit.v1.Shedding
-	7,  // 5: admit.v1alpha1.Share.expires_in:type_name -> google.protobuf.Duration
-	7,  // 6: admit.v1alpha1.Share.idle_return:type_name -> google.protobuf.Duration
-	8,  // 7: admit.v1alpha1.Share.on_loss:type_name -> admit.v1.TokenShare.OnLoss
-	7,  // 8: admit.v1alpha1.Share.safe_period:type_name -> google.protobuf.Duration
-	0,  // 9: admit.v1alpha1.ShareService.LeaseShare:input_type -> admit.v1alpha1.LeaseShareRequest
-	1,  // 10: admit.v1alpha1.ShareService.LeaseShare:output_type -> admit.v1alpha1.LeaseShareResponse
-	10, // [10:11] is the sub-list for method output_type
-	9,  // [9:10] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	10, // 0: admit.v1alpha1.LeaseShareRequest.node:type_name -> admit.v1.NodeShare
+	9,  // 1: admit.v1alpha1.LeaseShareResponse.share:type_name -> admit.v1alpha1.Share
+	11, // 2: admit.v1alpha1.LeaseShareResponse.shed:type_name -> admit.v1.Shed
+	12, // 3: admit.v1alpha1.LeaseShareResponse.decided:type_name -> admit.v1.LogPosition
+	13, // 4: admit.v1alpha1.LeaseShareResponse.shedding:type_name -> admit.v1.Shedding
+	2,  // 5: admit.v1alpha1.LeaseShareResponse.buckets:type_name -> admit.v1alpha1.ShareBucket
+	14, // 6: admit.v1alpha1.ShareBucket.scope:type_name -> admit.v1.Limit.Scope
+	15, // 7: admit.v1alpha1.ShareBucket.period:type_name -> google.protobuf.Duration
+	16, // 8: admit.v1alpha1.GetRulesResponse.pool:type_name -> admit.v1.Pool
+	0,  // 9: admit.v1alpha1.LeaseRuleShareRequest.lease:type_name -> admit.v1alpha1.LeaseShareRequest
+	1,  // 10: admit.v1alpha1.LeaseRuleShareResponse.lease:type_name -> admit.v1alpha1.LeaseShareResponse
+	5,  // 11: admit.v1alpha1.CheckRuleSharesRequest.requests:type_name -> admit.v1alpha1.LeaseRuleShareRequest
+	15, // 12: admit.v1alpha1.Share.expires_in:type_name -> google.protobuf.Duration
+	15, // 13: admit.v1alpha1.Share.idle_return:type_name -> google.protobuf.Duration
+	17, // 14: admit.v1alpha1.Share.on_loss:type_name -> admit.v1.TokenShare.OnLoss
+	15, // 15: admit.v1alpha1.Share.safe_period:type_name -> google.protobuf.Duration
+	0,  // 16: admit.v1alpha1.ShareService.LeaseShare:input_type -> admit.v1alpha1.LeaseShareRequest
+	3,  // 17: admit.v1alpha1.ShareService.GetRules:input_type -> admit.v1alpha1.GetRulesRequest
+	5,  // 18: admit.v1alpha1.ShareService.LeaseRuleShare:input_type -> admit.v1alpha1.LeaseRuleShareRequest
+	7,  // 19: admit.v1alpha1.ShareService.CheckRuleShares:input_type -> admit.v1alpha1.CheckRuleSharesRequest
+	1,  // 20: admit.v1alpha1.ShareService.LeaseShare:output_type -> admit.v1alpha1.LeaseShareResponse
+	4,  // 21: admit.v1alpha1.ShareService.GetRules:output_type -> admit.v1alpha1.GetRulesResponse
+	6,  // 22: admit.v1alpha1.ShareService.LeaseRuleShare:output_type -> admit.v1alpha1.LeaseRuleShareResponse
+	8,  // 23: admit.v1alpha1.ShareService.CheckRuleShares:output_type -> admit.v1alpha1.CheckRuleSharesResponse
+	20, // [20:24] is the sub-list for method output_type
+	16, // [16:20] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1alpha1_share_service_proto_init() }
@@ -425,7 +876,7 @@ func file_admit_v1alpha1_share_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1alpha1_share_service_proto_rawDesc), len(file_admit_v1alpha1_share_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,14 +19,17 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ShareService_LeaseShare_FullMethodName = "/admit.v1alpha1.ShareService/LeaseShare"
+	ShareService_LeaseShare_FullMethodName      = "/admit.v1alpha1.ShareService/LeaseShare"
+	ShareService_GetRules_FullMethodName        = "/admit.v1alpha1.ShareService/GetRules"
+	ShareService_LeaseRuleShare_FullMethodName  = "/admit.v1alpha1.ShareService/LeaseRuleShare"
+	ShareService_CheckRuleShares_FullMethodName = "/admit.v1alpha1.ShareService/CheckRuleShares"
 )
 
 // ShareServiceClient is the client API for ShareService service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ShareService leases bucket tokens to sidecars. This API is alpha and may
+// ShareService leases bucket tokens to sidecars and clients. This API is alpha and may
 // change between versions.
 type ShareServiceClient interface {
 	// LeaseShare leases tokens from every bucket that a rate_only Acquire with
@@ -51,6 +54,16 @@ type ShareServiceClient interface {
 	// there are no buckets); UNAVAILABLE; RESOURCE_EXHAUSTED (OVERLOADED);
 	// ABORTED (OUTCOME_UNKNOWN).
 	LeaseShare(ctx context.Context, in *LeaseShareRequest, opts ...grpc.CallOption) (*LeaseShareResponse, error)
+	// GetRules returns the Envoy rules of a domain, for a sidecar that grants
+	// Envoy's requests from leased tokens. It needs the role `dispatcher`, as do
+	// the next two RPCs.
+	GetRules(ctx context.Context, in *GetRulesRequest, opts ...grpc.CallOption) (*GetRulesResponse, error)
+	// LeaseRuleShare is LeaseShare for the buckets that an Envoy rule names. It
+	// needs feature level 3.
+	LeaseRuleShare(ctx context.Context, in *LeaseRuleShareRequest, opts ...grpc.CallOption) (*LeaseRuleShareResponse, error)
+	// CheckRuleShares reports which leases of LeaseRuleShare must be released
+	// early, as during a pause. It changes nothing.
+	CheckRuleShares(ctx context.Context, in *CheckRuleSharesRequest, opts ...grpc.CallOption) (*CheckRuleSharesResponse, error)
 }
 
 type shareServiceClient struct {
@@ -71,11 +84,41 @@ func (c *shareServiceClient) LeaseShare(ctx context.Context, in *LeaseShareReque
 	return out, nil
 }
 
+func (c *shareServiceClient) GetRules(ctx context.Context, in *GetRulesRequest, opts ...grpc.CallOption) (*GetRulesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetRulesResponse)
+	err := c.cc.Invoke(ctx, ShareService_GetRules_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *shareServiceClient) LeaseRuleShare(ctx context.Context, in *LeaseRuleShareRequest, opts ...grpc.CallOption) (*LeaseRuleShareResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LeaseRuleShareResponse)
+	err := c.cc.Invoke(ctx, ShareService_LeaseRuleShare_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *shareServiceClient) CheckRuleShares(ctx context.Context, in *CheckRuleSharesRequest, opts ...grpc.CallOption) (*CheckRuleSharesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckRuleSharesResponse)
+	err := c.cc.Invoke(ctx, ShareService_CheckRuleShares_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ShareServiceServer is the server API for ShareService service.
 // All implementations must embed UnimplementedShareServiceServer
 // for forward compatibility.
 //
-// ShareService leases bucket tokens to sidecars. This API is alpha and may
+// ShareService leases bucket tokens to sidecars and clients. This API is alpha and may
 // change between versions.
 type ShareServiceServer interface {
 	// LeaseShare leases tokens from every bucket that a rate_only Acquire with
@@ -100,6 +143,16 @@ type ShareServiceServer interface {
 	// there are no buckets); UNAVAILABLE; RESOURCE_EXHAUSTED (OVERLOADED);
 	// ABORTED (OUTCOME_UNKNOWN).
 	LeaseShare(context.Context, *LeaseShareRequest) (*LeaseShareResponse, error)
+	// GetRules returns the Envoy rules of a domain, for a sidecar that grants
+	// Envoy's requests from leased tokens. It needs the role `dispatcher`, as do
+	// the next two RPCs.
+	GetRules(context.Context, *GetRulesRequest) (*GetRulesResponse, error)
+	// LeaseRuleShare is LeaseShare for the buckets that an Envoy rule names. It
+	// needs feature level 3.
+	LeaseRuleShare(context.Context, *LeaseRuleShareRequest) (*LeaseRuleShareResponse, error)
+	// CheckRuleShares reports which leases of LeaseRuleShare must be released
+	// early, as during a pause. It changes nothing.
+	CheckRuleShares(context.Context, *CheckRuleSharesRequest) (*CheckRuleSharesResponse, error)
 	mustEmbedUnimplementedShareServiceServer()
 }
 
@@ -112,6 +165,15 @@ type UnimplementedShareServiceServer struct{}
 
 func (UnimplementedShareServiceServer) LeaseShare(context.Context, *LeaseShareRequest) (*LeaseShareResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method LeaseShare not implemented")
+}
+func (UnimplementedShareServiceServer) GetRules(context.Context, *GetRulesRequest) (*GetRulesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetRules not implemented")
+}
+func (UnimplementedShareServiceServer) LeaseRuleShare(context.Context, *LeaseRuleShareRequest) (*LeaseRuleShareResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method LeaseRuleShare not implemented")
+}
+func (UnimplementedShareServiceServer) CheckRuleShares(context.Context, *CheckRuleSharesRequest) (*CheckRuleSharesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckRuleShares not implemented")
 }
 func (UnimplementedShareServiceServer) mustEmbedUnimplementedShareServiceServer() {}
 func (UnimplementedShareServiceServer) testEmbeddedByValue()                      {}
@@ -152,6 +214,60 @@ func _ShareService_LeaseShare_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ShareService_GetRules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRulesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ShareServiceServer).GetRules(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ShareService_GetRules_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ShareServiceServer).GetRules(ctx, req.(*GetRulesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ShareService_LeaseRuleShare_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LeaseRuleShareRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ShareServiceServer).LeaseRuleShare(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ShareService_LeaseRuleShare_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ShareServiceServer).LeaseRuleShare(ctx, req.(*LeaseRuleShareRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ShareService_CheckRuleShares_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckRuleSharesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ShareServiceServer).CheckRuleShares(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ShareService_CheckRuleShares_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ShareServiceServer).CheckRuleShares(ctx, req.(*CheckRuleSharesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ShareService_ServiceDesc is the grpc.ServiceDesc for ShareService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -162,6 +278,18 @@ var ShareService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "LeaseShare",
 			Handler:    _ShareService_LeaseShare_Handler,
+		},
+		{
+			MethodName: "GetRules",
+			Handler:    _ShareService_GetRules_Handler,
+		},
+		{
+			MethodName: "LeaseRuleShare",
+			Handler:    _ShareService_LeaseRuleShare_Handler,
+		},
+		{
+			MethodName: "CheckRuleShares",
+			Handler:    _ShareService_CheckRuleShares_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -156,7 +156,7 @@ func (g *guarded) request(desc protoreflect.MessageDescriptor, tenant string) pr
 		f := desc.Fields().Get(i)
 		var v protoreflect.Value
 		switch name := f.Name(); {
-		case f.Kind() == protoreflect.MessageKind && (name == "requests" || name == "entries" || name == "events" || name == "filter"):
+		case f.Kind() == protoreflect.MessageKind && (name == "requests" || name == "entries" || name == "events" || name == "filter" || name == "lease"):
 			v = protoreflect.ValueOfMessage(g.request(f.Message(), tenant).ProtoReflect())
 		case f.Kind() != protoreflect.StringKind:
 			continue

@@ -44,13 +44,14 @@ func TestEveryRPCAgainstEveryRole(t *testing.T) {
 		policyRead = " GetPolicy ListRevisions"
 		members    = " ListMembers ServerReflectionInfo"
 		administer = " Redrive PurgeDead DebugPool ApplyPolicy PutTenants UpdateTenant ResetBucket CreditBucket RevokePermits Pause Resume Join Promote Remove Transfer Upgrade Backup"
-		everything = work + tenantRead + poolRead + policyRead + members + administer + " Session ShouldRateLimit"
+		envoy      = " ShouldRateLimit GetRules LeaseRuleShare CheckRuleShares"
+		everything = work + tenantRead + poolRead + policyRead + members + administer + envoy + " Session"
 	)
 	g := startGuarded(t)
 	paths := g.paths()
 	for caller, may := range map[string]struct{ anyTenant, ownTenant string }{
 		"worker":        {members + " Session", work + tenantRead},
-		"dispatcher":    {work + tenantRead + poolRead + members + " Session ShouldRateLimit", ""},
+		"dispatcher":    {work + tenantRead + poolRead + members + envoy + " Session", ""},
 		"reader":        {tenantRead + poolRead + policyRead + members, ""},
 		"tenant-reader": {members, tenantRead},
 		"sms-only":      {members + " Session", ""},

@@ -79,6 +79,9 @@ func (v tenantView) response(resp any) {
 	case *admitv1alpha1.LeaseShareResponse:
 		v.shedding(&r.Shedding)
 		hideUsage(r.GetShed())
+		r.Buckets = slices.DeleteFunc(r.Buckets, func(b *admitv1alpha1.ShareBucket) bool { return b.GetScope() == admitv1.Limit_SCOPE_POOL })
+	case *admitv1alpha1.LeaseRuleShareResponse:
+		v.response(r.GetLease())
 	case *admitv1.ReportDemandResponse:
 		v.shedding(&r.Shedding)
 	case *admitv1.PublishResponse:

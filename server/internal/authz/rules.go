@@ -61,6 +61,9 @@ var rules = map[string]Rule{
 	admitv1.EventService_ListConsumers_FullMethodName:  read,
 
 	ratelimitv3.RateLimitService_ShouldRateLimit_FullMethodName: proxy,
+	admitv1alpha1.ShareService_GetRules_FullMethodName:          proxy,
+	admitv1alpha1.ShareService_LeaseRuleShare_FullMethodName:    proxy,
+	admitv1alpha1.ShareService_CheckRuleShares_FullMethodName:   proxy,
 
 	admitv1.DueWorkService_ListEntries_FullMethodName:  read,
 	admitv1.DueWorkService_GetEntry_FullMethodName:     read,

@@ -70,6 +70,14 @@ func (c *check) request(req any) {
 		c.write(r.GetPool(), r.GetTenant(), r.GetCategory())
 	case *admitv1alpha1.LeaseShareRequest:
 		c.write(r.GetPool(), r.GetTenant(), r.GetCategory())
+	case *admitv1alpha1.LeaseRuleShareRequest:
+		c.request(r.GetLease())
+		c.anyCategory("buckets")
+	case *admitv1alpha1.CheckRuleSharesRequest:
+		each(c, "requests", r.GetRequests(), func(item *admitv1alpha1.LeaseRuleShareRequest) { c.request(item) })
+	case *admitv1alpha1.GetRulesRequest:
+		c.domain(r.GetDomain())
+		c.anyCategory("domain")
 	case *admitv1.ScheduleRequest:
 		c.schedule(r)
 	case *admitv1.UnscheduleRequest:
@@ -77,9 +85,7 @@ func (c *check) request(req any) {
 		c.entries("key", r.GetPool(), &admitv1.EntrySpec{Tenant: r.GetTenant(), Key: r.GetKey()})
 	case *ratelimitv3.RateLimitRequest:
 		c.domain(r.GetDomain())
-		if len(c.Categories) > 0 {
-			c.deny("descriptors", "can match any category; use a credential without a category scope")
-		}
+		c.anyCategory("descriptors")
 
 	case *admitv1.PublishRequest:
 		c.within("pool", c.Pools, r.GetPool())
@@ -166,6 +172,13 @@ func (c *check) deny(field, message string) {
 func (c *check) within(field string, scope access.Scope, value string) {
 	if !scope.Allows(value) {
 		c.deny(field, "is outside the scope of this credential; set it to "+strings.Join(scope, " or "))
+	}
+}
+
+// anyCategory denies Envoy's requests under a category scope.
+func (c *check) anyCategory(field string) {
+	if len(c.Categories) > 0 {
+		c.deny(field, "can match any category; use a credential without a category scope")
 	}
 }
 

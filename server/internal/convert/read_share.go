@@ -7,15 +7,56 @@ import (
 
 func ReadLeaseShare(in *admitv1alpha1.LeaseShareRequest) (*admission.LeaseShare, error) {
 	c := NewChecker()
+	return c.leaseShare("", in), c.Err()
+}
+
+func ReadLeaseRuleShare(in *admitv1alpha1.LeaseRuleShareRequest) (*admission.LeaseShare, error) {
+	c := NewChecker()
+	return c.leaseRuleShare(in), c.Err()
+}
+
+func ReadCheckRuleShares(in *admitv1alpha1.CheckRuleSharesRequest) (ops []*admission.LeaseShare, err error) {
+	c := NewChecker()
+	if c.Count("requests", len(in.GetRequests()), MaxItems) {
+		for i, r := range in.GetRequests() {
+			ops = append(ops, c.In("requests", i).leaseRuleShare(r))
+		}
+	}
+	return ops, c.Err()
+}
+
+func ReadGetRules(in *admitv1alpha1.GetRulesRequest) (domain string, err error) {
+	c := NewChecker()
+	if in.GetDomain() == "" {
+		c.Fail("domain", "is required")
+	}
+	return in.GetDomain(), c.Err()
+}
+
+func (c Checker) leaseShare(prefix string, in *admitv1alpha1.LeaseShareRequest) *admission.LeaseShare {
 	op := &admission.LeaseShare{
-		Pool:     c.name("pool", in.GetPool()),
-		Tenant:   c.identity("tenant", in.GetTenant()),
-		Category: c.text("category", in.GetCategory(), maxLabelBytes),
-		Tokens:   c.Between("tokens", in.GetTokens(), 1, MaxCost),
-		Node:     c.node("node", in.GetNode()),
+		Pool:     c.name(prefix+"pool", in.GetPool()),
+		Tenant:   c.identity(prefix+"tenant", in.GetTenant()),
+		Category: c.text(prefix+"category", in.GetCategory(), maxLabelBytes),
+		Tokens:   c.Between(prefix+"tokens", in.GetTokens(), 1, MaxCost),
+		Node:     c.node(prefix+"node", in.GetNode()),
 	}
 	if in.GetNode() == nil {
-		c.Fail("node", "is required")
+		c.Fail(prefix+"node", "is required")
 	}
-	return op, c.Err()
+	return op
+}
+
+// maxRuleBuckets is more than an Envoy rule can name.
+const maxRuleBuckets = 256
+
+func (c Checker) leaseRuleShare(in *admitv1alpha1.LeaseRuleShareRequest) *admission.LeaseShare {
+	op := c.leaseShare("lease.", in.GetLease())
+	if c.Count("buckets", len(in.GetBuckets()), maxRuleBuckets) {
+		for _, name := range in.GetBuckets() {
+			c.name("buckets", name)
+		}
+		op.Buckets = admission.NewNames(in.GetBuckets())
+	}
+	return op
 }

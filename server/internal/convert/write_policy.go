@@ -29,14 +29,27 @@ func WritePolicy(r admission.RevisionRow) *admitv1.GetPolicyResponse {
 
 // WritePool returns a pool without what it says about tenants, or nil if the policy lacks it.
 func WritePool(p admission.Policy, name string) *admitv1.Pool {
-	i := slices.IndexFunc(p.Pools, func(pool admission.PoolPolicy) bool { return pool.Name == name })
+	out := writePoolWhere(p, func(pool admission.PoolPolicy) bool { return pool.Name == name })
+	if out != nil {
+		out.Envoy = nil
+	}
+	return out
+}
+
+// WriteRules returns the pool of an Envoy domain without its tenants, or nil.
+func WriteRules(p admission.Policy, domain string) *admitv1.Pool {
+	return writePoolWhere(p, func(pool admission.PoolPolicy) bool { return pool.EnvoyDomain() == domain })
+}
+
+func writePoolWhere(p admission.Policy, matches func(admission.PoolPolicy) bool) *admitv1.Pool {
+	i := slices.IndexFunc(p.Pools, matches)
 	if i < 0 {
 		return nil
 	}
 	pool := p.Pools[i]
 	pool.Overrides = nil // there may be thousands
 	out := policy.ToProto(admission.Policy{Pools: []admission.PoolPolicy{pool}}).GetPools()[0]
-	out.Tenants, out.Envoy = nil, nil
+	out.Tenants = nil
 	return out
 }
 

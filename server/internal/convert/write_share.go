@@ -28,6 +28,11 @@ func WriteLeaseShare(a raftstore.Answer, r *admission.LeaseShareResult) *admitv1
 		share.SafePeriod = durationpb.New(r.SafePeriod)
 	}
 	out.Outcome = &admitv1alpha1.LeaseShareResponse_Share{Share: share}
+	for _, l := range a.Limits {
+		out.Buckets = append(out.Buckets, &admitv1alpha1.ShareBucket{
+			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, Refill: l.Refill, Period: durationpb.New(l.Period),
+		})
+	}
 	return out
 }
 

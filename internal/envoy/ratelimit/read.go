@@ -1,7 +1,7 @@
-package envoy
+package ratelimit
 
 import (
-	"strconv"
+	"fmt"
 	"time"
 
 	ratelimitcommonv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
@@ -10,7 +10,6 @@ import (
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/envoy/descriptor"
-	"github.com/admitd/admit/server/internal/convert"
 )
 
 // The limits of a request of Envoy's.
@@ -50,26 +49,44 @@ var limitUnits = map[typev3.RateLimitUnit]time.Duration{
 	typev3.RateLimitUnit_YEAR:   365 * 24 * time.Hour,
 }
 
-func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (*rateLimitRequest, error) {
-	c := convert.NewChecker()
+// Problem is an invalid field. With Most, it is a list whose Length is not 1 to Most. Otherwise it is empty.
+type Problem struct {
+	Field        string
+	Length, Most int
+}
+
+// ReadRateLimit returns a request, or what is wrong with it.
+func ReadRateLimit(in *ratelimitv3.RateLimitRequest) (r *rateLimitRequest, problems []Problem) {
 	if in.GetDomain() == "" {
-		c.Fail("domain", "is required")
+		problems = append(problems, Problem{Field: "domain"})
 	}
-	if c.Count("descriptors", len(in.GetDescriptors()), MaxDescriptors); c.Err() != nil {
-		return nil, c.Err()
+	if n := len(in.GetDescriptors()); n < 1 || n > MaxDescriptors {
+		problems = append(problems, Problem{"descriptors", n, MaxDescriptors})
 	}
-	r := &rateLimitRequest{Domain: in.GetDomain(), Descriptors: make([]askedDescriptor, len(in.GetDescriptors()))}
+	if problems != nil {
+		return nil, problems
+	}
+	r = &rateLimitRequest{Domain: in.GetDomain(), Descriptors: make([]askedDescriptor, len(in.GetDescriptors()))}
 	for i, d := range in.GetDescriptors() {
-		r.Descriptors[i] = readDescriptor(c.In("descriptors", i), d, in.GetHitsAddend())
+		if n := len(d.GetEntries()); n < 1 || n > maxEntries {
+			problems = append(problems, Problem{fmt.Sprintf("descriptors[%d].entries", i), n, maxEntries})
+			continue
+		}
+		for j, e := range d.GetEntries() {
+			if e.GetKey() == "" {
+				problems = append(problems, Problem{Field: fmt.Sprintf("descriptors[%d].entries[%d].key", i, j)})
+			}
+		}
+		r.Descriptors[i] = readDescriptor(d, in.GetHitsAddend())
 	}
-	return r, c.Err()
+	return r, problems
 }
 
 // readDescriptor reads one; addend is what the request says for those that say nothing.
-func readDescriptor(c convert.Checker, d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) askedDescriptor {
+func readDescriptor(d *ratelimitcommonv3.RateLimitDescriptor, addend uint32) askedDescriptor {
 	a := askedDescriptor{hits: max(int64(addend), 1), Overridden: d.GetLimit() != nil, stated: addend > 1}
 	if own := d.GetHitsAddend(); own != nil {
-		a.hits, a.stated = int64(min(own.GetValue(), convert.MaxCost)), true
+		a.hits, a.stated = int64(min(own.GetValue(), admission.MaxTokens)), true
 	}
 	if l := d.GetLimit(); l != nil {
 		a.Multiplied = l.GetUnitMultiplier().GetValue() > 1
@@ -78,13 +95,7 @@ func readDescriptor(c convert.Checker, d *ratelimitcommonv3.RateLimitDescriptor,
 	if d.GetIsNegativeHits() {
 		a.hits, a.idle = -a.hits, a.hits == 0
 	}
-	if !c.Count("entries", len(d.GetEntries()), maxEntries) {
-		return a
-	}
-	for i, e := range d.GetEntries() {
-		if e.GetKey() == "" {
-			c.Fail("entries["+strconv.Itoa(i)+"].key", "is required")
-		}
+	for _, e := range d.GetEntries() {
 		a.entries = append(a.entries, descriptor.Entry{Key: e.GetKey(), Value: e.GetValue()})
 	}
 	return a
@@ -98,6 +109,7 @@ type RateLimitQuery struct {
 	// OmitHeaders leaves out the response headers.
 	OmitHeaders bool
 	windows     map[string]admission.Window
+	shared      map[string]string
 	// rules are by descriptor; nil is none.
 	rules []*descriptor.Rule
 	// Op is what they take together. A request that takes nothing has an empty one: a
@@ -112,7 +124,7 @@ func (r *rateLimitRequest) By(domain *Domain) *RateLimitQuery {
 	n := len(r.Descriptors)
 	q := &RateLimitQuery{rateLimitRequest: r, rules: make([]*descriptor.Rule, n), parts: make([]int, n), Op: &admission.Take{Pool: r.Domain}}
 	if domain != nil {
-		q.Known, q.shadow, q.windows = true, domain.Shadow, domain.windows
+		q.Known, q.shadow, q.windows, q.shared = true, domain.Shadow, domain.windows, domain.shared
 		q.Op.Pool, q.OmitHeaders = domain.pool, domain.options.OmitHeaders
 		for i := range r.Descriptors {
 			q.rules[i] = domain.ruleFor(&r.Descriptors[i])
@@ -171,6 +183,8 @@ type Domain struct {
 	Shadow bool
 	// windows are those of the calendar buckets, by name.
 	windows map[string]admission.Window
+	// shared has the share.Key.Buckets of the rules that leased tokens can grant, by rule name.
+	shared map[string]string
 }
 
 // NewDomain compiles the rules of a valid pool.
@@ -181,5 +195,6 @@ func NewDomain(p *admission.PoolPolicy) *Domain {
 			d.windows[b.Name] = b.Calendar.Window
 		}
 	}
+	d.shared = sharedRules(p)
 	return d
 }

@@ -1,4 +1,4 @@
-package sidecar
+package share
 
 import (
 	"strings"
@@ -13,9 +13,9 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// The cluster never sees a request granted from a share, so a field that ofRate
+// The cluster never sees a request granted from a share, so a field that Eligible
 // overlooks would be silently ignored.
-func TestOfRateCoversEveryAcquireField(t *testing.T) {
+func TestEligibleCoversEveryAcquireField(t *testing.T) {
 	type request = admitv1.AcquireRequest
 	// For each field: a value that may be granted locally, and one that must be forwarded.
 	examples := map[protoreflect.Name]struct{ local, forwarded *request }{
@@ -39,7 +39,7 @@ func TestOfRateCoversEveryAcquireField(t *testing.T) {
 		"keys":          {forwarded: &request{Keys: map[string]string{"user": "u7"}}},
 		"report_limits": {forwarded: &request{ReportLimits: true}},
 	}
-	if ofRate(&request{}) {
+	if EligibleExactly(&request{}) {
 		t.Error("a request without rate_only may be granted from a share")
 	}
 	fields := new(request).ProtoReflect().Descriptor().Fields()
@@ -47,15 +47,15 @@ func TestOfRateCoversEveryAcquireField(t *testing.T) {
 		field := fields.Get(i)
 		e := examples[field.Name()]
 		if !e.local.ProtoReflect().Has(field) && !e.forwarded.ProtoReflect().Has(field) {
-			t.Errorf("decide in ofRate whether a request with %s may be granted from a share, and add an example here", field.Name())
+			t.Errorf("decide in Eligible whether a request with %s may be granted from a share, and add an example here", field.Name())
 		}
 		for want, r := range map[bool]*request{true: e.local, false: e.forwarded} {
 			if r == nil {
 				continue
 			}
 			r.RateOnly = true
-			if got := ofRate(r); got != want {
-				t.Errorf("ofRate(%v) = %t, want %t", r, got, want)
+			if got := EligibleExactly(r); got != want {
+				t.Errorf("EligibleExactly(%v) = %t, want %t", r, got, want)
 			}
 		}
 	}

@@ -1,10 +1,11 @@
-package sidecar
+package share
 
 import (
 	"cmp"
 	"time"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
 
 const (
@@ -21,16 +22,20 @@ const (
 	firstIdle = 2 * time.Second
 )
 
-// shareKey is what requests have in common that one share is for.
-type shareKey struct{ pool, tenant, category string }
+// Key is what the requests that draw on one share have in common.
+type Key struct {
+	Pool, Tenant, Category string
+	// Buckets are those of an Envoy rule, joined by commas. Empty means those of an Acquire.
+	Buckets string
+}
 
-func (k shareKey) compare(o shareKey) int {
-	return cmp.Or(cmp.Compare(k.pool, o.pool), cmp.Compare(k.tenant, o.tenant), cmp.Compare(k.category, o.category))
+func (k Key) compare(o Key) int {
+	return cmp.Or(cmp.Compare(k.Pool, o.Pool), cmp.Compare(k.Tenant, o.Tenant), cmp.Compare(k.Category, o.Category), cmp.Compare(k.Buckets, o.Buckets))
 }
 
 // share is tokens that the cluster gave, to grant from. 0 <= spent <= tokens.
 type share struct {
-	key           shareKey
+	key           Key
 	token         string
 	tokens, spent int64
 	revision      int64
@@ -44,7 +49,7 @@ type share struct {
 // account is what is known of a key: the shares that are held, first those to be spent
 // first, how much is asked for, and what the policy said when a share was last leased.
 type account struct {
-	key  shareKey
+	key  Key
 	held []*share
 	// left is what is unspent of them.
 	left int64
@@ -73,6 +78,7 @@ type account struct {
 	onLoss     admitv1.TokenShare_OnLoss
 	safe       int64
 	safePeriod time.Duration
+	buckets    []*admitv1alpha1.ShareBucket
 	// letThrough is what was let through by SAFE since safeSince.
 	letThrough int64
 	safeSince  time.Time
@@ -81,6 +87,15 @@ type account struct {
 
 	// dueAt is when it is looked at without a request, its place in the agenda.
 	dueAt time.Time
+}
+
+// coming returns a channel that is closed when the lease in flight ends. It is nil if there is
+// none, or no reason to expect tokens of it.
+func (a *account) coming() <-chan struct{} {
+	if a.grant == nil || a.refused {
+		return nil
+	}
+	return a.leasing
 }
 
 // note counts a request.
@@ -163,6 +178,9 @@ func (a *account) idleAfter() time.Duration {
 	}
 	return firstIdle
 }
+
+// fallsBack reports whether on_loss grants anything for the key.
+func (a *account) fallsBack() bool { return survives(a.onLoss) && a.key.Buckets == "" }
 
 // letPass says whether a request passes while no node decides.
 func (a *account) letPass(cost int64, now time.Time) bool {

@@ -1,12 +1,15 @@
-package sidecar
+package share
 
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
-	"github.com/admitd/admit/client"
+	"google.golang.org/grpc"
+
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -15,6 +18,11 @@ const (
 	// lenders is how many shares are leased at a time, leaseWithin bounds each.
 	lenders     = 16
 	leaseWithin = 3 * time.Second
+	// giveBackWithin bounds one try to release shares, and giveBackAgain is the pause before the next.
+	giveBackWithin = 5 * time.Second
+	giveBackAgain  = time.Second
+	// maxItems is the most that a batch call takes.
+	maxItems = 1000
 )
 
 // lender leases what the book wants, and gives back what it has ended with: each of so
@@ -23,53 +31,77 @@ type lender struct {
 	admission admitv1.AdmissionServiceClient
 	shares    admitv1alpha1.ShareServiceClient
 	node      *admitv1.NodeShare
-	book      *shareBook
-	metrics   *metrics
+	book      *book
+	observer  Observer
 	log       *slog.Logger
 	ctx       context.Context
 	stop      context.CancelFunc
 	running   sync.WaitGroup
 }
 
-func newLender(c *client.Client, node *admitv1.NodeShare, b *shareBook, m *metrics, log *slog.Logger) *lender {
+func newLender(conn grpc.ClientConnInterface, b *book, opts *Options) *lender {
 	ctx, stop := context.WithCancel(context.Background())
 	return &lender{
-		admission: c.Admission(), shares: admitv1alpha1.NewShareServiceClient(c.Conn()), node: node,
-		book: b, metrics: m, log: log, ctx: ctx, stop: stop,
+		admission: admitv1.NewAdmissionServiceClient(conn), shares: admitv1alpha1.NewShareServiceClient(conn), node: opts.Node,
+		book: b, observer: opts.Observer, log: opts.Log, ctx: ctx, stop: stop,
 	}
 }
 
+// start runs one goroutine, and the others once there is something to lease.
 func (l *lender) start() {
-	for range lenders {
-		l.running.Go(func() {
-			for {
-				select {
-				case a := <-l.book.toLease:
-					l.lease(a)
-				case <-l.ctx.Done():
-					return
-				}
+	l.running.Go(func() {
+		select {
+		case a := <-l.book.toLease:
+			for range lenders - 1 {
+				l.running.Go(l.leaseAll)
 			}
-		})
+			l.running.Go(l.giveBack)
+			l.running.Go(l.watchPauses)
+			l.lease(a)
+			l.leaseAll()
+		case <-l.ctx.Done():
+		}
+	})
+}
+
+func (l *lender) leaseAll() {
+	for {
+		select {
+		case a := <-l.book.toLease:
+			l.lease(a)
+		case <-l.ctx.Done():
+			return
+		}
 	}
-	l.running.Go(l.giveBack)
-	l.running.Go(l.watchPauses)
 }
 
 // lease asks the cluster for tokens. It is not sent again: what a lost answer gave counts
 // as spent.
 func (l *lender) lease(a *account) {
-	req := &admitv1alpha1.LeaseShareRequest{
-		Pool: a.key.pool, Tenant: a.key.tenant, Category: a.key.category, Tokens: l.book.wanted(a), Node: l.node,
-	}
 	ctx, cancel := context.WithTimeout(l.ctx, leaseWithin)
 	defer cancel()
-	asked := l.book.now()
-	resp, err := l.shares.LeaseShare(ctx, req)
+	tokens, asked := l.book.wanted(a), l.book.now()
+	resp, err := l.send(ctx, a.key, tokens)
 	if err != nil && l.ctx.Err() == nil {
-		l.log.Debug("leasing a share failed", "pool", req.GetPool(), "error", err)
+		l.log.Debug("leasing a share failed", "pool", a.key.Pool, "error", err)
 	}
-	l.metrics.leases.WithLabelValues(l.book.leased(a, asked, resp, err)).Inc()
+	l.observer.Leased(l.book.leased(a, asked, resp, err))
+}
+
+func (l *lender) send(ctx context.Context, k Key, tokens int64) (*admitv1alpha1.LeaseShareResponse, error) {
+	if k.Buckets == "" {
+		return l.shares.LeaseShare(ctx, l.request(k, tokens))
+	}
+	resp, err := l.shares.LeaseRuleShare(ctx, l.ruleRequest(k, tokens))
+	return resp.GetLease(), err
+}
+
+func (l *lender) request(k Key, tokens int64) *admitv1alpha1.LeaseShareRequest {
+	return &admitv1alpha1.LeaseShareRequest{Pool: k.Pool, Tenant: k.Tenant, Category: k.Category, Tokens: tokens, Node: l.node}
+}
+
+func (l *lender) ruleRequest(k Key, tokens int64) *admitv1alpha1.LeaseRuleShareRequest {
+	return &admitv1alpha1.LeaseRuleShareRequest{Lease: l.request(k, tokens), Buckets: strings.Split(k.Buckets, ",")}
 }
 
 // giveBack gives back what has ended until the lender is closed.
@@ -84,7 +116,7 @@ func (l *lender) giveBack() {
 			l.book.notReturned(batch)
 			l.pause(giveBackAgain, nil)
 		default:
-			l.pause(wait, l.book.agenda.wake)
+			l.pause(wait, l.book.agenda.Woken())
 		}
 	}
 }
@@ -110,21 +142,21 @@ func (l *lender) release(ctx context.Context, batch []*share) bool {
 	defer cancel()
 	sent := l.book.now()
 	resp, err := l.admission.BatchRelease(ctx, req)
-	if outOfScope(err) && len(batch) > 1 {
+	if errinfo.OutOfScope(err) && len(batch) > 1 {
 		first := l.release(ctx, batch[:len(batch)/2])
 		return l.release(ctx, batch[len(batch)/2:]) && first
 	}
-	answered := err == nil || outOfScope(err)
+	answered := err == nil || errinfo.OutOfScope(err)
 	if !answered && l.ctx.Err() == nil {
 		l.log.Debug("returning leased tokens failed, trying again", "shares", len(batch), "error", err)
 	}
 	for i, s := range batch {
-		result := failureResult(err)
+		result := errinfo.FailureLabel(err)
 		if err == nil && i < len(resp.GetResults()) {
-			result = resultOf(resp.GetResults()[i])
+			result = errinfo.ReleaseLabel(resp.GetResults()[i])
 			l.book.observe(s.key, resp.GetResults()[i].GetResponse().GetShedding(), sent)
 		}
-		l.metrics.shareReturns.WithLabelValues(s.cause, result).Inc()
+		l.observer.Returned(s.cause, result)
 	}
 	return answered
 }

@@ -1,4 +1,4 @@
-package sidecar
+package share
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 // lending is a book, the cluster that lends to it, and all that it ever lent.
 type lending struct {
 	now    time.Time
-	book   *shareBook
+	book   *book
 	lent   []*loan
 	leases []*account // under way
 	asked  []time.Time
@@ -37,7 +37,7 @@ type loan struct {
 }
 
 func (l *lending) start() {
-	l.book = newShareBook(3, func() time.Time { return l.now }, func(d time.Duration) time.Duration { return d }, newMetrics())
+	l.book = newBook(3, func() time.Time { return l.now }, func(d time.Duration) time.Duration { return d }, unobserved{})
 	l.leases, l.asked, l.out = nil, nil, nil
 }
 
@@ -86,9 +86,13 @@ func (l *lending) spentSince(t *rapid.T) (sum int64) {
 	return sum
 }
 
+func drawKey(t *rapid.T) Key {
+	return Key{Pool: "p", Tenant: fmt.Sprint(rapid.SampledFrom([]int{0, 0, 0, 0, 1, 1, 2, 3}).Draw(t, "tenant"))}
+}
+
 // mostlyTakes are what happens, the frequent more often.
 var mostlyTakes = []string{
-	"take", "take", "take", "take", "take", "take", "lease", "lease", "lease", "answer", "answer",
+	"take", "take", "take", "take", "take all", "take all", "take all", "lease", "lease", "lease", "answer", "answer",
 	"give back", "give back", "given back", "given back", "time", "time", "policy", "crash",
 }
 
@@ -102,10 +106,28 @@ func TestNoMoreIsSpentThanIsLent(t *testing.T) {
 		actions := map[string]func(*rapid.T){
 			"take": func(t *rapid.T) {
 				cost := rapid.Int64Range(1, 4).Draw(t, "cost")
-				got := l.book.take(shareKey{"p", fmt.Sprint(rapid.SampledFrom([]int{0, 0, 0, 0, 1, 1, 2, 3}).Draw(t, "tenant")), ""}, cost, rapid.Bool().Draw(t, "noted"))
-				granted := got.grant != nil
+				got := l.book.take(drawKey(t), cost, rapid.Bool().Draw(t, "noted"), false)
+				granted := got.Grant != nil
 				if spent := l.spentSince(t); granted != (spent == cost) || !granted && spent != 0 {
 					t.Fatalf("granted %v for %d, spent %d", granted, cost, spent)
+				}
+			},
+			"take all": func(t *rapid.T) {
+				var charges []Charge
+				var cost int64
+				for range rapid.IntRange(1, 4).Draw(t, "charges") {
+					charges = append(charges, Charge{drawKey(t), rapid.Int64Range(1, 3).Draw(t, "tokens")})
+					cost += charges[len(charges)-1].Tokens
+				}
+				revision := l.policy - rapid.SampledFrom([]int64{0, 0, 0, 1}).Draw(t, "behind")
+				levels, _ := l.book.takeAll(revision, charges, false)
+				for _, n := range l.lent {
+					if n.share.spent != n.seen && n.share.revision != revision {
+						t.Fatalf("the rules of revision %d spent a share of revision %d", revision, n.share.revision)
+					}
+				}
+				if spent := l.spentSince(t); levels != nil && spent != cost || levels == nil && spent != 0 {
+					t.Fatalf("granted %v for %d, spent %d", levels != nil, cost, spent)
 				}
 			},
 			"lease": func(t *rapid.T) {
@@ -169,7 +191,7 @@ func TestNoMoreIsSpentThanIsLent(t *testing.T) {
 			if spent := l.spentSince(t); spent != 0 {
 				t.Fatalf("%d were spent for nobody", spent)
 			}
-			if keys, _, _ := l.book.size(); keys > 3 {
+			if keys := l.book.usage().Keys; keys > 3 {
 				t.Fatalf("%d keys are known", keys)
 			}
 		}
@@ -208,5 +230,35 @@ func TestWhatIsWanted(t *testing.T) {
 	a.note(1000, now)
 	if got := a.next(now.Add(2 * time.Hour)); got != 1000 {
 		t.Errorf("for one large request it wants %d", got)
+	}
+}
+
+func TestSharesWorkAfterARestoreLowersTheRevision(t *testing.T) {
+	l := &lending{now: time.Unix(1, 0)}
+	l.start()
+	key := Key{Pool: "p", Tenant: "a"}
+	leaseAt := func(revision int64, asked time.Time) (granted bool) {
+		l.book.take(key, 10, false, false)
+		l.book.leased(<-l.book.toLease, asked, lease("s", 10, time.Minute, revision), nil)
+		return l.book.take(key, 10, false, false).Grant != nil
+	}
+	before := l.now.Add(-time.Millisecond)
+	if !leaseAt(7, l.now) || leaseAt(6, before) {
+		t.Fatal("revision 7 must grant, and a late response of revision 6 must not")
+	}
+	l.now = l.now.Add(time.Second)
+	if !leaseAt(3, l.now) {
+		t.Error("a share of the restored cluster was not used")
+	}
+}
+
+func BenchmarkTake(b *testing.B) {
+	book, key := newBook(10, time.Now, jittered, unobserved{}), Key{Pool: "lent", Tenant: "acme"}
+	book.take(key, 1, false, false)
+	book.leased(<-book.toLease, time.Now(), lease("s", maxShareTokens, time.Hour, 1), nil)
+	for b.Loop() {
+		if book.take(key, 1, false, false).Grant == nil {
+			b.Fatal("not granted")
+		}
 	}
 }

@@ -1,4 +1,4 @@
-package sidecar
+package share
 
 import (
 	"time"
@@ -43,7 +43,7 @@ func (a *account) response(source admitv1.DecisionSource, now time.Time) *admitv
 }
 
 // observe caches the shedding of a cluster response, if the key has an account.
-func (b *shareBook) observe(key shareKey, s *admitv1.Shedding, at time.Time) {
+func (b *book) observe(key Key, s *admitv1.Shedding, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if e := b.accounts[key]; e != nil {
@@ -51,7 +51,8 @@ func (b *shareBook) observe(key shareKey, s *admitv1.Shedding, at time.Time) {
 	}
 }
 
-// observeAcquire is observe for an Acquire that was sent at the given time.
-func (b *shareBook) observeAcquire(in *admitv1.AcquireRequest, resp *admitv1.AcquireResponse, sent time.Time) {
-	b.observe(keyOf(in), resp.GetShedding(), leaseStart(resp.GetDecision().GetPermit(), sent))
+// Observe caches the shedding in the response to an Acquire that was sent at a time.
+func (c *Cache) Observe(in *admitv1.AcquireRequest, resp *admitv1.AcquireResponse, sent time.Time) {
+	waited := min(resp.GetDecision().GetPermit().GetWaited().AsDuration(), time.Since(sent))
+	c.book.observe(keyOf(in), resp.GetShedding(), sent.Add(waited))
 }

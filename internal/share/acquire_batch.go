@@ -1,4 +1,4 @@
-package sidecar
+package share
 
 import (
 	"context"
@@ -6,6 +6,9 @@ import (
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
+
+// BatchSender has the cluster decide requests. With once it must not retry, because a fallback is waiting.
+type BatchSender func(ctx context.Context, in *admitv1.BatchAcquireRequest, once bool) (*admitv1.BatchAcquireResponse, error)
 
 // tokenBatch is a batch under way: what is answered, and what no share had the tokens for.
 type tokenBatch struct {
@@ -18,32 +21,26 @@ type tokenBatch struct {
 
 // missed is a request that was not granted from a share, and its place.
 type missed struct {
-	taken
+	Attempt
 	place int
 	in    *admitv1.AcquireRequest
 }
 
-// batch answers requests of which some may be granted here; the others are asked for in
+// Batch answers requests of which some may be granted here; the others are asked for in
 // one call. Where that fails so does the batch, unless each of them is let through; the
 // tokens that were taken for it are spent.
-func (s *rates) batch(
-	ctx context.Context, in *admitv1.BatchAcquireRequest,
-	ask func(context.Context, *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error),
-) (*admitv1.BatchAcquireResponse, error) {
+func (c *Cache) Batch(ctx context.Context, in *admitv1.BatchAcquireRequest, up BatchSender) (*admitv1.BatchAcquireResponse, error) {
 	b := tokenBatch{results: make([]*admitv1.BatchAcquireResult, len(in.GetRequests())), survives: true}
 	for i, r := range in.GetRequests() {
-		s.begin(&b, i, r)
+		c.begin(&b, i, r)
 	}
 	if len(b.missed) > 0 {
-		if b.survives {
-			ask = s.up.batchAcquireOnce
-		}
-		err := s.reach(ctx, b.survives, b.wait, func(ctx context.Context) error {
-			s.awaitAll(ctx, &b)
-			return s.askAll(ctx, &b, ask)
+		err := c.reach(ctx, b.survives, b.wait, func(ctx context.Context) error {
+			c.awaitAll(ctx, &b)
+			return c.askAll(ctx, &b, up)
 		})
-		if err != nil && b.survives && s.lost(ctx, err) {
-			err = s.fallBackAll(&b, err)
+		if err != nil && b.survives && c.lost(ctx, err) {
+			err = c.fallBackAll(&b, err)
 		}
 		if err != nil {
 			return nil, err
@@ -53,11 +50,11 @@ func (s *rates) batch(
 }
 
 // begin grants a request of a batch from a share, or notes that it was missed.
-func (s *rates) begin(b *tokenBatch, place int, r *admitv1.AcquireRequest) {
-	var got taken
-	if ofRate(r) {
-		if got = s.take(r, false); got.grant != nil {
-			b.results[place] = answered(got.grant)
+func (c *Cache) begin(b *tokenBatch, place int, r *admitv1.AcquireRequest) {
+	var got Attempt
+	if EligibleExactly(r) {
+		if got = c.take(r, false); got.Grant != nil {
+			b.results[place] = answered(got.Grant)
 			return
 		}
 	}
@@ -66,10 +63,10 @@ func (s *rates) begin(b *tokenBatch, place int, r *admitv1.AcquireRequest) {
 }
 
 // awaitAll grants what it can of what is being leased.
-func (s *rates) awaitAll(ctx context.Context, b *tokenBatch) {
+func (c *Cache) awaitAll(ctx context.Context, b *tokenBatch) {
 	left := b.missed[:0]
 	for _, m := range b.missed {
-		if grant := s.await(ctx, m.in, m.coming); grant != nil {
+		if grant := c.await(ctx, m.in, m.coming); grant != nil {
 			b.results[m.place] = answered(grant)
 			continue
 		}
@@ -79,10 +76,7 @@ func (s *rates) awaitAll(ctx context.Context, b *tokenBatch) {
 }
 
 // askAll has the cluster decide what is left.
-func (s *rates) askAll(
-	ctx context.Context, b *tokenBatch,
-	ask func(context.Context, *admitv1.BatchAcquireRequest) (*admitv1.BatchAcquireResponse, error),
-) error {
+func (c *Cache) askAll(ctx context.Context, b *tokenBatch, up BatchSender) error {
 	if len(b.missed) == 0 {
 		return nil
 	}
@@ -91,15 +85,15 @@ func (s *rates) askAll(
 		rest.Requests[i] = m.in
 	}
 	sent := time.Now()
-	resp, err := ask(ctx, rest)
+	resp, err := up(ctx, rest, b.survives)
 	if err != nil {
 		return err
 	}
 	for i, r := range resp.GetResults()[:min(len(b.missed), len(resp.GetResults()))] {
 		m := b.missed[i]
-		s.book.observeAcquire(m.in, r.GetResponse(), sent)
-		if b.results[m.place] = r; ofRate(m.in) && r.GetResponse().GetDecision().GetPermit() != nil {
-			s.metrics.fromCluster.Inc()
+		c.Observe(m.in, r.GetResponse(), sent)
+		if b.results[m.place] = r; EligibleExactly(m.in) && r.GetResponse().GetDecision().GetPermit() != nil {
+			c.opts.Observer.Granted(admitv1.DecisionSource_DECISION_SOURCE_CLUSTER)
 		}
 	}
 	return nil
@@ -107,9 +101,9 @@ func (s *rates) askAll(
 
 // fallBackAll lets all through that is left of a batch and that no node decides, or returns
 // the error.
-func (s *rates) fallBackAll(b *tokenBatch, err error) error {
+func (c *Cache) fallBackAll(b *tokenBatch, err error) error {
 	for _, m := range b.missed {
-		let, err := s.fallBack(m.in, m.onLoss, err)
+		let, err := c.fallBack(m.in, m.onLoss, err)
 		if err != nil {
 			return err
 		}

@@ -1,14 +1,14 @@
-package sidecar
+package share
 
 import "time"
 
 // due gives back what is held in vain: by accounts that are idle, and what ends. wait is
 // the time until it is to be called again.
-func (b *shareBook) due() (wait time.Duration) {
+func (b *book) due() (wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.now()
-	for a, any := b.agenda.tree.Min(); any; a, any = b.agenda.tree.Min() {
+	for a, any := b.agenda.First(); any; a, any = b.agenda.First() {
 		if wait = a.dueAt.Sub(now); wait > 0 {
 			return wait
 		}
@@ -24,9 +24,9 @@ func (b *shareBook) due() (wait time.Duration) {
 
 // schedule has an account looked at when its first share ends, or it would be idle. A
 // request in between moves nothing: it is found when that time has come.
-func (b *shareBook) schedule(a *account) {
+func (b *book) schedule(a *account) {
 	if len(a.held) == 0 {
-		b.agenda.set(a, time.Time{})
+		b.agenda.Set(a, time.Time{})
 		return
 	}
 	at := a.lastAsked.Add(a.idleAfter())
@@ -35,11 +35,11 @@ func (b *shareBook) schedule(a *account) {
 			at = s.end
 		}
 	}
-	b.agenda.set(a, at)
+	b.agenda.Set(a, at)
 }
 
 // endOver gives back the shares of an account that have come to their end.
-func (b *shareBook) endOver(a *account, now time.Time) {
+func (b *book) endOver(a *account, now time.Time) {
 	for _, s := range a.held {
 		if !now.Before(s.end) {
 			b.giveBack(a.drop(func(s *share) bool { return now.Before(s.end) }), "ending")
@@ -49,12 +49,12 @@ func (b *shareBook) endOver(a *account, now time.Time) {
 }
 
 // giveBackAll gives back all that an account holds.
-func (b *shareBook) giveBackAll(a *account, cause string) {
+func (b *book) giveBackAll(a *account, cause string) {
 	b.giveBack(a.drop(func(*share) bool { return false }), cause)
 }
 
 // giveBack has shares given back that are in no account any more.
-func (b *shareBook) giveBack(shares []*share, cause string) {
+func (b *book) giveBack(shares []*share, cause string) {
 	if len(shares) == 0 {
 		return
 	}
@@ -62,12 +62,12 @@ func (b *shareBook) giveBack(shares []*share, cause string) {
 		s.cause = cause
 	}
 	b.ended = append(b.ended, shares...)
-	notify(b.agenda.wake)
+	b.agenda.Wake()
 }
 
 // toReturn takes shares to give back, most at a time. Those that the cluster takes as
 // spent by now are forgotten.
-func (b *shareBook) toReturn(most int) []*share {
+func (b *book) toReturn(most int) []*share {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.now()
@@ -77,7 +77,7 @@ func (b *shareBook) toReturn(most int) []*share {
 		if n++; now.Before(s.lost) {
 			batch = append(batch, s)
 		} else {
-			b.metrics.shareReturns.WithLabelValues(s.cause, "expired").Inc()
+			b.observer.Returned(s.cause, "expired")
 		}
 		if len(batch) == most {
 			break
@@ -88,14 +88,14 @@ func (b *shareBook) toReturn(most int) []*share {
 }
 
 // notReturned takes shares back that could not be given back, to try again.
-func (b *shareBook) notReturned(batch []*share) {
+func (b *book) notReturned(batch []*share) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.ended = append(b.ended, batch...)
 }
 
 // close has all that is held given back, and nothing leased any more.
-func (b *shareBook) close() {
+func (b *book) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed = true

@@ -1,4 +1,4 @@
-package sidecar
+package share
 
 import (
 	"container/list"
@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/agenda"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
 )
@@ -15,6 +17,8 @@ import (
 const (
 	// refusedFor is how long it is remembered that the cluster lends nothing.
 	refusedFor = 30 * time.Second
+	// deniedFor is the pause after a denied lease. It is short so that leasing resumes soon after the credential is replaced.
+	deniedFor = 2 * time.Second
 	// failedFor is the pause after a lease that failed; that after one that was shed is as
 	// long as the cluster says, from leastShed to mostShed.
 	failedFor = 500 * time.Millisecond
@@ -24,78 +28,84 @@ const (
 	expiryMargin = 50
 )
 
-// shareBook has the shares that are held, and what is known of those who ask. Whoever
+// book has the shares that are held, and what is known of those who ask. Whoever
 // takes of it holds its lock for a moment, and waits for nothing else.
-type shareBook struct {
-	most    int
-	now     func() time.Time
-	jitter  func(time.Duration) time.Duration
-	metrics *metrics
+type book struct {
+	most     int
+	now      func() time.Time
+	jitter   func(time.Duration) time.Duration
+	observer Observer
 	// toLease has room for all accounts, each of which is in it once at most.
 	toLease chan *account
 
 	// mu guards what follows, and all accounts.
 	mu       sync.Mutex
-	accounts map[shareKey]*list.Element
+	accounts map[Key]*list.Element
 	recent   *list.List // of accounts, those asked for last first
 	// agenda wakes who waits for it for what is to be given back, too.
-	agenda   agenda[*account]
-	ended    []*share // to be given back
+	agenda agenda.Agenda[*account]
+	ended  []*share // to be given back
+	// revision is the policy's, which all held shares have. It has been known since learned.
 	revision int64
+	learned  time.Time
 	closed   bool
 }
 
-func newShareBook(most int, now func() time.Time, jitter func(time.Duration) time.Duration, m *metrics) *shareBook {
-	return &shareBook{
-		most: most, now: now, jitter: jitter, metrics: m,
+func newBook(most int, now func() time.Time, jitter func(time.Duration) time.Duration, o Observer) *book {
+	return &book{
+		most: most, now: now, jitter: jitter, observer: o,
 		toLease:  make(chan *account, most),
-		accounts: make(map[shareKey]*list.Element), recent: list.New(),
-		agenda: newAgenda(func(a *account) *time.Time { return &a.dueAt }, func(a, b *account) int { return a.key.compare(b.key) }),
+		accounts: make(map[Key]*list.Element), recent: list.New(),
+		agenda: agenda.New(func(a *account) *time.Time { return &a.dueAt }, func(a, b *account) int { return a.key.compare(b.key) }),
 	}
 }
 
-// taken is what became of a request for tokens.
-type taken struct {
-	// grant is the answer, nil where there are not so many tokens.
-	grant  *admitv1.AcquireResponse
+// Attempt is the result of trying a request on the leased tokens.
+type Attempt struct {
+	// Grant is nil if there are too few. It is shared, and must not be modified.
+	Grant  *admitv1.AcquireResponse
 	onLoss admitv1.TokenShare_OnLoss
-	// coming is closed when the lease is over that may bring them; nil where none is
-	// under way, or nothing is known of what it brings.
+	// coming is as for account.coming.
 	coming <-chan struct{}
 }
 
 // take spends tokens of what is held for a key, if there are so many, and has more leased
 // where these run out. A request is noted once, however often it is tried.
-func (b *shareBook) take(key shareKey, cost int64, noted bool) taken {
+func (b *book) take(key Key, cost int64, noted, reportLimits bool) Attempt {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.now()
 	a := b.account(key)
-	if a == nil {
-		return taken{}
-	}
-	if !noted {
+	switch {
+	case a == nil:
+		return Attempt{}
+	case reportLimits && a.grant != nil && len(a.buckets) == 0: // an older server reports none
+		return Attempt{onLoss: a.onLoss}
+	case !noted:
 		a.note(cost, now)
 	}
-	b.endOver(a, now)
-	granted := a.left >= cost
-	if granted {
-		b.giveBack(a.spend(cost), "spent")
+	if b.endOver(a, now); a.left < cost {
+		b.lease(a, now)
+		return Attempt{onLoss: a.onLoss, coming: a.coming()}
 	}
-	if !granted || a.left <= a.low || !now.Before(a.again) {
+	b.spend(a, cost, now)
+	grant := a.response(admitv1.DecisionSource_DECISION_SOURCE_SHARE, now)
+	if reportLimits {
+		grant = withLimits(grant, a.levels())
+	}
+	return Attempt{Grant: grant, onLoss: a.onLoss}
+}
+
+// spend takes tokens that an account has, and has more leased before they run out.
+func (b *book) spend(a *account, cost int64, now time.Time) {
+	b.giveBack(a.spend(cost), "spent")
+	if a.left <= a.low || !now.Before(a.again) {
 		b.lease(a, now)
 	}
-	switch {
-	case granted:
-		return taken{grant: a.response(admitv1.DecisionSource_DECISION_SOURCE_SHARE, now), onLoss: a.onLoss}
-	case a.grant == nil || a.refused:
-		return taken{onLoss: a.onLoss}
-	}
-	return taken{onLoss: a.onLoss, coming: a.leasing}
 }
 
 // pass returns a fallback grant, or nil if the policy allows none.
-func (b *shareBook) pass(key shareKey, cost int64) *admitv1.AcquireResponse {
+func (b *book) pass(key Key, cost int64) *admitv1.AcquireResponse {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	at := b.accounts[key]
@@ -111,7 +121,7 @@ func (b *shareBook) pass(key shareKey, cost int64) *admitv1.AcquireResponse {
 
 // account returns that of a key, a new one where there is room: the one asked for least
 // lately goes for it, if nothing is being leased for it. nil is none.
-func (b *shareBook) account(key shareKey) *account {
+func (b *book) account(key Key) *account {
 	if at := b.accounts[key]; at != nil {
 		b.recent.MoveToFront(at)
 		return at.Value.(*account)
@@ -122,7 +132,7 @@ func (b *shareBook) account(key shareKey) *account {
 	if len(b.accounts) >= b.most {
 		last := b.recent.Back().Value.(*account)
 		if last.leasing != nil || b.now().Sub(last.lastAsked) < last.idleAfter() && len(last.held) > 0 {
-			b.metrics.refused.WithLabelValues("shares").Inc()
+			b.observer.Full()
 			return nil
 		}
 		b.giveBackAll(last, "crowded")
@@ -136,7 +146,7 @@ func (b *shareBook) account(key shareKey) *account {
 }
 
 // lease has tokens leased for an account, if that is not under way, nor in vain.
-func (b *shareBook) lease(a *account, now time.Time) {
+func (b *book) lease(a *account, now time.Time) {
 	if a.leasing != nil || b.closed || now.Before(a.notBefore) || len(a.held) >= maxHeld || len(b.ended) >= b.most {
 		return
 	}
@@ -145,14 +155,14 @@ func (b *shareBook) lease(a *account, now time.Time) {
 }
 
 // wanted is what to lease for an account.
-func (b *shareBook) wanted(a *account) int64 {
+func (b *book) wanted(a *account) int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return a.next(b.now())
 }
 
 // leased takes in what a lease came to that was asked for at a time, and says it in a word.
-func (b *shareBook) leased(a *account, asked time.Time, resp *admitv1alpha1.LeaseShareResponse, err error) string {
+func (b *book) leased(a *account, asked time.Time, resp *admitv1alpha1.LeaseShareResponse, err error) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.now()
@@ -161,7 +171,7 @@ func (b *shareBook) leased(a *account, asked time.Time, resp *admitv1alpha1.Leas
 	if err != nil {
 		return b.leaseFailed(a, now, err)
 	}
-	b.learn(resp.GetPolicyRevision())
+	b.learn(resp.GetPolicyRevision(), asked)
 	a.shedding.update(resp.GetShedding(), asked)
 	a.refused = false
 	s := resp.GetShare()
@@ -175,7 +185,7 @@ func (b *shareBook) leased(a *account, asked time.Time, resp *admitv1alpha1.Leas
 	}
 	a.grant, a.idle = passes(a.key, s.GetLane()), s.GetIdleReturn().AsDuration()
 	a.onLoss, a.safe, a.safePeriod = max(s.GetOnLoss(), admitv1.TokenShare_CLOSED), s.GetSafe(), s.GetSafePeriod().AsDuration()
-	a.given, a.plenty = true, s.GetTokens() >= a.want
+	a.given, a.plenty, a.buckets = true, s.GetTokens() >= a.want, resp.GetBuckets()
 	in := s.GetExpiresIn().AsDuration()
 	got := &share{
 		key: a.key, token: s.GetToken(), tokens: s.GetTokens(), revision: resp.GetPolicyRevision(),
@@ -184,7 +194,7 @@ func (b *shareBook) leased(a *account, asked time.Time, resp *admitv1alpha1.Leas
 	switch {
 	case b.closed:
 		b.giveBack([]*share{got}, "stopping")
-	case got.revision < b.revision:
+	case got.revision != b.revision:
 		b.giveBack([]*share{got}, "policy")
 	default:
 		a.add(got, now)
@@ -195,8 +205,8 @@ func (b *shareBook) leased(a *account, asked time.Time, resp *admitv1alpha1.Leas
 
 // leaseFailed notes when to try again: soon where that may help, else when the policy may
 // have become another.
-func (b *shareBook) leaseFailed(a *account, now time.Time, err error) string {
-	if denied(err) {
+func (b *book) leaseFailed(a *account, now time.Time, err error) string {
+	if errinfo.Denied(err) {
 		b.deny(a)
 		a.refused, a.notBefore = true, now.Add(b.jitter(deniedFor))
 		return "refused"
@@ -208,22 +218,23 @@ func (b *shareBook) leaseFailed(a *account, now time.Time, err error) string {
 	}
 	a.refused, a.onLoss = true, admitv1.TokenShare_ON_LOSS_UNSPECIFIED
 	a.notBefore = now.Add(b.jitter(refusedFor))
-	if reasonOf(err) == reasonNotShared {
+	if errinfo.Reason(err) == errinfo.NotShared {
 		return "not_shared"
 	}
 	return "refused"
 }
 
-// learn notes a policy that was not known: what was leased by another is given back, and
-// who was refused may ask again.
-func (b *shareBook) learn(revision int64) {
-	if revision <= b.revision {
+// learn notes the revision in the response to a call sent at a time. If it is another, all shares
+// are given back and who was refused may ask again. A lower one is stale, unless the call was sent
+// after the higher one was known: then the cluster has been restored from a backup.
+func (b *book) learn(revision int64, asked time.Time) {
+	if revision == b.revision || revision < b.revision && !asked.After(b.learned) {
 		return
 	}
-	b.revision = revision
+	b.revision, b.learned = revision, b.now()
 	for at := b.recent.Front(); at != nil; at = at.Next() {
 		a := at.Value.(*account)
-		b.giveBack(a.drop(func(s *share) bool { return s.revision >= revision }), "policy")
+		b.giveBackAll(a, "policy")
 		b.schedule(a)
 		if a.refused {
 			a.refused, a.notBefore = false, time.Time{}
@@ -231,13 +242,16 @@ func (b *shareBook) learn(revision int64) {
 	}
 }
 
-// size is how many keys are known, and what is held for them.
-func (b *shareBook) size() (keys, shares int, tokens int64) {
+func (b *book) usage() Usage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.agenda.tree.Scan(func(a *account) bool { // which has all that hold something
-		shares, tokens = shares+len(a.held), tokens+a.left
-		return true
-	})
-	return len(b.accounts), shares, tokens
+	u := Usage{Keys: len(b.accounts), MaxKeys: b.most}
+	for e := b.recent.Front(); e != nil; e = e.Next() {
+		a := e.Value.(*account)
+		u.Shares, u.Tokens = u.Shares+len(a.held), u.Tokens+a.left
+		if a.fallsBack() {
+			u.Fallbacks++
+		}
+	}
+	return u
 }

@@ -1,0 +1,58 @@
+// Package agenda orders items by a time that each one stores, for a goroutine that sleeps until the first.
+package agenda
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/tidwall/btree"
+)
+
+// Agenda is guarded by its owner's lock, except for Wake and Woken.
+type Agenda[T comparable] struct {
+	tree *btree.BTreeG[T]
+	// at is an item's time, which is zero while it is not in the agenda.
+	at   func(T) *time.Time
+	wake chan struct{}
+}
+
+// New returns an empty agenda. compare orders items with the same time.
+func New[T comparable](at func(T) *time.Time, compare func(a, b T) int) Agenda[T] {
+	less := func(a, b T) bool { return cmp.Or(at(a).Compare(*at(b)), compare(a, b)) < 0 }
+	return Agenda[T]{tree: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true}), at: at, wake: make(chan struct{}, 1)}
+}
+
+// Set moves an item to a time, or removes it if that is zero.
+func (a *Agenda[T]) Set(item T, at time.Time) {
+	if !a.at(item).IsZero() {
+		a.tree.Delete(item)
+	}
+	*a.at(item) = at
+	if at.IsZero() {
+		return
+	}
+	a.tree.Set(item)
+	if first, _ := a.tree.Min(); first == item {
+		a.Wake()
+	}
+}
+
+// At returns an item's time.
+func (a *Agenda[T]) At(item T) time.Time { return *a.at(item) }
+
+// First returns the earliest item.
+func (a *Agenda[T]) First() (item T, ok bool) { return a.tree.Min() }
+
+// All yields the items, earliest first. The agenda must not change meanwhile.
+func (a *Agenda[T]) All(yield func(T) bool) { a.tree.Scan(yield) }
+
+// Woken receives after Wake, and when an item becomes the first.
+func (a *Agenda[T]) Woken() <-chan struct{} { return a.wake }
+
+// Wake never blocks.
+func (a *Agenda[T]) Wake() {
+	select {
+	case a.wake <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,90 @@
+package ratelimit
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/policy"
+	"github.com/admitd/admit/internal/share"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// ruleTenant starts the tenant that holds the leases of a rule without one.
+const ruleTenant = "envoy:"
+
+// sharedRules returns the enforced rules whose buckets all have `share`.
+func sharedRules(p *admission.PoolPolicy) map[string]string {
+	unshared := func(name string) bool {
+		return !slices.ContainsFunc(p.Buckets, func(b admission.BucketPolicy) bool { return b.Name == name && b.Share.Max > 0 })
+	}
+	rules := map[string]string{}
+	for _, r := range p.Envoy {
+		if !p.Shadow && !r.Shadow && len(r.Buckets) > 0 && !slices.ContainsFunc(r.Buckets, unshared) {
+			rules[r.Name] = strings.Join(r.Buckets, ",")
+		}
+	}
+	return rules
+}
+
+// SharedDomain compiles a pool that a node sent. It returns nil if leased tokens can grant none of its
+// rules, or if the node is newer and the pool has fields that could change what a request takes.
+func SharedDomain(pool *admitv1.Pool) *Domain {
+	known := &admitv1.Pool{}
+	data, err := proto.Marshal(pool)
+	if err != nil || (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(data, known) != nil || !proto.Equal(pool, known) {
+		return nil
+	}
+	p, violations := policy.FromProto(&admitv1.Policy{Pools: []*admitv1.Pool{known}})
+	if len(violations) > 0 {
+		return nil
+	}
+	if d := NewDomain(&p.Pools[0]); len(d.shared) > 0 {
+		return d
+	}
+	return nil
+}
+
+// FromShares grants the whole request from leased tokens, or returns nil and charges nothing.
+// revision is that of the policy whose rules made the query.
+func (q *RateLimitQuery) FromShares(ctx context.Context, cache *share.Cache, revision int64) []JudgedDescriptor {
+	charges := q.charges()
+	if charges == nil {
+		return nil
+	}
+	taken := cache.TakeAll(ctx, revision, charges)
+	if taken == nil {
+		return nil
+	}
+	levels := make([][]admission.TakeLevel, len(taken))
+	for i := range taken {
+		for _, l := range taken[i] {
+			levels[i] = append(levels[i], admission.TakeLevel{
+				Bucket: l.GetBucket(), Capacity: l.GetCapacity(), Refill: l.GetRefill(), Period: l.GetPeriod().AsDuration(), Left: l.Left, FullIn: l.FullIn(),
+			})
+		}
+	}
+	return q.Judged(&admission.TakeResult{Held: make([]*admission.Shed, len(charges))}, levels)
+}
+
+// charges returns one charge for each part, or nil if a part is the cluster's to decide. So is a request
+// without parts: only a lease shows that the rules are current.
+func (q *RateLimitQuery) charges() (charges []share.Charge) {
+	for i, at := range q.parts {
+		if at < 0 {
+			continue
+		}
+		part, rule := &q.Op.Parts[at], q.rules[i].Name
+		buckets, shared := q.shared[rule]
+		if !shared || part.Tokens <= 0 {
+			return nil
+		}
+		key := share.Key{Pool: q.Op.Pool, Tenant: cmp.Or(part.Tenant, ruleTenant+rule), Category: part.Category, Buckets: buckets}
+		charges = append(charges, share.Charge{Key: key, Tokens: part.Tokens})
+	}
+	return charges
+}

@@ -1,0 +1,90 @@
+// Package healthwatch follows whether a cluster can decide, through grpc.health.v1.
+package healthwatch
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+)
+
+// watchAgain is about how long to wait after a watch has ended.
+const watchAgain = 100 * time.Millisecond
+
+// Watcher follows the health of whichever node its connection reaches.
+type Watcher struct {
+	stub   healthv1.HealthClient
+	report func(serving bool)
+	ctx    context.Context
+	stop   context.CancelFunc
+	done   chan struct{}
+
+	mu      sync.Mutex
+	serving context.Context
+	lose    context.CancelFunc
+}
+
+// Start watches until Close, and calls report with each status. The cluster counts as serving
+// until the first one.
+func Start(conn grpc.ClientConnInterface, report func(serving bool)) *Watcher {
+	w := &Watcher{stub: healthv1.NewHealthClient(conn), report: report, done: make(chan struct{})}
+	w.ctx, w.stop = context.WithCancel(context.Background())
+	w.serving, w.lose = context.WithCancel(w.ctx)
+	go w.run()
+	return w
+}
+
+func (w *Watcher) run() {
+	defer close(w.done)
+	for w.ctx.Err() == nil {
+		w.watch()
+		w.set(false)
+		select {
+		case <-time.After(watchAgain/2 + rand.N(watchAgain)):
+		case <-w.ctx.Done():
+		}
+	}
+}
+
+func (w *Watcher) watch() {
+	ctx, cancel := context.WithCancel(w.ctx)
+	defer cancel()
+	node, err := w.stub.Watch(ctx, &healthv1.HealthCheckRequest{}, grpc.WaitForReady(true))
+	if err != nil {
+		return
+	}
+	for {
+		resp, err := node.Recv()
+		if err != nil {
+			return
+		}
+		w.set(resp.GetStatus() == healthv1.HealthCheckResponse_SERVING)
+	}
+}
+
+func (w *Watcher) set(serving bool) {
+	w.mu.Lock()
+	if !serving {
+		w.lose()
+	} else if w.serving.Err() != nil {
+		w.serving, w.lose = context.WithCancel(w.ctx)
+	}
+	w.mu.Unlock()
+	w.report(serving)
+}
+
+// Serving returns a context that ends when the cluster is known to be unavailable.
+func (w *Watcher) Serving() context.Context {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.serving
+}
+
+// Close ends the watch.
+func (w *Watcher) Close() {
+	w.stop()
+	<-w.done
+}

@@ -1,0 +1,178 @@
+package share
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/internal/rpc/errinfo"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// maxNameBytes bounds worker_id, and maxWait the time in line: what is beyond is the
+	// cluster's to refuse.
+	maxNameBytes = 128
+	maxWait      = time.Minute
+	// silentFor is how long a node may be silent before a request is let through, where
+	// the policy says so.
+	silentFor = 3 * time.Second
+	// mostAwaited is how many leases a request waits for: who came before it may have used
+	// up the first.
+	mostAwaited = 3
+)
+
+// Errors of calls that were not made, or were given up, because no node decides.
+var (
+	errNoLeader = errinfo.New(codes.Unavailable, errinfo.NotLeader, "no healthy upstream node is reachable", 100*time.Millisecond)
+	errNoAnswer = errinfo.New(codes.Unavailable, errinfo.OutcomeUnknown, "the connection to the cluster was lost before it responded", 100*time.Millisecond)
+)
+
+// Eligible reports whether a request may be granted from a share: it takes only tokens, and asks
+// for nothing else that the cluster would note or check. Its report_limits gets estimates.
+func Eligible(r *admitv1.AcquireRequest) bool {
+	return r.GetRateOnly() && !r.GetSettle() && !r.GetDryRun() && r.GetRequestId() == "" && r.GetBacklog() == 0 &&
+		r.GetLockKey() == "" && r.GetDedupeKey() == "" && r.Ttl == nil && r.MaxHold == nil && r.IssuedAt == nil &&
+		len(r.GetCosts()) == 0 && len(r.GetKeys()) == 0 &&
+		len(r.GetWorkerId()) <= maxNameBytes && costOf(r) >= 1 && costOf(r) <= maxShareTokens &&
+		(r.MaxWait == nil || r.GetMaxWait().IsValid() && r.GetMaxWait().AsDuration() >= 0 && r.GetMaxWait().AsDuration() <= maxWait)
+}
+
+// EligibleExactly is Eligible for a caller that expects the cluster's own figures in report_limits.
+func EligibleExactly(r *admitv1.AcquireRequest) bool { return Eligible(r) && !r.GetReportLimits() }
+
+func costOf(r *admitv1.AcquireRequest) int64 {
+	if r.Cost == nil {
+		return 1
+	}
+	return r.GetCost()
+}
+
+func keyOf(r *admitv1.AcquireRequest) Key {
+	return Key{Pool: r.GetPool(), Tenant: r.GetTenant(), Category: r.GetCategory()}
+}
+
+// passes is the answer to a request that is granted here, without source and shedding.
+func passes(k Key, lane string) *admitv1.AcquireResponse {
+	return &admitv1.AcquireResponse{Decision: &admitv1.Decision{Outcome: &admitv1.Decision_Permit{Permit: &admitv1.Permit{
+		Pool: k.Pool, Tenant: k.Tenant, Lane: lane, State: admitv1.PermitState_PERMIT_STATE_SPENT,
+	}}}}
+}
+
+// Try grants an eligible request from a share, if one has enough tokens. It never blocks.
+func (c *Cache) Try(r *admitv1.AcquireRequest) Attempt { return c.take(r, false) }
+
+func (c *Cache) take(r *admitv1.AcquireRequest, noted bool) Attempt {
+	got := c.book.take(keyOf(r), costOf(r), noted, r.GetReportLimits())
+	if got.Grant != nil {
+		c.opts.Observer.Granted(admitv1.DecisionSource_DECISION_SOURCE_SHARE)
+	}
+	return got
+}
+
+func arrives(ctx context.Context, coming <-chan struct{}) bool {
+	select {
+	case <-coming:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// await grants a request from what is being leased, if that is known to be lent: many that
+// find nothing left would ask the cluster for one and the same thing.
+func (c *Cache) await(ctx context.Context, r *admitv1.AcquireRequest, coming <-chan struct{}) *admitv1.AcquireResponse {
+	for range mostAwaited {
+		if coming == nil || !arrives(ctx, coming) {
+			return nil
+		}
+		got := c.take(r, true)
+		if got.Grant != nil {
+			return got.Grant
+		}
+		coming = got.coming
+	}
+	return nil
+}
+
+// fallBack grants a request that no node decides, where the policy says so; else it
+// returns the error.
+func (c *Cache) fallBack(r *admitv1.AcquireRequest, onLoss admitv1.TokenShare_OnLoss, err error) (*admitv1.AcquireResponse, error) {
+	if onLoss == admitv1.TokenShare_ON_LOSS_UNSPECIFIED { // not known
+		return nil, err
+	}
+	c.opts.Observer.Unavailable(onLoss)
+	resp := c.book.pass(keyOf(r), costOf(r))
+	if resp == nil {
+		return nil, err
+	}
+	c.opts.Observer.Granted(admitv1.DecisionSource_DECISION_SOURCE_FALLBACK)
+	return resp, nil
+}
+
+func survives(l admitv1.TokenShare_OnLoss) bool {
+	return l == admitv1.TokenShare_OPEN || l == admitv1.TokenShare_SAFE
+}
+
+// Forward answers a request that Try did not grant: from a lease in flight, else by calling send,
+// and if the cluster is unavailable as the policy's on_loss says.
+func (c *Cache) Forward(
+	ctx context.Context, in *admitv1.AcquireRequest, got Attempt, send func(context.Context) (*admitv1.AcquireResponse, error),
+) (resp *admitv1.AcquireResponse, err error) {
+	err = c.reach(ctx, survives(got.onLoss), in.GetMaxWait().AsDuration(), func(ctx context.Context) (err error) {
+		if resp = c.await(ctx, in, got.coming); resp == nil {
+			sent := time.Now()
+			resp, err = send(ctx)
+			c.Observe(in, resp, sent)
+		}
+		return err
+	})
+	if err != nil && c.lost(ctx, err) {
+		return c.fallBack(in, got.onLoss, err)
+	}
+	if resp.GetSource() != admitv1.DecisionSource_DECISION_SOURCE_SHARE && resp.GetDecision().GetPermit() != nil {
+		c.opts.Observer.Granted(admitv1.DecisionSource_DECISION_SOURCE_CLUSTER)
+	}
+	return resp, err
+}
+
+// reach makes a call to the cluster. One whose failure may be made good for ends as soon
+// as it is known that no node decides, or a node has been silent for too long before the
+// worker's own deadline.
+func (c *Cache) reach(ctx context.Context, impatient bool, wait time.Duration, ask func(context.Context) error) error {
+	if !impatient {
+		return ask(ctx)
+	}
+	deciding := c.opts.Serving()
+	if deciding.Err() != nil {
+		return errNoLeader
+	}
+	patience := silentFor + wait
+	if deadline, ok := ctx.Deadline(); ok {
+		left := time.Until(deadline)
+		if left <= wait {
+			wait = 0
+		}
+		patience = min(patience, wait+(left-wait)*4/5)
+	}
+	asking, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	defer context.AfterFunc(deciding, cancel)()
+	err := ask(asking)
+	if err != nil && !errinfo.Denied(err) && asking.Err() != nil && ctx.Err() == nil {
+		return errNoAnswer
+	}
+	return err
+}
+
+// lost says whether a call failed because no node that decides was reached.
+func (c *Cache) lost(ctx context.Context, err error) bool {
+	stopping := c.opts.Stopping != nil && c.opts.Stopping.Err() != nil
+	if ctx.Err() != nil || stopping || errinfo.Denied(err) || errinfo.Reason(err) == errinfo.PermissionsChanged {
+		return false
+	}
+	code := status.Code(err)
+	return code == codes.Unavailable || code == codes.DeadlineExceeded || errinfo.Reason(err) == errinfo.OutcomeUnknown
+}

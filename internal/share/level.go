@@ -1,0 +1,46 @@
+package share
+
+import (
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+)
+
+// Level estimates a bucket's state from the latest lease.
+type Level struct {
+	// ShareBucket is shared, and must not be modified.
+	*admitv1alpha1.ShareBucket
+	// Left is what the cluster had left at that lease, plus the unspent tokens here.
+	Left int64
+}
+
+// FullIn returns how long the bucket takes to refill, rounded up to milliseconds.
+func (l Level) FullIn() time.Duration {
+	const longest = 100 * 365 * 24 * time.Hour
+	periods := float64(l.GetCapacity()-l.Left) / float64(max(l.GetRefill(), 1))
+	millis := math.Ceil(min(periods*float64(l.GetPeriod().AsDuration()), float64(longest)) / float64(time.Millisecond))
+	return time.Duration(millis) * time.Millisecond
+}
+
+func (a *account) levels() []Level {
+	levels := make([]Level, len(a.buckets))
+	for i, b := range a.buckets {
+		levels[i] = Level{b, min(b.GetRemaining()+a.left, b.GetCapacity())}
+	}
+	return levels
+}
+
+// withLimits returns a copy of a grant that answers report_limits.
+func withLimits(grant *admitv1.AcquireResponse, levels []Level) *admitv1.AcquireResponse {
+	out := &admitv1.AcquireResponse{Decision: grant.GetDecision(), Source: grant.GetSource(), Shedding: grant.GetShedding()}
+	for _, l := range levels {
+		out.Limits = append(out.Limits, &admitv1.BucketLimit{
+			Bucket: l.GetBucket(), Scope: l.GetScope(), Capacity: l.GetCapacity(), Remaining: l.Left, FullIn: durationpb.New(l.FullIn()),
+		})
+	}
+	return out
+}

@@ -1,0 +1,104 @@
+package share
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// Charge is the tokens that one descriptor of an Envoy request takes. Its key names buckets.
+type Charge struct {
+	Key    Key
+	Tokens int64
+}
+
+// TakeAll spends the tokens of all charges, or of none. They must come from the rules of a policy
+// revision. It returns the levels of each charge's buckets, or nil if the cluster has to decide.
+// There is no fallback: Envoy has its own setting for an outage.
+func (c *Cache) TakeAll(ctx context.Context, revision int64, charges []Charge) [][]Level {
+	levels, coming := c.book.takeAll(revision, charges, false)
+	for range mostAwaited {
+		if coming == nil || !arrives(ctx, coming) {
+			break
+		}
+		levels, coming = c.book.takeAll(revision, charges, true)
+	}
+	if levels != nil {
+		c.opts.Observer.Granted(admitv1.DecisionSource_DECISION_SOURCE_SHARE)
+	}
+	return levels
+}
+
+// Learn notes the policy revision that the cluster reported to a call sent at a time.
+func (c *Cache) Learn(revision int64, asked time.Time) {
+	c.book.mu.Lock()
+	defer c.book.mu.Unlock()
+	c.book.learn(revision, asked)
+}
+
+// Revision returns the policy revision that the cluster reported last, or 0.
+func (c *Cache) Revision() int64 {
+	c.book.mu.Lock()
+	defer c.book.mu.Unlock()
+	return c.book.revision
+}
+
+// takeAll is take for several keys at once. coming is set only if leases in flight could cover all that is missing.
+func (b *book) takeAll(revision int64, charges []Charge, noted bool) (levels [][]Level, coming <-chan struct{}) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := b.now()
+	b.learn(revision, time.Time{})
+	accounts := b.accountsOf(charges)
+	if revision != b.revision || accounts == nil {
+		return nil, nil
+	}
+	var short []*account
+	for i, a := range accounts {
+		if slices.Contains(accounts[:i], a) {
+			continue
+		}
+		cost := int64(0)
+		for j := i; j < len(accounts); j++ {
+			if accounts[j] == a {
+				cost = min(cost+charges[j].Tokens, maxShareTokens+1)
+			}
+		}
+		if !noted {
+			a.note(min(cost, maxShareTokens), now)
+		}
+		if b.endOver(a, now); a.left < cost {
+			short = append(short, a)
+			b.lease(a, now)
+		}
+	}
+	if len(short) > 0 {
+		if slices.ContainsFunc(short, func(a *account) bool { return a.coming() == nil }) {
+			return nil, nil
+		}
+		return nil, short[0].coming()
+	}
+	for i, a := range accounts {
+		b.spend(a, charges[i].Tokens, now)
+	}
+	for _, a := range accounts {
+		levels = append(levels, a.levels())
+	}
+	return levels, nil
+}
+
+// accountsOf returns the account of each charge, or nil if there is no room for all.
+func (b *book) accountsOf(charges []Charge) []*account {
+	if len(charges) > b.most { // one would evict another
+		return nil
+	}
+	accounts := make([]*account, len(charges))
+	for i, c := range charges {
+		if accounts[i] = b.account(c.Key); accounts[i] == nil {
+			return nil
+		}
+	}
+	return accounts
+}

@@ -1,0 +1,134 @@
+package sidecar
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc"
+
+	"github.com/admitd/admit/internal/envoy/ratelimit"
+	"github.com/admitd/admit/internal/share"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+)
+
+const (
+	// maxDomains bounds the rules that are kept, and maxDomainBytes their names. Callers choose domains.
+	maxDomains     = 64
+	maxDomainBytes = 1 << 10
+	// rulesFor is after how long rules are read again although no new revision was reported, which
+	// is how a sidecar that holds no tokens learns of a `share`.
+	rulesFor = 10 * time.Second
+	// rulesAgain is the least time between two reads for a domain, and rulesWithin bounds each.
+	rulesAgain  = 100 * time.Millisecond
+	rulesWithin = 3 * time.Second
+)
+
+// envoyService grants Envoy's requests from leased tokens where their rules allow it. It forwards
+// the others once, because a retry could charge twice.
+type envoyService struct {
+	ratelimitv3.UnsafeRateLimitServiceServer
+	cluster ratelimitv3.RateLimitServiceClient
+	rules   admitv1alpha1.ShareServiceClient
+	shares  *share.Cache
+	leasing bool
+	log     *slog.Logger
+
+	ctx     context.Context
+	stop    context.CancelFunc
+	reading sync.WaitGroup
+
+	mu      sync.Mutex
+	domains map[string]*domainRules
+}
+
+// domainRules is what is known of a domain. envoyService.mu guards it.
+type domainRules struct {
+	// domain is nil while its rules are unknown or unusable.
+	domain   *ratelimit.Domain
+	revision int64
+	asked    time.Time
+	reading  bool
+}
+
+func newEnvoyService(conn grpc.ClientConnInterface, shares *share.Cache, leasing bool, log *slog.Logger) *envoyService {
+	s := &envoyService{
+		cluster: ratelimitv3.NewRateLimitServiceClient(conn), rules: admitv1alpha1.NewShareServiceClient(conn),
+		shares: shares, leasing: leasing, log: log, domains: map[string]*domainRules{},
+	}
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	return s
+}
+
+func (s *envoyService) close() {
+	s.stop()
+	s.reading.Wait()
+}
+
+func (s *envoyService) ShouldRateLimit(ctx context.Context, in *ratelimitv3.RateLimitRequest) (*ratelimitv3.RateLimitResponse, error) {
+	if domain, revision := s.rulesOf(in.GetDomain()); domain != nil {
+		if asked, problems := ratelimit.ReadRateLimit(in); problems == nil {
+			q := asked.By(domain)
+			if rows := q.FromShares(ctx, s.shares, revision); rows != nil {
+				return ratelimit.WriteRateLimit(rows, q.OmitHeaders), nil
+			}
+		}
+	}
+	return s.cluster.ShouldRateLimit(ctx, in)
+}
+
+// rulesOf returns what is known of a domain, and has it read in the background if that may be outdated.
+func (s *envoyService) rulesOf(name string) (domain *ratelimit.Domain, revision int64) {
+	if !s.leasing || name == "" || len(name) > maxDomainBytes {
+		return nil, 0
+	}
+	current := s.shares.Revision()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	d := s.domains[name]
+	if d == nil {
+		if !s.makeRoom() {
+			return nil, 0
+		}
+		d = &domainRules{}
+		s.domains[name] = d
+	}
+	if age := time.Since(d.asked); !d.reading && (age >= rulesFor || age >= rulesAgain && d.revision != 0 && d.revision != current) {
+		d.reading, d.asked = true, time.Now()
+		s.reading.Go(func() { s.read(name, d) })
+	}
+	return d.domain, d.revision
+}
+
+// makeRoom forgets the domains that have had no recent request, if there is no room for another.
+func (s *envoyService) makeRoom() bool {
+	if len(s.domains) >= maxDomains {
+		for name, d := range s.domains {
+			if time.Since(d.asked) >= 2*rulesFor {
+				delete(s.domains, name)
+			}
+		}
+	}
+	return len(s.domains) < maxDomains
+}
+
+func (s *envoyService) read(name string, d *domainRules) {
+	ctx, cancel := context.WithTimeout(s.ctx, rulesWithin)
+	defer cancel()
+	asked := time.Now()
+	resp, err := s.rules.GetRules(ctx, &admitv1alpha1.GetRulesRequest{Domain: name})
+	var domain *ratelimit.Domain
+	if err == nil {
+		s.shares.Learn(resp.GetPolicyRevision(), asked)
+		domain = ratelimit.SharedDomain(resp.GetPool())
+	} else {
+		s.log.Debug("reading Envoy rules failed", "error", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d.reading = false; err == nil { // otherwise the tokens that are held can still be spent
+		d.domain, d.revision = domain, resp.GetPolicyRevision()
+	}
+}
