@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/admitd/admit/internal/share"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -74,7 +76,7 @@ type Work struct {
 	MaxHold time.Duration
 }
 
-func (w Work) request(c *Client) *admitv1.AcquireRequest {
+func (w *Work) request() *admitv1.AcquireRequest {
 	r := &admitv1.AcquireRequest{
 		Pool: w.Pool, Tenant: w.Tenant, Category: w.Category,
 		RequestId: w.RequestID, WorkerId: w.WorkerID,
@@ -86,10 +88,7 @@ func (w Work) request(c *Client) *admitv1.AcquireRequest {
 		r.IssuedAt = timestamppb.New(w.IssuedAt)
 	}
 	if w.Cost != 0 {
-		r.Cost = &w.Cost
-	}
-	if r.RequestId == "" && !w.spends() {
-		r.RequestId = c.NewRetryID(w.MaxWait)
+		r.Cost = new(w.Cost)
 	}
 	return r
 }
@@ -118,7 +117,7 @@ type Decision struct {
 	// Replayed reports whether the permit comes from an earlier call with the same
 	// RequestID.
 	Replayed bool
-	// Source reports whether the cluster or a sidecar made the decision.
+	// Source reports whether the cluster, leased tokens or a fallback made the decision.
 	Source admitv1.DecisionSource
 }
 
@@ -129,11 +128,14 @@ type Decision struct {
 // A permit that arrives already due for renewal is renewed first. If it has expired by
 // then, the error is [ErrPermitLost].
 func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
+	if w.MaxWait <= maxServerWait {
+		return c.acquire(ctx, &w, w.request())
+	}
 	until := time.Now().Add(w.MaxWait)
 	for w.MaxWait > maxServerWait {
 		part, asked := w, time.Now()
 		part.MaxWait = maxServerWait
-		d, err := c.acquire(ctx, part, part.request(c))
+		d, err := c.acquire(ctx, &part, part.request())
 		wait, later := comeBack(d.Shed)
 		if err != nil || !later || wait >= time.Until(until) {
 			return d, err
@@ -143,7 +145,7 @@ func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
 		}
 		w.MaxWait = max(time.Until(until), 0)
 	}
-	return c.acquire(ctx, w, w.request(c))
+	return c.acquire(ctx, &w, w.request())
 }
 
 // Take takes w.Cost bucket tokens and no slot, waiting up to w.MaxWait. A denial is a
@@ -157,33 +159,37 @@ func (c *Client) Take(ctx context.Context, w Work) error {
 // any state.
 func (c *Client) DryRun(ctx context.Context, w Work) (Decision, error) {
 	w.MaxWait = min(w.MaxWait, maxServerWait)
-	req := w.request(c)
+	req := w.request()
 	req.DryRun = true
-	return c.acquire(ctx, w, req)
+	return c.acquire(ctx, &w, req)
 }
 
-func (c *Client) acquire(ctx context.Context, w Work, req *admitv1.AcquireRequest) (Decision, error) {
-	var (
-		resp  *admitv1.AcquireResponse
-		asked time.Time
-	)
-	until := time.Now().Add(w.MaxWait)
+func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest) (Decision, error) {
+	var local share.Attempt
+	leased := c.shares != nil && share.Eligible(req)
+	if leased {
+		if local = c.shares.Try(req); local.Grant != nil {
+			return newDecision(local.Grant, time.Now()), nil
+		}
+	}
+	asked := time.Now()
+	until := asked.Add(w.MaxWait)
 	if w.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, until.Add(w.Timeout))
 		defer cancel()
 	}
-	err := c.retryAs(ctx, retryPlan{waitsUntil: until, afterFailure: w.Timeout}, func(ctx context.Context) (err error) {
-		asked = time.Now()
-		if w.MaxWait > 0 {
-			req = proto.CloneOf(req) // a try that was given up may still be sent
-			req.MaxWait = durationpb.New(max(until.Sub(asked), 0))
-		}
-		if resp, err = c.permits.Acquire(ctx, req); w.spends() {
-			err = lossBearable(err)
-		}
-		return err
-	})
+	send := func(ctx context.Context) (resp *admitv1.AcquireResponse, err error) {
+		resp, asked, err = c.sendAcquire(ctx, w, req, until)
+		return resp, err
+	}
+	var resp *admitv1.AcquireResponse
+	var err error
+	if leased {
+		resp, err = c.shares.Forward(ctx, req, local, send)
+	} else {
+		resp, err = send(ctx)
+	}
 	d := newDecision(resp, asked)
 	if err == nil && d.Permit.live() && !req.GetDryRun() {
 		err = c.confirm(ctx, d.Replayed, d.Permit)
@@ -192,6 +198,25 @@ func (c *Client) acquire(ctx context.Context, w Work, req *admitv1.AcquireReques
 		return Decision{}, fmt.Errorf("acquire a permit of pool %q for tenant %q: %w", w.Pool, w.Tenant, err)
 	}
 	return d, nil
+}
+
+// sendAcquire retries an Acquire that may wait until a time, and reports when the last attempt was sent.
+func (c *Client) sendAcquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest, until time.Time) (resp *admitv1.AcquireResponse, sent time.Time, err error) {
+	if req.RequestId == "" && !w.spends() {
+		req.RequestId = c.NewRetryID(w.MaxWait)
+	}
+	err = c.retryAs(ctx, retryPlan{waitsUntil: until, afterFailure: w.Timeout}, func(ctx context.Context) (err error) {
+		sent = time.Now()
+		if w.MaxWait > 0 {
+			req = proto.CloneOf(req) // a try that was given up may still be sent
+			req.MaxWait = durationpb.New(max(until.Sub(sent), 0))
+		}
+		if resp, err = c.permits.Acquire(ctx, req); w.spends() {
+			err = lossBearable(err)
+		}
+		return err
+	})
+	return resp, sent, err
 }
 
 func newDecision(resp *admitv1.AcquireResponse, asked time.Time) Decision {
@@ -259,7 +284,7 @@ func (c *Client) Renew(ctx context.Context, ttl time.Duration, tokens ...string)
 // RenewWithShedding is like [Client.Renew], but also returns the state of the first
 // permit's pool.
 func (c *Client) RenewWithShedding(ctx context.Context, ttl time.Duration, tokens ...string) ([]*admitv1.RenewResult, *admitv1.Shedding, error) {
-	resp, _, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: tokens, Ttl: optionalDuration(ttl)})
+	resp, _, err := c.renew(ctx, &admitv1.RenewRequest{Tokens: slices.Clone(tokens), Ttl: optionalDuration(ttl)})
 	return resp.GetResults(), resp.GetShedding(), err
 }
 
@@ -326,9 +351,12 @@ func (c *Client) ReleaseWithShedding(ctx context.Context, token string, r Releas
 func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1.ReleaseResponse, error) {
 	var resp *admitv1.ReleaseResponse
 	req := &admitv1.ReleaseRequest{
-		Token: token, Outcome: r.Outcome, ActualCost: r.ActualCost,
+		Token: token, Outcome: r.Outcome,
 		RetryAfter: optionalDuration(r.RetryAfter), Bucket: r.Bucket, Result: r.Result,
 		ActualCosts: r.ActualCosts.Map(), Observed: r.Observed.Map(), Unbilled: r.Unbilled,
+	}
+	if r.ActualCost != nil {
+		req.ActualCost = new(*r.ActualCost) // a session may encode the request after the call has returned
 	}
 	if r.Outcome != admitv1.Outcome_OUTCOME_UNSPECIFIED && r.Outcome != admitv1.Outcome_OUTCOME_DONE {
 		req.FailureCode = validFailureCode(r.FailureCode)

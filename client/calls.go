@@ -17,10 +17,15 @@ type PermitCalls interface {
 	Release(context.Context, *admitv1.ReleaseRequest, ...grpc.CallOption) (*admitv1.ReleaseResponse, error)
 }
 
-// Permits returns the raw permit RPCs, for proxies that forward requests. They use the
-// session if the client has one. Requests are sent unchanged and are not retried; wrap
+// Permits returns the raw permit RPCs, for proxies that forward requests. They are unary
+// calls except with [WithSession]. Requests are sent unchanged and are not retried; wrap
 // them in [Client.Retry] for that.
-func (c *Client) Permits() PermitCalls { return c.permits }
+func (c *Client) Permits() PermitCalls {
+	if c.sessions != nil && c.sessions.optional {
+		return c.admission
+	}
+	return c.permits
+}
 
 // Retry runs a call under the client's retry policy: transient failures are retried
 // with jitter for the [WithRetryFor] period plus wait, the time the call may be queued.

@@ -32,6 +32,7 @@ type Client struct {
 	// permits are the stub, or sessions where that is not nil.
 	permits  PermitCalls
 	sessions *sessions
+	shares   *shares // nil without WithShares
 	keeper   *keeper
 	health   *healthChecker   // nil if calls cannot move to another node
 	files    *credentialFiles // nil if there are none
@@ -126,9 +127,12 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: ctx, probes: map[string]*probe{}}
 	}
 	c.permits = c.admission
-	if cfg.session {
-		c.sessions = newSessions(conn, c.admission, nodes, cfg.traces)
+	if cfg.session == allCalls || cfg.session == concurrentCalls && !cfg.custom {
+		c.sessions = newSessions(conn, cfg.session, nodes, cfg.traces)
 		c.permits = c.sessions
+	}
+	if cfg.shares {
+		c.shares = newShares(conn)
 	}
 	c.keeper = newKeeper(c.permits)
 	return c, nil
@@ -139,6 +143,9 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 func (c *Client) Close() error {
 	c.lifetime.end()
 	c.keeper.close()
+	if c.shares != nil {
+		c.shares.close()
+	}
 	if c.sessions != nil {
 		c.sessions.close()
 	}

@@ -8,7 +8,8 @@
 //   - [Client.Schedule] adds due entries, and a [Worker] claims and handles them.
 //   - [WithTLS] and [WithToken] configure encryption and authentication.
 //     [DialEnv] reads them and the address from the environment.
-//   - [WithSession] multiplexes concurrent calls over one stream.
+//   - Concurrent calls share one stream where the server supports it; see [WithSession].
+//   - [WithShares] grants rate-limit checks in process, from leased tokens.
 //
 // # Permit lifetime
 //

@@ -74,6 +74,9 @@ type fakeSession struct {
 func (s *fakeSession) begin(req *admitv1.SessionRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(req.GetCalls())+len(req.GetAbandoned()) == 0 {
+		_ = s.stream.Send(&admitv1.SessionResponse{}) // fails where the client has gone
+	}
 	for _, id := range req.GetAbandoned() {
 		if cancel := s.open[id]; cancel != nil {
 			cancel()

@@ -136,7 +136,7 @@ func hold(ctx context.Context, d time.Duration) {
 }
 
 // ways are how a client's calls may travel; none of them may notice.
-var ways = map[string][]client.Option{"by themselves": nil, "in a session": {client.WithSession()}}
+var ways = map[string][]client.Option{"by default": nil, "by themselves": {client.WithoutSession()}, "in a session": {client.WithSession()}}
 
 // inBubble runs a test against the fake on virtual time, each way.
 func inBubble(t *testing.T, f *fake, test func(t *testing.T, c *client.Client)) {
@@ -196,7 +196,7 @@ func (n *fakeNode) stop() {
 
 // dialled returns a client of nodes at addresses.
 func dialled(t *testing.T, target string, nodes map[string]*fakeNode, opts ...client.Option) *client.Client {
-	c, err := client.Dial(target, append(opts[:len(opts):len(opts)], client.WithDialOptions(
+	c, err := client.Dial(target, append(opts[:len(opts):len(opts)], client.WithDialer(
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			if n := nodes[addr]; n != nil {
 				return n.listener.DialContext(ctx)

@@ -12,9 +12,12 @@ const defaultRetryFor = 15 * time.Second
 type config struct {
 	dial     []grpc.DialOption
 	retryFor time.Duration
-	session  bool
-	traces   *traces
-	files    credentialPaths
+	// custom says that dial has options of the caller's, which may need to see each call.
+	custom  bool
+	shares  bool
+	session sessionMode
+	traces  *traces
+	files   credentialPaths
 }
 
 // Option configures a client in [Dial].
@@ -23,8 +26,15 @@ type Option func(*config)
 // WithDialOptions adds gRPC dial options, such as transport credentials, interceptors
 // or a dialer. They override the client's own. The connection is plaintext unless they
 // include credentials or [WithTLS] is used.
+//
+// Interceptors and stats handlers must see each call, and gRPC does not reveal what an option
+// does, so with any option calls are unary. Add [WithSession] to multiplex them anyway.
 func WithDialOptions(opts ...grpc.DialOption) Option {
-	return func(c *config) { c.dial = append(c.dial, opts...) }
+	return func(c *config) { c.dial, c.custom = append(c.dial, opts...), c.custom || len(opts) > 0 }
+}
+
+func withCredentials(opt grpc.DialOption) Option {
+	return func(c *config) { c.dial = append(c.dial, opt) }
 }
 
 // WithRetryFor sets how long after its first attempt a call may be retried, excluding

@@ -13,13 +13,13 @@ import (
 // WithTLS enables TLS. The connection is plaintext without it, unless [WithDialOptions]
 // supplies credentials.
 func WithTLS(cfg *tls.Config) Option {
-	return WithDialOptions(grpc.WithTransportCredentials(credentials.NewTLS(cfg)))
+	return withCredentials(grpc.WithTransportCredentials(credentials.NewTLS(cfg)))
 }
 
 // WithToken sends a bearer token with every call. Dial fails if the connection is
 // plaintext.
 func WithToken(token string) Option {
-	return WithDialOptions(grpc.WithPerRPCCredentials(bearer(token)))
+	return withCredentials(grpc.WithPerRPCCredentials(bearer(token)))
 }
 
 // LoadTLS returns a TLS configuration that trusts the PEM-encoded CA certificates in

@@ -2,12 +2,14 @@ package client
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
-	"unicode/utf8"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
@@ -19,36 +21,39 @@ const (
 	// the Releases that these wait for.
 	maxOpen   = 4096
 	maxInLine = 3072
-	// A message takes no further calls once it holds this much, and no call above a
-	// size that makes no sense.
-	maxMessageCalls = 1000
-	maxMessageBytes = 256 << 10
-	maxCallBytes    = 128 << 10
 )
 
-// WithSession multiplexes Acquire, Renew and Release, including those made by Do and
-// Worker, over one stream, and batches concurrent calls into one message. Use it to
-// raise throughput with many concurrent callers. Retries, failover and cancellation
-// work as they do for unary calls. All nodes must support admit.v1alpha1. gRPC
-// interceptors see the stream, not the individual calls.
+// WithSession sends every Acquire, Renew and Release over one long-lived stream. By default
+// only concurrent calls share a stream, and none do with [WithDialOptions]. gRPC interceptors
+// see the stream and not its calls, and a call's outgoing metadata is not sent.
 //
 // Up to 4096 calls can be in flight, 3072 of them with MaxWait. Further calls block
-// until one finishes.
+// until one finishes. Calls are unary if the server does not support sessions.
 func WithSession() Option {
-	return func(c *config) { c.session = true }
+	return func(c *config) { c.session = allCalls }
 }
 
-// sessions carry a client's calls: one that is current takes those that come, and those
-// that it took the place of go on until theirs are answered.
+// WithoutSession makes every call a unary RPC, for example so that a proxy can log or route each one.
+func WithoutSession() Option {
+	return func(c *config) { c.session = noCalls }
+}
+
+// sessions carry a client's calls. The current one takes new calls, and those that it replaced
+// go on until theirs are answered.
 type sessions struct {
-	stub admitv1.SessionServiceClient
-	// alone is for calls that would spoil a message.
-	alone PermitCalls
+	conn grpc.ClientConnInterface
+	// unary is for the calls that a session cannot or need not carry.
+	unary PermitCalls
+	// optional is set unless the caller asked for a session. An optional session must go
+	// unnoticed: a call is unary wherever a session would delay it or change its meaning.
+	optional bool
 	// nodes is nil where gRPC alone knows them.
 	nodes  *cluster
 	traces *traces
-	// open and inLine have a token for each call under way.
+	// open and inLine have a token for each call on a session.
 	open, inLine chan struct{}
+	// inFlight also counts the unary calls.
+	inFlight atomic.Int64
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -57,13 +62,15 @@ type sessions struct {
 	// mu guards what follows and all of each session.
 	mu      sync.Mutex
 	current *session
+	support sessionSupport
 	lastID  uint64
 }
 
-func newSessions(conn grpc.ClientConnInterface, alone PermitCalls, nodes *cluster, traces *traces) *sessions {
+func newSessions(conn grpc.ClientConnInterface, mode sessionMode, nodes *cluster, traces *traces) *sessions {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &sessions{
-		stub: admitv1.NewSessionServiceClient(conn), alone: alone, nodes: nodes, traces: traces,
+		conn: conn, unary: admitv1.NewAdmissionServiceClient(conn), nodes: nodes, traces: traces,
+		optional: mode == concurrentCalls, support: sessionSupport{assumed: mode == allCalls},
 		open: make(chan struct{}, maxOpen), inLine: make(chan struct{}, maxInLine), ctx: ctx, cancel: cancel,
 	}
 }
@@ -78,84 +85,92 @@ func (ss *sessions) close() {
 
 // Acquire implements PermitCalls.
 func (ss *sessions) Acquire(ctx context.Context, in *admitv1.AcquireRequest, opts ...grpc.CallOption) (*admitv1.AcquireResponse, error) {
-	texts := []string{in.GetPool(), in.GetTenant(), in.GetCategory(), in.GetLockKey(), in.GetDedupeKey(), in.GetRequestId(), in.GetWorkerId()}
-	for key, value := range in.GetKeys() {
-		texts = append(texts, key, value, mapEntryRoom)
+	defer ss.inFlight.Add(-1)
+	if ss.begin(ctx) {
+		call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Acquire{Acquire: in}}
+		if a, err := ss.do(ctx, call); !errors.Is(err, errNotCarried) {
+			return a.GetAcquire(), err
+		}
 	}
-	size, fits := weigh(appendNames(texts, in.GetCosts())...)
-	if !fits {
-		return ss.alone.Acquire(ctx, in, opts...)
-	}
-	call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Acquire{Acquire: in}}
-	a, err := ss.do(ctx, call, size, in.GetMaxWait() != nil)
-	return a.GetAcquire(), err
+	return ss.unary.Acquire(ctx, in, opts...)
 }
 
 // Renew implements PermitCalls.
 func (ss *sessions) Renew(ctx context.Context, in *admitv1.RenewRequest, opts ...grpc.CallOption) (*admitv1.RenewResponse, error) {
-	size, fits := weigh(in.GetTokens()...)
-	if !fits {
-		return ss.alone.Renew(ctx, in, opts...)
+	defer ss.inFlight.Add(-1)
+	if ss.begin(ctx) {
+		call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Renew{Renew: in}}
+		if a, err := ss.do(ctx, call); !errors.Is(err, errNotCarried) {
+			return a.GetRenew(), err
+		}
 	}
-	call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Renew{Renew: in}}
-	a, err := ss.do(ctx, call, size, false)
-	return a.GetRenew(), err
+	return ss.unary.Renew(ctx, in, opts...)
 }
 
 // Release implements PermitCalls.
 func (ss *sessions) Release(ctx context.Context, in *admitv1.ReleaseRequest, opts ...grpc.CallOption) (*admitv1.ReleaseResponse, error) {
-	size, fits := weigh(appendNames(appendNames([]string{in.GetToken(), in.GetBucket(), in.GetFailureCode()}, in.GetActualCosts()), in.GetObserved())...)
-	if !fits {
-		return ss.alone.Release(ctx, in, opts...)
-	}
-	call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Release{Release: in}}
-	a, err := ss.do(ctx, call, size, false)
-	return a.GetRelease(), err
-}
-
-// mapEntryRoom is weighed in place of a map entry's framing and number.
-const mapEntryRoom = "0123456789abcd"
-
-// appendNames adds what weigh must count of a map of amounts.
-func appendNames(texts []string, amounts map[string]int64) []string {
-	for name := range amounts {
-		texts = append(texts, name, mapEntryRoom)
-	}
-	return texts
-}
-
-// weigh returns what a request takes of a message, about, and whether it fits in one:
-// what can't be encoded, or is larger than any that makes sense, fails by itself and not
-// those beside it.
-func weigh(texts ...string) (size int, fits bool) {
-	const fixed = 64
-	size = fixed
-	for _, text := range texts {
-		if size += len(text) + 2; !utf8.ValidString(text) {
-			return 0, false
+	defer ss.inFlight.Add(-1)
+	if ss.begin(ctx) {
+		call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Release{Release: in}}
+		if a, err := ss.do(ctx, call); !errors.Is(err, errNotCarried) {
+			return a.GetRelease(), err
 		}
 	}
-	return size, size <= maxCallBytes
+	return ss.unary.Release(ctx, in, opts...)
 }
 
-// do has one call answered. Errors are those of a call by itself.
-func (ss *sessions) do(ctx context.Context, call *admitv1.SessionCall, size int, waits bool) (a *admitv1.SessionAnswer, err error) {
-	if span := ss.traces.carry(ctx, call); span != nil {
-		defer func() { endSpan(span, err) }()
+// begin counts a call as in flight, and reports whether to try it on a session.
+func (ss *sessions) begin(ctx context.Context) bool {
+	if alone := ss.inFlight.Add(1) == 1; ss.optional {
+		if _, hasMetadata := metadata.FromOutgoingContext(ctx); alone || hasMetadata {
+			return false
+		}
 	}
-	if waits {
-		if err := enter(ctx, ss.inLine); err != nil {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return ss.usableLocked() != nil
+}
+
+// usableLocked returns the session for new calls, or nil if there is none yet. It opens one if it may.
+func (ss *sessions) usableLocked() *session {
+	if ss.current == nil && ss.ctx.Err() == nil && ss.support.mayOpen(time.Now()) {
+		ss.current = &session{
+			owner: ss, method: ss.support.method(), ping: !ss.support.usable(),
+			wake: make(chan struct{}, 1), sent: make(map[uint64]*sessionCall),
+		}
+		ss.running.Go(ss.current.run)
+	}
+	if !ss.support.usable() {
+		return nil
+	}
+	return ss.current
+}
+
+// do sends one call. Its errors are those of a unary call, or errNotCarried.
+func (ss *sessions) do(ctx context.Context, call *admitv1.SessionCall) (a *admitv1.SessionAnswer, err error) {
+	size, fits := weigh(call)
+	if !fits {
+		return nil, errNotCarried
+	}
+	if call.GetAcquire().GetMaxWait() != nil {
+		if err := ss.takePlace(ctx, ss.inLine); err != nil {
 			return nil, err
 		}
 		defer func() { <-ss.inLine }()
 	}
-	if err := enter(ctx, ss.open); err != nil {
+	if err := ss.takePlace(ctx, ss.open); err != nil {
 		return nil, err
 	}
 	defer func() { <-ss.open }()
+	if span := ss.traces.carry(ctx, call); span != nil {
+		defer func() { endSpan(span, err) }()
+	}
 	p := &sessionCall{frame: call, size: size, done: make(chan struct{})}
 	p.deadline, _ = ctx.Deadline()
-	s := ss.enter(p)
+	s := ss.enqueue(p)
+	if s == nil {
+		return nil, errNotCarried
+	}
 	if picked, ok := ctx.Value(pickedKey{}).(*atomic.Pointer[string]); ok {
 		picked.Store(s.addr.Load())
 	}
@@ -169,8 +184,20 @@ func (ss *sessions) do(ctx context.Context, call *admitv1.SessionCall, size int,
 	return p.answer, p.err
 }
 
-// enter takes a place.
-func enter(ctx context.Context, places chan<- struct{}) error {
+// takePlace waits for a place, unless the session is optional. One tenant's waiting calls
+// would otherwise keep another's from being sent.
+func (ss *sessions) takePlace(ctx context.Context, places chan<- struct{}) error {
+	if err := ctx.Err(); err != nil {
+		return status.FromContextError(err).Err()
+	}
+	select {
+	case places <- struct{}{}:
+		return nil
+	default:
+	}
+	if ss.optional {
+		return errNotCarried
+	}
 	select {
 	case places <- struct{}{}:
 		return nil
@@ -179,19 +206,13 @@ func enter(ctx context.Context, places chan<- struct{}) error {
 	}
 }
 
-// enter queues a call on the current session, and begins one if there is none.
-func (ss *sessions) enter(p *sessionCall) *session {
+// enqueue adds a call to the current session and returns that, or nil if there is none.
+func (ss *sessions) enqueue(p *sessionCall) *session {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	s := ss.current
+	s := ss.usableLocked()
 	if s == nil {
-		s = &session{owner: ss, wake: make(chan struct{}, 1), sent: make(map[uint64]*sessionCall)}
-		if ss.ctx.Err() != nil {
-			p.finish(nil, errClosed)
-			return s
-		}
-		ss.current = s
-		ss.running.Go(s.run)
+		return nil
 	}
 	ss.lastID++
 	p.frame.Id = ss.lastID
@@ -201,8 +222,10 @@ func (ss *sessions) enter(p *sessionCall) *session {
 }
 
 var (
-	errClosed = status.Error(codes.Canceled, "the client is closed")
-	errEnded  = status.Error(codes.Unavailable, "the session ended before the call started")
+	// errNotCarried means that the call had no effect and is to be sent as a unary call.
+	errNotCarried = errors.New("no session carried the call")
+	errClosed     = status.Error(codes.Canceled, "the client is closed")
+	errEnded      = status.Error(codes.Unavailable, "the session ended before the call started")
 	// errNoOutcome is for an answer that a later version knows of.
 	errNoOutcome = status.Error(codes.Internal, "unknown response type")
 )

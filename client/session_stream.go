@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -19,9 +20,20 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
+// An optional session is replaced when it reaches either limit. That keeps it within the default
+// limits of proxies, which apply to a whole stream (nginx allows a 1 MB body), lets a load balancer
+// move it, and picks up a new bearer token.
+const (
+	maxStreamAge   = 10 * time.Second
+	maxStreamBytes = 512 << 10
+)
+
 // session is one stream and the calls on it. sessions.mu guards it.
 type session struct {
-	owner *sessions
+	owner  *sessions
+	method string
+	// ping says that it starts with a ping, to find out whether sessions are supported.
+	ping bool
 	// addr is the node that the stream goes to, once it was picked.
 	addr atomic.Pointer[string]
 	// wake tells that there is something to send.
@@ -29,8 +41,9 @@ type session struct {
 
 	// heard is when the node last answered anything.
 	heard time.Time
-	// retired says that further calls go elsewhere.
-	retired bool
+	// retired says that further calls go elsewhere, and drained that the last has been answered.
+	retired, drained bool
+	sentBytes        int
 	// queue are the calls that have not been sent, sent those on their way; abandoned
 	// are the ids of those whose callers have gone.
 	queue     []*sessionCall
@@ -116,6 +129,10 @@ func (s *session) follow() {
 func (s *session) retire() {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
+	s.retireLocked()
+}
+
+func (s *session) retireLocked() {
 	if s.owner.current == s {
 		s.owner.current = nil
 	}
@@ -131,39 +148,79 @@ type pickedKey struct{}
 func (s *session) run() {
 	ctx, cancel := context.WithCancel(context.WithValue(s.owner.ctx, pickedKey{}, &s.addr))
 	defer cancel()
-	stream, err := s.owner.stub.Session(ctx)
+	if s.owner.optional {
+		defer time.AfterFunc(maxStreamAge, s.retire).Stop()
+	}
+	if s.ping {
+		defer time.AfterFunc(pingTimeout, func() {
+			if !s.responded() {
+				cancel()
+			}
+		}).Stop()
+	}
+	raw, err := s.owner.conn.NewStream(ctx, &admitv1.SessionService_ServiceDesc.Streams[0], s.method, grpc.StaticMethod())
 	if err != nil {
 		s.end(err)
 		return
 	}
+	stream := &grpc.GenericClientStream[admitv1.SessionRequest, admitv1.SessionResponse]{ClientStream: raw}
 	broken := make(chan struct{})
 	go func() {
 		defer close(broken)
 		err = s.receive(stream)
 	}()
-	s.transmit(stream, broken)
-	<-broken
-	if errors.Is(err, io.EOF) {
-		err = errEnded
+	if !s.ping || stream.Send(&admitv1.SessionRequest{}) == nil { // receive learns why not
+		s.transmit(stream, broken)
 	}
+	<-broken
 	s.end(err)
 }
 
-// end fails the calls that are left.
-func (s *session) end(why error) {
-	s.retire()
-	if s.owner.ctx.Err() != nil {
-		why = errClosed
-	}
+func (s *session) responded() bool {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
+	return !s.heard.IsZero()
+}
+
+// end fails the calls that are left, or has them sent as unary calls if they had no effect.
+func (s *session) end(why error) {
+	ss := s.owner
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	s.retireLocked()
+	if !s.drained {
+		ss.support.failed(s.method, why, !s.heard.IsZero(), time.Now())
+	}
+	sent := streamError(why)
+	queued := sent
+	switch {
+	case ss.ctx.Err() != nil:
+		sent, queued = errClosed, errClosed
+	case s.heard.IsZero() && status.Code(why) == codes.Unimplemented:
+		sent, queued = errNotCarried, errNotCarried
+	case ss.optional:
+		queued = errNotCarried
+	}
 	for _, p := range s.queue {
-		p.finish(nil, why)
+		p.finish(nil, queued)
 	}
 	for _, p := range s.sent {
-		p.finish(nil, why)
+		p.finish(nil, sent)
 	}
 	s.queue, s.sent = nil, nil
+}
+
+// streamError is the error of the calls on a stream that ended. What a proxy has against the
+// stream, such as its size, says nothing about them, so they may be retried.
+func streamError(why error) error {
+	switch st := status.Convert(why); {
+	case errors.Is(why, io.EOF):
+		return errEnded
+	case len(st.Details()) > 0, st.Code() == codes.Unavailable, st.Code() == codes.Unauthenticated, st.Code() == codes.PermissionDenied:
+		return why
+	default:
+		return status.Errorf(codes.Unavailable, "the session broke: %v: %s", st.Code(), st.Message())
+	}
 }
 
 // transmit sends what is queued until the stream breaks. While one message is sent the
@@ -195,9 +252,14 @@ func (s *session) transmit(stream admitv1.SessionService_SessionClient, broken <
 func (s *session) take(now time.Time) (req *admitv1.SessionRequest, over bool) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
-	n, gone := s.fitting(), min(len(s.abandoned), maxOpen)
+	n, size := fitting(s.queue)
+	gone := min(len(s.abandoned), maxOpen)
 	if n+gone == 0 {
-		return nil, s.retired && len(s.sent) == 0
+		s.drained = s.retired && len(s.sent) == 0
+		return nil, s.drained
+	}
+	if s.sentBytes += size; s.owner.optional && s.sentBytes >= maxStreamBytes {
+		s.retireLocked()
 	}
 	req = &admitv1.SessionRequest{Abandoned: s.abandoned[:gone:gone], Calls: make([]*admitv1.SessionCall, n)}
 	for i, p := range s.queue[:n] {
@@ -211,16 +273,6 @@ func (s *session) take(now time.Time) (req *admitv1.SessionRequest, over bool) {
 	clear(s.queue[:n]) // so that what was sent can be freed
 	s.queue, s.abandoned = s.queue[n:], s.abandoned[gone:]
 	return req, false
-}
-
-// fitting returns how many of the queued calls the next message takes.
-func (s *session) fitting() (n int) {
-	for size := 0; n < min(len(s.queue), maxMessageCalls); n++ {
-		if size += s.queue[n].size; n > 0 && size > maxMessageBytes {
-			break
-		}
-	}
-	return n
 }
 
 // receive takes answers until the stream breaks, and returns why.
@@ -246,6 +298,7 @@ func (s *session) settle(answers []*admitv1.SessionAnswer) (trouble error) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
 	s.heard = time.Now()
+	s.owner.support.confirmed = true
 	for _, a := range answers {
 		p := s.sent[a.GetId()]
 		if p == nil {

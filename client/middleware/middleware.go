@@ -46,8 +46,8 @@ func WithStats(stats *Stats) Option { return func(l *limiter) { l.stats = stats 
 func WithLogger(log *slog.Logger) Option { return func(l *limiter) { l.log = log } }
 
 // WithoutRateLimitHeaders stops [HTTP] from writing RateLimit headers. Use it to keep the
-// limits private, or to let a sidecar grant requests from its share or fallback: only the
-// cluster can report what is left, so with headers every request goes there.
+// limits private, or to let a sidecar grant requests from its share or fallback: with
+// headers it sends every request to the cluster. A client with [client.WithShares] estimates them instead.
 func WithoutRateLimitHeaders() Option { return func(l *limiter) { l.noHeaders = true } }
 
 type limiter struct {

@@ -46,6 +46,7 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.DurationVar(&r.MaxWait, "max-wait", r.MaxWait, "longest time that a request waits for its turn, including retries after a 429")
 	f.DurationVar(&r.TargetTimeout, "target-timeout", r.TargetTimeout, "longest time until the target's response begins, and between its pieces")
 	f.BoolVar(&r.FailOpen, "fail-open", r.FailOpen, "forward requests without a permit while the cluster is unavailable")
+	f.BoolVar(&r.Shares, "shares", r.Shares, "grant requests in process, without a slot, if all their buckets have share; not for calls whose LLM tokens are counted")
 	bindSection(f, "categories", &ruleList{&r.Categories})
 	bindSection(f, "prices", &priceTable{&r.Prices})
 }

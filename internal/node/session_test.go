@@ -20,7 +20,7 @@ import (
 )
 
 // ways are how a client's calls travel.
-var ways = map[string][]client.Option{"by themselves": nil, "in a session": {client.WithSession()}}
+var ways = map[string][]client.Option{"by default": nil, "by themselves": {client.WithoutSession()}, "in a session": {client.WithSession()}}
 
 // wide is a pool with so many slots and nothing else that limits.
 func wide(slots int) string {

@@ -58,6 +58,8 @@ type Route struct {
 	MaxWait       time.Duration
 	TargetTimeout time.Duration
 	FailOpen      bool
+	// Shares grants unmetered calls from leased tokens, without a slot, if all their buckets allow it.
+	Shares bool
 }
 
 // CategoryRule gives a category to the requests that match all its patterns. An empty one matches anything.

@@ -117,7 +117,7 @@ func (x *exchange) answer(resp *http.Response, err error) {
 // run asks for permits until an attempt has answered.
 func (x *exchange) run() {
 	for !x.answered {
-		x.work.MaxWait = max(x.waitLeft(), 0)
+		x.work.MaxWait, x.work.RateOnly = max(x.waitLeft(), 0), x.route.usesShares(x.bill)
 		ctx, cancel := context.WithCancel(x.out.Context())
 		granted := context.AfterFunc(x.handler.draining, cancel)
 		x.route.metrics.waiting.Inc()
@@ -249,7 +249,9 @@ func (x *exchange) throttled(resp *http.Response) (outcome error, again bool) {
 	if !x.route.provider.Transient(start) {
 		return nil, false
 	}
-	wait := provider.RetryAfter(resp.Header, time.Now())
+	now := time.Now()
+	x.route.throttledAt.Store(&now)
+	wait := provider.RetryAfter(resp.Header, now)
 	outcome = client.Throttled{RetryAfter: wait, Bucket: x.bill.limits.own}
 	if wait == 0 {
 		x.backoff = max(2*x.backoff, firstBackoff)

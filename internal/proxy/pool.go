@@ -36,6 +36,8 @@ type limits struct {
 	own     string
 	sliding bool
 	pacers  []*pacer
+	// shared says that it has buckets, and that the proxy may lease tokens of them all.
+	shared bool
 }
 
 func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
@@ -54,10 +56,16 @@ func newPool(resp *admitv1.GetPoolResponse, old pacers) *pool {
 func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 	l := &limits{capacity: map[string]int64{}, observed: map[string][]string{}}
 	shared := map[string][]string{}
+	var leasable, others int
 	for _, b := range buckets {
 		own := slices.Contains(b.GetCategories(), category)
 		if !own && len(b.GetCategories()) > 0 {
 			continue
+		}
+		if b.GetShare() != nil {
+			leasable++
+		} else if b.GetScope() != admitv1.Bucket_KEY { // the proxy sends no keys
+			others++
 		}
 		l.sliding = l.sliding || b.GetSliding()
 		if pacer := p.pacers[b.GetName()]; pacer != nil {
@@ -88,6 +96,7 @@ func (p *pool) limitsOf(buckets []*admitv1.Bucket, category string) *limits {
 			shared[meter] = append(shared[meter], b.GetName())
 		}
 	}
+	l.shared = leasable > 0 && others == 0
 	// A provider's headers describe the model's limit, if there is one.
 	for meter, names := range shared {
 		if l.observed[meter] == nil {

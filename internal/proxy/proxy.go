@@ -72,6 +72,9 @@ func Check(cfg Config) error {
 
 func dial(cfg *Config) (*client.Client, error) {
 	opts := []client.Option{client.WithSession()}
+	if slices.ContainsFunc(cfg.Routes, func(r Route) bool { return r.Shares }) {
+		opts = append(opts, client.WithShares())
+	}
 	if cfg.CACert != "" {
 		opts = append(opts, client.WithTLSFiles(cfg.CACert, cfg.Cert, cfg.Key), client.WithTokenFile(cfg.TokenFile))
 	}

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/admitd/admit/client/middleware"
 	"github.com/admitd/admit/internal/proxy/provider"
@@ -22,6 +24,17 @@ type route struct {
 	transport *http.Transport
 	metrics   routeMetrics
 	log       *slog.Logger
+	// throttledAt is when the target last returned a 429, or nil.
+	throttledAt atomic.Pointer[time.Time]
+}
+
+// permitsAfter429 is how long requests take permits after a 429. Only the release of a permit can pause a bucket.
+const permitsAfter429 = 10 * time.Second
+
+// usesShares reports whether a call may be granted from leased tokens.
+func (r *route) usesShares(b *bill) bool {
+	throttled := r.throttledAt.Load()
+	return r.Shares && b.limits.shared && !b.call.Metered && (throttled == nil || time.Since(*throttled) >= permitsAfter429)
 }
 
 // strip returns the URL without the route's prefix, or nil if it has another.

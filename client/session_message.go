@@ -1,0 +1,65 @@
+package client
+
+import (
+	"unicode/utf8"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// A message takes no further calls once it holds this much.
+	maxMessageCalls = 1000
+	maxMessageBytes = 256 << 10
+	// maxCallBytes is more than any valid call needs.
+	maxCallBytes = 128 << 10
+	// callFraming is at least the size of a call's ID, timeout, traceparent and framing.
+	callFraming = 96
+)
+
+// weigh returns how much of a message a call takes at most, and whether it may go into one.
+// A call that the server could not decode must fail alone, and not end the stream.
+func weigh(call *admitv1.SessionCall) (size int, fits bool) {
+	switch a, n, r := call.GetAcquire(), call.GetRenew(), call.GetRelease(); {
+	case a != nil:
+		fits = validText(a.GetPool(), a.GetTenant(), a.GetCategory(), a.GetLockKey(), a.GetDedupeKey(), a.GetRequestId(), a.GetWorkerId()) &&
+			validNames(a.GetCosts())
+		for name, value := range a.GetKeys() {
+			fits = fits && validText(name, value)
+		}
+	case n != nil:
+		fits = validText(n.GetTokens()...)
+	case r != nil:
+		fits = validText(r.GetToken(), r.GetBucket(), r.GetFailureCode()) && validNames(r.GetActualCosts()) && validNames(r.GetObserved())
+	}
+	size = call.SizeVT() + callFraming
+	return size, fits && size <= maxCallBytes
+}
+
+func validText(texts ...string) bool {
+	for _, text := range texts {
+		if !utf8.ValidString(text) {
+			return false
+		}
+	}
+	return true
+}
+
+func validNames(amounts map[string]int64) bool {
+	for name := range amounts {
+		if !utf8.ValidString(name) {
+			return false
+		}
+	}
+	return true
+}
+
+// fitting returns how many of the calls the next message takes, and their size.
+func fitting(queue []*sessionCall) (n, size int) {
+	for ; n < min(len(queue), maxMessageCalls); n++ {
+		if n > 0 && size+queue[n].size > maxMessageBytes {
+			break
+		}
+		size += queue[n].size
+	}
+	return n, size
+}

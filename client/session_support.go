@@ -1,0 +1,68 @@
+package client
+
+import (
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+	admitv1alpha1 "github.com/admitd/admit/proto/admit/v1alpha1"
+)
+
+// sessionMode says which calls use a session.
+type sessionMode uint8
+
+const (
+	concurrentCalls sessionMode = iota
+	allCalls
+	noCalls
+)
+
+const (
+	// pingTimeout is how long a proxy may buffer a stream before it counts as unable to carry one.
+	pingTimeout = 3 * time.Second
+	// Calls are unary for afterBreak when a stream breaks, and for afterRefusal when one never worked.
+	afterBreak   = time.Second
+	afterRefusal = 30 * time.Second
+)
+
+// sessionSupport is what a client knows of whether the server, and any proxy before it, supports
+// sessions. sessions.mu guards it.
+type sessionSupport struct {
+	// assumed is set by WithSession: calls do not wait for a ping to be answered.
+	assumed bool
+	// confirmed is set from a stream's first response until a stream breaks.
+	confirmed bool
+	// alpha selects the service's former name, which is all that older servers have. They cannot
+	// answer a ping, so it is used only if support is assumed.
+	alpha bool
+	// retryAt is when a stream may be opened again.
+	retryAt time.Time
+}
+
+func (s *sessionSupport) mayOpen(now time.Time) bool { return !now.Before(s.retryAt) }
+
+// usable reports whether an open stream may carry calls.
+func (s *sessionSupport) usable() bool { return s.assumed || s.confirmed }
+
+func (s *sessionSupport) method() string {
+	if s.alpha {
+		return admitv1alpha1.SessionService_Session_FullMethodName
+	}
+	return admitv1.SessionService_Session_FullMethodName
+}
+
+// failed notes that a stream to a method ended with an error, and whether it had any response before.
+func (s *sessionSupport) failed(method string, err error, responded bool, now time.Time) {
+	s.confirmed = false
+	switch code := status.Code(err); {
+	case s.assumed && code != codes.Unimplemented:
+	case s.assumed && method == admitv1.SessionService_Session_FullMethodName:
+		s.alpha = true
+	case responded || code == codes.Unavailable:
+		s.retryAt = now.Add(afterBreak)
+	default:
+		s.alpha, s.retryAt = false, now.Add(afterRefusal)
+	}
+}

@@ -1,0 +1,49 @@
+package client
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/admitd/admit/internal/rpc/healthwatch"
+	"github.com/admitd/admit/internal/share"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// WithShares makes the client lease tokens of the buckets that have `share` in the policy, and
+// grant RateOnly work from them in process, without a call. Leased tokens are deducted from the
+// bucket, so the limit holds even if the process is killed. In an outage the client spends what it
+// holds, and then follows the bucket's on_loss. [Client.Close] returns the unspent tokens.
+//
+// Work with Settle, RequestID, Backlog, TTL, MaxHold, IssuedAt, LockKey, DedupeKey, Costs or Keys
+// always goes to the cluster. The Limits of a local grant are estimates, and its Shedding is
+// shared with other grants: do not modify it. The client must be connected to nodes, not to a sidecar.
+func WithShares() Option {
+	return func(c *config) { c.shares = true }
+}
+
+// returnWithin bounds how long Close tries to return leased tokens.
+const returnWithin = 2 * time.Second
+
+// shares are the tokens that a client has leased.
+type shares struct {
+	*share.Cache
+	health *healthwatch.Watcher
+}
+
+func newShares(conn grpc.ClientConnInterface) *shares {
+	health := healthwatch.Start(conn, func(bool) {})
+	return &shares{health: health, Cache: share.New(conn, share.Options{
+		MaxKeys: share.DefaultMaxKeys, Node: &admitv1.NodeShare{Id: share.NewNodeID(), Owned: 1, Total: 1},
+		Serving: health.Serving, Log: slog.Default(),
+	})}
+}
+
+func (s *shares) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), returnWithin)
+	defer cancel()
+	s.Close(ctx)
+	s.health.Close()
+}
