@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,7 +16,6 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/e2e/harness"
-	policyfile "github.com/admitd/admit/internal/policy"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -36,15 +36,13 @@ var sharedEdge = fmt.Sprintf(`pools:
     - {name: user, match: {user: "*"}, tenant: "{user}", buckets: [user]}
 `, siteCapacity, siteRefill, userCapacity, userRefill)
 
-func applyYAML(t *testing.T, api *client.Client, text string) {
+func applyYAML(t *testing.T, leader *harness.Node, text string) {
 	t.Helper()
-	p, _, err := policyfile.Load("policy.yaml", []byte(text))
-	if err == nil {
-		_, err = api.Policy().ApplyPolicy(background, &admitv1.ApplyPolicyRequest{Policy: p, Force: true})
-	}
-	if err != nil {
+	file := filepath.Join(t.TempDir(), "policy.yaml")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	leader.Admitctl("policy", "apply", "--force", file)
 }
 
 func askEnvoy(ctx context.Context, api *client.Client, user string) (*ratelimitv3.RateLimitResponse, error) {
@@ -87,7 +85,7 @@ func TestLocalGrantsNeverOvershoot(t *testing.T) {
 	t.Parallel()
 	dir := harness.Folder(t)
 	cluster := harness.StartCluster(t, dir, members)
-	applyYAML(t, cluster.Dial(), sharedEdge)
+	applyYAML(t, cluster.Nodes[cluster.Leader()], sharedEdge)
 	var upstream []string
 	for _, n := range cluster.Nodes {
 		upstream = append(upstream, n.Addr())
@@ -187,7 +185,7 @@ func TestEnvoySharesFollowPausesAndPolicyEdits(t *testing.T) {
 			node := harness.StartNode(t, dir)
 			admin := node.Dial()
 			longLeases := strings.ReplaceAll(sharedEdge, "ttl: 2s", "ttl: 1h, idle_return: 1h")
-			applyYAML(t, admin, longLeases)
+			applyYAML(t, node, longLeases)
 			api, metrics, series := admin, node.HTTPAddr(), "admit_envoy_share_grants_total"
 			if holder == "sidecar" {
 				sidecar := harness.StartSidecar(t, filepath.Join(dir, "sidecar"), []string{node.Addr()})
@@ -238,7 +236,7 @@ func TestEnvoySharesFollowPausesAndPolicyEdits(t *testing.T) {
 			}
 			localGrant()
 			banned := strings.Replace(longLeases, "    rules:\n", "    rules:\n    - {name: ban, match: {user: a}, buckets: [none]}\n", 1)
-			applyYAML(t, admin, strings.Replace(banned, "  envoy:", "  - {name: none, scope: POOL, blocked: true}\n  envoy:", 1))
+			applyYAML(t, node, strings.Replace(banned, "  envoy:", "  - {name: none, scope: POOL, blocked: true}\n  envoy:", 1))
 			deniedSoon("a new rule")
 		})
 	}

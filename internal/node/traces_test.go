@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -150,7 +151,7 @@ func TestOneTraceFromTheCallerToTheLog(t *testing.T) {
 	sink.mu.Lock()
 	defer sink.mu.Unlock()
 	for _, span := range sink.spans {
-		if span.trace != known[0] && span.trace != known[1] {
+		if !slices.Contains(known, span.trace) {
 			t.Errorf("nobody asked for %+v", span)
 		}
 	}
