@@ -1,20 +1,12 @@
 import asyncio
-import functools
 import multiprocessing
 
 import pytest
+from concurrency import in_event_loop
 from programs import entries, run
 
 import admit
 from admit.asgi import AdmitMiddleware
-
-
-def in_event_loop(test):
-    @functools.wraps(test)
-    def wrapper(**fixtures):
-        asyncio.run(asyncio.wait_for(test(**fixtures), 60))
-
-    return wrapper
 
 
 @in_event_loop

@@ -12,6 +12,7 @@ class Config:
         fields = parse(ClientOptions, options)
         self.addresses = _addresses(addresses)
         self.retry_for: float = fields.get("retry_for", 15)
+        self.session: bool = fields.get("session", True)
         self.credentials = Credentials(fields)
 
 

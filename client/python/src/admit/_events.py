@@ -14,7 +14,8 @@ import grpc
 
 from ._errors import AdmitError, RpcError
 from ._options import EventSpec, WatchOptions, check_type, parse
-from ._rpc import ATTEMPT_TIMEOUT, Rpc, decode, new_request_id
+from ._rpc import ATTEMPT_TIMEOUT, Rpc
+from ._status import decode
 from .v1 import event_service_pb2 as pb
 
 _SILENCE = 15.0  # nodes respond at least every 10 s
@@ -47,7 +48,7 @@ async def publish(rpc: Rpc, pool: str, event: Mapping[str, Any]) -> int:
 
 async def publish_many(rpc: Rpc, pool: str, events: Iterable[Mapping[str, Any]]) -> list[int | AdmitError]:
     check_type("pool", pool, str)
-    request = pb.PublishRequest(pool=pool, events=[_spec(e) for e in events])
+    request = pb.PublishRequest(pool=pool, events=[_spec(rpc, e) for e in events])
     if not request.events:
         return []
     response, _ = await rpc.call(request, timeout=ATTEMPT_TIMEOUT + len(request.events) / 100)
@@ -57,10 +58,10 @@ async def publish_many(rpc: Rpc, pool: str, events: Iterable[Mapping[str, Any]])
     ]
 
 
-def _spec(event: Mapping[str, Any]) -> pb.EventSpec:
+def _spec(rpc: Rpc, event: Mapping[str, Any]) -> pb.EventSpec:
     check_type("event", event, Mapping)
     spec = pb.EventSpec(**parse(EventSpec, event))
-    spec.id = spec.id or new_request_id()
+    spec.id = spec.id or rpc.new_id()
     return spec
 
 

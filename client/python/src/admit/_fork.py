@@ -42,7 +42,7 @@ class ForkGuard:
             self._anchor = grpc.insecure_channel("unix:unused")
 
     def add_poller(self, channels: Channels) -> None:
-        """Register channels that keep a thread inside gRPC between calls."""
+        """Register channels or sessions that keep a thread inside gRPC between calls."""
         with self._gate:
             self._pollers.add(channels)
 

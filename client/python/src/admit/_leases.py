@@ -63,11 +63,14 @@ class Leases:
     async def _acquire_once(self, request: AcquireRequest, wait: float, within: float) -> Permit:
         try:
             response, sent = await self.rpc.call(request, wait=wait, within=within)
-            if not response.decision.HasField("permit"):
-                raise ShedError(response.decision.shed, response.shedding)
-            permit = Permit(response.decision.permit, response.shedding, sent)
-            permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
-            await self.hold([permit], within)
+            decision = response.decision
+            if not decision.HasField("permit"):
+                raise ShedError(decision.shed, response.shedding)
+            permit = Permit(decision.permit, response.shedding, sent)
+            if request.report_limits:
+                permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
+            if permit._live:
+                await self.hold([permit], within)
         except (asyncio.CancelledError, KeyboardInterrupt):
             if not request.rate_only:
                 await self._abandon(request)

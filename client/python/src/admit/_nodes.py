@@ -4,7 +4,7 @@ import threading
 import time
 from collections.abc import Sequence
 
-from ._transport import BlockingTransport, Transport
+from ._transport import BlockingTransport, Sender
 
 # A frozen or cut-off leader is noticed within two of the default election timeouts.
 _SLOW_CALL = 0.5
@@ -32,8 +32,8 @@ class Nodes:
 class HealthChecker:
     """Tells a call that is queued from one whose node has failed. It checks a node only while a call to it is slow."""
 
-    def __init__(self, nodes: Nodes, prober: BlockingTransport, transports: Sequence[Transport]) -> None:
-        self._nodes, self._prober, self._transports = nodes, prober, transports
+    def __init__(self, nodes: Nodes, prober: BlockingTransport, senders: Sequence[Sender]) -> None:
+        self._nodes, self._prober, self._senders = nodes, prober, senders
         self._lock = threading.Lock()
         self._calls: dict[object, tuple[str, float]] = {}
         self._running = False
@@ -75,6 +75,6 @@ class HealthChecker:
             if other != address and self._prober.is_serving(other, _PROBE_TIMEOUT):
                 if self._nodes.current == address:
                     self._nodes.current = other
-                for transport in self._transports:
-                    transport.abandon(address)
+                for sender in self._senders:
+                    sender.abandon(address)
                 return

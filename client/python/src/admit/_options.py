@@ -29,6 +29,7 @@ class ClientOptions(TypedDict, total=False):
     token: str | None
     token_file: str | PathLike[str] | None
     retry_for: Duration
+    session: bool
 
 
 class TakeOptions(TypedDict, total=False):
@@ -159,7 +160,8 @@ def _types(schema: type) -> dict[str, tuple[type, ...]]:
 def parse(schema: type, options: Mapping[str, Any], **names: str) -> dict[str, Any]:
     """Check options and required strings, and merge them. None is dropped and durations become seconds."""
     for name, text in names.items():
-        check_type(name, text, str)
+        if type(text) is not str:
+            check_type(name, text, str)
     fields: dict[str, Any] = names
     known = _types(schema)
     for name, value in options.items():

@@ -17,18 +17,28 @@ from .v1.shedding_pb2 import Shedding
 _LOSS_REASONS = {permit_pb2.LOSS_REASON_MAX_HOLD: "MAX_HOLD", permit_pb2.LOSS_REASON_REVOKED: "REVOKED"}
 
 
+class _LazyEvent:
+    """The attribute `lost`, created on first use. An Event costs as much as the rest of a Permit."""
+
+    def __get__(self, permit: "Permit | None", _: object = None) -> threading.Event:
+        attributes = {} if permit is None else vars(permit)
+        event: threading.Event = attributes.setdefault("lost", threading.Event())  # atomic, so threads agree
+        return event
+
+
 class Permit:
     """A time-limited right to work. The `lost` event is set when the work must stop.
 
     With `report_limits`, `limits` has what is left in each bucket that it charged.
     """
 
+    lost = _LazyEvent()
+
     def __init__(self, permit: permit_pb2.Permit, shedding: Shedding, sent: float) -> None:
         self.token, self.fence = permit.token, permit.fence
         self.pool, self.tenant, self.lane = permit.pool, permit.tenant, permit.lane
         self.shedding = shedding
         self.limits: list[BucketLimit] = []
-        self.lost = threading.Event()
         self._lost_reason, self._lost_at = "", math.inf
         self._on_lost: Callable[[], object] | None = None
         self._actual_cost: int | None = None
@@ -37,13 +47,14 @@ class Permit:
         self._unbilled = False
         self._failure: BaseException | None = None
         self._failure_code = ""
-        self._live = permit.state == permit_pb2.PERMIT_STATE_LIVE
+        self._ttl, self._stop_at, self._renew_at, self._at_max_hold = 0.0, -math.inf, math.inf, False
+        state = permit.state
+        self._live = state == permit_pb2.PERMIT_STATE_LIVE
         # The process that renews and releases the permit, if any.
         self._owner = os.getpid() if self._live else None
-        granted = min(sent + permit.waited.ToNanoseconds() / 1e9, time.monotonic())
-        self._ttl, self._stop_at = 0.0, -math.inf
-        self._extend(granted, permit)
-        if not self._live and permit.state != permit_pb2.PERMIT_STATE_SPENT:
+        if self._live:
+            self._extend(min(sent + permit.waited.ToNanoseconds() / 1e9, time.monotonic()), permit)
+        elif state != permit_pb2.PERMIT_STATE_SPENT:
             self._lose("EXPIRED")
 
     def check(self) -> None:

@@ -7,32 +7,40 @@ import time
 from typing import Any
 
 import grpc
-from google.rpc import error_details_pb2, status_pb2
 
 from ._config import Config
-from ._errors import EventsExpired, RpcError
+from ._errors import RpcError
 from ._nodes import HealthChecker, Nodes
-from ._transport import Transport
+from ._status import decode
+from ._transport import Sender, Transport
 
 ATTEMPT_TIMEOUT = 3.0
 LONGEST_RETRY = 600.0  # the cluster remembers no request ID for longer
 _RETRY_MARGIN = 15.0  # for an attempt that is still on its way when the client gives up
-
-
-def new_request_id() -> str:
-    """Return a random ID. The time prefix keeps recent IDs together in the cluster's index."""
-    return f"{time.time_ns() // 1_000_000:012x}{os.urandom(10).hex()}"
+_ID_BYTES = 10
+_IDS_PER_READ = 128
 
 
 class Rpc:
-    def __init__(self, config: Config, nodes: Nodes, transport: Transport, health: HealthChecker | None) -> None:
+    def __init__(
+        self, config: Config, nodes: Nodes, transport: Transport, sender: Sender, health: HealthChecker | None
+    ) -> None:
         self.retry_for, self.credentials = config.retry_for, config.credentials
-        self.nodes, self.transport, self._health = nodes, transport, health
+        self.nodes, self.transport, self._sender, self._health = nodes, transport, sender, health
+        self._random: list[str] = []  # a forked child has its own Rpc
+
+    def new_id(self) -> str:
+        """Return a random ID. The time prefix keeps recent IDs together in the cluster's index."""
+        try:
+            suffix = self._random.pop()
+        except IndexError:  # in bulk, because each read is a system call that releases the GIL
+            suffix, *self._random = os.urandom(_ID_BYTES * _IDS_PER_READ).hex(" ", _ID_BYTES).split()
+        return f"{time.time_ns() // 1_000_000:012x}{suffix}"
 
     def retry_id(self, wait: float = 0) -> str:
         """Return a request ID that the cluster may forget when its permits or this client's retries have ended."""
         seconds = math.ceil(min(wait + self.retry_for + _RETRY_MARGIN, LONGEST_RETRY))
-        return f"admit-retry-{seconds}s-{new_request_id()}"
+        return f"admit-retry-{seconds}s-{self.new_id()}"
 
     async def call(
         self,
@@ -56,9 +64,14 @@ class Rpc:
             address, sent = self.nodes.current, time.monotonic()
             remaining = max(wait_until - sent, 0)
             if wait:
-                request.max_wait.FromMilliseconds(int(remaining * 1000))
+                max_wait = request.max_wait  # FromMilliseconds is slower
+                max_wait.seconds, max_wait.nanos = divmod(int(remaining * 1000) * 1_000_000, 1_000_000_000)
+            limit = min(remaining + timeout, deadline - sent)
+            watched = self._health.begin(address, sent) if self._health else None
             try:
-                response, trailers = await self._send(address, request, sent, min(remaining + timeout, deadline - sent))
+                response, trailers = await self._sender.send(address, request, limit)
+            except grpc.RpcError as failure:
+                error = decode(failure)
             except RpcError as failure:
                 error = failure
             else:
@@ -66,6 +79,9 @@ class Rpc:
                     if name == "admit-leader":
                         self.nodes.prefer(value)
                 return response, sent
+            finally:
+                if self._health:
+                    self._health.end(watched)
             if not reloaded and self.credentials.may_fix(error):
                 reloaded = True
                 continue
@@ -80,27 +96,3 @@ class Rpc:
                 raise error
             await self.transport.sleep(delay)
             backoff = min(backoff * 2, 1)
-
-    async def _send(self, address: str, request: Any, sent: float, timeout: float) -> tuple[Any, Any]:
-        watched = self._health.begin(address, sent) if self._health else None
-        try:
-            return await self.transport.send(address, request, timeout)
-        except grpc.RpcError as failure:
-            raise decode(failure) from None
-        finally:
-            if self._health:
-                self._health.end(watched)
-
-
-def decode(failure: Any) -> RpcError:
-    info, retry = error_details_pb2.ErrorInfo(), error_details_pb2.RetryInfo()
-    for name, value in failure.trailing_metadata() or ():
-        if name == "grpc-status-details-bin":
-            for detail in status_pb2.Status.FromString(value).details:
-                if not detail.Unpack(info):
-                    detail.Unpack(retry)
-    if info.reason == "EVENTS_EXPIRED":
-        expired = EventsExpired(failure.code().name, info.reason, failure.details())
-        expired.offset, expired.first_offset = int(info.metadata["offset"]), int(info.metadata["first_offset"])
-        return expired
-    return RpcError(failure.code().name, info.reason, failure.details(), retry.retry_delay.ToNanoseconds() / 1e9)

@@ -11,10 +11,10 @@ import sys
 import threading
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
 from functools import cache
-from typing import Any, TypeVar, cast
+from typing import Any, Protocol, TypeVar, cast
 
 import grpc
 from google.protobuf.message import Message
@@ -24,6 +24,7 @@ from ._config import Config
 from ._errors import AdmitError, RpcError
 from ._fork import guard
 from .v1 import admission_service_pb2, due_work_service_pb2, event_service_pb2
+from .v1.session_service_pb2 import SessionRequest, SessionResponse
 
 T = TypeVar("T")
 
@@ -75,6 +76,14 @@ def _cooperate_with_gevent() -> None:
     init_gevent()
 
 
+class Sender(Protocol):
+    """Makes single attempts: a Transport, or a multiplexer in front of one."""
+
+    async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]: ...
+
+    def abandon(self, address: str) -> None: ...
+
+
 class Transport(ABC):
     """One channel per node, opened on first use."""
 
@@ -112,6 +121,10 @@ class Transport(ABC):
     @abstractmethod
     def _close_channel(self, channel: Any) -> None: ...
 
+    @abstractmethod
+    def _is_intercepted(self, channel: Any) -> bool:
+        """Whether instrumentation, such as OpenTelemetry's, has patched gRPC to add interceptors to the channel."""
+
     def _follow_certificates(self) -> None:
         """Replace the channels if the certificates have changed, since a channel keeps those it was opened with."""
         self._credentials.refresh()
@@ -142,6 +155,16 @@ class Transport(ABC):
                 _registered_method=True,  # as in generated stubs
             )
         return stub
+
+    def _session_stub(self, address: str) -> Any:
+        self._follow_certificates()
+        if self._closed:
+            raise AdmitError("the client is closed")
+        channel = self._channel(address)
+        if self._is_intercepted(channel):
+            raise AdmitError("the channel has interceptors, which would not see the calls of a session")
+        method = "/admit.v1.SessionService/Session"
+        return channel.stream_stream(method, SessionRequest.SerializeToString, SessionResponse.FromString)
 
     def _connect(self, address: str) -> Any:
         if not guard.child_is_safe:
@@ -194,6 +217,13 @@ class BlockingTransport(Transport):
             finally:
                 if not open_call:
                     guard.end_call(self)
+
+    def open_session(self, address: str, timeout: float, messages: Iterator[SessionRequest]) -> Any:
+        """Start a session stream. The caller must be registered with the fork guard until it ends."""
+        return self._session_stub(address)(messages, timeout, self._credentials.metadata)
+
+    def _is_intercepted(self, channel: Any) -> bool:
+        return type(channel).__module__ != "grpc._channel"
 
     async def read(self, call: Any, give_up: Callable[[], bool]) -> Any:
         done = threading.Event()
@@ -263,12 +293,30 @@ class AsyncTransport(Transport):
         self._calls: dict[Any, str] = {}  # the unary calls in flight, with their addresses
         self._closing: set[asyncio.Future[None]] = set()
 
-    def _stub(self, address: str, request: Message) -> Any:
+    def _follow_loop(self) -> None:
         loop = asyncio.get_running_loop()
         if loop is not self._loop:  # a channel works only in the loop that opened it
             guard.add_poller(self)
             self._loop, self._channels, self._stubs, self._retired = loop, {}, {}, {}
+
+    def _stub(self, address: str, request: Message) -> Any:
+        self._follow_loop()
         return super()._stub(address, request)
+
+    def open_session(self, address: str, timeout: float) -> Any:
+        self._follow_loop()
+        return self._session_stub(address)(timeout=timeout, metadata=self._credentials.metadata)
+
+    async def flush_events(self, address: str) -> None:
+        """Wait for the events of a cancelled stream. If they outlive their loop, gRPC logs errors in the next one."""
+        if channel := self._channels.get(address):
+            with suppress(grpc.aio.UsageError):  # the channel is closed
+                # An open channel is never in this state, so the result only passes through gRPC's event queue.
+                await channel.wait_for_state_change(grpc.ChannelConnectivity.SHUTDOWN)
+
+    def _is_intercepted(self, channel: Any) -> bool:
+        # gRPC has no public way to ask. If the attribute is renamed, calls stay unary.
+        return type(channel).__module__ != "grpc.aio._channel" or bool(getattr(channel, "_unary_unary_interceptors", 1))
 
     async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
         call = self._stub(address, request)(request, timeout=timeout, metadata=self._credentials.metadata)

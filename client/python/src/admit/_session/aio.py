@@ -1,0 +1,90 @@
+"""The sessions of an AsyncClient."""
+
+import asyncio
+import gc
+import time
+from contextlib import suppress
+from typing import Any
+
+from .._credentials import Credentials
+from .._fork import guard
+from .._transport import AsyncTransport
+from .calls import FIELDS, Call
+from .multiplexer import Multiplexer
+from .task_session import TaskSession
+
+
+class AsyncMultiplexer(Multiplexer[TaskSession]):
+    _loop: asyncio.AbstractEventLoop | None = None
+
+    def __init__(self, transport: AsyncTransport, credentials: Credentials) -> None:
+        super().__init__(credentials)
+        self._transport = transport
+
+    async def send(self, address: str, request: Any, timeout: float) -> tuple[Any, Any]:
+        if (field := FIELDS.get(type(request))) is None:
+            return await self._transport.send(address, request, timeout)
+        self._in_flight += 1
+        try:
+            if self._is_concurrent():
+                if (loop := asyncio.get_running_loop()) is not self._loop:  # a stream works only in its own loop
+                    guard.add_poller(self)
+                    self._loop, self._current = loop, None
+                now, future = time.monotonic(), loop.create_future()
+                call = Call(request, field, now + timeout, future)
+                if session := self._submit(address, call, now):
+                    try:
+                        outcome = await future
+                    except asyncio.CancelledError:
+                        session.abandon(call)
+                        raise
+                    if type(outcome) is tuple:
+                        return outcome
+                    if outcome:
+                        raise outcome
+                    timeout = call.deadline - time.monotonic()
+            return await self._transport.send(address, request, timeout)
+        finally:
+            self._in_flight -= 1
+
+    def _new_session(self, address: str, ping: bool) -> TaskSession:
+        return TaskSession(address, ping, self._pause, self._transport)
+
+    def _open(self, address: str, ping: bool) -> TaskSession:
+        session = super()._open(address, ping)
+        session.task.add_done_callback(lambda _: self._forget(session))
+        return session
+
+    def _reachable(self) -> list[TaskSession]:
+        loop = asyncio.get_running_loop()
+        return [session for session in self._sessions if session.task.get_loop() is loop]
+
+    def abandon(self, address: str) -> None:
+        """Fail the calls to a node with a transient error. Any thread may call this."""
+        self._transport.abandon(address)
+        if loop := self._loop:
+            with suppress(RuntimeError):  # the loop is closed
+                loop.call_soon_threadsafe(self._abandon, address)
+
+    async def close(self) -> None:
+        self._closed = True
+        await self._stop()
+
+    async def _stop(self) -> None:
+        sessions = self._reachable()
+        for session in sessions:
+            session.cancel()
+        if sessions:
+            await asyncio.wait([session.task for session in sessions])
+
+    def leave_grpc(self) -> bool:
+        """Close the sessions that a stopped loop has left open."""
+        for loop in {session.task.get_loop() for session in list(self._sessions)}:
+            stop = self._stop()
+            try:
+                loop.run_until_complete(stop)  # only its own loop can free a stream
+            except RuntimeError:  # it is closed, or a loop is running
+                stop.close()
+                return False
+            gc.collect()  # grpc.aio stops its polling thread when its last object is freed
+        return True

@@ -1,0 +1,132 @@
+"""The calls of one stream, and the messages that carry them."""
+
+from collections.abc import Callable, Iterable
+from typing import Any, Protocol
+
+from .._errors import AdmitError, RpcError
+from .._status import decode_call
+from ..v1.admission_service_pb2 import AcquireRequest, ReleaseRequest, RenewRequest
+from ..v1.session_service_pb2 import SessionRequest, SessionResponse
+
+FIELDS: dict[type, str] = {AcquireRequest: "acquire", RenewRequest: "renew", ReleaseRequest: "release"}
+
+MAX_CALLS = 4096  # a node stops reading beyond this
+MAX_WAITING = 3072  # leaves room for the Releases that queued calls wait for
+_MAX_CALL_BYTES = 128 << 10
+_MAX_MESSAGE_CALLS = 1000
+_MAX_MESSAGE_BYTES = 256 << 10
+_FRAME_BYTES = 24  # a call's ID, timeout and lengths
+
+Outcome = tuple[Any, Any] | AdmitError | None
+"""A response and its trailers, an error, or None if the call had no effect and must be sent as a unary call."""
+
+
+class Waiter(Protocol):
+    """The part of a future that delivers an outcome."""
+
+    def done(self) -> bool: ...
+
+    def set_result(self, outcome: Outcome, /) -> None: ...
+
+
+class Call:
+    __slots__ = ("abandoned", "deadline", "field", "id", "request", "sent_at", "size", "waiter", "waits")
+
+    def __init__(self, request: Any, field: str, deadline: float, waiter: Waiter) -> None:
+        self.request, self.field, self.deadline, self.waiter = request, field, deadline, waiter
+        self.size: int = request.ByteSize() + _FRAME_BYTES
+        self.waits: bool = field == "acquire" and request.HasField("max_wait")
+        self.id, self.sent_at, self.abandoned = 0, 0.0, False
+
+    def finish(self, outcome: Outcome) -> None:
+        if not self.waiter.done():
+            self.waiter.set_result(outcome)
+
+
+class CallTable:
+    """Calls from submission to response. Not thread-safe."""
+
+    def __init__(self) -> None:
+        self.total_bytes = 0
+        self.abandoned = 0  # calls whose callers have left; they count against the limits until their response
+        self._last_id = self._waiting = 0
+        self._queued: dict[int, Call] = {}
+        self._sent: dict[int, Call] = {}
+        self._to_abandon: list[int] = []
+
+    @property
+    def drained(self) -> bool:
+        """Whether no caller waits and nothing is left to send."""
+        return not self._queued and not self._to_abandon and len(self._sent) == self.abandoned
+
+    def pending(self) -> list[Call]:
+        return [call for call in (*self._queued.values(), *self._sent.values()) if not call.abandoned]
+
+    def add(self, call: Call) -> bool:
+        """Queue a call, unless it is too large or the stream is full."""
+        if call.size > _MAX_CALL_BYTES or len(self._queued) + len(self._sent) >= MAX_CALLS:
+            return False
+        if call.waits:
+            if self._waiting >= MAX_WAITING:
+                return False
+            self._waiting += 1
+        call.id = self._last_id = self._last_id + 1
+        self._queued[call.id] = call
+        self.total_bytes += call.size
+        return True
+
+    def abandon(self, call: Call) -> None:
+        if self._queued.pop(call.id, None):
+            self._waiting -= call.waits
+        elif call.id in self._sent and not call.abandoned:
+            call.abandoned = True
+            self.abandoned += 1
+            self._to_abandon.append(call.id)
+
+    def next_message(self, now: float) -> SessionRequest | None:
+        if not self._queued and not self._to_abandon:
+            return None
+        message, self._to_abandon = SessionRequest(abandoned=self._to_abandon), []
+        add, size = message.calls.add, 0
+        for call in list(self._queued.values())[:_MAX_MESSAGE_CALLS]:
+            if (size := size + call.size) > _MAX_MESSAGE_BYTES:
+                break
+            self._sent[call.id], call.sent_at = self._queued.pop(call.id), now
+            frame = add()
+            frame.id = call.id
+            getattr(frame, call.field).CopyFrom(call.request)
+            timeout, left = frame.timeout, call.deadline - now
+            timeout.seconds, timeout.nanos = divmod(int(left * 1e9) if left > 0 else 0, 1_000_000_000)
+        return message
+
+    def receive(self, message: SessionResponse) -> None:
+        trailers = (("admit-leader", message.leader_addr),) if message.leader_addr else None
+        for answer in message.answers:
+            if (call := self._sent.pop(answer.id, None)) is None:
+                continue
+            self._waiting -= call.waits
+            if call.abandoned:
+                self.abandoned -= 1
+            elif answer.HasField(call.field):
+                # A copy, because a part that the caller keeps would keep the whole message in memory.
+                part = getattr(answer, call.field)
+                response = type(part)()
+                response.CopyFrom(part)
+                call.finish((response, trailers))
+            elif answer.HasField("failure"):
+                call.finish(decode_call(answer.failure))
+            else:
+                call.finish(RpcError("INTERNAL", "", f"the response to a session call has no {call.field} result"))
+
+    def clear(self, sent: Callable[[], Outcome], queued: Callable[[], Outcome]) -> None:
+        """Finish every call. The outcomes are functions because callers cannot share an exception."""
+        _finish(self._sent.values(), sent)
+        _finish(self._queued.values(), queued)
+        self._sent, self._queued, self._to_abandon = {}, {}, []
+        self.abandoned = self._waiting = 0
+
+
+def _finish(calls: Iterable[Call], outcome: Callable[[], Outcome]) -> None:
+    for call in calls:
+        if not call.abandoned:
+            call.finish(outcome())

@@ -1,0 +1,81 @@
+"""The choice between a session and a unary call."""
+
+import time
+from abc import ABC, abstractmethod
+from typing import Generic, TypeVar
+
+from .._credentials import Credentials
+from .._errors import RpcError
+from .calls import Call
+from .session import Session
+
+S = TypeVar("S", bound=Session)
+
+
+class Multiplexer(ABC, Generic[S]):
+    """Owns the sessions of one transport: the current one, and retired ones that still drain. Not thread-safe."""
+
+    def __init__(self, credentials: Credentials) -> None:
+        self._credentials = credentials
+        self._opened_with = (credentials.metadata, credentials.certificates)
+        self._in_flight = 0  # unary calls too
+        self._current: S | None = None
+        self._sessions: set[S] = set()  # until their I/O has stopped
+        self._paused_until: dict[str, float] = {}
+        self._closed = False
+
+    @abstractmethod
+    def _new_session(self, address: str, ping: bool) -> S: ...
+
+    def _is_concurrent(self) -> bool:
+        """Whether a call that is counted in _in_flight has company.
+
+        Abandoned calls count, so that the call that cleans up after one cannot overtake it.
+        """
+        return self._in_flight > 1 or (self._current is not None and self._current.calls.abandoned > 0)
+
+    def _submit(self, address: str, call: Call, now: float) -> S | None:
+        """Add a call to a session and return that, or None if the call must be unary."""
+        credentials, session = self._credentials, self._current
+        credentials.refresh()
+        if session and (
+            session.retired
+            or session.address != address
+            or self._opened_with != (credentials.metadata, credentials.certificates)
+        ):
+            session.retire()
+            session = self._current = None
+        if session is None:
+            if not self._closed and now >= self._paused_until.get(address, 0):
+                self._open(address, ping=True)
+            return None
+        if not session.ready:
+            return None
+        if session.is_spent(now):
+            session.retire()
+            session = self._open(address, ping=False)
+        return session if not session.ended and session.add(call) else None
+
+    def _open(self, address: str, ping: bool) -> S:
+        self._opened_with = (self._credentials.metadata, self._credentials.certificates)
+        session = self._current = self._new_session(address, ping)
+        self._sessions.add(session)
+        session.start()
+        return session
+
+    def _forget(self, session: S) -> None:
+        self._sessions.discard(session)
+        if self._current is session:
+            self._current = None
+
+    def _reachable(self) -> list[S]:
+        """Return the sessions that the caller may end."""
+        return list(self._sessions)
+
+    def _pause(self, address: str, seconds: float) -> None:
+        self._paused_until[address] = max(time.monotonic() + seconds, self._paused_until.get(address, 0))
+
+    def _abandon(self, address: str) -> None:
+        for session in self._reachable():
+            if session.address == address:
+                session.fail(RpcError("UNAVAILABLE", "", f"{address} does not respond or has no leader"))

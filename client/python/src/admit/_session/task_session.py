@@ -1,0 +1,127 @@
+"""The I/O of a session in an event loop."""
+
+import asyncio
+import contextvars
+import math
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, cast
+
+import grpc
+
+from .._errors import AdmitError, RpcError
+from .._status import decode
+from .._transport import AsyncTransport, run_blocking
+from .calls import Call, Outcome
+from .session import STREAM_TIMEOUT, Session
+
+_TIMER_RESOLUTION = 0.005  # each expiry scans all calls
+
+
+class TaskSession(Session):
+    """A stream with a reader task, a writer task and one timer, which is much cheaper than one for each call."""
+
+    task: asyncio.Task[None]
+
+    def __init__(self, address: str, ping: bool, pause: Callable[[str, float], None], transport: AsyncTransport):
+        super().__init__(address, ping, pause)
+        self._transport, self._writable = transport, asyncio.Event()
+        self._timer: asyncio.TimerHandle | None = None
+        self._timer_at = math.inf
+        self._reading = False
+        self._status: RpcError | None = None
+
+    def start(self) -> None:
+        # An empty context, because the stream outlives the request that opens it.
+        self.task = asyncio.create_task(self._run(), name="admit-session", context=contextvars.Context())
+        self.task.add_done_callback(self._interrupted)
+        self._tick()
+
+    def add(self, call: Call) -> bool:
+        if not self.calls.add(call):
+            return False
+        self._writable.set()  # the writer runs after the tasks that are ready, so their calls share a message
+        if call.deadline < self._timer_at:
+            self._set_timer(call.deadline)
+        return True
+
+    def cancel(self) -> None:
+        """End the stream and cancel its calls, as closing a channel does to unary calls."""
+        for call in self.calls.pending():
+            cast("asyncio.Future[Outcome]", call.waiter).cancel()
+        self._end(None, None)
+
+    def _wake(self) -> None:
+        self._writable.set()
+
+    def _cancel(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+        if self._reading:
+            self.task.cancel()
+
+    async def _run(self) -> None:
+        if self.ended:
+            return
+        try:
+            stream = self._transport.open_session(self.address, STREAM_TIMEOUT)
+        except AdmitError as error:
+            self._closed_by(RpcError("UNIMPLEMENTED", "", str(error)))
+            return
+        stream.add_done_callback(self._keep_status)
+        writer = asyncio.create_task(self._write(stream), name="admit-session-writer")
+        self._reading = True
+        try:
+            async for message in stream:
+                self._receive(message)
+            self._reading = False
+            self._closed_by(None)
+        except grpc.RpcError as failure:
+            self._reading = False
+            self._closed_by(self._status or decode(failure))
+        finally:
+            self._reading = False
+            stream.cancel()
+            writer.cancel()
+            await asyncio.wait([writer])
+            await self._transport.flush_events(self.address)
+
+    def _interrupted(self, _: object) -> None:
+        """End the session if its task was cancelled, as by asyncio.run. The next one may open at once."""
+        self._end(RpcError("UNAVAILABLE", "", f"the session with {self.address} was cancelled"), None)
+
+    def _keep_status(self, stream: Any) -> None:
+        """Record the node's status, which gRPC replaces with INTERNAL when a write fails after it."""
+        if self._status is None:
+            with suppress(RuntimeError):  # the methods of a finished call do not suspend
+                code, details = run_blocking(stream.code()), run_blocking(stream.details())
+                trailers = run_blocking(stream.trailing_metadata())
+                self._status = decode(grpc.aio.AioRpcError(code, grpc.aio.Metadata(), trailers, details))
+
+    async def _write(self, stream: Any) -> None:
+        with suppress(grpc.RpcError, asyncio.InvalidStateError):  # the reader gets the status
+            while not self._done_writing() and not stream.done():
+                if (message := self._next_message()) is not None:
+                    await stream.write(message)
+                else:
+                    self._writable.clear()
+                    await self._writable.wait()
+            await stream.done_writing()
+
+    def _tick(self) -> None:
+        now = time.monotonic()
+        next_at = self._check(now)
+        for call in self.calls.pending():
+            if call.deadline <= now:
+                self.expire(call)
+            else:
+                next_at = min(next_at, call.deadline)
+        if not self.ended:
+            self._set_timer(max(next_at, now + _TIMER_RESOLUTION))
+
+    def _set_timer(self, at: float) -> None:
+        if self._timer:
+            self._timer.cancel()
+        self._timer_at = at
+        self._timer = self.task.get_loop().call_later(at - time.monotonic(), self._tick, context=contextvars.Context())

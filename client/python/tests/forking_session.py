@@ -1,0 +1,35 @@
+"""Forks with an open session, and exits without closing its client."""
+
+import asyncio
+import os
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import admit
+
+client, async_client = admit.Client(retry_for=0), admit.AsyncClient(retry_for=0)
+
+
+async def bursts():
+    for _ in range(5):
+        await asyncio.gather(*(async_client.take("open", "acme") for _ in range(8)))
+
+
+def load(mode):
+    if mode == "threads":
+        with ThreadPoolExecutor(8) as threads:
+            list(threads.map(lambda _: client.take("open", "acme"), range(40)))
+    elif mode == "stopped loop":
+        loop.run_until_complete(bursts())
+    else:
+        asyncio.run(bursts())
+
+
+loop = asyncio.new_event_loop()
+load(sys.argv[1])
+if not (child := os.fork()):
+    load("threads")
+    load("finished loop")
+    os._exit(0)
+assert os.waitpid(child, 0)[1] == 0
+load(sys.argv[1])
