@@ -121,7 +121,7 @@ test-typescript:
 
 # RACED lists the packages that start goroutines. The admitctl scripts are slow, so only
 # those for its concurrent commands run with the race detector.
-RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/policy ./internal/proxy ./internal/sidecar ./raftstore/... ./server/...
+RACED := ./client ./cmd/admitd ./internal/auth/certs ./internal/node ./internal/policy ./internal/proxy ./internal/share ./internal/sidecar ./raftstore/... ./server/...
 
 .PHONY: race
 race: ## test the concurrent packages with the race detector

@@ -252,7 +252,7 @@ func (Bucket_Charge) EnumDescriptor() ([]byte, []int) {
 	return file_admit_v1_policy_proto_rawDescGZIP(), []int{5, 2}
 }
 
-// What a sidecar does when it has no leased tokens and cannot reach a leader.
+// What a holder does when it has no leased tokens and cannot reach a leader.
 type TokenShare_OnLoss int32
 
 const (
@@ -1014,7 +1014,7 @@ type Bucket struct {
 	// Grant the capacity once and never refill. Cannot be combined with refill or
 	// period.
 	OneShot bool `protobuf:"varint,8,opt,name=one_shot,json=oneShot,proto3" json:"one_shot,omitempty"`
-	// Lets sidecars lease tokens. If unset, only the cluster grants. Not allowed
+	// Lets others lease tokens. If unset, only the leader grants. Not allowed
 	// with `blocked`, `one_shot`, `sliding` or a PERMIT charge.
 	Share *TokenShare `protobuf:"bytes,9,opt,name=share,proto3" json:"share,omitempty"`
 	// Charge the request's `costs[meter]` instead of its `cost`. 1 to 64 of
@@ -1175,24 +1175,25 @@ func (x *Bucket) GetSliding() bool {
 	return false
 }
 
-// TokenShare lets a sidecar lease bucket tokens for one tenant and grant
-// rate_only requests locally. Leased tokens are deducted immediately and do not
-// refill until spent or returned, so spent and leased tokens together never
-// exceed the capacity. Every bucket that a request charges must allow sharing.
+// TokenShare lets a holder (a client, sidecar or node) lease bucket tokens for one
+// tenant and grant rate_only and Envoy requests locally. Leased tokens are deducted
+// immediately and do not refill until spent or returned, so spent and leased tokens
+// together never exceed the capacity. Every bucket that a request charges must
+// allow sharing.
 type TokenShare struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Maximum tokens leased across all sidecars, 1 to the bucket's capacity.
+	// Maximum tokens leased across all holders, 1 to the bucket's capacity.
 	// Required.
 	Max *int64 `protobuf:"varint,1,opt,name=max,proto3,oneof" json:"max,omitempty"`
 	// The lease duration, 1 s to 1 h. Tokens not returned by then count as spent.
 	// Defaults to 10 s.
 	Ttl *durationpb.Duration `protobuf:"bytes,2,opt,name=ttl,proto3" json:"ttl,omitempty"`
-	// Idle time after which a sidecar returns its tokens, 100 ms to ttl. Defaults
+	// Idle time after which a holder returns its tokens, 100 ms to ttl. Defaults
 	// to 2 s, or ttl if shorter.
 	IdleReturn *durationpb.Duration `protobuf:"bytes,3,opt,name=idle_return,json=idleReturn,proto3" json:"idle_return,omitempty"`
 	// Defaults to CLOSED. With several buckets, the strictest setting applies.
 	OnLoss TokenShare_OnLoss `protobuf:"varint,4,opt,name=on_loss,json=onLoss,proto3,enum=admit.v1.TokenShare_OnLoss" json:"on_loss,omitempty"`
-	// Only with SAFE: tokens per period for each sidecar and tenant, 1 to
+	// Only with SAFE: tokens per period for each holder and tenant, 1 to
 	// capacity.
 	Safe          *int64 `protobuf:"varint,5,opt,name=safe,proto3,oneof" json:"safe,omitempty"`
 	unknownFields protoimpl.UnknownFields
