@@ -13,6 +13,7 @@ import (
 	"github.com/admitd/admit/bench/echo"
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/run"
+	"github.com/admitd/admit/bench/sdk"
 	"github.com/admitd/admit/bench/system"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -46,6 +47,7 @@ func TestEchoesTakeTurns(t *testing.T) {
 		row("permits", calls.Permits),
 		row("session", calls.SessionPermits),
 		row("tokens", calls.Tokens),
+		row("SDK", func(at calls.Target) system.Open { return sdk.Callers(at, sdk.Take(calls.Wide)) }),
 		row("token batches", func(at calls.Target) system.Open { return calls.TokenBatches(at, 5) }),
 		row("permit batches", func(at calls.Target) system.Open { return calls.PermitBatches(at, 5) }),
 	}})

@@ -8,7 +8,9 @@ import (
 	"github.com/admitd/admit/bench/rawraft"
 	"github.com/admitd/admit/bench/redis"
 	"github.com/admitd/admit/bench/run"
+	"github.com/admitd/admit/bench/sdk"
 	"github.com/admitd/admit/bench/system"
+	"github.com/admitd/admit/client"
 )
 
 // What rows say that admit does.
@@ -16,13 +18,21 @@ const (
 	permits = "Acquire, Release"
 	tokens  = "rate-only Acquire"
 	batches = "rate-only BatchAcquire"
+	sdkTake = "Go SDK Take"
+	sdkDo   = "Go SDK Do"
 )
 
-// onSession is the row with admit asked on one session, as the Go client asks when told
-// to coalesce.
-func onSession(r run.Row, open system.Open) run.Row {
-	r.ID += "-session"
-	r.Admit.Does, r.Admit.Open = "Session: "+r.Admit.Does, open
+// withTake is the row with admit called through the Go SDK's Take, with default options.
+func withTake(r run.Row, a *admitd.Admit) run.Row {
+	r.ID += "-sdk"
+	r.Admit = run.Side{System: a, Does: sdkTake, Open: sdk.Callers(a.Target, sdk.Take(calls.Wide))}
+	return r
+}
+
+// withDo is the row with admit called through the Go SDK's Do, with default options.
+func withDo(r run.Row, a *admitd.Admit) run.Row {
+	r.ID += "-sdk"
+	r.Admit = run.Side{System: a, Does: sdkDo, Open: sdk.Callers(a.Target, sdk.Do)}
 	return r
 }
 
@@ -36,7 +46,6 @@ func etcdGroup(a *admitd.Admit) run.Group {
 			Peer:  peer,
 		}
 	}
-	session := calls.SessionPermits(a.Target)
 	return run.Group{
 		ID: "etcd", Title: "etcd",
 		Text: "etcd runs three members with default settings, each with fsync. One compare-and-swap is the minimum an\n" +
@@ -46,12 +55,8 @@ func etcdGroup(a *admitd.Admit) run.Group {
 		Rows: []run.Row{
 			row("etcd-swap-64", "64 callers", 64, swap),
 			row("etcd-swap-256", "256 callers", 256, swap),
-			row("etcd-put-64", "64 callers", 64, put),
 			row("etcd-put-256", "256 callers", 256, put),
-			onSession(row("etcd-swap-64", "64 callers", 64, swap), session),
-			onSession(row("etcd-swap-256", "256 callers", 256, swap), session),
-			onSession(row("etcd-put-64", "64 callers", 64, put), session),
-			onSession(row("etcd-put-256", "256 callers", 256, put), session),
+			withDo(row("etcd-swap-256", "256 callers", 256, swap), a),
 		},
 		Check: a.Check,
 	}
@@ -61,7 +66,7 @@ const redisText = "Redis runs one Lua token bucket per tenant with `appendfsync 
 	"charges a tenant bucket and a pool bucket, and also applies lane priority and tenant fairness.\n"
 
 func redisGroup(a *admitd.Admit) run.Group {
-	r, session := redis.New(2), calls.SessionTokens(a.Target)
+	r := redis.New(2)
 	row := func(id, title string, callers int) run.Row {
 		return run.Row{
 			ID: id, Title: title, Callers: callers,
@@ -76,8 +81,7 @@ func redisGroup(a *admitd.Admit) run.Group {
 		Rows: []run.Row{
 			row("redis-64", "64 callers", 64),
 			row("redis-256", "256 callers", 256),
-			onSession(row("redis-64", "64 callers", 64), session),
-			onSession(row("redis-256", "256 callers", 256), session),
+			withTake(row("redis-256", "256 callers", 256), a),
 		},
 		Check: a.Check,
 	}
@@ -94,7 +98,7 @@ func singleRedisGroup(a *admitd.Admit) run.Group {
 		ID: "redis-alone", Title: "Single-node Redis",
 		Text:    redisText + "Both systems run on one node.",
 		Systems: []system.System{a, r},
-		Rows: []run.Row{alone, onSession(alone, calls.SessionTokens(a.Target)), {
+		Rows: []run.Row{alone, withTake(alone, a), {
 			ID: "redis-alone-16x64", Title: "16 callers with 64 requests per call", Callers: 16,
 			Admit: run.Side{System: a, Does: batches, Open: calls.TokenBatches(a.Target, 64)},
 			Peer:  run.Side{System: r, Does: "Lua bucket, pipeline of 64", Open: r.Tokens(64)},
@@ -120,23 +124,28 @@ func gubernatorGroup(a *admitd.Admit) run.Group {
 		Rows: []run.Row{
 			row("gubernator-64", "64 callers", 64),
 			row("gubernator-256", "256 callers", 256),
-			onSession(row("gubernator-256", "256 callers", 256), calls.SessionTokens(a.Target)),
+			withTake(row("gubernator-256", "256 callers", 256), a),
 		},
 		Check: a.Check,
 	}
 }
 
 func raftGroup(a *admitd.Admit) run.Group {
-	r := &rawraft.Raft{}
+	r, take := &rawraft.Raft{}, sdk.Take(calls.Wide)
 	return run.Group{
 		ID: "raft", Title: "Single-caller latency",
 		Text: "The baseline is a no-op commit in hashicorp/raft on three nodes with the same log store, submitted inside the\n" +
-			"leader's process. Its CPU time therefore includes the load generator.",
+			"leader's process. Its CPU time therefore includes the load generator. The second row compares the Go SDK's\n" +
+			"default options with `WithoutSession`, to show what the shared stream costs a caller that has no use for it.",
 		Systems: []system.System{a, r},
 		Rows: []run.Row{{
 			ID: "one-caller", Title: "one caller", Callers: 1, CompareLatency: true,
 			Admit: run.Side{System: a, Does: permits, Open: calls.Permits(a.Target)},
 			Peer:  run.Side{System: r, Does: "commit", Open: r.Commit},
+		}, {
+			ID: "one-caller-sdk", Title: "one caller", Callers: 1, OpenCallers: 1, CompareLatency: true,
+			Admit: run.Side{System: a, Does: sdkTake, Open: sdk.Callers(a.Target, take)},
+			Peer:  run.Side{System: a, Does: sdkTake + ", WithoutSession", Open: sdk.Callers(a.Target, take, client.WithoutSession())},
 		}},
 		Check: a.Check,
 	}

@@ -70,7 +70,7 @@ func (s *server) BatchRelease(_ context.Context, req *admitv1.BatchReleaseReques
 	return resp, nil
 }
 
-// sessions answers the calls of each message with one.
+// sessions answers the calls of each message with one. A ping has no calls, and gets an empty response.
 type sessions struct {
 	admitv1.UnimplementedSessionServiceServer
 	*server
