@@ -2,7 +2,8 @@
 # is measured is granted, and buckets that time does not fill up again meanwhile, as
 # those in use; `narrow` for next to none, `full` for one; `due` is for due
 # work, and the `spread` ones for that of so many tenants; `rows` is for tenants with rows,
-# and `lent` for tokens that sidecars may hold; `edge` is what Envoy asks about.
+# and `lent` for tokens that sidecars and clients may hold, `scarce` for too few of them;
+# `edge` is what Envoy asks about.
 pools:
 - name: wide
   max_active: 1000000
@@ -45,15 +46,22 @@ pools:
   buckets:
   - {name: provider, scope: POOL, capacity: 1000000000, refill: 1000000, period: 1s, share: {max: 500000000}}
   - {name: fair-use, scope: TENANT, capacity: 100000000, refill: 10, period: 1s, share: {max: 50000000}}
+- name: scarce
+  buckets:
+  - {name: provider, scope: POOL, capacity: 1000, refill: 2000, period: 1s, share: {max: 500}}
 - name: edge
   buckets:
   - {name: site, scope: POOL, capacity: 1000000000, refill: 1000, period: 1s}
   - {name: address, scope: TENANT, capacity: 1000000000, refill: 1000, period: 1s}
   - {name: second, scope: TENANT, capacity: 100, refill: 100, period: 1s}
   - {name: hour, scope: TENANT, capacity: 500, refill: 500, period: 1h}
+  - {name: leased-site, scope: POOL, capacity: 1000000000, refill: 1000, period: 1s, share: {max: 500000000}}
+  - {name: leased-address, scope: TENANT, capacity: 1000000000, refill: 1000, period: 1s, share: {max: 500000000}}
   envoy:
     rules:
     - {name: site, match: {generic_key: site}, buckets: [site]}
     - {name: address, match: {remote_address: "*"}, buckets: [address]}
     - {name: second, match: {second: "*"}, buckets: [second]}
     - {name: hour, match: {hour: "*"}, buckets: [hour]}
+    - {name: leased-site, match: {generic_key: leased}, buckets: [leased-site]}
+    - {name: leased-address, match: {leased_address: "*"}, buckets: [leased-address]}
