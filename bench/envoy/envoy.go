@@ -31,11 +31,19 @@ type Targets func() []string
 
 // Requests opens callers that ask with two descriptors, one the same for all and one of
 // their address, of which neither is ever over its limit.
-func Requests(at Targets) system.Open {
+func Requests(at Targets) system.Open { return requestsOf(at, "site", "remote_address") }
+
+// LeaseWarmUp is the load that a node needs before its leases fit the request rate.
+const LeaseWarmUp = time.Second
+
+// LeasedRequests is like Requests, for rules whose buckets have a share in admit's policy.
+func LeasedRequests(at Targets) system.Open { return requestsOf(at, "leased", "leased_address") }
+
+func requestsOf(at Targets, site, addressKey string) system.Open {
 	return func(context.Context, int) (system.Operation, error) {
 		o := &requests{}
 		for i := range addresses {
-			o.asked = append(o.asked, request("generic_key", "site", "remote_address", fmt.Sprintf("10.0.0.%d", i)))
+			o.asked = append(o.asked, request("generic_key", site, addressKey, fmt.Sprintf("10.0.0.%d", i)))
 		}
 		return o, o.dial(at())
 	}

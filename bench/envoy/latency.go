@@ -3,66 +3,80 @@ package envoy
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/admitd/admit/bench/load"
 	"github.com/admitd/admit/bench/result"
 	"github.com/admitd/admit/bench/run"
+	"github.com/admitd/admit/bench/system"
 )
 
 // callers is the concurrency at which peak throughput is measured.
 const callers = 256
 
-// compareLatency offers both systems the same rate in alternating rounds: half of the
-// peer's peak throughput, with evenly spaced calls.
+// contender is one system with one kind of request.
+type contender struct {
+	name    string
+	system  system.System
+	open    system.Open
+	samples []result.Sample
+}
+
+// compareLatency offers admit, with and without leased tokens, and its peer the same rate in
+// alternating rounds: half of the peer's peak throughput, with evenly spaced calls.
 func compareLatency(ctx context.Context, p *run.Plan, admit, peer Side) ([]result.Fact, error) {
-	peak, err := peer.measure(ctx, p, load.Closed{Callers: callers, For: p.For})
+	logged := &contender{name: admit.System.Name(), system: admit.System, open: Requests(admit.At)}
+	leased := &contender{name: admit.System.Name() + ", leased tokens", system: admit.System, open: load.Warmed(LeasedRequests(admit.At), LeaseWarmUp)}
+	reference := &contender{name: peer.System.Name(), system: peer.System, open: Requests(peer.At)}
+	peak, err := reference.measure(ctx, p, load.Closed{Callers: callers, For: p.For})
 	if err != nil {
 		return nil, err
 	}
 	offered := load.Open{Rate: peak.Rate() / 2, Callers: callers, For: p.For}
-	var ours, theirs []result.Sample
 	for range p.Rounds {
-		a, err := admit.measure(ctx, p, offered)
-		if err != nil {
-			return nil, err
+		for _, c := range []*contender{logged, leased, reference} {
+			sample, err := c.measure(ctx, p, offered)
+			if err != nil {
+				return nil, err
+			}
+			c.samples = append(c.samples, sample)
 		}
-		b, err := peer.measure(ctx, p, offered)
-		if err != nil {
-			return nil, err
-		}
-		ours, theirs = append(ours, a), append(theirs, b)
 	}
-	facts := []result.Fact{{What: "Offered rate, half of the reference's peak throughput", Unit: "/s", Rounds: []float64{offered.Rate}}}
-	for _, q := range []struct {
-		name string
-		of   func(result.Sample) float64
-	}{
-		{"p50", func(s result.Sample) float64 { return s.P50 / 1e3 }},
-		{"p99", func(s result.Sample) float64 { return s.P99 / 1e3 }},
-	} {
-		a := result.Fact{What: q.name + " at that rate: " + admit.System.Name(), Unit: "ms"}
-		b := result.Fact{What: q.name + " at that rate: " + peer.System.Name(), Unit: "ms"}
-		ratio := result.Fact{What: q.name + " at that rate: ratio of admit to the reference"}
-		for i := range ours {
-			a.Rounds = append(a.Rounds, q.of(ours[i]))
-			b.Rounds = append(b.Rounds, q.of(theirs[i]))
-			ratio.Rounds = append(ratio.Rounds, q.of(ours[i])/q.of(theirs[i]))
-		}
-		facts = append(facts, a, b, ratio)
+	return slices.Concat(
+		[]result.Fact{{What: "Offered rate, half of the reference's peak throughput", Unit: "/s", Rounds: []float64{offered.Rate}}},
+		quantileFacts("p50", func(s result.Sample) float64 { return s.P50 / 1e3 }, logged, leased, reference),
+		quantileFacts("p99", func(s result.Sample) float64 { return s.P99 / 1e3 }, logged, leased, reference),
+	), nil
+}
+
+func quantileFacts(name string, millis func(result.Sample) float64, logged, leased, reference *contender) []result.Fact {
+	about := name + " at that rate: "
+	latency := func(c *contender) result.Fact {
+		return result.Fact{What: about + c.name, Unit: "ms", Rounds: result.Of(c.samples, millis)}
 	}
-	return facts, nil
+	ratio := func(of string, c *contender) result.Fact {
+		f := result.Fact{What: about + "ratio of " + of + " to the reference"}
+		for i, s := range c.samples {
+			f.Rounds = append(f.Rounds, millis(s)/millis(reference.samples[i]))
+		}
+		return f
+	}
+	return []result.Fact{
+		latency(logged), latency(leased), latency(reference),
+		ratio("admit", logged), ratio("admit with leased tokens", leased),
+	}
 }
 
 // measure runs a load on new connections, after a warm-up that keeps their setup out of the tail.
-func (s Side) measure(ctx context.Context, p *run.Plan, l load.Load) (result.Sample, error) {
-	op, err := Requests(s.At)(ctx, callers)
+func (c *contender) measure(ctx context.Context, p *run.Plan, l load.Load) (result.Sample, error) {
+	op, err := c.open(ctx, callers)
 	if err != nil {
 		return result.Sample{}, err
 	}
 	load.Closed{Callers: connections, For: p.For / 10}.Run(ctx, op)
-	sample, err := run.Measure(ctx, s.System, op, l)
+	sample, err := run.Measure(ctx, c.system, op, l)
 	if err == nil && sample.Failed > 0 {
-		err = errors.New(s.System.Name() + ": a call failed: " + sample.Failure)
+		err = errors.New(c.name + ": a call failed: " + sample.Failure)
 	}
 	return sample, errors.Join(err, op.Close())
 }

@@ -10,3 +10,8 @@ descriptors:
   rate_limit: {unit: second, requests_per_unit: 100}
 - key: hour
   rate_limit: {unit: hour, requests_per_unit: 500}
+- key: generic_key
+  value: leased
+  rate_limit: {unit: hour, requests_per_unit: 1000000000}
+- key: leased_address
+  rate_limit: {unit: hour, requests_per_unit: 1000000000}
