@@ -37,6 +37,7 @@ func groups(ctx context.Context, root, dir string, round time.Duration, entries 
 		redisGroup(admit(3)),
 		singleRedisGroup(admit(1)),
 		leasedGroup(admit(3)),
+		languagesGroup(admit(1), root),
 		gubernatorGroup(admit(3)),
 		envoyGroup(admit(3)),
 		postgresGroup(admit(3), round),

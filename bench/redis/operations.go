@@ -24,6 +24,9 @@ const (
 	waitLimit = time.Second
 )
 
+// Bucket returns the Lua token bucket and its arguments, for callers in other languages.
+func Bucket() (lua string, args []int) { return script, []int{capacity, refill} }
+
 // Tokens opens callers that each take size tokens with one round trip, and wait for a
 // replica where there are any.
 func (r *Redis) Tokens(size int) system.Open {
