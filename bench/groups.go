@@ -19,8 +19,8 @@ import (
 )
 
 // groups are all that can be measured, in the order of the page: in rounds of that
-// length, and with up to so many entries.
-func groups(ctx context.Context, root, dir string, round time.Duration, entries int) ([]run.Group, error) {
+// length, with a sustained run of that length, and with up to so many entries.
+func groups(ctx context.Context, root, dir string, round, sustain time.Duration, entries int) ([]run.Group, error) {
 	built := filepath.Join(dir, "bin")
 	if err := os.MkdirAll(built, 0o755); err != nil {
 		return nil, fmt.Errorf("make a directory: %w", err)
@@ -47,6 +47,7 @@ func groups(ctx context.Context, root, dir string, round time.Duration, entries 
 		scaleGroup(admit(1), entries),
 		spreadGroup(admit(1)),
 		overloadGroup(admit(1).OnCore(overload.ServerCore)),
+		sustainedGroup(admit(3), sustain),
 	}, nil
 }
 

@@ -2,7 +2,8 @@
 // of docs/reference/benchmarks.md from the figures. It sets all of them up itself, on loopback,
 // in directories of its own. It wants an idle machine.
 //
-//	go run .                          all of it
+//	go run .                          all but the sustained run
+//	go run . -only sustained          15 minutes of load
 //	go run . -only echo,etcd          some groups, in the place of what was measured of them
 //	go run . -only echo/unary-64 -results /tmp/r -page /tmp/r.md    one row, kept apart
 //	go run . -report                  the page alone, from the results that there are
@@ -52,7 +53,8 @@ func mainError() error {
 	flag.StringVar(&o.root, "root", "..", "path to the admit repository")
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds per measurement; must be odd")
 	flag.DurationVar(&o.round, "round", 5*time.Second, "duration of each round")
-	flag.StringVar(&o.only, "only", "", "comma-separated groups or group/row names (default: all)")
+	flag.DurationVar(&o.sustain, "sustain", 15*time.Minute, "duration of the sustained group, which runs only if -only names it")
+	flag.StringVar(&o.only, "only", "", "comma-separated groups or group/row names (default: all but sustained)")
 	flag.IntVar(&o.entries, "entries", 10_000_000, "largest backlog, a power of ten; ten million entries need 6 GB")
 	flag.BoolVar(&o.report, "report", false, "regenerate the page from stored results without measuring")
 	flag.StringVar(&o.dir, "dir", "", "directory for server data and logs (default: temporary)")
@@ -70,7 +72,7 @@ const results = "results"
 type options struct {
 	root, only, dir, results, page string
 	rounds, entries                int
-	round                          time.Duration
+	round, sustain                 time.Duration
 	report                         bool
 }
 
@@ -111,7 +113,7 @@ func (o options) measure(ctx context.Context, kept *result.File, file string) (e
 		return err
 	}
 	defer func() { err = errors.Join(err, remove()) }()
-	all, err := groups(ctx, o.root, dir, o.round, o.entries)
+	all, err := groups(ctx, o.root, dir, o.round, o.sustain, o.entries)
 	if err != nil {
 		return err
 	}
@@ -164,7 +166,7 @@ func (o options) directory() (string, func() error, error) {
 // pick returns the groups of those names, or of group/row that row, with others of its group.
 func pick(groups []run.Group, names string) ([]run.Group, error) {
 	if names == "" {
-		return groups, nil
+		return slices.DeleteFunc(slices.Clone(groups), func(g run.Group) bool { return g.OnRequest }), nil
 	}
 	var picked []run.Group
 	for _, name := range strings.Split(names, ",") {

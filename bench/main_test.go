@@ -95,6 +95,16 @@ func TestPick(t *testing.T) {
 	}
 }
 
+func TestPickLeavesOutGroupsOnRequest(t *testing.T) {
+	all := []run.Group{{ID: "long", OnRequest: true}, {ID: "a"}}
+	if got, err := pick(all, ""); err != nil || len(got) != 1 || got[0].ID != "a" {
+		t.Errorf("picked %v (%v), want a", got, err)
+	}
+	if got, err := pick(all, "long"); err != nil || len(got) != 1 || got[0].ID != "long" {
+		t.Errorf("picked %v (%v), want long", got, err)
+	}
+}
+
 func TestEvenRoundsAreRefused(t *testing.T) {
 	if err := (options{rounds: 4}).run(t.Context()); err == nil {
 		t.Error("4 rounds were taken")

@@ -10,6 +10,8 @@ import (
 // Group is what is measured in one go.
 type Group struct {
 	ID, Title, Text string
+	// OnRequest leaves the group out of a run that does not name it.
+	OnRequest bool
 	// Systems are started in this order.
 	Systems []system.System
 	Rows    []Row
