@@ -62,6 +62,9 @@ type account struct {
 	notBefore time.Time
 	// refused says that the cluster lends nothing here.
 	refused bool
+	// atMax says that the backoff is for share.max, so returning a share ends it. returnedAt is the latest return.
+	atMax      bool
+	returnedAt time.Time
 
 	// lastAsked is when there last was a request, since when demand is counted: asked
 	// tokens, largest in one request. want is what was to be leased last, given that there
@@ -96,6 +99,25 @@ func (a *account) coming() <-chan struct{} {
 		return nil
 	}
 	return a.leasing
+}
+
+// backOff delays the next lease after a denial of one that was sent at a time.
+func (a *account) backOff(shed *admitv1.Shed, asked, now time.Time, jitter func(time.Duration) time.Duration) {
+	wait := shed.GetRetryAfter()
+	if wait == nil { // no refill helps: tokens must be returned
+		if a.returnedAt.After(asked) {
+			return
+		}
+		wait, a.atMax = shed.GetPollAfter(), true
+	}
+	a.notBefore = now.Add(jitter(min(max(wait.AsDuration(), leastShed), mostShed)))
+}
+
+// returned notes that the cluster has taken back a share, which makes room under share.max.
+func (a *account) returned(now time.Time) {
+	if a.returnedAt = now; a.atMax {
+		a.atMax, a.notBefore = false, time.Time{}
+	}
 }
 
 // note counts a request.

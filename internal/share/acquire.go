@@ -64,6 +64,15 @@ func passes(k Key, lane string) *admitv1.AcquireResponse {
 // Try grants an eligible request from a share, if one has enough tokens. It never blocks.
 func (c *Cache) Try(r *admitv1.AcquireRequest) Attempt { return c.take(r, false) }
 
+// Spend is Try for a caller that needs no response. If it returns false it has counted no demand, and the caller goes on to Try.
+func (c *Cache) Spend(r *admitv1.AcquireRequest) bool {
+	spent := c.book.spendHeld(keyOf(r), costOf(r))
+	if spent {
+		c.opts.Observer.Granted(admitv1.DecisionSource_DECISION_SOURCE_SHARE)
+	}
+	return spent
+}
+
 func (c *Cache) take(r *admitv1.AcquireRequest, noted bool) Attempt {
 	got := c.book.take(keyOf(r), costOf(r), noted, r.GetReportLimits())
 	if got.Grant != nil {

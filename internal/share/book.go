@@ -96,6 +96,22 @@ func (b *book) take(key Key, cost int64, noted, reportLimits bool) Attempt {
 	return Attempt{Grant: grant, onLoss: a.onLoss}
 }
 
+// spendHeld is take for a key that holds enough tokens. For any other, it notes nothing.
+func (b *book) spendHeld(key Key, cost int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now, a := b.now(), b.account(key)
+	if a == nil {
+		return false
+	}
+	if b.endOver(a, now); a.left < cost {
+		return false
+	}
+	a.note(cost, now)
+	b.spend(a, cost, now)
+	return true
+}
+
 // spend takes tokens that an account has, and has more leased before they run out.
 func (b *book) spend(a *account, cost int64, now time.Time) {
 	b.giveBack(a.spend(cost), "spent")
@@ -167,7 +183,7 @@ func (b *book) leased(a *account, asked time.Time, resp *admitv1alpha1.LeaseShar
 	defer b.mu.Unlock()
 	now := b.now()
 	close(a.leasing)
-	a.leasing = nil
+	a.leasing, a.atMax = nil, false
 	if err != nil {
 		return b.leaseFailed(a, now, err)
 	}
@@ -176,11 +192,7 @@ func (b *book) leased(a *account, asked time.Time, resp *admitv1alpha1.LeaseShar
 	a.refused = false
 	s := resp.GetShare()
 	if s == nil {
-		wait := resp.GetShed().GetRetryAfter()
-		if wait == nil {
-			wait = resp.GetShed().GetPollAfter()
-		}
-		a.notBefore = now.Add(b.jitter(min(max(wait.AsDuration(), leastShed), mostShed)))
+		a.backOff(resp.GetShed(), asked, now, b.jitter)
 		return "shed"
 	}
 	a.grant, a.idle = passes(a.key, s.GetLane()), s.GetIdleReturn().AsDuration()

@@ -87,6 +87,15 @@ func (b *book) toReturn(most int) []*share {
 	return batch
 }
 
+// returned notes that the cluster has taken back a share of the key.
+func (b *book) returned(key Key) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if at := b.accounts[key]; at != nil {
+		at.Value.(*account).returned(b.now())
+	}
+}
+
 // notReturned takes shares back that could not be given back, to try again.
 func (b *book) notReturned(batch []*share) {
 	b.mu.Lock()

@@ -252,6 +252,33 @@ func TestSharesWorkAfterARestoreLowersTheRevision(t *testing.T) {
 	}
 }
 
+func TestAReturnEndsOnlyTheBackoffForShareMax(t *testing.T) {
+	second := durationpb.New(time.Second)
+	for name, tc := range map[string]struct {
+		shed               *admitv1.Shed
+		returnFirst, again bool
+	}{
+		"returned after the denial":  {&admitv1.Shed{PollAfter: second}, false, true},
+		"returned before the denial": {&admitv1.Shed{PollAfter: second}, true, true},
+		"the bucket is empty":        {&admitv1.Shed{RetryAfter: second}, false, false},
+	} {
+		l := &lending{now: time.Unix(1, 0)}
+		l.start()
+		key, asked := Key{Pool: "p", Tenant: "a"}, l.now
+		l.book.take(key, 1, false, false)
+		if l.now = l.now.Add(time.Millisecond); tc.returnFirst {
+			l.book.returned(key)
+		}
+		denial := &admitv1alpha1.LeaseShareResponse{Outcome: &admitv1alpha1.LeaseShareResponse_Shed{Shed: tc.shed}}
+		if l.book.leased(<-l.book.toLease, asked, denial, nil); !tc.returnFirst {
+			l.book.returned(key)
+		}
+		if l.book.take(key, 1, false, false); (len(l.book.toLease) == 1) != tc.again {
+			t.Errorf("%s: %d leases follow", name, len(l.book.toLease))
+		}
+	}
+}
+
 func BenchmarkTake(b *testing.B) {
 	book, key := newBook(10, time.Now, jittered, unobserved{}), Key{Pool: "lent", Tenant: "acme"}
 	book.take(key, 1, false, false)

@@ -155,6 +155,7 @@ func (l *lender) release(ctx context.Context, batch []*share) bool {
 		if err == nil && i < len(resp.GetResults()) {
 			result = errinfo.ReleaseLabel(resp.GetResults()[i])
 			l.book.observe(s.key, resp.GetResults()[i].GetResponse().GetShedding(), sent)
+			l.book.returned(s.key)
 		}
 		l.observer.Returned(s.cause, result)
 	}
