@@ -77,7 +77,14 @@ type Work struct {
 }
 
 func (w *Work) request() *admitv1.AcquireRequest {
-	r := &admitv1.AcquireRequest{
+	r := new(admitv1.AcquireRequest)
+	w.fill(r)
+	return r
+}
+
+// fill lets a caller keep the request on its stack.
+func (w *Work) fill(r *admitv1.AcquireRequest) {
+	*r = admitv1.AcquireRequest{
 		Pool: w.Pool, Tenant: w.Tenant, Category: w.Category,
 		RequestId: w.RequestID, WorkerId: w.WorkerID,
 		Ttl: optionalDuration(w.TTL), MaxWait: optionalDuration(w.MaxWait),
@@ -90,7 +97,6 @@ func (w *Work) request() *admitv1.AcquireRequest {
 	if w.Cost != 0 {
 		r.Cost = new(w.Cost)
 	}
-	return r
 }
 
 // spends says that all there is to the work is its tokens, now: it has no id unless it is
@@ -152,6 +158,9 @@ func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
 // [ShedError]. There is nothing to release; to settle an estimated cost, use [Client.Do].
 func (c *Client) Take(ctx context.Context, w Work) error {
 	w.RateOnly = true
+	if c.shares != nil && c.shares.spend(&w) {
+		return nil
+	}
 	return c.TryDo(ctx, w, func(context.Context, *Permit) error { return nil })
 }
 
@@ -234,7 +243,7 @@ func newDecision(resp *admitv1.AcquireResponse, asked time.Time) Decision {
 		d.Permit = newPermit(p, d.Shedding, asked)
 		d.Permit.Replayed = d.Replayed
 		if limits := resp.GetLimits(); len(limits) > 0 {
-			d.Permit.limits = &limits
+			d.Permit.limits = new(limits)
 		}
 	}
 	return d

@@ -27,6 +27,8 @@ type keeper struct {
 
 	mu     sync.Mutex
 	leases map[*lease]struct{}
+	// wakeAt is when the goroutine next scans the leases. A new lease wakes it only if it is due earlier.
+	wakeAt time.Time
 }
 
 // lease is a held permit. keeper.mu guards it.
@@ -78,8 +80,11 @@ func (k *keeper) hold(ctx context.Context, p *Permit) (held context.Context, let
 	k.mu.Lock()
 	l.stopAt(p.StopBy(), p.AtMaxHold)
 	k.leases[l] = struct{}{}
+	if l.renewAt.Before(k.wakeAt) {
+		k.wakeAt = l.renewAt
+		k.wake()
+	}
 	k.mu.Unlock()
-	k.wake()
 	return held, func() {
 		k.mu.Lock()
 		_, live := k.leases[l]
@@ -153,6 +158,7 @@ func (k *keeper) due(now time.Time) (batch []*lease, wait time.Duration) {
 	for _, l := range batch {
 		l.renewing = true
 	}
+	k.wakeAt = now.Add(wait)
 	return batch, wait
 }
 

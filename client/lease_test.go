@@ -128,3 +128,21 @@ func TestAHungRenewLosesNoPermit(t *testing.T) {
 		}
 	})
 }
+
+func TestAShortLeaseIsRenewedBesideALongOne(t *testing.T) {
+	f := &fake{onAcquire: func(n int, req *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+		return granted(permit(req.GetTenant(), req.GetTtl().AsDuration())), nil
+	}}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		err := c.Do(t.Context(), client.Work{Tenant: "long", TTL: time.Hour}, func(ctx context.Context, _ *client.Permit) error {
+			hold(ctx, time.Second)
+			return c.Do(ctx, client.Work{Tenant: "short", TTL: 3 * time.Second}, func(ctx context.Context, _ *client.Permit) error {
+				hold(ctx, 10*time.Second)
+				return context.Cause(ctx)
+			})
+		})
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}

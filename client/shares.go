@@ -41,6 +41,14 @@ func newShares(conn grpc.ClientConnInterface) *shares {
 	})}
 }
 
+// spend grants work from the leased tokens, if it is eligible and they suffice. It builds no
+// decision, which would cost several times as much as the grant.
+func (s *shares) spend(w *Work) bool {
+	var req admitv1.AcquireRequest
+	w.fill(&req)
+	return share.Eligible(&req) && s.Spend(&req)
+}
+
 func (s *shares) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), returnWithin)
 	defer cancel()

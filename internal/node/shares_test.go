@@ -88,3 +88,21 @@ func TestAClientWithSharesFollowsOnLoss(t *testing.T) {
 		t.Errorf("%d requests passed in the outage, want 3", fallbacks)
 	}
 }
+
+func TestTakeSpendsLeasedTokensOnce(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, withPolicy(t, leasable))
+	c := dialShares(t, n, client.WithShares())
+	defer c.Close()
+	w, taken := check, 0
+	w.Cost = 2
+	for ; taken <= 10000 && c.Take(soon(t), w) == nil; taken += 2 {
+	}
+	if taken < 10000-2000 || taken > 10000 {
+		t.Errorf("took %d of 10000 tokens", taken)
+	}
+	d, err := c.DryRun(soon(t), check)
+	if entries := d.Shedding.GetLogIndex(); err != nil || entries > 500 {
+		t.Errorf("%d log entries, %v", entries, err)
+	}
+}
