@@ -30,8 +30,9 @@ func TestMain(m *testing.M) {
 }
 
 func grant(context.Context) (echo.Answers, error) {
+	permit := &admitv1.Permit{Token: "t", State: admitv1.PermitState_PERMIT_STATE_SPENT} // the SDK retries a permit without a state
 	return echo.Answers{
-		Acquire: &admitv1.AcquireResponse{Decision: &admitv1.Decision{Outcome: &admitv1.Decision_Permit{Permit: &admitv1.Permit{Token: "t"}}}},
+		Acquire: &admitv1.AcquireResponse{Decision: &admitv1.Decision{Outcome: &admitv1.Decision_Permit{Permit: permit}}},
 		Release: &admitv1.ReleaseResponse{Result: admitv1.LeaseResult_LEASE_RESULT_RELEASED},
 	}, nil
 }
