@@ -177,15 +177,20 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 ##@ Nightly checks (need an idle machine)
 
+NIGHTLY := blast faults upgrade-test k8s-test java-test release-test bench bench-test properties soak
+# These sizes keep the whole within 90 minutes on two cores. A target that is made alone runs at its full size.
+NIGHTLY_SIZES := KILLS=50 HISTORIES=15000 SOAK_FOR=3m SEED=0
+
 .PHONY: nightly
-nightly: ## run every target in this group, continuing after a failure
-	$(MAKE) -j1 --keep-going blast faults upgrade-test k8s-test java-test release-test bench bench-test properties fairness soak SEED=0
+nightly: ## run every target in this group, continuing after a failure, and print the time of each
+	@status=0 summary=; for target in $(NIGHTLY); do \
+		began=$$(date +%s) result=ok; \
+		$(MAKE) -j1 $$target $(NIGHTLY_SIZES) || result=FAILED status=1; \
+		line=$$(printf '%-7s %4ds  make %s' $$result $$(($$(date +%s) - began)) $$target); \
+		echo "$$line"; summary="$$summary$$line\n"; \
+	done; printf '\n%b' "$$summary"; exit $$status
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
-
-.PHONY: fairness
-fairness: ## check every fairness figure in docs/reference/simulation-profiles.md
-	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -run 'FairnessUnits|Protect'
 
 .PHONY: blast
 blast: ## check login code latency and provider throughput during a 10,000-message blast
@@ -239,6 +244,10 @@ properties: ## run the large unit tests, and the property tests on HISTORIES=100
 	go run ./internal/dev/nightly -histories $(HISTORIES) -seed $(SEED)
 
 ##@ On demand
+
+.PHONY: fairness
+fairness: ## check every fairness figure in docs/reference/simulation-profiles.md (properties does too)
+	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -run 'FairnessUnits|Protect'
 
 .PHONY: fuzz
 fuzz: ## run each fuzz test for FUZZTIME=10s
