@@ -1,4 +1,4 @@
-// Takes tokens from admit or Redis in a closed loop. language.go describes the input and output.
+// Takes tokens from admit or Redis in a closed loop. languages.go describes the input and output.
 // The SDK's directory comes before the settings.
 const { createInterface } = require('node:readline');
 const Redis = require('ioredis');

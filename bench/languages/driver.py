@@ -1,4 +1,4 @@
-"""Takes tokens from admit or Redis in a closed loop. language.go describes the input and output."""
+"""Takes tokens from admit or Redis in a closed loop. languages.go describes the input and output."""
 
 import asyncio
 import json

@@ -41,7 +41,7 @@ func TestTheEnvoyPageIsTrue(t *testing.T) {
 			}
 		}
 	}
-	if policies != 3 || imported == "" {
-		t.Errorf("the page has %d policies, want 3 and a configuration", policies)
+	if policies != 4 || imported == "" {
+		t.Errorf("the page has %d policies, want 4 and a configuration", policies)
 	}
 }

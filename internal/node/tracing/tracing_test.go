@@ -120,6 +120,6 @@ func TestCloseWaitsOnlySoLong(t *testing.T) {
 		if err := p.Close(t.Context()); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != flushWithin {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
-		time.Sleep(time.Minute) // until what it left behind has given up, too
+		time.Sleep(time.Hour) // until each batch that it left behind has timed out
 	})
 }
