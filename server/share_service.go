@@ -82,7 +82,7 @@ func (s *shareService) lease(ctx context.Context, op *admission.LeaseShare) (*ad
 	return out, nil
 }
 
-// shareMetrics counts what was leased to sidecars.
+// shareMetrics counts what was leased in token shares.
 type shareMetrics struct {
 	leases *prometheus.CounterVec
 	tokens *prometheus.CounterVec
@@ -93,11 +93,11 @@ func newShareMetrics() *shareMetrics {
 		leases: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_share_leases_total",
 			Help: "LeaseShare responses. decision is granted or shed; reason is why it was shed, or others_hold if the only cause was " +
-				"tokens already leased to sidecars.",
+				"tokens already leased in token shares.",
 		}, []string{"pool", "lane", "decision", "reason"}),
 		tokens: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "admit_share_tokens_total",
-			Help: "Tokens leased to sidecars, including those later returned.",
+			Help: "Tokens leased in token shares, including those later returned.",
 		}, []string{"pool", "lane"}),
 	}
 }

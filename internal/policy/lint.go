@@ -96,7 +96,7 @@ func (l *linter) lent() {
 		case some && b.Share.Max == 0 && b.Scope != admission.ScopeKey && b.Categories == "": // others still allow some leases
 			l.say(at, fmt.Sprintf("bucket %q has no share, so sidecars cannot lease tokens from the other buckets either", b.Name))
 		case b.Share.Max > b.Capacity/2:
-			l.say(at+".share.max", "more than half of capacity: tokens leased to sidecars do not refill, so direct callers may have to wait")
+			l.say(at+".share.max", "more than half of capacity: leased tokens do not refill, so direct callers may have to wait")
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestSharesAreLinted(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []policy.Problem{
-		{Line: 5, Column: 81, Field: "pools[0].buckets[1].share.max", Message: "more than half of capacity: tokens leased to sidecars do not refill, so direct callers may have to wait"},
+		{Line: 5, Column: 81, Field: "pools[0].buckets[1].share.max", Message: "more than half of capacity: leased tokens do not refill, so direct callers may have to wait"},
 		{Line: 6, Column: 5, Field: "pools[0].buckets[2]", Message: `bucket "none" has no share, so sidecars cannot lease tokens from the other buckets either`},
 	}
 	if len(advice) != len(want) || advice[0] != want[0] || advice[1] != want[1] {

@@ -28,7 +28,7 @@ export function gauge(b, policy, { tenant, owner, button }) {
     h("span", {}, owner && [owner, " "], b.bucket, b.paused && h("span", { class: "tag bad" }, b.blocked ? "blocked" : b.paused_for === undefined ? "paused" : "paused for " + span(b.paused_for)), button),
     h("span", { class: "n" }, h("b", { class: low ? "bad" : null }, count(b.level)), h("small", {}, " of " + count(b.capacity))),
     bar(number(b.level), number(b.capacity), `${count(b.level)} of ${count(b.capacity)} tokens`, undefined, low ? "bad" : ""),
-    h("small", { class: "rule" }, rule(policy, b.bucket, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased to sidecars)`));
+    h("small", { class: "rule" }, rule(policy, b.bucket, tenant?.share.buckets?.[b.bucket]), number(b.lent) > 0 && ` (${count(b.lent)} leased)`));
 }
 
 export function quota(pool, policy, seen) {
