@@ -132,7 +132,8 @@ type Decision struct {
 // retried, and a retry keeps its place in the queue.
 //
 // A permit that arrives already due for renewal is renewed first. If it has expired by
-// then, the error is [ErrPermitLost].
+// then, the error is [ErrPermitLost]. If ctx ends just as the permit is granted, the client
+// releases it in the background, unless w.RequestID is set.
 func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
 	if w.MaxWait <= maxServerWait {
 		return c.acquire(ctx, &w, w.request())
@@ -188,6 +189,8 @@ func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireReque
 		ctx, cancel = context.WithDeadline(ctx, until.Add(w.Timeout))
 		defer cancel()
 	}
+	// A caller with its own request ID may come back for the permit.
+	mayOrphan := ctx.Err() == nil && w.RequestID == "" && !req.GetDryRun() && (!w.RateOnly || w.Settle)
 	send := func(ctx context.Context) (resp *admitv1.AcquireResponse, err error) {
 		resp, asked, err = c.sendAcquire(ctx, w, req, until)
 		return resp, err
@@ -204,6 +207,9 @@ func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireReque
 		err = c.confirm(ctx, d.Replayed, d.Permit)
 	}
 	if err != nil {
+		if mayOrphan && gaveUp(ctx, err) {
+			c.orphans.search(req)
+		}
 		return Decision{}, fmt.Errorf("acquire a permit of pool %q for tenant %q: %w", w.Pool, w.Tenant, err)
 	}
 	return d, nil

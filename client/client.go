@@ -34,6 +34,7 @@ type Client struct {
 	sessions *sessions
 	shares   *shares // nil without WithShares
 	keeper   *keeper
+	orphans  *orphans
 	health   *healthChecker   // nil if calls cannot move to another node
 	files    *credentialFiles // nil if there are none
 	lifetime *lifetime
@@ -134,7 +135,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	if cfg.shares {
 		c.shares = newShares(conn)
 	}
-	c.keeper = newKeeper(c.permits)
+	c.keeper, c.orphans = newKeeper(c.permits), newOrphans(c.permits)
 	return c, nil
 }
 
@@ -143,6 +144,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 func (c *Client) Close() error {
 	c.lifetime.end()
 	c.keeper.close()
+	c.orphans.close()
 	if c.shares != nil {
 		c.shares.close()
 	}

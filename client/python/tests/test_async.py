@@ -1,5 +1,7 @@
 import asyncio
 import multiprocessing
+import random
+from contextlib import suppress
 
 import pytest
 from concurrency import in_event_loop
@@ -41,6 +43,21 @@ async def test_cancelled_wait_leaves_no_permit(node):
             with pytest.raises(TimeoutError):
                 async with asyncio.timeout(0.2), client.permit("single", "acme", ttl=600):
                     pass
+        async with client.permit("single", "acme", wait=20) as permit:
+            assert permit.tenant == "acme"
+
+
+@in_event_loop
+async def test_waiters_cancelled_as_the_slot_frees_leave_no_permit(node):
+    async with admit.AsyncClient() as client:
+
+        async def caller(rng):
+            for _ in range(25):
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(rng.uniform(0, 0.03)), client.permit("single", "acme", ttl=600):
+                        pass
+
+        await asyncio.gather(*(caller(random.Random(seed)) for seed in range(8)))
         async with client.permit("single", "acme", wait=20) as permit:
             assert permit.tenant == "acme"
 

@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { is, required, type Rules } from './check';
 import { LeaseLost, ShedError } from './errors';
 import type { AcquireRequest } from './generated';
@@ -8,6 +9,7 @@ import { now, sleep } from './time';
 const MAX_SERVER_WAIT_MS = 60_000;
 // Each replacement costs tokens, and a TTL below the latency would never succeed.
 const MAX_EXPIRED_IN_TRANSIT = 3;
+const LATE_GRANT_PAUSES_MS = [200, 2000];
 
 export interface TakeOptions {
   tenant: string;
@@ -85,14 +87,31 @@ export async function acquire(keeper: Keeper, options: Request & TakeOptions, wi
   }
 }
 
-/** A cancelled request may be granted or still queued. Repeating it without a wait resolves both. */
+/** Releases what a cancelled request was granted. Its ID finds the permit. */
 async function abandon(keeper: Keeper, request: Request): Promise<void> {
+  if (!(await releaseGrant(keeper, request))) void releaseLateGrant(keeper, request);
+}
+
+/** Repeats a request without a wait, and returns whether that gave a permit. */
+async function releaseGrant(keeper: Keeper, request: Request): Promise<boolean> {
   try {
     const [{ decision }] = await keeper.cluster.call('Acquire', request, { retryForMs: 0 });
     const token = decision?.permit?.token;
     const actualCosts = Object.fromEntries(Object.keys(request.costs ?? {}).map((meter) => [meter, 0]));
     if (token) await keeper.cluster.call('Release', { token, outcome: 'NOT_STARTED', actualCost: 0, actualCosts }, { retryForMs: 0 });
+    return decision?.permit !== undefined;
   } catch {
-    // Any permit expires by itself.
+    return false; // any permit expires by itself
+  }
+}
+
+/** A waiter can be granted until the cluster has applied its cancellation, so look again. */
+async function releaseLateGrant(keeper: Keeper, request: Request): Promise<void> {
+  for (const pauseMs of LATE_GRANT_PAUSES_MS) {
+    await setTimeout(pauseMs, undefined, { ref: false });
+    // The request itself could take a slot from another caller.
+    const dryRun = keeper.cluster.call('Acquire', { ...request, dryRun: true }, { retryForMs: 0 });
+    const granted = await dryRun.then(([{ decision }]) => decision?.replayed, () => false);
+    if (granted && (await releaseGrant(keeper, request))) return;
   }
 }

@@ -13,6 +13,7 @@ const node = await startNode([
   ...['tokens', 'throttle'].map((name) => ({ name, buckets })),
   { name: 'outcomes', retry: { base: '3600s', max: '3600s' } },
   { name: 'batches', lanes: [{ name: 'bulk', batch: { size: 3, only: true } }] },
+  { name: 'single', max_active: 1 },
   { name: 'small', limits: { entries: 1, entries_per_tenant: 1 } },
 ]);
 const tenant = 'acme';
@@ -47,6 +48,22 @@ test('a cancelled wait holds nothing', async (t) => {
   await client.permit('locks', lock, () =>
     assert.rejects(client.permit('locks', { ...lock, signal: AbortSignal.timeout(300) }, assert.fail), { name: 'TimeoutError' }));
   assert.equal(await client.permit('locks', { ...lock, maxWaitMs: 0 }, () => 'free'), 'free');
+});
+
+test('a waiter that is cancelled as the slot frees holds nothing', async (t) => {
+  const [holder, client] = [connect(t), connect(t)];
+  const options = { tenant, ttlMs: 600_000, maxWaitMs: 20_000 };
+  for (let round = 0; round < 30; round++) {
+    const abort = new AbortController();
+    let waiter;
+    await holder.permit('single', options, async () => {
+      waiter = client.permit('single', { ...options, signal: abort.signal }, () => {}).catch((error) => assert.equal(error.name, 'AbortError'));
+      await sleep(10);
+      [queueMicrotask, setImmediate, setTimeout][round % 3](() => abort.abort()); // while the release is on its way
+    });
+    await waiter;
+  }
+  assert.equal(await holder.permit('single', options, () => 'free'), 'free');
 });
 
 test('tokens are settled, and a denial has its details', async (t) => {

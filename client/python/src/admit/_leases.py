@@ -23,6 +23,7 @@ from .v1.admission_service_pb2 import AcquireRequest, BatchReleaseRequest, Relea
 MAX_WAIT = 60.0  # the longest that one call can be queued
 _MAX_EXPIRED = 3  # each permit that expires in transit costs tokens
 _MIN_TTL = 0.5  # a replayed permit can arrive with too little left for background renewal
+_LATE_GRANT_PAUSES = (0.2, 2.0)
 
 log = logging.getLogger("admit")
 
@@ -91,10 +92,32 @@ class Leases:
     async def _abandon(self, request: AcquireRequest) -> None:
         """Release what an interrupted request may have been granted. Its ID finds the permit."""
         request.ClearField("max_wait")
+        released = False
+        try:
+            released = await self._release_grant(request)
+        finally:
+            if not released:
+                self.rpc.transport.run_later(lambda: self._release_late_grant(request))
+
+    async def _release_grant(self, request: AcquireRequest) -> bool:
+        """Repeat a request, and return whether that gave a permit, which is now released."""
         with suppress(AdmitError):
             response, _ = await self.rpc.call(request, timeout=1, retry=False)
             if token := response.decision.permit.token:
                 await self.rpc.call(ReleaseRequest(token=token, outcome=pb.OUTCOME_NOT_STARTED), timeout=1, retry=False)
+                return True
+        return False
+
+    async def _release_late_grant(self, request: AcquireRequest) -> None:
+        """A waiter can be granted until the cluster has applied its cancellation, so look again."""
+        dry_run = AcquireRequest(dry_run=True)  # the request itself could take a slot from another caller
+        dry_run.MergeFrom(request)
+        for pause in _LATE_GRANT_PAUSES:
+            await self.rpc.transport.sleep(pause)
+            with suppress(AdmitError):
+                response, _ = await self.rpc.call(dry_run, timeout=1, retry=False)
+                if response.decision.replayed and await self._release_grant(request):
+                    return
 
     async def hold(self, permits: Sequence[Permit], within: float = math.inf) -> None:
         """Start renewing permits. Those that arrived late are renewed before this returns."""

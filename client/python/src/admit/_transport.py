@@ -115,6 +115,10 @@ class Transport(ABC):
     async def sleep(self, seconds: float) -> None: ...
 
     @abstractmethod
+    def run_later(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Start a job in the background. It may never finish if the client closes or the program ends."""
+
+    @abstractmethod
     def abandon(self, address: str) -> None:
         """Fail the calls to a node with a transient error. Any thread may call this."""
 
@@ -246,6 +250,9 @@ class BlockingTransport(Transport):
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
+    def run_later(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        threading.Thread(target=lambda: run_blocking(job()), name="admit-cleanup", daemon=True).start()
+
     def is_serving(self, address: str, timeout: float) -> bool | None:
         """Run a health check. None means that the node responded with an error, for example from overload."""
         guard.begin_call(self)
@@ -292,6 +299,7 @@ class AsyncTransport(Transport):
         super().__init__(config)
         self._calls: dict[Any, str] = {}  # the unary calls in flight, with their addresses
         self._closing: set[asyncio.Future[None]] = set()
+        self._jobs: set[asyncio.Task[None]] = set()
 
     def _follow_loop(self) -> None:
         loop = asyncio.get_running_loop()
@@ -364,8 +372,17 @@ class AsyncTransport(Transport):
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
+    def run_later(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        if not self._closed:
+            task = asyncio.create_task(job())
+            self._jobs.add(task)
+            task.add_done_callback(self._jobs.discard)
+
     async def close(self) -> None:
         self._closed = True
+        for task in self._jobs:
+            with suppress(RuntimeError):  # its loop is closed
+                task.cancel()
         for channel in [*self._channels.values(), *self._retired]:
             await channel.close()
 

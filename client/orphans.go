@@ -1,0 +1,111 @@
+package client
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+const (
+	// maxOrphanSearches limits the searches in progress. Beyond it, an orphaned permit is left to expire.
+	maxOrphanSearches = 4096
+	// lateSearchAfter is the pause before the last look, which is for a cluster that commits slowly.
+	lateSearchAfter = 2 * time.Second
+	// finishSearchesWithin bounds how long searches delay Close.
+	finishSearchesWithin = time.Second
+)
+
+// searchAfter are the pauses before the first looks. One look is not enough: the grant may be in a
+// log entry that is not applied yet, and a waiter can be granted until its cancellation is.
+var searchAfter = [...]time.Duration{20 * time.Millisecond, 200 * time.Millisecond}
+
+// orphans releases permits that were granted to an Acquire whose caller had already given up. It finds
+// them by request ID, in the background, so a cancelled call returns at once.
+type orphans struct {
+	calls PermitCalls
+	// ctx ends the searches. open ends earlier, when the client starts to close.
+	ctx, open     context.Context
+	abort, refuse context.CancelFunc
+
+	mu       sync.Mutex
+	searches int
+	running  sync.WaitGroup
+}
+
+func newOrphans(calls PermitCalls) *orphans {
+	o := &orphans{calls: calls}
+	o.ctx, o.abort = context.WithCancel(context.Background())
+	o.open, o.refuse = context.WithCancel(o.ctx)
+	return o
+}
+
+// gaveUp reports whether a call ended without waiting for its outcome. gRPC can report a deadline before
+// the context does.
+func gaveUp(ctx context.Context, err error) bool {
+	return err != nil && (ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded)
+}
+
+// search starts looking for a permit of the request.
+func (o *orphans) search(req *admitv1.AcquireRequest) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.searches == maxOrphanSearches || o.open.Err() != nil {
+		return
+	}
+	o.searches++
+	o.running.Go(func() {
+		o.run(req)
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.searches--
+	})
+}
+
+func (o *orphans) run(req *admitv1.AcquireRequest) {
+	for _, after := range searchAfter {
+		if sleep(o.ctx, after) != nil || o.release(req) {
+			return
+		}
+	}
+	if sleep(o.open, lateSearchAfter) == nil {
+		o.release(req)
+	}
+}
+
+// release reports whether the request was granted and its permit is now released. It asks with a dry run
+// first, because repeating a request that was not granted could take a slot from another caller.
+func (o *orphans) release(req *admitv1.AcquireRequest) bool {
+	ctx, cancel := context.WithTimeout(o.ctx, tryFor)
+	defer cancel()
+	repeat := func(dryRun bool) *admitv1.Decision {
+		again := proto.CloneOf(req)
+		again.MaxWait, again.DryRun = nil, dryRun
+		resp, _ := o.calls.Acquire(ctx, again) // the next look retries
+		return resp.GetDecision()
+	}
+	if !repeat(true).GetReplayed() {
+		return false
+	}
+	token := repeat(false).GetPermit().GetToken()
+	if token == "" {
+		return false
+	}
+	_, err := o.calls.Release(ctx, &admitv1.ReleaseRequest{Token: token, Outcome: admitv1.Outcome_OUTCOME_NOT_STARTED})
+	return err == nil
+}
+
+// close lets the searches take their first looks, and waits until they have ended.
+func (o *orphans) close() {
+	o.mu.Lock()
+	o.refuse()
+	o.mu.Unlock()
+	defer o.abort()
+	defer time.AfterFunc(finishSearchesWithin, o.abort).Stop()
+	o.running.Wait()
+}
