@@ -72,6 +72,23 @@ func (h *History) permit(g Grant, sent, got, given Moment) {
 	h.Releases = append(h.Releases, Release{Token: g.Token, Outcome: done, Sent: given, LastSent: given, Got: given + ms, Result: released})
 }
 
+// threePermitsAndARefund grants three permits within 50 ms, and releases the first as NOT_STARTED after a time.
+func threePermitsAndARefund(h *History, after time.Duration) {
+	const at = 2 * time.Second
+	h.permit(grant("p-a", 6, "a"), at, at+10*ms, at+after)
+	h.Releases[len(h.Releases)-1].Outcome = admitv1.Outcome_OUTCOME_NOT_STARTED
+	h.permit(grant("p-b", 7, "b"), at+20*ms, at+30*ms, at+35*ms)
+	h.permit(grant("p-c", 8, "c"), at+40*ms, at+50*ms, at+55*ms)
+}
+
+func TestJudgeAcceptsARefundedToken(t *testing.T) {
+	h := story()
+	threePermitsAndARefund(&h, 15*ms)
+	if v := Judge(h, limits); len(v.Objections) > 0 {
+		t.Error(v.Objections)
+	}
+}
+
 func TestJudgeAcceptsWhatMayHappen(t *testing.T) {
 	cases := map[string]func(h *History){
 		"the story as it is": func(*History) {},
@@ -157,6 +174,9 @@ func TestJudgeObjects(t *testing.T) {
 				at := 2*time.Second + Moment(i)*20*ms
 				h.permit(grant("p-"+tenant, int64(6+i), tenant), at, at+10*ms, at+15*ms)
 			}
+		}},
+		"a token that is spent before its refund": {"bucket holds", func(h *History) {
+			threePermitsAndARefund(h, 60*ms)
 		}},
 		"a fence that falls": {"fences grow", func(h *History) {
 			h.Answers[2].Grants[0].Fence = 1000

@@ -137,7 +137,8 @@ func mostHeld(ps []*held) (most int, at Moment) {
 }
 
 // bucketHolds: in any span the permits that were both asked for and granted
-// within it are at most capacity + refill × span / period.
+// within it are at most capacity + refill × span / period. A permit counts until
+// it is released as NOT_STARTED, which refunds its token.
 func (t *trial) bucketHolds() {
 	const rule = "bucket holds"
 	if t.limits.Refill == 0 {
@@ -146,12 +147,19 @@ func (t *trial) bucketHolds() {
 	byGot := slices.SortedFunc(slices.Values(t.held), func(a, b *held) int { return cmp.Compare(a.from, b.from) })
 	for _, first := range t.held {
 		begin := first.asked
-		var n int64
+		var spent int64
+		var refunds []Moment // of the permits so far, those still to come
 		for _, p := range byGot {
 			if p.asked < begin {
 				continue
 			}
-			n++
+			refunds = slices.DeleteFunc(refunds, func(sent Moment) bool { return sent <= p.from })
+			if p.release != nil && p.release.Outcome == admitv1.Outcome_OUTCOME_NOT_STARTED {
+				refunds = append(refunds, p.release.Sent)
+			} else {
+				spent++
+			}
+			n := spent + int64(len(refunds))
 			span := p.from - begin
 			allowed := t.limits.Capacity + int64(span)*t.limits.Refill/int64(t.limits.Period)
 			t.verdict.Bucket.note(Use{n, allowed})
