@@ -66,7 +66,8 @@ func install(o operator) {
 	o.t.Log("an installation that never started can be corrected")
 	command := strings.TrimSpace(o.guide("helm upgrade --install"))
 	o.fails(command+" --set-string image.tag=typo --timeout 10s", "Error")
-	o.run(command + " & sleep 5; kubectl -n prod delete pod -l app.kubernetes.io/component=node; wait $!")
+	// kubectl 1.34 can wait forever for the deletion of several pods that their StatefulSet recreates.
+	o.run(command + " & sleep 5; kubectl -n prod delete pod --wait=false -l app.kubernetes.io/component=node; wait $!")
 	o.awaitVoters(3)
 }
 
