@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -25,13 +26,13 @@ func (a *app) checkRestartCommand() *cobra.Command {
 		Long: `Check that the cluster keeps its quorum if the given nodes restart in that order,
 each after the previous one is ready again. Name a node by its ID, peer address or
 peer host. Changes nothing. Exits with 1 and the reason if the restart is unsafe,
-and with 4 if the cluster has no leader.`,
+and with 4 if the cluster has no leader for half of --timeout.`,
 		Example: `  admitctl cluster check-restart node-2-5f1d0b7c2a9e
   admitctl cluster check-restart --complete 10.0.0.3 10.0.0.2 10.0.0.1`,
 		Args: cobra.MinimumNArgs(1),
 	}
-	check := a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, nodes []string) error {
-		resp, err := c.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
+	check := a.Does(func(ctx context.Context, _ *cobra.Command, nodes []string) error {
+		resp, err := a.awaitLeader(ctx)
 		if err != nil {
 			return err
 		}
@@ -63,6 +64,25 @@ and with 4 if the cluster has no leader.`,
 	cmd.Flags().StringVar(&from, "from", "", "a `checksum` of the nodes' current configuration")
 	cmd.Flags().StringVar(&to, "to", "", "a `checksum` of the new configuration; succeed at once if it equals --from")
 	return cmd
+}
+
+// awaitLeader lists the members until a node knows the leader, or half of the timeout has passed. Each attempt has
+// its own connection, because a load balancer may still send some to a node that was just removed.
+func (a *app) awaitLeader(ctx context.Context) (*admitv1.ListMembersResponse, error) {
+	const pause = 250 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
+	for giveUp := time.Now().Add(a.Timeout / 2); ; time.Sleep(pause) {
+		c, err := a.Dial(client.WithRetryFor(cli.RetryFor))
+		if err != nil {
+			return nil, err
+		}
+		resp, err := c.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
+		c.Close()
+		if err != nil || resp.GetLeaderId() != "" || time.Until(giveUp) < pause {
+			return resp, err
+		}
+	}
 }
 
 // clusterExists is false only if DNS denies every address. A DNS failure proves nothing.
