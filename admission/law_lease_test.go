@@ -141,13 +141,15 @@ func (l *leases) expire(h *history, now Instant) {
 }
 
 // throttling is the law of 429s: a claim's THROTTLED is never rejected, so it cannot
-// cost an attempt, and without a bucket name it stops every POOL bucket.
+// cost an attempt, and without a bucket name it stops every POOL bucket that the grant charged.
 type throttling map[Token]grantContext
 
 type grantContext struct {
 	claim    bool
 	revision int64
 	free     bool
+	// only are the buckets that a share was leased from, if it named any.
+	only Names
 }
 
 func (l throttling) see(h *history, e Entry, results []Result) {
@@ -163,13 +165,19 @@ func (l throttling) see(h *history, e Entry, results []Result) {
 		chargedAll := g.revision == h.revision && !g.free
 		if p := h.pools.byName(res.Pool); p != nil && chargedAll && res.Result == LeaseReleased && op.Bucket == "" && op.RetryAfter != 0 {
 			for b := range p.buckets.View(h.t).All(limit.PoolScope) {
-				want(h, "bucket "+b.Name()+" is paused after a 429", b.Paused(), true)
+				if g.only == "" || g.only.Has(b.Name()) {
+					want(h, "bucket "+b.Name()+" is paused after a 429", b.Paused(), true)
+				}
 			}
 		}
 	}
 	for _, g := range h.grants {
 		_, claim := g.op.(*NextDue)
-		l[g.Token] = grantContext{claim, h.revision, g.free}
+		var only Names
+		if lease, ok := g.op.(*LeaseShare); ok {
+			only = lease.Buckets
+		}
+		l[g.Token] = grantContext{claim, h.revision, g.free, only}
 	}
 }
 
