@@ -224,3 +224,20 @@ func TestReadsAndWritesAllocateNothing(t *testing.T) {
 		}
 	}), 0)
 }
+
+// A window keeps what was used under a higher capacity. A refilling bucket that follows it does not.
+func TestDebtIsCutWhenAWindowBecomesARefillingBucket(t *testing.T) {
+	for name, scope := range scopes {
+		bucket := func(b policy.Bucket) policy.Bucket {
+			if b.Name, b.Scope = "b", scope; scope == policy.ScopeKey {
+				b.Key = "user"
+			}
+			return b
+		}
+		f := newFixture(bucket(policy.Bucket{Capacity: 100, Calendar: hourly}))
+		f.grant(100, 1)
+		f.configure(bucket(policy.Bucket{Capacity: 4, Calendar: hourly}))
+		f.configure(bucket(policy.Bucket{Capacity: 8, Refill: 1, Period: time.Second}))
+		want(t, name+" has a token at", f.bucket().ReadyAt(1, 0), second)
+	}
+}

@@ -216,6 +216,9 @@ func (s *Set) addKeyed(next, was *spec, now logtime.Instant) {
 	collection.Scan(collection.Clone(next.keys.rows), func(row keyRow) bool {
 		b := Bucket{spec: was, now: now}
 		b.loadRow(&row, true)
+		if was.calendar != nil { // a row does not store how much a higher capacity let it use
+			b.state.usedLimit = b.state.used
+		}
 		b.reshape(next, true)
 		b.store()
 		return true
