@@ -180,6 +180,7 @@ func (s *State) leaseShare(op *LeaseShare) *LeaseShareResult {
 	s.registerFlow(f)
 	u := *op.usage(res.Tokens)
 	s.takeTokens(f, &u)
+	f.tenant.pool.charged = nil // a one_shot bucket has no share, so this exhausts no waiter
 	p := s.permits.newPermit(f, grantSpec{Usage: u, ttl: terms.ttl, nonce: op.Nonce, worker: op.Node.ID})
 	p.generation, p.slotless, p.shareAsked = f.tenant.pool.buckets.Generation(), true, op.asked()
 	s.insertPermit(p)

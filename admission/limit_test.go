@@ -313,3 +313,15 @@ func TestTokenShareRefusals(t *testing.T) {
 	want(t, "one too many", shed.Reason, Cardinality)
 	want(t, "by limits.shares", shed.Blocking[0].Name, "limits.shares")
 }
+
+// The story's check fails if a log entry leaves charges for the next one to look at.
+func TestAShareBesideAOneShotWaiterLeavesNoCharge(t *testing.T) {
+	p := sharing(10)
+	p.MaxActive, p.Buckets = 1, append(p.Buckets, BucketPolicy{Name: "budget", Scope: ScopePool, Capacity: 10, OneShot: true})
+	s := tell(t, p)
+	s.granted("b")
+	s.acquire(&Acquire{Pool: "p", Tenant: "c", Cost: 1, MaxWait: time.Minute})
+	lease := &LeaseShare{Pool: "p", Tenant: "a", Tokens: 2, Node: Node{ID: "n", Owned: 1, Total: 1}, Buckets: NewNames([]string{"rate"})}
+	want(t, "leased", s.do(lease)[0].(*LeaseShareResult).Tokens, 2)
+	want(t, "waits that end", len(s.Ended()), 0)
+}
