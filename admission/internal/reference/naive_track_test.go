@@ -181,6 +181,9 @@ func (n *naive) keepUp(p *naivePool, turn naiveTurn) {
 
 // heldByCap reports whether one of its tenant's caps is the first reason for which any work of a demand is held.
 func (n *naive) heldByCap(p *naivePool, d *naiveDemand) bool {
+	if d.skipped && len(n.lined(d)) == 0 && d.report.at(n.t) == 0 { // skipped entries are neither queued nor held
+		return false
+	}
 	own, _, _ := n.stands(p, d, n.t, n.w)
 	why := first(own)
 	return why == admission.TenantCap || why == admission.LaneCap
