@@ -178,7 +178,7 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 ##@ Nightly checks (need an idle machine)
 
 NIGHTLY := blast faults upgrade-test k8s-test java-test release-test bench bench-test properties soak
-# These sizes keep the whole within 90 minutes on two cores. A target that is made alone runs at its full size.
+# The aim of these sizes is 90 minutes on two cores. A target that is made alone runs at its full size.
 NIGHTLY_SIZES := KILLS=50 HISTORIES=15000 SOAK_FOR=3m SEED=0
 
 .PHONY: nightly

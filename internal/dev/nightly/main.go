@@ -18,7 +18,7 @@ import (
 
 func main() {
 	histories := flag.Int("histories", 100_000, "how many random histories to run, over all properties")
-	least := flag.Int("least", 1000, "how often each operation and each reason must occur")
+	least := flag.Int("least", 1000, "how often each operation and each reason must occur in 100,000 histories")
 	heavy := flag.Bool("heavy", true, "also run the heavy tests")
 	seed := flag.Uint64("seed", 1, "the seed from which all histories are drawn, or 0 for a random one")
 	flag.Parse()
@@ -26,7 +26,7 @@ func main() {
 		*seed = rand.Uint64()
 	}
 	fmt.Println("seed", *seed)
-	if err := run(split(*histories, *seed), *histories, *least, *heavy); err != nil {
+	if err := run(split(*histories, *seed), *histories, *least*(*histories)/100_000, *heavy); err != nil {
 		fmt.Fprintln(os.Stderr, "nightly:", err)
 		os.Exit(1)
 	}
