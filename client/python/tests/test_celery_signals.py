@@ -66,6 +66,9 @@ def assert_failed_once(site, keys):
 
 def test_only_the_last_attempt_is_a_failure(site):
     site.start()
+    # It goes first: behind busy workers its message would be sent again, and each copy fails in before_start.
+    refused = site.enqueue(site.echo.s("refused"))
+    site.outcome(refused)
     retried = [
         site.enqueue(site.fails.s(how)) for how in ("error", "throttled", "not started", "requeue", "crash", "hang")
     ]
@@ -80,7 +83,7 @@ def test_only_the_last_attempt_is_a_failure(site):
         site.enqueue(site.auto.s("error")): (OSError, 7),  # more than the pool's max_attempts
         site.enqueue(site.auto.s("dead")): (admit.Dead, 1),
         site.enqueue(site.auto.s("excluded")): (KeyError, 1),
-        site.enqueue(site.echo.s("refused")): (PermissionError, 0),
+        refused: (PermissionError, 0),
     }
     ignored, nothing = site.enqueue(site.fails.s("ignore")), site.enqueue(site.fails.s("nothing"))
     assert [(site.outcome(key), site.runs(key)) for key in retried] == [("sent", 2)] * len(retried)
