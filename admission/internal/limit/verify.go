@@ -20,7 +20,6 @@ func (v View) Verify(scopes Scopes) (layers int, err error) {
 		c.stack(b.stack())
 	}
 	if scopes&KeyScope != 0 {
-		c.anyDebt = !v.set.rules.FollowGrants
 		for _, s := range v.set.keyed {
 			c.keys(s)
 		}
@@ -31,8 +30,6 @@ func (v View) Verify(scopes Scopes) (layers int, err error) {
 type verifier struct {
 	layers int
 	err    error
-	// anyDebt allows for legacyReshapeKeys, which keeps a window's usage when the bucket starts to refill.
-	anyDebt bool
 }
 
 func (c *verifier) require(s *spec, ok bool, invariant string) {
@@ -43,7 +40,7 @@ func (c *verifier) require(s *spec, ok bool, invariant string) {
 
 func (c *verifier) state(s *spec, b *state) {
 	c.require(s, b.used >= b.lent && b.used >= 0, "lent tokens are used, and the level is at most the capacity")
-	c.require(s, c.anyDebt || s.blocked || s.sliding || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
+	c.require(s, s.blocked || s.sliding || b.used <= max(b.debtLimit(s), b.lent), "the debt is at most one capacity")
 	c.require(s, s.refill == 0 || b.usedLimit == 0, "a refilling bucket keeps no older debt limit")
 	c.require(s, b.rem >= 0 && b.rem < max(int64(s.period), 1), "the remainder is less than a token")
 	c.require(s, b.used > b.lent || b.rem == 0, "there is no remainder without a deficit")
