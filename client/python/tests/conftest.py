@@ -1,9 +1,8 @@
 import os
 import shutil
-import socket
 
 import pytest
-from programs import ROOT, TESTS, Process, run
+from programs import ROOT, TESTS, Process, run, unused_port
 
 import admit
 
@@ -66,5 +65,4 @@ def redis_url(spawn, monkeypatch, free_port):
 
 @pytest.fixture
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
+    return unused_port()

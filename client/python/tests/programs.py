@@ -2,8 +2,10 @@
 
 import json
 import os
+import random
 import re
 import signal
+import socket
 import subprocess
 import time
 from contextlib import suppress
@@ -11,6 +13,16 @@ from pathlib import Path
 
 TESTS = Path(__file__).parent
 ROOT = TESTS.parents[2]
+
+# Below the ephemeral range, whose ports a connection may take before a program has bound them.
+_PORTS = iter(random.sample(range(10_000, 15_000), 5_000))
+
+
+def unused_port():
+    for port in _PORTS:
+        with suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
+    raise AssertionError("no port is free")
 
 
 def until(condition, timeout=90):

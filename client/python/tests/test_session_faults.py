@@ -6,7 +6,7 @@ import os
 import shutil
 import signal
 import socket
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 
 import pytest
 from concurrency import (
@@ -20,7 +20,7 @@ from concurrency import (
     metric,
     session_calls,
 )
-from programs import run, until
+from programs import run, until, unused_port
 
 import admit
 from admit._rpc import Rpc
@@ -138,9 +138,7 @@ async def test_a_new_token_replaces_the_session(start_node, tmp_path, monkeypatc
 def cluster(spawn, tmp_path):
     """Three nodes, with the leader last."""
     run("admitctl", "certs", "init", "n0", "n1", "n2", "--dir=.", cwd=tmp_path)
-    with ExitStack() as stack:
-        listeners = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(3)]
-        peers = [f"127.0.0.1:{listener.getsockname()[1]}" for listener in listeners]
+    peers = [f"127.0.0.1:{unused_port()}" for _ in range(3)]
     shared = (*POLICY, f"--join={','.join(peers)}", "--bootstrap-expect=3", "--election-timeout=500ms")
     nodes = []
     for n, peer in enumerate(peers):

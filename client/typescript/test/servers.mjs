@@ -47,12 +47,19 @@ export async function until(condition) {
   }
 }
 
+// Below the ephemeral range, whose ports a connection may take before a program has bound them.
+const [FIRST_PORT, PORTS] = [15_000, 5000];
+let portTurn = Math.floor(Math.random() * PORTS);
+
 async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  await once(server.close(), 'close');
-  return port;
+  for (let tries = 0; tries < PORTS; tries++) {
+    const port = FIRST_PORT + (portTurn++ % PORTS);
+    const server = createServer().listen(port, '127.0.0.1');
+    if (!(await once(server, 'listening').catch(() => false))) continue;
+    await once(server.close(), 'close');
+    return port;
+  }
+  assert.fail('no port is free');
 }
 
 /** Starts a node with these pools, or with the sample policy. */
