@@ -45,10 +45,10 @@ func newOrphans(calls PermitCalls) *orphans {
 	return o
 }
 
-// gaveUp reports whether a call ended without waiting for its outcome. gRPC can report a deadline before
-// the context does.
+// gaveUp reports whether a failed call ended without waiting for its outcome. gRPC can report a deadline
+// before the context does.
 func gaveUp(ctx context.Context, err error) bool {
-	return err != nil && (ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded)
+	return ctx.Err() != nil || status.Code(err) == codes.DeadlineExceeded
 }
 
 // search starts looking for a permit of the request.
