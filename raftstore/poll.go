@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/clock"
 )
 
 // pollsQueue names the parked polls in errors and metrics.
@@ -153,7 +154,7 @@ func (ps *polls) back(p *parkedPoll, full, again bool) {
 
 // watch lets polls go when there is work for them, until quit is closed.
 func (ps *polls) watch(quit <-chan struct{}) {
-	timer := ps.t.s.clk.NewTimer(never)
+	timer := ps.t.s.clk.NewTimer(ps.t.s.clk.Now(), never)
 	defer timer.Stop()
 	for {
 		select {
@@ -166,12 +167,12 @@ func (ps *polls) watch(quit <-chan struct{}) {
 	}
 }
 
-// letAllGo lets go whoever would be served, and returns when to look again.
-func (ps *polls) letAllGo() time.Duration {
+// letAllGo lets go whoever would be served, and returns how long after now to look again.
+func (ps *polls) letAllGo() (now clock.Reading, next time.Duration) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	next := never
-	at, w := ps.t.now()
+	now, next = ps.t.s.clk.Now(), never
+	at, w := ps.t.at(now)
 	var served []*pollGroup
 	for left := ps.all.Len(); left > 0; left -= lookAtOnce {
 		ps.t.s.fsm.read(func(st *admission.State) { // which holds up the entry that comes next
@@ -194,7 +195,7 @@ func (ps *polls) letAllGo() time.Duration {
 	for _, g := range served {
 		ps.letGoFirst(g, g.window-g.out)
 	}
-	return next
+	return now, next
 }
 
 // letGoFirst lets the first n go.

@@ -38,7 +38,7 @@ func (g *backlogGrowth) reset(size int) {
 // time between two, except during a bulk load.
 func (s *Store) snapshotLoop() {
 	var last, took time.Duration
-	timer := s.clk.NewTimer(never)
+	timer := s.clk.NewTimer(s.clk.Now(), never)
 	defer timer.Stop()
 	for {
 		select {
@@ -49,7 +49,7 @@ func (s *Store) snapshotLoop() {
 		}
 		start := s.clk.Now()
 		if wait := last + (snapshotShare-1)*took - start.Mono; wait > 0 && !s.fsm.backlog.urgent.Load() {
-			timer.Reset(wait)
+			timer.Reset(start, wait)
 			continue
 		}
 		timer.Stop()

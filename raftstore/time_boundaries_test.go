@@ -50,7 +50,7 @@ func (n *node) exhaust(op *admission.Acquire, want int) *admission.Shed {
 	}
 }
 
-// advanceUntilTick moves the clock in small steps, because the proposer may set its timer late.
+// advanceUntilTick moves the clock in small steps, because ticks are at least tickInterval apart.
 func (n *node) advanceUntilTick(clk *clock.Manual, after uint64) {
 	n.t.Helper()
 	n.eventually("a tick", func(st *admission.State, _ admission.Instant, _ admission.Wall) bool {

@@ -85,9 +85,8 @@ func TestTicksExpirePermits(t *testing.T) {
 	if got := n.index(); got != idle {
 		t.Errorf("nothing was due, but the log went from %d to %d", idle, got)
 	}
+	clk.Advance(time.Second)
 	n.eventually("the permit expires", func(st *admission.State, at admission.Instant, w admission.Wall) bool {
-		// The proposer may set its timer while the clock moves, and so late.
-		clk.Advance(100 * time.Millisecond)
 		return st.Health(at, w, "mail")[0].Active == 0
 	})
 	if got := n.index(); got != idle+1 {

@@ -113,7 +113,8 @@ func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration)
 	if err := s.requireLevel(err, req); err != nil {
 		return Answer{}, err
 	}
-	arrived, _ := t.now()
+	now := s.clk.Now()
+	arrived, _ := t.at(now)
 	deadline, _ := ctx.Deadline()
 	wait := s.patience(deadline, maxWait)
 	p, err := t.polls.enter(ctx, req, wait > 0)
@@ -123,7 +124,7 @@ func (s *Store) NextDue(ctx context.Context, req Request, maxWait time.Duration)
 	if p == nil {
 		return t.idle(op, req.HeldRows), nil
 	}
-	timer := s.clk.NewTimer(max(wait, 0))
+	timer := s.clk.NewTimer(now, max(wait, 0))
 	defer timer.Stop()
 	for {
 		held := p.beginWait()

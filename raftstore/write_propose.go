@@ -62,8 +62,8 @@ func (t *term) run(quit <-chan struct{}) {
 		if !due || !free {
 			continue // what is in flight brings the tick back
 		}
-		if wait := t.tickIn(ticked); wait > 0 {
-			tick.Reset(wait)
+		if now, wait := t.tickIn(ticked); wait > 0 {
+			tick.Reset(now, wait)
 			continue
 		}
 		ticked = t.s.clk.Now()
@@ -75,11 +75,11 @@ func (t *term) run(quit <-chan struct{}) {
 // never is longer than any term.
 const never = 100 * 365 * 24 * time.Hour
 
-// tickIn returns the time until a tick has something to do: a lease expires, a route
-// comes due or a calendar window ends.
-func (t *term) tickIn(last clock.Reading) time.Duration {
-	at, w := t.now()
-	wait := never
+// tickIn returns the time from now until a tick has something to do: a lease expires, a
+// route comes due or a calendar window ends.
+func (t *term) tickIn(last clock.Reading) (now clock.Reading, wait time.Duration) {
+	now, wait = t.s.clk.Now(), never
+	at, w := t.at(now)
 	t.s.fsm.read(func(st *admission.State) {
 		if deadline, pending := st.Deadline(); pending {
 			wait = min(wait, deadline.Sub(at))
@@ -90,13 +90,13 @@ func (t *term) tickIn(last clock.Reading) time.Duration {
 		wait = min(wait, windowCheckIn(st, w))
 	})
 	if wait == never {
-		return never
+		return now, never
 	}
 	wait = max(0, wait)
 	if last != (clock.Reading{}) {
-		wait = max(wait, tickInterval-t.s.clk.Now().Since(last))
+		wait = max(wait, tickInterval-now.Since(last))
 	}
-	return wait
+	return now, wait
 }
 
 // sealNext proposes what is queued, if anything is.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/admitd/admit/admission"
+	"github.com/admitd/admit/internal/clock"
 )
 
 // reportEvery is how often reported demand of one tenant and lane is logged.
@@ -105,7 +106,8 @@ func (rs *reports) row(key reportKey, backlog int64, at admission.Instant) *repo
 // answered from the state if it says nothing new or is overtaken.
 func (t *term) report(ctx context.Context, req Request) (Answer, error) {
 	op := req.Op.(*admission.ReportDemand)
-	at, _ := t.now()
+	now := t.s.clk.Now()
+	at, _ := t.at(now)
 	a, key := t.look(op)
 	if a.Result.(*admission.ReportResult).Err != nil {
 		return a, nil
@@ -115,7 +117,7 @@ func (t *term) report(ctx context.Context, req Request) (Answer, error) {
 		return a, nil
 	}
 	if wait > 0 {
-		if err := t.s.pause(ctx, wait, turn); err != nil {
+		if err := t.s.pause(ctx, now, wait, turn); err != nil {
 			t.reports.drop(key, turn)
 			return Answer{}, err
 		}
@@ -146,9 +148,9 @@ func (t *term) look(op *admission.ReportDemand) (a Answer, key reportKey) {
 	return a, key
 }
 
-// pause waits until the time is over or early is closed.
-func (s *Store) pause(ctx context.Context, d time.Duration, early <-chan struct{}) error {
-	timer := s.clk.NewTimer(d)
+// pause waits until d after from, or until early is closed.
+func (s *Store) pause(ctx context.Context, from clock.Reading, d time.Duration, early <-chan struct{}) error {
+	timer := s.clk.NewTimer(from, d)
 	defer timer.Stop()
 	select {
 	case <-timer.C():

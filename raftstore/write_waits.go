@@ -153,7 +153,7 @@ func (t *term) part(c *call) bool {
 	case !ends:
 		return false
 	}
-	timer := t.s.clk.NewTimer(partingTime)
+	timer := t.s.clk.NewTimer(t.s.clk.Now(), partingTime)
 	defer timer.Stop()
 	select {
 	case <-left:

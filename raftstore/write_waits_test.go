@@ -67,8 +67,7 @@ func (n *node) waitsEnd(clk *clock.Manual, d time.Duration) {
 	n.t.Helper()
 	clk.Advance(d)
 	n.eventually("the waits end", func(st *admission.State, at admission.Instant, w admission.Wall) bool {
-		// The proposer may set its timer while the clock moves, and so late.
-		clk.Advance(time.Millisecond)
+		clk.Advance(time.Millisecond) // ticks are at least tickInterval apart
 		return st.Health(at, w, "mail")[0].Waiting == 0
 	})
 }

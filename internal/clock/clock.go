@@ -13,8 +13,8 @@ import "time"
 type Clock interface {
 	// Now reads the clock.
 	Now() Reading
-	// NewTimer returns a timer that fires once after d.
-	NewTimer(d time.Duration) Timer
+	// NewTimer returns a timer that fires once, d after the reading from.
+	NewTimer(from Reading, d time.Duration) Timer
 }
 
 // Reading is one look at the clock.
@@ -31,13 +31,14 @@ type Reading struct {
 // the wall clock meanwhile.
 func (r Reading) Since(earlier Reading) time.Duration { return r.Mono - earlier.Mono }
 
-// Timer fires once after a time. Stop and Reset leave nothing behind in C: a
-// receive after them gets no stale value.
+// Timer fires once after a time. The time counts from the reading that it was
+// computed with, so the timer is not late if the clock has moved since. Stop and
+// Reset leave nothing behind in C: a receive after them gets no stale value.
 type Timer interface {
 	// C receives when the timer fires.
 	C() <-chan time.Time
-	// Reset starts the timer anew.
-	Reset(d time.Duration)
+	// Reset sets the timer to fire d after from.
+	Reset(from Reading, d time.Duration)
 	// Stop keeps the timer from firing.
 	Stop()
 }

@@ -26,7 +26,7 @@ func TestWallStepsLeaveMonotonicTimeAlone(t *testing.T) {
 
 func TestManualTimerFiresWhenItsTimeHasPassed(t *testing.T) {
 	c := clock.NewManual(noon)
-	timer := c.NewTimer(time.Second)
+	timer := c.NewTimer(c.Now(), time.Second)
 	c.StepWall(time.Hour)
 	c.Advance(time.Second - 1)
 	if fired(timer) {
@@ -44,13 +44,13 @@ func TestManualTimerFiresWhenItsTimeHasPassed(t *testing.T) {
 
 func TestStopAndResetLeaveNoStaleFiring(t *testing.T) {
 	c := clock.NewManual(noon)
-	timer := c.NewTimer(0)
+	timer := c.NewTimer(c.Now(), 0)
 	timer.Stop()
 	if fired(timer) {
 		t.Fatal("fired after Stop")
 	}
-	timer.Reset(0)
-	timer.Reset(time.Second)
+	timer.Reset(c.Now(), 0)
+	timer.Reset(c.Now(), time.Second)
 	if fired(timer) {
 		t.Fatal("fired for the time before Reset")
 	}
@@ -64,17 +64,46 @@ func TestSystemClockRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clock.System()
 		start := c.Now()
-		timer := c.NewTimer(time.Hour)
-		timer.Reset(time.Minute)
+		timer := c.NewTimer(c.Now(), time.Hour)
+		timer.Reset(c.Now(), time.Minute)
 		<-timer.C()
 		now := c.Now()
 		if now.Since(start) != time.Minute || now.Wall.Sub(start.Wall) != time.Minute {
 			t.Errorf("read %v, then %v a minute later", start, now)
 		}
-		timer.Reset(time.Minute)
+		timer.Reset(c.Now(), time.Minute)
 		timer.Stop()
 		if fired(timer) {
 			t.Error("fired after Stop")
+		}
+	})
+}
+
+func TestATimerCountsFromItsReading(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		manual := clock.NewManual(noon)
+		skewed := clock.NewSkewed(manual)
+		skewed.Drift(100_000)
+		manual.Advance(time.Hour)
+		skewed.Drift(0)
+		pass := func(d time.Duration) {
+			manual.Advance(d)
+			time.Sleep(d)
+			synctest.Wait()
+		}
+		for name, c := range map[string]clock.Clock{"manual": manual, "skewed": skewed, "system": clock.System()} {
+			from := c.Now()
+			pass(time.Second)
+			made, reset := c.NewTimer(from, 3*time.Second), c.NewTimer(from, time.Hour)
+			reset.Reset(from, 3*time.Second)
+			pass(2*time.Second - 1)
+			if fired(made) || fired(reset) {
+				t.Errorf("%s: fired early", name)
+			}
+			pass(1)
+			if !fired(made) || !fired(reset) {
+				t.Errorf("%s: did not fire 3s after the reading", name)
+			}
 		}
 	})
 }

@@ -10,10 +10,20 @@ func (c systemClock) Now() Reading {
 	return Reading{Wall: now.Round(0), Mono: now.Sub(c.start)}
 }
 
-func (systemClock) NewTimer(d time.Duration) Timer { return systemTimer{time.NewTimer(d)} }
+func (c systemClock) NewTimer(from Reading, d time.Duration) Timer {
+	return systemTimer{c, time.NewTimer(c.left(from, d))}
+}
 
-type systemTimer struct{ timer *time.Timer }
+// left returns how much remains of d, counted from a reading.
+func (c systemClock) left(from Reading, d time.Duration) time.Duration {
+	return d - (time.Since(c.start) - from.Mono)
+}
 
-func (t systemTimer) C() <-chan time.Time   { return t.timer.C }
-func (t systemTimer) Reset(d time.Duration) { t.timer.Reset(d) }
-func (t systemTimer) Stop()                 { t.timer.Stop() }
+type systemTimer struct {
+	clock systemClock
+	timer *time.Timer
+}
+
+func (t systemTimer) C() <-chan time.Time                 { return t.timer.C }
+func (t systemTimer) Reset(from Reading, d time.Duration) { t.timer.Reset(t.clock.left(from, d)) }
+func (t systemTimer) Stop()                               { t.timer.Stop() }

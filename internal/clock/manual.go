@@ -42,10 +42,10 @@ func (c *Manual) StepWall(d time.Duration) {
 	c.now.Wall = c.now.Wall.Add(d)
 }
 
-// NewTimer returns a timer that fires when the clock has been advanced by d.
-func (c *Manual) NewTimer(d time.Duration) Timer {
+// NewTimer returns a timer that fires when the clock has been advanced to d after from.
+func (c *Manual) NewTimer(from Reading, d time.Duration) Timer {
 	t := &manualTimer{clock: c, c: make(chan time.Time, 1)}
-	t.Reset(d)
+	t.Reset(from, d)
 	return t
 }
 
@@ -57,11 +57,11 @@ type manualTimer struct {
 
 func (t *manualTimer) C() <-chan time.Time { return t.c }
 
-func (t *manualTimer) Reset(d time.Duration) {
+func (t *manualTimer) Reset(from Reading, d time.Duration) {
 	t.clock.mu.Lock()
 	defer t.clock.mu.Unlock()
 	t.drain()
-	t.due = t.clock.now.Mono + d
+	t.due = from.Mono + d
 	t.clock.timers[t] = struct{}{}
 	t.fireIfDueLocked()
 }

@@ -52,4 +52,18 @@ func (c *Skewed) change(by func()) {
 }
 
 // NewTimer returns a timer of base: waiting is not what a bad clock gets wrong first.
-func (c *Skewed) NewTimer(d time.Duration) Timer { return c.base.NewTimer(d) }
+func (c *Skewed) NewTimer(from Reading, d time.Duration) Timer {
+	return skewedTimer{c.base.NewTimer(c.onBase(from), d), c}
+}
+
+// onBase returns a reading of base that is as old as r.
+func (c *Skewed) onBase(r Reading) Reading {
+	return Reading{Mono: c.base.Now().Mono - c.Now().Since(r)}
+}
+
+type skewedTimer struct {
+	Timer
+	clock *Skewed
+}
+
+func (t skewedTimer) Reset(from Reading, d time.Duration) { t.Timer.Reset(t.clock.onBase(from), d) }
