@@ -217,6 +217,9 @@ func (a *setAsides) leave(at rank, b *limit.Bucket, n int64, noWait bool) int64 
 		if !h.keeps.Has(b) || noWait && h.turn == at.turn && at.Flow.lagsMore(h.Flow, b) {
 			continue
 		}
+		if !noWait && h.guardsReserve(at, b) {
+			own = max(own, at.Flow.lane.leave(b)+at.Flow.reserveWith(b, n, 0))
+		}
 		cost, _ := b.ChargeFor(&h.usage)
 		first = min(max(first, h.Flow.lane.leaveFor(h.Flow, b, cost))+cost, maxAsked)
 		if h.lease.lacked.Has(b) {

@@ -120,8 +120,23 @@ func (f *flow) reserve(b *limit.Bucket, n int64) int64 {
 	if !f.lane.pool.protected.Has(b) {
 		return 0
 	}
+	return f.reserveWith(b, n, f.dip(b))
+}
+
+func (f *flow) reserveWith(b *limit.Bucket, n, dip int64) int64 {
 	room := b.Capacity() - f.lane.leave(b)
-	return max(min(room/2-f.dip(b), room-n)-f.frontOf(b).Later/laterUnit, 0)
+	return max(min(room/2-dip, room-n)-f.frontOf(b).Later/laterUnit, 0)
+}
+
+// guardsReserve reports whether work at a rank must leave all of a bucket's reserve, because other tenants' due
+// entries stand between it and the head. Only the head's cost is set aside, so between two polls that work would
+// pass them, and catch up in tokens while they cannot.
+func (h *head) guardsReserve(at rank, b *limit.Bucket) bool {
+	if h.turn != at.turn || h.lease.until == 0 || h.Flow.row.lease.pins() || !h.Flow.lane.pool.protected.Has(b) {
+		return false
+	}
+	c := h.Flow.class(h.class())
+	return c.Rank(fromEntries, c.Local(at.Tag), at.Seq) > 1
 }
 
 // lagsMore reports whether a call of the flow that does not wait may pass the queued work of another flow of

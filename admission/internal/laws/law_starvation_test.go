@@ -29,6 +29,22 @@ func TestSmallPolledJobsKeepTheirTurn(t *testing.T) {
 	}
 }
 
+// The same holds when one poll serves both tenants, and only the first of their entries has its cost set aside.
+func TestSmallJobsKeepTheirTurnInOnePoll(t *testing.T) {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.pool.Fairness.Protect = true
+	small := w.addStream("small", low, []mode{due}, []int64{1})
+	w.addStream("large", low, []mode{due}, []int64{3}).category = small.category
+	w.addStream("ann", low, []mode{wait}, []int64{1})
+	w.addStream("bob", low, []mode{wait}, []int64{1})
+	w.polls = []admission.NextDue{{MaxItems: 1}}
+	share := w.share(small, w.streams)
+	if got, owed := w.play()[small.name], share*w.supply(low)-w.slack(small, share); got < owed {
+		t.Errorf("small got %.0f, and is owed at least %.0f", got, owed)
+	}
+}
+
 // Waiters do not take the turns of entries that have reached a poll's cycle limit.
 func TestCycleLimitKeepsShares(t *testing.T) {
 	w := emptyWorld(newTrial(1, nil))

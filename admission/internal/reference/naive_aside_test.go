@@ -75,10 +75,14 @@ func (n *naive) aside(p *naivePool, s naiveSpot, want naiveWant, b naiveDraw) in
 // as far as it fits or the bucket slides. With protect, a call that does not wait passes the tenants of its class that used more.
 func (n *naive) poolAside(p *naivePool, turn naiveTurn, ahead []naiveFirst, b naiveDraw, noWait bool) int64 {
 	var costs, backlog int64
+	own := n.stays(p, turn.d, b)
 	for _, f := range ahead {
 		passes := noWait && sameClass(f.naiveTurn, turn) && p.protects(b.policy) && n.dip(p, b.index, turn.d) > n.dip(p, b.index, f.d)
 		if passes || !slices.Contains(f.keeps, b.policy.Name) {
 			continue
+		}
+		if !noWait && p.protects(b.policy) && p.hidesEntries(f, turn) {
+			own = max(own, b.leave+n.reserveAbove(p, b.index, turn.d, b.asked, 0))
 		}
 		theirs := p.draw(b.index, f.d, "", f.want.tokens(b.policy), n.t)
 		costs = max(costs, n.stays(p, f.d, theirs)) + theirs.asked
@@ -87,9 +91,9 @@ func (n *naive) poolAside(p *naivePool, turn naiveTurn, ahead []naiveFirst, b na
 		}
 	}
 	if b.terms.sliding {
-		return max(n.stays(p, turn.d, b), costs, min(costs+backlog, b.terms.capacity))
+		return max(own, costs, min(costs+backlog, b.terms.capacity))
 	}
-	return max(n.stays(p, turn.d, b), costs, min(costs+backlog, b.terms.capacity-b.asked))
+	return max(own, costs, min(costs+backlog, b.terms.capacity-b.asked))
 }
 
 func sameClass(a, b naiveTurn) bool { return a.rank == b.rank && a.class == b.class }

@@ -61,9 +61,25 @@ func (n *naive) fairReserve(p *naivePool, i int, d *naiveDemand, asked int64) in
 	if !p.protects(b) {
 		return 0
 	}
+	return n.reserveAbove(p, i, d, asked, n.dip(p, i, d))
+}
+
+// reserveAbove is the reserve of a tenant that may take dip tokens of the lower half.
+func (n *naive) reserveAbove(p *naivePool, i int, d *naiveDemand, asked, dip int64) int64 {
+	b := p.policy.Buckets[i]
 	room := b.Capacity - p.leave(d.lane, b.Name)
 	later := p.lane(d.lane).fronts[p.markName(i, n.share(p, d))].later
-	return max(0, min(room/2-n.dip(p, i, d), room-asked)-later/32)
+	return max(0, min(room/2-dip, room-asked)-later/32)
+}
+
+// hidesEntries reports whether a first entry under the lane's lease is followed by another tenant's, before a turn.
+func (p *naivePool) hidesEntries(f naiveFirst, turn naiveTurn) bool {
+	if !sameClass(f.naiveTurn, turn) || f.lease.until == 0 || f.d.lease.until != 0 {
+		return false
+	}
+	return len(deleteIf(p.seated(), func(o naiveTurn) bool {
+		return o.source != dueSource || p.order(o.d, o.class) != p.order(f.d, f.class) || byTurn(o, turn) >= 0
+	})) > 1
 }
 
 // markUse moves a tenant's mark in the i-th bucket by what it took or got back.
