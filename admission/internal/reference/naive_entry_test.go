@@ -113,7 +113,8 @@ func (n *naive) scheduleOne(p *naivePool, spec admission.EntrySpec) admission.Sc
 			return unchanged
 		case !old.queued(), at != 0 && at <= n.w, n.oversized(p, old):
 		case rerun && spec.DeadlineIn > 0 && at != 0 && deadline > at:
-			old.extended = deadline
+			d := p.tenant(old.tenant).demandOn(old.lane, old.track)
+			old.extended, d.tenant.changed = deadline, d.tenant.changed || !old.waits && d.knows(old)
 			return admission.ScheduledEntry{Status: admission.ScheduleReplaced}
 		default:
 			n.doomed = at != 0 && at <= old.due
