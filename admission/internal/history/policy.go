@@ -171,8 +171,8 @@ func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission
 	}
 	switch {
 	case scope == admission.ScopeKey:
-		b.Key, b.Capacity, b.Refill = pick(g, "key", "user", "user", "user", "ip"), pick[int64](g, "capacity", 1, 2, 3, 3, 4, 5), 1
-		b.Period = max(b.Period, pick(g, "least period", 0, 7*time.Second))
+		b.Key, b.Capacity, b.Refill = pick(g, "key", "user", "user", "user", "ip"), pick[int64](g, "capacity", 1, 1, 2, 3, 3, 5), 1
+		b.Period = max(b.Period, pick(g, "least period", 7*time.Second, time.Minute, 0))
 	case g.oneIn(15, "blocked"):
 		b.Capacity, b.Refill, b.Period, b.Blocked = 0, 0, 0, true
 	case g.oneIn(10, "one_shot") || g.sometimes(Allowances, 6, "one_shot"):
