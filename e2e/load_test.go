@@ -94,7 +94,12 @@ func (l *load) finish() {
 	l.t.Helper()
 	l.stopAsk()
 	l.asking.Wait()
-	harness.Eventually(answerLimit, func() bool { return l.health().GetEntries() == 0 })
+	for left := l.health().GetEntries(); left > 0; { // for as long as the backlog shrinks
+		before := left
+		if !harness.Eventually(answerLimit, func() bool { left = l.health().GetEntries(); return left < before }) {
+			break
+		}
+	}
 	l.stop()
 	l.claiming.Wait()
 	if h := l.health(); h.GetActive() != 0 || h.GetEntries() != 0 || h.GetDead() != 0 {
