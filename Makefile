@@ -3,10 +3,12 @@ TOOL := go tool -modfile=tools/go.mod
 # Building buf takes minutes. Set BUF to an installed buf of the pinned version to skip that.
 BUF  ?= $(TOOL) buf
 
+BENCHTIME ?= 1s
 FUZZTIME  ?= 10s
 HISTORIES ?= 100000
 SEED      ?= 1
 KILLS     ?= 200
+LLM_CALLS ?= 1000
 TARGETS   ?= host
 SOAK      ?= .
 SOAK_FOR  ?= 15m
@@ -177,18 +179,24 @@ tidy-check: ## check that go.mod and tools/go.mod are tidy
 
 ##@ Nightly checks (need an idle machine)
 
-NIGHTLY := blast faults upgrade-test k8s-test java-test release-test bench bench-test properties soak
-# The aim of these sizes is 90 minutes on two cores. A target that is made alone runs at its full size.
-NIGHTLY_SIZES := KILLS=50 HISTORIES=15000 SOAK_FOR=3m SEED=0
+# NIGHTLY_IDLE check times and rates. NIGHTLY_SHARED mostly wait, so properties runs beside them at a low priority.
+NIGHTLY_IDLE   := faults blast bench soak
+NIGHTLY_SHARED := upgrade-test k8s-test java-test release-test bench-test
+# These sizes fit into 90 minutes on two cores. A target that is made alone runs at its full size.
+NIGHTLY_SIZES := KILLS=25 LLM_CALLS=400 BENCHTIME=200ms HISTORIES=15000 SOAK_FOR=3m SEED=0
 
+# The pipe carries nothing. It runs both sides at once, and unlike with &, Ctrl-C stops both.
 .PHONY: nightly
 nightly: ## run every target in this group, continuing after a failure, and print the time of each
-	@status=0 summary=; for target in $(NIGHTLY); do \
+	@summary=$$(mktemp) && trap 'rm -f "$$summary"' EXIT; \
+	run() { \
 		began=$$(date +%s) result=ok; \
-		$(MAKE) -j1 $$target $(NIGHTLY_SIZES) || result=FAILED status=1; \
-		line=$$(printf '%-7s %4ds  make %s' $$result $$(($$(date +%s) - began)) $$target); \
-		echo "$$line"; summary="$$summary$$line\n"; \
-	done; printf '\n%b' "$$summary"; exit $$status
+		$$2 $(MAKE) -j1 $$1 $(NIGHTLY_SIZES) </dev/null || result=FAILED; \
+		printf '%-7s %4ds  make %s\n' $$result $$(($$(date +%s) - began)) $$1 | tee -a "$$summary"; \
+	}; \
+	for target in $(NIGHTLY_IDLE); do run $$target; done; \
+	run properties 'nice -n 19' >&2 | for target in $(NIGHTLY_SHARED); do run $$target; done; \
+	echo; cat "$$summary"; ! grep -q ^FAILED "$$summary"
 
 E2E_BENCH := ADMIT_NIGHTLY=1 go test ./e2e -count=1 -v -timeout 2h -benchtime 1x
 
@@ -198,7 +206,7 @@ blast: ## check login code latency and provider throughput during a 10,000-messa
 
 .PHONY: faults
 faults: ## run the fault scenarios at full size (KILLS=200 leader kills) and check recovery times
-	$(E2E_BENCH) -run '^TestKill9' -bench . -skip BlastVsOTP -kills $(KILLS)
+	$(E2E_BENCH) -run '^TestKill9' -bench . -skip BlastVsOTP -kills $(KILLS) -llm-calls $(LLM_CALLS)
 
 # The load "release" is the Go driver, built with the client of the newest release.
 .PHONY: soak
@@ -227,7 +235,7 @@ release-test: ## build this machine's release archive (or TARGETS=all) and run i
 
 .PHONY: bench
 bench: ## run the Go benchmarks, except those of the blast, faults and benchmarks targets
-	go test -run '^$$' -bench . -skip '^BenchmarkCost|^BenchmarkLongest' -benchmem $(FAST)
+	go test -run '^$$' -bench . -skip '^BenchmarkCost|^BenchmarkLongest' -benchmem -benchtime $(BENCHTIME) $(FAST)
 	$(call python-sdk,bench)
 	$(call typescript-sdk,bench)
 
@@ -240,14 +248,16 @@ bench-test: ## vet and test the bench/ module, and check that it and its peer mo
 	cd bench/ratelimit/server && go mod tidy -diff
 
 .PHONY: properties
-properties: ## run the large unit tests, and the property tests on HISTORIES=100000 histories from SEED=1 (0 draws a seed)
+properties: ## run the property tests on HISTORIES=100000 histories from SEED=1 (0 draws a seed), then the large unit tests
 	go run ./internal/dev/nightly -histories $(HISTORIES) -seed $(SEED)
+	ADMIT_NIGHTLY=1 go test ./admission -count=1 -timeout 1h -run '^TestOneOffTenantsLeaveTheHeapAtBase$$'
+	@$(MAKE) --no-print-directory fairness
 
 ##@ On demand
 
 .PHONY: fairness
 fairness: ## check every fairness figure in docs/reference/simulation-profiles.md (properties does too)
-	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -run 'FairnessUnits|Protect'
+	ADMIT_NIGHTLY=1 go test ./internal/simulate -count=1 -timeout 1h -run 'FairnessUnits|Protect'
 
 .PHONY: fuzz
 fuzz: ## run each fuzz test for FUZZTIME=10s

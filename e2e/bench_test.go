@@ -16,7 +16,7 @@ import (
 // checks, and also fail on latency and throughput. They need an idle machine. Run them
 // with `make faults` and `make blast`.
 
-var leaderKills = flag.Int("kills", 200, "number of leaders that BenchmarkLeaderKills kills")
+var leaderKills = flag.Int("kills", 200, "number of leaders that BenchmarkLeaderKills kills, to which BenchmarkFailover scales its faults")
 
 const (
 	// Recovery is the time from a fault to the next committed request.

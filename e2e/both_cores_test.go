@@ -13,8 +13,8 @@ import (
 )
 
 // bothDecide is how much of a log both cores decide: the simple one looks at all that
-// there is with every entry.
-const bothDecide = 1000
+// there is with every entry, so 1,000 entries would take minutes.
+const bothDecide = 300
 
 // bothCores has the core's own test decide the beginning of a log once more, with the
 // simple core beside the real one.

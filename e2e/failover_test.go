@@ -74,13 +74,13 @@ func BenchmarkFailover(b *testing.B) {
 		maxMedian    time.Duration
 		inject, undo func(tr *trial, leader int)
 	}{
-		{"crash", 50, 300 * time.Millisecond,
+		{"crash", max(10, *leaderKills/4), 300 * time.Millisecond,
 			func(tr *trial, n int) { tr.cluster.Nodes[n].Kill() },
 			func(tr *trial, n int) { tr.collect(tr.cluster.Nodes[n]); tr.restart(n) }},
-		{"freeze", 10, 1500 * time.Millisecond,
+		{"freeze", max(5, *leaderKills/20), 1500 * time.Millisecond,
 			func(tr *trial, n int) { tr.cluster.Nodes[n].Freeze() },
 			func(tr *trial, n int) { tr.cluster.Nodes[n].Thaw() }},
-		{"partition", 10, 1500 * time.Millisecond,
+		{"partition", max(5, *leaderKills/20), 1500 * time.Millisecond,
 			func(tr *trial, n int) { tr.cluster.Net.Isolate(n) },
 			func(tr *trial, _ int) { tr.cluster.Net.Heal() }},
 	} {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -75,11 +76,13 @@ func TestProxyLLM(t *testing.T) {
 	}
 }
 
+var llmCalls = flag.Int("llm-calls", 1000, "number of calls that BenchmarkProxyLLM measures for each workload")
+
 func BenchmarkProxyLLM(b *testing.B) {
 	for _, w := range llmWorkloads {
 		b.Run(w.name(), func(b *testing.B) {
 			for b.Loop() {
-				b.ReportMetric(100*startLLMAccount(b, w).checkSharing(b, 1000), "%-of-limit")
+				b.ReportMetric(100*startLLMAccount(b, w).checkSharing(b, *llmCalls), "%-of-limit")
 			}
 		})
 	}

@@ -1,5 +1,5 @@
 // Command nightly proves the core at length: it runs the properties of the core in many
-// random histories, over all processors, and then the heavy forms of all tests.
+// random histories, over all processors.
 // It fails if a test does, or if an operation or a reason occurred so seldom that
 // the histories show little of it.
 //
@@ -19,33 +19,19 @@ import (
 func main() {
 	histories := flag.Int("histories", 100_000, "how many random histories to run, over all properties")
 	least := flag.Int("least", 1000, "how often each operation and each reason must occur in 100,000 histories")
-	heavy := flag.Bool("heavy", true, "also run the heavy tests")
 	seed := flag.Uint64("seed", 1, "the seed from which all histories are drawn, or 0 for a random one")
 	flag.Parse()
 	if *seed == 0 {
 		*seed = rand.Uint64()
 	}
 	fmt.Println("seed", *seed)
-	if err := run(split(*histories, *seed), *histories, *least*(*histories)/100_000, *heavy); err != nil {
+	if err := run(split(*histories, *seed), *histories, *least*(*histories)/100_000); err != nil {
 		fmt.Fprintln(os.Stderr, "nightly:", err)
 		os.Exit(1)
 	}
 }
 
-func run(jobs []job, histories, least int, heavy bool) error {
-	if err := runProperties(jobs, histories, least); err != nil || !heavy {
-		return err
-	}
-	began := time.Now()
-	if err := runHeavy(); err != nil {
-		return err
-	}
-	fmt.Printf("heavy tests passed in %s\n", time.Since(began).Round(time.Second))
-	return nil
-}
-
-// runProperties comes first, because new histories are what is most likely to fail.
-func runProperties(jobs []job, histories, least int) error {
+func run(jobs []job, histories, least int) error {
 	dir, err := os.MkdirTemp("", "nightly")
 	if err != nil {
 		return err
@@ -63,28 +49,6 @@ func runProperties(jobs []job, histories, least int) error {
 		return fmt.Errorf("failed: %s", strings.Join(r.failed, ", "))
 	case seldom > 0:
 		return fmt.Errorf("%d operations and reasons occurred less than %d times", seldom, least)
-	}
-	return nil
-}
-
-// runHeavy runs every test but those of e2e, in the sizes that are too much for
-// each change.
-func runHeavy() error {
-	out, err := exec.Command("go", "list", "./...").Output()
-	if err != nil {
-		return fmt.Errorf("listing the packages: %w", err)
-	}
-	args := []string{"test", "-count=1", "-timeout=60m"}
-	for pkg := range strings.FieldsSeq(string(out)) {
-		if !strings.Contains(pkg, "/e2e") {
-			args = append(args, pkg)
-		}
-	}
-	cmd := exec.Command("go", args...)
-	cmd.Env = append(os.Environ(), "ADMIT_NIGHTLY=1")
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("the heavy tests: %w", err)
 	}
 	return nil
 }
