@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -153,6 +154,9 @@ func (tr *trial) storm() {
 	again := make(chan proto.Message, stormCalls)
 	for range stormCalls {
 		c := calls[tr.rng.IntN(len(calls))]
+		if req, ok := c.Request.(*admitv1.AcquireRequest); ok && strings.HasPrefix(req.GetRequestId(), "admit-retry-") {
+			continue // an SDK's own ID is forgotten when its permit ends
+		}
 		switch resp := c.Response.(type) {
 		case *admitv1.AcquireResponse:
 			if resp.GetDecision().GetPermit() != nil { // a refusal may be a grant by now
