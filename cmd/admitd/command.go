@@ -96,12 +96,14 @@ func run(ctx context.Context, cfg config.Config, lookup func(string) (string, bo
 		return usageError{err}
 	}
 	manageProcessors(lookup)
-	if limit, err := manageMemory(ctx, baseTarget, lookup); err != nil {
+	started := make(chan struct{})
+	if limit, err := manageMemory(ctx, baseTarget, started, lookup); err != nil {
 		log.Warn("could not set the memory limit", "error", err)
 	} else {
 		log.Debug("set the memory limit", "limit_bytes", limit)
 	}
 	return node.Run(ctx, cfg, log, func(n *node.Node) {
+		close(started)
 		go onSIGHUP(n.Reload)
 		_, _ = io.WriteString(stdout, welcome(ctx, n, cfg)) // a closed stdout is no reason to stop
 	})

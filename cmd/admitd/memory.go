@@ -30,9 +30,13 @@ const (
 	tuneInterval = 250 * time.Millisecond
 )
 
+// startTarget is the heap of a node that is still starting. Nearly all that a restore allocates
+// stays live, so collecting would only delay it.
+const startTarget = 512 << 20
+
 // manageMemory returns the heap's limit in bytes. Where that can't be found out the
-// heap grows as Go has it grow by itself.
-func manageMemory(ctx context.Context, base int64, lookup func(string) (string, bool)) (limit int64, err error) {
+// heap grows as Go has it grow by itself. started, if not nil, is closed when the node is ready.
+func manageMemory(ctx context.Context, base int64, started <-chan struct{}, lookup func(string) (string, bool)) (limit int64, err error) {
 	limit, err = memlimit.Set(
 		memlimit.WithRatio(memoryShare),
 		memlimit.WithProvider(memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)),
@@ -41,8 +45,7 @@ func manageMemory(ctx context.Context, base int64, lookup func(string) (string, 
 		return 0, fmt.Errorf("find out how much memory there is: %w", err)
 	}
 	if _, set := lookup("GOGC"); !set {
-		debug.SetGCPercent(heapGrowth)
-		go tuneCollector(ctx, base)
+		go tuneCollector(ctx, base, started)
 	}
 	return limit, nil
 }
@@ -53,21 +56,34 @@ func gcPercent(base, live int64) int {
 	return int(min(max((target-live)*100/max(live, 1), minGrowth), heapGrowth))
 }
 
-// tuneCollector keeps GOGC at gcPercent until ctx ends.
-func tuneCollector(ctx context.Context, base int64) {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+// startGCPercent is gcPercent for a node that is still starting.
+func startGCPercent(live int64) int {
+	const leastHeap = 4 << 20 // Go scales this by GOGC for its first collection
+	return int(max((startTarget-live)*100/max(live, leastHeap), heapGrowth))
+}
+
+// tuneCollector keeps GOGC at startGCPercent until started is closed, and then at gcPercent until ctx ends.
+func tuneCollector(ctx context.Context, base int64, started <-chan struct{}) {
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	ticker := time.NewTicker(tuneInterval)
 	defer ticker.Stop()
-	for current := heapGrowth; ; {
+	for current := 0; ; {
+		metrics.Read(sample)
+		live := int64(sample[0].Value.Uint64())
+		next := gcPercent(base, live)
+		if started != nil {
+			next = startGCPercent(live)
+		}
+		if next != current { // a change stops the world briefly
+			debug.SetGCPercent(next)
+			current = next
+		}
 		select {
 		case <-ctx.Done():
 			return
+		case <-started:
+			started = nil
 		case <-ticker.C:
-		}
-		metrics.Read(live)
-		if next := gcPercent(base, int64(live[0].Value.Uint64())); next != current { // a change stops the world briefly
-			debug.SetGCPercent(next)
-			current = next
 		}
 	}
 }

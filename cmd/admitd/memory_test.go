@@ -10,3 +10,12 @@ func TestHeapTargetByLiveSize(t *testing.T) {
 		}
 	}
 }
+
+func TestHeapTargetOfAStartingNode(t *testing.T) {
+	const mebibyte = 1 << 20
+	for live, want := range map[int64]int64{4: 512, 64: 512, 400: 2000} {
+		if got := live + live*int64(startGCPercent(live*mebibyte))/100; got != want {
+			t.Errorf("a live heap of %d MiB may grow to %d MiB, want %d", live, got, want)
+		}
+	}
+}

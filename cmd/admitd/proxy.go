@@ -70,7 +70,7 @@ func runProxy(ctx context.Context, cfg config.Proxy, force bool, lookup func(str
 		return usageError{err}
 	}
 	manageProcessors(lookup)
-	if _, err := manageMemory(ctx, proxyTarget, lookup); err != nil {
+	if _, err := manageMemory(ctx, proxyTarget, nil, lookup); err != nil {
 		log.Warn("could not set the memory limit", "error", err)
 	}
 	// serve runs the proxy until ctx ends. n is the embedded node, or nil.

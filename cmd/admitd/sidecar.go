@@ -63,7 +63,7 @@ func runSidecar(ctx context.Context, cfg config.Sidecar, lookup func(string) (st
 		return usageError{err}
 	}
 	manageProcessors(lookup)
-	if _, err := manageMemory(ctx, baseTarget, lookup); err != nil {
+	if _, err := manageMemory(ctx, baseTarget, nil, lookup); err != nil {
 		log.Warn("could not set the memory limit", "error", err)
 	}
 	return sidecar.Run(ctx, sidecarConfig(cfg), log, func(p *sidecar.Process) {
