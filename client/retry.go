@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -16,6 +17,8 @@ const (
 	// tryFor is what one try may take beyond the time that the call may wait: a node
 	// that is silent for longer has lost its place, and another knows who has it.
 	tryFor = 3 * time.Second
+	// shortestTry is the least time in which a node on a busy machine can be expected to answer.
+	shortestTry = 50 * time.Millisecond
 )
 
 // retry sends a call until it is answered, fails for good, ctx ends or the
@@ -43,8 +46,14 @@ type retryPlan struct {
 
 func (c *Client) retryAs(ctx context.Context, plan retryPlan, call func(ctx context.Context) error) error {
 	giveUp, reloaded := plan.waitsUntil.Add(c.retryFor), false
+	// cause is the error before a retry that began just before the deadline. That such a retry
+	// times out says nothing about the node.
+	var cause error
 	for try := 0; ; try++ {
 		silent, err := c.try(ctx, plan, call)
+		if cause != nil && (status.Code(err) == codes.DeadlineExceeded || errors.Is(err, context.DeadlineExceeded)) {
+			return cause
+		}
 		if !reloaded && c.files.mayFix(err) {
 			reloaded = true
 			continue
@@ -59,6 +68,9 @@ func (c *Client) retryAs(ctx context.Context, plan retryPlan, call func(ctx cont
 		wait := atLeast + pause(try)
 		if time.Now().Add(wait).After(giveUp) || sleep(ctx, wait) != nil {
 			return err
+		}
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < shortestTry {
+			cause = err
 		}
 	}
 }

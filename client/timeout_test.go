@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/client/middleware"
@@ -49,6 +50,23 @@ func TestTimeout(t *testing.T) {
 					t.Error("the release was given up")
 				}
 			})
+		})
+	}
+}
+
+func TestARetryAtTheDeadlineKeepsTheCause(t *testing.T) {
+	for retryAfter, want := range map[time.Duration]codes.Code{950 * time.Millisecond: codes.Unavailable, 0: codes.DeadlineExceeded} {
+		inBubble(t, &fake{onAcquire: func(n int, req *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+			if n > 0 {
+				return hangs(n, req)
+			}
+			return nil, refusal(codes.Unavailable, "NO_QUORUM", retryAfter)
+		}}, func(t *testing.T, c *client.Client) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if _, err := c.Acquire(ctx, work); status.Code(err) != want {
+				t.Errorf("with a retry after %v: got %v, want %v", retryAfter, err, want)
+			}
 		})
 	}
 }
