@@ -123,6 +123,7 @@ func (f *flow) reserve(b *limit.Bucket, n int64) int64 {
 	return f.reserveWith(b, n, f.dip(b))
 }
 
+// reserveWith is reserve for a given dip.
 func (f *flow) reserveWith(b *limit.Bucket, n, dip int64) int64 {
 	room := b.Capacity() - f.lane.leave(b)
 	return max(min(room/2-dip, room-n)-f.frontOf(b).Later/laterUnit, 0)

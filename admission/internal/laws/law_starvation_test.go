@@ -15,41 +15,30 @@ func TestNoStarvation(t *testing.T) { checkLaw(t, 40, noStarvation) }
 // A tenant with small jobs keeps its turn beside one with large jobs, when each has its own poll and waiters take
 // the tokens that protect leaves over.
 func TestSmallPolledJobsKeepTheirTurn(t *testing.T) {
-	w := emptyWorld(newTrial(1, nil))
-	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
-	w.pool.Fairness.Protect = true
+	w := protectedWorld()
 	small := w.addStream("small", low, []mode{due}, []int64{1})
 	w.addStream("large", low, []mode{due}, []int64{8})
 	w.addStream("ann", low, []mode{wait}, []int64{1})
 	w.addStream("bob", low, []mode{wait}, []int64{1})
 	w.polls = []admission.NextDue{{MaxItems: 1, Tenant: "small"}, {MaxItems: 1, Tenant: "large"}}
-	share := w.share(small, w.streams)
-	if got, owed := w.play()[small.name], share*w.supply(low)-w.slack(small, share); got < owed {
-		t.Errorf("small got %.0f, and is owed at least %.0f", got, owed)
-	}
+	wantShare(t, w, small)
 }
 
 // The same holds when one poll serves both tenants, and only the first of their entries has its cost set aside.
 func TestSmallJobsKeepTheirTurnInOnePoll(t *testing.T) {
-	w := emptyWorld(newTrial(1, nil))
-	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
-	w.pool.Fairness.Protect = true
+	w := protectedWorld()
 	small := w.addStream("small", low, []mode{due}, []int64{1})
 	w.addStream("large", low, []mode{due}, []int64{3}).category = small.category
 	w.addStream("ann", low, []mode{wait}, []int64{1})
 	w.addStream("bob", low, []mode{wait}, []int64{1})
 	w.polls = []admission.NextDue{{MaxItems: 1}}
-	share := w.share(small, w.streams)
-	if got, owed := w.play()[small.name], share*w.supply(low)-w.slack(small, share); got < owed {
-		t.Errorf("small got %.0f, and is owed at least %.0f", got, owed)
-	}
+	wantShare(t, w, small)
 }
 
 // Waiters do not take the turns of entries that have reached a poll's cycle limit.
 func TestCycleLimitKeepsShares(t *testing.T) {
-	w := emptyWorld(newTrial(1, nil))
-	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
-	w.pool.Fairness.Protect, w.lane(high).TenantCycleLimit = true, 1
+	w := protectedWorld()
+	w.lane(high).TenantCycleLimit = 1
 	w.addStream("light", high, []mode{due}, []int64{1})
 	for _, name := range []string{"ann", "bob", "cat"} {
 		w.override(name).Weight = 3
@@ -58,9 +47,23 @@ func TestCycleLimitKeepsShares(t *testing.T) {
 	w.addStream("bob", high, []mode{due}, []int64{1})
 	w.addStream("cat", high, []mode{wait}, []int64{1})
 	w.polls = []admission.NextDue{{MaxItems: 4}}
-	share := w.share(ann, w.streams)
-	if got, owed := w.play()[ann.name], share*w.supply(high)-w.slack(ann, share); got < owed {
-		t.Errorf("ann got %.0f, and is owed at least %.0f", got, owed)
+	wantShare(t, w, ann)
+}
+
+// protectedWorld has one POOL bucket under protect, and no streams yet.
+func protectedWorld() *world {
+	w := emptyWorld(newTrial(1, nil))
+	w.pool.Buckets = []admission.BucketPolicy{{Name: scarce, Scope: admission.ScopePool, Capacity: capacity, Refill: refill, Period: time.Second}}
+	w.pool.Fairness.Protect = true
+	return w
+}
+
+// wantShare plays a world, and requires that a stream gets its share.
+func wantShare(t *testing.T, w *world, s *stream) {
+	t.Helper()
+	share := w.share(s, w.streams)
+	if got, owed := w.play()[s.name], share*w.supply(s.lane)-w.slack(s, share); got < owed {
+		t.Errorf("%s got %.0f, and is owed at least %.0f", s.name, got, owed)
 	}
 }
 
