@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -46,7 +45,7 @@ type probe struct {
 // watch returns a context for one attempt of a call. It ends with errNodeDown if the call's node fails while another
 // one is serving. The caller must call stop.
 func (h *healthChecker) watch(ctx context.Context) (attempt context.Context, stop func()) {
-	node := new(atomic.Pointer[string])
+	node := new(pickedNode)
 	attempt, cancel := context.WithCancelCause(context.WithValue(ctx, pickedKey{}, node))
 	timer := time.AfterFunc(slowCall, func() {
 		if h.awaitFailure(attempt, node) {
@@ -62,10 +61,10 @@ func (h *healthChecker) watch(ctx context.Context) (attempt context.Context, sto
 func abandoned(attempt context.Context) bool { return errors.Is(context.Cause(attempt), errNodeDown) }
 
 // awaitFailure reports true once the node is down and calls go to another, or false when ctx ends.
-func (h *healthChecker) awaitFailure(ctx context.Context, node *atomic.Pointer[string]) bool {
+func (h *healthChecker) awaitFailure(ctx context.Context, node *pickedNode) bool {
 	for next := time.Now(); sleep(ctx, time.Until(next)) == nil; {
 		addr := h.nodes.next()
-		if picked := node.Load(); picked != nil {
+		if picked := node.load(); picked != nil {
 			addr = *picked
 		}
 		others := slices.DeleteFunc(h.nodes.connected(), func(a string) bool { return a == addr })

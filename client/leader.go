@@ -217,6 +217,27 @@ func (pickers) Build(info base.PickerBuildInfo) balancer.Picker {
 	return p
 }
 
+// pickedKey is the context key of a call's pickedNode.
+type pickedKey struct{}
+
+// pickedNode is where the picker notes which node a call or stream went to.
+type pickedNode struct {
+	addr atomic.Pointer[string]
+	// stream is that of the session that carries the call. Its node may be picked later.
+	stream atomic.Pointer[pickedNode]
+}
+
+// load returns the node's address, or nil if none has been picked.
+func (p *pickedNode) load() *string {
+	if addr := p.addr.Load(); addr != nil {
+		return addr
+	}
+	if stream := p.stream.Load(); stream != nil {
+		return stream.load()
+	}
+	return nil
+}
+
 type picker struct {
 	cluster *cluster
 	ready   map[string]balancer.SubConn
@@ -234,8 +255,8 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	if addr == "" {
 		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 	}
-	if picked, ok := info.Ctx.Value(pickedKey{}).(*atomic.Pointer[string]); ok {
-		picked.Store(&addr)
+	if picked, ok := info.Ctx.Value(pickedKey{}).(*pickedNode); ok {
+		picked.addr.Store(&addr)
 	}
 	return balancer.PickResult{SubConn: p.ready[addr], Done: func(end balancer.DoneInfo) { p.cluster.learn(addr, end) }}, nil
 }

@@ -292,3 +292,28 @@ func TestAQueuedCallLeavesAFailedLeader(t *testing.T) {
 		})
 	}
 }
+
+// The call that opens a session is queued before the session has a node.
+func TestAQueuedCallLeavesAFailedNodeThatNoLongerLeads(t *testing.T) {
+	const failsAfter = 10 * time.Second
+	a, b, c := &fake{leader: second}, &fake{}, &fake{}
+	a.onAcquire = func(_ int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+		if r.GetMaxWait() != nil {
+			hold(context.Background(), time.Minute)
+		}
+		return granted(permit("p", time.Minute)), nil
+	}
+	a.health = func() healthv1.HealthCheckResponse_ServingStatus {
+		if time.Since(a.began) < failsAfter {
+			return healthv1.HealthCheckResponse_SERVING
+		}
+		return healthv1.HealthCheckResponse_UNKNOWN
+	}
+	inCluster(t, a, b, c, func(t *testing.T, cl *client.Client, _ map[string]*fakeNode) {
+		time.AfterFunc(time.Second, func() { _, _ = cl.Acquire(t.Context(), work) }) // its response names the leader
+		_, err := cl.Acquire(t.Context(), client.Work{Pool: "email", Tenant: "acme", MaxWait: 50 * time.Second})
+		if took := time.Since(a.began) - failsAfter; err != nil || took < 0 || took > 2*time.Second {
+			t.Errorf("recovered after %v: %v", took, err)
+		}
+	})
+}

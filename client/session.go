@@ -171,8 +171,8 @@ func (ss *sessions) do(ctx context.Context, call *admitv1.SessionCall) (a *admit
 	if s == nil {
 		return nil, errNotCarried
 	}
-	if picked, ok := ctx.Value(pickedKey{}).(*atomic.Pointer[string]); ok {
-		picked.Store(s.addr.Load())
+	if picked, ok := ctx.Value(pickedKey{}).(*pickedNode); ok {
+		picked.stream.Store(&s.node)
 	}
 	select {
 	case <-p.done:

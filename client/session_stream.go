@@ -6,7 +6,6 @@ import (
 	"io"
 	"runtime"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -34,8 +33,8 @@ type session struct {
 	method string
 	// ping says that it starts with a ping, to find out whether sessions are supported.
 	ping bool
-	// addr is the node that the stream goes to, once it was picked.
-	addr atomic.Pointer[string]
+	// node is where the stream goes.
+	node pickedNode
 	// wake tells that there is something to send.
 	wake chan struct{}
 
@@ -108,7 +107,7 @@ func (s *session) drop(p *sessionCall, told error) (silent bool) {
 
 // trouble notes that the node could not answer a call.
 func (s *session) trouble(err error) {
-	addr, nodes := s.addr.Load(), s.owner.nodes
+	addr, nodes := s.node.load(), s.owner.nodes
 	if addr == nil || nodes == nil {
 		return
 	}
@@ -119,7 +118,7 @@ func (s *session) trouble(err error) {
 // follow has further calls go on a session of their own, if that would be with another
 // node.
 func (s *session) follow() {
-	addr := s.addr.Load()
+	addr := s.node.load()
 	if next := s.owner.nodes.next(); addr != nil && next != "" && next != *addr {
 		s.retire()
 	}
@@ -140,13 +139,10 @@ func (s *session) retireLocked() {
 	s.notify()
 }
 
-// pickedKey leads to where a picker notes which node it chose.
-type pickedKey struct{}
-
 // run carries calls until the stream breaks, or the session is retired and all are
 // answered.
 func (s *session) run() {
-	ctx, cancel := context.WithCancel(context.WithValue(s.owner.ctx, pickedKey{}, &s.addr))
+	ctx, cancel := context.WithCancel(context.WithValue(s.owner.ctx, pickedKey{}, &s.node))
 	defer cancel()
 	if s.owner.optional {
 		defer time.AfterFunc(maxStreamAge, s.retire).Stop()

@@ -8,7 +8,6 @@ import (
 	"io"
 	"iter"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -126,7 +125,7 @@ func (r *watcher) run(ctx context.Context) error {
 
 // stream delivers the events of one call. It returns nil if the loop is over.
 func (r *watcher) stream(ctx context.Context) error {
-	var node atomic.Pointer[string]
+	var node pickedNode
 	// ctx's deadline stays here: a node that enforced it could fail the call before ctx ends.
 	call, cancel := context.WithCancel(context.WithValue(context.WithoutCancel(ctx), pickedKey{}, &node))
 	defer cancel()
@@ -148,7 +147,7 @@ func (r *watcher) stream(ctx context.Context) error {
 	}
 	switch {
 	case call.Err() != nil && ctx.Err() == nil:
-		if addr := node.Load(); addr != nil {
+		if addr := node.load(); addr != nil {
 			r.client.nodes.avoid(*addr)
 		}
 		return status.Error(codes.Unavailable, "no response to WatchEvents")
