@@ -50,7 +50,7 @@ func TestTheMiddlewareGrantsInProcess(t *testing.T) {
 		w := httptest.NewRecorder()
 		serve.ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
 		left, _ := strconv.Atoi(w.Header().Get("RateLimit-Remaining"))
-		if most := 10000 - 1 - (i + 1); w.Code != http.StatusOK || left > most+2 || left < most-2000 {
+		if most := 10000 - 1 - (i + 1); w.Code != http.StatusOK || left > most || left < most-2000 {
 			t.Fatalf("request %d: status %d, %d left of at most %d", i, w.Code, left, most)
 		}
 	}

@@ -82,6 +82,9 @@ type account struct {
 	safe       int64
 	safePeriod time.Duration
 	buckets    []*admitv1alpha1.ShareBucket
+	// unleased counts the tokens that the cluster has granted to requests directly, since the lease
+	// that reported buckets was sent. unleasedNext counts those since the latest lease was sent.
+	unleased, unleasedNext int64
 	// letThrough is what was let through by SAFE since safeSince.
 	letThrough int64
 	safeSince  time.Time

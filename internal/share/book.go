@@ -174,6 +174,7 @@ func (b *book) lease(a *account, now time.Time) {
 func (b *book) wanted(a *account) int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	a.unleasedNext = 0
 	return a.next(b.now())
 }
 
@@ -197,7 +198,8 @@ func (b *book) leased(a *account, asked time.Time, resp *admitv1alpha1.LeaseShar
 	}
 	a.grant, a.idle = passes(a.key, s.GetLane()), s.GetIdleReturn().AsDuration()
 	a.onLoss, a.safe, a.safePeriod = max(s.GetOnLoss(), admitv1.TokenShare_CLOSED), s.GetSafe(), s.GetSafePeriod().AsDuration()
-	a.given, a.plenty, a.buckets = true, s.GetTokens() >= a.want, resp.GetBuckets()
+	a.given, a.plenty = true, s.GetTokens() >= a.want
+	a.buckets, a.unleased = resp.GetBuckets(), a.unleasedNext
 	in := s.GetExpiresIn().AsDuration()
 	got := &share{
 		key: a.key, token: s.GetToken(), tokens: s.GetTokens(), revision: resp.GetPolicyRevision(),

@@ -279,6 +279,41 @@ func TestAReturnEndsOnlyTheBackoffForShareMax(t *testing.T) {
 	}
 }
 
+func TestTheEstimateCountsWhatTheClusterGrantedSinceTheLease(t *testing.T) {
+	c := &Cache{book: newBook(10, time.Now, jittered, unobserved{}), opts: Options{Observer: unobserved{}}}
+	cost := int64(3)
+	req := &admitv1.AcquireRequest{Pool: "p", Tenant: "a", RateOnly: true, ReportLimits: true, Cost: &cost}
+	grant := passes(keyOf(req), "")
+	denial := &admitv1.AcquireResponse{Decision: &admitv1.Decision{Outcome: &admitv1.Decision_Shed{Shed: &admitv1.Shed{}}}}
+	arrive := func(a *account, remaining int64) {
+		resp := lease("s", 6, time.Minute, 1)
+		resp.Buckets = []*admitv1alpha1.ShareBucket{{Capacity: 100, Remaining: remaining}}
+		c.book.leased(a, time.Now(), resp, nil)
+	}
+	expect := func(want int64) {
+		t.Helper()
+		if got := c.Try(req).Grant.GetLimits(); len(got) != 1 || got[0].GetRemaining() != want {
+			t.Errorf("reported %v, want %d remaining", got, want)
+		}
+	}
+	c.Try(req)
+	c.Observe(req, grant, time.Now()) // 97 are left
+	a := <-c.book.toLease
+	c.book.wanted(a)
+	c.Observe(req, grant, time.Now()) // 94, while the lease is on its way back
+	c.Observe(req, denial, time.Now())
+	c.Observe(&admitv1.AcquireRequest{Pool: "p", Tenant: "a", DryRun: true}, grant, time.Now())
+	arrive(a, 97-6)
+	expect(91)
+	c.Observe(req, grant, time.Now())
+	expect(85)
+	c.book.wanted(<-c.book.toLease)
+	arrive(a, 85-6)
+	expect(82)
+	c.Observe(&admitv1.AcquireRequest{Pool: "p", Tenant: "a", Cost: new(int64(1000))}, grant, time.Now())
+	expect(0)
+}
+
 func BenchmarkTake(b *testing.B) {
 	book, key := newBook(10, time.Now, jittered, unobserved{}), Key{Pool: "lent", Tenant: "acme"}
 	book.take(key, 1, false, false)

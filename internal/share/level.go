@@ -14,7 +14,8 @@ import (
 type Level struct {
 	// ShareBucket is shared, and must not be modified.
 	*admitv1alpha1.ShareBucket
-	// Left is what the cluster had left at that lease, plus the unspent tokens here.
+	// Left is what the cluster had left at that lease, plus the unspent tokens here, less
+	// what the cluster has granted to the key's Acquire calls since.
 	Left int64
 }
 
@@ -29,9 +30,19 @@ func (l Level) FullIn() time.Duration {
 func (a *account) levels() []Level {
 	levels := make([]Level, len(a.buckets))
 	for i, b := range a.buckets {
-		levels[i] = Level{b, min(b.GetRemaining()+a.left, b.GetCapacity())}
+		levels[i] = Level{b, min(max(b.GetRemaining()+a.left-a.unleased, 0), b.GetCapacity())}
 	}
 	return levels
+}
+
+// grantedDirectly counts tokens that the cluster granted to a request, if its key has an account.
+func (b *book) grantedDirectly(key Key, tokens int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if e := b.accounts[key]; e != nil {
+		a, tokens := e.Value.(*account), min(tokens, maxShareTokens)
+		a.unleased, a.unleasedNext = min(a.unleased+tokens, maxShareTokens), min(a.unleasedNext+tokens, maxShareTokens)
+	}
 }
 
 // withLimits returns a copy of a grant that answers report_limits.

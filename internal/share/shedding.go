@@ -51,8 +51,11 @@ func (b *book) observe(key Key, s *admitv1.Shedding, at time.Time) {
 	}
 }
 
-// Observe caches the shedding in the response to an Acquire that was sent at a time.
+// Observe notes the shedding and the grant in the response to an Acquire that was sent at a time.
 func (c *Cache) Observe(in *admitv1.AcquireRequest, resp *admitv1.AcquireResponse, sent time.Time) {
 	waited := min(resp.GetDecision().GetPermit().GetWaited().AsDuration(), time.Since(sent))
 	c.book.observe(keyOf(in), resp.GetShedding(), sent.Add(waited))
+	if resp.GetDecision().GetPermit() != nil && !in.GetDryRun() {
+		c.book.grantedDirectly(keyOf(in), costOf(in))
+	}
 }
