@@ -26,6 +26,11 @@ def load(mode):
 
 
 loop = asyncio.new_event_loop()
+for _ in range(100 if sys.argv[1] == "stopped loop" else 0):  # a cancelled stream's last event is sometimes late
+    load("stopped loop")
+    if not (child := os.fork()):
+        os._exit(0)
+    assert (os.waitpid(child, 0)[1], asyncio.all_tasks(loop)) == (0, set())
 load(sys.argv[1])
 if not (child := os.fork()):
     load("threads")

@@ -5,11 +5,13 @@ never suspend, so run_blocking runs them without an event loop.
 """
 
 import asyncio
+import contextvars
 import gc
 import ipaddress
 import sys
 import threading
 import time
+import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import suppress
@@ -291,6 +293,13 @@ class BlockingTransport(Transport):
         return True
 
 
+class _StreamMark:
+    """Lives as long as the tasks that gRPC runs for a stream, because they inherit the context that holds it."""
+
+
+_stream_mark = contextvars.ContextVar[_StreamMark]("admit_stream_mark")
+
+
 class AsyncTransport(Transport):
     _grpc = grpc.aio
     _loop: asyncio.AbstractEventLoop | None = None
@@ -300,6 +309,7 @@ class AsyncTransport(Transport):
         self._calls: dict[Any, str] = {}  # the unary calls in flight, with their addresses
         self._closing: set[asyncio.Future[None]] = set()
         self._jobs: set[asyncio.Task[None]] = set()
+        self._streams: weakref.WeakSet[_StreamMark] = weakref.WeakSet()
 
     def _follow_loop(self) -> None:
         loop = asyncio.get_running_loop()
@@ -313,7 +323,16 @@ class AsyncTransport(Transport):
 
     def open_session(self, address: str, timeout: float) -> Any:
         self._follow_loop()
-        return self._session_stub(address)(timeout=timeout, metadata=self._credentials.metadata)
+        stub, mark, context = self._session_stub(address), _StreamMark(), contextvars.Context()
+        self._streams.add(mark)
+        context.run(_stream_mark.set, mark)
+        return context.run(stub, timeout=timeout, metadata=self._credentials.metadata)
+
+    def free_streams(self) -> bool:
+        """Report whether all session streams are freed. gRPC holds one until its loop has seen its last event."""
+        if self._streams:
+            gc.collect()
+        return not self._streams
 
     async def flush_events(self, address: str) -> None:
         """Wait for the events of a cancelled stream. If they outlive their loop, gRPC logs errors in the next one."""

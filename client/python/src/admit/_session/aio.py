@@ -1,8 +1,8 @@
 """The sessions of an AsyncClient."""
 
 import asyncio
-import gc
 import time
+from collections.abc import Coroutine
 from contextlib import suppress
 from typing import Any
 
@@ -12,6 +12,8 @@ from .._transport import AsyncTransport
 from .calls import FIELDS, Call
 from .multiplexer import Multiplexer
 from .task_session import TaskSession
+
+_LONGEST_PAUSE = 1.0  # a fork waits about twice as long for a cancelled stream's last event
 
 
 class AsyncMultiplexer(Multiplexer[TaskSession]):
@@ -78,13 +80,22 @@ class AsyncMultiplexer(Multiplexer[TaskSession]):
             await asyncio.wait([session.task for session in sessions])
 
     def leave_grpc(self) -> bool:
-        """Close the sessions that a stopped loop has left open."""
+        """Close the sessions that a stopped loop has left open. grpc.aio polls until its last object is freed."""
         for loop in {session.task.get_loop() for session in list(self._sessions)}:
-            stop = self._stop()
-            try:
-                loop.run_until_complete(stop)  # only its own loop can free a stream
-            except RuntimeError:  # it is closed, or a loop is running
-                stop.close()
+            if not _run(loop, self._stop()):  # only its own loop can free a stream
                 return False
-            gc.collect()  # grpc.aio stops its polling thread when its last object is freed
+        pause = 0.001
+        while not self._transport.free_streams():
+            if pause > _LONGEST_PAUSE or not self._loop or not _run(self._loop, asyncio.sleep(pause)):
+                return False
+            pause *= 2
         return True
+
+
+def _run(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, None]) -> bool:
+    try:
+        loop.run_until_complete(work)
+    except RuntimeError:  # it is closed, or a loop is running
+        work.close()
+        return False
+    return True
