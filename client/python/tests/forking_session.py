@@ -8,11 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 import admit
 
 client, async_client = admit.Client(retry_for=0), admit.AsyncClient(retry_for=0)
+errors = []  # their tracebacks refer to their sessions
 
 
 async def bursts():
     for _ in range(5):
         await asyncio.gather(*(async_client.take("open", "acme") for _ in range(8)))
+    errors.extend(await asyncio.gather(*(async_client.take("typo", "acme") for _ in range(8)), return_exceptions=True))
 
 
 def load(mode):

@@ -62,6 +62,11 @@ class TaskSession(Session):
             self.task.cancel()
 
     async def _run(self) -> None:
+        # A cancelled task keeps its traceback, and with it the stream, which must be freed before a fork.
+        with suppress(asyncio.CancelledError):
+            await self._read()
+
+    async def _read(self) -> None:
         if self.ended:
             return
         try:
