@@ -11,10 +11,11 @@ const (
 	Level1 FeatureLevel = 1
 	Level2 FeatureLevel = 2
 	Level3 FeatureLevel = 3
+	Level4 FeatureLevel = 4
 )
 
 // LatestLevel returns the highest feature level that this version supports.
-func LatestLevel() FeatureLevel { return Level3 }
+func LatestLevel() FeatureLevel { return Level4 }
 
 // A rule is a change of behaviour that a feature level introduces. Code checks it by name, with
 // FeatureLevel.has. The earlier behaviour, if there was any, is in a legacy_ file. docs/operate/upgrade.md
@@ -106,6 +107,14 @@ const (
 	// eventsNameWorkers: the events of dead letters and expired permits have the worker's ID.
 	eventsNameWorkers
 
+	// Level 4: scheduling.
+
+	// Level 4: waiting.
+
+	// Level 4: accounting.
+
+	// Level 4: clocks.
+
 	ruleCount
 )
 
@@ -149,6 +158,14 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 	cappedWorkKeepsTurns: Level3,
 	eventsNameWorkers:    Level3,
+
+	// Level 4: scheduling.
+
+	// Level 4: waiting.
+
+	// Level 4: accounting.
+
+	// Level 4: clocks.
 }
 
 // has reports whether a rule applies at this level.

@@ -17,12 +17,12 @@ func trialPool(scope Scope) PoolPolicy {
 }
 
 func TestErasingUsageNeedsForceFromLevel3(t *testing.T) {
-	for _, level := range []FeatureLevel{Level1, Level2, Level3} {
+	for _, level := range []FeatureLevel{Level1, Level2, Level3, Level4} {
 		s := tellAt(t, level, trialPool(ScopePool))
 		s.acquire(&Acquire{Pool: "p", Tenant: "a", Cost: 3, RateOnly: true})
 		r := s.removeAll(true, false)
-		want(s, "refused", r.Err != nil, level == Level3)
-		want(s, "erased in the result", len(r.Erased) > 0, level == Level3)
+		want(s, "refused", r.Err != nil, level >= Level3)
+		want(s, "erased in the result", len(r.Erased) > 0, level >= Level3)
 		want(s, "force is gated", level.Check(ApplyPolicy{Force: true}) != nil, level < Level3)
 	}
 	level, _ := RequiredLevel(ApplyPolicy{Force: true, Policy: Policy{Pools: []PoolPolicy{{Overrides: []TenantPolicy{{ID: "a@b"}}}}}})
@@ -56,14 +56,14 @@ func TestOverrideCannotRefillABlockedBudget(t *testing.T) {
 	refill := map[string]BucketOverride{"trial": {Capacity: 10, Refill: 10, Period: time.Second}}
 	blocked := PoolPolicy{Buckets: []BucketPolicy{{Name: "trial", Scope: ScopeTenant, Blocked: true}}}
 	put := func(s *story, op Op) *PutTenantsResult { return s.do(op)[0].(*PutTenantsResult) }
-	for _, level := range []FeatureLevel{Level2, Level3} {
+	for _, level := range []FeatureLevel{Level2, Level3, Level4} {
 		s := tellAt(t, level, trialPool(ScopeTenant))
 		s.acquire(&Acquire{Pool: "p", Tenant: "spent", Cost: 3, RateOnly: true})
 		s.put(blocked)
 		r := put(s, &PutTenants{Pool: "p", Rows: []TenantPut{
 			{Tenant: TenantPolicy{ID: "new", Buckets: refill}}, {Tenant: TenantPolicy{ID: "spent", Buckets: refill}},
 		}})
-		want(s, "set is refused", r.Err != nil, level == Level3)
+		want(s, "set is refused", r.Err != nil, level >= Level3)
 		if level < Level3 {
 			continue
 		}

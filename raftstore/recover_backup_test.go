@@ -56,7 +56,7 @@ func fileContents(t *testing.T, dir string) map[string]string {
 
 func TestRestoreKeepsTheLevelAndNeverRepeatsAFence(t *testing.T) {
 	t.Parallel()
-	for _, level := range []admission.FeatureLevel{admission.Level1, admission.LatestLevel()} {
+	for _, level := range []admission.FeatureLevel{admission.Level1, admission.Level3, admission.LatestLevel()} {
 		n := startNode(t, Config{Dir: t.TempDir(), maxLevel: level}, clock.System())
 		n.applyPolicy(testPolicy())
 		file := tempFile(t, n.backup())

@@ -34,7 +34,7 @@ const (
 	Protect                               // fairness for callers that do not wait
 	Allowances                            // more TENANT and one_shot buckets, on which work is held or parked
 	Contention                            // one pool with few limits, where tenants compete for buckets
-	Sliding                               // sliding buckets, in a history that begins at level 3
+	Sliding                               // sliding buckets, in a history that begins at level 3 or later
 	Holds                                 // max_hold, Revoke, failure codes and catch_up, likewise
 	EntryKeys                             // locks, keys and order of due entries, likewise
 
@@ -94,7 +94,7 @@ func New(t *rapid.T, allowed Features) *Generator {
 	g := &Generator{t: t, features: allowed &^ Quotas}
 	g.level = admission.LatestLevel()
 	if g.Uses(EarlierLevels) {
-		g.level = pick(g, "level", g.level, g.level, g.level, admission.Level2, admission.Level1)
+		g.level = pick(g, "level", g.level, g.level, g.level, admission.Level3, admission.Level2, admission.Level1)
 	}
 	if allowed&Quotas == 0 || g.level < admission.Level3 || !g.oneIn(16, "many buckets") {
 		g.features &^= ManyBuckets
