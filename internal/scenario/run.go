@@ -73,6 +73,9 @@ type run struct {
 	mismatches []Mismatch
 }
 
+// FeatureLevel returns the level at which scenarios run: the latest of this build.
+func FeatureLevel() admission.FeatureLevel { return admission.LatestLevel() }
+
 // Run runs every test of the file, in order.
 func (f *File) Run() []Result {
 	results := make([]Result, len(f.Tests))
@@ -84,7 +87,7 @@ func (f *File) Run() []Result {
 
 func (f *File) run(t *Test) []Mismatch {
 	r := &run{
-		file: f, test: t, state: admission.NewAt(admission.LatestLevel()), permits: map[string]admission.Permit{}, grants: map[owner]int64{},
+		file: f, test: t, state: admission.NewAt(FeatureLevel()), permits: map[string]admission.Permit{}, grants: map[owner]int64{},
 		waits: map[admission.WaiterKey]string{}, origin: t.start,
 	}
 	op := admission.ApplyPolicy{Policy: t.policy.core, ExpectedRevision: admission.AnyRevision}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/scenario"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -20,17 +21,29 @@ func (a *app) clusterUpgradeCommand() *cobra.Command {
 		Use:   "upgrade",
 		Short: "Raise the cluster to the latest feature level",
 		Long: `Raise the cluster to the latest feature level, after every node has been restarted
-with the new admitd. It is refused while a member is unreachable or runs an older
-version. It cannot be undone: older versions no longer open the data.`,
+with the new admitd. It is refused while a member is unreachable or supports a
+lower level than another member or this admitctl. It cannot be undone: older versions
+no longer open the data.`,
 		Example: "  admitctl cluster upgrade",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
+			members, err := c.Cluster().ListMembers(ctx, &admitv1.ListMembersRequest{})
+			if err != nil {
+				return err
+			}
+			target, err := upgradeTarget(members.GetMembers())
+			if err != nil {
+				return err
+			}
 			resp, err := c.Cluster().Upgrade(ctx, &admitv1.UpgradeRequest{})
 			switch {
 			case status.Code(err) == codes.Unimplemented:
 				return errors.New("cannot upgrade: this node or the leader supports only feature level 1; restart every node with the new admitd first")
 			case err != nil:
 				return err
+			case resp.GetFeatureLevel() < target:
+				return fmt.Errorf("the cluster is at feature level %d, not %d, because the leader runs an older version; restart it with the new admitd, then upgrade again",
+					resp.GetFeatureLevel(), target)
 			case resp.GetPreviousFeatureLevel() == resp.GetFeatureLevel():
 				a.Say("already at feature level %d", resp.GetFeatureLevel())
 			default:
@@ -39,6 +52,26 @@ version. It cannot be undone: older versions no longer open the data.`,
 			return a.Print(resp, func(io.Writer) {})
 		}),
 	}
+}
+
+// upgradeTarget returns the highest level that admitctl or a member supports, and fails if another member lacks it.
+// The leader cannot check this: an old one reports success at its own highest level.
+func upgradeTarget(members []*admitv1.Member) (uint32, error) {
+	target := uint32(scenario.FeatureLevel())
+	for _, m := range members {
+		target = max(target, m.GetMaxFeatureLevel())
+	}
+	var behind []string
+	for _, m := range members {
+		if level := m.GetMaxFeatureLevel(); level > 0 && level < target { // 0 is unknown
+			behind = append(behind, fmt.Sprintf("%s supports only level %d", m.GetNodeId(), level))
+		}
+	}
+	if len(behind) > 0 {
+		return 0, fmt.Errorf("cannot upgrade to feature level %d: %s; restart every node with the new admitd first (MEMBERSHIP)",
+			target, strings.Join(behind, ", "))
+	}
+	return target, nil
 }
 
 // featureLevelText reports the cluster's feature level and any pending upgrade.
