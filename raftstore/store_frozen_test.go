@@ -18,9 +18,9 @@ import (
 )
 
 // The released binaries wrote the files that these tests open. Never regenerate them:
-// see internal/format/testdata/level2/README.md.
+// see internal/format/testdata/level*/README.md.
 
-// afterRecording is a fixed time after the last entry in every frozen file.
+// afterRecording is a fixed time after the last entry in every frozen file of levels 1 and 2.
 var afterRecording = time.Date(2026, 12, 26, 9, 0, 0, 0, time.UTC)
 
 // A level 2 directory has a digest file, so the node also refuses to start if its log
@@ -51,6 +51,44 @@ func TestFrozenBackupsRestore(t *testing.T) {
 			wantFrozen(t, name, summary+n.contents())
 		})
 	}
+}
+
+// afterLevel3 is afterRecording for the files of level 3.
+var afterLevel3 = time.Date(2026, 12, 29, 3, 0, 0, 0, time.UTC)
+
+func TestFrozenLevel3DirectoriesOpen(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"level3-datadir", "level3-upgraded-datadir", "level3-proxy-datadir"} {
+		t.Run(name, func(t *testing.T) {
+			dir := unpack(t, filepath.Join("testdata", name+".tar.zst"))
+			n := startNode(t, Config{Dir: dir}, clock.NewManual(afterLevel3))
+			wantFrozen(t, name, n.contents()+n.budgets())
+		})
+	}
+}
+
+func TestFrozenLevel3BackupRestores(t *testing.T) {
+	t.Parallel()
+	cfg := SeedConfig{Dir: t.TempDir(), Now: afterLevel3}
+	if _, err := Restore(t.Context(), cfg, filepath.Join("internal", "format", "testdata", "level3", "level3-backup.bin")); err != nil {
+		t.Fatal(err)
+	}
+	n := startNode(t, Config{Dir: cfg.Dir}, clock.NewManual(afterLevel3))
+	wantFrozen(t, "level3-backup", n.contents()+n.budgets())
+}
+
+// budgets lists what the tenant acme has left in its buckets.
+func (n *node) budgets() string {
+	var b strings.Builder
+	n.View(func(st *admission.State, at admission.Instant, _ admission.Wall) {
+		policy, _, _ := st.Policy()
+		for _, pool := range policy.Pools {
+			for _, l := range st.Tenant(at, pool.Name, "acme").Levels {
+				fmt.Fprintf(&b, "acme has %d in %s/%s\n", l.Level, pool.Name, l.Bucket)
+			}
+		}
+	})
+	return b.String()
 }
 
 // contents lists what an operator would look for after a restart or a restore.

@@ -9,12 +9,14 @@ import (
 	"github.com/admitd/admit/admission"
 )
 
-// The level 2 release wrote these files; see testdata/level2/README.md.
+// The releases wrote these files; see README.md in their directories.
 
 func TestFrozenSnapshotsRestore(t *testing.T) {
 	for name, want := range map[string]Check{
-		"node-snapshot.bin":     {Index: 16391, Digest: 0xa6d8f54bf5cf3c63},
-		"restored-snapshot.bin": {Index: 58},
+		"level2/node-snapshot.bin":     {Index: 16391, Digest: 0xa6d8f54bf5cf3c63},
+		"level2/restored-snapshot.bin": {Index: 58},
+		"level3/node-snapshot.bin":     {Index: 16389, Digest: 0x06302f2863a31e77},
+		"level3/restored-snapshot.bin": {Index: 16620},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := readFrozenFile(t, name)
@@ -32,17 +34,18 @@ func TestFrozenSnapshotsRestore(t *testing.T) {
 	}
 }
 
-// `admitd restore` wrote restored-snapshot.bin from level2-backup.bin.
+// `admitd restore` wrote each restored-snapshot.bin from that level's backup, and reported the first fence.
 func TestFrozenBackupForksAsReleased(t *testing.T) {
-	const firstFence = 1798272078966064 // as that run reported it
-	backup := readFrozenFile(t, "level2-backup.bin")
-	state, err := ReadBackup(bytes.NewReader(backup), int64(len(backup)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	state.Fork(firstFence)
-	if got, want := stateHash(t, state, 0), snapshotContentHash(t, readFrozenFile(t, "restored-snapshot.bin")); got != want {
-		t.Errorf("the forked state has snapshot hash %s, want %s", got, want)
+	for level, firstFence := range map[string]int64{"level2": 1798272078966064, "level3": 1798512179541776} {
+		backup := readFrozenFile(t, level+"/"+level+"-backup.bin")
+		state, err := ReadBackup(bytes.NewReader(backup), int64(len(backup)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		state.Fork(firstFence)
+		if got, want := stateHash(t, state, 0), snapshotContentHash(t, readFrozenFile(t, level+"/restored-snapshot.bin")); got != want {
+			t.Errorf("%s: the forked state has snapshot hash %s, want %s", level, got, want)
+		}
 	}
 }
 
@@ -57,7 +60,7 @@ func stateHash(t *testing.T, state *admission.State, digest uint64) string {
 
 func readFrozenFile(t *testing.T, name string) []byte {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join("testdata", "level2", name))
+	data, err := os.ReadFile(filepath.Join("testdata", name))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,11 +22,12 @@ var frozenSets = []struct {
 }{
 	{"level1", []string{"budgets", "corrected", "scenarios", "random"}},
 	{"level2", []string{"budgets", "cases", "directed", "mixed", "node", "random", "reference", "rules", "scenarios", "upgrades"}},
+	{"level3", []string{"budgets", "cases", "directed", "laws", "node", "random", "resumed", "scenarios", "upgrades"}},
 }
 
 // TestFrozenLogsReplay replays logs recorded with each release. A failure means that
 // stored data now replays differently: gate the change on the feature level.
-// See README.md in testdata/level1 and testdata/level2.
+// See README.md in each release's directory.
 func TestFrozenLogsReplay(t *testing.T) {
 	for _, release := range frozenSets {
 		for _, set := range release.sets {
