@@ -142,7 +142,7 @@ func upgradeFromRelease(o operator) {
 	o.awaitVoters(3)
 	o.underLoad(func() {
 		o.run(upgrade + "--wait --set-string image.tag=1")
-		o.refused(upgrade+"--wait --set image.tag=release", "unknown")
+		o.run(upgrade + "--wait --set image.tag=release")
 		o.run(upgrade + "--wait --set image.tag=release --set-string quorumCheck.imageTag=1")
 		o.awaitVoters(3)
 	})

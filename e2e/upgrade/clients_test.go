@@ -84,6 +84,18 @@ func (c *cluster) checkQuotas(v version) {
 	}
 }
 
+// checkSliding spends and resets a sliding bucket, and leaves an ordered entry. It needs feature level 3.
+func (c *cluster) checkSliding(v version) {
+	c.t.Helper()
+	acquire := strings.Fields("acquire sliding --tenant acme --max-hold 1h --wait 200ms")
+	c.mustAdmitctl(v, "release", c.mustAdmitctl(v, acquire...))
+	if _, err := c.admitctl(v, acquire...); err == nil || !strings.Contains(err.Error(), "POOL_RATE") {
+		c.t.Errorf("%s admitctl: a second request in the hour got %v, want POOL_RATE", v.name, err)
+	}
+	c.mustAdmitctl(v, "bucket", "reset", "sliding", "hourly")
+	c.mustAdmitctl(v, strings.Fields("due schedule sliding --tenant acme --in 1h --lock order --ordered --key "+client.NewRequestID())...)
+}
+
 // checkGoClient makes calls that the release has, with and without a session.
 func (c *cluster) checkGoClient() {
 	c.t.Helper()

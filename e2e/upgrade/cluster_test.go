@@ -53,16 +53,17 @@ func startCluster(t *testing.T, dir string, v version) *cluster {
 	c.policy = "testdata/policy.yaml"
 	c.mustAdmitctl(v, "policy", "apply", c.policy)
 	// A new cluster has its level by its first write. A level 1 binary does not report one.
-	if c.level = max(int(c.status(c.Leader()).GetFeatureLevel()), 1); c.level >= 2 {
-		c.addLevel2Pools(v)
+	c.level = max(int(c.status(c.Leader()).GetFeatureLevel()), 1)
+	for level := 2; level <= min(c.level, 3); level++ {
+		c.addPools(v, fmt.Sprintf("testdata/level%d.yaml", level))
 	}
 	return c
 }
 
-func (c *cluster) addLevel2Pools(v version) {
+func (c *cluster) addPools(v version, file string) {
 	c.t.Helper()
 	base, baseErr := os.ReadFile(c.policy)
-	added, addedErr := os.ReadFile("testdata/level2.yaml")
+	added, addedErr := os.ReadFile(file)
 	c.policy = filepath.Join(c.t.TempDir(), "policy.yaml")
 	if err := errors.Join(baseErr, addedErr, os.WriteFile(c.policy, append(base, added...), 0o600)); err != nil {
 		c.t.Fatal(err)

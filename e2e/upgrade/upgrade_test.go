@@ -57,6 +57,10 @@ func TestRollingUpgrade(t *testing.T) {
 			c.checkQuotas(release)
 			c.checkQuotas(current)
 		}
+		if released >= 3 {
+			c.checkSliding(release)
+			c.checkSliding(current)
+		}
 	}
 	roll := func(v version, nodes ...int) {
 		t.Helper()
@@ -117,23 +121,16 @@ func TestRollingUpgrade(t *testing.T) {
 	c.checkDigests()
 }
 
-// checkUpgradeRefused expects cluster upgrade to fail, and a new leader to name the
-// old member. An old leader above level 1 reports that it is at its own latest level.
+// checkUpgradeRefused expects cluster upgrade to fail and to name the old member, whichever node leads.
 func (c *cluster) checkUpgradeRefused(v version, newNode, oldNode int) {
 	c.t.Helper()
 	id := c.status(oldNode).GetNodeId()
 	_, err := c.admitctl(v, "cluster", "upgrade", "--addr", c.Nodes[newNode].Addr())
-	if err == nil && c.level > 1 && c.Leader() == oldNode {
-		if got := int(c.status(oldNode).GetFeatureLevel()); got != c.level {
-			c.t.Fatalf("feature level %d, want %d while %s runs the release", got, c.level, id)
-		}
-		return
-	}
 	if err == nil {
 		c.t.Fatalf("cluster upgrade succeeded while %s runs the release", id)
 	}
 	c.t.Log(err)
-	if c.Leader() != oldNode && !strings.Contains(err.Error(), id) {
+	if !strings.Contains(err.Error(), id) {
 		c.t.Errorf("the refusal does not name %s: %v", id, err)
 	}
 }
