@@ -55,6 +55,7 @@ func (s *Store) begin() (end func()) {
 	s.ending.Store(t)
 	running.Go(func() { t.run(quit) })
 	running.Go(func() { t.polls.watch(quit) })
+	running.Go(func() { t.waits.watch(quit) })
 	tending, leaveMembers := context.WithCancel(context.Background())
 	if s.cluster != nil {
 		running.Go(func() { s.cluster.promote(tending) })

@@ -10,7 +10,7 @@ func (t *term) answer(st *admission.State, p *proposal, e admission.Entry, resul
 		result := results[i]
 		if key := inLine(result); key != (admission.WaiterKey{}) {
 			it.call.beginWait()
-			t.waits.listen(key, it)
+			t.waits.listen(key, st.WaitEnds(key), it)
 			continue
 		}
 		place := Place{Index: e.Index, Position: i}

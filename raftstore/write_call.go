@@ -27,6 +27,9 @@ type Request struct {
 	DryRun bool
 	// ReportLimits asks for Answer.Limits if an Acquire is granted.
 	ReportLimits bool
+	// CallWait, if set, ends the call of a queued Acquire before its MaxWait does; see Answer.Queued.
+	// The Acquire must have a request ID.
+	CallWait time.Duration
 	// Span is that of the call which this is a part of, if it is traced: what becomes of
 	// it in the log, and in line, is told below. Else it is nil.
 	Span trace.Span
@@ -55,6 +58,9 @@ type Answer struct {
 	Parts []Place
 	// DryRun says that nothing was changed: a grant is one that would be.
 	DryRun bool
+	// Queued means that the Acquire is still queued, and its Shed says why. The caller is expected to
+	// send it again.
+	Queued bool
 	// Waited is how long an Acquire was in line, 0 if it was not.
 	Waited time.Duration
 	// Elapsed is the time from this call's arrival to its decision, from which a
@@ -160,7 +166,9 @@ type item struct {
 	left      bool
 	withdrawn bool
 	ends      bool
-	next      *item
+	// timer is set for an Acquire that may wait and has a request ID, so that its wait may outlast the call.
+	timer *callTimer
+	next  *item
 }
 
 // wholeSchedule puts the results of a Schedule's parts together.

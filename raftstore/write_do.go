@@ -72,7 +72,8 @@ func (t *term) decide(ctx context.Context, reqs []Request, answers []Answer) ([]
 		return nil, err
 	}
 	if slices.ContainsFunc(reqs, mayWait) {
-		t.waits.enter(c, reqs)
+		deadline, _ := ctx.Deadline()
+		t.waits.enter(c, reqs, deadline)
 		defer t.waits.leave(c)
 	}
 	if err := t.submit(c); err != nil {
@@ -174,7 +175,7 @@ func (s *Store) shorten(r Request, deadline time.Time) {
 	case !ok:
 	case r.DryRun:
 		a.MaxWait = 0
-	case a.MaxWait != 0:
+	case a.MaxWait != 0 && r.CallWait == 0:
 		a.MaxWait = max(s.patience(deadline, a.MaxWait), 0)
 	}
 }

@@ -74,7 +74,7 @@ func (t *term) begin(ctx context.Context, subs []*Submission) []*call {
 			continue
 		}
 		if mayWait(sub.Request) {
-			t.waits.enter(c, reqs)
+			t.waits.enter(c, reqs, sub.Deadline)
 		}
 		calls = append(calls, c)
 	}

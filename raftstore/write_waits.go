@@ -30,6 +30,7 @@ type waits struct {
 	byName map[waitName]*wait
 	// listening is how many items there are in all.
 	listening int
+	timers    callTimers
 }
 
 // waitName tells Acquires with a request id apart.
@@ -51,15 +52,17 @@ type wait struct {
 	// items are those that listen, since when.
 	items []*item
 	since clock.Reading
+	// expected is set between two calls of a long wait. It counts as one of the calls.
+	expected *callTimer
 }
 
 func newWaits(t *term) *waits {
-	return &waits{t: t, byKey: make(map[admission.WaiterKey]*wait), byName: make(map[waitName]*wait)}
+	return &waits{t: t, byKey: make(map[admission.WaiterKey]*wait), byName: make(map[waitName]*wait), timers: newCallTimers()}
 }
 
 // enter notes a call that is about to be proposed, if it has anything that may
 // wait. The caller calls leave when the call has ended.
-func (ws *waits) enter(c *call, reqs []Request) {
+func (ws *waits) enter(c *call, reqs []Request, deadline time.Time) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	for i := range c.items {
@@ -67,6 +70,10 @@ func (ws *waits) enter(c *call, reqs []Request) {
 		if op, ok := reqs[it.place].Op.(*admission.Acquire); ok && op.MaxWait > 0 {
 			it.wait = ws.named(waitName{it.flow, op.RequestID})
 			it.wait.calls++
+			if op.RequestID != "" {
+				it.timer = ws.t.newCallTimer(it, op.MaxWait, reqs[it.place].CallWait, deadline)
+				ws.stopExpectingLocked(it.wait)
+			}
 		}
 	}
 }
@@ -88,29 +95,26 @@ func (ws *waits) named(name waitName) *wait {
 func (ws *waits) leave(c *call) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	var deaf []admission.WaiterKey
 	for i := range c.items {
-		it := &c.items[i]
-		w := it.wait
-		if w == nil {
-			continue
-		}
-		w.calls--
-		it.left = true
-		ws.removeLocked(it)
-		if w.calls > 0 {
-			continue
-		}
-		delete(ws.byName, w.name)
-		if w.key == (admission.WaiterKey{}) {
-			continue
-		}
-		if key := ws.forget(w); !w.detached {
-			deaf = append(deaf, key)
+		if it := &c.items[i]; it.wait != nil {
+			it.left = true
+			ws.removeLocked(it)
+			ws.dropCallLocked(it.wait)
 		}
 	}
-	// Under the lock: who comes next under the same id is queued behind this.
-	for _, key := range deaf {
+}
+
+// dropCallLocked counts one call less, and detaches the waiter after the last. That happens under the lock, so
+// that the next call with the same ID is queued behind it.
+func (ws *waits) dropCallLocked(w *wait) {
+	if w.calls--; w.calls > 0 {
+		return
+	}
+	delete(ws.byName, w.name)
+	if w.key == (admission.WaiterKey{}) {
+		return
+	}
+	if key := ws.forget(w); !w.detached {
 		_ = ws.detachLocked(key, nil)
 	}
 }
@@ -133,6 +137,7 @@ func (ws *waits) removeLocked(it *item) bool {
 		return false
 	}
 	it.wait.items = slices.Delete(it.wait.items, at, at+1)
+	ws.timers.stop(it.timer)
 	ws.count(-1)
 	return true
 }
@@ -197,17 +202,17 @@ func (ws *waits) detachLocked(key admission.WaiterKey, then func(error)) *call {
 	return c
 }
 
-// listen notes that an item's Acquire is in line. If nobody is left who would listen
-// it is detached.
-func (ws *waits) listen(key admission.WaiterKey, it *item) {
-	if over, definite := ws.add(key, it); over != nil {
+// listen notes that an item's Acquire is queued until an instant. If nobody is left who
+// would listen it is detached.
+func (ws *waits) listen(key admission.WaiterKey, until admission.Instant, it *item) {
+	if over, definite := ws.add(key, until, it); over != nil {
 		it.call.fail(over, definite)
 	}
 }
 
 // add is listen. It returns what to tell the item's call, if it is not to listen, and
 // whether that is certain.
-func (ws *waits) add(key admission.WaiterKey, it *item) (over error, definite bool) {
+func (ws *waits) add(key admission.WaiterKey, until admission.Instant, it *item) (over error, definite bool) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if ws.closed != nil {
@@ -221,11 +226,17 @@ func (ws *waits) add(key admission.WaiterKey, it *item) (over error, definite bo
 		_ = ws.detachLocked(key, nil)
 		return nil, false
 	}
+	if w.key != key {
+		w.since = ws.t.s.clk.Now()
+	}
 	w.key, w.detached = key, false
 	ws.byKey[key] = w
 	if !it.left {
-		w.items, w.since = append(w.items, it), ws.t.s.clk.Now()
+		w.items = append(w.items, it)
 		ws.count(1)
+		if it.timer != nil && it.timer.needed(until, ws.t) {
+			ws.timers.start(it.timer)
+		}
 	}
 	if it.withdrawn {
 		return ws.withdrawLocked(it), false
@@ -244,6 +255,7 @@ func (ws *waits) end(key admission.WaiterKey) (items []*item, since clock.Readin
 	items, w.items = w.items, nil
 	for _, it := range items {
 		it.ends = true
+		ws.timers.stop(it.timer)
 	}
 	ws.count(-len(items))
 	ws.forget(w)

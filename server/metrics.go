@@ -37,10 +37,9 @@ func newMetrics(traffic *trafficCounter) *metrics {
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5},
 		}, []string{"pool", "decision"}),
 		waits: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "admit_wait_seconds",
-			Help: "Time that each Acquire with max_wait was queued before it was granted or shed.",
-			// No wait is longer than a minute.
-			Buckets: []float64{.001, .005, .01, .05, .1, .25, .5, 1, 2.5, 5, 10, 20, 30, 60},
+			Name:    "admit_wait_seconds",
+			Help:    "Time that each Acquire with max_wait was queued before it was granted or shed.",
+			Buckets: []float64{.001, .005, .01, .05, .1, .25, .5, 1, 2.5, 5, 10, 20, 30, 60, 120, 300, 900, 3600},
 		}, []string{"pool", "decision"}),
 	}
 }
@@ -59,7 +58,7 @@ func (m *metrics) start() timer { return timer{m: m, began: time.Now()} }
 
 // acquired counts the decision of one Acquire.
 func (t timer) acquired(a raftstore.Answer, pool string, d admission.Decision) {
-	if a.DryRun {
+	if a.DryRun || a.Queued {
 		return
 	}
 	decision, lane, reason := "granted", d.Permit.Lane, ""

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/admitd/admit/internal/rpc/longwait"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 	"github.com/admitd/admit/raftstore"
 	"github.com/admitd/admit/server/forward"
@@ -159,7 +160,7 @@ func outgoing(ctx context.Context, method string, req proto.Message) (forward.Ca
 	if err != nil {
 		return forward.Call{}, fmt.Errorf("encode a request to the leader: %w", err)
 	}
-	return forward.Call{Method: method, Request: data, Principal: identityOf(ctx).Name}, nil
+	return forward.Call{Method: method, Request: data, Principal: identityOf(ctx).Name, Waits: longwait.MayWait(req)}, nil
 }
 
 // explain tells why the leader did not answer a call, which the drain ends if it waits.
@@ -184,11 +185,11 @@ func shorten(req proto.Message, passed time.Duration) (mayWait bool) {
 	}
 	switch r := req.(type) {
 	case *admitv1.AcquireRequest:
-		r.MaxWait = less(r.MaxWait)
+		r.MaxWait, r.TotalWait = less(r.MaxWait), less(r.TotalWait)
 		return r.MaxWait != nil
 	case *admitv1.BatchAcquireRequest:
 		for _, item := range r.GetRequests() {
-			item.MaxWait = less(item.MaxWait)
+			item.MaxWait, item.TotalWait = less(item.MaxWait), less(item.TotalWait)
 		}
 		return slices.ContainsFunc(r.GetRequests(), waits)
 	case *admitv1.NextDueRequest:

@@ -112,7 +112,7 @@ func (t *trafficCounter) show(field **admitv1.Shedding, pool, tenant string) {
 func (t *trafficCounter) acquired(op *admission.Acquire, a *raftstore.Answer, res *admission.AcquireResult, out *admitv1.AcquireResponse) {
 	t.follow(a)
 	switch d := &res.Decision; {
-	case a.DryRun || d.Replayed:
+	case a.DryRun || a.Queued || d.Replayed:
 	case a.WaitEnd && t.waitEnds[(a.Index*61+uint64(a.Position))%uint64(len(t.waitEnds))].Swap(res) == res:
 	case d.Shed != nil:
 		convert.SetTraffic(&out.Shedding, t.recorder.Refuse(op.Pool, op.Tenant, convert.Reasons[d.Shed.Reason]))

@@ -35,6 +35,8 @@ const (
 	// that have not been sent take.
 	maxCalls       = 16384
 	maxQueuedBytes = 64 << 20
+	// maxWaiting is a separate limit for calls that may wait, which must not crowd out the releases that they wait for.
+	maxWaiting = 65536
 	// MaxRequest bounds a request, in bytes. The rest of a message of 4 MiB, the
 	// most that a node takes from anybody, is for what stands beside it.
 	MaxRequest = 4<<20 - 4<<10
@@ -68,6 +70,8 @@ type Call struct {
 	Principal string
 	// Traceparent is the call's place in a trace, or "".
 	Traceparent string
+	// Waits is set for a poll, or a request that may be queued.
+	Waits bool
 }
 
 // Forwarder sends calls to whoever leads. Its methods may be called concurrently.

@@ -50,6 +50,8 @@ type link struct {
 	// sent are those on their way, abandoned the ids of those to end.
 	sent      map[uint64]*pending
 	abandoned []uint64
+	// waiting counts the calls, queued or sent, that may wait.
+	waiting int
 	// heard is the time of the last response, or of the link's creation.
 	heard time.Time
 }
@@ -65,6 +67,7 @@ type pending struct {
 	frame *forwardv1.Call
 	// deadline is zero where there is none.
 	deadline time.Time
+	waits    bool
 
 	// done is told when there is an outcome, under the link's lock.
 	done     func()
@@ -73,7 +76,7 @@ type pending struct {
 }
 
 func newPending(c Call) *pending {
-	return &pending{frame: &forwardv1.Call{Method: c.Method, Request: c.Request, Principal: c.Principal, Traceparent: c.Traceparent}}
+	return &pending{waits: c.Waits, frame: &forwardv1.Call{Method: c.Method, Request: c.Request, Principal: c.Principal, Traceparent: c.Traceparent}}
 }
 
 // do is Forwarder.Do.
@@ -110,8 +113,10 @@ func (l *link) enter(p *pending) error {
 		return fmt.Errorf("%w: it has %d bytes", ErrTooLarge, size)
 	case l.gone:
 		return fmt.Errorf("%w: %s is no longer the leader", ErrNotSent, l.addr)
-	case len(l.queue)+len(l.sent) >= maxCalls, l.bytes+size > maxQueuedBytes:
+	case p.waits && l.waiting >= maxWaiting, len(l.queue)+len(l.sent)-l.waiting >= maxCalls, l.bytes+size > maxQueuedBytes:
 		return ErrBusy
+	case p.waits:
+		l.waiting++
 	}
 	l.lastID++
 	p.frame.Id = l.lastID
@@ -167,6 +172,9 @@ func (l *link) unqueueLocked(p *pending) bool {
 }
 
 func (l *link) finishLocked(p *pending, response []byte, err error) {
+	if p.waits {
+		l.waiting--
+	}
 	l.metrics.open.Dec()
 	p.response, p.err = response, err
 	p.done()

@@ -87,6 +87,17 @@ func TestALinkTakesSoMuch(t *testing.T) {
 	}
 }
 
+func TestWaitingCallsLeaveRoomForReleases(t *testing.T) {
+	l := bareLink()
+	waiting := 0
+	for l.enter(newPending(Call{Waits: true})) == nil {
+		waiting++
+	}
+	if err := l.enter(newPending(Call{})); err != nil || waiting != maxWaiting {
+		t.Errorf("got %v beside %d waiting calls", err, waiting)
+	}
+}
+
 func TestAMessageHoldsSoMuch(t *testing.T) {
 	l := bareLink()
 	for _, size := range []int{batchBytes + 1, 10, batchBytes - 10, 1} {

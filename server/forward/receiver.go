@@ -81,7 +81,7 @@ func (in *incoming) begin(c *forwardv1.Call) {
 	if in.closed {
 		return
 	}
-	if len(in.calls) >= maxCalls {
+	if len(in.calls) >= maxCalls+maxWaiting {
 		in.answerLocked(c.GetId(), nil, in.r.Overloaded)
 		return
 	}

@@ -111,8 +111,8 @@ type AcquireRequest struct {
 	DedupeKey string `protobuf:"bytes,8,opt,name=dedupe_key,json=dedupeKey,proto3" json:"dedupe_key,omitempty"`
 	// Idempotency key. Up to 256 bytes, unique within the tenant for 10 minutes
 	// of cluster time. If empty, a retry is a new call. Reusing the ID with
-	// different fields (other than max_wait, issued_at and backlog) is
-	// FAILED_PRECONDITION (REQUEST_MISMATCH).
+	// different fields (other than max_wait, total_wait, issued_at and backlog)
+	// is FAILED_PRECONDITION (REQUEST_MISMATCH).
 	//
 	// Once the permit has ended, a pool at limits.request_ids may forget the ID
 	// sooner. An ID that begins with "admit-retry-30s-", for any number of seconds,
@@ -151,7 +151,14 @@ type AcquireRequest struct {
 	// The longest that the permit can be held, 1 s to 366 d. It then expires although it
 	// is renewed. If the pool has a max_hold too, the shorter one applies. Requires feature
 	// level 3.
-	MaxHold       *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	MaxHold *durationpb.Duration `protobuf:"bytes,19,opt,name=max_hold,json=maxHold,proto3" json:"max_hold,omitempty"`
+	// How long to stay queued over several calls, from now, up to 366 d. It needs a
+	// request_id, and has no effect unless it exceeds max_wait. This call still
+	// returns after max_wait, with `shed.queued` set. Send the request again at once,
+	// with what is left of total_wait: it keeps its position, its age and what was set
+	// aside for it. For 2 s it can be granted without a call, and the next call then
+	// gets the permit as a replay. After that it counts as disconnected.
+	TotalWait     *durationpb.Duration `protobuf:"bytes,20,opt,name=total_wait,json=totalWait,proto3" json:"total_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -315,6 +322,13 @@ func (x *AcquireRequest) GetReportLimits() bool {
 func (x *AcquireRequest) GetMaxHold() *durationpb.Duration {
 	if x != nil {
 		return x.MaxHold
+	}
+	return nil
+}
+
+func (x *AcquireRequest) GetTotalWait() *durationpb.Duration {
+	if x != nil {
+		return x.TotalWait
 	}
 	return nil
 }
@@ -1670,7 +1684,7 @@ var File_admit_v1_admission_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\n" +
-	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb5\x06\n" +
+	" admit/v1/admission_service.proto\x12\badmit.v1\x1a\x17admit/v1/decision.proto\x1a\x14admit/v1/entry.proto\x1a\x1badmit/v1/log_position.proto\x1a\x15admit/v1/permit.proto\x1a\x17admit/v1/shedding.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xef\x06\n" +
 	"\x0eAcquireRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1a\n" +
@@ -1693,7 +1707,9 @@ const file_admit_v1_admission_service_proto_rawDesc = "" +
 	"\x05costs\x18\x10 \x03(\v2#.admit.v1.AcquireRequest.CostsEntryR\x05costs\x126\n" +
 	"\x04keys\x18\x11 \x03(\v2\".admit.v1.AcquireRequest.KeysEntryR\x04keys\x12#\n" +
 	"\rreport_limits\x18\x12 \x01(\bR\freportLimits\x124\n" +
-	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x1a8\n" +
+	"\bmax_hold\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x128\n" +
+	"\n" +
+	"total_wait\x18\x14 \x01(\v2\x19.google.protobuf.DurationR\ttotalWait\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -1880,66 +1896,67 @@ var file_admit_v1_admission_service_proto_depIdxs = []int32{
 	19, // 3: admit.v1.AcquireRequest.costs:type_name -> admit.v1.AcquireRequest.CostsEntry
 	20, // 4: admit.v1.AcquireRequest.keys:type_name -> admit.v1.AcquireRequest.KeysEntry
 	24, // 5: admit.v1.AcquireRequest.max_hold:type_name -> google.protobuf.Duration
-	26, // 6: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
-	27, // 7: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 8: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
-	0,  // 9: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
-	29, // 10: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
-	1,  // 11: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
-	5,  // 12: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
-	2,  // 13: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
-	30, // 14: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
-	24, // 15: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
-	8,  // 16: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
-	27, // 17: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 18: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
-	31, // 19: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
-	24, // 20: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
-	32, // 21: admit.v1.RenewResult.loss_reason:type_name -> admit.v1.LossReason
-	33, // 22: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
-	24, // 23: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
-	34, // 24: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
-	21, // 25: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
-	22, // 26: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
-	31, // 27: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
-	27, // 28: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 29: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
-	32, // 30: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
-	9,  // 31: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
-	13, // 32: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
-	10, // 33: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
-	30, // 34: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
-	24, // 35: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
-	24, // 36: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
-	23, // 37: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
-	15, // 38: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
-	24, // 39: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
-	35, // 40: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
-	27, // 41: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
-	24, // 42: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
-	28, // 43: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
-	24, // 44: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
-	27, // 45: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
-	28, // 46: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
-	1,  // 47: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
-	3,  // 48: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
-	6,  // 49: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
-	9,  // 50: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
-	11, // 51: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
-	14, // 52: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
-	17, // 53: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
-	2,  // 54: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
-	4,  // 55: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
-	7,  // 56: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
-	10, // 57: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
-	12, // 58: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
-	16, // 59: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
-	18, // 60: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
-	54, // [54:61] is the sub-list for method output_type
-	47, // [47:54] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	24, // 6: admit.v1.AcquireRequest.total_wait:type_name -> google.protobuf.Duration
+	26, // 7: admit.v1.AcquireResponse.decision:type_name -> admit.v1.Decision
+	27, // 8: admit.v1.AcquireResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 9: admit.v1.AcquireResponse.decided:type_name -> admit.v1.LogPosition
+	0,  // 10: admit.v1.AcquireResponse.source:type_name -> admit.v1.DecisionSource
+	29, // 11: admit.v1.AcquireResponse.limits:type_name -> admit.v1.BucketLimit
+	1,  // 12: admit.v1.BatchAcquireRequest.requests:type_name -> admit.v1.AcquireRequest
+	5,  // 13: admit.v1.BatchAcquireResponse.results:type_name -> admit.v1.BatchAcquireResult
+	2,  // 14: admit.v1.BatchAcquireResult.response:type_name -> admit.v1.AcquireResponse
+	30, // 15: admit.v1.BatchAcquireResult.error:type_name -> admit.v1.ItemError
+	24, // 16: admit.v1.RenewRequest.ttl:type_name -> google.protobuf.Duration
+	8,  // 17: admit.v1.RenewResponse.results:type_name -> admit.v1.RenewResult
+	27, // 18: admit.v1.RenewResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 19: admit.v1.RenewResponse.decided:type_name -> admit.v1.LogPosition
+	31, // 20: admit.v1.RenewResult.result:type_name -> admit.v1.LeaseResult
+	24, // 21: admit.v1.RenewResult.expires_in:type_name -> google.protobuf.Duration
+	32, // 22: admit.v1.RenewResult.loss_reason:type_name -> admit.v1.LossReason
+	33, // 23: admit.v1.ReleaseRequest.outcome:type_name -> admit.v1.Outcome
+	24, // 24: admit.v1.ReleaseRequest.retry_after:type_name -> google.protobuf.Duration
+	34, // 25: admit.v1.ReleaseRequest.result:type_name -> admit.v1.Finding
+	21, // 26: admit.v1.ReleaseRequest.actual_costs:type_name -> admit.v1.ReleaseRequest.ActualCostsEntry
+	22, // 27: admit.v1.ReleaseRequest.observed:type_name -> admit.v1.ReleaseRequest.ObservedEntry
+	31, // 28: admit.v1.ReleaseResponse.result:type_name -> admit.v1.LeaseResult
+	27, // 29: admit.v1.ReleaseResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 30: admit.v1.ReleaseResponse.decided:type_name -> admit.v1.LogPosition
+	32, // 31: admit.v1.ReleaseResponse.loss_reason:type_name -> admit.v1.LossReason
+	9,  // 32: admit.v1.BatchReleaseRequest.requests:type_name -> admit.v1.ReleaseRequest
+	13, // 33: admit.v1.BatchReleaseResponse.results:type_name -> admit.v1.BatchReleaseResult
+	10, // 34: admit.v1.BatchReleaseResult.response:type_name -> admit.v1.ReleaseResponse
+	30, // 35: admit.v1.BatchReleaseResult.error:type_name -> admit.v1.ItemError
+	24, // 36: admit.v1.NextDueRequest.max_wait:type_name -> google.protobuf.Duration
+	24, // 37: admit.v1.NextDueRequest.ttl:type_name -> google.protobuf.Duration
+	23, // 38: admit.v1.NextDueRequest.lane_limits:type_name -> admit.v1.NextDueRequest.LaneLimitsEntry
+	15, // 39: admit.v1.NextDueRequest.node:type_name -> admit.v1.NodeShare
+	24, // 40: admit.v1.NextDueRequest.max_hold:type_name -> google.protobuf.Duration
+	35, // 41: admit.v1.NextDueResponse.claims:type_name -> admit.v1.Claim
+	27, // 42: admit.v1.NextDueResponse.shedding:type_name -> admit.v1.Shedding
+	24, // 43: admit.v1.NextDueResponse.next_due_in:type_name -> google.protobuf.Duration
+	28, // 44: admit.v1.NextDueResponse.decided:type_name -> admit.v1.LogPosition
+	24, // 45: admit.v1.ReportDemandRequest.ttl:type_name -> google.protobuf.Duration
+	27, // 46: admit.v1.ReportDemandResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 47: admit.v1.ReportDemandResponse.decided:type_name -> admit.v1.LogPosition
+	1,  // 48: admit.v1.AdmissionService.Acquire:input_type -> admit.v1.AcquireRequest
+	3,  // 49: admit.v1.AdmissionService.BatchAcquire:input_type -> admit.v1.BatchAcquireRequest
+	6,  // 50: admit.v1.AdmissionService.Renew:input_type -> admit.v1.RenewRequest
+	9,  // 51: admit.v1.AdmissionService.Release:input_type -> admit.v1.ReleaseRequest
+	11, // 52: admit.v1.AdmissionService.BatchRelease:input_type -> admit.v1.BatchReleaseRequest
+	14, // 53: admit.v1.AdmissionService.NextDue:input_type -> admit.v1.NextDueRequest
+	17, // 54: admit.v1.AdmissionService.ReportDemand:input_type -> admit.v1.ReportDemandRequest
+	2,  // 55: admit.v1.AdmissionService.Acquire:output_type -> admit.v1.AcquireResponse
+	4,  // 56: admit.v1.AdmissionService.BatchAcquire:output_type -> admit.v1.BatchAcquireResponse
+	7,  // 57: admit.v1.AdmissionService.Renew:output_type -> admit.v1.RenewResponse
+	10, // 58: admit.v1.AdmissionService.Release:output_type -> admit.v1.ReleaseResponse
+	12, // 59: admit.v1.AdmissionService.BatchRelease:output_type -> admit.v1.BatchReleaseResponse
+	16, // 60: admit.v1.AdmissionService.NextDue:output_type -> admit.v1.NextDueResponse
+	18, // 61: admit.v1.AdmissionService.ReportDemand:output_type -> admit.v1.ReportDemandResponse
+	55, // [55:62] is the sub-list for method output_type
+	48, // [48:55] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_admission_service_proto_init() }

@@ -47,7 +47,7 @@ type AdmissionServiceClient interface {
 	// order. The call blocks until the grant, or until the wait ends and it is
 	// denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE,
 	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return
-	// immediately.
+	// immediately. With total_wait, one wait continues over several calls.
 	//
 	// Idempotent with a request_id: a retry returns the original permit with
 	// `replayed` set, or resumes the original queue position. Denials are not
@@ -195,7 +195,7 @@ type AdmissionServiceServer interface {
 	// order. The call blocks until the grant, or until the wait ends and it is
 	// denied with the reason that applies then. NEVER_GRANTABLE, DUPLICATE,
 	// BLOCKED, EXHAUSTED, QUEUE_FULL, CARDINALITY and BATCH_ONLY return
-	// immediately.
+	// immediately. With total_wait, one wait continues over several calls.
 	//
 	// Idempotent with a request_id: a retry returns the original permit with
 	// `replayed` set, or resumes the original queue position. Denials are not

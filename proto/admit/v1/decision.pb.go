@@ -291,7 +291,10 @@ type Shed struct {
 	Lane string `protobuf:"bytes,7,opt,name=lane,proto3" json:"lane,omitempty"`
 	// Limits were removed from `blocking` to keep a batch response within 4 MiB.
 	// The other fields still account for every limit.
-	Truncated     bool `protobuf:"varint,8,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	Truncated bool `protobuf:"varint,8,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	// The call has ended, but the request is still queued; see
+	// AcquireRequest.total_wait. Send it again at once, whatever retry_after says.
+	Queued        bool `protobuf:"varint,9,opt,name=queued,proto3" json:"queued,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -378,6 +381,13 @@ func (x *Shed) GetLane() string {
 func (x *Shed) GetTruncated() bool {
 	if x != nil {
 		return x.Truncated
+	}
+	return false
+}
+
+func (x *Shed) GetQueued() bool {
+	if x != nil {
+		return x.Queued
 	}
 	return false
 }
@@ -668,7 +678,7 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\aoutcome\" \n" +
 	"\n" +
 	"WouldGrant\x12\x12\n" +
-	"\x04lane\x18\x01 \x01(\tR\x04lane\"\x85\x03\n" +
+	"\x04lane\x18\x01 \x01(\tR\x04lane\"\x9d\x03\n" +
 	"\x04Shed\x12(\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\x12+\n" +
 	"\bblocking\x18\x02 \x03(\v2\x0f.admit.v1.LimitR\bblocking\x12:\n" +
@@ -679,7 +689,8 @@ const file_admit_v1_decision_proto_rawDesc = "" +
 	"\x0fearliest_expiry\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x0eearliestExpiry\x12(\n" +
 	"\rmax_grantable\x18\x06 \x01(\x03H\x00R\fmaxGrantable\x88\x01\x01\x12\x12\n" +
 	"\x04lane\x18\a \x01(\tR\x04lane\x12\x1c\n" +
-	"\ttruncated\x18\b \x01(\bR\ttruncatedB\x10\n" +
+	"\ttruncated\x18\b \x01(\bR\ttruncated\x12\x16\n" +
+	"\x06queued\x18\t \x01(\bR\x06queuedB\x10\n" +
 	"\x0e_max_grantable\"\xc0\x01\n" +
 	"\vBucketLimit\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\tR\x06bucket\x12+\n" +

@@ -18,7 +18,15 @@ func ReadAcquire(in *admitv1.AcquireRequest) (raftstore.Request, error) {
 }
 
 func (c Checker) acquireRequest(in *admitv1.AcquireRequest) raftstore.Request {
-	return raftstore.Request{Op: c.acquire(in), DryRun: in.GetDryRun(), ReportLimits: in.GetReportLimits()}
+	op := c.acquire(in)
+	req := raftstore.Request{Op: op, DryRun: in.GetDryRun(), ReportLimits: in.GetReportLimits()}
+	if total := c.duration("total_wait", in.GetTotalWait(), 0, MaxDelay, 0); total > op.MaxWait {
+		if op.RequestID == "" {
+			c.Fail("total_wait", "requires request_id, by which the next call finds the request; set request_id or omit total_wait")
+		}
+		req.CallWait, op.MaxWait = max(op.MaxWait, time.Nanosecond), total
+	}
+	return req
 }
 
 func (c Checker) acquire(in *admitv1.AcquireRequest) *admission.Acquire {

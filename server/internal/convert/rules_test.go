@@ -134,6 +134,7 @@ func TestWhatIsRefused(t *testing.T) {
 		{"ttl that is no duration", acquire(func(r *admitv1.AcquireRequest) { r.Ttl = unreal }), "ttl"},
 		{"ttl beyond all", acquire(func(r *admitv1.AcquireRequest) { r.Ttl = beyond }), "ttl"},
 		{"max_wait of 61 s to acquire", acquire(func(r *admitv1.AcquireRequest) { r.MaxWait = durationpb.New(61 * time.Second) }), "max_wait"},
+		{"total_wait without a request ID", acquire(func(r *admitv1.AcquireRequest) { r.RequestId, r.TotalWait = "", durationpb.New(time.Hour) }), "total_wait"},
 		{"negative max_wait to acquire", acquire(func(r *admitv1.AcquireRequest) { r.MaxWait = durationpb.New(-1) }), "max_wait"},
 		{"long lock_key", acquire(func(r *admitv1.AcquireRequest) { r.LockKey = long }), "lock_key"},
 		{"dedupe_key with a space", acquire(func(r *admitv1.AcquireRequest) { r.DedupeKey = "a b" }), "dedupe_key"},

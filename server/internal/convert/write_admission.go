@@ -38,6 +38,9 @@ func WriteAcquire(a raftstore.Answer, r *admission.AcquireResult) *admitv1.Acqui
 		Source: admitv1.DecisionSource_DECISION_SOURCE_CLUSTER,
 	}
 	setWaited(out.GetDecision().GetPermit(), a.Elapsed)
+	if a.Queued {
+		out.GetDecision().GetShed().Queued = true
+	}
 	for _, l := range a.Limits {
 		out.Limits = append(out.Limits, &admitv1.BucketLimit{
 			Bucket: l.Bucket, Scope: scopes[l.Scope], Capacity: l.Capacity, Remaining: l.Left, FullIn: Given(l.FullIn),
