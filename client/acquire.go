@@ -7,16 +7,19 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/admitd/admit/internal/share"
+	"github.com/admitd/admit/internal/rpc/errinfo"
+	"github.com/admitd/admit/internal/rpc/longwait"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 // maxServerWait is the longest max_wait that the API accepts.
 const maxServerWait = time.Minute
+
+// unlimited is a wait that only its context ends.
+const unlimited = 100 * longwait.Longest
 
 // Work describes a request for admission.
 type Work struct {
@@ -33,7 +36,7 @@ type Work struct {
 	// pool's permit_ttl.
 	TTL time.Duration
 	// MaxWait is how long the request may be queued if it cannot be granted immediately.
-	// 0 means no waiting. A request that waits longer than 60 s is queued again each minute.
+	// 0 means no waiting. It has no upper limit. [Client.Do] waits until its context ends instead.
 	MaxWait time.Duration
 	// LockKey limits concurrency: at most lock_max_active (a pool setting) of the tenant's
 	// permits can hold the same key. Empty means no lock.
@@ -82,12 +85,13 @@ func (w *Work) request() *admitv1.AcquireRequest {
 	return r
 }
 
-// fill lets a caller keep the request on its stack.
+// fill lets a caller keep the request on its stack. Each call sets its own wait; a negative one is left for the
+// server to report.
 func (w *Work) fill(r *admitv1.AcquireRequest) {
 	*r = admitv1.AcquireRequest{
 		Pool: w.Pool, Tenant: w.Tenant, Category: w.Category,
 		RequestId: w.RequestID, WorkerId: w.WorkerID,
-		Ttl: optionalDuration(w.TTL), MaxWait: optionalDuration(w.MaxWait),
+		Ttl: optionalDuration(w.TTL), MaxWait: optionalDuration(min(w.MaxWait, 0)),
 		LockKey: w.LockKey, DedupeKey: w.DedupeKey, RateOnly: w.RateOnly, Settle: w.Settle, Backlog: w.Backlog,
 		Costs: w.Costs.Map(), Keys: w.Keys.Map(), ReportLimits: w.ReportLimits, MaxHold: optionalDuration(w.MaxHold),
 	}
@@ -135,24 +139,11 @@ type Decision struct {
 // then, the error is [ErrPermitLost]. If ctx ends just as the permit is granted, the client
 // releases it in the background, unless w.RequestID is set.
 func (c *Client) Acquire(ctx context.Context, w Work) (Decision, error) {
-	if w.MaxWait <= maxServerWait {
-		return c.acquire(ctx, &w, w.request())
+	d, err := c.acquire(ctx, &w, w.request(), min(w.MaxWait, unlimited))
+	if err != nil {
+		return Decision{}, err
 	}
-	until := time.Now().Add(w.MaxWait)
-	for w.MaxWait > maxServerWait {
-		part, asked := w, time.Now()
-		part.MaxWait = maxServerWait
-		d, err := c.acquire(ctx, &part, part.request())
-		wait, later := comeBack(d.Shed)
-		if err != nil || !later || wait >= time.Until(until) {
-			return d, err
-		}
-		if queued := time.Since(asked) >= maxServerWait/2; !queued && sleep(ctx, withJitter(wait)) != nil {
-			return d, nil // a deadline ends a shorter wait with a denial too
-		}
-		w.MaxWait = max(time.Until(until), 0)
-	}
-	return c.acquire(ctx, &w, w.request())
+	return d, nil
 }
 
 // Take takes w.Cost bucket tokens and no slot, waiting up to w.MaxWait. A denial is a
@@ -168,70 +159,9 @@ func (c *Client) Take(ctx context.Context, w Work) error {
 // DryRun returns the decision that Acquire would get now. It does not wait or change
 // any state.
 func (c *Client) DryRun(ctx context.Context, w Work) (Decision, error) {
-	w.MaxWait = min(w.MaxWait, maxServerWait)
 	req := w.request()
 	req.DryRun = true
-	return c.acquire(ctx, &w, req)
-}
-
-func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest) (Decision, error) {
-	var local share.Attempt
-	leased := c.shares != nil && share.Eligible(req)
-	if leased {
-		if local = c.shares.Try(req); local.Grant != nil {
-			return newDecision(local.Grant, time.Now()), nil
-		}
-	}
-	asked := time.Now()
-	until := asked.Add(w.MaxWait)
-	if w.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, until.Add(w.Timeout))
-		defer cancel()
-	}
-	// A caller with its own request ID may come back for the permit.
-	mayOrphan := ctx.Err() == nil && w.RequestID == "" && !req.GetDryRun() && (!w.RateOnly || w.Settle)
-	send := func(ctx context.Context) (resp *admitv1.AcquireResponse, err error) {
-		resp, asked, err = c.sendAcquire(ctx, w, req, until)
-		return resp, err
-	}
-	var resp *admitv1.AcquireResponse
-	var err error
-	if leased {
-		resp, err = c.shares.Forward(ctx, req, local, send)
-	} else {
-		resp, err = send(ctx)
-	}
-	d := newDecision(resp, asked)
-	if err == nil && d.Permit.live() && !req.GetDryRun() {
-		err = c.confirm(ctx, d.Replayed, d.Permit)
-	}
-	if err != nil {
-		if mayOrphan && gaveUp(ctx, err) {
-			c.orphans.search(req)
-		}
-		return Decision{}, fmt.Errorf("acquire a permit of pool %q for tenant %q: %w", w.Pool, w.Tenant, err)
-	}
-	return d, nil
-}
-
-// sendAcquire retries an Acquire that may wait until a time, and reports when the last attempt was sent.
-func (c *Client) sendAcquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest, until time.Time) (resp *admitv1.AcquireResponse, sent time.Time, err error) {
-	if req.RequestId == "" && !w.spends() {
-		req.RequestId = c.NewRetryID(w.MaxWait)
-	}
-	err = c.retryAs(ctx, retryPlan{waitsUntil: until, afterFailure: w.Timeout}, func(ctx context.Context) (err error) {
-		sent = time.Now()
-		if w.MaxWait > 0 {
-			req = proto.CloneOf(req) // a try that was given up may still be sent
-			req.MaxWait = durationpb.New(max(until.Sub(sent), 0))
-		}
-		if resp, err = c.permits.Acquire(ctx, req); w.spends() {
-			err = lossBearable(err)
-		}
-		return err
-	})
-	return resp, sent, err
+	return c.acquire(ctx, &w, req, 0)
 }
 
 func newDecision(resp *admitv1.AcquireResponse, asked time.Time) Decision {
@@ -380,7 +310,7 @@ func (c *Client) release(ctx context.Context, token string, r Release) (*admitv1
 		resp, err = c.permits.Release(ctx, req)
 		return err
 	})
-	if req.FailureCode != "" && rejectsField(err, "failure_code") { // its Unicode tables may be older
+	if req.FailureCode != "" && errinfo.RejectsField(err, "failure_code") { // its Unicode tables may be older
 		r.FailureCode = ""
 		return c.release(ctx, token, r)
 	}

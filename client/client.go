@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/admitd/admit/internal/rpc/codec"
+	"github.com/admitd/admit/internal/waitlimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -33,6 +34,8 @@ type Client struct {
 	permits  PermitCalls
 	sessions *sessions
 	shares   *shares // nil without WithShares
+	waits    *waitLimits
+	overflow *overflow
 	keeper   *keeper
 	orphans  *orphans
 	health   *healthChecker   // nil if calls cannot move to another node
@@ -75,7 +78,7 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	for _, o := range opts {
 		o(&cfg)
 	}
-	target, nodes := addr, clusterOf(addr)
+	nodes := clusterOf(addr)
 	files, err := loadCredentialFiles(cfg.files, func() {
 		if nodes != nil {
 			nodes.reconnect()
@@ -84,29 +87,9 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	dial := slices.Concat([]grpc.DialOption{
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			// A restarted node is back within a second or so; gRPC's own two
-			// minutes between tries would be the longest part of an outage.
-			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second},
-			MinConnectTimeout: 5 * time.Second,
-		}),
-		// A node that is silent is left within a quarter of a minute; nodes allow a
-		// ping in 10 s.
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
-		grpc.WithStaticStreamWindowSize(streamWindow),
-		grpc.WithStaticConnWindowSize(connectionWindow),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient()), grpc.MaxCallRecvMsgSize(maxResponseBytes)),
-	}, files.dialOptions(), cfg.dial)
-	if cfg.traces != nil {
-		dial = append(dial, grpc.WithChainUnaryInterceptor(cfg.traces.unary))
-	}
-	if nodes != nil {
-		target = scheme + ":///" + addr
-		dial = append(dial, nodes.options()...)
-	}
-	conn, err := grpc.NewClient(target, dial...)
+	dial := cfg.dialOptions(files)
+	more := &overflow{dial: func() (*grpc.ClientConn, error) { return connect(addr, nodes, false, dial) }}
+	conn, err := connect(addr, nodes, true, slices.Concat(dial, more.dialOptions()))
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", addr, err)
 	}
@@ -121,11 +104,14 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		nodes:     nodes,
 		retryFor:  cfg.retryFor,
 		files:     files,
+		overflow:  more,
+		waits:     &waitLimits{unary: waitlimit.New(unaryWaits), polls: waitlimit.New(maxPolls)},
 	}
 	ctx, end := context.WithCancel(context.Background())
 	c.lifetime = &lifetime{ctx, end}
 	if nodes != nil && cfg.retryFor > 0 {
 		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: ctx, probes: map[string]*probe{}}
+		c.health.reconnector.dial, c.health.reconnector.replace = dial, c.reconnect
 	}
 	c.permits = c.admission
 	if cfg.session == allCalls || cfg.session == concurrentCalls && !cfg.custom {
@@ -137,6 +123,43 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 	}
 	c.keeper, c.orphans = newKeeper(c.permits), newOrphans(c.permits)
 	return c, nil
+}
+
+func (cfg *config) dialOptions(files *credentialFiles) []grpc.DialOption {
+	dial := slices.Concat([]grpc.DialOption{
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			// A restarted node is back within a second or so; gRPC's own two
+			// minutes between tries would be the longest part of an outage.
+			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second},
+			MinConnectTimeout: 5 * time.Second,
+		}),
+		// A node that is silent is left within a quarter of a minute; nodes allow a
+		// ping in 10 s.
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
+		grpc.WithIdleTimeout(0), // a sidecar releases the permits of a connection that closes
+		grpc.WithStaticStreamWindowSize(streamWindow),
+		grpc.WithStaticConnWindowSize(connectionWindow),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.ForClient()), grpc.MaxCallRecvMsgSize(maxResponseBytes)),
+	}, files.dialOptions(), cfg.dial)
+	if cfg.traces != nil {
+		dial = append(dial, grpc.WithChainUnaryInterceptor(cfg.traces.unary))
+	}
+	return dial
+}
+
+func connect(addr string, nodes *cluster, main bool, dial []grpc.DialOption) (*grpc.ClientConn, error) {
+	if nodes == nil {
+		return grpc.NewClient(addr, dial...)
+	}
+	return grpc.NewClient(scheme+":///"+addr, slices.Concat(dial, nodes.options(main))...)
+}
+
+// reconnect sends further calls over new connections.
+func (c *Client) reconnect() {
+	if c.nodes.reconnect(); c.sessions != nil {
+		c.sessions.retire()
+	}
 }
 
 // Close closes the connection. Permits that are still held are no longer renewed, so
@@ -151,6 +174,7 @@ func (c *Client) Close() error {
 	if c.sessions != nil {
 		c.sessions.close()
 	}
+	c.overflow.close()
 	if err := c.conn.Close(); err != nil {
 		return fmt.Errorf("close the connection: %w", err)
 	}

@@ -22,8 +22,8 @@ const maxExpiredRetries = 3
 
 // Do acquires a permit, runs fn and releases the permit.
 //
-// Do retries until the work is admitted. Each attempt is queued for up to w.MaxWait,
-// and Do honours the server's retry delay between attempts. It returns early with a
+// Do waits in the fair queue until the work is admitted, whatever w.MaxWait is. To
+// limit the wait, use [Client.TryDo] or a context. Do returns early with a
 // [ShedError] if waiting cannot help, with any non-retryable error, or with the
 // context's cause if ctx ends (plus a ShedError if the work was being shed).
 //
@@ -44,7 +44,7 @@ func (c *Client) Do(ctx context.Context, w Work, fn func(ctx context.Context, p 
 // TryDo is like [Client.Do], but returns a [ShedError] if the work is not admitted
 // within w.MaxWait.
 func (c *Client) TryDo(ctx context.Context, w Work, fn func(ctx context.Context, p *Permit) error) error {
-	p, err := c.tryAdmit(ctx, w)
+	p, _, err := c.tryAdmit(ctx, w, min(w.MaxWait, unlimited))
 	if err != nil {
 		return err
 	}
@@ -68,46 +68,49 @@ func (c *Client) runWithPermit(ctx context.Context, p *Permit, timeout time.Dura
 	return fn(held, p)
 }
 
-// tryAdmit returns a usable permit, or the first denial as a ShedError.
-func (c *Client) tryAdmit(ctx context.Context, w Work) (*Permit, error) {
+// tryAdmit returns a usable permit, or a ShedError if there is none after a wait. With any error it also returns the
+// latest denial, if there was one.
+func (c *Client) tryAdmit(ctx context.Context, w Work, wait time.Duration) (_ *Permit, denial *ShedError, _ error) {
 	for expired := 0; ; {
-		d, err := c.Acquire(ctx, w)
+		d, err := c.acquire(ctx, &w, w.request(), wait)
+		if d.Shed != nil || d.Permit == nil && err == nil {
+			denial = &ShedError{Shed: d.Shed, Shedding: d.Shedding}
+		}
 		switch {
 		case errors.Is(err, errExpiredInTransit) && w.RequestID == "" && expired < maxExpiredRetries:
 			expired++
 			continue
 		case err != nil:
-			return nil, err
+			return nil, denial, err
 		case d.Permit != nil && mayWork(d.Permit.State):
-			return d.Permit, nil
+			return d.Permit, nil, nil
 		case d.Permit != nil && w.RequestID != "":
-			return nil, fmt.Errorf("the permit of request %q has ended: %w", w.RequestID, ErrPermitLost)
+			return nil, nil, fmt.Errorf("the permit of request %q has ended: %w", w.RequestID, ErrPermitLost)
 		case d.Permit != nil:
 			continue // granted to a try whose answer came too late
 		}
-		return nil, &ShedError{Shed: d.Shed, Shedding: d.Shedding}
+		return nil, denial, denial
 	}
 }
 
 // admit asks for a permit until there is one.
 func (c *Client) admit(ctx context.Context, w Work) (*Permit, error) {
 	for {
-		asked := time.Now()
-		p, err := c.tryAdmit(ctx, w)
-		shed, denied := errors.AsType[*ShedError](err)
-		if !denied {
+		p, denial, err := c.tryAdmit(ctx, w, unlimited)
+		if _, denied := errors.AsType[*ShedError](err); denied { // for good, or until ctx is about to end
+			wait, later := denial.RetryAfter()
+			if !later {
+				return nil, denial
+			}
+			if sleep(ctx, withJitter(wait)) == nil {
+				continue
+			}
+		} else if err == nil || ctx.Err() == nil {
 			return p, err
+		} else if denial != nil {
+			err = fmt.Errorf("%w: %w", denial, err)
 		}
-		wait, later := shed.RetryAfter()
-		if !later {
-			return nil, shed
-		}
-		if w.MaxWait > 0 && time.Since(asked) >= w.MaxWait/2 && ctx.Err() == nil {
-			continue // it was in line, which is where to wait on
-		}
-		if err := sleep(ctx, withJitter(wait)); err != nil {
-			return nil, fmt.Errorf("waiting to be admitted: %w: %w", err, shed)
-		}
+		return nil, fmt.Errorf("waiting to be admitted: %w: %w", context.Cause(ctx), err)
 	}
 }
 

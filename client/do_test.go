@@ -20,13 +20,13 @@ func TestDoComesBackNoEarlierThanTold(t *testing.T) {
 	retryAfter := shed(&admitv1.Shed{Reason: admitv1.Reason_REASON_POOL_RATE, RetryAfter: durationpb.New(400 * time.Millisecond)})
 	pollAfter := shed(&admitv1.Shed{Reason: admitv1.Reason_REASON_POOL_CAP, PollAfter: durationpb.New(time.Second)})
 	f := &fake{onAcquire: func(n int, _ *admitv1.AcquireRequest) (*admitv1.Decision, error) {
-		return []*admitv1.Decision{retryAfter, pollAfter, granted(permit("p", 30*time.Second))}[n], nil
+		return []*admitv1.Decision{pollAfter, retryAfter, pollAfter, granted(permit("p", 30*time.Second))}[n], nil
 	}}
 	inBubble(t, f, func(t *testing.T, c *client.Client) {
 		if err := c.Do(t.Context(), work, nothing); err != nil {
 			t.Fatal(err)
 		}
-		calls := noted(f, &f.acquires)
+		calls := noted(f, &f.acquires)[1:] // these ask to be queued, and are refused
 		for i, told := range []time.Duration{400 * time.Millisecond, time.Second} {
 			if waited := calls[i+1].at - calls[i].at; waited < told || waited > told+told/10+time.Millisecond {
 				t.Errorf("came back after %v, was told %v", waited, told)

@@ -3,12 +3,8 @@ package client
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode"
-
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
-	"google.golang.org/grpc/status"
 )
 
 const (
@@ -86,15 +82,6 @@ func validFailureCode(code string) string {
 		code = "_" + code
 	}
 	return strings.ToValidUTF8(code[:min(len(code), maxFailureCodeBytes)], "")
-}
-
-func rejectsField(err error, field string) bool {
-	for _, d := range status.Convert(err).Details() {
-		if bad, ok := d.(*errdetails.BadRequest); ok {
-			return slices.ContainsFunc(bad.GetFieldViolations(), func(v *errdetails.BadRequest_FieldViolation) bool { return v.GetField() == field })
-		}
-	}
-	return false
 }
 
 func isIDRune(r rune) bool {

@@ -30,6 +30,8 @@ type healthChecker struct {
 	stub  healthv1.HealthClient
 	ctx   context.Context // ends when the client is closed
 
+	reconnector reconnector
+
 	mu     sync.Mutex
 	probes map[string]*probe // the latest for each address
 }
@@ -47,28 +49,41 @@ type probe struct {
 func (h *healthChecker) watch(ctx context.Context) (attempt context.Context, stop func()) {
 	node := new(pickedNode)
 	attempt, cancel := context.WithCancelCause(context.WithValue(ctx, pickedKey{}, node))
+	replaced := h.reconnector.replaced.Load()
 	timer := time.AfterFunc(slowCall, func() {
-		if h.awaitFailure(attempt, node) {
+		if h.awaitFailure(attempt, node, replaced) {
 			cancel(errNodeDown)
 		}
 	})
 	return attempt, func() {
-		timer.Stop()
+		if addr := node.load(); timer.Stop() && addr != nil && expired(ctx) {
+			h.check(*addr) // its timeout is too short for it to count as slow
+		}
 		cancel(nil)
 	}
+}
+
+// expired reports whether a deadline has passed. gRPC can notice that before the context's timer fires.
+func expired(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && !time.Now().Before(deadline)
 }
 
 func abandoned(attempt context.Context) bool { return errors.Is(context.Cause(attempt), errNodeDown) }
 
 // awaitFailure reports true once the node is down and calls go to another, or false when ctx ends.
-func (h *healthChecker) awaitFailure(ctx context.Context, node *pickedNode) bool {
+// replaced is how often the connections had been replaced when the call began.
+func (h *healthChecker) awaitFailure(ctx context.Context, node *pickedNode, replaced uint64) bool {
 	for next := time.Now(); sleep(ctx, time.Until(next)) == nil; {
+		if h.reconnector.replaced.Load() != replaced {
+			return true
+		}
 		addr := h.nodes.next()
 		if picked := node.load(); picked != nil {
 			addr = *picked
 		}
 		others := slices.DeleteFunc(h.nodes.connected(), func(a string) bool { return a == addr })
-		if next = time.Now().Add(probeInterval); len(others) == 0 {
+		if next = time.Now().Add(probeInterval); addr == "" {
 			continue
 		}
 		own := h.check(addr)
@@ -101,15 +116,22 @@ func (h *healthChecker) check(addr string) *probe {
 	p := &probe{expires: now.Add(probeInterval), done: make(chan struct{})}
 	h.probes[addr] = p
 	go func() {
-		defer close(p.done)
-		ctx, cancel := context.WithTimeout(context.WithValue(h.ctx, pinnedKey{}, addr), probeTimeout)
-		defer cancel()
-		resp, err := h.stub.Check(ctx, &healthv1.HealthCheckRequest{})
+		var err error
+		p.serving, err = checkHealth(h.ctx, h.stub, addr)
 		code := status.Code(err)
-		p.serving = resp.GetStatus() == healthv1.HealthCheckResponse_SERVING
 		p.down = err == nil && !p.serving || code == codes.DeadlineExceeded || code == codes.Unavailable
+		if close(p.done); code == codes.DeadlineExceeded {
+			h.reconnector.examine(h.ctx, addr, h.stub)
+		}
 	}()
 	return p
+}
+
+func checkHealth(ctx context.Context, stub healthv1.HealthClient, addr string) (serving bool, err error) {
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, pinnedKey{}, addr), probeTimeout)
+	defer cancel()
+	resp, err := stub.Check(ctx, &healthv1.HealthCheckRequest{})
+	return resp.GetStatus() == healthv1.HealthCheckResponse_SERVING, err
 }
 
 // wait returns the finished probe, or an empty one if ctx ends first.

@@ -37,8 +37,8 @@ func init() {
 	balancer.Register(base.NewBalancerBuilder(policy, pickers{}, base.Config{}))
 }
 
-// cluster are the nodes that a client knows. It is the resolver of its connection,
-// and where its pickers look up who leads.
+// cluster are the nodes that a client knows. It feeds the resolvers of its connections,
+// and is where their pickers look up who leads.
 type cluster struct {
 	addrs []string
 	// ready are those connected at present. A connection says so while mu is held.
@@ -53,7 +53,7 @@ type cluster struct {
 	turn int
 	// generation is part of each address, so that changing it opens new connections.
 	generation int
-	cc         resolver.ClientConn
+	resolvers  map[*nodeResolver]resolver.ClientConn
 }
 
 // clusterOf returns the cluster that an address names, as `host:port` or several
@@ -62,7 +62,7 @@ func clusterOf(addr string) *cluster {
 	if strings.HasPrefix(addr, "unix:") {
 		return nil
 	}
-	c := &cluster{}
+	c := &cluster{resolvers: map[*nodeResolver]resolver.ClientConn{}}
 	for a := range strings.SplitSeq(addr, ",") {
 		a = strings.TrimSpace(a)
 		if _, port, err := net.SplitHostPort(a); err != nil || port == "" || strings.Contains(a, "/") {
@@ -73,51 +73,62 @@ func clusterOf(addr string) *cluster {
 	return c
 }
 
-// options are how to dial the cluster.
-func (c *cluster) options() []grpc.DialOption {
+// options are how to dial the cluster. main is set for the client's own connection.
+func (c *cluster) options(main bool) []grpc.DialOption {
 	return []grpc.DialOption{
-		grpc.WithResolvers(c),
+		grpc.WithResolvers(&nodeResolver{c, main}),
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"` + policy + `": {}}]}`),
 	}
 }
 
+// nodeResolver gives one connection the addresses of the cluster.
+type nodeResolver struct {
+	*cluster
+	main bool
+}
+
 // Scheme implements resolver.Builder.
-func (c *cluster) Scheme() string { return scheme }
+func (r *nodeResolver) Scheme() string { return scheme }
 
 // OverrideAuthority names the first node: the list is no name of a host.
-func (c *cluster) OverrideAuthority(resolver.Target) string { return c.addrs[0] }
+func (r *nodeResolver) OverrideAuthority(resolver.Target) string { return r.addrs[0] }
 
 // Build implements resolver.Builder.
-func (c *cluster) Build(_ resolver.Target, cc resolver.ClientConn, _ resolver.BuildOptions) (resolver.Resolver, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.cc = cc
-	return c, c.updateLocked()
+func (r *nodeResolver) Build(_ resolver.Target, cc resolver.ClientConn, _ resolver.BuildOptions) (resolver.Resolver, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.resolvers[r] = cc
+	return r, cc.UpdateState(r.stateLocked())
 }
 
 // ResolveNow implements resolver.Resolver: there is nothing to look up.
-func (c *cluster) ResolveNow(resolver.ResolveNowOptions) {}
+func (r *nodeResolver) ResolveNow(resolver.ResolveNowOptions) {}
 
 // Close implements resolver.Resolver.
-func (c *cluster) Close() {}
+func (r *nodeResolver) Close() {}
 
 type (
-	clusterKey    struct{}
+	resolverKey   struct{}
 	generationKey struct{}
 	// pinnedKey is the context key of the only address that a call may go to.
 	pinnedKey struct{}
 )
 
-// updateLocked tells the connection which nodes there are.
-func (c *cluster) updateLocked() error {
-	var state resolver.State
-	for _, a := range slices.Concat(c.addrs, c.hinted) {
+func (r *nodeResolver) stateLocked() (state resolver.State) {
+	for _, a := range slices.Concat(r.addrs, r.hinted) {
 		host, _, _ := net.SplitHostPort(a) // checked when it came in
 		state.Addresses = append(state.Addresses, resolver.Address{
-			Addr: a, ServerName: host, Attributes: attributes.New(clusterKey{}, c).WithValue(generationKey{}, c.generation),
+			Addr: a, ServerName: host, Attributes: attributes.New(resolverKey{}, r).WithValue(generationKey{}, r.generation),
 		})
 	}
-	return c.cc.UpdateState(state)
+	return state
+}
+
+// updateLocked tells the connections which nodes there are.
+func (c *cluster) updateLocked() {
+	for r, cc := range c.resolvers {
+		_ = cc.UpdateState(r.stateLocked()) // a node whose address is refused is not called
+	}
 }
 
 // prefer notes that the node at addr leads.
@@ -133,7 +144,7 @@ func (c *cluster) prefer(addr string) {
 	}
 	c.hinted = append(c.hinted, addr)
 	c.hinted = c.hinted[max(0, len(c.hinted)-maxHinted):]
-	_ = c.updateLocked() // if it is refused the node is not called, which is all it was for
+	c.updateLocked()
 }
 
 // avoid notes that a call to the node at addr came to nothing: others may know more.
@@ -161,9 +172,8 @@ func (c *cluster) moveTo(failed, other string) {
 func (c *cluster) reconnect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.generation++; c.cc != nil {
-		_ = c.updateLocked() // the same addresses were accepted before
-	}
+	c.generation++
+	c.updateLocked()
 }
 
 // connected returns the addresses that have a connection.
@@ -206,14 +216,17 @@ type pickers struct{}
 // Build implements base.PickerBuilder.
 func (pickers) Build(info base.PickerBuildInfo) balancer.Picker {
 	p := &picker{ready: make(map[string]balancer.SubConn, len(info.ReadySCs))}
+	var from *nodeResolver
 	for conn, at := range info.ReadySCs {
 		p.ready[at.Address.Addr] = conn
-		p.cluster, _ = at.Address.Attributes.Value(clusterKey{}).(*cluster)
+		from, _ = at.Address.Attributes.Value(resolverKey{}).(*nodeResolver)
 	}
-	if p.cluster == nil {
+	if from == nil {
 		return base.NewErrPicker(balancer.ErrNoSubConnAvailable)
 	}
-	p.cluster.ready.Store(&p.ready)
+	if p.cluster = from.cluster; from.main {
+		p.cluster.ready.Store(&p.ready)
+	}
 	return p
 }
 

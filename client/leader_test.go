@@ -159,7 +159,7 @@ func TestASilentNodeIsLeft(t *testing.T) {
 // A poll that breaks off goes on elsewhere under the same id, for what is left of it.
 func TestAPollGoesOnElsewhere(t *testing.T) {
 	a := &fake{onNextDue: func(ctx context.Context, _ int, _ *admitv1.NextDueRequest) ([]*admitv1.Claim, error) {
-		hold(ctx, 20*time.Second)
+		hold(ctx, 6*time.Second)
 		return nil, refusal(codes.Unavailable, "NO_QUORUM", 0)
 	}}
 	b := &fake{onNextDue: func(context.Context, int, *admitv1.NextDueRequest) ([]*admitv1.Claim, error) {
@@ -175,8 +175,8 @@ func TestAPollGoesOnElsewhere(t *testing.T) {
 		if len(before) != 1 || len(after) != 1 || before[0].req.GetRequestId() != after[0].req.GetRequestId() {
 			t.Fatalf("polled %v and %v", before, after)
 		}
-		if left := after[0].req.GetMaxWait().AsDuration(); left > 10*time.Second || left < 9*time.Second {
-			t.Errorf("waits for %v more, want the rest of 30s", left)
+		if left := after[0].req.GetMaxWait().AsDuration(); left > 4*time.Second || left < 3*time.Second {
+			t.Errorf("waits for %v more, want the rest of 10s", left)
 		}
 	})
 }
@@ -286,8 +286,8 @@ func TestAQueuedCallLeavesAFailedLeader(t *testing.T) {
 			if took := time.Since(a.began) - failsAfter; took < 0 || took > 2*electionTimeout || asked(a, b, c) != [3]int{5, 5, 0} {
 				t.Errorf("%v: asked %v, and recovered after %v", failure, asked(a, b, c), took)
 			}
-			if n := a.checks.Load(); n > 12 {
-				t.Errorf("%d health checks in 12 s, want at most one a second", n)
+			if n := a.checks.Load(); n > 13 {
+				t.Errorf("%d health checks in 12 s, want at most one a second and one on a new connection", n)
 			}
 		})
 	}

@@ -20,14 +20,14 @@ func leaseLost(context.Context, int, *admitv1.RenewRequest) (*admitv1.RenewRespo
 func TestLeaseStartsAfterTheReportedWait(t *testing.T) {
 	f := &fake{onAcquire: func(int, *admitv1.AcquireRequest) (*admitv1.Decision, error) {
 		p := permit("p", 10*time.Second)
-		p.Waited = durationpb.New(20 * time.Second)
-		hold(context.Background(), 22*time.Second) // the response takes 2 s
+		p.Waited = durationpb.New(8 * time.Second)
+		hold(context.Background(), 10*time.Second) // the response takes 2 s
 		return granted(p), nil
 	}}
 	inBubble(t, f, func(t *testing.T, c *client.Client) {
 		d, err := c.Acquire(t.Context(), client.Work{MaxWait: time.Minute})
-		if err != nil || d.Permit.StopBy().Sub(f.began) != 28500*time.Millisecond {
-			t.Errorf("got %+v, %v; want to stop at 28.5s", d.Permit, err)
+		if err != nil || d.Permit.StopBy().Sub(f.began) != 16500*time.Millisecond {
+			t.Errorf("got %+v, %v; want to stop at 16.5s", d.Permit, err)
 		}
 	})
 }
@@ -62,7 +62,7 @@ func TestANearlyExpiredReplayIsRenewedOnArrival(t *testing.T) {
 }
 
 func TestAClaimLateInAPoll(t *testing.T) {
-	const late = 28 * time.Second
+	const late = 9 * time.Second
 	unavailable := func(context.Context, int, *admitv1.RenewRequest) (*admitv1.RenewResponse, error) {
 		return nil, refusal(codes.Unavailable, "NO_QUORUM", 0)
 	}
@@ -81,7 +81,7 @@ func TestAClaimLateInAPoll(t *testing.T) {
 				return nil, nil
 			}
 			hold(ctx, late)
-			p := permit("p", 30*time.Second)
+			p := permit("p", 10*time.Second)
 			p.Waited = tc.waited
 			return []*admitv1.Claim{{Permit: p}}, nil
 		}

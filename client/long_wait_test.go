@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -19,9 +22,9 @@ func TestWaitOverAMinute(t *testing.T) {
 		queued bool
 		waits  []time.Duration
 	}{
-		"queued":          {&admitv1.Shed{PollAfter: durationpb.New(time.Second)}, true, []time.Duration{time.Minute, time.Minute, 30 * time.Second}},
-		"refill too late": {&admitv1.Shed{RetryAfter: durationpb.New(time.Hour)}, false, []time.Duration{time.Minute}},
-		"never grantable": {&admitv1.Shed{}, false, []time.Duration{time.Minute}},
+		"older server":    {&admitv1.Shed{PollAfter: durationpb.New(time.Second)}, true, []time.Duration{10 * time.Second, 45 * time.Second, 45 * time.Second, 45 * time.Second, 5 * time.Second}},
+		"refill too late": {&admitv1.Shed{RetryAfter: durationpb.New(time.Hour)}, false, []time.Duration{10 * time.Second}},
+		"never grantable": {&admitv1.Shed{}, false, []time.Duration{10 * time.Second}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := &fake{onAcquire: func(_ int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) {
@@ -45,4 +48,60 @@ func TestWaitOverAMinute(t *testing.T) {
 			})
 		})
 	}
+}
+
+// stayQueued is how a cluster responds to a request that it cannot grant.
+func stayQueued(r *admitv1.AcquireRequest) *admitv1.Decision {
+	hold(context.Background(), r.GetMaxWait().AsDuration())
+	return shed(&admitv1.Shed{Reason: admitv1.Reason_REASON_POOL_CAP, PollAfter: durationpb.New(time.Second), Queued: r.TotalWait != nil})
+}
+
+func TestDoWaitsAsOneRequest(t *testing.T) {
+	f := &fake{onAcquire: func(_ int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) { return stayQueued(r), nil }}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(11*time.Minute+time.Second, cancel)
+		err := c.Do(ctx, client.Work{RequestID: "one", IssuedAt: time.Now()}, nothing)
+		if _, denied := errors.AsType[*client.ShedError](err); !denied || !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v, want the cancellation and the denial", err)
+		}
+		calls := noted(f, &f.acquires)[1:]
+		for i, a := range calls {
+			if a.at != time.Duration(i)*10*time.Second || a.req.TotalWait == nil || f.began.Add(a.at).Sub(a.req.GetIssuedAt().AsTime()) > time.Minute {
+				t.Errorf("call %d at %v: %v", i, a.at, a.req)
+			}
+		}
+		if len(calls) != 67 {
+			t.Errorf("%d calls waited, want 67", len(calls))
+		}
+	})
+}
+
+// Requests without a place still get what is free, and a real denial on time.
+func TestRequestsThatWaitInTheClient(t *testing.T) {
+	f := &fake{onAcquire: func(_ int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+		if r.GetLockKey() == "free" {
+			return granted(permit("p", time.Minute)), nil
+		}
+		return stayQueued(r), nil
+	}}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		var callers sync.WaitGroup
+		for i := range 1600 {
+			callers.Go(func() {
+				d, err := c.Acquire(t.Context(), client.Work{LockKey: strconv.Itoa(i % 400), MaxWait: 15 * time.Second})
+				if took := time.Since(f.began); err != nil || d.Shed == nil || took < 14*time.Second || took > 15*time.Second {
+					t.Errorf("got %v, %v after %v", d.Shed, err, took)
+				}
+			})
+		}
+		synctest.Wait()
+		if d, err := c.Acquire(t.Context(), client.Work{LockKey: "free", MaxWait: time.Hour}); d.Permit == nil || time.Since(f.began) > 0 {
+			t.Errorf("a free lock got %v, %v after %v", d.Shed, err, time.Since(f.began))
+		}
+		callers.Wait()
+		if n := len(noted(f, &f.acquires)); n > 5000 {
+			t.Errorf("%d calls, want the polls to be spaced", n)
+		}
+	})
 }

@@ -85,7 +85,7 @@ func (o *orphans) release(req *admitv1.AcquireRequest) bool {
 	defer cancel()
 	repeat := func(dryRun bool) *admitv1.Decision {
 		again := proto.CloneOf(req)
-		again.MaxWait, again.DryRun = nil, dryRun
+		again.MaxWait, again.TotalWait, again.DryRun = nil, nil, dryRun
 		resp, _ := o.calls.Acquire(ctx, again) // the next look retries
 		return resp.GetDecision()
 	}

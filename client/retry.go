@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -38,10 +39,18 @@ func (c *Client) retryFrom(ctx context.Context, then time.Time, call func(ctx co
 type retryPlan struct {
 	// waitsUntil is when the call's wait in the queue ends.
 	waitsUntil time.Time
+	// longestAttempt, if set, limits the wait of each attempt.
+	longestAttempt time.Duration
 	// untimed means that an attempt has no timeout of its own.
 	untimed bool
 	// afterFailure, if set, also ends the retries so long after the first failure.
 	afterFailure time.Duration
+}
+
+// attemptWait returns how long an attempt that is sent now may be queued.
+func (p retryPlan) attemptWait() time.Duration {
+	left := max(time.Until(p.waitsUntil), 0)
+	return min(left, cmp.Or(p.longestAttempt, left))
 }
 
 func (c *Client) retryAs(ctx context.Context, plan retryPlan, call func(ctx context.Context) error) error {
@@ -81,7 +90,7 @@ func (c *Client) try(ctx context.Context, plan retryPlan, call func(ctx context.
 	trying := ctx
 	if !plan.untimed {
 		var cancel context.CancelFunc
-		trying, cancel = context.WithTimeout(ctx, max(time.Until(plan.waitsUntil), 0)+tryFor)
+		trying, cancel = context.WithTimeout(ctx, plan.attemptWait()+tryFor)
 		defer cancel()
 	}
 	if c.health != nil {
@@ -92,9 +101,7 @@ func (c *Client) try(ctx context.Context, plan retryPlan, call func(ctx context.
 	if err = call(trying); status.Code(err) == codes.Canceled && abandoned(trying) {
 		return true, errNodeDown
 	}
-	// gRPC can report the deadline before the context's timer fires.
-	deadline, timed := trying.Deadline()
-	return err != nil && timed && !time.Now().Before(deadline) && ctx.Err() == nil, err
+	return err != nil && expired(trying) && ctx.Err() == nil, err
 }
 
 // retriable says whether a call that failed with err may succeed when it is sent

@@ -12,23 +12,16 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/rpc/longwait"
+	"github.com/admitd/admit/internal/waitlimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-const (
-	// maxOpen is how many calls of a client may have no answer, as many as a node
-	// takes on a session. Some places are kept from calls that may wait in line, for
-	// the Releases that these wait for.
-	maxOpen   = 4096
-	maxInLine = 3072
-)
-
-// WithSession sends every Acquire, Renew and Release over one long-lived stream. By default
+// WithSession sends every Acquire, Renew and Release over a shared stream. By default
 // only concurrent calls share a stream, and none do with [WithDialOptions]. gRPC interceptors
 // see the stream and not its calls, and a call's outgoing metadata is not sent.
 //
-// Up to 4096 calls can be in flight, 3072 of them with MaxWait. Further calls block
-// until one finishes. Calls are unary if the server does not support sessions.
+// Calls are unary if the server does not support sessions.
 func WithSession() Option {
 	return func(c *config) { c.session = allCalls }
 }
@@ -50,8 +43,10 @@ type sessions struct {
 	// nodes is nil where gRPC alone knows them.
 	nodes  *cluster
 	traces *traces
-	// open and inLine have a token for each call on a session.
-	open, inLine chan struct{}
+	// waits has as many places as the transport that is known to work can carry.
+	waits *waitlimit.Limiter
+	// waitingUnary counts the waiting calls that no session carries.
+	waitingUnary atomic.Int64
 	// inFlight also counts the unary calls.
 	inFlight atomic.Int64
 
@@ -68,10 +63,23 @@ type sessions struct {
 
 func newSessions(conn grpc.ClientConnInterface, mode sessionMode, nodes *cluster, traces *traces) *sessions {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &sessions{
+	ss := &sessions{
 		conn: conn, unary: admitv1.NewAdmissionServiceClient(conn), nodes: nodes, traces: traces,
 		optional: mode == concurrentCalls, support: sessionSupport{assumed: mode == allCalls},
-		open: make(chan struct{}, maxOpen), inLine: make(chan struct{}, maxInLine), ctx: ctx, cancel: cancel,
+		waits: waitlimit.New(coldWaits), ctx: ctx, cancel: cancel,
+	}
+	if !ss.optional {
+		ss.waits.SetLimit(sessionWaits)
+	}
+	return ss
+}
+
+// retire sends further calls on a new stream.
+func (ss *sessions) retire() {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if ss.current != nil {
+		ss.current.retireLocked()
 	}
 }
 
@@ -90,6 +98,12 @@ func (ss *sessions) Acquire(ctx context.Context, in *admitv1.AcquireRequest, opt
 		call := &admitv1.SessionCall{Request: &admitv1.SessionCall_Acquire{Acquire: in}}
 		if a, err := ss.do(ctx, call); !errors.Is(err, errNotCarried) {
 			return a.GetAcquire(), err
+		}
+	}
+	if ss.optional && longwait.MayWait(in) {
+		defer ss.waitingUnary.Add(-1)
+		if ss.waitingUnary.Add(1) > unaryWaits {
+			return nil, errManyWaits
 		}
 	}
 	return ss.unary.Acquire(ctx, in, opts...)
@@ -152,16 +166,9 @@ func (ss *sessions) do(ctx context.Context, call *admitv1.SessionCall) (a *admit
 	if !fits {
 		return nil, errNotCarried
 	}
-	if call.GetAcquire().GetMaxWait() != nil {
-		if err := ss.takePlace(ctx, ss.inLine); err != nil {
-			return nil, err
-		}
-		defer func() { <-ss.inLine }()
+	if err := ctx.Err(); err != nil {
+		return nil, status.FromContextError(err).Err()
 	}
-	if err := ss.takePlace(ctx, ss.open); err != nil {
-		return nil, err
-	}
-	defer func() { <-ss.open }()
 	if span := ss.traces.carry(ctx, call); span != nil {
 		defer func() { endSpan(span, err) }()
 	}
@@ -184,28 +191,6 @@ func (ss *sessions) do(ctx context.Context, call *admitv1.SessionCall) (a *admit
 	return p.answer, p.err
 }
 
-// takePlace waits for a place, unless the session is optional. One tenant's waiting calls
-// would otherwise keep another's from being sent.
-func (ss *sessions) takePlace(ctx context.Context, places chan<- struct{}) error {
-	if err := ctx.Err(); err != nil {
-		return status.FromContextError(err).Err()
-	}
-	select {
-	case places <- struct{}{}:
-		return nil
-	default:
-	}
-	if ss.optional {
-		return errNotCarried
-	}
-	select {
-	case places <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return status.FromContextError(ctx.Err()).Err()
-	}
-}
-
 // enqueue adds a call to the current session and returns that, or nil if there is none.
 func (ss *sessions) enqueue(p *sessionCall) *session {
 	ss.mu.Lock()
@@ -217,6 +202,9 @@ func (ss *sessions) enqueue(p *sessionCall) *session {
 	ss.lastID++
 	p.frame.Id = ss.lastID
 	s.queue = append(s.queue, p)
+	if s.bytes += p.size; s.bytes >= maxStreamBytes || len(s.queue)+len(s.sent) >= maxStreamCalls {
+		s.retireLocked()
+	}
 	s.notify()
 	return s
 }
@@ -226,6 +214,8 @@ var (
 	errNotCarried = errors.New("no session carried the call")
 	errClosed     = status.Error(codes.Canceled, "the client is closed")
 	errEnded      = status.Error(codes.Unavailable, "the session ended before the call started")
+	// errManyWaits has the calls of a broken session retried, instead of flooding the server's proxy.
+	errManyWaits = status.Error(codes.Unavailable, "the session broke, and too many calls are waiting to send them without one")
 	// errNoOutcome is for an answer that a later version knows of.
 	errNoOutcome = status.Error(codes.Internal, "unknown response type")
 )

@@ -190,13 +190,13 @@ func TestADefaultStreamIsReplacedBySizeAndAge(t *testing.T) {
 	})
 }
 
-func TestWaitingCallsBeyondTheLimitDoNotBlock(t *testing.T) {
+func TestWaitingCallsBeyondTheLimitStayOnSessions(t *testing.T) {
 	withTransport(t, serveSession, nil, func(r *transportRig) {
 		r.burst(r.Context(), 2, anyWork)
 		waiting := anyWork
 		waiting.MaxWait = time.Minute
 		began := time.Now()
-		if n := r.burst(r.Context(), 3100, waiting); n != 3072 || time.Since(began) != 10*time.Millisecond {
+		if n := r.burst(r.Context(), 3100, waiting); n < 3097 || time.Since(began) != 30*time.Millisecond {
 			r.Errorf("the session carried %d of 3,100 calls, which took %s", n, time.Since(began))
 		}
 	})

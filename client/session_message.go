@@ -53,13 +53,13 @@ func validNames(amounts map[string]int64) bool {
 	return true
 }
 
-// fitting returns how many of the calls the next message takes, and their size.
-func fitting(queue []*sessionCall) (n, size int) {
-	for ; n < min(len(queue), maxMessageCalls); n++ {
+// fitting returns how many of the calls the next message takes.
+func fitting(queue []*sessionCall) (n int) {
+	for size := 0; n < min(len(queue), maxMessageCalls); n++ {
 		if n > 0 && size+queue[n].size > maxMessageBytes {
 			break
 		}
 		size += queue[n].size
 	}
-	return n, size
+	return n
 }

@@ -19,12 +19,14 @@ import (
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
-// An optional session is replaced when it reaches either limit. That keeps it within the default
+// A session is replaced when it reaches one of these limits. That keeps it within the default
 // limits of proxies, which apply to a whole stream (nginx allows a 1 MB body), lets a load balancer
 // move it, and picks up a new bearer token.
 const (
 	maxStreamAge   = 10 * time.Second
 	maxStreamBytes = 512 << 10
+	// maxStreamCalls stays below the 4096 open calls at which a server stops reading.
+	maxStreamCalls = 3072
 )
 
 // session is one stream and the calls on it. sessions.mu guards it.
@@ -42,7 +44,7 @@ type session struct {
 	heard time.Time
 	// retired says that further calls go elsewhere, and drained that the last has been answered.
 	retired, drained bool
-	sentBytes        int
+	bytes            int
 	// queue are the calls that have not been sent, sent those on their way; abandoned
 	// are the ids of those whose callers have gone.
 	queue     []*sessionCall
@@ -82,6 +84,7 @@ func (s *session) leave(p *sessionCall, why error) {
 	told := status.FromContextError(why).Err()
 	if silent := s.drop(p, told); silent && errors.Is(why, context.DeadlineExceeded) {
 		s.trouble(told)
+		s.retire() // a load balancer may send the next stream elsewhere
 	}
 }
 
@@ -144,9 +147,7 @@ func (s *session) retireLocked() {
 func (s *session) run() {
 	ctx, cancel := context.WithCancel(context.WithValue(s.owner.ctx, pickedKey{}, &s.node))
 	defer cancel()
-	if s.owner.optional {
-		defer time.AfterFunc(maxStreamAge, s.retire).Stop()
-	}
+	defer time.AfterFunc(maxStreamAge, s.retire).Stop()
 	if s.ping {
 		defer time.AfterFunc(pingTimeout, func() {
 			if !s.responded() {
@@ -184,8 +185,11 @@ func (s *session) end(why error) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	s.retireLocked()
-	if !s.drained {
+	if !s.drained && ss.current == nil { // otherwise a newer stream shows whether sessions work
 		ss.support.failed(s.method, why, !s.heard.IsZero(), time.Now())
+		if s.heard.IsZero() {
+			ss.waits.SetLimit(unaryWaits)
+		}
 	}
 	sent := streamError(why)
 	queued := sent
@@ -248,14 +252,11 @@ func (s *session) transmit(stream admitv1.SessionService_SessionClient, broken <
 func (s *session) take(now time.Time) (req *admitv1.SessionRequest, over bool) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
-	n, size := fitting(s.queue)
-	gone := min(len(s.abandoned), maxOpen)
+	n := fitting(s.queue)
+	gone := min(len(s.abandoned), maxStreamCalls)
 	if n+gone == 0 {
 		s.drained = s.retired && len(s.sent) == 0
 		return nil, s.drained
-	}
-	if s.sentBytes += size; s.owner.optional && s.sentBytes >= maxStreamBytes {
-		s.retireLocked()
 	}
 	req = &admitv1.SessionRequest{Abandoned: s.abandoned[:gone:gone], Calls: make([]*admitv1.SessionCall, n)}
 	for i, p := range s.queue[:n] {
@@ -294,7 +295,10 @@ func (s *session) settle(answers []*admitv1.SessionAnswer) (trouble error) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
 	s.heard = time.Now()
-	s.owner.support.confirmed = true
+	if !s.owner.support.confirmed {
+		s.owner.support.confirmed = true
+		s.owner.waits.SetLimit(sessionWaits)
+	}
 	for _, a := range answers {
 		p := s.sent[a.GetId()]
 		if p == nil {

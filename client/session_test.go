@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -65,6 +66,9 @@ type lining struct {
 func newLining() *lining {
 	l := &lining{}
 	l.onAcquire = func(_ int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+		if _, err := strconv.Atoi(r.GetTenant()); r.GetMaxWait() == nil && err == nil { // it polls for lack of a place
+			return stayQueued(r), nil
+		}
 		if r.GetMaxWait() == nil {
 			return granted(permit("p", 30*time.Second)), nil
 		}

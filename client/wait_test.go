@@ -42,12 +42,11 @@ func TestAcquireSendsAllThatWorkSays(t *testing.T) {
 // more than the retry time has passed.
 func TestAcquireGoesOnWaiting(t *testing.T) {
 	f := &fake{onAcquire: func(n int, r *admitv1.AcquireRequest) (*admitv1.Decision, error) {
-		if n == 0 {
-			hold(context.Background(), 40*time.Second)
+		hold(context.Background(), r.GetMaxWait().AsDuration())
+		if n < 4 {
 			return nil, refusal(codes.Unavailable, "OUTCOME_UNKNOWN", 0)
 		}
-		hold(context.Background(), r.GetMaxWait().AsDuration())
-		return shed(&admitv1.Shed{Reason: admitv1.Reason_REASON_POOL_CAP}), nil
+		return shed(&admitv1.Shed{Reason: admitv1.Reason_REASON_POOL_CAP, Queued: r.TotalWait != nil}), nil
 	}}
 	inBubble(t, f, func(t *testing.T, c *client.Client) {
 		w := work
@@ -60,7 +59,7 @@ func TestAcquireGoesOnWaiting(t *testing.T) {
 			t.Errorf("waited %v, want 1m", took)
 		}
 		calls := noted(f, &f.acquires)
-		if len(calls) != 2 || calls[1].req.GetRequestId() != calls[0].req.GetRequestId() {
+		if len(calls) != 6 || calls[5].req.GetRequestId() != calls[0].req.GetRequestId() {
 			t.Errorf("sent %v", calls)
 		}
 	})
@@ -70,7 +69,7 @@ func TestAcquireGoesOnWaiting(t *testing.T) {
 // asked for.
 func TestAPermitsTimeAfterAWait(t *testing.T) {
 	f := &fake{onAcquire: func(int, *admitv1.AcquireRequest) (*admitv1.Decision, error) {
-		hold(context.Background(), 20*time.Second)
+		hold(context.Background(), 9*time.Second)
 		return granted(permit("p", 10*time.Second)), nil
 	}}
 	inBubble(t, f, func(t *testing.T, c *client.Client) {
@@ -80,7 +79,7 @@ func TestAPermitsTimeAfterAWait(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, want := d.Permit.StopBy().Sub(f.began), 28500*time.Millisecond; got != want {
+		if got, want := d.Permit.StopBy().Sub(f.began), 17500*time.Millisecond; got != want {
 			t.Errorf("must stop after %v, want %v", got, want)
 		}
 	})

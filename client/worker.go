@@ -11,12 +11,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/admitd/admit/internal/rpc/longwait"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 const (
 	// pollFor is how long a poll is held open; an idle one costs nothing.
-	pollFor = 30 * time.Second
+	pollFor = longwait.Call
 	// pollPause keeps a poll that comes back empty before its time from being
 	// repeated at once.
 	pollPause = 200 * time.Millisecond

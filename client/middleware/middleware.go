@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/internal/rpc/errinfo"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -91,7 +92,7 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 		return nil
 	}
 	if oversized(&w) {
-		return invalid(status.Errorf(codes.InvalidArgument, "the tenant, category or a key is longer than %d bytes", maxTextBytes))
+		return invalid(status.Errorf(codes.InvalidArgument, "the tenant, category or a key is longer than %d bytes", maxTextBytes), len(w.Tenant) > maxTextBytes)
 	}
 	if err := l.breaker.refusal(); err != nil {
 		return l.serveUndecided(ctx, w, err, handler)
@@ -127,8 +128,15 @@ func (l *limiter) serve(ctx context.Context, w client.Work, handler func(context
 	return r
 }
 
-func invalid(cause error) *rejection {
-	return &rejection{code: codes.InvalidArgument, message: "invalid tenant, key or cost", cause: cause}
+// tenantRule states the rule instead of quoting the name, which may be an API key.
+const tenantRule = ": the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | ="
+
+func invalid(cause error, tenant bool) *rejection {
+	r := &rejection{code: codes.InvalidArgument, message: "invalid tenant, key or cost", cause: cause}
+	if tenant {
+		r.message += tenantRule
+	}
+	return r
 }
 
 // maxTextBytes is more than admit accepts in any field.
@@ -198,7 +206,7 @@ func rejectionFor(err error) *rejection {
 		code == codes.ResourceExhausted && len(st.Details()) > 0: // overload; an oversized message has no details
 		return &rejection{code: codes.Unavailable, message: ErrUnavailable.Error(), cause: err}
 	case code == codes.InvalidArgument, code == codes.ResourceExhausted:
-		return invalid(err)
+		return invalid(err, errinfo.RejectsField(err, "tenant"))
 	default:
 		return &rejection{code: codes.Internal, message: "admission check failed", cause: err}
 	}

@@ -23,7 +23,7 @@ type Proxy struct {
 	LogLevel, LogFormat string
 }
 
-// maxMaxWaiting is how many waiting calls the client's session carries.
+// maxMaxWaiting is how many calls the client lets one category of a pool have queued.
 const maxMaxWaiting = 3072
 
 // DefaultProxy returns what holds where nothing is said.

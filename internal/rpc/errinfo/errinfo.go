@@ -2,6 +2,7 @@
 package errinfo
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -62,4 +63,14 @@ func CertificateRejected(err error) bool {
 	st := status.Convert(err)
 	_, alert, found := strings.Cut(st.Message(), "remote error: tls: ")
 	return st.Code() == codes.Unavailable && found && strings.Contains(alert, "certificate")
+}
+
+// RejectsField reports whether err names a field of the request as invalid.
+func RejectsField(err error, field string) bool {
+	for _, d := range status.Convert(err).Details() {
+		if bad, ok := d.(*errdetails.BadRequest); ok {
+			return slices.ContainsFunc(bad.GetFieldViolations(), func(v *errdetails.BadRequest_FieldViolation) bool { return v.GetField() == field })
+		}
+	}
+	return false
 }

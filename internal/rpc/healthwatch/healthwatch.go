@@ -14,6 +14,9 @@ import (
 // watchAgain is about how long to wait after a watch has ended.
 const watchAgain = 100 * time.Millisecond
 
+// watchFor is when a watch is replaced. A load balancer would otherwise end it, which looks like an outage.
+const watchFor = 10 * time.Second
+
 // Watcher follows the health of whichever node its connection reaches.
 type Watcher struct {
 	stub   healthv1.HealthClient
@@ -40,7 +43,9 @@ func Start(conn grpc.ClientConnInterface, report func(serving bool)) *Watcher {
 func (w *Watcher) run() {
 	defer close(w.done)
 	for w.ctx.Err() == nil {
-		w.watch()
+		if w.watch() {
+			continue
+		}
 		w.set(false)
 		select {
 		case <-time.After(watchAgain/2 + rand.N(watchAgain)):
@@ -49,17 +54,20 @@ func (w *Watcher) run() {
 	}
 }
 
-func (w *Watcher) watch() {
+// watch follows one stream, and reports whether it worked until it was due to be replaced.
+func (w *Watcher) watch() (worked bool) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	defer cancel()
+	replace := time.AfterFunc(watchFor, cancel)
+	defer replace.Stop()
 	node, err := w.stub.Watch(ctx, &healthv1.HealthCheckRequest{}, grpc.WaitForReady(true))
 	if err != nil {
-		return
+		return false
 	}
-	for {
+	for responded := false; ; responded = true {
 		resp, err := node.Recv()
 		if err != nil {
-			return
+			return responded && !replace.Stop()
 		}
 		w.set(resp.GetStatus() == healthv1.HealthCheckResponse_SERVING)
 	}

@@ -24,8 +24,6 @@ const (
 	// of one that is not there.
 	exitNotRun   = 126
 	exitNotFound = 127
-	// longestWait is the longest that one request may wait in line.
-	longestWait = time.Minute
 )
 
 var (
@@ -107,29 +105,46 @@ func (e *execution) admit(ctx context.Context, work client.Work) error {
 	if err := e.need.Check(ctx, c); err != nil {
 		return e.ended(ctx, err)
 	}
-	admitted := func() {}
 	switch {
 	case e.wait == nil:
-		work.MaxWait = longestWait
+		err = c.Do(ctx, work, e.work)
 	case *e.wait <= 0:
-		// Do comes back until it is admitted. Asking first under the id that Do
-		// will use makes it find the permit, or not begin.
-		work.RequestID = c.NewRetryID(longestWait) // covers the retries of both calls
-		if err := e.askOnce(ctx, c, work); err != nil {
-			return e.ended(ctx, e.nameFullBuckets(started, c, work, err))
+		// Asking first under the ID that Do will use makes it find the permit, or not begin.
+		work.RequestID = c.NewRetryID(time.Minute) // covers the retries of both calls
+		if err = e.askOnce(ctx, c, work); err == nil {
+			err = c.Do(ctx, work, e.work)
 		}
 	default:
-		// In line no longer than there is time for the answer.
-		work.MaxWait = min(max(*e.wait-200*time.Millisecond, 0), longestWait)
-		timer := time.AfterFunc(*e.wait, func() { cancel(errWaited) })
-		defer timer.Stop()
-		admitted = func() { timer.Stop() }
+		err = e.doWithin(ctx, cancel, c, work)
 	}
-	err = c.Do(ctx, work, func(ctx context.Context, p *client.Permit) error {
-		admitted()
-		return e.work(ctx, p)
-	})
 	return e.ended(ctx, e.nameFullBuckets(started, c, work, err))
+}
+
+// doWithin runs the command if it is admitted within --wait. A refusal that may pass, such as a full queue, is retried.
+func (e *execution) doWithin(ctx context.Context, cancel context.CancelCauseFunc, c *client.Client, work client.Work) error {
+	until := time.Now().Add(*e.wait - 200*time.Millisecond) // leaves time for the response
+	timer := time.AfterFunc(*e.wait, func() { cancel(errWaited) })
+	defer timer.Stop()
+	for {
+		work.MaxWait = max(time.Until(until), 0)
+		err := c.TryDo(ctx, work, func(ctx context.Context, p *client.Permit) error {
+			timer.Stop()
+			return e.work(ctx, p)
+		})
+		shed, denied := errors.AsType[*client.ShedError](err)
+		if !denied {
+			return err
+		}
+		delay, later := shed.RetryAfter()
+		if !later {
+			return err
+		}
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+			return err
+		}
+	}
 }
 
 func (e *execution) askOnce(ctx context.Context, c *client.Client, work client.Work) error {

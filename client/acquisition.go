@@ -1,0 +1,112 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/admitd/admit/internal/rpc/longwait"
+	"github.com/admitd/admit/internal/share"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// acquisition is one request for a permit, through all the calls that it takes.
+type acquisition struct {
+	client *Client
+	work   *Work
+	// req has no wait. It is replaced, not changed, once it has been sent.
+	req  *admitv1.AcquireRequest
+	wait longwait.Wait
+	// local is set if leased tokens may serve the request.
+	local *share.Attempt
+
+	// sent is the latest attempt, and last the latest decision.
+	sent   *admitv1.AcquireRequest
+	sentAt time.Time
+	last   Decision
+}
+
+// acquire gets a decision, and waits up to total for a grant. With an error it returns the latest denial, if any.
+func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireRequest, total time.Duration) (_ Decision, err error) {
+	a := acquisition{client: c, work: w, req: req}
+	if c.shares != nil && share.Eligible(req) {
+		if a.local = new(c.shares.Try(req)); a.local.Grant != nil {
+			return newDecision(a.local.Grant, time.Now()), nil
+		}
+	}
+	if total > 0 {
+		err = a.waitFor(ctx, total)
+	} else {
+		err = a.ask(ctx, 0)
+	}
+	if err != nil {
+		err = fmt.Errorf("acquire a permit of pool %q for tenant %q: %w", w.Pool, w.Tenant, err)
+	} else if a.last.Shed.GetQueued() {
+		a.abandon()
+	}
+	return a.last, err
+}
+
+// ask makes one call that waits up to maxWait, with retries, and sets a.last.
+func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
+	plan := retryPlan{waitsUntil: time.Now(), longestAttempt: maxWait, afterFailure: a.work.Timeout}
+	if maxWait > 0 {
+		plan.waitsUntil = plan.waitsUntil.Add(max(maxWait, min(a.work.MaxWait, maxServerWait, time.Until(a.wait.Until))))
+	}
+	if a.work.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, plan.waitsUntil.Add(a.work.Timeout))
+		defer cancel()
+	}
+	mayOrphan := ctx.Err() == nil || a.last.Shed.GetQueued()
+	resp, err := a.decide(ctx, plan)
+	d := newDecision(resp, a.sentAt)
+	if err == nil && d.Permit.live() && !a.req.GetDryRun() {
+		err = a.client.confirm(ctx, d.Replayed, d.Permit)
+	}
+	if err == nil {
+		a.last = d
+	} else if mayOrphan && gaveUp(ctx, err) {
+		a.abandon()
+	}
+	return err
+}
+
+// abandon releases what the request may yet be granted. A caller with its own request ID may come back for that.
+func (a *acquisition) abandon() {
+	if w := a.work; w.RequestID == "" && !a.req.GetDryRun() && (!w.RateOnly || w.Settle) {
+		a.client.orphans.search(a.sent)
+	}
+}
+
+// decide asks the cluster, unless a lease of tokens or its fallback can answer.
+func (a *acquisition) decide(ctx context.Context, plan retryPlan) (*admitv1.AcquireResponse, error) {
+	if a.local == nil {
+		return a.send(ctx, plan)
+	}
+	req := a.work.request()
+	req.MaxWait, a.sentAt = optionalDuration(plan.longestAttempt), time.Now()
+	return a.client.shares.Forward(ctx, req, *a.local, func(ctx context.Context) (*admitv1.AcquireResponse, error) { return a.send(ctx, plan) })
+}
+
+func (a *acquisition) send(ctx context.Context, plan retryPlan) (resp *admitv1.AcquireResponse, err error) {
+	waits := plan.longestAttempt > 0
+	if a.req.GetRequestId() == "" && (waits || !a.work.spends()) {
+		if a.sent != nil {
+			a.req = proto.CloneOf(a.req)
+		}
+		a.req.RequestId = a.client.NewRetryID(min(time.Until(a.wait.Until), maxServerWait))
+	}
+	err = a.client.retryAs(ctx, plan, func(ctx context.Context) (err error) {
+		if a.sent, a.sentAt = a.req, time.Now(); waits {
+			a.sent = a.wait.Request(a.req, plan.attemptWait())
+		}
+		if resp, err = a.client.permits.Acquire(ctx, a.sent); a.work.spends() {
+			err = lossBearable(err)
+		}
+		return err
+	})
+	return resp, err
+}

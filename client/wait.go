@@ -1,0 +1,146 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/internal/rpc/longwait"
+	"github.com/admitd/admit/internal/waitlimit"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+// The number of waiting calls that a client has open. Each unary call takes a stream, and a connection from nginx,
+// which has 512 by default.
+const (
+	sessionWaits = 4096
+	unaryWaits   = 256
+	// coldWaits applies until it is known whether sessions work.
+	coldWaits = 32
+)
+
+const (
+	// maxPolls limits the calls of requests that have no place, and pollSpacing the rate at which they are repeated.
+	maxPolls    = 32
+	pollSpacing = 10 * time.Millisecond
+)
+
+// waitLimits decide which of a client's requests wait in the cluster. The others wait in the client.
+type waitLimits struct {
+	// unary is for the requests that cannot use a session.
+	unary, polls *waitlimit.Limiter
+	// polling counts the requests that are between two polls.
+	polling atomic.Int64
+}
+
+func (c *Client) limiterFor(ctx context.Context) *waitlimit.Limiter {
+	if _, hasMetadata := metadata.FromOutgoingContext(ctx); c.sessions == nil || hasMetadata && c.sessions.optional {
+		return c.waits.unary
+	}
+	return c.sessions.waits
+}
+
+func (w *Work) waitKey() waitlimit.Key {
+	key := waitlimit.Key{Pool: w.Pool, Category: w.Category, Tenant: w.Tenant, Limits: w.LockKey}
+	if w.RateOnly || w.Keys != nil {
+		key.Limits = fmt.Sprintln(w.LockKey, w.RateOnly, w.Keys.Map())
+	}
+	return key
+}
+
+// waitFor asks for a decision until a time has passed. With an error, a.last is the latest denial.
+func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
+	a.wait.Until = time.Now().Add(longwait.Within(ctx, total))
+	ticket := a.client.limiterFor(ctx).Enter(a.work.waitKey())
+	defer ticket.Leave()
+	if over, err := a.awaitPlace(ctx, ticket); over || err != nil {
+		return err
+	}
+	if a.work.MaxWait == 0 && a.last.Shed == nil {
+		// Do asks without waiting first. A sidecar can then grant tokens locally, and Timeout counts from now.
+		if err := a.ask(ctx, 0); err != nil || !a.worthRetrying() {
+			return err
+		}
+	}
+	for {
+		if err := a.ask(ctx, a.wait.NextCall()); err != nil {
+			return err
+		}
+		if a.wait.Continues(a.sent, a.sentAt, a.last.Shed) {
+			continue
+		}
+		// A short wait reports a refusal such as QUEUE_FULL at once, so that servers can shed load.
+		if total <= maxServerWait || !a.worthRetrying() || !a.backOff(ctx, ticket) {
+			return nil
+		}
+	}
+}
+
+// worthRetrying reports whether the last decision was a denial that may end before the wait does.
+func (a *acquisition) worthRetrying() bool {
+	delay, later := comeBack(a.last.Shed)
+	if a.last.Shed.GetRetryAfter() == nil { // a release can come at any time
+		delay = longwait.ResponseTime
+	}
+	return later && delay < time.Until(a.wait.Until)
+}
+
+// backOff sleeps after a request was refused instead of queued. It reports false if ctx ends.
+func (a *acquisition) backOff(ctx context.Context, ticket *waitlimit.Ticket) bool {
+	if a.last.Shed.GetReason() == admitv1.Reason_REASON_QUEUE_FULL {
+		ticket.SetRefused(true)
+		defer ticket.SetRefused(false)
+	}
+	delay, _ := comeBack(a.last.Shed)
+	return sleep(ctx, min(withJitter(delay), time.Until(a.wait.Until))) == nil
+}
+
+// awaitPlace waits in the client until the request may wait in the cluster, or is decided. The first request of each
+// kind polls, because what blocks the others may not block it. Each asks once more when its time is up.
+func (a *acquisition) awaitPlace(ctx context.Context, ticket *waitlimit.Ticket) (over bool, err error) {
+	for at := ticket.Status(); at != waitlimit.Placed && err == nil; at = ticket.Status() {
+		if left := time.Until(a.wait.Until); at == waitlimit.Behind && left > 0 {
+			err = a.awaitChange(ctx, ticket, nil, left)
+			continue
+		}
+		if asked, err := a.poll(ctx, ticket); err != nil || !asked || !a.worthRetrying() {
+			return asked, err
+		}
+		delay, _ := comeBack(a.last.Shed)
+		delay = max(delay, time.Duration(a.client.waits.polling.Add(1))*pollSpacing)
+		err = a.awaitChange(ctx, ticket, nil, min(withJitter(delay), time.Until(a.wait.Until)))
+		a.client.waits.polling.Add(-1)
+	}
+	return false, err
+}
+
+// poll asks without waiting, unless the request gets a place before its turn to poll. When its time is up it
+// needs no turn: a delay would then look like an outage.
+func (a *acquisition) poll(ctx context.Context, ticket *waitlimit.Ticket) (asked bool, err error) {
+	turn := a.client.waits.polls.Enter(a.work.waitKey())
+	defer turn.Leave()
+	for turn.Status() != waitlimit.Placed && time.Now().Before(a.wait.Until) {
+		if err := a.awaitChange(ctx, ticket, turn.Changed(), time.Until(a.wait.Until)); err != nil || ticket.Status() == waitlimit.Placed {
+			return false, err
+		}
+	}
+	return true, a.ask(ctx, 0)
+}
+
+// awaitChange blocks until the ticket changes, other receives or a time has passed.
+func (a *acquisition) awaitChange(ctx context.Context, ticket *waitlimit.Ticket, other <-chan struct{}, d time.Duration) error {
+	select {
+	case <-ticket.Changed():
+	case <-other:
+	case <-time.After(d):
+	case <-ctx.Done():
+		return status.FromContextError(ctx.Err()).Err()
+	case <-a.client.lifetime.Done():
+		return errClosed
+	}
+	return nil
+}

@@ -1,0 +1,108 @@
+package waitlimit
+
+import "container/list"
+
+// Status is how far a ticket has come. It only advances.
+type Status uint8
+
+const (
+	// Behind means that an earlier request with the same key is undecided, so this one could not be granted yet.
+	Behind Status = iota
+	// First means that it has no place, and nothing is known to block it. It should ask without waiting.
+	First
+	// Placed means that it may wait in the cluster's queue.
+	Placed
+)
+
+// Ticket is one request's place, or its position in the queue for one.
+type Ticket struct {
+	limiter *Limiter
+	key     Key
+	tenant  *tenant
+	// queued is its element of the tenant's backlog, or nil once it has a place.
+	queued *list.Element
+	// ahead and behind are its neighbours with the same key.
+	ahead, behind *Ticket
+	refused       bool
+	changed       chan struct{}
+}
+
+// Status returns the current status.
+func (t *Ticket) Status() Status {
+	t.limiter.mu.Lock()
+	defer t.limiter.mu.Unlock()
+	switch {
+	case t.queued == nil:
+		return Placed
+	case t.ahead == nil:
+		return First
+	}
+	return Behind
+}
+
+// Changed receives after the status has changed.
+func (t *Ticket) Changed() <-chan struct{} { return t.changed }
+
+func (t *Ticket) notify() {
+	select {
+	case t.changed <- struct{}{}:
+	default:
+	}
+}
+
+// SetRefused says whether a placed request is backing off because the cluster's queue is full. Meanwhile its tenant's
+// later requests get no place, since they would overtake it.
+func (t *Ticket) SetRefused(refused bool) {
+	l := t.limiter
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t.setRefusedLocked(refused)
+	l.holdLocked(t.tenant, 0)
+	l.dispatchLocked()
+}
+
+func (t *Ticket) setRefusedLocked(refused bool) {
+	if t.refused {
+		t.tenant.refused--
+	}
+	if t.refused = refused; refused {
+		t.tenant.refused++
+	}
+}
+
+// Leave frees the place or leaves the queue. Call it once.
+func (t *Ticket) Leave() {
+	l, owner := t.limiter, t.tenant
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t.setRefusedLocked(false)
+	if t.queued != nil {
+		owner.backlog.Remove(t.queued)
+		l.holdLocked(owner, 0)
+	} else {
+		l.holdLocked(owner, -1)
+	}
+	if owner.held+owner.backlog.Len() == 0 {
+		if delete(owner.group.tenants, t.key.Tenant); len(owner.group.tenants) == 0 {
+			delete(l.groups, groupKey{t.key.Pool, t.key.Category})
+		}
+	}
+	l.dispatchLocked()
+	t.unlinkLocked()
+}
+
+func (t *Ticket) unlinkLocked() {
+	if t.ahead != nil {
+		t.ahead.behind = t.behind
+	}
+	switch {
+	case t.behind != nil:
+		if t.behind.ahead = t.ahead; t.ahead == nil && t.behind.queued != nil {
+			t.behind.notify()
+		}
+	case t.ahead != nil:
+		t.limiter.last[t.key] = t.ahead
+	default:
+		delete(t.limiter.last, t.key)
+	}
+}

@@ -1,0 +1,164 @@
+// Package waitlimit limits how many waiting calls a client or sidecar has open, so that no pool, category or tenant
+// can use up the places of the others.
+//
+// A request may take a place while its pool and category hold less than three times the free places. If its tenant
+// already holds one there, the tenant's places and those of the pool and category must together be fewer than the free
+// ones. So a lone tenant gets a third of the limit, and a quarter is left for other pools and categories. A freed
+// place goes to whoever holds the fewest, which lets the cluster see every tenant's demand and apply its weights.
+package waitlimit
+
+import (
+	"cmp"
+	"container/list"
+	"sync"
+
+	"github.com/tidwall/btree"
+)
+
+// Key identifies requests that the cluster serves in order of arrival.
+type Key struct {
+	Pool, Category, Tenant string
+	// Limits tells apart a tenant's requests that need different limits, such as different locks.
+	Limits string
+}
+
+// Limiter hands out places. It is safe for concurrent use.
+type Limiter struct {
+	mu          sync.Mutex
+	limit, held int
+	groups      map[groupKey]*group
+	// backlogged are the groups with a tenant in their queue.
+	backlogged map[*group]struct{}
+	// last is the newest ticket of each key.
+	last     map[Key]*Ticket
+	lastTurn uint64
+}
+
+type groupKey struct{ pool, category string }
+
+// group is one category of one pool.
+type group struct {
+	held    int
+	tenants map[string]*tenant
+	// queue has the tenants that want a place, those with the fewest first. It is made on first use.
+	queue *btree.BTreeG[*tenant]
+}
+
+type tenant struct {
+	group *group
+	// refused counts the holders that the cluster's queue had no room for.
+	held, refused int
+	backlog       list.List // of *Ticket
+	// turn orders tenants that hold equally many. It is 0 outside the group's queue.
+	turn uint64
+}
+
+func tenantLess(a, b *tenant) bool {
+	return cmp.Or(cmp.Compare(a.held, b.held), cmp.Compare(a.turn, b.turn)) < 0
+}
+
+// New returns a limiter with so many places.
+func New(limit int) *Limiter {
+	return &Limiter{limit: limit, groups: map[groupKey]*group{}, backlogged: map[*group]struct{}{}, last: map[Key]*Ticket{}}
+}
+
+// SetLimit changes the number of places. It takes none away.
+func (l *Limiter) SetLimit(limit int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.limit = limit
+	l.dispatchLocked()
+}
+
+// Usage returns how many places are taken, and how many there are.
+func (l *Limiter) Usage() (held, limit int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.held, l.limit
+}
+
+// Enter takes a place, or queues for one. It never blocks. The caller must call Leave.
+func (l *Limiter) Enter(key Key) *Ticket {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.tenantLocked(key)
+	ticket := &Ticket{limiter: l, key: key, tenant: t, ahead: l.last[key]}
+	if l.last[key] = ticket; ticket.ahead != nil {
+		ticket.ahead.behind = ticket
+	}
+	if t.backlog.Len() == 0 && t.refused == 0 && l.fitsLocked(t) {
+		l.holdLocked(t, 1)
+		return ticket
+	}
+	ticket.queued, ticket.changed = t.backlog.PushBack(ticket), make(chan struct{}, 1)
+	if t.turn == 0 {
+		l.holdLocked(t, 0)
+	}
+	return ticket
+}
+
+func (l *Limiter) tenantLocked(key Key) *tenant {
+	g := l.groups[groupKey{key.Pool, key.Category}]
+	if g == nil {
+		g = &group{tenants: map[string]*tenant{}}
+		l.groups[groupKey{key.Pool, key.Category}] = g
+	}
+	t := g.tenants[key.Tenant]
+	if t == nil {
+		t = &tenant{group: g}
+		g.tenants[key.Tenant] = t
+	}
+	return t
+}
+
+func (l *Limiter) fitsLocked(t *tenant) bool {
+	free := l.limit - l.held
+	if t.held == 0 {
+		return t.group.held < 3*free
+	}
+	return t.held+t.group.held < free
+}
+
+// holdLocked adds n to a tenant's places, and queues it again if it wants more.
+func (l *Limiter) holdLocked(t *tenant, n int) {
+	g := t.group
+	if t.turn != 0 {
+		if g.queue.Delete(t); g.queue.Len() == 0 {
+			delete(l.backlogged, g)
+		}
+	}
+	l.held, g.held, t.held = l.held+n, g.held+n, t.held+n
+	if t.backlog.Len() == 0 || t.refused > 0 {
+		t.turn = 0
+		return
+	}
+	if t.turn == 0 || n != 0 {
+		l.lastTurn++
+		t.turn = l.lastTurn
+	}
+	if g.queue == nil {
+		g.queue = btree.NewBTreeGOptions(tenantLess, btree.Options{NoLocks: true})
+	}
+	g.queue.Set(t)
+	l.backlogged[g] = struct{}{}
+}
+
+func (l *Limiter) dispatchLocked() {
+	for t := l.nextLocked(); t != nil; t = l.nextLocked() {
+		ticket := t.backlog.Remove(t.backlog.Front()).(*Ticket)
+		ticket.queued = nil
+		l.holdLocked(t, 1)
+		ticket.notify()
+	}
+}
+
+// nextLocked returns the tenant that gets a place now, or nil.
+func (l *Limiter) nextLocked() (next *tenant) {
+	for g := range l.backlogged {
+		t, _ := g.queue.Min()
+		if l.fitsLocked(t) && (next == nil || cmp.Or(cmp.Compare(g.held, next.group.held), cmp.Compare(t.turn, next.turn)) < 0) {
+			next = t
+		}
+	}
+	return next
+}
