@@ -173,19 +173,19 @@ func TestAWaitGoesOn(t *testing.T) {
 			if _, again := failed.LoadOrStore(fmt.Sprintf("%T", req), true); again {
 				return nil
 			}
-			<-time.After(10 * time.Second)
+			<-time.After(4 * time.Second)
 			return status.Error(codes.Unavailable, "come again")
 		})
 		w := m.worker()
-		w.acquire(t, &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", MaxWait: durationpb.New(30 * time.Second)})
-		if _, err := w.NextDue(t.Context(), parked); err != nil {
+		w.acquire(t, &admitv1.AcquireRequest{Pool: "email", Tenant: "acme", MaxWait: durationpb.New(10 * time.Second)})
+		if _, err := w.NextDue(t.Context(), &admitv1.NextDueRequest{Pool: "email", MaxWait: durationpb.New(10 * time.Second)}); err != nil {
 			t.Fatal(err)
 		}
 		acquires, polls := seen[*admitv1.AcquireRequest](m.node), seen[*admitv1.NextDueRequest](m.node)
 		for what, left := range map[string]time.Duration{
 			"line": acquires[1].GetMaxWait().AsDuration(), "poll": polls[1].GetMaxWait().AsDuration(),
 		} {
-			if left > 20*time.Second || left < 19*time.Second {
+			if left > 6*time.Second || left < 5*time.Second {
 				t.Errorf("the %s went on for %v", what, left)
 			}
 		}

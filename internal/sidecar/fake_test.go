@@ -141,6 +141,10 @@ func (f *fakeNode) Acquire(ctx context.Context, r *admitv1.AcquireRequest) (*adm
 	if err := f.came(ctx, r); err != nil {
 		return nil, err
 	}
+	if r.GetPool() == fullPool {
+		shed := &admitv1.Shed{Reason: admitv1.Reason_REASON_POOL_CAP, Queued: r.TotalWait != nil}
+		return &admitv1.AcquireResponse{Decision: &admitv1.Decision{Outcome: &admitv1.Decision_Shed{Shed: shed}}}, waitOut(ctx, r.GetMaxWait())
+	}
 	if r.GetDryRun() {
 		return &admitv1.AcquireResponse{Decision: &admitv1.Decision{Outcome: &admitv1.Decision_WouldGrant{WouldGrant: &admitv1.WouldGrant{}}}}, nil
 	}
@@ -168,6 +172,9 @@ func (f *fakeNode) BatchAcquire(ctx context.Context, r *admitv1.BatchAcquireRequ
 func (f *fakeNode) NextDue(ctx context.Context, r *admitv1.NextDueRequest) (*admitv1.NextDueResponse, error) {
 	if err := f.came(ctx, r); err != nil {
 		return nil, err
+	}
+	if r.GetPool() == fullPool {
+		return &admitv1.NextDueResponse{}, waitOut(ctx, r.GetMaxWait())
 	}
 	p, replayed := f.grant(r.GetRequestId())
 	return &admitv1.NextDueResponse{Replayed: replayed, Claims: []*admitv1.Claim{{Permit: p, Key: "k", Costs: claimCosts}}}, nil

@@ -11,15 +11,19 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/admitd/admit/internal/rpc/longwait"
 	"github.com/admitd/admit/internal/rpc/repeat"
 	"github.com/admitd/admit/internal/rpc/sessionrpc"
+	"github.com/admitd/admit/internal/waitlimit"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
 const (
-	// maxCalls is how many calls of workers may be under way, those held open included.
-	// What renews and gives back is refused only at twice that.
+	// maxCalls is how many calls of workers may be under way. What renews and gives back
+	// is refused only at twice that.
 	maxCalls = 8192
+	// maxWaits is a separate limit for polls and for Acquires that may be queued.
+	maxWaits = 32768
 	// traceHeader is where a caller tells its place in a trace, as W3C writes it.
 	traceHeader = "traceparent"
 )
@@ -29,6 +33,7 @@ const (
 type gate struct {
 	open    atomic.Int64
 	most    int64
+	waits   *waitlimit.Limiter
 	metrics *metrics
 	// closing ends when no call is begun any more, cutting when none is waited for.
 	closing, cutting context.Context
@@ -36,7 +41,7 @@ type gate struct {
 }
 
 func newGate(m *metrics) *gate {
-	g := &gate{most: maxCalls, metrics: m}
+	g := &gate{most: maxCalls, waits: waitlimit.New(maxWaits), metrics: m}
 	g.closing, g.close = context.WithCancel(context.Background())
 	g.cutting, g.cut = context.WithCancel(context.Background())
 	return g
@@ -50,7 +55,7 @@ func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 }
 
 func (g *gate) serve(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (resp any, err error) {
-	leave, err := g.enter(info.FullMethod)
+	leave, err := g.enterUnary(info.FullMethod, req)
 	if err == nil {
 		resp, err = handler(placed(ctx), req)
 		leave()
@@ -78,6 +83,27 @@ func (g *gate) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServer
 		err = told(stream.Context(), g.explain(stream.Context(), err), true) // streams only read, or carry calls that have a status each
 	}
 	return err
+}
+
+// enterUnary is enter, but counts a call that may wait against its own pool and tenant.
+func (g *gate) enterUnary(method string, req any) (leave func(), err error) {
+	var key waitlimit.Key
+	switch req := req.(type) {
+	case *admitv1.AcquireRequest:
+		key = waitlimit.Key{Pool: req.GetPool(), Category: req.GetCategory(), Tenant: req.GetTenant()}
+	case *admitv1.NextDueRequest:
+		key = waitlimit.Key{Pool: req.GetPool(), Tenant: req.GetTenant()}
+	}
+	if key.Pool == "" || !longwait.MayWait(req) || g.closing.Err() != nil {
+		return g.enter(method)
+	}
+	ticket := g.waits.Enter(key)
+	if ticket.Status() != waitlimit.Placed {
+		ticket.Leave()
+		g.metrics.refused.WithLabelValues("calls").Inc()
+		return nil, errManyCalls
+	}
+	return ticket.Leave, nil
 }
 
 // enter lets a call in. Health is always told, and what is served.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/internal/rpc/errinfo"
+	"github.com/admitd/admit/internal/rpc/longwait"
 	"github.com/admitd/admit/internal/rpc/repeat"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
@@ -30,26 +31,45 @@ type upstream struct {
 
 // acquire asks for a permit.
 func (u *upstream) acquire(ctx context.Context, in *admitv1.AcquireRequest) (resp *admitv1.AcquireResponse, err error) {
-	wait := in.GetMaxWait().AsDuration()
+	wait := waitWithin(ctx, in.GetMaxWait().AsDuration())
 	asking, end := u.during(ctx, wait)
 	defer end()
-	if unnamed(in) {
+	// With total_wait, the worker needs an ID of its own. The cluster says so.
+	if in.GetTotalWait() == nil && (unnamed(in) || in.GetRequestId() == "" && splits(wait)) {
 		in = u.named(in, wait)
 		tell(ctx, in.GetRequestId())
 	}
 	began := time.Now()
+	total := longwait.Wait{Until: began.Add(max(wait, in.GetTotalWait().AsDuration()))}
 	err = u.send(asking, wait, repeat.Safe(in), func(ctx context.Context, left time.Duration) (err error) {
-		req := in
-		if wait > 0 {
-			req = proto.CloneOf(in) // a try that was given up may still be sent
-			req.MaxWait = durationpb.New(left)
+		for until := time.Now().Add(left); ; left = max(time.Until(until), 0) {
+			req, sent := in, time.Now()
+			if splits(wait) {
+				req = total.Request(in, min(left, total.NextCall()))
+			} else if wait > 0 {
+				req = proto.CloneOf(in) // a try that was given up may still be sent
+				req.MaxWait = durationpb.New(left)
+			}
+			resp, err = u.client.Permits().Acquire(ctx, req)
+			addWait(resp.GetDecision().GetPermit(), sent.Sub(began))
+			if req.GetMaxWait().AsDuration() >= left || !total.Continues(req, sent, resp.GetDecision().GetShed()) {
+				return err
+			}
 		}
-		delay := time.Since(began)
-		resp, err = u.client.Permits().Acquire(ctx, req)
-		addWait(resp.GetDecision().GetPermit(), delay)
-		return err
 	})
 	return resp, u.gate.explain(ctx, err)
+}
+
+// splits reports whether a worker's wait takes several calls to the cluster, so that none outlasts a load balancer's
+// timeout. An invalid wait is left for the cluster to refuse.
+func splits(wait time.Duration) bool { return wait > longwait.Call && wait <= time.Minute }
+
+// waitWithin shortens a wait that is split to its caller's deadline, as the cluster does for a single call.
+func waitWithin(ctx context.Context, wait time.Duration) time.Duration {
+	if !splits(wait) {
+		return wait
+	}
+	return longwait.Within(ctx, wait)
 }
 
 // batchAcquire asks for many.
@@ -94,6 +114,9 @@ func longestWait(in *admitv1.BatchAcquireRequest) (wait time.Duration) {
 // acquireOnce asks for tokens alone. There is nothing to give back, so that the call ends
 // with its worker.
 func (u *upstream) acquireOnce(ctx context.Context, in *admitv1.AcquireRequest) (*admitv1.AcquireResponse, error) {
+	if splits(in.GetMaxWait().AsDuration()) {
+		return u.acquire(ctx, in)
+	}
 	asking, end := u.with(ctx, in.GetMaxWait().AsDuration())
 	defer end()
 	var resp *admitv1.AcquireResponse
@@ -127,7 +150,7 @@ func (u *upstream) with(ctx context.Context, wait time.Duration) (asking context
 
 // nextDue claims entries.
 func (u *upstream) nextDue(ctx context.Context, in *admitv1.NextDueRequest) (resp *admitv1.NextDueResponse, err error) {
-	wait := in.GetMaxWait().AsDuration()
+	wait := waitWithin(ctx, in.GetMaxWait().AsDuration())
 	asking, end := u.during(ctx, wait)
 	defer end()
 	if in.GetRequestId() == "" {
@@ -137,17 +160,24 @@ func (u *upstream) nextDue(ctx context.Context, in *admitv1.NextDueRequest) (res
 	}
 	began := time.Now()
 	err = u.send(asking, wait, true, func(ctx context.Context, left time.Duration) (err error) {
-		req := in
-		if wait > 0 {
-			req = proto.CloneOf(in)
-			req.MaxWait = durationpb.New(left)
+		for total := (longwait.Wait{Until: time.Now().Add(left)}); ; {
+			req, sent := in, time.Now()
+			if splits(wait) {
+				left = total.NextCall()
+			}
+			if wait > 0 {
+				req = proto.CloneOf(in)
+				req.MaxWait = durationpb.New(left)
+			}
+			resp, err = u.client.Admission().NextDue(ctx, req)
+			for _, c := range resp.GetClaims() {
+				addWait(c.GetPermit(), sent.Sub(began))
+			}
+			ranOut := err == nil && len(resp.GetClaims()) == 0 && time.Since(sent) > left/2
+			if !splits(wait) || left != longwait.Call || !ranOut {
+				return err
+			}
 		}
-		delay := time.Since(began)
-		resp, err = u.client.Admission().NextDue(ctx, req)
-		for _, c := range resp.GetClaims() {
-			addWait(c.GetPermit(), delay)
-		}
-		return err
 	})
 	return resp, u.gate.explain(ctx, err)
 }

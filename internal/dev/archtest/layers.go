@@ -60,7 +60,9 @@ var layers = []layer{
 	{pkg: "./internal/auth/access", why: leafWhy},
 	{pkg: "./internal/auth/tokens", why: "it stores credentials and their permissions", may: []string{"./internal/auth/access", "./internal/input"}},
 	{pkg: "./internal/agenda", why: leafWhy},
+	{pkg: "./internal/waitlimit", why: leafWhy},
 	{pkg: "./internal/rpc/healthwatch", why: leafWhy},
+	{pkg: "./internal/rpc/longwait", why: "clients and sidecars share it, so it depends only on the API", may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/rpc/errinfo", why: "it reads the API's errors, and no more", may: []string{"./proto/admit/v1"}},
 	{pkg: "./internal/share", why: "clients, sidecars and nodes share it, so it depends only on the API",
 		may: []string{"./internal/agenda", "./internal/rpc/errinfo", "./proto/admit/v1", "./proto/admit/v1alpha1"}},
@@ -102,7 +104,7 @@ var layers = []layer{
 			{pkg: "./server/...", why: "the server calls the store, never the other way round", deep: true},
 		}},
 	{pkg: "./client/...", why: clientWhy,
-		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/codec", "./internal/rpc/healthwatch", "./internal/share"},
+		may: []string{"./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/codec", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/share", "./internal/waitlimit"},
 		never: []ban{
 			{pkg: "github.com/hashicorp/...", why: clientWhy, deep: true},
 			{pkg: "./raftstore/...", why: clientWhy, deep: true},
@@ -123,13 +125,13 @@ var layers = []layer{
 		}},
 
 	{pkg: "./server/...", why: "handlers check, convert, call the store once and convert back",
-		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/ratelimit", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
+		may: []string{"./admission", "./raftstore", "./internal/auth/access", "./internal/calendar", "./internal/policy", "./internal/envoy/descriptor", "./internal/envoy/ratelimit", "./internal/share", "./proto/admit/v1", "./proto/admit/v1alpha1", "./proto/admit/forward/v1", "./internal/clock", "./internal/rpc/localaddr", "./internal/rpc/longwait", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
 		never: []ban{
 			{pkg: "./server/internal/apitest", why: "the fake store must not ship", tests: true},
 		}},
 
 	{pkg: "./internal/sidecar", why: "a sidecar is a client that serves others: it grants only what it was lent",
-		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
+		may: []string{"./client", "./internal/agenda", "./internal/envoy/ratelimit", "./internal/share", "./internal/rpc/errinfo", "./internal/rpc/healthwatch", "./internal/rpc/longwait", "./internal/waitlimit", "./internal/input", "./proto/admit/v1", "./proto/admit/v1alpha1", "./internal/rpc/hangup", "./internal/rpc/sockopt/...", "./internal/rpc/codec", "./internal/rpc/repeat", "./internal/rpc/sessionrpc", "./internal/rpc/trim"},
 		tests: []string{
 			"./internal/node", "./internal/config", "./internal/auth/...", // to run beside a real node
 		},
