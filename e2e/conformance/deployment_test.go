@@ -13,11 +13,12 @@ import (
 
 // deployment is the set of processes that all SDKs share for one case.
 type deployment struct {
-	node    string         // for admitctl
-	addr    string         // for the SDKs
-	env     []string       // credentials
-	proxied bool           // each SDK gets its own proxy in front of addr
-	admin   *client.Client // unaffected by faults
+	node    string                  // for admitctl
+	addr    string                  // for the SDKs
+	env     []string                // credentials
+	proxied bool                    // each SDK gets its own proxy in front of addr
+	front   func(*testing.T) string // starts a load balancer for one SDK, in place of addr
+	admin   *client.Client          // unaffected by faults
 	fault   func()
 }
 

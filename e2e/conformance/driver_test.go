@@ -25,6 +25,9 @@ type command struct {
 	FailOpen    bool   `json:"fail_open"`
 	Timeout     int    `json:"timeout,omitempty"`
 	Hold        bool   `json:"hold"`
+	Count       int    `json:"count,omitempty"`
+	Tenants     int    `json:"tenants,omitempty"`
+	Pool        string `json:"pool,omitempty"`
 }
 
 // driver is a process that calls one SDK on command and prints what happens.
@@ -33,6 +36,8 @@ type driver struct {
 	cmd    *exec.Cmd
 	stdin  io.WriteCloser
 	events *bufio.Scanner
+	// patience is how long it may take to print the expected events.
+	patience time.Duration
 }
 
 func startDriver(t *testing.T, args, env []string) *driver {
@@ -45,7 +50,7 @@ func startDriver(t *testing.T, args, env []string) *driver {
 	check(t, err)
 	check(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // after a failure, reaps the killed process
-	return &driver{t, cmd, stdin, bufio.NewScanner(stdout)}
+	return &driver{t, cmd, stdin, bufio.NewScanner(stdout), hangLimit}
 }
 
 // do sends a command and expects events.
@@ -88,5 +93,5 @@ func (d *driver) close() {
 }
 
 func (d *driver) killIfHung() *time.Timer {
-	return time.AfterFunc(hangLimit, func() { _ = d.cmd.Process.Kill() })
+	return time.AfterFunc(d.patience, func() { _ = d.cmd.Process.Kill() })
 }

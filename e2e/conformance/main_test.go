@@ -42,11 +42,7 @@ func TestConformance(t *testing.T) {
 // runAll runs a case for all SDKs at once, each in its own pool.
 func (tc testCase) runAll(t *testing.T) {
 	d := tc.deploy(t)
-	var pools []string
-	for name := range sdks {
-		pools = append(pools, fmt.Sprintf("name: %s, %s", name, tc.pool))
-	}
-	d.applyPolicy(t, pools...)
+	d.applyPolicy(t, poolsWith(tc.pool)...)
 
 	var running, beforeFault sync.WaitGroup
 	var fault sync.Once
@@ -66,6 +62,9 @@ func (tc testCase) runAll(t *testing.T) {
 					f.proxy = startProxy(t, addr)
 					addr = f.proxy.addr
 				}
+				if d.front != nil {
+					addr = d.front(t)
+				}
 				f.driver = startDriver(t, append(driverArgs(t), name), d.environ(addr))
 				tc.run(f)
 				f.close()
@@ -73,6 +72,15 @@ func (tc testCase) runAll(t *testing.T) {
 		})
 	}
 	running.Wait()
+}
+
+// poolsWith returns a pool with these settings for each SDK, and otherPool.
+func poolsWith(settings string) []string {
+	pools := []string{"name: " + otherPool}
+	for name := range sdks {
+		pools = append(pools, fmt.Sprintf("name: %s, %s", name, settings))
+	}
+	return pools
 }
 
 func check(t *testing.T, err error) {

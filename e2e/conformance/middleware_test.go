@@ -60,6 +60,9 @@ func TestGoHTTPMiddleware(t *testing.T) {
 		limit(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true })).
 			ServeHTTP(resp, httptest.NewRequest(http.MethodGet, "/", nil))
 
+		if explained := strings.Contains(resp.Body.String(), "the tenant must be"); explained != strings.HasSuffix(tc.name, " tenant") {
+			t.Errorf("%s: got the message %q", tc.name, resp.Body)
+		}
 		seconds, _ := strconv.Atoi(resp.Header().Get("Retry-After"))
 		retryAfter := (time.Duration(seconds) * time.Second).Round(time.Hour)
 		if resp.Code != tc.status || retryAfter != tc.retryAfter || served != (tc.status == http.StatusOK) {

@@ -17,6 +17,9 @@ var (
 	turns     atomic.Int64
 )
 
+// FreeAddr returns a loopback address that stays free for a program to listen on.
+func FreeAddr(t testing.TB) string { return freeAddr(t, "127.0.0.1") }
+
 // freeAddr returns an address at ip that stays free for a program to listen on.
 func freeAddr(t testing.TB, ip string) string {
 	t.Helper()

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,8 @@ type command struct {
 	FailOpen                        bool `json:"fail_open"`
 	Timeout                         int
 	Hold                            bool
+	Count, Tenants                  int
+	Pool                            string
 }
 
 var (
@@ -42,7 +45,11 @@ type driver struct {
 }
 
 func main() {
-	c, err := client.DialEnv()
+	var opts []client.Option
+	if os.Getenv("DRIVER_UNARY") != "" {
+		opts = append(opts, client.WithoutSession())
+	}
+	c, err := client.DialEnv(opts...)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -82,6 +89,8 @@ func (d *driver) run(ctx context.Context, cmd command) error {
 	case "permit":
 		work.TTL, work.DedupeKey = ttl, cmd.ID
 		return d.client.TryDo(ctx, work, func(ctx context.Context, _ *client.Permit) error { return d.job(ctx, cmd.ID) })
+	case "burst":
+		return d.burst(ctx, cmd)
 	case "schedule":
 		_, err := d.client.Schedule(ctx, &admitv1.ScheduleRequest{Pool: d.pool, Entries: []*admitv1.EntrySpec{{
 			Tenant: "acme", Key: cmd.ID, Due: &admitv1.EntrySpec_DueAt{DueAt: timestamppb.New(time.Unix(int64(cmd.At), 0))},
@@ -98,6 +107,23 @@ func (d *driver) run(ctx context.Context, cmd command) error {
 		worker.BatchHandler = func(ctx context.Context, batch []*client.Claim) error { return d.job(ctx, jobName(batch...)) }
 	}
 	return worker.Run(ctx)
+}
+
+func (d *driver) burst(ctx context.Context, cmd command) (first error) {
+	results := make(chan error, cmd.Count)
+	for i := range cmd.Count {
+		go func() {
+			work := client.Work{Pool: cmp.Or(cmd.Pool, d.pool), Tenant: fmt.Sprint(cmd.ID, "-", i%cmd.Tenants)}
+			results <- d.client.Do(ctx, work, func(context.Context, *client.Permit) error {
+				time.Sleep(time.Millisecond)
+				return nil
+			})
+		}()
+	}
+	for range cmd.Count {
+		first = cmp.Or(first, <-results)
+	}
+	return first
 }
 
 func (d *driver) watch(ctx context.Context, w client.Watch) error {

@@ -1,0 +1,61 @@
+package conformance
+
+import (
+	"testing"
+
+	"github.com/admitd/admit/e2e/harness"
+)
+
+const fiftySlots = longLeases + "max_active: 50"
+
+var burstCases = []testCase{
+	{"direct", directNode, fiftySlots, burst(20_000)},
+	{"nginx", behind(nginx), fiftySlots, burst(20_000)},
+	{"HAProxy", behind(haproxy), fiftySlots, burst(20_000)},
+	{"Envoy", behind(envoy), fiftySlots, burst(20_000)},
+	{"sidecar", sidecarSocket, fiftySlots, burst(5000)},
+	{"nginx without sessions", unary(behind(nginx)), fiftySlots, burst(2000)},
+	{"blocked pool", behind(haproxy), oneSlot, blockedPool},
+	{"blocked pool without sessions", unary(behind(haproxy)), oneSlot, blockedPool},
+}
+
+// TestBursts runs one case at a time, and before TestConformance, because each takes all of the CPU.
+func TestBursts(t *testing.T) {
+	for _, tc := range burstCases {
+		t.Run(tc.name, tc.runAll)
+	}
+}
+
+func directNode(t *testing.T) deployment {
+	d := singleNode(t)
+	d.proxied = false
+	return d
+}
+
+func unary(deploy func(*testing.T) deployment) func(*testing.T) deployment {
+	return func(t *testing.T) deployment {
+		d := deploy(t)
+		d.env = append(d.env, "DRIVER_UNARY=1")
+		return d
+	}
+}
+
+// A new client starts many more permits than it has streams. All finish, and none is left behind.
+func burst(count int) func(*fixture) {
+	return func(f *fixture) {
+		f.patience = 4 * hangLimit
+		f.do(command{Op: "burst", ID: "all", Count: count, Tenants: 10}, "all ok")
+		if h := f.health(); h.GetActive() != 0 || h.GetWaiting() != 0 {
+			f.t.Errorf("%d permits and %d waiters are left", h.GetActive(), h.GetWaiting())
+		}
+	}
+}
+
+// While many tenants wait for a slot that the client holds, it can use another pool and release the slot.
+func blockedPool(f *fixture) {
+	f.do(command{Op: "permit", ID: "held"}, "held started")
+	f.do(command{Op: "burst", ID: "blocked", Count: 400, Tenants: 300})
+	harness.WaitFor(f.t, hangLimit, "more waiters than streams", func() bool { return f.health().GetWaiting() > 100 })
+	f.do(command{Op: "burst", ID: "other", Count: 100, Tenants: 2, Pool: otherPool}, "other ok")
+	f.finish("held", "done", "held ok", "blocked ok")
+}
