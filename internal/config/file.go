@@ -40,7 +40,11 @@ func decodeMapping(root *yaml.Node, flags *pflag.FlagSet) error {
 		} else if given[key] {
 			problem = key + " is given twice"
 		} else if s := sectionOf(flag); s != nil {
-			if err := s.decode(pair[1]); err != nil && pair[1].Tag != "!!null" {
+			if pair[1].Tag == "!!null" {
+				if err := checkEmpty(flag, ""); err != nil {
+					problem = fmt.Sprintf("%s: %v", key, err)
+				}
+			} else if err := s.decode(pair[1]); err != nil {
 				wrong = append(wrong, err.Error())
 			}
 		} else if err := set(flag, pair[1]); err != nil {
@@ -62,7 +66,7 @@ func decodeMapping(root *yaml.Node, flags *pflag.FlagSet) error {
 	return nil
 }
 
-// set gives a flag a node's value. An empty value clears a list and leaves most other settings unchanged.
+// set gives a flag a node's value. An empty value, where allowed, clears a list and leaves other settings unchanged.
 func set(flag *pflag.Flag, node *yaml.Node) error {
 	_, isList := flag.Value.(*addresses)
 	items := []*yaml.Node{node}
@@ -81,11 +85,11 @@ func set(flag *pflag.Flag, node *yaml.Node) error {
 	if texts == nil && flag.Name == "data" { // the default would found a new cluster there
 		return errors.New("expected a directory, got nothing; remove the key to use the default")
 	}
-	if texts == nil && !isList {
-		return nil
-	}
 	text := strings.Join(texts, ",")
-	var err error
+	err := checkEmpty(flag, text)
+	if err != nil || texts == nil && !isList {
+		return err
+	}
 	switch flag.Value.Type() {
 	case "int":
 		_, err = input.Int(text) // unlike a flag, YAML has octal numbers

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -49,6 +50,14 @@ func bindNode(f *pflag.FlagSet, c *Config) {
 	f.Float64Var(&c.TracesRatio, "traces-ratio", c.TracesRatio, "fraction of calls to trace when the caller made no sampling decision, 0 to 1")
 	f.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "on shutdown, time between reporting unhealthy and rejecting calls")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for in-flight calls to finish")
+
+	refuseEmpty(f, map[string]string{
+		"tls-cert":       "turn TLS off",
+		"tls-client-ca":  "turn the check of client certificates off",
+		"tokens-file":    "turn bearer tokens and roles off",
+		"http-read-only": "allow writes over HTTP",
+		"backup-dir":     "turn scheduled backups off",
+	})
 }
 
 // form is how a program is configured.
@@ -110,22 +119,36 @@ func (f form[C]) addFlags(flags *pflag.FlagSet) {
 
 func (f form[C]) load(file string, lookup func(string) (string, bool), flags *pflag.FlagSet) (C, error) {
 	cfg := f.defaults()
+	if file == "" && flags.Changed("config") {
+		return cfg, errors.New("--config: is empty, which would drop all of the file's settings; name the file, or leave the flag out")
+	}
 	if file != "" {
 		data, err := input.ReadFile(file, maxFileBytes)
 		if err != nil {
 			return cfg, fmt.Errorf("read the configuration: %w", err)
 		}
-		if err := decode(data, f.flags(&cfg)); err != nil {
+		settings := f.flags(&cfg)
+		settings.VisitAll(func(s *pflag.Flag) {
+			if _, inEnv := lookup(f.env(s)); inEnv || flags.Changed(s.Name) {
+				delete(s.Annotations, emptyEffect) // the file's value is overridden
+			}
+		})
+		if err := decode(data, settings); err != nil {
 			return cfg, fmt.Errorf("read the configuration %s: %w", file, err)
 		}
 	}
 	var wrong []error
 	f.flags(&cfg).VisitAll(func(s *pflag.Flag) {
 		if v, ok := lookup(f.env(s)); ok {
-			wrong = append(wrong, explain(f.env(s), s.Value.Set(v)))
+			err := s.Value.Set(v)
+			if !flags.Changed(s.Name) {
+				err = cmp.Or(checkEmpty(s, v), err)
+			}
+			wrong = append(wrong, explain(f.env(s), err))
 		}
 		if given := flags.Lookup(s.Name); given != nil && given.Changed {
-			wrong = append(wrong, explain("--"+s.Name, s.Value.Set(given.Value.String())))
+			v := given.Value.String()
+			wrong = append(wrong, explain("--"+s.Name, cmp.Or(checkEmpty(s, v), s.Value.Set(v))))
 		}
 	})
 	return cfg, errors.Join(wrong...)

@@ -76,6 +76,15 @@ func bindProxy(f *pflag.FlagSet, c *Proxy) {
 	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "log format: text or json")
 	f.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "on shutdown, time between reporting unready and refusing requests")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for responses to finish")
+
+	refuseEmpty(f, map[string]string{
+		"tls-cert":      "turn TLS off",
+		"ca-cert":       "turn TLS off",
+		"keys-file":     "serve callers without an API key",
+		"tenant-header": "ignore the tenant that a request names",
+		"cluster":       "run an embedded node without the cluster's limits",
+		"policy-file":   "leave your limits unapplied",
+	})
 }
 
 // AddProxyFlags defines one flag for each setting of a proxy that is a single value.

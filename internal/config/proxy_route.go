@@ -49,6 +49,12 @@ func bindRoute(f *pflag.FlagSet, r *proxy.Route) {
 	f.BoolVar(&r.Shares, "shares", r.Shares, "grant requests in process, without a slot, if all their buckets have share; not for calls whose LLM tokens are counted")
 	bindSection(f, "categories", &ruleList{&r.Categories})
 	bindSection(f, "prices", &priceTable{&r.Prices})
+
+	refuseEmpty(f, map[string]string{
+		"allow-paths":    "forward every path",
+		"categories":     "turn the category rules off",
+		"count-reserved": "ignore max_tokens",
+	})
 }
 
 type routeList struct{ into *[]proxy.Route }
@@ -67,6 +73,9 @@ func (l *ruleList) decode(node *yaml.Node) error {
 		for name, field := range map[string]*string{"path": &r.Path, "header": &r.Header, "value": &r.Value, "model": &r.Model, "category": &r.Category} {
 			f.StringVar(field, name, "", "")
 		}
+		refuseEmpty(f, map[string]string{
+			"path": "match every path", "header": "match without a header", "value": "match every value", "model": "match every model",
+		})
 		return f
 	}, proxy.CategoryRule{})
 }
@@ -162,6 +171,12 @@ func checkRoute(wrong *problems, at string, r proxy.Route) {
 		}
 		if rule.Value != "" && rule.Header == "" {
 			wrong.add(key, "has a value, so it needs a header")
+		}
+		if rule.Path != "" && rule.Path[0] != '/' && rule.Path[0] != '*' || strings.Contains(rule.Path, "?") {
+			wrong.add(key+".path", "%.140q never matches; begin it with / and leave out the host and the query, as in /otp/*", rule.Path)
+		}
+		if strings.EqualFold(rule.Header, "Host") { // net/http removes it from the headers
+			wrong.add(key+".header", "%q never matches; use a path or another header", rule.Header)
 		}
 		checkHeaderName(wrong, key+".header", rule.Header)
 	}

@@ -94,3 +94,15 @@ func TestInvalidProxyFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesThatNeverMatchAreRefused(t *testing.T) {
+	for rule, valid := range map[string]bool{
+		"path: /otp/*": true, "path: '*/otp'": true,
+		"path: otp/*": false, "path: 'https://a.example/otp'": false, "path: '/send?type=otp'": false, "header: host": false,
+	} {
+		_, err := loadProxyText(t, oneRoute+"categories: [{category: urgent, "+rule+"}]", noEnv)
+		if (err == nil) != valid || err != nil && !strings.Contains(err.Error(), "never matches") {
+			t.Errorf("%s: got %v", rule, err)
+		}
+	}
+}

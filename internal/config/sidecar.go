@@ -116,6 +116,8 @@ func bindSidecar(f *pflag.FlagSet, c *Sidecar) {
 	f.StringVar(&c.LogLevel, "log-level", c.LogLevel, "log level: debug, info, warn or error")
 	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "log format: text or json")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "on shutdown, time allowed for in-flight calls to finish")
+
+	refuseEmpty(f, map[string]string{"ca-cert": "turn TLS off", "max-lifetime": "renew permits without a limit"})
 }
 
 // AddSidecarFlags defines one flag for each setting of a sidecar.

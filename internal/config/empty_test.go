@@ -1,0 +1,69 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+)
+
+// loadError loads a file's text, one variable such as A=b, and flags.
+func loadError[C any](t *testing.T, f form[C], text, variable string, args ...string) error {
+	t.Helper()
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	file := flags.String("config", filepath.Join(t.TempDir(), "config.yaml"), "")
+	if err := os.WriteFile(*file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f.addFlags(flags)
+	if err := flags.Parse(args); err != nil {
+		t.Fatal(err)
+	}
+	_, err := f.load(*file, func(name string) (string, bool) { return strings.CutPrefix(variable, name+"=") }, flags)
+	return err
+}
+
+func wantEmptyError(t *testing.T, name string, err error) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), name+": is empty") {
+		t.Errorf("an empty %s: got %v", name, err)
+	}
+}
+
+func refusesEmpty[C any](t *testing.T, f form[C], keys ...string) {
+	t.Helper()
+	wantEmptyError(t, "--config", loadError(t, f, "", "", "--config="))
+	for _, key := range keys {
+		flag, env := "--"+strings.ReplaceAll(key, "_", "-"), f.prefix+strings.ToUpper(key)
+		for _, value := range []string{"", "~", `""`, `" "`} {
+			wantEmptyError(t, key, loadError(t, f, key+": "+value, ""))
+		}
+		wantEmptyError(t, env, loadError(t, f, key+": /x", env+"="))
+		wantEmptyError(t, flag, loadError(t, f, key+": /x", "", flag+"="))
+		for _, err := range []error{loadError(t, f, key+":", env+"=/x"), loadError(t, f, key+":", env+"=", flag+"=/x")} {
+			if err != nil {
+				t.Errorf("an empty %s that is overridden: %v", key, err)
+			}
+		}
+	}
+}
+
+func TestEmptySettingsTurnNoProtectionOff(t *testing.T) {
+	refusesEmpty(t, nodeForm, "tls_cert", "tls_client_ca", "tokens_file", "backup_dir")
+	refusesEmpty(t, sidecarForm, "ca_cert")
+	refusesEmpty(t, proxyForm, "tls_cert", "ca_cert", "keys_file", "allow_paths", "tenant_header", "cluster", "policy_file")
+	wantEmptyError(t, "http_read_only", loadError(t, nodeForm, "http_read_only:", ""))
+	for text, key := range map[string]string{
+		"allow_paths: []":                          "allow_paths",
+		"routes: [{allow_paths: ['', ~]}]":         "allow_paths",
+		"categories:":                              "categories",
+		"categories: [{path: , category: urgent}]": "path",
+	} {
+		wantEmptyError(t, key, loadError(t, proxyForm, text, ""))
+	}
+	if err := loadError(t, sidecarForm, `http_addr: ""`, "", "--http-addr="); err != nil {
+		t.Errorf("an empty http_addr disables the sidecar's HTTP port: got %v", err)
+	}
+}
