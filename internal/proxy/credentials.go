@@ -3,6 +3,7 @@ package proxy
 import (
 	"crypto/tls"
 	"fmt"
+	"strings"
 
 	"github.com/admitd/admit/internal/auth/tokens"
 	"github.com/admitd/admit/internal/input"
@@ -32,8 +33,14 @@ func loadCredentials(cfg *Config) (c *credentials, err error) {
 		}
 	}
 	for _, r := range cfg.Routes {
-		if file := r.ProviderKeyFile; file != "" && c.providerKeys[file] == "" {
-			if c.providerKeys[file], err = input.Token(file); err != nil {
+		read := input.Token
+		if r.ProviderKeyHeader != "" {
+			read = input.HeaderValue
+		}
+		// A file may be a pipe, so it is read again only to refuse another route's scheme as a bearer token.
+		file := r.ProviderKeyFile
+		if key := c.providerKeys[file]; file != "" && (key == "" || r.ProviderKeyHeader == "" && strings.Contains(key, " ")) {
+			if c.providerKeys[file], err = read(file); err != nil {
 				return nil, fmt.Errorf("provider_key_file: %w", err)
 			}
 		}
