@@ -1,7 +1,9 @@
 package input
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -38,6 +40,8 @@ func Flags(flags *pflag.FlagSet) {
 			f.Value = flagValue{f.Value, rewriteInt}
 		case "stringToInt64":
 			f.Value = flagValue{f.Value, rewriteAmounts}
+		case "stringToString":
+			f.Value = flagValue{f.Value, checkPairs}
 		case "bool":
 			f.Value = flagValue{f.Value, canonical(Bool)}
 		}
@@ -90,4 +94,17 @@ func rewriteAmounts(s string) (string, error) {
 		pairs[i] = fmt.Sprintf("%s=%d", name, n)
 	}
 	return strings.Join(pairs, ","), nil
+}
+
+var nextPair = regexp.MustCompile(`=[^,]*[;|\s\p{Zs}][\w.-]+\s*=`)
+
+// HidesPair reports whether a list such as a=1,b=2 has a value that looks like several pairs, as in a=1;b=2.
+func HidesPair(list string) bool { return nextPair.MatchString(list) }
+
+// checkPairs lets a quoted pair through, which pflag reads as CSV.
+func checkPairs(s string) (string, error) {
+	if HidesPair(s) && !strings.HasPrefix(s, `"`) {
+		return "", errors.New(`expected commas between pairs; if this is one value, quote its pair as '"name=a;b=c"'`)
+	}
+	return s, nil
 }

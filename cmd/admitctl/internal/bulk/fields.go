@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -65,7 +66,11 @@ func (f *File[M]) set(row M, field protoreflect.FieldDescriptor, text string) er
 		return fmt.Errorf("%s: cannot be combined with %s; set only one", field.Name(), m.WhichOneof(oneof).Name())
 	}
 	var err error
-	if field.IsMap() {
+	if field.IsMap() && strings.HasPrefix(text, "{") && json.Valid([]byte(text)) {
+		if err = f.SetJSONMap(row, field.Name(), []byte(text)); err != nil {
+			err = &PartError{err}
+		}
+	} else if field.IsMap() {
 		err = f.SetMap(row, field.Name(), text)
 	} else {
 		var v protoreflect.Value

@@ -2,6 +2,7 @@ package due
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/admitd/admit/cmd/admitctl/internal/bulk"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/internal/input"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -37,6 +39,9 @@ var entrySchema = bulk.Schema[*admitv1.EntrySpec]{
 
 func setMap(spec *admitv1.EntrySpec, field protoreflect.Name, text string) (err error) {
 	if field == "keys" {
+		if input.HidesPair(text) {
+			return errors.New(`expected commas between keys, or JSON such as {"user": "a;b=c"} if this is one value`)
+		}
 		spec.Keys, err = bulk.Pairs(text, "each key once, such as user=u7,host=example.com", func(v string) (string, error) { return v, nil })
 	} else {
 		spec.Costs, err = bulk.Amounts(text, "each meter once, such as input=3000,output=100")
