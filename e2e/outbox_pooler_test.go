@@ -62,6 +62,19 @@ func TestOutboxRefusesSharedConnections(t *testing.T) {
 	}
 }
 
+// About half of these relays have a pooler that none of their other connections reaches.
+func TestOutboxRefusesPoolersThatShareAPort(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	url := harness.StartPgBouncers(t, o.postgres, 16, "pool_mode = transaction")
+	for range 8 {
+		if out := o.drain(1, "--database", url); !strings.Contains(out, "use pool_mode = session") {
+			t.Fatalf("the relay printed:\n%s", out)
+		}
+	}
+	o.drain(0, "--database", harness.StartPgBouncers(t, o.postgres, 4, "pool_mode = session"))
+}
+
 func TestOutboxThroughSessionPooling(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)

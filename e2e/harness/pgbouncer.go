@@ -16,6 +16,21 @@ import (
 // Settings are lines of its configuration, such as "pool_mode = session".
 func StartPgBouncer(t testing.TB, p *Postgres, settings ...string) string {
 	t.Helper()
+	return startPgBouncer(t, p, freeAddr(t, "127.0.0.1"), settings)
+}
+
+// StartPgBouncers is StartPgBouncer for n processes that share one port.
+func StartPgBouncers(t testing.TB, p *Postgres, n int, settings ...string) (pooled string) {
+	t.Helper()
+	addr := freeAddr(t, "127.0.0.1")
+	for range n {
+		pooled = startPgBouncer(t, p, addr, append([]string{"so_reuseport = 1"}, settings...))
+	}
+	return pooled
+}
+
+func startPgBouncer(t testing.TB, p *Postgres, addr string, settings []string) string {
+	t.Helper()
 	program, err := exec.LookPath("pgbouncer")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/pgbouncer"); err != nil {
@@ -26,7 +41,7 @@ func StartPgBouncer(t testing.TB, p *Postgres, settings ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, addr := Folder(t), freeAddr(t, "127.0.0.1")
+	dir := Folder(t)
 	host, port, _ := net.SplitHostPort(addr)
 	config := fmt.Sprintf(`[databases]
 postgres = host=%s port=%s user=postgres

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -12,10 +13,12 @@ import (
 )
 
 const (
-	// probeRounds allows for other traffic, and for several poolers behind one address.
+	// probeRounds allows for other traffic.
 	probeRounds = 10
 	// probeWait is how long a probe waits for a pool that may be full.
 	probeWait = time.Second
+	// notifyWait also allows a pooler to open a server connection.
+	notifyWait = 2 * time.Second
 )
 
 var errSharedBackend = errors.New("the database URL leads to a pooler in transaction or statement mode, such as PgBouncer, " +
@@ -23,8 +26,9 @@ var errSharedBackend = errors.New("the database URL leads to a pooler in transac
 
 // requireOwnBackend returns errSharedBackend if conn shares its server connection with other
 // clients. A pooler does not report its mode, so this looks for the two signs of sharing: conn
-// moves to another backend, or a second client reaches conn's. It changes no session state.
-func requireOwnBackend(ctx context.Context, conn *pgx.Conn, db Database) error {
+// moves to another backend, or a second client reaches conn's. Those checks change no session state,
+// so they come before requireNotification. heard returns the channel of conn's last notification.
+func requireOwnBackend(ctx context.Context, conn *pgx.Conn, db Database, heard func() string) error {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
 	own, err := backendPID(ctx, conn)
@@ -74,6 +78,43 @@ func requireOwnBackend(ctx context.Context, conn *pgx.Conn, db Database) error {
 				return errSharedBackend
 			}
 		}
+	}
+	return requireNotification(ctx, conn, config, heard)
+}
+
+// requireNotification finds an idle pooler that no probe reached, as when several share an address.
+// A notification travels through PostgreSQL from any of them, and reaches an idle client only if
+// that keeps its backend. The channel is used once, so a LISTEN that stays behind receives nothing.
+func requireNotification(ctx context.Context, conn *pgx.Conn, config *pgx.ConnConfig, heard func() string) error {
+	other, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return fmt.Errorf("open a second connection to check the pooler's mode: %w", err)
+	}
+	defer other.Close(ctx)
+	name := "admit_probe_" + rand.Text()
+	run := func(ctx context.Context, c *pgx.Conn, verb string) error {
+		return c.PgConn().Exec(ctx, verb+" "+pgx.Identifier{name}.Sanitize()).Close()
+	}
+	if err := run(ctx, conn, "LISTEN"); err != nil {
+		return err
+	}
+	send, cancel := context.WithTimeout(ctx, notifyWait)
+	defer cancel()
+	unsent := run(send, other, "NOTIFY")
+	if unsent == nil {
+		idle, cancel := context.WithTimeout(ctx, probeWait)
+		defer cancel()
+		_ = conn.PgConn().WaitForNotification(idle) // a broken connection fails below
+	}
+	// The round trip delivers a notification that was only slow, which UNLISTEN would discard.
+	_, err = backendPID(ctx, conn)
+	switch err = errors.Join(err, run(ctx, conn, "UNLISTEN")); {
+	case err != nil:
+		return err
+	case unsent == nil && heard() != name:
+		return errSharedBackend
+	case unsent != nil && send.Err() == nil: // a timeout means a full pool
+		return fmt.Errorf("check the pooler's mode: %w", unsent)
 	}
 	return nil
 }

@@ -42,14 +42,16 @@ func openSession(ctx context.Context, db Database, table Table) (*session, error
 	defer cancel()
 	s := &session{table: table}
 	config := db.config.Copy()
+	var lastChannel string
 	config.OnNotification = func(_ *pgconn.PgConn, n *pgconn.Notification) {
+		lastChannel = n.Channel
 		s.notified = s.notified || n.Payload == table.name()
 	}
 	var err error
 	if s.conn, err = pgx.ConnectConfig(connect, config); err != nil {
 		return nil, err
 	}
-	if err := requireOwnBackend(ctx, s.conn, db); err != nil {
+	if err := requireOwnBackend(ctx, s.conn, db, func() string { return lastChannel }); err != nil {
 		s.close()
 		return nil, err
 	}
