@@ -2,12 +2,15 @@ package raftstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLogger returns a logger for the raft libraries that writes to log. They
@@ -30,6 +33,20 @@ var everyday = map[string]bool{
 	"failed to flush response":          true,
 }
 
+// handled reports whether an error of raft's needs no attention.
+func handled(msg string, args []any) bool {
+	switch msg {
+	case "failed to take snapshot": // takeSnapshot reports those that matter
+		return true
+	case "failed to get log": // for a compacted entry, the leader sends a snapshot
+		return slices.ContainsFunc(args, func(a any) bool {
+			err, _ := a.(error)
+			return errors.Is(err, raft.ErrLogNotFound)
+		})
+	}
+	return false
+}
+
 type slogSink struct{ log *slog.Logger }
 
 func (s slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
@@ -37,7 +54,7 @@ func (s slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	switch {
 	case level == hclog.Warn:
 		to = slog.LevelInfo
-	case level == hclog.Error && !everyday[msg]:
+	case level == hclog.Error && !everyday[msg] && !handled(msg, args):
 		to = slog.LevelError
 	}
 	ctx := context.Background()

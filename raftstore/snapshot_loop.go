@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +11,9 @@ import (
 
 // snapshotShare bounds the time spent on snapshots to one part in so many.
 const snapshotShare = 10
+
+// snapshotRetry is the wait after raft postponed a snapshot.
+const snapshotRetry = time.Second
 
 // growthShare makes a snapshot urgent once the backlog has grown by one part in so many.
 const growthShare = 8
@@ -53,22 +57,29 @@ func (s *Store) snapshotLoop() {
 			continue
 		}
 		timer.Stop()
-		s.takeSnapshot()
+		if s.takeSnapshot() {
+			timer.Reset(s.clk.Now(), snapshotRetry)
+		}
 		last = s.clk.Now().Mono
 		took = s.clk.Now().Since(start)
 	}
 }
 
-func (s *Store) takeSnapshot() {
+func (s *Store) takeSnapshot() (postponed bool) {
 	start := s.clk.Now()
 	err := s.raft.Snapshot().Error()
 	switch {
 	case err == nil:
 		s.log.Info("took a snapshot", "took", s.clk.Now().Since(start))
 	case errors.Is(err, raft.ErrRaftShutdown), s.isClosing():
+	case errors.Is(err, raft.ErrNothingNewToSnapshot), strings.HasPrefix(err.Error(), "cannot take snapshot now"):
+		// A member that is catching up has yet to apply the entry that added it. Raft has no sentinel for that.
+		s.log.Debug("postponed a snapshot", "error", err)
+		return true
 	default:
 		s.log.Error("failed to take a snapshot", "error", err)
 	}
+	return false
 }
 
 // noteGrowth asks for a snapshot if the log has grown enough. While a start still applies
