@@ -97,7 +97,7 @@ func (s *Store) identify() (err error) {
 	case !known:
 		err = s.ident.Change(func(id *disk.Identity) { id.NodeID, id.Standing = disk.NewNodeID(name), disk.Seeking })
 	case name != "" && !id.Unnamed() && !peer.Owns(name, id.NodeID):
-		err = fmt.Errorf("%s belongs to node %s, but the certificate is for node %s", s.cfg.Dir, id.NodeID, name)
+		err = fmt.Errorf("%s belongs to node %s, but the certificate is for node %s; use that node's certificate, or an empty directory", s.cfg.Dir, id.NodeID, name)
 	}
 	s.nodeID = s.ident.Get().NodeID
 	return err

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/admitd/admit/internal/config"
+	"github.com/admitd/admit/internal/node"
 )
 
 func main() { os.Exit(mainCode()) }
@@ -22,6 +23,9 @@ func mainCode() int {
 	cmd := newCommand(os.LookupEnv)
 	cmd.SetArgs(config.NormalizeArgs(cmd.Flags(), os.Args[1:]))
 	if err := cmd.ExecuteContext(ctx); err != nil {
+		if remedy := node.Remedy(err); remedy != "" {
+			err = fmt.Errorf("%w; %s", err, remedy)
+		}
 		fmt.Fprintln(os.Stderr, "admitd:", err)
 		return exitCode(err)
 	}

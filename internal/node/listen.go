@@ -78,7 +78,7 @@ func (n *Node) listenOn(key, addr string, connections int) (net.Listener, error)
 	}
 	// A name may stand for any address.
 	if tcp, ok := l.Addr().(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() {
-		return nil, fmt.Errorf("%s: %s is %s, which is not on the loopback interface", key, addr, l.Addr())
+		return nil, fmt.Errorf("%s: %s is %s, which is not on the loopback interface; use 127.0.0.1", key, addr, l.Addr())
 	}
 	return l, nil
 }

@@ -132,7 +132,7 @@ func (n *Node) HTTPAddr() string { return n.httpListener.Addr().String() }
 func (n *Node) openStore(context.Context) (err error) {
 	n.store, err = raftstore.Open(raftstore.Config{Dir: n.cfg.Data, WriteLimit: n.cfg.DiskTimeout, Cluster: n.cluster()}, n.log, n.reg, clock.System())
 	if err != nil {
-		return fmt.Errorf("data: %w", err)
+		return fmt.Errorf("data: %w", storeError{err})
 	}
 	n.reg.MustRegister(newVoterCollector(n.store))
 	n.onStop(func(context.Context) {
@@ -143,7 +143,7 @@ func (n *Node) openStore(context.Context) (err error) {
 	n.watch("store", func() error {
 		select {
 		case <-n.store.Failed():
-			return n.store.Err()
+			return storeError{n.store.Err()}
 		case <-n.stopping:
 			return nil
 		}

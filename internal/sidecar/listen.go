@@ -45,7 +45,7 @@ func listenLoopback(addr string, connections int) (net.Listener, error) {
 		return nil, err
 	}
 	if tcp, ok := l.Addr().(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() {
-		return nil, errors.Join(fmt.Errorf("%s is %s, which is not on the loopback interface", addr, l.Addr()), l.Close())
+		return nil, errors.Join(fmt.Errorf("%s is %s, which is not on the loopback interface; use 127.0.0.1", addr, l.Addr()), l.Close())
 	}
 	return l, nil
 }
@@ -84,11 +84,11 @@ func removeStale(path string) error {
 	case err != nil:
 		return err
 	case info.Mode().Type() != fs.ModeSocket:
-		return fmt.Errorf("%s exists and is not a socket", path)
+		return fmt.Errorf("%s exists and is not a socket; remove it, or choose another path", path)
 	}
 	conn, err := net.DialTimeout("unix", path, time.Second)
 	if err == nil {
-		return errors.Join(fmt.Errorf("%s is in use by another process", path), conn.Close())
+		return errors.Join(fmt.Errorf("%s is in use by another process; stop it, or choose another path", path), conn.Close())
 	}
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("check whether %s is in use: %w", path, err)

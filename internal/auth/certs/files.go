@@ -164,7 +164,7 @@ func readCerts(path string) ([]*x509.Certificate, error) {
 		certs = append(certs, cert)
 	}
 	if len(certs) == 0 {
-		return nil, fmt.Errorf("%s contains no PEM certificate", path)
+		return nil, fmt.Errorf("%s contains no PEM certificate; name a file with a BEGIN CERTIFICATE line", path)
 	}
 	return certs, nil
 }

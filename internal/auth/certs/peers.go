@@ -32,7 +32,7 @@ func Peers(caFile, certFile, keyFile string) (*tls.Config, error) {
 		return nil, err
 	}
 	if err := CheckNode(roots, []*x509.Certificate{own.Leaf}); err != nil {
-		return nil, fmt.Errorf("%s is not a valid peer certificate for the CA in %s: %w", certFile, caFile, err)
+		return nil, fmt.Errorf("%s is not a valid peer certificate for the CA in %s: %w; use a current node certificate from that CA (see admitctl certs --help)", certFile, caFile, err)
 	}
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS13,

@@ -227,6 +227,9 @@ func (s *Snapshots) LastOpened() uint64 {
 func (s *Snapshots) refuse(id string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if _, unreadable := errors.AsType[*os.PathError](err); !unreadable || errors.Is(err, os.ErrNotExist) {
+		err = fmt.Errorf("%w: %w", format.ErrCorrupt, err)
+	}
 	s.refused[id] = fmt.Errorf("snapshot %s: %w", id, err)
 }
 
