@@ -22,6 +22,8 @@ type dueIndex struct {
 	// grouped are the queues of each named group.
 	grouped      collection.Map[groupKey, []*queue]
 	pausedGroups collection.Tree[pausedGroup]
+	// pausedEntries counts the queued entries of each paused group that has any.
+	pausedEntries collection.Map[groupKey, int64]
 	// newKeyed counts the keyed queues that this log entry has created.
 	newKeyed int
 }

@@ -58,6 +58,19 @@ func (x *dueIndex) leaveGroup(q *queue) {
 	}
 }
 
+// countPaused adds n to the entries of the queue's group, if that is paused.
+func (x *dueIndex) countPaused(q *queue, n int64) {
+	if !q.paused {
+		return
+	}
+	key := groupKey{q.route.flow.tenant, q.group}
+	if n += x.pausedEntries.Get(key); n == 0 {
+		x.pausedEntries.Delete(key)
+	} else {
+		x.pausedEntries.Set(key, n)
+	}
+}
+
 // pauseGroup pauses or resumes a group. Its cost depends on the number of queues, not of entries.
 func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
 	if s.due.groupPaused(t, name) == on {
@@ -81,7 +94,9 @@ func (s *State) pauseGroup(t *tenant, name string, on bool) *Error {
 	queues := slices.Clone(s.due.grouped.Get(groupKey{t, name}))
 	slices.SortFunc(queues, func(a, b *queue) int { return a.head.compare(b.head) })
 	for _, q := range queues { // resumed routes join the ring in this order
+		s.due.countPaused(q, -q.queued)
 		s.due.setPaused(q, on)
+		s.due.countPaused(q, q.queued)
 	}
 	s.noteIdle(t)
 	return nil

@@ -196,6 +196,7 @@ func (x *dueIndex) enqueue(e *dueEntry) {
 func (x *dueIndex) link(e *dueEntry) {
 	q := e.queue
 	q.queued++
+	x.countPaused(q, 1)
 	x.indexTerms(e, true)
 	if e.delayed {
 		q.retries++
@@ -222,6 +223,7 @@ func (x *dueIndex) dequeue(e *dueEntry) {
 func (x *dueIndex) unlink(e *dueEntry) {
 	q := e.queue
 	q.queued--
+	x.countPaused(q, -1)
 	x.indexTerms(e, false)
 	if e.delayed {
 		q.retries--

@@ -227,7 +227,7 @@ func TestAPausedGroupIsShown(t *testing.T) {
 		v := s.Shedding(s.t, s.w, SheddingQuery{Pool: "p", Tenant: "a"})
 		return fmt.Sprint(v.Held, v.Totals, v.Lanes)
 	}
-	held := HeldTenant{Tenant: "a", Lane: "default", Reason: Paused, Due: 2, OldestAge: 2*time.Second - 1, RetryAfter: Absent}
+	held := HeldTenant{Tenant: "a", Lane: "default", Reason: Paused, Due: 2, OldestAge: 2*time.Second - 1, RetryAfter: Absent, PausedGroup: "g"}
 	want(t, "held", show(), fmt.Sprint([]HeldTenant{held}, []HeldTotal{{Paused, 1}}, []LaneState{{Lane: "default"}}))
 	s.wait(1)
 	want(t, "with other work", show(), fmt.Sprint([]HeldTenant(nil), []HeldTotal(nil), []LaneState{{Lane: "default", Depth: 1}}))

@@ -36,6 +36,8 @@ type flowTotals struct {
 	// no other due entries to serve.
 	due, waiting int64
 	oldest       Wall
+	// paused is the first of flow.pausedQueues, or nil. A View reads its group.
+	paused *queue
 	// listed is its key in lane.oldest while it has a queued waiter or due entry.
 	listed flowAge
 	// pressing is its key in lane.pressing, if it is there.
@@ -145,6 +147,9 @@ func (s *scheduler) totalsOf(f *flow) (now flowTotals) {
 	}
 	if f.row.sources[fromReports].state == queuedEntitled {
 		now.kept = min(f.tenant.config.preferred-f.tenant.activeUpTo(f.lane.rank), f.row.backlog)
+	}
+	if len(f.pausedQueues) > 0 {
+		now.paused = f.pausedQueues[0]
 	}
 	if now.held == Paused {
 		now.due += f.pausedDue

@@ -29,6 +29,8 @@ type Explanation struct {
 	// Entry is set if the query names a due entry. Permit is set if it names a permit or a claimed entry.
 	Entry  *EntryState
 	Permit *PermitInfo
+	// PausedGroup is the paused group with the tenant's oldest due entry in the lane, or empty.
+	PausedGroup string
 }
 
 // Consulted is a limit that was checked. Reason is ReasonNone if the request passes it.
@@ -166,6 +168,7 @@ func (e *Explanation) conclude(c *limitCheck) {
 func (e *Explanation) describe(f *flow) {
 	t := f.tenant
 	e.Pool, e.Tenant, e.Lane = t.pool.name, t.id, f.lane.name
+	e.PausedGroup = t.oldestPausedGroup(f.lane)
 	e.Share = TenantState{
 		Entitled: f.kind() == entitled, Weight: t.config.weight, Preferred: t.config.preferred,
 		Counted: t.activeUpTo(f.lane.rank), Active: t.active, MaxActive: t.config.maxActive, Paused: t.paused(),
@@ -287,7 +290,7 @@ func (s *State) explainEntry(e *Explanation, w Wall, q *ExplainQuery) *Error {
 		return entryNotFound(q.Request.Pool, q.Request.Tenant, q.Key)
 	}
 	f := row.flow()
-	e.Entry = &EntryState{ListedEntry: row.listed(s.permits.live, s.permits.parts), DueIn: row.due.Sub(w)}
+	e.Entry = &EntryState{ListedEntry: row.listed(s.permits.live, s.permits.parts, s.due.pausedGroups), DueIn: row.due.Sub(w)}
 	switch row.state {
 	case entryQueued:
 		e.Entry.Ahead, e.Entry.RoutesAhead = s.due.turnOf(row)

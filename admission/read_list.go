@@ -66,6 +66,8 @@ type ListedEntry struct {
 	// Fence and WorkerID are those of its claim, if it is claimed.
 	Fence    int64
 	WorkerID string
+	// GroupPaused means that it is not claimed until its group is resumed.
+	GroupPaused bool
 }
 
 // DeadPlace is a cursor for ListDead. The zero value is the start.
@@ -87,7 +89,7 @@ func (s *State) GetEntry(pool, tenant, key string) (ListedEntry, *Error) {
 	if e == nil {
 		return ListedEntry{}, entryNotFound(pool, tenant, key)
 	}
-	return e.listed(s.permits.live, s.permits.parts), nil
+	return e.listed(s.permits.live, s.permits.parts, s.due.pausedGroups), nil
 }
 
 // ListEntries returns up to limit queued and claimed entries after the cursor, ordered by due time and then
@@ -122,7 +124,7 @@ func (im *Image) ListEntries(f ListFilter, afterDue Wall, afterSeq uint64, limit
 	slices.SortFunc(page, func(a, b *dueEntry) int { return a.duePlace().compare(b.duePlace()) })
 	rows := make([]ListedEntry, len(page))
 	for i, e := range page {
-		rows[i] = e.listed(im.permits, im.parts)
+		rows[i] = e.listed(im.permits, im.parts, im.pausedGroups)
 	}
 	return rows, nil
 }
@@ -147,7 +149,7 @@ func (im *Image) ListDead(pool string, f DeadFilter, after DeadPlace, limit int)
 	after.Letter++
 	err := im.entriesOf(pool, f.Tenant, after, func(e *dueEntry) bool {
 		if e.state == entryDead && e.matches(&f) && len(rows) < limit {
-			rows = append(rows, e.listed(im.permits, im.parts))
+			rows = append(rows, e.listed(im.permits, im.parts, im.pausedGroups))
 		}
 		return len(rows) < limit
 	})
@@ -195,7 +197,7 @@ func (im *Image) tenantNumber(pool, id string) (num uint64) {
 
 func (e *dueEntry) duePlace() place { return place{e.due, e.seq} }
 
-func (e *dueEntry) listed(permits collection.Tree[permitItem], parts collection.Tree[partItem]) ListedEntry {
+func (e *dueEntry) listed(permits collection.Tree[permitItem], parts collection.Tree[partItem], paused collection.Tree[pausedGroup]) ListedEntry {
 	row := ListedEntry{
 		Tenant: e.flow().tenant.id, Key: e.key, Category: e.category, Lane: e.flow().lane.name,
 		Route: e.queue.route.name, Group: e.queue.group, Claimed: e.state == entryClaimed,
@@ -206,6 +208,7 @@ func (e *dueEntry) listed(permits collection.Tree[permitItem], parts collection.
 		Cost: e.terms().cost, Costs: e.terms().costs, Deadline: e.deadline(),
 		LockKey: e.terms().lock, Keys: e.terms().keys, MaxHold: e.terms().maxHold, Ordered: e.terms().ordered,
 	}
+	_, row.GroupPaused = paused.Get(pausedGroup{e.flow().tenant, row.Group})
 	if row.Claimed {
 		ref := (&permitTable{live: permits, parts: parts}).claimOn(e)
 		if row.Fence, row.WorkerID = ref.permit.fence, ref.permit.worker; ref.part != nil {

@@ -54,6 +54,8 @@ type HeldTenant struct {
 	OldestAge time.Duration
 	// RetryAfter is whole milliseconds, rounded up, or Absent.
 	RetryAfter time.Duration
+	// PausedGroup is the paused group with the oldest due entry, whatever Reason is, or empty.
+	PausedGroup string
 }
 
 // HeldTotal counts the held (tenant, lane) pairs of one reason.
@@ -342,6 +344,9 @@ func (v *shedView) row(f *flow) (HeldTenant, bool) {
 func (row *flowRow) held(w Wall) HeldTenant {
 	at := &row.totals
 	h := HeldTenant{Tenant: row.tenant.id, Lane: row.lane.name, Due: at.due, Waiting: at.waiting, RetryAfter: Absent}
+	if at.paused != nil {
+		h.PausedGroup = at.paused.group
+	}
 	if at.due > 0 {
 		h.OldestAge = max(w.Sub(at.oldest), 0)
 	}

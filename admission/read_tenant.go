@@ -23,6 +23,9 @@ type TenantStatus struct {
 	Buckets []BucketHealth
 	// Unknown means that it is neither tracked nor configured. It is shown as a new tenant would start.
 	Unknown bool
+	// PausedGroups are up to 10 of its paused groups, largest first. MorePausedGroups counts the others.
+	PausedGroups     []PausedGroup
+	MorePausedGroups int64
 }
 
 // TenantStatus returns one tenant's status. An unknown tenant is shown as it would start.
@@ -35,7 +38,7 @@ func (s *State) TenantStatus(at Instant, pool, tenant string) (TenantStatus, *Er
 	if err := t.refused(); err != nil && !t.registered() {
 		return TenantStatus{}, err
 	}
-	return t.status(max(at, s.t)), nil
+	return s.statusOf(t, max(at, s.t)), nil
 }
 
 // ListTenants returns up to limit tenants that are tracked or have an override, in ID order after the given
@@ -47,7 +50,7 @@ func (s *State) ListTenants(at Instant, pool, after string, limit int) ([]Tenant
 	}
 	var list []TenantStatus
 	for id, ok := s.tenantAfter(p, after); ok && len(list) < limit; id, ok = s.tenantAfter(p, id) {
-		list = append(list, p.tenant(id).status(max(at, s.t)))
+		list = append(list, s.statusOf(p.tenant(id), max(at, s.t)))
 	}
 	return list, nil
 }
@@ -71,13 +74,14 @@ func (s *State) tenantAfter(p *pool, id string) (next string, ok bool) {
 	return next, ok
 }
 
-func (t *tenant) status(now Instant) TenantStatus {
+func (s *State) statusOf(t *tenant, now Instant) TenantStatus {
 	cfg := t.config
 	st := TenantStatus{
 		Share:  TenantPolicy{ID: t.id, Weight: cfg.weight, PreferredActive: &cfg.preferred, MaxActive: cfg.maxActive, Lane: cfg.lane.name},
 		Source: cfg.source, Paused: t.paused(), Active: t.active, Debt: t.debt(), Entries: t.entries,
 		Unknown: !t.registered() && t.unconfigured(),
 	}
+	st.PausedGroups, st.MorePausedGroups = s.due.largestPausedGroups(t)
 	for rank, most := range cfg.laneMax {
 		if most > 0 {
 			if st.Share.LaneMaxActive == nil {

@@ -132,6 +132,24 @@ def pages_and_goes_back(page: Page) -> None:
     expect(page.locator("main")).to_contain_text("There is no pool “gone%”")
 
 
+def names_a_paused_group(page: Page) -> None:
+    api.schedule("promo", "offer", group="june")
+    api.call("PolicyService/Pause", group={"tenant": "promo", "group": "june"})
+    page.goto(url + "#jobs")
+    expect(page.get_by_role("table", name="Held tenants")).to_contain_text("group june is paused")
+    shoot(page, "group-held")
+    page.goto(url + "#jobs/queued?tenant=promo")
+    expect(page.locator(".list")).to_contain_text("group june paused")
+    page.locator(".list").get_by_text("promo", exact=True).click()
+    panel = page.locator("#tenant")
+    expect(panel).to_contain_text("Due jobs of group june wait until it is resumed.")
+    shoot(page, "group-tenant")
+    act(page, "Resume group june", "Resumed group june.")
+    expect(panel).not_to_contain_text("june")
+    page.get_by_role("button", name="Close").click()
+    act(page, "Cancel job offer", "Cancelled job offer.")
+
+
 def explains_revokes_and_cancels(page: Page) -> None:
     order = {"lock_key": "order:7", "ordered": True, "group": "checkout"}
     token = api.start("shop", "charge+1", "worker-7", **order)
@@ -140,6 +158,7 @@ def explains_revokes_and_cancels(page: Page) -> None:
     expect(page.locator(".status")).to_contain_text("ordered behind 1 job with the same lock key")
     shoot(page, "job-waiting")
     act(page, "Pause group checkout", "Paused group checkout.")
+    expect(page.locator(".status")).to_contain_text("Its group checkout is paused")
     act(page, "Resume group checkout", "Resumed group checkout.")
     page.locator(".status").get_by_role("link", name="charge+1").click()
     expect(page.locator(".status")).to_contain_text("Running on worker-7. Its permit expires in")
@@ -253,6 +272,7 @@ def look(page: Page) -> None:
     redrives_a_run_of_a_recurring_job(page)
     pages_and_goes_back(page)
     explains_revokes_and_cancels(page)
+    names_a_paused_group(page)
     pauses_and_resumes(page)
     knows_no_imaginary_tenant(page)
     shows_waits(page)

@@ -23,6 +23,8 @@ func (a *agreement) lists(w admission.Wall, p *naivePool) {
 	for _, tenant := range history.Tenants {
 		dead := admission.DeadFilter{Tenant: tenant, Lane: f.Lane}
 		a.same("the dead of "+name, p.listDead(dead), a.deadPages(name, dead))
+		groups, _ := a.core.ListPausedGroups(admission.GroupFilter{Pool: name, Tenant: tenant}, admission.GroupPlace{}, 100)
+		a.same("paused groups of "+name, p.listGroups(tenant), groups)
 	}
 	held := admission.PermitFilter{Pool: name, Tenant: f.Tenant}
 	list, ages := a.n.listPermits(held)

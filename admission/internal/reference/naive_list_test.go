@@ -38,7 +38,21 @@ func (n *naive) tenantStatus(at admission.Instant, p *naivePool, tenant string) 
 		}
 	}
 	s.Share = share
+	s.PausedGroups = p.listGroups(tenant) // a history has too few groups for any to be left out
+	slices.SortStableFunc(s.PausedGroups, func(a, b admission.PausedGroup) int { return cmp.Compare(b.Queued, a.Queued) })
 	return s, nil
+}
+
+// listGroups shows a tenant's paused groups, by name.
+func (p *naivePool) listGroups(tenant string) (list []admission.PausedGroup) {
+	for _, g := range p.pausedGroups {
+		if g.tenant == tenant {
+			queued := deleteIf(p.entries, func(e *naiveEntry) bool { return !e.queued() || e.tenant != tenant || e.spec.Group != g.name })
+			list = append(list, admission.PausedGroup{Tenant: tenant, Group: g.name, Queued: int64(len(queued))})
+		}
+	}
+	slices.SortFunc(list, func(a, b admission.PausedGroup) int { return strings.Compare(a.Group, b.Group) })
+	return list
 }
 
 // sourceOf is where the numbers of a tenant come from.
@@ -62,7 +76,7 @@ func (p *naivePool) listEntries(f admission.ListFilter) []admission.ListedEntry 
 	slices.SortFunc(entries, func(a, b *naiveEntry) int {
 		return naivePoint{a.due, a.seq}.compare(naivePoint{b.due, b.seq})
 	})
-	return listed(entries)
+	return p.listed(entries)
 }
 
 // listDead shows the dead entries of a tenant, those of one key by their occurrences.
@@ -71,10 +85,10 @@ func (p *naivePool) listDead(f admission.DeadFilter) []admission.ListedEntry {
 	slices.SortFunc(entries, func(a, b *naiveEntry) int {
 		return cmp.Or(strings.Compare(a.spec.Key, b.spec.Key), cmp.Compare(a.occurrence, b.occurrence))
 	})
-	return listed(entries)
+	return p.listed(entries)
 }
 
-func listed(entries []*naiveEntry) (list []admission.ListedEntry) {
+func (p *naivePool) listed(entries []*naiveEntry) (list []admission.ListedEntry) {
 	for _, e := range entries {
 		row := admission.ListedEntry{
 			Tenant: e.tenant, Key: e.spec.Key, Category: e.spec.Category, Lane: e.lane,
@@ -82,6 +96,7 @@ func listed(entries []*naiveEntry) (list []admission.ListedEntry) {
 			DueAt: e.due, FirstDueAt: e.dueAt(), Attempts: e.attempts, MaxAttempts: e.retry.MaxAttempts,
 			History: e.history, DiedAt: e.diedAt, Dedupe: e.spec.Dedupe, RerunPending: e.rerun != nil,
 			Cost: e.spec.Cost, Costs: e.spec.Costs, Deadline: e.deadline(), MaxHold: e.spec.MaxHold,
+			GroupPaused: p.groupPaused(e.tenant, e.spec.Group),
 		}
 		if e.claim != nil {
 			row.Fence, row.WorkerID = e.claim.fence, e.claim.worker

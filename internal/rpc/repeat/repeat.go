@@ -41,7 +41,7 @@ func Safe(req any) bool {
 	case *admitv1.ReportDemandRequest, *admitv1.PutTenantsRequest, *admitv1.UpdateTenantRequest,
 		*admitv1.PauseRequest, *admitv1.ResumeRequest, *admitv1.DebugPoolRequest, *admitv1.UpgradeRequest, *admitv1.BackupRequest:
 		return true // these set a state
-	case *admitv1.ListMembersRequest, *admitv1.ListEntriesRequest, *admitv1.GetEntryRequest, *admitv1.ListDeadRequest,
+	case *admitv1.ListMembersRequest, *admitv1.ListEntriesRequest, *admitv1.GetEntryRequest, *admitv1.ListDeadRequest, *admitv1.ListPausedGroupsRequest,
 		*admitv1.GetPolicyRequest, *admitv1.ListRevisionsRequest, *admitv1.QueueHealthRequest, *admitv1.LaneHistoryRequest,
 		*admitv1.GetTenantRequest, *admitv1.ListTenantsRequest, *admitv1.ListPermitsRequest, *admitv1.GetSheddingRequest,
 		*admitv1.WatchSheddingRequest, *admitv1.TopShedRequest, *admitv1.ExplainRequest, *forwardv1.ReadPointRequest,

@@ -689,7 +689,9 @@ type Entry struct {
 	// The fence of its claim, which RevokePermits takes. 0 unless it is claimed.
 	Fence int64 `protobuf:"varint,26,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The claim holder's worker_id. Empty unless it is claimed.
-	WorkerId      string `protobuf:"bytes,27,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	WorkerId string `protobuf:"bytes,27,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// Its group is paused, so it is not claimed until the group is resumed.
+	GroupPaused   bool `protobuf:"varint,28,opt,name=group_paused,json=groupPaused,proto3" json:"group_paused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -924,6 +926,13 @@ func (x *Entry) GetWorkerId() string {
 	return ""
 }
 
+func (x *Entry) GetGroupPaused() bool {
+	if x != nil {
+		return x.GroupPaused
+	}
+	return false
+}
+
 type isEntry_Recurrence interface {
 	isEntry_Recurrence()
 }
@@ -1084,7 +1093,7 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xd6\b\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xf9\b\n" +
 	"\x05Entry\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -1115,7 +1124,8 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\bmax_hold\x18\x18 \x01(\v2\x19.google.protobuf.DurationR\amaxHold\x12,\n" +
 	"\bcatch_up\x18\x19 \x01(\x0e2\x11.admit.v1.CatchUpR\acatchUp\x12\x14\n" +
 	"\x05fence\x18\x1a \x01(\x03R\x05fence\x12\x1b\n" +
-	"\tworker_id\x18\x1b \x01(\tR\bworkerId\x1a8\n" +
+	"\tworker_id\x18\x1b \x01(\tR\bworkerId\x12!\n" +
+	"\fgroup_paused\x18\x1c \x01(\bR\vgroupPaused\x1a8\n" +
 	"\n" +
 	"CostsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

@@ -214,7 +214,10 @@ type Explanation struct {
 	Permit *PermitStanding `protobuf:"bytes,13,opt,name=permit,proto3" json:"permit,omitempty"`
 	// The tenant's recent traffic. Unset if none is counted, or the leader cannot be
 	// reached.
-	Traffic       *TenantTraffic `protobuf:"bytes,14,opt,name=traffic,proto3" json:"traffic,omitempty"`
+	Traffic *TenantTraffic `protobuf:"bytes,14,opt,name=traffic,proto3" json:"traffic,omitempty"`
+	// The paused group with the tenant's oldest due entry in this lane, or empty. It
+	// holds only its own entries, so a request may still be granted.
+	PausedGroup   string `protobuf:"bytes,15,opt,name=paused_group,json=pausedGroup,proto3" json:"paused_group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -345,6 +348,13 @@ func (x *Explanation) GetTraffic() *TenantTraffic {
 		return x.Traffic
 	}
 	return nil
+}
+
+func (x *Explanation) GetPausedGroup() string {
+	if x != nil {
+		return x.PausedGroup
+	}
+	return ""
 }
 
 // ConsultedLimit is a limit that was checked.
@@ -985,7 +995,7 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\tKeysEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
-	"\x05_cost\"\xd2\x04\n" +
+	"\x05_cost\"\xf5\x04\n" +
 	"\vExplanation\x12<\n" +
 	"\fcluster_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\vclusterTime\x12\x1b\n" +
 	"\tlog_index\x18\x02 \x01(\x04R\blogIndex\x12'\n" +
@@ -1001,7 +1011,8 @@ const file_admit_v1_explanation_proto_rawDesc = "" +
 	"\vreservation\x18\v \x01(\v2\x1a.admit.v1.TokenReservationR\vreservation\x12-\n" +
 	"\x05entry\x18\f \x01(\v2\x17.admit.v1.EntryStandingR\x05entry\x120\n" +
 	"\x06permit\x18\r \x01(\v2\x18.admit.v1.PermitStandingR\x06permit\x121\n" +
-	"\atraffic\x18\x0e \x01(\v2\x17.admit.v1.TenantTrafficR\atraffic\"a\n" +
+	"\atraffic\x18\x0e \x01(\v2\x17.admit.v1.TenantTrafficR\atraffic\x12!\n" +
+	"\fpaused_group\x18\x0f \x01(\tR\vpausedGroup\"a\n" +
 	"\x0eConsultedLimit\x12%\n" +
 	"\x05limit\x18\x01 \x01(\v2\x0f.admit.v1.LimitR\x05limit\x12(\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x10.admit.v1.ReasonR\x06reason\"\xe9\x01\n" +

@@ -51,6 +51,9 @@ func TestAllReadsAskTheLeader(t *testing.T) {
 		"GetTenant": func(ctx context.Context, stale bool) (proto.Message, error) {
 			return p.Status.GetTenant(ctx, &admitv1.GetTenantRequest{Pool: "email", Tenant: "acme", Stale: stale})
 		},
+		"ListPausedGroups": func(ctx context.Context, stale bool) (proto.Message, error) {
+			return p.Status.ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: "email", Stale: stale})
+		},
 		"ListTenants": func(ctx context.Context, stale bool) (proto.Message, error) {
 			return p.Status.ListTenants(ctx, &admitv1.ListTenantsRequest{Pool: "email", Stale: stale})
 		},

@@ -120,6 +120,8 @@ func (c *check) request(req any) {
 		c.filter(r.GetPool(), &r.Filter.Tenant)
 	case *admitv1.ListPermitsRequest:
 		c.filter(r.GetPool(), &r.Tenant)
+	case *admitv1.ListPausedGroupsRequest:
+		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.GetSheddingRequest:
 		c.filter(r.GetPool(), &r.Tenant)
 	case *admitv1.WatchSheddingRequest:

@@ -21,6 +21,7 @@ const (
 	PurgeKind   = 'p'
 	tenantKind  = 't'
 	permitKind  = 'l'
+	groupKind   = 'g'
 	sumBytes    = 8
 )
 
@@ -129,6 +130,26 @@ func (c Checker) permitPage(field, token string, f admission.PermitFilter) admis
 		return admission.PermitPlace{}
 	}
 	return admission.PermitPlace{Index: binary.BigEndian.Uint64(key), Position: binary.BigEndian.Uint32(key[8:])}
+}
+
+func groupToken(f admission.GroupFilter, at admission.GroupPlace) string {
+	return sealPage(groupKind, groupScope(f), append(binary.BigEndian.AppendUint64(nil, at.Tenant), at.Group...))
+}
+
+func (c Checker) groupPage(field, token string, f admission.GroupFilter) admission.GroupPlace {
+	if token == "" {
+		return admission.GroupPlace{}
+	}
+	key, ok := openPage(groupKind, groupScope(f), token)
+	if !ok || len(key) < 8 {
+		c.Fail(field, "is invalid; pass the previous next_page_token and keep the same filters")
+		return admission.GroupPlace{}
+	}
+	return admission.GroupPlace{Tenant: binary.BigEndian.Uint64(key), Group: string(key[8:])}
+}
+
+func groupScope(f admission.GroupFilter) []byte {
+	return strconv.AppendBool([]byte(f.Pool+"\x00"+f.Tenant+"\x00"), f.SkipEmpty)
 }
 
 func permitScope(f admission.PermitFilter) []byte { return []byte(f.Pool + "\x00" + f.Tenant) }

@@ -70,6 +70,7 @@ func WriteEntry(e admission.ListedEntry) *admitv1.Entry {
 		Lane:         e.Lane,
 		Route:        e.Route,
 		Group:        e.Group,
+		GroupPaused:  e.GroupPaused,
 		State:        admitv1.EntryState_ENTRY_STATE_QUEUED,
 		DueAt:        writeWall(e.DueAt),
 		FirstDueAt:   writeWall(e.FirstDueAt),

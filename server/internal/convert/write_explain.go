@@ -17,6 +17,7 @@ func WriteExplanation(e *admission.Explanation) *admitv1.Explanation {
 		Pool:           e.Pool,
 		Tenant:         e.Tenant,
 		Lane:           e.Lane,
+		PausedGroup:    e.PausedGroup,
 	}
 	if e.Shed != nil {
 		out.Shed = writeShed(e.Shed)

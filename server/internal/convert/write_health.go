@@ -85,9 +85,14 @@ func writeBucketHealth(b admission.BucketHealth) *admitv1.BucketHealth {
 }
 
 func WriteTenant(t admission.TenantStatus) *admitv1.TenantStatus {
+	// An inherited entitlement can exceed the cap, which PutTenants would not accept back.
+	if s := &t.Share; s.PreferredActive != nil && s.MaxActive > 0 {
+		s.PreferredActive = new(min(*s.PreferredActive, s.MaxActive))
+	}
 	out := &admitv1.TenantStatus{
 		Share: policy.TenantToProto(t.Share), Source: shareSources[t.Source], Paused: t.Paused,
 		Active: t.Active, Debt: t.Debt, Entries: t.Entries, Unknown: t.Unknown,
+		PausedGroups: writeGroups(t.PausedGroups), MorePausedGroups: t.MorePausedGroups,
 	}
 	for _, b := range t.Buckets {
 		out.Buckets = append(out.Buckets, writeBucketHealth(b))

@@ -90,13 +90,14 @@ func WriteShedding(s *admission.Shedding) *admitv1.Shedding {
 
 func WriteHeld(h admission.HeldTenant) *admitv1.HeldTenant {
 	return &admitv1.HeldTenant{
-		Tenant:     h.Tenant,
-		Lane:       h.Lane,
-		Reason:     Reasons[h.Reason],
-		Due:        h.Due,
-		Waiting:    h.Waiting,
-		OldestAge:  durationpb.New(h.OldestAge),
-		RetryAfter: Given(h.RetryAfter),
+		Tenant:      h.Tenant,
+		Lane:        h.Lane,
+		Reason:      Reasons[h.Reason],
+		Due:         h.Due,
+		Waiting:     h.Waiting,
+		OldestAge:   durationpb.New(h.OldestAge),
+		RetryAfter:  Given(h.RetryAfter),
+		PausedGroup: h.PausedGroup,
 	}
 }
 

@@ -88,7 +88,7 @@ func listEntries(ctx context.Context, c *client.Client, req *admitv1.ListEntries
 	return all, err
 }
 
-// entryTable has columns for costs, deadlines and locks only if an entry has one.
+// entryTable has columns for costs, deadlines, locks and paused groups only if an entry has one.
 func entryTable(w io.Writer, entries []*admitv1.Entry) {
 	head := "DUE TENANT KEY LANE ROUTE STATE ATTEMPTS RECURS"
 	wide := slices.ContainsFunc(entries, func(e *admitv1.Entry) bool {
@@ -101,6 +101,10 @@ func entryTable(w io.Writer, entries []*admitv1.Entry) {
 	if locks {
 		head += " LOCK"
 	}
+	paused := slices.ContainsFunc(entries, (*admitv1.Entry).GetGroupPaused)
+	if paused {
+		head += " PAUSED-GROUP"
+	}
 	cli.Table(w, head, func(row func(...any)) {
 		for _, e := range entries {
 			cells := []any{cli.Moment(e.GetDueAt()), e.GetTenant(), e.GetKey(), e.GetLane(), e.GetRoute(),
@@ -110,6 +114,11 @@ func entryTable(w io.Writer, entries []*admitv1.Entry) {
 			}
 			if locks {
 				cells = append(cells, e.GetLockKey())
+			}
+			if e.GetGroupPaused() {
+				cells = append(cells, e.GetGroup())
+			} else if paused {
+				cells = append(cells, "")
 			}
 			row(cells...)
 		}

@@ -87,7 +87,7 @@ func tenantStanding(w io.Writer, t *admitv1.TenantStatus, held *admitv1.Shedding
 	tenant.TenantParts(w, t)
 	if len(held.GetHeld()) > 0 {
 		fmt.Fprintln(w)
-		cli.Table(w, heldHead, func(row func(...any)) { heldRows(row, held.GetHeld()) })
+		heldTable(w, held.GetHeld())
 	}
 	fmt.Fprintln(w, "\nnext request:")
 }
@@ -106,6 +106,9 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 	} else if e.GetLine() != nil {
 		fmt.Fprintf(w, "not held in lane %s\n", e.GetLane())
 	}
+	if group := holdingGroup(e); group != "" {
+		fmt.Fprintf(w, "paused group %s holds its entries; to resume it: admitctl group resume %s %s %[1]s\n", group, e.GetPool(), e.GetTenant())
+	}
 	if s := e.GetShare(); s != nil {
 		shareText(w, s)
 	}
@@ -121,6 +124,17 @@ func explanationText(w io.Writer, e *admitv1.Explanation) {
 	if len(e.GetLimits()) > 0 {
 		limitsText(w, e.GetLimits())
 	}
+}
+
+// holdingGroup returns the paused group of an explained entry or, for a request, one with due entries in its lane.
+func holdingGroup(e *admitv1.Explanation) string {
+	switch entry := e.GetEntry().GetEntry(); {
+	case entry.GetGroupPaused():
+		return entry.GetGroup()
+	case entry == nil && e.GetPermit() == nil:
+		return e.GetPausedGroup()
+	}
+	return ""
 }
 
 // freedBy says what lets a refused request pass, and when.

@@ -10,10 +10,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
 	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	"github.com/admitd/admit/cmd/admitctl/internal/tenant"
 	admitv1 "github.com/admitd/admit/proto/admit/v1"
 )
 
@@ -92,6 +95,10 @@ func (a *app) shedNow(ctx context.Context, c *client.Client, pool string, f *she
 	if err != nil {
 		return err
 	}
+	groups, err := a.pausedGroups(ctx, c, pool, f)
+	if err != nil {
+		return err
+	}
 	req := &admitv1.TopShedRequest{Pool: pool, N: f.top, Tenant: f.tenant, Lane: f.lane, Reason: why, LongWindow: f.long}
 	if f.all || f.tenant != "" {
 		all, err := allShed(ctx, c, &admitv1.GetSheddingRequest{Pool: pool, Tenant: f.tenant, Lane: f.lane, Reason: why})
@@ -107,6 +114,7 @@ func (a *app) shedNow(ctx context.Context, c *client.Client, pool string, f *she
 		}
 		return a.Print(all, func(w io.Writer) {
 			shedPage(w, all)
+			groupsText(w, groups)
 			trafficView{top.GetTraffic(), f.long}.write(w)
 		})
 	}
@@ -115,14 +123,15 @@ func (a *app) shedNow(ctx context.Context, c *client.Client, pool string, f *she
 		return err
 	}
 	return a.Print(top, func(w io.Writer) {
-		cli.Table(w, heldHead, func(row func(...any)) {
-			for _, t := range top.GetTenants() {
-				heldRows(row, t.GetHeld())
-			}
-		})
-		if len(top.GetTenants()) == 0 {
+		var held []*admitv1.HeldTenant
+		for _, t := range top.GetTenants() {
+			held = append(held, t.GetHeld()...)
+		}
+		heldTable(w, held)
+		if len(held)+len(groups.GetGroups()) == 0 {
 			fmt.Fprintln(w, "(no held work matches)")
 		}
+		groupsText(w, groups)
 		trafficView{top.GetTraffic(), f.long}.write(w)
 	})
 }
@@ -191,15 +200,45 @@ func shedPage(w io.Writer, s *admitv1.Shedding) {
 		fmt.Fprintf(w, "held: %d for %s\n", held.GetTenants(), cli.APIName(held.GetReason(), "REASON_"))
 	}
 	if len(s.GetHeld()) > 0 {
-		cli.Table(w, heldHead, func(row func(...any)) { heldRows(row, s.GetHeld()) })
+		heldTable(w, s.GetHeld())
 	}
 }
 
-const heldHead = "TENANT LANE REASON DUE WAITING OLDEST RETRY"
+// heldTable has a column for paused groups only if a row has one.
+func heldTable(w io.Writer, held []*admitv1.HeldTenant) {
+	head := "TENANT LANE REASON DUE WAITING OLDEST RETRY"
+	groups := slices.ContainsFunc(held, func(h *admitv1.HeldTenant) bool { return h.GetPausedGroup() != "" })
+	if groups {
+		head += " PAUSED-GROUP"
+	}
+	cli.Table(w, head, func(row func(...any)) {
+		for _, h := range held {
+			cells := []any{h.GetTenant(), h.GetLane(), cli.APIName(h.GetReason(), "REASON_"), h.GetDue(), h.GetWaiting(),
+				cli.Rough(h.GetOldestAge()), cli.Rough(h.GetRetryAfter())}
+			if groups {
+				cells = append(cells, h.GetPausedGroup())
+			}
+			row(cells...)
+		}
+	})
+}
 
-func heldRows(row func(...any), held []*admitv1.HeldTenant) {
-	for _, h := range held {
-		row(h.GetTenant(), h.GetLane(), cli.APIName(h.GetReason(), "REASON_"), h.GetDue(), h.GetWaiting(),
-			cli.Rough(h.GetOldestAge()), cli.Rough(h.GetRetryAfter()))
+// pausedGroups returns the first paused groups that have entries. The held rows miss those of a tenant
+// whose other work can run.
+func (a *app) pausedGroups(ctx context.Context, c *client.Client, pool string, f *shedFlags) (*admitv1.ListPausedGroupsResponse, error) {
+	if a.Output != cli.OutputText || f.lane != "" || f.reason != "" && f.reason != "PAUSED" {
+		return nil, nil
+	}
+	resp, err := c.Status().ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: pool, Tenant: f.tenant, SkipEmpty: true, PageSize: 10})
+	if status.Code(err) == codes.Unimplemented { // an older node
+		return nil, nil
+	}
+	return resp, err
+}
+
+func groupsText(w io.Writer, page *admitv1.ListPausedGroupsResponse) {
+	if len(page.GetGroups()) > 0 {
+		fmt.Fprintln(w)
+		tenant.GroupTable(w, page.GetGroups(), page.GetNextPageToken() != "")
 	}
 }

@@ -15,6 +15,6 @@ func Commands(shared *cli.App) []*cobra.Command {
 		a.tenantCommand(),
 		a.pausableCommand("lane", "LANE", "marketing"),
 		a.bucketCommand(),
-		a.pausableCommand("group", "TENANT GROUP", "acme run-1"),
+		a.groupCommand(),
 	}
 }

@@ -112,4 +112,7 @@ func TenantParts(w io.Writer, t *admitv1.TenantStatus) {
 	if len(t.GetBuckets()) > 0 {
 		cli.BucketTable(w, t.GetBuckets())
 	}
+	if len(t.GetPausedGroups()) > 0 {
+		GroupTable(w, t.GetPausedGroups(), t.GetMorePausedGroups() > 0)
+	}
 }

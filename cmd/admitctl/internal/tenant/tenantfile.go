@@ -43,6 +43,11 @@ func newTenantFile(name string, defaults *admitv1.Tenant, format bulk.Format) *t
 		WithDefaults: func(t *admitv1.Tenant) *admitv1.Tenant {
 			merged := proto.CloneOf(defaults)
 			proto.Merge(merged, t) // replaces a bucket or lane as a whole
+			for name, b := range t.GetBuckets() {
+				if b.GetBlocked() { // an export also has the numbers that the block overrides
+					merged.Buckets[name] = &admitv1.BucketOverride{Blocked: true}
+				}
+			}
 			return merged
 		},
 		Check: func(row fileRow) error {

@@ -48,10 +48,11 @@ function status(why, entry) {
       permit.expires_in && `Its permit expires in ${span(permit.expires_in)}${permit.at_max_hold ? ", at its max_hold" : " unless it is renewed"}.`];
   }
   const due = due_in !== undefined && `${number(entry.attempts) ? "The next attempt is due" : "Due"} in ${span(due_in)}. `;
-  const paused = reason(why.shed?.reason) === "PAUSED" && because(why.shed.reason) + " ";
+  const group = entry.group_paused && ["Its group ", text(entry.group), " is paused. "];
+  const paused = group || reason(why.shed?.reason) === "PAUSED" && because(why.shed.reason) + " ";
   if (waits_for) return [paused, due, "It is ordered behind ", plural(why.entry.ahead, "job"), " with the same lock key. The first is ", jobLink(entry.tenant, waits_for), "."];
   if (due) return [paused, due];
-  return [why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} ${clears(why.shed)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",
+  return [group, why.shed ? [h("b", {}, reason(why.shed.reason)), `: ${because(why.shed.reason)} ${clears(why.shed)} `] : "Due, and no limit holds it back: it waits for a worker to ask. ",
     number(why.entry.ahead) > 0 && `${plural(why.entry.ahead, "job")} of this tenant ahead of it. `, ahead(why)];
 }
 

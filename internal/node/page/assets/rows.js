@@ -26,7 +26,7 @@ const jobColumns = {
   state: stateTag,
   tenant: (e) => tenantLink(e.tenant),
   lane: (e) => e.lane,
-  due: (e) => time(e.due_at),
+  due: (e) => [time(e.due_at), e.group_paused && [" ", h("span", { class: "tag warn" }, "group ", text(e.group), " paused")]],
   died: (e) => time(e.died_at),
   attempts: (e) => `${count(e.attempts)} of ${count(e.max_attempts)}`,
   "lock key": (e) => text(e.lock_key),
@@ -51,7 +51,7 @@ export function permitTable(pool, caption, permits, none) {
 }
 
 // withButtons adds a column for the buttons, if any row has one.
-function withButtons(caption, columns, rows, none) {
+export function withButtons(caption, columns, rows, none) {
   if (!rows.some((row) => row.buttons.some(Boolean))) return table(caption, columns, rows, none);
   return table(caption, [...columns, { name: "actions", class: "n" }],
     rows.map((row) => ({ key: row.key, cells: [...row.cells, h("span", { class: "buttons" }, row.buttons)] })), none);

@@ -7,6 +7,7 @@ import { gauge } from "./quota.js";
 import { go, here, inPool } from "./route.js";
 import { ahead, limitTable } from "./limits.js";
 import { pauseButton } from "./actions.js";
+import { text, withButtons } from "./rows.js";
 
 const dialog = document.getElementById("tenant");
 let open = null;
@@ -70,6 +71,7 @@ const unknown = () => h("p", { "data-key": "unknown" }, "This pool has no tenant
 
 const known = () => [
   standing(open.status),
+  open.status.paused_groups && pausedGroups(open.status),
   open.traffic && recent(open.traffic.tenants?.[0]),
   open.status.buckets && h("section", { "data-key": "quota", class: "why" }, h("h3", {}, "Quota left", h("small", {}, "tokens")),
     h("ul", { class: "gauges" }, open.status.buckets.map((b) => gauge(b, open.policy, { tenant: open.status })))),
@@ -91,6 +93,14 @@ function standing(t) {
       pauseButton(open.pool, { tenant: open.name }, t.paused)));
 }
 
+function pausedGroups({ paused_groups: groups, more_paused_groups: more }) {
+  const rows = groups.map(({ tenant, group, queued }) =>
+    ({ key: group, cells: [text(group), count(queued)], buttons: [pauseButton(open.pool, { group: { tenant, group } }, true)] }));
+  return h("section", { "data-key": "groups", class: "why" }, h("h3", {}, "Paused groups"),
+    withButtons("Paused groups", [{ name: "group" }, { name: "queued jobs", class: "n" }], rows),
+    more && h("p", { class: "note" }, `And ${count(more)} more. To see all, use admitctl group list.`));
+}
+
 function recent(traffic) {
   const rows = Object.values(periods).map((period) => {
     const c = counts(traffic, period), atLeast = c.maxError > 0 ? "≥ " : "";
@@ -103,9 +113,10 @@ function recent(traffic) {
 
 // explained tells why one more request in a lane would wait, and what for.
 function explained(lane, e) {
-  const shed = e.shed;
+  const shed = e.shed, held = shed ? reason(shed.reason) : e.paused_group && "group paused";
   return h("section", { "data-key": "why " + lane, "data-why": lane, class: "why" },
-    h("h3", {}, "Lane ", lane, shed ? h("span", { class: "tag warn" }, reason(shed.reason)) : h("span", { class: "tag good" }, "available")),
+    h("h3", {}, "Lane ", lane, held ? h("span", { class: "tag warn" }, held) : h("span", { class: "tag good" }, "available")),
+    e.paused_group && h("p", {}, "Due jobs of group ", h("b", {}, text(e.paused_group)), " wait until it is resumed."),
     h("p", {}, shed ? because(shed.reason) + " " + clears(shed) : "A request of cost 1 would be admitted now.", " ", ahead(e)),
     limitTable("Limits in lane " + lane, e));
 }

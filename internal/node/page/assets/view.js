@@ -83,7 +83,7 @@ function held(pool, seen) {
     table("Held tenants", [{ name: "tenant" }, { name: "lane" }, { name: "reason" }, { name: "jobs due", class: "n" }, { name: "callers waiting", class: "n" }, { name: "oldest job", class: "n" }, { name: "clears", class: "n" }],
       rows.slice(0, 100).map((r) => ({
         key: r.tenant + " " + r.lane,
-        cells: [tenantLink(r.tenant, r.lane), r.lane, h("span", { title: because(r.reason) }, reason(r.reason)), count(r.due), count(r.waiting),
+        cells: [tenantLink(r.tenant, r.lane), r.lane, h("span", { title: because(r.reason) }, reason(r.reason), r.paused_group && h("small", {}, " group ", h("bdi", {}, r.paused_group), " is paused")), count(r.due), count(r.waiting),
           seconds(r.oldest_age) ? span(r.oldest_age) : "–", freedBy(r)],
       })), none));
 }

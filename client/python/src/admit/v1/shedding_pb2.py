@@ -16,7 +16,7 @@ _sym_db = _symbol_database.Default()
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x61\x64mit/v1/shedding.proto\x12\x08\x61\x64mit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xc7\x02\n\x08Shedding\x12/\n\x0c\x63luster_time\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x02 \x01(\x04\x12\x17\n\x0fpolicy_revision\x18\x03 \x01(\x03\x12\"\n\x05lanes\x18\x04 \x03(\x0b\x32\x13.admit.v1.LaneState\x12\"\n\x04held\x18\x05 \x03(\x0b\x32\x14.admit.v1.HeldTenant\x12#\n\x06totals\x18\x06 \x03(\x0b\x32\x13.admit.v1.HeldTotal\x12\x0c\n\x04more\x18\x07 \x01(\x08\x12&\n\x03\x61ge\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\ttruncated\x18\t \x01(\x08\x12(\n\x07traffic\x18\n \x01(\x0b\x32\x17.admit.v1.TenantTraffic\"i\n\tLaneState\x12\x0c\n\x04lane\x18\x01 \x01(\t\x12\r\n\x05\x64\x65pth\x18\x02 \x01(\x03\x12-\n\noldest_age\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08yielding\x18\x04 \x01(\x08\"\xc9\x01\n\nHeldTenant\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\x0c\n\x04lane\x18\x02 \x01(\t\x12 \n\x06reason\x18\x03 \x01(\x0e\x32\x10.admit.v1.Reason\x12\x0b\n\x03\x64ue\x18\x04 \x01(\x03\x12\x0f\n\x07waiting\x18\x05 \x01(\x03\x12-\n\noldest_age\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0bretry_after\x18\x07 \x01(\x0b\x32\x19.google.protobuf.Duration\">\n\tHeldTotal\x12 \n\x06reason\x18\x01 \x01(\x0e\x32\x10.admit.v1.Reason\x12\x0f\n\x07tenants\x18\x02 \x01(\x03\"\x8f\x01\n\rTenantTraffic\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12,\n\x0blast_minute\x18\x02 \x01(\x0b\x32\x17.admit.v1.TrafficCounts\x12\x30\n\x0flast_15_minutes\x18\x03 \x01(\x0b\x32\x17.admit.v1.TrafficCounts\x12\x0e\n\x06weight\x18\x04 \x01(\x03\"\xb6\x01\n\rTrafficCounts\x12\x0f\n\x07granted\x18\x01 \x01(\x03\x12\x0c\n\x04\x63ost\x18\x02 \x01(\x03\x12\x0f\n\x07refused\x18\x03 \x01(\x03\x12(\n\x08refusals\x18\x04 \x03(\x0b\x32\x16.admit.v1.RefusalCount\x12\r\n\x05usage\x18\x05 \x01(\x03\x12\x11\n\tmax_error\x18\x06 \x01(\x03\x12)\n\x06window\x18\x07 \x01(\x0b\x32\x19.google.protobuf.Duration\"?\n\x0cRefusalCount\x12 \n\x06reason\x18\x01 \x01(\x0e\x32\x10.admit.v1.Reason\x12\r\n\x05\x63ount\x18\x02 \x01(\x03*\x94\x04\n\x06Reason\x12\x16\n\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n\x16REASON_NEVER_GRANTABLE\x10\x01\x12\x14\n\x10REASON_DUPLICATE\x10\x02\x12\x11\n\rREASON_PAUSED\x10\x03\x12\x12\n\x0eREASON_BLOCKED\x10\x04\x12\x14\n\x10REASON_EXHAUSTED\x10\x05\x12\x15\n\x11REASON_QUEUE_FULL\x10\x06\x12\x16\n\x12REASON_CARDINALITY\x10\x07\x12\x15\n\x11REASON_BATCH_ONLY\x10\x08\x12\x15\n\x11REASON_TENANT_CAP\x10\t\x12\x13\n\x0fREASON_LANE_CAP\x10\n\x12\x13\n\x0fREASON_NODE_CAP\x10\x0b\x12\x14\n\x10REASON_LOCK_BUSY\x10\x0c\x12\x16\n\x12REASON_TENANT_RATE\x10\r\x12\x15\n\x11REASON_LANE_YIELD\x10\x0e\x12\x1a\n\x16REASON_PROVIDER_PAUSED\x10\x0f\x12\x13\n\x0fREASON_POOL_CAP\x10\x10\x12\x14\n\x10REASON_POOL_RATE\x10\x11\x12\x17\n\x13REASON_RECLAIM_WAIT\x10\x12\x12\x14\n\x10REASON_CYCLE_CAP\x10\x13\x12\x15\n\x11REASON_BATCH_FULL\x10\x14\x12\x13\n\x0fREASON_KEY_RATE\x10\x15\x12\x15\n\x11REASON_FAIR_SHARE\x10\x16\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x61\x64mit/v1/shedding.proto\x12\x08\x61\x64mit.v1\x1a\x1egoogle/protobuf/duration.proto\"\xc7\x02\n\x08Shedding\x12/\n\x0c\x63luster_time\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\tlog_index\x18\x02 \x01(\x04\x12\x17\n\x0fpolicy_revision\x18\x03 \x01(\x03\x12\"\n\x05lanes\x18\x04 \x03(\x0b\x32\x13.admit.v1.LaneState\x12\"\n\x04held\x18\x05 \x03(\x0b\x32\x14.admit.v1.HeldTenant\x12#\n\x06totals\x18\x06 \x03(\x0b\x32\x13.admit.v1.HeldTotal\x12\x0c\n\x04more\x18\x07 \x01(\x08\x12&\n\x03\x61ge\x18\x08 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x11\n\ttruncated\x18\t \x01(\x08\x12(\n\x07traffic\x18\n \x01(\x0b\x32\x17.admit.v1.TenantTraffic\"i\n\tLaneState\x12\x0c\n\x04lane\x18\x01 \x01(\t\x12\r\n\x05\x64\x65pth\x18\x02 \x01(\x03\x12-\n\noldest_age\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x10\n\x08yielding\x18\x04 \x01(\x08\"\xdf\x01\n\nHeldTenant\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12\x0c\n\x04lane\x18\x02 \x01(\t\x12 \n\x06reason\x18\x03 \x01(\x0e\x32\x10.admit.v1.Reason\x12\x0b\n\x03\x64ue\x18\x04 \x01(\x03\x12\x0f\n\x07waiting\x18\x05 \x01(\x03\x12-\n\noldest_age\x18\x06 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0bretry_after\x18\x07 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x14\n\x0cpaused_group\x18\x08 \x01(\t\">\n\tHeldTotal\x12 \n\x06reason\x18\x01 \x01(\x0e\x32\x10.admit.v1.Reason\x12\x0f\n\x07tenants\x18\x02 \x01(\x03\"\x8f\x01\n\rTenantTraffic\x12\x0e\n\x06tenant\x18\x01 \x01(\t\x12,\n\x0blast_minute\x18\x02 \x01(\x0b\x32\x17.admit.v1.TrafficCounts\x12\x30\n\x0flast_15_minutes\x18\x03 \x01(\x0b\x32\x17.admit.v1.TrafficCounts\x12\x0e\n\x06weight\x18\x04 \x01(\x03\"\xb6\x01\n\rTrafficCounts\x12\x0f\n\x07granted\x18\x01 \x01(\x03\x12\x0c\n\x04\x63ost\x18\x02 \x01(\x03\x12\x0f\n\x07refused\x18\x03 \x01(\x03\x12(\n\x08refusals\x18\x04 \x03(\x0b\x32\x16.admit.v1.RefusalCount\x12\r\n\x05usage\x18\x05 \x01(\x03\x12\x11\n\tmax_error\x18\x06 \x01(\x03\x12)\n\x06window\x18\x07 \x01(\x0b\x32\x19.google.protobuf.Duration\"?\n\x0cRefusalCount\x12 \n\x06reason\x18\x01 \x01(\x0e\x32\x10.admit.v1.Reason\x12\r\n\x05\x63ount\x18\x02 \x01(\x03*\x94\x04\n\x06Reason\x12\x16\n\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n\x16REASON_NEVER_GRANTABLE\x10\x01\x12\x14\n\x10REASON_DUPLICATE\x10\x02\x12\x11\n\rREASON_PAUSED\x10\x03\x12\x12\n\x0eREASON_BLOCKED\x10\x04\x12\x14\n\x10REASON_EXHAUSTED\x10\x05\x12\x15\n\x11REASON_QUEUE_FULL\x10\x06\x12\x16\n\x12REASON_CARDINALITY\x10\x07\x12\x15\n\x11REASON_BATCH_ONLY\x10\x08\x12\x15\n\x11REASON_TENANT_CAP\x10\t\x12\x13\n\x0fREASON_LANE_CAP\x10\n\x12\x13\n\x0fREASON_NODE_CAP\x10\x0b\x12\x14\n\x10REASON_LOCK_BUSY\x10\x0c\x12\x16\n\x12REASON_TENANT_RATE\x10\r\x12\x15\n\x11REASON_LANE_YIELD\x10\x0e\x12\x1a\n\x16REASON_PROVIDER_PAUSED\x10\x0f\x12\x13\n\x0fREASON_POOL_CAP\x10\x10\x12\x14\n\x10REASON_POOL_RATE\x10\x11\x12\x17\n\x13REASON_RECLAIM_WAIT\x10\x12\x12\x14\n\x10REASON_CYCLE_CAP\x10\x13\x12\x15\n\x11REASON_BATCH_FULL\x10\x14\x12\x13\n\x0fREASON_KEY_RATE\x10\x15\x12\x15\n\x11REASON_FAIR_SHARE\x10\x16\x42\x30Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -24,20 +24,20 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'admit.v1.shedding_pb2', _gl
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z.github.com/admitd/admit/proto/admit/v1;admitv1'
-  _globals['_REASON']._serialized_start=1171
-  _globals['_REASON']._serialized_end=1703
+  _globals['_REASON']._serialized_start=1193
+  _globals['_REASON']._serialized_end=1725
   _globals['_SHEDDING']._serialized_start=70
   _globals['_SHEDDING']._serialized_end=397
   _globals['_LANESTATE']._serialized_start=399
   _globals['_LANESTATE']._serialized_end=504
   _globals['_HELDTENANT']._serialized_start=507
-  _globals['_HELDTENANT']._serialized_end=708
-  _globals['_HELDTOTAL']._serialized_start=710
-  _globals['_HELDTOTAL']._serialized_end=772
-  _globals['_TENANTTRAFFIC']._serialized_start=775
-  _globals['_TENANTTRAFFIC']._serialized_end=918
-  _globals['_TRAFFICCOUNTS']._serialized_start=921
-  _globals['_TRAFFICCOUNTS']._serialized_end=1103
-  _globals['_REFUSALCOUNT']._serialized_start=1105
-  _globals['_REFUSALCOUNT']._serialized_end=1168
+  _globals['_HELDTENANT']._serialized_end=730
+  _globals['_HELDTOTAL']._serialized_start=732
+  _globals['_HELDTOTAL']._serialized_end=794
+  _globals['_TENANTTRAFFIC']._serialized_start=797
+  _globals['_TENANTTRAFFIC']._serialized_end=940
+  _globals['_TRAFFICCOUNTS']._serialized_start=943
+  _globals['_TRAFFICCOUNTS']._serialized_end=1125
+  _globals['_REFUSALCOUNT']._serialized_start=1127
+  _globals['_REFUSALCOUNT']._serialized_end=1190
 # @@protoc_insertion_point(module_scope)

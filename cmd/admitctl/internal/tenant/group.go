@@ -1,0 +1,70 @@
+package tenant
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/admitd/admit/client"
+	"github.com/admitd/admit/cmd/admitctl/internal/cli"
+	admitv1 "github.com/admitd/admit/proto/admit/v1"
+)
+
+func (a *app) groupCommand() *cobra.Command {
+	cmd := a.pausableCommand("group", "TENANT GROUP", "acme run-1")
+	cmd.Short = "Pause and resume groups, and list the paused ones"
+	cmd.AddCommand(a.groupListCommand())
+	return cmd
+}
+
+func (a *app) groupListCommand() *cobra.Command {
+	var f cli.ListFlags
+	req := &admitv1.ListPausedGroupsRequest{}
+	cmd := &cobra.Command{
+		Use:     "list POOL",
+		Short:   "List paused groups",
+		Long:    `List paused groups, with the number of their queued entries, due or not.`,
+		Example: "  admitctl group list email --tenant acme",
+		Args:    cobra.ExactArgs(1),
+	}
+	cmd.Flags().StringVar(&req.Tenant, "tenant", "", "filter by tenant")
+	cmd.Flags().BoolVar(&req.SkipEmpty, "skip-empty", false, "leave out groups without queued entries")
+	cmd.Flags().IntVar(&f.Limit, "limit", 100, "maximum number of results; 0 for all")
+	cmd.RunE = a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, args []string) error {
+		if err := f.Check(); err != nil {
+			return err
+		}
+		all := &admitv1.ListPausedGroupsResponse{}
+		err := f.EachPage(func(size int32, token string) (int, string, error) {
+			req.Pool, req.PageSize, req.PageToken = args[0], size, token
+			resp, err := c.Status().ListPausedGroups(ctx, req)
+			all.Groups = append(all.Groups, resp.GetGroups()...)
+			all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
+			return len(all.Groups), all.NextPageToken, err
+		})
+		if status.Code(err) == codes.Unimplemented {
+			return errors.New("this server cannot list groups; connect to a node, and upgrade it if it is older than admitctl")
+		} else if err != nil {
+			return err
+		}
+		return a.Print(all, func(w io.Writer) { GroupTable(w, all.GetGroups(), all.GetNextPageToken() != "") })
+	})
+	return cmd
+}
+
+// GroupTable prints paused groups. more means that some were left out.
+func GroupTable(w io.Writer, groups []*admitv1.PausedGroup, more bool) {
+	cli.Table(w, "TENANT PAUSED-GROUP QUEUED", func(row func(...any)) {
+		for _, g := range groups {
+			row(g.GetTenant(), g.GetGroup(), g.GetQueued())
+		}
+	})
+	if more {
+		fmt.Fprintln(w, `(more are paused; "group list POOL --limit 0" shows all)`)
+	}
+}
