@@ -1,7 +1,6 @@
 package input
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -104,7 +103,7 @@ func HidesPair(list string) bool { return nextPair.MatchString(list) }
 // checkPairs lets a quoted pair through, which pflag reads as CSV.
 func checkPairs(s string) (string, error) {
 	if HidesPair(s) && !strings.HasPrefix(s, `"`) {
-		return "", errors.New(`expected commas between pairs; if this is one value, quote its pair as '"name=a;b=c"'`)
+		return "", &AmbiguousError{`expected commas between pairs; if this is one value, quote its pair as '"name=a;b=c"'`}
 	}
 	return s, nil
 }
