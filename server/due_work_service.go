@@ -165,3 +165,26 @@ func (s *dueWorkService) PurgeDead(ctx context.Context, in *admitv1.PurgeDeadReq
 	next := convert.CursorToken(convert.PurgeKind, pool, filter, res.Next)
 	return &admitv1.PurgeDeadResponse{Purged: int32(res.Count), NextPageToken: next, Decided: convert.WritePlace(answer.Place)}, nil
 }
+
+func (s *dueWorkService) ListPausedGroups(ctx context.Context, in *admitv1.ListPausedGroupsRequest) (*admitv1.ListPausedGroupsResponse, error) {
+	l, err := convert.ReadListPausedGroups(in)
+	if err != nil {
+		return nil, err
+	}
+	var rows []admission.PausedGroup
+	var failed *admission.Error
+	var index uint64
+	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, _ admission.Instant, _ admission.Wall) {
+		index = st.Index()
+		rows, failed = st.ListPausedGroups(l.Filter, l.After, l.Size+1)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if failed != nil {
+		return nil, failed
+	}
+	out := convert.WritePausedGroups(index, l, rows)
+	out.Age = old
+	return out, nil
+}

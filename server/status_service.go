@@ -116,29 +116,6 @@ func (s *statusService) ListTenants(ctx context.Context, in *admitv1.ListTenants
 	return out, nil
 }
 
-func (s *statusService) ListPausedGroups(ctx context.Context, in *admitv1.ListPausedGroupsRequest) (*admitv1.ListPausedGroupsResponse, error) {
-	l, err := convert.ReadListPausedGroups(in)
-	if err != nil {
-		return nil, err
-	}
-	var rows []admission.PausedGroup
-	var failed *admission.Error
-	var index uint64
-	old, err := s.reads.view(ctx, in.GetStale(), func(st *admission.State, _ admission.Instant, _ admission.Wall) {
-		index = st.Index()
-		rows, failed = st.ListPausedGroups(l.Filter, l.After, l.Size+1)
-	})
-	if err != nil {
-		return nil, err
-	}
-	if failed != nil {
-		return nil, failed
-	}
-	out := convert.WritePausedGroups(index, l, rows)
-	out.Age = old
-	return out, nil
-}
-
 // DebugPool is for the leader alone: it has to lead now to answer.
 func (s *statusService) DebugPool(ctx context.Context, in *admitv1.DebugPoolRequest) (*admitv1.DebugPoolResponse, error) {
 	pool, span, err := convert.ReadDebugPool(in)

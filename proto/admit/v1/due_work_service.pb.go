@@ -1314,6 +1314,172 @@ func (x *PurgeDeadResponse) GetDecided() *LogPosition {
 	return nil
 }
 
+// ListPausedGroupsRequest selects a page.
+type ListPausedGroupsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool. Required.
+	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	// Filter by tenant. Empty means all.
+	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// Leave out groups without queued entries.
+	SkipEmpty bool `protobuf:"varint,3,opt,name=skip_empty,json=skipEmpty,proto3" json:"skip_empty,omitempty"`
+	// Maximum groups to return, 1 to 1000. 0 means 100.
+	PageSize int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The previous next_page_token, or empty for the first page.
+	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Read local state without contacting the leader. Works without a leader;
+	// `age` in the response reports the staleness.
+	Stale         bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPausedGroupsRequest) Reset() {
+	*x = ListPausedGroupsRequest{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPausedGroupsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPausedGroupsRequest) ProtoMessage() {}
+
+func (x *ListPausedGroupsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPausedGroupsRequest.ProtoReflect.Descriptor instead.
+func (*ListPausedGroupsRequest) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ListPausedGroupsRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *ListPausedGroupsRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *ListPausedGroupsRequest) GetSkipEmpty() bool {
+	if x != nil {
+		return x.SkipEmpty
+	}
+	return false
+}
+
+func (x *ListPausedGroupsRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListPausedGroupsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListPausedGroupsRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
+// ListPausedGroupsResponse is a page of paused groups.
+type ListPausedGroupsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The page.
+	Groups []*PausedGroup `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
+	// The token for the next page. Empty on the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// The log index that this response reflects.
+	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// With `stale`: time since the node last got the leader's log index (0 on the
+	// leader, unset if never). Unset for linearizable reads.
+	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPausedGroupsResponse) Reset() {
+	*x = ListPausedGroupsResponse{}
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPausedGroupsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPausedGroupsResponse) ProtoMessage() {}
+
+func (x *ListPausedGroupsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_due_work_service_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPausedGroupsResponse.ProtoReflect.Descriptor instead.
+func (*ListPausedGroupsResponse) Descriptor() ([]byte, []int) {
+	return file_admit_v1_due_work_service_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ListPausedGroupsResponse) GetGroups() []*PausedGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *ListPausedGroupsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListPausedGroupsResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+func (x *ListPausedGroupsResponse) GetAge() *durationpb.Duration {
+	if x != nil {
+		return x.Age
+	}
+	return nil
+}
+
 var File_admit_v1_due_work_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_due_work_service_proto_rawDesc = "" +
@@ -1422,7 +1588,21 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\x11PurgeDeadResponse\x12\x16\n" +
 	"\x06purged\x18\x01 \x01(\x05R\x06purged\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12/\n" +
-	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided2\xf4\x03\n" +
+	"\adecided\x18\x03 \x01(\v2\x15.admit.v1.LogPositionR\adecided\"\xb6\x01\n" +
+	"\x17ListPausedGroupsRequest\x12\x12\n" +
+	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1d\n" +
+	"\n" +
+	"skip_empty\x18\x03 \x01(\bR\tskipEmpty\x12\x1b\n" +
+	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\x12\x14\n" +
+	"\x05stale\x18\x06 \x01(\bR\x05stale\"\xbb\x01\n" +
+	"\x18ListPausedGroupsResponse\x12-\n" +
+	"\x06groups\x18\x01 \x03(\v2\x15.admit.v1.PausedGroupR\x06groups\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
+	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
+	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age2\xcf\x04\n" +
 	"\x0eDueWorkService\x12A\n" +
 	"\bSchedule\x12\x19.admit.v1.ScheduleRequest\x1a\x1a.admit.v1.ScheduleResponse\x12G\n" +
 	"\n" +
@@ -1431,7 +1611,8 @@ const file_admit_v1_due_work_service_proto_rawDesc = "" +
 	"\bGetEntry\x12\x19.admit.v1.GetEntryRequest\x1a\x1a.admit.v1.GetEntryResponse\x12A\n" +
 	"\bListDead\x12\x19.admit.v1.ListDeadRequest\x1a\x1a.admit.v1.ListDeadResponse\x12>\n" +
 	"\aRedrive\x12\x18.admit.v1.RedriveRequest\x1a\x19.admit.v1.RedriveResponse\x12D\n" +
-	"\tPurgeDead\x12\x1a.admit.v1.PurgeDeadRequest\x1a\x1b.admit.v1.PurgeDeadResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
+	"\tPurgeDead\x12\x1a.admit.v1.PurgeDeadRequest\x1a\x1b.admit.v1.PurgeDeadResponse\x12Y\n" +
+	"\x10ListPausedGroups\x12!.admit.v1.ListPausedGroupsRequest\x1a\".admit.v1.ListPausedGroupsResponseB0Z.github.com/admitd/admit/proto/admit/v1;admitv1b\x06proto3"
 
 var (
 	file_admit_v1_due_work_service_proto_rawDescOnce sync.Once
@@ -1446,78 +1627,85 @@ func file_admit_v1_due_work_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_due_work_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_due_work_service_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_admit_v1_due_work_service_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_admit_v1_due_work_service_proto_goTypes = []any{
-	(ScheduleResult_Status)(0),    // 0: admit.v1.ScheduleResult.Status
-	(*ScheduleRequest)(nil),       // 1: admit.v1.ScheduleRequest
-	(*ScheduleResponse)(nil),      // 2: admit.v1.ScheduleResponse
-	(*ScheduleResult)(nil),        // 3: admit.v1.ScheduleResult
-	(*UnscheduleRequest)(nil),     // 4: admit.v1.UnscheduleRequest
-	(*UnscheduleResponse)(nil),    // 5: admit.v1.UnscheduleResponse
-	(*ListEntriesRequest)(nil),    // 6: admit.v1.ListEntriesRequest
-	(*ListEntriesResponse)(nil),   // 7: admit.v1.ListEntriesResponse
-	(*GetEntryRequest)(nil),       // 8: admit.v1.GetEntryRequest
-	(*GetEntryResponse)(nil),      // 9: admit.v1.GetEntryResponse
-	(*DeadFilter)(nil),            // 10: admit.v1.DeadFilter
-	(*ListDeadRequest)(nil),       // 11: admit.v1.ListDeadRequest
-	(*ListDeadResponse)(nil),      // 12: admit.v1.ListDeadResponse
-	(*RedriveRequest)(nil),        // 13: admit.v1.RedriveRequest
-	(*RedriveResponse)(nil),       // 14: admit.v1.RedriveResponse
-	(*PurgeDeadRequest)(nil),      // 15: admit.v1.PurgeDeadRequest
-	(*PurgeDeadResponse)(nil),     // 16: admit.v1.PurgeDeadResponse
-	(*EntrySpec)(nil),             // 17: admit.v1.EntrySpec
-	(*Shedding)(nil),              // 18: admit.v1.Shedding
-	(*LogPosition)(nil),           // 19: admit.v1.LogPosition
-	(Reason)(0),                   // 20: admit.v1.Reason
-	(*ItemError)(nil),             // 21: admit.v1.ItemError
-	(*timestamppb.Timestamp)(nil), // 22: google.protobuf.Timestamp
-	(EntryState)(0),               // 23: admit.v1.EntryState
-	(*Entry)(nil),                 // 24: admit.v1.Entry
-	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
-	(Outcome)(0),                  // 26: admit.v1.Outcome
+	(ScheduleResult_Status)(0),       // 0: admit.v1.ScheduleResult.Status
+	(*ScheduleRequest)(nil),          // 1: admit.v1.ScheduleRequest
+	(*ScheduleResponse)(nil),         // 2: admit.v1.ScheduleResponse
+	(*ScheduleResult)(nil),           // 3: admit.v1.ScheduleResult
+	(*UnscheduleRequest)(nil),        // 4: admit.v1.UnscheduleRequest
+	(*UnscheduleResponse)(nil),       // 5: admit.v1.UnscheduleResponse
+	(*ListEntriesRequest)(nil),       // 6: admit.v1.ListEntriesRequest
+	(*ListEntriesResponse)(nil),      // 7: admit.v1.ListEntriesResponse
+	(*GetEntryRequest)(nil),          // 8: admit.v1.GetEntryRequest
+	(*GetEntryResponse)(nil),         // 9: admit.v1.GetEntryResponse
+	(*DeadFilter)(nil),               // 10: admit.v1.DeadFilter
+	(*ListDeadRequest)(nil),          // 11: admit.v1.ListDeadRequest
+	(*ListDeadResponse)(nil),         // 12: admit.v1.ListDeadResponse
+	(*RedriveRequest)(nil),           // 13: admit.v1.RedriveRequest
+	(*RedriveResponse)(nil),          // 14: admit.v1.RedriveResponse
+	(*PurgeDeadRequest)(nil),         // 15: admit.v1.PurgeDeadRequest
+	(*PurgeDeadResponse)(nil),        // 16: admit.v1.PurgeDeadResponse
+	(*ListPausedGroupsRequest)(nil),  // 17: admit.v1.ListPausedGroupsRequest
+	(*ListPausedGroupsResponse)(nil), // 18: admit.v1.ListPausedGroupsResponse
+	(*EntrySpec)(nil),                // 19: admit.v1.EntrySpec
+	(*Shedding)(nil),                 // 20: admit.v1.Shedding
+	(*LogPosition)(nil),              // 21: admit.v1.LogPosition
+	(Reason)(0),                      // 22: admit.v1.Reason
+	(*ItemError)(nil),                // 23: admit.v1.ItemError
+	(*timestamppb.Timestamp)(nil),    // 24: google.protobuf.Timestamp
+	(EntryState)(0),                  // 25: admit.v1.EntryState
+	(*Entry)(nil),                    // 26: admit.v1.Entry
+	(*durationpb.Duration)(nil),      // 27: google.protobuf.Duration
+	(Outcome)(0),                     // 28: admit.v1.Outcome
+	(*PausedGroup)(nil),              // 29: admit.v1.PausedGroup
 }
 var file_admit_v1_due_work_service_proto_depIdxs = []int32{
-	17, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
+	19, // 0: admit.v1.ScheduleRequest.entries:type_name -> admit.v1.EntrySpec
 	3,  // 1: admit.v1.ScheduleResponse.results:type_name -> admit.v1.ScheduleResult
-	18, // 2: admit.v1.ScheduleResponse.shedding:type_name -> admit.v1.Shedding
-	19, // 3: admit.v1.ScheduleResponse.decided:type_name -> admit.v1.LogPosition
+	20, // 2: admit.v1.ScheduleResponse.shedding:type_name -> admit.v1.Shedding
+	21, // 3: admit.v1.ScheduleResponse.decided:type_name -> admit.v1.LogPosition
 	0,  // 4: admit.v1.ScheduleResult.status:type_name -> admit.v1.ScheduleResult.Status
-	20, // 5: admit.v1.ScheduleResult.reason:type_name -> admit.v1.Reason
-	21, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
-	19, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
-	22, // 8: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
-	23, // 9: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
-	24, // 10: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
-	25, // 11: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
-	24, // 12: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
-	25, // 13: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
-	26, // 14: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
+	22, // 5: admit.v1.ScheduleResult.reason:type_name -> admit.v1.Reason
+	23, // 6: admit.v1.ScheduleResult.error:type_name -> admit.v1.ItemError
+	21, // 7: admit.v1.UnscheduleResponse.decided:type_name -> admit.v1.LogPosition
+	24, // 8: admit.v1.ListEntriesRequest.due_before:type_name -> google.protobuf.Timestamp
+	25, // 9: admit.v1.ListEntriesRequest.state:type_name -> admit.v1.EntryState
+	26, // 10: admit.v1.ListEntriesResponse.entries:type_name -> admit.v1.Entry
+	27, // 11: admit.v1.ListEntriesResponse.age:type_name -> google.protobuf.Duration
+	26, // 12: admit.v1.GetEntryResponse.entry:type_name -> admit.v1.Entry
+	27, // 13: admit.v1.GetEntryResponse.age:type_name -> google.protobuf.Duration
+	28, // 14: admit.v1.DeadFilter.outcome:type_name -> admit.v1.Outcome
 	10, // 15: admit.v1.ListDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	24, // 16: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
-	25, // 17: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
+	26, // 16: admit.v1.ListDeadResponse.entries:type_name -> admit.v1.Entry
+	27, // 17: admit.v1.ListDeadResponse.age:type_name -> google.protobuf.Duration
 	10, // 18: admit.v1.RedriveRequest.filter:type_name -> admit.v1.DeadFilter
-	19, // 19: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
+	21, // 19: admit.v1.RedriveResponse.decided:type_name -> admit.v1.LogPosition
 	10, // 20: admit.v1.PurgeDeadRequest.filter:type_name -> admit.v1.DeadFilter
-	19, // 21: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
-	1,  // 22: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
-	4,  // 23: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
-	6,  // 24: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
-	8,  // 25: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
-	11, // 26: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
-	13, // 27: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
-	15, // 28: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
-	2,  // 29: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
-	5,  // 30: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
-	7,  // 31: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
-	9,  // 32: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
-	12, // 33: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
-	14, // 34: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
-	16, // 35: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
-	29, // [29:36] is the sub-list for method output_type
-	22, // [22:29] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	21, // 21: admit.v1.PurgeDeadResponse.decided:type_name -> admit.v1.LogPosition
+	29, // 22: admit.v1.ListPausedGroupsResponse.groups:type_name -> admit.v1.PausedGroup
+	27, // 23: admit.v1.ListPausedGroupsResponse.age:type_name -> google.protobuf.Duration
+	1,  // 24: admit.v1.DueWorkService.Schedule:input_type -> admit.v1.ScheduleRequest
+	4,  // 25: admit.v1.DueWorkService.Unschedule:input_type -> admit.v1.UnscheduleRequest
+	6,  // 26: admit.v1.DueWorkService.ListEntries:input_type -> admit.v1.ListEntriesRequest
+	8,  // 27: admit.v1.DueWorkService.GetEntry:input_type -> admit.v1.GetEntryRequest
+	11, // 28: admit.v1.DueWorkService.ListDead:input_type -> admit.v1.ListDeadRequest
+	13, // 29: admit.v1.DueWorkService.Redrive:input_type -> admit.v1.RedriveRequest
+	15, // 30: admit.v1.DueWorkService.PurgeDead:input_type -> admit.v1.PurgeDeadRequest
+	17, // 31: admit.v1.DueWorkService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
+	2,  // 32: admit.v1.DueWorkService.Schedule:output_type -> admit.v1.ScheduleResponse
+	5,  // 33: admit.v1.DueWorkService.Unschedule:output_type -> admit.v1.UnscheduleResponse
+	7,  // 34: admit.v1.DueWorkService.ListEntries:output_type -> admit.v1.ListEntriesResponse
+	9,  // 35: admit.v1.DueWorkService.GetEntry:output_type -> admit.v1.GetEntryResponse
+	12, // 36: admit.v1.DueWorkService.ListDead:output_type -> admit.v1.ListDeadResponse
+	14, // 37: admit.v1.DueWorkService.Redrive:output_type -> admit.v1.RedriveResponse
+	16, // 38: admit.v1.DueWorkService.PurgeDead:output_type -> admit.v1.PurgeDeadResponse
+	18, // 39: admit.v1.DueWorkService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
+	32, // [32:40] is the sub-list for method output_type
+	24, // [24:32] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_due_work_service_proto_init() }
@@ -1536,7 +1724,7 @@ func file_admit_v1_due_work_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_due_work_service_proto_rawDesc), len(file_admit_v1_due_work_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   16,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,13 +19,14 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	DueWorkService_Schedule_FullMethodName    = "/admit.v1.DueWorkService/Schedule"
-	DueWorkService_Unschedule_FullMethodName  = "/admit.v1.DueWorkService/Unschedule"
-	DueWorkService_ListEntries_FullMethodName = "/admit.v1.DueWorkService/ListEntries"
-	DueWorkService_GetEntry_FullMethodName    = "/admit.v1.DueWorkService/GetEntry"
-	DueWorkService_ListDead_FullMethodName    = "/admit.v1.DueWorkService/ListDead"
-	DueWorkService_Redrive_FullMethodName     = "/admit.v1.DueWorkService/Redrive"
-	DueWorkService_PurgeDead_FullMethodName   = "/admit.v1.DueWorkService/PurgeDead"
+	DueWorkService_Schedule_FullMethodName         = "/admit.v1.DueWorkService/Schedule"
+	DueWorkService_Unschedule_FullMethodName       = "/admit.v1.DueWorkService/Unschedule"
+	DueWorkService_ListEntries_FullMethodName      = "/admit.v1.DueWorkService/ListEntries"
+	DueWorkService_GetEntry_FullMethodName         = "/admit.v1.DueWorkService/GetEntry"
+	DueWorkService_ListDead_FullMethodName         = "/admit.v1.DueWorkService/ListDead"
+	DueWorkService_Redrive_FullMethodName          = "/admit.v1.DueWorkService/Redrive"
+	DueWorkService_PurgeDead_FullMethodName        = "/admit.v1.DueWorkService/PurgeDead"
+	DueWorkService_ListPausedGroups_FullMethodName = "/admit.v1.DueWorkService/ListPausedGroups"
 )
 
 // DueWorkServiceClient is the client API for DueWorkService service.
@@ -93,6 +94,11 @@ type DueWorkServiceClient interface {
 	// PurgeDead permanently deletes dead entries, with the same order, limits and
 	// errors as Redrive.
 	PurgeDead(ctx context.Context, in *PurgeDeadRequest, opts ...grpc.CallOption) (*PurgeDeadResponse, error)
+	// ListPausedGroups lists paused groups. A tenant's groups are adjacent and ordered
+	// by name. A group that stays paused appears on exactly one page.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
+	ListPausedGroups(ctx context.Context, in *ListPausedGroupsRequest, opts ...grpc.CallOption) (*ListPausedGroupsResponse, error)
 }
 
 type dueWorkServiceClient struct {
@@ -173,6 +179,16 @@ func (c *dueWorkServiceClient) PurgeDead(ctx context.Context, in *PurgeDeadReque
 	return out, nil
 }
 
+func (c *dueWorkServiceClient) ListPausedGroups(ctx context.Context, in *ListPausedGroupsRequest, opts ...grpc.CallOption) (*ListPausedGroupsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListPausedGroupsResponse)
+	err := c.cc.Invoke(ctx, DueWorkService_ListPausedGroups_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DueWorkServiceServer is the server API for DueWorkService service.
 // All implementations must embed UnimplementedDueWorkServiceServer
 // for forward compatibility.
@@ -238,6 +254,11 @@ type DueWorkServiceServer interface {
 	// PurgeDead permanently deletes dead entries, with the same order, limits and
 	// errors as Redrive.
 	PurgeDead(context.Context, *PurgeDeadRequest) (*PurgeDeadResponse, error)
+	// ListPausedGroups lists paused groups. A tenant's groups are adjacent and ordered
+	// by name. A group that stays paused appears on exactly one page.
+	//
+	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
+	ListPausedGroups(context.Context, *ListPausedGroupsRequest) (*ListPausedGroupsResponse, error)
 	mustEmbedUnimplementedDueWorkServiceServer()
 }
 
@@ -268,6 +289,9 @@ func (UnimplementedDueWorkServiceServer) Redrive(context.Context, *RedriveReques
 }
 func (UnimplementedDueWorkServiceServer) PurgeDead(context.Context, *PurgeDeadRequest) (*PurgeDeadResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PurgeDead not implemented")
+}
+func (UnimplementedDueWorkServiceServer) ListPausedGroups(context.Context, *ListPausedGroupsRequest) (*ListPausedGroupsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListPausedGroups not implemented")
 }
 func (UnimplementedDueWorkServiceServer) mustEmbedUnimplementedDueWorkServiceServer() {}
 func (UnimplementedDueWorkServiceServer) testEmbeddedByValue()                        {}
@@ -416,6 +440,24 @@ func _DueWorkService_PurgeDead_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DueWorkService_ListPausedGroups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListPausedGroupsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DueWorkServiceServer).ListPausedGroups(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DueWorkService_ListPausedGroups_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DueWorkServiceServer).ListPausedGroups(ctx, req.(*ListPausedGroupsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // DueWorkService_ServiceDesc is the grpc.ServiceDesc for DueWorkService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -450,6 +492,10 @@ var DueWorkService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PurgeDead",
 			Handler:    _DueWorkService_PurgeDead_Handler,
+		},
+		{
+			MethodName: "ListPausedGroups",
+			Handler:    _DueWorkService_ListPausedGroups_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

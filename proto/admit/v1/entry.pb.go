@@ -1034,6 +1034,70 @@ func (x *Attempt) GetFailureCode() string {
 	return ""
 }
 
+// PausedGroup is a group of entries that an operator paused.
+type PausedGroup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The tenant.
+	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The group's name.
+	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	// Its queued entries, due or not. A group without entries stays paused.
+	Queued        int64 `protobuf:"varint,3,opt,name=queued,proto3" json:"queued,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PausedGroup) Reset() {
+	*x = PausedGroup{}
+	mi := &file_admit_v1_entry_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PausedGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PausedGroup) ProtoMessage() {}
+
+func (x *PausedGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_v1_entry_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PausedGroup.ProtoReflect.Descriptor instead.
+func (*PausedGroup) Descriptor() ([]byte, []int) {
+	return file_admit_v1_entry_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PausedGroup) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *PausedGroup) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *PausedGroup) GetQueued() int64 {
+	if x != nil {
+		return x.Queued
+	}
+	return 0
+}
+
 var File_admit_v1_entry_proto protoreflect.FileDescriptor
 
 const file_admit_v1_entry_proto_rawDesc = "" +
@@ -1140,7 +1204,11 @@ const file_admit_v1_entry_proto_rawDesc = "" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x11.admit.v1.OutcomeR\aoutcome\x125\n" +
 	"\bended_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12\x1b\n" +
 	"\tworker_id\x18\x04 \x01(\tR\bworkerId\x12!\n" +
-	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode*p\n" +
+	"\ffailure_code\x18\x05 \x01(\tR\vfailureCode\"S\n" +
+	"\vPausedGroup\x12\x16\n" +
+	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
+	"\x06queued\x18\x03 \x01(\x03R\x06queued*p\n" +
 	"\n" +
 	"EntryState\x12\x1b\n" +
 	"\x17ENTRY_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
@@ -1165,7 +1233,7 @@ func file_admit_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_admit_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_admit_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_admit_v1_entry_proto_goTypes = []any{
 	(EntryState)(0),               // 0: admit.v1.EntryState
 	(CatchUp)(0),                  // 1: admit.v1.CatchUp
@@ -1173,42 +1241,43 @@ var file_admit_v1_entry_proto_goTypes = []any{
 	(*Claim)(nil),                 // 3: admit.v1.Claim
 	(*Entry)(nil),                 // 4: admit.v1.Entry
 	(*Attempt)(nil),               // 5: admit.v1.Attempt
-	nil,                           // 6: admit.v1.EntrySpec.CostsEntry
-	nil,                           // 7: admit.v1.EntrySpec.KeysEntry
-	nil,                           // 8: admit.v1.Claim.CostsEntry
-	nil,                           // 9: admit.v1.Entry.CostsEntry
-	nil,                           // 10: admit.v1.Entry.KeysEntry
-	(*timestamppb.Timestamp)(nil), // 11: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 12: google.protobuf.Duration
-	(*Permit)(nil),                // 13: admit.v1.Permit
-	(Outcome)(0),                  // 14: admit.v1.Outcome
+	(*PausedGroup)(nil),           // 6: admit.v1.PausedGroup
+	nil,                           // 7: admit.v1.EntrySpec.CostsEntry
+	nil,                           // 8: admit.v1.EntrySpec.KeysEntry
+	nil,                           // 9: admit.v1.Claim.CostsEntry
+	nil,                           // 10: admit.v1.Entry.CostsEntry
+	nil,                           // 11: admit.v1.Entry.KeysEntry
+	(*timestamppb.Timestamp)(nil), // 12: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 13: google.protobuf.Duration
+	(*Permit)(nil),                // 14: admit.v1.Permit
+	(Outcome)(0),                  // 15: admit.v1.Outcome
 }
 var file_admit_v1_entry_proto_depIdxs = []int32{
-	11, // 0: admit.v1.EntrySpec.due_at:type_name -> google.protobuf.Timestamp
-	12, // 1: admit.v1.EntrySpec.due_in:type_name -> google.protobuf.Duration
-	12, // 2: admit.v1.EntrySpec.every:type_name -> google.protobuf.Duration
-	6,  // 3: admit.v1.EntrySpec.costs:type_name -> admit.v1.EntrySpec.CostsEntry
-	11, // 4: admit.v1.EntrySpec.deadline_at:type_name -> google.protobuf.Timestamp
-	12, // 5: admit.v1.EntrySpec.deadline_in:type_name -> google.protobuf.Duration
-	7,  // 6: admit.v1.EntrySpec.keys:type_name -> admit.v1.EntrySpec.KeysEntry
-	12, // 7: admit.v1.EntrySpec.max_hold:type_name -> google.protobuf.Duration
+	12, // 0: admit.v1.EntrySpec.due_at:type_name -> google.protobuf.Timestamp
+	13, // 1: admit.v1.EntrySpec.due_in:type_name -> google.protobuf.Duration
+	13, // 2: admit.v1.EntrySpec.every:type_name -> google.protobuf.Duration
+	7,  // 3: admit.v1.EntrySpec.costs:type_name -> admit.v1.EntrySpec.CostsEntry
+	12, // 4: admit.v1.EntrySpec.deadline_at:type_name -> google.protobuf.Timestamp
+	13, // 5: admit.v1.EntrySpec.deadline_in:type_name -> google.protobuf.Duration
+	8,  // 6: admit.v1.EntrySpec.keys:type_name -> admit.v1.EntrySpec.KeysEntry
+	13, // 7: admit.v1.EntrySpec.max_hold:type_name -> google.protobuf.Duration
 	1,  // 8: admit.v1.EntrySpec.catch_up:type_name -> admit.v1.CatchUp
-	13, // 9: admit.v1.Claim.permit:type_name -> admit.v1.Permit
-	11, // 10: admit.v1.Claim.due_at:type_name -> google.protobuf.Timestamp
-	8,  // 11: admit.v1.Claim.costs:type_name -> admit.v1.Claim.CostsEntry
+	14, // 9: admit.v1.Claim.permit:type_name -> admit.v1.Permit
+	12, // 10: admit.v1.Claim.due_at:type_name -> google.protobuf.Timestamp
+	9,  // 11: admit.v1.Claim.costs:type_name -> admit.v1.Claim.CostsEntry
 	0,  // 12: admit.v1.Entry.state:type_name -> admit.v1.EntryState
-	11, // 13: admit.v1.Entry.due_at:type_name -> google.protobuf.Timestamp
-	11, // 14: admit.v1.Entry.first_due_at:type_name -> google.protobuf.Timestamp
-	12, // 15: admit.v1.Entry.every:type_name -> google.protobuf.Duration
+	12, // 13: admit.v1.Entry.due_at:type_name -> google.protobuf.Timestamp
+	12, // 14: admit.v1.Entry.first_due_at:type_name -> google.protobuf.Timestamp
+	13, // 15: admit.v1.Entry.every:type_name -> google.protobuf.Duration
 	5,  // 16: admit.v1.Entry.history:type_name -> admit.v1.Attempt
-	11, // 17: admit.v1.Entry.died_at:type_name -> google.protobuf.Timestamp
-	9,  // 18: admit.v1.Entry.costs:type_name -> admit.v1.Entry.CostsEntry
-	11, // 19: admit.v1.Entry.deadline_at:type_name -> google.protobuf.Timestamp
-	10, // 20: admit.v1.Entry.keys:type_name -> admit.v1.Entry.KeysEntry
-	12, // 21: admit.v1.Entry.max_hold:type_name -> google.protobuf.Duration
+	12, // 17: admit.v1.Entry.died_at:type_name -> google.protobuf.Timestamp
+	10, // 18: admit.v1.Entry.costs:type_name -> admit.v1.Entry.CostsEntry
+	12, // 19: admit.v1.Entry.deadline_at:type_name -> google.protobuf.Timestamp
+	11, // 20: admit.v1.Entry.keys:type_name -> admit.v1.Entry.KeysEntry
+	13, // 21: admit.v1.Entry.max_hold:type_name -> google.protobuf.Duration
 	1,  // 22: admit.v1.Entry.catch_up:type_name -> admit.v1.CatchUp
-	14, // 23: admit.v1.Attempt.outcome:type_name -> admit.v1.Outcome
-	11, // 24: admit.v1.Attempt.ended_at:type_name -> google.protobuf.Timestamp
+	15, // 23: admit.v1.Attempt.outcome:type_name -> admit.v1.Outcome
+	12, // 24: admit.v1.Attempt.ended_at:type_name -> google.protobuf.Timestamp
 	25, // [25:25] is the sub-list for method output_type
 	25, // [25:25] is the sub-list for method input_type
 	25, // [25:25] is the sub-list for extension type_name
@@ -1240,7 +1309,7 @@ func file_admit_v1_entry_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_entry_proto_rawDesc), len(file_admit_v1_entry_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

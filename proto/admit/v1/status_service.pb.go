@@ -595,236 +595,6 @@ func (x *TenantStatus) GetMorePausedGroups() int64 {
 	return 0
 }
 
-// PausedGroup is a group of entries that an operator paused.
-type PausedGroup struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The tenant.
-	Tenant string `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The group's name.
-	Group string `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
-	// Its queued entries, due or not. A group without entries stays paused.
-	Queued        int64 `protobuf:"varint,3,opt,name=queued,proto3" json:"queued,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *PausedGroup) Reset() {
-	*x = PausedGroup{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[7]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *PausedGroup) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*PausedGroup) ProtoMessage() {}
-
-func (x *PausedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[7]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use PausedGroup.ProtoReflect.Descriptor instead.
-func (*PausedGroup) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{7}
-}
-
-func (x *PausedGroup) GetTenant() string {
-	if x != nil {
-		return x.Tenant
-	}
-	return ""
-}
-
-func (x *PausedGroup) GetGroup() string {
-	if x != nil {
-		return x.Group
-	}
-	return ""
-}
-
-func (x *PausedGroup) GetQueued() int64 {
-	if x != nil {
-		return x.Queued
-	}
-	return 0
-}
-
-// ListPausedGroupsRequest selects a page.
-type ListPausedGroupsRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The pool. Required.
-	Pool string `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	// Filter by tenant. Empty means all.
-	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// Leave out groups without queued entries.
-	SkipEmpty bool `protobuf:"varint,3,opt,name=skip_empty,json=skipEmpty,proto3" json:"skip_empty,omitempty"`
-	// Maximum groups to return, 1 to 1000. 0 means 100.
-	PageSize int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// The previous next_page_token, or empty for the first page.
-	PageToken string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Read local state without contacting the leader. Works without a leader;
-	// `age` in the response reports the staleness.
-	Stale         bool `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListPausedGroupsRequest) Reset() {
-	*x = ListPausedGroupsRequest{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[8]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListPausedGroupsRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListPausedGroupsRequest) ProtoMessage() {}
-
-func (x *ListPausedGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[8]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListPausedGroupsRequest.ProtoReflect.Descriptor instead.
-func (*ListPausedGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{8}
-}
-
-func (x *ListPausedGroupsRequest) GetPool() string {
-	if x != nil {
-		return x.Pool
-	}
-	return ""
-}
-
-func (x *ListPausedGroupsRequest) GetTenant() string {
-	if x != nil {
-		return x.Tenant
-	}
-	return ""
-}
-
-func (x *ListPausedGroupsRequest) GetSkipEmpty() bool {
-	if x != nil {
-		return x.SkipEmpty
-	}
-	return false
-}
-
-func (x *ListPausedGroupsRequest) GetPageSize() int32 {
-	if x != nil {
-		return x.PageSize
-	}
-	return 0
-}
-
-func (x *ListPausedGroupsRequest) GetPageToken() string {
-	if x != nil {
-		return x.PageToken
-	}
-	return ""
-}
-
-func (x *ListPausedGroupsRequest) GetStale() bool {
-	if x != nil {
-		return x.Stale
-	}
-	return false
-}
-
-// ListPausedGroupsResponse is a page of paused groups.
-type ListPausedGroupsResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The page.
-	Groups []*PausedGroup `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
-	// The token for the next page. Empty on the last page.
-	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// The log index that this response reflects.
-	LogIndex uint64 `protobuf:"varint,3,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// With `stale`: time since the node last got the leader's log index (0 on the
-	// leader, unset if never). Unset for linearizable reads.
-	Age           *durationpb.Duration `protobuf:"bytes,4,opt,name=age,proto3" json:"age,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListPausedGroupsResponse) Reset() {
-	*x = ListPausedGroupsResponse{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[9]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListPausedGroupsResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListPausedGroupsResponse) ProtoMessage() {}
-
-func (x *ListPausedGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[9]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListPausedGroupsResponse.ProtoReflect.Descriptor instead.
-func (*ListPausedGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{9}
-}
-
-func (x *ListPausedGroupsResponse) GetGroups() []*PausedGroup {
-	if x != nil {
-		return x.Groups
-	}
-	return nil
-}
-
-func (x *ListPausedGroupsResponse) GetNextPageToken() string {
-	if x != nil {
-		return x.NextPageToken
-	}
-	return ""
-}
-
-func (x *ListPausedGroupsResponse) GetLogIndex() uint64 {
-	if x != nil {
-		return x.LogIndex
-	}
-	return 0
-}
-
-func (x *ListPausedGroupsResponse) GetAge() *durationpb.Duration {
-	if x != nil {
-		return x.Age
-	}
-	return nil
-}
-
 // ListPermitsRequest selects a page.
 type ListPermitsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -845,7 +615,7 @@ type ListPermitsRequest struct {
 
 func (x *ListPermitsRequest) Reset() {
 	*x = ListPermitsRequest{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[10]
+	mi := &file_admit_v1_status_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -857,7 +627,7 @@ func (x *ListPermitsRequest) String() string {
 func (*ListPermitsRequest) ProtoMessage() {}
 
 func (x *ListPermitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[10]
+	mi := &file_admit_v1_status_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -870,7 +640,7 @@ func (x *ListPermitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPermitsRequest.ProtoReflect.Descriptor instead.
 func (*ListPermitsRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{10}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListPermitsRequest) GetPool() string {
@@ -928,7 +698,7 @@ type ListPermitsResponse struct {
 
 func (x *ListPermitsResponse) Reset() {
 	*x = ListPermitsResponse{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[11]
+	mi := &file_admit_v1_status_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -940,7 +710,7 @@ func (x *ListPermitsResponse) String() string {
 func (*ListPermitsResponse) ProtoMessage() {}
 
 func (x *ListPermitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[11]
+	mi := &file_admit_v1_status_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -953,7 +723,7 @@ func (x *ListPermitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPermitsResponse.ProtoReflect.Descriptor instead.
 func (*ListPermitsResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{11}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListPermitsResponse) GetPermits() []*ListedPermit {
@@ -1028,7 +798,7 @@ type ListedPermit struct {
 
 func (x *ListedPermit) Reset() {
 	*x = ListedPermit{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[12]
+	mi := &file_admit_v1_status_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +810,7 @@ func (x *ListedPermit) String() string {
 func (*ListedPermit) ProtoMessage() {}
 
 func (x *ListedPermit) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[12]
+	mi := &file_admit_v1_status_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +823,7 @@ func (x *ListedPermit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedPermit.ProtoReflect.Descriptor instead.
 func (*ListedPermit) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{12}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListedPermit) GetFence() int64 {
@@ -1167,7 +937,7 @@ type PermitAges struct {
 
 func (x *PermitAges) Reset() {
 	*x = PermitAges{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[13]
+	mi := &file_admit_v1_status_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1179,7 +949,7 @@ func (x *PermitAges) String() string {
 func (*PermitAges) ProtoMessage() {}
 
 func (x *PermitAges) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[13]
+	mi := &file_admit_v1_status_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1192,7 +962,7 @@ func (x *PermitAges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PermitAges.ProtoReflect.Descriptor instead.
 func (*PermitAges) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{13}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PermitAges) GetUnder() *durationpb.Duration {
@@ -1229,7 +999,7 @@ type GetSheddingRequest struct {
 
 func (x *GetSheddingRequest) Reset() {
 	*x = GetSheddingRequest{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[14]
+	mi := &file_admit_v1_status_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1241,7 +1011,7 @@ func (x *GetSheddingRequest) String() string {
 func (*GetSheddingRequest) ProtoMessage() {}
 
 func (x *GetSheddingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[14]
+	mi := &file_admit_v1_status_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1254,7 +1024,7 @@ func (x *GetSheddingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSheddingRequest.ProtoReflect.Descriptor instead.
 func (*GetSheddingRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{14}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetSheddingRequest) GetPool() string {
@@ -1308,7 +1078,7 @@ type GetSheddingResponse struct {
 
 func (x *GetSheddingResponse) Reset() {
 	*x = GetSheddingResponse{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[15]
+	mi := &file_admit_v1_status_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1320,7 +1090,7 @@ func (x *GetSheddingResponse) String() string {
 func (*GetSheddingResponse) ProtoMessage() {}
 
 func (x *GetSheddingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[15]
+	mi := &file_admit_v1_status_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1333,7 +1103,7 @@ func (x *GetSheddingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSheddingResponse.ProtoReflect.Descriptor instead.
 func (*GetSheddingResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{15}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetSheddingResponse) GetShedding() *Shedding {
@@ -1371,7 +1141,7 @@ type WatchSheddingRequest struct {
 
 func (x *WatchSheddingRequest) Reset() {
 	*x = WatchSheddingRequest{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[16]
+	mi := &file_admit_v1_status_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1383,7 +1153,7 @@ func (x *WatchSheddingRequest) String() string {
 func (*WatchSheddingRequest) ProtoMessage() {}
 
 func (x *WatchSheddingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[16]
+	mi := &file_admit_v1_status_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1396,7 +1166,7 @@ func (x *WatchSheddingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSheddingRequest.ProtoReflect.Descriptor instead.
 func (*WatchSheddingRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{16}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WatchSheddingRequest) GetPool() string {
@@ -1448,7 +1218,7 @@ type WatchSheddingResponse struct {
 
 func (x *WatchSheddingResponse) Reset() {
 	*x = WatchSheddingResponse{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[17]
+	mi := &file_admit_v1_status_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1460,7 +1230,7 @@ func (x *WatchSheddingResponse) String() string {
 func (*WatchSheddingResponse) ProtoMessage() {}
 
 func (x *WatchSheddingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[17]
+	mi := &file_admit_v1_status_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1473,7 +1243,7 @@ func (x *WatchSheddingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSheddingResponse.ProtoReflect.Descriptor instead.
 func (*WatchSheddingResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{17}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WatchSheddingResponse) GetShedding() *Shedding {
@@ -1516,7 +1286,7 @@ type TopShedRequest struct {
 
 func (x *TopShedRequest) Reset() {
 	*x = TopShedRequest{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[18]
+	mi := &file_admit_v1_status_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1528,7 +1298,7 @@ func (x *TopShedRequest) String() string {
 func (*TopShedRequest) ProtoMessage() {}
 
 func (x *TopShedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[18]
+	mi := &file_admit_v1_status_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1541,7 +1311,7 @@ func (x *TopShedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopShedRequest.ProtoReflect.Descriptor instead.
 func (*TopShedRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{18}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TopShedRequest) GetPool() string {
@@ -1623,7 +1393,7 @@ type TopShedResponse struct {
 
 func (x *TopShedResponse) Reset() {
 	*x = TopShedResponse{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[19]
+	mi := &file_admit_v1_status_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1635,7 +1405,7 @@ func (x *TopShedResponse) String() string {
 func (*TopShedResponse) ProtoMessage() {}
 
 func (x *TopShedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[19]
+	mi := &file_admit_v1_status_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1648,7 +1418,7 @@ func (x *TopShedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopShedResponse.ProtoReflect.Descriptor instead.
 func (*TopShedResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{19}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TopShedResponse) GetTenants() []*TopTenant {
@@ -1701,7 +1471,7 @@ type TopTenant struct {
 
 func (x *TopTenant) Reset() {
 	*x = TopTenant{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[20]
+	mi := &file_admit_v1_status_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1713,7 +1483,7 @@ func (x *TopTenant) String() string {
 func (*TopTenant) ProtoMessage() {}
 
 func (x *TopTenant) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[20]
+	mi := &file_admit_v1_status_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1726,7 +1496,7 @@ func (x *TopTenant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopTenant.ProtoReflect.Descriptor instead.
 func (*TopTenant) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{20}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TopTenant) GetTenant() string {
@@ -1764,7 +1534,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[21]
+	mi := &file_admit_v1_status_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1546,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[21]
+	mi := &file_admit_v1_status_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1559,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{21}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ExplainResponse) GetExplanation() *Explanation {
@@ -1820,7 +1590,7 @@ type QueueHealthRequest struct {
 
 func (x *QueueHealthRequest) Reset() {
 	*x = QueueHealthRequest{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[22]
+	mi := &file_admit_v1_status_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1832,7 +1602,7 @@ func (x *QueueHealthRequest) String() string {
 func (*QueueHealthRequest) ProtoMessage() {}
 
 func (x *QueueHealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[22]
+	mi := &file_admit_v1_status_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1845,7 +1615,7 @@ func (x *QueueHealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueHealthRequest.ProtoReflect.Descriptor instead.
 func (*QueueHealthRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{22}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *QueueHealthRequest) GetPool() string {
@@ -1882,7 +1652,7 @@ type QueueHealthResponse struct {
 
 func (x *QueueHealthResponse) Reset() {
 	*x = QueueHealthResponse{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[23]
+	mi := &file_admit_v1_status_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1894,7 +1664,7 @@ func (x *QueueHealthResponse) String() string {
 func (*QueueHealthResponse) ProtoMessage() {}
 
 func (x *QueueHealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[23]
+	mi := &file_admit_v1_status_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1907,7 +1677,7 @@ func (x *QueueHealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueHealthResponse.ProtoReflect.Descriptor instead.
 func (*QueueHealthResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{23}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *QueueHealthResponse) GetPools() []*PoolHealth {
@@ -1956,7 +1726,7 @@ type LaneHistoryRequest struct {
 
 func (x *LaneHistoryRequest) Reset() {
 	*x = LaneHistoryRequest{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[24]
+	mi := &file_admit_v1_status_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1968,7 +1738,7 @@ func (x *LaneHistoryRequest) String() string {
 func (*LaneHistoryRequest) ProtoMessage() {}
 
 func (x *LaneHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[24]
+	mi := &file_admit_v1_status_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1981,7 +1751,7 @@ func (x *LaneHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneHistoryRequest.ProtoReflect.Descriptor instead.
 func (*LaneHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{24}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LaneHistoryRequest) GetPool() string {
@@ -2002,7 +1772,7 @@ type LaneHistoryResponse struct {
 
 func (x *LaneHistoryResponse) Reset() {
 	*x = LaneHistoryResponse{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[25]
+	mi := &file_admit_v1_status_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2014,7 +1784,7 @@ func (x *LaneHistoryResponse) String() string {
 func (*LaneHistoryResponse) ProtoMessage() {}
 
 func (x *LaneHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[25]
+	mi := &file_admit_v1_status_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2027,7 +1797,7 @@ func (x *LaneHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneHistoryResponse.ProtoReflect.Descriptor instead.
 func (*LaneHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{25}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LaneHistoryResponse) GetSamples() []*PoolSample {
@@ -2080,7 +1850,7 @@ type PoolHealth struct {
 
 func (x *PoolHealth) Reset() {
 	*x = PoolHealth{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[26]
+	mi := &file_admit_v1_status_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2092,7 +1862,7 @@ func (x *PoolHealth) String() string {
 func (*PoolHealth) ProtoMessage() {}
 
 func (x *PoolHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[26]
+	mi := &file_admit_v1_status_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2105,7 +1875,7 @@ func (x *PoolHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolHealth.ProtoReflect.Descriptor instead.
 func (*PoolHealth) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{26}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PoolHealth) GetPool() string {
@@ -2242,7 +2012,7 @@ type LimitHealth struct {
 
 func (x *LimitHealth) Reset() {
 	*x = LimitHealth{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[27]
+	mi := &file_admit_v1_status_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2254,7 +2024,7 @@ func (x *LimitHealth) String() string {
 func (*LimitHealth) ProtoMessage() {}
 
 func (x *LimitHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[27]
+	mi := &file_admit_v1_status_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2267,7 +2037,7 @@ func (x *LimitHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitHealth.ProtoReflect.Descriptor instead.
 func (*LimitHealth) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{27}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LimitHealth) GetLimit() string {
@@ -2323,7 +2093,7 @@ type LaneHealth struct {
 
 func (x *LaneHealth) Reset() {
 	*x = LaneHealth{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[28]
+	mi := &file_admit_v1_status_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2335,7 +2105,7 @@ func (x *LaneHealth) String() string {
 func (*LaneHealth) ProtoMessage() {}
 
 func (x *LaneHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[28]
+	mi := &file_admit_v1_status_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2348,7 +2118,7 @@ func (x *LaneHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneHealth.ProtoReflect.Descriptor instead.
 func (*LaneHealth) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{28}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LaneHealth) GetLane() string {
@@ -2453,7 +2223,7 @@ type BucketHealth struct {
 
 func (x *BucketHealth) Reset() {
 	*x = BucketHealth{}
-	mi := &file_admit_v1_status_service_proto_msgTypes[29]
+	mi := &file_admit_v1_status_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +2235,7 @@ func (x *BucketHealth) String() string {
 func (*BucketHealth) ProtoMessage() {}
 
 func (x *BucketHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_v1_status_service_proto_msgTypes[29]
+	mi := &file_admit_v1_status_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,7 +2248,7 @@ func (x *BucketHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketHealth.ProtoReflect.Descriptor instead.
 func (*BucketHealth) Descriptor() ([]byte, []int) {
-	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{29}
+	return file_admit_v1_status_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *BucketHealth) GetBucket() string {
@@ -2534,7 +2304,7 @@ var File_admit_v1_status_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\"]\n" +
+	"\x1dadmit/v1/status_service.proto\x12\badmit.v1\x1a\x14admit/v1/entry.proto\x1a\x1aadmit/v1/explanation.proto\x1a\x1badmit/v1/lane_history.proto\x1a\x15admit/v1/permit.proto\x1a\x15admit/v1/policy.proto\x1a\x17admit/v1/shedding.proto\x1a\x16admit/v1/traffic.proto\x1a\x1egoogle/protobuf/duration.proto\"]\n" +
 	"\x10DebugPoolRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\"c\n" +
@@ -2577,25 +2347,7 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\x0eSOURCE_DEFAULT\x10\x01\x12\x11\n" +
 	"\rSOURCE_POLICY\x10\x02\x12\x0e\n" +
 	"\n" +
-	"SOURCE_PUT\x10\x03\"S\n" +
-	"\vPausedGroup\x12\x16\n" +
-	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
-	"\x06queued\x18\x03 \x01(\x03R\x06queued\"\xb6\x01\n" +
-	"\x17ListPausedGroupsRequest\x12\x12\n" +
-	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
-	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1d\n" +
-	"\n" +
-	"skip_empty\x18\x03 \x01(\bR\tskipEmpty\x12\x1b\n" +
-	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\x12\x1d\n" +
-	"\n" +
-	"page_token\x18\x05 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\x06 \x01(\bR\x05stale\"\xbb\x01\n" +
-	"\x18ListPausedGroupsResponse\x12-\n" +
-	"\x06groups\x18\x01 \x03(\v2\x15.admit.v1.PausedGroupR\x06groups\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1b\n" +
-	"\tlog_index\x18\x03 \x01(\x04R\blogIndex\x12+\n" +
-	"\x03age\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x03age\"\x92\x01\n" +
+	"SOURCE_PUT\x10\x03\"\x92\x01\n" +
 	"\x12ListPermitsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x1b\n" +
@@ -2737,13 +2489,12 @@ const file_admit_v1_status_service_proto_rawDesc = "" +
 	"\n" +
 	"paused_for\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tpausedFor\x12\x12\n" +
 	"\x04lent\x18\x06 \x01(\x03R\x04lent\x12\x18\n" +
-	"\ablocked\x18\a \x01(\bR\ablocked2\xc8\x06\n" +
+	"\ablocked\x18\a \x01(\bR\ablocked2\xed\x05\n" +
 	"\rStatusService\x12J\n" +
 	"\vQueueHealth\x12\x1c.admit.v1.QueueHealthRequest\x1a\x1d.admit.v1.QueueHealthResponse\x12J\n" +
 	"\vLaneHistory\x12\x1c.admit.v1.LaneHistoryRequest\x1a\x1d.admit.v1.LaneHistoryResponse\x12D\n" +
 	"\tGetTenant\x12\x1a.admit.v1.GetTenantRequest\x1a\x1b.admit.v1.GetTenantResponse\x12J\n" +
-	"\vListTenants\x12\x1c.admit.v1.ListTenantsRequest\x1a\x1d.admit.v1.ListTenantsResponse\x12Y\n" +
-	"\x10ListPausedGroups\x12!.admit.v1.ListPausedGroupsRequest\x1a\".admit.v1.ListPausedGroupsResponse\x12J\n" +
+	"\vListTenants\x12\x1c.admit.v1.ListTenantsRequest\x1a\x1d.admit.v1.ListTenantsResponse\x12J\n" +
 	"\vListPermits\x12\x1c.admit.v1.ListPermitsRequest\x1a\x1d.admit.v1.ListPermitsResponse\x12L\n" +
 	"\vGetShedding\x12\x1c.admit.v1.GetSheddingRequest\x1a\x1d.admit.v1.GetSheddingResponse0\x01\x12R\n" +
 	"\rWatchShedding\x12\x1e.admit.v1.WatchSheddingRequest\x1a\x1f.admit.v1.WatchSheddingResponse0\x01\x12>\n" +
@@ -2764,123 +2515,117 @@ func file_admit_v1_status_service_proto_rawDescGZIP() []byte {
 }
 
 var file_admit_v1_status_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_admit_v1_status_service_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_admit_v1_status_service_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_admit_v1_status_service_proto_goTypes = []any{
-	(TenantStatus_Source)(0),         // 0: admit.v1.TenantStatus.Source
-	(*DebugPoolRequest)(nil),         // 1: admit.v1.DebugPoolRequest
-	(*DebugPoolResponse)(nil),        // 2: admit.v1.DebugPoolResponse
-	(*GetTenantRequest)(nil),         // 3: admit.v1.GetTenantRequest
-	(*GetTenantResponse)(nil),        // 4: admit.v1.GetTenantResponse
-	(*ListTenantsRequest)(nil),       // 5: admit.v1.ListTenantsRequest
-	(*ListTenantsResponse)(nil),      // 6: admit.v1.ListTenantsResponse
-	(*TenantStatus)(nil),             // 7: admit.v1.TenantStatus
-	(*PausedGroup)(nil),              // 8: admit.v1.PausedGroup
-	(*ListPausedGroupsRequest)(nil),  // 9: admit.v1.ListPausedGroupsRequest
-	(*ListPausedGroupsResponse)(nil), // 10: admit.v1.ListPausedGroupsResponse
-	(*ListPermitsRequest)(nil),       // 11: admit.v1.ListPermitsRequest
-	(*ListPermitsResponse)(nil),      // 12: admit.v1.ListPermitsResponse
-	(*ListedPermit)(nil),             // 13: admit.v1.ListedPermit
-	(*PermitAges)(nil),               // 14: admit.v1.PermitAges
-	(*GetSheddingRequest)(nil),       // 15: admit.v1.GetSheddingRequest
-	(*GetSheddingResponse)(nil),      // 16: admit.v1.GetSheddingResponse
-	(*WatchSheddingRequest)(nil),     // 17: admit.v1.WatchSheddingRequest
-	(*WatchSheddingResponse)(nil),    // 18: admit.v1.WatchSheddingResponse
-	(*TopShedRequest)(nil),           // 19: admit.v1.TopShedRequest
-	(*TopShedResponse)(nil),          // 20: admit.v1.TopShedResponse
-	(*TopTenant)(nil),                // 21: admit.v1.TopTenant
-	(*ExplainResponse)(nil),          // 22: admit.v1.ExplainResponse
-	(*QueueHealthRequest)(nil),       // 23: admit.v1.QueueHealthRequest
-	(*QueueHealthResponse)(nil),      // 24: admit.v1.QueueHealthResponse
-	(*LaneHistoryRequest)(nil),       // 25: admit.v1.LaneHistoryRequest
-	(*LaneHistoryResponse)(nil),      // 26: admit.v1.LaneHistoryResponse
-	(*PoolHealth)(nil),               // 27: admit.v1.PoolHealth
-	(*LimitHealth)(nil),              // 28: admit.v1.LimitHealth
-	(*LaneHealth)(nil),               // 29: admit.v1.LaneHealth
-	(*BucketHealth)(nil),             // 30: admit.v1.BucketHealth
-	(*durationpb.Duration)(nil),      // 31: google.protobuf.Duration
-	(*Tenant)(nil),                   // 32: admit.v1.Tenant
-	(PermitState)(0),                 // 33: admit.v1.PermitState
-	(Reason)(0),                      // 34: admit.v1.Reason
-	(*Shedding)(nil),                 // 35: admit.v1.Shedding
-	(*PoolTraffic)(nil),              // 36: admit.v1.PoolTraffic
-	(*HeldTenant)(nil),               // 37: admit.v1.HeldTenant
-	(*Explanation)(nil),              // 38: admit.v1.Explanation
-	(*PoolSample)(nil),               // 39: admit.v1.PoolSample
-	(*HeldTotal)(nil),                // 40: admit.v1.HeldTotal
-	(*ExplainRequest)(nil),           // 41: admit.v1.ExplainRequest
+	(TenantStatus_Source)(0),      // 0: admit.v1.TenantStatus.Source
+	(*DebugPoolRequest)(nil),      // 1: admit.v1.DebugPoolRequest
+	(*DebugPoolResponse)(nil),     // 2: admit.v1.DebugPoolResponse
+	(*GetTenantRequest)(nil),      // 3: admit.v1.GetTenantRequest
+	(*GetTenantResponse)(nil),     // 4: admit.v1.GetTenantResponse
+	(*ListTenantsRequest)(nil),    // 5: admit.v1.ListTenantsRequest
+	(*ListTenantsResponse)(nil),   // 6: admit.v1.ListTenantsResponse
+	(*TenantStatus)(nil),          // 7: admit.v1.TenantStatus
+	(*ListPermitsRequest)(nil),    // 8: admit.v1.ListPermitsRequest
+	(*ListPermitsResponse)(nil),   // 9: admit.v1.ListPermitsResponse
+	(*ListedPermit)(nil),          // 10: admit.v1.ListedPermit
+	(*PermitAges)(nil),            // 11: admit.v1.PermitAges
+	(*GetSheddingRequest)(nil),    // 12: admit.v1.GetSheddingRequest
+	(*GetSheddingResponse)(nil),   // 13: admit.v1.GetSheddingResponse
+	(*WatchSheddingRequest)(nil),  // 14: admit.v1.WatchSheddingRequest
+	(*WatchSheddingResponse)(nil), // 15: admit.v1.WatchSheddingResponse
+	(*TopShedRequest)(nil),        // 16: admit.v1.TopShedRequest
+	(*TopShedResponse)(nil),       // 17: admit.v1.TopShedResponse
+	(*TopTenant)(nil),             // 18: admit.v1.TopTenant
+	(*ExplainResponse)(nil),       // 19: admit.v1.ExplainResponse
+	(*QueueHealthRequest)(nil),    // 20: admit.v1.QueueHealthRequest
+	(*QueueHealthResponse)(nil),   // 21: admit.v1.QueueHealthResponse
+	(*LaneHistoryRequest)(nil),    // 22: admit.v1.LaneHistoryRequest
+	(*LaneHistoryResponse)(nil),   // 23: admit.v1.LaneHistoryResponse
+	(*PoolHealth)(nil),            // 24: admit.v1.PoolHealth
+	(*LimitHealth)(nil),           // 25: admit.v1.LimitHealth
+	(*LaneHealth)(nil),            // 26: admit.v1.LaneHealth
+	(*BucketHealth)(nil),          // 27: admit.v1.BucketHealth
+	(*durationpb.Duration)(nil),   // 28: google.protobuf.Duration
+	(*Tenant)(nil),                // 29: admit.v1.Tenant
+	(*PausedGroup)(nil),           // 30: admit.v1.PausedGroup
+	(PermitState)(0),              // 31: admit.v1.PermitState
+	(Reason)(0),                   // 32: admit.v1.Reason
+	(*Shedding)(nil),              // 33: admit.v1.Shedding
+	(*PoolTraffic)(nil),           // 34: admit.v1.PoolTraffic
+	(*HeldTenant)(nil),            // 35: admit.v1.HeldTenant
+	(*Explanation)(nil),           // 36: admit.v1.Explanation
+	(*PoolSample)(nil),            // 37: admit.v1.PoolSample
+	(*HeldTotal)(nil),             // 38: admit.v1.HeldTotal
+	(*ExplainRequest)(nil),        // 39: admit.v1.ExplainRequest
 }
 var file_admit_v1_status_service_proto_depIdxs = []int32{
-	31, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
-	31, // 1: admit.v1.DebugPoolResponse.duration:type_name -> google.protobuf.Duration
+	28, // 0: admit.v1.DebugPoolRequest.duration:type_name -> google.protobuf.Duration
+	28, // 1: admit.v1.DebugPoolResponse.duration:type_name -> google.protobuf.Duration
 	7,  // 2: admit.v1.GetTenantResponse.tenant:type_name -> admit.v1.TenantStatus
-	31, // 3: admit.v1.GetTenantResponse.age:type_name -> google.protobuf.Duration
+	28, // 3: admit.v1.GetTenantResponse.age:type_name -> google.protobuf.Duration
 	7,  // 4: admit.v1.ListTenantsResponse.tenants:type_name -> admit.v1.TenantStatus
-	31, // 5: admit.v1.ListTenantsResponse.age:type_name -> google.protobuf.Duration
-	32, // 6: admit.v1.TenantStatus.share:type_name -> admit.v1.Tenant
+	28, // 5: admit.v1.ListTenantsResponse.age:type_name -> google.protobuf.Duration
+	29, // 6: admit.v1.TenantStatus.share:type_name -> admit.v1.Tenant
 	0,  // 7: admit.v1.TenantStatus.source:type_name -> admit.v1.TenantStatus.Source
-	30, // 8: admit.v1.TenantStatus.buckets:type_name -> admit.v1.BucketHealth
-	8,  // 9: admit.v1.TenantStatus.paused_groups:type_name -> admit.v1.PausedGroup
-	8,  // 10: admit.v1.ListPausedGroupsResponse.groups:type_name -> admit.v1.PausedGroup
-	31, // 11: admit.v1.ListPausedGroupsResponse.age:type_name -> google.protobuf.Duration
-	13, // 12: admit.v1.ListPermitsResponse.permits:type_name -> admit.v1.ListedPermit
-	14, // 13: admit.v1.ListPermitsResponse.ages:type_name -> admit.v1.PermitAges
-	31, // 14: admit.v1.ListPermitsResponse.age:type_name -> google.protobuf.Duration
-	31, // 15: admit.v1.ListedPermit.held_for:type_name -> google.protobuf.Duration
-	31, // 16: admit.v1.ListedPermit.expires_in:type_name -> google.protobuf.Duration
-	33, // 17: admit.v1.ListedPermit.state:type_name -> admit.v1.PermitState
-	31, // 18: admit.v1.PermitAges.under:type_name -> google.protobuf.Duration
-	34, // 19: admit.v1.GetSheddingRequest.reason:type_name -> admit.v1.Reason
-	35, // 20: admit.v1.GetSheddingResponse.shedding:type_name -> admit.v1.Shedding
-	31, // 21: admit.v1.GetSheddingResponse.age:type_name -> google.protobuf.Duration
-	31, // 22: admit.v1.WatchSheddingRequest.interval:type_name -> google.protobuf.Duration
-	35, // 23: admit.v1.WatchSheddingResponse.shedding:type_name -> admit.v1.Shedding
-	31, // 24: admit.v1.WatchSheddingResponse.age:type_name -> google.protobuf.Duration
-	34, // 25: admit.v1.TopShedRequest.reason:type_name -> admit.v1.Reason
-	21, // 26: admit.v1.TopShedResponse.tenants:type_name -> admit.v1.TopTenant
-	31, // 27: admit.v1.TopShedResponse.cluster_time:type_name -> google.protobuf.Duration
-	31, // 28: admit.v1.TopShedResponse.age:type_name -> google.protobuf.Duration
-	36, // 29: admit.v1.TopShedResponse.traffic:type_name -> admit.v1.PoolTraffic
-	37, // 30: admit.v1.TopTenant.held:type_name -> admit.v1.HeldTenant
-	38, // 31: admit.v1.ExplainResponse.explanation:type_name -> admit.v1.Explanation
-	31, // 32: admit.v1.ExplainResponse.age:type_name -> google.protobuf.Duration
-	27, // 33: admit.v1.QueueHealthResponse.pools:type_name -> admit.v1.PoolHealth
-	31, // 34: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
-	31, // 35: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
-	39, // 36: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
-	29, // 37: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
-	30, // 38: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
-	40, // 39: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
-	28, // 40: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
-	31, // 41: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
-	31, // 42: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
-	31, // 43: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
-	23, // 44: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
-	25, // 45: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
-	3,  // 46: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
-	5,  // 47: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
-	9,  // 48: admit.v1.StatusService.ListPausedGroups:input_type -> admit.v1.ListPausedGroupsRequest
-	11, // 49: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
-	15, // 50: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
-	17, // 51: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
-	19, // 52: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
-	41, // 53: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
-	1,  // 54: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
-	24, // 55: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
-	26, // 56: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
-	4,  // 57: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
-	6,  // 58: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
-	10, // 59: admit.v1.StatusService.ListPausedGroups:output_type -> admit.v1.ListPausedGroupsResponse
-	12, // 60: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
-	16, // 61: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
-	18, // 62: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
-	20, // 63: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
-	22, // 64: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
-	2,  // 65: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
-	55, // [55:66] is the sub-list for method output_type
-	44, // [44:55] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	27, // 8: admit.v1.TenantStatus.buckets:type_name -> admit.v1.BucketHealth
+	30, // 9: admit.v1.TenantStatus.paused_groups:type_name -> admit.v1.PausedGroup
+	10, // 10: admit.v1.ListPermitsResponse.permits:type_name -> admit.v1.ListedPermit
+	11, // 11: admit.v1.ListPermitsResponse.ages:type_name -> admit.v1.PermitAges
+	28, // 12: admit.v1.ListPermitsResponse.age:type_name -> google.protobuf.Duration
+	28, // 13: admit.v1.ListedPermit.held_for:type_name -> google.protobuf.Duration
+	28, // 14: admit.v1.ListedPermit.expires_in:type_name -> google.protobuf.Duration
+	31, // 15: admit.v1.ListedPermit.state:type_name -> admit.v1.PermitState
+	28, // 16: admit.v1.PermitAges.under:type_name -> google.protobuf.Duration
+	32, // 17: admit.v1.GetSheddingRequest.reason:type_name -> admit.v1.Reason
+	33, // 18: admit.v1.GetSheddingResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 19: admit.v1.GetSheddingResponse.age:type_name -> google.protobuf.Duration
+	28, // 20: admit.v1.WatchSheddingRequest.interval:type_name -> google.protobuf.Duration
+	33, // 21: admit.v1.WatchSheddingResponse.shedding:type_name -> admit.v1.Shedding
+	28, // 22: admit.v1.WatchSheddingResponse.age:type_name -> google.protobuf.Duration
+	32, // 23: admit.v1.TopShedRequest.reason:type_name -> admit.v1.Reason
+	18, // 24: admit.v1.TopShedResponse.tenants:type_name -> admit.v1.TopTenant
+	28, // 25: admit.v1.TopShedResponse.cluster_time:type_name -> google.protobuf.Duration
+	28, // 26: admit.v1.TopShedResponse.age:type_name -> google.protobuf.Duration
+	34, // 27: admit.v1.TopShedResponse.traffic:type_name -> admit.v1.PoolTraffic
+	35, // 28: admit.v1.TopTenant.held:type_name -> admit.v1.HeldTenant
+	36, // 29: admit.v1.ExplainResponse.explanation:type_name -> admit.v1.Explanation
+	28, // 30: admit.v1.ExplainResponse.age:type_name -> google.protobuf.Duration
+	24, // 31: admit.v1.QueueHealthResponse.pools:type_name -> admit.v1.PoolHealth
+	28, // 32: admit.v1.QueueHealthResponse.cluster_time:type_name -> google.protobuf.Duration
+	28, // 33: admit.v1.QueueHealthResponse.age:type_name -> google.protobuf.Duration
+	37, // 34: admit.v1.LaneHistoryResponse.samples:type_name -> admit.v1.PoolSample
+	26, // 35: admit.v1.PoolHealth.lanes:type_name -> admit.v1.LaneHealth
+	27, // 36: admit.v1.PoolHealth.buckets:type_name -> admit.v1.BucketHealth
+	38, // 37: admit.v1.PoolHealth.held:type_name -> admit.v1.HeldTotal
+	25, // 38: admit.v1.PoolHealth.limits:type_name -> admit.v1.LimitHealth
+	28, // 39: admit.v1.LaneHealth.oldest_age:type_name -> google.protobuf.Duration
+	28, // 40: admit.v1.LaneHealth.reclaim_age:type_name -> google.protobuf.Duration
+	28, // 41: admit.v1.BucketHealth.paused_for:type_name -> google.protobuf.Duration
+	20, // 42: admit.v1.StatusService.QueueHealth:input_type -> admit.v1.QueueHealthRequest
+	22, // 43: admit.v1.StatusService.LaneHistory:input_type -> admit.v1.LaneHistoryRequest
+	3,  // 44: admit.v1.StatusService.GetTenant:input_type -> admit.v1.GetTenantRequest
+	5,  // 45: admit.v1.StatusService.ListTenants:input_type -> admit.v1.ListTenantsRequest
+	8,  // 46: admit.v1.StatusService.ListPermits:input_type -> admit.v1.ListPermitsRequest
+	12, // 47: admit.v1.StatusService.GetShedding:input_type -> admit.v1.GetSheddingRequest
+	14, // 48: admit.v1.StatusService.WatchShedding:input_type -> admit.v1.WatchSheddingRequest
+	16, // 49: admit.v1.StatusService.TopShed:input_type -> admit.v1.TopShedRequest
+	39, // 50: admit.v1.StatusService.Explain:input_type -> admit.v1.ExplainRequest
+	1,  // 51: admit.v1.StatusService.DebugPool:input_type -> admit.v1.DebugPoolRequest
+	21, // 52: admit.v1.StatusService.QueueHealth:output_type -> admit.v1.QueueHealthResponse
+	23, // 53: admit.v1.StatusService.LaneHistory:output_type -> admit.v1.LaneHistoryResponse
+	4,  // 54: admit.v1.StatusService.GetTenant:output_type -> admit.v1.GetTenantResponse
+	6,  // 55: admit.v1.StatusService.ListTenants:output_type -> admit.v1.ListTenantsResponse
+	9,  // 56: admit.v1.StatusService.ListPermits:output_type -> admit.v1.ListPermitsResponse
+	13, // 57: admit.v1.StatusService.GetShedding:output_type -> admit.v1.GetSheddingResponse
+	15, // 58: admit.v1.StatusService.WatchShedding:output_type -> admit.v1.WatchSheddingResponse
+	17, // 59: admit.v1.StatusService.TopShed:output_type -> admit.v1.TopShedResponse
+	19, // 60: admit.v1.StatusService.Explain:output_type -> admit.v1.ExplainResponse
+	2,  // 61: admit.v1.StatusService.DebugPool:output_type -> admit.v1.DebugPoolResponse
+	52, // [52:62] is the sub-list for method output_type
+	42, // [42:52] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_status_service_proto_init() }
@@ -2888,21 +2633,22 @@ func file_admit_v1_status_service_proto_init() {
 	if File_admit_v1_status_service_proto != nil {
 		return
 	}
+	file_admit_v1_entry_proto_init()
 	file_admit_v1_explanation_proto_init()
 	file_admit_v1_lane_history_proto_init()
 	file_admit_v1_permit_proto_init()
 	file_admit_v1_policy_proto_init()
 	file_admit_v1_shedding_proto_init()
 	file_admit_v1_traffic_proto_init()
-	file_admit_v1_status_service_proto_msgTypes[16].OneofWrappers = []any{}
-	file_admit_v1_status_service_proto_msgTypes[26].OneofWrappers = []any{}
+	file_admit_v1_status_service_proto_msgTypes[13].OneofWrappers = []any{}
+	file_admit_v1_status_service_proto_msgTypes[23].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_v1_status_service_proto_rawDesc), len(file_admit_v1_status_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   30,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,17 +19,16 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	StatusService_QueueHealth_FullMethodName      = "/admit.v1.StatusService/QueueHealth"
-	StatusService_LaneHistory_FullMethodName      = "/admit.v1.StatusService/LaneHistory"
-	StatusService_GetTenant_FullMethodName        = "/admit.v1.StatusService/GetTenant"
-	StatusService_ListTenants_FullMethodName      = "/admit.v1.StatusService/ListTenants"
-	StatusService_ListPausedGroups_FullMethodName = "/admit.v1.StatusService/ListPausedGroups"
-	StatusService_ListPermits_FullMethodName      = "/admit.v1.StatusService/ListPermits"
-	StatusService_GetShedding_FullMethodName      = "/admit.v1.StatusService/GetShedding"
-	StatusService_WatchShedding_FullMethodName    = "/admit.v1.StatusService/WatchShedding"
-	StatusService_TopShed_FullMethodName          = "/admit.v1.StatusService/TopShed"
-	StatusService_Explain_FullMethodName          = "/admit.v1.StatusService/Explain"
-	StatusService_DebugPool_FullMethodName        = "/admit.v1.StatusService/DebugPool"
+	StatusService_QueueHealth_FullMethodName   = "/admit.v1.StatusService/QueueHealth"
+	StatusService_LaneHistory_FullMethodName   = "/admit.v1.StatusService/LaneHistory"
+	StatusService_GetTenant_FullMethodName     = "/admit.v1.StatusService/GetTenant"
+	StatusService_ListTenants_FullMethodName   = "/admit.v1.StatusService/ListTenants"
+	StatusService_ListPermits_FullMethodName   = "/admit.v1.StatusService/ListPermits"
+	StatusService_GetShedding_FullMethodName   = "/admit.v1.StatusService/GetShedding"
+	StatusService_WatchShedding_FullMethodName = "/admit.v1.StatusService/WatchShedding"
+	StatusService_TopShed_FullMethodName       = "/admit.v1.StatusService/TopShed"
+	StatusService_Explain_FullMethodName       = "/admit.v1.StatusService/Explain"
+	StatusService_DebugPool_FullMethodName     = "/admit.v1.StatusService/DebugPool"
 )
 
 // StatusServiceClient is the client API for StatusService service.
@@ -61,11 +60,6 @@ type StatusServiceClient interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListTenants(ctx context.Context, in *ListTenantsRequest, opts ...grpc.CallOption) (*ListTenantsResponse, error)
-	// ListPausedGroups lists paused groups. A tenant's groups are adjacent and ordered
-	// by name. A group that stays paused appears on exactly one page.
-	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
-	ListPausedGroups(ctx context.Context, in *ListPausedGroupsRequest, opts ...grpc.CallOption) (*ListPausedGroupsResponse, error)
 	// ListPermits lists a pool's live permits, oldest first. Each page is
 	// consistent at its own log_index.
 	//
@@ -148,16 +142,6 @@ func (c *statusServiceClient) ListTenants(ctx context.Context, in *ListTenantsRe
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListTenantsResponse)
 	err := c.cc.Invoke(ctx, StatusService_ListTenants_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *statusServiceClient) ListPausedGroups(ctx context.Context, in *ListPausedGroupsRequest, opts ...grpc.CallOption) (*ListPausedGroupsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListPausedGroupsResponse)
-	err := c.cc.Invoke(ctx, StatusService_ListPausedGroups_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -271,11 +255,6 @@ type StatusServiceServer interface {
 	//
 	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND).
 	ListTenants(context.Context, *ListTenantsRequest) (*ListTenantsResponse, error)
-	// ListPausedGroups lists paused groups. A tenant's groups are adjacent and ordered
-	// by name. A group that stays paused appears on exactly one page.
-	//
-	// Errors: INVALID_ARGUMENT, NOT_FOUND (POOL_NOT_FOUND), UNAVAILABLE.
-	ListPausedGroups(context.Context, *ListPausedGroupsRequest) (*ListPausedGroupsResponse, error)
 	// ListPermits lists a pool's live permits, oldest first. Each page is
 	// consistent at its own log_index.
 	//
@@ -335,9 +314,6 @@ func (UnimplementedStatusServiceServer) GetTenant(context.Context, *GetTenantReq
 }
 func (UnimplementedStatusServiceServer) ListTenants(context.Context, *ListTenantsRequest) (*ListTenantsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListTenants not implemented")
-}
-func (UnimplementedStatusServiceServer) ListPausedGroups(context.Context, *ListPausedGroupsRequest) (*ListPausedGroupsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ListPausedGroups not implemented")
 }
 func (UnimplementedStatusServiceServer) ListPermits(context.Context, *ListPermitsRequest) (*ListPermitsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListPermits not implemented")
@@ -446,24 +422,6 @@ func _StatusService_ListTenants_Handler(srv interface{}, ctx context.Context, de
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(StatusServiceServer).ListTenants(ctx, req.(*ListTenantsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _StatusService_ListPausedGroups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ListPausedGroupsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(StatusServiceServer).ListPausedGroups(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: StatusService_ListPausedGroups_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(StatusServiceServer).ListPausedGroups(ctx, req.(*ListPausedGroupsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -584,10 +542,6 @@ var StatusService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListTenants",
 			Handler:    _StatusService_ListTenants_Handler,
-		},
-		{
-			MethodName: "ListPausedGroups",
-			Handler:    _StatusService_ListPausedGroups_Handler,
 		},
 		{
 			MethodName: "ListPermits",

@@ -25,7 +25,7 @@ func TestPausedGroupsArePaged(t *testing.T) {
 		var got []string
 		req := &admitv1.ListPausedGroupsRequest{Pool: "email", Tenant: tenant, PageSize: 1}
 		for range len(all) + 1 {
-			page, err := h.Status.ListPausedGroups(Soon(t), req)
+			page, err := h.Due.ListPausedGroups(Soon(t), req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -36,7 +36,7 @@ func TestPausedGroupsArePaged(t *testing.T) {
 				break
 			}
 			other := &admitv1.ListPausedGroupsRequest{Pool: "email", Tenant: "globex", PageToken: req.PageToken}
-			if _, err := h.Status.ListPausedGroups(Soon(t), other); status.Code(err) != codes.InvalidArgument {
+			if _, err := h.Due.ListPausedGroups(Soon(t), other); status.Code(err) != codes.InvalidArgument {
 				t.Errorf("a token of another filter: got %v", err)
 			}
 		}

@@ -52,7 +52,7 @@ func TestAllReadsAskTheLeader(t *testing.T) {
 			return p.Status.GetTenant(ctx, &admitv1.GetTenantRequest{Pool: "email", Tenant: "acme", Stale: stale})
 		},
 		"ListPausedGroups": func(ctx context.Context, stale bool) (proto.Message, error) {
-			return p.Status.ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: "email", Stale: stale})
+			return p.Due.ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: "email", Stale: stale})
 		},
 		"ListTenants": func(ctx context.Context, stale bool) (proto.Message, error) {
 			return p.Status.ListTenants(ctx, &admitv1.ListTenantsRequest{Pool: "email", Stale: stale})

@@ -229,7 +229,7 @@ func (a *app) pausedGroups(ctx context.Context, c *client.Client, pool string, f
 	if a.Output != cli.OutputText || f.lane != "" || f.reason != "" && f.reason != "PAUSED" {
 		return nil, nil
 	}
-	resp, err := c.Status().ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: pool, Tenant: f.tenant, SkipEmpty: true, PageSize: 10})
+	resp, err := c.DueWork().ListPausedGroups(ctx, &admitv1.ListPausedGroupsRequest{Pool: pool, Tenant: f.tenant, SkipEmpty: true, PageSize: 10})
 	if status.Code(err) == codes.Unimplemented { // an older node
 		return nil, nil
 	}

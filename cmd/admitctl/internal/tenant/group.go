@@ -42,7 +42,7 @@ func (a *app) groupListCommand() *cobra.Command {
 		all := &admitv1.ListPausedGroupsResponse{}
 		err := f.EachPage(func(size int32, token string) (int, string, error) {
 			req.Pool, req.PageSize, req.PageToken = args[0], size, token
-			resp, err := c.Status().ListPausedGroups(ctx, req)
+			resp, err := c.DueWork().ListPausedGroups(ctx, req)
 			all.Groups = append(all.Groups, resp.GetGroups()...)
 			all.NextPageToken, all.LogIndex = resp.GetNextPageToken(), resp.GetLogIndex()
 			return len(all.Groups), all.NextPageToken, err

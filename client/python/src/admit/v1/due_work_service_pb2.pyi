@@ -231,3 +231,31 @@ class PurgeDeadResponse(_message.Message):
     next_page_token: str
     decided: _log_position_pb2.LogPosition
     def __init__(self, purged: _Optional[int] = ..., next_page_token: _Optional[str] = ..., decided: _Optional[_Union[_log_position_pb2.LogPosition, _Mapping]] = ...) -> None: ...
+
+class ListPausedGroupsRequest(_message.Message):
+    __slots__ = ("pool", "tenant", "skip_empty", "page_size", "page_token", "stale")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    SKIP_EMPTY_FIELD_NUMBER: _ClassVar[int]
+    PAGE_SIZE_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    STALE_FIELD_NUMBER: _ClassVar[int]
+    pool: str
+    tenant: str
+    skip_empty: bool
+    page_size: int
+    page_token: str
+    stale: bool
+    def __init__(self, pool: _Optional[str] = ..., tenant: _Optional[str] = ..., skip_empty: _Optional[bool] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., stale: _Optional[bool] = ...) -> None: ...
+
+class ListPausedGroupsResponse(_message.Message):
+    __slots__ = ("groups", "next_page_token", "log_index", "age")
+    GROUPS_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    AGE_FIELD_NUMBER: _ClassVar[int]
+    groups: _containers.RepeatedCompositeFieldContainer[_entry_pb2.PausedGroup]
+    next_page_token: str
+    log_index: int
+    age: _duration_pb2.Duration
+    def __init__(self, groups: _Optional[_Iterable[_Union[_entry_pb2.PausedGroup, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., log_index: _Optional[int] = ..., age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...

@@ -212,3 +212,13 @@ class Attempt(_message.Message):
     worker_id: str
     failure_code: str
     def __init__(self, number: _Optional[int] = ..., outcome: _Optional[_Union[_permit_pb2.Outcome, str]] = ..., ended_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ..., failure_code: _Optional[str] = ...) -> None: ...
+
+class PausedGroup(_message.Message):
+    __slots__ = ("tenant", "group", "queued")
+    TENANT_FIELD_NUMBER: _ClassVar[int]
+    GROUP_FIELD_NUMBER: _ClassVar[int]
+    QUEUED_FIELD_NUMBER: _ClassVar[int]
+    tenant: str
+    group: str
+    queued: int
+    def __init__(self, tenant: _Optional[str] = ..., group: _Optional[str] = ..., queued: _Optional[int] = ...) -> None: ...
