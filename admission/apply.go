@@ -1,6 +1,9 @@
 package admission
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // Apply applies one log entry and returns one Result for each of its operations, in their order.
 //
@@ -15,6 +18,7 @@ func (s *State) Apply(e Entry) []Result {
 	s.ageStreams()
 	s.finishDrains()
 	s.applyStage(e.Ops, results, s.applyAdminOp)
+	s.due.repairDueTimes(&s.jumps)
 	s.applyStage(e.Ops, results, s.applyPermitOp)
 	for _, p := range s.pools.list {
 		s.endExhausted(p)
@@ -56,6 +60,7 @@ func (s *State) applyStage(ops []Op, results []Result, stage func(Op) Result) {
 // advance moves time forward to the log entry's timestamp, plus any gap without a leader.
 func (s *State) advance(e *Entry) {
 	s.index, s.positions, s.waitEnds, s.due.newKeyed = e.Index, 0, nil, 0
+	lastT, lastW, lastOffset := s.t, s.w, s.leaseOffset
 	s.t, s.w = max(s.t, e.T), e.W
 	for _, op := range e.Ops {
 		if start, ok := op.(TermStart); ok { // first, so that the whole log entry sees one instant
@@ -64,9 +69,14 @@ func (s *State) advance(e *Entry) {
 			s.leaseOffset += gap
 		}
 	}
+	var jump time.Duration
+	if s.featureLevel.has(surviveClockJumps) {
+		jump = jumpBetween(lastT, lastW, s.t, s.w)
+		s.jumps.note(jump, s.leaseOffset-lastOffset, s.t)
+	}
 	s.boundaries = e.Boundaries
 	for _, p := range s.pools.list {
-		s.openWindows(p)
+		s.openWindows(p, jump)
 	}
 }
 

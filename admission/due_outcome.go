@@ -86,6 +86,7 @@ func backoff(r *RetryPolicy, key string, n int32) time.Duration {
 // time.
 func (x *dueIndex) recur(e *dueEntry, hit bool, at Wall) {
 	next, due := e.recur.following(e.first, hit, at)
+	next.repeated = x.featureLevel.has(surviveClockJumps)
 	e.recur = &next
 	x.seq++
 	e.seq = x.seq
@@ -101,6 +102,8 @@ type recurrence struct {
 	cadence *CadencePolicy
 	// latest means that only the newest of the missed boundaries runs.
 	latest bool
+	// repeated means that the first occurrence, whose time was scheduled, is over.
+	repeated bool
 
 	// behind counts the boundaries left to catch up on, including the current one, and is 0 outside a
 	// catch-up. Afterwards the schedule continues at resume.

@@ -197,9 +197,10 @@ func (f *flow) pressingKey(listed flowAge) flowAge {
 }
 
 // noteUncapped restarts the flow's age if a limit of its tenant held a source that is about to enter the
-// fair queue.
+// fair queue, or if a clock that was ahead restarted it last.
 func (s *scheduler) noteUncapped(f *flow, src source) {
-	if p := f.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && f.row.sources[src].state.capped() {
+	ahead := f.row.uncappedAt > s.w.Add(minJump) && s.featureLevel.has(surviveClockJumps)
+	if p := f.lane.pool; p.featureLevel.has(yieldToAdmissible) && p.yields && (ahead || f.row.sources[src].state.capped()) {
 		s.writeFlow(f).uncappedAt = s.w
 	}
 }

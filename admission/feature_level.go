@@ -115,6 +115,11 @@ const (
 
 	// Level 4: clocks.
 
+	// surviveClockJumps: a jump of the wall clock skips no windows at once, and due times return after it.
+	surviveClockJumps
+	// followTimeZones: a bucket whose time zone changes keeps its window and usage.
+	followTimeZones
+
 	ruleCount
 )
 
@@ -166,6 +171,9 @@ var ruleLevels = [ruleCount]FeatureLevel{
 	// Level 4: accounting.
 
 	// Level 4: clocks.
+
+	surviveClockJumps: Level4,
+	followTimeZones:   Level4,
 }
 
 // has reports whether a rule applies at this level.
@@ -179,6 +187,7 @@ func (l FeatureLevel) bucketRules() limit.Rules {
 		BackOffWithoutPeriod: l.has(backOffWithoutPeriod),
 		CorrectFarBoundaries: l.has(correctFarBoundaries),
 		RememberBlocked:      l.has(guardUsage),
+		FollowZones:          l.has(followTimeZones),
 	}
 }
 
@@ -238,6 +247,9 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 		for _, p := range s.pools.list {
 			s.adoptSetAside(p)
 		}
+	}
+	if gains(surviveClockJumps) && s.EntryCount() > 0 { // earlier jumps went unrecorded
+		s.jumps.RepairAt = atOnce
 	}
 	return &UpgradeResult{From: from, To: s.featureLevel}
 }

@@ -3,6 +3,7 @@ package admission
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/admitd/admit/admission/internal/limit"
 )
@@ -130,9 +131,9 @@ func (s *State) MissingBoundaries(w Wall, ops []Op) (missing []Calendar) {
 }
 
 // openWindows opens the windows that start with this log entry.
-func (s *State) openWindows(p *pool) {
+func (s *State) openWindows(p *pool, jump time.Duration) {
 	// Wakeups at the end of a window are predictions, which a step of the wall clock makes late.
-	reset, tenantReset := p.buckets.Advance(s.moment())
+	reset, tenantReset := p.buckets.Advance(s.moment(), jump)
 	if reset {
 		s.wakeAll(p)
 	}

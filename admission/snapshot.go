@@ -95,6 +95,7 @@ type Header struct {
 	AppliedAt Wall
 	// FeatureLevel 0 means Level1.
 	FeatureLevel FeatureLevel
+	Clock        ClockRow
 }
 
 // Snapshot returns an Image of the current state. It shares rows with the state, which copies them on its
@@ -104,7 +105,7 @@ func (s *State) Snapshot() *Image {
 		header: Header{
 			Index: s.index, T: s.t, W: s.w, LeaseOffset: s.leaseOffset, Epoch: s.epoch,
 			Grants: s.grants, Seq: s.seq, Pools: s.pools.nums, Revision: s.revision, AppliedAt: s.appliedAt,
-			FeatureLevel: s.featureLevel,
+			FeatureLevel: s.featureLevel, Clock: s.jumps,
 		},
 		policy:    PolicyRow{s.policy, s.draining, s.appliedBy},
 		revisions: s.revisions,
@@ -211,7 +212,8 @@ func exportPools(pools []poolImage, yield func(Row) bool, export func(*poolImage
 // digest.
 func (im *Image) Digest() uint64 {
 	h := fnv.New64a()
-	fmt.Fprintf(h, "%+v\n", im.header)
+	// The fields of later feature levels count only if they are set.
+	fmt.Fprintln(h, strings.Replace(fmt.Sprintf("%+v", im.header), fmt.Sprintf(" Clock:%+v", ClockRow{}), "", 1))
 	for row := range im.Rows() {
 		switch row := row.(type) {
 		case PolicyRow:
@@ -228,7 +230,7 @@ func (im *Image) Digest() uint64 {
 		case FlowRow: // these two are hashed under their released names
 			fmt.Fprintf(h, "admission.DemandRow %+v\n", row)
 		case DueEntryRow:
-			fmt.Fprintf(h, "admission.EntryRow %+v\n", row)
+			fmt.Fprintln(h, strings.Replace(fmt.Sprintf("admission.EntryRow %+v", row), " Repeated:false", "", 1))
 		case KeyRow:
 			fmt.Fprintf(h, "%T %v\n", row, limit.KeyRow(row))
 		case RequestRow, ReceiptRow: // without the fields of level 3, unless they are set

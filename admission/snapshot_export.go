@@ -113,7 +113,7 @@ func (i entryItem) export() DueEntryRow {
 	}
 	if r := e.recur; r != nil {
 		row.Every, row.Behind, row.Resume, row.Misses, row.CatchUpLatest = r.every, r.behind, r.resume, r.misses, r.latest
-		if r.cadence != nil {
+		if row.Repeated = r.repeated; r.cadence != nil {
 			row.Cadence = *r.cadence
 		}
 	}

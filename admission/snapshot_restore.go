@@ -21,6 +21,7 @@ func Restore(h Header, rows iter.Seq2[Row, error]) (*State, error) {
 	}
 	r.index, r.t, r.w, r.leaseOffset, r.epoch = h.Index, h.T, h.W, h.LeaseOffset, h.Epoch
 	r.grants, r.seq, r.revision, r.appliedAt = h.Grants, h.Seq, h.Revision, h.AppliedAt
+	r.jumps = h.Clock
 	for row, err := range rows {
 		if err != nil {
 			return nil, err

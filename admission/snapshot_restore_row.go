@@ -166,7 +166,7 @@ func (r *restorer) recurrence(row *DueEntryRow) *recurrence {
 	if row.Every == 0 && row.Cadence.Name == "" {
 		return nil
 	}
-	rec := &recurrence{every: row.Every, latest: row.CatchUpLatest, behind: row.Behind, resume: row.Resume, misses: row.Misses}
+	rec := &recurrence{every: row.Every, latest: row.CatchUpLatest, behind: row.Behind, resume: row.Resume, misses: row.Misses, repeated: row.Repeated}
 	if row.Cadence.Name != "" {
 		if r.cadences[row.Cadence] == nil {
 			r.cadences[row.Cadence] = new(row.Cadence)

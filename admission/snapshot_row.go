@@ -284,6 +284,8 @@ type DueEntryRow struct {
 	Keys                            Keys
 	MaxHold                         time.Duration
 	Ordered, CatchUpLatest, Follows bool
+	// Repeated means that a recurring entry is past its first occurrence.
+	Repeated bool
 }
 
 // PermitRow is a live permit. Expires is on the lease clock.

@@ -35,6 +35,7 @@ type State struct {
 	due     dueIndex
 	waiters waitList
 	permits permitTable
+	jumps   ClockRow
 
 	// These belong to the log entry that is being applied, or was applied last.
 	boundaries []Boundary
@@ -103,10 +104,10 @@ func (s *State) Policy() (p Policy, revision int64, appliedAt Wall) {
 }
 
 // Deadline returns the earliest instant at which time alone affects a holder or waiter: a permit expires, a
-// wait or a report ends, tokens refill, or an event stream changes. The caller must apply a log entry then,
-// even one without operations.
+// wait or a report ends, tokens refill, an event stream changes, or due times need repair. The caller must
+// apply a log entry then, even one without operations.
 func (s *State) Deadline() (at Instant, ok bool) {
-	at = logtime.Never
+	at = s.jumps.deadline(s.t)
 	for _, p := range s.pools.list {
 		at = min(at, s.deadline(p), s.streamDeadline(p))
 	}

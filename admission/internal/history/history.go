@@ -48,6 +48,7 @@ const (
 	LingerRewind    // the wall clock steps back while a lane may wait for a full batch, or by a whole window
 	ManyBuckets     // more POOL buckets than one word of a mask has bits
 	EarlierLevels   // a history that begins below the latest feature level, and is upgraded
+	ClockJumps      // the wall clock jumps far and returns, and windows change their time zone
 
 	// All is every feature.
 	All Features = 1<<iota - 1
@@ -67,6 +68,7 @@ var (
 	buckets    = []string{"one", "two", "three", "four"}
 	keyBuckets = []string{"five", "six"}
 	meters     = []string{"in", "out"}
+	tokyoDay   = admission.Calendar{Window: admission.WindowDay, TimeZone: "Asia/Tokyo"}
 	entryKeys  = []string{"k0", "k1", "k2", "k3", "k4", "k5", "l0", "l1"}
 )
 
@@ -79,6 +81,9 @@ type Generator struct {
 	t    *rapid.T
 	s    *admission.State
 	wall admission.Wall
+
+	// ahead is the jump that the wall clock has yet to undo.
+	ahead time.Duration
 
 	sent    []admission.Op
 	tokens  []admission.Token // of all permits, oldest first
@@ -221,6 +226,13 @@ func (g *Generator) tick() admission.Entry {
 		}
 		e.W = e.W.Add(step)
 	}
+	if g.Uses(ClockJumps) && g.oneIn(12, "wall jumps") {
+		jump := -g.ahead
+		if jump == 0 {
+			jump = pick(g, "jump", 10*time.Minute, 100*time.Hour, -time.Hour)
+		}
+		e.W, g.ahead = e.W.Add(jump), g.ahead+jump
+	}
 	e.Boundaries = g.boundaries(e.W)
 	return e
 }
@@ -246,6 +258,7 @@ func (g *Generator) boundaries(w admission.Wall) []admission.Boundary {
 		{Calendar: admission.Calendar{Window: admission.WindowMinute}, End: (w/minute + 1) * minute},
 		{Calendar: admission.Calendar{Window: admission.WindowHour}, End: (w/hour + 1) * hour},
 		{Calendar: admission.Calendar{Window: admission.WindowDay}, End: (w/day + 1) * day},
+		{Calendar: tokyoDay, End: ((w+minute)/day+1)*day - minute},
 	}
 }
 

@@ -184,6 +184,9 @@ func (g *Generator) bucket(p *admission.PoolPolicy, name string, scope admission
 		if g.level >= admission.Level3 && g.oneIn(3, "minute") {
 			b.Calendar.Window = admission.WindowMinute
 		}
+		if b.Calendar.Window == admission.WindowDay && g.sometimes(ClockJumps, 2, "time zone") {
+			b.Calendar = tokyoDay
+		}
 	}
 	if b.Refill > 0 && g.level >= admission.Level3 && g.sometimes(Sliding, 2, "sliding") {
 		b.Refill, b.Sliding = 0, true

@@ -26,6 +26,8 @@ func (s *spec) allowance() allowance {
 	switch {
 	case s.refill > 0 || s.sliding:
 		return allowance{}
+	case s.calendar != nil && s.calendar.OriginalEnd != 0:
+		return allowance{calendar: policy.Calendar{Window: s.calendar.Calendar.Window, TimeZone: betweenZones}}
 	case s.calendar != nil:
 		return allowance{calendar: s.calendar.Calendar}
 	case s.oneShot:
@@ -112,7 +114,7 @@ func (s *spec) successor(next []policy.Bucket) *policy.Bucket {
 
 func (s *Set) loss(was *spec, next *policy.Bucket, tenants iter.Seq[Holder], now logtime.Instant) (loss Loss, ok bool) {
 	a := was.allowance()
-	kept := next != nil && a.keptBy(next)
+	kept := next != nil && (a.keptBy(next) || was.staysInWindow(next))
 	// An override gives a blocked bucket a refill, for that tenant.
 	if a == (allowance{}) || kept && !(next.Blocked && was.scope == policy.ScopeTenant) {
 		return Loss{}, false

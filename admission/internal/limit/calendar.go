@@ -69,10 +69,10 @@ func (c *calendar) advance(at Moment) (turned bool) {
 		switch {
 		case at.W < c.End:
 			c.FormerEnd = c.End
-		case c.End == 0 || b.End == c.FormerEnd:
+		case c.End == 0 || b.End == c.FormerEnd || c.endsWindow(b):
 			c.FormerEnd = 0
 		default:
-			c.Window, c.FormerEnd = c.Window+1, 0
+			c.Window, c.FormerEnd, c.OriginalEnd = c.Window+1, 0, 0
 		}
 		c.End, turned = b.End, true
 	}
@@ -82,11 +82,47 @@ func (c *calendar) advance(at Moment) (turned bool) {
 	return turned
 }
 
-// Advance moves the set to the time of a log entry. It reports whether any window has a new end,
-// and whether a TENANT bucket's has: earlier results of ReadyAt may then be too late.
-func (s *Set) Advance(at Moment) (reset, tenantReset bool) {
+// boundary returns the calendar's boundary in a log entry.
+func (c *calendar) boundary(at Moment) (Boundary, bool) {
+	for _, b := range at.Boundaries {
+		if b.Calendar == c.Calendar && b.End > at.W {
+			return b, true
+		}
+	}
+	return Boundary{}, false
+}
+
+// longestHold is how long an operator has to correct a clock that jumped far ahead.
+const longestHold = 24 * time.Hour
+
+// held reports whether the window stays open although the wall clock has jumped past its end, FormerEnd.
+func (c *calendar) held() bool { return c.FormerEnd != 0 && c.FormerEnd < c.End }
+
+// absorb moves the window's end with a jump of the wall clock, and reports whether it did. A window that opens
+// so far ahead that a correction would bring its end back is an extra allowance. So the current one is held
+// for the time that it had left, up to longestHold.
+func (c *calendar) absorb(jump time.Duration, at Moment) bool {
+	before := at.W.Add(-jump)
+	b, ok := c.boundary(at)
+	switch {
+	case c.held() && at.W < c.FormerEnd:
+		c.End, c.FormerEnd = c.FormerEnd, 0
+	case c.held():
+		c.End = c.End.Add(jump)
+	case ok && before < c.End && c.End <= at.W && b.End != c.FormerEnd && b.End > before.Add(2*longestWindow(c.Calendar.Window)):
+		c.End, c.FormerEnd = at.W.Add(min(c.End.Sub(before), longestHold)), c.End
+	default:
+		return false
+	}
+	return true
+}
+
+// Advance moves the set to the time of a log entry, at which the wall clock may have jumped. It reports whether any
+// window has a new end, and whether a TENANT bucket's has: earlier results of ReadyAt may then be too late.
+func (s *Set) Advance(at Moment, jump time.Duration) (reset, tenantReset bool) {
 	for _, c := range s.calendars {
-		if window := c.Window; c.advance(at) {
+		moved := jump != 0 && c.absorb(jump, at)
+		if window := c.Window; c.advance(at) || moved {
 			if c.Window != window {
 				s.noteReset(c)
 			}
@@ -126,13 +162,12 @@ func (s *Set) calendarFor(of policy.Calendar, old []*calendar, at Moment) *calen
 	if of.Window == 0 {
 		return nil
 	}
-	same := func(c *calendar) bool { return c.Calendar == of }
-	if i := slices.IndexFunc(s.calendars, same); i >= 0 {
-		return s.calendars[i]
+	if c := findCalendar(s.calendars, of, ""); c != nil {
+		return c
 	}
-	c := &calendar{CalendarRow: CalendarRow{Calendar: of, Window: 1}, rules: s.rules}
-	if i := slices.IndexFunc(old, same); i >= 0 {
-		c = old[i]
+	c := findCalendar(old, of, "")
+	if c == nil {
+		c = &calendar{CalendarRow: CalendarRow{Calendar: of, Window: 1}, rules: s.rules}
 	}
 	c.advance(at)
 	s.calendars = append(s.calendars, c)

@@ -36,6 +36,8 @@ type Rules struct {
 	CorrectFarBoundaries bool
 	// RememberBlocked records the window or one_shot that a bucket had before it was blocked.
 	RememberBlocked bool
+	// FollowZones continues a window when its time zone changes.
+	FollowZones bool
 }
 
 // NewSet returns a set without buckets.
@@ -60,7 +62,7 @@ func (s *Set) Configure(buckets []policy.Bucket, at Moment, keepUsage bool) {
 	var meters []string
 	for i := range buckets {
 		next := newSpec(&buckets[i])
-		next.calendar, next.layers = s.calendarFor(buckets[i].Calendar, old.calendars, at), s.layers
+		next.calendar, next.layers = s.calendarOf(&buckets[i], &old, at), s.layers
 		next.rules = s.rules
 		if next.meter != "" {
 			meters = append(meters, next.meter)

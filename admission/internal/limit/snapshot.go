@@ -71,12 +71,20 @@ type CalendarRow struct {
 	Calendar policy.Calendar
 	Window   uint64
 	End      logtime.Wall
-	// FormerEnd is the End that a correction replaced during this window, or 0.
+	// FormerEnd is the End that a correction or a hold replaced during this window, or 0.
 	FormerEnd logtime.Wall
+	// Bucket has the calendar to itself since its time zone changed. OriginalEnd is the End before that change, or
+	// 0 in later windows.
+	Bucket      string
+	OriginalEnd logtime.Wall
 }
 
 // String is as for ChargeRow.
 func (r CalendarRow) String() string {
+	if r.Bucket != "" {
+		type allFields CalendarRow
+		return fmt.Sprintf("%+v", allFields(r))
+	}
 	if r.FormerEnd == 0 {
 		return fmt.Sprintf("{Calendar:%+v Window:%d End:%d}", r.Calendar, r.Window, r.End)
 	}
@@ -169,7 +177,7 @@ func (s *Set) Row() SetRow {
 // Restore fills a set that was just configured with the snapshot's policy. The caller must
 // then Lend the tokens of the live leases again.
 func (s *Set) Restore(r SetRow, at Moment) error {
-	if len(r.Pool) != len(s.pool) || len(r.Tenant) != len(s.tenant) || len(r.Keyed) != len(s.keyed) || len(r.Calendars) != len(s.calendars) {
+	if len(r.Pool) != len(s.pool) || len(r.Tenant) != len(s.tenant) || len(r.Keyed) != len(s.keyed) || len(r.Calendars) < len(s.calendars) {
 		return errors.New("buckets are not those of the policy")
 	}
 	s.generation = r.Generation
@@ -185,9 +193,8 @@ func (s *Set) Restore(r SetRow, at Moment) error {
 	for i, row := range r.Keyed {
 		s.keyed[i].history = historyFrom(row)
 	}
-	for i, row := range r.Calendars {
-		s.calendars[i].CalendarRow = row
-		s.calendars[i].advance(at)
+	if err := s.restoreCalendars(r.Calendars, at); err != nil {
+		return err
 	}
 	s.reindex()
 	return nil

@@ -17,7 +17,7 @@ import (
 
 // modelled are the features that the reference model covers; doc.go lists its gaps.
 const modelled = history.All &^ (history.Events | history.InvalidPolicies | history.LargePools | history.LingerRewind |
-	history.EarlierLevels | history.EntryKeys)
+	history.EarlierLevels | history.EntryKeys | history.ClockJumps)
 
 // TestAgree applies random log entries under random policies to State and to naive:
 // every result and every view must be the same.

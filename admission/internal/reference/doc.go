@@ -5,7 +5,7 @@
 // The model does not cover these, and TestAgree's histories leave them out: the locks, keys and order
 // of due entries (the laws and TestEntryKeysInAnyHistory have them), events, policy
 // validation, real calendars and time zones, a clock that steps back by
-// more than a window, feature levels below the latest, costs
+// more than a window or jumps by five minutes, feature levels below the latest, costs
 // of 0 (except by meter) or above 2^32 and the rebasing of tags, sliding buckets with charges at more than 65 instants
 // of one period, more overdue entries than one log entry dead-letters,
 // pools of more than five slots, and a wall clock that steps back while entries wait for a

@@ -163,7 +163,7 @@ func everyRow() []admission.Row {
 			}},
 			Keyed: []admission.ChargeRow{charge}, Fronts: fronts, ClassFronts: fronts,
 			Sweep:     admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
-			Calendars: []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2, FormerEnd: 3}},
+			Calendars: []admission.CalendarRow{{Calendar: tokyoDay, Window: 1, End: 2, FormerEnd: 3, Bucket: "b", OriginalEnd: 4}},
 		},
 		admission.PutRow{Pool: "p", Tenant: fullPolicy().Pools[0].Defaults},
 		admission.TenantRow{Num: 1, Pool: "p", ID: "t", Paused: true, IdleAt: 9, Spare: true, Buckets: []admission.BucketRow{bucket}},
@@ -188,7 +188,7 @@ func everyRow() []admission.Row {
 			Letter:  13, Every: 14, Cadence: admission.CadencePolicy{Name: "c", Base: 1, Factor: 2, Max: 3},
 			Behind: 15, Resume: 16, Misses: 17, Dedupe: true, Rerun: fullSchedule().Entries[0], RerunDue: 20,
 			Track: "t", Cost: 21, Costs: "in=1,", DeadlineAt: 22, DeadlineIn: 23, SizeMeter: "m", SizeLeast: 24,
-			LockKey: "l", Keys: "user=2:u7,", MaxHold: 25, Ordered: true, CatchUpLatest: true, Follows: true,
+			LockKey: "l", Keys: "user=2:u7,", MaxHold: 25, Ordered: true, CatchUpLatest: true, Follows: true, Repeated: true,
 		},
 		admission.PermitRow{
 			Token: token, Fence: 1, Tenant: 2, Lane: "l", Granted: 8, Expires: 3, TTL: 4, Cost: 5, BucketIDs: 6, Cancelled: true,
@@ -242,6 +242,10 @@ func TestRowsSurviveStorage(t *testing.T) {
 func TestHeadersSurviveStorage(t *testing.T) {
 	want := admission.Header{
 		Index: 1, T: 2, W: 3, LeaseOffset: 4, Epoch: 5, Grants: 6, Seq: 7, Pools: 8, Revision: 9, AppliedAt: 10, FeatureLevel: 2,
+		Clock: admission.ClockRow{
+			Ahead: -1, JumpedAt: 2, Back: 3, RepairAt: 4, Since: 5, Seq: 6,
+			Sweep: admission.SweepRow{Running: true, Tenant: 1, Key: "k", Occurrence: 2},
+		},
 	}
 	checkFilled(t, reflect.ValueOf(want), "Header")
 	if got := mapper.HeaderFromStorage(headerToStorage(want)); got != want {

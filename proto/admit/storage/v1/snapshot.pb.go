@@ -51,7 +51,9 @@ type SnapshotHeader struct {
 	// When the policy was applied, in wall time.
 	AppliedAt int64 `protobuf:"varint,12,opt,name=applied_at,json=appliedAt,proto3" json:"applied_at,omitempty"`
 	// The rolling digest of the results of all entries up to the index.
-	Results       uint64 `protobuf:"fixed64,13,opt,name=results,proto3" json:"results,omitempty"`
+	Results uint64 `protobuf:"fixed64,13,opt,name=results,proto3" json:"results,omitempty"`
+	// Unset until the wall clock jumps. Level 4.
+	Clock         *ClockRow `protobuf:"bytes,14,opt,name=clock,proto3" json:"clock,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -177,6 +179,113 @@ func (x *SnapshotHeader) GetResults() uint64 {
 	return 0
 }
 
+func (x *SnapshotHeader) GetClock() *ClockRow {
+	if x != nil {
+		return x.Clock
+	}
+	return nil
+}
+
+// ClockRow is the recent jumps of the wall clock, and the repair of due times.
+type ClockRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sum of the recent jumps and outages, in nanoseconds.
+	Ahead int64 `protobuf:"varint,1,opt,name=ahead,proto3" json:"ahead,omitempty"`
+	// The cluster time of the last one.
+	JumpedAt int64 `protobuf:"varint,2,opt,name=jumped_at,json=jumpedAt,proto3" json:"jumped_at,omitempty"`
+	// How far the clock has gone back since the last repair, in nanoseconds.
+	Back int64 `protobuf:"varint,3,opt,name=back,proto3" json:"back,omitempty"`
+	// When the next repair starts, in cluster time, or 0.
+	RepairAt int64 `protobuf:"varint,4,opt,name=repair_at,json=repairAt,proto3" json:"repair_at,omitempty"`
+	// The running repair's next due entry.
+	Sweep *SweepRow `protobuf:"bytes,5,opt,name=sweep,proto3" json:"sweep,omitempty"`
+	// The wall time at its start.
+	Since int64 `protobuf:"varint,6,opt,name=since,proto3" json:"since,omitempty"`
+	// The last queue position at its start.
+	Seq           uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClockRow) Reset() {
+	*x = ClockRow{}
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClockRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClockRow) ProtoMessage() {}
+
+func (x *ClockRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClockRow.ProtoReflect.Descriptor instead.
+func (*ClockRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ClockRow) GetAhead() int64 {
+	if x != nil {
+		return x.Ahead
+	}
+	return 0
+}
+
+func (x *ClockRow) GetJumpedAt() int64 {
+	if x != nil {
+		return x.JumpedAt
+	}
+	return 0
+}
+
+func (x *ClockRow) GetBack() int64 {
+	if x != nil {
+		return x.Back
+	}
+	return 0
+}
+
+func (x *ClockRow) GetRepairAt() int64 {
+	if x != nil {
+		return x.RepairAt
+	}
+	return 0
+}
+
+func (x *ClockRow) GetSweep() *SweepRow {
+	if x != nil {
+		return x.Sweep
+	}
+	return nil
+}
+
+func (x *ClockRow) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *ClockRow) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
 // SnapshotFooter comes after the rows of a snapshot.
 type SnapshotFooter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -188,7 +297,7 @@ type SnapshotFooter struct {
 
 func (x *SnapshotFooter) Reset() {
 	*x = SnapshotFooter{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[1]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -200,7 +309,7 @@ func (x *SnapshotFooter) String() string {
 func (*SnapshotFooter) ProtoMessage() {}
 
 func (x *SnapshotFooter) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[1]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -213,7 +322,7 @@ func (x *SnapshotFooter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotFooter.ProtoReflect.Descriptor instead.
 func (*SnapshotFooter) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{1}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *SnapshotFooter) GetRows() uint64 {
@@ -260,7 +369,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[2]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -272,7 +381,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[2]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -285,7 +394,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{2}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Row) GetKind() isRow_Kind {
@@ -667,7 +776,7 @@ type PolicyRow struct {
 
 func (x *PolicyRow) Reset() {
 	*x = PolicyRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -679,7 +788,7 @@ func (x *PolicyRow) String() string {
 func (*PolicyRow) ProtoMessage() {}
 
 func (x *PolicyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -692,7 +801,7 @@ func (x *PolicyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyRow.ProtoReflect.Descriptor instead.
 func (*PolicyRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{3}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PolicyRow) GetPolicy() *Policy {
@@ -733,7 +842,7 @@ type RevisionRow struct {
 
 func (x *RevisionRow) Reset() {
 	*x = RevisionRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -745,7 +854,7 @@ func (x *RevisionRow) String() string {
 func (*RevisionRow) ProtoMessage() {}
 
 func (x *RevisionRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -758,7 +867,7 @@ func (x *RevisionRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionRow.ProtoReflect.Descriptor instead.
 func (*RevisionRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{4}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RevisionRow) GetRevision() int64 {
@@ -802,7 +911,7 @@ type PutRow struct {
 
 func (x *PutRow) Reset() {
 	*x = PutRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -814,7 +923,7 @@ func (x *PutRow) String() string {
 func (*PutRow) ProtoMessage() {}
 
 func (x *PutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -827,7 +936,7 @@ func (x *PutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRow.ProtoReflect.Descriptor instead.
 func (*PutRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PutRow) GetPool() string {
@@ -865,7 +974,7 @@ type ChargeRow struct {
 
 func (x *ChargeRow) Reset() {
 	*x = ChargeRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -877,7 +986,7 @@ func (x *ChargeRow) String() string {
 func (*ChargeRow) ProtoMessage() {}
 
 func (x *ChargeRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -890,7 +999,7 @@ func (x *ChargeRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChargeRow.ProtoReflect.Descriptor instead.
 func (*ChargeRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{6}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ChargeRow) GetId() uint32 {
@@ -950,7 +1059,7 @@ type EditRow struct {
 
 func (x *EditRow) Reset() {
 	*x = EditRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1071,7 @@ func (x *EditRow) String() string {
 func (*EditRow) ProtoMessage() {}
 
 func (x *EditRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1084,7 @@ func (x *EditRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditRow.ProtoReflect.Descriptor instead.
 func (*EditRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *EditRow) GetBefore() uint32 {
@@ -1042,7 +1151,7 @@ type PoolRow struct {
 
 func (x *PoolRow) Reset() {
 	*x = PoolRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1054,7 +1163,7 @@ func (x *PoolRow) String() string {
 func (*PoolRow) ProtoMessage() {}
 
 func (x *PoolRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1067,7 +1176,7 @@ func (x *PoolRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolRow.ProtoReflect.Descriptor instead.
 func (*PoolRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PoolRow) GetName() string {
@@ -1199,7 +1308,7 @@ type SweepRow struct {
 
 func (x *SweepRow) Reset() {
 	*x = SweepRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1320,7 @@ func (x *SweepRow) String() string {
 func (*SweepRow) ProtoMessage() {}
 
 func (x *SweepRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1333,7 @@ func (x *SweepRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepRow.ProtoReflect.Descriptor instead.
 func (*SweepRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SweepRow) GetRunning() bool {
@@ -1280,7 +1389,7 @@ type PollLeaseRow struct {
 
 func (x *PollLeaseRow) Reset() {
 	*x = PollLeaseRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1401,7 @@ func (x *PollLeaseRow) String() string {
 func (*PollLeaseRow) ProtoMessage() {}
 
 func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1414,7 @@ func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollLeaseRow.ProtoReflect.Descriptor instead.
 func (*PollLeaseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PollLeaseRow) GetRenewed() int64 {
@@ -1393,7 +1502,7 @@ type LaneRow struct {
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1514,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1527,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LaneRow) GetName() string {
@@ -1525,7 +1634,7 @@ type BucketRow struct {
 
 func (x *BucketRow) Reset() {
 	*x = BucketRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1537,7 +1646,7 @@ func (x *BucketRow) String() string {
 func (*BucketRow) ProtoMessage() {}
 
 func (x *BucketRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1550,7 +1659,7 @@ func (x *BucketRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketRow.ProtoReflect.Descriptor instead.
 func (*BucketRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BucketRow) GetCharge() *ChargeRow {
@@ -1662,7 +1771,7 @@ type LayerRow struct {
 
 func (x *LayerRow) Reset() {
 	*x = LayerRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1674,7 +1783,7 @@ func (x *LayerRow) String() string {
 func (*LayerRow) ProtoMessage() {}
 
 func (x *LayerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1687,7 +1796,7 @@ func (x *LayerRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LayerRow.ProtoReflect.Descriptor instead.
 func (*LayerRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *LayerRow) GetPool() string {
@@ -1769,7 +1878,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +1890,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +1903,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -1900,7 +2009,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1912,7 +2021,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1925,7 +2034,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2086,7 +2195,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2098,7 +2207,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2111,7 +2220,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2186,7 +2295,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2198,7 +2307,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2211,7 +2320,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2346,7 +2455,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2358,7 +2467,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +2480,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2398,14 +2507,18 @@ type CalendarRow struct {
 	// Its end in wall time, or 0 if not known.
 	End int64 `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`
 	// The end that a correction replaced during this window, or 0. From feature level 3.
-	FormerEnd     int64 `protobuf:"varint,4,opt,name=former_end,json=formerEnd,proto3" json:"former_end,omitempty"`
+	FormerEnd int64 `protobuf:"varint,4,opt,name=former_end,json=formerEnd,proto3" json:"former_end,omitempty"`
+	// The bucket that has it to itself since its time zone changed. Level 4.
+	Bucket string `protobuf:"bytes,5,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	// The window's end before that change, or 0 in later windows. Level 4.
+	OriginalEnd   int64 `protobuf:"varint,6,opt,name=original_end,json=originalEnd,proto3" json:"original_end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2417,7 +2530,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2430,7 +2543,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2461,6 +2574,20 @@ func (x *CalendarRow) GetFormerEnd() int64 {
 	return 0
 }
 
+func (x *CalendarRow) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *CalendarRow) GetOriginalEnd() int64 {
+	if x != nil {
+		return x.OriginalEnd
+	}
+	return 0
+}
+
 // TrackRow is the fair order of one category in a lane.
 type TrackRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2484,7 +2611,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2496,7 +2623,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2509,7 +2636,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2576,7 +2703,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2588,7 +2715,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2601,7 +2728,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2652,7 +2779,7 @@ type KeyRow struct {
 
 func (x *KeyRow) Reset() {
 	*x = KeyRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2664,7 +2791,7 @@ func (x *KeyRow) String() string {
 func (*KeyRow) ProtoMessage() {}
 
 func (x *KeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2677,7 +2804,7 @@ func (x *KeyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRow.ProtoReflect.Descriptor instead.
 func (*KeyRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *KeyRow) GetPool() string {
@@ -2747,7 +2874,7 @@ var File_admit_storage_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a admit/storage/v1/work_rows.proto\"\xdc\x02\n" +
+	"\x1fadmit/storage/v1/snapshot.proto\x12\x10admit.storage.v1\x1a\x1dadmit/storage/v1/events.proto\x1a\x1dadmit/storage/v1/policy.proto\x1a admit/storage/v1/work_rows.proto\"\x8e\x03\n" +
 	"\x0eSnapshotHeader\x12%\n" +
 	"\x0eformat_version\x18\x01 \x01(\rR\rformatVersion\x12#\n" +
 	"\rfeature_level\x18\x02 \x01(\rR\ffeatureLevel\x12\x14\n" +
@@ -2763,7 +2890,16 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\brevision\x18\v \x01(\x03R\brevision\x12\x1d\n" +
 	"\n" +
 	"applied_at\x18\f \x01(\x03R\tappliedAt\x12\x18\n" +
-	"\aresults\x18\r \x01(\x06R\aresults\"$\n" +
+	"\aresults\x18\r \x01(\x06R\aresults\x120\n" +
+	"\x05clock\x18\x0e \x01(\v2\x1a.admit.storage.v1.ClockRowR\x05clock\"\xc8\x01\n" +
+	"\bClockRow\x12\x14\n" +
+	"\x05ahead\x18\x01 \x01(\x03R\x05ahead\x12\x1b\n" +
+	"\tjumped_at\x18\x02 \x01(\x03R\bjumpedAt\x12\x12\n" +
+	"\x04back\x18\x03 \x01(\x03R\x04back\x12\x1b\n" +
+	"\trepair_at\x18\x04 \x01(\x03R\brepairAt\x120\n" +
+	"\x05sweep\x18\x05 \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12\x14\n" +
+	"\x05since\x18\x06 \x01(\x03R\x05since\x12\x10\n" +
+	"\x03seq\x18\a \x01(\x04R\x03seq\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xc0\t\n" +
 	"\x03Row\x125\n" +
@@ -2956,13 +3092,15 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\tparked_on\x18\x11 \x01(\tR\bparkedOn\">\n" +
 	"\x0ePausedGroupRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"\x8e\x01\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\xc9\x01\n" +
 	"\vCalendarRow\x126\n" +
 	"\bcalendar\x18\x01 \x01(\v2\x1a.admit.storage.v1.CalendarR\bcalendar\x12\x16\n" +
 	"\x06window\x18\x02 \x01(\x04R\x06window\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\x03R\x03end\x12\x1d\n" +
 	"\n" +
-	"former_end\x18\x04 \x01(\x03R\tformerEnd\"\xae\x01\n" +
+	"former_end\x18\x04 \x01(\x03R\tformerEnd\x12\x16\n" +
+	"\x06bucket\x18\x05 \x01(\tR\x06bucket\x12!\n" +
+	"\foriginal_end\x18\x06 \x01(\x03R\voriginalEnd\"\xae\x01\n" +
 	"\bTrackRow\x12\x12\n" +
 	"\x04lane\x18\x01 \x01(\tR\x04lane\x12\x1a\n" +
 	"\bcategory\x18\x02 \x01(\tR\bcategory\x12\x16\n" +
@@ -2998,99 +3136,102 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
-	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
-	(*Row)(nil),            // 2: admit.storage.v1.Row
-	(*PolicyRow)(nil),      // 3: admit.storage.v1.PolicyRow
-	(*RevisionRow)(nil),    // 4: admit.storage.v1.RevisionRow
-	(*PutRow)(nil),         // 5: admit.storage.v1.PutRow
-	(*ChargeRow)(nil),      // 6: admit.storage.v1.ChargeRow
-	(*EditRow)(nil),        // 7: admit.storage.v1.EditRow
-	(*PoolRow)(nil),        // 8: admit.storage.v1.PoolRow
-	(*SweepRow)(nil),       // 9: admit.storage.v1.SweepRow
-	(*PollLeaseRow)(nil),   // 10: admit.storage.v1.PollLeaseRow
-	(*LaneRow)(nil),        // 11: admit.storage.v1.LaneRow
-	(*BucketRow)(nil),      // 12: admit.storage.v1.BucketRow
-	(*LayerRow)(nil),       // 13: admit.storage.v1.LayerRow
-	(*TenantRow)(nil),      // 14: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 15: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 16: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 17: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 18: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 19: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 20: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 21: admit.storage.v1.FrontRow
-	(*KeyRow)(nil),         // 22: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 23: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 24: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 25: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 26: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 27: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 28: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 29: admit.storage.v1.PartRow
-	(*ReceiptRow)(nil),     // 30: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 31: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 32: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 33: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 34: admit.storage.v1.OpenPauseRow
-	(*Policy)(nil),         // 35: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 36: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 37: admit.storage.v1.Calendar
-	(*ParkingRow)(nil),     // 38: admit.storage.v1.ParkingRow
+	(*ClockRow)(nil),       // 1: admit.storage.v1.ClockRow
+	(*SnapshotFooter)(nil), // 2: admit.storage.v1.SnapshotFooter
+	(*Row)(nil),            // 3: admit.storage.v1.Row
+	(*PolicyRow)(nil),      // 4: admit.storage.v1.PolicyRow
+	(*RevisionRow)(nil),    // 5: admit.storage.v1.RevisionRow
+	(*PutRow)(nil),         // 6: admit.storage.v1.PutRow
+	(*ChargeRow)(nil),      // 7: admit.storage.v1.ChargeRow
+	(*EditRow)(nil),        // 8: admit.storage.v1.EditRow
+	(*PoolRow)(nil),        // 9: admit.storage.v1.PoolRow
+	(*SweepRow)(nil),       // 10: admit.storage.v1.SweepRow
+	(*PollLeaseRow)(nil),   // 11: admit.storage.v1.PollLeaseRow
+	(*LaneRow)(nil),        // 12: admit.storage.v1.LaneRow
+	(*BucketRow)(nil),      // 13: admit.storage.v1.BucketRow
+	(*LayerRow)(nil),       // 14: admit.storage.v1.LayerRow
+	(*TenantRow)(nil),      // 15: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 16: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 17: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 18: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 19: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 20: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 21: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 22: admit.storage.v1.FrontRow
+	(*KeyRow)(nil),         // 23: admit.storage.v1.KeyRow
+	(*EntryRow)(nil),       // 24: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 25: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 26: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 27: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 28: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 29: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 30: admit.storage.v1.PartRow
+	(*ReceiptRow)(nil),     // 31: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 32: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 33: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 34: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 35: admit.storage.v1.OpenPauseRow
+	(*Policy)(nil),         // 36: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 37: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 38: admit.storage.v1.Calendar
+	(*ParkingRow)(nil),     // 39: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	3,  // 0: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
-	4,  // 1: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
-	8,  // 2: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
-	5,  // 3: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	14, // 4: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	22, // 5: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	15, // 6: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	17, // 7: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	23, // 8: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	24, // 9: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	25, // 10: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	26, // 11: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	27, // 12: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	28, // 13: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	29, // 14: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	18, // 15: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	13, // 16: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	30, // 17: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	31, // 18: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	32, // 19: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	33, // 20: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	34, // 21: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	35, // 22: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	35, // 23: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	35, // 24: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	36, // 25: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	7,  // 26: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	37, // 27: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
-	11, // 28: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	12, // 29: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	6,  // 30: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	12, // 31: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	6,  // 32: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	19, // 33: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	20, // 34: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	21, // 35: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	9,  // 36: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	21, // 37: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	10, // 38: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	6,  // 39: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	12, // 40: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	16, // 41: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	10, // 42: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	38, // 43: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	37, // 44: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	45, // [45:45] is the sub-list for method output_type
-	45, // [45:45] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	1,  // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	10, // 1: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
+	4,  // 2: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
+	5,  // 3: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
+	9,  // 4: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
+	6,  // 5: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
+	15, // 6: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	23, // 7: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	16, // 8: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	18, // 9: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	24, // 10: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	25, // 11: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	26, // 12: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	27, // 13: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	28, // 14: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	29, // 15: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	30, // 16: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	19, // 17: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	14, // 18: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	31, // 19: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	32, // 20: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	33, // 21: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	34, // 22: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	35, // 23: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	36, // 24: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	36, // 25: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	36, // 26: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	37, // 27: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	8,  // 28: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
+	38, // 29: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	12, // 30: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	13, // 31: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	7,  // 32: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	13, // 33: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	7,  // 34: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	20, // 35: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	21, // 36: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	22, // 37: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	10, // 38: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	22, // 39: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	11, // 40: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	7,  // 41: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	13, // 42: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	17, // 43: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	11, // 44: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	39, // 45: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	38, // 46: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	47, // [47:47] is the sub-list for method output_type
+	47, // [47:47] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3101,7 +3242,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	file_admit_storage_v1_work_rows_proto_init()
-	file_admit_storage_v1_snapshot_proto_msgTypes[2].OneofWrappers = []any{
+	file_admit_storage_v1_snapshot_proto_msgTypes[3].OneofWrappers = []any{
 		(*Row_Policy)(nil),
 		(*Row_Revision)(nil),
 		(*Row_Pool)(nil),
@@ -3131,7 +3272,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -117,7 +117,9 @@ type EntryRow struct {
 	// Only the newest missed boundary runs. Level 3.
 	CatchUpLatest bool `protobuf:"varint,56,opt,name=catch_up_latest,json=catchUpLatest,proto3" json:"catch_up_latest,omitempty"`
 	// It waits for an earlier ordered entry. Level 3.
-	Follows       bool `protobuf:"varint,57,opt,name=follows,proto3" json:"follows,omitempty"`
+	Follows bool `protobuf:"varint,57,opt,name=follows,proto3" json:"follows,omitempty"`
+	// The recurring entry is past its first occurrence. Level 4.
+	Repeated      bool `protobuf:"varint,58,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -477,6 +479,13 @@ func (x *EntryRow) GetCatchUpLatest() bool {
 func (x *EntryRow) GetFollows() bool {
 	if x != nil {
 		return x.Follows
+	}
+	return false
+}
+
+func (x *EntryRow) GetRepeated() bool {
+	if x != nil {
+		return x.Repeated
 	}
 	return false
 }
@@ -1711,7 +1720,7 @@ var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\n" +
-	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xc9\n" +
+	" admit/storage/v1/work_rows.proto\x12\x10admit.storage.v1\x1a\x1eadmit/storage/v1/command.proto\x1a\"admit/storage/v1/due_command.proto\x1a\x1dadmit/storage/v1/policy.proto\"\xe5\n" +
 	"\n" +
 	"\bEntryRow\x12\x16\n" +
 	"\x06tenant\x18\x01 \x01(\x04R\x06tenant\x12\x10\n" +
@@ -1766,7 +1775,8 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\bmax_hold\x186 \x01(\x03R\amaxHold\x12\x18\n" +
 	"\aordered\x187 \x01(\bR\aordered\x12&\n" +
 	"\x0fcatch_up_latest\x188 \x01(\bR\rcatchUpLatest\x12\x18\n" +
-	"\afollows\x189 \x01(\bR\afollows\"\x91\x01\n" +
+	"\afollows\x189 \x01(\bR\afollows\x12\x1a\n" +
+	"\brepeated\x18: \x01(\bR\brepeated\"\x91\x01\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x19\n" +

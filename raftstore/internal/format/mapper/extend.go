@@ -81,6 +81,16 @@ func sweepOrNil(s admission.SweepRow) *storagev1.SweepRow {
 	return &storagev1.SweepRow{Running: true, Tenant: s.Tenant, Key: s.Key, Occurrence: s.Occurrence}
 }
 
+func clockOrNil(c admission.ClockRow) *storagev1.ClockRow {
+	if c == (admission.ClockRow{}) {
+		return nil
+	}
+	return &storagev1.ClockRow{
+		Ahead: int64(c.Ahead), JumpedAt: int64(c.JumpedAt), Back: int64(c.Back), RepairAt: int64(c.RepairAt),
+		Sweep: sweepOrNil(c.Sweep), Since: int64(c.Since), Seq: c.Seq,
+	}
+}
+
 // LeaseOrNil is exported for the lanes, which the caller maps.
 func LeaseOrNil(l admission.PollLeaseRow) *storagev1.PollLeaseRow {
 	if l == (admission.PollLeaseRow{}) {

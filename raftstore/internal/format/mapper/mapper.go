@@ -27,7 +27,7 @@ import (
 // goverter:useZeroValueOnPointerInconsistency
 // goverter:useUnderlyingTypeMethods
 // goverter:enum no
-// goverter:extend calendarOrNil tokenShareOrNil batchOrNil chargeOrNil sweepOrNil LeaseOrNil parkingOrNil
+// goverter:extend calendarOrNil tokenShareOrNil batchOrNil chargeOrNil sweepOrNil clockOrNil LeaseOrNil parkingOrNil
 // goverter:extend (widen|narrow).*
 type Mappers interface {
 	// Operations.

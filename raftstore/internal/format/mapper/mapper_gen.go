@@ -439,6 +439,7 @@ func EntryRowFromStorage(source *v1.EntryRow) admission.DueEntryRow {
 		admissionDueEntryRow.Ordered = (*source).Ordered
 		admissionDueEntryRow.CatchUpLatest = (*source).CatchUpLatest
 		admissionDueEntryRow.Follows = (*source).Follows
+		admissionDueEntryRow.Repeated = (*source).Repeated
 	}
 	return admissionDueEntryRow
 }
@@ -538,6 +539,7 @@ func FillEntryRow(target *v1.EntryRow, source *admission.DueEntryRow) {
 		target.Ordered = source.Ordered
 		target.CatchUpLatest = source.CatchUpLatest
 		target.Follows = source.Follows
+		target.Repeated = source.Repeated
 	}
 }
 func FillKeyRow(target *v1.KeyRow, source admission.KeyRow) {
@@ -570,6 +572,7 @@ func HeaderFromStorage(source *v1.SnapshotHeader) admission.Header {
 		admissionHeader.Revision = (*source).Revision
 		admissionHeader.AppliedAt = admission.Wall((*source).AppliedAt)
 		admissionHeader.FeatureLevel = admission.FeatureLevel((*source).FeatureLevel)
+		admissionHeader.Clock = pStoragev1ClockRowToAdmissionClockRow((*source).Clock)
 	}
 	return admissionHeader
 }
@@ -586,6 +589,7 @@ func HeaderToStorage(source admission.Header) *v1.SnapshotHeader {
 	storagev1SnapshotHeader.Pools = source.Pools
 	storagev1SnapshotHeader.Revision = source.Revision
 	storagev1SnapshotHeader.AppliedAt = logtimeWallToInt64(source.AppliedAt)
+	storagev1SnapshotHeader.Clock = clockOrNil(source.Clock)
 	return &storagev1SnapshotHeader
 }
 func KeyRowFromStorage(source *v1.KeyRow) admission.KeyRow {
@@ -1787,6 +1791,8 @@ func limitCalendarRowToPStoragev1CalendarRow(source admission.CalendarRow) *v1.C
 	storagev1CalendarRow.Window = source.Window
 	storagev1CalendarRow.End = logtimeWallToInt64(source.End)
 	storagev1CalendarRow.FormerEnd = logtimeWallToInt64(source.FormerEnd)
+	storagev1CalendarRow.Bucket = source.Bucket
+	storagev1CalendarRow.OriginalEnd = logtimeWallToInt64(source.OriginalEnd)
 	return &storagev1CalendarRow
 }
 func logtimeInstantToInt64(source admission.Instant) int64 {
@@ -1889,6 +1895,8 @@ func pStoragev1CalendarRowToLimitCalendarRow(source *v1.CalendarRow) admission.C
 		limitCalendarRow.Window = (*source).Window
 		limitCalendarRow.End = admission.Wall((*source).End)
 		limitCalendarRow.FormerEnd = admission.Wall((*source).FormerEnd)
+		limitCalendarRow.Bucket = (*source).Bucket
+		limitCalendarRow.OriginalEnd = admission.Wall((*source).OriginalEnd)
 	}
 	return limitCalendarRow
 }
@@ -1916,6 +1924,19 @@ func pStoragev1ChargeRowToLimitChargeRow(source *v1.ChargeRow) admission.ChargeR
 		limitChargeRow.BlockedOneShot = (*source).BlockedOneShot
 	}
 	return limitChargeRow
+}
+func pStoragev1ClockRowToAdmissionClockRow(source *v1.ClockRow) admission.ClockRow {
+	var admissionClockRow admission.ClockRow
+	if source != nil {
+		admissionClockRow.Ahead = time.Duration((*source).Ahead)
+		admissionClockRow.JumpedAt = admission.Instant((*source).JumpedAt)
+		admissionClockRow.Back = time.Duration((*source).Back)
+		admissionClockRow.RepairAt = admission.Instant((*source).RepairAt)
+		admissionClockRow.Sweep = pStoragev1SweepRowToAdmissionSweepRow((*source).Sweep)
+		admissionClockRow.Since = admission.Wall((*source).Since)
+		admissionClockRow.Seq = (*source).Seq
+	}
+	return admissionClockRow
 }
 func pStoragev1DeadCursorToAdmissionDeadCursor(source *v1.DeadCursor) admission.DeadCursor {
 	var admissionDeadCursor admission.DeadCursor

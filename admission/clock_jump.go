@@ -1,0 +1,80 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/logtime"
+)
+
+// A jump is a change of wall time that cluster time does not account for. After a jump back, the clock either
+// was ahead, and due times that count from it must be repaired, or is behind now, and a repair would make them
+// early once it returns. So the repair starts at once only if the jump undoes recent jumps forward.
+
+const (
+	// minJump is the smallest jump. A smaller step delays work by no more than its size.
+	minJump = 5 * time.Minute
+	// jumpMemory is how long after the last jump the earlier ones can be undone.
+	jumpMemory = 24 * time.Hour
+	// repairDelay is how long the clock has to return from any other jump back.
+	repairDelay = time.Hour
+	// atOnce is a RepairAt that has passed at any instant.
+	atOnce Instant = -1
+)
+
+// ClockRow is the recent jumps of the wall clock, and the repair of due times that follows them.
+type ClockRow struct {
+	// Ahead is the sum of the recent jumps and outages. JumpedAt is the time of the last one.
+	Ahead    time.Duration
+	JumpedAt Instant
+	// Back is how far the clock has gone back since the last repair. RepairAt is when the next starts, or 0.
+	Back     time.Duration
+	RepairAt Instant
+	// Sweep is the running repair's next due entry. Since and Seq are the wall time and the last queue position
+	// at its start.
+	Sweep SweepRow
+	Since Wall
+	Seq   uint64
+}
+
+// ClockJump returns how far the wall clock has jumped since the last log entry, or 0 if it has not. The caller
+// must apply a log entry after a jump, even one without operations.
+func (s *State) ClockJump(at Instant, w Wall) time.Duration {
+	return jumpBetween(s.t, s.w, max(s.t, at), w)
+}
+
+func jumpBetween(fromT Instant, fromW Wall, at Instant, w Wall) time.Duration {
+	if jump := w.Sub(fromW) - at.Sub(fromT); fromW != 0 && jump.Abs() >= minJump {
+		return jump
+	}
+	return 0
+}
+
+// note records a log entry's jump and its time without a leader. An outage can be undone like a jump, because a
+// cold start measures it on the wall clock.
+func (c *ClockRow) note(jump, gap time.Duration, now Instant) {
+	if jump == 0 && gap < minJump {
+		return
+	}
+	if now.Sub(c.JumpedAt)-gap > jumpMemory {
+		c.Ahead = 0
+	}
+	c.Ahead, c.Back, c.JumpedAt = c.Ahead+jump+gap, max(c.Back-jump, 0), now
+	if jump >= 0 {
+		return
+	}
+	c.Sweep, c.RepairAt = SweepRow{}, atOnce
+	if overshoot := -c.Ahead; overshoot > -jump/10 {
+		c.RepairAt = now.Add(repairDelay)
+	}
+}
+
+// deadline returns when the repair needs a log entry.
+func (c *ClockRow) deadline(now Instant) Instant {
+	switch {
+	case c.Sweep.Running:
+		return now
+	case c.RepairAt != 0:
+		return c.RepairAt
+	}
+	return logtime.Never
+}

@@ -1,0 +1,162 @@
+package admission
+
+import (
+	"time"
+
+	"github.com/admitd/admit/admission/internal/collection"
+)
+
+// This file repairs the due times that were computed while the wall clock was ahead. A time that is further away
+// than its delay can explain counts from the repair instead. Others are left alone, so a repair is safe to repeat.
+
+// repairDueTimes starts or continues the repair, within the budget of a sweep.
+func (x *dueIndex) repairDueTimes(c *ClockRow) {
+	if c.RepairAt != 0 && c.RepairAt <= x.t {
+		c.RepairAt, c.Sweep, c.Since, c.Seq = 0, SweepRow{Running: true}, x.w, x.seq
+	}
+	if !c.Sweep.Running {
+		return
+	}
+	var repaired []dueEntry
+	budget, from := sweepBudget, entryItem{tenant: c.Sweep.Tenant, key: c.Sweep.Key, occurrence: c.Sweep.Occurrence}
+	c.Sweep = SweepRow{}
+	collection.Ascend(x.entries, from, func(i entryItem) bool {
+		if budget--; budget < 0 {
+			c.Sweep = SweepRow{true, i.tenant, i.key, i.occurrence}
+			return false
+		}
+		r := timeRepair{now: x.w, origin: x.w, back: c.Back}
+		if i.row.seq <= c.Seq {
+			r.origin = c.Since
+		}
+		if e := r.entry(*i.row); e != *i.row || x.countedAhead(i.row) {
+			repaired, budget = append(repaired, e), budget-sweepMoveCost
+		}
+		return true
+	})
+	for i := range repaired {
+		x.retime(&repaired[i])
+	}
+	if !c.Sweep.Running {
+		*c = ClockRow{Ahead: c.Ahead, JumpedAt: c.JumpedAt}
+	}
+}
+
+// countedAhead reports whether the entry's queue counts future entries as due.
+func (x *dueIndex) countedAhead(e *dueEntry) bool {
+	return e.state == entryQueued && e.queue.row != nil && e.queue.row.countedTo.first > x.w
+}
+
+// retime gives an entry the times of its repaired copy.
+func (x *dueIndex) retime(to *dueEntry) {
+	e := x.occurrence(to.flow().tenant, to.key, to.occurrence)
+	if x.countedAhead(e) {
+		x.unready(e.queue)
+	}
+	queued := e.state == entryQueued
+	if queued {
+		x.unlink(e)
+	}
+	e = x.writeEntry(e)
+	e.first, e.due, e.recur, e.extra = to.first, to.due, to.recur, to.extra
+	if queued {
+		e.delayed = e.delayed && e.due > e.first
+		x.link(e)
+		x.refresh(e.queue)
+		x.fair.markDirty(e.flow())
+	}
+}
+
+// timeRepair computes an entry's repaired times.
+type timeRepair struct {
+	// Delays count from origin, which is the same throughout a sweep, so that entries keep their order.
+	now, origin Wall
+	back        time.Duration
+}
+
+func (r timeRepair) entry(e dueEntry) dueEntry {
+	if e.state == entryDead {
+		return e
+	}
+	retries := e.due > e.first
+	if e.first > r.now {
+		e.first = min(e.first, r.first(&e))
+	}
+	if retries {
+		e.due = max(e.first, r.retry(&e))
+	} else {
+		e.due = e.first
+	}
+	if was := e.recur; was != nil && was.behind > 0 && was.resume > r.now.Add(was.every) {
+		next := *was
+		next.behind, next.resume = 0, 0 // its next claim measures again
+		e.recur = &next
+	}
+	if again := e.pendingRerun(); again != nil && again.due > again.spec.due(r.now) {
+		e.setRerun(again.spec, again.spec.due(r.now))
+	}
+	if t := e.terms(); t.deadlineIn > 0 && t.deadlineAt > e.scheduledAt(r.now).Add(t.deadlineIn) {
+		next := *e.extra
+		next.terms.deadlineAt = e.scheduledAt(r.now).Add(t.deadlineIn)
+		e.extra = &next
+	}
+	return e
+}
+
+// scheduledAt returns the due time that the entry would get if it were scheduled at that time.
+func (e *dueEntry) scheduledAt(now Wall) Wall {
+	if e.relative {
+		return now.Add(time.Duration(e.given))
+	}
+	return Wall(e.given)
+}
+
+// first returns the latest that the entry, or its current occurrence, can first come due.
+func (r timeRepair) first(e *dueEntry) Wall {
+	scheduled := max(r.origin, e.scheduledAt(r.origin))
+	switch rec := e.recur; {
+	case e.extra != nil && e.extra.redriven: // the delay that paced it is not stored
+		return max(r.origin, e.first.Add(-r.back))
+	case rec == nil:
+		return scheduled
+	case !e.relative:
+		return max(r.occurrence(e), Wall(e.given))
+	case rec.repeated:
+		return r.occurrence(e)
+	case r.occurrence(e) < e.first: // or it may have repeated at an earlier feature level
+		return scheduled
+	}
+	return e.first
+}
+
+// occurrence returns the latest time of an occurrence that is not the entry's first. One that has begun is due now.
+func (r timeRepair) occurrence(e *dueEntry) Wall {
+	rec, begun := e.recur, e.attempts > 0
+	switch {
+	case rec.cadence != nil && begun:
+		return r.origin
+	case rec.cadence != nil:
+		return r.origin.Add(cadenceDelay(rec.cadence, rec.misses))
+	}
+	excess := (e.first.Sub(r.now) - 1) / rec.every
+	if begun {
+		excess++
+	}
+	if excess <= 1 { // a single boundary that ran early does not run again
+		return e.first
+	}
+	return e.first.Add(-excess * rec.every)
+}
+
+// retry returns when a failed or throttled entry is due again. A provider's retry_after is not stored, but is at
+// most max_pause.
+func (r timeRepair) retry(e *dueEntry) Wall {
+	if e.state != entryQueued || !e.delayed { // it has waited already
+		return min(e.due, r.now)
+	}
+	latest := r.now.Add(max(backoff(e.retry, e.key, max(e.attempts, 1)), e.flow().tenant.pool.maxPause))
+	if shifted := e.due.Add(-r.back); e.due > latest {
+		return min(max(shifted, r.now), latest)
+	}
+	return e.due
+}

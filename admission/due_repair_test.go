@@ -1,0 +1,79 @@
+package admission
+
+import (
+	"strconv"
+	"testing"
+	"time"
+)
+
+const (
+	rightTime = Wall(1_900_000_000 * time.Second)
+	yearAhead = rightTime + Wall(365*24*time.Hour)
+)
+
+// scheduledAhead returns a state whose entries were scheduled during a jump, and a function that applies a log
+// entry a millisecond later, on the corrected clock.
+func scheduledAhead(t *testing.T, level FeatureLevel, specs ...EntrySpec) (*State, func(*State, ...Op)) {
+	t.Helper()
+	s := NewAt(level)
+	s.Apply(Entry{Index: 1, T: 1, W: rightTime, Ops: []Op{ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Name: "p"}}}, ExpectedRevision: AnyRevision}}})
+	s.Apply(Entry{Index: 2, T: 1, W: yearAhead, Ops: []Op{&Schedule{Pool: "p", Entries: specs}}})
+	if s.EntryCount() != len(specs) {
+		t.Fatalf("%d of %d entries were scheduled", s.EntryCount(), len(specs))
+	}
+	return s, func(s *State, ops ...Op) {
+		at := s.t.Add(time.Millisecond)
+		s.Apply(Entry{Index: s.index + 1, T: at, W: rightTime + Wall(at), Ops: ops})
+	}
+}
+
+func dueTimes(s *State) map[Wall]int {
+	counts := map[Wall]int{}
+	for _, i := range s.due.entries.Items() {
+		counts[i.row.due]++
+	}
+	return counts
+}
+
+func TestRepairIsBoundedAndKeepsTheOrder(t *testing.T) {
+	specs := make([]EntrySpec, 6000)
+	for i := range specs {
+		specs[i] = EntrySpec{Tenant: "t" + strconv.Itoa(i%3), Key: strconv.Itoa(i), Relative: true}
+	}
+	s, tick := scheduledAhead(t, Level4, specs...)
+	for left := len(specs); left > 0; {
+		tick(s)
+		moved := left - dueTimes(s)[yearAhead]
+		if left -= moved; moved == 0 || moved > sweepBudget/sweepMoveCost {
+			t.Fatalf("one log entry moved %d entries", moved)
+		}
+		image := s.Snapshot()
+		var err error
+		s, err = Restore(image.Header(), func(yield func(Row, error) bool) {
+			image.Rows()(func(row Row) bool { return yield(row, nil) })
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, ticks := s.Deadline(); ticks != (left > 0) {
+			t.Fatalf("with %d entries left, a deadline is %v", left, ticks)
+		}
+	}
+	if times := dueTimes(s); len(times) != 1 {
+		t.Errorf("the entries have %d due times, so their order has changed", len(times))
+	}
+}
+
+func TestUpgradeRepairsRelativeTimesOnly(t *testing.T) {
+	s, tick := scheduledAhead(t, Level3,
+		EntrySpec{Tenant: "a", Key: "relative", Relative: true},
+		EntrySpec{Tenant: "a", Key: "absolute", DueAt: yearAhead},
+		EntrySpec{Tenant: "a", Key: "starts next year", DueAt: yearAhead, Every: time.Minute},
+	)
+	if tick(s); dueTimes(s)[yearAhead] != 3 || s.jumps != (ClockRow{}) {
+		t.Fatalf("level 3 has due times %v and stores %+v", dueTimes(s), s.jumps)
+	}
+	if tick(s, Upgrade{Level: Level4}); dueTimes(s)[yearAhead] != 2 || dueTimes(s)[s.w] != 1 {
+		t.Errorf("due times are %v at %d, want one now and two next year", dueTimes(s), s.w)
+	}
+}
