@@ -8,8 +8,8 @@ import (
 	"github.com/admitd/admit/e2e/harness"
 )
 
-// TestWrongClock steps the leader's wall clock an hour either way. No permit is lost
-// by it, and no limit broken.
+// TestWrongClock steps the leader's wall clock an hour either way. Another node takes
+// over, no permit is lost, and no limit broken.
 func TestWrongClock(t *testing.T) {
 	t.Parallel()
 	runWrongClock(t)
@@ -34,13 +34,14 @@ func runWrongClock(t testing.TB) []time.Duration {
 		leader := tr.cluster.Leader()
 		tr.fault("a step of the leader's clock by "+wrong+" s", set(leader, wrong))
 		tr.work()
-		tr.fault("kill -9 of the leader", tr.cluster.Nodes[leader].Kill)
+		for deadline := time.Now().Add(30 * time.Second); tr.cluster.Leader() == leader; tr.work() {
+			if time.Now().After(deadline) {
+				t.Fatalf("the node whose clock is off by %s s still leads", wrong)
+			}
+		}
+		tr.fault("kill -9 of that node", tr.cluster.Nodes[leader].Kill)
 		tr.restart(leader)
 		tr.fault("a right clock again", set(leader, ""))
-	}
-	// What was planned while the clock was ahead is due when all clocks are there.
-	for member := range tr.cluster.Nodes {
-		set(member, "3600")()
 	}
 	tr.finish()
 	return tr.gaps

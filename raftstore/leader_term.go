@@ -71,7 +71,7 @@ func openTerm(s *Store) (*term, error) {
 		sheds:    make(map[admission.SheddingQuery]*admission.Shedding),
 	}
 	t.polls, t.waits, t.reports = newPolls(t), newWaits(t), newReports()
-	gap := s.gap()
+	gap := s.gap(s.openingClocks())
 	t.start = s.clk.Now()
 	if err := t.propose(gap); err != nil {
 		return nil, fmt.Errorf("open a term: %w", err)
@@ -98,9 +98,10 @@ func (t *term) propose(gap time.Duration) error {
 		ops = append(ops, upgrade)
 	}
 	t.lastID++
-	at := format.Stamp{Proposal: t.lastID, W: wall(t.start)}
+	at := format.Stamp{Proposal: t.lastID, W: t.s.wallAt(t.start)}
 	at.Boundaries = t.boundaries(at.W, nil)
 	t.s.fsm.read(func(st *admission.State) { at.T, _ = st.Now() })
+	t.s.warnOfJump(at.T.Add(gap), at.W)
 	data, err := format.EncodeCommand(at, ops, len(op))
 	if err != nil {
 		return err
@@ -138,7 +139,7 @@ func wall(r clock.Reading) admission.Wall { return admission.Wall(r.Wall.UnixNan
 func (t *term) now() (admission.Instant, admission.Wall) { return t.at(t.s.clk.Now()) }
 
 func (t *term) at(r clock.Reading) (admission.Instant, admission.Wall) {
-	return t.t0.Add(r.Since(t.start)), wall(r)
+	return t.t0.Add(r.Since(t.start)), t.s.wallAt(r)
 }
 
 // submit queues a call for the proposer.

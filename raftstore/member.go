@@ -70,7 +70,7 @@ func (s *Store) describe(server raft.Server, said map[string]peer.Info) Member {
 		m.Reachable, m.LastContact, m.MaxLevel = true, 0, s.cfg.maxLevel
 		m.Applied, m.Digest = s.fsm.decided()
 		m.PeerAddr, m.GRPCAddr = s.cfg.peerAddr(), s.cfg.grpcAddr()
-		m.NotReady = !s.Ready()
+		m.NotReady, m.ClockSkew = !s.Ready(), s.clockSkew()
 		return m
 	case s.cluster == nil:
 		return m
@@ -82,7 +82,7 @@ func (s *Store) describe(server raft.Server, said map[string]peer.Info) Member {
 	in, answered := said[m.NodeID]
 	m.Reachable, m.Applied, m.Digest, m.NotReady = answered, in.Applied, in.Digest, in.NotReady
 	if answered {
-		m.MaxLevel = supportedLevel(in)
+		m.MaxLevel, m.ClockSkew = supportedLevel(in), time.Duration(in.ClockSkew)
 	}
 	return m
 }

@@ -69,6 +69,8 @@ type Member struct {
 	MaxLevel admission.FeatureLevel
 	// NotReady says that it reported having no leader, or not having caught up.
 	NotReady bool
+	// ClockSkew is how far it reported its wall clock to be ahead of the cluster's, or 0 if that is within 5 s.
+	ClockSkew time.Duration
 }
 
 // validate says what is wrong with the settings, if a node is to be a member.

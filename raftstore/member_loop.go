@@ -18,9 +18,10 @@ import (
 // membership is a store's part in a cluster. It answers other members on the peer
 // port, finds a cluster for a node that has none, and follows who leads.
 type membership struct {
-	s    *Store
-	cfg  *Cluster
-	port *peer.Port
+	s     *Store
+	cfg   *Cluster
+	port  *peer.Port
+	guard *wallGuard
 	// transport is set before raft starts.
 	transport disk.Transport
 	// ctx ends when the store closes.
@@ -52,6 +53,7 @@ type membership struct {
 func newMembership(s *Store) (*membership, error) {
 	m := &membership{s: s, cfg: s.cfg.Cluster, entered: make(chan struct{}), comparing: make(chan struct{}, 1)}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.guard = newWallGuard(s.clk.Now())
 	var err error
 	m.port, err = peer.Open(peer.Config{
 		Listener: m.cfg.Listener, Advertise: m.cfg.Advertise, GRPCAddr: m.cfg.GRPCAddr, TLS: m.cfg.TLS,
@@ -122,7 +124,7 @@ func (m *membership) info() peer.Info {
 	in := peer.Info{
 		NodeID: id.NodeID, ClusterID: id.ClusterID, PeerAddr: m.cfg.Advertise, GRPCAddr: m.cfg.GRPCAddr,
 		Founded: id.Standing == disk.Member, Expect: m.cfg.Expect,
-		Wall: m.s.clk.Now().Wall.UnixNano(), MaxLevel: int(m.s.cfg.maxLevel), NotReady: true,
+		Wall: m.s.clk.Now().Wall.UnixNano(), MaxLevel: int(m.s.cfg.maxLevel), NotReady: true, ClockSkew: int64(m.s.clockSkew()),
 	}
 	in.Applied, in.Digest = m.s.fsm.decided()
 	if r := m.s.running(); r != nil {

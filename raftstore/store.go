@@ -143,6 +143,7 @@ func (s *Store) run(leads <-chan bool) {
 		s.loops.Go(s.cluster.watchJoin)
 		s.loops.Go(s.cluster.trackLag)
 		s.loops.Go(s.cluster.watchLeader)
+		s.loops.Go(s.cluster.watchClock)
 	}
 }
 

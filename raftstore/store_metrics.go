@@ -18,6 +18,7 @@ type metrics struct {
 	featureLevel    prometheus.Gauge
 	upgradePending  prometheus.Gauge
 	clockOffset     prometheus.Gauge
+	clockSkew       prometheus.Gauge
 	parked          prometheus.Gauge
 	waiting         prometheus.Gauge
 	identity        identityCollector
@@ -51,6 +52,8 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		upgradePending: gauge("admit_upgrade_pending", "1 while this binary supports a higher feature level than the cluster has, else 0."),
 		clockOffset: gauge("admit_clock_offset_seconds",
 			"How far this node's wall clock was ahead of the leader's at the last applied entry, including replication delay."),
+		clockSkew: gauge("admit_clock_skew_seconds",
+			"How far this node's wall clock is ahead of the voters' median, or 0 if that is within 5 s. A skewed node gives up leadership."),
 		parked:  gauge("admit_polls_parked", "NextDue calls waiting for work."),
 		waiting: gauge("admit_acquires_open", "Queued Acquire calls with a connected caller."),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -68,7 +71,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m.refused.WithLabelValues(pollsQueue)
 	for _, c := range []prometheus.Collector{
 		m.commitSeconds, m.applySeconds, m.batchSize, m.writeSeconds, m.snapshotSeconds, m.entries, m.appliedIndex, m.leader, m.clockOffset,
-		m.parked, m.waiting, m.refused, depth, m.featureLevel, m.upgradePending, &m.identity,
+		m.clockSkew, m.parked, m.waiting, m.refused, depth, m.featureLevel, m.upgradePending, &m.identity,
 	} {
 		if err := reg.Register(c); err != nil {
 			return nil, fmt.Errorf("register the store's metrics: %w", err)

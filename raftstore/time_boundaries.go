@@ -1,7 +1,6 @@
 package raftstore
 
 import (
-	"math"
 	"time"
 
 	"github.com/admitd/admit/admission"
@@ -28,13 +27,10 @@ func (t *term) boundaries(w admission.Wall, items []*item) []admission.Boundary 
 	return calendar.Boundaries(missing, w)
 }
 
-// windowCheckIn returns when to check for a window that has ended: 0 if one has. Refusals write
-// nothing, so without a tick a full window would outlast a wall clock that steps past its end.
-func windowCheckIn(st *admission.State, w admission.Wall) time.Duration {
-	switch {
-	case len(st.MissingBoundaries(math.MaxInt64, nil)) == 0: // no calendars
-		return never
-	case len(st.MissingBoundaries(w, nil)) > 0:
+// wallCheckIn returns when to check whether the log needs the wall time: 0 if it does now. Refusals and idle polls
+// write nothing, so without a tick a full window or a wrong due time would outlast a step of the wall clock.
+func wallCheckIn(st *admission.State, at admission.Instant, w admission.Wall) time.Duration {
+	if last, _ := st.Now(); at.Sub(last) >= maxIdle || st.ClockJump(at, w) != 0 || len(st.MissingBoundaries(w, nil)) > 0 {
 		return 0
 	}
 	return wallLook

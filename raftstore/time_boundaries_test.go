@@ -146,22 +146,26 @@ func TestWindowSurvivesLeaderChanges(t *testing.T) {
 		for _, n := range nodes {
 			clocks[n].StepWall(by)
 		}
+		for _, n := range nodes {
+			n.cluster.checkClock()
+		}
 	}
-	step(time.Until(noon), c.nodes...)
 	for _, n := range c.nodes {
+		clocks[n].StepWall(time.Until(noon))
 		n.begin()
 	}
 	first, op := c.leader(), userOp("acme", "u")
 	first.applyPolicy(dailyPolicy(admission.ScopeKey))
 	first.exhaust(op, 2)
 
-	// Only the leader's clock passes midnight. Its successor is still in the old day.
+	// The clocks pass midnight, and are back in the old day for the next leader.
 	before := first.index()
-	step(toMidnight, first)
+	step(toMidnight, c.nodes...)
 	c.eventually("a tick", func() bool { return first.index() > before })
 	first.exhaust(op, 2)
 	c.agree()
 	first.kill()
+	step(-toMidnight, c.running()...)
 	second := c.leader()
 	second.exhaust(op, 0)
 	step(toMidnight+time.Hour, c.running()...)

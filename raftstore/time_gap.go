@@ -1,13 +1,11 @@
 package raftstore
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/admitd/admit/admission"
 	"github.com/admitd/admit/internal/clock"
-	"github.com/admitd/admit/raftstore/peer"
 )
 
 // heard is when a node last got an entry with a time in it, from another or from
@@ -25,37 +23,66 @@ func (h *heard) note(now clock.Reading) { h.at.Store(&now) }
 // long that was, and wall clocks may be wrong. So a quorum is asked, and the slowest
 // of them believed; a lone voter is its own quorum. Where no quorum answers, no time
 // has passed.
-func (s *Store) gap() time.Duration {
+func (s *Store) gap(clocks voterClocks) time.Duration {
 	if at := s.heard.at.Load(); at != nil {
 		return s.clk.Now().Since(*at)
 	}
-	var last admission.Wall
-	s.fsm.read(func(st *admission.State) { _, last = st.Now() })
+	last := s.lastWall()
 	if last == 0 {
 		return 0 // a new cluster: time begins here
 	}
-	walls := s.walls()
-	if len(walls) <= len(s.voters())/2 {
-		s.log.Warn("too few members reported their clocks; assuming no time passed without a leader", "asked", len(s.voters()), "told", len(walls))
+	if len(clocks) <= len(s.voters())/2 {
+		s.log.Warn("too few members reported their clocks; assuming no time passed without a leader", "asked", len(s.voters()), "told", len(clocks))
 		return 0
 	}
-	return max(0, slices.Min(walls).Sub(last))
+	gap := clocks[0].epoch.Add(s.clk.Now().Mono).Sub(last)
+	if gap > maxColdGap {
+		s.log.Warn("the wall clock is implausibly far past the last log entry; the gap will not refill buckets or age dead letters and events; "+
+			"correct the clock unless the cluster was down that long", "gap", gap.Round(time.Second), "last_entry", time.Unix(0, int64(last)).UTC())
+		return 0
+	}
+	return max(0, gap)
 }
 
-// walls returns the wall clocks of the voters that answer.
-func (s *Store) walls() []admission.Wall {
-	walls := []admission.Wall{wall(s.clk.Now())}
-	if s.cluster == nil {
-		return walls
+const (
+	// maxColdGap is the longest outage that a wall clock can attest: a long weekend. Cluster time never goes
+	// back, so what a wrong gap has expired stays lost.
+	maxColdGap = 4 * 24 * time.Hour
+	// maxIdle is the longest time between log entries, so that an idle cluster's restart is no such outage.
+	maxIdle = 6 * time.Hour
+)
+
+// openingClocks settles the wall time that a term starts with, and returns the clocks that gap needs. A running
+// node whose time continues the log's asks nobody, so an ordinary failover does not wait for the lost leader.
+func (s *Store) openingClocks() voterClocks {
+	switch now := s.clk.Now(); {
+	case s.cluster == nil:
+		return voterClocks{{epoch: epochOf(now)}}
+	case s.heard.at.Load() != nil && near(s.wallAt(now).Add(-now.Mono), s.logEpoch()):
+		return nil
 	}
-	var others []place
-	for _, v := range s.voters() {
-		if string(v.ID) != s.nodeID {
-			others = append(others, place{string(v.ID), peer.AddrOf(v.Address)})
-		}
+	return s.cluster.checkClock()
+}
+
+// logEpoch returns the epoch of the log's wall time. It is too early by any time that this node did not witness.
+func (s *Store) logEpoch() admission.Wall {
+	at := s.clk.Now()
+	if heard := s.heard.at.Load(); heard != nil {
+		at = *heard
 	}
-	for _, in := range s.cluster.ask(s.cluster.ctx, others) {
-		walls = append(walls, admission.Wall(in.Wall))
+	return s.lastWall().Add(-at.Mono)
+}
+
+func (s *Store) lastWall() (w admission.Wall) {
+	s.fsm.read(func(st *admission.State) { _, w = st.Now() })
+	return w
+}
+
+// warnOfJump logs a jump of the wall clock that an entry is about to record.
+func (s *Store) warnOfJump(at admission.Instant, w admission.Wall) {
+	var jump time.Duration
+	s.fsm.read(func(st *admission.State) { jump = st.ClockJump(at, w) })
+	if jump != 0 {
+		s.log.Warn("the cluster's wall clock jumped; correct it if it is wrong now", "by", jump.Round(time.Second), "to", time.Unix(0, int64(w)).UTC())
 	}
-	return walls
 }

@@ -76,7 +76,7 @@ func (t *term) run(quit <-chan struct{}) {
 const never = 100 * 365 * 24 * time.Hour
 
 // tickIn returns the time from now until a tick has something to do: a lease expires, a
-// route comes due or a calendar window ends.
+// route comes due, a calendar window ends or the wall clock jumps.
 func (t *term) tickIn(last clock.Reading) (now clock.Reading, wait time.Duration) {
 	now, wait = t.s.clk.Now(), never
 	at, w := t.at(now)
@@ -87,11 +87,8 @@ func (t *term) tickIn(last clock.Reading) (now clock.Reading, wait time.Duration
 		if due, pending := st.Due(); pending {
 			wait = min(wait, due.Sub(w))
 		}
-		wait = min(wait, windowCheckIn(st, w))
+		wait = min(wait, wallCheckIn(st, at, w))
 	})
-	if wait == never {
-		return now, never
-	}
 	wait = max(0, wait)
 	if last != (clock.Reading{}) {
 		wait = max(wait, tickInterval-now.Since(last))
@@ -140,6 +137,7 @@ func (t *term) send(items []*item, bytes int) {
 	t.mu.Unlock()
 	p.beginSpans(t.number)
 	at, w := t.at(p.sealed)
+	t.s.warnOfJump(at, w)
 	stamp := format.Stamp{Proposal: p.id, T: at, W: w, Check: t.nextCheck(at), Boundaries: t.boundaries(w, items)}
 	data, err := format.EncodeCommand(stamp, ops, bytes)
 	if err != nil {

@@ -24,6 +24,7 @@ tests:
   - {series: 'admit_data_free_bytes{job="admit", instance="a"}', values: '50x120'}
   - {series: 'admit_data_size_bytes{job="admit", instance="a"}', values: '100x120'}
   - {series: 'admit_clock_offset_seconds{job="admit", instance="a"}', values: '0.02x120'}
+  - {series: 'admit_clock_skew_seconds{job="admit", instance="a"}', values: '0x120'}
   - {series: 'admit_certificate_expiry_timestamp_seconds{job="admit", instance="a", side="callers"}', values: '2592000x120'}
   - {series: 'admit_ca_expiry_timestamp_seconds{job="admit", instance="a", side="members"}', values: '31536000x120'}
   - {series: 'admit_token_expiry_timestamp_seconds{job="admit", instance="a"}', values: '2592000x120'}
@@ -42,6 +43,7 @@ tests:
   - {eval_time: 100m, alertname: AdmitSlowCommits}
   - {eval_time: 100m, alertname: AdmitDiskFull}
   - {eval_time: 100m, alertname: AdmitClockOffset}
+  - {eval_time: 100m, alertname: AdmitClockSkew}
   - {eval_time: 100m, alertname: AdmitCertificateExpires}
   - {eval_time: 100m, alertname: AdmitCAExpires}
   - {eval_time: 100m, alertname: AdmitTokenExpires}
@@ -66,6 +68,7 @@ tests:
   - {series: 'admit_data_free_bytes{job="admit", instance="a"}', values: '5x120'}
   - {series: 'admit_data_size_bytes{job="admit", instance="a"}', values: '100x120'}
   - {series: 'admit_clock_offset_seconds{job="admit", instance="a"}', values: '-2x120'}
+  - {series: 'admit_clock_skew_seconds{job="admit", instance="a"}', values: '-60x120'}
   - {series: 'admit_certificate_expiry_timestamp_seconds{job="admit", instance="a", side="callers"}', values: '86400x120'}
   - {series: 'admit_ca_expiry_timestamp_seconds{job="admit", instance="a", side="members"}', values: '2592000x120'}
   - {series: 'admit_token_expiry_timestamp_seconds{job="admit", instance="a"}', values: '86400x120'}
@@ -90,6 +93,7 @@ tests:
     - {labels: '{alertname="AdmitSlowCommits"}', value: 1}
     - {labels: '{alertname="AdmitDiskFull"}', value: 1}
     - {labels: '{alertname="AdmitClockOffset"}', value: 1}
+    - {labels: '{alertname="AdmitClockSkew"}', value: 1}
     - {labels: '{alertname="AdmitCertificateExpires"}', value: 1}
     - {labels: '{alertname="AdmitCAExpires"}', value: 1}
     - {labels: '{alertname="AdmitTokenExpires"}', value: 1}

@@ -137,9 +137,17 @@ groups:
     for: 5m
     labels: {severity: ticket}
     annotations:
-      summary: "The clock of {{ $labels.instance }} differs from the leader's by {{ $value | humanizeDuration }}. Due times will shift if it becomes leader."
+      summary: "The clock of {{ $labels.instance }} differs from the leader's by {{ $value | humanizeDuration }}."
       cure: "Check time synchronization (NTP) on both nodes."
       runbook: docs/operate/runbook.md#admitclockoffset
+  - alert: AdmitClockSkew
+    expr: admit_clock_skew_seconds != 0
+    for: 1m
+    labels: {severity: ticket}
+    annotations:
+      summary: "The clock of {{ $labels.instance }} differs from the cluster's by {{ $value | humanizeDuration }}. It does not lead while another voter can."
+      cure: "Fix time synchronization (NTP) on this node. It needs no restart."
+      runbook: docs/operate/runbook.md#admitclockskew
   - alert: AdmitCertificateExpires
     expr: admit_certificate_expiry_timestamp_seconds - time() < 14 * 86400
     for: 10m

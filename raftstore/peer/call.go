@@ -27,6 +27,8 @@ type Info struct {
 	MaxLevel int `json:"max_level,omitempty"`
 	// NotReady says that it has no leader or has not caught up. Binaries below level 3 omit it.
 	NotReady bool `json:"not_ready,omitempty"`
+	// ClockSkew is how many nanoseconds Wall is ahead of the cluster's, if it is wrong. Binaries below level 4 omit it.
+	ClockSkew int64 `json:"clock_skew,omitempty"`
 }
 
 // Address is where a node is.

@@ -51,7 +51,11 @@ type Member struct {
 	MaxFeatureLevel uint32 `protobuf:"varint,10,opt,name=max_feature_level,json=maxFeatureLevel,proto3" json:"max_feature_level,omitempty"`
 	// The member is reachable, but knows of no leader or has not caught up with
 	// it. Members whose max_feature_level is below 3 do not report this.
-	NotReady      bool `protobuf:"varint,11,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
+	NotReady bool `protobuf:"varint,11,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
+	// How far the member's wall clock is ahead of the cluster's; negative if it is
+	// behind. Set only beyond 5 s, when the member gives up leadership. Members
+	// whose max_feature_level is below 4 do not report this.
+	ClockSkew     *durationpb.Duration `protobuf:"bytes,12,opt,name=clock_skew,json=clockSkew,proto3" json:"clock_skew,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -161,6 +165,13 @@ func (x *Member) GetNotReady() bool {
 		return x.NotReady
 	}
 	return false
+}
+
+func (x *Member) GetClockSkew() *durationpb.Duration {
+	if x != nil {
+		return x.ClockSkew
+	}
+	return nil
 }
 
 // ListMembersRequest asks for the members.
@@ -913,7 +924,7 @@ var File_admit_v1_cluster_service_proto protoreflect.FileDescriptor
 
 const file_admit_v1_cluster_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1eadmit/v1/cluster_service.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x98\x03\n" +
+	"\x1eadmit/v1/cluster_service.proto\x12\badmit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd2\x03\n" +
 	"\x06Member\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1b\n" +
 	"\tpeer_addr\x18\x02 \x01(\tR\bpeerAddr\x12\x1b\n" +
@@ -926,7 +937,9 @@ const file_admit_v1_cluster_service_proto_rawDesc = "" +
 	"\x10decisions_digest\x18\t \x01(\x06H\x00R\x0fdecisionsDigest\x88\x01\x01\x12*\n" +
 	"\x11max_feature_level\x18\n" +
 	" \x01(\rR\x0fmaxFeatureLevel\x12\x1b\n" +
-	"\tnot_ready\x18\v \x01(\bR\bnotReadyB\x13\n" +
+	"\tnot_ready\x18\v \x01(\bR\bnotReady\x128\n" +
+	"\n" +
+	"clock_skew\x18\f \x01(\v2\x19.google.protobuf.DurationR\tclockSkewB\x13\n" +
 	"\x11_decisions_digest\"\x14\n" +
 	"\x12ListMembersRequest\"\xc5\x01\n" +
 	"\x13ListMembersResponse\x12*\n" +
@@ -1010,28 +1023,29 @@ var file_admit_v1_cluster_service_proto_goTypes = []any{
 }
 var file_admit_v1_cluster_service_proto_depIdxs = []int32{
 	16, // 0: admit.v1.Member.last_contact:type_name -> google.protobuf.Duration
-	0,  // 1: admit.v1.ListMembersResponse.members:type_name -> admit.v1.Member
-	15, // 2: admit.v1.BackupResponse.summary:type_name -> admit.v1.BackupSummary
-	17, // 3: admit.v1.BackupSummary.log_time:type_name -> google.protobuf.Timestamp
-	1,  // 4: admit.v1.ClusterService.ListMembers:input_type -> admit.v1.ListMembersRequest
-	3,  // 5: admit.v1.ClusterService.Join:input_type -> admit.v1.JoinRequest
-	5,  // 6: admit.v1.ClusterService.Promote:input_type -> admit.v1.PromoteRequest
-	7,  // 7: admit.v1.ClusterService.Remove:input_type -> admit.v1.RemoveRequest
-	9,  // 8: admit.v1.ClusterService.Transfer:input_type -> admit.v1.TransferRequest
-	11, // 9: admit.v1.ClusterService.Upgrade:input_type -> admit.v1.UpgradeRequest
-	13, // 10: admit.v1.ClusterService.Backup:input_type -> admit.v1.BackupRequest
-	2,  // 11: admit.v1.ClusterService.ListMembers:output_type -> admit.v1.ListMembersResponse
-	4,  // 12: admit.v1.ClusterService.Join:output_type -> admit.v1.JoinResponse
-	6,  // 13: admit.v1.ClusterService.Promote:output_type -> admit.v1.PromoteResponse
-	8,  // 14: admit.v1.ClusterService.Remove:output_type -> admit.v1.RemoveResponse
-	10, // 15: admit.v1.ClusterService.Transfer:output_type -> admit.v1.TransferResponse
-	12, // 16: admit.v1.ClusterService.Upgrade:output_type -> admit.v1.UpgradeResponse
-	14, // 17: admit.v1.ClusterService.Backup:output_type -> admit.v1.BackupResponse
-	11, // [11:18] is the sub-list for method output_type
-	4,  // [4:11] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	16, // 1: admit.v1.Member.clock_skew:type_name -> google.protobuf.Duration
+	0,  // 2: admit.v1.ListMembersResponse.members:type_name -> admit.v1.Member
+	15, // 3: admit.v1.BackupResponse.summary:type_name -> admit.v1.BackupSummary
+	17, // 4: admit.v1.BackupSummary.log_time:type_name -> google.protobuf.Timestamp
+	1,  // 5: admit.v1.ClusterService.ListMembers:input_type -> admit.v1.ListMembersRequest
+	3,  // 6: admit.v1.ClusterService.Join:input_type -> admit.v1.JoinRequest
+	5,  // 7: admit.v1.ClusterService.Promote:input_type -> admit.v1.PromoteRequest
+	7,  // 8: admit.v1.ClusterService.Remove:input_type -> admit.v1.RemoveRequest
+	9,  // 9: admit.v1.ClusterService.Transfer:input_type -> admit.v1.TransferRequest
+	11, // 10: admit.v1.ClusterService.Upgrade:input_type -> admit.v1.UpgradeRequest
+	13, // 11: admit.v1.ClusterService.Backup:input_type -> admit.v1.BackupRequest
+	2,  // 12: admit.v1.ClusterService.ListMembers:output_type -> admit.v1.ListMembersResponse
+	4,  // 13: admit.v1.ClusterService.Join:output_type -> admit.v1.JoinResponse
+	6,  // 14: admit.v1.ClusterService.Promote:output_type -> admit.v1.PromoteResponse
+	8,  // 15: admit.v1.ClusterService.Remove:output_type -> admit.v1.RemoveResponse
+	10, // 16: admit.v1.ClusterService.Transfer:output_type -> admit.v1.TransferResponse
+	12, // 17: admit.v1.ClusterService.Upgrade:output_type -> admit.v1.UpgradeResponse
+	14, // 18: admit.v1.ClusterService.Backup:output_type -> admit.v1.BackupResponse
+	12, // [12:19] is the sub-list for method output_type
+	5,  // [5:12] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_admit_v1_cluster_service_proto_init() }

@@ -34,6 +34,9 @@ func writeMember(m raftstore.Member) *admitv1.Member {
 		MaxFeatureLevel: uint32(m.MaxLevel),
 		NotReady:        m.NotReady,
 	}
+	if m.ClockSkew != 0 {
+		out.ClockSkew = durationpb.New(m.ClockSkew)
+	}
 	if m.LastContact >= 0 {
 		out.LastContact = durationpb.New(m.LastContact)
 	}

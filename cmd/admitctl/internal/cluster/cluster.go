@@ -58,8 +58,8 @@ func (a *app) clusterStatusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the cluster's nodes and feature level",
 		Long: `Show each node's role (leader, voter or learner), reachability and applied log
-index, as seen by the contacted node. Prints the feature level to stderr. Exits
-with 4 if the cluster has no leader.`,
+index, as seen by the contacted node. Prints the feature level and any wrong
+clocks to stderr. Exits with 4 if the cluster has no leader.`,
 		Example: "  admitctl cluster status",
 		Args:    cobra.NoArgs,
 		RunE: a.Calls(func(ctx context.Context, c *client.Client, _ *cobra.Command, _ []string) error {
@@ -71,6 +71,11 @@ with 4 if the cluster has no leader.`,
 				return err
 			}
 			a.Say("%s", featureLevelText(resp))
+			for _, m := range resp.GetMembers() {
+				if m.GetClockSkew() != nil {
+					a.Say("%s", clockSkewText(m))
+				}
+			}
 			if resp.GetLeaderId() == "" {
 				return a.noLeader(resp)
 			}
@@ -85,6 +90,15 @@ func membersText(w io.Writer, resp *admitv1.ListMembersResponse) {
 			row(m.GetNodeId(), role(m), memberState(m), m.GetAppliedIndex(), decided(m), m.GetPeerAddr(), m.GetGrpcAddr())
 		}
 	})
+}
+
+func clockSkewText(m *admitv1.Member) string {
+	skew, side := m.GetClockSkew().AsDuration().Round(time.Second), "ahead of"
+	if skew < 0 {
+		side = "behind"
+	}
+	return fmt.Sprintf("warning: the clock of %s is %s %s the cluster's, so it does not lead while another voter can; fix its time synchronization",
+		m.GetNodeId(), skew.Abs(), side)
 }
 
 // decided shows what a member's decisions come to: those that have applied the same
