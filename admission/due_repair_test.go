@@ -13,7 +13,7 @@ const (
 
 // scheduledAhead returns a state whose entries were scheduled during a jump, and a function that applies a log
 // entry a millisecond later, on the corrected clock.
-func scheduledAhead(t *testing.T, level FeatureLevel, specs ...EntrySpec) (*State, func(*State, ...Op)) {
+func scheduledAhead(t *testing.T, level FeatureLevel, specs ...EntrySpec) (*State, func(*State)) {
 	t.Helper()
 	s := NewAt(level)
 	s.Apply(Entry{Index: 1, T: 1, W: rightTime, Ops: []Op{ApplyPolicy{Policy: Policy{Pools: []PoolPolicy{{Name: "p"}}}, ExpectedRevision: AnyRevision}}})
@@ -21,9 +21,9 @@ func scheduledAhead(t *testing.T, level FeatureLevel, specs ...EntrySpec) (*Stat
 	if s.EntryCount() != len(specs) {
 		t.Fatalf("%d of %d entries were scheduled", s.EntryCount(), len(specs))
 	}
-	return s, func(s *State, ops ...Op) {
+	return s, func(s *State) {
 		at := s.t.Add(time.Millisecond)
-		s.Apply(Entry{Index: s.index + 1, T: at, W: rightTime + Wall(at), Ops: ops})
+		s.Apply(Entry{Index: s.index + 1, T: at, W: rightTime + Wall(at)})
 	}
 }
 
@@ -64,16 +64,18 @@ func TestRepairIsBoundedAndKeepsTheOrder(t *testing.T) {
 	}
 }
 
-func TestUpgradeRepairsRelativeTimesOnly(t *testing.T) {
-	s, tick := scheduledAhead(t, Level3,
-		EntrySpec{Tenant: "a", Key: "relative", Relative: true},
-		EntrySpec{Tenant: "a", Key: "absolute", DueAt: yearAhead},
-		EntrySpec{Tenant: "a", Key: "starts next year", DueAt: yearAhead, Every: time.Minute},
-	)
-	if tick(s); dueTimes(s)[yearAhead] != 3 || s.jumps != (ClockRow{}) {
-		t.Fatalf("level 3 has due times %v and stores %+v", dueTimes(s), s.jumps)
-	}
-	if tick(s, Upgrade{Level: Level4}); dueTimes(s)[yearAhead] != 2 || dueTimes(s)[s.w] != 1 {
-		t.Errorf("due times are %v at %d, want one now and two next year", dueTimes(s), s.w)
+func TestRepairMovesRelativeTimesFromLevel4(t *testing.T) {
+	for level, stay := range map[FeatureLevel]int{Level3: 3, Level4: 2} {
+		s, tick := scheduledAhead(t, level,
+			EntrySpec{Tenant: "a", Key: "relative", Relative: true},
+			EntrySpec{Tenant: "a", Key: "absolute", DueAt: yearAhead},
+			EntrySpec{Tenant: "a", Key: "starts next year", DueAt: yearAhead, Every: time.Minute},
+		)
+		if tick(s); dueTimes(s)[yearAhead] != stay || (s.jumps == ClockRow{}) != (level == Level3) {
+			t.Errorf("level %d has due times %v and stores %+v, want %d next year", level, dueTimes(s), s.jumps, stay)
+		}
+		if depth := s.Health(s.t, s.w, "p")[0].Lanes[0].Depth; level == Level4 && depth != 1 {
+			t.Errorf("%d entries count as due, want 1", depth)
+		}
 	}
 }

@@ -248,8 +248,5 @@ func (s *State) upgrade(op Upgrade) *UpgradeResult {
 			s.adoptSetAside(p)
 		}
 	}
-	if gains(surviveClockJumps) && s.EntryCount() > 0 { // earlier jumps went unrecorded
-		s.jumps.RepairAt = atOnce
-	}
 	return &UpgradeResult{From: from, To: s.featureLevel}
 }

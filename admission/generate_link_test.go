@@ -16,7 +16,7 @@ const lawFeatures = history.All &^ (history.Quotas | history.ScheduleOptions | h
 func init() {
 	generator := func(t *rapid.T, withLaws bool) admission.Generator {
 		if withLaws {
-			return history.New(t, lawFeatures)
+			return history.New(t, lawFeatures&^history.ClockJumps) // TestCorrectionInAnyHistory has the repair
 		}
 		return history.New(t, lawFeatures|history.Updates)
 	}

@@ -55,7 +55,7 @@ func (f *fixture) configure(buckets ...policy.Bucket) {
 
 func (f *fixture) wait(seconds logtime.Instant) {
 	f.now += seconds * second
-	f.Advance(f.moment())
+	f.Advance(f.moment(), 0)
 }
 
 func (f *fixture) view() View { return f.TenantView("acme", f.plan, &f.account, f.now) }

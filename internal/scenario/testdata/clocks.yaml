@@ -71,7 +71,7 @@ tests:
   - {at: 61s, tick: {}}
   - {state: {pool: jobs}, expect: {dead: 2}}
 
-- name: a job from before the jump keeps its time, and stops counting as due
+- name: a job from before the jump keeps its time
   steps:
   - {schedule: {pool: jobs, tenant: a, key: now}}
   - {schedule: {pool: jobs, tenant: a, key: once, due_in: 3h}}

@@ -186,106 +186,6 @@ func (x *SnapshotHeader) GetClock() *ClockRow {
 	return nil
 }
 
-// ClockRow is the recent jumps of the wall clock, and the repair of due times.
-type ClockRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The sum of the recent jumps and outages, in nanoseconds.
-	Ahead int64 `protobuf:"varint,1,opt,name=ahead,proto3" json:"ahead,omitempty"`
-	// The cluster time of the last one.
-	JumpedAt int64 `protobuf:"varint,2,opt,name=jumped_at,json=jumpedAt,proto3" json:"jumped_at,omitempty"`
-	// How far the clock has gone back since the last repair, in nanoseconds.
-	Back int64 `protobuf:"varint,3,opt,name=back,proto3" json:"back,omitempty"`
-	// When the next repair starts, in cluster time, or 0.
-	RepairAt int64 `protobuf:"varint,4,opt,name=repair_at,json=repairAt,proto3" json:"repair_at,omitempty"`
-	// The running repair's next due entry.
-	Sweep *SweepRow `protobuf:"bytes,5,opt,name=sweep,proto3" json:"sweep,omitempty"`
-	// The wall time at its start.
-	Since int64 `protobuf:"varint,6,opt,name=since,proto3" json:"since,omitempty"`
-	// The last queue position at its start.
-	Seq           uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ClockRow) Reset() {
-	*x = ClockRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[1]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ClockRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ClockRow) ProtoMessage() {}
-
-func (x *ClockRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[1]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ClockRow.ProtoReflect.Descriptor instead.
-func (*ClockRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{1}
-}
-
-func (x *ClockRow) GetAhead() int64 {
-	if x != nil {
-		return x.Ahead
-	}
-	return 0
-}
-
-func (x *ClockRow) GetJumpedAt() int64 {
-	if x != nil {
-		return x.JumpedAt
-	}
-	return 0
-}
-
-func (x *ClockRow) GetBack() int64 {
-	if x != nil {
-		return x.Back
-	}
-	return 0
-}
-
-func (x *ClockRow) GetRepairAt() int64 {
-	if x != nil {
-		return x.RepairAt
-	}
-	return 0
-}
-
-func (x *ClockRow) GetSweep() *SweepRow {
-	if x != nil {
-		return x.Sweep
-	}
-	return nil
-}
-
-func (x *ClockRow) GetSince() int64 {
-	if x != nil {
-		return x.Since
-	}
-	return 0
-}
-
-func (x *ClockRow) GetSeq() uint64 {
-	if x != nil {
-		return x.Seq
-	}
-	return 0
-}
-
 // SnapshotFooter comes after the rows of a snapshot.
 type SnapshotFooter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -297,7 +197,7 @@ type SnapshotFooter struct {
 
 func (x *SnapshotFooter) Reset() {
 	*x = SnapshotFooter{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[2]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -309,7 +209,7 @@ func (x *SnapshotFooter) String() string {
 func (*SnapshotFooter) ProtoMessage() {}
 
 func (x *SnapshotFooter) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[2]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -322,7 +222,7 @@ func (x *SnapshotFooter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotFooter.ProtoReflect.Descriptor instead.
 func (*SnapshotFooter) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{2}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *SnapshotFooter) GetRows() uint64 {
@@ -369,7 +269,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -381,7 +281,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[3]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -394,7 +294,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{3}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Row) GetKind() isRow_Kind {
@@ -776,7 +676,7 @@ type PolicyRow struct {
 
 func (x *PolicyRow) Reset() {
 	*x = PolicyRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -788,7 +688,7 @@ func (x *PolicyRow) String() string {
 func (*PolicyRow) ProtoMessage() {}
 
 func (x *PolicyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -801,7 +701,7 @@ func (x *PolicyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyRow.ProtoReflect.Descriptor instead.
 func (*PolicyRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{4}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PolicyRow) GetPolicy() *Policy {
@@ -842,7 +742,7 @@ type RevisionRow struct {
 
 func (x *RevisionRow) Reset() {
 	*x = RevisionRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -854,7 +754,7 @@ func (x *RevisionRow) String() string {
 func (*RevisionRow) ProtoMessage() {}
 
 func (x *RevisionRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -867,7 +767,7 @@ func (x *RevisionRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionRow.ProtoReflect.Descriptor instead.
 func (*RevisionRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{5}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RevisionRow) GetRevision() int64 {
@@ -911,7 +811,7 @@ type PutRow struct {
 
 func (x *PutRow) Reset() {
 	*x = PutRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -923,7 +823,7 @@ func (x *PutRow) String() string {
 func (*PutRow) ProtoMessage() {}
 
 func (x *PutRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -936,7 +836,7 @@ func (x *PutRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRow.ProtoReflect.Descriptor instead.
 func (*PutRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{6}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PutRow) GetPool() string {
@@ -974,7 +874,7 @@ type ChargeRow struct {
 
 func (x *ChargeRow) Reset() {
 	*x = ChargeRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -986,7 +886,7 @@ func (x *ChargeRow) String() string {
 func (*ChargeRow) ProtoMessage() {}
 
 func (x *ChargeRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -999,7 +899,7 @@ func (x *ChargeRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChargeRow.ProtoReflect.Descriptor instead.
 func (*ChargeRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ChargeRow) GetId() uint32 {
@@ -1059,7 +959,7 @@ type EditRow struct {
 
 func (x *EditRow) Reset() {
 	*x = EditRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1071,7 +971,7 @@ func (x *EditRow) String() string {
 func (*EditRow) ProtoMessage() {}
 
 func (x *EditRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1084,7 +984,7 @@ func (x *EditRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditRow.ProtoReflect.Descriptor instead.
 func (*EditRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *EditRow) GetBefore() uint32 {
@@ -1151,7 +1051,7 @@ type PoolRow struct {
 
 func (x *PoolRow) Reset() {
 	*x = PoolRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1063,7 @@ func (x *PoolRow) String() string {
 func (*PoolRow) ProtoMessage() {}
 
 func (x *PoolRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1076,7 @@ func (x *PoolRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolRow.ProtoReflect.Descriptor instead.
 func (*PoolRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PoolRow) GetName() string {
@@ -1291,79 +1191,6 @@ func (x *PoolRow) GetClassFronts() []*FrontRow {
 	return nil
 }
 
-// SweepRow is the next due entry to check against a changed policy.
-type SweepRow struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Always true.
-	Running bool `protobuf:"varint,1,opt,name=running,proto3" json:"running,omitempty"`
-	// The tenant's number.
-	Tenant uint64 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// The entry's key.
-	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
-	// The occurrence, or 0 for the entry itself.
-	Occurrence    uint64 `protobuf:"varint,4,opt,name=occurrence,proto3" json:"occurrence,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *SweepRow) Reset() {
-	*x = SweepRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *SweepRow) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*SweepRow) ProtoMessage() {}
-
-func (x *SweepRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use SweepRow.ProtoReflect.Descriptor instead.
-func (*SweepRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
-}
-
-func (x *SweepRow) GetRunning() bool {
-	if x != nil {
-		return x.Running
-	}
-	return false
-}
-
-func (x *SweepRow) GetTenant() uint64 {
-	if x != nil {
-		return x.Tenant
-	}
-	return 0
-}
-
-func (x *SweepRow) GetKey() string {
-	if x != nil {
-		return x.Key
-	}
-	return ""
-}
-
-func (x *SweepRow) GetOccurrence() uint64 {
-	if x != nil {
-		return x.Occurrence
-	}
-	return 0
-}
-
 // PollLeaseRow says that a poll waits for the due entries of a lane or tenant.
 type PollLeaseRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1389,7 +1216,7 @@ type PollLeaseRow struct {
 
 func (x *PollLeaseRow) Reset() {
 	*x = PollLeaseRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1401,7 +1228,7 @@ func (x *PollLeaseRow) String() string {
 func (*PollLeaseRow) ProtoMessage() {}
 
 func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1414,7 +1241,7 @@ func (x *PollLeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollLeaseRow.ProtoReflect.Descriptor instead.
 func (*PollLeaseRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PollLeaseRow) GetRenewed() int64 {
@@ -1502,7 +1329,7 @@ type LaneRow struct {
 
 func (x *LaneRow) Reset() {
 	*x = LaneRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1514,7 +1341,7 @@ func (x *LaneRow) String() string {
 func (*LaneRow) ProtoMessage() {}
 
 func (x *LaneRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1527,7 +1354,7 @@ func (x *LaneRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneRow.ProtoReflect.Descriptor instead.
 func (*LaneRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LaneRow) GetName() string {
@@ -1634,7 +1461,7 @@ type BucketRow struct {
 
 func (x *BucketRow) Reset() {
 	*x = BucketRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1646,7 +1473,7 @@ func (x *BucketRow) String() string {
 func (*BucketRow) ProtoMessage() {}
 
 func (x *BucketRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1659,7 +1486,7 @@ func (x *BucketRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketRow.ProtoReflect.Descriptor instead.
 func (*BucketRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BucketRow) GetCharge() *ChargeRow {
@@ -1771,7 +1598,7 @@ type LayerRow struct {
 
 func (x *LayerRow) Reset() {
 	*x = LayerRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1783,7 +1610,7 @@ func (x *LayerRow) String() string {
 func (*LayerRow) ProtoMessage() {}
 
 func (x *LayerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1796,7 +1623,7 @@ func (x *LayerRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LayerRow.ProtoReflect.Descriptor instead.
 func (*LayerRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LayerRow) GetPool() string {
@@ -1878,7 +1705,7 @@ type TenantRow struct {
 
 func (x *TenantRow) Reset() {
 	*x = TenantRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +1717,7 @@ func (x *TenantRow) String() string {
 func (*TenantRow) ProtoMessage() {}
 
 func (x *TenantRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +1730,7 @@ func (x *TenantRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRow.ProtoReflect.Descriptor instead.
 func (*TenantRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TenantRow) GetNum() uint64 {
@@ -2009,7 +1836,7 @@ type DemandRow struct {
 
 func (x *DemandRow) Reset() {
 	*x = DemandRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2021,7 +1848,7 @@ func (x *DemandRow) String() string {
 func (*DemandRow) ProtoMessage() {}
 
 func (x *DemandRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2034,7 +1861,7 @@ func (x *DemandRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemandRow.ProtoReflect.Descriptor instead.
 func (*DemandRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DemandRow) GetTenant() uint64 {
@@ -2195,7 +2022,7 @@ type SeatRow struct {
 
 func (x *SeatRow) Reset() {
 	*x = SeatRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2034,7 @@ func (x *SeatRow) String() string {
 func (*SeatRow) ProtoMessage() {}
 
 func (x *SeatRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2047,7 @@ func (x *SeatRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeatRow.ProtoReflect.Descriptor instead.
 func (*SeatRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SeatRow) GetSeat() uint32 {
@@ -2295,7 +2122,7 @@ type QueueRow struct {
 
 func (x *QueueRow) Reset() {
 	*x = QueueRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2307,7 +2134,7 @@ func (x *QueueRow) String() string {
 func (*QueueRow) ProtoMessage() {}
 
 func (x *QueueRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2320,7 +2147,7 @@ func (x *QueueRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRow.ProtoReflect.Descriptor instead.
 func (*QueueRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *QueueRow) GetTenant() uint64 {
@@ -2455,7 +2282,7 @@ type PausedGroupRow struct {
 
 func (x *PausedGroupRow) Reset() {
 	*x = PausedGroupRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2467,7 +2294,7 @@ func (x *PausedGroupRow) String() string {
 func (*PausedGroupRow) ProtoMessage() {}
 
 func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2480,7 +2307,7 @@ func (x *PausedGroupRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedGroupRow.ProtoReflect.Descriptor instead.
 func (*PausedGroupRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PausedGroupRow) GetTenant() uint64 {
@@ -2518,7 +2345,7 @@ type CalendarRow struct {
 
 func (x *CalendarRow) Reset() {
 	*x = CalendarRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2530,7 +2357,7 @@ func (x *CalendarRow) String() string {
 func (*CalendarRow) ProtoMessage() {}
 
 func (x *CalendarRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2543,7 +2370,7 @@ func (x *CalendarRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CalendarRow.ProtoReflect.Descriptor instead.
 func (*CalendarRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CalendarRow) GetCalendar() *Calendar {
@@ -2611,7 +2438,7 @@ type TrackRow struct {
 
 func (x *TrackRow) Reset() {
 	*x = TrackRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2623,7 +2450,7 @@ func (x *TrackRow) String() string {
 func (*TrackRow) ProtoMessage() {}
 
 func (x *TrackRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2636,7 +2463,7 @@ func (x *TrackRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackRow.ProtoReflect.Descriptor instead.
 func (*TrackRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *TrackRow) GetLane() string {
@@ -2703,7 +2530,7 @@ type FrontRow struct {
 
 func (x *FrontRow) Reset() {
 	*x = FrontRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2715,7 +2542,7 @@ func (x *FrontRow) String() string {
 func (*FrontRow) ProtoMessage() {}
 
 func (x *FrontRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[22]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2728,7 +2555,7 @@ func (x *FrontRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrontRow.ProtoReflect.Descriptor instead.
 func (*FrontRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{22}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FrontRow) GetMark() int64 {
@@ -2779,7 +2606,7 @@ type KeyRow struct {
 
 func (x *KeyRow) Reset() {
 	*x = KeyRow{}
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2791,7 +2618,7 @@ func (x *KeyRow) String() string {
 func (*KeyRow) ProtoMessage() {}
 
 func (x *KeyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[23]
+	mi := &file_admit_storage_v1_snapshot_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2804,7 +2631,7 @@ func (x *KeyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyRow.ProtoReflect.Descriptor instead.
 func (*KeyRow) Descriptor() ([]byte, []int) {
-	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{23}
+	return file_admit_storage_v1_snapshot_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *KeyRow) GetPool() string {
@@ -2891,15 +2718,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
 	"applied_at\x18\f \x01(\x03R\tappliedAt\x12\x18\n" +
 	"\aresults\x18\r \x01(\x06R\aresults\x120\n" +
-	"\x05clock\x18\x0e \x01(\v2\x1a.admit.storage.v1.ClockRowR\x05clock\"\xc8\x01\n" +
-	"\bClockRow\x12\x14\n" +
-	"\x05ahead\x18\x01 \x01(\x03R\x05ahead\x12\x1b\n" +
-	"\tjumped_at\x18\x02 \x01(\x03R\bjumpedAt\x12\x12\n" +
-	"\x04back\x18\x03 \x01(\x03R\x04back\x12\x1b\n" +
-	"\trepair_at\x18\x04 \x01(\x03R\brepairAt\x120\n" +
-	"\x05sweep\x18\x05 \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12\x14\n" +
-	"\x05since\x18\x06 \x01(\x03R\x05since\x12\x10\n" +
-	"\x03seq\x18\a \x01(\x04R\x03seq\"$\n" +
+	"\x05clock\x18\x0e \x01(\v2\x1a.admit.storage.v1.ClockRowR\x05clock\"$\n" +
 	"\x0eSnapshotFooter\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x04R\x04rows\"\xc0\t\n" +
 	"\x03Row\x125\n" +
@@ -2975,14 +2794,7 @@ const file_admit_storage_v1_snapshot_proto_rawDesc = "" +
 	"\x06tracks\x18\x17 \x03(\v2\x1a.admit.storage.v1.TrackRowR\x06tracks\x122\n" +
 	"\x06fronts\x18\x18 \x03(\v2\x1a.admit.storage.v1.FrontRowR\x06fronts\x120\n" +
 	"\x05sweep\x18\x1e \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12=\n" +
-	"\fclass_fronts\x18\x1f \x03(\v2\x1a.admit.storage.v1.FrontRowR\vclassFronts\"n\n" +
-	"\bSweepRow\x12\x18\n" +
-	"\arunning\x18\x01 \x01(\bR\arunning\x12\x16\n" +
-	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1e\n" +
-	"\n" +
-	"occurrence\x18\x04 \x01(\x04R\n" +
-	"occurrence\"\xd9\x01\n" +
+	"\fclass_fronts\x18\x1f \x03(\v2\x1a.admit.storage.v1.FrontRowR\vclassFronts\"\xd9\x01\n" +
 	"\fPollLeaseRow\x12\x18\n" +
 	"\arenewed\x18\x01 \x01(\x03R\arenewed\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\x03R\x05until\x12\x18\n" +
@@ -3136,102 +2948,101 @@ func file_admit_storage_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_snapshot_proto_rawDescData
 }
 
-var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_admit_storage_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_admit_storage_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotHeader)(nil), // 0: admit.storage.v1.SnapshotHeader
-	(*ClockRow)(nil),       // 1: admit.storage.v1.ClockRow
-	(*SnapshotFooter)(nil), // 2: admit.storage.v1.SnapshotFooter
-	(*Row)(nil),            // 3: admit.storage.v1.Row
-	(*PolicyRow)(nil),      // 4: admit.storage.v1.PolicyRow
-	(*RevisionRow)(nil),    // 5: admit.storage.v1.RevisionRow
-	(*PutRow)(nil),         // 6: admit.storage.v1.PutRow
-	(*ChargeRow)(nil),      // 7: admit.storage.v1.ChargeRow
-	(*EditRow)(nil),        // 8: admit.storage.v1.EditRow
-	(*PoolRow)(nil),        // 9: admit.storage.v1.PoolRow
-	(*SweepRow)(nil),       // 10: admit.storage.v1.SweepRow
-	(*PollLeaseRow)(nil),   // 11: admit.storage.v1.PollLeaseRow
-	(*LaneRow)(nil),        // 12: admit.storage.v1.LaneRow
-	(*BucketRow)(nil),      // 13: admit.storage.v1.BucketRow
-	(*LayerRow)(nil),       // 14: admit.storage.v1.LayerRow
-	(*TenantRow)(nil),      // 15: admit.storage.v1.TenantRow
-	(*DemandRow)(nil),      // 16: admit.storage.v1.DemandRow
-	(*SeatRow)(nil),        // 17: admit.storage.v1.SeatRow
-	(*QueueRow)(nil),       // 18: admit.storage.v1.QueueRow
-	(*PausedGroupRow)(nil), // 19: admit.storage.v1.PausedGroupRow
-	(*CalendarRow)(nil),    // 20: admit.storage.v1.CalendarRow
-	(*TrackRow)(nil),       // 21: admit.storage.v1.TrackRow
-	(*FrontRow)(nil),       // 22: admit.storage.v1.FrontRow
-	(*KeyRow)(nil),         // 23: admit.storage.v1.KeyRow
-	(*EntryRow)(nil),       // 24: admit.storage.v1.EntryRow
-	(*PermitRow)(nil),      // 25: admit.storage.v1.PermitRow
-	(*EndedRow)(nil),       // 26: admit.storage.v1.EndedRow
-	(*RequestRow)(nil),     // 27: admit.storage.v1.RequestRow
-	(*WaiterRow)(nil),      // 28: admit.storage.v1.WaiterRow
-	(*DoneRow)(nil),        // 29: admit.storage.v1.DoneRow
-	(*PartRow)(nil),        // 30: admit.storage.v1.PartRow
-	(*ReceiptRow)(nil),     // 31: admit.storage.v1.ReceiptRow
-	(*StreamRow)(nil),      // 32: admit.storage.v1.StreamRow
-	(*EventRow)(nil),       // 33: admit.storage.v1.EventRow
-	(*ConsumerRow)(nil),    // 34: admit.storage.v1.ConsumerRow
-	(*OpenPauseRow)(nil),   // 35: admit.storage.v1.OpenPauseRow
-	(*Policy)(nil),         // 36: admit.storage.v1.Policy
-	(*TenantPolicy)(nil),   // 37: admit.storage.v1.TenantPolicy
-	(*Calendar)(nil),       // 38: admit.storage.v1.Calendar
+	(*SnapshotFooter)(nil), // 1: admit.storage.v1.SnapshotFooter
+	(*Row)(nil),            // 2: admit.storage.v1.Row
+	(*PolicyRow)(nil),      // 3: admit.storage.v1.PolicyRow
+	(*RevisionRow)(nil),    // 4: admit.storage.v1.RevisionRow
+	(*PutRow)(nil),         // 5: admit.storage.v1.PutRow
+	(*ChargeRow)(nil),      // 6: admit.storage.v1.ChargeRow
+	(*EditRow)(nil),        // 7: admit.storage.v1.EditRow
+	(*PoolRow)(nil),        // 8: admit.storage.v1.PoolRow
+	(*PollLeaseRow)(nil),   // 9: admit.storage.v1.PollLeaseRow
+	(*LaneRow)(nil),        // 10: admit.storage.v1.LaneRow
+	(*BucketRow)(nil),      // 11: admit.storage.v1.BucketRow
+	(*LayerRow)(nil),       // 12: admit.storage.v1.LayerRow
+	(*TenantRow)(nil),      // 13: admit.storage.v1.TenantRow
+	(*DemandRow)(nil),      // 14: admit.storage.v1.DemandRow
+	(*SeatRow)(nil),        // 15: admit.storage.v1.SeatRow
+	(*QueueRow)(nil),       // 16: admit.storage.v1.QueueRow
+	(*PausedGroupRow)(nil), // 17: admit.storage.v1.PausedGroupRow
+	(*CalendarRow)(nil),    // 18: admit.storage.v1.CalendarRow
+	(*TrackRow)(nil),       // 19: admit.storage.v1.TrackRow
+	(*FrontRow)(nil),       // 20: admit.storage.v1.FrontRow
+	(*KeyRow)(nil),         // 21: admit.storage.v1.KeyRow
+	(*ClockRow)(nil),       // 22: admit.storage.v1.ClockRow
+	(*EntryRow)(nil),       // 23: admit.storage.v1.EntryRow
+	(*PermitRow)(nil),      // 24: admit.storage.v1.PermitRow
+	(*EndedRow)(nil),       // 25: admit.storage.v1.EndedRow
+	(*RequestRow)(nil),     // 26: admit.storage.v1.RequestRow
+	(*WaiterRow)(nil),      // 27: admit.storage.v1.WaiterRow
+	(*DoneRow)(nil),        // 28: admit.storage.v1.DoneRow
+	(*PartRow)(nil),        // 29: admit.storage.v1.PartRow
+	(*ReceiptRow)(nil),     // 30: admit.storage.v1.ReceiptRow
+	(*StreamRow)(nil),      // 31: admit.storage.v1.StreamRow
+	(*EventRow)(nil),       // 32: admit.storage.v1.EventRow
+	(*ConsumerRow)(nil),    // 33: admit.storage.v1.ConsumerRow
+	(*OpenPauseRow)(nil),   // 34: admit.storage.v1.OpenPauseRow
+	(*Policy)(nil),         // 35: admit.storage.v1.Policy
+	(*TenantPolicy)(nil),   // 36: admit.storage.v1.TenantPolicy
+	(*Calendar)(nil),       // 37: admit.storage.v1.Calendar
+	(*SweepRow)(nil),       // 38: admit.storage.v1.SweepRow
 	(*ParkingRow)(nil),     // 39: admit.storage.v1.ParkingRow
 }
 var file_admit_storage_v1_snapshot_proto_depIdxs = []int32{
-	1,  // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
-	10, // 1: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
-	4,  // 2: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
-	5,  // 3: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
-	9,  // 4: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
-	6,  // 5: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
-	15, // 6: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
-	23, // 7: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
-	16, // 8: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
-	18, // 9: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
-	24, // 10: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
-	25, // 11: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
-	26, // 12: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
-	27, // 13: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
-	28, // 14: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
-	29, // 15: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
-	30, // 16: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
-	19, // 17: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
-	14, // 18: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
-	31, // 19: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
-	32, // 20: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
-	33, // 21: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
-	34, // 22: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
-	35, // 23: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
-	36, // 24: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
-	36, // 25: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
-	36, // 26: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
-	37, // 27: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
-	8,  // 28: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
-	38, // 29: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
-	12, // 30: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
-	13, // 31: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
-	7,  // 32: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
-	13, // 33: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
-	7,  // 34: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
-	20, // 35: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
-	21, // 36: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
-	22, // 37: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
-	10, // 38: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
-	22, // 39: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
-	11, // 40: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	7,  // 41: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
-	13, // 42: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
-	17, // 43: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
-	11, // 44: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
-	39, // 45: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
-	38, // 46: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
-	47, // [47:47] is the sub-list for method output_type
-	47, // [47:47] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	22, // 0: admit.storage.v1.SnapshotHeader.clock:type_name -> admit.storage.v1.ClockRow
+	3,  // 1: admit.storage.v1.Row.policy:type_name -> admit.storage.v1.PolicyRow
+	4,  // 2: admit.storage.v1.Row.revision:type_name -> admit.storage.v1.RevisionRow
+	8,  // 3: admit.storage.v1.Row.pool:type_name -> admit.storage.v1.PoolRow
+	5,  // 4: admit.storage.v1.Row.put:type_name -> admit.storage.v1.PutRow
+	13, // 5: admit.storage.v1.Row.tenant:type_name -> admit.storage.v1.TenantRow
+	21, // 6: admit.storage.v1.Row.key:type_name -> admit.storage.v1.KeyRow
+	14, // 7: admit.storage.v1.Row.demand:type_name -> admit.storage.v1.DemandRow
+	16, // 8: admit.storage.v1.Row.queue:type_name -> admit.storage.v1.QueueRow
+	23, // 9: admit.storage.v1.Row.entry:type_name -> admit.storage.v1.EntryRow
+	24, // 10: admit.storage.v1.Row.permit:type_name -> admit.storage.v1.PermitRow
+	25, // 11: admit.storage.v1.Row.ended:type_name -> admit.storage.v1.EndedRow
+	26, // 12: admit.storage.v1.Row.request:type_name -> admit.storage.v1.RequestRow
+	27, // 13: admit.storage.v1.Row.waiter:type_name -> admit.storage.v1.WaiterRow
+	28, // 14: admit.storage.v1.Row.done:type_name -> admit.storage.v1.DoneRow
+	29, // 15: admit.storage.v1.Row.part:type_name -> admit.storage.v1.PartRow
+	17, // 16: admit.storage.v1.Row.paused_group:type_name -> admit.storage.v1.PausedGroupRow
+	12, // 17: admit.storage.v1.Row.layer:type_name -> admit.storage.v1.LayerRow
+	30, // 18: admit.storage.v1.Row.receipt:type_name -> admit.storage.v1.ReceiptRow
+	31, // 19: admit.storage.v1.Row.stream:type_name -> admit.storage.v1.StreamRow
+	32, // 20: admit.storage.v1.Row.event:type_name -> admit.storage.v1.EventRow
+	33, // 21: admit.storage.v1.Row.consumer:type_name -> admit.storage.v1.ConsumerRow
+	34, // 22: admit.storage.v1.Row.open_pause:type_name -> admit.storage.v1.OpenPauseRow
+	35, // 23: admit.storage.v1.PolicyRow.policy:type_name -> admit.storage.v1.Policy
+	35, // 24: admit.storage.v1.PolicyRow.draining:type_name -> admit.storage.v1.Policy
+	35, // 25: admit.storage.v1.RevisionRow.policy:type_name -> admit.storage.v1.Policy
+	36, // 26: admit.storage.v1.PutRow.tenant:type_name -> admit.storage.v1.TenantPolicy
+	7,  // 27: admit.storage.v1.ChargeRow.edits:type_name -> admit.storage.v1.EditRow
+	37, // 28: admit.storage.v1.ChargeRow.blocked_calendar:type_name -> admit.storage.v1.Calendar
+	10, // 29: admit.storage.v1.PoolRow.lanes:type_name -> admit.storage.v1.LaneRow
+	11, // 30: admit.storage.v1.PoolRow.buckets:type_name -> admit.storage.v1.BucketRow
+	6,  // 31: admit.storage.v1.PoolRow.fair:type_name -> admit.storage.v1.ChargeRow
+	11, // 32: admit.storage.v1.PoolRow.new_tenants:type_name -> admit.storage.v1.BucketRow
+	6,  // 33: admit.storage.v1.PoolRow.keyed:type_name -> admit.storage.v1.ChargeRow
+	18, // 34: admit.storage.v1.PoolRow.calendars:type_name -> admit.storage.v1.CalendarRow
+	19, // 35: admit.storage.v1.PoolRow.tracks:type_name -> admit.storage.v1.TrackRow
+	20, // 36: admit.storage.v1.PoolRow.fronts:type_name -> admit.storage.v1.FrontRow
+	38, // 37: admit.storage.v1.PoolRow.sweep:type_name -> admit.storage.v1.SweepRow
+	20, // 38: admit.storage.v1.PoolRow.class_fronts:type_name -> admit.storage.v1.FrontRow
+	9,  // 39: admit.storage.v1.LaneRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	6,  // 40: admit.storage.v1.BucketRow.charge:type_name -> admit.storage.v1.ChargeRow
+	11, // 41: admit.storage.v1.TenantRow.buckets:type_name -> admit.storage.v1.BucketRow
+	15, // 42: admit.storage.v1.DemandRow.seats:type_name -> admit.storage.v1.SeatRow
+	9,  // 43: admit.storage.v1.DemandRow.lease:type_name -> admit.storage.v1.PollLeaseRow
+	39, // 44: admit.storage.v1.QueueRow.parking:type_name -> admit.storage.v1.ParkingRow
+	37, // 45: admit.storage.v1.CalendarRow.calendar:type_name -> admit.storage.v1.Calendar
+	46, // [46:46] is the sub-list for method output_type
+	46, // [46:46] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_snapshot_proto_init() }
@@ -3242,7 +3053,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 	file_admit_storage_v1_events_proto_init()
 	file_admit_storage_v1_policy_proto_init()
 	file_admit_storage_v1_work_rows_proto_init()
-	file_admit_storage_v1_snapshot_proto_msgTypes[3].OneofWrappers = []any{
+	file_admit_storage_v1_snapshot_proto_msgTypes[2].OneofWrappers = []any{
 		(*Row_Policy)(nil),
 		(*Row_Revision)(nil),
 		(*Row_Pool)(nil),
@@ -3272,7 +3083,7 @@ func file_admit_storage_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_snapshot_proto_rawDesc), len(file_admit_storage_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

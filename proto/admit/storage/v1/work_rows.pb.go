@@ -1716,6 +1716,179 @@ func (x *ParkingRow) GetReason() uint32 {
 	return 0
 }
 
+// SweepRow is the next due entry to check against a changed policy.
+type SweepRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Always true.
+	Running bool `protobuf:"varint,1,opt,name=running,proto3" json:"running,omitempty"`
+	// The tenant's number.
+	Tenant uint64 `protobuf:"varint,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The entry's key.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// The occurrence, or 0 for the entry itself.
+	Occurrence    uint64 `protobuf:"varint,4,opt,name=occurrence,proto3" json:"occurrence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SweepRow) Reset() {
+	*x = SweepRow{}
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SweepRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SweepRow) ProtoMessage() {}
+
+func (x *SweepRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SweepRow.ProtoReflect.Descriptor instead.
+func (*SweepRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *SweepRow) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
+}
+
+func (x *SweepRow) GetTenant() uint64 {
+	if x != nil {
+		return x.Tenant
+	}
+	return 0
+}
+
+func (x *SweepRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *SweepRow) GetOccurrence() uint64 {
+	if x != nil {
+		return x.Occurrence
+	}
+	return 0
+}
+
+// ClockRow is the recent jumps of the wall clock, and the repair of due times.
+type ClockRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sum of the recent jumps and outages, in nanoseconds.
+	Ahead int64 `protobuf:"varint,1,opt,name=ahead,proto3" json:"ahead,omitempty"`
+	// The cluster time of the last one.
+	JumpedAt int64 `protobuf:"varint,2,opt,name=jumped_at,json=jumpedAt,proto3" json:"jumped_at,omitempty"`
+	// How far the clock has gone back since the last repair, in nanoseconds.
+	Back int64 `protobuf:"varint,3,opt,name=back,proto3" json:"back,omitempty"`
+	// When the next repair starts, in cluster time, or 0.
+	RepairAt int64 `protobuf:"varint,4,opt,name=repair_at,json=repairAt,proto3" json:"repair_at,omitempty"`
+	// The running repair's next due entry.
+	Sweep *SweepRow `protobuf:"bytes,5,opt,name=sweep,proto3" json:"sweep,omitempty"`
+	// The wall time at its start.
+	Since int64 `protobuf:"varint,6,opt,name=since,proto3" json:"since,omitempty"`
+	// The last queue position at its start.
+	Seq           uint64 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClockRow) Reset() {
+	*x = ClockRow{}
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClockRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClockRow) ProtoMessage() {}
+
+func (x *ClockRow) ProtoReflect() protoreflect.Message {
+	mi := &file_admit_storage_v1_work_rows_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClockRow.ProtoReflect.Descriptor instead.
+func (*ClockRow) Descriptor() ([]byte, []int) {
+	return file_admit_storage_v1_work_rows_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ClockRow) GetAhead() int64 {
+	if x != nil {
+		return x.Ahead
+	}
+	return 0
+}
+
+func (x *ClockRow) GetJumpedAt() int64 {
+	if x != nil {
+		return x.JumpedAt
+	}
+	return 0
+}
+
+func (x *ClockRow) GetBack() int64 {
+	if x != nil {
+		return x.Back
+	}
+	return 0
+}
+
+func (x *ClockRow) GetRepairAt() int64 {
+	if x != nil {
+		return x.RepairAt
+	}
+	return 0
+}
+
+func (x *ClockRow) GetSweep() *SweepRow {
+	if x != nil {
+		return x.Sweep
+	}
+	return nil
+}
+
+func (x *ClockRow) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *ClockRow) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
 var File_admit_storage_v1_work_rows_proto protoreflect.FileDescriptor
 
 const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
@@ -1895,7 +2068,22 @@ const file_admit_storage_v1_work_rows_proto_rawDesc = "" +
 	"\x06shared\x18\x02 \x01(\bR\x06shared\x12\x12\n" +
 	"\x04need\x18\x03 \x01(\x03R\x04need\x12\x10\n" +
 	"\x03seq\x18\x04 \x01(\x04R\x03seq\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\rR\x06reasonB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
+	"\x06reason\x18\x05 \x01(\rR\x06reason\"n\n" +
+	"\bSweepRow\x12\x18\n" +
+	"\arunning\x18\x01 \x01(\bR\arunning\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\x04R\x06tenant\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"occurrence\x18\x04 \x01(\x04R\n" +
+	"occurrence\"\xc8\x01\n" +
+	"\bClockRow\x12\x14\n" +
+	"\x05ahead\x18\x01 \x01(\x03R\x05ahead\x12\x1b\n" +
+	"\tjumped_at\x18\x02 \x01(\x03R\bjumpedAt\x12\x12\n" +
+	"\x04back\x18\x03 \x01(\x03R\x04back\x12\x1b\n" +
+	"\trepair_at\x18\x04 \x01(\x03R\brepairAt\x120\n" +
+	"\x05sweep\x18\x05 \x01(\v2\x1a.admit.storage.v1.SweepRowR\x05sweep\x12\x14\n" +
+	"\x05since\x18\x06 \x01(\x03R\x05since\x12\x10\n" +
+	"\x03seq\x18\a \x01(\x04R\x03seqB:Z8github.com/admitd/admit/proto/admit/storage/v1;storagev1b\x06proto3"
 
 var (
 	file_admit_storage_v1_work_rows_proto_rawDescOnce sync.Once
@@ -1909,7 +2097,7 @@ func file_admit_storage_v1_work_rows_proto_rawDescGZIP() []byte {
 	return file_admit_storage_v1_work_rows_proto_rawDescData
 }
 
-var file_admit_storage_v1_work_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_admit_storage_v1_work_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_admit_storage_v1_work_rows_proto_goTypes = []any{
 	(*EntryRow)(nil),      // 0: admit.storage.v1.EntryRow
 	(*Attempt)(nil),       // 1: admit.storage.v1.Attempt
@@ -1921,28 +2109,31 @@ var file_admit_storage_v1_work_rows_proto_goTypes = []any{
 	(*EndedRow)(nil),      // 7: admit.storage.v1.EndedRow
 	(*RequestRow)(nil),    // 8: admit.storage.v1.RequestRow
 	(*ParkingRow)(nil),    // 9: admit.storage.v1.ParkingRow
-	(*RetryPolicy)(nil),   // 10: admit.storage.v1.RetryPolicy
-	(*CadencePolicy)(nil), // 11: admit.storage.v1.CadencePolicy
-	(*EntrySpec)(nil),     // 12: admit.storage.v1.EntrySpec
-	(*Token)(nil),         // 13: admit.storage.v1.Token
-	(*WaiterKey)(nil),     // 14: admit.storage.v1.WaiterKey
+	(*SweepRow)(nil),      // 10: admit.storage.v1.SweepRow
+	(*ClockRow)(nil),      // 11: admit.storage.v1.ClockRow
+	(*RetryPolicy)(nil),   // 12: admit.storage.v1.RetryPolicy
+	(*CadencePolicy)(nil), // 13: admit.storage.v1.CadencePolicy
+	(*EntrySpec)(nil),     // 14: admit.storage.v1.EntrySpec
+	(*Token)(nil),         // 15: admit.storage.v1.Token
+	(*WaiterKey)(nil),     // 16: admit.storage.v1.WaiterKey
 }
 var file_admit_storage_v1_work_rows_proto_depIdxs = []int32{
-	10, // 0: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
+	12, // 0: admit.storage.v1.EntryRow.retry:type_name -> admit.storage.v1.RetryPolicy
 	1,  // 1: admit.storage.v1.EntryRow.history:type_name -> admit.storage.v1.Attempt
-	11, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
-	12, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
-	13, // 4: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
-	13, // 5: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
-	14, // 6: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
+	13, // 2: admit.storage.v1.EntryRow.cadence:type_name -> admit.storage.v1.CadencePolicy
+	14, // 3: admit.storage.v1.EntryRow.rerun:type_name -> admit.storage.v1.EntrySpec
+	15, // 4: admit.storage.v1.PermitRow.token:type_name -> admit.storage.v1.Token
+	15, // 5: admit.storage.v1.PartRow.token:type_name -> admit.storage.v1.Token
+	16, // 6: admit.storage.v1.WaiterRow.key:type_name -> admit.storage.v1.WaiterKey
 	9,  // 7: admit.storage.v1.WaiterRow.parking:type_name -> admit.storage.v1.ParkingRow
-	13, // 8: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
-	13, // 9: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	15, // 8: admit.storage.v1.EndedRow.token:type_name -> admit.storage.v1.Token
+	15, // 9: admit.storage.v1.RequestRow.tokens:type_name -> admit.storage.v1.Token
+	10, // 10: admit.storage.v1.ClockRow.sweep:type_name -> admit.storage.v1.SweepRow
+	11, // [11:11] is the sub-list for method output_type
+	11, // [11:11] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_admit_storage_v1_work_rows_proto_init() }
@@ -1959,7 +2150,7 @@ func file_admit_storage_v1_work_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_admit_storage_v1_work_rows_proto_rawDesc), len(file_admit_storage_v1_work_rows_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
