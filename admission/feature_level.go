@@ -54,7 +54,7 @@ const (
 	// eventStreams: event streams can be read.
 	eventStreams
 
-	// The rules from here on are those of level 3.
+	// Level 3.
 
 	// setAside: blocked work is parked or has its cost set aside, and a charge of 0 consults no bucket.
 	setAside
@@ -107,13 +107,7 @@ const (
 	// eventsNameWorkers: the events of dead letters and expired permits have the worker's ID.
 	eventsNameWorkers
 
-	// Level 4: scheduling.
-
-	// Level 4: waiting.
-
-	// Level 4: accounting.
-
-	// Level 4: clocks.
+	// Level 4.
 
 	// surviveClockJumps: a jump of the wall clock skips no windows at once, and due times return after it.
 	surviveClockJumps
@@ -163,14 +157,6 @@ var ruleLevels = [ruleCount]FeatureLevel{
 
 	cappedWorkKeepsTurns: Level3,
 	eventsNameWorkers:    Level3,
-
-	// Level 4: scheduling.
-
-	// Level 4: waiting.
-
-	// Level 4: accounting.
-
-	// Level 4: clocks.
 
 	surviveClockJumps: Level4,
 	followTimeZones:   Level4,
