@@ -21,6 +21,8 @@ type acquisition struct {
 	wait longwait.Wait
 	// local is set if leased tokens may serve the request.
 	local *share.Attempt
+	// heldSince is when it began to wait in the client, if it had to.
+	heldSince time.Time
 
 	// sent is the latest attempt, and last the latest decision.
 	sent   *admitv1.AcquireRequest
@@ -51,7 +53,7 @@ func (c *Client) acquire(ctx context.Context, w *Work, req *admitv1.AcquireReque
 
 // ask makes one call that waits up to maxWait, with retries, and sets a.last.
 func (a *acquisition) ask(ctx context.Context, maxWait time.Duration) error {
-	plan := retryPlan{waitsUntil: time.Now(), longestAttempt: maxWait, afterFailure: a.work.Timeout}
+	plan := retryPlan{waitsUntil: time.Now(), longestAttempt: maxWait, afterFailure: a.work.Timeout, spent: a.client.waits.outageSince(a.heldSince)}
 	if maxWait > 0 {
 		plan.waitsUntil = plan.waitsUntil.Add(max(maxWait, min(a.work.MaxWait, maxServerWait, time.Until(a.wait.Until))))
 	}
@@ -106,6 +108,7 @@ func (a *acquisition) send(ctx context.Context, plan retryPlan) (resp *admitv1.A
 		if resp, err = a.client.permits.Acquire(ctx, a.sent); a.work.spends() {
 			err = lossBearable(err)
 		}
+		a.client.waits.noteAttempt(err)
 		return err
 	})
 	return resp, err

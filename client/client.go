@@ -45,10 +45,15 @@ type Client struct {
 	ignoredOnce sync.Once
 }
 
-// lifetime ends when its client is closed. A Client holds it by pointer so that it stays comparable.
+// lifetime ends when its client or connection is closed. A Client holds it by pointer so that it stays comparable.
 type lifetime struct {
 	context.Context
 	end context.CancelFunc
+}
+
+func newLifetime() *lifetime {
+	ctx, end := context.WithCancel(context.Background())
+	return &lifetime{ctx, end}
 }
 
 // The windows of HTTP/2 stand still: gRPC would else send a ping for nearly every answer,
@@ -106,12 +111,11 @@ func Dial(addr string, opts ...Option) (*Client, error) {
 		files:     files,
 		overflow:  more,
 		waits:     &waitLimits{unary: waitlimit.New(unaryWaits), polls: waitlimit.New(maxPolls)},
+		lifetime:  newLifetime(),
 	}
-	ctx, end := context.WithCancel(context.Background())
-	c.lifetime = &lifetime{ctx, end}
 	if nodes != nil && cfg.retryFor > 0 {
-		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: ctx, probes: map[string]*probe{}}
-		c.health.reconnector.dial, c.health.reconnector.replace = dial, c.reconnect
+		c.health = &healthChecker{nodes: nodes, stub: healthv1.NewHealthClient(conn), ctx: c.lifetime, probes: map[string]*probe{}}
+		c.health.reconnector = newReconnector(dial, c.reconnect)
 	}
 	c.permits = c.admission
 	if cfg.session == allCalls || cfg.session == concurrentCalls && !cfg.custom {

@@ -30,7 +30,7 @@ type healthChecker struct {
 	stub  healthv1.HealthClient
 	ctx   context.Context // ends when the client is closed
 
-	reconnector reconnector
+	reconnector *reconnector
 
 	mu     sync.Mutex
 	probes map[string]*probe // the latest for each address
@@ -49,9 +49,10 @@ type probe struct {
 func (h *healthChecker) watch(ctx context.Context) (attempt context.Context, stop func()) {
 	node := new(pickedNode)
 	attempt, cancel := context.WithCancelCause(context.WithValue(ctx, pickedKey{}, node))
-	replaced := h.reconnector.replaced.Load()
+	connections := h.reconnector.connections.Load()
 	timer := time.AfterFunc(slowCall, func() {
-		if h.awaitFailure(attempt, node, replaced) {
+		defer context.AfterFunc(connections, func() { cancel(errNodeDown) })()
+		if h.awaitFailure(attempt, node) {
 			cancel(errNodeDown)
 		}
 	})
@@ -72,12 +73,8 @@ func expired(ctx context.Context) bool {
 func abandoned(attempt context.Context) bool { return errors.Is(context.Cause(attempt), errNodeDown) }
 
 // awaitFailure reports true once the node is down and calls go to another, or false when ctx ends.
-// replaced is how often the connections had been replaced when the call began.
-func (h *healthChecker) awaitFailure(ctx context.Context, node *pickedNode, replaced uint64) bool {
+func (h *healthChecker) awaitFailure(ctx context.Context, node *pickedNode) bool {
 	for next := time.Now(); sleep(ctx, time.Until(next)) == nil; {
-		if h.reconnector.replaced.Load() != replaced {
-			return true
-		}
 		addr := h.nodes.next()
 		if picked := node.load(); picked != nil {
 			addr = *picked

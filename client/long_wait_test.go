@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/admitd/admit/client"
@@ -102,6 +104,25 @@ func TestRequestsThatWaitInTheClient(t *testing.T) {
 		callers.Wait()
 		if n := len(noted(f, &f.acquires)); n > 5000 {
 			t.Errorf("%d calls, want the polls to be spaced", n)
+		}
+	})
+}
+
+func TestBacklogFailsTogetherInAnOutage(t *testing.T) {
+	f := &fake{onAcquire: func(int, *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+		return nil, refusal(codes.Unavailable, "NO_QUORUM", 2*time.Second)
+	}}
+	inBubble(t, f, func(t *testing.T, c *client.Client) {
+		var callers sync.WaitGroup
+		for range 300 {
+			callers.Go(func() {
+				if err := c.Do(t.Context(), work, nothing); status.Code(err) != codes.Unavailable {
+					t.Errorf("got %v", err)
+				}
+			})
+		}
+		if callers.Wait(); time.Since(f.began) > 15*time.Second {
+			t.Errorf("the last failed after %v, want within the retry period", time.Since(f.began))
 		}
 	})
 }

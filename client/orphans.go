@@ -18,7 +18,7 @@ const (
 	// lateSearchAfter is the pause before the last look, which is for a cluster that commits slowly.
 	lateSearchAfter = 2 * time.Second
 	// finishSearchesWithin bounds how long searches delay Close.
-	finishSearchesWithin = time.Second
+	finishSearchesWithin = 3 * time.Second
 )
 
 // searchAfter are the pauses before the first looks. One look is not enough: the grant may be in a

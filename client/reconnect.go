@@ -2,12 +2,20 @@ package client
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+)
+
+// New connections reach the frozen node too until the load balancer notices, so several are tried for each failed check.
+const (
+	newConnections     = 4
+	newConnectionEvery = probeInterval / newConnections
 )
 
 // reconnector leaves a frozen node behind a load balancer. It replaces a connection only if that stays silent while a
@@ -16,28 +24,48 @@ import (
 type reconnector struct {
 	dial    []grpc.DialOption
 	replace func()
+	// connections ends when the current ones are replaced.
+	connections atomic.Pointer[lifetime]
+}
 
-	busy atomic.Bool
-	// replaced counts the replacements.
-	replaced atomic.Uint64
+func newReconnector(dial []grpc.DialOption, replace func()) *reconnector {
+	r := &reconnector{dial: dial, replace: replace}
+	r.connections.Store(newLifetime())
+	return r
 }
 
 // examine is called when a health check of addr got no response from current.
 func (r *reconnector) examine(ctx context.Context, addr string, current healthv1.HealthClient) {
-	if r.busy.Swap(true) {
+	suspect := r.connections.Load()
+	if !r.servesNewConnection(ctx, addr) {
 		return
 	}
-	defer r.busy.Store(false)
-	fresh, err := grpc.NewClient("passthrough:///"+addr, r.dial...)
-	if err != nil {
-		return
-	}
-	defer fresh.Close()
-	if serving, _ := checkHealth(ctx, healthv1.NewHealthClient(fresh), addr); !serving {
-		return
-	}
-	if _, err := checkHealth(ctx, current, addr); status.Code(err) == codes.DeadlineExceeded {
+	_, err := checkHealth(ctx, current, addr)
+	if status.Code(err) == codes.DeadlineExceeded && r.connections.CompareAndSwap(suspect, newLifetime()) {
 		r.replace()
-		r.replaced.Add(1)
+		suspect.end()
 	}
+}
+
+func (r *reconnector) servesNewConnection(ctx context.Context, addr string) bool {
+	trying, served := context.WithCancel(ctx)
+	defer served()
+	var attempts sync.WaitGroup
+	for i := range time.Duration(newConnections) {
+		attempts.Go(func() {
+			if sleep(trying, i*newConnectionEvery) != nil {
+				return
+			}
+			conn, err := grpc.NewClient("passthrough:///"+addr, r.dial...)
+			if err != nil {
+				return
+			}
+			defer conn.Close()
+			if serving, _ := checkHealth(trying, healthv1.NewHealthClient(conn), addr); serving {
+				served()
+			}
+		})
+	}
+	attempts.Wait()
+	return trying.Err() != nil && ctx.Err() == nil
 }

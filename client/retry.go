@@ -45,6 +45,8 @@ type retryPlan struct {
 	untimed bool
 	// afterFailure, if set, also ends the retries so long after the first failure.
 	afterFailure time.Duration
+	// spent is how much of the time for retries has passed before the call.
+	spent time.Duration
 }
 
 // attemptWait returns how long an attempt that is sent now may be queued.
@@ -54,7 +56,7 @@ func (p retryPlan) attemptWait() time.Duration {
 }
 
 func (c *Client) retryAs(ctx context.Context, plan retryPlan, call func(ctx context.Context) error) error {
-	giveUp, reloaded := plan.waitsUntil.Add(c.retryFor), false
+	giveUp, reloaded := plan.waitsUntil.Add(c.retryFor-plan.spent), false
 	// cause is the error before a retry that began just before the deadline. That such a retry
 	// times out says nothing about the node.
 	var cause error
@@ -71,7 +73,7 @@ func (c *Client) retryAs(ctx context.Context, plan retryPlan, call func(ctx cont
 		if !again && !silent {
 			return err
 		}
-		if limit := time.Now().Add(plan.afterFailure); plan.afterFailure > 0 && limit.Before(giveUp) {
+		if limit := time.Now().Add(plan.afterFailure - plan.spent); plan.afterFailure > 0 && limit.Before(giveUp) {
 			giveUp = limit
 		}
 		wait := atLeast + pause(try)

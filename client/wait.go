@@ -1,11 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
@@ -35,6 +37,25 @@ type waitLimits struct {
 	unary, polls *waitlimit.Limiter
 	// polling counts the requests that are between two polls.
 	polling atomic.Int64
+	// failingSince is the first transient failure since the last decision, or nil.
+	failingSince atomic.Pointer[time.Time]
+}
+
+func (l *waitLimits) noteAttempt(err error) {
+	if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
+		l.failingSince.CompareAndSwap(nil, new(time.Now()))
+	} else if err == nil && l.failingSince.Load() != nil {
+		l.failingSince.Store(nil)
+	}
+}
+
+// outageSince returns for how long calls have been failing while a request waited in the client. That counts against
+// its retries, or a backlog would fail only a few requests at a time.
+func (l *waitLimits) outageSince(held time.Time) time.Duration {
+	if failing := l.failingSince.Load(); failing != nil && !held.IsZero() {
+		return min(time.Since(*failing), time.Since(held))
+	}
+	return 0
 }
 
 func (c *Client) limiterFor(ctx context.Context) *waitlimit.Limiter {
@@ -103,6 +124,7 @@ func (a *acquisition) backOff(ctx context.Context, ticket *waitlimit.Ticket) boo
 // kind polls, because what blocks the others may not block it. Each asks once more when its time is up.
 func (a *acquisition) awaitPlace(ctx context.Context, ticket *waitlimit.Ticket) (over bool, err error) {
 	for at := ticket.Status(); at != waitlimit.Placed && err == nil; at = ticket.Status() {
+		a.heldSince = cmp.Or(a.heldSince, time.Now())
 		if left := time.Until(a.wait.Until); at == waitlimit.Behind && left > 0 {
 			err = a.awaitChange(ctx, ticket, nil, left)
 			continue
