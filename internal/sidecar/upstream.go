@@ -174,7 +174,7 @@ func (u *upstream) nextDue(ctx context.Context, in *admitv1.NextDueRequest) (res
 				addWait(c.GetPermit(), sent.Sub(began))
 			}
 			ranOut := err == nil && len(resp.GetClaims()) == 0 && time.Since(sent) > left/2
-			if !splits(wait) || left != longwait.Call || !ranOut {
+			if !splits(wait) || !ranOut || total.NextCall() < longwait.ResponseTime {
 				return err
 			}
 		}
