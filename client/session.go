@@ -214,8 +214,8 @@ var (
 	errNotCarried = errors.New("no session carried the call")
 	errClosed     = status.Error(codes.Canceled, "the client is closed")
 	errEnded      = status.Error(codes.Unavailable, "the session ended before the call started")
-	// errManyWaits has the calls of a broken session retried, instead of flooding the server's proxy.
-	errManyWaits = status.Error(codes.Unavailable, "the session broke, and too many calls are waiting to send them without one")
+	// errManyWaits holds back the calls of a broken session, which would flood the server's proxy.
+	errManyWaits = errors.New("too many calls are waiting without a session")
 	// errNoOutcome is for an answer that a later version knows of.
 	errNoOutcome = status.Error(codes.Internal, "unknown response type")
 )

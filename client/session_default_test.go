@@ -201,3 +201,24 @@ func TestWaitingCallsBeyondTheLimitStayOnSessions(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitsOutliveSessions(t *testing.T) {
+	var broken atomic.Bool
+	handle := func(r *transportRig, method string, stream grpc.ServerStream) error {
+		if broken.Load() {
+			return status.Error(codes.Unavailable, "no")
+		}
+		return serveSession(r, method, stream)
+	}
+	withTransport(t, handle, nil, func(r *transportRig) {
+		began := time.Now()
+		r.fake.onAcquire = func(_ int, req *admitv1.AcquireRequest) (*admitv1.Decision, error) {
+			if time.Since(began) < 2*time.Minute {
+				return stayQueued(req), nil
+			}
+			return granted(permit("p", time.Minute)), nil
+		}
+		time.AfterFunc(time.Second, func() { broken.Store(true) })
+		r.burst(r.Context(), 300, client.Work{MaxWait: time.Hour})
+	})
+}

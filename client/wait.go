@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -88,7 +89,13 @@ func (a *acquisition) waitFor(ctx context.Context, total time.Duration) error {
 		}
 	}
 	for {
-		if err := a.ask(ctx, a.wait.NextCall()); err != nil {
+		if err := a.ask(ctx, a.wait.NextCall()); errors.Is(err, errManyWaits) {
+			if err := a.awaitChange(ctx, ticket, nil, min(withJitter(afterBreak/2), time.Until(a.wait.Until))); err != nil {
+				a.abandon()
+				return err
+			}
+			continue
+		} else if err != nil {
 			return err
 		}
 		if a.wait.Continues(a.sent, a.sentAt, a.last.Shed) {

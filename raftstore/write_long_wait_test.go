@@ -109,7 +109,7 @@ func TestLongWaitKeepsItsSetAside(t *testing.T) {
 	t.Parallel()
 	n, clk := startMail(t, Config{})
 	policy := testPolicy()
-	policy.Pools[0].Buckets = []admission.BucketPolicy{{Name: "slow", Capacity: 100, Refill: 1, Period: time.Second}}
+	policy.Pools[0].Buckets = []admission.BucketPolicy{{Name: "slow", Scope: admission.ScopePool, Capacity: 100, Refill: 1, Period: time.Second}}
 	n.applyPolicy(policy)
 	take := func(cost int64) bool {
 		return told(t, n.ask(t.Context(), &admission.Acquire{Pool: "mail", Tenant: "small", Cost: cost, RateOnly: true})).Decision.Granted()
