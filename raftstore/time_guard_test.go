@@ -120,7 +120,7 @@ func TestIdleLeaderLogsJumpsAndLongSilences(t *testing.T) {
 	n := startNode(t, Config{Dir: t.TempDir()}, clk)
 	n.applyPolicy(testPolicy())
 	before := n.index()
-	clk.StepWall(-time.Hour)
+	clk.StepWall(time.Hour)
 	n.advanceUntilTick(clk, before)
 	if at, _ := n.now(); at.Sub(0) >= maxIdle {
 		t.Fatal("the jump was not logged")
