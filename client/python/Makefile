@@ -40,7 +40,7 @@ test: deps
 test-oldest: .venv/oldest/installed
 	export PYTHONPATH=$(CURDIR)/.venv/oldest && $(BIN)/python -c 'import grpc, google.protobuf as p; assert "oldest" in grpc.__file__ and "oldest" in p.__file__' && \
 	$(BIN)/pytest -q tests/test_client.py tests/test_async.py tests/test_quotas.py tests/test_events.py tests/test_job_control.py \
-		tests/test_session.py tests/test_session_faults.py
+		tests/test_session.py tests/test_session_faults.py tests/test_waiting.py
 
 .venv/oldest/installed: .venv/installed requirements-oldest.txt
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --no-deps --upgrade --target .venv/oldest -r requirements-oldest.txt

@@ -7,6 +7,7 @@ import re
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import aclosing, closing, contextmanager
 from datetime import datetime, timedelta, timezone
 
@@ -15,6 +16,8 @@ from admit.asgi import AdmitMiddleware
 
 MODE, POOL = sys.argv[1:]
 ZONE = timezone(timedelta(hours=9))  # not UTC, so that a dropped offset shows
+SESSION = not os.environ.get("DRIVER_UNARY")
+MAX_THREADS = 1500
 outcomes = {}
 stop = threading.Event()
 
@@ -54,6 +57,9 @@ def call(client, command, job):
             return client.take(POOL, "acme", wait=command["wait"])
         case "permit":
             return client.permit(POOL, "acme", wait=command["wait"], ttl=ttl, dedupe_key=command["id"])
+        case "burst":
+            pool, tenants = command.get("pool") or POOL, command["tenants"]
+            return [client.permit(pool, f"{command['id']}-{n % tenants}") for n in range(command["count"])]
         case "schedule":
             return client.schedule(POOL, "acme", command["id"], due_at=datetime.fromtimestamp(command["at"], ZONE))
         case "work":
@@ -86,7 +92,7 @@ class Web:
     """An ASGI application behind the middleware, in an event loop of its own."""
 
     def __init__(self, command):
-        self.client, self.loop = admit.AsyncClient(), asyncio.new_event_loop()
+        self.client, self.loop = admit.AsyncClient(session=SESSION), asyncio.new_event_loop()
         options = {"fail_open": command["fail_open"], "timeout": command["timeout"], "ttl": command.get("ttl")}
         self.middleware = AdmitMiddleware(self.app, client=self.client, pool=POOL, tenant=lambda _: "acme", **options)
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
@@ -143,28 +149,41 @@ def main_sync():
                 interrupted = True
                 emit(name, "interrupted")
 
+    def hold(scope):
+        with scope:
+            time.sleep(0.001)
+
     def run(command):
         with report(command["id"]):
             result = call(client, command, job)
             if command["op"] == "permit":
                 with result as permit:
                     job(command["id"], permit)
+            elif command["op"] == "burst":
+                with ThreadPoolExecutor(MAX_THREADS) as threads:
+                    list(threads.map(hold, result))
             elif command["op"] == "watch":
                 with closing(result):
                     for event in result:
                         job(f"{event.key}@{event.offset}", None)
 
-    with admit.Client() as client:
+    with admit.Client(session=SESSION) as client:
         read_commands(lambda command: threading.Thread(target=run, args=[command]).start())
 
 
 async def main_asyncio():
+    async def hold(scope):
+        async with scope:
+            await asyncio.sleep(0.001)
+
     async def run(command):
         with report(command["id"]):
             result = call(client, command, async_job)
             if command["op"] == "permit":
                 async with result as permit:
                     await async_job(command["id"], permit)
+            elif command["op"] == "burst":
+                await asyncio.gather(*map(hold, result))
             elif command["op"] == "watch":
                 async with aclosing(result):
                     async for event in result:
@@ -173,7 +192,7 @@ async def main_asyncio():
                 await result
 
     loop = asyncio.get_running_loop()
-    async with admit.AsyncClient() as client:
+    async with admit.AsyncClient(session=SESSION) as client:
         await asyncio.to_thread(read_commands, lambda command: asyncio.run_coroutine_threadsafe(run(command), loop))
 
 

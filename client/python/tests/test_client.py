@@ -47,7 +47,7 @@ def test_denial_has_details(client):
 
 
 def test_wait_spans_several_calls(client, monkeypatch):
-    monkeypatch.setattr("admit._leases.MAX_WAIT", 0.2)
+    monkeypatch.setattr("admit._wait.CALL", 0.2)
     run("admitctl", "acquire", "single", "--tenant=acme", "--ttl=1s")
     with client.permit("single", "acme", wait=3600) as permit:
         assert permit.fence == 2
@@ -178,7 +178,8 @@ def test_outage_ends_an_unlimited_wait(free_port, monkeypatch):
     sleep, slept = time.sleep, []
 
     def counting_sleep(seconds):
-        slept.append(seconds)
+        if threading.current_thread() is threading.main_thread():
+            slept.append(seconds)
         assert sum(slept) <= 0.5, "still retrying after retry_for"
         sleep(seconds)
 

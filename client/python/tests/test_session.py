@@ -21,8 +21,8 @@ from concurrency import (
 from programs import TESTS
 
 import admit
-from admit._session.blocking import Result
 from admit._session.calls import Call, CallTable
+from admit._session.result import Relay, Result
 from admit.v1.admission_service_pb2 import RenewRequest
 
 
@@ -93,17 +93,18 @@ async def test_cancelled_calls_leave_no_waiter_or_permit(node):
 
 @both_clients
 @in_event_loop
-async def test_calls_beyond_the_limit_are_unary(node, connect, monkeypatch):
+async def test_a_full_stream_is_replaced(node, connect, monkeypatch):
     async with connect() as client, busy(client, node), asyncio.TaskGroup() as tasks:
-        monkeypatch.setattr("admit._session.calls.MAX_WAITING", 2)
+        monkeypatch.setattr("admit._session.calls.MAX_CALLS", 2)
         async with client.permit("single", "acme"):
             for _ in range(5):
                 tasks.create_task(use_slot(client))
             await eventually(lambda: metric(node, "admit_acquires_open") == 1 + 5)
-            assert metric(node, "admit_session_calls_open") == 2
+            assert metric(node, "admit_session_calls_open") == 5
+            assert metric(node, "admit_sessions_open") >= 3
 
 
-@pytest.mark.parametrize(("calls", "size", "expected"), [(4100, 1, [1000] * 4 + [96]), (5, 100_000, [2, 2, 1])])
+@pytest.mark.parametrize(("calls", "size", "expected"), [(4100, 1, [1000] * 4 + [100]), (5, 100_000, [2, 2, 1])])
 def test_message_limits(calls, size, expected):
     table, request = CallTable(), RenewRequest(tokens=["x" * size])
     for _ in range(calls):
@@ -137,6 +138,16 @@ async def test_interceptors_see_every_call(node, connect, monkeypatch):
         for _ in range(5):
             await burst(client)
         assert (len(seen), metric(node, "admit_sessions_open")) == (5 * 16, 0)
+
+
+def test_threads_are_woken_a_few_at_a_time() -> None:
+    relay = Relay()
+    results = [Result(relay) for _ in range(50)]
+    assert not any(result.wait(0) for result in results[:20])  # these time out, and must not hold up the others
+    for result in results:
+        result.set_result(None)
+    assert sum(result._pending.locked() for result in results) == 30 - 16
+    assert results[20].wait(0) and not results[36]._pending.locked()
 
 
 def session_workers():

@@ -121,7 +121,7 @@ class AsyncClient(BaseClient):
         await _TaskWorker(self._connection.aio, pool, handler, concurrency, size, options).run()
 
     async def close(self) -> None:
-        """Close the connections. Permits that are still held are lost."""
+        """Release what cancelled calls were granted, and close the connections. Held permits are lost."""
         await self._connection.aclose()
 
     async def __aenter__(self) -> Self:

@@ -101,7 +101,7 @@ class Client(BaseClient):
         _ThreadWorker(self._connection.blocking, pool, handler, concurrency, size, options).run()
 
     def close(self) -> None:
-        """Close the connections. Permits that are still held are lost."""
+        """Release what cancelled calls were granted, and close the connections. Held permits are lost."""
         self._connection.close()
 
     def __enter__(self) -> Self:

@@ -1,19 +1,24 @@
 """Per-process client state."""
 
+import asyncio
 import os
 from collections.abc import Sequence
 from typing import Unpack
 
+from ._acquisition import Acquisitions
+from ._async_transport import AsyncTransport
 from ._config import Config
 from ._events import Watch
 from ._leases import Leases
 from ._nodes import HealthChecker, Nodes
 from ._options import ClientOptions
+from ._orphans import TICK, Orphans
+from ._places import UNARY_WAITS, Places
 from ._renewer import Renewer
 from ._rpc import Rpc
 from ._session.aio import AsyncMultiplexer
 from ._session.blocking import BlockingMultiplexer
-from ._transport import AsyncTransport, BlockingTransport, Sender, run_blocking
+from ._transport import BlockingTransport, Sender, Transport, run_blocking
 
 
 class Connection:
@@ -24,13 +29,22 @@ class Connection:
         self._async_sessions = AsyncMultiplexer(self._async_transport, config.credentials)
         blocking: Sender = self._blocking_sessions if config.session else self._blocking_transport
         aio: Sender = self._async_sessions if config.session else self._async_transport
-        health = None
-        if len(config.addresses) > 1 and config.retry_for:
-            health = HealthChecker(nodes, self._blocking_transport, [blocking, aio])
-        rpc = Rpc(config, nodes, self._blocking_transport, blocking, health)
-        self._renewer = Renewer(rpc)
-        self.blocking = Leases(rpc, self._renewer)
-        self.aio = Leases(Rpc(config, nodes, self._async_transport, aio, health), self._renewer)
+        fails_over = len(config.addresses) > 1 and config.retry_for
+        health = HealthChecker(nodes, self._blocking_transport, [blocking, aio] if fails_over else [])
+
+        def rpc(transport: Transport, sender: Sender) -> Rpc:
+            return Rpc(config, nodes, transport, sender, health, renew_now)
+
+        def leases(calls: Rpc, places: Places) -> Leases:
+            places = places if config.session else Places(UNARY_WAITS)
+            return Leases(Acquisitions(calls, places, self._orphans), self._renewer)
+
+        renew_now = self._blocking_transport.count_disconnect  # the renewer watches that count
+        blocking_rpc, cleanup = rpc(self._blocking_transport, blocking), BlockingTransport(config)
+        self._renewer = Renewer(blocking_rpc)
+        self._orphans = Orphans(rpc(cleanup, cleanup), cleanup.leave_grpc)
+        self.blocking = leases(blocking_rpc, self._blocking_sessions.places)
+        self.aio = leases(rpc(self._async_transport, aio), self._async_sessions.places)
         # A loop that was left commits when its generator is finalized, which can be after the client closes.
         self.blocking_watches: set[Watch] = set()
         self.async_watches: set[Watch] = set()
@@ -38,6 +52,11 @@ class Connection:
     def close(self) -> None:
         for watch in list(self.blocking_watches):
             run_blocking(watch.flush())
+        self._close_blocking()
+        self._orphans.flush()
+
+    def _close_blocking(self) -> None:
+        self.blocking.acquisitions.close()
         self._renewer.close()
         self._blocking_sessions.close()
         self._blocking_transport.close()
@@ -45,9 +64,17 @@ class Connection:
     async def aclose(self) -> None:
         for watch in list(self.async_watches):
             await watch.flush()
-        self.close()
-        await self._async_sessions.close()
-        await self._async_transport.close()
+        self.aio.acquisitions.close()
+        try:
+            await asyncio.sleep(0)  # the cancelled calls leave first
+            while self._orphans.hurry():
+                await asyncio.sleep(TICK)
+        finally:
+            try:
+                await self._async_sessions.close()
+                await self._async_transport.close()
+            finally:
+                self._close_blocking()  # last, so that a program that ends now cancels its holders without LeaseLost
 
 
 class BaseClient:

@@ -16,6 +16,8 @@ class AdmitError(Exception):
 class RpcError(AdmitError):
     """A call failed. `code` is a gRPC status name, and `reason` an admit error reason or empty."""
 
+    _fields: tuple[str, ...] = ()  # the invalid fields of the request
+
     def __init__(self, code: str, reason: str, message: str, retry_after: float = 0) -> None:
         super().__init__(code, reason, message)
         self.code, self.reason, self.message, self.retry_after = code, reason, message, retry_after

@@ -1,85 +1,53 @@
 """Acquiring and releasing permits."""
 
-import asyncio
 import logging
 import math
 import os
-import random
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import Any
 
-from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, ShedError, Throttled
+from ._acquisition import Acquisition, Acquisitions
+from ._errors import AdmitError, Dead, LeaseLost, NothingFound, NotStarted, RpcError, Throttled
 from ._failure import failure_code
 from ._limits import BucketLimit
 from ._options import for_proto
 from ._permit import Permit
 from ._renewer import Renewer
-from ._rpc import Rpc
+from ._wait import MAX_WAIT
 from .v1 import permit_pb2 as pb
 from .v1.admission_service_pb2 import AcquireRequest, BatchReleaseRequest, ReleaseRequest, RenewRequest
 
-MAX_WAIT = 60.0  # the longest that one call can be queued
 _MAX_EXPIRED = 3  # each permit that expires in transit costs tokens
 _MIN_TTL = 0.5  # a replayed permit can arrive with too little left for background renewal
-_LATE_GRANT_PAUSES = (0.2, 2.0)
 
 log = logging.getLogger("admit")
 
 
 class Leases:
-    def __init__(self, rpc: Rpc, renewer: Renewer) -> None:
-        self.rpc, self._renewer = rpc, renewer
+    def __init__(self, acquisitions: Acquisitions, renewer: Renewer) -> None:
+        self.rpc, self.acquisitions, self._renewer = acquisitions.rpc, acquisitions, renewer
 
     async def acquire(self, fields: dict[str, Any], *, rate_only: bool = False, within: float = math.inf) -> Permit:
         """Return a permit that is being renewed. Each call may take `within` longer than its wait."""
         fields = for_proto(dict(fields))
         wait = fields.pop("wait", math.inf)
         deadline = time.monotonic() + wait
-        request = AcquireRequest(rate_only=rate_only, **fields)
-        expired = 0
-        while True:
-            began = time.monotonic()
-            queue_for = min(max(deadline - began, 0), MAX_WAIT)
+        for _ in range(1 + _MAX_EXPIRED):
+            request = AcquireRequest(rate_only=rate_only, **fields)
             if wait or not rate_only:  # a sidecar grants tokens locally only without an ID
-                request.request_id = self.rpc.retry_id(queue_for)
-            try:
-                return await self._acquire_once(request, queue_for, within)
-            except LeaseLost:
-                expired += 1
-                if expired > _MAX_EXPIRED:
-                    raise
-            except ShedError as shed:
-                now = time.monotonic()
-                was_queued = now - began >= queue_for / 2
-                if shed.retry_after is None or (was_queued and queue_for < MAX_WAIT):
-                    raise
-                if not was_queued:
-                    if now + shed.retry_after > deadline:
-                        raise
-                    await self.rpc.transport.sleep(shed.retry_after * random.uniform(1, 1.1))
-            request.ClearField("max_wait")
-
-    async def _acquire_once(self, request: AcquireRequest, wait: float, within: float) -> Permit:
-        try:
-            response, sent = await self.rpc.call(request, wait=wait, within=within)
-            decision = response.decision
-            if not decision.HasField("permit"):
-                raise ShedError(decision.shed, response.shedding)
-            permit = Permit(decision.permit, response.shedding, sent)
-            if request.report_limits:
-                permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
-            if permit._live:
-                await self.hold([permit], within)
-        except (asyncio.CancelledError, KeyboardInterrupt):
-            if not request.rate_only:
-                await self._abandon(request)
-            raise
-        if not permit._usable():
+                request.request_id = self.rpc.retry_id(min(wait, MAX_WAIT))
+            with Acquisition(self.acquisitions, request, within) as acquisition:
+                response, sent = await acquisition.grant(fields, deadline)
+                permit = Permit(response.decision.permit, response.shedding, sent)
+                if request.report_limits:
+                    permit.limits = [BucketLimit._decode(limit) for limit in response.limits]
+                if permit._live:
+                    await self.hold([permit], within)
+            if permit._usable():
+                return permit
             await self.finish(permit, NotStarted())
-            raise LeaseLost
-        return permit
+        raise LeaseLost
 
     async def responds(self, pool: str, tenant: str, within: float) -> bool:
         """Whether admit would decide a request in time."""
@@ -88,36 +56,6 @@ class Leases:
         except AdmitError as error:
             return not (isinstance(error, RpcError) and error.transient)
         return True
-
-    async def _abandon(self, request: AcquireRequest) -> None:
-        """Release what an interrupted request may have been granted. Its ID finds the permit."""
-        request.ClearField("max_wait")
-        released = False
-        try:
-            released = await self._release_grant(request)
-        finally:
-            if not released:
-                self.rpc.transport.run_later(lambda: self._release_late_grant(request))
-
-    async def _release_grant(self, request: AcquireRequest) -> bool:
-        """Repeat a request, and return whether that gave a permit, which is now released."""
-        with suppress(AdmitError):
-            response, _ = await self.rpc.call(request, timeout=1, retry=False)
-            if token := response.decision.permit.token:
-                await self.rpc.call(ReleaseRequest(token=token, outcome=pb.OUTCOME_NOT_STARTED), timeout=1, retry=False)
-                return True
-        return False
-
-    async def _release_late_grant(self, request: AcquireRequest) -> None:
-        """A waiter can be granted until the cluster has applied its cancellation, so look again."""
-        dry_run = AcquireRequest(dry_run=True)  # the request itself could take a slot from another caller
-        dry_run.MergeFrom(request)
-        for pause in _LATE_GRANT_PAUSES:
-            await self.rpc.transport.sleep(pause)
-            with suppress(AdmitError):
-                response, _ = await self.rpc.call(dry_run, timeout=1, retry=False)
-                if response.decision.replayed and await self._release_grant(request):
-                    return
 
     async def hold(self, permits: Sequence[Permit], within: float = math.inf) -> None:
         """Start renewing permits. Those that arrived late are renewed before this returns."""
@@ -135,7 +73,8 @@ class Leases:
         except AdmitError as failure:
             if error is None and not permit._lost_reason:
                 raise
-            log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
+            if permit._lost_reason != "CLOSED":
+                log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
         if error is None and permit._lost_reason:
             raise LeaseLost(permit._lost_reason)
 

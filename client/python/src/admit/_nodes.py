@@ -4,12 +4,11 @@ import threading
 import time
 from collections.abc import Sequence
 
+from ._reconnect import PROBE_INTERVAL, PROBE_TIMEOUT, Reconnector
 from ._transport import BlockingTransport, Sender
 
 # A frozen or cut-off leader is noticed within two of the default election timeouts.
 _SLOW_CALL = 0.5
-_PROBE_INTERVAL = 1.0
-_PROBE_TIMEOUT = 0.7
 _TICK = 0.1
 
 
@@ -30,49 +29,51 @@ class Nodes:
 
 
 class HealthChecker:
-    """Tells a call that is queued from one whose node has failed. It checks a node only while a call to it is slow."""
+    """Tells a call that is queued from one whose node has failed. It checks a node only while a call to it is slow.
+
+    The calls of `senders` are moved to another node.
+    """
 
     def __init__(self, nodes: Nodes, prober: BlockingTransport, senders: Sequence[Sender]) -> None:
         self._nodes, self._prober, self._senders = nodes, prober, senders
-        self._lock = threading.Lock()
-        self._calls: dict[object, tuple[str, float]] = {}
-        self._running = False
+        self._calls: dict[object, tuple[str, float, Reconnector]] = {}
+        self._running = threading.Lock()  # never waited for, since every call passes here
 
-    def begin(self, address: str, sent: float) -> object:
+    def begin(self, address: str, sent: float, reconnector: Reconnector) -> object:
         """Watch a call until the result is passed to end."""
         call = object()
-        with self._lock:
-            self._calls[call] = address, sent
-            if not self._running:
+        self._calls[call] = address, sent, reconnector
+        if self._running.acquire(blocking=False):
+            try:
                 threading.Thread(target=self._watch, name="admit-health", daemon=True).start()
-                self._running = True
+            except RuntimeError:  # no more threads, or the interpreter is exiting
+                self._running.release()
         return call
 
     def end(self, call: object) -> None:
-        with self._lock:
-            del self._calls[call]
+        del self._calls[call]
 
     def _watch(self) -> None:
         check_at: dict[str, float] = {}
         while True:
             time.sleep(_TICK)
-            with self._lock:
-                if not self._calls:
-                    self._running = False
+            if not self._calls:
+                self._running.release()
+                if not self._calls or not self._running.acquire(blocking=False):  # one may have just begun
                     return
-                now = time.monotonic()
-                slow = {address for address, sent in self._calls.values() if now - sent >= _SLOW_CALL}
-            for address in slow:
-                if check_at.get(address, 0) <= now:
-                    check_at[address] = time.monotonic() + _PROBE_INTERVAL
+            now, calls = time.monotonic(), self._calls.copy().values()
+            for address, reconnector in {(to, owner) for to, sent, owner in calls if now - sent >= _SLOW_CALL}:
+                reconnector.suspect(address)
+                if self._senders and check_at.get(address, 0) <= now:
+                    check_at[address] = time.monotonic() + PROBE_INTERVAL
                     self._check(address)
 
     def _check(self, address: str) -> None:
         """Move the calls of a node that is down, if another one is serving."""
-        if self._prober.is_serving(address, _PROBE_TIMEOUT) is not False:
+        if self._prober.is_serving(address, PROBE_TIMEOUT) is not False:
             return
         for other in self._nodes.addresses:
-            if other != address and self._prober.is_serving(other, _PROBE_TIMEOUT):
+            if other != address and self._prober.is_serving(other, PROBE_TIMEOUT):
                 if self._nodes.current == address:
                     self._nodes.current = other
                 for sender in self._senders:

@@ -61,15 +61,15 @@ class Breaker:
         self._stats._open_breakers -= 1
 
 
-class OutageLog:
-    """Logs at most one line in ten seconds, with the number of requests since the last."""
+class LimitedLog:
+    """Logs at most one line in ten seconds. Its last argument is the number of requests since the line before."""
 
-    def __init__(self) -> None:
+    def __init__(self, level: int, message: str) -> None:
+        self._level, self._message = level, message
         self._log_at, self._requests = 0.0, 0
 
-    def add(self, error: AdmitError, fail_open: bool) -> None:
+    def add(self, *arguments: object) -> None:
         self._requests += 1
         if (now := time.monotonic()) >= self._log_at:
-            verb = "served" if fail_open else "rejected"
-            log.error("admitting a request failed: %s; %s %d without a decision", error, verb, self._requests)
+            log.log(self._level, self._message, *arguments, self._requests)
             self._log_at, self._requests = now + _LOG_INTERVAL, 0

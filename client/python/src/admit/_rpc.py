@@ -4,6 +4,7 @@ import math
 import os
 import random
 import time
+from collections.abc import Callable
 from typing import Any
 
 import grpc
@@ -11,22 +12,33 @@ import grpc
 from ._config import Config
 from ._errors import RpcError
 from ._nodes import HealthChecker, Nodes
+from ._reconnect import Reconnector
 from ._status import decode
-from ._transport import Sender, Transport
+from ._transport import NoRoom, Sender, Transport
+from ._wait import MAX_WAIT, Wait
 
 ATTEMPT_TIMEOUT = 3.0
 LONGEST_RETRY = 600.0  # the cluster remembers no request ID for longer
 _RETRY_MARGIN = 15.0  # for an attempt that is still on its way when the client gives up
+_NO_ROOM_PAUSE = (1.0, 3.0)  # within the 5 s for which a disconnected request keeps its position
 _ID_BYTES = 10
 _IDS_PER_READ = 128
 
 
 class Rpc:
     def __init__(
-        self, config: Config, nodes: Nodes, transport: Transport, sender: Sender, health: HealthChecker | None
+        self,
+        config: Config,
+        nodes: Nodes,
+        transport: Transport,
+        sender: Sender,
+        health: HealthChecker,
+        replaced: Callable[[], None],
     ) -> None:
         self.retry_for, self.credentials = config.retry_for, config.credentials
         self.nodes, self.transport, self._sender, self._health = nodes, transport, sender, health
+        self._reconnector = Reconnector(transport, sender, replaced)
+        self._failing_since = math.inf  # the first failure after the last response
         self._random: list[str] = []  # a forked child has its own Rpc
 
     def new_id(self) -> str:
@@ -46,30 +58,32 @@ class Rpc:
         self,
         request: Any,
         *,
-        wait: float = 0,
+        wait: Wait | None = None,
         timeout: float = ATTEMPT_TIMEOUT,
         retry: bool = True,
         within: float = math.inf,
+        since: float = math.inf,
     ) -> tuple[Any, float]:
         """Return the response, and the time at which the successful attempt was sent.
 
-        `wait` is the request's max_wait over all attempts. Each attempt may take `timeout` longer,
-        and the whole call `within` longer. Retries also end `within` after the first failure.
+        Each attempt may take `timeout` longer than its part of `wait`, and the whole call `within` longer than
+        `wait`. Retries also end `within` after the first failure. For a request that has waited in the client
+        `since` some time, the failures of other calls count too.
         """
-        wait_until = time.monotonic() + wait
+        called = time.monotonic()
+        wait_until = wait.until if wait and wait.until > called else called
         backoff = 0.05
         give_up: float | None = None
         deadline, reloaded = wait_until + within, False
         while True:
             address, sent = self.nodes.current, time.monotonic()
-            remaining = max(wait_until - sent, 0)
-            if wait:
-                max_wait = request.max_wait  # FromMilliseconds is slower
-                max_wait.seconds, max_wait.nanos = divmod(int(remaining * 1000) * 1_000_000, 1_000_000_000)
-            limit = min(remaining + timeout, deadline - sent)
-            watched = self._health.begin(address, sent) if self._health else None
+            limit = min((wait.prepare(request, sent) if wait else 0) + timeout, deadline - sent)
+            watched = self._health.begin(address, sent, self._reconnector)
             try:
                 response, trailers = await self._sender.send(address, request, limit)
+            except NoRoom:
+                await self.transport.sleep(min(random.uniform(*_NO_ROOM_PAUSE), wait.call if wait else 0))
+                continue
             except grpc.RpcError as failure:
                 error = decode(failure)
             except RpcError as failure:
@@ -78,20 +92,25 @@ class Rpc:
                 for name, value in trailers or ():
                     if name == "admit-leader":
                         self.nodes.prefer(value)
+                self._failing_since = math.inf
                 return response, sent
             finally:
-                if self._health:
-                    self._health.end(watched)
+                self._health.end(watched)
             if not reloaded and self.credentials.may_fix(error):
                 reloaded = True
                 continue
             if not error.transient:
                 raise error
             self.nodes.avoid(address)
+            if error.code == "DEADLINE_EXCEEDED":  # a short timeout ends before the call counts as slow
+                self._reconnector.suspect(address)
             delay = error.retry_after + random.uniform(0, backoff)
             now = time.monotonic()
+            self._failing_since = min(self._failing_since, now)
             if give_up is None or now - sent > timeout:  # an attempt that was queued ends a run of failures
-                give_up = min(now, wait_until) + min(self.retry_for, within)
+                queued = now - sent > timeout and error.code != "DEADLINE_EXCEEDED"
+                began = now if queued else min(now, max(since, self._failing_since))
+                give_up = min(began, wait_until, called + MAX_WAIT) + min(self.retry_for, within)
             if not retry or now + delay > give_up:
                 raise error
             await self.transport.sleep(delay)

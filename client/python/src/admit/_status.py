@@ -28,11 +28,14 @@ def decode_call(status: CallStatus) -> RpcError:
 
 def _error(code: str, message: str, details: Iterable[Any]) -> RpcError:
     info, retry = error_details_pb2.ErrorInfo(), error_details_pb2.RetryInfo()
+    invalid = error_details_pb2.BadRequest()
     for detail in details:
-        if not detail.Unpack(info):
+        if not detail.Unpack(info) and not detail.Unpack(invalid):
             detail.Unpack(retry)
     if info.reason == "EVENTS_EXPIRED":
         expired = EventsExpired(code, info.reason, message)
         expired.offset, expired.first_offset = int(info.metadata["offset"]), int(info.metadata["first_offset"])
         return expired
-    return RpcError(code, info.reason, message, retry.retry_delay.ToNanoseconds() / 1e9)
+    error = RpcError(code, info.reason, message, retry.retry_delay.ToNanoseconds() / 1e9)
+    error._fields = tuple(violation.field for violation in invalid.field_violations)
+    return error

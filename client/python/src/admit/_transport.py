@@ -4,17 +4,13 @@ The client's logic is written once, as coroutines. With BlockingTransport they
 never suspend, so run_blocking runs them without an event loop.
 """
 
-import asyncio
-import contextvars
-import gc
 import ipaddress
 import sys
 import threading
 import time
-import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Iterator
-from contextlib import suppress
+from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from functools import cache
 from typing import Any, Protocol, TypeVar, cast
 
@@ -22,18 +18,22 @@ import grpc
 from google.protobuf.message import Message
 from google.protobuf.message_factory import GetMessageClass
 
+from ._caller import Caller, ThreadCaller
 from ._config import Config
-from ._errors import AdmitError, RpcError
+from ._errors import AdmitError
 from ._fork import guard
+from ._overflow import Overflow
+from ._wait import may_wait
 from .v1 import admission_service_pb2, due_work_service_pb2, event_service_pb2
 from .v1.session_service_pb2 import SessionRequest, SessionResponse
 
 T = TypeVar("T")
 
 _TRAILER_INTERVAL = 0.1  # trailers only name the leader, and are costly to read from a blocking call
-_GIVE_UP_INTERVAL = 0.1
+GIVE_UP_INTERVAL = 0.1
 _RETIRE_AFTER = 70.0  # longer than a call can wait
-_SERVING = b"\x08\x01"  # an encoded HealthCheckResponse
+HEALTH_CHECK = "/grpc.health.v1.Health/Check"
+SERVING = b"\x08\x01"  # an encoded HealthCheckResponse
 
 _CHANNEL_OPTIONS = (
     ("grpc.keepalive_time_ms", 12_000),  # nodes allow one ping per 10 s
@@ -45,6 +45,7 @@ _CHANNEL_OPTIONS = (
     ("grpc.max_receive_message_length", 64 << 20),  # older nodes do not trim responses
     ("grpc.use_local_subchannel_pool", 1),  # a forked child must not reuse its parent's sockets
     ("grpc.enable_retries", 0),
+    ("grpc.client_idle_timeout_ms", 2**31 - 1),  # never: a sidecar releases the permits of a connection that closes
 )
 
 _METHOD_BY_REQUEST = {
@@ -78,6 +79,10 @@ def _cooperate_with_gevent() -> None:
     init_gevent()
 
 
+class NoRoom(Exception):
+    """A waiting call was not sent, because no session can carry it and too many are unary."""
+
+
 class Sender(Protocol):
     """Makes single attempts: a Transport, or a multiplexer in front of one."""
 
@@ -87,17 +92,19 @@ class Sender(Protocol):
 
 
 class Transport(ABC):
-    """One channel per node, opened on first use."""
+    """One channel per node, and more for many long calls. They open on first use and stay open."""
 
     _grpc: Any
+    caller: type[Caller]
 
     def __init__(self, config: Config) -> None:
         self._credentials = config.credentials
         self._certificates = config.credentials.certificates
         self._closed = False
         self.disconnects = 0
-        self._channels: dict[str, Any] = {}
-        self._stubs: dict[tuple[str, type], Any] = {}
+        self._overflow = Overflow()
+        self._channels: dict[tuple[str, int], Any] = {}
+        self._stubs: dict[tuple[str, int, type], Any] = {}
         # Channels with outdated certificates, and when their calls will have ended.
         self._retired: dict[Any, float] = {}
 
@@ -118,7 +125,19 @@ class Transport(ABC):
 
     @abstractmethod
     def run_later(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Start a job in the background. It may never finish if the client closes or the program ends."""
+        """Start a job in the background, from any thread. It may never run or finish."""
+
+    @abstractmethod
+    async def probe(self, channel: Any, timeout: float) -> str:
+        """Run a health check. Return SERVING, NOT_SERVING or the name of a gRPC status."""
+
+    @abstractmethod
+    async def probe_new(self, address: str, timeout: float) -> str:
+        """Run a health check on a connection of its own."""
+
+    @abstractmethod
+    def reconnect(self, address: str, sender: Sender) -> None:
+        """Abandon the sender's calls to an address, and close the channels."""
 
     @abstractmethod
     def abandon(self, address: str) -> None:
@@ -131,6 +150,20 @@ class Transport(ABC):
     def _is_intercepted(self, channel: Any) -> bool:
         """Whether instrumentation, such as OpenTelemetry's, has patched gRPC to add interceptors to the channel."""
 
+    def closed_error(self) -> BaseException:
+        return AdmitError("the client is closed")
+
+    def count_disconnect(self) -> None:
+        self.disconnects += 1
+
+    def channels(self, address: str) -> list[Any]:
+        return [channel for (to, _), channel in self._channels.copy().items() if to == address]
+
+    def _take_channels(self, address: str) -> list[Any]:
+        taken = [self._channels.pop(key, None) for key in list(self._channels) if key[0] == address]
+        self._stubs = {}
+        return [channel for channel in taken if channel]
+
     def _follow_certificates(self) -> None:
         """Replace the channels if the certificates have changed, since a channel keeps those it was opened with."""
         self._credentials.refresh()
@@ -142,16 +175,17 @@ class Transport(ABC):
             if ends <= time.monotonic() and self._retired.pop(channel, 0):
                 self._close_channel(channel)
 
-    def _channel(self, address: str) -> Any:
-        return self._channels.get(address) or self._channels.setdefault(address, self._connect(address))
+    def _channel(self, address: str, index: int) -> Any:
+        key = (address, index)
+        return self._channels.get(key) or self._channels.setdefault(key, self._connect(address))
 
-    def _stub(self, address: str, request: Message) -> Any:
+    def _stub(self, address: str, index: int, request: Message) -> Any:
         self._follow_certificates()
         if self._closed:
             raise AdmitError("the client is closed")
-        key = (address, type(request))
+        key = (address, index, type(request))
         if (stub := self._stubs.get(key)) is None:
-            channel = self._channel(address)
+            channel = self._channel(address, index)
             method = _METHOD_BY_REQUEST[request.DESCRIPTOR]
             make = channel.unary_stream if method.server_streaming else channel.unary_unary
             stub = self._stubs[key] = make(
@@ -162,17 +196,19 @@ class Transport(ABC):
             )
         return stub
 
-    def _session_stub(self, address: str) -> Any:
+    def _session_stub(self, address: str, index: int) -> Any:
         self._follow_certificates()
         if self._closed:
             raise AdmitError("the client is closed")
-        channel = self._channel(address)
+        channel = self._channel(address, index)
         if self._is_intercepted(channel):
             raise AdmitError("the channel has interceptors, which would not see the calls of a session")
         method = "/admit.v1.SessionService/Session"
         return channel.stream_stream(method, SessionRequest.SerializeToString, SessionResponse.FromString)
 
     def _connect(self, address: str) -> Any:
+        if self._closed:
+            raise AdmitError("the client is closed")
         if not guard.child_is_safe:
             raise AdmitError(
                 "gRPC cannot be used in a process forked from a running AsyncClient or during a call; "
@@ -189,14 +225,16 @@ class Transport(ABC):
 
 class BlockingTransport(Transport):
     _grpc = grpc
+    caller = ThreadCaller
     _read_trailers_at = 0.0
 
     async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
         while True:
-            disconnects = self.disconnects
+            disconnects, long = self.disconnects, may_wait(request)
             guard.begin_call(self)
+            index = self._overflow.enter() if long else 0
             try:
-                stub, now = self._stub(address, request), time.monotonic()
+                stub, now = self._stub(address, index, request), time.monotonic()
                 if now < self._read_trailers_at:
                     return stub(request, timeout, self._credentials.metadata), None
                 self._read_trailers_at = now + _TRAILER_INTERVAL
@@ -206,6 +244,8 @@ class BlockingTransport(Transport):
                 if self.disconnects == disconnects:  # otherwise the channel closed before the call began
                     raise
             finally:
+                if long:
+                    self._overflow.leave(index)
                 guard.end_call(self)
 
     def open_stream(self, address: str, request: Message) -> Any:
@@ -213,7 +253,7 @@ class BlockingTransport(Transport):
             disconnects, open_call = self.disconnects, False
             guard.begin_call(self)
             try:
-                call = self._stub(address, request)(request, metadata=self._credentials.metadata)
+                call = self._start_stream(lambda index: self._stub(address, index, request), request)
                 # An open stream keeps a thread inside gRPC, also between reads.
                 open_call = call.add_callback(lambda: guard.end_call(self))
                 return call
@@ -226,7 +266,17 @@ class BlockingTransport(Transport):
 
     def open_session(self, address: str, timeout: float, messages: Iterator[SessionRequest]) -> Any:
         """Start a session stream. The caller must be registered with the fork guard until it ends."""
-        return self._session_stub(address)(messages, timeout, self._credentials.metadata)
+        return self._start_stream(lambda index: self._session_stub(address, index), messages, timeout)
+
+    def _start_stream(self, stub: Callable[[int], Any], *arguments: Any) -> Any:
+        index, open_call = self._overflow.enter(), False
+        try:
+            call = stub(index)(*arguments, metadata=self._credentials.metadata)
+            open_call = call.add_callback(lambda: self._overflow.leave(index))
+            return call
+        finally:
+            if not open_call:
+                self._overflow.leave(index)
 
     def _is_intercepted(self, channel: Any) -> bool:
         return type(channel).__module__ != "grpc._channel"
@@ -235,7 +285,7 @@ class BlockingTransport(Transport):
         done = threading.Event()
 
         def watchdog() -> None:  # a blocking read has no timeout
-            while not done.wait(_GIVE_UP_INTERVAL):
+            while not done.wait(GIVE_UP_INTERVAL):
                 if give_up():
                     call.cancel()
 
@@ -253,27 +303,39 @@ class BlockingTransport(Transport):
         time.sleep(seconds)
 
     def run_later(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        threading.Thread(target=lambda: run_blocking(job()), name="admit-cleanup", daemon=True).start()
+        with suppress(RuntimeError):  # no more threads, or the interpreter is exiting
+            threading.Thread(target=lambda: run_blocking(job()), name="admit-probe", daemon=True).start()
+
+    async def probe(self, channel: Any, timeout: float) -> str:
+        return self._check(lambda: nullcontext(channel), timeout)
+
+    async def probe_new(self, address: str, timeout: float) -> str:
+        return self._check(lambda: closing(self._connect(address)), timeout)
 
     def is_serving(self, address: str, timeout: float) -> bool | None:
         """Run a health check. None means that the node responded with an error, for example from overload."""
+        status = self._check(lambda: nullcontext(self._channel(address, 0)), timeout)
+        return {"SERVING": True, "NOT_SERVING": False, "UNAVAILABLE": False, "DEADLINE_EXCEEDED": False}.get(status)
+
+    def _check(self, connect: Callable[[], AbstractContextManager[Any]], timeout: float) -> str:
         guard.begin_call(self)
         try:
             self._follow_certificates()
-            if self._closed:
-                return None
-            check = self._channel(address).unary_unary("/grpc.health.v1.Health/Check")
-            return bool(check(b"", timeout, self._credentials.metadata) == _SERVING)
+            with connect() as channel:
+                response = channel.unary_unary(HEALTH_CHECK)(b"", timeout, self._credentials.metadata)
+            return "SERVING" if response == SERVING else "NOT_SERVING"
         except grpc.RpcError as failure:
-            return False if failure.code().name in ("UNAVAILABLE", "DEADLINE_EXCEEDED") else None
+            return failure.code().name
         except (AdmitError, ValueError):  # the channel is closed, or cannot be opened
-            return None
+            return "CANCELLED"
         finally:
             guard.end_call(self)
 
+    def reconnect(self, address: str, sender: Sender) -> None:
+        sender.abandon(address)
+
     def abandon(self, address: str) -> None:
-        if channel := self._channels.pop(address, None):  # only closing it ends a blocking call
-            self._stubs = {}
+        for channel in self._take_channels(address):  # only closing it ends a blocking call
             self._close_channel(channel)
 
     def _close_channel(self, channel: Any) -> None:
@@ -290,126 +352,4 @@ class BlockingTransport(Transport):
         self.disconnects += 1
         for channel in channels:
             channel.close()
-        return True
-
-
-class _StreamMark:
-    """Lives as long as the tasks that gRPC runs for a stream, because they inherit the context that holds it."""
-
-
-_stream_mark = contextvars.ContextVar[_StreamMark]("admit_stream_mark")
-
-
-class AsyncTransport(Transport):
-    _grpc = grpc.aio
-    _loop: asyncio.AbstractEventLoop | None = None
-
-    def __init__(self, config: Config) -> None:
-        super().__init__(config)
-        self._calls: dict[Any, str] = {}  # the unary calls in flight, with their addresses
-        self._closing: set[asyncio.Future[None]] = set()
-        self._jobs: set[asyncio.Task[None]] = set()
-        self._streams: weakref.WeakSet[_StreamMark] = weakref.WeakSet()
-
-    def _follow_loop(self) -> None:
-        loop = asyncio.get_running_loop()
-        if loop is not self._loop:  # a channel works only in the loop that opened it
-            guard.add_poller(self)
-            self._loop, self._channels, self._stubs, self._retired = loop, {}, {}, {}
-
-    def _stub(self, address: str, request: Message) -> Any:
-        self._follow_loop()
-        return super()._stub(address, request)
-
-    def open_session(self, address: str, timeout: float) -> Any:
-        self._follow_loop()
-        stub, mark, context = self._session_stub(address), _StreamMark(), contextvars.Context()
-        self._streams.add(mark)
-        context.run(_stream_mark.set, mark)
-        return context.run(stub, timeout=timeout, metadata=self._credentials.metadata)
-
-    def free_streams(self) -> bool:
-        """Report whether all session streams are freed. gRPC holds one until its loop has seen its last event."""
-        if self._streams:
-            gc.collect()
-        return not self._streams
-
-    async def flush_events(self, address: str) -> None:
-        """Wait for the events of a cancelled stream. If they outlive their loop, gRPC logs errors in the next one."""
-        if channel := self._channels.get(address):
-            with suppress(grpc.aio.UsageError):  # the channel is closed
-                # An open channel is never in this state, so the result only passes through gRPC's event queue.
-                await channel.wait_for_state_change(grpc.ChannelConnectivity.SHUTDOWN)
-
-    def _is_intercepted(self, channel: Any) -> bool:
-        # gRPC has no public way to ask. If the attribute is renamed, calls stay unary.
-        return type(channel).__module__ != "grpc.aio._channel" or bool(getattr(channel, "_unary_unary_interceptors", 1))
-
-    async def send(self, address: str, request: Message, timeout: float) -> tuple[Any, Any]:
-        call = self._stub(address, request)(request, timeout=timeout, metadata=self._credentials.metadata)
-        self._calls[call] = address
-        try:
-            return await call, await call.trailing_metadata()
-        except asyncio.CancelledError:
-            task = asyncio.current_task()
-            if call in self._calls or (task and task.cancelling()):
-                raise
-            raise RpcError("UNAVAILABLE", "", f"{address} does not respond or has no leader") from None
-        finally:
-            self._calls.pop(call, None)
-
-    def abandon(self, address: str) -> None:
-        def cancel() -> None:
-            for call in [call for call, to in self._calls.items() if to == address]:
-                del self._calls[call]
-                call.cancel()
-
-        if loop := self._loop:
-            with suppress(RuntimeError):  # the loop is closed
-                loop.call_soon_threadsafe(cancel)
-
-    def _close_channel(self, channel: Any) -> None:
-        closing = asyncio.ensure_future(channel.close())
-        self._closing.add(closing)
-        closing.add_done_callback(self._closing.discard)
-
-    def open_stream(self, address: str, request: Message) -> Any:
-        return self._stub(address, request)(request, metadata=self._credentials.metadata)
-
-    async def read(self, call: Any, give_up: Callable[[], bool]) -> Any:
-        reading = asyncio.ensure_future(call.read())
-        try:
-            while not reading.done():
-                if give_up():
-                    return None
-                await asyncio.wait([reading], timeout=_GIVE_UP_INTERVAL)
-        finally:
-            reading.cancel()
-        response = None if reading.cancelled() else reading.result()
-        return response if isinstance(response, Message) else None
-
-    async def sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-
-    def run_later(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        if not self._closed:
-            task = asyncio.create_task(job())
-            self._jobs.add(task)
-            task.add_done_callback(self._jobs.discard)
-
-    async def close(self) -> None:
-        self._closed = True
-        for task in self._jobs:
-            with suppress(RuntimeError):  # its loop is closed
-                task.cancel()
-        for channel in [*self._channels.values(), *self._retired]:
-            await channel.close()
-
-    def leave_grpc(self) -> bool:
-        if self._loop is None:
-            return True
-        if self._loop.is_running() and not self._closed:
-            return False
-        self._loop, self._channels, self._stubs, self._retired = None, {}, {}, {}
-        gc.collect()  # grpc.aio stops its polling thread when its last object is freed
         return True

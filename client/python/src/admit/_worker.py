@@ -15,6 +15,7 @@ from ._permit import Claim
 from ._renewer import MAX_BATCH
 from ._rpc import LONGEST_RETRY
 from ._signals import stop_event
+from ._wait import Wait
 from .v1.admission_service_pb2 import NextDueRequest
 
 # Polls are short so that a stopping worker can let one finish. Cancelling it could orphan claims.
@@ -102,7 +103,7 @@ class Worker(ABC):
             request.request_id = rpc.retry_id(LONGEST_RETRY)
             request.max_items = self._size or min(self._concurrency - len(self._running), MAX_BATCH)
         try:
-            response, sent = await rpc.call(request, wait=_POLL, retry=False)
+            response, sent = await rpc.call(request, wait=Wait(time.monotonic() + _POLL), retry=False)
             claims = [Claim(claim, response.shedding, sent) for claim in response.claims]
             await self._leases.hold(claims)
         except RpcError as error:

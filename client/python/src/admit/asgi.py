@@ -13,7 +13,7 @@ from ._async_client import AsyncClient, cancel_when_lost
 from ._errors import AdmitError, LeaseLost, RpcError, ShedError
 from ._limits import denial_headers, grant_headers
 from ._options import Duration, PermitOptions, TakeOptions, check_type, parse, seconds
-from ._outage import Breaker, OutageLog
+from ._outage import Breaker, LimitedLog
 from ._outage import Stats as Stats
 from ._permit import Permit
 from ._rpc import ATTEMPT_TIMEOUT
@@ -24,6 +24,8 @@ Send = Callable[[MutableMapping[str, Any]], Awaitable[None]]
 
 _FAIL_OPEN_TIMEOUT = 0.25
 _MAX_TEXT = 1024  # more than admit accepts in any field
+# The rule and not the name, which may be an API key.
+_TENANT_RULE = ": the tenant must be 1 to 128 bytes of letters, digits and . _ : / - @ + | ="
 _SURROGATE = re.compile("[\ud800-\udfff]")
 
 log = logging.getLogger("admit")
@@ -76,7 +78,9 @@ class AdmitMiddleware:
         self._request_options, self._headers = request_options, rate_limit_headers
         self._rate_only, self._fail_open = rate_only, fail_open
         self.stats = stats or Stats()
-        self._breaker, self._outage_log = Breaker(self.stats), OutageLog()
+        self._breaker = Breaker(self.stats)
+        self._outage_log = LimitedLog(logging.ERROR, "admitting a request failed: %s; %s %d without a decision")
+        self._invalid_log = LimitedLog(logging.WARNING, "a request is invalid: %.300s; rejected %d")
         self._releases: set[asyncio.Task[None]] = set()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -88,17 +92,21 @@ class AdmitMiddleware:
         if isinstance(outcome, Permit):
             await (self._serve if self._rate_only else self._serve_and_release)(outcome, scope, receive, send)
             return
-        status = _status(outcome)
+        status, detail = _status(outcome), ""
         if status == HTTPStatus.SERVICE_UNAVAILABLE:
-            self._outage_log.add(outcome, self._fail_open)
+            self._outage_log.add(outcome, "served" if self._fail_open else "rejected")
             if self._fail_open:
                 self.stats.failed_open += 1
                 await self._app(scope, receive, send)
                 return
             self.stats.failed_closed += 1
+        elif status == HTTPStatus.BAD_REQUEST:
+            self._invalid_log.add(outcome)
+            if (isinstance(outcome, RpcError) and "tenant" in outcome._fields) or not _can_send({"tenant": tenant}):
+                detail = _TENANT_RULE
         elif status == HTTPStatus.INTERNAL_SERVER_ERROR:
             log.error("admitting a request failed: %s", outcome)
-        await _reject(send, status, self._denial_headers(outcome) if isinstance(outcome, ShedError) else [])
+        await _reject(send, status, self._denial_headers(outcome) if isinstance(outcome, ShedError) else [], detail)
 
     async def _acquire(self, tenant: str, scope: Scope) -> Permit | AdmitError:
         options = {**self._options, **(self._request_options(scope) if self._request_options else {})}
@@ -153,7 +161,8 @@ class AdmitMiddleware:
         try:
             await self._client._connection.aio.release([permit], error)
         except AdmitError as failure:  # it must not fail finished work; the permit expires
-            log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
+            if permit._lost_reason != "CLOSED":
+                log.warning("releasing a permit of pool %s failed: %s", permit.pool, failure)
 
     async def _serve(self, permit: Permit, scope: Scope, receive: Receive, send: Send) -> None:
         added = grant_headers(permit.limits) if self._headers else []
@@ -193,8 +202,8 @@ def _status(error: AdmitError) -> HTTPStatus:
     return HTTPStatus.INTERNAL_SERVER_ERROR
 
 
-async def _reject(send: Send, status: HTTPStatus, extra: list[tuple[bytes, bytes]]) -> None:
-    body = f"{status.phrase}\n".encode()
+async def _reject(send: Send, status: HTTPStatus, extra: list[tuple[bytes, bytes]], detail: str = "") -> None:
+    body = f"{status.phrase}{detail}\n".encode()
     headers = [(b"content-type", b"text/plain; charset=utf-8"), (b"content-length", b"%d" % len(body)), *extra]
     await send({"type": "http.response.start", "status": status.value, "headers": headers})
     await send({"type": "http.response.body", "body": body})

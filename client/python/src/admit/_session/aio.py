@@ -2,13 +2,12 @@
 
 import asyncio
 import time
-from collections.abc import Coroutine
 from contextlib import suppress
 from typing import Any
 
+from .._async_transport import AsyncTransport, run_stopped
 from .._credentials import Credentials
 from .._fork import guard
-from .._transport import AsyncTransport
 from .calls import FIELDS, Call
 from .multiplexer import Multiplexer
 from .task_session import TaskSession
@@ -17,16 +16,18 @@ _LONGEST_PAUSE = 1.0  # a fork waits about twice as long for a cancelled stream'
 
 
 class AsyncMultiplexer(Multiplexer[TaskSession]):
+    _transport: AsyncTransport
     _loop: asyncio.AbstractEventLoop | None = None
 
     def __init__(self, transport: AsyncTransport, credentials: Credentials) -> None:
         super().__init__(credentials)
         self._transport = transport
+        transport.stop_sessions = self._stop
 
     async def send(self, address: str, request: Any, timeout: float) -> tuple[Any, Any]:
         if (field := FIELDS.get(type(request))) is None:
             return await self._transport.send(address, request, timeout)
-        self._in_flight += 1
+        self._in_flight.append(None)
         try:
             if self._is_concurrent():
                 if (loop := asyncio.get_running_loop()) is not self._loop:  # a stream works only in its own loop
@@ -45,12 +46,12 @@ class AsyncMultiplexer(Multiplexer[TaskSession]):
                     if outcome:
                         raise outcome
                     timeout = call.deadline - time.monotonic()
-            return await self._transport.send(address, request, timeout)
+            return await self._send_unary(address, request, timeout)
         finally:
-            self._in_flight -= 1
+            self._in_flight.pop()
 
     def _new_session(self, address: str, ping: bool) -> TaskSession:
-        return TaskSession(address, ping, self._pause, self._transport)
+        return TaskSession(address, ping, self, self._transport)
 
     def _open(self, address: str, ping: bool) -> TaskSession:
         session = super()._open(address, ping)
@@ -82,20 +83,11 @@ class AsyncMultiplexer(Multiplexer[TaskSession]):
     def leave_grpc(self) -> bool:
         """Close the sessions that a stopped loop has left open. grpc.aio polls until its last object is freed."""
         for loop in {session.task.get_loop() for session in list(self._sessions)}:
-            if not _run(loop, self._stop()):  # only its own loop can free a stream
+            if not run_stopped(loop, self._stop()):  # only its own loop can free a stream
                 return False
         pause = 0.001
         while not self._transport.free_streams():
-            if pause > _LONGEST_PAUSE or not self._loop or not _run(self._loop, asyncio.sleep(pause)):
+            if pause > _LONGEST_PAUSE or not self._loop or not run_stopped(self._loop, asyncio.sleep(pause)):
                 return False
             pause *= 2
         return True
-
-
-def _run(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, None]) -> bool:
-    try:
-        loop.run_until_complete(work)
-    except RuntimeError:  # it is closed, or a loop is running
-        work.close()
-        return False
-    return True

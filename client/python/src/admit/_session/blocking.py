@@ -13,38 +13,21 @@ from .._errors import AdmitError, RpcError
 from .._fork import guard
 from .._status import decode
 from .._transport import BlockingTransport
+from .._wait import may_wait
 from ..v1.session_service_pb2 import SessionRequest
-from .calls import FIELDS, Call, Outcome
+from .calls import FIELDS, Call
 from .multiplexer import Multiplexer
+from .result import Relay, Result
 from .session import STREAM_TIMEOUT, Session
 
 _CLOSE_TIMEOUT = 2.0  # a signal handler may close the client while its thread holds the lock
-
-
-class Result:
-    """A future for one thread. A bare lock is much cheaper than a concurrent.futures.Future."""
-
-    def __init__(self) -> None:
-        self.outcome: Outcome = None
-        self._done, self._pending = False, threading.Lock()
-        self._pending.acquire()
-
-    def done(self) -> bool:
-        return self._done
-
-    def set_result(self, outcome: Outcome) -> None:
-        self.outcome, self._done = outcome, True
-        self._pending.release()
-
-    def wait(self, timeout: float) -> bool:
-        return self._pending.acquire(timeout=max(timeout, 0))
 
 
 class ThreadSession(Session):
     """A stream with a reader thread. gRPC adds a writer thread, which runs _messages."""
 
     def __init__(self, address: str, ping: bool, owner: "BlockingMultiplexer") -> None:
-        super().__init__(address, ping, owner._pause)
+        super().__init__(address, ping, owner)
         self._owner, self._lock = owner, owner._lock
         self._writable = threading.Condition(self._lock)
         self._stream: Any = None
@@ -105,21 +88,27 @@ class ThreadSession(Session):
 
 
 class BlockingMultiplexer(Multiplexer[ThreadSession]):
+    _transport: BlockingTransport
+
     def __init__(self, transport: BlockingTransport, credentials: Credentials) -> None:
         super().__init__(credentials)
         self._transport, self._pid = transport, os.getpid()
         self._lock = threading.RLock()  # also guards the sessions; reentrant for signal handlers and finalizers
+        # Waiting calls queue here for the lock, so that a crowd of them delays neither releases nor the stream.
+        self._turnstile = threading.RLock()
+        self._relay = Relay()
         guard.add_poller(self)
 
     async def send(self, address: str, request: Any, timeout: float) -> tuple[Any, Any]:
         if (field := FIELDS.get(type(request))) is None:
             return await self._transport.send(address, request, timeout)
         session = None
+        self._in_flight.append(None)
         try:
-            with self._lock:
-                self._in_flight += 1
-                if self._is_concurrent():
-                    now, result = time.monotonic(), Result()
+            if self._is_concurrent():
+                waits = may_wait(request)
+                with self._turnstile if waits else self._lock, self._lock:
+                    now, result = time.monotonic(), Result(self._relay if waits else None)
                     call = Call(request, field, now + timeout, result)
                     session = self._submit(address, call, now)
             if session:
@@ -129,10 +118,9 @@ class BlockingMultiplexer(Multiplexer[ThreadSession]):
                 if result.outcome:
                     raise result.outcome
                 timeout = call.deadline - time.monotonic()
-            return await self._transport.send(address, request, timeout)
+            return await self._send_unary(address, request, timeout)
         finally:
-            with self._lock:
-                self._in_flight -= 1
+            self._in_flight.pop()
 
     def _await(self, session: Session, call: Call, result: Result, timeout: float) -> None:
         try:
@@ -142,7 +130,7 @@ class BlockingMultiplexer(Multiplexer[ThreadSession]):
             with self._lock:
                 session.abandon(call)
             raise
-        with self._lock:
+        with self._turnstile if may_wait(call.request) else self._lock, self._lock:
             session.expire(call)
 
     def _new_session(self, address: str, ping: bool) -> ThreadSession:

@@ -10,8 +10,7 @@ from ..v1.session_service_pb2 import SessionRequest, SessionResponse
 
 FIELDS: dict[type, str] = {AcquireRequest: "acquire", RenewRequest: "renew", ReleaseRequest: "release"}
 
-MAX_CALLS = 4096  # a node stops reading beyond this
-MAX_WAITING = 3072  # leaves room for the Releases that queued calls wait for
+MAX_CALLS = 3072  # a node stops reading at 4096
 _MAX_CALL_BYTES = 128 << 10
 _MAX_MESSAGE_CALLS = 1000
 _MAX_MESSAGE_BYTES = 256 << 10
@@ -30,12 +29,11 @@ class Waiter(Protocol):
 
 
 class Call:
-    __slots__ = ("abandoned", "deadline", "field", "id", "request", "sent_at", "size", "waiter", "waits")
+    __slots__ = ("abandoned", "deadline", "field", "id", "request", "sent_at", "size", "waiter")
 
     def __init__(self, request: Any, field: str, deadline: float, waiter: Waiter) -> None:
         self.request, self.field, self.deadline, self.waiter = request, field, deadline, waiter
         self.size: int = request.ByteSize() + _FRAME_BYTES
-        self.waits: bool = field == "acquire" and request.HasField("max_wait")
         self.id, self.sent_at, self.abandoned = 0, 0.0, False
 
     def finish(self, outcome: Outcome) -> None:
@@ -48,8 +46,8 @@ class CallTable:
 
     def __init__(self) -> None:
         self.total_bytes = 0
-        self.abandoned = 0  # calls whose callers have left; they count against the limits until their response
-        self._last_id = self._waiting = 0
+        self.abandoned = 0  # calls whose callers have left; they count against the limit until their response
+        self._last_id = 0
         self._queued: dict[int, Call] = {}
         self._sent: dict[int, Call] = {}
         self._to_abandon: list[int] = []
@@ -59,26 +57,25 @@ class CallTable:
         """Whether no caller waits and nothing is left to send."""
         return not self._queued and not self._to_abandon and len(self._sent) == self.abandoned
 
+    @property
+    def full(self) -> bool:
+        return len(self._queued) + len(self._sent) >= MAX_CALLS
+
     def pending(self) -> list[Call]:
         return [call for call in (*self._queued.values(), *self._sent.values()) if not call.abandoned]
 
     def add(self, call: Call) -> bool:
-        """Queue a call, unless it is too large or the stream is full."""
-        if call.size > _MAX_CALL_BYTES or len(self._queued) + len(self._sent) >= MAX_CALLS:
+        """Queue a call, unless it is too large."""
+        if call.size > _MAX_CALL_BYTES:
             return False
-        if call.waits:
-            if self._waiting >= MAX_WAITING:
-                return False
-            self._waiting += 1
         call.id = self._last_id = self._last_id + 1
         self._queued[call.id] = call
         self.total_bytes += call.size
         return True
 
     def abandon(self, call: Call) -> None:
-        if self._queued.pop(call.id, None):
-            self._waiting -= call.waits
-        elif call.id in self._sent and not call.abandoned:
+        self._queued.pop(call.id, None)
+        if call.id in self._sent and not call.abandoned:
             call.abandoned = True
             self.abandoned += 1
             self._to_abandon.append(call.id)
@@ -104,7 +101,6 @@ class CallTable:
         for answer in message.answers:
             if (call := self._sent.pop(answer.id, None)) is None:
                 continue
-            self._waiting -= call.waits
             if call.abandoned:
                 self.abandoned -= 1
             elif answer.HasField(call.field):
@@ -123,7 +119,7 @@ class CallTable:
         _finish(self._sent.values(), sent)
         _finish(self._queued.values(), queued)
         self._sent, self._queued, self._to_abandon = {}, {}, []
-        self.abandoned = self._waiting = 0
+        self.abandoned = 0
 
 
 def _finish(calls: Iterable[Call], outcome: Callable[[], Outcome]) -> None:

@@ -2,10 +2,13 @@
 
 import time
 from abc import ABC, abstractmethod
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from .._credentials import Credentials
 from .._errors import RpcError
+from .._places import COLD_WAITS, SESSION_WAITS, UNARY_WAITS, Places
+from .._transport import NoRoom, Transport
+from .._wait import may_wait
 from .calls import Call
 from .session import Session
 
@@ -15,24 +18,37 @@ S = TypeVar("S", bound=Session)
 class Multiplexer(ABC, Generic[S]):
     """Owns the sessions of one transport: the current one, and retired ones that still drain. Not thread-safe."""
 
+    _transport: Transport
+
     def __init__(self, credentials: Credentials) -> None:
         self._credentials = credentials
         self._opened_with = (credentials.metadata, credentials.certificates)
-        self._in_flight = 0  # unary calls too
+        # Lists are counts that threads can change without a lock.
+        self._in_flight: list[None] = []  # unary calls too
+        self._unary_waits: list[None] = []
         self._current: S | None = None
         self._sessions: set[S] = set()  # until their I/O has stopped
         self._paused_until: dict[str, float] = {}
         self._closed = False
+        self.places = Places(COLD_WAITS)
 
     @abstractmethod
     def _new_session(self, address: str, ping: bool) -> S: ...
 
     def _is_concurrent(self) -> bool:
-        """Whether a call that is counted in _in_flight has company.
+        """Whether a call that is counted in _in_flight has company."""
+        return len(self._in_flight) > 1
 
-        Abandoned calls count, so that the call that cleans up after one cannot overtake it.
-        """
-        return self._in_flight > 1 or (self._current is not None and self._current.calls.abandoned > 0)
+    async def _send_unary(self, address: str, request: Any, timeout: float) -> tuple[Any, Any]:
+        if not may_wait(request):
+            return await self._transport.send(address, request, timeout)
+        self._unary_waits.append(None)
+        try:
+            if len(self._unary_waits) > UNARY_WAITS:
+                raise NoRoom
+            return await self._transport.send(address, request, timeout)
+        finally:
+            self._unary_waits.pop()
 
     def _submit(self, address: str, call: Call, now: float) -> S | None:
         """Add a call to a session and return that, or None if the call must be unary."""
@@ -47,6 +63,8 @@ class Multiplexer(ABC, Generic[S]):
             session = self._current = None
         if session is None:
             if not self._closed and now >= self._paused_until.get(address, 0):
+                if self.places.limit == SESSION_WAITS:
+                    self.places.resize(COLD_WAITS)
                 self._open(address, ping=True)
             return None
         if not session.ready:
@@ -72,7 +90,11 @@ class Multiplexer(ABC, Generic[S]):
         """Return the sessions that the caller may end."""
         return list(self._sessions)
 
-    def _pause(self, address: str, seconds: float) -> None:
+    def confirm(self) -> None:
+        self.places.resize(SESSION_WAITS)
+
+    def pause(self, address: str, seconds: float) -> None:
+        self.places.resize(UNARY_WAITS)
         self._paused_until[address] = max(time.monotonic() + seconds, self._paused_until.get(address, 0))
 
     def _abandon(self, address: str) -> None:

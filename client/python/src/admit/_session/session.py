@@ -5,7 +5,7 @@ import logging
 import math
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from typing import Protocol
 
 from .._errors import AdmitError, RpcError
 from ..v1.session_service_pb2 import SessionRequest, SessionResponse
@@ -15,24 +15,31 @@ PING_TIMEOUT = 3.0
 RETRY_UNSUPPORTED = 30.0
 RETRY_BROKEN = 1.0
 MAX_BYTES = 512 << 10  # nginx applies client_max_body_size, 1 MB by default, to a whole stream
-MAX_AGE = 30.0  # credentials are checked only when a stream opens
+MAX_AGE = 10.0  # with its last call, a stream ends before a load balancer's usual 60 s
+_LATE_AGE = 30.0  # an older stream closes as soon as it is drained
 MAX_IDLE = 10.0
 STREAM_TIMEOUT = 120.0  # ends a stream to a silent node; longer than MAX_AGE, a call and MAX_IDLE together
 
 log = logging.getLogger("admit")
 
 
+class Support(Protocol):
+    """Learns whether sessions work."""
+
+    def confirm(self) -> None: ...
+
+    def pause(self, address: str, seconds: float) -> None:
+        """Open no session to this address for some time."""
+
+
 class Session(ABC):
-    """One stream. With `ping`, it is ready for calls once the node has responded. Not thread-safe.
+    """One stream. With `ping`, it is ready for calls once the node has responded. Not thread-safe."""
 
-    `pause` stops new sessions to this address for some seconds.
-    """
-
-    def __init__(self, address: str, ping: bool, pause: Callable[[str, float], None]) -> None:
+    def __init__(self, address: str, ping: bool, support: Support) -> None:
         now = time.monotonic()
         self.address, self.calls = address, CallTable()
         self.ready, self.retired, self.ended = not ping, False, False
-        self._pause, self._ping_due = pause, ping
+        self._support, self._ping_due = support, ping
         self._opened_at, self._used_at, self._heard_at = now, now, -math.inf
 
     @abstractmethod
@@ -48,7 +55,7 @@ class Session(ABC):
         """Stop the I/O."""
 
     def is_spent(self, now: float) -> bool:
-        return self.calls.total_bytes >= MAX_BYTES or now - self._opened_at >= MAX_AGE
+        return self.calls.full or self.calls.total_bytes >= MAX_BYTES or now - self._opened_at >= MAX_AGE
 
     def add(self, call: Call) -> bool:
         if not self.calls.add(call):
@@ -65,7 +72,7 @@ class Session(ABC):
         self.abandon(call)
         call.finish(RpcError("DEADLINE_EXCEEDED", "", "Deadline Exceeded"))
         if self._heard_at < call.sent_at:  # the stream may be stuck although unary calls work
-            self._pause(self.address, RETRY_BROKEN)
+            self._support.pause(self.address, RETRY_BROKEN)
             self.retire()
 
     def retire(self) -> None:
@@ -78,12 +85,12 @@ class Session(ABC):
 
     def fail(self, error: AdmitError) -> None:
         """End the stream and fail all of its calls."""
-        self._pause(self.address, RETRY_BROKEN)
+        self._support.pause(self.address, RETRY_BROKEN)
         self._end(error, error)
 
     def _next_message(self) -> SessionRequest | None:
         if self._ping_due:
-            self._ping_due = False
+            self._ping_due, self._opened_at = False, time.monotonic()  # a burst can delay the ping
             return SessionRequest()
         return self.calls.next_message(time.monotonic())
 
@@ -96,11 +103,15 @@ class Session(ABC):
             self._check(now)
         self.ready, self._heard_at, self._used_at = True, now, now
         self.calls.receive(message)
-        if self.retired:
-            self._wake()
+        if self.retired or now - self._opened_at >= _LATE_AGE:
+            self.retire()
+        else:
+            self._support.confirm()
 
     def _check(self, now: float) -> float:
         """Apply the ping and idle timeouts. Return when to call this again."""
+        if self._ping_due:
+            return now + PING_TIMEOUT
         if not self.ready:
             if now < self._opened_at + PING_TIMEOUT:
                 return self._opened_at + PING_TIMEOUT
@@ -117,12 +128,14 @@ class Session(ABC):
             self._end(None, None)
         elif not self.ready or (error and error.code == "UNIMPLEMENTED" and self._heard_at == -math.inf):
             log.debug("using unary calls, because a session with %s is unavailable: %s", self.address, error)
-            self._pause(self.address, RETRY_UNSUPPORTED)
+            self._support.pause(
+                self.address, RETRY_BROKEN if error and error.code == "UNAVAILABLE" else RETRY_UNSUPPORTED
+            )
             self._end(None, None)
         else:
             if not error or error.code not in ("UNAVAILABLE", "UNAUTHENTICATED", "PERMISSION_DENIED"):
                 error = RpcError("UNAVAILABLE", "", f"the session with {self.address} ended: {error or 'OK'}")
-            self._pause(self.address, RETRY_BROKEN)
+            self._support.pause(self.address, RETRY_BROKEN)
             self._end(error, None)
 
     def _end(self, sent: AdmitError | None, queued: AdmitError | None) -> None:

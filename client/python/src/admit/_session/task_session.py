@@ -4,17 +4,18 @@ import asyncio
 import contextvars
 import math
 import time
-from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, cast
 
 import grpc
 
+from .._async_transport import AsyncTransport
 from .._errors import AdmitError, RpcError
 from .._status import decode
-from .._transport import AsyncTransport, run_blocking
+from .._transport import run_blocking
+from ..v1.session_service_pb2 import SessionResponse
 from .calls import Call, Outcome
-from .session import STREAM_TIMEOUT, Session
+from .session import STREAM_TIMEOUT, Session, Support
 
 _TIMER_RESOLUTION = 0.005  # each expiry scans all calls
 
@@ -24,8 +25,8 @@ class TaskSession(Session):
 
     task: asyncio.Task[None]
 
-    def __init__(self, address: str, ping: bool, pause: Callable[[str, float], None], transport: AsyncTransport):
-        super().__init__(address, ping, pause)
+    def __init__(self, address: str, ping: bool, support: Support, transport: AsyncTransport):
+        super().__init__(address, ping, support)
         self._transport, self._writable = transport, asyncio.Event()
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = math.inf
@@ -78,7 +79,8 @@ class TaskSession(Session):
         writer = asyncio.create_task(self._write(stream), name="admit-session-writer")
         self._reading = True
         try:
-            async for message in stream:
+            # Not `async for`: a loop that shuts down would close gRPC's generator while it runs.
+            while isinstance(message := await stream.read(), SessionResponse):
                 self._receive(message)
             self._reading = False
             self._closed_by(None)

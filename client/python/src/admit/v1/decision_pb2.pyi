@@ -35,7 +35,7 @@ class WouldGrant(_message.Message):
     def __init__(self, lane: _Optional[str] = ...) -> None: ...
 
 class Shed(_message.Message):
-    __slots__ = ("reason", "blocking", "retry_after", "poll_after", "earliest_expiry", "max_grantable", "lane", "truncated")
+    __slots__ = ("reason", "blocking", "retry_after", "poll_after", "earliest_expiry", "max_grantable", "lane", "truncated", "queued")
     REASON_FIELD_NUMBER: _ClassVar[int]
     BLOCKING_FIELD_NUMBER: _ClassVar[int]
     RETRY_AFTER_FIELD_NUMBER: _ClassVar[int]
@@ -44,6 +44,7 @@ class Shed(_message.Message):
     MAX_GRANTABLE_FIELD_NUMBER: _ClassVar[int]
     LANE_FIELD_NUMBER: _ClassVar[int]
     TRUNCATED_FIELD_NUMBER: _ClassVar[int]
+    QUEUED_FIELD_NUMBER: _ClassVar[int]
     reason: _shedding_pb2.Reason
     blocking: _containers.RepeatedCompositeFieldContainer[Limit]
     retry_after: _duration_pb2.Duration
@@ -52,7 +53,8 @@ class Shed(_message.Message):
     max_grantable: int
     lane: str
     truncated: bool
-    def __init__(self, reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., blocking: _Optional[_Iterable[_Union[Limit, _Mapping]]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., poll_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., earliest_expiry: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_grantable: _Optional[int] = ..., lane: _Optional[str] = ..., truncated: _Optional[bool] = ...) -> None: ...
+    queued: bool
+    def __init__(self, reason: _Optional[_Union[_shedding_pb2.Reason, str]] = ..., blocking: _Optional[_Iterable[_Union[Limit, _Mapping]]] = ..., retry_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., poll_after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., earliest_expiry: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_grantable: _Optional[int] = ..., lane: _Optional[str] = ..., truncated: _Optional[bool] = ..., queued: _Optional[bool] = ...) -> None: ...
 
 class BucketLimit(_message.Message):
     __slots__ = ("bucket", "scope", "capacity", "remaining", "full_in")

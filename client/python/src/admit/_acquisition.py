@@ -1,0 +1,160 @@
+"""One request for a permit, through all the calls that it takes."""
+
+import math
+import random
+import time
+from typing import Any
+
+from ._errors import ShedError
+from ._orphans import Orphans
+from ._places import Key, Places, Ticket
+from ._rpc import Rpc
+from ._wait import Wait
+from .v1.admission_service_pb2 import AcquireRequest
+
+_MAX_POLLS = 32  # calls in flight of requests that have no place
+_POLL_SPACING = 0.01  # limits the rate at which they are repeated
+
+
+class Acquisitions:
+    """The undecided requests of one transport. Those without a place wait in the client."""
+
+    def __init__(self, rpc: Rpc, places: Places, orphans: Orphans) -> None:
+        self.rpc, self.places, self.orphans = rpc, places, orphans
+        self.polls = Places(_MAX_POLLS)
+        self.between_polls: set[Acquisition] = set()
+        self.open: set[Acquisition] = set()
+        self.closed = False
+
+    def close(self) -> None:
+        if not self.closed:
+            self.closed = True
+            for acquisition in list(self.open):
+                acquisition.interrupt()
+
+
+class Acquisition:
+    """A context manager. If its block is interrupted, whatever the request is granted gets released."""
+
+    _grantable = False  # the cluster may have granted the request, or may yet
+    _held_back_at = math.inf  # when it began to wait in the client, until its next response
+
+    def __init__(self, owner: Acquisitions, request: AcquireRequest, within: float) -> None:
+        self._owner, self._request, self._within = owner, request, within
+        self._caller = owner.rpc.transport.caller()
+
+    def __enter__(self) -> "Acquisition":
+        self._owner.open.add(self)
+        return self
+
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        self._owner.open.discard(self)
+        if error is None:
+            self._check_open()  # or the permit is being released
+        elif self._owner.closed or isinstance(error, ShedError) or not isinstance(error, Exception | GeneratorExit):
+            self._abandon()
+            if isinstance(error, KeyboardInterrupt):  # a multiprocessing child exits without running atexit
+                self._owner.orphans.flush()
+
+    def interrupt(self) -> None:
+        self._abandon()
+        self._caller.interrupt()
+
+    def _abandon(self) -> None:
+        if self._grantable and not self._request.rate_only:
+            self._grantable = False
+            self._owner.orphans.add(self._request)
+
+    def _check_open(self) -> None:
+        if self._owner.closed:
+            raise self._owner.rpc.transport.closed_error()
+
+    async def grant(self, fields: dict[str, Any], until: float) -> tuple[Any, float]:
+        """Return a response with a permit and when its call was sent, or raise ShedError."""
+        if until <= time.monotonic():
+            return await self._ask(None)
+        places = self._owner.places
+        ticket = places.enter(_key(fields, self._request.rate_only), self._caller.wake)
+        try:
+            if not ticket.placed and (granted := await self._await_place(ticket, until)):
+                return granted
+            wait = Wait(until)
+            while True:
+                began = time.monotonic()
+                try:
+                    return await self._ask(wait)
+                except ShedError as shed:
+                    now = time.monotonic()
+                    timed_out = not wait.split and now - began >= (until - began) / 2
+                    if timed_out or shed.retry_after is None or now + shed.retry_after > until:
+                        raise
+                    places.set_refused(ticket, shed.reason == "QUEUE_FULL")
+                    await self._sleep(_jittered(shed.retry_after))
+                    places.set_refused(ticket, False)
+        finally:
+            places.leave(ticket)
+
+    async def _ask(self, wait: Wait | None) -> tuple[Any, float]:
+        """Call until the request is granted or leaves the cluster's queue."""
+        rpc = self._owner.rpc
+        while True:
+            self._check_open()
+            self._grantable = True
+            response, sent = await rpc.call(self._request, wait=wait, within=self._within, since=self._held_back_at)
+            decision = response.decision
+            if decision.HasField("permit"):
+                return response, sent
+            self._grantable, self._held_back_at = decision.shed.queued, math.inf
+            if not wait or not wait.continues(decision.shed, time.monotonic() - sent):
+                raise ShedError(decision.shed, response.shedding)
+
+    async def _await_place(self, ticket: Ticket, until: float) -> tuple[Any, float] | None:
+        """Wait in the client until the request has a place or is decided.
+
+        The first of each key polls, because what blocks others may not block it. Each asks when its time is up.
+        """
+        between_polls, entered = self._owner.between_polls, time.monotonic()
+        while not ticket.placed:
+            self._held_back_at = entered
+            if ticket.ahead and (left := until - time.monotonic()) > 0:
+                await self._sleep(left)
+                continue
+            try:
+                return await self._poll(ticket, until)
+            except ShedError as shed:
+                left, delay = until - time.monotonic(), shed.retry_after
+                # Without retry_after it needs a release, which can come at any time.
+                if delay is None or left <= (delay if shed.shed.HasField("retry_after") else 0):
+                    raise
+            between_polls.add(self)
+            try:
+                if not ticket.placed:
+                    await self._sleep(min(_jittered(max(delay, len(between_polls) * _POLL_SPACING)), left))
+            finally:
+                between_polls.discard(self)
+        return None
+
+    async def _poll(self, ticket: Ticket, until: float) -> tuple[Any, float] | None:
+        """Ask without waiting, unless the request gets a place before its turn."""
+        turn = self._owner.polls.enter(ticket.key, self._caller.wake)
+        try:
+            while not turn.placed and not ticket.placed and (left := until - time.monotonic()) > 0:
+                await self._sleep(left)
+            return None if ticket.placed else await self._ask(None)
+        finally:
+            self._owner.polls.leave(turn)
+
+    async def _sleep(self, seconds: float) -> None:
+        self._check_open()
+        await self._caller.sleep(seconds)
+
+
+def _key(fields: dict[str, Any], rate_only: bool) -> Key:
+    """From the request's options, which are cheaper to read than the message."""
+    keys = fields.get("keys")
+    limits = fields.get("lock_key", ""), rate_only, frozenset(keys.items()) if keys else None
+    return fields["pool"], fields.get("category", ""), fields["tenant"], limits
+
+
+def _jittered(seconds: float) -> float:
+    return seconds * random.uniform(1, 1.1)

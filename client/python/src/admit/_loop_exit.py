@@ -1,0 +1,28 @@
+"""A hook for the end of an event loop."""
+
+import sys
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from contextlib import suppress
+
+
+def at_loop_exit(cleanup: Callable[[], Awaitable[None]]) -> object:
+    """Have the running loop call `cleanup` when it shuts down, provided that the result is still referenced.
+
+    asyncio.run cancels its tasks once, and misses those that they start while they unwind. It then closes the
+    loop's asynchronous generators, which is the only later hook.
+    """
+
+    async def hook() -> AsyncGenerator[None, None]:
+        try:
+            yield
+        finally:
+            await cleanup()
+
+    generator, hooks = hook(), sys.get_asyncgen_hooks()
+    sys.set_asyncgen_hooks(finalizer=lambda _: None)
+    try:
+        with suppress(StopIteration):
+            generator.asend(None).send(None)
+    finally:
+        sys.set_asyncgen_hooks(*hooks)
+    return generator

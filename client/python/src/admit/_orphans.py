@@ -1,0 +1,131 @@
+"""Releases permits that were granted after their callers had left."""
+
+import atexit
+import math
+import os
+import threading
+import time
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from ._errors import AdmitError, RpcError
+from ._rpc import Rpc
+from ._transport import run_blocking
+from .v1.admission_service_pb2 import AcquireRequest, BatchAcquireRequest, BatchReleaseRequest, ReleaseRequest
+from .v1.permit_pb2 import OUTCOME_NOT_STARTED
+
+TICK = 0.02
+_PAUSES = (TICK, 0.2, 2.0)  # before each look: a waiter can be granted until its cancellation is applied
+_FLUSH_PAUSE = 0.2
+_FLUSH_TIMEOUT = 3.0
+_MAX_REQUESTS = 16_384  # the permits of further ones are left to expire
+_BATCH = 64  # keeps the largest requests within nginx's 1 MB
+
+
+class Orphans:
+    """Finds them by request ID. Its thread and connection are its own, so it outlasts an event loop or a client."""
+
+    def __init__(self, rpc: Rpc, disconnect: Callable[[], object]) -> None:
+        self._rpc, self._disconnect, self._pid = rpc, disconnect, os.getpid()
+        self._lock = threading.RLock()  # reentrant for signal handlers
+        self._looks: list[deque[tuple[float, AcquireRequest]]] = [deque() for _ in _PAUSES]
+        self._running = False
+        self._flush_by = math.inf
+
+    def add(self, request: AcquireRequest) -> None:
+        copy = AcquireRequest()
+        copy.CopyFrom(request)
+        copy.ClearField("max_wait")
+        copy.ClearField("total_wait")
+        with self._lock:
+            if sum(map(len, self._looks)) < _MAX_REQUESTS:
+                self._looks[0].append((time.monotonic() + _PAUSES[0], copy))
+            if not self._running:
+                with suppress(RuntimeError):  # no more threads, or the interpreter is exiting
+                    threading.Thread(target=self._run, name="admit-cleanup", daemon=True).start()
+                    self._running = True
+                    atexit.register(self.flush)
+
+    def hurry(self) -> bool:
+        """Have the searches end soon. Return whether the caller should still wait for that."""
+        if os.getpid() != self._pid:
+            return False
+        with self._lock:
+            if self._running:
+                self._flush_by = min(self._flush_by, time.monotonic() + _FLUSH_TIMEOUT)
+            return self._running and time.monotonic() < self._flush_by
+
+    def flush(self) -> None:
+        while self.hurry():
+            time.sleep(TICK)
+
+    def _run(self) -> None:
+        while True:
+            time.sleep(TICK)
+            if self._flush_by < math.inf:
+                self._sweep()
+            else:
+                self._look()
+            with self._lock:
+                if not any(self._looks):
+                    self._disconnect()
+                    atexit.unregister(self.flush)
+                    self._running, self._flush_by = False, math.inf
+                    return
+
+    def _look(self) -> None:
+        for look in range(len(_PAUSES)):
+            requests = self._take(look, time.monotonic())
+            self._release(requests)
+            if look + 1 < len(_PAUSES):
+                due = time.monotonic() + _PAUSES[look + 1]
+                self._looks[look + 1].extend([(due, request) for request in requests])
+
+    def _sweep(self) -> None:
+        """Look until nothing more is found, because a released slot can go to another cancelled request."""
+        requests = [request for look in range(len(_PAUSES)) for request in self._take(look, math.inf)]
+        self._release(requests)
+        while requests and time.monotonic() < self._flush_by:
+            time.sleep(_FLUSH_PAUSE)
+            if not self._release(requests):
+                return
+
+    def _take(self, look: int, now: float) -> list[AcquireRequest]:
+        queue, due = self._looks[look], []
+        while queue and queue[0][0] <= now:
+            due.append(queue.popleft()[1])
+        return due
+
+    def _release(self, requests: list[AcquireRequest]) -> bool:
+        """Release and remove the requests that were granted. Return whether there were any."""
+        released: set[str] = set()
+        with suppress(AdmitError):  # the next look retries
+            for start in range(0, len(requests), _BATCH):
+                # A dry run first, because repeating a request that was not granted could take another caller's slot.
+                batch = requests[start : start + _BATCH]
+                granted = [request for request, decision in self._repeat(batch, dry_run=True) if decision.replayed]
+                tokens = [decision.permit.token for _, decision in self._repeat(granted, dry_run=False)]
+                if releases := [ReleaseRequest(token=token, outcome=OUTCOME_NOT_STARTED) for token in tokens if token]:
+                    self._call(BatchReleaseRequest(requests=releases))
+                released.update(request.request_id for request in granted)
+        requests[:] = [request for request in requests if request.request_id not in released]
+        return bool(released)
+
+    def _repeat(self, requests: list[AcquireRequest], dry_run: bool) -> list[tuple[AcquireRequest, Any]]:
+        for request in requests:
+            request.dry_run = dry_run
+        try:
+            results = self._call(BatchAcquireRequest(requests=requests)).results if requests else []
+        except RpcError as error:
+            if error.transient:
+                raise
+            half = len(requests) // 2  # one invalid request fails its whole batch
+            return self._repeat(requests[:half], dry_run) + self._repeat(requests[half:], dry_run) if half else []
+        return [(request, result.response.decision) for request, result in zip(requests, results, strict=True)]
+
+    def _call(self, request: Any) -> Any:
+        if (left := self._flush_by - time.monotonic()) <= 0:
+            raise AdmitError("the time for releasing cancelled requests is over")
+        return run_blocking(self._rpc.call(request, retry=False, within=left))[0]

@@ -1,0 +1,56 @@
+"""Splits a wait into calls that are short enough for any load balancer. See AcquireRequest.total_wait."""
+
+from typing import Any
+
+from .v1.admission_service_pb2 import AcquireRequest, NextDueRequest
+from .v1.decision_pb2 import Shed
+
+CALL = 10.0  # Envoy's default route timeout of 15 s is the shortest in common use
+SHORTEST_CALL = 2.0  # a shorter remainder joins the call before, so that no wait ends between two calls
+MAX_WAIT = 60.0  # the longest that a node queues one call
+_OLD_SERVER_CALL = 45.0  # without total_wait, each call joins the queue at the back
+_LONGEST = 366 * 86400
+
+
+class Wait:
+    call = 0.0  # the max_wait of the latest attempt
+    split = False  # whether the wait outlasts that attempt
+    _old_server = False
+
+    def __init__(self, until: float) -> None:
+        self.until = until
+
+    def prepare(self, request: Any, now: float) -> float:
+        """Set the waits of the next attempt, and return its max_wait."""
+        left, call = max(self.until - now, 0), _OLD_SERVER_CALL if self._old_server else CALL
+        if left > call + SHORTEST_CALL:
+            if left < _LONGEST:
+                _set(request.total_wait, left)
+            else:
+                request.total_wait.seconds = _LONGEST
+            self.call, self.split = call, True
+        else:
+            if self.split:
+                request.ClearField("total_wait")
+            self.call, self.split = left, False
+        if left:
+            _set(request.max_wait, self.call)
+        else:
+            request.ClearField("max_wait")
+        return self.call
+
+    def continues(self, shed: Shed, took: float) -> bool:
+        """Whether a shed ended only the call, and not the wait."""
+        retryable = shed.HasField("retry_after") or shed.HasField("poll_after")
+        if not self.split or not (shed.queued or (retryable and took >= 0.9 * self.call)):
+            return False
+        self._old_server = not shed.queued
+        return True
+
+
+def may_wait(request: Any) -> bool:
+    return type(request) in (AcquireRequest, NextDueRequest) and request.HasField("max_wait")
+
+
+def _set(duration: Any, seconds: float) -> None:
+    duration.seconds, duration.nanos = divmod(int(seconds * 1000) * 1_000_000, 1_000_000_000)  # beats FromMilliseconds
